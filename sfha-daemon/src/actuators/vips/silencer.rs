@@ -19,17 +19,17 @@ use crate::io::mute::{Deadline, Mute};
 use crate::io::netlink::interface_index;
 
 /// After this time of standstill the VIPs are mute.
-const PATIENCE: Duration = Duration::from_millis(300);
+const MUTE_AFTER: Duration = Duration::from_millis(300);
 
 /// Time between two moves of the deadline. Five may be late or missing.
-const INTERVAL: Duration = Duration::from_millis(50);
+const DEADLINE_INTERVAL: Duration = Duration::from_millis(50);
 
 /// If only the event loop hangs, the deadline is no longer moved after this time.
 const MAX_RENEWAL_AGE: Duration = RENEWAL.saturating_mul(5).checked_div(2).expect("not zero");
 
 /// The filter changes once no VIP has come or gone for this long. While the kernel attaches or detaches it, no address
 /// can be added or removed.
-const QUIET: Duration = Duration::from_millis(20);
+const CHANGE_DELAY: Duration = Duration::from_millis(20);
 
 /// The addresses of this node, each with the index of its interface.
 type Held = BTreeSet<(IpAddr, u32)>;
@@ -87,7 +87,7 @@ fn start(renewed: Arc<AtomicU64>) -> mpsc::Sender<Held> {
 fn follow(changes: &mpsc::Receiver<Held>, renewed: &Arc<AtomicU64>) -> io::Result<()> {
     let mut filter: Option<Filter> = None;
     while let Ok(mut held) = changes.recv() {
-        while let Ok(newer) = changes.recv_timeout(QUIET) {
+        while let Ok(newer) = changes.recv_timeout(CHANGE_DELAY) {
             held = newer;
         }
         match &mut filter {
@@ -118,7 +118,13 @@ impl Filter {
         self.addresses.difference(&addresses).for_each(|address| self.mute.remove(*address));
         addresses.difference(&self.addresses).try_for_each(|address| self.mute.add(*address))?;
         self.addresses = addresses;
-        interfaces.iter().try_for_each(|index| self.mute.attach(*index))?;
+        for index in &interfaces {
+            match self.mute.attach(*index) {
+                // The interface has gone since, and its VIPs with it. The others still need the filter.
+                Err(error) if error.raw_os_error() == Some(libc::ENODEV) => {}
+                attached => attached?,
+            }
+        }
         self.mute.keep(&interfaces);
         Ok(())
     }
@@ -142,7 +148,7 @@ impl Wakes {
 
     /// Whether the VIPs may go on answering, if this node was last known to be in its ring at `renewed`.
     fn may_answer(&mut self, now: Duration, renewed: Duration) -> bool {
-        if now - std::mem::replace(&mut self.last, now) >= PATIENCE {
+        if now - std::mem::replace(&mut self.last, now) >= MUTE_AFTER {
             self.awake_since = now;
         }
         renewed >= self.awake_since && now.saturating_sub(renewed) < MAX_RENEWAL_AGE
@@ -152,13 +158,13 @@ impl Wakes {
 /// Moves the deadline in a thread of its own, which waits for nothing else. It ends when the result is dropped.
 fn keep_moving(deadline: Deadline, renewed: Arc<AtomicU64>) -> io::Result<mpsc::Sender<()>> {
     let (moving, end) = mpsc::channel();
-    deadline.set(since_boot() + PATIENCE);
+    deadline.set(since_boot() + MUTE_AFTER);
     let mut wakes = Wakes::new(since_boot());
     let work = move || {
-        while end.recv_timeout(INTERVAL) == Err(RecvTimeoutError::Timeout) {
+        while end.recv_timeout(DEADLINE_INTERVAL) == Err(RecvTimeoutError::Timeout) {
             let now = since_boot();
             if wakes.may_answer(now, Duration::from_millis(renewed.load(Ordering::Relaxed))) {
-                deadline.set(now + PATIENCE);
+                deadline.set(now + MUTE_AFTER);
             }
         }
     };
@@ -169,6 +175,20 @@ fn keep_moving(deadline: Deadline, renewed: Arc<AtomicU64>) -> io::Result<mpsc::
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::io::netlink::testing::{blocking_in_namespace, ip, veth};
+
+    #[test]
+    fn an_interface_that_has_gone_does_not_end_the_filter() {
+        blocking_in_namespace(|| {
+            veth("v0", "v1");
+            let gone = interface_index("v0").unwrap();
+            ip("link del v0");
+            let (sender, changes) = mpsc::channel();
+            sender.send(Held::from([("192.0.2.100".parse().unwrap(), gone)])).unwrap();
+            drop(sender);
+            follow(&changes, &Arc::default()).unwrap();
+        });
+    }
 
     #[test]
     fn vips_answer_only_after_a_recent_renewal_that_no_standstill_has_followed() {
