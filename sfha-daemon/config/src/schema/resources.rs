@@ -1,13 +1,15 @@
 //! `vips:`, `services:`, `health_checks:` and `constraints:`.
 
+mod checks;
+mod constraints;
+
 use std::collections::{BTreeMap, BTreeSet};
 
 use ipnet::IpNet;
 use sfha_core::config::ocf;
 use sfha_core::config::resources::{
-    Constraint, Elsewhere, Gateway, HealthCheck, MAX_CHECKS, MAX_CONSTRAINTS, MAX_LABEL, MAX_ROUTES,
-    MAX_SERVICE_TIMEOUT_MS, MAX_SERVICES, MAX_TRACKED, MIN_CUT_OFF_TIMEOUT_MS, Probe, Service, Vip,
-    WhenUnhealthy,
+    Elsewhere, Gateway, HealthCheck, MAX_CHECKS, MAX_CONSTRAINTS, MAX_LABEL, MAX_ROUTES,
+    MAX_SERVICE_TIMEOUT_MS, MAX_SERVICES, MAX_TRACKED, MIN_CUT_OFF_TIMEOUT_MS, Service, Vip, WhenUnhealthy,
 };
 use sfha_core::config::route::Route;
 use sfha_core::state::MAX_VIPS;
@@ -16,7 +18,7 @@ use sfha_proto::config::FindingCode;
 
 use super::address::{interface, vip_address};
 use super::stonith::texts;
-use super::{Decoded, Defaults, Placed, Places, is_url, keys, name, path, providers, user, warn_about_url};
+use super::{Decoded, Placed, Places, keys, name, providers};
 use crate::reader::{Fields, Reader, Unit};
 use crate::secret_names::is_secret;
 use crate::shared::{Managed, Shared};
@@ -30,102 +32,84 @@ const DAY_MS: u64 = 24 * 60 * 60 * 1000;
 const MAX_COUNT: u64 = 1000;
 
 pub fn decode(top: &Fields<'_>, reader: &mut Reader<'_>, decoded: &mut Decoded) {
-    for (path, node) in items(top, "vips", MAX_VIPS, reader) {
-        let Some(fields) = reader.fields(node, &path, keys("vips[]")) else { continue };
-        let prefer = prefer(&fields, reader, &mut decoded.places);
-        let (via, via_options) = providers::via(&fields, reader);
-        let (name, address, interface) =
-            (required_name(&fields, reader), vip_address(&fields, via, reader), interface(&fields, reader));
-        let track = track(&fields, interface.as_deref(), reader);
-        let gateway = gateway(&fields, address, reader);
-        let wanted = [("move", WhenUnhealthy::Move), ("nowhere", WhenUnhealthy::Nowhere)];
-        let when_unhealthy = reader.choice(&fields, "when_unhealthy", &wanted).unwrap_or_default();
-        let check = own_check(&fields, "check", "vips[].check", None, reader);
-        let Some(name) = name else { continue };
-        decoded.places.vips.push((name.clone(), fields.place("name")));
-        let Some(address) = address else { continue };
-        let Shared { vips, vip_checks, .. } = &mut decoded.config.shared;
-        if let Some(check) = check {
-            decoded.places.vip_checks.push((name.clone(), fields.place("check")));
-            let check = HealthCheck { vip: Some(name.clone()), ..check };
-            vip_checks.entry(name.clone()).or_insert(check);
-        }
-        let routes = routes(&fields, address, reader);
-        let label = reader.parsed(&fields, "label", FindingCode::BadName, label);
-        let nonlocal_bind = reader.boolean(&fields, "nonlocal_bind").unwrap_or_default();
-        let vip = Vip {
-            address,
-            interface,
-            prefer,
-            track,
-            gateway,
-            when_unhealthy,
-            routes,
-            label,
-            nonlocal_bind,
-            via,
-            via_options,
-        };
-        vips.entry(name).or_insert(vip);
-    }
-    for (path, node) in items(top, "services", MAX_SERVICES, reader) {
-        let Some(fields) = reader.fields(node, &path, keys("services[]")) else { continue };
-        let Some(name) = required_name(&fields, reader) else { continue };
-        decoded.places.services.push((name.clone(), fields.place("name")));
-        let service = service(&fields, &name, reader, &mut decoded.places);
-        let with = resources(&fields, "with", reader);
-        if ["critical", "restarts", "restart_service"].iter().all(|key| fields.get(key).is_none()) {
-            decoded.places.without_remedy.push((path.clone(), name.clone(), fields.place("name")));
-        }
-        let unit = service.as_ref().map(|service| service.unit.as_str());
-        let agent_unit = unit.filter(|unit| ocf::agent_of(unit).is_some());
-        let check = own_check(&fields, "healthcheck", "services[].healthcheck", agent_unit, reader);
-        let check = check.map(|check| HealthCheck { service: Some(name.clone()), ..check });
-        let (names, places): (Vec<String>, Vec<Mark>) = with.into_iter().unzip();
-        // Its agent monitors a service that has no check of its own.
-        let monitor = agent_unit.filter(|_| fields.get("healthcheck").is_none());
-        let check = check.or_else(|| monitor.map(|unit| ocf::monitor(&name, unit)));
-        if let Some(service) = service {
-            let service = Service { with: names, ..service };
-            decoded.places.ties.extend(service.ties(&name).zip(places).map(|(constraint, at)| {
-                let (key, names) = (fields.path_of("with"), vec![at, fields.place("name")]);
-                Placed { constraint, key, at, names }
-            }));
-            decoded.config.shared.services.entry(name).or_insert(Managed { service, check });
-        }
-    }
-    for (path, node) in items(top, "health_checks", MAX_CHECKS, reader) {
-        let Some(fields) = reader.fields(node, &path, keys("health_checks[]")) else { continue };
-        let name = required_name(&fields, reader);
-        let service = self::name(&fields, "service", reader);
-        if let Some(service) = &service {
-            let place = (fields.path_of("service"), service.clone(), fields.place("service"));
-            decoded.places.references.push(place);
-        }
-        let vip = self::name(&fields, "vip", reader);
-        if let Some(vip) = &vip {
-            reader.one_of(&fields, &["service", "vip"]);
-            let place = (fields.path_of("vip"), vip.clone(), fields.place("vip"));
-            decoded.places.vip_references.push(place);
-        }
-        let checked = check(&fields, false, None, reader);
-        let critical = reader.boolean(&fields, "critical").unwrap_or_default();
-        let restart_unit = reader.parsed(&fields, "restart_service", FindingCode::BadUnit, unit);
-        if let Some(name) = name {
-            decoded.places.checks.push((name.clone(), fields.place("name")));
-            if let Some(check) = checked {
-                let check = HealthCheck { service, vip, critical, restart_unit, ..check };
-                decoded.config.shared.checks.entry(name).or_insert(check);
+    type Decode = fn(&Fields<'_>, &mut Reader<'_>, &mut Decoded);
+    let lists: [(&str, usize, Decode); 4] = [
+        ("vips", MAX_VIPS, decode_vip),
+        ("services", MAX_SERVICES, decode_service),
+        ("health_checks", MAX_CHECKS, checks::decode),
+        ("constraints", MAX_CONSTRAINTS, constraints::decode),
+    ];
+    for (list, limit, decode) in lists {
+        let keys = keys(&format!("{list}[]"));
+        for (path, node) in items(top, list, limit, reader) {
+            if let Some(fields) = reader.fields(node, &path, keys) {
+                decode(&fields, reader, decoded);
             }
         }
     }
-    for (path, node) in items(top, "constraints", MAX_CONSTRAINTS, reader) {
-        let Some(fields) = reader.fields(node, &path, keys("constraints[]")) else { continue };
-        if let Some((constraint, names)) = constraint(&fields, reader) {
-            let (key, at) = ("constraints".to_owned(), fields.at);
-            decoded.config.shared.constraints.insert(constraint.clone());
-            decoded.places.constraints.push(Placed { constraint, key, at, names });
-        }
+}
+
+fn decode_vip(fields: &Fields<'_>, reader: &mut Reader<'_>, decoded: &mut Decoded) {
+    let prefer = prefer(fields, reader, &mut decoded.places);
+    let (via, via_options) = providers::via(fields, reader);
+    let (name, address, interface) =
+        (required_name(fields, reader), vip_address(fields, via, reader), interface(fields, reader));
+    let track = track(fields, interface.as_deref(), reader);
+    let gateway = gateway(fields, address, reader);
+    let wanted = [("move", WhenUnhealthy::Move), ("nowhere", WhenUnhealthy::Nowhere)];
+    let when_unhealthy = reader.choice(fields, "when_unhealthy", &wanted).unwrap_or_default();
+    let check = checks::own(fields, "check", "vips[].check", None, reader);
+    let Some(name) = name else { return };
+    decoded.places.vips.push((name.clone(), fields.place("name")));
+    let Some(address) = address else { return };
+    let Shared { vips, vip_checks, .. } = &mut decoded.config.shared;
+    if let Some(check) = check {
+        decoded.places.vip_checks.push((name.clone(), fields.place("check")));
+        let check = HealthCheck { vip: Some(name.clone()), ..check };
+        vip_checks.entry(name.clone()).or_insert(check);
+    }
+    let routes = routes(fields, address, reader);
+    let label = reader.parsed(fields, "label", FindingCode::BadName, label);
+    let nonlocal_bind = reader.boolean(fields, "nonlocal_bind").unwrap_or_default();
+    let vip = Vip {
+        address,
+        interface,
+        prefer,
+        track,
+        gateway,
+        when_unhealthy,
+        routes,
+        label,
+        nonlocal_bind,
+        via,
+        via_options,
+    };
+    vips.entry(name).or_insert(vip);
+}
+
+fn decode_service(fields: &Fields<'_>, reader: &mut Reader<'_>, decoded: &mut Decoded) {
+    let Some(name) = required_name(fields, reader) else { return };
+    decoded.places.services.push((name.clone(), fields.place("name")));
+    let service = service(fields, &name, reader, &mut decoded.places);
+    let with = constraints::resources(fields, "with", reader);
+    if ["critical", "restarts", "restart_service"].iter().all(|key| fields.get(key).is_none()) {
+        decoded.places.without_remedy.push((fields.path.clone(), name.clone(), fields.place("name")));
+    }
+    let unit = service.as_ref().map(|service| service.unit.as_str());
+    let agent_unit = unit.filter(|unit| ocf::agent_of(unit).is_some());
+    let check = checks::own(fields, "healthcheck", "services[].healthcheck", agent_unit, reader);
+    let check = check.map(|check| HealthCheck { service: Some(name.clone()), ..check });
+    let (names, places): (Vec<String>, Vec<Mark>) = with.into_iter().unzip();
+    // Its agent monitors a service that has no check of its own.
+    let monitor = agent_unit.filter(|_| fields.get("healthcheck").is_none());
+    let check = check.or_else(|| monitor.map(|unit| ocf::monitor(&name, unit)));
+    if let Some(service) = service {
+        let service = Service { with: names, ..service };
+        decoded.places.ties.extend(service.ties(&name).zip(places).map(|(constraint, at)| {
+            let (key, names) = (fields.path_of("with"), vec![at, fields.place("name")]);
+            Placed { constraint, key, at, names }
+        }));
+        decoded.config.shared.services.entry(name).or_insert(Managed { service, check });
     }
 }
 
@@ -321,233 +305,4 @@ fn parameters(fields: &Fields<'_>, reader: &mut Reader<'_>) -> BTreeMap<String, 
 /// The full name of a unit that can be a service.
 fn unit(text: &str) -> Option<String> {
     sfha_core::unit::whole_name(text).filter(|name| !sfha_core::unit::is_own(name))
-}
-
-/// Reads the check that is part of a VIP or service.
-fn own_check(
-    fields: &Fields<'_>,
-    key: &str,
-    map: &str,
-    agent_unit: Option<&str>,
-    reader: &mut Reader<'_>,
-) -> Option<HealthCheck> {
-    let fields = reader.fields(fields.get(key)?, &fields.path_of(key), keys(map))?;
-    check(&fields, true, agent_unit, reader)
-}
-
-/// `agent_unit`: the unit of a service that an OCF agent runs, which can also check it.
-fn check(
-    fields: &Fields<'_>,
-    nested: bool,
-    agent_unit: Option<&str>,
-    reader: &mut Reader<'_>,
-) -> Option<HealthCheck> {
-    let probe = probe(fields, agent_unit, reader);
-    let Defaults { interval, timeout, fall, rise } = Defaults::new(probe.as_ref(), nested);
-    let both = |a, b| [(a, Unit::Seconds), (b, Unit::Milliseconds)];
-    let least = 100;
-    let interval =
-        reader.duration(fields, &both("interval", "interval_ms"), least..=DAY_MS).unwrap_or(interval);
-    let timeout = reader.duration(fields, &both("timeout", "timeout_ms"), least..=DAY_MS).unwrap_or(timeout);
-    let grace = reader.duration(fields, &both("start_grace", "start_grace_ms"), 0..=DAY_MS).unwrap_or(0);
-    let mut count = |name, default| {
-        let number = reader.number(fields, name, 1..=MAX_COUNT);
-        number.and_then(|number| u32::try_from(number).ok()).unwrap_or(default)
-    };
-    let fall = count("failures_before_unhealthy", fall);
-    let rise = count("successes_before_healthy", rise);
-    Some(HealthCheck {
-        probe: probe?,
-        interval_ms: interval,
-        timeout_ms: timeout,
-        fall,
-        rise,
-        start_grace_ms: grace,
-        service: None,
-        vip: None,
-        critical: false,
-        restart_unit: None,
-    })
-}
-
-#[derive(Clone, Copy, PartialEq)]
-enum Kind {
-    Http,
-    Tcp,
-    Systemd,
-    Program,
-    Ocf,
-}
-
-fn probe(fields: &Fields<'_>, agent_unit: Option<&str>, reader: &mut Reader<'_>) -> Option<Probe> {
-    let mut kinds = vec![
-        ("http", Kind::Http),
-        ("tcp", Kind::Tcp),
-        ("systemd", Kind::Systemd),
-        ("program", Kind::Program),
-    ];
-    kinds.extend(agent_unit.map(|_| ("ocf", Kind::Ocf)));
-    // Same default as in the original program.
-    let kind = match fields.get("type") {
-        Some(_) => reader.choice(fields, "type", &kinds)?,
-        None => Kind::Tcp,
-    };
-    let foreign = [
-        ("target", [Kind::Program, Kind::Ocf].contains(&kind)),
-        ("url", kind != Kind::Http),
-        ("status", kind != Kind::Http),
-        ("body", kind != Kind::Http),
-        ("ca_file", kind != Kind::Http),
-        ("command", kind != Kind::Program),
-        ("user", kind != Kind::Program),
-    ];
-    for (key, wrong) in foreign {
-        if wrong && fields.get(key).is_some() {
-            let word = kinds.iter().find(|(_, other)| *other == kind).map_or("", |(word, _)| word);
-            reader
-                .findings
-                .error(FindingCode::NotForType, &fields.path_of(key), fields.place(key))
-                .with("name", key)
-                .with("kind", word);
-        }
-    }
-    match kind {
-        Kind::Http => {
-            let status = reader.number(fields, "status", 100..=599);
-            let body = reader.text(fields, "body").map(str::to_owned);
-            let ca_file = path(fields, "ca_file", reader);
-            let Some(key) = reader.one_of(fields, &["url", "target"]) else {
-                reader.missing(fields, "url");
-                return None;
-            };
-            let url = reader
-                .parsed(fields, key, FindingCode::BadUrl, |text| is_url(text).then(|| text.to_owned()))?;
-            warn_about_url(&url, &fields.path_of(key), fields.place(key), reader);
-            Some(Probe::Http {
-                url,
-                status: status.and_then(|status| u16::try_from(status).ok()),
-                body,
-                ca_file,
-            })
-        }
-        Kind::Tcp => {
-            reader.required(fields, "target")?;
-            let target = reader.parsed(fields, "target", FindingCode::BadTarget, target)?;
-            Some(Probe::Tcp { target })
-        }
-        Kind::Systemd => {
-            reader.required(fields, "target")?;
-            Some(Probe::Systemd { unit: reader.parsed(fields, "target", FindingCode::BadUnit, unit)? })
-        }
-        Kind::Program => program(fields, reader),
-        Kind::Ocf => Some(Probe::Ocf { unit: agent_unit?.to_owned() }),
-    }
-}
-
-/// Accepts `HOST:PORT`, with IPv6 addresses in brackets.
-fn target(text: &str) -> Option<String> {
-    let (host, port) = text.rsplit_once(':')?;
-    port.parse::<u16>().ok().filter(|port| *port > 0)?;
-    let v6 = host.strip_prefix('[').and_then(|host| host.strip_suffix(']'));
-    let fits = match v6 {
-        Some(v6) => v6.parse::<std::net::Ipv6Addr>().is_ok(),
-        None => {
-            (1..=253).contains(&host.len())
-                && host.chars().all(|c| c.is_ascii_alphanumeric() || "-._".contains(c))
-        }
-    };
-    fits.then(|| text.to_owned())
-}
-
-fn program(fields: &Fields<'_>, reader: &mut Reader<'_>) -> Option<Probe> {
-    if fields.get("command").is_none() {
-        reader.missing(fields, "command");
-        return None;
-    }
-    let user = user(fields, reader);
-    let words = reader.texts(fields, "command");
-    let path = fields.path_of("command");
-    match words.first() {
-        None => {
-            reader.findings.error(FindingCode::EmptyCommand, &path, fields.place("command"));
-            None
-        }
-        Some((program, at)) if !program.starts_with('/') => {
-            reader.findings.error(FindingCode::BadPath, &path, *at).with("value", *program);
-            None
-        }
-        Some(_) => {
-            let command = words.into_iter().map(|(word, _)| word.to_owned()).collect();
-            Some(Probe::Program { command, user })
-        }
-    }
-}
-
-/// Reads a constraint and the positions of its names.
-fn constraint(fields: &Fields<'_>, reader: &mut Reader<'_>) -> Option<(Constraint, Vec<Mark>)> {
-    let Some(kind) = reader.one_of(fields, &["group", "apart", "type"]) else {
-        reader.missing(fields, "type");
-        return None;
-    };
-    let (kind, wanted): (&str, &[&str]) = match kind {
-        "type" => {
-            let colocation: (&str, &[&str]) = ("colocation", &["resource", "with"]);
-            let order: (&str, &[&str]) = ("order", &["first", "then"]);
-            reader.choice(fields, "type", &[("colocation", colocation), ("order", order)])?
-        }
-        "group" => (kind, &["ordered"]),
-        _ => (kind, &["strict"]),
-    };
-    for key in ["resource", "with", "first", "then", "ordered", "strict"] {
-        if !wanted.contains(&key) && fields.get(key).is_some() {
-            reader
-                .findings
-                .error(FindingCode::NotForType, &fields.path_of(key), fields.place(key))
-                .with("name", key)
-                .with("kind", kind);
-        }
-    }
-    if ["group", "apart"].contains(&kind) {
-        let (resources, places): (Vec<String>, Vec<Mark>) =
-            resources(fields, kind, reader).into_iter().unzip();
-        if resources.len() < 2 {
-            reader.findings.error(FindingCode::TooFew, &fields.path_of(kind), fields.place(kind));
-            return None;
-        }
-        let mut flag = |key| reader.boolean(fields, key).unwrap_or(true);
-        let constraint = match kind {
-            "group" => Constraint::Group { resources, ordered: flag("ordered") },
-            _ => Constraint::Apart { resources, strict: flag("strict") },
-        };
-        return Some((constraint, places));
-    }
-    let names: Vec<Option<String>> =
-        wanted.iter().map(|key| reader.required(fields, key).map(str::to_owned)).collect();
-    let mut names = names.into_iter();
-    let (one, two) = (names.next()??, names.next()??);
-    let constraint = match kind {
-        "colocation" => Constraint::Colocation { resource: one, with: two },
-        _ => Constraint::Order { first: one, then: two },
-    };
-    Some((constraint, wanted.iter().map(|key| fields.place(key)).collect()))
-}
-
-/// Reads names of VIPs and services: one, or a list without duplicates.
-fn resources(fields: &Fields<'_>, key: &str, reader: &mut Reader<'_>) -> Vec<(String, Mark)> {
-    let mut names: Vec<(String, Mark)> = Vec::new();
-    let mut seen = BTreeMap::new();
-    for (name, at) in reader.one_or_more(fields, key) {
-        match seen.insert(name, at) {
-            None => names.push((name.to_owned(), at)),
-            Some(first) => {
-                let first = first.line;
-                reader
-                    .findings
-                    .error(FindingCode::DuplicateName, &fields.path_of(key), at)
-                    .with("name", name)
-                    .with("first", first);
-            }
-        }
-    }
-    names
 }
