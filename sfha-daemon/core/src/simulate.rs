@@ -194,41 +194,44 @@ fn happen(group: &mut Group, sim_event: &SimEvent, request: u64, known: &Cluster
                 group.push(node, Event::UnitChanged { name: name.clone(), state: UnitState::Failed });
             }
         }
-        SimEvent::CheckFailed(name) => {
-            let resource =
-                known.checks.get(name).and_then(|check| check.service.as_ref().or(check.vip.as_ref()));
-            let nodes = match resource {
-                Some(resource) => group.holders(resource),
-                None => group.cores().find_map(|(_, core)| core.leader()).into_iter().collect(),
-            };
-            for node in nodes {
-                let (name, error) = (name.clone(), Some("simulated".to_owned()));
-                group.push(node, Event::CheckChanged { name, healthy: Some(false), error });
-            }
-        }
-        SimEvent::LinkLost(node, interface) => {
-            for (name, vip) in known.vips.iter().filter(|(_, vip)| !is_mesh_vip(known, vip)) {
-                let own = interface.is_none() || vip.interface == *interface;
-                let lack = match interface {
-                    Some(interface) if !own && vip.track.contains(interface) => {
-                        Lack::Tracked(interface.clone())
-                    }
-                    _ if own => Lack::Link(vip.interface.clone().unwrap_or_default()),
-                    _ => continue,
-                };
-                group.push(*node, Event::Lacks { name: name.clone(), lack: Some(lack) });
-            }
-        }
-        SimEvent::GatewayLost(node) => {
-            for (name, gateway) in known.vips.iter().filter_map(|(name, vip)| Some((name, vip.gateway?))) {
-                let address = match gateway {
-                    Gateway::Address(address) => address,
-                    Gateway::Auto => Ipv4Addr::UNSPECIFIED.into(),
-                };
-                group.push(*node, Event::Lacks { name: name.clone(), lack: Some(Lack::Gateway(address)) });
-            }
-        }
+        SimEvent::CheckFailed(name) => fail_check(group, name, known),
+        SimEvent::LinkLost(node, interface) => lose_link(group, *node, interface.as_ref(), known),
+        SimEvent::GatewayLost(node) => lose_gateways(group, *node, known),
         SimEvent::Partition(sides) => group.split(sides),
+    }
+}
+
+fn fail_check(group: &mut Group, name: &str, known: &ClusterState) {
+    let resource = known.checks.get(name).and_then(|check| check.service.as_ref().or(check.vip.as_ref()));
+    let nodes = match resource {
+        Some(resource) => group.holders(resource),
+        None => group.cores().find_map(|(_, core)| core.leader()).into_iter().collect(),
+    };
+    for node in nodes {
+        let (name, error) = (name.to_owned(), Some("simulated".to_owned()));
+        group.push(node, Event::CheckChanged { name, healthy: Some(false), error });
+    }
+}
+
+fn lose_link(group: &mut Group, node: NodeId, interface: Option<&String>, known: &ClusterState) {
+    for (name, vip) in known.vips.iter().filter(|(_, vip)| !is_mesh_vip(known, vip)) {
+        let own = interface.is_none() || vip.interface.as_ref() == interface;
+        let lack = match interface {
+            Some(interface) if !own && vip.track.contains(interface) => Lack::Tracked(interface.clone()),
+            _ if own => Lack::Link(vip.interface.clone().unwrap_or_default()),
+            _ => continue,
+        };
+        group.push(node, Event::Lacks { name: name.clone(), lack: Some(lack) });
+    }
+}
+
+fn lose_gateways(group: &mut Group, node: NodeId, known: &ClusterState) {
+    for (name, gateway) in known.vips.iter().filter_map(|(name, vip)| Some((name, vip.gateway?))) {
+        let address = match gateway {
+            Gateway::Address(address) => address,
+            Gateway::Auto => Ipv4Addr::UNSPECIFIED.into(),
+        };
+        group.push(node, Event::Lacks { name: name.clone(), lack: Some(Lack::Gateway(address)) });
     }
 }
 

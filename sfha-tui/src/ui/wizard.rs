@@ -50,19 +50,7 @@ pub fn draw(app: &App, frame: &mut Frame<'_>, area: Rect) {
         }
         Stage::Review { typed } => {
             about(app, wizard, &mut lines, width, room.saturating_sub(MIN_BODY_LINES + 3));
-            lines.push(Line::from(Span::styled(t!("wizard-plan"), theme::title(app))));
-            let first = lines.len();
-            for (tone, sentence) in app.plan(wizard) {
-                marked(app, &mut lines, tone, &sentence, width);
-            }
-            // The confirmation, and the end of the plan, are always visible.
-            let most = room.saturating_sub(first + 2).max(1);
-            let over = (lines.len() - first).saturating_sub(most);
-            if over > 0 {
-                let hidden = over + 1;
-                lines.drain(first..first + hidden);
-                lines.insert(first, Line::from(format!("  {}", t!("more-concerns", count = hidden))));
-            }
+            plan(app, wizard, &mut lines, width, room);
             lines.push(Line::default());
             cursor = confirmation(app, wizard, typed, &mut lines);
         }
@@ -110,6 +98,23 @@ fn about(app: &App, wizard: &Wizard, lines: &mut Vec<Line<'static>>, width: usiz
     lines.push(Line::default());
     if lines.len() > most {
         lines.truncate(if stages > most { 0 } else { stages });
+    }
+}
+
+/// What the order will do, within the `room` of the window.
+fn plan(app: &App, wizard: &Wizard, lines: &mut Vec<Line<'static>>, width: usize, room: usize) {
+    lines.push(Line::from(Span::styled(t!("wizard-plan"), theme::title(app))));
+    let first = lines.len();
+    for (tone, sentence) in app.plan(wizard) {
+        marked(app, lines, tone, &sentence, width);
+    }
+    // The confirmation, and the end of the plan, are always visible.
+    let most = room.saturating_sub(first + 2).max(1);
+    let over = (lines.len() - first).saturating_sub(most);
+    if over > 0 {
+        let hidden = over + 1;
+        lines.drain(first..first + hidden);
+        lines.insert(first, Line::from(format!("  {}", t!("more-concerns", count = hidden))));
     }
 }
 

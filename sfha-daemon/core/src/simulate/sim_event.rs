@@ -88,111 +88,127 @@ impl SimEvent {
     /// # Errors
     /// `invalid-parameter`. For an unknown event, node, VIP, service or check, `choices` lists the known ones.
     pub fn read(text: &str, state: &ClusterState) -> Result<Self, Failure> {
-        let (kind, name) = match text.split_once(':') {
-            Some((kind, name)) => (kind, Some(name)),
-            None => (text, None),
-        };
-        let refused = |value: &str, reason: &str, choices: Vec<&str>| {
-            Failure::new(ErrorCode::InvalidParameter)
-                .with("parameter", text)
-                .with("value", value)
-                .with("reason", reason)
-                .with("choices", choices)
-        };
-        let node_named = |name: &str| {
-            let names = || state.nodes.values().map(|node| node.name.as_str()).collect();
-            state.node_id(name).ok_or_else(|| refused(name, "unknown-node", names()))
-        };
-        let node = || node_named(name.unwrap_or_default());
-        let known = |reason: &str, mut names: Box<dyn Iterator<Item = &String> + '_>| {
-            let wanted = name.unwrap_or_default();
-            let names: Vec<&str> = names.by_ref().map(String::as_str).collect();
-            if names.contains(&wanted) { Ok(wanted.to_owned()) } else { Err(refused(wanted, reason, names)) }
-        };
-        let service = || known("unknown-service", Box::new(state.services.keys()));
-        // New names are checked by the state when the resource is added.
-        let pair = |form: &str| {
-            let pair = name.and_then(|text| text.split_once('='));
-            pair.ok_or_else(|| refused(name.unwrap_or_default(), "event", vec![form]))
-        };
-        Ok(match (kind, name) {
+        let (kind, argument) = split(text);
+        let parser = Parser { text, state };
+        let name = argument.unwrap_or_default();
+        let node = || parser.node(name);
+        let service = || parser.known(name, "unknown-service", &state.services);
+        Ok(match (kind, argument) {
             ("node-lost", _) => Self::NodeLost(node()?),
             ("node-back", _) => Self::NodeBack(node()?),
             ("daemon-dead", _) => Self::DaemonDead(node()?),
             ("quorum-lost", None) => Self::QuorumLost,
             ("standby", _) => Self::Standby(node()?, true),
             ("unstandby", _) => Self::Standby(node()?, false),
-            ("failover", Some(parts)) if parts.contains('=') => {
-                let (mut from, mut to, mut names) = (None, None, BTreeSet::new());
-                for part in parts.split(',') {
-                    match part.split_once('=') {
-                        Some(("from", node)) => from = Some(node_named(node)?),
-                        Some(("to", node)) => to = Some(node_named(node)?),
-                        Some(("name", name)) => drop(names.insert(name.to_owned())),
-                        _ => return Err(refused(part, "event", vec![MOVE_FORM])),
-                    }
-                }
-                Self::Failover { from, to, names }
-            }
+            ("failover", Some(parts)) if parts.contains('=') => parser.failover(parts)?,
             ("failover", to) => {
-                let to = to.map(node_named).transpose()?;
+                let to = to.map(|_| node()).transpose()?;
                 Self::Failover { from: None, to, names: BTreeSet::new() }
             }
             ("maintenance", Some("on")) => Self::Maintenance(true),
             ("maintenance", Some("off")) => Self::Maintenance(false),
-            ("maintenance", name) => {
-                return Err(refused(name.unwrap_or_default(), "on-off", vec!["on", "off"]));
-            }
+            ("maintenance", _) => return Err(parser.refused(name, "on-off", vec!["on", "off"])),
             ("service-failed", _) => Self::ServiceFailed(service()?),
-            ("check-failed", _) => Self::CheckFailed(known("unknown-check", Box::new(state.checks.keys()))?),
-            ("link-lost", Some(place)) => {
-                let (node, interface) = match place.split_once(':') {
-                    Some((node, interface)) => (node, Some(interface)),
-                    None => (place, None),
-                };
-                let node = node_named(node)?;
-                let named = state.vips.values().flat_map(|vip| vip.interface.iter().chain(&vip.track));
-                let named: BTreeSet<&str> = named.map(String::as_str).collect();
-                if let Some(interface) = interface.filter(|interface| !named.contains(interface)) {
-                    return Err(refused(interface, "unknown-interface", named.into_iter().collect()));
-                }
-                Self::LinkLost(node, interface.map(str::to_owned))
-            }
+            ("check-failed", _) => Self::CheckFailed(parser.known(name, "unknown-check", &state.checks)?),
+            ("link-lost", Some(place)) => parser.link_lost(place)?,
             ("gateway-lost", _) => Self::GatewayLost(node()?),
             ("vip-add", _) => {
-                let (name, address) = pair("vip-add:NAME=ADDRESS/PREFIX")?;
-                let parsed = address.parse().map_err(|_| refused(address, "cidr", Vec::new()))?;
+                let (name, address) = parser.pair(name, "vip-add:NAME=ADDRESS/PREFIX")?;
+                let parsed = address.parse().map_err(|_| parser.refused(address, "cidr", Vec::new()))?;
                 Self::VipAdded(name.to_owned(), parsed)
             }
-            ("vip-remove", _) => Self::VipRemoved(known("unknown-vip", Box::new(state.vips.keys()))?),
-            ("service-add", _) => {
-                let (name, rest) = pair(SERVICE_FORM)?;
-                let (mut parts, mut with) = (rest.split(','), Vec::new());
-                let unit = parts.next().unwrap_or_default();
-                for part in parts {
-                    let other = part.strip_prefix("with=");
-                    let other = other.ok_or_else(|| refused(part, "event", vec![SERVICE_FORM]))?;
-                    with.push(other.to_owned());
-                }
-                let unit = unit::whole_name(unit).ok_or_else(|| refused(unit, "unit", Vec::new()))?;
-                let service = Service { with, ..Service::restarted_then_moved(&unit) };
-                Self::ServiceAdded(name.to_owned(), Box::new(service))
-            }
+            ("vip-remove", _) => Self::VipRemoved(parser.known(name, "unknown-vip", &state.vips)?),
+            ("service-add", _) => parser.service_added(name)?,
             ("service-remove", _) => Self::ServiceRemoved(service()?),
             ("node-remove", _) => Self::NodeRemoved(node()?),
             ("fence", _) => Self::Fenced(node()?),
             ("unfence", _) => Self::Unfenced(node()?),
             ("confirm", _) => Self::Confirmed(node()?),
-            ("partition", Some(sides)) => {
-                let mut found = BTreeMap::new();
-                for (number, side) in sides.split('/').enumerate() {
-                    for name in side.split(',') {
-                        found.insert(node_named(name)?, number);
-                    }
-                }
-                Self::Partition(found)
-            }
-            _ => return Err(refused(kind, "event", FORMS.to_vec())),
+            ("partition", Some(sides)) => parser.partition(sides)?,
+            _ => return Err(parser.refused(kind, "event", FORMS.to_vec())),
         })
+    }
+}
+
+/// Splits at the first colon, if there is one.
+fn split(text: &str) -> (&str, Option<&str>) {
+    text.split_once(':').map_or((text, None), |(first, rest)| (first, Some(rest)))
+}
+
+/// Reads the arguments of the event `text`.
+struct Parser<'a> {
+    text: &'a str,
+    state: &'a ClusterState,
+}
+
+impl Parser<'_> {
+    fn refused(&self, value: &str, reason: &str, choices: Vec<&str>) -> Failure {
+        Failure::new(ErrorCode::InvalidParameter)
+            .with("parameter", self.text)
+            .with("value", value)
+            .with("reason", reason)
+            .with("choices", choices)
+    }
+
+    fn node(&self, name: &str) -> Result<NodeId, Failure> {
+        let names = || self.state.nodes.values().map(|node| node.name.as_str()).collect();
+        self.state.node_id(name).ok_or_else(|| self.refused(name, "unknown-node", names()))
+    }
+
+    fn known<T>(&self, name: &str, reason: &str, all: &BTreeMap<String, T>) -> Result<String, Failure> {
+        let refused = || self.refused(name, reason, all.keys().map(String::as_str).collect());
+        all.contains_key(name).then(|| name.to_owned()).ok_or_else(refused)
+    }
+
+    /// `NAME=VALUE`. The state checks a new name when the resource is added.
+    fn pair<'t>(&self, pair: &'t str, form: &str) -> Result<(&'t str, &'t str), Failure> {
+        pair.split_once('=').ok_or_else(|| self.refused(pair, "event", vec![form]))
+    }
+
+    fn failover(&self, parts: &str) -> Result<SimEvent, Failure> {
+        let (mut from, mut to, mut names) = (None, None, BTreeSet::new());
+        for part in parts.split(',') {
+            match part.split_once('=') {
+                Some(("from", node)) => from = Some(self.node(node)?),
+                Some(("to", node)) => to = Some(self.node(node)?),
+                Some(("name", name)) => drop(names.insert(name.to_owned())),
+                _ => return Err(self.refused(part, "event", vec![MOVE_FORM])),
+            }
+        }
+        Ok(SimEvent::Failover { from, to, names })
+    }
+
+    fn link_lost(&self, place: &str) -> Result<SimEvent, Failure> {
+        let (node, interface) = split(place);
+        let node = self.node(node)?;
+        let named = self.state.vips.values().flat_map(|vip| vip.interface.iter().chain(&vip.track));
+        let named: BTreeSet<&str> = named.map(String::as_str).collect();
+        if let Some(interface) = interface.filter(|interface| !named.contains(interface)) {
+            return Err(self.refused(interface, "unknown-interface", named.into_iter().collect()));
+        }
+        Ok(SimEvent::LinkLost(node, interface.map(str::to_owned)))
+    }
+
+    fn service_added(&self, pair: &str) -> Result<SimEvent, Failure> {
+        let (name, rest) = self.pair(pair, SERVICE_FORM)?;
+        let (mut parts, mut with) = (rest.split(','), Vec::new());
+        let unit = parts.next().unwrap_or_default();
+        for part in parts {
+            let other = part.strip_prefix("with=");
+            with.push(other.ok_or_else(|| self.refused(part, "event", vec![SERVICE_FORM]))?.to_owned());
+        }
+        let unit = unit::whole_name(unit).ok_or_else(|| self.refused(unit, "unit", Vec::new()))?;
+        let service = Service { with, ..Service::restarted_then_moved(&unit) };
+        Ok(SimEvent::ServiceAdded(name.to_owned(), Box::new(service)))
+    }
+
+    fn partition(&self, sides: &str) -> Result<SimEvent, Failure> {
+        let mut found = BTreeMap::new();
+        for (number, side) in sides.split('/').enumerate() {
+            for name in side.split(',') {
+                found.insert(self.node(name)?, number);
+            }
+        }
+        Ok(SimEvent::Partition(found))
     }
 }
