@@ -29,7 +29,7 @@ impl Machine {
     /// The unit runs, or will run before the guard ends it.
     pub(super) fn runs_unit(&self, unit: &str, now: u64) -> bool {
         let stands = self.frozen || self.thawed.is_some_and(|at| now < at + GUARD_TIME);
-        let is_over = self.leases.get(unit).is_some_and(|lease| lease.end <= now);
+        let is_over = self.guard.leases.get(unit).is_some_and(|lease| lease.end <= now);
         self.powered && self.units.contains(unit) && !(stands && is_over)
     }
 }
@@ -75,14 +75,14 @@ impl World {
             return;
         }
         let lease = Lease { end: now + length, length, is_renewed: true };
-        machine.leases.insert(service.unit.clone(), lease);
+        machine.guard.leases.insert(service.unit.clone(), lease);
         self.after(length, Scheduled::LeaseOver(node, service.unit.clone()));
     }
 
     /// The daemon reports whether the guard covers a service.
     pub(super) fn report_guard(&mut self, node: NodeId, name: &str, unit: &str) {
         if self.profile.guarded {
-            let lease = self.machines.get(&node).and_then(|machine| machine.leases.get(unit));
+            let lease = self.machines.get(&node).and_then(|machine| machine.guard.leases.get(unit));
             let lease_ms = lease.map(|lease| lease.length / MS);
             let lag = self.rng.range(100, 50 * MS);
             self.push(node, 2, lag, Event::Guarded { name: name.to_owned(), lease_ms });
@@ -91,7 +91,7 @@ impl World {
 
     pub(super) fn end_leases(&mut self, node: NodeId) {
         if let Some(machine) = self.machines.get_mut(&node) {
-            machine.leases.values_mut().for_each(|lease| lease.is_renewed = false);
+            machine.guard.leases.values_mut().for_each(|lease| lease.is_renewed = false);
         }
     }
 
@@ -99,10 +99,10 @@ impl World {
         let now = self.now;
         let due = self.profile.renewal + LATEST_RENEWAL;
         let Some(machine) = self.machines.get_mut(&node) else { return };
-        let is_late = now > machine.leases_renewed + due;
-        machine.leases_renewed = now;
+        let is_late = now > machine.guard.renewed + due;
+        machine.guard.renewed = now;
         let mut renewed = Vec::new();
-        for (unit, lease) in &mut machine.leases {
+        for (unit, lease) in &mut machine.guard.leases {
             let is_valid = lease.end > now && !is_late;
             if is_valid && lease.is_renewed {
                 lease.end = now + lease.length;
@@ -121,7 +121,7 @@ impl World {
     pub(super) fn renew_for_dead_daemon(&mut self, node: NodeId) {
         let quorate = self.net.is_up(node) && self.net.votes(node).0;
         let Some(machine) = self.machines.get(&node) else { return };
-        if !machine.powered || machine.daemon.is_some() || machine.leases.is_empty() {
+        if !machine.powered || machine.daemon.is_some() || machine.guard.leases.is_empty() {
             return;
         }
         if machine.frozen {
@@ -137,7 +137,7 @@ impl World {
     /// All processes continue after a freeze, the guard first.
     pub(super) fn guard_continues(&mut self, node: NodeId) {
         let units =
-            self.machines.get(&node).map(|machine| machine.leases.keys().cloned().collect::<Vec<_>>());
+            self.machines.get(&node).map(|machine| machine.guard.leases.keys().cloned().collect::<Vec<_>>());
         for unit in units.unwrap_or_default() {
             self.after(0, Scheduled::LeaseOver(node, unit));
         }
@@ -148,7 +148,7 @@ impl World {
         let back = self.now + self.rng.millis(1, 20);
         self.log(|| format!("-- node {node}'s guard is killed"));
         if let Some(machine) = self.machines.get_mut(&node) {
-            machine.guard_back = back;
+            machine.guard.back = back;
         }
     }
 
@@ -156,8 +156,8 @@ impl World {
     pub(super) fn lease_over(&mut self, node: NodeId, unit: String) {
         let now = self.now;
         let Some(machine) = self.machines.get(&node).filter(|machine| machine.powered) else { return };
-        let Some(lease) = machine.leases.get(&unit).copied() else { return };
-        let next = lease.end.max(machine.guard_back);
+        let Some(lease) = machine.guard.leases.get(&unit).copied() else { return };
+        let next = lease.end.max(machine.guard.back);
         if machine.frozen {
             return;
         }
@@ -173,10 +173,10 @@ impl World {
     pub(super) fn ended_by_guard(&mut self, node: NodeId, unit: &str) {
         let now = self.now;
         let Some(machine) = self.machines.get_mut(&node).filter(|machine| !machine.frozen) else { return };
-        if machine.leases.get(unit).is_none_or(|lease| lease.end > now) {
+        if machine.guard.leases.get(unit).is_none_or(|lease| lease.end > now) {
             return;
         }
-        machine.leases.remove(unit);
+        machine.guard.leases.remove(unit);
         machine.stuck.remove(unit);
         if machine.units.remove(unit) {
             machine.died.insert(unit.to_owned(), now);

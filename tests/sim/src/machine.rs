@@ -24,6 +24,26 @@ pub struct Address {
 /// Longer than any unit takes to stop.
 pub const STOPS: u64 = 2500 * MS;
 
+/// The watchdog of a node.
+#[derive(Debug, Default)]
+pub struct Watchdog {
+    /// When it last got a sign of life, if it runs.
+    pub fed: Option<u64>,
+    /// The last sign of life, also if it no longer runs.
+    pub last_fed: u64,
+}
+
+/// The guard of a node.
+#[derive(Debug, Default)]
+pub struct Guard {
+    /// The leases, by unit.
+    pub leases: BTreeMap<String, Lease>,
+    /// When the daemon last renewed them, or tried to.
+    pub renewed: u64,
+    /// Until when the guard does not run.
+    pub back: u64,
+}
+
 /// A node.
 #[derive(Debug)]
 pub struct Machine {
@@ -50,20 +70,14 @@ pub struct Machine {
     /// Addresses and units that it took since it was switched on and did not release in order. Kept until it is
     /// switched on again or was seen off.
     pub had: BTreeSet<String>,
-    /// When its watchdog last got a sign of life, if it runs.
-    pub fed: Option<u64>,
-    /// The last sign of life, also of a watchdog that no longer runs.
-    pub last_fed: u64,
+    /// Its watchdog.
+    pub watchdog: Watchdog,
     /// What it held when it lost power.
     pub held_at_power_loss: BTreeSet<String>,
     /// Units that did not stop when told to.
     pub stuck: BTreeSet<String>,
-    /// The leases of its units.
-    pub leases: BTreeMap<String, Lease>,
-    /// When they were renewed last, or tried to.
-    pub leases_renewed: u64,
-    /// Until when its guard does not run.
-    pub guard_back: u64,
+    /// Its guard.
+    pub guard: Guard,
     /// It runs a version without a guard.
     pub is_old: bool,
     /// When it lost power last.
@@ -165,12 +179,9 @@ impl Machine {
             foreign: BTreeSet::new(),
             stuck: BTreeSet::new(),
             had: BTreeSet::new(),
-            fed: None,
-            last_fed: 0,
+            watchdog: Watchdog::default(),
             held_at_power_loss: BTreeSet::new(),
-            leases: BTreeMap::new(),
-            leases_renewed: 0,
-            guard_back: 0,
+            guard: Guard::default(),
             is_old: false,
             lost_power: 0,
             died: BTreeMap::new(),
@@ -194,7 +205,7 @@ impl Machine {
     #[must_use]
     pub fn is_harmless_by(&self, timeout: u64, thing: &str, now: u64) -> bool {
         if !self.powered {
-            return !self.held_at_power_loss.contains(thing) || now >= self.last_fed + timeout;
+            return !self.held_at_power_loss.contains(thing) || now >= self.watchdog.last_fed + timeout;
         }
         let address = thing.parse().ok().is_some_and(|ip: IpAddr| self.answers(ip, now).is_some());
         !address && !self.units.contains(thing)

@@ -18,7 +18,7 @@ impl World {
         machine.starting = false;
         machine.held_at_power_loss = std::mem::take(&mut machine.units);
         machine.lost_power = self.now;
-        machine.leases.clear();
+        machine.guard.leases.clear();
         for (ip, address) in std::mem::take(&mut machine.addresses) {
             if address.expiry > self.now {
                 machine.held_at_power_loss.insert(ip.to_string());
@@ -26,7 +26,7 @@ impl World {
             self.observer.removed(ip, node, self.now);
         }
         machine.foreign.clear();
-        machine.fed = None;
+        machine.watchdog.fed = None;
         self.log(|| format!("-- node {node} loses power"));
         self.end_process(node);
         self.device_stop(node, false);

@@ -93,7 +93,7 @@ impl World {
     pub(super) fn over(&mut self, node: NodeId) {
         self.check_left(node);
         if let Some(machine) = self.machines.get_mut(&node) {
-            machine.fed = None;
+            machine.watchdog.fed = None;
         }
         let removed = self.daemon(node).is_some_and(|daemon| daemon.core.is_removed());
         self.end_process(node);

@@ -195,7 +195,7 @@ impl World {
         let Some(machine) = self.machines.get_mut(&node) else { return };
         machine.stuck.remove(unit);
         machine.units.remove(unit);
-        machine.leases.remove(unit);
+        machine.guard.leases.remove(unit);
         machine.foreign.remove(unit);
         if let Some(daemon) = &mut machine.daemon {
             daemon.stopping_units.remove(name);
@@ -222,7 +222,7 @@ impl World {
     pub(super) fn unit_gone(&mut self, node: NodeId, unit: &str) {
         let Some(machine) = self.machines.get_mut(&node) else { return };
         if machine.daemon.is_none() && machine.units.remove(unit) {
-            machine.leases.remove(unit);
+            machine.guard.leases.remove(unit);
             self.log(|| format!("node {node} no longer runs {unit}: its daemon is dead"));
         }
     }

@@ -15,9 +15,10 @@ impl World {
         let Some(machine) = self.machines.get_mut(&node) else { return };
         let Some(daemon) = &mut machine.daemon else { return };
         let armed = std::mem::replace(&mut daemon.armed, true);
-        let due = machine.fed.is_none_or(|fed| now - fed >= FEED_INTERVAL) && daemon.core.is_trustworthy();
+        let due =
+            machine.watchdog.fed.is_none_or(|fed| now - fed >= FEED_INTERVAL) && daemon.core.is_trustworthy();
         if !armed || due {
-            (machine.fed, machine.last_fed) = (Some(now), now);
+            (machine.watchdog.fed, machine.watchdog.last_fed) = (Some(now), now);
             self.after(timeout, Scheduled::WatchdogReset(node, now));
         }
         if !armed {
@@ -27,7 +28,7 @@ impl World {
 
     /// No sign of life since then: the machine is reset.
     pub(super) fn reset_by_watchdog(&mut self, node: NodeId, fed: u64) {
-        if self.machines.get(&node).is_none_or(|machine| machine.fed != Some(fed)) {
+        if self.machines.get(&node).is_none_or(|machine| machine.watchdog.fed != Some(fed)) {
             return;
         }
         self.log(|| format!("-- the watchdog resets node {node}"));

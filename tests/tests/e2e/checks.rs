@@ -87,46 +87,7 @@ fn checks_of_every_kind_judge_real_servers_and_say_what_is_wrong() {
         node.write_file("/etc/sfha/own.pem", servers.tls.authority()).unwrap();
         node.write_file("/etc/sfha/foreign.pem", &other).unwrap();
     }
-    let ip = servers.ip;
-    let plain = format!("http://{ip}:{PLAIN}");
-    let tls = format!("https://{ip}:{TLS}/api2/json/version");
-    // Name, what is asked, and what is wrong with it.
-    let wanted: [(&str, String, Option<&str>); 18] = [
-        ("page", format!("type: http, url: '{plain}/'"), None),
-        ("gone", format!("type: http, url: '{plain}/404'"), Some("status-404")),
-        ("teapot", format!("type: http, url: '{plain}/418', status: 418"), None),
-        ("not-teapot", format!("type: http, url: '{plain}/', status: 418"), Some("status-200")),
-        ("body", format!("type: http, url: '{plain}/', body: 'is well'"), None),
-        ("no-body", format!("type: http, url: '{plain}/', body: 'is ill'"), Some("body")),
-        // The stand-in for Proxmox lets nobody in without a token: an answer all the same.
-        ("own-ca", format!("type: http, url: '{tls}', status: 401, ca_file: /etc/sfha/own.pem"), None),
-        (
-            "foreign-ca",
-            format!("type: http, url: '{tls}', status: 401, ca_file: /etc/sfha/foreign.pem"),
-            Some("certificate"),
-        ),
-        ("system-ca", format!("type: http, url: '{tls}', status: 401"), Some("certificate")),
-        ("no-ca", format!("type: http, url: '{tls}', ca_file: /etc/sfha/none.pem"), Some("ca-file")),
-        ("tcp", format!("type: tcp, target: '{ip}:{PLAIN}'"), None),
-        ("closed", format!("type: tcp, target: '{ip}:9'"), Some("refused")),
-        ("program", "type: program, command: [/usr/bin/test, -d, /etc]".to_owned(), None),
-        // D-Bus runs as another user.
-        ("other-user", "type: program, command: [/usr/bin/killall, '-0', dbus-daemon]".to_owned(), None),
-        (
-            "as-user",
-            "type: program, user: nobody, command: [/bin/sh, -c, 'test \"$(id -un) $(id -gn)\" = \"nobody nogroup\"']"
-                .to_owned(),
-            None,
-        ),
-        ("no-user", "type: program, user: nowhere, command: [/bin/true]".to_owned(), Some("user")),
-        (
-            "ordinary",
-            "type: program, command: [/bin/sh, -c, 'test \"$(nice) $(cat /proc/self/oom_score_adj)\" = \"0 0\"']"
-                .to_owned(),
-            None,
-        ),
-        ("slow-program", "type: program, command: [/bin/sleep, '4711']".to_owned(), Some("timed-out")),
-    ];
+    let wanted = checks_of_every_kind(servers.ip);
     let mut text = String::from("health_checks:\n");
     for (name, what, _) in &wanted {
         writeln!(
@@ -173,6 +134,48 @@ fn checks_of_every_kind_judge_real_servers_and_say_what_is_wrong() {
     })
     .unwrap();
     cluster.check_journals(&cluster.all()).unwrap();
+}
+
+/// Name, what is asked of the servers at that address, and what is wrong with it.
+fn checks_of_every_kind(ip: impl std::fmt::Display) -> [(&'static str, String, Option<&'static str>); 18] {
+    let plain = format!("http://{ip}:{PLAIN}");
+    let tls = format!("https://{ip}:{TLS}/api2/json/version");
+    [
+        ("page", format!("type: http, url: '{plain}/'"), None),
+        ("gone", format!("type: http, url: '{plain}/404'"), Some("status-404")),
+        ("teapot", format!("type: http, url: '{plain}/418', status: 418"), None),
+        ("not-teapot", format!("type: http, url: '{plain}/', status: 418"), Some("status-200")),
+        ("body", format!("type: http, url: '{plain}/', body: 'is well'"), None),
+        ("no-body", format!("type: http, url: '{plain}/', body: 'is ill'"), Some("body")),
+        // The stand-in for Proxmox lets nobody in without a token: an answer all the same.
+        ("own-ca", format!("type: http, url: '{tls}', status: 401, ca_file: /etc/sfha/own.pem"), None),
+        (
+            "foreign-ca",
+            format!("type: http, url: '{tls}', status: 401, ca_file: /etc/sfha/foreign.pem"),
+            Some("certificate"),
+        ),
+        ("system-ca", format!("type: http, url: '{tls}', status: 401"), Some("certificate")),
+        ("no-ca", format!("type: http, url: '{tls}', ca_file: /etc/sfha/none.pem"), Some("ca-file")),
+        ("tcp", format!("type: tcp, target: '{ip}:{PLAIN}'"), None),
+        ("closed", format!("type: tcp, target: '{ip}:9'"), Some("refused")),
+        ("program", "type: program, command: [/usr/bin/test, -d, /etc]".to_owned(), None),
+        // D-Bus runs as another user.
+        ("other-user", "type: program, command: [/usr/bin/killall, '-0', dbus-daemon]".to_owned(), None),
+        (
+            "as-user",
+            "type: program, user: nobody, command: [/bin/sh, -c, 'test \"$(id -un) $(id -gn)\" = \"nobody nogroup\"']"
+                .to_owned(),
+            None,
+        ),
+        ("no-user", "type: program, user: nowhere, command: [/bin/true]".to_owned(), Some("user")),
+        (
+            "ordinary",
+            "type: program, command: [/bin/sh, -c, 'test \"$(nice) $(cat /proc/self/oom_score_adj)\" = \"0 0\"']"
+                .to_owned(),
+            None,
+        ),
+        ("slow-program", "type: program, command: [/bin/sleep, '4711']".to_owned(), Some("timed-out")),
+    ]
 }
 
 impl Servers {

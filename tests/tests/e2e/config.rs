@@ -87,6 +87,11 @@ impl<'a> Overheard<'a> {
     }
 }
 
+fn append(cluster: &Cluster, node: usize, text: &str) {
+    let old = cluster.node(node).read_file(CONFIG).unwrap();
+    cluster.node(node).write_file(CONFIG, &format!("{old}{text}")).unwrap();
+}
+
 fn names(reloaded: &Reloaded) -> Vec<&str> {
     reloaded.changes.iter().map(|change| change.name.as_str()).collect()
 }
@@ -94,13 +99,9 @@ fn names(reloaded: &Reloaded) -> Vec<&str> {
 #[test]
 fn what_is_edited_on_one_node_is_on_all_and_no_edit_is_lost() {
     let cluster = Cluster::formed("config", 3).unwrap();
-    let append = |node: usize, text: &str| {
-        let old = cluster.node(node).read_file(CONFIG).unwrap();
-        cluster.node(node).write_file(CONFIG, &format!("{old}{text}")).unwrap();
-    };
 
     // What a command adds comes into every file, beside what people wrote there.
-    append(1, "\n# node2's own remark\n");
+    append(&cluster, 1, "\n# node2's own remark\n");
     cluster.vip_add(0, "web", VIP).unwrap();
     for node in cluster.all() {
         file_of(&cluster, node, "the VIP in the file", |text| text.contains("name: web"));
@@ -113,7 +114,7 @@ fn what_is_edited_on_one_node_is_on_all_and_no_edit_is_lost() {
     // An edit by hand: shown, then done, on all nodes.
     let edit = "  - name: second   # by hand\n    ip: 10.77.0.150/24\n    prefer: [node2, node1]\n\
                 health_checks:\n  - {name: ssh, target: '127.0.0.1:22', interval: 7s}\n";
-    append(1, edit);
+    append(&cluster, 1, edit);
     let before = revision(&cluster, 0);
     let shown: Reloaded = cluster.ask(1, &["reload", "--dry-run"]).unwrap();
     assert_eq!((names(&shown), shown.dry_run), (vec!["second", "ssh"], true));
@@ -151,34 +152,10 @@ fn what_is_edited_on_one_node_is_on_all_and_no_edit_is_lost() {
     let done: Reloaded = cluster.ask(2, &["reload"]).unwrap();
     assert_eq!((names(&done), done.changes[0].kind.as_str()), (vec!["node3"], "priority"));
 
-    // A fault changes nothing, is told whole, and keeps nobody from anything.
-    let sound = cluster.node(1).read_file(CONFIG).unwrap();
-    let faulty = format!("{}colour: blue\n", sound.replace("interval: 7s", "interval: soon"));
-    cluster.node(1).write_file(CONFIG, &faulty).unwrap();
-    let before = revision(&cluster, 0);
-    let refused = cluster.sfha(1, &["reload", "--json"]).unwrap();
-    let error: Value = serde_json::from_str(&refused.stdout).unwrap();
-    assert_eq!((refused.code, &error["error"]["code"]), (1, &Value::from("file-invalid")));
-    assert_eq!(error["error"]["details"]["findings"].as_array().unwrap().len(), 2, "{error}");
-    assert_eq!(revision(&cluster, 0), before);
-    cluster.vip_add(0, "third", "10.77.0.151").unwrap();
-    file_of(&cluster, 2, "the third", |text| text.contains("10.77.0.151"));
-    wait_until("the fault in the status", PATIENCE, || {
-        cluster.status(1).is_ok_and(|status| status.config_file == Some(FileState::Invalid))
-    })
-    .unwrap();
-    assert_eq!(cluster.node(1).read_file(CONFIG).unwrap(), faulty, "a file with a fault is left alone");
-
-    // Mended: what was added meanwhile comes in, and is not taken for something deleted here.
-    cluster.node(1).write_file(CONFIG, &sound).unwrap();
-    let mended: Reloaded = cluster.ask(1, &["reload"]).unwrap();
-    assert_eq!(mended.changes, []);
-    file_of(&cluster, 1, "what came meanwhile", |text| {
-        text.contains("10.77.0.151") && text.contains("# by hand")
-    });
+    an_invalid_file_waits_until_it_is_corrected(&cluster);
 
     // A node that was away follows when it is back, with the edit that waited on it.
-    append(2, "# waiting\n");
+    append(&cluster, 2, "# waiting\n");
     cluster.node(2).cut().unwrap();
     cluster.wait_in_step(&[0, 1], PATIENCE).unwrap();
     let _: Value = cluster.ask(0, &["--yes", "vip", "remove", "web"]).unwrap();
@@ -195,4 +172,32 @@ fn what_is_edited_on_one_node_is_on_all_and_no_edit_is_lost() {
     })
     .unwrap();
     cluster.check_journals(&cluster.all()).unwrap();
+}
+
+fn an_invalid_file_waits_until_it_is_corrected(cluster: &Cluster) {
+    // It changes nothing, all its errors are reported, and other nodes go on.
+    let sound = cluster.node(1).read_file(CONFIG).unwrap();
+    let faulty = format!("{}colour: blue\n", sound.replace("interval: 7s", "interval: soon"));
+    cluster.node(1).write_file(CONFIG, &faulty).unwrap();
+    let before = revision(cluster, 0);
+    let refused = cluster.sfha(1, &["reload", "--json"]).unwrap();
+    let error: Value = serde_json::from_str(&refused.stdout).unwrap();
+    assert_eq!((refused.code, &error["error"]["code"]), (1, &Value::from("file-invalid")));
+    assert_eq!(error["error"]["details"]["findings"].as_array().unwrap().len(), 2, "{error}");
+    assert_eq!(revision(cluster, 0), before);
+    cluster.vip_add(0, "third", "10.77.0.151").unwrap();
+    file_of(cluster, 2, "the third", |text| text.contains("10.77.0.151"));
+    wait_until("the fault in the status", PATIENCE, || {
+        cluster.status(1).is_ok_and(|status| status.config_file == Some(FileState::Invalid))
+    })
+    .unwrap();
+    assert_eq!(cluster.node(1).read_file(CONFIG).unwrap(), faulty, "a file with a fault is left alone");
+
+    // Mended: what was added meanwhile comes in, and is not taken for something deleted here.
+    cluster.node(1).write_file(CONFIG, &sound).unwrap();
+    let mended: Reloaded = cluster.ask(1, &["reload"]).unwrap();
+    assert_eq!(mended.changes, []);
+    file_of(cluster, 1, "what came meanwhile", |text| {
+        text.contains("10.77.0.151") && text.contains("# by hand")
+    });
 }

@@ -121,15 +121,16 @@ fn hostile_neighbours_cost_nobody_anything() {
             attacker.node.read_file(&attacker.log)
         );
     }
-    // What they did is no more than a few lines in the log.
-    for node in members {
-        let log = cluster.node(node).journal(&["-u", "sfha.service", "-o", "cat"]).unwrap();
-        let lines = log.lines().filter(|line| line.contains("group message dropped")).count();
-        assert!((1..=4).contains(&lines), "{lines} lines about the group");
-    }
+    members.iter().for_each(|node| logged_only_a_few_lines(cluster.node(*node)));
     drop(all);
     watched.never_two_holders();
     watched.finish().0.down().unwrap();
+}
+
+fn logged_only_a_few_lines(node: &Node) {
+    let log = node.journal(&["-u", "sfha.service", "-o", "cat"]).unwrap();
+    let lines = log.lines().filter(|line| line.contains("group message dropped")).count();
+    assert!((1..=4).contains(&lines), "{lines} lines about the group");
 }
 
 /// Whether it is a stranger, or a daemon that died at the wrong moment and is still on Corosync's list.

@@ -103,55 +103,66 @@ fn a_power_cut_is_told_with_all_it_caused_and_survives_the_death_of_the_daemon()
         assert_eq!(kinds, wanted);
     }
 
-    // Each node was told what it was when the hook was configured, and what has changed since.
-    let role = |state: &str| format!("INSTANCE {WEB} {state}: ");
-    for node in &others {
-        let told = || cluster.node(*node).sh("cat /run/sfha/roles").unwrap_or_default();
-        let last = if *node == second { "MASTER" } else { "BACKUP" };
-        let is_told = || told().lines().last().is_some_and(|line| line.starts_with(&role(last)));
-        wait_until("the node's role", PATIENCE, is_told).unwrap();
-        assert!(told().starts_with(&role("BACKUP")), "{}", told());
-        assert!(told().lines().all(|line| line.contains(&cluster.node(*node).name())), "{}", told());
-    }
+    hooks_know_each_role(cluster, &others, second);
 
-    let ask = "exec 3<>/dev/tcp/127.0.0.1/9777; printf 'GET /metrics HTTP/1.1\\r\\n\\r\\n' >&3; cat <&3";
-    let metrics = cluster.node(second).exec_ok(&["bash", "-c", ask]).unwrap();
-    let of = format!("cluster=\"{CLUSTER}\"");
-    for sample in [
-        format!("sfha_quorate{{{of}}} 1"),
-        format!("sfha_vip_holder{{vip=\"{WEB}\",node=\"{}\",{of}}} 1", cluster.node(second).name()),
-        format!("sfha_node_online{{node=\"{}\",{of}}} 0", cluster.node(first).name()),
-        format!("sfha_events_total{{kind=\"vip-moved\",{of}}} 1"),
-        format!("sfha_failover_duration_seconds_count{{reason=\"loss\",{of}}} 1"),
-        format!("sfha_hook_calls_total{{hook=\"tell\",outcome=\"done\",{of}}} 1"),
-    ] {
-        assert!(metrics.lines().any(|line| line == sample), "no {sample} in\n{metrics}");
-    }
+    metrics_count_the_move(cluster, first, second);
 
-    // A daemon that is killed has lost nothing, and whoever follows it goes on.
-    let third = *others.iter().find(|node| **node != second).unwrap();
-    let before = history(cluster, third);
-    cluster.signal(third, "sfha.service", UnixSignal::SIGKILL).unwrap();
-    let restarted = || {
-        let done = cluster.sfha(third, &["history", "--json"]).ok()?;
-        let history: History = serde_json::from_str(&done.stdout).ok()?;
-        let last = history.events.iter().rev().find(|event| event.kind == EventKind::DaemonStarted)?;
-        (last.id > before.last()?.id).then_some(history.events)
-    };
-    wait_until("the daemon is back", PATIENCE, || restarted().is_some()).unwrap();
-    let after = history(cluster, third);
-    assert_eq!(after[..before.len()], before, "nothing of it is gone");
-    let followed = || events_in(&cluster.node(third).sh("cat /run/followed").unwrap());
-    let started = after.iter().rev().find(|event| event.kind == EventKind::DaemonStarted).unwrap();
-    wait_until("it is followed again", PATIENCE, || followed().contains(started)).unwrap();
-    let ids: Vec<u64> = followed().iter().map(|event| event.id).collect();
-    assert!(ids.windows(2).all(|pair| pair[0] < pair[1]), "{ids:?}");
+    history_survives_a_killed_daemon(cluster, *others.iter().find(|node| **node != second).unwrap());
 
     let journal = cluster.node(second).journal(&["-o", "json", "SFHA_EVENT=vip-moved"]).unwrap();
     let line: Value = serde_json::from_str(journal.lines().next().unwrap()).unwrap();
     assert_eq!(line["SFHA_RESOURCE"], WEB);
     assert_eq!(line["MESSAGE_ID"], sfha_daemon::engine::history::MESSAGE_ID);
     cluster.check_journals(&others).unwrap();
+}
+
+/// Each node was told its role when the hook was configured, and each change since.
+fn hooks_know_each_role(cluster: &Cluster, nodes: &[usize], holder: usize) {
+    let role = |state: &str| format!("INSTANCE {WEB} {state}: ");
+    for node in nodes {
+        let told = || cluster.node(*node).sh("cat /run/sfha/roles").unwrap_or_default();
+        let last = if *node == holder { "MASTER" } else { "BACKUP" };
+        let is_told = || told().lines().last().is_some_and(|line| line.starts_with(&role(last)));
+        wait_until("the node's role", PATIENCE, is_told).unwrap();
+        assert!(told().starts_with(&role("BACKUP")), "{}", told());
+        assert!(told().lines().all(|line| line.contains(&cluster.node(*node).name())), "{}", told());
+    }
+}
+
+fn metrics_count_the_move(cluster: &Cluster, from: usize, to: usize) {
+    let ask = "exec 3<>/dev/tcp/127.0.0.1/9777; printf 'GET /metrics HTTP/1.1\\r\\n\\r\\n' >&3; cat <&3";
+    let metrics = cluster.node(to).exec_ok(&["bash", "-c", ask]).unwrap();
+    let of = format!("cluster=\"{CLUSTER}\"");
+    for sample in [
+        format!("sfha_quorate{{{of}}} 1"),
+        format!("sfha_vip_holder{{vip=\"{WEB}\",node=\"{}\",{of}}} 1", cluster.node(to).name()),
+        format!("sfha_node_online{{node=\"{}\",{of}}} 0", cluster.node(from).name()),
+        format!("sfha_events_total{{kind=\"vip-moved\",{of}}} 1"),
+        format!("sfha_failover_duration_seconds_count{{reason=\"loss\",{of}}} 1"),
+        format!("sfha_hook_calls_total{{hook=\"tell\",outcome=\"done\",{of}}} 1"),
+    ] {
+        assert!(metrics.lines().any(|line| line == sample), "no {sample} in\n{metrics}");
+    }
+}
+
+/// `sfha events` follows it through the restart.
+fn history_survives_a_killed_daemon(cluster: &Cluster, node: usize) {
+    let before = history(cluster, node);
+    cluster.signal(node, "sfha.service", UnixSignal::SIGKILL).unwrap();
+    let restarted = || {
+        let done = cluster.sfha(node, &["history", "--json"]).ok()?;
+        let history: History = serde_json::from_str(&done.stdout).ok()?;
+        let last = history.events.iter().rev().find(|event| event.kind == EventKind::DaemonStarted)?;
+        (last.id > before.last()?.id).then_some(history.events)
+    };
+    wait_until("the daemon is back", PATIENCE, || restarted().is_some()).unwrap();
+    let after = history(cluster, node);
+    assert_eq!(after[..before.len()], before, "nothing of it is gone");
+    let followed = || events_in(&cluster.node(node).sh("cat /run/followed").unwrap());
+    let started = after.iter().rev().find(|event| event.kind == EventKind::DaemonStarted).unwrap();
+    wait_until("it is followed again", PATIENCE, || followed().contains(started)).unwrap();
+    let ids: Vec<u64> = followed().iter().map(|event| event.id).collect();
+    assert!(ids.windows(2).all(|pair| pair[0] < pair[1]), "{ids:?}");
 }
 
 /// Has `alice`, who has logged in and become root, run a command. This replaces a login that the tests inherit.

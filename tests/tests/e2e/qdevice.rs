@@ -120,6 +120,29 @@ fn with_a_quorum_device_one_of_two_nodes_goes_on_and_only_one() {
     cluster.wait_in_step(&[0, 1], PATIENCE).unwrap();
     wait_voted(cluster, &[0, 1]);
 
+    one_node_serves_only_with_the_device(&watched);
+
+    // Taken out of the file, it is gone from Corosync and its program has ended.
+    let text = cluster.node(1).read_file(path).unwrap();
+    cluster.node(1).write_file(path, &text.replace(&section[1..], "")).unwrap();
+    let _: Reloaded = cluster.ask(1, &["reload"]).unwrap();
+    for node in [0, 1] {
+        let without =
+            QuorumStatus { quorate: true, votes: Some(2), expected: Some(2), needed: Some(1), device: None };
+        wait_until("the votes of two nodes", PATIENCE, || votes(cluster, node).as_ref() == Some(&without))
+            .unwrap_or_else(|error| panic!("{error:#}: {:?}", votes(cluster, node)));
+        let active = ["systemctl", "is-active", "corosync-qdevice"];
+        wait_until("its program to end", PATIENCE, || {
+            cluster.node(node).exec(&active).is_ok_and(|output| output.stdout.trim() != "active")
+        })
+        .unwrap();
+    }
+    cluster.check_journals(&[0, 1]).unwrap();
+    watched.finish();
+}
+
+fn one_node_serves_only_with_the_device(watched: &Watched) {
+    let cluster = &watched.cluster;
     // Without the device two votes of three are left, and nobody notices; alone, no node goes on.
     let holder = watched.served_by_one_of(&[0, 1]);
     cluster.node(WITNESS).cut().unwrap();
@@ -146,24 +169,6 @@ fn with_a_quorum_device_one_of_two_nodes_goes_on_and_only_one() {
     cluster.boot_operational(1 - holder, PATIENCE).unwrap();
     cluster.wait_in_step(&[0, 1], PATIENCE).unwrap();
     wait_voted(cluster, &[0, 1]);
-
-    // Taken out of the file, it is gone from Corosync and its program has ended.
-    let text = cluster.node(1).read_file(path).unwrap();
-    cluster.node(1).write_file(path, &text.replace(&section[1..], "")).unwrap();
-    let _: Reloaded = cluster.ask(1, &["reload"]).unwrap();
-    for node in [0, 1] {
-        let without =
-            QuorumStatus { quorate: true, votes: Some(2), expected: Some(2), needed: Some(1), device: None };
-        wait_until("the votes of two nodes", PATIENCE, || votes(cluster, node).as_ref() == Some(&without))
-            .unwrap_or_else(|error| panic!("{error:#}: {:?}", votes(cluster, node)));
-        let active = ["systemctl", "is-active", "corosync-qdevice"];
-        wait_until("its program to end", PATIENCE, || {
-            cluster.node(node).exec(&active).is_ok_and(|output| output.stdout.trim() != "active")
-        })
-        .unwrap();
-    }
-    cluster.check_journals(&[0, 1]).unwrap();
-    watched.finish();
 }
 
 /// When the nodes logged that about corosync-qdevice last, in microseconds.

@@ -132,11 +132,7 @@ fn every_node_changes_its_key_and_nobody_notices() {
     );
     cluster.all().into_iter().for_each(|node| changed(node, &done));
 
-    // Whoever can send from a member's address is no daemon yet.
-    let forged = "exec 3<>/dev/tcp/10.100.0.2/7777 && printf 'POST /v1/rotate-key HTTP/1.1\\r\\nhost: sfha\\r\\n\
-        content-type: application/json\\r\\ncontent-length: 27\\r\\n\\r\\n{\"step\":null,\"proof\":\"abc\"}' >&3 && cat <&3";
-    let answer = cluster.node(0).exec(&["timeout", "10", "bash", "-c", forged]).unwrap().stdout;
-    assert!(answer.contains("not-permitted"), "{answer}");
+    a_forged_step_is_refused(cluster);
 
     // Step by step, with a token of that node open.
     let token = cluster.token(1).unwrap();
@@ -181,6 +177,14 @@ fn every_node_changes_its_key_and_nobody_notices() {
     cluster.check_journals(&cluster.all()).unwrap();
     let (_, _, probes) = watched.finish();
     assert_eq!(probes.nodes(), [holder]);
+}
+
+/// A member's address does not prove that the sender is its daemon.
+fn a_forged_step_is_refused(cluster: &Cluster) {
+    let forged = "exec 3<>/dev/tcp/10.100.0.2/7777 && printf 'POST /v1/rotate-key HTTP/1.1\\r\\nhost: sfha\\r\\n\
+        content-type: application/json\\r\\ncontent-length: 27\\r\\n\\r\\n{\"step\":null,\"proof\":\"abc\"}' >&3 && cat <&3";
+    let answer = cluster.node(0).exec(&["timeout", "10", "bash", "-c", forged]).unwrap().stdout;
+    assert!(answer.contains("not-permitted"), "{answer}");
 }
 
 #[test]

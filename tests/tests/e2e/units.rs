@@ -208,18 +208,7 @@ fn services_added_by_command_survive_crashes_and_can_be_cleaned_up() {
     wait_on(&cluster, "web", "lab-web", 0);
     assert_eq!(look(&cluster, 1, "web").unwrap().failures, 0);
 
-    // A oneshot unit runs once at each start and counts as active.
-    let _: Value = cluster.ask(1, &["service", "add", "once", "lab-once"]).unwrap();
-    let once = |node: usize| {
-        let holder = Some(cluster.node(node).name());
-        let runs = cluster.node(node).read_file("/root/once").unwrap_or_default();
-        let seen = look(&cluster, 2, "once");
-        runs == "once\n" && seen.is_some_and(|seen| seen.state == "active" && seen.holder == holder)
-    };
-    wait_until("the oneshot unit", PATIENCE, || once(0)).unwrap();
-    stays("once", Duration::from_secs(1), || once(0));
-    let _: Value = cluster.ask(1, &["failover", "once", "--to", "node2"]).unwrap();
-    wait_until("the oneshot unit to move", PATIENCE, || once(1)).unwrap();
+    a_oneshot_unit_runs_once_at_each_start(&cluster);
 
     // One that may not move stays down where it failed, until an operator starts it there.
     let stays_down = ["service", "add", "fork", "lab-fork", "--critical=no", "--restarts", "0"];
@@ -235,4 +224,18 @@ fn services_added_by_command_survive_crashes_and_can_be_cleaned_up() {
     let _: Value = cluster.ask(2, &["failover", "fork", "--to", "node1"]).unwrap();
     wait_on(&cluster, "fork", "lab-fork", 0);
     cluster.check_journals(&cluster.all()).unwrap();
+}
+
+fn a_oneshot_unit_runs_once_at_each_start(cluster: &Cluster) {
+    let _: Value = cluster.ask(1, &["service", "add", "once", "lab-once"]).unwrap();
+    let once = |node: usize| {
+        let holder = Some(cluster.node(node).name());
+        let runs = cluster.node(node).read_file("/root/once").unwrap_or_default();
+        let seen = look(cluster, 2, "once");
+        runs == "once\n" && seen.is_some_and(|seen| seen.state == "active" && seen.holder == holder)
+    };
+    wait_until("the oneshot unit", PATIENCE, || once(0)).unwrap();
+    stays("once", Duration::from_secs(1), || once(0));
+    let _: Value = cluster.ask(1, &["failover", "once", "--to", "node2"]).unwrap();
+    wait_until("the oneshot unit to move", PATIENCE, || once(1)).unwrap();
 }

@@ -48,10 +48,9 @@ fn fails(state: &mut ClusterState, ledger: &mut Ledger, nodes: &[NodeId]) {
 type Setup = fn(&mut ClusterState, &mut Ledger);
 type Case<'a> = (&'a str, Setup, &'a [NodeId], NodeId, [NodeId; 4]);
 
-/// What is special, the candidates, the leader, where `v`, `w`, `s` and `t` belong (0: nowhere).
 #[test]
 fn everything_belongs_somewhere() {
-    let cases: [Case<'_>; 21] = [
+    check(&[
         ("lowest id", |_, _| {}, &[2, 3, 4], 2, [2; 4]),
         ("nobody", |_, _| {}, &[], 0, [0; 4]),
         ("priority first", |s, _| s.nodes.get_mut(&3).unwrap().priority = 101, &[1, 2, 3], 3, [3; 4]),
@@ -97,6 +96,12 @@ fn everything_belongs_somewhere() {
         ),
         ("unable", |_, l| unable(l, "s", &[1, 2]), &[1, 2, 3], 1, [1, 1, 3, 1]),
         ("unable anywhere", |_, l| unable(l, "s", &[1, 2]), &[1, 2], 1, [1, 1, 0, 1]),
+    ]);
+}
+
+#[test]
+fn groups_stay_together_and_failing_nodes_come_last() {
+    check(&[
         (
             "a group goes where its head goes",
             |s, l| {
@@ -162,8 +167,12 @@ fn everything_belongs_somewhere() {
             1,
             [2, 1, 1, 1],
         ),
-    ];
-    for (case, setup, candidates, leader, expected) in cases {
+    ]);
+}
+
+/// What is special, the candidates, the leader, where `v`, `w`, `s` and `t` belong (0: nowhere).
+fn check(cases: &[Case<'_>]) {
+    for &(case, setup, candidates, leader, expected) in cases {
         let (mut state, mut ledger) = (cluster(), Ledger::default());
         setup(&mut state, &mut ledger);
         let ranks = Ranks::of(&state, &ledger, &candidates.iter().copied().collect());

@@ -24,17 +24,21 @@ fn seen(lab: &Lab, vip: &str) -> (VipState, Option<String>, Option<String>) {
 #[test]
 fn an_address_is_asked_for_before_it_is_taken_the_first_time_and_not_when_it_moves() {
     let mut lab = Lab::new(3);
-    assert_eq!(lab.probed, ["a", "b"]);
+    assert_eq!(lab.vips.probed, ["a", "b"]);
     lab.tell(1, Event::Move { request: 1, names: BTreeSet::new(), to: Some(2) });
     lab.settle();
     lab.form(&[1, 3]);
     lab.pass(1000);
-    assert_eq!((lab.holders("a").contains(&1), lab.probed.len()), (true, 2), "neither moved nor taken over");
+    assert_eq!(
+        (lab.holders("a").contains(&1), lab.vips.probed.len()),
+        (true, 2),
+        "neither moved nor taken over"
+    );
 
     // Another address under the same name is another matter.
     lab.propose(1, 2, Command::RemoveVip { name: "b".into() });
     lab.propose(1, 3, add_vip("b", 177));
-    assert_eq!(lab.probed, ["a", "b", "b"]);
+    assert_eq!(lab.vips.probed, ["a", "b", "b"]);
 }
 
 #[test]
@@ -42,47 +46,47 @@ fn whoever_takes_over_from_a_lost_node_is_told_for_how_long_its_kernel_may_answe
     let mut lab = Lab::new(3);
     lab.tell(1, Event::Move { request: 1, names: BTreeSet::new(), to: Some(2) });
     lab.settle();
-    assert_eq!(lab.lingering, [], "nobody was lost");
+    assert_eq!(lab.vips.lingering, [], "nobody was lost");
     lab.form(&[1, 3]);
     lab.pass(NODE_LOST);
-    assert_eq!(lab.lingering, ["a", "b"].map(|name| (name.to_owned(), LEASE_LEFT)));
+    assert_eq!(lab.vips.lingering, ["a", "b"].map(|name| (name.to_owned(), LEASE_LEFT)));
     lab.pass(LEASE_LEFT);
     lab.tell(1, Event::Move { request: 2, names: BTreeSet::new(), to: Some(3) });
     lab.settle();
     assert!(lab.holders("a").contains(&3));
-    assert_eq!(lab.lingering.len(), 2, "its kernel has nothing any more");
+    assert_eq!(lab.vips.lingering.len(), 2, "its kernel has nothing any more");
     lab.form(&[1, 2, 3]);
     lab.pass(1000);
     lab.kill(1);
     lab.tell(3, Event::Move { request: 3, names: BTreeSet::new(), to: Some(2) });
     lab.settle();
     assert!(lab.holders("a").contains(&2));
-    assert_eq!(lab.lingering.len(), 2, "of a daemon that ends, time tells");
+    assert_eq!(lab.vips.lingering.len(), 2, "of a daemon that ends, time tells");
 }
 
 #[test]
 fn whoever_will_take_a_vip_on_is_told_before_it_may() {
     let mut lab = Lab::new(3);
     let both = |node: NodeId, lost: bool| ["a", "b"].map(|name| (node, name.to_owned(), lost));
-    assert_eq!(lab.expected, [], "what nobody has is taken at once");
+    assert_eq!(lab.vips.expected, [], "what nobody has is taken at once");
     lab.slow.insert((1, Slow::Release));
     lab.tell(1, Event::Move { request: 1, names: BTreeSet::new(), to: Some(2) });
     lab.settle();
-    assert_eq!(std::mem::take(&mut lab.expected), both(2, false), "it is not released yet");
+    assert_eq!(std::mem::take(&mut lab.vips.expected), both(2, false), "it is not released yet");
     lab.finish(Slow::Release, Ok(()));
     assert!(lab.holders("a").contains(&2));
 
     lab.hold_messages = true;
     lab.form(&[1, 3]);
     assert_eq!(
-        std::mem::take(&mut lab.expected),
+        std::mem::take(&mut lab.vips.expected),
         both(1, true),
         "no round has begun, and the one cut off expects nothing"
     );
     lab.hold_messages = false;
     lab.pass(NODE_LOST);
     assert!(lab.holders("a").contains(&1));
-    assert_eq!(lab.expected, []);
+    assert_eq!(lab.vips.expected, []);
 }
 
 #[test]
@@ -99,9 +103,9 @@ fn an_address_that_somebody_else_has_is_not_taken_and_tried_again() {
         lab.settle();
     }
     assert_eq!(seen(&lab, "c"), (VipState::Conflict, None, Some(MAC.into())));
-    let asked = lab.probed.len();
+    let asked = lab.vips.probed.len();
     lab.pass(10_100);
-    assert_eq!(lab.probed.len(), asked + 1, "asked again");
+    assert_eq!(lab.vips.probed.len(), asked + 1, "asked again");
     lab.finish(Slow::Acquire, Ok(()));
     assert_eq!(seen(&lab, "c"), (VipState::Active, Some("n1".into()), None));
 }

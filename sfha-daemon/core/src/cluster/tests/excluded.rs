@@ -12,7 +12,7 @@ fn left_out() -> (Lab, RingNotice) {
     assert_eq!(lab.holders("a"), [1]);
     lab.form(&[2, 3, 4]);
     assert_eq!(lab.holders("a"), [1], "its own Corosync says nothing");
-    let notice = lab.notices[0].3.clone();
+    let notice = lab.direct.notices[0].3.clone();
     (lab, notice)
 }
 
@@ -23,30 +23,31 @@ fn whoever_is_not_in_a_ring_with_quorum_is_told_several_times_before_anybody_tak
     lab.pass(NODE_LOST - 1);
     assert_eq!(lab.holders("a"), [1]);
     for from in [2, 3, 4] {
-        let told = lab.notices.iter().filter(|(_, by, to, said)| (*by, to.len(), said) == (from, 1, &notice));
+        let told =
+            lab.direct.notices.iter().filter(|(_, by, to, said)| (*by, to.len(), said) == (from, 1, &notice));
         assert!(told.count() >= 4, "{from}");
     }
     // As long as it is away, and no longer.
-    lab.notices.clear();
+    lab.direct.notices.clear();
     lab.pass(10_000);
-    assert!((20..80).contains(&lab.notices.len()), "{}", lab.notices.len());
+    assert!((20..80).contains(&lab.direct.notices.len()), "{}", lab.direct.notices.len());
     lab.form(&[1, 2, 3, 4]);
-    lab.notices.clear();
+    lab.direct.notices.clear();
     lab.pass(10_000);
-    assert_eq!(lab.notices, []);
+    assert_eq!(lab.direct.notices, []);
 }
 
 #[test]
 fn it_lets_go_in_the_same_turn_and_passes_it_on() {
     let (mut lab, notice) = left_out();
-    lab.notices.clear();
+    lab.direct.notices.clear();
     lab.tell(1, Event::Votes { total: 4, expected: 4, needed: 3 });
     lab.tell(1, Event::Notice { notice: notice.clone() });
     assert_eq!(lab.holders("a"), Vec::<NodeId>::new());
     assert!(!lab.nodes[&1].is_quorate());
     let quorum = lab.nodes[&1].status().quorum;
     assert_eq!((quorum.votes, quorum.needed), (Some(1), Some(3)), "its own Corosync still says 4");
-    assert_eq!(lab.notices, [], "nobody else is left out");
+    assert_eq!(lab.direct.notices, [], "nobody else is left out");
     let fewer = RingNotice {
         members: [3, 4].into(),
         ring: crate::ids::Ring { seq: notice.ring.seq + 4, ..notice.ring },
@@ -54,12 +55,12 @@ fn it_lets_go_in_the_same_turn_and_passes_it_on() {
     for _ in 0..2 {
         lab.tell(1, Event::Notice { notice: fewer.clone() });
     }
-    assert_eq!(lab.notices, [(lab.now_ms, 1, BTreeSet::from([2]), fewer.clone())], "once at a time");
+    assert_eq!(lab.direct.notices, [(lab.now_ms, 1, BTreeSet::from([2]), fewer.clone())], "once at a time");
     for _ in 0..50 {
         lab.pass(20);
         lab.tell(1, Event::Notice { notice: fewer.clone() });
     }
-    let passed_on = lab.notices.iter().filter(|(_, by, ..)| *by == 1).count();
+    let passed_on = lab.direct.notices.iter().filter(|(_, by, ..)| *by == 1).count();
     assert!((10..=20).contains(&passed_on), "{passed_on}: and not for ever");
     // The word wears off: what it had it does not take again by itself.
     lab.pass(10_000);
@@ -88,7 +89,7 @@ fn two_nodes_alone_have_quorum_each_and_say_nothing() {
     let mut lab = Lab::new(2);
     lab.form(&[2]);
     lab.pass(2000);
-    assert_eq!(lab.notices, []);
+    assert_eq!(lab.direct.notices, []);
     let notice = RingNotice { ring: crate::ids::Ring { node: 2, seq: 1000 }, members: [2].into() };
     lab.tell(1, Event::Notice { notice });
     assert!(lab.nodes[&1].is_quorate());

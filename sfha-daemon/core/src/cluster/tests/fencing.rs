@@ -177,9 +177,9 @@ fn a_node_that_is_alive_has_time_to_come_back() {
     let mut lab = self::lab(3);
     cut_off(&mut lab, 1, &[2, 3]);
     lab.pass(DELAY / 3);
-    let notice = lab.notices.last().unwrap().3.clone();
+    let notice = lab.direct.notices.last().unwrap().3.clone();
     lab.tell(1, Event::Notice { notice });
-    let (told, presence) = lab.presences.pop().unwrap();
+    let (told, presence) = lab.direct.presences.pop().unwrap();
     assert_eq!((told, presence.node), ([2, 3].into(), 1));
     lab.tell(2, Event::Present { presence });
     lab.pass(DELAY * 10);
@@ -192,7 +192,7 @@ fn a_node_that_is_alive_has_time_to_come_back() {
 fn an_answer_to_another_ring_delays_nothing() {
     let mut lab = lab(3);
     cut_off(&mut lab, 1, &[2, 3]);
-    let mut ring = lab.notices.last().unwrap().3.ring;
+    let mut ring = lab.direct.notices.last().unwrap().3.ring;
     ring.seq -= 4;
     lab.tell(2, Event::Present { presence: Presence { ring, node: 1 } });
     lab.pass(DELAY);

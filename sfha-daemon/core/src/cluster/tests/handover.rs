@@ -12,11 +12,11 @@ fn moving() -> (Lab, Vec<Handover>) {
     lab.slow.insert((1, Slow::Release));
     lab.tell(3, Event::Move { request: 1, to: Some(2), names: BTreeSet::new() });
     lab.settle();
-    assert_eq!(lab.handovers, [], "it still has them");
+    assert_eq!(lab.direct.handovers, [], "it still has them");
     lab.on.clear();
     lab.hold_messages = true;
     lab.finish(Slow::Release, Ok(()));
-    let told = std::mem::take(&mut lab.handovers);
+    let told = std::mem::take(&mut lab.direct.handovers);
     assert!(told.iter().all(|(to, _)| *to == 2), "{told:?}");
     (lab, told.into_iter().map(|(_, handover)| handover).collect())
 }
@@ -78,7 +78,7 @@ fn nobody_is_named_where_a_member_does_not_go_by_that() {
     lab.start(3);
     lab.tell(3, Event::Move { request: 1, to: Some(2), names: BTreeSet::new() });
     lab.settle();
-    assert_eq!((lab.holders("a"), &*lab.handovers), (vec![2], &[][..]));
+    assert_eq!((lab.holders("a"), &*lab.direct.handovers), (vec![2], &[][..]));
 }
 
 /// There and back again: the first word is about another time that the same node had it.
@@ -134,7 +134,7 @@ fn whoever_was_named_has_it_whatever_belongs_where_by_then() {
         // In order, this comes before the release.
         lab.tell(3, Event::Move { request: 2, to: Some(3), names: BTreeSet::new() });
         lab.finish(Slow::Release, Ok(()));
-        let told: Vec<Handover> = lab.handovers.iter().map(|(_, handover)| handover.clone()).collect();
+        let told: Vec<Handover> = lab.direct.handovers.iter().map(|(_, handover)| handover.clone()).collect();
         if early {
             hand(&mut lab, 2, &told);
         }
@@ -174,7 +174,7 @@ fn in_maintenance_nobody_is_handed_anything() {
     lab.propose(2, 1, Command::SetMaintenance { on: true, until: None });
     lab.tell(1, Event::Shutdown);
     lab.settle();
-    assert_eq!((lab.holders("a"), &*lab.handovers), (vec![], &[][..]));
+    assert_eq!((lab.holders("a"), &*lab.direct.handovers), (vec![], &[][..]));
 }
 
 /// Node 1 was cut off and has still to let go when it is back; node 2 has the VIP, and is to give it to node 3.
@@ -189,7 +189,7 @@ fn what_somebody_else_still_has_is_handed_to_nobody() {
     assert_eq!(lab.holders("a"), [1, 2]);
     lab.tell(3, Event::Move { request: 1, to: Some(3), names: BTreeSet::new() });
     lab.settle();
-    assert_eq!((lab.holders("a"), &*lab.handovers), (vec![1], &[][..]));
+    assert_eq!((lab.holders("a"), &*lab.direct.handovers), (vec![1], &[][..]));
     lab.on.clear();
     lab.finish(Slow::Release, Ok(()));
     assert_eq!(lab.holders("a"), [3]);

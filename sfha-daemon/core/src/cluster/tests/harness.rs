@@ -38,6 +38,28 @@ pub(super) enum Slow {
     Reload,
 }
 
+/// What nodes did against a second holder before they took VIPs.
+#[derive(Default)]
+pub(super) struct VipPrecautions {
+    /// VIPs that were asked for before they were taken, in order.
+    pub(super) probed: Vec<String>,
+    /// VIPs that were expected, by whom, and whether from a lost node.
+    pub(super) expected: Vec<(NodeId, String, bool)>,
+    /// VIPs that the kernel of a lost node may still have had when they were taken, and for how long.
+    pub(super) lingering: Vec<(String, u64)>,
+}
+
+/// Messages that nodes sent outside the group.
+#[derive(Default)]
+pub(super) struct DirectMessages {
+    /// What members told those that are not in their ring: when, who, whom, what.
+    pub(super) notices: Vec<(u64, NodeId, BTreeSet<NodeId>, RingNotice)>,
+    /// Answers of nodes that are not in a ring, and to whom.
+    pub(super) presences: Vec<(BTreeSet<NodeId>, Presence)>,
+    /// Handovers of VIPs to their next holders, delivered when a test says so.
+    pub(super) handovers: Vec<(NodeId, Handover)>,
+}
+
 pub(super) struct Lab {
     pub(super) nodes: BTreeMap<NodeId, Cluster>,
     pub(super) now_ms: u64,
@@ -57,12 +79,7 @@ pub(super) struct Lab {
     stops: BTreeMap<(NodeId, ActionId), String>,
     /// Everything that was done, in order: `2 acquire v`.
     pub(super) done: Vec<String>,
-    /// VIPs that were asked for before they were taken, in order.
-    pub(super) probed: Vec<String>,
-    /// VIPs that were expected, by whom, and whether from a lost node.
-    pub(super) expected: Vec<(NodeId, String, bool)>,
-    /// VIPs that the kernel of a lost node may still have had when they were taken, and for how long.
-    pub(super) lingering: Vec<(String, u64)>,
+    pub(super) vips: VipPrecautions,
     /// When nodes stopped to renew the leases of their services.
     pub(super) leases_ended: Vec<(u64, NodeId)>,
     pub(super) answers: BTreeMap<u64, Result<Answered, Failure>>,
@@ -72,12 +89,7 @@ pub(super) struct Lab {
     pub(super) disks: BTreeMap<NodeId, ClusterState>,
     /// Calls of drivers that were not answered: who called, for which node, and what for.
     pub(super) calls: Vec<(NodeId, RunId, NodeId, Call)>,
-    /// What members told those that are not in their ring: when, who, whom, what.
-    pub(super) notices: Vec<(u64, NodeId, BTreeSet<NodeId>, RingNotice)>,
-    /// Answers of nodes that are not in a ring, and to whom.
-    pub(super) presences: Vec<(BTreeSet<NodeId>, Presence)>,
-    /// What whoever let go of a VIP told the next one, which hears it when a test says so.
-    pub(super) handovers: Vec<(NodeId, Handover)>,
+    pub(super) direct: DirectMessages,
     /// Nodes that run sfha 0.1.0 from their next start on.
     pub(super) old: BTreeSet<NodeId>,
     pub(super) provider: super::carriers::Provider,
@@ -139,18 +151,14 @@ impl Lab {
             units: BTreeMap::new(),
             stops: BTreeMap::new(),
             done: Vec::new(),
-            probed: Vec::new(),
-            expected: Vec::new(),
-            lingering: Vec::new(),
+            vips: VipPrecautions::default(),
             leases_ended: Vec::new(),
             answers: BTreeMap::new(),
             deeds: Vec::new(),
             left: BTreeSet::new(),
             disks,
             calls: Vec::new(),
-            notices: Vec::new(),
-            presences: Vec::new(),
-            handovers: Vec::new(),
+            direct: DirectMessages::default(),
             old: BTreeSet::new(),
             provider: Default::default(),
             hold_messages: false,
@@ -318,13 +326,13 @@ impl Lab {
                 (Slow::Persist, action)
             }
             Action::Expect { name, lost, .. } => {
-                return self.expected.push((id, name, lost.is_some()));
+                return self.vips.expected.push((id, name, lost.is_some()));
             }
             Action::Acquire { id: action, name, probe, lost, .. } => {
-                self.probed.extend(probe.then(|| name.clone()));
+                self.vips.probed.extend(probe.then(|| name.clone()));
                 let now = self.clock(id);
                 let left = |lost: Lost| u64::try_from(lost.until.ms_from(now)).unwrap();
-                self.lingering.extend(lost.map(|lost| (name.clone(), left(lost))));
+                self.vips.lingering.extend(lost.map(|lost| (name.clone(), left(lost))));
                 self.done.push(format!("{id} acquire {name}"));
                 self.on.entry(id).or_default().insert(name);
                 (Slow::Acquire, action)
@@ -369,7 +377,7 @@ impl Lab {
                 (Slow::StopStandby, action)
             }
             Action::Notify { nodes, notice } => {
-                return self.notices.push((self.now_ms, id, nodes, notice));
+                return self.direct.notices.push((self.now_ms, id, nodes, notice));
             }
             Action::CallCarrier { id: action, name, call, .. } => {
                 return self.provider.call(id, action, name, &call);
@@ -377,9 +385,9 @@ impl Lab {
             Action::CancelCarrier { name } => return self.done.push(format!("{id} cancel {name}")),
             Action::EndLeases => return self.leases_ended.push((self.now_ms, id)),
             Action::ReportPresence { nodes, presence } => {
-                return self.presences.push((nodes, presence));
+                return self.direct.presences.push((nodes, presence));
             }
-            Action::HandOver { to, handover } => return self.handovers.push((to, handover)),
+            Action::HandOver { to, handover } => return self.direct.handovers.push((to, handover)),
             Action::Announce { name } => return self.done.push(format!("{id} announce {name}")),
             Action::ReloadCorosync { id: action } => {
                 self.done.push(format!("{id} reload"));

@@ -41,12 +41,11 @@ fn plan(state: &ClusterState, ledger: &Ledger, nodes: &BTreeSet<NodeId>) -> Plan
 type Setup = fn(&mut ClusterState, &mut Ledger);
 type Case<'a> = (&'a str, Setup, &'a [(&'a str, NodeId)], &'a [NodeId], [NodeId; 4]);
 
-/// What is special, who holds what, the candidates, where `a`, `b`, `c` and `v` belong (0: nowhere).
 #[test]
 fn resources_are_kept_apart() {
     let three: Setup = |state, _| state.constraints = vec![apart(&["a", "b", "c"])];
     let two: Setup = |state, _| state.constraints = vec![apart(&["a", "b"])];
-    let cases: [Case<'_>; 12] = [
+    check(&[
         ("one on each node", three, &[], &[1, 2, 3], [1, 2, 3, 1]),
         ("too few nodes: the last one waits", three, &[], &[1, 2], [1, 2, 0, 1]),
         ("what runs keeps its node", two, &[("b", 1)], &[1], [0, 1, 1, 1]),
@@ -82,6 +81,12 @@ fn resources_are_kept_apart() {
             &[1, 2],
             [2, 1, 1, 1],
         ),
+    ]);
+}
+
+#[test]
+fn companions_follow_and_a_loose_rule_gives_way() {
+    check(&[
         (
             "what goes with it follows",
             |state, _| {
@@ -122,8 +127,12 @@ fn resources_are_kept_apart() {
             &[1, 2],
             [1, 2, 1, 1],
         ),
-    ];
-    for (case, setup, held, candidates, expected) in cases {
+    ]);
+}
+
+/// What is special, who holds what, the candidates, where `a`, `b`, `c` and `v` belong (0: nowhere).
+fn check(cases: &[Case<'_>]) {
+    for &(case, setup, held, candidates, expected) in cases {
         let (mut state, mut ledger) = (cluster(), Ledger::default());
         setup(&mut state, &mut ledger);
         for (name, node) in held {
