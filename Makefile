@@ -29,7 +29,7 @@ demo: ## three nodes on this machine: init, join, VIP, failover
 	@./assets/dev/deb.sh demo
 	@SFHA_DEB="$${SFHA_DEB:-$$(realpath $(TARGET)/demo-deb/sfha_*.deb)}" $(TARGET)/debug/sfha-demo
 
-# Tests that need root are marked as ignored; whoever came this far is root.
+# Tests that need root are marked as ignored. The setup has checked for root, so they run.
 .PHONY: test
 test: setup ## all tests but DRBD; one: make test ARGS='-E "test(name)"'
 	@./assets/dev/clients.sh

@@ -54,7 +54,7 @@ say "lints"
 cargo clippy --workspace --all-targets --quiet -- -D warnings
 
 say "documentation"
-# Whoever reads this documentation sees what is private, too.
+# This documentation is for developers, and includes private items.
 RUSTDOCFLAGS='-D warnings -A rustdoc::private_intra_doc_links' cargo doc --workspace --no-deps --document-private-items --quiet
 
 say "all checks passed"

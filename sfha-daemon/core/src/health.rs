@@ -17,6 +17,7 @@
 
 use std::time::Duration;
 
+use crate::agreement::ledger::Verdict;
 use crate::config::resources::HealthCheck;
 use crate::time::Time;
 
@@ -25,15 +26,6 @@ const MAX_FIRST_DELAY: Duration = Duration::from_secs(1);
 
 /// Intervals vary by up to one part in this many.
 const JITTER_FRACTION: u32 = 10;
-
-/// Result of a check; the other nodes are notified when it changes.
-#[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub struct Verdict {
-    /// `None` until enough probes agree.
-    pub healthy: Option<bool>,
-    /// Code of the last failure; `None` while healthy.
-    pub error: Option<String>,
-}
 
 /// Evaluates the probes of one check on one node and schedules them.
 #[derive(Debug, Clone)]

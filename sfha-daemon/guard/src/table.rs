@@ -27,8 +27,8 @@ const PAGE: usize = 4096;
 /// The processes of the guard: either can end a service.
 pub const GUARDS: usize = 2;
 
-/// Time between two beats of a guard.
-pub const BEAT: Duration = Duration::from_millis(500);
+/// Time between two heartbeats of a guard.
+pub const HEARTBEAT_INTERVAL: Duration = Duration::from_millis(500);
 
 /// After this time without a beat, a guard counts as lost.
 const LOST: Duration = Duration::from_millis(1500);

@@ -4,7 +4,7 @@ use std::path::Path;
 use std::time::Duration;
 
 use crate::clock;
-use crate::table::{BEAT, Leased, Table};
+use crate::table::{HEARTBEAT_INTERVAL, Leased, Table};
 
 /// Time between two kills. A unit with `Restart=always` and `RestartSec=0` comes back until systemd has stopped it.
 const KILL_INTERVAL: Duration = Duration::from_millis(5);
@@ -24,7 +24,7 @@ pub fn look(table: &Table, guard: usize, stopper: &mut impl Stopper, now: Durati
     }
     stopper.stop(&over, now);
     match over.is_empty() {
-        true => table.first_end().map_or(now + BEAT, |end| end.min(now + BEAT)),
+        true => table.first_end().map_or(now + HEARTBEAT_INTERVAL, |end| end.min(now + HEARTBEAT_INTERVAL)),
         false => clock::now() + KILL_INTERVAL,
     }
 }
@@ -97,12 +97,12 @@ mod tests {
         let folder = tempfile::tempdir().unwrap();
         let table = Table::create(&folder.path().join("leases")).unwrap();
         let (start, mut asked) = (Duration::from_secs(100), Asked::default());
-        assert_eq!(look(&table, 0, &mut asked, start), start + BEAT);
+        assert_eq!(look(&table, 0, &mut asked, start), start + HEARTBEAT_INTERVAL);
         let leased = Leased { unit: "a".to_owned(), groups: vec![folder.path().join("gone")] };
-        table.grant(&leased, BEAT / 2, start, true).unwrap();
-        assert_eq!(look(&table, 0, &mut asked, start), start + BEAT / 2);
+        table.grant(&leased, HEARTBEAT_INTERVAL / 2, start, true).unwrap();
+        assert_eq!(look(&table, 0, &mut asked, start), start + HEARTBEAT_INTERVAL / 2);
         assert!(asked.0.is_empty() && table.is_guarded(start));
-        look(&table, 0, &mut asked, start + BEAT);
+        look(&table, 0, &mut asked, start + HEARTBEAT_INTERVAL);
         assert_eq!(asked.0, ["a"]);
     }
 

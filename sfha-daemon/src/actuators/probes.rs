@@ -5,8 +5,9 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
+use sfha_core::agreement::ledger::Verdict;
 use sfha_core::config::resources::{HealthCheck, Probe};
-use sfha_core::health::{Judge, Verdict, seed};
+use sfha_core::health::{Judge, seed};
 use sfha_core::{Event, NodeId, Time};
 use tokio::sync::{mpsc, watch};
 use tokio::time::Instant;

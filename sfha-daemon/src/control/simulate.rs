@@ -23,7 +23,7 @@ pub const MAX_EVENTS: usize = 36;
 pub const TIME_LIMIT: Duration = Duration::from_secs(10);
 
 /// How long a request waits for the one before it.
-const WAIT: Duration = Duration::from_secs(5);
+const QUEUE_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// Lowers the priority of the thread to the normal one: the unit's is `Nice=-10`.
 const NICER: i32 = 10;
@@ -47,7 +47,7 @@ impl Simulator {
     /// `invalid-parameter`, `simulator-busy`, `timed-out`.
     pub async fn run(&self, runtime: &Runtime, params: SimulateParams) -> Result<Simulation, Failure> {
         check_count(params.events.len())?;
-        let turn = self.turn(WAIT).await?;
+        let turn = self.turn(QUEUE_TIMEOUT).await?;
         let (core, now) = runtime.core.inspect(|core, now| (core.clone(), now)).await?;
         let parse = |text: String| {
             let sim_event = SimEvent::read(&text, core.state())?;

@@ -9,9 +9,9 @@ use crate::problem::Problem;
 use crate::t;
 use crate::words::Tone;
 
-/// The verdict, which decides the first word and the exit status.
+/// The state of a monitoring plugin, which decides the first word and the exit status.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Verdict {
+pub enum PluginState {
     Ok,
     Warning,
     Critical,
@@ -19,7 +19,7 @@ pub enum Verdict {
     Unknown,
 }
 
-impl Verdict {
+impl PluginState {
     pub fn exit(self) -> u8 {
         match self {
             Self::Ok => 0,
@@ -40,13 +40,13 @@ impl Verdict {
     }
 }
 
-/// The verdict about a status, and the line.
-pub fn judge(status: &ClusterStatus) -> (Verdict, String) {
+/// The state for a status, and the line.
+pub fn judge(status: &ClusterStatus) -> (PluginState, String) {
     let concerns = assess::concerns(status);
-    let verdict = match concerns.iter().map(|concern| concern.tone).max() {
-        None => Verdict::Ok,
-        Some(Tone::Bad) => Verdict::Critical,
-        Some(_) => Verdict::Warning,
+    let state = match concerns.iter().map(|concern| concern.tone).max() {
+        None => PluginState::Ok,
+        Some(Tone::Bad) => PluginState::Critical,
+        Some(_) => PluginState::Warning,
     };
     let text = if concerns.is_empty() {
         t!("all-well", nodes = status.nodes.len(), vips = serving(status))
@@ -58,19 +58,19 @@ pub fn judge(status: &ClusterStatus) -> (Verdict, String) {
     } else {
         t!("check-cluster", cluster = status.cluster.as_str(), text = text)
     };
-    (verdict, line(verdict, &about, Some(&figures(status))))
+    (state, line(state, &about, Some(&figures(status))))
 }
 
-/// The verdict about a failed request, and the line.
-pub fn failed(problem: &Problem) -> (Verdict, String) {
-    (Verdict::Unknown, line(Verdict::Unknown, &problem.message, None))
+/// The state for a failed request, and the line.
+pub fn failed(problem: &Problem) -> (PluginState, String) {
+    (PluginState::Unknown, line(PluginState::Unknown, &problem.message, None))
 }
 
-fn line(verdict: Verdict, text: &str, figures: Option<&str>) -> String {
+fn line(state: PluginState, text: &str, figures: Option<&str>) -> String {
     // Performance data follows the first bar, so the text may have none.
     let text = text.replace('|', "/").replace('\n', " ");
     let figures = figures.map(|figures| format!(" | {figures}")).unwrap_or_default();
-    format!("SFHA {} - {text}{figures}\n", verdict.word())
+    format!("SFHA {} - {text}{figures}\n", state.word())
 }
 
 fn serving(status: &ClusterStatus) -> usize {

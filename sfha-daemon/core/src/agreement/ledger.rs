@@ -144,11 +144,11 @@ impl Given {
 }
 
 /// Verdict of a health check on one node.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Verdict {
-    /// `None`: unknown.
+    /// `None` until enough probes agree.
     pub healthy: Option<bool>,
-    /// The error that the probe reported.
+    /// Code of the last failure; `None` while healthy.
     pub error: Option<String>,
 }
 

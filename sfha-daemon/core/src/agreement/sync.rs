@@ -43,7 +43,7 @@ pub enum Sync {
 
 /// Result of a complete round.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Verdict {
+pub struct RoundResult {
     /// The member whose state wins: the newest, of several the one with the lowest id, old versions last.
     pub donor: Member,
     /// A member lacks that state.
@@ -55,7 +55,7 @@ pub struct Verdict {
 /// A node has one daemon, which holds a lock. Other processes of the node in the group are not waited for: a foreign
 /// program, or a daemon that died and is still listed.
 #[must_use]
-pub fn judge(view: &BTreeSet<Member>, hellos: &BTreeMap<Member, Hello>) -> Option<Verdict> {
+pub fn judge(view: &BTreeSet<Member>, hellos: &BTreeMap<Member, Hello>) -> Option<RoundResult> {
     let said: BTreeSet<NodeId> = hellos.keys().map(|member| member.node).collect();
     if !view.iter().all(|member| said.contains(&member.node)) {
         return None;
@@ -68,7 +68,7 @@ pub fn judge(view: &BTreeSet<Member>, hellos: &BTreeMap<Member, Hello>) -> Optio
     let complete = candidates().find(|(_, hello)| first.1.program == FIRST_PROGRAM && is_complete(hello));
     let (donor, best) = complete.unwrap_or(first);
     let same = |hello: &Hello| hello.age == newest && hello.hash == best.hash;
-    Some(Verdict { donor: *donor, snapshot_needed: !hellos.values().all(same) })
+    Some(RoundResult { donor: *donor, snapshot_needed: !hellos.values().all(same) })
 }
 
 #[cfg(test)]

@@ -6,8 +6,8 @@ use std::sync::Barrier;
 use std::sync::atomic::{AtomicUsize, Ordering};
 
 use rcgen::{BasicConstraints, CertificateParams, CertifiedIssuer, IsCa, KeyPair};
+use sfha_core::agreement::ledger::Verdict;
 use sfha_core::config::resources::{default_fall, default_interval_ms, default_rise, default_timeout_ms};
-use sfha_core::health::Verdict;
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::net::TcpListener;
 

@@ -65,7 +65,7 @@ impl Roles {
         }
     }
 
-    /// Nothing is told of resources that were never told of: the daemon has just started.
+    /// Only for resources that have a role. After the daemon has started, none has.
     pub fn stop(&mut self) {
         self.now.values_mut().for_each(|role| *role = Role::Stopped);
     }

@@ -13,11 +13,11 @@ use tokio::net::UnixStream;
 use super::facts::Daemon;
 
 /// Timeout of all requests together.
-const TIMEOUT: Duration = Duration::from_secs(5);
+const REQUESTS_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// `None` if the daemon does not answer.
 pub async fn daemon(socket: &Path) -> Option<Daemon> {
-    tokio::time::timeout(TIMEOUT, conversation(socket)).await.ok()?
+    tokio::time::timeout(REQUESTS_TIMEOUT, conversation(socket)).await.ok()?
 }
 
 async fn conversation(socket: &Path) -> Option<Daemon> {

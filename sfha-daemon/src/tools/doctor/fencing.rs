@@ -17,7 +17,7 @@ use crate::storage::config_file;
 use crate::storage::paths::Paths;
 
 /// Timeout of one driver test, and of one request for a certificate.
-const TIMEOUT: Duration = Duration::from_secs(6);
+const DEVICE_TIMEOUT: Duration = Duration::from_secs(6);
 
 /// Validity below which a certificate is reported. Proxmox VE renews its own two weeks before they expire.
 const MIN_CERTIFICATE_DAYS: i64 = 30;
@@ -55,7 +55,7 @@ pub(super) async fn gather(
         }
     };
     let others: Vec<String> = names.into_iter().filter(|name| Some(name.as_str()) != me).collect();
-    let tests = calls::test(&settings, &others, TIMEOUT);
+    let tests = calls::test(&settings, &others, DEVICE_TIMEOUT);
     let (tests, certificates) = tokio::join!(tests, certificates(&settings));
     let own = me.is_some_and(|me| settings.levels_of(me).contains(&Level::Watchdog));
     let running = status.and_then(|status| status.fencing.watchdog.as_ref());
@@ -79,7 +79,7 @@ async fn certificates(settings: &FencingSettings) -> Vec<(String, i64)> {
     let mut found = Vec::new();
     let urls = settings.proxmox.iter().flat_map(Proxmox::bases);
     for url in urls.take(MAX_CERTIFICATES) {
-        if let Some(end) = https::certificate_end(&url, TIMEOUT).await {
+        if let Some(end) = https::certificate_end(&url, DEVICE_TIMEOUT).await {
             let left = end - Timestamp::now().as_second();
             found.push((url, left.div_euclid(24 * 60 * 60).max(0)));
         }
