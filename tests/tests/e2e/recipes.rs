@@ -12,7 +12,8 @@ use sfha_tests::recipe;
 /// The reader's own disk, and what a node of the lab has instead.
 const DISK: [(&str, &str); 2] = [("device=/dev/vg/data", "device=tmpfs"), ("fstype=ext4", "fstype=tmpfs")];
 
-/// A container is no process of the client that starts it, but ends when that client is asked to end.
+/// A container is no process of the client that starts it, but ends when that client is asked to end. A project
+/// with a restart policy fails here: Docker would start it a second time after a power cut.
 const DOCKER: &str = r#"#!/bin/sh
 case "$*" in
 "run --rm --name "*) name=$4 ;;
@@ -21,6 +22,10 @@ case "$*" in
 esac
 case "$1 $2" in
 "rm --force" | "compose down") systemctl --quiet stop "container-$name"; exit 0 ;;
+"compose create") echo unless-stopped >"/run/restart-$name"; exit 0 ;;
+"compose ps") echo "$name"; exit 0 ;;
+"update --restart") echo "$3" >"/run/restart-$4"; exit 0 ;;
+"compose up") grep -qx no "/run/restart-$name" || exit ;;
 esac
 trap 'systemctl stop "container-$name"' TERM
 systemd-run --quiet --collect --unit "container-$name" sleep infinity || exit
