@@ -204,8 +204,10 @@ impl World {
 
     /// `ExecStopPost=`, or a starting daemon that finds units of an earlier one. Returns when it is done.
     pub(super) fn stop_leftovers(&mut self, node: NodeId) -> u64 {
-        let Some(machine) = self.machines.get(&node) else { return 0 };
+        let Some(machine) = self.machines.get_mut(&node) else { return 0 };
         let units = machine.units.clone();
+        // A unit that has died is stopped at once.
+        machine.guard.leases.retain(|unit, _| units.contains(unit));
         let times: BTreeMap<String, u64> =
             machine.disk.services.values().map(|s| (s.unit.clone(), s.stop_timeout_ms)).collect();
         let mut longest = 0;
