@@ -311,16 +311,19 @@ const GUARDED: &[(Fault, u64)] = &[
 /// after the time in which it is stopped.
 #[test]
 fn guarded_services_run_once_and_are_back_soon() {
-    let profile = Profile {
+    let summary = check("guarded_services_run_once_and_are_back_soon", 310_000, 2000, &guarded());
+    let quickest = summary.quickest_takeover.map(Duration::from_micros);
+    let is_soon = quickest.is_some_and(|time| time < Duration::from_millis(3200));
+    assert!(summary.guarded > 0 && is_soon, "{summary:?}");
+}
+
+fn guarded() -> Profile {
+    Profile {
         guarded: true,
         services: (1, 3),
         impaired_may_overlap: true,
         ..Profile::strict((3, 5), GUARDED)
-    };
-    let summary = check("guarded_services_run_once_and_are_back_soon", 310_000, 2000, &profile);
-    let quickest = summary.quickest_takeover.map(Duration::from_micros);
-    let is_soon = quickest.is_some_and(|time| time < Duration::from_millis(3200));
-    assert!(summary.guarded > 0 && is_soon, "{summary:?}");
+    }
 }
 
 const LOSSES: &[(Fault, u64)] = &[

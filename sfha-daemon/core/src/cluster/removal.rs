@@ -55,6 +55,10 @@ pub(super) fn removed_node(command: &Command) -> Option<NodeId> {
     if let Command::RemoveNode { node } = command { Some(*node) } else { None }
 }
 
+fn is_told(command: &Command) -> bool {
+    matches!(command, Command::RemovalTold)
+}
+
 impl Cluster {
     /// This node was removed from the cluster.
     #[must_use]
@@ -89,11 +93,15 @@ impl Cluster {
 
     /// All members have applied a command.
     pub(super) fn follow_removal(&mut self, of: Member, seq: u64, command: &Command, now: Time) {
+        let begins = matches!(command, Command::BeginEpoch { .. });
+        if begins {
+            // The command names no node, and the others may have begun another removal without this one.
+            self.requests.drop_own(is_told);
+        }
         if self.state.removing.is_empty() {
             self.removal = None;
             return;
         }
-        let begins = matches!(command, Command::BeginEpoch { .. });
         if !begins && removed_node(command).is_none() {
             return;
         }
@@ -151,7 +159,6 @@ impl Cluster {
         if self.removal.as_ref().is_none_or(|removal| removal.reload != Some(id)) {
             return false;
         }
-        let is_told = |command: &Command| matches!(command, Command::RemovalTold);
         if done && !self.requests.has_own(is_told) {
             self.propose(None, Command::RemovalTold, now);
         }

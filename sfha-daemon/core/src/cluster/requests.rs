@@ -69,6 +69,11 @@ impl Requests {
         self.proposals.values().any(|proposal| such(&proposal.command))
     }
 
+    /// Drops such commands if this daemon proposed them: no request waits for their answer.
+    pub(super) fn drop_own(&mut self, such: impl Fn(&Command) -> bool) {
+        self.proposals.retain(|_, proposal| proposal.request.is_some() || !such(&proposal.command));
+    }
+
     /// The group did not apply a command because its members did not agree: it is sent again when they do.
     pub(super) fn rejected(&mut self, seq: u64) {
         if let Some(proposal) = self.proposals.get_mut(&seq) {

@@ -47,6 +47,10 @@ fn seeds_that_have_failed_pass() {
         ("a_storm_of_fencings_stops_at_the_limit_and_is_reported", storms(), 132_319),
         ("a_storm_of_fencings_stops_at_the_limit_and_is_reported", storms(), 136_811),
         ("a_storm_of_fencings_stops_at_the_limit_and_is_reported", storms(), 137_909),
+        // A node that had reloaded Corosync for one removal was cut off, and reported it during the next one.
+        ("removed_nodes_leave_in_order_and_never_return", removals(), 241_142),
+        // An error of the simulation: the lease of a unit that had died outlived its daemon.
+        ("guarded_services_run_once_and_are_back_soon", guarded(), 512_291),
     ];
     for (test, profile, seed) in failed {
         if let Err(report) = run(test, seed, &profile) {

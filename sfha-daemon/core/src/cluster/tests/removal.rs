@@ -131,6 +131,23 @@ fn corosync_is_not_told_before_everybody_here_has_the_file() {
 }
 
 #[test]
+fn the_reload_of_a_node_that_was_cut_off_does_not_count_for_a_later_removal() {
+    let mut lab = Lab::new(5);
+    lab.form(&[1, 2, 3, 4]);
+    lab.slow.insert((1, Slow::Reload));
+    lab.propose(2, 1, remove(5));
+    lab.form(&[1]);
+    lab.form(&[2, 3, 4]);
+    lab.finish(Slow::Reload, Ok(()));
+    lab.propose(2, 2, remove(4));
+    assert!(lab.applied(2));
+    assert_eq!(reloads(&lab), ["1 reload", "2 reload"], "both for node 5");
+    lab.form(&[1, 2, 3, 4]);
+    lab.pass(4000);
+    assert_eq!(reloads(&lab), ["1 reload", "2 reload", "1 reload"]);
+}
+
+#[test]
 fn a_node_that_missed_its_removal_is_told_and_leaves() {
     let mut lab = Lab::new(3);
     lab.form(&[2, 3]);
