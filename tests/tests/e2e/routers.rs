@@ -85,7 +85,9 @@ fn a_connection_through_two_routers_outlives_a_move_and_a_power_cut() {
     wait_until("both VIPs on the other router", PATIENCE, || holders() == [Some(second); 2]).unwrap();
     carries_data(&old);
 
-    // The first router's kernel still knows the old connection.
+    // The first router's kernel still has the old connection, with outdated sequence numbers. The second router sends
+    // its copy at the end of its hook.
+    wait_copied(cluster.node(first), &old);
     let new = connect(&cluster);
     wait_copied(cluster.node(first), &new);
     cluster.node(second).cut().unwrap();
