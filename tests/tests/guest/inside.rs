@@ -13,7 +13,6 @@ use crate::{dead_host, drbd};
 fn a_cluster_of_both_backends() {
     only_here();
     allow_slow_daemons();
-    skip_system_call_filters();
     let both = Both::formed();
     both.backends_are(&BACKENDS);
     both.all_connected();
