@@ -421,6 +421,31 @@ fn user(fields: &Fields<'_>, reader: &mut Reader<'_>) -> Option<String> {
     reader.parsed(fields, "user", FindingCode::BadName, |text| is_account(text).then(|| text.to_owned()))
 }
 
+/// Reads a program, by its absolute path, and its arguments.
+fn command(fields: &Fields<'_>, key: &str, reader: &mut Reader<'_>) -> Option<Vec<String>> {
+    let words = reader.texts(fields, key);
+    let path = fields.path_of(key);
+    match words.first() {
+        None => {
+            reader.findings.error(FindingCode::EmptyCommand, &path, fields.place(key));
+            None
+        }
+        Some((program, at)) if !program.starts_with('/') => {
+            reader.findings.error(FindingCode::BadPath, &path, *at).with("value", *program);
+            None
+        }
+        Some(_) => Some(words.into_iter().map(|(word, _)| word.to_owned()).collect()),
+    }
+}
+
+/// Reports the keys that an entry of this kind cannot have.
+fn not_for(kind: &str, keys: &[&str], fields: &Fields<'_>, reader: &mut Reader<'_>) {
+    for key in keys.iter().filter(|key| fields.get(key).is_some()) {
+        let (path, at) = (fields.path_of(key), fields.place(key));
+        reader.findings.error(FindingCode::NotForType, &path, at).with("name", *key).with("kind", kind);
+    }
+}
+
 /// Warns that the file itself contains a secret. [`crate::Checked::in_file`] removes this if the file is protected.
 fn warn_about_secret(fields: &Fields<'_>, name: &str, reader: &mut Reader<'_>) {
     let (key, at) = (fields.path_of(name), fields.place(name));

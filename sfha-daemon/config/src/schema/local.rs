@@ -5,7 +5,7 @@ use sfha_proto::Secret;
 use sfha_proto::config::FindingCode;
 use sfha_proto::history::EventKind;
 
-use super::{is_url, keys, name, path, section, user, warn_about_secret, warn_about_url};
+use super::{command, is_url, keys, name, not_for, path, section, user, warn_about_secret, warn_about_url};
 use crate::local::{Access, Call, Hook, Listen, Local, PLACEHOLDERS, Principal};
 use crate::reader::{Fields, Reader, Unit, closest};
 use crate::secret_names::may_hold_key;
@@ -143,32 +143,9 @@ fn body_template(fields: &Fields<'_>, reader: &mut Reader<'_>) -> Option<Option<
     Some(Some(text.into()))
 }
 
-/// Reports the keys that hooks of this kind cannot have.
-fn not_for(kind: &str, keys: &[&str], fields: &Fields<'_>, reader: &mut Reader<'_>) {
-    for key in keys.iter().filter(|key| fields.get(key).is_some()) {
-        let (path, at) = (fields.path_of(key), fields.place(key));
-        reader.findings.error(FindingCode::NotForType, &path, at).with("name", *key).with("kind", kind);
-    }
-}
-
 fn program(fields: &Fields<'_>, reader: &mut Reader<'_>) -> Option<Call> {
     let user = user(fields, reader);
-    let words = reader.texts(fields, "program");
-    let path = fields.path_of("program");
-    match words.first() {
-        None => {
-            reader.findings.error(FindingCode::EmptyCommand, &path, fields.place("program"));
-            None
-        }
-        Some((program, at)) if !program.starts_with('/') => {
-            reader.findings.error(FindingCode::BadPath, &path, *at).with("value", *program);
-            None
-        }
-        Some(_) => Some(Call::Program {
-            command: words.into_iter().map(|(word, _)| word.to_owned()).collect(),
-            user,
-        }),
-    }
+    Some(Call::Program { command: command(fields, "program", reader)?, user })
 }
 
 /// Reads the event kinds of a hook; the inner `None` stands for all kinds.

@@ -18,7 +18,7 @@ use sfha_proto::config::FindingCode;
 
 use super::address::{interface, vip_address};
 use super::stonith::texts;
-use super::{Decoded, Placed, Places, keys, name, providers};
+use super::{Decoded, Placed, Places, keys, name, not_for, providers};
 use crate::reader::{Fields, Reader, Unit};
 use crate::secret_names::is_secret;
 use crate::shared::{Managed, Shared};
@@ -222,12 +222,10 @@ fn gateway(fields: &Fields<'_>, vip: Option<IpNet>, reader: &mut Reader<'_>) -> 
 
 fn service(fields: &Fields<'_>, name: &str, reader: &mut Reader<'_>, places: &mut Places) -> Option<Service> {
     let is_agent = reader.choice(fields, "type", &[("systemd", false), ("ocf", true)]).unwrap_or_default();
-    reject(
-        fields,
-        if is_agent { &["unit"] } else { &["agent", "parameters"] },
-        if is_agent { "ocf" } else { "systemd" },
-        reader,
-    );
+    match is_agent {
+        true => not_for("ocf", &["unit"], fields, reader),
+        false => not_for("systemd", &["agent", "parameters"], fields, reader),
+    }
     let unit = match fields.get("unit") {
         _ if is_agent => agent_unit(fields, name, reader),
         Some(_) => reader.parsed(fields, "unit", FindingCode::BadUnit, unit),
@@ -269,14 +267,6 @@ fn service(fields: &Fields<'_>, name: &str, reader: &mut Reader<'_>, places: &mu
     }
     service.unit = unit?;
     Some(service)
-}
-
-/// Reports keys that another type has.
-fn reject(fields: &Fields<'_>, keys: &[&str], kind: &str, reader: &mut Reader<'_>) {
-    for key in keys.iter().filter(|key| fields.get(key).is_some()) {
-        let finding = reader.findings.error(FindingCode::NotForType, &fields.path_of(key), fields.place(key));
-        finding.with("name", *key).with("kind", kind);
-    }
 }
 
 /// Reads the OCF agent of a service.

@@ -5,7 +5,7 @@ use sfha_proto::config::FindingCode;
 
 use super::{DAY_MS, MAX_COUNT, required_name, unit};
 use crate::reader::{Fields, Reader, Unit};
-use crate::schema::{self, Decoded, Defaults, is_url, keys, path, user, warn_about_url};
+use crate::schema::{self, Decoded, Defaults, command, is_url, keys, not_for, path, user, warn_about_url};
 
 /// Reads an item of `health_checks:`.
 pub fn decode(fields: &Fields<'_>, reader: &mut Reader<'_>, decoded: &mut Decoded) {
@@ -111,16 +111,9 @@ fn probe(fields: &Fields<'_>, agent_unit: Option<&str>, reader: &mut Reader<'_>)
         ("command", kind != Kind::Program),
         ("user", kind != Kind::Program),
     ];
-    for (key, wrong) in foreign {
-        if wrong && fields.get(key).is_some() {
-            let word = kinds.iter().find(|(_, other)| *other == kind).map_or("", |(word, _)| word);
-            reader
-                .findings
-                .error(FindingCode::NotForType, &fields.path_of(key), fields.place(key))
-                .with("name", key)
-                .with("kind", word);
-        }
-    }
+    let foreign: Vec<&str> = foreign.into_iter().filter_map(|(key, wrong)| wrong.then_some(key)).collect();
+    let word = kinds.iter().find(|(_, other)| *other == kind).map_or("", |(word, _)| word);
+    not_for(word, &foreign, fields, reader);
     match kind {
         Kind::Http => {
             let status = reader.number(fields, "status", 100..=599);
@@ -175,20 +168,5 @@ fn program(fields: &Fields<'_>, reader: &mut Reader<'_>) -> Option<Probe> {
         return None;
     }
     let user = user(fields, reader);
-    let words = reader.texts(fields, "command");
-    let path = fields.path_of("command");
-    match words.first() {
-        None => {
-            reader.findings.error(FindingCode::EmptyCommand, &path, fields.place("command"));
-            None
-        }
-        Some((program, at)) if !program.starts_with('/') => {
-            reader.findings.error(FindingCode::BadPath, &path, *at).with("value", *program);
-            None
-        }
-        Some(_) => {
-            let command = words.into_iter().map(|(word, _)| word.to_owned()).collect();
-            Some(Probe::Program { command, user })
-        }
-    }
+    Some(Probe::Program { command: command(fields, "command", reader)?, user })
 }

@@ -6,7 +6,7 @@ use sfha_core::config::resources::Constraint;
 use sfha_proto::config::FindingCode;
 
 use crate::reader::{Fields, Reader};
-use crate::schema::{Decoded, Placed};
+use crate::schema::{Decoded, Placed, not_for};
 use crate::yaml::Mark;
 
 /// Reads an item of `constraints:`.
@@ -33,15 +33,9 @@ fn constraint(fields: &Fields<'_>, reader: &mut Reader<'_>) -> Option<(Constrain
         "group" => (kind, &["ordered"]),
         _ => (kind, &["strict"]),
     };
-    for key in ["resource", "with", "first", "then", "ordered", "strict"] {
-        if !wanted.contains(&key) && fields.get(key).is_some() {
-            reader
-                .findings
-                .error(FindingCode::NotForType, &fields.path_of(key), fields.place(key))
-                .with("name", key)
-                .with("kind", kind);
-        }
-    }
+    let mut foreign = vec!["resource", "with", "first", "then", "ordered", "strict"];
+    foreign.retain(|key| !wanted.contains(key));
+    not_for(kind, &foreign, fields, reader);
     if ["group", "apart"].contains(&kind) {
         let (resources, places): (Vec<String>, Vec<Mark>) =
             resources(fields, kind, reader).into_iter().unzip();
