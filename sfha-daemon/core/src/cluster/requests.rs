@@ -69,9 +69,9 @@ impl Requests {
         self.proposals.values().any(|proposal| such(&proposal.command))
     }
 
-    /// Drops such commands if this daemon proposed them: no request waits for their answer.
+    /// Drops such commands without an answer: only for those that the daemon proposes by itself.
     pub(super) fn drop_own(&mut self, such: impl Fn(&Command) -> bool) {
-        self.proposals.retain(|_, proposal| proposal.request.is_some() || !such(&proposal.command));
+        self.proposals.retain(|_, proposal| !such(&proposal.command));
     }
 
     /// The group did not apply a command because its members did not agree: it is sent again when they do.
@@ -83,7 +83,7 @@ impl Requests {
 
     /// The members agree again. What was sent before and not applied is lost: each member sends its `Hello` after it.
     pub(super) fn send_again(&mut self) {
-        self.proposals.retain(|_, proposal| !matches!(proposal.command, Command::BeginEpoch { .. }));
+        self.drop_own(|command| matches!(command, Command::BeginEpoch { .. }));
         for proposal in self.proposals.values_mut().filter(|proposal| proposal.applied.is_none()) {
             proposal.sent = false;
         }
