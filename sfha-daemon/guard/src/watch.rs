@@ -36,8 +36,9 @@ fn kill(group: &Path) {
 
 #[cfg(test)]
 mod tests {
-    use std::process::{Child, Command};
-    use std::sync::atomic::{AtomicBool, Ordering};
+    use std::io::Read as _;
+    use std::os::unix::process::ExitStatusExt as _;
+    use std::process::{Child, Command, Stdio};
 
     use super::*;
 
@@ -69,16 +70,12 @@ mod tests {
             this.0.join("cgroup.kill").exists().then_some(this)
         }
 
-        /// Starts a process in the group that is deaf to SIGTERM.
+        /// Starts a process that is deaf to SIGTERM. Returns when it is in the group.
         fn run(&self) -> Child {
-            let script = format!("echo 0 >{}/cgroup.procs; trap '' TERM; exec sleep 600", self.0.display());
-            let child = Command::new("sh").args(["-c", &script]).spawn().unwrap();
-            while !std::fs::read_to_string(self.0.join("cgroup.procs"))
-                .unwrap()
-                .contains(&child.id().to_string())
-            {
-                std::thread::yield_now();
-            }
+            let script =
+                format!("trap '' TERM; echo 0 >{}/cgroup.procs; exec sleep 600 >&-", self.0.display());
+            let mut child = Command::new("sh").args(["-ec", &script]).stdout(Stdio::piped()).spawn().unwrap();
+            child.stdout.take().unwrap().read_to_end(&mut Vec::new()).unwrap();
             child
         }
     }
@@ -113,36 +110,25 @@ mod tests {
         };
         let folder = tempfile::tempdir().unwrap();
         let table = Table::create(&folder.path().join("leases")).unwrap();
-        let (mut children, mut spared) = ([one.run(), two.run()], one.run());
+        let mut children = [one.run(), one.run(), two.run()];
         let unit = Leased { unit: "a".to_owned(), groups: vec![one.0.clone(), two.0.clone()] };
-        let (done, length) = (AtomicBool::new(false), Duration::from_secs(600));
-        std::thread::scope(|scope| {
-            let guards = [0, 1].map(|guard| {
-                let (table, done) = (&table, &done);
-                scope.spawn(move || {
-                    let mut asked = Asked::default();
-                    while !done.load(Ordering::Acquire) {
-                        clock::sleep_until(look(table, guard, &mut asked, clock::now()));
-                    }
-                    asked.0
-                })
-            });
-            table.grant(&unit, length, clock::now(), true).unwrap();
-            while !table.is_guarded(clock::now()) {
-                std::thread::yield_now();
-            }
-            assert!(children.iter_mut().all(|child| child.try_wait().unwrap().is_none()));
-            // Over since long ago.
-            table.grant(&unit, Duration::ZERO, clock::now(), true).unwrap();
-            for child in &mut children {
-                child.wait().unwrap();
-            }
-            spared.wait().unwrap();
-            // As a unit that systemd restarts.
-            one.run().wait().unwrap();
-            table.clear("a");
-            done.store(true, Ordering::Release);
-            assert!(guards.into_iter().any(|guard| guard.join().unwrap() == ["a"]));
-        });
+        let (start, length, mut asked) = (Duration::from_secs(100), Duration::from_secs(2), Asked::default());
+        table.grant(&unit, length, start, true).unwrap();
+
+        look(&table, 0, &mut asked, start + length / 2);
+        assert!(asked.0.is_empty());
+        assert!(children.iter_mut().all(|child| child.try_wait().unwrap().is_none()));
+
+        look(&table, 0, &mut asked, start + length);
+        assert_eq!(asked.0, ["a"]);
+        for child in &mut children {
+            assert_eq!(child.wait().unwrap().signal(), Some(libc::SIGKILL));
+        }
+
+        // As a unit that systemd restarts. Either guard ends it.
+        let mut restarted = one.run();
+        let next = look(&table, 1, &mut asked, start + length * 2);
+        assert_eq!(restarted.wait().unwrap().signal(), Some(libc::SIGKILL));
+        assert!(next <= clock::now() + KILL_INTERVAL);
     }
 }
