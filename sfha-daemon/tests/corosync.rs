@@ -16,7 +16,7 @@ mod resize;
 
 use std::time::{Duration, Instant};
 
-use lab::{Lab, Node, member_nodes};
+use lab::{Lab, member_nodes};
 use nix::sys::signal::Signal;
 use serde_json::{Value, json};
 use sfha_daemon::storage::corosync_conf::Profile;
@@ -245,23 +245,8 @@ fn the_loss_of_corosync_is_reported_once_and_the_connection_restored() {
 #[test]
 #[ignore = "needs root and corosync"]
 fn a_hanging_corosync_counts_as_lost() {
-    hangs(|_| {});
-}
-
-#[test]
-#[ignore = "needs root and corosync"]
-fn a_hanging_corosync_is_detected_by_its_cpu_time() {
-    hangs(|node| {
-        node.ask("check_alive").unwrap();
-        // From now on, Corosync is queried only if it does not seem to run.
-        node.events_for(Duration::from_millis(600));
-    });
-}
-
-fn hangs(prepare: impl FnOnce(&mut Node)) {
     let mut lab = Lab::cluster(2, Profile::Lan);
     let node = lab.node(1);
-    prepare(node);
     node.ask("answer_deadline_ms 500").unwrap();
     let at = Instant::now();
     node.signal_corosync(Signal::SIGSTOP);
@@ -295,7 +280,6 @@ fn a_missing_corosync_is_reported_once() {
 fn an_idle_connection_needs_hardly_any_cpu_time() {
     let mut lab = Lab::cluster(2, Profile::Lan);
     let node = lab.node(1);
-    node.ask("check_alive").unwrap();
     let before = node.agent_cpu_ticks();
     node.events_for(Duration::from_secs(4));
     let ticks = node.agent_cpu_ticks() - before;

@@ -180,7 +180,6 @@ impl EventLoop {
                         renewal.reset_at(clock::after(clock::LONG_TICK));
                     }
                     self.renew(at, delay);
-                    self.corosync.check_alive(RENEWAL, self.core.state().corosync.qdevice.is_some());
                     self.feed_watchdog()
                 }
                 _ = wall_clock.tick() => Some(Event::Clock { wall: unix_now() }),

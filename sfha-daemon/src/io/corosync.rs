@@ -12,8 +12,8 @@
 //! and reconnects: after 100 ms, then with a delay that doubles up to 1 s.
 //!
 //! Each thread blocks in poll(2) on the handle's descriptor and on a wake-up. A Corosync that is stopped or stuck
-//! keeps its sockets open, and the node would rely on outdated quorum information. So the event loop regularly checks
-//! whether the process runs ([`Corosync::check_alive`]), and a query is sent if it does not seem to.
+//! keeps its sockets open, and the node would rely on outdated quorum information. So it is queried regularly
+//! ([`PROBE_INTERVAL`]).
 //!
 //! The event channel is unbounded on purpose: a thread that blocks on a full channel stops reading from Corosync,
 //! which then throttles the senders on *every* node. The backlog is limited by what the other daemons send, and the
@@ -60,7 +60,7 @@ use outbox::Outbox;
 /// A node id as in `corosync.conf`.
 pub type NodeId = u32;
 
-/// Maximum interval between queries to a Corosync whose CPU time alone does not prove that it works.
+/// Maximum interval between queries that show whether Corosync still answers.
 ///
 /// A Corosync that stops just after a reply is queried after this interval (or a quarter of the answer deadline, if
 /// that is less), and is lost when the deadline has passed. The other nodes notice after the token timeout and take
@@ -267,14 +267,6 @@ impl Corosync {
     /// that long, it has lost the token as well, and the other nodes continue without this one.
     pub fn set_answer_deadline(&self, deadline: Duration) {
         self.outbox.set_answer_deadline(deadline);
-    }
-
-    /// Checks cheaply whether Corosync's process runs, and triggers a query if not. Call it every `interval`. With a
-    /// quorum `device`, Corosync is queried regularly in any case.
-    ///
-    /// A Corosync that stops is noticed one interval later at most, and then has the answer deadline to reply.
-    pub fn check_alive(&self, interval: Duration, device: bool) {
-        self.outbox.check_alive(interval, device);
     }
 
     /// Sends the queued messages, leaves the group and closes the connection for good. Returns when that is done,

@@ -7,16 +7,12 @@ use std::time::Duration;
 
 use serde_json::{Value, json};
 use sfha_daemon::io::corosync::{Corosync, CorosyncEvent, send_once};
-use tokio::time::MissedTickBehavior;
 
 /// Environment variable that makes the test binary run as an agent; its value is the name of the group.
 pub const GROUP: &str = "SFHA_TEST_COROSYNC_GROUP";
 
 /// If this variable is set as well, the process only sends one message, given by length and seed.
 pub const ONCE: &str = "SFHA_TEST_COROSYNC_ONCE";
-
-/// Interval of the liveness checks, which the command `check_alive` enables.
-const CHECK_INTERVAL: Duration = Duration::from_millis(256);
 
 /// Represents a payload in an event.
 pub fn digest(payload: &[u8]) -> Value {
@@ -61,20 +57,14 @@ async fn serve(group: &str) {
             }
         }
     });
-    let (mut check, mut ticks) = (false, tokio::time::interval(CHECK_INTERVAL));
-    ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
     loop {
         tokio::select! {
             biased;
             Some(event) = events.recv() => print(&to_json(event)),
             line = commands.recv() => match line {
-                Some(line) => {
-                    check |= line == "check_alive";
-                    execute(&corosync, &line).await;
-                }
+                Some(line) => execute(&corosync, &line).await,
                 None => return,
             },
-            _ = ticks.tick(), if check => corosync.check_alive(CHECK_INTERVAL, false),
         }
     }
 }
@@ -100,7 +90,6 @@ async fn execute(corosync: &Corosync, line: &str) {
             corosync.set_answer_deadline(Duration::from_millis(number(1)));
             Ok(Value::Null)
         }
-        "check_alive" => Ok(Value::Null),
         "reload" => corosync.reload().await.map(|()| Value::Null),
         "versions" => corosync.config_versions().await.map(|versions| json!(versions)),
         "links" => corosync.links(u32::try_from(number(1)).unwrap()).await.map(|links| json!(links)),

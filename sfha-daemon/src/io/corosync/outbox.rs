@@ -2,12 +2,12 @@
 
 use std::collections::VecDeque;
 use std::io;
-use std::sync::{Arc, Mutex, MutexGuard};
+use std::sync::{Mutex, MutexGuard, mpsc};
 use std::time::Duration;
 
 use tokio::sync::oneshot;
 
-use super::liveness::Liveness;
+use super::session::Notice;
 use super::wait::Wake;
 use super::{ANSWER_DEADLINE, CorosyncError};
 
@@ -28,8 +28,8 @@ struct State {
     /// Callers that wait for the end; dropping the senders notifies them.
     waiting: Vec<oneshot::Sender<()>>,
     answer_deadline: Duration,
-    /// Liveness of the current session's Corosync.
-    liveness: Option<Arc<Liveness>>,
+    /// Reaches the session thread while there is a session.
+    session: Option<mpsc::Sender<Notice>>,
 }
 
 /// State shared by the callers and the threads.
@@ -50,7 +50,7 @@ impl Outbox {
             ended: false,
             waiting: Vec::new(),
             answer_deadline: ANSWER_DEADLINE,
-            liveness: None,
+            session: None,
         };
         Ok(Self { state: Mutex::new(state), wake: Wake::new()? })
     }
@@ -101,8 +101,9 @@ impl Outbox {
     pub(super) fn set_answer_deadline(&self, deadline: Duration) {
         let mut state = self.state();
         state.answer_deadline = deadline;
-        if let Some(liveness) = &state.liveness {
-            liveness.notify_watcher();
+        if let Some(session) = &state.session {
+            // Fails if the session has just ended.
+            let _ = session.send(Notice::DeadlineChanged);
         }
     }
 
@@ -110,16 +111,8 @@ impl Outbox {
         self.state().answer_deadline
     }
 
-    pub(super) fn set_liveness(&self, liveness: Arc<Liveness>) {
-        self.state().liveness = Some(liveness);
-    }
-
-    /// Checks whether Corosync runs, if there is a session.
-    pub(super) fn check_alive(&self, interval: Duration, device: bool) {
-        let liveness = self.state().liveness.clone();
-        if let Some(liveness) = liveness {
-            liveness.check(interval, device);
-        }
+    pub(super) fn set_session(&self, notices: mpsc::Sender<Notice>) {
+        self.state().session = Some(notices);
     }
 
     pub(super) fn open(&self) {
@@ -130,7 +123,7 @@ impl Outbox {
     pub(super) fn close(&self) -> usize {
         let mut state = self.state();
         state.open = false;
-        state.liveness = None;
+        state.session = None;
         state.bytes = 0;
         std::mem::take(&mut state.queue).len()
     }

@@ -93,8 +93,8 @@ impl Gate {
 /// A notice to the session thread.
 #[derive(Debug)]
 pub(super) enum Notice {
-    /// A query was sent, or the time limit for replies changed: compute the next deadline.
-    CheckDeadline,
+    /// The time limit for replies has changed.
+    DeadlineChanged,
     /// A thread has ended.
     Ended(End),
 }
@@ -201,11 +201,8 @@ impl Session {
             Err(error) => return (Err(Lost::Poll(error)), 0),
         };
         let (notices, received) = mpsc::channel();
-        let liveness = match Liveness::new(votes.cpu_time(), notices.clone()) {
-            Ok(liveness) => Arc::new(liveness),
-            Err(error) => return (Err(Lost::Poll(error)), 0),
-        };
-        outbox.set_liveness(Arc::clone(&liveness));
+        let liveness = Arc::new(Liveness::default());
+        outbox.set_session(notices.clone());
 
         let threads = Threads { gate: Arc::clone(&gate), stop: Arc::clone(&stop), notices };
         let (queried, queue, limits) = (Arc::clone(&liveness), Arc::clone(outbox), Arc::clone(outbox));
@@ -232,7 +229,7 @@ impl Session {
         let mut undelivered = first.undelivered;
         while undelivered.is_none() {
             match received.recv_timeout(deadline.saturating_duration_since(Instant::now())) {
-                Ok(Notice::CheckDeadline) => {}
+                Ok(Notice::DeadlineChanged) => {}
                 Ok(Notice::Ended(end)) => undelivered = end.undelivered,
                 Err(RecvTimeoutError::Timeout | RecvTimeoutError::Disconnected) => break,
             }
@@ -244,20 +241,14 @@ impl Session {
 
 /// Waits until the first thread ends or Corosync exceeds the time limit for a reply.
 fn first_end(notices: &mpsc::Receiver<Notice>, liveness: &Liveness, outbox: &Outbox) -> End {
-    loop {
-        let notice = match liveness.next_check(outbox.answer_deadline()) {
-            Ok(Some(wait)) => notices.recv_timeout(wait),
-            Ok(None) => notices.recv().map_err(|_| RecvTimeoutError::Disconnected),
-            Err(()) => Err(RecvTimeoutError::Disconnected),
-        };
-        match notice {
+    while let Some(wait) = liveness.next_check(outbox.answer_deadline()) {
+        match notices.recv_timeout(wait) {
             Ok(Notice::Ended(end)) => return end,
-            Ok(Notice::CheckDeadline) | Err(RecvTimeoutError::Timeout) => {}
-            Err(RecvTimeoutError::Disconnected) => {
-                return End { result: Err(Lost::Deadline("votequorum")), undelivered: None };
-            }
+            Ok(Notice::DeadlineChanged) | Err(RecvTimeoutError::Timeout) => {}
+            Err(RecvTimeoutError::Disconnected) => break,
         }
     }
+    End { result: Err(Lost::Deadline("votequorum")), undelivered: None }
 }
 
 /// Starts the threads of a session.

@@ -1,4 +1,4 @@
-//! The votequorum thread: reads the votes after every change, and queries Corosync when it may have stopped.
+//! The votequorum thread: reads the votes after every change, and regularly, to see that Corosync answers.
 //!
 //! votequorum is the only service that answers while Corosync synchronises after a membership change
 //! (`cs_ipcs_check_for_flow_control` in its exec/ipc_glue.c). Requests to the others may wait for seconds while no
@@ -8,7 +8,7 @@ use std::time::{Duration, Instant};
 
 use rust_corosync::CsError;
 
-use super::liveness::{CpuTime, Liveness};
+use super::liveness::Liveness;
 use super::session::{Emit, Lost};
 use super::votequorum::{Flags, Votequorum};
 use super::wait::{IpcFd, Wake};
@@ -55,11 +55,6 @@ impl Votes {
         }
     }
 
-    /// The CPU time counter of Corosync's main thread.
-    pub(super) fn cpu_time(&self) -> Option<CpuTime> {
-        CpuTime::of_peer(self.fd.borrow())
-    }
-
     /// `deadline` returns the time limit for replies.
     pub(super) fn run(
         &self,
@@ -75,17 +70,14 @@ impl Votes {
         let mut queried = Instant::now();
         while !stop.is_set() {
             let interval = PROBE_INTERVAL.min(deadline() / 4);
-            // votequorum does not always notify of changes of a quorum device.
-            let poll = liveness.needs_polling() || interval < PROBE_INTERVAL || last_device.is_some();
-            liveness.query_wanted.clear();
-            let suspect = liveness.is_suspect();
             let changes = self.handle.dispatch().map_err(|error| Lost::library("votequorum", error))?;
             nodes = changes.nodes.unwrap_or(nodes);
             stale |= changes.any;
-            if stale || suspect || poll && queried.elapsed() >= interval {
+            // The regular query also finds changes of a quorum device, which votequorum does not always report.
+            if stale || queried.elapsed() >= interval {
                 // To check that Corosync replies, the local node is enough.
                 let count: &[NodeId] = if stale { &nodes } else { &[] };
-                match liveness.query(poll, || self.query(local, count)) {
+                match liveness.query(|| self.query(local, count)) {
                     Ok((votes, device)) => {
                         queried = Instant::now();
                         if device != last_device {
@@ -103,8 +95,8 @@ impl Votes {
                     Err(error) => return Err(Lost::library("votequorum", error)),
                 }
             }
-            let pause = if stale { Some(QUERY_RETRY_DELAY) } else { poll.then_some(interval) };
-            self.fd.wait(&[stop, &liveness.query_wanted], pause).map_err(Lost::poll)?;
+            let pause = if stale { QUERY_RETRY_DELAY } else { interval };
+            self.fd.wait(&[stop], Some(pause)).map_err(Lost::poll)?;
         }
         Ok(())
     }

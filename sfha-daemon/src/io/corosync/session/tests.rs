@@ -55,15 +55,14 @@ fn a_request_without_reply_ends_the_session_after_the_deadline() {
     let (threads, ends, _events) = threads();
     let outbox = Outbox::new().unwrap();
     outbox.set_answer_deadline(Duration::from_millis(10));
-    let liveness = Arc::new(Liveness::new(None, threads.notices.clone()).unwrap());
+    let liveness = Arc::new(Liveness::default());
     let queried = Arc::clone(&liveness);
     let hang = move |_: &mut (), _: Emit<'_>, stop: &Wake| {
-        queried.query(false, || wait::wait(&[stop], TIMEOUT)).map_err(Lost::poll)
+        queried.query(|| wait::wait(&[stop], TIMEOUT)).map_err(Lost::poll)
     };
     threads.start("test", (), hang, |()| None).unwrap();
     let end = first_end(&ends, &liveness, &outbox);
     assert_eq!(end.result.unwrap_err().to_string(), "corosync does not answer (votequorum)");
     threads.stop.wake();
     next_end(&ends).result.unwrap();
-    assert_eq!(liveness.unanswered_for(), None);
 }
