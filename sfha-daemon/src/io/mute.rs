@@ -69,6 +69,11 @@ impl Mute {
         Ok(())
     }
 
+    #[cfg(test)]
+    pub(crate) fn interfaces(&self) -> Vec<u32> {
+        self.links.keys().copied().collect()
+    }
+
     /// Leaves all interfaces but these alone.
     pub fn keep(&mut self, interfaces: &[u32]) {
         self.links.retain(|index, _| interfaces.contains(index));

@@ -178,15 +178,16 @@ mod tests {
     use crate::io::netlink::testing::{blocking_in_namespace, ip, veth};
 
     #[test]
-    fn an_interface_that_has_gone_does_not_end_the_filter() {
+    fn an_interface_that_has_gone_leaves_the_others_filtered() {
         blocking_in_namespace(|| {
             veth("v0", "v1");
-            let gone = interface_index("v0").unwrap();
+            veth("w0", "w1");
+            let [gone, other] = ["v0", "w0"].map(|name| interface_index(name).unwrap());
             ip("link del v0");
-            let (sender, changes) = mpsc::channel();
-            sender.send(Held::from([("192.0.2.100".parse().unwrap(), gone)])).unwrap();
-            drop(sender);
-            follow(&changes, &Arc::default()).unwrap();
+            let held = [("192.0.2.100", gone), ("198.51.100.100", other)];
+            let mut filter = Filter::new(&Arc::default()).unwrap();
+            filter.cover(&held.map(|(address, index)| (address.parse().unwrap(), index)).into()).unwrap();
+            assert_eq!(filter.mute.interfaces(), [other]);
         });
     }
 
