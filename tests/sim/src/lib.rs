@@ -170,6 +170,21 @@ impl Summary {
         assert!(known.all(|(_, overlap)| *overlap <= longest), "{:?}", self.overlaps);
     }
 
+    /// # Panics
+    /// When an address was on two nodes, whatever the excuse.
+    pub fn no_overlap(&self) -> &Self {
+        assert!(self.overlaps.is_empty(), "{:?}", self.overlaps);
+        self
+    }
+
+    /// Checks that the runs included the case that a test is about. A single seed that is repeated need not.
+    ///
+    /// # Panics
+    /// When they did not.
+    pub fn includes(&self, case: impl FnOnce(&Self) -> bool) {
+        assert!(self.seeds == 1 || case(self), "the seeds do not include the tested case: {self:?}");
+    }
+
     fn add(&mut self, other: Self) {
         self.seeds += other.seeds;
         self.guarded += other.guarded;

@@ -314,7 +314,7 @@ fn guarded_services_run_once_and_are_back_soon() {
     let summary = check("guarded_services_run_once_and_are_back_soon", 310_000, 2000, &guarded());
     let quickest = summary.quickest_takeover.map(Duration::from_micros);
     let is_soon = quickest.is_some_and(|time| time < Duration::from_millis(3200));
-    assert!(summary.guarded > 0 && is_soon, "{summary:?}");
+    summary.includes(|runs| runs.guarded > 0 && is_soon);
 }
 
 fn guarded() -> Profile {
@@ -354,7 +354,7 @@ fn nothing_of_a_lost_node_is_taken_before_it_is_off() {
         ..Profile::strict((3, 5), LOSSES)
     };
     let summary = check("nothing_of_a_lost_node_is_taken_before_it_is_off", 110_000, 1500, &profile);
-    assert!(summary.fenced > 0 && summary.overlaps.is_empty(), "{summary:?}");
+    summary.no_overlap().includes(|runs| runs.fenced > 0);
 }
 
 /// A node without a sign of life is fenced at once, one whose daemon or Corosync restarts is not.
@@ -367,7 +367,7 @@ fn nothing_is_taken_too_early_when_fencing_waits_only_for_nodes_that_may_return(
     };
     let test = "nothing_is_taken_too_early_when_fencing_waits_only_for_nodes_that_may_return";
     let summary = check(test, 190_000, 500, &profile);
-    assert!(summary.fenced > 0 && summary.overlaps.is_empty(), "{summary:?}");
+    summary.no_overlap().includes(|runs| runs.fenced > 0);
 }
 
 /// However the network flaps, no more fencings start automatically than allowed, and the status reports what delays the
@@ -375,7 +375,7 @@ fn nothing_is_taken_too_early_when_fencing_waits_only_for_nodes_that_may_return(
 #[test]
 fn a_storm_of_fencings_stops_at_the_limit_and_is_reported() {
     let summary = check("a_storm_of_fencings_stops_at_the_limit_and_is_reported", 130_000, 500, &storms());
-    assert!(summary.fenced > 0 && summary.storms > 0 && summary.overlaps.is_empty(), "{summary:?}");
+    summary.no_overlap().includes(|runs| runs.fenced > 0 && runs.storms > 0);
 }
 
 fn storms() -> Profile {
@@ -397,7 +397,8 @@ fn a_watchdog_resets_a_node_before_others_take_over() {
         ..Profile::strict((3, 5), LOSSES)
     };
     let summary = check("a_watchdog_resets_a_node_before_others_take_over", 140_000, 700, &profile);
-    assert!(summary.watchdog_resets > 0 && summary.fenced == 0 && summary.overlaps.is_empty(), "{summary:?}");
+    summary.no_overlap().includes(|runs| runs.watchdog_resets > 0);
+    assert_eq!(summary.fenced, 0);
 }
 
 const SILENCE: &[(Fault, u64)] = &[
@@ -423,7 +424,7 @@ fn without_a_driver_takeover_waits_for_an_operator() {
     };
     let test = "without_a_driver_takeover_waits_for_an_operator";
     let summary = check(test, 150_000, 500, &profile);
-    assert!(summary.confirmed > 0 && summary.overlaps.is_empty(), "{summary:?}");
+    summary.no_overlap().includes(|runs| runs.confirmed > 0);
 }
 
 const DEVICE: &[(Fault, u64)] = &[
@@ -464,7 +465,7 @@ fn with_a_quorum_device_one_side_continues() {
 fn a_vote_that_changes_sides_is_not_used_twice() {
     let profile = Profile { device: true, ..Profile::strict((2, 2), VOTES) };
     let summary = check("a_vote_that_changes_sides_is_not_used_twice", 180_000, 1000, &profile);
-    assert!(summary.overlaps.is_empty(), "{summary:?}");
+    summary.no_overlap();
 }
 
 /// Daemons that stop in order and start again while the nodes are cut off from each other and from the device.
@@ -484,7 +485,7 @@ fn a_node_that_returns_after_a_stop_waits_for_the_device() {
     let profile = Profile { device: true, ..Profile::strict((2, 3), DEPARTURES) };
     let test = "a_node_that_returns_after_a_stop_waits_for_the_device";
     let summary = check(test, 230_000, 1000, &profile);
-    assert!(summary.overlaps.is_empty(), "{summary:?}");
+    summary.no_overlap();
 }
 
 const HANGS: &[(Fault, u64)] = &[
@@ -531,7 +532,7 @@ fn of_two_nodes_one_fences_the_other() {
         ..Profile::strict((2, 2), CABLE)
     };
     let summary = check("of_two_nodes_one_fences_the_other", 120_000, 1000, &profile);
-    assert!(summary.fenced > 0 && summary.overlaps.is_empty(), "{summary:?}");
+    summary.no_overlap().includes(|runs| runs.fenced > 0);
 }
 
 const FREEZES: &[(Fault, u64)] = &[(Fault::Freeze, 1)];
