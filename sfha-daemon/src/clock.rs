@@ -24,6 +24,39 @@ pub fn since_boot() -> Duration {
     clock_gettime(ClockId::CLOCK_BOOTTIME).map_or(Duration::ZERO, Duration::from)
 }
 
+/// Notices that the machine was suspended. No timer is late then: [`Instant`] stands still meanwhile.
+#[derive(Debug)]
+pub struct Suspends {
+    total: Duration,
+}
+
+impl Suspends {
+    /// Less than this is the time between the readings of two clocks.
+    const SHORTEST: Duration = Duration::from_millis(50);
+
+    /// Counts from now on.
+    #[must_use]
+    pub fn from_now() -> Self {
+        Self { total: time_suspended() }
+    }
+
+    /// Whether there was one since the last call.
+    pub fn happened(&mut self) -> bool {
+        self.note(time_suspended())
+    }
+
+    fn note(&mut self, total: Duration) -> bool {
+        let has_grown = total >= self.total + Self::SHORTEST;
+        self.total = self.total.max(total);
+        has_grown
+    }
+}
+
+/// Too low if this thread is interrupted between the two readings, never too high.
+fn time_suspended() -> Duration {
+    since_boot().saturating_sub(clock_gettime(ClockId::CLOCK_MONOTONIC).map_or(Duration::MAX, Duration::from))
+}
+
 static EPOCH: OnceLock<Instant> = OnceLock::new();
 
 /// Sets the time that all ticks are counted from. Call it just before creating the tokio runtime: tokio's timer wheel
@@ -86,6 +119,20 @@ fn pause_after(since: Duration, about: Duration, unit: Duration) -> Duration {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn each_suspend_is_noticed_once() {
+        let mut suspends = Suspends { total: Duration::from_secs(5) };
+        for (total_ms, noticed, case) in [
+            (5000, false, "none"),
+            (4000, false, "a reading that was interrupted"),
+            (5001, false, "the next reading"),
+            (7000, true, "two seconds"),
+            (7000, false, "the same"),
+        ] {
+            assert_eq!(suspends.note(Duration::from_millis(total_ms)), noticed, "{case}");
+        }
+    }
 
     /// Number of times this thread has blocked (proc_pid_status(5)).
     fn sleeps() -> u64 {

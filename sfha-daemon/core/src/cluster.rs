@@ -41,6 +41,7 @@ mod outbox;
 mod removal;
 mod replica;
 mod requests;
+mod ring_check;
 mod roles;
 mod rounds;
 mod service_status;
@@ -217,6 +218,7 @@ impl Cluster {
             Event::By { author, request } => return self.handle_request_by(author, *request, now),
             Event::MeshDown { by } => self.send(authors::note(by, Asked::MeshDown)),
             Event::ActionFinished { id, outcome } => self.action_finished(id, outcome, now),
+            Event::StoodStill => self.stood_still(),
             Event::Vanished { name } => self.vanished(&name, now),
             Event::Lacks { name, lack } => self.lacks.changed(name, lack, now),
             Event::Guarded { name, lease_ms } => self.guarded(&name, lease_ms),
@@ -335,6 +337,7 @@ impl Cluster {
     fn may_acquire(&self) -> bool {
         self.is_operational()
             && self.group.ring_agrees()
+            && self.has_passed_ring_check()
             && !self.leaving.has_begun()
             && self.watchdog_is_known()
     }

@@ -141,6 +141,8 @@ pub enum Event {
         /// On failure, the error code.
         outcome: Result<(), String>,
     },
+    /// This daemon has not run for so long that the others may have formed a ring without its node.
+    StoodStill,
     /// An acquired VIP is no longer on its interface, and the daemon did not remove it: its lease expired in the
     /// kernel because the daemon was suspended for too long. The VIP must not be put back.
     Vanished { name: String },

@@ -4,7 +4,6 @@
 mod changes;
 mod handle;
 mod publisher;
-mod ring_check;
 mod services;
 mod translate;
 
@@ -41,7 +40,6 @@ use handle::{Call, Requests};
 pub use handle::{CoreHandle, FencingSeen};
 pub use publisher::DeviceSeen;
 use publisher::Publisher;
-use ring_check::RingCheck;
 use services::ServiceStarts;
 use translate::translate;
 
@@ -69,7 +67,6 @@ pub struct EventLoop {
     units: watch::Sender<BTreeMap<String, String>>,
     standby_units: watch::Sender<BTreeMap<String, String>>,
     service_starts: ServiceStarts,
-    ring_check: RingCheck,
     /// The profile whose times the core has.
     profile: Profile,
     publisher: Publisher,
@@ -136,7 +133,6 @@ impl EventLoop {
             units: parts.units,
             standby_units: parts.standby_units,
             service_starts: ServiceStarts::default(),
-            ring_check: RingCheck::default(),
             publisher,
             recorder: parts.recorder,
             turns: Arc::clone(&handle.turns),
@@ -151,22 +147,18 @@ impl EventLoop {
         let (mut renewal, mut wall_clock) = (clock::every(RENEWAL), clock::every(WALL_CLOCK_INTERVAL));
         // The first tick was due before the loop began, and would count as late.
         renewal.tick().await;
-        let mut idle = false;
+        let (mut idle, mut suspends) = (false, clock::Suspends::from_now());
         while !self.left {
             let deadline = self.core.poll_timeout().map(|(at, _)| self.instant(at));
             if std::mem::replace(&mut idle, self.core.is_idle()) && !idle {
                 renewal.reset_at(clock::after(RENEWAL));
-                if self.ring_check.has_passed() {
+                if self.core.has_passed_ring_check() {
                     self.actuators.carriers.permit(RENEWAL * 2);
                 }
             }
             let event = tokio::select! {
                 biased;
-                Some(event) = self.corosync_events.recv() => {
-                    let event = translate(event, self.core.me(), &mut self.unparsable);
-                    self.check_ring(event.as_ref());
-                    event
-                }
+                Some(event) = self.corosync_events.recv() => translate(event, self.core.me(), &mut self.unparsable),
                 Some(event) = self.events.recv() => {
                     self.service_starts.observe(&event);
                     Some(event)
@@ -199,11 +191,11 @@ impl EventLoop {
                     None
                 }
             };
+            if suspends.happened() {
+                self.handle(Event::StoodStill);
+            }
             if let Some(event) = event {
-                let begun = Instant::now();
-                self.handle(event);
-                self.follow_profile();
-                self.turns.record(begun.elapsed());
+                self.take_turn(event);
             }
         }
         self.corosync.leave(LEAVE_DEADLINE).await;
@@ -213,13 +205,23 @@ impl EventLoop {
         info!("left the group");
     }
 
+    fn take_turn(&mut self, event: Event) {
+        let (begun, was_checking) = (Instant::now(), !self.core.has_passed_ring_check());
+        self.handle(event);
+        if was_checking && self.core.has_passed_ring_check() {
+            self.renew(clock::since_boot(), Duration::ZERO);
+        }
+        self.follow_profile();
+        self.turns.record(begun.elapsed());
+    }
+
     /// Renews what this node has. `at` is the time since the boot, `delay` how late that is.
     fn renew(&mut self, at: Duration, delay: Duration) {
         let token = Duration::from_millis(self.profile.token_ms().into());
-        if delay > token / 2 && self.ring_check.begin() {
-            self.multicast(&RingCheck::message());
+        if delay > token / 2 {
+            self.handle(Event::StoodStill);
         }
-        let in_ring = self.ring_check.has_passed();
+        let in_ring = self.core.has_passed_ring_check();
         self.actuators.vips.renew(in_ring.then_some(at));
         if in_ring {
             self.actuators.services.renew(delay);
@@ -232,17 +234,6 @@ impl EventLoop {
         if std::mem::replace(&mut self.profile, profile) != profile {
             self.corosync.set_answer_deadline(takeover::answer_deadline(profile));
             self.handle(Event::Timing { timing: takeover::timing(profile) });
-        }
-    }
-
-    fn check_ring(&mut self, event: Option<&Event>) {
-        if self.ring_check.has_passed() {
-            return;
-        }
-        if event.is_some_and(|event| self.ring_check.observe(event, self.core.me())) {
-            self.multicast(&RingCheck::message());
-        } else if self.ring_check.has_passed() {
-            self.renew(clock::since_boot(), Duration::ZERO);
         }
     }
 

@@ -375,7 +375,9 @@ impl World {
             return;
         }
         self.feed_watchdog(node);
-        self.renew_leases(node);
+        if self.daemon(node).is_some_and(|daemon| daemon.core.has_passed_ring_check()) {
+            self.renew_leases(node);
+        }
         let (now, lease) = (self.now, self.profile.lease);
         let Some(machine) = self.machines.get_mut(&node) else { return };
         if machine.hangs.interfaces > now {

@@ -83,7 +83,15 @@ impl World {
                 self.kill_guard(node);
             }
             Fault::Pause => self.pause(),
-            Fault::Freeze => self.freeze(),
+            Fault::Freeze => {
+                let Some(node) = self.some_node(is_on) else { return };
+                self.freeze(node, (100, 6000));
+            }
+            Fault::Suspend => {
+                let Some(node) = self.some_node(is_on) else { return };
+                self.freeze(node, (1000, 1600));
+                self.cut(BTreeMap::from([(node, 9)]));
+            }
             Fault::Partition => {
                 let most = self.rng.range(2, 3);
                 let sides = self.nodes().into_iter().map(|node| (node, self.rng.below(most))).collect();
@@ -195,6 +203,7 @@ impl World {
     fn pause(&mut self) {
         let Some(node) = self.some_node(runs) else { return };
         self.log(|| format!("-- node {node}'s daemon stands still"));
+        self.note_stall(node);
         let Some(daemon) = self.daemon_mut(node) else { return };
         daemon.paused = true;
         let pid = daemon.pid;
@@ -203,9 +212,9 @@ impl World {
         self.after(5000 * MS, Scheduled::WatchdogKill(node, pid));
     }
 
-    fn freeze(&mut self) {
-        let Some(node) = self.some_node(is_on) else { return };
+    fn freeze(&mut self, node: NodeId, (shortest_ms, longest_ms): (u64, u64)) {
         self.log(|| format!("-- node {node} freezes"));
+        self.note_stall(node);
         let now = self.now;
         if let Some(machine) = self.machines.get_mut(&node) {
             machine.frozen = true;
@@ -213,7 +222,7 @@ impl World {
         }
         self.net.freeze(node, true);
         self.replan();
-        let wait = self.rng.millis(100, 6000);
+        let wait = self.rng.millis(shortest_ms, longest_ms);
         self.after(wait, Scheduled::Resume(node));
     }
 

@@ -95,6 +95,14 @@ impl World {
         }
     }
 
+    /// After the ring check, when no renewal is due and none can be late.
+    pub(super) fn renew_leases_at_once(&mut self, node: NodeId) {
+        if let Some(machine) = self.machines.get_mut(&node) {
+            machine.guard.renewed = self.now;
+        }
+        self.renew_leases(node);
+    }
+
     pub(super) fn renew_leases(&mut self, node: NodeId) {
         let now = self.now;
         let due = self.profile.renewal + LATEST_RENEWAL;

@@ -122,6 +122,8 @@ pub struct Daemon {
     pub core: Cluster,
     /// It is frozen.
     pub paused: bool,
+    /// Since when it stands still, alone or with its node.
+    pub stalled: Option<u64>,
     /// It has joined Corosync, or asked to.
     pub connected: bool,
     /// It was asked to stop.
@@ -239,6 +241,7 @@ impl Daemon {
             began,
             core,
             paused: false,
+            stalled: None,
             connected: false,
             stopping: false,
             armed: false,

@@ -5,7 +5,11 @@ use std::collections::BTreeSet;
 use sfha_core::{Event, NodeId};
 
 use super::machine::Hangs;
+use super::profile::RENEWAL;
 use super::world::{MS, Scheduled, World};
+
+/// A daemon notices a standstill of this length at the latest: its renewal is then late by half the token's timeout.
+const NOTICED_STALL: u64 = RENEWAL + 425 * MS;
 
 impl World {
     pub(super) fn power_cut(&mut self, node: NodeId) {
@@ -86,6 +90,14 @@ impl World {
         }
     }
 
+    /// A node's daemon is about to stand still, unless it does already.
+    pub(super) fn note_stall(&mut self, node: NodeId) {
+        let now = self.now;
+        if let Some(daemon) = self.daemon_mut(node) {
+            daemon.stalled.get_or_insert(now);
+        }
+    }
+
     pub(super) fn resume(&mut self, node: NodeId) {
         let now = self.now;
         let Some(machine) = self.machines.get_mut(&node) else { return };
@@ -95,6 +107,10 @@ impl World {
             return;
         }
         machine.thawed = Some(now);
+        let stalled = machine.daemon.as_mut().and_then(|daemon| daemon.stalled.take());
+        if stalled.is_some_and(|since| now - since > NOTICED_STALL) {
+            self.push(node, 3, 10, Event::StoodStill);
+        }
         self.log(|| format!("-- node {node} continues"));
         if was_frozen {
             self.guard_continues(node);

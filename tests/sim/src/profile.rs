@@ -24,6 +24,8 @@ pub enum Fault {
     Pause,
     /// All processes of a node are frozen; its kernel keeps running.
     Freeze,
+    /// A node is frozen for about as long as the lease of a service, and is cut off when it continues.
+    Suspend,
     /// The network splits into two or three sides.
     Partition,
     /// One node is cut off.

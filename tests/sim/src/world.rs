@@ -364,7 +364,9 @@ impl World {
         let Some(daemon) = self.daemon_mut(node) else { return };
         let record = daemon.log.is_some().then(|| event.clone());
         let clock = daemon.clock(now);
+        let was_checking = !daemon.core.has_passed_ring_check();
         daemon.core.handle_event(event, clock);
+        let has_just_passed = was_checking && daemon.core.has_passed_ring_check();
         let actions: Vec<_> = std::iter::from_fn(|| daemon.core.poll_action()).collect();
         if let (Some(event), Some(log)) = (record, &mut daemon.log) {
             log.turns.push(Turn::new(clock, event, &actions));
@@ -382,6 +384,9 @@ impl World {
         }
         for action in actions {
             self.act(node, action);
+        }
+        if has_just_passed {
+            self.renew_leases_at_once(node);
         }
         if let Some((at, why)) = deadline {
             if at <= now {

@@ -317,6 +317,16 @@ fn guarded_services_run_once_and_are_back_soon() {
     summary.includes(|runs| runs.guarded > 0 && is_soon);
 }
 
+const SUSPENDS: &[(Fault, u64)] = &[(Fault::Suspend, 1), (Fault::Heal, 1)];
+
+/// A node that continues just before its leases end must not renew them: the others no longer wait for that.
+#[test]
+fn services_run_once_when_a_node_continues_at_the_end_of_their_leases() {
+    let profile = Profile { faults: SUSPENDS, nodes: (3, 3), pause: (3_000_000, 5_000_000), ..guarded() };
+    check("services_run_once_when_a_node_continues_at_the_end_of_their_leases", 320_000, 1000, &profile)
+        .includes(|runs| runs.guarded > 0);
+}
+
 fn guarded() -> Profile {
     Profile {
         guarded: true,

@@ -181,6 +181,7 @@ fn kind(event: &Event) -> &'static str {
         Event::Watchdog { .. } => "watchdog",
         Event::FenceFinished { .. } => "fence finished",
         Event::Tick => "tick",
+        Event::StoodStill => "stood still",
         Event::CarrierAnswered { .. } | Event::TestCarrier { .. } => "carrier",
         Event::Timing { .. } => "timing",
         Event::Shutdown => "shutdown",

@@ -8,6 +8,7 @@ use std::collections::BTreeSet;
 use sfha_proto::ErrorCode;
 
 use super::Cluster;
+use super::ring_check::RingCheck;
 use crate::agreement::message::GroupMessage;
 use crate::config::qdevice::Qdevice;
 use crate::event::LeaveReason;
@@ -61,6 +62,7 @@ pub(super) struct GroupView {
     /// Another side may have had quorum since quorum was last confirmed: it may have taken what this node holds, and
     /// what the ledger calls free.
     interrupted: bool,
+    pub(super) ring_check: RingCheck,
 }
 
 impl GroupView {
@@ -86,7 +88,8 @@ impl GroupView {
 
     /// As another member of this ring sees it. `sfha simulate` has no quorum device: its quorum includes the vote.
     pub(super) fn seen_by(&self, member: Member) -> Self {
-        Self { member: Some(member), device: None, awaits_device: None, ..self.clone() }
+        let ring_check = RingCheck::default();
+        Self { member: Some(member), device: None, awaits_device: None, ring_check, ..self.clone() }
     }
 
     pub(super) fn member(&self) -> Option<Member> {

@@ -32,6 +32,7 @@ impl Cluster {
         self.judge_excluded(now);
         self.follow_own_removal(now);
         self.check_leaving_timeout(now);
+        self.end_ring_check();
         self.end_interruption();
         self.check_round_timeouts(now);
         self.end_handovers();

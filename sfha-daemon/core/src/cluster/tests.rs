@@ -15,6 +15,7 @@ mod leases;
 mod qdevice;
 mod removal;
 mod requests;
+mod ring_check;
 mod roles;
 mod rounds;
 mod services;

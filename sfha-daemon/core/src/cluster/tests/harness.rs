@@ -419,15 +419,27 @@ impl Lab {
                 self.tell(id, answer);
             } else if self.hold_messages {
                 return;
-            } else if let Some((from, message)) = self.sent.pop_front() {
-                for to in self.group(from.node) {
-                    self.tell(to.node, Event::Delivered { from, message: message.clone() });
-                }
-            } else {
+            } else if !self.deliver_next() {
                 return;
             }
         }
         panic!("no end");
+    }
+
+    /// Delivers the oldest message. Returns whether there was one.
+    fn deliver_next(&mut self) -> bool {
+        let Some((from, message)) = self.sent.pop_front() else { return false };
+        for to in self.group(from.node) {
+            self.tell(to.node, Event::Delivered { from, message: message.clone() });
+        }
+        true
+    }
+
+    /// The token comes round once: what has been sent so far is delivered, and nothing that follows from it.
+    pub(super) fn pass_token(&mut self) {
+        for _ in 0..self.sent.len() {
+            self.deliver_next();
+        }
     }
 
     /// What was held back ends so; nothing more is held back.
