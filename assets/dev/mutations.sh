@@ -1,7 +1,8 @@
 #!/bin/sh
 # mutations.sh SEEDS [NAME...]: checks that the simulation detects broken rules.
 # It applies tests/sim/mutations.patch to a copy. SFHA_MUTATION then breaks one
-# rule of the core at a time, and a seed among so many must fail.
+# rule of the core at a time, and a seed among so many must fail, or the core's
+# test that the patch names for this rule.
 # With `check` instead of SEEDS: only checks that the patch applies.
 set -eu
 # shellcheck source-path=SCRIPTDIR
@@ -37,6 +38,14 @@ survivors=
 for name in $names; do
 	log=$work/$name.log
 	caught=
+	unit_test=$(sed -n "s/^$name \(cluster::[a-z_:]*\)$/\1/p" "$patch")
+	if [ -n "$unit_test" ]; then
+		SFHA_MUTATION=$name cargo nextest run --cargo-profile lab -p sfha-core --lib -E "test(=$unit_test)" >"$log" 2>&1 || true
+		grep -q " FAIL .* $unit_test$" "$log" || die "$name is not detected by its test: $log"
+		say "$name"
+		echo "   $unit_test"
+		continue
+	fi
 	# First the seed that detected it last.
 	known=$(sed -n "s/^$name \([0-9]*\) \([a-z_]*\)$/\1 \2/p" "$patch")
 	if [ -n "$known" ]; then

@@ -341,3 +341,27 @@ fn who_was_taken_for_silent_comes_in_again() {
         status
     });
 }
+
+#[test]
+fn a_node_that_missed_an_epoch_unawares_releases_before_the_round_ends() {
+    for (others_went_on, keeps) in [(true, false), (false, true)] {
+        let mut lab = Lab::new(3);
+        if others_went_on {
+            lab.form(&[2, 3]);
+        }
+        // Corosync tells node 1 of the new ring, but of no change of the group.
+        let unaware = lab.nodes[&1].clone();
+        lab.hold_messages = true;
+        lab.form(&[1, 2, 3]);
+        lab.nodes.insert(1, unaware);
+        let ring = lab.nodes[&2].group.quorum_ring().unwrap();
+        lab.tell(1, Event::Ring { ring, members: [1, 2, 3].into() });
+        lab.tell_quorum(1);
+        // Without its `Hello` the round cannot end.
+        lab.nodes.remove(&3);
+        lab.hold_messages = false;
+        lab.settle();
+        assert!(!lab.nodes[&1].is_operational());
+        assert_eq!(lab.nodes[&1].active().contains("a"), keeps, "{:?}", lab.done);
+    }
+}
