@@ -67,6 +67,7 @@ pub struct EventLoop {
     units: watch::Sender<BTreeMap<String, String>>,
     standby_units: watch::Sender<BTreeMap<String, String>>,
     service_starts: ServiceStarts,
+    suspends: clock::Suspends,
     /// The profile whose times the core has.
     profile: Profile,
     publisher: Publisher,
@@ -133,6 +134,7 @@ impl EventLoop {
             units: parts.units,
             standby_units: parts.standby_units,
             service_starts: ServiceStarts::default(),
+            suspends: clock::Suspends::from_now(),
             publisher,
             recorder: parts.recorder,
             turns: Arc::clone(&handle.turns),
@@ -147,7 +149,7 @@ impl EventLoop {
         let (mut renewal, mut wall_clock) = (clock::every(RENEWAL), clock::every(WALL_CLOCK_INTERVAL));
         // The first tick was due before the loop began, and would count as late.
         renewal.tick().await;
-        let (mut idle, mut suspends) = (false, clock::Suspends::from_now());
+        let mut idle = false;
         while !self.left {
             let deadline = self.core.poll_timeout().map(|(at, _)| self.instant(at));
             if std::mem::replace(&mut idle, self.core.is_idle()) && !idle {
@@ -191,9 +193,6 @@ impl EventLoop {
                     None
                 }
             };
-            if suspends.happened() {
-                self.handle(Event::StoodStill);
-            }
             if let Some(event) = event {
                 self.take_turn(event);
             }
@@ -206,6 +205,9 @@ impl EventLoop {
     }
 
     fn take_turn(&mut self, event: Event) {
+        if self.suspends.happened() {
+            self.handle(Event::StoodStill);
+        }
         let (begun, was_checking) = (Instant::now(), !self.core.has_passed_ring_check());
         self.handle(event);
         if was_checking && self.core.has_passed_ring_check() {
@@ -218,7 +220,7 @@ impl EventLoop {
     /// Renews what this node has. `at` is the time since the boot, `delay` how late that is.
     fn renew(&mut self, at: Duration, delay: Duration) {
         let token = Duration::from_millis(self.profile.token_ms().into());
-        if delay > token / 2 {
+        if self.suspends.happened() || delay > token / 2 {
             self.handle(Event::StoodStill);
         }
         let in_ring = self.core.has_passed_ring_check();
