@@ -417,9 +417,7 @@ impl Lab {
                 self.end(id, action, Ok(()));
             } else if let Some((id, answer)) = self.provider.answers.pop_front() {
                 self.tell(id, answer);
-            } else if self.hold_messages {
-                return;
-            } else if !self.deliver_next() {
+            } else if self.hold_messages || !self.deliver_next() {
                 return;
             }
         }
