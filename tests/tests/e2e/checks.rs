@@ -121,9 +121,12 @@ fn checks_of_every_kind_judge_real_servers_and_say_what_is_wrong() {
     }
     let told = cluster.sfha(0, &["--lang", "en", "status"]).unwrap().stdout;
     assert!(told.contains("Health check gone is failing on node1, node2."), "{told}");
-    // Of a program that takes too long nothing is left but the one that is asked now.
-    let running = cluster.node(0).exec(&["pgrep", "-fc", "^/bin/sleep 4711"]).unwrap().stdout;
-    assert!(running.trim().parse::<u32>().unwrap() <= 1, "{running}");
+    // Programs that take too long do not pile up. The last one may still be dying when the next has begun.
+    wait_until("one slow program at most", PATIENCE, || {
+        let running = cluster.node(0).exec(&["pgrep", "-fc", "^/bin/sleep 4711"]).unwrap().stdout;
+        running.trim().parse::<u32>().unwrap() <= 1
+    })
+    .unwrap();
 
     // A certificate's authority is replaced by the right one: from the next question on all is well.
     for node in cluster.lab().nodes() {
