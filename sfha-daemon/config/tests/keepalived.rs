@@ -144,10 +144,11 @@ impl Entry {
 }
 
 /// Runs keepalived with a network, processes and a `/run` of its own, until it has printed its configuration.
+/// Without its BFD process, which would print its own lines in between.
 fn dump(path: &str) -> Entry {
     let script = r#"mount -t tmpfs run /run
         for n in 0 1 2; do ip link add eth$n type veth peer name peer$n; done
-        exec timeout 60 keepalived --vrrp --dont-fork --log-console --no-syslog --dump-conf -i lb1 -f "$0""#;
+        exec timeout 60 keepalived --vrrp --no_bfd -n --log-console --no-syslog --dump-conf -i lb1 -f "$0""#;
     let mut command = Command::new("unshare");
     command.args(["--net", "--pid", "--mount-proc", "--kill-child", "sh", "-ec", script, path]);
     let mut child = command.stdout(Stdio::null()).stderr(Stdio::piped()).spawn().unwrap();
