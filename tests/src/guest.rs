@@ -7,8 +7,9 @@
 //! ```
 //!
 //! Its programs are this machine's and the project's build, so that a [lab](crate::lab) can be made inside it.
-//! It is emulated, ten times slower than its host and without its sense of time: only for what no other kernel
-//! can show, with long patience, and nothing in it is measured.
+//! It is emulated and slow, so it is only for what no other kernel can show. While it computes, its clock counts
+//! instructions instead of real time: a slow or busy host makes a test take longer, but no timeout in the guest expires
+//! because of that.
 //!
 //! Whatever ends the process that made it ends the guest; what it leaves is a lab's, and goes as those do.
 
@@ -36,10 +37,17 @@ const QEMU: &str = "qemu-system-x86_64";
 /// Enough for three nodes.
 const MEMORY_MIB: u32 = 2048;
 
-/// Quiet, off after a panic, and without what costs an emulated processor most and protects nobody here. No tests of the
-/// timer and the time stamp counter: they fail on a busy machine, and every other clock is slow to read.
+/// One instruction takes 2 ns on the guest's clock.
+const CLOCK: &str = "shift=1";
+
+/// The plainest processor: with newer features, memory is copied by instructions that QEMU emulates byte by byte.
+const PROCESSOR: &str = "qemu64,+rdrand";
+
+/// Quiet, off after a panic, and without what costs an emulated processor most and protects nobody here. The time stamp
+/// counter counts the nanoseconds of [`CLOCK`], so it needs no calibration.
 const KERNEL_ARGUMENTS: &str = "console=ttyS0 panic=-1 quiet mitigations=off nowatchdog audit=0 apparmor=0 \
-                                rcupdate.rcu_expedited=1 tsc=reliable no_timer_check";
+                                norandmaps init_on_alloc=0 rcupdate.rcu_expedited=1 \
+                                tsc=reliable tsc_early_khz=1000000 no_timer_check";
 
 /// Where the guest finds what is made for it.
 const FOLDER: &str = "/sfha-guest";
@@ -187,10 +195,10 @@ impl Guest {
         self.script("command", &format!("#!/bin/sh\nexec {}\n", words.join(" ")))?;
         let mut qemu = Command::new(QEMU);
         // Always emulated: a /dev/kvm that is there need not work, and whoever has one runs the same as CI.
-        qemu.args(["-accel", "tcg,thread=multi", "-cpu", "max", "-smp", "2", "-m", &MEMORY_MIB.to_string()]);
+        qemu.args(["-accel", "tcg", "-icount", CLOCK, "-cpu", PROCESSOR, "-m", &MEMORY_MIB.to_string()]);
         qemu.args(["-nodefaults", "-no-user-config", "-no-reboot", "-display", "none", "-serial", "stdio"]);
         qemu.arg("-kernel").arg(self.kernel.image()).arg("-initrd").arg(self.initramfs());
-        qemu.args(["-append", &format!("{KERNEL_ARGUMENTS} tsc_early_khz={}", counter_khz()), "-virtfs"]);
+        qemu.args(["-append", KERNEL_ARGUMENTS, "-virtfs"]);
         qemu.arg(format!(
             "local,path={},mount_tag=disk,security_model=passthrough,readonly=on,multidevs=remap",
             self.disk().disk().display()
@@ -214,24 +222,6 @@ impl Drop for Machine {
         let _ = self.0.kill();
         let _ = self.0.wait();
     }
-}
-
-/// The rate of this machine's time stamp counter, which is the guest's, too. The guest would measure it for milliseconds
-/// only, and on a busy machine be wrong by a multiple.
-fn counter_khz() -> u128 {
-    let read = || loop {
-        let at = Instant::now();
-        // SAFETY: every x86-64 processor has the instruction.
-        let count = unsafe { std::arch::x86_64::_rdtsc() };
-        // Otherwise this thread was interrupted between the two.
-        if at.elapsed() < Duration::from_micros(100) {
-            break (at, count);
-        }
-    };
-    let (start, first) = read();
-    thread::sleep(Duration::from_millis(500));
-    let (end, last) = read();
-    u128::from(last - first) * 1000 / (end - start).as_micros()
 }
 
 fn text(lines: &VecDeque<String>) -> String {

@@ -14,16 +14,19 @@ mod steps;
 #[path = "guest/watchdog.rs"]
 mod watchdog;
 
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use sfha_tests::cluster::package;
 use sfha_tests::guest::Guest;
 
 /// For a machine that does much else at the same time. Less than nextest allows, so that the end is told here.
-const LIMIT: Duration = Duration::from_secs(19 * 60);
+const LIMIT: Duration = Duration::from_secs(29 * 60);
 
 /// For each further round of a scenario.
 const ROUND: Duration = Duration::from_secs(5 * 60);
+
+/// Enough for a panic's message.
+const PANIC_LINES: usize = 15;
 
 #[test]
 fn kernel_wireguard_carries_the_cluster_and_works_with_userspace() {
@@ -33,18 +36,15 @@ fn kernel_wireguard_carries_the_cluster_and_works_with_userspace() {
 #[test]
 fn the_watchdog_ends_a_machine_whose_daemon_hangs() {
     let (guest, program) = made();
-    let (mut hangs, mut resets) = (None, false);
+    let (mut hangs, mut resets) = (false, false);
     let reset = guest.run_until_reset(&command(&program, "inside::a_node_with_a_watchdog"), LIMIT, |line| {
         tell(line);
-        if line.contains(watchdog::HANGS) {
-            hangs = Some(Instant::now());
-        }
+        hangs |= line.contains(watchdog::HANGS);
         resets |= line.contains(watchdog::RESETS);
     });
     reset.unwrap_or_else(|error| panic!("{error:#}"));
-    let hangs = hangs.expect("the daemon was not stopped");
+    assert!(hangs, "the daemon was not stopped");
     assert!(resets, "it was not the watchdog");
-    println!("the machine was reset {:.1} s after the daemon hung", hangs.elapsed().as_secs_f32());
 }
 
 /// Twenty times in `make soak-fencing`.
@@ -55,9 +55,7 @@ fn the_watchdog_frees_what_a_dead_host_held() {
     let environment = format!("{}={rounds}", dead_host::ROUNDS);
     let mut all = vec!["env", environment.as_str()];
     all.extend(command(&program, "inside::nodes_whose_host_dies"));
-    let limit = LIMIT + ROUND * u32::try_from(rounds - 1).unwrap();
-    let status = guest.run(&all, limit, tell).unwrap_or_else(|error| panic!("{error:#}"));
-    assert_eq!(status, 0, "it failed in the guest: see above");
+    pass(&guest, &all, LIMIT + ROUND * u32::try_from(rounds - 1).unwrap());
 }
 
 /// Only in `make test-drbd`.
@@ -75,8 +73,20 @@ fn the_recipes_with_drbd_keep_the_open_file_of_an_nfs_client() {
 /// Boots a guest for this test.
 fn pass_inside(test: &str) {
     let (guest, program) = made();
-    let status = guest.run(&command(&program, test), LIMIT, tell).unwrap_or_else(|error| panic!("{error:#}"));
-    assert_eq!(status, 0, "{test} failed in the guest: see above");
+    pass(&guest, &command(&program, test), LIMIT);
+}
+
+/// A failure repeats the panic in the guest, which the journals of its nodes push far up in the output.
+fn pass(guest: &Guest, command: &[&str], limit: Duration) {
+    let mut panic = Vec::new();
+    let status = guest.run(command, limit, |line| {
+        tell(line);
+        if (!panic.is_empty() || line.contains("panicked at")) && panic.len() < PANIC_LINES {
+            panic.push(line.to_owned());
+        }
+    });
+    let status = status.unwrap_or_else(|error| panic!("{error:#}"));
+    assert_eq!(status, 0, "it failed in the guest:\n{}", panic.join("\n"));
 }
 
 /// With this program on its disk.

@@ -5,11 +5,10 @@ use std::time::{Duration, Instant};
 
 use serde_json::Value;
 use sfha_proto::fencing::{FencingHappened, FencingHistory, FencingProof};
-use sfha_tests::cluster::{CLUSTER, Cluster, NOTED_UNIT, VIP, now};
+use sfha_tests::cluster::{CLUSTER, Cluster, NOTED_UNIT, PATIENCE, VIP, now};
 use sfha_tests::lab::{Lab, LabOptions, wait_until};
 use sfha_tests::proxmox::{Condition, Fake, Kind, TOKEN_ID, TOKEN_SECRET};
 
-use crate::steps::PATIENCE;
 use crate::watchdog::{DEVICE, attribute, host, timeout};
 
 /// How often it happens, in the environment of the guest's program.
@@ -42,7 +41,7 @@ impl Site {
                 made = cluster.ask(0, &["mesh", "token"]).unwrap();
             }
             let token = made["token"].as_str().unwrap();
-            let _: Value = cluster.ask(node, &["join", token, "--timeout", "110s"]).unwrap();
+            cluster.join(node, token).unwrap();
         }
         cluster.wait_in_step(&cluster.all(), PATIENCE).unwrap();
 
@@ -73,7 +72,7 @@ impl Site {
         let (first_url, first) = (self.fake.url(), self.fake.fingerprint());
         let new = format!(
             "vips: [{{name: {WEB}, ip: {VIP}/24}}]\n\
-             services: [{{name: app, unit: {NOTED_UNIT}, stop_timeout: 2s, start_timeout: 2m, cut_off_timeout: 10s}}]\n\
+             services: [{{name: app, unit: {NOTED_UNIT}, stop_timeout: 2s, cut_off_timeout: 10s}}]\n\
              constraints: [{{type: colocation, resource: app, with: {WEB}}}]\n\
              stonith:\n  enabled: true\n  levels: [proxmox]\n  \
              proxmox:\n    api_urls: ['{first_url}', '{url}']\n    fingerprint: ['{first}', '{fingerprint}']\n    \

@@ -6,12 +6,11 @@ use std::time::Instant;
 
 use serde_json::Value;
 use sfha_proto::mesh::TokenMade;
-use sfha_tests::cluster::{CLUSTER, Cluster};
+use sfha_tests::cluster::{CLUSTER, Cluster, PATIENCE};
 use sfha_tests::lab::{Lab, LabOptions, Node, wait_for, wait_until};
 use sfha_tests::proxmox::Fake;
 use sfha_tests::recipe::{follow, on_each};
 
-use crate::steps::PATIENCE;
 use crate::watchdog::host;
 
 /// The guest may not see the project's folder.
@@ -55,7 +54,7 @@ impl Pair {
         cluster.node(0).sh(FORMAT).unwrap();
         let init = ["init", "--cluster", CLUSTER, "--profile", "wan"];
         let made: TokenMade = cluster.ask(0, &init).unwrap();
-        let _: Value = cluster.ask(1, &["join", &made.token, "--timeout", "110s"]).unwrap();
+        cluster.join(1, &made.token).unwrap();
         cluster.wait_in_step(&cluster.all(), PATIENCE).unwrap();
         let fencing = cluster.fence_by_stand_in("{fence_delay_on_node_left: 1s, head_start: 1s}").unwrap();
         cluster.lab().client().exec_ok(&["ip", "addr", "add", "192.0.2.250/24", "dev", "eth0"]).unwrap();

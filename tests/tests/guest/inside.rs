@@ -4,7 +4,7 @@
 
 use std::path::Path;
 
-use crate::steps::{BACKENDS, Both, allow_slow_daemons, skip_system_call_filters};
+use crate::steps::{BACKENDS, Both, skip_system_call_filters};
 use crate::watchdog::Watched;
 use crate::{dead_host, drbd};
 
@@ -12,7 +12,6 @@ use crate::{dead_host, drbd};
 #[ignore = "runs in the guest"]
 fn a_cluster_of_both_backends() {
     only_here();
-    allow_slow_daemons();
     let both = Both::formed();
     both.backends_are(&BACKENDS);
     both.all_connected();
@@ -42,7 +41,6 @@ fn a_node_with_a_watchdog() {
 #[ignore = "runs in the guest"]
 fn nodes_whose_host_dies() {
     only_here();
-    allow_slow_daemons();
     skip_system_call_filters();
     let site = dead_host::Site::formed();
     for round in 1..=dead_host::rounds() {
@@ -54,7 +52,6 @@ fn nodes_whose_host_dies() {
 #[ignore = "runs in the guest"]
 fn postgresql_on_drbd() {
     only_here();
-    allow_slow_daemons();
     skip_system_call_filters();
     drbd::postgresql_keeps_its_rows();
 }
@@ -63,7 +60,6 @@ fn postgresql_on_drbd() {
 #[ignore = "runs in the guest"]
 fn nfs_on_drbd() {
     only_here();
-    allow_slow_daemons();
     skip_system_call_filters();
     drbd::an_nfs_client_keeps_its_open_file();
 }

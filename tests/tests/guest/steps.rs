@@ -1,15 +1,13 @@
-//! The steps of that life. Emulated nodes are slow: they wait for minutes and measure nothing.
+//! The steps of the test with kernel WireGuard.
 
 use std::fs;
 use std::path::Path;
-use std::time::{Duration, Instant};
+use std::time::Instant;
 
 use serde_json::Value;
 use sfha_proto::mesh::{Backend, PeerState};
-use sfha_tests::cluster::{Cluster, MESH_IP};
+use sfha_tests::cluster::{Cluster, MESH_IP, PATIENCE};
 use sfha_tests::lab::{Endpoint, Lab, LabOptions, wait_for, wait_until};
-
-pub const PATIENCE: Duration = Duration::from_secs(240);
 
 /// The node without WireGuard in its kernel, as far as its daemon is concerned.
 const USERSPACE: usize = 2;
@@ -25,15 +23,8 @@ const NO_KERNEL: &str = "[Service]\nEnvironment=SFHA_WIREGUARD=userspace\n";
 const DB: &str = "db";
 const DB_IP: &str = "10.100.0.50";
 
-/// Keeps systemd from taking a daemon for hung that emulation on a busy machine holds up for seconds. To be called
-/// before nodes are made: their disks are layers over the guest's.
-pub fn allow_slow_daemons() {
-    let folder = Path::new("/etc/systemd/system/sfha.service.d");
-    std::fs::create_dir_all(folder).unwrap();
-    std::fs::write(folder.join("slow.conf"), "[Service]\nWatchdogSec=60\n").unwrap();
-}
-
 /// Has the nodes' systemd start units without their filters of system calls, which take seconds to compile here.
+/// To be called before nodes are made: their disks are layers over the guest's.
 pub fn skip_system_call_filters() {
     std::fs::write("/etc/systemd/system.conf", "[Manager]\nManagerEnvironment=SYSTEMD_SECCOMP=0\n").unwrap();
 }
@@ -80,7 +71,7 @@ impl Both {
 
     fn join(&self, node: usize, made: &Value) {
         let token = made["token"].as_str().unwrap();
-        let _: Value = self.cluster.ask(node, &["join", token, "--timeout", "110s"]).unwrap();
+        self.cluster.join(node, token).unwrap();
         self.reached(&format!("{} has joined", self.cluster.node(node).name()));
     }
 

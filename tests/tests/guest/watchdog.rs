@@ -9,10 +9,8 @@ use std::time::{Duration, Instant};
 
 use serde_json::Value;
 use sfha_core::fencing::FencingSettings;
-use sfha_tests::cluster::{CLUSTER, Cluster, UnixSignal, VIP};
+use sfha_tests::cluster::{CLUSTER, Cluster, PATIENCE, UnixSignal, VIP};
 use sfha_tests::lab::{Lab, LabOptions, wait_for, wait_until};
-
-use crate::steps::PATIENCE;
 
 /// Said when only the watchdog can go on from there.
 pub const HANGS: &str = "the daemon hangs";
@@ -28,7 +26,7 @@ const UNIT: &str = "sfha.service";
 const WEB: &str = "web";
 const CONFIG: &str = "/etc/sfha/config.yml";
 
-/// Time enough, under emulation, for systemd to start the daemon anew.
+/// Time enough for systemd to start the daemon anew.
 const GENEROUS: &str = "timeout: 60s";
 
 /// Not less than what is fed every second needs on a busy machine.
