@@ -18,6 +18,9 @@ const SETTLE_TIME: u64 = 45_000 * MS;
 /// How long it must then stay unchanged.
 const QUIET_TIME: u64 = 5000 * MS;
 
+/// How long after its start a daemon has heard the notice that others send once a second.
+const FIRST_NOTICE: u64 = 1100 * MS;
+
 /// Excuse for an address on two nodes beyond its lifetime: the node could not be notified that others have quorum.
 pub(super) const UNNOTIFIED: &str = "left without a ring, and no node can notify it";
 
@@ -117,6 +120,7 @@ impl World {
             let excuse = self.excuse(other, ip).or_else(|| self.excuse(node, ip));
             let excuse = excuse.filter(|_| self.profile.impaired_may_overlap);
             let excuse = excuse.or_else(|| self.left_over(other)).or_else(|| self.left_over(node));
+            let excuse = excuse.or_else(|| self.behind_a_starting_node(other).then_some(UNNOTIFIED));
             match excuse.or_else(|| self.unseen(other)).or_else(|| self.unseen(node)) {
                 Some(why) => {
                     let own = self.machines.get(&node).and_then(|machine| machine.answers(ip, now));
@@ -137,6 +141,17 @@ impl World {
         let machine = self.machines.get(&node)?;
         let left = machine.left_over && machine.daemon.is_none() && self.is_cut(node);
         left.then_some("cut off, its daemon dead, and not released")
+    }
+
+    /// A node is left without a ring, and a notice could only reach it through a node whose daemon is still starting:
+    /// the remaining risk of docs/decisions/0010.
+    fn behind_a_starting_node(&self, node: NodeId) -> bool {
+        let is_starting =
+            |id: NodeId| self.daemon(id).is_none_or(|daemon| self.now <= daemon.began + FIRST_NOTICE);
+        let mut reached = self.machines.keys().copied().filter(|id| *id != node && self.net.reach(node, *id));
+        self.is_left_out(node)
+            && !self.can_be_notified(node)
+            && reached.any(|id| self.net.is_up(id) && is_starting(id))
     }
 
     /// Two cases that three healthy nodes do not cover. A node is cut off while the Corosync of another one, whose
@@ -177,7 +192,7 @@ impl World {
         };
         let knows = |id: NodeId| works(id).is_some() && !self.is_left_out(id);
         let heard = |id: NodeId| {
-            works(id).is_some_and(|daemon| self.now > daemon.began + 1100 * MS) && reached(id).any(knows)
+            works(id).is_some_and(|daemon| self.now > daemon.began + FIRST_NOTICE) && reached(id).any(knows)
         };
         reached(node).any(|other| knows(other) || heard(other))
     }

@@ -44,6 +44,8 @@ fn seeds_that_have_failed_pass() {
         ("services_run_once_when_nodes_freeze", still(), 307_199),
         // Left without a ring together with another node, and cut off from that one 21 ms before the rest had theirs.
         ("a_node_without_a_ring_releases_before_others_take_over", Profile::strict((3, 7), PARTS), 221_264),
+        // Cut off from all but a node that has just booted.
+        ("a_node_without_a_ring_releases_before_others_take_over", Profile::strict((3, 7), PARTS), 371_017),
         ("a_storm_of_fencings_stops_at_the_limit_and_is_reported", storms(), 132_319),
         ("a_storm_of_fencings_stops_at_the_limit_and_is_reported", storms(), 136_811),
         ("a_storm_of_fencings_stops_at_the_limit_and_is_reported", storms(), 137_909),
