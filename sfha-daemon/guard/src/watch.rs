@@ -70,10 +70,11 @@ mod tests {
             this.0.join("cgroup.kill").exists().then_some(this)
         }
 
-        /// Starts a process that is deaf to SIGTERM. Returns when it is in the group.
+        /// Starts a process that is deaf to SIGTERM. Returns when it is in the group. If nothing kills it, it ends
+        /// before the test times out.
         fn run(&self) -> Child {
             let script =
-                format!("trap '' TERM; echo 0 >{}/cgroup.procs; exec sleep 600 >&-", self.0.display());
+                format!("trap '' TERM; echo 0 >{}/cgroup.procs; exec sleep 60 >&-", self.0.display());
             let mut child = Command::new("sh").args(["-ec", &script]).stdout(Stdio::piped()).spawn().unwrap();
             child.stdout.take().unwrap().read_to_end(&mut Vec::new()).unwrap();
             child
