@@ -18,16 +18,11 @@ use ipnet::IpNet;
 use serde::{Deserialize, Serialize};
 use sha2::{Digest, Sha256};
 
-use crate::config::fencing_settings::{FencingSettings, Trust};
-use crate::config::ocf;
+use crate::config::fencing_settings::FencingSettings;
 use crate::config::provider::{Providers, Target};
 use crate::config::qdevice::{DeviceCertificate, Qdevice};
-use crate::config::resources::{
-    Configured, Constraint, DEFAULT_PRIORITY, HealthCheck, Policy, Probe, Service, Vip,
-    default_cut_off_timeout_ms,
-};
+use crate::config::resources::{Configured, Constraint, DEFAULT_PRIORITY, HealthCheck, Policy, Service, Vip};
 use crate::ids::NodeId;
-use crate::state::command::Command;
 use crate::state::fencing_state::FencingState;
 use crate::state::rotation::Rotation;
 
@@ -36,26 +31,17 @@ pub mod command;
 pub mod device;
 pub mod fencing_command;
 pub mod fencing_state;
+pub mod format;
 pub mod links;
 pub mod mesh;
 pub mod mesh_vips;
 pub mod rotation;
 pub mod token;
 
-/// The version of sfha that only reads [`STATE_FORMAT`].
-pub const FIRST_PROGRAM: &str = "0.1.0";
-
-/// The profiles that it knows.
-const FIRST_PROFILES: [&str; 3] = ["fast", "lan", "wan"];
+pub use format::{EXTENDED_STATE_FORMAT, FIRST_PROGRAM, NEWEST_STATE_FORMAT, STATE_FORMAT};
 
 /// Profiles of failure detection, fastest first.
 pub const PROFILES: [&str; 4] = ["metal", "fast", "lan", "wan"];
-
-/// Format version of the state file.
-pub const STATE_FORMAT: u32 = 1;
-
-/// Format version of a state with settings that [`FIRST_PROGRAM`] would drop without notice.
-pub const EXTENDED_STATE_FORMAT: u32 = 2;
 
 pub const MAX_NODES: usize = 16;
 
@@ -94,7 +80,7 @@ pub struct LastEpoch {
 /// The replicated state.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ClusterState {
-    /// [`STATE_FORMAT`] or [`EXTENDED_STATE_FORMAT`].
+    /// The oldest [format](mod@format) that holds this state.
     pub format: u32,
     /// Incremented when a quorate group has agreed on its state.
     pub epoch: u64,
@@ -359,43 +345,6 @@ impl ClusterState {
         self.last_epoch.take().is_some()
     }
 
-    /// The oldest format that holds all settings in use.
-    fn needed_format(&self) -> u32 {
-        let has_user = |check: &HealthCheck| matches!(check.probe, Probe::Program { user: Some(_), .. });
-        let is_new = |vip: &Vip| {
-            let Vip { track, gateway, when_unhealthy, routes, label, nonlocal_bind, .. } = vip;
-            let is_listed = !track.is_empty() || !routes.is_empty();
-            is_listed
-                || gateway.is_some()
-                || !when_unhealthy.is_default()
-                || label.is_some()
-                || *nonlocal_bind
-                || !vip.via.is_default()
-        };
-        let has_agent = |service: &Service| ocf::agent_of(&service.unit).is_some();
-        let has_own_lease = |service: &Service| service.cut_off_timeout_ms != default_cut_off_timeout_ms();
-        let is_new_service = |service: &Service| {
-            has_own_lease(service)
-                || has_agent(service)
-                || !service.with.is_empty()
-                || service.standby_unit.is_some()
-        };
-        let is_extended = self.vips.values().any(is_new)
-            || self.vips.values().any(|vip| self.is_on_several_links(vip))
-            || self.services.values().any(is_new_service)
-            || !self.constraints.iter().all(Constraint::is_old)
-            || self.checks.values().any(|check| has_user(check) || check.vip.is_some())
-            || !FIRST_PROFILES.contains(&self.corosync.profile.as_str())
-            || self.corosync.certificate.is_some()
-            || !self.corosync.old_device.is_empty()
-            || self.stonith.is_extended()
-            || !self.providers.is_empty()
-            || self.fencing.names_group()
-            || self.stonith.trusts().any(|trust| matches!(trust, Trust::Fingerprints(_)))
-            || self.stonith.safety.always_delay;
-        if is_extended { EXTENDED_STATE_FORMAT } else { STATE_FORMAT }
-    }
-
     fn vips_with(&self, ip: IpAddr) -> impl Iterator<Item = &Vip> {
         self.vips.values().filter(move |vip| vip.address.addr() == ip)
     }
@@ -403,13 +352,6 @@ impl ClusterState {
     /// Whether another VIP has the same link-local address.
     fn is_on_several_links(&self, vip: &Vip) -> bool {
         vip.link().is_some() && self.vips_with(vip.address.addr()).count() > 1
-    }
-
-    /// Whether [`FIRST_PROGRAM`] would misread the state after this command.
-    #[must_use]
-    pub fn would_be_extended(&self, command: &Command) -> bool {
-        let mut next = self.clone();
-        next.apply(command).is_ok() && next.format != STATE_FORMAT
     }
 
     /// First 16 hexadecimal digits of the SHA-256 of the state as JSON.

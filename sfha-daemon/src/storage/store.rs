@@ -3,7 +3,7 @@
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use sfha_core::config::qdevice::Qdevice;
-use sfha_core::state::{EXTENDED_STATE_FORMAT, STATE_FORMAT};
+use sfha_core::state::{NEWEST_STATE_FORMAT, STATE_FORMAT};
 use sfha_core::{ClusterState, NodeId};
 use sfha_proto::{Failure, Secret};
 use tracing::warn;
@@ -100,7 +100,7 @@ pub fn load_state(paths: &Paths) -> Result<Option<ClusterState>, Failure> {
     let Some(text) = files::read_text(&path)? else { return Ok(None) };
     // First: later formats may have other fields.
     if let Ok(Head { format }) = serde_json::from_str(&text)
-        && !(STATE_FORMAT..=EXTENDED_STATE_FORMAT).contains(&format)
+        && !(STATE_FORMAT..=NEWEST_STATE_FORMAT).contains(&format)
     {
         return Err(files::unknown_version(&path, &text, "format", format));
     }

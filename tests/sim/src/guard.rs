@@ -50,7 +50,7 @@ impl World {
         if let GroupMessage::Hello(hello) = &mut message
             && self.machines.get(&node).is_some_and(|machine| machine.is_old)
         {
-            hello.guarded = None;
+            (hello.guarded, hello.format) = (None, None);
             if let Some(ledger) = &mut hello.ledger {
                 ledger.leases = None;
             }

@@ -10,7 +10,7 @@ use crate::agreement::lacks::Lack;
 use crate::agreement::ledger::{Ledger, Thing, Verdict};
 use crate::ids::{Member, NodeId, Ring, Round};
 use crate::state::command::Command;
-use crate::state::{Age, ClusterState};
+use crate::state::{Age, ClusterState, format};
 
 /// One message.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -250,6 +250,9 @@ pub struct Hello {
     pub round: Round,
     /// Version of the program.
     pub program: String,
+    /// The newest format of the state that it reads; `None` before 0.3.0.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub format: Option<u32>,
     /// Age of its state.
     pub age: Age,
     /// Hash of its state.
@@ -308,6 +311,12 @@ pub struct Hello {
 }
 
 impl Hello {
+    /// The newest format of the state that its sender reads.
+    #[must_use]
+    pub fn reads(&self) -> u32 {
+        format::read_by(&self.program, self.format)
+    }
+
     /// Adds what a member reports after its `Hello`.
     pub fn amend(&mut self, from: NodeId, message: &GroupMessage) {
         match message {

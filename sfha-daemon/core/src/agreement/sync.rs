@@ -11,11 +11,12 @@
 //! a command is applied or rejected depends on nothing else. A round that another change of membership interrupts never
 //! ends. A round that ends is valid, because every present daemon has sent its Hello after a common point.
 
+use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 
 use crate::agreement::message::Hello;
 use crate::ids::{Member, NodeId, Round};
-use crate::state::FIRST_PROGRAM;
+use crate::state::EXTENDED_STATE_FORMAT;
 
 /// Phase of a member.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -63,9 +64,12 @@ pub fn judge(view: &BTreeSet<Member>, hellos: &BTreeMap<Member, Hello>) -> Optio
     let newest = hellos.values().map(|hello| hello.age).max()?;
     let candidates = || hellos.iter().filter(|(_, hello)| hello.age == newest);
     let first = candidates().next()?;
-    // An old version that joins a cluster with newer settings has a state of the same age without these settings.
-    let is_complete = |hello: &Hello| hello.hash != first.1.hash && hello.program != FIRST_PROGRAM;
-    let complete = candidates().find(|(_, hello)| first.1.program == FIRST_PROGRAM && is_complete(hello));
+    // An older version has a state of the same age without the newer settings. All members have to choose the same
+    // donor, and 0.2.0 takes later versions for its equals.
+    let all_announce = hellos.values().all(|hello| hello.format.is_some());
+    let reads = |hello: &Hello| if all_announce { hello.reads() } else { hello.reads().min(EXTENDED_STATE_FORMAT) };
+    let has_more = |hello: &Hello| hello.hash != first.1.hash && reads(hello) > reads(first.1);
+    let complete = candidates().filter(|(_, hello)| has_more(hello)).min_by_key(|(_, hello)| Reverse(reads(hello)));
     let (donor, best) = complete.unwrap_or(first);
     let same = |hello: &Hello| hello.age == newest && hello.hash == best.hash;
     Some(RoundResult { donor: *donor, snapshot_needed: !hellos.values().all(same) })

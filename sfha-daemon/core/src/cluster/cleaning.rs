@@ -8,6 +8,7 @@ use super::Cluster;
 use crate::action::Answered;
 use crate::agreement::message::{Asked, GroupMessage};
 use crate::refusal::not_found;
+use crate::state::EXTENDED_STATE_FORMAT;
 
 /// Services that operators have cleaned up, by request, until the group has received it.
 #[derive(Debug, Clone, Default)]
@@ -36,7 +37,7 @@ impl Cluster {
             return Some(not_found("service", name));
         }
         // It would keep its failures, and know another ledger than the others.
-        self.outdated_node()
+        self.outdated_node(EXTENDED_STATE_FORMAT)
     }
 
     /// All members have received it. Unless they agree, it changes nothing.

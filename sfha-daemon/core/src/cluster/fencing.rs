@@ -193,7 +193,7 @@ impl Cluster {
         let is_without_daemon =
             |id: &NodeId| self.group.is_online(*id) && !down.contains(id) && !members.contains(id);
         // It answers no notices: nobody can tell whether it is only restarting.
-        let is_old = |id: &NodeId| self.rounds.version(*id).is_some_and(|(it, _)| it == FIRST_PROGRAM);
+        let is_old = |id: &NodeId| self.rounds.version(*id).is_some_and(|it| it.program == FIRST_PROGRAM);
         let may_restart = |id: &NodeId| is_without_daemon(id) || (!members.contains(id) && is_old(id));
         let without_daemon = self.state.nodes.keys().copied().filter(may_restart).collect();
         let known = self.fencing.coordinator.group();

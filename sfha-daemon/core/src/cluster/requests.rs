@@ -14,7 +14,6 @@ use super::{Cluster, REQUEST_TIMEOUT};
 use crate::action::Answered;
 use crate::agreement::message::{Asked, GroupMessage};
 use crate::ids::{ActionId, Member, NodeId};
-use crate::state::FIRST_PROGRAM;
 use crate::state::command::Command;
 use crate::time::Time;
 
@@ -118,7 +117,7 @@ impl Cluster {
                 .or_else(|| self.cannot_be_kept(&command))
                 .or_else(|| self.cannot_fence(&command))
                 .or_else(|| self.cannot_change_profile(&command))
-                .or_else(|| self.is_unknown_to_a_node(&command))
+                .or_else(|| self.outdated_node(self.state.format_for(&command)))
         {
             self.outbox.answer(request, Err(failure));
             return;
@@ -135,21 +134,17 @@ impl Cluster {
     /// A node that keeps other timeouts would notice a split at another time than the rest.
     fn cannot_change_profile(&self, command: &Command) -> Option<Failure> {
         let Command::SetProfile { .. } = command else { return None };
-        let away = self.nodes_away().map(|away| Failure { code: ErrorCode::NeedsAllNodes, ..away });
-        away.or_else(|| self.outdated_node())
+        self.nodes_away().map(|away| Failure { code: ErrorCode::NeedsAllNodes, ..away })
     }
 
-    /// A node that runs an older version would lose settings, and the members' states would differ.
-    fn is_unknown_to_a_node(&self, command: &Command) -> Option<Failure> {
-        self.outdated_node().filter(|_| self.state.would_be_extended(command))
-    }
-
-    /// Why a request is refused that [`FIRST_PROGRAM`] does not know, if a node runs it.
-    pub(super) fn outdated_node(&self) -> Option<Failure> {
-        let is_old = |id: &NodeId| self.rounds.version(*id).is_some_and(|(it, _)| it == FIRST_PROGRAM);
-        let (_, node) = self.state.nodes.iter().find(|(id, _)| is_old(id))?;
-        let failure = Failure::new(ErrorCode::NodeOutdated).with("name", node.name.clone());
-        Some(failure.with("program", FIRST_PROGRAM))
+    /// Why a request is refused that needs this format: a node reads only older ones. It would lose settings, and the
+    /// members' states would differ. A node that is away counts with what it announced last.
+    pub(super) fn outdated_node(&self, format: u32) -> Option<Failure> {
+        self.state.nodes.iter().find_map(|(id, node)| {
+            let old = self.rounds.version(*id).filter(|versions| versions.format < format)?;
+            let failure = Failure::new(ErrorCode::NodeOutdated).with("name", node.name.clone());
+            Some(failure.with("program", old.program.clone()))
+        })
     }
 
     /// Why this node accepts no request now.

@@ -20,7 +20,7 @@ use crate::agreement::message::{GroupMessage, Hello};
 use crate::agreement::sync::{Sync, judge};
 use crate::ids::{Member, NodeId, Ring, Round};
 use crate::state::command::Command;
-use crate::state::{Age, ClusterState};
+use crate::state::{Age, ClusterState, NEWEST_STATE_FORMAT};
 use crate::time::Time;
 
 /// In a ring that was not reported, the member with the lowest id has this long to start a round before another member
@@ -74,8 +74,16 @@ pub(super) struct Rounds {
     waits_since: Option<Time>,
     /// This process was in an established group before.
     was_established: bool,
-    /// Version of the program and of the state in each node's last `Hello`.
-    versions: BTreeMap<NodeId, (String, StateVersion)>,
+    versions: BTreeMap<NodeId, Versions>,
+}
+
+/// What a node reported in its last `Hello`.
+#[derive(Debug, Clone)]
+pub(super) struct Versions {
+    pub(super) program: String,
+    /// The newest format of the state that it reads.
+    pub(super) format: u32,
+    pub(super) state: StateVersion,
 }
 
 impl Rounds {
@@ -108,7 +116,7 @@ impl Rounds {
         self.confirmed
     }
 
-    pub(super) fn version(&self, node: NodeId) -> Option<&(String, StateVersion)> {
+    pub(super) fn version(&self, node: NodeId) -> Option<&Versions> {
         self.versions.get(&node)
     }
 
@@ -276,6 +284,7 @@ impl Cluster {
         let hello = Hello {
             round,
             program: self.settings.program.clone(),
+            format: Some(NEWEST_STATE_FORMAT),
             age: self.state.age(),
             hash: self.state.hash(),
             holds: self.held_things(),
@@ -313,8 +322,9 @@ impl Cluster {
         if self.rounds.silent_since.is_some() && epoch > self.state.epoch {
             self.group.interrupt();
         }
-        let version = StateVersion { epoch, version, hash: hello.hash.clone() };
-        self.rounds.versions.insert(from.node, (hello.program.clone(), version));
+        let state = StateVersion { epoch, version, hash: hello.hash.clone() };
+        let versions = Versions { program: hello.program.clone(), format: hello.reads(), state };
+        self.rounds.versions.insert(from.node, versions);
         let mute = hello.mute.clone();
         hellos.insert(from, hello);
         self.exclude_silent(&mute);

@@ -34,9 +34,9 @@ impl Cluster {
             standby: node.standby,
             leader: leader == Some(*id),
             address: node.address.to_string(),
-            program: reported(id).map(|(program, _)| program.clone()),
+            program: reported(id).map(|own| own.program.clone()),
             // A member that agrees has applied the same commands as this node.
-            state: reported(id).map(|(_, own)| if agree { version.clone() } else { own.clone() }),
+            state: reported(id).map(|own| if agree { version.clone() } else { own.state.clone() }),
         };
         let votes = self.votes();
         ClusterStatus {

@@ -14,6 +14,7 @@ fn hello(version: u64, holds: &[&str], slot: Option<Slot>) -> Hello {
     Hello {
         round: Round { by: member(1), count: 1 },
         program: String::new(),
+        format: None,
         age: Age { epoch: 1, commands: version, begun: 1, version },
         hash: String::new(),
         holds: holds.iter().map(|name| ((*name).to_owned(), thing.clone())).collect(),

@@ -1,11 +1,12 @@
 use super::*;
 use crate::ids::Round;
-use crate::state::Age;
+use crate::state::{Age, FIRST_PROGRAM};
 
 fn hello(epoch: u64, commands: u64, hash: &str) -> Hello {
     Hello {
         round: Round { by: Member { node: 1, pid: 1 }, count: 1 },
         program: String::new(),
+        format: None,
         age: Age { epoch, commands, begun: epoch, version: 10 },
         hash: hash.to_owned(),
         holds: BTreeMap::new(),
@@ -54,6 +55,13 @@ fn a_state_without_newer_settings_does_not_win() {
         "no such settings"
     );
     assert_eq!(judged(&[old, hello(0, 9, "y")]), Some((1, true)));
+}
+
+#[test]
+fn the_member_that_reads_the_newest_format_is_the_donor_unless_one_announces_none() {
+    let reads = |format, hash| Hello { format, ..hello(1, 1, hash) };
+    assert_eq!(judged(&[reads(Some(3), "x"), reads(Some(4), "y"), reads(Some(5), "z")]), Some((3, true)));
+    assert_eq!(judged(&[reads(None, "x"), reads(Some(3), "y")]), Some((1, true)), "as 0.2.0 chooses");
 }
 
 #[test]

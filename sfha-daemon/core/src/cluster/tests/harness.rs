@@ -92,6 +92,8 @@ pub(super) struct Lab {
     pub(super) direct: DirectMessages,
     /// Nodes that run sfha 0.1.0 from their next start on.
     pub(super) old: BTreeSet<NodeId>,
+    /// Nodes that introduce themselves as sfha 0.2.0.
+    pub(super) previous: BTreeSet<NodeId>,
     pub(super) provider: super::carriers::Provider,
     /// Nothing is delivered.
     pub(super) hold_messages: bool,
@@ -160,6 +162,7 @@ impl Lab {
             calls: Vec::new(),
             direct: DirectMessages::default(),
             old: BTreeSet::new(),
+            previous: BTreeSet::new(),
             provider: Default::default(),
             hold_messages: false,
             ghosts: BTreeSet::new(),
@@ -316,6 +319,12 @@ impl Lab {
                     && self.old.contains(&id)
                 {
                     (hello.hands_over, hello.lacks, hello.guarded) = (false, None, None);
+                    hello.format = None;
+                }
+                if let GroupMessage::Hello(hello) = &mut message
+                    && self.previous.contains(&id)
+                {
+                    (hello.program, hello.format) = ("0.2.0".to_owned(), None);
                 }
                 return self.sent.push_back((Self::member(id), message));
             }

@@ -512,7 +512,7 @@ fn a_service_goes_with_existing_resources_which_stay_as_long_as_it_does() {
         (&"wbe".into(), &"unknown-resource".into())
     );
     assert_eq!(state, before);
-    assert!(state.would_be_extended(&add("web")) && !state.would_be_extended(&add("wbe")));
+    assert_eq!([add("web"), add("wbe")].map(|add| state.format_for(&add)), [EXTENDED_STATE_FORMAT, STATE_FORMAT]);
     state.apply(&add("web")).unwrap();
     assert_eq!(state.rules(), [colocation("app", "web"), order("web", "app")]);
     let failure = state.apply(&Command::RemoveVip { name: "web".into() }).unwrap_err();
@@ -545,7 +545,7 @@ fn a_service_with_an_agent_brings_its_check_and_the_extended_format() {
     let before = taken.clone();
     assert_eq!(taken.apply(&add).unwrap_err().code, ErrorCode::AlreadyExists);
     assert_eq!(taken, before, "refused as a whole");
-    assert!(state.would_be_extended(&add));
+    assert_eq!(state.format_for(&add), EXTENDED_STATE_FORMAT);
     state.apply(&add).unwrap();
     assert_eq!(state.checks["fs"].service.as_deref(), Some("fs"));
     state.apply(&Command::RemoveService { name: "fs".into() }).unwrap();

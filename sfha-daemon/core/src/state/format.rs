@@ -1,0 +1,118 @@
+//! Formats of the state, and which of them a command needs.
+//!
+//! A version of sfha drops the fields that it does not know, and skips the commands that it does not know. Each node
+//! therefore announces the newest format that it reads, and a command that needs a newer one is refused.
+//!
+//! The types are taken apart without `..` here, so that a new field does not compile before it has a format.
+
+use super::ClusterState;
+use super::command::Command;
+use crate::config::fencing_settings::Trust;
+use crate::config::ocf;
+use crate::config::resources::{Constraint, HealthCheck, Probe, Service, Vip, default_cut_off_timeout_ms};
+
+/// The version of sfha that only reads [`STATE_FORMAT`].
+pub const FIRST_PROGRAM: &str = "0.1.0";
+
+/// The profiles that it knows.
+const FIRST_PROFILES: [&str; 3] = ["fast", "lan", "wan"];
+
+/// The format that all versions read.
+pub const STATE_FORMAT: u32 = 1;
+
+/// The format of a state with settings that came with 0.2.0.
+pub const EXTENDED_STATE_FORMAT: u32 = 2;
+
+/// The newest format that this version reads.
+pub const NEWEST_STATE_FORMAT: u32 = EXTENDED_STATE_FORMAT;
+
+/// The newest format that a node reads. Versions before 0.3.0 announce none.
+#[must_use]
+pub fn read_by(program: &str, announced: Option<u32>) -> u32 {
+    announced.unwrap_or(if program == FIRST_PROGRAM { STATE_FORMAT } else { EXTENDED_STATE_FORMAT })
+}
+
+impl ClusterState {
+    /// The oldest format that holds this state.
+    pub(super) fn needed_format(&self) -> u32 {
+        self.format_of_settings()
+    }
+
+    /// The format that a node has to read in order to apply this command like all others.
+    #[must_use]
+    pub fn format_for(&self, command: &Command) -> u32 {
+        let own = match command {
+            Command::SetProfile { .. } => EXTENDED_STATE_FORMAT,
+            _ => STATE_FORMAT,
+        };
+        let mut next = self.clone();
+        next.apply(command).map_or(own, |()| own.max(next.format_of_settings()))
+    }
+
+    fn format_of_settings(&self) -> u32 {
+        let is_extended = self.vips.values().any(|vip| is_extended_vip(vip) || self.is_on_several_links(vip))
+            || self.services.values().any(is_extended_service)
+            || self.checks.values().any(is_extended_check)
+            || !self.constraints.iter().all(Constraint::is_old)
+            || !FIRST_PROFILES.contains(&self.corosync.profile.as_str())
+            || self.corosync.certificate.is_some()
+            || !self.corosync.old_device.is_empty()
+            || self.stonith.is_extended()
+            || !self.providers.is_empty()
+            || self.fencing.names_group()
+            || self.stonith.trusts().any(|trust| matches!(trust, Trust::Fingerprints(_)))
+            || self.stonith.safety.always_delay;
+        if is_extended { EXTENDED_STATE_FORMAT } else { STATE_FORMAT }
+    }
+}
+
+fn is_extended_vip(vip: &Vip) -> bool {
+    let Vip {
+        address: _,
+        interface: _,
+        prefer: _,
+        track,
+        gateway,
+        when_unhealthy,
+        routes,
+        label,
+        nonlocal_bind,
+        via,
+        via_options,
+    } = vip;
+    !track.is_empty()
+        || gateway.is_some()
+        || !when_unhealthy.is_default()
+        || !routes.is_empty()
+        || label.is_some()
+        || *nonlocal_bind
+        || !via.is_default()
+        || !via_options.is_empty()
+}
+
+fn is_extended_service(service: &Service) -> bool {
+    let Service {
+        unit,
+        parameters,
+        standby_unit,
+        prefer: _,
+        critical: _,
+        restarts: _,
+        failure_expiry_s: _,
+        start_timeout_ms: _,
+        stop_timeout_ms: _,
+        cut_off_timeout_ms,
+        elsewhere: _,
+        with,
+    } = service;
+    ocf::agent_of(unit).is_some()
+        || !parameters.is_empty()
+        || standby_unit.is_some()
+        || *cut_off_timeout_ms != default_cut_off_timeout_ms()
+        || !with.is_empty()
+}
+
+fn is_extended_check(check: &HealthCheck) -> bool {
+    let HealthCheck { probe, interval_ms: _, timeout_ms: _, fall: _, rise: _, start_grace_ms: _, service: _, vip, critical: _, restart_unit: _ } = check;
+    vip.is_some() || matches!(probe, Probe::Program { user: Some(_), .. })
+}
