@@ -102,6 +102,8 @@ pub enum Action {
     },
     /// A node was removed: make Corosync reload `corosync.conf` on all nodes. Answered by `ActionFinished`.
     ReloadCorosync { id: ActionId },
+    /// The group delivers nothing to this node: stop Corosync, and start it again after this time.
+    LeaveRing { seconds: u64 },
     /// All resources are released: leave the group and exit.
     Leave,
 }

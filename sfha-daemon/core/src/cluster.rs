@@ -9,6 +9,7 @@
 //! |---|---|
 //! | `state` | the replicated state |
 //! | `group`, `excluded` | what Corosync and nodes of other rings report |
+//! | `heartbeat` | whether the group still delivers to this node |
 //! | `rounds` | how far the members have agreed |
 //! | `ledger` | who may hold which resource |
 //! | `dirty` | resources that have to be checked again |
@@ -31,6 +32,7 @@ mod expecting;
 mod fencing;
 mod group;
 mod handover;
+mod heartbeat;
 mod holding;
 mod lacks;
 mod leases;
@@ -66,6 +68,7 @@ use crate::ids::{Member, NodeId};
 use crate::state::ClusterState;
 use crate::time::{Time, Timing};
 
+pub use heartbeat::is_heartbeat;
 pub use removal::may_stop_first;
 
 use agreed::AgreedLedger;
@@ -78,6 +81,7 @@ use expecting::Expected;
 use fencing::ClusterFencing;
 use group::{GroupView, QuorumView, Votes};
 use handover::Handovers;
+use heartbeat::Heartbeat;
 use holding::Held;
 use lacks::OwnLacks;
 use leases::OwnLeases;
@@ -132,6 +136,7 @@ pub struct Cluster {
     state: Replica,
     group: GroupView,
     excluded: Excluded,
+    heartbeat: Heartbeat,
     rounds: Rounds,
     ledger: AgreedLedger,
     dirty: Dirty,
@@ -166,6 +171,7 @@ impl Cluster {
             state: Replica::new(state),
             group: GroupView::default(),
             excluded: Excluded::default(),
+            heartbeat: Heartbeat::default(),
             rounds: Rounds::default(),
             ledger: AgreedLedger::default(),
             dirty: Dirty::default(),
@@ -191,7 +197,10 @@ impl Cluster {
     /// Handles one event. Take out every action before the next one.
     pub fn handle_event(&mut self, event: Event, now: Time) {
         match event {
-            Event::Connected { member } => self.group.connected(member),
+            Event::Connected { member } => {
+                self.group.connected(member);
+                self.heartbeat.come_back();
+            }
             Event::Disconnected => self.disconnected(now),
             Event::Quorum { quorate, ring, members } => {
                 self.quorum_changed(QuorumView { quorate, ring, members }, now);
@@ -203,7 +212,7 @@ impl Cluster {
             Event::Ring { ring, members } => self.ring_changed(ring, members, now),
             Event::Notice { notice } => self.notice_received(notice, now),
             Event::Present { presence } => self.presence_reported(presence, now),
-            Event::HandedOver { handover } => self.handed_over(handover),
+            Event::HandedOver { handover } => self.handed_over(handover, now),
             Event::Membership { members, left } => self.members_changed(members, &left, now),
             Event::Delivered { from, message } => self.delivered(from, message, now),
             Event::Propose { request, command } => self.propose(Some(request), command, now),
@@ -218,7 +227,8 @@ impl Cluster {
             Event::By { author, request } => return self.handle_request_by(author, *request, now),
             Event::MeshDown { by } => self.send(authors::note(by, Asked::MeshDown)),
             Event::ActionFinished { id, outcome } => self.action_finished(id, outcome, now),
-            Event::StoodStill => self.stood_still(),
+            Event::StoodStill => self.stood_still(now),
+            Event::Heartbeat => self.send_heartbeat(now),
             Event::Vanished { name } => self.vanished(&name, now),
             Event::Lacks { name, lack } => self.lacks.changed(name, lack, now),
             Event::Guarded { name, lease_ms } => self.guarded(&name, lease_ms),
@@ -270,10 +280,10 @@ impl Cluster {
         self.settings.me
     }
 
-    /// The quorum service reports quorum, and no ring without this node has it.
+    /// The quorum service reports quorum, no ring without this node has it, and the group delivers to this node.
     #[must_use]
     pub fn is_quorate(&self) -> bool {
-        self.group.has_quorum() && !self.excluded.is_excluded()
+        self.group.has_quorum() && !self.excluded.is_excluded() && !self.heartbeat.is_out()
     }
 
     /// This side has quorum and has had it without interruption since the members agreed.

@@ -143,6 +143,8 @@ pub enum Event {
     },
     /// This daemon has not run for so long that the others may have formed a ring without its node.
     StoodStill,
+    /// A renewal is due, and so is a heartbeat ([`Cluster::is_heartbeat_due`](crate::Cluster::is_heartbeat_due)).
+    Heartbeat,
     /// An acquired VIP is no longer on its interface, and the daemon did not remove it: its lease expired in the
     /// kernel because the daemon was suspended for too long. The VIP must not be put back.
     Vanished { name: String },

@@ -12,6 +12,7 @@ use std::net::IpAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
+use sfha_core::cluster::is_heartbeat;
 use sfha_core::{Action, ActionId, Cluster, ClusterState, Event, GroupMessage, Member, NodeId, Time};
 use sfha_proto::fencing::FencingAlert;
 use sfha_proto::status::ClusterStatus;
@@ -223,6 +224,9 @@ impl EventLoop {
         if self.suspends.happened() || delay > token / 2 {
             self.handle(Event::StoodStill);
         }
+        if self.core.is_heartbeat_due(self.now()) {
+            self.handle(Event::Heartbeat);
+        }
         let in_ring = self.core.has_passed_ring_check();
         self.actuators.vips.renew(in_ring.then_some(at));
         if in_ring {
@@ -273,9 +277,12 @@ impl EventLoop {
     fn handle(&mut self, event: Event) {
         let now = self.now();
         let recorded = self.recorder.is_some().then(|| event.clone());
+        // Heartbeats arrive every second, and a status of many resources is costly.
+        let mut is_routine = self.is_routine(&event, now);
         self.core.handle_event(event, now);
         let (mut answered, mut actions) = (false, Vec::new());
         while let Some(action) = self.core.poll_action() {
+            is_routine &= matches!(&action, Action::Multicast(message) if is_heartbeat(message));
             answered |= matches!(action, Action::Answer { .. });
             if recorded.is_some() {
                 actions.push(action.clone());
@@ -285,11 +292,23 @@ impl EventLoop {
         if let (Some(recorder), Some(event)) = (&mut self.recorder, recorded) {
             recorder.record(now, event, actions);
         }
-        (self.publisher.state_pending, self.publisher.status_pending) = (true, true);
+        if !is_routine {
+            (self.publisher.state_pending, self.publisher.status_pending) = (true, true);
+        }
         // The sender of a request sees its effect in the status as soon as it has the answer.
         if answered || self.left {
             self.publish();
         }
+    }
+
+    /// Whether the event is a heartbeat, and nothing else is due.
+    fn is_routine(&self, event: &Event, now: Time) -> bool {
+        let is_heartbeat = match event {
+            Event::Heartbeat => true,
+            Event::Delivered { message, .. } => is_heartbeat(message),
+            _ => false,
+        };
+        is_heartbeat && self.core.is_operational() && self.core.poll_timeout().is_none_or(|(at, _)| at > now)
     }
 
     fn carry_out(&mut self, action: Action) {
@@ -357,6 +376,14 @@ impl EventLoop {
                 let is_doubted = self.publisher.is_doubted(&name, &level);
                 let order = Order { id, name, level, call, deadline, is_doubted };
                 calls::start(order, &self.core.state().stonith, self.events_tx.clone());
+            }
+            Action::LeaveRing { seconds } => {
+                warn!(
+                    seconds,
+                    "corosync does not deliver this node's own messages; releasing everything and leaving the \
+                     ring. Check whether large packets are lost between the nodes"
+                );
+                self.publisher.out_of_ring.send_replace(Instant::now() + Duration::from_secs(seconds));
             }
             Action::Leave => self.left = true,
         }

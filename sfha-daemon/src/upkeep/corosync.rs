@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use sfha_core::{ClusterState, NodeId};
 use sfha_proto::status::Phase;
+use tokio::time::Instant;
 use tracing::{info, warn};
 
 use crate::clock;
@@ -20,23 +21,41 @@ const VERSION_CHECK_INTERVAL: Duration = Duration::from_secs(10);
 /// Time for all members to write a new `corosync.conf`.
 const WRITE_TIME: Duration = Duration::from_millis(500);
 
-/// Starts Corosync again after it has ended.
+/// Time for Corosync to leave its ring in order, after which it is killed.
+const STOP_TIMEOUT: Duration = Duration::from_millis(500);
+
+/// Starts Corosync again after it has ended, and keeps it stopped while this node stays out of the ring.
 pub async fn keep_running(systemd: Systemd, core: CoreHandle) {
+    let mut out_of_ring = core.watch_out_of_ring();
     loop {
-        clock::pause(UNIT_CHECK_INTERVAL).await;
-        if core.watch_status().borrow().phase != Phase::Disconnected {
+        tokio::select! {
+            () = clock::pause(UNIT_CHECK_INTERVAL) => {}
+            Ok(()) = out_of_ring.changed() => {}
+        }
+        let stays_out = Instant::now() < *out_of_ring.borrow();
+        if !stays_out && core.watch_status().borrow().phase != Phase::Disconnected {
             continue;
         }
-        match systemd.active_state(COROSYNC).await {
-            Ok(state) if state == "inactive" || state == "failed" => {
-                warn!(state, "corosync is not running; starting it");
+        let is_stopped = systemd.active_state(COROSYNC).await.map(|state| state == "inactive" || state == "failed");
+        match (is_stopped, stays_out) {
+            (Ok(true), false) => {
+                warn!("corosync is not running; starting it");
                 if let Err(error) = systemd.start(COROSYNC).await {
                     warn!(error = describe(&error), "cannot start corosync");
                 }
             }
-            Ok(_) => {}
-            Err(error) => warn!(error = describe(&error), "cannot query the state of corosync"),
+            (Ok(false), true) => stop(&systemd).await,
+            (Ok(_), _) => {}
+            (Err(error), _) => warn!(error = describe(&error), "cannot query the state of corosync"),
         }
+    }
+}
+
+async fn stop(systemd: &Systemd) {
+    if systemd.stop_within(COROSYNC, STOP_TIMEOUT).await.is_err()
+        && let Err(error) = systemd.kill(COROSYNC).await
+    {
+        warn!(error = describe(&error), "cannot stop corosync");
     }
 }
 

@@ -121,6 +121,12 @@ impl World {
             }
             Action::Fence { id, node: target, call, .. } => self.call_driver(node, pid, id, target, call),
             Action::Record(_) => {}
+            Action::LeaveRing { seconds } => {
+                self.observer.rings_left += 1;
+                let wait = self.rng.millis(5, 600);
+                self.after(wait, Scheduled::CorosyncStop(node));
+                self.after(seconds * 1000 * MS, Scheduled::CorosyncStart(node));
+            }
             Action::Leave => {
                 if self.daemon(node).is_some_and(|daemon| daemon.connected) && self.net.is_up(node) {
                     self.send(Member { node, pid }, What::Leave);
@@ -373,6 +379,9 @@ impl World {
         if self.stands_still(node) {
             self.after(10 * MS, Scheduled::Renew(node, pid));
             return;
+        }
+        if self.daemon(node).is_some_and(|daemon| daemon.core.is_heartbeat_due(daemon.clock(self.now))) {
+            self.feed(node, Event::Heartbeat);
         }
         self.feed_watchdog(node);
         if self.daemon(node).is_some_and(|daemon| daemon.core.has_passed_ring_check()) {

@@ -102,6 +102,7 @@ impl World {
                 self.cut(BTreeMap::from([(node, 9)]));
             }
             Fault::Partial => self.cut_some_pairs(),
+            Fault::Deaf => self.deafen(),
             Fault::DiskFull => self.fill_disk(),
             Fault::Hang => self.hang(),
             Fault::SetClock => {
@@ -239,6 +240,16 @@ impl World {
         self.log(|| format!("-- do not reach each other: {pairs:?}"));
         self.net.cut(pairs);
         self.find_each_other();
+    }
+
+    fn deafen(&mut self) {
+        let connected = |machine: &Machine| machine.daemon.as_ref().is_some_and(|daemon| daemon.connected);
+        let Some(node) = self.some_node(|machine| runs(machine) && connected(machine)) else { return };
+        let until = self.now + self.rng.millis(1000, 25_000);
+        self.log(|| format!("-- node {node} is delivered nothing until {} ms", until / MS));
+        if let Some(daemon) = self.daemon_mut(node) {
+            daemon.deaf_until = daemon.deaf_until.max(until);
+        }
     }
 
     fn fill_disk(&mut self) {

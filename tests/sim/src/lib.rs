@@ -80,6 +80,8 @@ pub struct Summary {
     pub confirmed: u64,
     /// Nodes that were reset by their watchdog.
     pub watchdog_resets: u64,
+    /// Times that a node left its ring because it was delivered nothing.
+    pub rings_left: u64,
     /// Runs in which the limit delayed fencings and the status of a node reported it.
     pub storms: u64,
 }
@@ -192,6 +194,7 @@ impl Summary {
         self.fenced += other.fenced;
         self.confirmed += other.confirmed;
         self.watchdog_resets += other.watchdog_resets;
+        self.rings_left += other.rings_left;
         self.storms += other.storms;
         for (why, longest) in other.overlaps {
             let entry = self.overlaps.entry(why).or_default();

@@ -126,6 +126,8 @@ pub struct Daemon {
     pub stalled: Option<u64>,
     /// It has joined Corosync, or asked to.
     pub connected: bool,
+    /// Until when the events of the group are held back.
+    pub deaf_until: u64,
     /// It was asked to stop.
     pub stopping: bool,
     /// It has opened its watchdog.
@@ -243,6 +245,7 @@ impl Daemon {
             paused: false,
             stalled: None,
             connected: false,
+            deaf_until: 0,
             stopping: false,
             armed: false,
             inbox: BTreeMap::new(),

@@ -61,6 +61,8 @@ pub struct Observer {
     pub(super) confirmed: u64,
     /// Nodes that were reset by their watchdog.
     pub(super) watchdog_resets: u64,
+    /// Times that a node left its ring because it was delivered nothing.
+    pub(super) rings_left: u64,
     /// Fencings that started automatically: node and episode.
     pub(super) begun: BTreeSet<(NodeId, u64)>,
     /// The status of a node reported that the limit delays fencings.

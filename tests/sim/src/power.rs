@@ -61,6 +61,16 @@ impl World {
         self.device_stop(node, true);
         self.net.stop(node);
         self.observer.without_quorum.insert(node, self.now);
+        let now = self.now;
+        if let Some(daemon) = self.daemon_mut(node).filter(|daemon| daemon.deaf_until > now) {
+            // What Corosync had not delivered is lost.
+            let until = std::mem::take(&mut daemon.deaf_until);
+            let of_group = |event: &Event| {
+                matches!(event, Event::Delivered { .. } | Event::Membership { .. } | Event::Ring { .. })
+            };
+            daemon.inbox.retain(|(at, _), event| *at < until.min(now) || !of_group(event));
+            daemon.newest[0] = now;
+        }
         if let Some(daemon) = self.daemon_mut(node)
             && daemon.connected
         {

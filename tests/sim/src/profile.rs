@@ -34,6 +34,8 @@ pub enum Fault {
     /// token has to come round, so a link that works in one direction is as good as none. Which nodes share a ring
     /// changes from one attempt to the next.
     Partial,
+    /// A node stays in its ring, and its daemon gets the events of the group up to 25 s late.
+    Deaf,
     /// All nodes can reach each other again.
     Heal,
     /// Corosync crashes and restarts.

@@ -47,6 +47,7 @@ pub(super) enum Scheduled {
     FormAlone(NodeId),
     Boot(NodeId),
     CorosyncStart(NodeId),
+    CorosyncStop(NodeId),
     ReleaseAfterDeath(NodeId),
     DaemonStart(NodeId),
     Connect(NodeId, u32),
@@ -240,6 +241,7 @@ impl World {
             fenced: self.observer.fenced,
             confirmed: self.observer.confirmed,
             watchdog_resets: self.observer.watchdog_resets,
+            rings_left: self.observer.rings_left,
             storms: self.observer.storm.into(),
         }
     }
@@ -292,6 +294,7 @@ impl World {
             }
             Scheduled::Boot(node) => self.boot(node),
             Scheduled::CorosyncStart(node) => self.corosync_start(node),
+            Scheduled::CorosyncStop(node) => self.corosync_crash(node),
             Scheduled::ReleaseAfterDeath(node) => self.release_after_death(node),
             Scheduled::DaemonStart(node) => self.daemon_start(node),
             Scheduled::Connect(node, pid) => self.connect(node, pid),
@@ -322,7 +325,8 @@ impl World {
         self.count += 1;
         let (now, count) = (self.now, self.count);
         let Some(daemon) = self.daemon_mut(node) else { return };
-        let ready = (now + lag).max(daemon.newest[stream]);
+        let held_back = if stream == 0 { daemon.deaf_until } else { 0 };
+        let ready = (now + lag).max(daemon.newest[stream]).max(held_back);
         daemon.newest[stream] = ready;
         daemon.inbox.insert((ready, count), event);
         let pid = daemon.pid;

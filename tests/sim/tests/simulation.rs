@@ -121,6 +121,18 @@ fn two_nodes_settle_after_a_split() {
     check("two_nodes_settle_after_a_split", 60_000, 1100, &profile);
 }
 
+const DEAFNESS: &[(Fault, u64)] =
+    &[(Fault::Deaf, 3), (Fault::Kill, 2), (Fault::Shutdown, 2), (Fault::Move, 3), (Fault::Command, 1)];
+
+/// Without any excuse.
+#[test]
+fn a_node_that_is_delivered_nothing_holds_nothing_beside_another() {
+    let profile = Profile { services: (0, 2), guarded: true, ..Profile::strict((3, 5), DEAFNESS) };
+    check("a_node_that_is_delivered_nothing_holds_nothing_beside_another", 1_000_000, 1000, &profile)
+        .no_overlap()
+        .includes(|summary| summary.rings_left > 0);
+}
+
 const STRANGERS: &[(Fault, u64)] = &[
     (Fault::ForeignProcess, 10),
     (Fault::Command, 5),

@@ -14,7 +14,7 @@ use crate::time::Time;
 
 impl Cluster {
     pub(super) fn delivered(&mut self, from: Member, message: GroupMessage, now: Time) {
-        self.continue_ring_check(from, &message);
+        self.take_proof(from, &message, now);
         if matches!(message, GroupMessage::SyncStart { .. }) && self.group.has_process(&from) {
             self.rounds.add_daemon(from);
         }

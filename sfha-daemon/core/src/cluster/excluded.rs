@@ -82,13 +82,18 @@ impl Cluster {
             _ => false,
         };
         if here && !std::mem::replace(&mut self.excluded.here, here) {
-            self.group.interrupt();
-            if let Some(own) = own {
-                self.rounds.withdraw_confirmation(own);
-            }
-            self.drop_fencing_proposals(ErrorCode::NoQuorum, now);
+            self.give_up_quorum(now);
         }
         self.excluded.here = here;
+    }
+
+    /// Others may have quorum without this node, whatever its Corosync reports.
+    pub(super) fn give_up_quorum(&mut self, now: Time) {
+        self.group.interrupt();
+        if let Some(own) = self.group.quorum_ring() {
+            self.rounds.withdraw_confirmation(own);
+        }
+        self.drop_fencing_proposals(ErrorCode::NoQuorum, now);
     }
 
     /// The votes on this side; `None` until Corosync has reported them. A node that is left out is told those of its

@@ -170,6 +170,7 @@ impl Cluster {
     pub(super) fn disconnected(&mut self, now: Time) {
         self.group = GroupView::default();
         self.excluded = Default::default();
+        self.heartbeat.reset();
         self.rounds.reset();
         self.ledger.reset();
         self.takeovers.reset();

@@ -21,6 +21,7 @@ use crate::action::Action;
 use crate::agreement::message::{GroupMessage, Outcome};
 use crate::ids::{NodeId, Round};
 use crate::probing::notice::Handover;
+use crate::time::Time;
 
 /// Handovers since the members agreed last.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -86,12 +87,14 @@ impl Cluster {
     }
 
     /// Another node hands a VIP to this one.
-    pub(super) fn handed_over(&mut self, handover: Handover) {
+    pub(super) fn handed_over(&mut self, handover: Handover, now: Time) {
         let may_take = self.may_acquire()
             && self.rounds.confirmed_ring() == Some(handover.ring)
             && self.candidates().contains(&self.settings.me)
             && !self.state.maintenance;
         if may_take && !self.held.contains(&handover.name) && self.is_current(&handover) {
+            // Its sender is in the same round, so it has not continued without this node.
+            self.heartbeat.prove(now);
             let name = handover.name.clone();
             self.mark_dirty(&name);
             self.handovers.early.insert(name, Early { handover, unreported: false });

@@ -306,8 +306,11 @@ impl Cluster {
         self.held.next_acquire = next;
         let lost = self.may_linger(now);
         for (name, what) in wanted {
-            let id = self.outbox.new_id();
             self.mark_dirty(&name);
+            if !self.has_fresh_proof(now) {
+                continue;
+            }
+            let id = self.outbox.new_id();
             let hold = Hold { what: what.clone(), phase: Phase::Acquiring(id) };
             self.held.resources.insert(name.clone(), hold);
             self.leases.begin(&name);

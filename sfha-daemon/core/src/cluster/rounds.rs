@@ -32,7 +32,8 @@ const SILENT_RING_TIMEOUT: Duration = Duration::from_millis(100);
 const ROUND_START_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// A round continues without members that have sent nothing for this long. A daemon that hangs has been killed by then
-/// (`WatchdogSec=`). Corosync can keep reporting a member that left before it had joined (docs/decisions/0015).
+/// (`WatchdogSec=`), and one that is delivered nothing has [given up](super::heartbeat). Corosync can keep reporting a
+/// member that left before it had joined (docs/decisions/0015).
 const HELLO_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// What the members may do once they agree.
@@ -211,17 +212,17 @@ impl Rounds {
         let group = self.waits_since.map(|since| since + ROUND_START_TIMEOUT);
         ring.or(group).filter(|_| self.sync == Sync::Waiting && !self.asked)
     }
-
-    /// When this node proposes to continue the round without the members that have sent nothing.
-    fn hello_timeout(&self, me: Option<Member>) -> Option<Time> {
-        let Sync::Collecting { hellos, .. } = &self.sync else { return None };
-        // One member proposes it for all.
-        let is_first = me.is_some() && hellos.keys().next().copied() == me;
-        self.waits_since.filter(|_| is_first).map(|since| since + HELLO_TIMEOUT)
-    }
 }
 
 impl Cluster {
+    /// When this node proposes to continue the round without the members that have sent nothing.
+    fn hello_timeout(&self) -> Option<Time> {
+        let Sync::Collecting { hellos, .. } = &self.rounds.sync else { return None };
+        // One member proposes it for all.
+        let is_first = hellos.keys().next().is_some_and(|first| self.is_from_me(*first));
+        self.rounds.waits_since.filter(|_| is_first).map(|since| since + HELLO_TIMEOUT + self.slow_ring_time())
+    }
+
     /// The members must agree again before anything is given out.
     pub(super) fn new_view(&mut self, now: Time) {
         self.rounds.sync = Sync::Waiting;
@@ -262,7 +263,7 @@ impl Cluster {
         if self.rounds.start_timeout().is_some_and(|at| at <= now) {
             self.ask_round();
         }
-        if self.rounds.hello_timeout(self.group.member()).is_some_and(|at| at <= now)
+        if self.hello_timeout().is_some_and(|at| at <= now)
             && let Sync::Collecting { round, hellos } = &self.rounds.sync
         {
             let silent = self.rounds.members.iter().filter(|member| !hellos.contains_key(member));
@@ -308,6 +309,7 @@ impl Cluster {
             standby_units: self.standby_units.reported().clone(),
             mute: self.rounds.mute.clone(),
         };
+        self.heartbeat.hello_sent(round, now);
         self.outbox.multicast(GroupMessage::Hello(Box::new(hello)));
     }
 
@@ -447,7 +449,7 @@ impl Cluster {
 
     pub(super) fn round_deadlines(&self) -> impl Iterator<Item = (Time, &'static str)> + '_ {
         let start = self.rounds.start_timeout().map(|at| (at, "silent-ring"));
-        let hello = self.rounds.hello_timeout(self.group.member()).map(|at| (at, "silent-member"));
+        let hello = self.hello_timeout().map(|at| (at, "silent-member"));
         start.into_iter().chain(hello)
     }
 }

@@ -34,6 +34,7 @@ impl Cluster {
         self.check_leaving_timeout(now);
         self.end_ring_check();
         self.end_interruption();
+        self.check_heartbeat(now);
         self.check_round_timeouts(now);
         self.end_handovers();
         self.follow_carriers(now);
@@ -69,6 +70,7 @@ impl Cluster {
     pub(crate) fn deadlines(&self) -> impl Iterator<Item = (Time, &'static str)> + '_ {
         let single = [
             self.takeover_deadline(),
+            self.heartbeat_deadline(),
             self.write_deadline(),
             self.removal_deadline(),
             self.fencing.deadline(),

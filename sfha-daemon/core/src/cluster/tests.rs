@@ -8,6 +8,7 @@ mod excluded;
 mod fencing;
 mod handover;
 mod harness;
+mod heartbeat;
 mod holding;
 mod keys;
 mod lacks;

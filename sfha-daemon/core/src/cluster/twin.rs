@@ -6,6 +6,7 @@
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::time::Duration;
 
+use super::heartbeat::Heartbeat;
 use super::holding::{Held, Hold, Phase, What};
 use super::lacks::OwnLacks;
 use super::leases::OwnLeases;
@@ -48,6 +49,7 @@ impl Cluster {
             settings: Settings { me, ..self.settings.clone() },
             group: self.group.seen_by(member),
             excluded: Default::default(),
+            heartbeat: Heartbeat::proven_at(now),
             dirty: Default::default(),
             services: self.services_of(me, &held, now),
             held: Held::new(held),

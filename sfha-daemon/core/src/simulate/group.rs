@@ -527,6 +527,7 @@ impl Group {
             }
             Action::Announce { .. }
             | Action::CancelCarrier { .. }
+            | Action::LeaveRing { .. }
             | Action::Notify { .. }
             | Action::ReportPresence { .. }
             | Action::HandOver { .. } => {}

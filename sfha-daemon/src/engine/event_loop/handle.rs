@@ -66,6 +66,7 @@ pub struct CoreHandle {
     pub(super) coordinator: watch::Receiver<bool>,
     pub(super) holders: watch::Receiver<Option<Holders>>,
     pub(super) fencing: watch::Receiver<FencingSeen>,
+    pub(super) out_of_ring: watch::Receiver<Instant>,
     /// How long the event loop takes for each event.
     pub turns: Arc<Turns>,
     /// How late it renews the VIPs.
@@ -211,6 +212,11 @@ impl CoreHandle {
     /// Subscribes to the status.
     pub fn watch_status(&self) -> watch::Receiver<Arc<ClusterStatus>> {
         self.status.clone()
+    }
+
+    /// Subscribes to the time until which this node stays out of the ring.
+    pub fn watch_out_of_ring(&self) -> watch::Receiver<Instant> {
+        self.out_of_ring.clone()
     }
 
     /// Whether this node is the one that does what a single node has to do for the cluster.

@@ -39,6 +39,8 @@ pub(super) struct Publisher {
     status: watch::Sender<Arc<ClusterStatus>>,
     coordinator: watch::Sender<bool>,
     fencing: watch::Sender<FencingSeen>,
+    /// Until when Corosync must not run.
+    pub out_of_ring: watch::Sender<Instant>,
     alerts: watch::Receiver<Vec<FencingAlert>>,
     pub device: watch::Receiver<DeviceSeen>,
     decorate: fn(ClusterStatus, &ClusterState) -> ClusterStatus,
@@ -68,6 +70,7 @@ impl Publisher {
             status: watch::Sender::new(Arc::new(decorate(core.status(), core.state()))),
             coordinator: watch::Sender::new(false),
             fencing: watch::Sender::new((Instant::now(), FencingSummary::default())),
+            out_of_ring: watch::Sender::new(Instant::now()),
             alerts,
             device,
             decorate,
@@ -84,6 +87,7 @@ impl Publisher {
             coordinator: publisher.coordinator.subscribe(),
             holders: publisher.holders.subscribe(),
             fencing: publisher.fencing.subscribe(),
+            out_of_ring: publisher.out_of_ring.subscribe(),
             turns: Arc::default(),
             late: Arc::default(),
         };

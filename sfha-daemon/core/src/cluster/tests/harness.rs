@@ -97,6 +97,10 @@ pub(super) struct Lab {
     pub(super) provider: super::carriers::Provider,
     /// Nothing is delivered.
     pub(super) hold_messages: bool,
+    /// Nodes that stay in their ring and are delivered nothing, and the events that wait for them.
+    pub(super) deaf: BTreeMap<NodeId, Vec<Event>>,
+    /// Holders send heartbeats while time passes.
+    pub(super) heartbeats: bool,
     /// Nodes whose daemon is in the group, as far as the others are told, whether there is one or not.
     pub(super) ghosts: BTreeSet<NodeId>,
 }
@@ -165,6 +169,8 @@ impl Lab {
             previous: BTreeSet::new(),
             provider: Default::default(),
             hold_messages: false,
+            deaf: BTreeMap::new(),
+            heartbeats: false,
             ghosts: BTreeSet::new(),
         }
     }
@@ -302,6 +308,9 @@ impl Lab {
     }
 
     pub(super) fn tell(&mut self, id: NodeId, event: Event) {
+        if let (Some(backlog), Event::Delivered { .. } | Event::Membership { .. }) = (self.deaf.get_mut(&id), &event) {
+            return backlog.push(event);
+        }
         let now = self.clock(id);
         let Some(cluster) = self.nodes.get_mut(&id) else { return };
         cluster.handle_event(event, now);
@@ -408,6 +417,7 @@ impl Lab {
             }
             Action::Fence { id: run, node, call, .. } => return self.calls.push((id, run, node, call)),
             Action::Record(deed) => return self.deeds.push((id, deed)),
+            Action::LeaveRing { seconds } => return self.done.push(format!("{id} leave the ring for {seconds} s")),
             Action::Leave => {
                 self.left.insert(id);
                 return;
@@ -442,6 +452,14 @@ impl Lab {
         true
     }
 
+    /// A deaf node is delivered what it has missed.
+    pub(super) fn catch_up(&mut self, id: NodeId) {
+        for event in self.deaf.remove(&id).unwrap_or_default() {
+            self.tell(id, event);
+        }
+        self.settle();
+    }
+
     /// The token comes round once: what has been sent so far is delivered, and nothing that follows from it.
     pub(super) fn pass_token(&mut self) {
         for _ in 0..self.sent.len() {
@@ -471,6 +489,10 @@ impl Lab {
             let ids: Vec<NodeId> = self.nodes.iter().filter(due).map(|(id, _)| *id).collect();
             for id in ids {
                 self.tell(id, Event::Tick);
+            }
+            let beats = |id: &NodeId| self.heartbeats && self.nodes[id].is_heartbeat_due(self.clock(*id));
+            for id in self.nodes.keys().copied().filter(beats).collect::<Vec<_>>() {
+                self.tell(id, Event::Heartbeat);
             }
             self.settle();
         }

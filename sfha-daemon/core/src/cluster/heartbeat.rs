@@ -1,0 +1,209 @@
+//! Proof that the group still works for this node: one of its own messages has come back.
+//!
+//! A node can stay in the ring, with quorum, and be delivered nothing: the token is small and passes where large packets
+//! are lost. The others then continue without it and take its resources over (docs/decisions/0017). So a node needs
+//! recent proof to take a resource and to keep it. Proof counts from when the message was sent, since it may have
+//! waited long for its delivery.
+//!
+//! ```text
+//!   In ──a holder has no proof in time──▶ Out ──Corosync is started again──▶ Returning ──the members agree──▶ In
+//!        releases, leaves the ring         ▲                                     │
+//!                                          └──a heartbeat does not come back─────┘
+//! ```
+
+use std::collections::BTreeSet;
+use std::time::Duration;
+
+use sfha_proto::ErrorCode;
+
+use super::Cluster;
+use crate::action::Action;
+use crate::agreement::message::GroupMessage;
+use crate::config::qdevice::Qdevice;
+use crate::ids::{Member, Round};
+use crate::state::FEW_NODES;
+use crate::time::Time;
+
+/// Time between two heartbeats of a holder.
+const INTERVAL: Duration = Duration::from_secs(1);
+
+/// Proof of this age still lets a node take a resource.
+const FRESH: Duration = Duration::from_secs(2);
+
+/// Proof of this age no longer lets a node keep one. Shorter than the others wait for a silent member.
+const PROOF_LIFETIME: Duration = Duration::from_secs(5);
+const WAN_PROOF_LIFETIME: Duration = Duration::from_secs(8);
+
+/// How long a node stays out of the ring. Doubles while the fault lasts.
+const FIRST_ABSENCE: Duration = Duration::from_secs(10);
+const MAX_ABSENCE: Duration = Duration::from_secs(40);
+
+#[derive(Debug, Clone, Default)]
+pub(super) struct Heartbeat {
+    /// When the newest own message that has come back was sent.
+    proven: Option<Time>,
+    /// When the heartbeat that is under way was sent.
+    sent: Option<Time>,
+    /// This node's `Hello` that is under way. The others wait for it, so an earlier message proves nothing.
+    hello: Option<(Round, Time)>,
+    standing: Standing,
+}
+
+/// The durations are those of the last absence.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+enum Standing {
+    #[default]
+    In,
+    Out(Duration),
+    Returning(Duration),
+}
+
+impl Heartbeat {
+    pub(super) fn proven_at(now: Time) -> Self {
+        Self { proven: Some(now), ..Self::default() }
+    }
+
+    /// Corosync is gone: messages in flight are lost.
+    pub(super) fn reset(&mut self) {
+        *self = Self { standing: self.standing, ..Self::default() };
+    }
+
+    pub(super) fn come_back(&mut self) {
+        if let Standing::Out(absence) = self.standing {
+            self.standing = Standing::Returning(absence);
+        }
+    }
+
+    /// This node has given up on its ring.
+    pub(super) fn is_out(&self) -> bool {
+        matches!(self.standing, Standing::Out(_))
+    }
+
+    pub(super) fn is_under_way(&self) -> bool {
+        self.sent.is_some()
+    }
+
+    pub(super) fn hello_sent(&mut self, round: Round, now: Time) {
+        self.hello = Some((round, now));
+    }
+
+    /// No other member had continued without this node at that time.
+    pub(super) fn prove(&mut self, at: Time) {
+        self.proven = self.proven.max(Some(at));
+    }
+
+    /// The proof is old because the daemon did not run. The next heartbeat gets its full time; meanwhile the
+    /// [ring check](super::ring_check) stops all renewals.
+    pub(super) fn stood_still(&mut self) {
+        self.proven = self.proven.filter(|_| self.is_under_way());
+    }
+
+    fn is_younger_than(&self, age: Duration, now: Time) -> bool {
+        self.proven.is_some_and(|proven| now < proven + age)
+    }
+}
+
+/// Does nothing, on nodes with older versions too.
+fn heartbeat() -> GroupMessage {
+    GroupMessage::Announce { names: BTreeSet::new(), note: None }
+}
+
+/// Whether this message is a heartbeat, which changes nothing that an operator sees.
+#[must_use]
+pub fn is_heartbeat(message: &GroupMessage) -> bool {
+    *message == heartbeat()
+}
+
+impl Cluster {
+    /// Whether to send [`crate::Event::Heartbeat`]. Ask before each renewal.
+    #[must_use]
+    pub fn is_heartbeat_due(&self, now: Time) -> bool {
+        let is_returning = matches!(self.heartbeat.standing, Standing::Returning(_));
+        (self.needs_proof() || (is_returning && self.group.member().is_some()))
+            && !self.heartbeat.is_under_way()
+            && !self.heartbeat.is_younger_than(INTERVAL, now)
+    }
+
+    /// This node has something that it means to keep, and others could take it.
+    fn needs_proof(&self) -> bool {
+        !self.held.is_empty() && self.is_quorate_throughout() && self.state.nodes.len() > 1
+    }
+
+    pub(super) fn send_heartbeat(&mut self, now: Time) {
+        if !self.heartbeat.is_under_way() && self.group.member().is_some() {
+            self.heartbeat.sent = Some(now);
+            self.outbox.multicast(heartbeat());
+        }
+    }
+
+    /// Whether this node knows that its ledger is not old. If not, it asks.
+    pub(super) fn has_fresh_proof(&mut self, now: Time) -> bool {
+        let is_fresh = self.heartbeat.is_younger_than(FRESH, now);
+        if !is_fresh {
+            self.send_heartbeat(now);
+        }
+        is_fresh
+    }
+
+    pub(super) fn take_proof(&mut self, from: Member, message: &GroupMessage, now: Time) {
+        if !self.is_from_me(from) {
+            return;
+        }
+        if let GroupMessage::Hello(hello) = message
+            && let Some((_, sent)) = self.heartbeat.hello.take_if(|(round, _)| *round == hello.round)
+        {
+            self.heartbeat.prove(sent);
+        }
+        let Some(sent) = self.heartbeat.sent.take_if(|_| is_heartbeat(message)) else { return };
+        if self.heartbeat.hello.is_none() {
+            self.heartbeat.prove(sent);
+        }
+        // Corosync has not been stopped yet, or cannot be.
+        self.heartbeat.come_back();
+        self.continue_ring_check(now);
+    }
+
+    /// How much longer than usual this cluster may take to form a ring, during which no message is delivered. Both the
+    /// lifetime of proof and the wait for a silent member grow by it.
+    pub(super) fn slow_ring_time(&self) -> Duration {
+        let many = self.settings.detection_of_many.saturating_sub(self.settings.detection);
+        let many = if self.state.nodes.len() > FEW_NODES { many } else { Duration::ZERO };
+        let corosync = &self.state.corosync;
+        many + corosync.qdevice.as_ref().map_or(Duration::ZERO, |_| Qdevice::skew(&corosync.profile))
+    }
+
+    /// When this node stops waiting for its heartbeat.
+    pub(super) fn heartbeat_deadline(&self) -> Option<(Time, &'static str)> {
+        let sent = self.heartbeat.sent?;
+        let usual = if self.state.corosync.profile == "wan" { WAN_PROOF_LIFETIME } else { PROOF_LIFETIME };
+        let at = match self.heartbeat.standing {
+            Standing::Out(_) => return None,
+            // It may keep the others from agreeing, and has to go before their holders run out of proof.
+            Standing::Returning(_) => sent + usual * 2 / 5 + self.slow_ring_time(),
+            Standing::In if self.needs_proof() => {
+                let end = self.heartbeat.proven.unwrap_or(sent) + usual + self.slow_ring_time();
+                end.max(sent + INTERVAL)
+            }
+            Standing::In => return None,
+        };
+        Some((at, "heartbeat"))
+    }
+
+    /// Without proof in time, this node acts as if it had lost quorum, and leaves the ring so that the others can agree.
+    pub(super) fn check_heartbeat(&mut self, now: Time) {
+        if self.is_operational() {
+            self.heartbeat.standing = Standing::In;
+        }
+        if self.heartbeat_deadline().is_none_or(|(at, _)| at > now) {
+            return;
+        }
+        let absence = match self.heartbeat.standing {
+            Standing::In => FIRST_ABSENCE,
+            Standing::Out(last) | Standing::Returning(last) => (last * 2).min(MAX_ABSENCE),
+        };
+        self.heartbeat.standing = Standing::Out(absence);
+        self.give_up_quorum(now);
+        self.fail_requests(ErrorCode::NoQuorum, now);
+        self.outbox.push(Action::LeaveRing { seconds: absence.as_secs() });
+    }
+}
