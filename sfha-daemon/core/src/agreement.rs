@@ -1,5 +1,6 @@
 //! Which node holds which resource, and how the members agree on it.
 
+pub mod copies;
 pub mod lacks;
 pub mod leases;
 pub mod ledger;

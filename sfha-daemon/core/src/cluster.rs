@@ -14,7 +14,7 @@
 //! | `ledger` | who may hold which resource |
 //! | `dirty` | resources that have to be checked again |
 //! | `takeovers` | lost nodes, and when their resources may be taken |
-//! | `held`, `expected`, `carriers`, `lacks`, `leases`, `handovers`, `services`, `standby_units` | resources on this node |
+//! | `held`, `expected`, `carriers`, `lacks`, `leases`, `handovers`, `services`, `standby_units`, `runs` | resources on this node |
 //! | `requests`, `moves`, `announcements`, `disk` | requests and commands in progress |
 //! | `duties`, `removal`, `fencing`, `leaving` | work for the whole cluster, and this node's own end |
 
@@ -46,6 +46,7 @@ mod requests;
 mod ring_check;
 mod roles;
 mod rounds;
+mod runs;
 mod service_status;
 mod services;
 mod settle;
@@ -93,6 +94,7 @@ use replica::Replica;
 use requests::Requests;
 use roles::StandbyUnits;
 use rounds::Rounds;
+use runs::Runs;
 use services::LocalServices;
 use settle::Duties;
 use takeover::Takeovers;
@@ -149,6 +151,7 @@ pub struct Cluster {
     handovers: Handovers,
     services: LocalServices,
     standby_units: StandbyUnits,
+    runs: Runs,
     requests: Requests,
     moves: Moves,
     announcements: Announcements,
@@ -184,6 +187,7 @@ impl Cluster {
             handovers: Handovers::default(),
             services: LocalServices::default(),
             standby_units: StandbyUnits::default(),
+            runs: Runs::default(),
             requests: Requests::default(),
             moves: Moves::default(),
             announcements: Announcements::default(),

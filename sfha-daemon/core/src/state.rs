@@ -24,6 +24,7 @@ use crate::config::qdevice::{DeviceCertificate, Qdevice};
 use crate::config::resources::{Configured, Constraint, DEFAULT_PRIORITY, HealthCheck, Policy, Service, Vip};
 use crate::ids::NodeId;
 use crate::state::fencing_state::FencingState;
+use crate::state::last_run::LastRun;
 use crate::state::rotation::Rotation;
 
 pub mod absence;
@@ -32,13 +33,14 @@ pub mod device;
 pub mod fencing_command;
 pub mod fencing_state;
 pub mod format;
+pub mod last_run;
 pub mod links;
 pub mod mesh;
 pub mod mesh_vips;
 pub mod rotation;
 pub mod token;
 
-pub use format::{EXTENDED_STATE_FORMAT, FIRST_PROGRAM, NEWEST_STATE_FORMAT, STATE_FORMAT};
+pub use format::{EXTENDED_STATE_FORMAT, FIRST_PROGRAM, LAST_RUN_FORMAT, NEWEST_STATE_FORMAT, STATE_FORMAT};
 
 /// Profiles of failure detection, fastest first.
 pub const PROFILES: [&str; 4] = ["metal", "fast", "lan", "wan"];
@@ -134,6 +136,9 @@ pub struct ClusterState {
     pub fencing: FencingState,
     #[serde(default, skip_serializing_if = "Providers::is_empty")]
     pub providers: Providers,
+    /// By service.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub last_runs: BTreeMap<String, LastRun>,
 }
 
 /// A WireGuard peer that is not a node: an administrator's laptop, a monitoring host.
@@ -283,6 +288,7 @@ impl ClusterState {
             stonith: FencingSettings::off(),
             fencing: FencingState::default(),
             providers: Providers::new(),
+            last_runs: BTreeMap::new(),
         };
         state.format = state.needed_format();
         state

@@ -89,6 +89,10 @@ pub struct Ledger {
     /// Standby units of services, by service and node. Every member reports its own.
     #[serde(skip)]
     pub standby_units: BTreeMap<String, BTreeMap<NodeId, StandbyUnit>>,
+    /// The services with two roles that have run since the members agreed, and the nodes that they may fail back to.
+    /// `None` while a member runs a version that does not place resources by their [`copies`](super::copies).
+    #[serde(skip)]
+    pub followers: Option<BTreeMap<String, BTreeSet<NodeId>>>,
 }
 
 /// What must not be on two nodes, under any name.
@@ -260,6 +264,9 @@ impl Ledger {
         self.failures.retain(|name, _| state.services.contains_key(name));
         self.strays.retain(|(name, _)| state.services.contains_key(name));
         self.standby_units.retain(|name, _| state.services.contains_key(name));
+        if let Some(followers) = &mut self.followers {
+            followers.retain(|name, _| state.has_two_roles(name));
+        }
         self.verdicts.retain(|name, _| state.checks.contains_key(name));
         self.served.retain(|name, ip| state.vips.get(name).is_some_and(|vip| vip.address.addr() == *ip));
         self.conflicts.retain(|name, _| state.vips.contains_key(name));

@@ -160,6 +160,13 @@ pub enum GroupMessage {
         /// `None`: it does not run there and need not.
         state: Option<StandbyUnit>,
     },
+    /// The sender runs a service with two roles. Sent after each round, only if all members know this message.
+    Followers {
+        /// Name of the service.
+        name: String,
+        /// The nodes whose standby unit has been active beside it for long enough.
+        nodes: BTreeSet<NodeId>,
+    },
     /// What the sender has learned from the provider of a VIP. Sent again after each round.
     Carrier {
         /// Name of the VIP.
@@ -365,6 +372,7 @@ impl Hello {
             | GroupMessage::Retry
             | GroupMessage::Move { .. }
             | GroupMessage::CleanUp { .. }
+            | GroupMessage::Followers { .. }
             | GroupMessage::Carrier { .. }
             | GroupMessage::TestCarrier { .. }
             | GroupMessage::Announce { .. }

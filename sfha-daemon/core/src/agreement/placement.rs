@@ -11,6 +11,8 @@
 //!     ─▶ those that lack least for its VIPs (links, gateways, checks)
 //!     ─▶ without those whose critical check fails, if others are left
 //!     ├─ an operator moves it to one of them ───────────────────────▶ there
+//!     ├─ its service with two roles is down, and last ran on an able node ─▶ there
+//!     ─▶ those with the best copy of such a service
 //!     ├─ no other one is preferred to the present holder, or
 //!     │  all of them lack something: a move would gain nothing, or
 //!     │  `failback` is off, or an operator has moved it ────────────▶ it stays
@@ -275,7 +277,7 @@ pub fn best_of(
         (leading, group.iter().any(|name| ledger.is_unable(name, id)))
     };
     let rank = |id: NodeId| ranks.ranked.iter().position(|ranked| *ranked == id).unwrap_or(usize::MAX);
-    nodes.min_by_key(|id| (failed(*id), place.preference(wishes, *id), rank(*id)))
+    nodes.min_by_key(|id| (failed(*id), ledger.staleness(state, group, *id), place.preference(wishes, *id), rank(*id)))
 }
 
 /// Groups of colocated resources, the leading one first.
@@ -342,10 +344,13 @@ impl<'a> Placing<'a, '_> {
     }
 
     fn node(&self) -> Option<NodeId> {
-        let (able, lacking) = self.able();
-        if let Some(goal) = self.goal().filter(|goal| able.contains(goal)) {
-            return Some(goal);
+        let able = self.able();
+        let restart = self.ledger.restart_node(self.state, self.group).filter(|node| able.contains(node));
+        let (mut able, lacking) = self.fittest(able);
+        if let Some(node) = self.goal().filter(|goal| able.contains(goal)).or(restart) {
+            return Some(node);
         }
+        self.ledger.keep_current(self.state, self.group, &mut able);
         let there = self.group.iter().find_map(|name| self.ledger.holder(name));
         let there = there.filter(|there| able.contains(there));
         let kept = self.group.iter().any(|name| self.ledger.kept.contains(name));
@@ -365,17 +370,19 @@ impl<'a> Placing<'a, '_> {
         self.group.iter().find_map(|name| self.ledger.goal(name))
     }
 
-    /// The nodes that can take the whole group; if there is none, those that can take the leading resource. And whether
-    /// all of them lack something to serve its VIPs.
-    fn able(&self) -> (Vec<NodeId>, bool) {
+    /// The nodes that can take the whole group; if there is none, those that can take the leading resource.
+    fn able(&self) -> Vec<NodeId> {
         let can = |names: &[String]| -> Vec<NodeId> {
             let able = |id: &&NodeId| names.iter().all(|name| self.can_have(name, **id));
             self.ranks.ranked.iter().filter(able).copied().collect()
         };
-        let mut able = can(self.group);
-        if able.is_empty() {
-            able = can(self.group.get(..1).unwrap_or_default());
-        }
+        let able = can(self.group);
+        if able.is_empty() { can(self.group.get(..1).unwrap_or_default()) } else { able }
+    }
+
+    /// Those of the nodes that lack least and pass their checks. And whether all of them lack something to serve the
+    /// group's VIPs.
+    fn fittest(&self, mut able: Vec<NodeId>) -> (Vec<NodeId>, bool) {
         let lacking = self.ledger.keep_best(self.order, self.group, &mut able) > 0;
         let sound: Vec<NodeId> = able.iter().copied().filter(|id| self.ranks.sound.contains(id)).collect();
         (if sound.is_empty() { able } else { sound }, lacking)

@@ -177,6 +177,12 @@ impl AgreedLedger {
                     None => drop(nodes.remove(&from)),
                 }
             }
+            GroupMessage::Followers { name, nodes } => {
+                let counts = self.ledger.is_held_by(&name, from) && state.has_two_roles(&name);
+                if let Some(followers) = self.ledger.followers.as_mut().filter(|_| counts) {
+                    followers.insert(name, nodes);
+                }
+            }
             GroupMessage::Stray { name, runs: true } => drop(self.ledger.strays.insert((name, from))),
             GroupMessage::Stray { name, runs: false } => drop(self.ledger.strays.remove(&(name, from))),
             GroupMessage::SyncStart { .. }

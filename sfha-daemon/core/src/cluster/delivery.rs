@@ -61,6 +61,7 @@ impl Cluster {
             | GroupMessage::Lacks { .. }
             | GroupMessage::Guarded { .. }
             | GroupMessage::StandbyUnit { .. }
+            | GroupMessage::Followers { .. }
             | GroupMessage::Leaving => self.change_ledger(from, message),
         }
         if !changes_nothing {

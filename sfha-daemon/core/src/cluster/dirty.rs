@@ -13,6 +13,7 @@ use super::Cluster;
 use super::holding::Hold;
 use crate::agreement::message::{GroupMessage, Outcome};
 use crate::ids::{Member, NodeId};
+use crate::state::last_run::LastRun;
 use crate::time::Time;
 
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -43,9 +44,9 @@ struct Conditions {
     revision: u64,
 }
 
-/// Everything in the state that affects the plan: revision, maintenance, and for each node its name, priority, standby,
-/// and whether it is known to be harmless.
-pub(super) type PlanInputs = (u64, bool, Vec<(NodeId, String, u32, [bool; 2])>);
+/// Everything in the state that affects the plan: revision, maintenance, where services last ran, and for each node its
+/// name, priority, standby, and whether it is known to be harmless.
+pub(super) type PlanInputs = (u64, bool, Vec<LastRun>, Vec<(NodeId, String, u32, [bool; 2])>);
 
 impl Default for Dirty {
     fn default() -> Self {
@@ -98,6 +99,13 @@ impl Cluster {
                 self.mark_misplaced(name);
             }
             GroupMessage::Report { name, .. }
+            | GroupMessage::StandbyUnit { name, .. }
+            | GroupMessage::Followers { name, .. }
+                if known && self.state.has_two_roles(name) =>
+            {
+                self.mark_misplaced(name);
+            }
+            GroupMessage::Report { name, .. }
             | GroupMessage::Stray { name, .. }
             | GroupMessage::Conflict { name, .. }
             | GroupMessage::Guarded { name, .. }
@@ -124,7 +132,8 @@ impl Cluster {
         let nodes = self.state.nodes.iter();
         let nodes =
             nodes.map(|(id, node)| (*id, node.name.clone(), node.priority, [node.standby, harmless(*id)]));
-        (self.state.revision, self.state.maintenance, nodes.collect())
+        let runs = self.state.last_runs.values().cloned().collect();
+        (self.state.revision, self.state.maintenance, runs, nodes.collect())
     }
 
     /// Decides where marked resources belong, and gives out what is free.

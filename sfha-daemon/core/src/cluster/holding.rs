@@ -307,7 +307,7 @@ impl Cluster {
         let lost = self.may_linger(now);
         for (name, what) in wanted {
             self.mark_dirty(&name);
-            if !self.has_fresh_proof(now) {
+            if !self.has_fresh_proof(now) || !self.is_start_recorded(&name, now) {
                 continue;
             }
             let id = self.outbox.new_id();

@@ -68,6 +68,18 @@ impl Requests {
         self.proposals.values().any(|proposal| such(&proposal.command))
     }
 
+    /// The same, and it has not been applied yet.
+    pub(super) fn has_unapplied(&self, such: impl Fn(&Command) -> bool) -> bool {
+        self.proposals.values().any(|proposal| proposal.applied.is_none() && such(&proposal.command))
+    }
+
+    /// Own commands that are on enough disks, whatever the other disks do.
+    pub(super) fn stored(&self) -> impl Iterator<Item = &Command> {
+        let is_stored = |applied: &Applied| applied.written.len() >= applied.needed;
+        let proposals = self.proposals.values();
+        proposals.filter(move |own| own.applied.as_ref().is_some_and(is_stored)).map(|own| &own.command)
+    }
+
     /// Drops such commands without an answer: only for those that the daemon proposes by itself.
     pub(super) fn drop_own(&mut self, such: impl Fn(&Command) -> bool) {
         self.proposals.retain(|_, proposal| !such(&proposal.command));
@@ -82,7 +94,8 @@ impl Requests {
 
     /// The members agree again. What was sent before and not applied is lost: each member sends its `Hello` after it.
     pub(super) fn send_again(&mut self) {
-        self.drop_own(|command| matches!(command, Command::BeginEpoch { .. }));
+        // These were true of the last view only.
+        self.drop_own(|command| matches!(command, Command::BeginEpoch { .. } | Command::RecordRun { .. }));
         for proposal in self.proposals.values_mut().filter(|proposal| proposal.applied.is_none()) {
             proposal.sent = false;
         }

@@ -9,12 +9,12 @@
 //! |---|---|
 //! | the service is active on another node, or cannot run | runs, once the unit is certain to be stopped here |
 //! | the service is starting on another node | stays as it is |
-//! | this node has the service, or gets it from a node that is releasing it | stopped |
-//! | the service will be taken over from a lost node | stays as it is until the wait is over |
+//! | this node has the service | stopped |
+//! | the service comes here from a node that is releasing it, or is lost | stays as it is until it has ended there |
 //! | this node is in standby, leaves, or does not have the unit | stopped |
 //! | maintenance, no quorum, or the members do not agree yet | stays as it is |
 //!
-//! A standby unit never moves a service. If it cannot be stopped, this node cannot take the service.
+//! A standby unit that fails moves nothing. If it cannot be stopped, this node cannot take the service.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -186,12 +186,8 @@ impl Cluster {
         let comes_here = target == Some(me) && !self.ledger.stuck.contains_key(name);
         // The service starts first: its standby units may need it.
         let may_start = self.ledger.is_active(name) || has_problem || target.is_none();
-        match holder {
-            // Both nodes stop at the same time.
-            Some(_) if comes_here => Wanted::Stopped,
-            _ if !comes_here && may_start && self.services.is_stopped(name) => Wanted::Running,
-            _ => Wanted::AsItIs,
-        }
+        // One that runs goes on until the service has ended: it has to receive the last writes.
+        if !comes_here && may_start && self.services.is_stopped(name) { Wanted::Running } else { Wanted::AsItIs }
     }
 
     fn start_standby_unit(&mut self, name: &str, now: Time) {
@@ -270,7 +266,8 @@ impl Cluster {
             return;
         };
         match &mut own.phase {
-            Phase::Running if is_dead => own.fail("unit-failed", now),
+            // One that systemd restarts has missed something, too.
+            Phase::Running if is_dead || state == UnitState::Died => own.fail("unit-failed", now),
             // It was started by something other than sfha.
             Phase::Stopped if state == UnitState::Active => own.phase = Phase::Unknown,
             Phase::Failed { .. } if state == UnitState::Active => own.phase = Phase::Running,

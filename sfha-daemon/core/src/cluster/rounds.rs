@@ -291,7 +291,11 @@ impl Cluster {
             holds: self.held_things(),
             active: self.active(),
             // Each member reports what its own node lacks.
-            ledger: self.ledger.is_agreed().then(|| Ledger { lacks: None, ..(*self.ledger).clone() }),
+            ledger: self.ledger.is_agreed().then(|| Ledger {
+                lacks: None,
+                followers: None,
+                ..(*self.ledger).clone()
+            }),
             unbroken: self.is_quorate_throughout()
                 && (self.group.ring_agrees() || self.group.ring_keeps_quorum()),
             broken: self.group.was_interrupted(),
@@ -409,6 +413,7 @@ impl Cluster {
         self.takeovers.agreed();
         self.ledger.agreed(&self.state, &self.daemons(), now);
         self.carriers.new_round();
+        self.runs.new_round();
         self.requests.send_again();
         self.mark_all_dirty();
     }

@@ -38,8 +38,10 @@ impl Cluster {
         self.check_round_timeouts(now);
         self.end_handovers();
         self.follow_carriers(now);
+        self.note_stored_runs(now);
         self.reconcile(now);
         self.follow_roles(now);
+        self.follow_runs(now);
         self.report_lacks(now);
         self.report_leases();
         self.repeat_announcements();
@@ -84,6 +86,7 @@ impl Cluster {
             .chain(self.lack_deadlines())
             .chain(self.service_deadlines())
             .chain(self.standby_unit_deadlines())
+            .chain(self.run_deadlines())
             .chain(self.request_deadlines())
             .chain(self.move_deadlines())
             .chain(self.excluded_deadlines())

@@ -4,6 +4,7 @@ mod announcing;
 mod authors;
 mod carriers;
 mod conflict;
+mod copies;
 mod excluded;
 mod fencing;
 mod handover;

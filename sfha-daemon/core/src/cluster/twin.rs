@@ -12,6 +12,7 @@ use super::lacks::OwnLacks;
 use super::leases::OwnLeases;
 use super::leaving::Leaving;
 use super::roles::StandbyUnits;
+use super::runs::Runs;
 use super::services::{LocalServices, Record};
 use super::{Cluster, REQUEST_TIMEOUT, Settings};
 use crate::agreement::ledger::Slot;
@@ -54,6 +55,7 @@ impl Cluster {
             services: self.services_of(me, &held, now),
             held: Held::new(held),
             standby_units: StandbyUnits::of(me, &self.ledger, &self.state),
+            runs: Runs::of(me, &self.ledger, &self.state),
             lacks: OwnLacks::of(me, &self.ledger, now),
             leases: OwnLeases::of(me, &self.ledger),
             carriers: Default::default(),

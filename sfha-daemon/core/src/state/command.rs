@@ -13,6 +13,7 @@ use crate::config::resources::{Configured, HealthCheck, Service, Vip};
 use crate::ids::NodeId;
 use crate::refusal::{already, invalid, not_found};
 use crate::state::fencing_command::FencingCommand;
+use crate::state::last_run::LastRun;
 use crate::state::{ClusterState, MAX_VIPS, Node, PROFILES};
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -168,6 +169,11 @@ pub enum Command {
         /// The version that brought the new device; refused if there is a newer one.
         config_version: u64,
     },
+    /// The holder of a service with two roles is about to start it, or finds other nodes behind.
+    RecordRun {
+        service: String,
+        run: LastRun,
+    },
     /// A step of a node's fencing.
     Fencing {
         command: Box<FencingCommand>,
@@ -244,6 +250,7 @@ impl ClusterState {
             Command::LeaveOldDevice { node, config_version } => {
                 self.leave_old_device(*node, *config_version)?;
             }
+            Command::RecordRun { service, run } => self.record_run(service, run)?,
             Command::Fencing { command } => {
                 self.node_mut(command.node())?;
                 self.fencing.apply(command)?;
@@ -252,6 +259,7 @@ impl ClusterState {
         if !matches!(command, Command::BeginEpoch { .. }) {
             self.keep_epoch();
         }
+        self.tidy_last_runs();
         self.format = self.needed_format();
         self.version += 1;
         Ok(())

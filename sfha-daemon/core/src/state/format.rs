@@ -23,8 +23,11 @@ pub const STATE_FORMAT: u32 = 1;
 /// The format of a state with settings that came with 0.2.0.
 pub const EXTENDED_STATE_FORMAT: u32 = 2;
 
+/// The format of a state that records where a service last ran, from 0.3.0.
+pub const LAST_RUN_FORMAT: u32 = 3;
+
 /// The newest format that this version reads.
-pub const NEWEST_STATE_FORMAT: u32 = EXTENDED_STATE_FORMAT;
+pub const NEWEST_STATE_FORMAT: u32 = LAST_RUN_FORMAT;
 
 /// The newest format that a node reads. Versions before 0.3.0 announce none.
 #[must_use]
@@ -35,14 +38,17 @@ pub fn read_by(program: &str, announced: Option<u32>) -> u32 {
 impl ClusterState {
     /// The oldest format that holds this state.
     pub(super) fn needed_format(&self) -> u32 {
-        self.format_of_settings()
+        let records = if self.last_runs.is_empty() { STATE_FORMAT } else { LAST_RUN_FORMAT };
+        self.format_of_settings().max(records)
     }
 
-    /// The format that a node has to read in order to apply this command like all others.
+    /// The format that a node has to read in order to apply this command like all others. Earlier records do not
+    /// count: no member uses them while one is too old for them.
     #[must_use]
     pub fn format_for(&self, command: &Command) -> u32 {
         let own = match command {
             Command::SetProfile { .. } => EXTENDED_STATE_FORMAT,
+            Command::RecordRun { .. } => LAST_RUN_FORMAT,
             _ => STATE_FORMAT,
         };
         let mut next = self.clone();

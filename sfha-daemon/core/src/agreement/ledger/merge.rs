@@ -7,7 +7,7 @@ use crate::agreement::lacks::Lacks;
 use crate::agreement::leases::Leases;
 use crate::agreement::message::Hello;
 use crate::ids::{Member, NodeId};
-use crate::state::Age;
+use crate::state::{Age, LAST_RUN_FORMAT};
 
 impl Ledger {
     /// Merges what all members report.
@@ -181,6 +181,7 @@ impl Ledger {
             }
             self.strays.extend(hello.strays.iter().map(|name| (name.clone(), member.node)));
         }
+        self.followers = hellos.values().all(|hello| hello.reads() >= LAST_RUN_FORMAT).then(BTreeMap::new);
         self.lacks = hellos.values().all(|hello| hello.lacks.is_some()).then(Lacks::default);
         if let Some(lacks) = &mut self.lacks {
             for (member, hello) in hellos {

@@ -363,6 +363,11 @@ impl Lab {
                 (Slow::Release, action)
             }
             Action::StartService { id: action, name, service } => {
+                if service.standby_unit.is_some() && self.old.is_empty() && self.previous.is_empty() {
+                    let names_it = |disk: &&ClusterState| disk.last_runs.get(&name).is_some_and(|run| run.node == id);
+                    let disks = self.disks.values().filter(names_it).count();
+                    assert!(disks * 2 > self.disks.len(), "node {id} starts {name}, and {disks} disks know it");
+                }
                 self.unit_starts(id, &service.unit, &name);
                 self.done.push(format!("{id} start {name}"));
                 if !self.slow.contains(&(id, Slow::Start)) {

@@ -14,7 +14,7 @@ const STOP: u64 = 500;
 const UNIT: &str = "app.service";
 const STANDBY: &str = "replica.service";
 
-fn service() -> Service {
+pub(super) fn service() -> Service {
     Service {
         standby_unit: Some(STANDBY.into()),
         critical: true,
@@ -25,7 +25,7 @@ fn service() -> Service {
 }
 
 /// systemd has reported the units of all nodes.
-fn report_units(lab: &mut Lab) {
+pub(super) fn report_units(lab: &mut Lab) {
     for id in 1..=3 {
         let runs = lab.units.get(&id).is_some_and(|units| units.contains_key(UNIT));
         let state = if runs { UnitState::Active } else { UnitState::Inactive };
@@ -35,7 +35,7 @@ fn report_units(lab: &mut Lab) {
 }
 
 /// Three nodes with the service `app`, which node 1 has.
-fn lab() -> Lab {
+pub(super) fn lab() -> Lab {
     let mut lab = Lab::new(3);
     lab.propose(
         1,
@@ -49,12 +49,12 @@ fn lab() -> Lab {
 }
 
 /// The units that run, by node.
-fn running(lab: &Lab) -> Vec<(NodeId, &str)> {
+pub(super) fn running(lab: &Lab) -> Vec<(NodeId, &str)> {
     let alive = lab.units.iter().filter(|(id, _)| lab.nodes.contains_key(id));
     alive.flat_map(|(id, units)| units.keys().map(|unit| (*id, unit.as_str()))).collect()
 }
 
-fn since(lab: &Lab, from: usize) -> Vec<&str> {
+pub(super) fn since(lab: &Lab, from: usize) -> Vec<&str> {
     lab.done[from..].iter().map(String::as_str).filter(|line| line.contains("app")).collect()
 }
 
@@ -81,16 +81,14 @@ fn active() -> (String, Option<String>) {
 }
 
 #[test]
-fn a_move_stops_on_both_nodes_at_once_and_starts_the_service_first() {
+fn in_a_move_the_standby_unit_of_the_target_runs_until_the_service_has_stopped() {
     let mut lab = lab();
     let from = lab.done.len();
     lab.slow.extend([(1, Slow::Stop), (2, Slow::StopStandby)]);
     move_to(&mut lab, 1, 2);
-    let mut begun = since(&lab, from);
-    begun.sort_unstable();
-    assert_eq!(begun, ["1 stop app", "2 stop standby of app"]);
+    assert_eq!(since(&lab, from), ["1 stop app"]);
     lab.finish(Slow::Stop, Ok(()));
-    assert_eq!(since(&lab, from).len(), 2, "the standby unit of node 2 has not stopped: {:?}", lab.done);
+    assert_eq!(since(&lab, from), ["1 stop app", "2 stop standby of app"]);
     lab.finish(Slow::StopStandby, Ok(()));
     assert_eq!(since(&lab, from)[2..], ["2 start app", "1 start standby of app"]);
     assert_eq!(running(&lab), [(1, STANDBY), (2, UNIT), (3, STANDBY)]);
@@ -312,7 +310,7 @@ fn unit_dies(lab: &mut Lab, id: NodeId, unit: &str) {
 }
 
 /// As [`Lab::pass`], from one deadline to the next.
-fn pass_quickly(lab: &mut Lab, ms: u64) {
+pub(super) fn pass_quickly(lab: &mut Lab, ms: u64) {
     let end = lab.now_ms + ms;
     while lab.now_ms < end {
         let until = |(id, cluster): (&NodeId, &Cluster)| Some(cluster.poll_timeout()?.0 - lab.clock(*id));
