@@ -290,6 +290,11 @@ impl Corosync {
         admin::config_versions().await
     }
 
+    /// The `knet_mtu` in effect on this node: 0 if knet detects it, `None` if Corosync does not have the setting.
+    pub async fn mtu(&self) -> Result<Option<u32>, CorosyncError> {
+        admin::mtu().await
+    }
+
     /// Those of the nodes, all of this ring, whose quorum device does not vote for it.
     pub async fn without_device_vote(&self, nodes: Vec<NodeId>) -> Result<Vec<NodeId>, CorosyncError> {
         admin::without_device_vote(nodes).await

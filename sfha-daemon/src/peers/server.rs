@@ -13,6 +13,7 @@ use std::time::Duration;
 
 use serde_json::Value;
 use sfha_proto::Failure;
+use sfha_core::probing::packet::MAX_TCP_SEGMENT;
 use socket2::Type;
 use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::{Semaphore, oneshot};
@@ -123,6 +124,7 @@ async fn open(address: SocketAddr) -> TcpListener {
 
 fn listen(address: SocketAddr) -> std::io::Result<TcpListener> {
     let socket = freebind::bind(address, Type::STREAM)?;
+    socket.set_tcp_mss(MAX_TCP_SEGMENT.into())?;
     socket.listen(BACKLOG)?;
     TcpListener::from_std(socket.into())
 }

@@ -15,7 +15,7 @@
 //! - With two links, `link_mode: active`: both carry all traffic, so no failover has to be detected. In passive mode
 //!   the ring broke in 3 of 7 cuts of the first link, with a timeout of half and of a quarter of the token timeout; in
 //!   active mode in none of 16.
-//! - `knet_mtu` is the MTU of the interface: knet subtracts the headers of IP, UDP and its own, and its encryption.
+//! - `knet_mtu` is the size of the largest IP packet: knet subtracts the headers of IP, UDP and its own, and its encryption.
 //! - `config_version` must increase with every change: a node that first meets others after its start with a version
 //!   below the highest is terminated by its own Corosync.
 //! - The `name` of the local node is that of the host (`uname -n`). Those of the others begin with `@`, which no host
@@ -184,7 +184,7 @@ pub struct CorosyncConf {
     pub nodes: Vec<ConfNode>,
     /// Timeouts.
     pub profile: Profile,
-    /// `knet_mtu` in bytes: the MTU of the interface with the links. `None`: knet detects it.
+    /// `knet_mtu` in bytes. `None`: knet detects it.
     pub mtu: Option<u16>,
     /// The quorum device. Written only if the cluster has two nodes or more.
     pub device: Option<ConfDevice>,

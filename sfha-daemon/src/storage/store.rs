@@ -3,6 +3,7 @@
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use sfha_core::config::qdevice::Qdevice;
+use sfha_core::probing::packet::MAX_PACKET;
 use sfha_core::state::{NEWEST_STATE_FORMAT, STATE_FORMAT};
 use sfha_core::{ClusterState, NodeId};
 use sfha_proto::{Failure, Secret};
@@ -195,7 +196,7 @@ pub fn corosync_conf(state: &ClusterState, me: NodeId, host: &str) -> Result<Str
         config_version: state.corosync.config_version,
         nodes: state.nodes.iter().map(node).collect(),
         profile: profile(state),
-        mtu: state.mesh.as_ref().map(|mesh| u16::try_from(mesh.mtu).unwrap_or(u16::MAX)),
+        mtu: Some(MAX_PACKET),
         device: state.corosync.qdevice.clone().map(|qdevice| ConfDevice {
             qdevice,
             timeout_ms: u32::try_from(Qdevice::timeout(&state.corosync.profile).as_millis())

@@ -3,6 +3,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use sfha_core::probing::packet::MAX_PACKET;
 use sfha_core::{ClusterState, NodeId};
 use sfha_proto::status::Phase;
 use tokio::time::Instant;
@@ -59,10 +60,23 @@ async fn stop(systemd: &Systemd) {
     }
 }
 
+/// Corosync outlives an upgrade of sfha, with the `knet_mtu` that the old version gave it.
+async fn renew_mtu(corosync: &Corosync, core: &CoreHandle) {
+    let is_operational = core.watch_status().wait_for(|status| status.phase == Phase::Operational).await.is_ok();
+    let Ok(Some(mtu)) = corosync.mtu().await else { return };
+    if is_operational && mtu != u32::from(MAX_PACKET) && core.state().removing.is_empty() {
+        info!(mtu, "corosync runs with another knet_mtu; reloading");
+        if let Err(error) = corosync.reload().await {
+            warn!(error = describe(&error), "corosync not reloaded");
+        }
+    }
+}
+
 /// Reloads Corosync's configuration if a member runs with an older one: a node that was away during the last reload has
 /// received its `corosync.conf` since. Reloads only if two checks in a row find the same nodes behind, or at once for
 /// another quorum device or profile.
 pub async fn keep_versions(corosync: Arc<Corosync>, core: CoreHandle) {
+    renew_mtu(&corosync, &core).await;
     let mut behind_before = None;
     let mut states = core.watch_state();
     let urgent = |ClusterState { corosync, .. }: &ClusterState| {

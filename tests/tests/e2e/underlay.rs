@@ -48,7 +48,7 @@ fn nodes_that_have_only_ipv6_form_a_mesh_whose_packets_fit() {
             cluster.node(node).exec_ok(&ping).unwrap();
         }
         let conf = cluster.node(node).read_file("/etc/corosync/corosync.conf").unwrap();
-        assert!(conf.contains("knet_mtu: 1320"), "{conf}");
+        assert!(conf.contains("knet_mtu: 1200"), "{conf}");
     }
 
     let ip = "fd77::100".parse().unwrap();

@@ -29,6 +29,9 @@ const RELOAD_TIMEOUT: Duration = Duration::from_secs(1);
 /// cmap keys with the state of the nodes.
 const MEMBERS_PREFIX: &str = "runtime.members.";
 
+/// cmap key with `knet_mtu` as it is in effect; missing before Corosync 3.1.7.
+const MTU_KEY: &str = "runtime.config.totem.knet_mtu";
+
 /// cmap keys with knet's statistics (cmap_keys(8), `stats.knet.nodeNODEID.linkLINKID`).
 const KNET_PREFIX: &str = "stats.knet.node";
 
@@ -112,6 +115,18 @@ pub(super) async fn config_versions() -> Result<Vec<(NodeId, u64)>, CorosyncErro
         versions.retain(|(node, _)| joined.contains(node));
         versions.sort_unstable();
         Ok(versions)
+    })
+    .await
+}
+
+pub(super) async fn mtu() -> Result<Option<u32>, CorosyncError> {
+    const ACTION: &str = "read knet's MTU";
+    run(ACTION, || {
+        let mtu = |entry: &cmap::CmapIter| match entry.data() {
+            cmap::Data::UInt32(mtu) => Some(*mtu),
+            _ => None,
+        };
+        Ok(entries(cmap::Map::Icmap, MTU_KEY)?.iter().find_map(mtu))
     })
     .await
 }

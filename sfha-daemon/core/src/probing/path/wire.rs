@@ -13,16 +13,17 @@ use std::net::SocketAddr;
 use serde::{Deserialize, Serialize};
 
 use crate::ids::NodeId;
+use crate::probing::packet::MAX_UDP_PAYLOAD;
 use crate::state::MAX_NODES;
 
 /// Version of the format.
 pub const VERSION: u8 = 1;
 
-/// Maximum size of a datagram in bytes: less than the smallest MTU of WireGuard over IPv6.
+/// Maximum size of a datagram that is accepted, in bytes.
 pub const MAX_DATAGRAM: usize = 1200;
 
-/// The part of it that is left by the proof.
-const MAX_CONTENT: usize = MAX_DATAGRAM - super::proof::LENGTH;
+/// What a datagram that is sent has room for beside its proof.
+const MAX_CONTENT: usize = MAX_UDP_PAYLOAD as usize - super::proof::LENGTH;
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Datagram {
@@ -98,7 +99,7 @@ struct Form {
 struct Row(NodeId, NodeId, u8, u64, Option<u32>, Option<NodeId>, Option<u8>, Option<u64>, Option<SocketAddr>);
 
 impl Datagram {
-    /// Serialises the datagram without a proof. If that would not fit in [`MAX_DATAGRAM`], the report loses its
+    /// Serialises the datagram without a proof. If that would not fit in [`MAX_UDP_PAYLOAD`], the report loses its
     /// endpoints first, then its last rows.
     #[must_use]
     pub fn encode(&self) -> Vec<u8> {
@@ -228,7 +229,7 @@ mod tests {
             let (number, stamp, answered_at) = (u32::MAX, u64::MAX, None);
             let datagram = Datagram { kind: Kind::Probe, number, stamp, answered_at, report };
             let bytes = Ends { from: 1, to: 2 }.seal(&datagram, b"secret");
-            prop_assert!(bytes.len() <= MAX_DATAGRAM);
+            prop_assert!(bytes.len() + super::super::proof::LENGTH <= usize::from(MAX_UDP_PAYLOAD));
             prop_assert!(Datagram::parse(&bytes).is_ok());
         }
 
