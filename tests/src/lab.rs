@@ -317,6 +317,13 @@ impl Lab {
         self.switch().lose(&pairs, percent)
     }
 
+    /// Loses the IP packets of more than so many bytes from the first to the second node of each pair, and no others.
+    pub fn lose_larger_than(&self, bytes: u16, pairs: &[(usize, usize)]) -> Result<()> {
+        let pairs: Vec<_> =
+            pairs.iter().map(|(from, to)| (Endpoint::Node(*from), Endpoint::Node(*to))).collect();
+        self.switch().lose_if(&pairs, &format!("ip length > {bytes}"))
+    }
+
     /// Has that share of all frames between nodes arrive twice, at random.
     pub fn duplicate(&self, percent: u8) -> Result<()> {
         self.switch().duplicate(self.nodes.len(), percent)

@@ -1,7 +1,7 @@
 //! Paths between nodes, and messages that daemons send each other outside the group.
 
 pub mod gateway;
-pub mod packet;
 pub mod notice;
+pub mod packet;
 pub mod path;
 pub mod silence;

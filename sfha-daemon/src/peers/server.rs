@@ -12,8 +12,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use serde_json::Value;
-use sfha_proto::Failure;
 use sfha_core::probing::packet::MAX_TCP_SEGMENT;
+use sfha_proto::Failure;
 use socket2::Type;
 use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::{Semaphore, oneshot};

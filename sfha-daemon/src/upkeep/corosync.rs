@@ -37,7 +37,8 @@ pub async fn keep_running(systemd: Systemd, core: CoreHandle) {
         if !stays_out && core.watch_status().borrow().phase != Phase::Disconnected {
             continue;
         }
-        let is_stopped = systemd.active_state(COROSYNC).await.map(|state| state == "inactive" || state == "failed");
+        let is_stopped =
+            systemd.active_state(COROSYNC).await.map(|state| state == "inactive" || state == "failed");
         match (is_stopped, stays_out) {
             (Ok(true), false) => {
                 warn!("corosync is not running; starting it");
@@ -62,7 +63,8 @@ async fn stop(systemd: &Systemd) {
 
 /// Corosync outlives an upgrade of sfha, with the `knet_mtu` that the old version gave it.
 async fn renew_mtu(corosync: &Corosync, core: &CoreHandle) {
-    let is_operational = core.watch_status().wait_for(|status| status.phase == Phase::Operational).await.is_ok();
+    let is_operational =
+        core.watch_status().wait_for(|status| status.phase == Phase::Operational).await.is_ok();
     let Ok(Some(mtu)) = corosync.mtu().await else { return };
     if is_operational && mtu != u32::from(MAX_PACKET) && core.state().removing.is_empty() {
         info!(mtu, "corosync runs with another knet_mtu; reloading");

@@ -182,6 +182,7 @@ fn kind(event: &Event) -> &'static str {
         Event::FenceFinished { .. } => "fence finished",
         Event::Tick => "tick",
         Event::StoodStill => "stood still",
+        Event::Heartbeat => "heartbeat",
         Event::CarrierAnswered { .. } | Event::TestCarrier { .. } => "carrier",
         Event::Timing { .. } => "timing",
         Event::Shutdown => "shutdown",

@@ -109,13 +109,17 @@ impl Switch {
 
     /// Loses `percent` of the frames from the first to the second endpoint of each pair, from now on only these.
     pub(crate) fn lose(&self, pairs: &[(Endpoint, Endpoint)], percent: u8) -> Result<()> {
-        let chance = chance(percent);
+        self.lose_if(pairs, &chance(percent))
+    }
+
+    /// The same for the frames that match an expression of nftables.
+    pub(crate) fn lose_if(&self, pairs: &[(Endpoint, Endpoint)], condition: &str) -> Result<()> {
         let mut script = String::from("flush chain bridge lab loss\n");
         for (from, to) in pairs {
             let (from, to) = (from.port(), to.port());
             writeln!(
                 script,
-                "add rule bridge lab loss iifname \"{from}\" oifname \"{to}\" {chance} counter drop"
+                "add rule bridge lab loss iifname \"{from}\" oifname \"{to}\" {condition} counter drop"
             )?;
         }
         netns::nft(&self.netns, &script)

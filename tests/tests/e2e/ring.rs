@@ -1,10 +1,10 @@
-//! Corosync that dies or hangs, and old disks: under a floating address that never has two holders.
+//! Corosync that dies, hangs or delivers nothing, and old disks: under a floating address that never has two holders.
 
 use std::time::Duration;
 
 use serde_json::Value;
 use sfha_proto::status::Phase;
-use sfha_tests::cluster::{Cluster, PATIENCE, UnixSignal};
+use sfha_tests::cluster::{Cluster, NOTED_UNIT, PATIENCE, UnixSignal, at_once};
 use sfha_tests::lab::wait_until;
 
 use crate::common::{WEB, Watched, stays};
@@ -90,6 +90,63 @@ fn a_corosync_that_dies_or_hangs_costs_its_node_no_more_than_its_address() {
     let _: Value = cluster.ask(2, &["unstandby", &away]).unwrap();
     watched.served_by_one_of(&all);
     cluster.check_journals(&all).unwrap();
+    watched.finish();
+}
+
+/// Corosync's token is small: the ring and its quorum stay while messages are lost.
+#[test]
+fn a_holder_that_loses_large_packets_holds_nothing_beside_another_node() {
+    let watched = Watched::new("large-packets", 3);
+    let cluster = &watched.cluster;
+    let all = cluster.all();
+    cluster.install_noted().unwrap();
+    let _: Value = cluster.ask(0, &["service", "add", "app", NOTED_UNIT, "--with", WEB]).unwrap();
+    let pairs = |holder: usize, both_ways: bool| -> Vec<(usize, usize)> {
+        let towards = watched.others(holder).into_iter().map(|other| (other, holder));
+        towards
+            .flat_map(|(other, holder)| [Some((other, holder)), both_ways.then_some((holder, other))])
+            .flatten()
+            .collect()
+    };
+    // The members exchange their ledgers, which are large.
+    let start_round = |holder: usize| {
+        let idle = cluster.node(watched.others(holder)[1]);
+        idle.exec_ok(&["systemctl", "restart", "--no-block", "sfha"]).unwrap();
+    };
+    let runs_on = |node: usize| {
+        let runs = || {
+            cluster.noted_runs(&[]).unwrap().last().is_some_and(|run| run.node == node && run.until.is_none())
+        };
+        wait_until("the service to run", PATIENCE, runs).unwrap();
+    };
+
+    // A path of 1280 bytes is enough.
+    let holder = watched.holder();
+    cluster.lab().lose_larger_than(1280, &pairs(holder, true)).unwrap();
+    start_round(holder);
+    stays("the holder", Duration::from_secs(7), || watched.watcher.holders() == [holder]);
+    cluster.wait_in_step(&all, PATIENCE).unwrap();
+    assert_eq!(cluster.noted_runs(&[]).unwrap().len(), 1);
+
+    for both_ways in [false, true] {
+        let holder = watched.holder();
+        cluster.lab().lose_larger_than(700, &pairs(holder, both_ways)).unwrap();
+        start_round(holder);
+        let next = watched.served_by_one_of(&watched.others(holder));
+        runs_on(next);
+        watched.never_two_holders();
+        if both_ways {
+            // It tries again, and leaves before the new holder has to.
+            let log = || cluster.node(holder).journal(&["-u", "sfha.service", "-o", "cat"]).unwrap();
+            wait_until("it to leave again", PATIENCE, || log().contains("seconds=20")).unwrap();
+            stays("the new holder", Duration::from_secs(3), || watched.watcher.holders() == [next]);
+        } else {
+            cluster.lab().heal().unwrap();
+            cluster.wait_in_step(&all, PATIENCE).unwrap();
+        }
+    }
+    let runs = cluster.noted_runs(&[]).unwrap();
+    assert_eq!((at_once(&runs, &[]), runs.len()), (Vec::new(), 3), "{runs:#?}");
     watched.finish();
 }
 

@@ -69,9 +69,20 @@ fn every_node_has_one_of_two_roles_through_a_move_a_power_cut_and_a_return() {
     }
     assert_eq!(settled(&cluster, &all), 1);
 
+    // After the loss of all power it starts where it last ran, not on the leader.
+    cluster.lab().nodes().iter().for_each(|node| node.cut().unwrap());
+    cluster.lab().boot_all().unwrap();
+    assert_eq!(settled(&cluster, &all), 1);
+
+    // The leader has been away, so it comes last.
+    cluster.node(0).cut().unwrap();
+    settled(&cluster, &[1, 2]);
+    cluster.boot_operational(0, PATIENCE).unwrap();
+    settled(&cluster, &all);
     cluster.node(1).cut().unwrap();
     let rest = [0, 2];
     let holder = settled(&cluster, &rest);
+    assert_eq!(holder, 2);
     cluster.boot_operational(1, PATIENCE).unwrap();
     assert_eq!(settled(&cluster, &all), holder, "{}", cluster.describe());
 

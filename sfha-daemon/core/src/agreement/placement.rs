@@ -277,7 +277,9 @@ pub fn best_of(
         (leading, group.iter().any(|name| ledger.is_unable(name, id)))
     };
     let rank = |id: NodeId| ranks.ranked.iter().position(|ranked| *ranked == id).unwrap_or(usize::MAX);
-    nodes.min_by_key(|id| (failed(*id), ledger.staleness(state, group, *id), place.preference(wishes, *id), rank(*id)))
+    nodes.min_by_key(|id| {
+        (failed(*id), ledger.staleness(state, group, *id), place.preference(wishes, *id), rank(*id))
+    })
 }
 
 /// Groups of colocated resources, the leading one first.

@@ -67,9 +67,11 @@ pub fn judge(view: &BTreeSet<Member>, hellos: &BTreeMap<Member, Hello>) -> Optio
     // An older version has a state of the same age without the newer settings. All members have to choose the same
     // donor, and 0.2.0 takes later versions for its equals.
     let all_announce = hellos.values().all(|hello| hello.format.is_some());
-    let reads = |hello: &Hello| if all_announce { hello.reads() } else { hello.reads().min(EXTENDED_STATE_FORMAT) };
+    let reads =
+        |hello: &Hello| if all_announce { hello.reads() } else { hello.reads().min(EXTENDED_STATE_FORMAT) };
     let has_more = |hello: &Hello| hello.hash != first.1.hash && reads(hello) > reads(first.1);
-    let complete = candidates().filter(|(_, hello)| has_more(hello)).min_by_key(|(_, hello)| Reverse(reads(hello)));
+    let complete =
+        candidates().filter(|(_, hello)| has_more(hello)).min_by_key(|(_, hello)| Reverse(reads(hello)));
     let (donor, best) = complete.unwrap_or(first);
     let same = |hello: &Hello| hello.age == newest && hello.hash == best.hash;
     Some(RoundResult { donor: *donor, snapshot_needed: !hellos.values().all(same) })

@@ -187,7 +187,11 @@ impl Cluster {
         // The service starts first: its standby units may need it.
         let may_start = self.ledger.is_active(name) || has_problem || target.is_none();
         // One that runs goes on until the service has ended: it has to receive the last writes.
-        if !comes_here && may_start && self.services.is_stopped(name) { Wanted::Running } else { Wanted::AsItIs }
+        if !comes_here && may_start && self.services.is_stopped(name) {
+            Wanted::Running
+        } else {
+            Wanted::AsItIs
+        }
     }
 
     fn start_standby_unit(&mut self, name: &str, now: Time) {

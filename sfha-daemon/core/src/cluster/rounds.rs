@@ -220,7 +220,10 @@ impl Cluster {
         let Sync::Collecting { hellos, .. } = &self.rounds.sync else { return None };
         // One member proposes it for all.
         let is_first = hellos.keys().next().is_some_and(|first| self.is_from_me(*first));
-        self.rounds.waits_since.filter(|_| is_first).map(|since| since + HELLO_TIMEOUT + self.slow_ring_time())
+        self.rounds
+            .waits_since
+            .filter(|_| is_first)
+            .map(|since| since + HELLO_TIMEOUT + self.slow_ring_time())
     }
 
     /// The members must agree again before anything is given out.

@@ -135,12 +135,14 @@ impl Cluster {
     /// Follows the other nodes of the services that are active here.
     pub(super) fn follow_runs(&mut self, now: Time) {
         let here = |name: &String| self.held.is_active(name) && self.state.has_two_roles(name);
-        let names: BTreeSet<String> = self.held.iter().map(|(name, _)| name).filter(|name| here(name)).cloned().collect();
+        let names: BTreeSet<String> =
+            self.held.iter().map(|(name, _)| name).filter(|name| here(name)).cloned().collect();
         self.runs.active.retain(|name, _| names.contains(name));
         for name in names {
             let missing = self.missing_writes(&name);
             let follows = |node: &NodeId| {
-                !missing.contains(node) && self.ledger.standby_unit(&name, *node) == Some(&StandbyUnit::Active)
+                !missing.contains(node)
+                    && self.ledger.standby_unit(&name, *node) == Some(&StandbyUnit::Active)
             };
             let following = self.state.nodes.keys().copied().filter(follows).collect();
             let last = self.state.last_runs.get(&name);
@@ -152,7 +154,10 @@ impl Cluster {
     }
 
     fn report_run(&mut self, name: &str, run: &mut Run, now: Time) {
-        if self.is_operational() && self.ledger.followers.is_some() && run.reported.as_ref() != Some(&run.followers) {
+        if self.is_operational()
+            && self.ledger.followers.is_some()
+            && run.reported.as_ref() != Some(&run.followers)
+        {
             run.reported = Some(run.followers.clone());
             self.send(GroupMessage::Followers { name: name.to_owned(), nodes: run.followers.clone() });
         }

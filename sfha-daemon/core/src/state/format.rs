@@ -119,6 +119,17 @@ fn is_extended_service(service: &Service) -> bool {
 }
 
 fn is_extended_check(check: &HealthCheck) -> bool {
-    let HealthCheck { probe, interval_ms: _, timeout_ms: _, fall: _, rise: _, start_grace_ms: _, service: _, vip, critical: _, restart_unit: _ } = check;
+    let HealthCheck {
+        probe,
+        interval_ms: _,
+        timeout_ms: _,
+        fall: _,
+        rise: _,
+        start_grace_ms: _,
+        service: _,
+        vip,
+        critical: _,
+        restart_unit: _,
+    } = check;
     vip.is_some() || matches!(probe, Probe::Program { user: Some(_), .. })
 }

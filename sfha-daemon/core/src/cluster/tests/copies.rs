@@ -130,7 +130,8 @@ fn it_fails_back_alone_or_with_its_vip_once_the_standby_unit_has_been_active_for
     for with_vip in [false, true] {
         let mut lab = lab();
         configure(&mut lab, |configured| {
-            let (app, vip) = (configured.services.get_mut("app").unwrap(), configured.vips.get_mut("a").unwrap());
+            let (app, vip) =
+                (configured.services.get_mut("app").unwrap(), configured.vips.get_mut("a").unwrap());
             if with_vip {
                 app.with = vec!["a".into()];
             }
@@ -163,7 +164,8 @@ fn what_the_last_node_lacks_moves_the_service_only_once_it_has_run_there() {
     let from = lab.done.len();
     lab.form(&[1, 2, 3]);
     lab.pass(1000);
-    let starts: Vec<&str> = since(&lab, from).into_iter().filter(|line| line.ends_with("start app")).collect();
+    let starts: Vec<&str> =
+        since(&lab, from).into_iter().filter(|line| line.ends_with("start app")).collect();
     assert_eq!(starts, ["1 start app", "2 start app"]);
 }
 

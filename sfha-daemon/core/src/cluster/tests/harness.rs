@@ -308,7 +308,9 @@ impl Lab {
     }
 
     pub(super) fn tell(&mut self, id: NodeId, event: Event) {
-        if let (Some(backlog), Event::Delivered { .. } | Event::Membership { .. }) = (self.deaf.get_mut(&id), &event) {
+        if let (Some(backlog), Event::Delivered { .. } | Event::Membership { .. }) =
+            (self.deaf.get_mut(&id), &event)
+        {
             return backlog.push(event);
         }
         let now = self.clock(id);
@@ -364,9 +366,13 @@ impl Lab {
             }
             Action::StartService { id: action, name, service } => {
                 if service.standby_unit.is_some() && self.old.is_empty() && self.previous.is_empty() {
-                    let names_it = |disk: &&ClusterState| disk.last_runs.get(&name).is_some_and(|run| run.node == id);
+                    let names_it =
+                        |disk: &&ClusterState| disk.last_runs.get(&name).is_some_and(|run| run.node == id);
                     let disks = self.disks.values().filter(names_it).count();
-                    assert!(disks * 2 > self.disks.len(), "node {id} starts {name}, and {disks} disks know it");
+                    assert!(
+                        disks * 2 > self.disks.len(),
+                        "node {id} starts {name}, and {disks} disks know it"
+                    );
                 }
                 self.unit_starts(id, &service.unit, &name);
                 self.done.push(format!("{id} start {name}"));
@@ -422,7 +428,9 @@ impl Lab {
             }
             Action::Fence { id: run, node, call, .. } => return self.calls.push((id, run, node, call)),
             Action::Record(deed) => return self.deeds.push((id, deed)),
-            Action::LeaveRing { seconds } => return self.done.push(format!("{id} leave the ring for {seconds} s")),
+            Action::LeaveRing { seconds } => {
+                return self.done.push(format!("{id} leave the ring for {seconds} s"));
+            }
             Action::Leave => {
                 self.left.insert(id);
                 return;

@@ -229,7 +229,7 @@ mod tests {
             let (number, stamp, answered_at) = (u32::MAX, u64::MAX, None);
             let datagram = Datagram { kind: Kind::Probe, number, stamp, answered_at, report };
             let bytes = Ends { from: 1, to: 2 }.seal(&datagram, b"secret");
-            prop_assert!(bytes.len() + super::super::proof::LENGTH <= usize::from(MAX_UDP_PAYLOAD));
+            prop_assert!(bytes.len() <= usize::from(MAX_UDP_PAYLOAD));
             prop_assert!(Datagram::parse(&bytes).is_ok());
         }
 

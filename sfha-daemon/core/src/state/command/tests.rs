@@ -512,7 +512,10 @@ fn a_service_goes_with_existing_resources_which_stay_as_long_as_it_does() {
         (&"wbe".into(), &"unknown-resource".into())
     );
     assert_eq!(state, before);
-    assert_eq!([add("web"), add("wbe")].map(|add| state.format_for(&add)), [EXTENDED_STATE_FORMAT, STATE_FORMAT]);
+    assert_eq!(
+        [add("web"), add("wbe")].map(|add| state.format_for(&add)),
+        [EXTENDED_STATE_FORMAT, STATE_FORMAT]
+    );
     state.apply(&add("web")).unwrap();
     assert_eq!(state.rules(), [colocation("app", "web"), order("web", "app")]);
     let failure = state.apply(&Command::RemoveVip { name: "web".into() }).unwrap_err();
