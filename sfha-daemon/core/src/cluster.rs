@@ -354,6 +354,7 @@ impl Cluster {
             && self.has_passed_ring_check()
             && !self.leaving.has_begun()
             && self.watchdog_is_known()
+            && self.fencing.is_return_written()
     }
 
     /// Sends a message if this node is in the group. A node that joins later reports everything in its `Hello`.

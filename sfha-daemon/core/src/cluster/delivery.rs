@@ -95,6 +95,7 @@ impl Cluster {
         let refusal = removed_node(command).and_then(|node| self.cannot_go(node));
         let (before, inputs) = (Before::of(command, &self.state), self.plan_inputs());
         let authored = self.requests.authors.take(of, seq).map(|by| (by, Arc::clone(self.state.shared())));
+        let was_harmless = self.state.fencing.is_known_harmless(self.settings.me);
         match refusal.map_or_else(|| self.state.apply(command), Err) {
             Err(failure) if mine => self.refused(seq, failure, now),
             Err(_) => {}
@@ -109,6 +110,10 @@ impl Cluster {
                     self.applied(seq, now);
                 }
                 self.fencing_applied(command, before, now);
+                let has_returned = was_harmless && !self.state.fencing.is_known_harmless(self.settings.me);
+                if has_returned && self.state.stonith.gates() {
+                    self.fencing.returned((of, seq));
+                }
                 if begins {
                     self.rounds.begin_epoch((of, seq));
                 }

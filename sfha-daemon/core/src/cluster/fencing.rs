@@ -13,7 +13,7 @@ use crate::agreement::ledger::Slot;
 use crate::config::fencing_settings::{FencingSettings, OnStopFailure};
 use crate::config::qdevice::Qdevice;
 use crate::fencing::{Fencing, FencingAction, FencingEvent, FencingView, Outcome, Phase, RunId, phase_of};
-use crate::ids::NodeId;
+use crate::ids::{Member, NodeId};
 use crate::probing::notice::Presence;
 use crate::state::command::Command;
 use crate::state::fencing_command::FencingCommand;
@@ -28,6 +28,9 @@ pub(super) struct ClusterFencing {
     holding: BTreeMap<NodeId, u32>,
     /// Timeout of this node's watchdog in milliseconds, `None` if it does not run; unknown until the daemon reports it.
     watchdog: Option<Option<u64>>,
+    /// The command that recorded this node's return, and the nodes that have written it, until they are enough. If it
+    /// were lost, this node would count as harmless again.
+    unwritten_return: Option<((Member, u64), BTreeSet<NodeId>)>,
 }
 
 /// The fencing state before a command.
@@ -65,7 +68,7 @@ impl ClusterFencing {
     pub(super) fn new(me: NodeId, state: &ClusterState) -> Self {
         let mut coordinator = Fencing::new(me, settings(state));
         coordinator.handle(FencingEvent::Restored, &state.fencing, Time::BEGIN);
-        Self { coordinator, holding: BTreeMap::new(), watchdog: None }
+        Self { coordinator, holding: BTreeMap::new(), watchdog: None, unwritten_return: None }
     }
 
     /// The same on another node, as far as it has reported. `now` is the time at which it starts.
@@ -73,7 +76,7 @@ impl ClusterFencing {
         let mut coordinator = Fencing::new(me, state.stonith.clone());
         coordinator.handle(FencingEvent::Restored, &state.fencing, now);
         let watchdog = Some(state.fencing.watchdogs.get(&me).copied());
-        Self { coordinator, holding: self.holding.clone(), watchdog }
+        Self { coordinator, holding: self.holding.clone(), watchdog, unwritten_return: None }
     }
 
     /// Corosync is gone.
@@ -83,6 +86,23 @@ impl ClusterFencing {
 
     pub(super) fn set_watchdog(&mut self, timeout_ms: Option<u64>) {
         self.watchdog = Some(timeout_ms);
+    }
+
+    /// This command has recorded that this node is no longer harmless.
+    pub(super) fn returned(&mut self, command: (Member, u64)) {
+        self.unwritten_return = Some((command, BTreeSet::new()));
+    }
+
+    /// A node has written a command. Once an epoch is established, its whole state is on enough disks.
+    pub(super) fn written(&mut self, by: NodeId, command: (Member, u64), needed: usize, establishes: bool) {
+        self.unwritten_return.take_if(|(own, nodes)| {
+            nodes.extend((*own == command).then_some(by));
+            establishes || nodes.len() >= needed
+        });
+    }
+
+    pub(super) fn is_return_written(&self) -> bool {
+        self.unwritten_return.is_none()
     }
 
     pub(super) fn set_clock(&mut self, wall: i64, state: &ClusterState, now: Time) {

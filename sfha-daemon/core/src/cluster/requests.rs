@@ -247,7 +247,9 @@ impl Cluster {
         if written {
             self.removal_written(from.node, (of, seq));
             let needed = self.disks_needed();
-            if self.rounds.written(from, (of, seq), needed) && self.state.keep_epoch() {
+            let establishes = self.rounds.written(from, (of, seq), needed);
+            self.fencing.written(from.node, (of, seq), needed, establishes);
+            if establishes && self.state.keep_epoch() {
                 self.persist(Vec::new());
             }
         }

@@ -126,7 +126,7 @@ fn a_node_whose_standby_unit_has_failed_comes_last() {
 }
 
 #[test]
-fn it_fails_back_alone_or_with_its_vip_once_the_standby_unit_has_been_active_for_45_s() {
+fn it_fails_back_alone_or_with_its_vip_once_the_standby_unit_has_caught_up() {
     for with_vip in [false, true] {
         let mut lab = lab();
         configure(&mut lab, |configured| {

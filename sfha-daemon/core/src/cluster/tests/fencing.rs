@@ -466,3 +466,29 @@ fn who_is_back_has_nothing_before_it_is_written_that_it_may() {
     assert!(lab.nodes[&2].state().fencing.excused.is_empty());
     assert_eq!(lab.holders("a"), [1]);
 }
+
+/// The others would find it fenced after a restart of their daemons, and take over beside it.
+#[test]
+fn a_fenced_node_takes_nothing_before_its_return_is_on_most_disks() {
+    let mut lab = lab(3);
+    let state = lab.nodes[&1].state().clone();
+    let mut configured = Box::new(state.configured());
+    configured.vips.get_mut("a").unwrap().prefer = vec!["n1".into()];
+    lab.propose(1, 1, Command::Configure { revision: state.revision, configured });
+    cut_off(&mut lab, 1, &[2, 3]);
+    answer(&mut lab, DELAY + 5, off);
+    assert_eq!(lab.holders("a"), [2]);
+    lab.hold_messages = true;
+    lab.form(&[1, 2, 3]);
+    while !lab.nodes.values().all(|node| node.is_established()) {
+        lab.pass_token();
+        lab.settle();
+    }
+    assert!(phase(&lab, 1, 1).is_some());
+    lab.slow.extend([(2, Slow::Persist), (3, Slow::Persist)]);
+    lab.hold_messages = false;
+    lab.pass(1000);
+    assert_eq!((phase(&lab, 1, 1), lab.on[&1].len()), (None, 0));
+    lab.finish(Slow::Persist, Ok(()));
+    assert_eq!(lab.holders("a"), [1]);
+}
