@@ -5,6 +5,7 @@ use std::net::{IpAddr, SocketAddr};
 use std::sync::Arc;
 use std::time::Duration;
 
+use sfha_carriers::resolver::lookup_endpoint;
 use sfha_core::probing::path::Health;
 use sfha_core::state::mesh::{host, relayed, relays_of, wanted_peers};
 use sfha_core::state::mesh_vips::{Holders, is_mesh_vip};
@@ -96,12 +97,9 @@ pub fn failure(error: &WireguardError) -> Failure {
 
 /// Converts `HOST:PORT` to an address. Host names are resolved, for up to two seconds.
 pub async fn lookup(endpoint: &str) -> Option<SocketAddr> {
-    if let Ok(address) = endpoint.parse() {
-        return Some(address);
-    }
-    let found = tokio::time::timeout(Duration::from_secs(2), tokio::net::lookup_host(endpoint)).await;
+    let found = tokio::time::timeout(Duration::from_secs(2), lookup_endpoint(endpoint)).await;
     match found {
-        Ok(Ok(mut addresses)) => addresses.next(),
+        Ok(Ok(addresses)) => addresses.first().copied(),
         Ok(Err(error)) => {
             warn!(endpoint, %error, "cannot resolve endpoint");
             None

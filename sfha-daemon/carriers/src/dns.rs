@@ -102,7 +102,7 @@ impl Dns {
 
     async fn connect(&self) -> io::Result<TcpStream> {
         let mut last = io::ErrorKind::TimedOut.into();
-        for address in resolver::lookup(self.host.clone(), self.port).await? {
+        for address in resolver::lookup(&self.host, self.port).await? {
             match tokio::time::timeout(CONNECT_DEADLINE, TcpStream::connect(address)).await {
                 Ok(Ok(stream)) => return Ok(stream),
                 Ok(Err(error)) => last = error,

@@ -1,18 +1,17 @@
 //! HTTP for all drivers: no redirects, no proxy, no retries, bounded answers.
 
 use std::error::Error;
-use std::sync::Arc;
 use std::time::Duration;
 
 use reqwest::header::{HeaderMap, HeaderValue};
-use reqwest::{Client, Method, redirect, retry};
+use reqwest::{Client, Method, retry};
 use serde_json::Value;
 use sfha_proto::Secret;
 use tokio::sync::OnceCell;
 
 use crate::context::{Context, unexpected};
 use crate::credentials::expected;
-use crate::resolver::Resolver;
+use crate::resolver::http_client;
 use crate::{Answer, CarrierError, Kind, Result};
 
 /// A page of fifty servers has a few hundred kilobytes.
@@ -199,15 +198,7 @@ impl Context {
 
 /// Blocks: reads the system's certificates.
 fn make_client(https: bool) -> reqwest::Result<Client> {
-    // Fails if another client has installed it.
-    let _ = rustls::crypto::ring::default_provider().install_default();
-    let builder = Client::builder()
-        .user_agent(concat!("sfha/", env!("CARGO_PKG_VERSION")))
-        .no_proxy()
-        .redirect(redirect::Policy::none())
-        .retry(retry::never())
-        .connect_timeout(CONNECT_DEADLINE)
-        .dns_resolver(Arc::new(Resolver));
+    let builder = http_client().retry(retry::never()).connect_timeout(CONNECT_DEADLINE);
     if https { builder.build() } else { builder.tls_certs_only(Vec::new()).build() }
 }
 

@@ -15,7 +15,7 @@ mod json;
 mod outscale;
 mod ovh;
 mod ovh_cloud;
-mod resolver;
+pub mod resolver;
 mod scaleway;
 mod scaleway_metal;
 mod sigv4;

@@ -2,9 +2,9 @@
 //! delays no other check.
 
 use std::collections::BTreeMap;
-use std::sync::Arc;
 use std::time::Duration;
 
+use sfha_carriers::resolver;
 use sfha_core::agreement::ledger::Verdict;
 use sfha_core::config::resources::{HealthCheck, Probe};
 use sfha_core::health::{Judge, seed};
@@ -20,10 +20,8 @@ use crate::io::systemd::Systemd;
 
 pub(crate) mod http;
 pub(crate) mod program;
-pub(crate) mod resolver;
 
 use http::Http;
-use resolver::Resolver;
 
 /// A check to run on this node.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -46,8 +44,7 @@ impl Probes {
     pub fn start(me: NodeId, systemd: Systemd, events: mpsc::UnboundedSender<Event>) -> Self {
         let (wanted, receiver) = watch::channel(BTreeMap::new());
         let (maintenance, maintenance_rx) = watch::channel(false);
-        let runner =
-            Runner { me, systemd, resolver: Resolver::default(), events, maintenance: maintenance_rx };
+        let runner = Runner { me, systemd, events, maintenance: maintenance_rx };
         tokio::spawn(runner.follow(receiver));
         Self { wanted, maintenance }
     }
@@ -71,7 +68,6 @@ impl Probes {
 struct Runner {
     me: NodeId,
     systemd: Systemd,
-    resolver: Resolver,
     events: mpsc::UnboundedSender<Event>,
     maintenance: watch::Receiver<bool>,
 }
@@ -147,7 +143,7 @@ impl Runner {
 /// The target of a check, with what is kept between two probes.
 enum Target {
     Http(Http),
-    Tcp { target: String, resolver: Resolver },
+    Tcp { target: String },
     Systemd { unit: String, systemd: Systemd },
     Program { command: Vec<String>, user: Option<String> },
     Ocf { unit: String, systemd: Systemd },
@@ -156,14 +152,10 @@ enum Target {
 impl Target {
     fn new(probe: &Probe, runner: &Runner) -> Self {
         match probe {
-            Probe::Http { url, status, body, ca_file } => Self::Http(Http::new(
-                url.clone(),
-                *status,
-                body.clone(),
-                ca_file.clone(),
-                Arc::new(runner.resolver.clone()),
-            )),
-            Probe::Tcp { target } => Self::Tcp { target: target.clone(), resolver: runner.resolver.clone() },
+            Probe::Http { url, status, body, ca_file } => {
+                Self::Http(Http::new(url.clone(), *status, body.clone(), ca_file.clone()))
+            }
+            Probe::Tcp { target } => Self::Tcp { target: target.clone() },
             Probe::Systemd { unit } => Self::Systemd { unit: unit.clone(), systemd: runner.systemd.clone() },
             Probe::Program { command, user } => {
                 Self::Program { command: command.clone(), user: user.clone() }
@@ -176,7 +168,7 @@ impl Target {
     async fn probe(&mut self) -> Result<(), String> {
         match self {
             Self::Http(http) => http.probe().await,
-            Self::Tcp { target, resolver } => connect(target, resolver).await,
+            Self::Tcp { target } => connect(target).await,
             Self::Systemd { unit, systemd } => match systemd.active_state(unit).await {
                 Ok(state) if state == "active" => Ok(()),
                 Ok(state) => Err(format!("unit-{state}")),
@@ -192,13 +184,13 @@ impl Target {
 }
 
 /// Succeeds if any address of the target accepts a TCP connection.
-async fn connect(target: &str, resolver: &Resolver) -> Result<(), String> {
+async fn connect(target: &str) -> Result<(), String> {
     let (host, port) = target.rsplit_once(':').ok_or("target")?;
     let port: u16 = port.parse().map_err(|_| "target")?;
     let host = host.trim_start_matches('[').trim_end_matches(']');
     let mut code = "name";
-    for address in resolver.lookup(host).await.map_err(|_| "name")? {
-        match tokio::net::TcpStream::connect((address, port)).await {
+    for address in resolver::lookup(host, port).await.map_err(|_| "name")? {
+        match tokio::net::TcpStream::connect(address).await {
             Ok(_) => return Ok(()),
             Err(error) => code = refusal(&error),
         }

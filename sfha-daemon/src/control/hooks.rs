@@ -24,7 +24,6 @@ use tokio::sync::mpsc;
 use tokio::task::JoinHandle;
 use tracing::{info, warn};
 
-use crate::actuators::probes::resolver::Resolver;
 use crate::control::daemon::{Daemon, Mode};
 use crate::engine::history::History;
 use crate::lock::lock;
@@ -253,13 +252,12 @@ impl Running {
 }
 
 async fn work(hook: Arc<Hook>, mut messages: mpsc::Receiver<Message>, tally: Tally) {
-    let resolver = Arc::new(Resolver::default());
     while let Some(message) = messages.recv().await {
         let (kind, id) = (message.event.kind.as_str(), message.event.id);
         let mut delay = FIRST_RETRY_DELAY;
         let mut left = hook.retries;
         loop {
-            let attempt = attempt(&hook, &message, &resolver);
+            let attempt = attempt(&hook, &message);
             let outcome = tokio::time::timeout(Duration::from_millis(hook.timeout_ms), attempt).await;
             match outcome.unwrap_or_else(|_| Err("timed-out".to_owned())) {
                 Ok(()) => {

@@ -3,11 +3,12 @@
 //! Nothing here blocks. A host name that has not been resolved yet has no address.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::net::{SocketAddr, ToSocketAddrs};
+use std::net::SocketAddr;
 use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
+use sfha_carriers::resolver::lookup_endpoint;
 use sfha_core::state::mesh::WantedPeer;
 use sfha_core::state::rotation::keys_of;
 use sfha_core::{ClusterState, NodeId};
@@ -145,14 +146,7 @@ impl Endpoints {
             (name.in_progress, name.looked_up_at) = (true, Some(Instant::now()));
         }
         let (this, configured) = (self.clone(), configured.to_owned());
-        // The resolver may block for a minute, and the runtime's few blocking threads are needed for WireGuard.
-        let spawned = std::thread::Builder::new().name("dns".to_owned()).spawn(move || {
-            let found = configured.to_socket_addrs().map(Iterator::collect::<Vec<_>>);
-            this.looked_up(&configured, found);
-        });
-        if let Err(error) = spawned {
-            warn!(%error, "cannot start a thread for a DNS lookup");
-        }
+        tokio::spawn(async move { this.looked_up(&configured, lookup_endpoint(&configured).await) });
     }
 
     fn looked_up(&self, configured: &str, found: std::io::Result<Vec<SocketAddr>>) {

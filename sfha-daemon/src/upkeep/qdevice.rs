@@ -4,12 +4,14 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use sfha_carriers::resolver;
 use sfha_core::config::qdevice::Tls;
 use sfha_core::state::CorosyncSettings;
 use sfha_core::state::device::{Program, Step};
 use sfha_core::{ClusterState, Command, NodeId};
 use sfha_proto::ErrorCode;
 use sfha_proto::status::{ClusterStatus, Phase};
+use tokio::net::TcpStream;
 use tokio::sync::watch;
 use tokio::time::{Duration, Instant, timeout};
 use tracing::{debug, info, warn};
@@ -247,12 +249,58 @@ impl Keeper {
         if client.is_connected() {
             return status.quorum.quorate.then_some("no-vote");
         }
-        let host = (device.host.as_str(), device.port);
-        let reached = timeout(ANSWER_TIMEOUT, tokio::net::TcpStream::connect(host)).await;
+        let reached = timeout(ANSWER_TIMEOUT, connect(&device.host, device.port)).await;
         Some(match (reached, device.tls) {
             (Ok(Ok(_)), Tls::Off) => "refused",
             (Ok(Ok(_)), Tls::On | Tls::Required) => "certificate",
             _ => "unreachable",
         })
+    }
+}
+
+async fn connect(host: &str, port: u16) -> std::io::Result<TcpStream> {
+    TcpStream::connect(resolver::lookup(host, port).await?.as_slice()).await
+}
+
+#[cfg(test)]
+mod tests {
+    use sfha_core::config::fencing_settings::Trust;
+    use tokio::net::TcpListener;
+
+    use super::*;
+    use crate::actuators::fencing::https::{Https, certificate_end};
+
+    const TEST_DEADLINE: Duration = Duration::from_secs(10);
+
+    /// A lookup that needs such a thread would also keep it from the state while the name server is dead.
+    #[test]
+    fn no_lookup_needs_a_thread_for_blocking_work() {
+        let runtime = tokio::runtime::Builder::new_current_thread()
+            .enable_all()
+            .max_blocking_threads(1)
+            .build()
+            .unwrap();
+        let (_release, occupied) = std::sync::mpsc::channel::<()>();
+        runtime.spawn_blocking(move || occupied.recv());
+        runtime.block_on(async {
+            let listener = TcpListener::bind(("127.0.0.1", 0)).await.unwrap();
+            let port = listener.local_addr().unwrap().port();
+            tokio::spawn(async move { while listener.accept().await.is_ok() {} });
+            let url = format!("https://localhost:{port}/");
+            let https = Https::new("webhook", &Trust::Any).unwrap();
+            // The server closes each connection, so a request ends as soon as the name is resolved.
+            let fencing = timeout(TEST_DEADLINE, https.client.get(&url).send());
+            let certificate = timeout(TEST_DEADLINE, certificate_end(&url, 2 * TEST_DEADLINE));
+            let device = timeout(TEST_DEADLINE, connect("localhost", port));
+            let (fencing, certificate, device, endpoint) =
+                tokio::join!(fencing, certificate, device, crate::mesh::lookup("localhost:7"));
+            let resolved = [
+                ("fencing", fencing.is_ok_and(|sent| !sent.is_err_and(|error| error.is_timeout()))),
+                ("certificate", certificate.is_ok()),
+                ("quorum device", device.is_ok_and(|stream| stream.is_ok())),
+                ("endpoint", endpoint.is_some()),
+            ];
+            assert!(resolved.iter().all(|(_, resolved)| *resolved), "{resolved:?}");
+        });
     }
 }

@@ -4,7 +4,6 @@ use std::path::Path;
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
-use reqwest::redirect::Policy;
 use reqwest::{Client, Response};
 use rustls::client::WebPkiServerVerifier;
 use rustls::client::danger::{HandshakeSignatureValid, ServerCertVerified, ServerCertVerifier};
@@ -13,6 +12,7 @@ use rustls::pki_types::pem::PemObject as _;
 use rustls::pki_types::{CertificateDer, ServerName, UnixTime};
 use rustls::{CertificateError, ClientConfig, DigitallySignedStruct, RootCertStore, SignatureScheme};
 use rustls_platform_verifier::Verifier;
+use sfha_carriers::resolver::http_client;
 use sfha_core::config::fencing_settings::Trust;
 use sfha_proto::{ErrorCode, Failure};
 use sha2::{Digest as _, Sha256};
@@ -51,16 +51,11 @@ impl Https {
     /// `file-invalid` for the file of an authority; `invalid-parameter` for a malformed fingerprint.
     pub fn new(driver: &'static str, trust: &Trust) -> Result<Self, Failure> {
         let rejected = Arc::new(Mutex::new(None));
-        // Fails if another client has installed it.
-        let _ = rustls::crypto::ring::default_provider().install_default();
-        let mut builder = Client::builder()
-            .redirect(Policy::none())
-            .no_proxy()
+        let builder = http_client()
             .connect_timeout(CONNECT_DEADLINE)
             // The server may close a connection just when it is reused.
             .pool_max_idle_per_host(0)
-            .user_agent(concat!("sfha/", env!("CARGO_PKG_VERSION")));
-        builder = builder.tls_backend_preconfigured(tls(trust, &rejected)?);
+            .tls_backend_preconfigured(tls(trust, &rejected)?);
         let client = builder.build().map_err(|error| crate::error::internal("https", &error))?;
         Ok(Self { client, driver, rejected })
     }
@@ -135,9 +130,7 @@ fn tls(trust: &Trust, rejected: &Arc<Mutex<Option<Rejection>>>) -> Result<Client
 /// checked, and no secret is sent.
 pub async fn certificate_end(url: &str, deadline: Duration) -> Option<i64> {
     let rejected = Arc::new(Mutex::new(None));
-    let client = Client::builder()
-        .redirect(Policy::none())
-        .no_proxy()
+    let client = http_client()
         .timeout(deadline)
         .tls_info(true)
         .tls_backend_preconfigured(tls(&Trust::Any, &rejected).ok()?)

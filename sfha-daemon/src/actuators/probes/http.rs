@@ -2,12 +2,10 @@
 //!
 //! The URL may hold a password: it appears in no log and no error.
 
-use std::sync::Arc;
-
-use reqwest::{Certificate, Client, redirect};
+use reqwest::{Certificate, Client};
+use sfha_carriers::resolver::http_client;
 use tracing::debug;
 
-use super::resolver::Resolver;
 use crate::error::describe;
 use crate::storage::files;
 
@@ -23,7 +21,6 @@ pub struct Http {
     status: Option<u16>,
     body: Option<String>,
     ca_file: Option<String>,
-    resolver: Arc<Resolver>,
     /// Made for the first probe, and again after a certificate was refused: the trusted ones may have been replaced.
     /// Not after other failures: reading the system's certificates takes milliseconds of CPU time, and with a hundred
     /// checks one fails all the time.
@@ -32,14 +29,8 @@ pub struct Http {
 
 impl Http {
     /// Does not connect yet.
-    pub fn new(
-        url: String,
-        status: Option<u16>,
-        body: Option<String>,
-        ca_file: Option<String>,
-        resolver: Arc<Resolver>,
-    ) -> Self {
-        Self { url, status, body, ca_file, resolver, client: None }
+    pub fn new(url: String, status: Option<u16>, body: Option<String>, ca_file: Option<String>) -> Self {
+        Self { url, status, body, ca_file, client: None }
     }
 
     /// Probes once.
@@ -58,9 +49,9 @@ impl Http {
     }
 
     async fn connect(&self) -> Result<Client, String> {
-        let (ca_file, resolver) = (self.ca_file.clone(), Arc::clone(&self.resolver));
+        let ca_file = self.ca_file.clone();
         // Blocks: reads the system's certificates, a few hundred.
-        let made = tokio::task::spawn_blocking(move || client(ca_file.as_deref(), resolver));
+        let made = tokio::task::spawn_blocking(move || client(ca_file.as_deref()));
         made.await.unwrap_or_else(|_| Err("internal".to_owned()))
     }
 
@@ -90,15 +81,8 @@ fn contains(body: &[u8], wanted: &[u8]) -> bool {
 }
 
 /// Makes a client. Blocks: it reads files.
-pub fn client(ca_file: Option<&str>, resolver: Arc<Resolver>) -> Result<Client, String> {
-    // Fails if another client has installed it.
-    let _ = rustls::crypto::ring::default_provider().install_default();
-    let builder = Client::builder()
-        .user_agent(concat!("sfha/", env!("CARGO_PKG_VERSION")))
-        .no_proxy()
-        .redirect(redirect::Policy::none())
-        .pool_max_idle_per_host(0)
-        .dns_resolver(resolver);
+pub fn client(ca_file: Option<&str>) -> Result<Client, String> {
+    let builder = http_client().pool_max_idle_per_host(0);
     let builder = match ca_file {
         None => builder,
         Some(path) => {

@@ -1,9 +1,9 @@
 use std::io::Write as _;
-use std::net::IpAddr;
+use std::net::SocketAddr;
 use std::os::unix::fs::PermissionsExt as _;
 use std::path::Path;
-use std::sync::Barrier;
 use std::sync::atomic::{AtomicUsize, Ordering};
+use std::sync::{Arc, Barrier};
 
 use rcgen::{BasicConstraints, CertificateParams, CertifiedIssuer, IsCa, KeyPair};
 use sfha_core::agreement::ledger::Verdict;
@@ -38,8 +38,7 @@ fn http(url: &str) -> Probe {
 async fn probe(probe: Probe) -> Result<(), String> {
     let (events, _) = mpsc::unbounded_channel();
     let (_sender, maintenance) = watch::channel(false);
-    let resolver = Resolver::default();
-    let runner = Runner { me: 1, systemd: Systemd::default(), resolver, events, maintenance };
+    let runner = Runner { me: 1, systemd: Systemd::default(), events, maintenance };
     let mut target = Target::new(&probe, &runner);
     tokio::time::timeout(TEST_DEADLINE, target.probe()).await.expect("no answer at all")
 }
@@ -234,13 +233,7 @@ async fn a_replaced_authority_is_read_after_a_failure() {
     let folder = tempfile::tempdir().unwrap();
     let path = folder.path().join("ca.pem");
     std::fs::write(&path, foreign).unwrap();
-    let mut http = Http::new(
-        format!("https://{address}/"),
-        None,
-        None,
-        Some(path.display().to_string()),
-        Arc::new(Resolver::default()),
-    );
+    let mut http = Http::new(format!("https://{address}/"), None, None, Some(path.display().to_string()));
     assert_eq!(http.probe().await, Err("certificate".to_owned()));
     std::fs::write(&path, authority).unwrap();
     assert_eq!(http.probe().await, Ok(()));
@@ -374,17 +367,19 @@ async fn a_start_of_the_service_resets_its_check() {
 async fn concurrent_lookups_of_one_name_share_one_answer() {
     static GATE: Barrier = Barrier::new(2);
     static LOOKUPS: AtomicUsize = AtomicUsize::new(0);
-    fn slow(_: &str) -> std::io::Result<Vec<IpAddr>> {
+    fn slow(_: &str) -> std::io::Result<Vec<SocketAddr>> {
         LOOKUPS.fetch_add(1, Ordering::Relaxed);
         GATE.wait();
-        Ok(vec![IpAddr::from([10, 0, 0, 1])])
+        Ok(vec![SocketAddr::from(([10, 0, 0, 1], 0))])
     }
-    let resolver = Resolver::with(slow);
     // All lookups are polled once, in order, before the gate opens.
-    let lookups = futures_util::future::join_all((0..50).map(|_| resolver.lookup("web.example")));
+    let lookups =
+        futures_util::future::join_all((0..50).map(|port| resolver::lookup_with(slow, "web.example", port)));
     let open = async { GATE.wait() };
     let (found, _) = tokio::join!(lookups, open);
     assert_eq!(found.len(), 50);
-    assert!(found.iter().all(|found| found.as_ref().is_ok_and(|all| all.len() == 1)));
+    for (port, found) in (0..).zip(found) {
+        assert_eq!(found.unwrap(), [SocketAddr::from(([10, 0, 0, 1], port))]);
+    }
     assert_eq!(LOOKUPS.load(Ordering::Relaxed), 1);
 }

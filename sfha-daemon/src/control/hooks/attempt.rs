@@ -1,7 +1,6 @@
 //! Calls one hook once.
 
 use std::process::Stdio;
-use std::sync::Arc;
 
 use reqwest::Client;
 use reqwest::header::{CONTENT_TYPE, HeaderMap, HeaderName, HeaderValue};
@@ -14,7 +13,6 @@ use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use super::Message;
 use crate::actuators::child::{self, Running};
 use crate::actuators::fencing::secret::read_pairs;
-use crate::actuators::probes::resolver::Resolver;
 use crate::actuators::probes::{http, program};
 
 /// Turns events into sentences: `sfha describe`.
@@ -24,7 +22,7 @@ const CONSOLE: &str = "sfha";
 const MAX_SENTENCE_BYTES: u64 = 4096;
 
 /// Returns an error code, which never contains the URL: it can be a secret.
-pub(super) async fn attempt(hook: &Hook, message: &Message, resolver: &Arc<Resolver>) -> Result<(), String> {
+pub(super) async fn attempt(hook: &Hook, message: &Message) -> Result<(), String> {
     let (body, content_type) = body(hook, message).await?;
     match &hook.call {
         Call::Program { command, user } => {
@@ -33,9 +31,8 @@ pub(super) async fn attempt(hook: &Hook, message: &Message, resolver: &Arc<Resol
         }
         Call::Webhook { url, headers_file, ca_file } => {
             let (headers_file, ca_file) = (headers_file.clone(), ca_file.clone());
-            let resolver = Arc::clone(resolver);
             // Certificates and secrets can be replaced at any time.
-            let made = tokio::task::spawn_blocking(move || prepare(headers_file, ca_file, resolver)).await;
+            let made = tokio::task::spawn_blocking(move || prepare(headers_file, ca_file)).await;
             let (client, mut headers) = made.unwrap_or_else(|_| Err("internal".to_owned()))?;
             headers.entry(CONTENT_TYPE).or_insert(HeaderValue::from_static(content_type));
             let request = client.post(url.reveal()).headers(headers).body(body);
@@ -94,11 +91,7 @@ async fn describe(event: &[u8]) -> Result<String, String> {
     if sentence.is_empty() { Err("describe".to_owned()) } else { Ok(sentence.to_owned()) }
 }
 
-fn prepare(
-    headers_file: Option<String>,
-    ca_file: Option<String>,
-    resolver: Arc<Resolver>,
-) -> Result<(Client, HeaderMap), String> {
+fn prepare(headers_file: Option<String>, ca_file: Option<String>) -> Result<(Client, HeaderMap), String> {
     let mut headers = HeaderMap::new();
     if let Some(path) = headers_file {
         let pairs = read_pairs(path.as_ref(), ':').map_err(|failure| {
@@ -112,5 +105,5 @@ fn prepare(
             headers.insert(name, value);
         }
     }
-    Ok((http::client(ca_file.as_deref(), resolver)?, headers))
+    Ok((http::client(ca_file.as_deref())?, headers))
 }

@@ -131,16 +131,14 @@ async fn a_url_is_posted_to_with_the_headers_of_a_secret_file() {
     assert!(request.contains("\"kind\":\"vip-moved\""), "{request}");
 
     files::write_atomic(&path, b"Authorization: Bearer hush\n", 0o644).unwrap();
-    let resolver = Arc::new(Resolver::default());
-    let refused = attempt(&hook(webhook(&url, Some(&path)), 5000, 0), &message(&[]), &resolver).await;
+    let refused = attempt(&hook(webhook(&url, Some(&path)), 5000, 0), &message(&[])).await;
     assert_eq!(refused, Err("file-mode".to_owned()));
 }
 
 #[tokio::test]
 async fn a_response_other_than_success_is_a_failure() {
     let (url, serving) = answer("500 Oops").await;
-    let resolver = Arc::new(Resolver::default());
-    let refused = attempt(&hook(webhook(&url, None), 5000, 0), &message(&[]), &resolver).await;
+    let refused = attempt(&hook(webhook(&url, None), 5000, 0), &message(&[])).await;
     assert_eq!(refused, Err("status-500".to_owned()));
     serving.await.unwrap();
 }
