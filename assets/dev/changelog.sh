@@ -5,7 +5,7 @@ set -eu
 . "$(dirname -- "$0")/common.sh"
 
 version=$(package_version)
-awk -v version="$version" -v changed="$(changed CHANGELOG.md)" '
+awk -v version="$version" -v maintainer="$(package_field authors)" -v changed="$(changed CHANGELOG.md)" '
 	# One entry, in lines of Debian'\''s length.
 	function flush(   words, n, i, line) {
 		if (item == "") return
@@ -20,7 +20,7 @@ awk -v version="$version" -v changed="$(changed CHANGELOG.md)" '
 	}
 	function close_entry() {
 		flush()
-		if (open) printf "\n -- sfha developers <anhost77@users.noreply.github.com>  %s\n\n", date
+		if (open) printf "\n -- %s  %s\n\n", maintainer, date
 		open = 0
 	}
 	/^## \[/ {

@@ -36,8 +36,13 @@ rust_target() {
 	rust_cpu=$(architecture_field "$1" GNU_CPU) && printf '%s-unknown-linux-gnu\n' "$rust_cpu"
 }
 
+# package_field KEY: its text in Cargo.toml, or the first of a list; empty if it is not set.
+package_field() {
+	sed -n '/^\[workspace.package\]/,/^\[/ s/^'"$1"' = \[\{0,1\}"\([^"]*\)".*/\1/p' Cargo.toml
+}
+
 package_version() {
-	sed -n '/^\[workspace.package\]/,/^\[/ s/^version = "\(.*\)"/\1/p' Cargo.toml
+	package_field version
 }
 
 # changed FILE...: when they last were, in seconds since 1970. By the history, so that it is the same each time; an

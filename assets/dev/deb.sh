@@ -120,7 +120,12 @@ libraries=$(cd "$out/.new" && DEB_HOST_ARCH=$architecture \
 	dpkg-shlibdeps ${sysroot:+"-S$sysroot"} -O root/usr/bin/* root/usr/lib/sfha/* 2>shlibdeps.log | sed -n 's/^shlibs:Depends=//p')
 [ -n "$libraries" ] || die "dpkg-shlibdeps names no libraries: $(cat "$out/.new/shlibdeps.log")"
 version=$(package_version)-1
+# publisher KEY: that field of Cargo.toml, as a replacement for sed.
+publisher() {
+	package_field "$1" | sed 's/[&/\]/\\&/g'
+}
 sed -e "s/@VERSION@/$version/" -e "s/@ARCHITECTURE@/$architecture/" -e "s/@LIBRARIES@/$libraries/" \
+	-e "s/@MAINTAINER@/$(publisher authors)/" -e "s/@HOMEPAGE@/$(publisher homepage)/" -e '/^Homepage: $/d' \
 	-e "s/@SIZE@/$(du -sk --apparent-size "$root/usr" | cut -f 1)/" assets/debian/control >"$root/DEBIAN/control"
 install -m 755 assets/debian/preinst assets/debian/postinst assets/debian/prerm assets/debian/postrm "$root/DEBIAN/"
 (cd "$root" && find usr -type f -exec md5sum {} + | LC_ALL=C sort -k 2) >"$root/DEBIAN/md5sums"

@@ -40,10 +40,11 @@ for what in "$@"; do
 		packages="$packages apt-utils gpg gpg-agent"
 		;;
 	demo)
-		packages="$packages corosync systemd systemd-container dbus iproute2 nftables iputils-ping procps util-linux"
+		packages="$packages ca-certificates corosync systemd systemd-container dbus
+			iproute2 nftables iputils-ping procps util-linux"
 		;;
 	lab)
-		packages="$packages corosync corosync-qdevice corosync-qnetd systemd systemd-container dbus
+		packages="$packages ca-certificates corosync corosync-qdevice corosync-qnetd systemd systemd-container dbus
 			iproute2 nftables iputils-ping
 			vde-switch vde-wirefilter tcpdump wireguard-tools tmux qemu-system-x86 linux-image-amd64 busybox-static kmod
 			procps util-linux fence-agents mmdebstrap lintian libfaketime

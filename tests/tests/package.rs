@@ -37,7 +37,7 @@ impl System {
         let system = Self { root };
         // What the package depends on, and what its pages and completions are for.
         system.sh("DEBIAN_FRONTEND=noninteractive apt-get install --yes --no-download -o Dpkg::Use-Pty=0 \
-                 corosync man-db bash-completion");
+                 ca-certificates corosync man-db bash-completion");
         system
     }
 
@@ -92,6 +92,7 @@ fn it_does_so_on_debian_13() {
 
 /// What Ubuntu 22.04 has, without its revisions. 24.04 has the same names with later versions.
 const UBUNTU_22_04: &[(&str, &str)] = &[
+    ("ca-certificates", "20211016"),
     ("corosync libcfg7 libcmap4 libcpg4 libquorum5 libvotequorum8", "3.1.6"),
     ("default-dbus-system-bus", "1.12.20"),
     ("libc6", "2.35"),
@@ -102,8 +103,7 @@ const UBUNTU_22_04: &[(&str, &str)] = &[
 #[test]
 #[ignore = "needs the package"]
 fn ubuntu_has_all_that_it_depends_on() {
-    let output = Command::new("dpkg-deb").arg("--field").arg(package().unwrap()).arg("Depends").output();
-    let depends = String::from_utf8(output.unwrap().stdout).unwrap();
+    let depends = control_field("Depends");
     assert!(depends.contains("libc6 (>= "), "{depends}");
     for dependency in depends.split(", ") {
         // Of alternatives, the first.
@@ -116,6 +116,30 @@ fn ubuntu_has_all_that_it_depends_on() {
             assert!(compared.unwrap().success(), "{dependency}: Ubuntu 22.04 has {version}");
         }
     }
+}
+
+fn control_field(name: &str) -> String {
+    let output = Command::new("dpkg-deb").arg("--field").arg(package().unwrap()).arg(name).output();
+    String::from_utf8(output.unwrap().stdout).unwrap().trim().to_owned()
+}
+
+/// Providers, webhooks and HTTPS checks trust the system's authorities, which a bare Debian lacks.
+#[test]
+#[ignore = "needs the package"]
+fn it_depends_on_the_certificates_of_the_system() {
+    let depends = control_field("Depends");
+    assert!(depends.split(", ").any(|name| name == "ca-certificates"), "{depends}");
+}
+
+#[test]
+#[ignore = "needs the package"]
+fn its_maintainer_and_homepage_are_those_of_the_workspace() {
+    let manifest = fs::read_to_string(root().join("Cargo.toml")).unwrap();
+    let set = |key: &str| {
+        let line = manifest.lines().find(|line| line.starts_with(&format!("{key} = ")));
+        line.and_then(|line| line.split('"').nth(1)).unwrap_or_default()
+    };
+    assert_eq!([control_field("Maintainer"), control_field("Homepage")], [set("authors"), set("homepage")]);
 }
 
 #[test]

@@ -120,10 +120,10 @@ fn contents(folder: &Path) -> Result<Vec<File>> {
     let missing: Vec<&str> = PROGRAMS.into_iter().filter(|name| !folder.join(name).is_file()).collect();
     ensure!(
         missing.is_empty(),
-        "missing in {}: {}.\nBuild all four programs: cargo install --locked --git {} sfha-daemon sfha-tui sfha-wg sfha-guard",
+        "missing in {}: {}.\nBuild all four programs, in the folder of the sources: \
+         for crate in sfha-daemon sfha-daemon/wg sfha-daemon/guard sfha-tui; do cargo install --locked --path $crate; done",
         folder.display(),
         missing.join(", "),
-        env!("CARGO_PKG_HOMEPAGE"),
     );
     let mut files = Vec::new();
     for name in PROGRAMS {

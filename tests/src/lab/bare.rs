@@ -12,7 +12,7 @@ use nix::fcntl::{Flock, FlockArg};
 const INSTALLED: &str = "systemd-sysv,dbus";
 
 /// In apt's cache: what our package depends on, and what shows its pages and completions.
-const CACHED: &str = "corosync man-db bash-completion";
+const CACHED: &str = "ca-certificates corosync man-db bash-completion";
 
 /// A release that the package is tried on.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -40,12 +40,14 @@ pub fn bare_debian(debian: Debian, kept: &Path) -> Result<PathBuf> {
     // Several tests want it at once.
     let lock = File::create(kept.join(format!("{name}.lock")))?;
     let _lock = Flock::lock(lock, FlockArg::LockExclusive).map_err(|(_, errno)| errno)?;
-    if root.exists() {
+    // One that was made with other packages is made again.
+    let (list, packages) = (kept.join(format!("{name}.packages")), format!("{INSTALLED} {CACHED}\n"));
+    if root.exists() && fs::read_to_string(&list).is_ok_and(|made| made == packages) {
         return Ok(root);
     }
     let new = kept.join(format!("{name}.new"));
-    if new.exists() {
-        fs::remove_dir_all(&new).with_context(|| new.display().to_string())?;
+    for old in [&root, &new].into_iter().filter(|folder| folder.exists()) {
+        fs::remove_dir_all(old).with_context(|| old.display().to_string())?;
     }
     let download = format!(
         "export APT_CONFIG=$MMDEBSTRAP_APT_CONFIG; apt-get clean; apt-get install --yes --download-only \
@@ -63,5 +65,6 @@ pub fn bare_debian(debian: Debian, kept: &Path) -> Result<PathBuf> {
         bail!("no base system (is Debian's archive to be reached?): {said}");
     }
     fs::rename(&new, &root)?;
+    fs::write(&list, packages)?;
     Ok(root)
 }
