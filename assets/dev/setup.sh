@@ -137,6 +137,8 @@ if [ -n "$missing" ]; then
 	done
 fi
 
+case " $* " in *" lab "*) "$root/assets/dev/node-packages.sh" ;; esac
+
 for tool in $wanted; do
 	say "installing ${tool%:*} ${tool#*:} (compiled here, some minutes)"
 	# Tools that run for seconds do not deserve minutes of optimising.

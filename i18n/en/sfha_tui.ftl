@@ -699,13 +699,32 @@ error-token-unknown = The cluster does not recognise this token: it was revoked,
     .next = Create another one with “sfha mesh token” on a cluster node.
 error-token-foreign = This token was signed by another cluster.
     .next = Check where it came from, or create another one with “sfha mesh token”.
+# Commands that allow sfha's ports in the tunnel. The quick start has the same.
+-allow-ufw =
+    ufw allow in on wg-sfha to any port 7777
+    ufw allow in on wg-sfha to any port 5405 proto udp
+-allow-firewalld =
+    firewall-cmd --permanent --new-zone=sfha
+    firewall-cmd --permanent --zone=sfha --add-interface=wg-sfha
+    firewall-cmd --permanent --zone=sfha --add-port=7777/tcp --add-port=7777/udp --add-port=5405/udp
+    firewall-cmd --reload
 error-unreachable = { $kind ->
+        [in-tunnel] The tunnel to { $name } works, but its port { $port } (TCP) does not respond.
         [other-program] Another program uses port { $port } (TCP) of { $name }.
         [lan] No response from { $endpoint } within { $seconds } s.
        *[other] No response from { $endpoint } through the tunnel within { $seconds } s.
     }
     .bare = No response from the other node.
     .next = { $kind ->
+        [in-tunnel] On { $name }, check that sfha is running. On every node, allow its ports on wg-sfha.
+            With ufw:
+            { -allow-ufw }
+            With firewalld:
+            { -allow-firewalld }
+            With nftables (also add the rules to /etc/nftables.conf):
+            nft insert rule inet filter input iifname wg-sfha tcp dport 7777 accept
+            nft insert rule inet filter input iifname wg-sfha udp dport 7777 accept
+            nft insert rule inet filter input iifname wg-sfha udp dport 5405 accept
         [other-program] Stop that program. To find it, on { $name }: sfha doctor
         [lan] Check that the other node is running and that this TCP port is open (firewall).
        *[other] Check that the other node is running and that this UDP port is open (firewall, NAT forwarding).
@@ -2083,10 +2102,41 @@ doctor-port-taken = Port { $port } ({ $protocol }) is already in use{ $program -
     .why = sfha needs it to talk to the other nodes.
     .next = Stop that program (ss -lnup or ss -lntp shows it): sfha then opens the port by itself. To use another mesh port: sfha init --port
 doctor-firewall-open = No nftables firewall is blocking incoming connections.
-doctor-firewall-mentions = The firewall ({ $chain }) filters incoming connections. It has a rule for port { $port } ({ $protocol }).
-doctor-firewall-drops = The firewall ({ $chain }) blocks incoming connections. It has no rule for port { $port }.
+doctor-firewall-mentions = The firewall ({ $chain }) allows port { $port } ({ $protocol }) and sfha's other ports.
+doctor-firewall-drops = The firewall ({ $chain }) blocks port { $port } ({ $protocol }).
     .why = The other nodes cannot reach this one.
-    .next = Open { $port }/{ $protocol }; inside the tunnel, accept everything from wg-sfha.
+    .next = { $tool ->
+        [ufw] Open the port:
+            ufw allow { $port }/{ $protocol ->
+                [TCP] tcp
+               *[other] udp
+            }
+        [firewalld] Open the port:
+            firewall-cmd --permanent --add-port={ $port }/{ $protocol ->
+                [TCP] tcp
+               *[other] udp
+            }
+            firewall-cmd --reload
+       *[other] Open the port, and add the rule to /etc/nftables.conf:
+            nft insert rule { $chain } { $protocol ->
+                [TCP] tcp
+               *[other] udp
+            } dport { $port } accept
+    }
+doctor-firewall-drops-tunnel = The firewall ({ $chain }) blocks these ports on wg-sfha: { $ports }.
+    .why = The nodes need them in the tunnel. Without TCP 7777, no node can join this one.
+    .next = { $tool ->
+        [ufw] Allow them:
+            { -allow-ufw }
+        [firewalld] Allow them:
+            { -allow-firewalld }
+       *[other] Allow them, and add the rules to /etc/nftables.conf:
+            nft insert rule { $chain } iifname wg-sfha tcp dport 7777 accept
+            nft insert rule { $chain } iifname wg-sfha udp dport 7777 accept
+            nft insert rule { $chain } iifname wg-sfha udp dport 5405 accept
+    }
+doctor-firewall-unread = The firewall is not checked: nft is missing or fails.
+    .next = apt install nftables
 doctor-mtu = Mesh packets ({ $mtu } bytes) pass without fragmentation (lowest path MTU: { $least }).
 doctor-mtu-tight = Path MTU to { $node }: { $path_mtu } bytes, too low for a mesh MTU of { $mtu }.
     .why = Large packets are fragmented or lost: Corosync has trouble synchronising, transfers hang.

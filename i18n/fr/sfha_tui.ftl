@@ -715,13 +715,32 @@ error-token-unknown = Jeton inconnu du cluster : révoqué, ou trop ancien.
     .next = Créez-en un autre avec « sfha mesh token » sur un nœud du cluster.
 error-token-foreign = Ce jeton a été signé par un autre cluster.
     .next = Vérifiez son origine, ou créez-en un autre avec « sfha mesh token ».
+# Commands that allow sfha's ports in the tunnel. The quick start has the same.
+-allow-ufw =
+    ufw allow in on wg-sfha to any port 7777
+    ufw allow in on wg-sfha to any port 5405 proto udp
+-allow-firewalld =
+    firewall-cmd --permanent --new-zone=sfha
+    firewall-cmd --permanent --zone=sfha --add-interface=wg-sfha
+    firewall-cmd --permanent --zone=sfha --add-port=7777/tcp --add-port=7777/udp --add-port=5405/udp
+    firewall-cmd --reload
 error-unreachable = { $kind ->
+        [in-tunnel] Le tunnel vers { $name } fonctionne, mais son port { $port } (TCP) ne répond pas.
         [other-program] Un autre programme utilise le port { $port } (TCP) de { $name }.
         [lan] Pas de réponse de { $endpoint } en { $seconds } s.
        *[other] Pas de réponse de { $endpoint } par le tunnel en { $seconds } s.
     }
     .bare = Pas de réponse de l’autre nœud.
     .next = { $kind ->
+        [in-tunnel] Sur { $name }, vérifiez que sfha tourne. Sur chaque nœud, autorisez ses ports sur wg-sfha.
+            Avec ufw :
+            { -allow-ufw }
+            Avec firewalld :
+            { -allow-firewalld }
+            Avec nftables (ajoutez aussi les règles à /etc/nftables.conf) :
+            nft insert rule inet filter input iifname wg-sfha tcp dport 7777 accept
+            nft insert rule inet filter input iifname wg-sfha udp dport 7777 accept
+            nft insert rule inet filter input iifname wg-sfha udp dport 5405 accept
         [other-program] Arrêtez ce programme. Pour le trouver, sur { $name } : sfha doctor
         [lan] Vérifiez que l’autre nœud est en marche et que ce port TCP est ouvert (pare-feu).
        *[other] Vérifiez que l’autre nœud est en marche et que ce port UDP est ouvert (pare-feu, redirection NAT).
@@ -2097,10 +2116,41 @@ doctor-port-taken = Le port { $port } ({ $protocol }) est déjà utilisé{ $prog
     .why = sfha en a besoin pour communiquer avec les autres nœuds.
     .next = Arrêtez ce programme (ss -lnup ou ss -lntp l’affiche) : sfha ouvrira ensuite le port automatiquement. Pour un autre port de maillage : sfha init --port
 doctor-firewall-open = Aucun pare-feu nftables ne bloque les connexions entrantes.
-doctor-firewall-mentions = Le pare-feu ({ $chain }) filtre les connexions entrantes. Il a une règle pour le port { $port } ({ $protocol }).
-doctor-firewall-drops = Le pare-feu ({ $chain }) bloque les connexions entrantes. Il n’a aucune règle pour le port { $port }.
+doctor-firewall-mentions = Le pare-feu ({ $chain }) autorise le port { $port } ({ $protocol }) et les autres ports de sfha.
+doctor-firewall-drops = Le pare-feu ({ $chain }) bloque le port { $port } ({ $protocol }).
     .why = Les autres nœuds ne peuvent pas joindre celui-ci.
-    .next = Ouvrez { $port }/{ $protocol } ; dans le tunnel, acceptez tout ce qui vient de wg-sfha.
+    .next = { $tool ->
+        [ufw] Ouvrez le port :
+            ufw allow { $port }/{ $protocol ->
+                [TCP] tcp
+               *[other] udp
+            }
+        [firewalld] Ouvrez le port :
+            firewall-cmd --permanent --add-port={ $port }/{ $protocol ->
+                [TCP] tcp
+               *[other] udp
+            }
+            firewall-cmd --reload
+       *[other] Ouvrez le port, et ajoutez la règle à /etc/nftables.conf :
+            nft insert rule { $chain } { $protocol ->
+                [TCP] tcp
+               *[other] udp
+            } dport { $port } accept
+    }
+doctor-firewall-drops-tunnel = Le pare-feu ({ $chain }) bloque ces ports sur wg-sfha : { $ports }.
+    .why = Les nœuds en ont besoin dans le tunnel. Sans TCP 7777, aucun nœud ne peut rejoindre celui-ci.
+    .next = { $tool ->
+        [ufw] Autorisez-les :
+            { -allow-ufw }
+        [firewalld] Autorisez-les :
+            { -allow-firewalld }
+       *[other] Autorisez-les, et ajoutez les règles à /etc/nftables.conf :
+            nft insert rule { $chain } iifname wg-sfha tcp dport 7777 accept
+            nft insert rule { $chain } iifname wg-sfha udp dport 7777 accept
+            nft insert rule { $chain } iifname wg-sfha udp dport 5405 accept
+    }
+doctor-firewall-unread = Pare-feu non vérifié : nft est absent ou échoue.
+    .next = apt install nftables
 doctor-mtu = Les paquets du maillage ({ $mtu } octets) passent sans fragmentation (minimum des chemins : { $least }).
 doctor-mtu-tight = MTU du chemin vers { $node } : { $path_mtu } octets, trop peu pour un maillage à { $mtu }.
     .why = Les gros paquets sont fragmentés ou perdus : Corosync se resynchronise mal, les transferts se bloquent.

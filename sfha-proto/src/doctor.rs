@@ -185,10 +185,16 @@ pub enum Symptom {
     PortTaken,
     /// The firewall drops no incoming packets.
     FirewallOpen,
-    /// The firewall drops incoming packets, but has a rule for the port. Details: `chain`, `port`.
+    /// The firewall drops incoming packets, but allows sfha's ports. Details: `chain`, `port`.
     FirewallMentions,
-    /// The firewall drops incoming packets and has no rule for the port. Details: `chain`, `port`, `protocol`.
+    /// The firewall drops incoming packets for a port outside the tunnel. Details: `chain`, `port`, `protocol`, `tool`
+    /// (`ufw`, `firewalld`, `nftables`).
     FirewallDrops,
+    /// The firewall drops packets for sfha's ports on the mesh interface. Details: `chain`, `ports` (separated by
+    /// commas), `tool`.
+    FirewallDropsTunnel,
+    /// The firewall's rules cannot be read: nft is missing or fails.
+    FirewallUnread,
     /// The mesh's MTU fits the paths to all other nodes. Details: `mtu`, `least` (path MTU).
     Mtu,
     /// The mesh's MTU is too large for a path. Details: `node`, `mtu`, `path_mtu`, `fitting`.

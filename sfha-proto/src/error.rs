@@ -111,7 +111,8 @@ pub enum ErrorCode {
     TokenUnknown,
     /// The token was signed by another cluster.
     TokenForeign,
-    /// The other node does not answer. Details: `endpoint`, `seconds`, `kind` (`lan`; absent in a mesh).
+    /// The other node does not answer. Details: `endpoint`, `seconds`, `kind` (`lan`; `in-tunnel` if the tunnel works but
+    /// its daemon is not reached; otherwise absent in a mesh).
     Unreachable,
     /// The mesh network has no free address. Details: `network`.
     NoAddressLeft,

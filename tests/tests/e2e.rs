@@ -39,6 +39,8 @@ mod documented;
 mod failover;
 #[path = "e2e/fencing.rs"]
 mod fencing;
+#[path = "e2e/firewall.rs"]
+mod firewall;
 #[path = "e2e/forged_probes.rs"]
 mod forged_probes;
 #[path = "e2e/forming.rs"]

@@ -279,7 +279,13 @@ impl Attempt {
             }
             let contact = (Instant::now() + CONTACT_DEADLINE / 2).min(until);
             match self.ask(tunnel_key, key, contact, until, progress).await {
-                Err(Unanswered::NotOpened(NotOpened::NoResponse)) => {}
+                Err(Unanswered::NotOpened(NotOpened::NoResponse)) => {
+                    // Then the endpoint's port is open: a firewall on the interface or a stopped daemon is left.
+                    let handshake = device.wait_for_handshake(initiator.public_key, Duration::ZERO).await;
+                    if handshake.unwrap_or(false) && failure.code == ErrorCode::Unreachable {
+                        failure = failure.with("kind", "in-tunnel").with("port", MESH_API_PORT);
+                    }
+                }
                 Err(Unanswered::NotOpened(other)) => return Err(self.unreachable(other, CONTACT_DEADLINE)),
                 Err(Unanswered::Failure(late)) if late.code == ErrorCode::TimedOut => failure = late,
                 Err(Unanswered::Failure(failure)) => return Err(failure),

@@ -15,10 +15,12 @@ use crate::storage::paths::Paths;
 pub(super) mod ask;
 mod facts;
 mod fencing;
+mod firewall;
 mod gather;
 mod judge;
 mod nat;
 mod network;
+mod nftables;
 mod services;
 
 /// Runs all checks; takes a few seconds.

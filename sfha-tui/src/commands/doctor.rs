@@ -97,7 +97,7 @@ fn render(diagnosis: &Diagnosis, paint: Paint) -> String {
         }
         if let Some(next) = next {
             let arrow = if paint.utf8 { "→" } else { ">" };
-            out.push_str(&format!("  {arrow} {next}\n"));
+            out.push_str(&format!("  {arrow} {}\n", next.replace('\n', "\n    ")));
         }
     }
     let count = |level| diagnosis.findings.iter().filter(|found| found.level == level).count();

@@ -24,6 +24,14 @@ pub fn package() -> Result<PathBuf> {
         .with_context(|| format!("no package in {}: `make lab-deb` builds one", folder.display()))
 }
 
+/// The packages that only single nodes get (ufw), as `make setup` has downloaded them.
+pub fn node_packages() -> Result<Vec<PathBuf>> {
+    let folder = target_folder().join("node-packages");
+    let files = fs::read_dir(&folder).with_context(|| format!("no {}: make setup", folder.display()))?;
+    let paths = files.flatten().map(|entry| entry.path());
+    Ok(paths.filter(|path| path.extension().is_some_and(|extension| extension == "deb")).collect())
+}
+
 fn target_folder() -> PathBuf {
     let named = std::env::var_os("CARGO_TARGET_DIR").map(PathBuf::from);
     named.unwrap_or_else(|| [env!("CARGO_MANIFEST_DIR"), "..", "target"].iter().collect())

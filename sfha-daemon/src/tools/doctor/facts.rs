@@ -3,11 +3,13 @@
 use std::net::{IpAddr, SocketAddr};
 use std::path::PathBuf;
 
+use ipnet::IpNet;
 use sfha_proto::Failure;
 use sfha_proto::fencing::FencingTest;
 use sfha_proto::mesh::MeshStatus;
 use sfha_proto::status::ClusterStatus;
 
+use super::nftables::Ruleset;
 use super::services::ServiceUnit;
 
 #[derive(Debug, Clone, PartialEq)]
@@ -41,7 +43,8 @@ pub struct Facts {
     /// Path of the daemon's socket.
     pub socket: PathBuf,
     pub ports: Option<Ports>,
-    pub firewall: Option<Firewall>,
+    /// `None` if `nft` is missing or fails.
+    pub firewall: Option<Ruleset>,
     pub mesh: Option<Mesh>,
     /// MTU of the path to each peer's endpoint.
     pub path_mtus: Vec<(String, u32)>,
@@ -148,19 +151,12 @@ pub struct Taken {
     pub program: Option<String>,
 }
 
-#[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub struct Firewall {
-    /// `TABLE CHAIN` of each input chain that drops or rejects packets by default.
-    pub closed: Vec<String>,
-    /// The complete nftables rule set.
-    pub text: String,
-}
-
 /// The mesh settings on disk.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Mesh {
     /// Mesh address of this node.
     pub ip: IpAddr,
+    pub network: IpNet,
     /// UDP port.
     pub port: u16,
     /// MTU of `wg-sfha`.

@@ -16,6 +16,7 @@ use tokio::process::Command;
 
 use super::facts::{Disk, Facts, Kernel, Mesh, OwnFile, Unit};
 use super::judge::{FOREIGN, SFHA};
+use super::nftables::Ruleset;
 use super::{ask, fencing, network, services};
 use crate::io::corosync::round_trips;
 use crate::io::netlink::Netlink;
@@ -59,7 +60,7 @@ pub async fn gather(paths: &Paths) -> Facts {
         daemon,
         socket: paths.socket(),
         ports: network::ports(),
-        firewall: output("nft", &["list", "ruleset"]).await.map(network::firewall),
+        firewall: output("nft", &["list", "ruleset"]).await.as_deref().map(Ruleset::parse),
         mesh,
         path_mtus: Vec::new(),
         addresses: addresses().await,
@@ -185,7 +186,13 @@ fn foreign_corosync_conf(paths: &Paths) -> Option<PathBuf> {
 
 fn mesh(paths: &Paths) -> Option<Mesh> {
     let file = MeshFile::load(paths).ok()??;
-    Some(Mesh { ip: file.address.addr(), port: file.port, mtu: file.mtu, endpoint: file.endpoint })
+    Some(Mesh {
+        ip: file.address.addr(),
+        network: file.address.trunc(),
+        port: file.port,
+        mtu: file.mtu,
+        endpoint: file.endpoint,
+    })
 }
 
 /// The file system of a folder, or of its nearest existing parent.

@@ -8,7 +8,7 @@ use sfha_proto::mesh::{MeshStatus, PeerState, PeerStatus};
 use sfha_proto::status::{ClusterStatus, MissingVote};
 
 use super::facts::{Disk, Facts, Mesh, OwnFile, Ports, Taken, Unit};
-use super::nat;
+use super::{firewall, nat};
 use crate::io::systemd::{COROSYNC, GUARD, WG_DEVICE};
 use crate::mesh::underlay::{OVERHEAD, fitting};
 use crate::storage::paths::MESH_API_PORT;
@@ -22,8 +22,10 @@ pub const FOREIGN: &[&str] =
 /// Oldest tested version of Corosync (major, minor).
 const MIN_COROSYNC: (u32, u32) = (3, 1);
 
-/// UDP ports that a new cluster needs by default: mesh, Corosync.
-const DEFAULT_UDP_PORTS: [u16; 2] = [51820, 5405];
+pub const DEFAULT_MESH_PORT: u16 = 51820;
+
+/// Corosync's default for link 0.
+pub const COROSYNC_PORT: u16 = 5405;
 
 /// Free space below this is an error: a new state is written before the old one is deleted.
 const DISK_ERROR_MIB: u64 = 16;
@@ -53,7 +55,7 @@ pub fn judge(facts: &Facts) -> Vec<Observation> {
     super::services::judge(&facts.services, &mut all);
     daemon(facts, &mut all);
     ports(facts, &mut all);
-    firewall(facts, &mut all);
+    all.extend(firewall::judge(facts));
     mtu(facts, &mut all);
     let nat = mesh(facts).and_then(|mesh| nat::judge(mesh, &facts.addresses));
     // What the peers see says more about a router than the configured endpoint.
@@ -306,8 +308,9 @@ fn ports(facts: &Facts, all: &mut Vec<Observation>) {
             }
         }
         None if !facts.configured => {
-            let taken =
-                DEFAULT_UDP_PORTS.into_iter().filter(|port| ports.udp.iter().any(|s| s.port() == *port));
+            let taken = [DEFAULT_MESH_PORT, COROSYNC_PORT]
+                .into_iter()
+                .filter(|port| ports.udp.iter().any(|s| s.port() == *port));
             all.extend(taken.map(|number| port(Symptom::PortTaken, Level::Warning, number, "UDP")));
             // The mesh API listens only on the mesh address, so only a wildcard address conflicts.
             if ports.tcp.iter().any(|s| s.port() == MESH_API_PORT && s.ip().is_unspecified()) {
@@ -320,28 +323,15 @@ fn ports(facts: &Facts, all: &mut Vec<Observation>) {
 
 /// The programs that keep the daemon of a member from using its port.
 fn taken_ports<'a>(facts: &Facts, ports: &'a Ports) -> Vec<&'a Taken> {
-    let on_lan = || {
-        let nodes = &status(facts)?.nodes;
-        nodes.iter().find(|node| Some(&node.name) == facts.node.as_ref())?.address.parse().ok()
-    };
-    let own: Option<IpAddr> = facts.mesh.as_ref().map(|mesh| mesh.ip).or_else(on_lan);
+    let own: Option<IpAddr> = facts.mesh.as_ref().map(|mesh| mesh.ip).or_else(|| lan_address(facts));
     let is_ours = |ip: IpAddr| facts.configured && (ip.is_unspecified() || Some(ip) == own);
     ports.taken.iter().filter(|taken| is_ours(taken.address.ip())).collect()
 }
 
-fn firewall(facts: &Facts, all: &mut Vec<Observation>) {
-    let Some(firewall) = &facts.firewall else { return };
-    let port = facts.mesh.as_ref().map_or(DEFAULT_UDP_PORTS[0], |mesh| mesh.port);
-    let Some(chain) = firewall.closed.first() else {
-        all.push(ok(Symptom::FirewallOpen));
-        return;
-    };
-    // Without a mesh the nodes use Corosync's port.
-    let port = if facts.configured && facts.mesh.is_none() { DEFAULT_UDP_PORTS[1] } else { port };
-    let mentioned =
-        firewall.text.split(|c: char| !c.is_ascii_digit()).any(|number| number == port.to_string());
-    let found = if mentioned { ok(Symptom::FirewallMentions) } else { warning(Symptom::FirewallDrops) };
-    all.push(found.with("chain", chain.as_str()).with("port", port).with("protocol", "UDP"));
+/// This node's address in a cluster without a mesh.
+pub fn lan_address(facts: &Facts) -> Option<IpAddr> {
+    let nodes = &status(facts)?.nodes;
+    nodes.iter().find(|node| Some(&node.name) == facts.node.as_ref())?.address.parse().ok()
 }
 
 fn mtu(facts: &Facts, all: &mut Vec<Observation>) {

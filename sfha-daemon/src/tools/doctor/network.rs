@@ -1,4 +1,4 @@
-//! Reads ports in use, firewall rules, path MTUs, and the clocks of other nodes.
+//! Reads ports in use, path MTUs, and the clocks of other nodes.
 
 use std::mem::size_of;
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr, UdpSocket};
@@ -9,7 +9,7 @@ use jiff::Timestamp;
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::net::TcpStream;
 
-use super::facts::{Firewall, Ports, Taken};
+use super::facts::{Ports, Taken};
 use crate::io::sockets::{self, Socket};
 use crate::storage::paths::MESH_API_PORT;
 
@@ -35,37 +35,6 @@ pub fn ports() -> Option<Ports> {
     let taken = [of_api(&udp, "UDP"), of_api(&tcp, "TCP")].concat();
     let addresses = |all: Vec<Socket>| all.into_iter().map(|socket| socket.address).collect();
     Some(Ports { udp: addresses(udp), tcp: addresses(tcp), taken })
-}
-
-/// Parses the output of `nft list ruleset` (nft(8)).
-pub fn firewall(text: String) -> Firewall {
-    let mut closed: Vec<String> = Vec::new();
-    let (mut table, mut chain, mut input) = (String::new(), String::new(), false);
-    for line in text.lines().map(str::trim) {
-        if let Some(name) = line.strip_prefix("table ") {
-            table = name.trim_end_matches('{').trim().to_owned();
-        } else if let Some(name) = line.strip_prefix("chain ") {
-            chain = name.trim_end_matches('{').trim().to_owned();
-            input = false;
-        } else if line.starts_with("type filter hook ") {
-            input = line.starts_with("type filter hook input ");
-        }
-        let whole = format!("{table} {chain}");
-        if input && (line.ends_with("policy drop;") || rejects_all(line)) && !closed.contains(&whole) {
-            closed.push(whole);
-        }
-    }
-    Firewall { closed, text }
-}
-
-/// Whether a rule drops or rejects all packets.
-fn rejects_all(rule: &str) -> bool {
-    let words: Vec<&str> = rule.split_whitespace().collect();
-    let rest = match words.as_slice() {
-        ["counter", "packets", _, "bytes", _, rest @ ..] => rest,
-        rest => rest,
-    };
-    matches!(rest, ["drop"] | ["reject", ..])
 }
 
 /// The path MTU that the kernel has stored for an address (ip(7) and ipv6(7), `IP_MTU`): from routers on the path,
@@ -113,18 +82,6 @@ fn parse_clock_offset(answer: &str, now: Timestamp) -> Option<i64> {
 #[cfg(test)]
 mod tests {
     use super::*;
-
-    #[test]
-    fn a_chain_is_closed_by_its_policy_or_by_its_last_rule() {
-        let rules = "table inet filter {\n\tchain input {\n\t\ttype filter hook input priority filter; policy drop;\n\
-                     \t\ttcp dport 22 accept\n\t}\n\tchain forward {\n\t\ttype filter hook forward priority 0; policy drop;\n\
-                     \t}\n}\ntable ip other {\n\tchain in {\n\t\ttype filter hook input priority 0; policy accept;\n\
-                     \t\tip saddr 1.2.3.4 drop\n\t\tcounter packets 0 bytes 0 reject with icmp port-unreachable\n\t}\n}\n";
-        assert_eq!(firewall(rules.to_owned()).closed, ["inet filter input", "ip other in"]);
-        let open =
-            rules.replace("policy drop", "policy accept").replace("counter packets 0 bytes 0 reject", "#");
-        assert_eq!(firewall(open).closed, Vec::<String>::new());
-    }
 
     #[test]
     fn the_clock_offset_comes_from_the_date_header() {

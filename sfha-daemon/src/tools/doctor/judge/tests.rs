@@ -3,7 +3,8 @@ use std::path::PathBuf;
 use serde_json::json;
 use sfha_proto::ErrorCode;
 
-use super::super::facts::{Daemon, Fencing, Firewall, Kernel, Ports, Watchdog};
+use super::super::facts::{Daemon, Fencing, Kernel, Ports, Watchdog};
+use super::super::nftables::Ruleset;
 use super::*;
 
 /// A healthy member of a mesh of three nodes.
@@ -71,9 +72,10 @@ fn member() -> Facts {
             tcp: vec!["10.100.0.1:7777".parse().unwrap()],
             taken: Vec::new(),
         }),
-        firewall: Some(Firewall::default()),
+        firewall: Some(Ruleset::default()),
         mesh: Some(Mesh {
             ip: "10.100.0.1".parse().unwrap(),
+            network: "10.100.0.0/24".parse().unwrap(),
             port: 51820,
             mtu: 1420,
             endpoint: Some("192.0.2.1:51820".to_owned()),
@@ -210,7 +212,8 @@ fn each_problem_is_reported_once() {
         (|f| status(f).quorum.quorate = false, Error, S::NoQuorum),
         (|f| f.ports.as_mut().unwrap().udp.clear(), Error, S::PortClosed),
         (|f| f.ports.as_mut().unwrap().tcp.clear(), Error, S::PortClosed),
-        (|f| f.firewall.as_mut().unwrap().closed.push("inet filter input".into()), Warning, S::FirewallDrops),
+        (|f| f.firewall = closed_but("iifname \"wg-sfha\" accept"), Warning, S::FirewallDrops),
+        (|f| f.firewall = closed_but("udp dport 51820 accept"), Warning, S::FirewallDropsTunnel),
         (|f| f.path_mtus[1].1 = 1492, Warning, S::MtuTight),
         (|f| peer(f).path = "node3".into(), Warning, S::PathRelayed),
         (|f| peer(f).state = PeerState::Stale, Error, S::PathLost),
@@ -354,14 +357,31 @@ fn observations_have_the_details_for_their_messages() {
     );
 }
 
+fn closed_but(rules: &str) -> Option<Ruleset> {
+    let chain = "chain input {\ntype filter hook input priority filter; policy drop;";
+    Some(Ruleset::parse(&format!("table inet filter {{\n{chain}\n{rules}\n}}\n}}\n")))
+}
+
 #[test]
-fn a_firewall_that_mentions_the_port_is_accepted() {
+fn the_firewall_has_to_allow_the_ports_of_this_kind_of_cluster() {
+    let closed = |facts: &Facts| -> Vec<String> {
+        let found = firewall::judge(facts).into_iter().filter(|found| found.level != Level::Ok);
+        let ports = |found: Observation| found.details.get("ports").or(found.details.get("port")).cloned();
+        found.filter_map(ports).map(|ports| ports.to_string().replace('"', "")).collect()
+    };
     let mut facts = member();
-    let text = |rule: &str| Firewall { closed: vec!["inet filter input".into()], text: rule.to_owned() };
-    facts.firewall = Some(text("udp dport 51820 accept"));
-    assert_eq!(problems(&facts), []);
-    facts.firewall = Some(text("udp dport 518200 accept"));
-    assert_eq!(only_problem(&facts).code, Symptom::FirewallDrops);
+    facts.firewall = closed_but("udp dport 51820 accept\niifname \"wg-sfha\" udp dport 7777 accept");
+    assert_eq!(closed(&facts), ["7777/tcp, 5405/udp"]);
+    facts.firewall = closed_but("udp dport 51820 accept\niifname \"wg-sfha\" accept");
+    assert!(closed(&facts).is_empty());
+    let link = |name, number| json!({"name": name, "number": number, "connected": 2, "peers": 2, "down": []});
+    let links = serde_json::from_value(json!([link("mesh", 0), link("lan", 1)])).unwrap();
+    facts.daemon.as_mut().unwrap().mesh.as_mut().unwrap().links = links;
+    assert_eq!(closed(&facts), ["7777", "5406"]);
+    facts.mesh = None;
+    assert_eq!(closed(&facts), ["7777", "7777", "5405"]);
+    facts.firewall = None;
+    assert_eq!(firewall::judge(&facts), [Observation::new(Level::Unknown, Symptom::FirewallUnread)]);
 }
 
 #[test]
