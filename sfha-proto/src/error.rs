@@ -271,12 +271,17 @@ impl ErrorCode {
 
 /// An error code with its details.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, thiserror::Error)]
-#[error("{} {}", code.as_str(), Value::Object(details.clone()))]
+#[error("{} {}", code.as_str(), loggable(details))]
 pub struct Failure {
     pub code: ErrorCode,
     /// The details listed for the code.
     #[serde(default, skip_serializing_if = "Map::is_empty")]
     pub details: Map<String, Value>,
+}
+
+/// The details without `findings`, which quote lines of `config.yml`: these can hold passwords.
+fn loggable(details: &Map<String, Value>) -> Value {
+    details.clone().into_iter().filter(|(name, _)| name != "findings").collect()
 }
 
 impl Failure {
@@ -301,6 +306,12 @@ impl From<ErrorCode> for Failure {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn the_lines_of_an_invalid_file_are_not_logged() {
+        let failure = Failure::new(ErrorCode::FileInvalid).with("line", 3).with("findings", "-phush");
+        assert_eq!(failure.to_string(), r#"file-invalid {"line":3}"#);
+    }
 
     #[test]
     fn codes_are_kebab_case_and_unknown_ones_are_recognised() {

@@ -28,7 +28,7 @@ const PACKAGE_FILES: [&str; 3] =
 const COROSYNC: [&str; 2] = ["/usr/sbin/corosync", "/usr/local/sbin/corosync"];
 
 /// Paths below [`PREFIX`], and their contents.
-const TEXTS: [(&str, &str); 5] = [
+pub(super) const TEXTS: [(&str, &str); 5] = [
     ("lib/systemd/system/sfha.service", include_str!("../../../assets/systemd/sfha.service")),
     ("lib/systemd/system/sfha-wg.service", include_str!("../../../assets/systemd/sfha-wg.service")),
     ("lib/systemd/system/sfha-guard.service", include_str!("../../../assets/systemd/sfha-guard.service")),

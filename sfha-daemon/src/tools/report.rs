@@ -1,7 +1,7 @@
 //! `sfha report`: diagnostic data about this node, without secrets.
 //!
-//! Key files are not included; they are only read to remove their contents from the rest. In configuration files, the
-//! values of keys with secrets are removed ([`mask()`]).
+//! Of the settings, only public values are shown ([`settings`]), and no program lists command lines. As a second line
+//! of defence, the other values and the contents of key files are removed from all texts.
 
 use std::collections::BTreeMap;
 use std::fs::{self, OpenOptions};
@@ -30,9 +30,11 @@ use crate::tools::doctor;
 
 mod forms;
 mod mask;
+mod settings;
 
-use forms::Forms;
-use mask::{hidden_values, mask, mask_assignments, words};
+use forms::{Forms, is_key_like};
+use mask::{mask_assignments, mask_unit_files, mask_unit_list, words};
+use settings::{Format, Values};
 
 const PROGRAM_TIMEOUT: Duration = Duration::from_secs(10);
 
@@ -48,6 +50,9 @@ pub struct Report {
     pub files: BTreeMap<String, String>,
 }
 
+const FAILED_UNITS: &str = "system/failed-units.txt";
+const UNIT_FILES: &str = "system/unit-files.txt";
+
 /// Programs whose output is included: file name, program, arguments. None of Corosync's tools: while a ring is forming,
 /// their requests can make it spin (docs/decisions/0010). The daemon's status has its quorum and links.
 const PROGRAMS: &[(&str, &str, &[&str])] = &[
@@ -57,13 +62,22 @@ const PROGRAMS: &[(&str, &str, &[&str])] = &[
     ("system/disks.txt", "df", &["-h"]),
     ("system/time.txt", "timedatectl", &["status", "--no-pager"]),
     ("system/packages.txt", "dpkg-query", &["-W", "sfha", "corosync", "libknet1", "libqb100", "systemd"]),
+    // Not `systemctl status`: it lists the arguments of the checks and hooks that are running.
     (
         "system/units.txt",
         "systemctl",
-        &["status", "--no-pager", "--lines=0", "sfha", "corosync", "sfha-wg", "sfha-guard"],
+        &[
+            "show",
+            "--property=Id,LoadState,ActiveState,SubState,UnitFileState,Result,StateChangeTimestamp,NRestarts",
+            "--property=MainPID,ExecMainCode,ExecMainStatus,StatusText,TasksCurrent,MemoryCurrent,CPUUsageNSec",
+            "sfha",
+            "corosync",
+            "sfha-wg",
+            "sfha-guard",
+        ],
     ),
-    ("system/failed-units.txt", "systemctl", &["list-units", "--no-pager", "--failed"]),
-    ("system/unit-files.txt", "systemctl", &["cat", "--no-pager", "sfha", "sfha-wg", "sfha-guard"]),
+    (FAILED_UNITS, "systemctl", &["list-units", "--no-pager", "--no-legend", "--plain", "--failed"]),
+    (UNIT_FILES, "systemctl", &["cat", "--no-pager", "sfha", "sfha-wg", "sfha-guard"]),
     ("network/links.txt", "ip", &["-details", "-statistics", "link"]),
     ("network/addresses.txt", "ip", &["address"]),
     ("network/routes.txt", "ip", &["route", "show", "table", "all"]),
@@ -78,6 +92,8 @@ const PROGRAMS: &[(&str, &str, &[&str])] = &[
             "--no-pager",
             "--output=short-precise",
             "--lines=20000",
+            // Debug messages have whole commands of the group and the output of checks.
+            "--priority=info",
             "-usfha",
             "-usfha-wg",
             "-usfha-guard",
@@ -96,32 +112,46 @@ pub async fn collect(paths: &Paths) -> Report {
         parts.insert("mesh.json".to_owned(), json(&daemon.mesh));
     }
     for (name, program, args) in PROGRAMS {
-        parts.insert((*name).to_owned(), mask_assignments(&output(program, args).await));
+        let mask = match *name {
+            FAILED_UNITS => mask_unit_list,
+            UNIT_FILES => mask_unit_files,
+            _ => mask_assignments,
+        };
+        parts.insert((*name).to_owned(), mask(&output(program, args).await));
     }
-    let plain = [paths.corosync_conf(), "/etc/os-release".into()];
-    let masked = [
-        paths.config(),
-        paths.mesh(),
-        paths.state(),
-        paths.config_base(),
-        paths.endpoints(),
-        paths.leaving(),
-        paths.removed(),
-    ];
-    for path in plain.iter().chain(&masked) {
+    let (files, values) = read_files(paths);
+    parts.extend(files);
+    let secrets = secrets(paths, &values);
+    parts.values_mut().for_each(|text| *text = secrets.hide(text));
+    Report { node: ConfigFile::load(paths).ok().flatten().map(|file| file.node.name), files: parts }
+}
+
+/// The files of this node by their names in the report, and the values in them.
+fn read_files(paths: &Paths) -> (BTreeMap<String, String>, Values) {
+    let (yaml, json) = (Some(Format::Yaml), Some(Format::Json));
+    let (mut parts, mut values) = (BTreeMap::new(), Values::default());
+    for (path, format) in [
+        (paths.corosync_conf(), None),
+        ("/etc/os-release".into(), None),
+        (paths.config(), yaml),
+        (paths.mesh(), yaml),
+        (paths.state(), json),
+        (paths.config_base(), json),
+        // Only node ids and addresses.
+        (paths.endpoints(), None),
+        (paths.leaving(), json),
+        (paths.removed(), json),
+    ] {
         let Some(name) = path.file_name() else { continue };
-        let text = match files::read_text(path) {
-            // `token` in corosync.conf is a timeout, not a secret.
-            Ok(Some(text)) if plain.contains(path) => text,
-            Ok(Some(text)) => mask(&text),
-            Ok(None) => continue,
-            Err(failure) => failure.to_string(),
+        let text = match (files::read_text(&path), format) {
+            (Ok(Some(text)), Some(format)) => values.redact(&text, format),
+            (Ok(Some(text)), None) => text,
+            (Ok(None), _) => continue,
+            (Err(failure), _) => failure.to_string(),
         };
         parts.insert(format!("files/{}", name.to_string_lossy()), text);
     }
-    let secrets = secrets(paths);
-    parts.values_mut().for_each(|text| *text = secrets.hide(text));
-    Report { node: ConfigFile::load(paths).ok().flatten().map(|file| file.node.name), files: parts }
+    (parts, values)
 }
 
 fn json(value: &impl Serialize) -> String {
@@ -182,17 +212,17 @@ async fn output(program: &str, args: &[&str]) -> String {
 }
 
 /// The secrets of this node: its keys, the files that the settings name, and what the settings contain themselves.
-fn secrets(paths: &Paths) -> Forms {
+fn secrets(paths: &Paths, values: &Values) -> Forms {
     let mut forms = Forms::default();
     for file in node_files(paths).into_iter().filter(|file| file.secret) {
         if let Ok(Some(bytes)) = files::read_bytes(&file.path) {
             add_key_file(&mut forms, &bytes);
         }
     }
-    for path in [paths.config(), paths.state(), paths.config_base()] {
-        let text = files::read_text(&path).ok().flatten().unwrap_or_default();
-        hidden_values(&text).iter().for_each(|value| forms.add_text(value));
-    }
+    // Paths are common as arguments and parameters, and say much in the log.
+    let is_path = |text: &str| text.starts_with('/') && Path::new(text).exists();
+    let parts = values.hidden().flat_map(secret_parts);
+    parts.filter(|part| !values.is_harmless(part) && !is_path(part)).for_each(|part| forms.add_text(part));
     let config = config_file::read(paths, &Context::default()).ok().flatten();
     let config = config.and_then(|(_, Checked { config, .. })| config);
     let state = store::load_state(paths).ok().flatten();
@@ -208,13 +238,8 @@ fn secrets(paths: &Paths) -> Forms {
         named.extend(targets.map(|target| token_file(paths, target.via, &target.options)));
     }
     for hook in config.iter().flat_map(|config| &config.local.hooks) {
-        match &hook.call {
-            // Anything but the program, its options and files can be a password.
-            Call::Program { command, .. } => {
-                let secret = command.iter().skip(1).filter(|word| !word.starts_with(['-', '/']));
-                secret.for_each(|word| forms.add_text(word));
-            }
-            Call::Webhook { headers_file, .. } => named.extend(headers_file.iter().map(PathBuf::from)),
+        if let Call::Webhook { headers_file, .. } = &hook.call {
+            named.extend(headers_file.iter().map(PathBuf::from));
         }
     }
     for path in named {
@@ -227,6 +252,20 @@ fn secrets(paths: &Paths) -> Forms {
         }
     }
     forms
+}
+
+/// A hidden value, and its parts that a program may print alone: the value of `--password=X` or `-pX`, the password of a
+/// URL, and words that look like keys.
+fn secret_parts(value: &str) -> Vec<&str> {
+    let mut parts = vec![value];
+    for word in words(value) {
+        parts.extend(word.split_once('=').map(|(_, value)| value));
+        parts.extend(word.get(2..).filter(|_| word.starts_with('-') && !word.starts_with("--")));
+        let user = word.split_once("://").and_then(|(_, rest)| rest.rsplit_once('@'));
+        parts.extend(user.and_then(|(user, _)| user.rsplit(':').next()));
+        parts.extend(Some(word).filter(|word| is_key_like(word)));
+    }
+    parts
 }
 
 /// Adds a key, or the keys in a text, which are in base64.
@@ -259,12 +298,13 @@ mod tests {
         files::write_atomic(&headers, b"Authorization: Bearer in-a-file\n", 0o600).unwrap();
         let config = format!(
             "cluster: {{name: a}}\nnode: {{name: b}}\nstonith:\n  proxmox:\n    token_secret: 0123-4567-89ab\nhooks:\n\
-             - {{name: a-long-name, program: [/bin/notify, --to, an-argument]}}\n\
-             - {{name: other, webhook: 'https://x.example/a/b', headers_file: {}}}\n",
+             - {{name: a-long-name, program: [/bin/notify, --to, an-argument, -pattached, --pw=assigned, a-long-name]}}\n\
+             - {{name: other, webhook: 'https://x.example/a/b', headers_file: {}}}\n\
+             - {{name: third, webhook: 'https://me:userinfo@x.example/'}}\n",
             headers.display()
         );
         files::write_atomic(&paths.config(), config.as_bytes(), 0o600).unwrap();
-        let secrets = secrets(&paths);
+        let secrets = secrets(&paths, &read_files(&paths).1);
         let secret = [
             STANDARD.encode(key),
             "a5".repeat(32),
@@ -273,6 +313,9 @@ mod tests {
             "0123-4567-89ab".to_owned(),
             "in-a-file".to_owned(),
             "an-argument".to_owned(),
+            "attached".to_owned(),
+            "assigned".to_owned(),
+            "userinfo".to_owned(),
             "https://x.example/a/b".to_owned(),
         ];
         for text in secret {

@@ -179,8 +179,51 @@ fn reported(cluster: &Cluster) {
     let lines: Vec<&str> = found.lines().collect();
     assert_eq!(lines.len(), 1, "a secret is in {lines:?}");
     assert!(lines[0].parse::<u32>().unwrap() > 10, "the journal is empty");
-    node.sh(
-        "grep -qF '# (hidden)' /root/sfha-report-node1/files/config.yml && sed -i '$d' /etc/sfha/config.yml && sed -i '$d' /etc/sfha/config.yml",
-    )
-    .unwrap();
+    node.sh("sed -i '$d' /etc/sfha/config.yml && sed -i '$d' /etc/sfha/config.yml").unwrap();
+}
+
+/// Settings with passwords. All begin with `pw-`, and are too short to be searched for in the output of programs.
+const WITH_PASSWORDS: &str = "
+logging: {level: debug}
+health_checks:
+  - {name: runs, type: program, command: [/bin/sh, -c, 'sleep 600; :', -ppw-arg], timeout: 10m, interval: 100ms}
+  - {name: prints, type: program, command: [/bin/ls, /pw-out], interval: 1s}
+  - {name: page, type: http, url: 'http://127.0.0.1:9/pw-path?p=pw-get', body: pw-body}
+services:
+  - {name: db, type: ocf, agent: 'heartbeat:Dummy', parameters: {fake: pw-ocf}} # was pw-old
+";
+
+#[test]
+fn a_report_has_no_password_wherever_it_was_written() {
+    let cluster = Cluster::formed("report", 1).unwrap();
+    let node = cluster.node(0);
+    let config = node.read_file("/etc/sfha/config.yml").unwrap() + WITH_PASSWORDS;
+    node.write_file("/etc/sfha/config.yml", &config).unwrap();
+    node.sh("mkdir /etc/systemd/system/sfha.service.d
+             printf '[Service]\\nEnvironment=DB=pw-env\\n' >/etc/systemd/system/sfha.service.d/own.conf
+             systemctl daemon-reload; sfha reload; systemctl restart sfha
+             ! systemd-run --wait /bin/false -ppw-unit")
+        .unwrap();
+    let checked = "pgrep -f 'p[w]-arg' && journalctl -u sfha | grep -q 'program failed'";
+    wait_until("the checks to run", PATIENCE, || node.sh(checked).is_ok()).unwrap();
+    let leaks = || {
+        let script = "cd /root; rm -rf r.tgz sfha-report-*; sfha report r.tgz >/dev/null; tar xzf r.tgz
+                      grep -ro 'pw-[a-z]*' sfha-report-* | sort -u";
+        node.sh(script).unwrap()
+    };
+    assert_eq!(leaks(), "");
+    for file in ["config.yml", "state.json", "config-base.json"] {
+        let text = node.read_file(&format!("/root/sfha-report-node1/files/{file}")).unwrap();
+        for stays in ["/bin/ls", "http://127.0.0.1:9/", "heartbeat:Dummy", "fake"] {
+            assert!(text.contains(stays), "no {stays} in {file}: {text}");
+        }
+    }
+
+    // The daemon logs why it cannot use the file.
+    node.write_file("/etc/sfha/config.yml", &config.replace("-ppw-arg]", "-ppw-arg")).unwrap();
+    node.sh("systemctl restart sfha || true").unwrap();
+    wait_until("the error", PATIENCE, || node.sh("journalctl -u sfha | grep -q file-invalid").is_ok())
+        .unwrap();
+    assert_eq!(leaks(), "");
+    cluster.down().unwrap();
 }

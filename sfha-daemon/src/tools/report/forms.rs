@@ -107,7 +107,8 @@ fn message_start(line: &str) -> usize {
     prefix.map_or(0, |end| end + 3)
 }
 
-fn is_key_like(word: &str) -> bool {
+/// Whether a part of a longer text could be a key, and is unlikely to be an ordinary word.
+pub fn is_key_like(word: &str) -> bool {
     let has_digit = word.contains(|c: char| c.is_ascii_digit());
     word.len() >= if has_digit { MIN_SECRET_BYTES } else { MIN_KEY_BYTES }
 }
