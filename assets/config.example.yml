@@ -338,8 +338,9 @@ logging:
 access:
   # May see the status. Default: members of the group sfha.
   read: [alice, "@monitoring"]
-  # May also change the cluster. Default: root only.
-  write: ["@operators"]
+  # May also change the cluster. This amounts to root on every node: these users
+  # can have any program run there. Default: root only.
+  # write: ["@operators"]
 
 # Prometheus metrics of this node, at /metrics, on an address with port or on a
 # Unix socket given by its path. Off by default.

@@ -1386,6 +1386,8 @@ finding-watchdog-before-stop = The watchdog reboots the machine after { $seconds
     .next = Set at least { $least } s, or a shorter stop_timeout. After a daemon crash or loss of quorum, the watchdog is not fed while services are stopping.
 finding-secret-in-file = { $name } contains a secret, in a file that other users can read.
     .next = Put it in a separate file, or protect this one: chmod 600.
+finding-write-is-root = Write access amounts to root on every node: { $names }.
+    .next = Only list administrators of the whole cluster. To view it, “read” is enough.
 finding-unknown = Error unknown to this version: { $code }.
 ## Dashboard: views
 

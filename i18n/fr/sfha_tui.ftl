@@ -1399,6 +1399,8 @@ finding-watchdog-before-stop = Le watchdog redémarre la machine après { $secon
     .next = Mettez au moins { $least } s, ou un stop_timeout plus court. Après un plantage du démon ou la perte du quorum, le watchdog n’est plus alimenté pendant l’arrêt des services.
 finding-secret-in-file = { $name } contient un secret, dans un fichier lisible par d’autres utilisateurs.
     .next = Mettez-le dans un fichier à part, ou protégez celui-ci : chmod 600.
+finding-write-is-root = Le droit d’écriture équivaut à root sur tous les nœuds : { $names }.
+    .next = Réservez-le aux administrateurs du cluster. Pour le consulter, « read » suffit.
 finding-unknown = Erreur inconnue de cette version : { $code }.
 ## Tableau de bord : vues
 

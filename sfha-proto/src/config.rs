@@ -164,6 +164,8 @@ pub enum FindingCode {
     NothingProvesOff,
     /// A secret in a file that other users can read. Details: `name`.
     SecretInFile,
+    /// Users with write access can become root on every node. Details: `names` (separated by commas).
+    WriteIsRoot,
     /// The watchdog timeout is too short to restart the daemon. Details: `seconds`, `least`.
     WatchdogShort,
     /// The watchdog timeout is too short to stop a service. Details: `name` (of the service), `stop` (its stop

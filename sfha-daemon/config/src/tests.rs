@@ -230,6 +230,14 @@ fn all_notations_of_values_are_read() {
 }
 
 #[test]
+fn write_access_is_a_warning_and_leaves_the_file_valid() {
+    let text = "access: {write: [root, alice, '@ops']}\n";
+    assert_eq!(found(text), ["write-is-root access.write 3:17 names=alice, @ops"]);
+    assert!(check(&format!("{HEAD}{text}"), &Context::default()).strict().valid().is_some());
+    assert_eq!(found("access: {read: [alice], write: [root]}\n"), Vec::<String>::new());
+}
+
+#[test]
 fn settings_of_this_node_alone_are_read() {
     let text = "access: {read: [alice, '@ops'], write: []}\nmetrics: {listen: '[::1]:9777'}\nhooks:\n\
                 - {name: a, on: [vip-moved], program: [/bin/x, y], user: ops, timeout: 500ms, retries: 0, everywhere: true}\n\

@@ -22,6 +22,7 @@ pub fn decode(top: &Fields<'_>, reader: &mut Reader<'_>) -> Local {
     if let Some(fields) = section(top, "access", reader) {
         let read = fields.get("read").map(|_| users_and_groups(&fields, "read", reader));
         local.access = Access { read, write: users_and_groups(&fields, "write", reader) };
+        warn_about_writers(&local.access.write, &fields, reader);
     }
     if let Some(fields) = section(top, "metrics", reader) {
         local.metrics = reader.parsed(&fields, "listen", FindingCode::BadListen, listen);
@@ -47,6 +48,19 @@ pub fn decode(top: &Fields<'_>, reader: &mut Reader<'_>) -> Local {
         local.hooks.push(hook);
     }
     local
+}
+
+/// They can have every node run any program as root, for example as an OCF agent, and get the keys with a token.
+fn warn_about_writers(writers: &[Principal], fields: &Fields<'_>, reader: &mut Reader<'_>) {
+    let name = |writer: &Principal| match writer {
+        Principal::User(name) => (name != "root").then(|| name.clone()),
+        Principal::Group(name) => Some(format!("@{name}")),
+    };
+    let names: Vec<String> = writers.iter().filter_map(name).collect();
+    if !names.is_empty() {
+        let (key, at) = (fields.path_of("write"), fields.place("write"));
+        reader.findings.warning(FindingCode::WriteIsRoot, &key, at).with("names", names.join(", "));
+    }
 }
 
 /// Reads a list of users, and of groups with the prefix `@`.
