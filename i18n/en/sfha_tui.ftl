@@ -144,6 +144,7 @@ concern-offline = { $count ->
        *[other] { $count } nodes offline: { $names }.
     }
 concern-unreachable = This node cannot reach { $names }.
+concern-left-ring = Messages are lost: this node has left the ring and retries. Check the MTU.
 concern-cut-off = This node serves nothing. The resources may be active on the others.
 concern-no-daemon = The sfhad daemon is not responding on { $names }.
 concern-standby = In standby: { $names }.

@@ -146,6 +146,7 @@ concern-offline = { $count ->
        *[other] { $count } nœuds hors ligne : { $names }.
     }
 concern-unreachable = Ce nœud ne joint pas { $names }.
+concern-left-ring = Messages perdus : ce nœud a quitté l’anneau et réessaie. Vérifiez la MTU.
 concern-cut-off = Ce nœud ne sert rien. Les ressources sont peut-être actives sur les autres.
 concern-no-daemon = Le démon sfhad ne répond pas sur { $names }.
 concern-standby = En veille : { $names }.

@@ -42,6 +42,9 @@ pub struct ClusterStatus {
     pub maintenance_until: Option<i64>,
     #[serde(default)]
     pub phase: Phase,
+    /// This node has left Corosync's ring because its messages were not delivered, and is not back yet.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub left_ring: bool,
     /// Corosync's timeouts.
     #[serde(default)]
     pub detection: Option<Detection>,

@@ -92,6 +92,7 @@ fn group(status: &ClusterStatus, found: &mut Vec<Concern>) {
     let quorum = &status.quorum;
     match status.phase {
         Phase::Operational => {}
+        _ if status.left_ring => push(found, &About::Cluster, Tone::Bad, t!("concern-left-ring")),
         Phase::Inquorate => match (quorum.votes, quorum.needed) {
             (Some(votes), Some(needed)) => {
                 push(
@@ -328,6 +329,14 @@ mod tests {
         assert!(found[1].contains("node2 (0.2.0)"), "{found:?}");
         status.nodes[1].program = Some("0.1.0".to_owned());
         assert_eq!(concerns(&status).len(), 1);
+    }
+
+    #[test]
+    fn a_node_that_has_left_the_ring_says_why() {
+        let mut status: ClusterStatus =
+            serde_json::from_str(include_str!("../tests/fixtures/no-quorum.json")).unwrap();
+        (status.phase, status.left_ring) = (Phase::Disconnected, true);
+        assert_eq!(concerns(&status)[0].text, t!("concern-left-ring"));
     }
 
     #[test]

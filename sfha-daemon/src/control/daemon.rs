@@ -244,6 +244,7 @@ fn blank_status(phase: Phase) -> ClusterStatus {
         links: Vec::new(),
         constraints: Vec::new(),
         load: None,
+        left_ring: false,
         mesh_detail: None,
     }
 }

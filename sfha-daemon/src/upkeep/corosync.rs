@@ -23,7 +23,7 @@ const VERSION_CHECK_INTERVAL: Duration = Duration::from_secs(10);
 const WRITE_TIME: Duration = Duration::from_millis(500);
 
 /// Time for Corosync to leave its ring in order, after which it is killed.
-const STOP_TIMEOUT: Duration = Duration::from_millis(500);
+const STOP_TIMEOUT: Duration = Duration::from_millis(300);
 
 /// Starts Corosync again after it has ended, and keeps it stopped while this node stays out of the ring.
 pub async fn keep_running(systemd: Systemd, core: CoreHandle) {

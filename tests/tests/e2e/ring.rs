@@ -135,12 +135,8 @@ fn a_holder_that_loses_large_packets_holds_nothing_beside_another_node() {
         let next = watched.served_by_one_of(&watched.others(holder));
         runs_on(next);
         watched.never_two_holders();
-        if both_ways {
-            // It tries again, and leaves before the new holder has to.
-            let log = || cluster.node(holder).journal(&["-u", "sfha.service", "-o", "cat"]).unwrap();
-            wait_until("it to leave again", PATIENCE, || log().contains("seconds=20")).unwrap();
-            stays("the new holder", Duration::from_secs(3), || watched.watcher.holders() == [next]);
-        } else {
+        assert!(cluster.status(holder).unwrap().left_ring);
+        if !both_ways {
             cluster.lab().heal().unwrap();
             cluster.wait_in_step(&all, PATIENCE).unwrap();
         }

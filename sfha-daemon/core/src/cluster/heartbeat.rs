@@ -22,7 +22,7 @@ use crate::agreement::message::GroupMessage;
 use crate::config::qdevice::Qdevice;
 use crate::ids::{Member, Round};
 use crate::state::FEW_NODES;
-use crate::time::Time;
+use crate::time::{SHORT_TICK, Time};
 
 /// Time between two heartbeats of a holder.
 const INTERVAL: Duration = Duration::from_secs(1);
@@ -79,6 +79,11 @@ impl Heartbeat {
         matches!(self.standing, Standing::Out(_))
     }
 
+    /// This node has left its ring, and has not agreed with the others since.
+    pub(super) fn has_left(&self) -> bool {
+        self.standing != Standing::In
+    }
+
     pub(super) fn is_under_way(&self) -> bool {
         self.sent.is_some()
     }
@@ -118,10 +123,14 @@ impl Cluster {
     /// Whether to send [`crate::Event::Heartbeat`]. Ask before each renewal.
     #[must_use]
     pub fn is_heartbeat_due(&self, now: Time) -> bool {
-        let is_returning = matches!(self.heartbeat.standing, Standing::Returning(_));
-        (self.needs_proof() || (is_returning && self.group.member().is_some()))
-            && !self.heartbeat.is_under_way()
-            && !self.heartbeat.is_younger_than(INTERVAL, now)
+        let is_due = match self.heartbeat.standing {
+            Standing::In => self.needs_proof() && !self.heartbeat.is_younger_than(INTERVAL, now),
+            Standing::Out(_) => false,
+            Standing::Returning(_) => {
+                self.group.member().is_some() && !self.heartbeat.is_younger_than(SHORT_TICK / 2, now)
+            }
+        };
+        is_due && !self.heartbeat.is_under_way()
     }
 
     /// This node has something that it means to keep, and others could take it.
@@ -179,7 +188,7 @@ impl Cluster {
         let at = match self.heartbeat.standing {
             Standing::Out(_) => return None,
             // It may keep the others from agreeing, and has to go before their holders run out of proof.
-            Standing::Returning(_) => sent + usual * 2 / 5 + self.slow_ring_time(),
+            Standing::Returning(_) => sent + usual / 4 + self.slow_ring_time(),
             Standing::In if self.needs_proof() => {
                 let end = self.heartbeat.proven.unwrap_or(sent) + usual + self.slow_ring_time();
                 end.max(sent + INTERVAL)

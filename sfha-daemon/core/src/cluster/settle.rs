@@ -66,7 +66,10 @@ impl Cluster {
     /// daemon stood still, nothing would depend on it, so the daemon need not check itself as often.
     #[must_use]
     pub fn is_idle(&self) -> bool {
-        self.held.is_empty() && !self.state.stonith.enabled && self.poll_timeout().is_none()
+        self.held.is_empty()
+            && !self.state.stonith.enabled
+            && !self.heartbeat.has_left()
+            && self.poll_timeout().is_none()
     }
 
     pub(crate) fn deadlines(&self) -> impl Iterator<Item = (Time, &'static str)> + '_ {

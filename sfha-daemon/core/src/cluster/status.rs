@@ -66,6 +66,7 @@ impl Cluster {
             mesh: MeshSummary { enabled: state.mesh.is_some(), peers: 0, connected: 0 },
             fencing: self.fencing().summary(None),
             phase: self.phase(),
+            left_ring: self.heartbeat.has_left(),
             detection: None,
             state: Some(version.clone()),
             config_file: None,

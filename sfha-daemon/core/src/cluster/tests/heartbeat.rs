@@ -44,6 +44,7 @@ fn a_holder_releases_and_leaves_before_the_others_continue_without_it() {
         let expected = ["1 leave the ring for 10 s", "1 release a", "1 release b", "1 stop db"];
         assert_eq!(lab.done, expected, "{profile}");
         assert_eq!(lab.leases_ended, [(lab.now_ms, 1)]);
+        assert!(lab.nodes[&1].status().left_ring && !lab.nodes[&2].status().left_ring);
         // Even if its Corosync cannot be stopped.
         lab.pass(50_000);
         assert_eq!((lab.holders("a"), lab.holders("db")), (vec![2], vec![2]), "{profile}");
@@ -123,7 +124,7 @@ fn a_node_that_returns_deaf_leaves_sooner_and_for_longer_until_it_has_agreed() {
         leave_ring(&mut lab, 1, &[2, 3]);
         lab.deaf.insert(1, Vec::new());
         lab.tell(1, Event::Connected { member });
-        lab.pass(2001);
+        lab.pass(1251);
     }
     leave_ring(&mut lab, 1, &[2, 3]);
     lab.tell(1, Event::Connected { member });
