@@ -100,7 +100,8 @@ services:
     # parameters: {device: /dev/vg/data, directory: /srv, fstype: ext4}
     # Default: the name of the service. ".service" can be omitted.
     unit: nginx.service
-    # A unit that runs on all other nodes.
+    # A unit that runs on all other nodes. Not for the replica of a database:
+    # sfha does not know what it has received.
     # standby_unit: nginx-standby.service
     prefer: [node1]
     # true: after repeated failures the service moves to another node, together

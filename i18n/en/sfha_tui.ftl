@@ -311,6 +311,7 @@ service-cut-off = On a node cut off from the cluster, { $name } may be killed, a
 service-cleanup = When { $name } is repaired: sfha service cleanup { $name }
 service-without-unit = { $name } cannot run on { $nodes }: { $unit } is missing or masked there.
 standby-unit-runs = { $unit } is running on { $nodes }.
+standby-unit-behind = Behind, and chosen last for { $name }: { $nodes }.
 standby-unit-failed = { $unit }, the standby unit of { $name }, on { $node }: { $why }.
 waits = { $time ->
         [none] { $name } is not active yet
@@ -466,7 +467,7 @@ error-invalid-parameter = Invalid value for “{ $parameter }”{ $value ->
         [unit] not a systemd unit name.
         [same-unit] the unit and its standby unit must differ.
         [unit-of-the-cluster] the cluster itself depends on this unit.
-        [promotable] this agent has two roles. Use systemd units instead: unit and standby_unit.
+        [promotable] this agent has two roles, and sfha cannot tell which copy is current: it could promote an old one. Let a tool such as Patroni choose the primary, and the VIP follow it.
         [without-agent] only OCF agents have parameters, such as ocf:heartbeat:Filesystem.
         [agent-parameter] no agent can have this parameter, or its value is too long.
         [unknown-resource] no VIP or service has this name.
@@ -1098,6 +1099,7 @@ problem-stop-failed = failed to stop
 problem-unit-failed = unit failed
 problem-apart = kept apart from { $names }
 problem-unhealthy = health check failing
+problem-not-recorded = too few nodes can write its start to disk; check their daemons and disks
 problem-standby-unit-runs = its standby unit there cannot be stopped
 problem-invalid-setting = a setting in config.yml is missing or invalid
 problem-internal = internal error (sfha logs)

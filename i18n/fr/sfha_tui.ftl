@@ -327,6 +327,7 @@ service-cut-off = Sur un nœud isolé, { $name } peut être tué, comme lors d�
 service-cleanup = Une fois { $name } réparé : sfha service cleanup { $name }
 service-without-unit = { $name } ne peut pas tourner sur { $nodes } : { $unit } y est absente ou masquée.
 standby-unit-runs = { $unit } est active sur { $nodes }.
+standby-unit-behind = En retard, donc en dernier recours pour { $name } : { $nodes }.
 standby-unit-failed = { $unit }, l’unité secondaire de { $name }, sur { $node } : { $why }.
 waits = { $time ->
         [none] { $name } n’est pas encore en service
@@ -482,7 +483,7 @@ error-invalid-parameter = Valeur refusée pour « { $parameter } »{ $value ->
         [unit] ce n’est pas le nom d’une unité systemd.
         [same-unit] l’unité et l’unité secondaire doivent être différentes.
         [unit-of-the-cluster] le cluster lui-même dépend de cette unité.
-        [promotable] cet agent a deux rôles. Utilisez plutôt des unités systemd : unit et standby_unit.
+        [promotable] cet agent a deux rôles, et sfha ignore quelle copie est à jour : il pourrait promouvoir une copie périmée. Laissez un outil tel que Patroni choisir le primaire, et la VIP le suivre.
         [without-agent] seuls les agents OCF ont des paramètres, comme ocf:heartbeat:Filesystem.
         [agent-parameter] aucun agent ne peut avoir ce paramètre, ou sa valeur est trop longue.
         [unknown-resource] aucune VIP ni aucun service ne porte ce nom.
@@ -1111,6 +1112,7 @@ problem-stop-failed = échec de l’arrêt
 problem-unit-failed = unité en échec
 problem-apart = à séparer de { $names }
 problem-unhealthy = contrôle de santé en échec
+problem-not-recorded = trop peu de nœuds peuvent enregistrer son démarrage ; vérifiez leurs démons et leurs disques
 problem-standby-unit-runs = impossible d’y arrêter son unité secondaire
 problem-invalid-setting = réglage absent ou invalide dans config.yml
 problem-internal = erreur interne (sfha logs)

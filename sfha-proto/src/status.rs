@@ -298,6 +298,9 @@ pub struct ServiceStatus {
     /// The standby unit, by node: where it runs, has failed or cannot be stopped.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub standby: BTreeMap<String, StandbyUnitStatus>,
+    /// Nodes that get it last, because they were away or their standby unit failed.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub behind: Vec<String>,
     /// What it waits for before it starts.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub waits_for: Option<WaitsFor>,

@@ -242,7 +242,7 @@ fn others(status: &ClusterStatus, found: &mut Vec<Concern>) {
             }
             None => {}
         }
-        for (tone, text) in words::standby_units(service).into_iter().filter(|(tone, _)| *tone != Tone::Good)
+        for (tone, text) in words::standby_units(service).into_iter().filter(|(tone, _)| *tone == Tone::Warn)
         {
             push(found, &about, tone, text);
         }

@@ -161,7 +161,10 @@ pub fn standby_units(service: &ServiceStatus) -> Vec<(Tone, String)> {
         let text = t!("standby-unit-failed", name = name, unit = unit, node = node.as_str(), why = why);
         Some((Tone::Warn, text))
     });
-    runs.into_iter().chain(failed).collect()
+    let (name, nodes) = (service.name.as_str(), service.behind.join(", "));
+    let behind =
+        (!nodes.is_empty()).then(|| (Tone::Plain, t!("standby-unit-behind", name = name, nodes = nodes)));
+    runs.into_iter().chain(failed).chain(behind).collect()
 }
 
 /// What an operator can do for a service: clean it up after a failure, or install its unit where it is missing.
@@ -210,6 +213,7 @@ pub fn problem(code: &str) -> String {
         "stop-failed" => t!("problem-stop-failed"),
         "unit-failed" => t!("problem-unit-failed"),
         "unhealthy" => t!("problem-unhealthy"),
+        "not-recorded" => t!("problem-not-recorded"),
         "standby-unit-runs" => t!("problem-standby-unit-runs"),
         "invalid-parameter" | "agent-parameter" => t!("problem-invalid-setting"),
         "timed-out" => t!("check-timed-out"),

@@ -79,6 +79,10 @@ fn every_node_has_one_of_two_roles_through_a_move_a_power_cut_and_a_return() {
     settled(&cluster, &[1, 2]);
     cluster.boot_operational(0, PATIENCE).unwrap();
     settled(&cluster, &all);
+    assert_eq!(cluster.status(2).unwrap().services[0].behind, [cluster.node(0).name()]);
+    let history = cluster.node(1).sh("sfha history --json").unwrap();
+    assert!(!history.contains("config-changed"), "{history}");
+
     cluster.node(1).cut().unwrap();
     let rest = [0, 2];
     let holder = settled(&cluster, &rest);

@@ -182,6 +182,12 @@ impl Cluster {
         self.state.nodes.keys().copied().filter(|node| *node != self.settings.me).filter(misses).collect()
     }
 
+    /// The nodes that are recorded as behind.
+    pub(super) fn behind(&self, name: &str) -> impl Iterator<Item = NodeId> + '_ {
+        let recorded = self.state.last_runs.get(name).into_iter().flat_map(|run| &run.behind);
+        recorded.copied().filter(|node| self.state.nodes.contains_key(node))
+    }
+
     fn own_run(&self, behind: &BTreeSet<NodeId>) -> LastRun {
         let node = self.settings.me;
         let others = behind.iter().copied().filter(|id| *id != node && self.state.nodes.contains_key(id));

@@ -67,6 +67,7 @@ impl Cluster {
             apart_from: self.apart_from(name),
             standby_unit: service.standby_unit.clone(),
             standby: self.standby_unit_statuses(name),
+            behind: self.behind(name).map(named).collect(),
             waits_for: self.waits_for(name),
             waits_until: None,
         }

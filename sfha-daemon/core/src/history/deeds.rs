@@ -78,7 +78,11 @@ impl Tracker {
     pub(super) fn changed_without_author(&mut self, version: u64) {
         let states = self.compared_state.as_ref().zip(self.state.as_ref());
         let found = states.map(|(before, after)| differences(before, after));
-        self.config_changed(version, None, found.unwrap_or_default());
+        // Where a service runs is recorded in the state, but is no setting.
+        let has_records = states.is_some_and(|(_, after)| !after.last_runs.is_empty());
+        if !has_records || found.as_ref().is_some_and(|found| !found.is_empty()) {
+            self.config_changed(version, None, found.unwrap_or_default());
+        }
     }
 
     fn config_changed(&mut self, version: u64, by: Option<Author>, mut changes: Vec<Difference>) {

@@ -60,6 +60,7 @@ fn on_node_3_without_node_1() -> Lab {
     isolate(&mut lab, 1);
     lab.pass(1000);
     assert_eq!(lab.disks[&2].last_runs["app"], LastRun { node: 3, behind: [1].into() });
+    assert_eq!(lab.nodes[&2].status().services[0].behind, ["n1"]);
     lab
 }
 

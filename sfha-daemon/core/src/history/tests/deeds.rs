@@ -131,6 +131,7 @@ fn a_change_without_an_author_has_its_differences_up_to_a_limit() {
         scene.tracker.observe(&status, &state, BTreeSet::new(), now)
     };
     assert_eq!(observe(7, state(&[])), []);
+    assert_eq!(observe(70, state(&[("/last_runs/db", json!({"node": 2}))])), [], "a record is no change");
     let peer = |number| (format!("pc{number}"), json!({"address": "10.1.0.9", "public_key": "k"}));
     let events = observe(8, state(&[("/peers", (0..23).map(peer).collect())]));
     assert_eq!(kinds(&events), [EventKind::ConfigChanged]);
