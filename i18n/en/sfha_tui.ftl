@@ -309,6 +309,17 @@ failover-node-next = To move to it: sfha failover --to { $node }. To empty it: s
 service-at-boot = systemd no longer starts { $unit } at boot: sfha does, on one node.
 service-cut-off = On a node cut off from the cluster, { $name } may be killed, as by a power cut.
 service-cleanup = When { $name } is repaired: sfha service cleanup { $name }
+remains-processes = Processes of { $unit } still run on { $node }: { $processes }.
+remains-active = { $unit } is still active on { $node }.
+remains-stopping = The stop command of { $unit } is still running on { $node }.
+remains-command-failed = The stop command of { $unit } failed on { $node }: it may still run.
+remains-client-killed = { $unit } was killed on { $node }: its container may still run.
+remains-agent = The agent of { $name } cannot stop it on { $node }.
+remains-unknown = The stop of { $unit } on { $node } cannot be verified.
+remains-end = End these processes; sfha then starts { $name } again.
+remains-wait = sfha starts { $name } again once that command has succeeded.
+remains-confirm = Stop it there by hand, then confirm: sfha service cleanup { $name }
+remains-journal = Fix the cause that the journal of { $node } shows; sfha keeps trying.
 service-without-unit = { $name } cannot run on { $nodes }: { $unit } is missing or masked there.
 standby-unit-runs = { $unit } is running on { $nodes }.
 standby-unit-behind = Behind, and chosen last for { $name }: { $nodes }.
@@ -612,6 +623,8 @@ error-no-candidate = { $name ->
        *[other] No other node is available to take over { $name }.
     }
     .next = Another node must be online, with its daemon running, and not in standby: sfha nodes
+error-stop-failed = { $name } failed to stop on { $node }, so it starts on no other node.
+    .next = To see what still runs and what to do: sfha status
 error-kept-apart = { $name } is kept apart from { $by }, which is on { $node }.
     .bare = It is kept apart from a resource on that node.
     .next = Choose another node, or move the other resource first.
@@ -2056,6 +2069,9 @@ doctor-service-unit-masked = { $unit } is masked on this node.
 doctor-service-unit-at-boot = { $unit } is enabled at boot.
     .why = After a reboot, service { $name } would briefly run on two nodes.
     .next = systemctl disable { $unit }
+doctor-service-unit-generated = { $unit } is started at boot by a generator.
+    .why = After a reboot, service { $name } would briefly run on two nodes.
+    .next = Add “noauto” in /etc/fstab, or remove [Install] from its Quadlet file.
 doctor-service-guard = Services that sfha-guard can end if this node is cut off: { $count }.
 doctor-service-guard-stopped = sfha-guard is not running.
     .why = After a power cut, services only move once their stop timeout has passed.
@@ -2063,6 +2079,7 @@ doctor-service-guard-stopped = sfha-guard is not running.
 doctor-service-unguarded = sfha-guard cannot end { $name }: { $why ->
         [oneshot] { $unit } has Type=oneshot.
         [container] { $unit } runs a container outside its control group.
+        [escaped] processes of { $unit } leave its control group (PAMName=, su -).
         [kernel] the kernel cannot kill the control group of { $unit } (Linux 5.14, cgroup v2).
        *[other] { $unit } has no processes that can be killed.
     }

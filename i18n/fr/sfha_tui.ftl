@@ -325,6 +325,17 @@ failover-node-next = Vers ce nœud : sfha failover --to { $node }. Pour le vide
 service-at-boot = systemd ne lance plus { $unit } au démarrage : sfha s’en charge, sur un seul nœud.
 service-cut-off = Sur un nœud isolé, { $name } peut être tué, comme lors d’une coupure de courant.
 service-cleanup = Une fois { $name } réparé : sfha service cleanup { $name }
+remains-processes = Des processus de { $unit } tournent encore sur { $node } : { $processes }.
+remains-active = { $unit } est encore active sur { $node }.
+remains-stopping = La commande d’arrêt de { $unit } est encore en cours sur { $node }.
+remains-command-failed = La commande d’arrêt de { $unit } a échoué sur { $node } : arrêt incertain.
+remains-client-killed = { $unit } a été tuée sur { $node } : son conteneur tourne peut-être encore.
+remains-agent = L’agent de { $name } n’arrive pas à l’arrêter sur { $node }.
+remains-unknown = Impossible de vérifier l’arrêt de { $unit } sur { $node }.
+remains-end = Arrêtez ces processus ; sfha redémarrera ensuite { $name }.
+remains-wait = sfha redémarrera { $name } dès que cette commande aura réussi.
+remains-confirm = Terminez l’arrêt à la main, puis confirmez : sfha service cleanup { $name }
+remains-journal = Corrigez la cause indiquée dans le journal de { $node } ; sfha réessaie.
 service-without-unit = { $name } ne peut pas tourner sur { $nodes } : { $unit } y est absente ou masquée.
 standby-unit-runs = { $unit } est active sur { $nodes }.
 standby-unit-behind = En retard, donc en dernier recours pour { $name } : { $nodes }.
@@ -628,6 +639,8 @@ error-no-candidate = { $name ->
        *[other] Aucun nœud de reprise disponible pour { $name }.
     }
     .next = Il faut un autre nœud en ligne, avec son démon et hors veille : sfha nodes
+error-stop-failed = Échec de l’arrêt de { $name } sur { $node } : il ne démarre sur aucun autre nœud.
+    .next = Pour voir ce qui tourne encore et le remède : sfha status
 error-kept-apart = { $name } doit rester séparé de { $by }, qui est sur { $node }.
     .bare = Une ressource dont il doit rester séparé est sur ce nœud.
     .next = Choisissez un autre nœud, ou basculez d’abord l’autre ressource.
@@ -2070,6 +2083,9 @@ doctor-service-unit-masked = { $unit } est masquée sur ce nœud.
 doctor-service-unit-at-boot = { $unit } est lancée au démarrage de la machine.
     .why = Après un redémarrage, le service { $name } tournerait un instant sur deux nœuds.
     .next = systemctl disable { $unit }
+doctor-service-unit-generated = Un générateur lance { $unit } au démarrage de la machine.
+    .why = Après un redémarrage, le service { $name } tournerait un instant sur deux nœuds.
+    .next = Ajoutez « noauto » dans /etc/fstab, ou retirez [Install] du fichier Quadlet.
 doctor-service-guard = Services que sfha-guard peut arrêter si ce nœud est isolé : { $count }.
 doctor-service-guard-stopped = sfha-guard est arrêté.
     .why = Après une coupure de courant, la reprise des services attend leur délai maximal d’arrêt.
@@ -2077,6 +2093,7 @@ doctor-service-guard-stopped = sfha-guard est arrêté.
 doctor-service-unguarded = sfha-guard ne peut pas arrêter { $name } : { $why ->
         [oneshot] { $unit } est de Type=oneshot.
         [container] { $unit } lance un conteneur hors de son groupe de contrôle.
+        [escaped] des processus de { $unit } quittent son groupe de contrôle (PAMName=, su -).
         [kernel] le noyau ne sait pas tuer le groupe de contrôle de { $unit } (Linux 5.14, cgroup v2).
        *[other] { $unit } n’a aucun processus à tuer.
     }

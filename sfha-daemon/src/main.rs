@@ -304,21 +304,13 @@ async fn daemon(logs: LogFeed) -> anyhow::Result<()> {
     Ok(())
 }
 
-/// Time between two attempts to stop the services of an earlier process.
-const STOP_RETRY_INTERVAL: Duration = Duration::from_secs(5);
-
-/// Stops the services that an earlier process has started. Only then this node may report that it runs none: others
-/// would start them. Runs after systemd was notified that the daemon is ready, since it may take long.
+/// Stops the services that an earlier process has started. Those that do not stop stay on the list, and this node
+/// reports them as its own. Runs after systemd was notified that the daemon is ready, since it may take long.
 async fn stop_earlier_services() {
-    let (paths, systemd) = (Paths::system(), Systemd::default());
-    let kept = Kept::load(&paths.services());
-    loop {
-        let left = services::stop_left_behind(&kept, &systemd, &paths).await;
-        if left.is_empty() {
-            return;
-        }
-        warn!(?left, "services of an earlier process do not stop; this node waits for them");
-        tokio::time::sleep(STOP_RETRY_INTERVAL).await;
+    let paths = Paths::system();
+    let left = services::stop_left_behind(&Kept::load(&paths.services()), &Systemd::default(), &paths).await;
+    if !left.is_empty() {
+        warn!(?left, "services of an earlier process may still run");
     }
 }
 

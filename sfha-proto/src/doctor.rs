@@ -135,12 +135,15 @@ pub enum Symptom {
     /// The unit of a service is enabled at boot, before sfha decides where it runs. Details: `name` (of the service),
     /// `unit`.
     ServiceUnitAtBoot,
+    /// The same for a unit that a generator makes, from `/etc/fstab` or a Quadlet file: it cannot be disabled. Details:
+    /// `name` (of the service), `unit`.
+    ServiceUnitGenerated,
     /// `sfha-guard` runs and can end services of this node. Details: `count`.
     ServiceGuard,
     /// `sfha-guard` does not run although the cluster has services.
     ServiceGuardStopped,
     /// `sfha-guard` cannot end a service. Details: `name` (of the service), `unit`, `why` (`kind`, `oneshot`,
-    /// `container`, `no-processes`, `kernel`).
+    /// `container`, `escaped`, `no-processes`, `kernel`).
     ServiceUnguarded,
     /// All members can use the provider of a VIP. Details: `name`, `driver`.
     Carrier,

@@ -63,6 +63,8 @@ pub enum ErrorCode {
     NoCandidate,
     /// The node runs a resource from which this one is kept apart. Details: `name`, `by`, `node`.
     KeptApart,
+    /// A service may still run on a node, so it starts on no other. Details: `name`, `node`.
+    StopFailed,
     /// No node currently serves the VIP. Details: `name`.
     NotServed,
     /// Required nodes are offline. Details: `nodes` (names, separated by commas).
@@ -233,6 +235,7 @@ impl ErrorCode {
             | Self::Internal
             | Self::NotFound
             | Self::UnitMissing
+            | Self::StopFailed
             | Self::CorosyncMissing
             | Self::CorosyncFailed
             | Self::ForeignCorosyncConf

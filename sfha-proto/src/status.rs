@@ -283,6 +283,9 @@ pub struct ServiceStatus {
     /// Nodes on which its unit was started by something other than sfha.
     #[serde(default)]
     pub elsewhere: Vec<String>,
+    /// What a failed stop has left, by node.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub remains: BTreeMap<String, Remains>,
     /// Nodes that do not have its unit, or have it masked. It never runs there.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub without_unit: Vec<String>,
@@ -307,6 +310,44 @@ pub struct ServiceStatus {
     /// Until when, as Unix time in milliseconds; `null` if that does not depend on time.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub waits_until: Option<i64>,
+}
+
+/// What may still run of a service after a failed stop.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Remains {
+    /// The service's unit, or one that has to stop with it.
+    pub unit: String,
+    pub reason: RemainsReason,
+    /// The first few processes that are left.
+    #[serde(default)]
+    pub processes: Vec<Process>,
+}
+
+/// Why a stop does not count.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum RemainsReason {
+    /// The unit is still active, or processes of it are left.
+    Running,
+    /// Its stop command has not ended yet.
+    Stopping,
+    /// Its stop command has failed. Only an operator can confirm the stop.
+    CommandFailed,
+    /// The client of a container was killed, and no stop command ran. Only an operator can confirm the stop.
+    ClientKilled,
+    /// Its OCF agent cannot stop it.
+    Agent,
+    /// systemd does not answer, or a reason of a newer version.
+    #[serde(other)]
+    Unknown,
+}
+
+/// A process on a node.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Process {
+    pub pid: u32,
+    /// Its name, without arguments.
+    pub name: String,
 }
 
 /// The standby unit of a service on one node.

@@ -242,6 +242,9 @@ fn others(status: &ClusterStatus, found: &mut Vec<Concern>) {
             }
             None => {}
         }
+        for text in words::remains::sentences(service) {
+            push(found, &about, Tone::Bad, text);
+        }
         for (tone, text) in words::standby_units(service).into_iter().filter(|(tone, _)| *tone == Tone::Warn)
         {
             push(found, &about, tone, text);

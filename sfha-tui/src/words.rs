@@ -14,6 +14,7 @@ use crate::{format, t};
 
 pub mod carrier;
 pub mod fencing;
+pub mod remains;
 pub mod safety;
 pub mod start;
 pub mod waiting;
@@ -170,12 +171,14 @@ pub fn standby_units(service: &ServiceStatus) -> Vec<(Tone, String)> {
 /// What an operator can do for a service: clean it up after a failure, or install its unit where it is missing.
 pub fn service_advice(service: &ServiceStatus) -> Vec<(Tone, String)> {
     let name = service.name.as_str();
-    let failed = (service.state == "failed").then(|| (Tone::Bad, t!("service-cleanup", name = name)));
+    let remains = remains::sentences(service);
+    let failed = service.state == "failed" && remains.is_empty();
+    let failed = failed.then(|| t!("service-cleanup", name = name));
     let missing = (!service.without_unit.is_empty()).then(|| {
         let nodes = service.without_unit.join(", ");
         (Tone::Warn, t!("service-without-unit", name = name, unit = service.unit.as_str(), nodes = nodes))
     });
-    failed.into_iter().chain(missing).collect()
+    remains.into_iter().chain(failed).map(|text| (Tone::Bad, text)).chain(missing).collect()
 }
 
 /// The nodes on which a health check fails; if there is none, the nodes that run it.

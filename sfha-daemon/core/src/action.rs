@@ -66,9 +66,15 @@ pub enum Action {
     /// Start a service's unit. Succeeds once the unit is active, at once if it was already; fails with `start-failed`,
     /// `start-timed-out` or `no-such-unit`. Answered by `ActionFinished`.
     StartService { id: ActionId, name: String, service: Service },
-    /// Stop a service's unit, cancelling a start in progress. Succeeds once the unit is inactive; after the stop timeout
-    /// its processes are killed, and if even that fails the code is `stop-failed`. Answered by `ActionFinished`.
+    /// Stop a service's unit, cancelling a start in progress. Succeeds once it is proven to have stopped; after the stop
+    /// timeout its processes are killed. Without proof the code is `stop-failed`. Answered by `ActionFinished`.
     StopService { id: ActionId, name: String, service: Service },
+    /// Ask the OCF agent of a service whether it runs on this node. Answered by `ActionFinished`, with success if it
+    /// certainly does not.
+    ProbeService { id: ActionId, name: String, service: Service },
+    /// An operator confirms that the failed stop of a service, or of its standby unit, has left nothing behind. The next
+    /// stop only checks what can be checked.
+    ConfirmStopped { name: String },
     /// Restart a service's unit, whatever its state. Outcomes as for `StartService`.
     RestartService { id: ActionId, name: String, service: Service },
     /// Start the standby unit of a service, which is the unit of `service` here. Outcomes as for `StartService`. Other

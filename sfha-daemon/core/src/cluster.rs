@@ -30,6 +30,7 @@ mod disk;
 mod excluded;
 mod expecting;
 mod fencing;
+mod findings;
 mod group;
 mod handover;
 mod heartbeat;
@@ -239,6 +240,8 @@ impl Cluster {
             Event::UnitChanged { name, state: UnitState::Died } => self.unit_died(&name, now),
             Event::UnitChanged { name, state } => self.unit_changed(&name, state),
             Event::StandbyUnitChanged { name, state } => self.standby_unit_changed(&name, state, now),
+            Event::StopFailed { name, remains } => self.services.findings.set_remains(name, remains),
+            Event::LeftBehind { name, service } => self.held.left_behind(name, *service, now),
             Event::CheckChanged { name, healthy, error } => {
                 self.check_changed(&name, Verdict { healthy, error });
             }

@@ -4,10 +4,12 @@ use std::collections::BTreeSet;
 
 use serde::{Deserialize, Serialize};
 use sfha_proto::history::Author;
+use sfha_proto::status::Remains;
 
 use crate::agreement::lacks::Lack;
 use crate::agreement::message::GroupMessage;
 use crate::carrier;
+use crate::config::resources::Service;
 use crate::fencing::{Outcome as FencingOutcome, RunId};
 use crate::ids::{ActionId, Member, NodeId, Ring};
 use crate::probing::notice::{Handover, Presence, RingNotice};
@@ -157,6 +159,10 @@ pub enum Event {
     UnitChanged { name: String, state: UnitState },
     /// The same for the standby unit of a service.
     StandbyUnitChanged { name: String, state: UnitState },
+    /// Why the stop of a service fails. Sent before the outcome of the action.
+    StopFailed { name: String, remains: Remains },
+    /// An earlier daemon could not stop this service. Sent before any other event.
+    LeftBehind { name: String, service: Box<Service> },
     /// The result of a health check on this node has changed.
     CheckChanged {
         name: String,

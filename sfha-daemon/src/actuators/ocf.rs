@@ -1,13 +1,14 @@
 //! Services that OCF resource agents run ([`sfha_core::config::ocf`]).
 //!
-//! Each agent in use has two templates of systemd units on the nodes that have the agent: one starts and stops, the
-//! other monitors once. systemd runs them, because the daemon's own sandbox would keep agents from working. An agent
+//! Each agent in use has templates of systemd units on the nodes that have the agent: one starts and stops, the others
+//! monitor, probe or stop once. systemd runs them, because the daemon's own sandbox would keep agents from working. An agent
 //! that a node lacks has no template there, and the service counts as missing like any other unit.
 //!
 //! ```text
 //!  /run/sfha/ocf/ocf:heartbeat:Filesystem@.service          linked to /run/systemd/system
 //!  /run/sfha/ocf/ocf-monitor:heartbeat:Filesystem@.service  linked to /run/systemd/system
-//!  /run/sfha/ocf/fs       the environment of the service `fs`, from before its start until it has stopped
+//!  /run/sfha/ocf/ocf-probe:…, ocf-stop:…                    the same
+//!  /run/sfha/ocf/fs       the environment of the service `fs`, during a probe and from its start until it has stopped
 //! ```
 //!
 //! Without its environment a service does not start: started by hand on another node, it could damage shared data.
@@ -22,10 +23,10 @@ use sfha_core::config::ocf;
 use sfha_core::config::resources::{MAX_SERVICE_TIMEOUT_MS, Service};
 use sfha_proto::Failure;
 use tokio::sync::{Mutex, watch};
-use tracing::{debug, info, warn};
+use tracing::{info, warn};
 
 use crate::error::describe;
-use crate::io::systemd::{Systemd, SystemdError};
+use crate::io::systemd::Systemd;
 use crate::storage::files;
 
 mod described;
@@ -42,6 +43,7 @@ const RUNTIME_UNITS: &str = "/run/systemd/system";
 const LOOK_INTERVAL: Duration = Duration::from_secs(30);
 
 /// Exit statuses of a monitor (OCF resource agent API, "Return codes").
+const INVALID_HERE: i32 = 2;
 const NOT_INSTALLED: i32 = 5;
 const NOT_RUNNING: i32 = 7;
 
@@ -116,14 +118,14 @@ async fn unlink(systemd: &Systemd, folder: &Path, agent: &str) -> Result<(), Str
     }
     systemd.unlink(names.clone()).await.map_err(|error| describe(&error))?;
     for name in names {
-        fs::remove_file(folder.join(name)).map_err(|error| error.to_string())?;
+        files::remove(&folder.join(name)).map_err(|failure| failure.to_string())?;
     }
     info!(agent, "this node no longer has an OCF agent");
     Ok(())
 }
 
 /// The names and contents of an agent's templates.
-fn templates(agent: &str, program: &Path, folder: &Path) -> [(String, String); 2] {
+fn templates(agent: &str, program: &Path, folder: &Path) -> [(String, String); 4] {
     let (program, folder) = (program.display(), folder.display());
     let unit = ocf::unit(agent, "");
     let manual = agent.replace(':', "_");
@@ -146,7 +148,28 @@ fn templates(agent: &str, program: &Path, folder: &Path) -> [(String, String); 2
         head("monitors"),
         ocf::DEFAULT_INTERVAL_MS
     );
-    [(unit.clone(), run), (ocf::monitor_unit(&unit), monitor)]
+    // These have to start during a shutdown, too, when the slice of a template is about to stop.
+    let once = |what: &str, action: &str| {
+        format!(
+            "{}StartLimitIntervalSec=0\nDefaultDependencies=no\n{service}Slice=system.slice\n\
+             Environment=OCF_RESKEY_CRM_meta_interval=0\nExecStart={program} {action}\n{limit}",
+            head(what)
+        )
+    };
+    [
+        (ocf::monitor_unit(&unit), monitor),
+        (probe_unit(&unit), once("probes", "monitor") + "LogLevelMax=notice\n"),
+        (stop_unit(&unit), once("stops", "stop")),
+        (unit, run),
+    ]
+}
+
+fn probe_unit(unit: &str) -> String {
+    unit.replacen("ocf:", "ocf-probe:", 1)
+}
+
+fn stop_unit(unit: &str) -> String {
+    unit.replacen("ocf:", "ocf-stop:", 1)
 }
 
 /// Writes the environment with which an agent runs a service. Does nothing for other services.
@@ -203,7 +226,7 @@ fn escaped(value: &str) -> String {
 /// # Errors
 /// The code of a failed health check.
 pub async fn monitor(systemd: &Systemd, unit: &str) -> Result<(), String> {
-    match ask(systemd, unit).await {
+    match systemd.run(&ocf::monitor_unit(unit), Duration::from_millis(MAX_SERVICE_TIMEOUT_MS)).await {
         Ok(0) => Ok(()),
         Ok(NOT_RUNNING) => Err("unit-inactive".to_owned()),
         Ok(status) => Err(format!("exit-{status}")),
@@ -214,25 +237,47 @@ pub async fn monitor(systemd: &Systemd, unit: &str) -> Result<(), String> {
     }
 }
 
-async fn ask(systemd: &Systemd, unit: &str) -> Result<i32, SystemdError> {
-    systemd.run(&ocf::monitor_unit(unit), Duration::from_millis(MAX_SERVICE_TIMEOUT_MS)).await
+/// Whether the service of a unit may run on this node although sfha has not started it. It does unless the agent denies
+/// it, or cannot run it here.
+pub async fn probe(systemd: &Systemd, folder: &Path, unit: &str) -> bool {
+    let limit = Duration::from_millis(ocf::DEFAULT_TIMEOUT_MS);
+    let status = run_once(systemd, folder, unit, probe_unit, limit).await;
+    let may_run = !matches!(status, Some(NOT_RUNNING | NOT_INSTALLED | INVALID_HERE));
+    if may_run {
+        warn!(unit, status, "the agent's probe does not find the service stopped");
+    }
+    may_run
 }
 
-/// Whether a unit that has failed has stopped for certain. An agent whose stop fails may leave its service running
-/// without any process, such as a mounted file system.
-pub async fn has_stopped(systemd: &Systemd, unit: &str) -> bool {
-    if ocf::agent_of(unit).is_none() {
-        return true;
+/// Has an agent stop its service while the unit is not active: it has failed, or has not started what runs. Returns
+/// whether the service has stopped for certain. It may run without any process, as a mounted file system does.
+pub async fn stop(systemd: &Systemd, folder: &Path, unit: &str, limit: Duration) -> bool {
+    let probed = run_once(systemd, folder, unit, probe_unit, limit).await;
+    matches!(probed, Some(NOT_RUNNING | NOT_INSTALLED))
+        || run_once(systemd, folder, unit, stop_unit, limit).await == Some(0)
+}
+
+/// Runs one action of the agent of `unit`, and returns its exit status; `None` if it has not ended in time.
+async fn run_once(
+    systemd: &Systemd,
+    folder: &Path,
+    unit: &str,
+    kind: fn(&str) -> String,
+    limit: Duration,
+) -> Option<i32> {
+    let agent = ocf::agent_of(unit)?;
+    if !program(agent).is_file() {
+        return Some(NOT_INSTALLED);
     }
-    match ask(systemd, unit).await {
-        Ok(NOT_RUNNING | NOT_INSTALLED) => true,
-        Ok(status) => {
-            debug!(unit, status, "the agent did not stop its service");
-            false
-        }
+    provide(systemd, folder, agent).await;
+    let unit = kind(unit);
+    match systemd.run(&unit, limit).await {
+        Ok(status) => Some(status),
         Err(error) => {
-            warn!(unit, error = describe(&error), "cannot ask the agent whether its service has stopped");
-            false
+            warn!(unit, error = describe(&error), "no answer from the agent");
+            // It may have ended meanwhile.
+            let _ = systemd.kill(&unit).await;
+            None
         }
     }
 }

@@ -6,10 +6,10 @@
 //! ```
 //!
 //! Orders for one service are carried out one after the other. A newer order cancels a start or restart at once,
-//! waiting or in progress; a stop is never cancelled.
+//! waiting or in progress; a stop or a probe is never cancelled.
 //!
 //! A service is on a list ([`Kept`]) from before its start until it has stopped for certain. If the daemon dies,
-//! `sfhad release` and the next daemon stop what is on the list.
+//! `sfhad release` and the next daemon stop what is on the list. What counts as stopped is decided in `proof`.
 //!
 //! For the same time it has a lease ([`Leases`]), as far as `sfha-guard` can end it.
 
@@ -34,7 +34,10 @@ pub mod cover;
 pub mod kept;
 mod leases;
 mod left_behind;
+mod processes;
+mod proof;
 pub mod request;
+mod stop;
 mod unit;
 
 use cover::Gap;
@@ -42,9 +45,12 @@ use kept::is_standby;
 pub use kept::{Kept, Started};
 pub use leases::Leases;
 pub use left_behind::stop_left_behind;
-pub use unit::KILL_DEADLINE;
+pub use stop::KILL_DEADLINE;
 
-/// Time between two looks at whether the guard can end a service.
+/// Time between the first two looks at whether the guard can end a service. It doubles each time.
+const FIRST_COVER_INTERVAL: Duration = Duration::from_secs(1);
+
+/// Longest time between two of these looks.
 const COVER_INTERVAL: Duration = Duration::from_secs(15);
 
 /// Outcome of an order that a newer one has cancelled.
@@ -55,6 +61,7 @@ enum Job {
     Start,
     Stop,
     Restart,
+    Probe,
 }
 
 #[derive(Debug)]
@@ -82,6 +89,16 @@ impl Services {
         Self { systemd, kept, leases, events, tasks: Mutex::default() }
     }
 
+    /// The services that an earlier daemon could not stop. The core stops a standby unit before it relies on that.
+    pub fn left_behind(&self) -> Vec<Event> {
+        let services = self.kept.started().into_iter().filter(|(name, _)| !is_standby(name));
+        let event = |(name, started): (String, Started)| {
+            let service = Service { stop_timeout_ms: started.stop_timeout_ms, ..Service::new(&started.unit) };
+            Event::LeftBehind { name, service: Box::new(service) }
+        };
+        services.map(event).collect()
+    }
+
     /// With any service, this node has a guard. It ends none that no other node could start.
     pub fn configured(&self, state: &ClusterState) {
         if !state.services.is_empty() {
@@ -105,7 +122,7 @@ impl Services {
         self.order(name, id, Job::Start, service);
     }
 
-    /// Stops a service. The action finishes when its unit is certain to be inactive.
+    /// Stops a service. The action finishes when that is proven, or cannot be.
     pub fn stop(&self, id: ActionId, name: String, service: Service) {
         self.order(name, id, Job::Stop, service);
     }
@@ -113,6 +130,19 @@ impl Services {
     /// Stops a service and starts it again.
     pub fn restart(&self, id: ActionId, name: String, service: Service) {
         self.order(name, id, Job::Restart, service);
+    }
+
+    /// Asks the agent of a service whether it runs. The action succeeds if it does not.
+    pub fn probe(&self, id: ActionId, name: String, service: Service) {
+        self.order(name, id, Job::Probe, service);
+    }
+
+    /// An operator confirms that the failed stops of a service and of its standby unit have left nothing behind.
+    pub fn confirm_stopped(&self, name: &str) {
+        info!(service = name, "an operator confirms that the service has stopped");
+        for name in [name, &kept::standby(name)] {
+            self.kept.note(name, proof::Evidence::confirm);
+        }
     }
 
     fn order(&self, name: String, id: ActionId, job: Job, service: Service) {
@@ -156,7 +186,7 @@ impl Task {
                     None => return,
                 },
             };
-            if order.job == Job::Stop {
+            if matches!(order.job, Job::Stop | Job::Probe) {
                 let outcome = self.carry_out(&order).await;
                 self.finish(order.id, outcome);
                 continue;
@@ -197,6 +227,7 @@ impl Task {
         match order.job {
             Job::Start => self.start(service, order.ends).await,
             Job::Stop => self.stop(service).await,
+            Job::Probe => self.probe(service).await,
             Job::Restart => {
                 // Not systemd's restart, which would not kill a unit that does not stop.
                 self.stop(service).await?;
@@ -227,21 +258,49 @@ impl Task {
     }
 
     async fn stop(&self, service: &Service) -> Result<(), String> {
-        let limit = Duration::from_millis(service.stop_timeout_ms);
-        unit::stop(&self.systemd, &service.unit, limit).await?;
+        let started = self.kept.add_for_stop(&self.name, service);
+        if let Err(remains) = stop::stop(&self.systemd, &self.kept, &self.name, &started).await {
+            if !is_standby(&self.name) {
+                // Fails once the event loop has ended.
+                let _ = self.events.send(Event::StopFailed { name: self.name.clone(), remains });
+            }
+            return Err("stop-failed".to_owned());
+        }
         self.leases.clear(&self.name, &service.unit);
         self.kept.remove(&self.name);
         info!(service = self.name, unit = service.unit, "service stopped");
         Ok(())
     }
 
+    async fn probe(&self, service: &Service) -> Result<(), String> {
+        let (name, folder) = (&self.name, self.kept.ocf_folder());
+        let is_listed = self.kept.contains(name);
+        if !is_listed && let Err(failure) = ocf::write_environment(&folder, name, service) {
+            warn!(service = name, %failure, "cannot probe the service");
+            return Err("may-run".to_owned());
+        }
+        let may_run = ocf::probe(&self.systemd, &folder, &service.unit).await;
+        match (may_run, is_listed) {
+            (true, true) => {}
+            (false, true) => self.kept.remove(name),
+            (_, false) => ocf::forget_environment(&folder, name),
+        }
+        if may_run { Err("may-run".to_owned()) } else { Ok(()) }
+    }
+
     /// Keeps the core informed whether the guard can end all of a service that runs. Its processes can change: a script
     /// may start a container later.
     async fn watch_cover(&self, service: &Service) -> Infallible {
-        let mut reported = None;
+        let (mut reported, mut interval) = (None, FIRST_COVER_INTERVAL);
         loop {
-            let found = match cover::groups(&self.systemd, &service.unit).await {
-                Ok(found) => found.and_then(|groups| cover::check(&groups).map(|()| groups)),
+            let found = match self.systemd.parts(&service.unit).await {
+                Ok(parts) => {
+                    // After a crash, it is too late to see where its processes were.
+                    if agent_of(&service.unit).is_none() {
+                        self.kept.note(&self.name, |evidence| stop::observe(evidence, &parts));
+                    }
+                    cover::running_groups(&parts)
+                }
                 Err(error) => {
                     // The guard does not need systemd for what it covers already.
                     warn!(
@@ -268,7 +327,8 @@ impl Task {
                 Err(Gap::NoProcesses) => self.leases.uncover(&self.name),
                 Err(_) => self.leases.clear(&self.name, &service.unit),
             }
-            clock::pause(COVER_INTERVAL).await;
+            clock::pause(interval).await;
+            interval = COVER_INTERVAL.min(interval * 2);
         }
     }
 }

@@ -150,6 +150,9 @@ impl EventLoop {
         let (mut renewal, mut wall_clock) = (clock::every(RENEWAL), clock::every(WALL_CLOCK_INTERVAL));
         // The first tick was due before the loop began, and would count as late.
         renewal.tick().await;
+        for event in self.actuators.services.left_behind() {
+            self.handle(event);
+        }
         let mut idle = false;
         while !self.left {
             let deadline = self.core.poll_timeout().map(|(at, _)| self.instant(at));
@@ -341,6 +344,8 @@ impl EventLoop {
                 services.restart(id, name, service);
             }
             Action::StopService { id, name, service } => services.stop(id, name, service),
+            Action::ProbeService { id, name, service } => services.probe(id, name, service),
+            Action::ConfirmStopped { name } => services.confirm_stopped(&name),
             Action::EndLeases => services.end_leases(),
             Action::StartStandbyUnit { id, name, service } => {
                 services.start(id, kept::standby(&name), service)

@@ -10,10 +10,15 @@ use zbus_systemd::systemd1::{ManagerProxy, ServiceProxy, UnitProxy};
 
 mod jobs;
 mod parts;
+mod stopping;
 pub mod watch;
 
 use jobs::Jobs;
 pub use parts::Part;
+pub use stopping::{Activity, End, Snapshot, StopCommand};
+
+/// The unit of this daemon.
+pub const DAEMON: &str = "sfha.service";
 
 /// Corosync's unit.
 pub const COROSYNC: &str = "corosync.service";
@@ -170,10 +175,20 @@ impl Systemd {
     }
 
     async fn job(&self, action: &'static str, unit: &str, limit: Duration) -> Result<(), SystemdError> {
+        self.job_in_mode(action, unit, "replace", limit).await
+    }
+
+    async fn job_in_mode(
+        &self,
+        action: &'static str,
+        unit: &str,
+        mode: &str,
+        limit: Duration,
+    ) -> Result<(), SystemdError> {
         let bus_error = |source| SystemdError::Bus { action, unit: unit.to_owned(), source };
         let work = async {
             let Bus { manager, jobs } = self.bus().await.map_err(bus_error)?;
-            let (name, mode) = (unit.to_owned(), "replace".to_owned());
+            let (name, mode) = (unit.to_owned(), mode.to_owned());
             let job = match action {
                 "stop" => manager.stop_unit(name, mode).await,
                 "restart" => manager.restart_unit(name, mode).await,
@@ -267,16 +282,6 @@ impl Systemd {
             proxy.triggers().await
         };
         with_time_limit("inspect", unit, read).await
-    }
-
-    /// Whether a unit has any processes.
-    pub async fn has_processes(&self, unit: &str) -> Result<bool, SystemdError> {
-        let processes = async { self.manager().await?.get_unit_processes(unit.to_owned()).await };
-        match with_time_limit("inspect", unit, processes).await {
-            Ok(processes) => Ok(!processes.is_empty()),
-            Err(error) if error.refusal() == Some("org.freedesktop.systemd1.NoSuchUnit") => Ok(false),
-            Err(error) => Err(error),
-        }
     }
 
     /// Disables a unit at boot. Succeeds if it is not installed.

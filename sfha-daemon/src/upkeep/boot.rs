@@ -2,7 +2,8 @@
 //! two nodes until the daemon has joined the group.
 //!
 //! Only units of services that are added while this node is a member, or that the cluster has when it joins, are
-//! disabled. What an operator enables later stays as it is; `sfha doctor` reports it.
+//! disabled. What an operator enables later stays as it is; `sfha doctor` reports it, and units that a generator
+//! enables.
 
 use std::collections::BTreeSet;
 
@@ -38,10 +39,44 @@ fn units(state: &ClusterState) -> BTreeSet<String> {
     services.flat_map(Service::units).cloned().collect()
 }
 
+/// How a unit comes to be started at boot.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum AtBoot {
+    /// By `systemctl enable`.
+    Enabled,
+    /// By a generator, from `/etc/fstab` or a Quadlet file. It cannot be disabled.
+    Generated,
+}
+
+/// The targets to which generators add what is to start at boot.
+const BOOT_TARGETS: [&str; 6] = [
+    "local-fs.target",
+    "remote-fs.target",
+    "swap.target",
+    "multi-user.target",
+    "graphical.target",
+    "default.target",
+];
+
+/// Whether systemd starts a unit at boot.
+pub async fn at_boot(systemd: &Systemd, unit: &str) -> Option<AtBoot> {
+    match systemd.file_state(unit).await.ok()??.as_str() {
+        "enabled" => Some(AtBoot::Enabled),
+        "generated" => {
+            let wanted_by = systemd.wanted_by(unit).await.ok()?;
+            wanted_by.iter().any(|by| BOOT_TARGETS.contains(&by.as_str())).then_some(AtBoot::Generated)
+        }
+        _ => None,
+    }
+}
+
 async fn disable(systemd: &Systemd, unit: &str) {
-    let enabled = systemd.file_state(unit).await.ok().flatten().is_some_and(|state| state == "enabled");
-    if !enabled {
-        return;
+    let Some(how) = at_boot(systemd, unit).await else { return };
+    if how == AtBoot::Generated {
+        return warn!(
+            unit,
+            "a generator starts this unit at boot, and sfha cannot disable it: see sfha doctor"
+        );
     }
     match systemd.disable(unit).await {
         Ok(()) => info!(unit, "disabled at boot: sfha starts this service"),

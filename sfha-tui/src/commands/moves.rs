@@ -36,6 +36,7 @@ pub async fn failover(global: &Global, params: FailoverParams) -> Result<(), Pro
     let mut done: FailoverDone =
         match explained(global, call(global, method::FAILOVER, &params, MOVE_LIMIT)).await {
             Ok(done) => done,
+            Err(problem) if problem.code == STOP_FAILED => return Err(with_remains(global, problem).await),
             Err(problem) => return Err(for_a_node(global, problem, &params).await),
         };
     let accepted = Instant::now();
@@ -59,6 +60,16 @@ async fn explained<T>(global: &Global, moving: impl Future<Output = T>) -> T {
         paint::err(&t!("moving"));
     }
     moving.await
+}
+
+/// Adds what a failed stop has left, and what to do.
+async fn with_remains(global: &Global, problem: Problem) -> Problem {
+    let services = status(global).await.map(|status| status.services).unwrap_or_default();
+    let name = problem.details.get("name").and_then(Value::as_str);
+    let service = services.iter().find(|service| Some(service.name.as_str()) == name);
+    let lines = service.map(words::remains::sentences).filter(|lines| !lines.is_empty());
+    let next = lines.map(|lines| lines.join("\n"));
+    Problem { next: next.or(problem.next), ..problem }
 }
 
 /// Explains `sfha failover node2`, where `--to` or `--from` was forgotten.

@@ -59,8 +59,11 @@ impl Start {
             "failed" => Some(service.problem.as_deref().unwrap_or("unit-failed")),
             _ => service.problem.as_deref(),
         };
+        // It was found on a node that cannot stop it.
+        let left = super::remains::sentences(service);
         match (service.state.as_str(), service.holder.as_deref(), problem) {
             ("active", Some(node), _) => Self::Active(t!("service-runs", name = name, node = node)),
+            _ if left.len() > 1 => Self::Failed { why: left[0].clone(), remedy: left[1..].join(" ") },
             ("starting", ..) => Self::UnderWay(plain()),
             (_, _, Some(problem)) => Self::Failed {
                 why: t!("start-failed", name = name, why = super::problem(problem)),

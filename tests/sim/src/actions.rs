@@ -96,6 +96,8 @@ impl World {
                     self.push(to, 3, lag, Event::Notice { notice: notice.clone() });
                 }
             }
+            Action::ProbeService { name, .. } => self.violate(|| format!("node {node}: {name} has no agent")),
+            Action::ConfirmStopped { .. } => {}
             Action::EndLeases => self.end_leases(node),
             Action::StartStandbyUnit { name, .. } | Action::StopStandbyUnit { name, .. } => {
                 self.violate(|| format!("node {node}: {name} has no standby unit"));

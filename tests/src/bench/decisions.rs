@@ -174,6 +174,8 @@ fn kind(event: &Event) -> &'static str {
         Event::Guarded { .. } => "guarded",
         Event::UnitChanged { .. } => "unit changed",
         Event::StandbyUnitChanged { .. } => "standby unit changed",
+        Event::StopFailed { .. } => "stop failed",
+        Event::LeftBehind { .. } => "left behind",
         Event::CheckChanged { .. } => "check changed",
         Event::Conflict { .. } => "conflict",
         Event::Device { .. } => "device",

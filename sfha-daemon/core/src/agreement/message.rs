@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde::{Deserialize, Serialize};
 use sfha_proto::carrier::CarrierReport;
 use sfha_proto::history::Author;
+use sfha_proto::status::Remains;
 
 use crate::agreement::lacks::Lack;
 use crate::agreement::ledger::{Ledger, Thing, Verdict};
@@ -125,12 +126,15 @@ pub enum GroupMessage {
         /// The failures.
         failures: Failures,
     },
-    /// A service's unit runs on the sender's node and should not, or no longer does.
+    /// A service's unit runs on the sender's node and should not, or does not. Also the result of a probe.
     Stray {
         /// Name of the service.
         name: String,
         /// It runs.
         runs: bool,
+        /// What a failed stop has left there, also on its holder. Only for the status.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        remains: Option<Remains>,
     },
     /// Another host on the network uses the address of a VIP.
     Conflict {
@@ -340,8 +344,8 @@ impl Hello {
                 Some(verdict) => drop(self.verdicts.insert(name.clone(), verdict.clone())),
                 None => drop(self.verdicts.remove(name)),
             },
-            GroupMessage::Stray { name, runs: true } => drop(self.strays.insert(name.clone())),
-            GroupMessage::Stray { name, runs: false } => drop(self.strays.remove(name)),
+            GroupMessage::Stray { name, runs: true, .. } => drop(self.strays.insert(name.clone())),
+            GroupMessage::Stray { name, runs: false, .. } => drop(self.strays.remove(name)),
             GroupMessage::Lacks { name, lack } => {
                 let lacks = self.lacks.get_or_insert_default();
                 match lack {

@@ -183,8 +183,8 @@ impl AgreedLedger {
                     followers.insert(name, nodes);
                 }
             }
-            GroupMessage::Stray { name, runs: true } => drop(self.ledger.strays.insert((name, from))),
-            GroupMessage::Stray { name, runs: false } => drop(self.ledger.strays.remove(&(name, from))),
+            GroupMessage::Stray { name, runs: true, .. } => drop(self.ledger.strays.insert((name, from))),
+            GroupMessage::Stray { name, runs: false, .. } => drop(self.ledger.strays.remove(&(name, from))),
             GroupMessage::SyncStart { .. }
             | GroupMessage::Hello(_)
             | GroupMessage::Mute { .. }

@@ -33,7 +33,8 @@ impl Cluster {
         if !self.is_operational() {
             return Some(ErrorCode::Synchronising.into());
         }
-        if !self.state.services.contains_key(name) {
+        // A service that was removed can still fail to stop.
+        if !self.state.services.contains_key(name) && !self.ledger.stuck.contains_key(name) {
             return Some(not_found("service", name));
         }
         // It would keep its failures, and know another ledger than the others.

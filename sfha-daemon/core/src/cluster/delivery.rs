@@ -141,6 +141,7 @@ impl Cluster {
         {
             names.iter().for_each(|name| self.lacks.recovered(name));
         }
+        self.follow_findings(from.node, &message, confirmed);
         let forgotten = match &message {
             GroupMessage::Move { names, to } if confirmed && *to == self.settings.me => names.clone(),
             GroupMessage::CleanUp { name } if confirmed => BTreeSet::from([name.clone()]),

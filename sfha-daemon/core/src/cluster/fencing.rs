@@ -254,7 +254,7 @@ impl Cluster {
     }
 
     /// Members to be fenced because a resource on them does not stop, with that resource.
-    fn stuck_members(&self) -> BTreeMap<NodeId, String> {
+    pub(super) fn stuck_members(&self) -> BTreeMap<NodeId, String> {
         if !self.is_operational() {
             return self.fencing.coordinator.group().stuck.clone();
         }

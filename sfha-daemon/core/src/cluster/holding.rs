@@ -174,6 +174,22 @@ impl Held {
         }
     }
 
+    /// A service may still run from before this daemon's start. This node has it until it has stopped.
+    pub(super) fn left_behind(&mut self, name: String, service: Service, now: Time) {
+        let what = What::Service { gone_within: Duration::from_millis(service.stop_timeout_ms), service };
+        let phase =
+            Phase::Releasing { id: None, certain: None, acquiring: None, retry: now, tries: 0, fault: None };
+        self.resources.insert(name, Hold { what, phase });
+    }
+
+    /// A release that has failed is tried again at once.
+    pub(super) fn retry_release(&mut self, name: &str) {
+        if let Some(Hold { phase: Phase::Releasing { retry, tries, .. }, .. }) = self.resources.get_mut(name)
+        {
+            (*retry, *tries) = (Time::BEGIN, 0);
+        }
+    }
+
     pub(super) fn release_delivered(&mut self, name: &str) {
         self.releases_in_flight = self.releases_in_flight.saturating_sub(1);
         self.given_back.remove(name);
@@ -237,8 +253,11 @@ impl Cluster {
             self.released(&name);
         }
         self.extend_dirty(&mut names);
-        self.give_back(&names);
+        self.probe_services(now);
+        // The next holder must know of a stray before it gets the service.
         self.stop_strays(&names, now);
+        self.report_findings();
+        self.give_back(&names);
         self.expect_moved(&names);
         self.acquire(&names, now);
     }
@@ -291,7 +310,8 @@ impl Cluster {
             new.iter().filter_map(|name| Some((*name, What::Vip(self.state.vips.get(*name)?.clone()))));
         // Another node that took a service over may still have to stop it.
         let may_start = |name: &&&String| {
-            self.may_start(name) && self.standby_unit_is_stopped(name) && !self.ledger.is_stale(name)
+            let is_alone = !self.ledger.is_stale(name) && self.runs_nowhere_else(name);
+            self.may_start(name) && self.standby_unit_is_stopped(name) && is_alone
         };
         let services = new.iter().filter(may_start);
         let services = services.filter_map(|name| Some((*name, self.service_to_start(name)?)));
@@ -496,7 +516,10 @@ impl Cluster {
             Phase::Releasing { id: Some(own), .. } if *own == id => Some((name.clone(), false)),
             _ => None,
         });
-        let Some((name, acquiring)) = found else { return self.stray_stopped(id, outcome.is_ok(), now) };
+        let Some((name, acquiring)) = found else {
+            return self.stray_stopped(id, outcome.is_ok(), now)
+                || self.probe_finished(id, outcome.is_ok(), now);
+        };
         self.mark_dirty(&name);
         match (acquiring, outcome) {
             (true, Ok(())) => {

@@ -232,6 +232,8 @@ impl Cluster {
             return;
         }
         let candidates = self.candidates();
+        // A move goes on once such a node is off.
+        let to_fence = if self.state.stonith.gates() { self.stuck_members() } else { BTreeMap::new() };
         self.moves.0.retain(|request, movement| {
             let is_there = |(name, leg): &(&String, &Leg)| {
                 let active = self.ledger.is_held_by(name, leg.to) && self.ledger.is_active(name);
@@ -243,6 +245,10 @@ impl Cluster {
                 (movement.delivered.contains(&leg.to) && has_failed)
                     || (self.rounds.is_in_step() && !candidates.contains(&leg.to))
             };
+            let stuck = movement.legs.keys().find_map(|name| {
+                let node = self.ledger.stuck.get(name).filter(|node| !to_fence.contains_key(*node))?;
+                Some((name, *node))
+            });
             let mut left = movement.legs.iter().filter(|leg| !is_there(leg)).peekable();
             let result = if left.peek().is_none() {
                 let moved = |(name, leg): (&String, &Leg)| Moved {
@@ -254,6 +260,9 @@ impl Cluster {
             } else if let Some((_, leg)) = left.find(cannot) {
                 let name = self.state.node_name(leg.to);
                 Err(Failure::new(ErrorCode::NoCandidate).with("name", name))
+            } else if let Some((name, node)) = stuck {
+                let failure = Failure::new(ErrorCode::StopFailed).with("name", name.as_str());
+                Err(failure.with("node", self.state.node_name(node)))
             } else if movement.deadline <= now {
                 Err(timed_out("failover").with("seconds", movement.timeout.as_secs()))
             } else {

@@ -417,6 +417,7 @@ impl Cluster {
         self.ledger.agreed(&self.state, &self.daemons(), now);
         self.carriers.new_round();
         self.runs.new_round();
+        self.services.findings.new_round();
         self.requests.send_again();
         self.mark_all_dirty();
     }

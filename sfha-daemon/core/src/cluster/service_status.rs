@@ -52,6 +52,7 @@ impl Cluster {
         let target = target.filter(|target| self.is_operational() && Some(*target) != holder);
         let failures = self.ledger.failures.get(name).into_iter().flatten();
         let strays = self.ledger.strays.iter().filter(|(stray, _)| stray == name);
+        let remains = self.services.findings.reported_remains(name);
         ServiceStatus {
             name: name.to_owned(),
             unit: service.unit.clone(),
@@ -62,6 +63,7 @@ impl Cluster {
             target: target.map(named),
             problem,
             elsewhere: strays.map(|(_, id)| named(*id)).collect(),
+            remains: remains.map(|(id, remains)| (named(id), remains.clone())).collect(),
             without_unit: without_unit.into_iter().map(named).collect(),
             prefer: service.prefer.clone(),
             apart_from: self.apart_from(name),

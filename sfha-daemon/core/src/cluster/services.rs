@@ -17,6 +17,7 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::time::Duration;
 
 use super::Cluster;
+use super::findings::Findings;
 use super::holding::{Fault, Hold, Next, What};
 use crate::action::Action;
 use crate::agreement::ledger::Verdict;
@@ -67,6 +68,7 @@ pub(super) struct LocalServices {
     /// Services whose unit runs here and should not.
     strays: BTreeSet<String>,
     stray_stops: BTreeMap<String, StrayStop>,
+    pub(super) findings: Findings,
     /// Revision of the configuration for which all verdicts were checked.
     checked_revision: Option<u64>,
 }
@@ -115,10 +117,27 @@ impl LocalServices {
         self.without_unit.contains(name)
     }
 
+    /// The service's standby unit cannot be stopped on this node.
+    pub(super) fn is_blocked(&self, name: &str) -> bool {
+        self.blocked.contains(name)
+    }
+
+    /// A stray that could not be stopped is tried again at once.
+    pub(super) fn retry_stray_stop(&mut self, name: &str) {
+        if let Some(stop) = self.stray_stops.get_mut(name) {
+            stop.retry = Time::BEGIN;
+        }
+    }
+
+    fn is_stopping_stray(&self, name: &str) -> bool {
+        self.stray_stops.get(name).is_some_and(|stop| stop.id.is_some())
+    }
+
     /// The service's unit is certain not to run on this node.
     pub(super) fn is_stopped(&self, name: &str) -> bool {
         let state = self.units.get(name);
         matches!(state, Some(UnitState::Inactive | UnitState::Failed | UnitState::Missing | UnitState::Done))
+            && !self.findings.is_found(name)
     }
 
     pub(super) fn verdicts(&self) -> &BTreeMap<String, Verdict> {
@@ -198,6 +217,7 @@ impl Cluster {
 
     /// An action has ended; systemd has yet to report the unit's new state.
     pub(super) fn unit_runs(&mut self, name: &str, runs: bool) {
+        self.services.findings.forget(name);
         if self.state.services.contains_key(name) {
             self.set_unit(name, if runs { UnitState::Active } else { UnitState::Inactive });
         }
@@ -375,7 +395,7 @@ impl Cluster {
 
     /// Nothing on this node prevents the start of that service.
     pub(super) fn may_start(&self, name: &str) -> bool {
-        let stopping = self.services.stray_stops.get(name).is_some_and(|stop| stop.id.is_some());
+        let stopping = self.services.is_stopping_stray(name);
         !self.state.maintenance && !self.services.resting.contains(name) && !stopping
     }
 
@@ -383,12 +403,14 @@ impl Cluster {
     pub(super) fn stop_strays(&mut self, names: &BTreeSet<String>, now: Time) {
         let is_stray = |name: &&String| {
             let active = self.services.units.get(*name) == Some(&UnitState::Active);
-            active && !self.held.contains(name) && !self.is_about_to_start(name)
+            // It is one until its stop is proven.
+            let may_run = self.services.findings.is_found(name) || self.services.is_stopping_stray(name);
+            (active || may_run) && !self.held.contains(name) && !self.is_about_to_start(name)
         };
         let unchecked = self.services.strays.iter().filter(|name| !names.contains(*name));
         let strays: BTreeSet<String> = names.iter().filter(is_stray).chain(unchecked).cloned().collect();
         for name in strays.symmetric_difference(&self.services.strays.clone()) {
-            self.send(GroupMessage::Stray { name: name.clone(), runs: strays.contains(name) });
+            self.send(self.services.findings.message(name, strays.contains(name)));
         }
         self.services.stray_stops.retain(|name, stop| stop.id.is_some() || strays.contains(name));
         self.services.strays.clone_from(&strays);
@@ -421,6 +443,8 @@ impl Cluster {
         self.mark_dirty(&name);
         if done {
             self.unit_runs(&name, false);
+        } else if self.state.services.contains_key(&name) {
+            self.services.findings.stop_failed(&name);
         }
         true
     }
@@ -438,6 +462,6 @@ impl Cluster {
             let waits = stop.id.is_none() && self.services.strays.contains(*name);
             waits && !self.state.maintenance && is_stopped(name)
         });
-        expiry.chain(strays.map(|(_, stop)| (stop.retry, "stray")))
+        expiry.chain(strays.map(|(_, stop)| (stop.retry, "stray"))).chain(self.probe_deadlines())
     }
 }

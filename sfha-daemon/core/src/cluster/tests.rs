@@ -7,6 +7,7 @@ mod conflict;
 mod copies;
 mod excluded;
 mod fencing;
+mod findings;
 mod handover;
 mod harness;
 mod heartbeat;

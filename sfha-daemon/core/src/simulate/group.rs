@@ -508,6 +508,10 @@ impl Group {
                 let takes = self.stop_time(node, &name, ms(service.stop_timeout_ms));
                 self.schedule_end(member, id, name, ResourceState::Stopping, takes);
             }
+            Action::ProbeService { id, .. } => {
+                self.queue.push_back((node, Event::ActionFinished { id, outcome: Ok(()) }));
+            }
+            Action::ConfirmStopped { .. } => {}
             Action::EndLeases => {
                 if let Some(machine) = self.machines.get_mut(&node) {
                     machine.leases_ended = Some(self.now);

@@ -1,8 +1,8 @@
 //! Which control groups end with a service, and why `sfha-guard` cannot end some services.
 
-use std::fs;
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 
+use super::processes::{self, root};
 use crate::io::systemd::{Part, Systemd, SystemdError};
 
 /// Why the guard cannot end all of a service.
@@ -14,6 +14,8 @@ pub enum Gap {
     Oneshot,
     /// Its processes only control a container, which runs elsewhere.
     Container,
+    /// Processes of it run in another control group, as after `PAMName=` or `su -`.
+    Escaped,
     /// No process runs in its control group.
     NoProcesses,
     /// The kernel cannot kill a whole control group: it is older than 5.14, or has only version 1 of them.
@@ -28,6 +30,7 @@ impl Gap {
             Self::Kind => "kind",
             Self::Oneshot => "oneshot",
             Self::Container => "container",
+            Self::Escaped => "escaped",
             Self::NoProcesses => "no-processes",
             Self::Kernel => "kernel",
         }
@@ -53,40 +56,55 @@ const CONTAINER_MONITOR: &str = "conmon";
 
 /// The folders of all control groups of a unit and of what systemd stops along with it. They need not exist.
 pub async fn groups(systemd: &Systemd, unit: &str) -> Result<Result<Vec<PathBuf>, Gap>, SystemdError> {
-    let parts = systemd.parts(unit).await?;
-    let Some(root) = root() else { return Ok(Err(Gap::Kernel)) };
-    let folder = |group: String| root.join(group.trim_start_matches('/'));
-    Ok(judge(&parts).map(|groups| groups.into_iter().map(folder).collect()))
+    Ok(folders(&systemd.parts(unit).await?))
 }
 
-/// Whether the guard can end what runs in these groups now.
-pub fn check(groups: &[PathBuf]) -> Result<(), Gap> {
+fn folders(parts: &[Part]) -> Result<Vec<PathBuf>, Gap> {
+    root().ok_or(Gap::Kernel)?;
+    Ok(judge(parts)?.iter().filter_map(|group| processes::folder(group)).collect())
+}
+
+/// As [`groups`] for a service that runs, if the guard can end all of it now.
+pub fn running_groups(parts: &[Part]) -> Result<Vec<PathBuf>, Gap> {
+    let groups = folders(parts)?;
+    if parts.iter().any(|part| part.runs && is_client(part)) {
+        return Err(Gap::Container);
+    }
+    if !processes::foreign_groups(parts).is_empty() {
+        return Err(Gap::Escaped);
+    }
+    check(&groups).map(|()| groups)
+}
+
+/// Whether the guard can kill these groups.
+fn check(groups: &[PathBuf]) -> Result<(), Gap> {
     let there: Vec<&PathBuf> = groups.iter().filter(|group| group.exists()).collect();
     if there.iter().any(|group| !group.join("cgroup.kill").exists()) {
         return Err(Gap::Kernel);
     }
-    if there.is_empty() {
-        return Err(Gap::NoProcesses);
-    }
-    let is_client = |pid: &str| {
-        let name = fs::read_to_string(format!("/proc/{pid}/comm")).unwrap_or_default();
-        CONTAINER_CLIENTS.contains(&name.trim()) || name.trim() == CONTAINER_MONITOR
-    };
-    let processes = there.iter().filter_map(|group| fs::read_to_string(group.join("cgroup.procs")).ok());
-    let has_client = processes.into_iter().any(|list| list.lines().any(is_client));
-    if has_client { Err(Gap::Container) } else { Ok(()) }
+    if there.is_empty() { Err(Gap::NoProcesses) } else { Ok(()) }
+}
+
+/// Whether a unit has a container run elsewhere, by its commands or its processes.
+pub(super) fn is_client(part: &Part) -> bool {
+    part.commands.iter().any(|command| runs_container(command))
+        || processes::of_part(part).into_iter().any(is_client_process)
+}
+
+pub(super) fn is_client_process(pid: u32) -> bool {
+    processes::name(pid)
+        .is_some_and(|name| CONTAINER_CLIENTS.contains(&name.as_str()) || name == CONTAINER_MONITOR)
+}
+
+/// Whether a stop command acts on a container or another unit, rather than on the unit's own processes.
+pub(super) fn stops_outside(command: &[String]) -> bool {
+    words(command).map(name).any(|word| word == "systemctl" || CONTAINER_CLIENTS.contains(&word))
 }
 
 /// Whether the kernel can kill whole control groups.
 #[must_use]
 pub fn kernel_can_kill() -> bool {
     root().is_some_and(|root| root.join("system.slice/cgroup.kill").exists())
-}
-
-/// Where version 2 of the control groups is mounted, alone or beside version 1.
-fn root() -> Option<&'static Path> {
-    let roots = ["/sys/fs/cgroup", "/sys/fs/cgroup/unified"].map(Path::new);
-    roots.into_iter().find(|root| root.join("cgroup.controllers").exists())
 }
 
 /// The groups of a unit, which is the first part, and of what stops along with it.
@@ -101,6 +119,7 @@ fn judge(parts: &[Part]) -> Result<Vec<String>, Gap> {
             Some(_) if counts && part.commands.iter().any(|command| runs_container(command)) => {
                 return Err(Gap::Container);
             }
+            Some(_) if counts && part.opens_session => return Err(Gap::Escaped),
             Some(_) => groups.push(part.group.clone()),
             None if part.unit.ends_with(".target") => {}
             None if number == 0 || (part.runs && part.unit.ends_with(".mount")) => return Err(Gap::Kind),
@@ -120,10 +139,13 @@ fn only_joins_others(part: &Part) -> bool {
     part.service_type.as_deref() == Some("oneshot") && part.commands.iter().all(does_nothing)
 }
 
+/// A shell has its commands in one argument.
+fn words(command: &[String]) -> impl Iterator<Item = &str> {
+    command.iter().flat_map(|argument| argument.split([' ', ';', '&', '|', '\n']))
+}
+
 fn runs_container(command: &[String]) -> bool {
-    // A shell has its commands in one argument.
-    let mut words = command.iter().flat_map(|argument| argument.split([' ', ';', '&', '|', '\n']));
-    let client = words.find(|word| CONTAINER_CLIENTS.contains(&name(word)));
+    let client = words(command).find(|word| CONTAINER_CLIENTS.contains(&name(word)));
     // Then podman runs the container inside the control group of the unit.
     let is_inside = command.iter().any(|argument| argument.contains("--cgroups=split"));
     client.is_some_and(|client| name(client) != "podman" || !is_inside)
@@ -135,6 +157,8 @@ fn name(program: &str) -> &str {
 
 #[cfg(test)]
 mod tests {
+    use std::fs;
+
     use super::*;
 
     fn service(unit: &str, kind: &str, command: &str) -> Part {
@@ -144,6 +168,7 @@ mod tests {
             service_type: Some(kind.to_owned()),
             commands: vec![command.split(' ').map(str::to_owned).collect()],
             group: format!("/system.slice/{unit}"),
+            ..Part::default()
         }
     }
 
@@ -182,6 +207,7 @@ mod tests {
             (vec![container("/bin/sh -c cd /srv;docker compose up")], Err(Gap::Container)),
             (vec![container("/usr/bin/podman run --cgroups=no-conmon app")], Err(Gap::Container)),
             (vec![container("/usr/bin/podman run --cgroups=split app")], Ok(vec![group(container(""))])),
+            (vec![Part { opens_session: true, ..nginx() }], Err(Gap::Escaped)),
             (vec![], Err(Gap::Kind)),
         ] {
             assert_eq!(judge(&parts), expected, "{parts:#?}");
@@ -196,7 +222,6 @@ mod tests {
         fs::create_dir(&group).unwrap();
         assert_eq!(check(&[gone.clone(), group.clone()]), Err(Gap::Kernel));
         fs::write(group.join("cgroup.kill"), "").unwrap();
-        fs::write(group.join("cgroup.procs"), format!("{}\n", std::process::id())).unwrap();
         assert_eq!(check(&[gone, group]), Ok(()));
     }
 }

@@ -12,7 +12,8 @@ use sfha_core::config::resources::Service;
 use sfha_proto::Failure;
 use tracing::warn;
 
-use super::unit::KILL_DEADLINE;
+use super::proof::Evidence;
+use super::stop::KILL_DEADLINE;
 use crate::actuators::ocf;
 use crate::lock::lock;
 use crate::storage::files;
@@ -38,9 +39,19 @@ pub struct Started {
     pub unit: String,
     /// Its stop timeout, in milliseconds.
     pub stop_timeout_ms: u64,
+    #[serde(default)]
+    pub(super) evidence: Evidence,
 }
 
 impl Started {
+    fn new(service: &Service) -> Self {
+        Self {
+            unit: service.unit.clone(),
+            stop_timeout_ms: service.stop_timeout_ms,
+            evidence: Evidence::default(),
+        }
+    }
+
     /// Its stop timeout.
     pub fn stop_timeout(&self) -> Duration {
         Duration::from_millis(self.stop_timeout_ms)
@@ -91,10 +102,41 @@ impl Kept {
     /// `file-write`: the service must not be started.
     pub fn add(&self, name: &str, service: &Service) -> Result<(), Failure> {
         ocf::write_environment(&self.ocf_folder(), name, service)?;
-        let started = Started { unit: service.unit.clone(), stop_timeout_ms: service.stop_timeout_ms };
         self.change(|list| {
-            list.insert(name.to_owned(), started);
+            list.insert(name.to_owned(), Started::new(service));
         })
+    }
+
+    /// Adds a service that is about to be stopped, unless it is on the list: sfha may not have started it.
+    pub(super) fn add_for_stop(&self, name: &str, service: &Service) -> Started {
+        let is_listed = lock(&self.started).get(name).is_some_and(|started| started.unit == service.unit);
+        if !is_listed && let Err(failure) = self.add(name, service) {
+            warn!(service = name, %failure, "cannot write the list of started services");
+            lock(&self.started).insert(name.to_owned(), Started::new(service));
+        }
+        Started::new(service)
+    }
+
+    pub(super) fn contains(&self, name: &str) -> bool {
+        lock(&self.started).contains_key(name)
+    }
+
+    pub(super) fn evidence(&self, name: &str) -> Evidence {
+        lock(&self.started).get(name).map(|started| started.evidence.clone()).unwrap_or_default()
+    }
+
+    /// Changes what is known about a service on the list. This daemon knows it even if the file cannot be written.
+    pub(super) fn note<T>(&self, name: &str, change: impl FnOnce(&mut Evidence) -> T) -> T {
+        let mut list = lock(&self.started);
+        let Some(started) = list.get_mut(name) else { return change(&mut Evidence::default()) };
+        let before = started.evidence.clone();
+        let result = change(&mut started.evidence);
+        if started.evidence != before
+            && let Err(failure) = self.write(&list)
+        {
+            warn!(service = name, %failure, "cannot write the list of started services");
+        }
+        result
     }
 
     /// Removes a service that has stopped for certain. If the file cannot be written, the service is stopped once more
@@ -114,12 +156,16 @@ impl Kept {
         let mut next = started.clone();
         change(&mut next);
         if next != *started {
-            let text = serde_json::to_vec(&next).map_err(|error| crate::error::internal("encode", &error))?;
-            // In the event loop's thread: the file is small, and in memory (tmpfs).
-            files::write_atomic(&self.path, &text, 0o600)?;
+            self.write(&next)?;
             *started = next;
         }
         Ok(())
+    }
+
+    fn write(&self, list: &BTreeMap<String, Started>) -> Result<(), Failure> {
+        let text = serde_json::to_vec(list).map_err(|error| crate::error::internal("encode", &error))?;
+        // In the event loop's thread: the file is small, and in memory (tmpfs).
+        files::write_atomic(&self.path, &text, 0o600)
     }
 }
 
@@ -164,6 +210,17 @@ mod tests {
         let kept = Kept::load(&in_the_way.join("services.json"));
         assert!(kept.add("web", &Service::new("nginx.service")).is_err());
         assert!(kept.started().is_empty());
+    }
+
+    #[test]
+    fn a_failed_stop_is_added_to_the_list_of_an_older_version_and_stays_there() {
+        let folder = tempfile::tempdir().unwrap();
+        let path = folder.path().join("services.json");
+        std::fs::write(&path, r#"{"web":{"unit":"nginx.service","stop_timeout_ms":20000}}"#).unwrap();
+        Kept::load(&path).note("web", |evidence| evidence.has_failed = true);
+        let later = Kept::load(&path);
+        later.add_for_stop("web", &Service::new("nginx.service"));
+        assert!(later.evidence("web").has_failed);
     }
 
     #[test]

@@ -9,35 +9,37 @@ use tokio::task::JoinSet;
 use tracing::{info, warn};
 
 use super::leases::MAX_DELAY;
-use super::{Kept, unit};
+use super::{Kept, stop};
 use crate::clock::{SHORT_TICK, since_boot};
 use crate::io::corosync::QuorumQuery;
 use crate::io::systemd::Systemd;
 use crate::storage::paths::Paths;
 
 /// Stops all services on the list at once, each with its own deadline. Returns the names of those that may still run.
+/// Those whose stop has failed before are left to the next daemon, which has to report them to the others soon.
 ///
 /// Their leases are renewed as long as Corosync reports quorum: the other nodes wait until the services have stopped.
 pub async fn stop_left_behind(kept: &Kept, systemd: &Systemd, paths: &Paths) -> Vec<String> {
-    let started = kept.started();
+    let (failed, started): (Vec<_>, Vec<_>) =
+        kept.started().into_iter().partition(|(_, started)| started.evidence.has_failed);
+    let mut left: Vec<String> = failed.into_iter().map(|(name, _)| name).collect();
     if started.is_empty() {
-        return Vec::new();
+        return left;
     }
     let table = Table::create(&paths.leases()).map(Arc::new);
     let table = table.inspect_err(|error| warn!(%error, "cannot renew the leases of services")).ok();
     let _renewal = table.clone().map(Renewal::start);
     let mut stopping = JoinSet::new();
     for (name, started) in started {
-        let (systemd, table) = (systemd.clone(), table.clone());
+        let (systemd, kept, table) = (systemd.clone(), kept.clone(), table.clone());
         stopping.spawn(async move {
-            let outcome = unit::stop(&systemd, &started.unit, started.stop_timeout()).await;
+            let outcome = stop::stop(&systemd, &kept, &name, &started).await;
             if let (Ok(()), Some(table)) = (&outcome, table) {
                 table.clear(&started.unit);
             }
             (name, outcome)
         });
     }
-    let mut left = Vec::new();
     while let Some(ended) = stopping.join_next().await {
         match ended {
             Ok((name, Ok(()))) => {

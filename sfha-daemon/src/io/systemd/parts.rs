@@ -23,6 +23,10 @@ pub struct Part {
     pub commands: Vec<Vec<String>>,
     /// The control group of a service, below the root of all groups: where it is, or will be once it runs.
     pub group: String,
+    /// The main process of a service; 0 if there is none.
+    pub main_pid: u32,
+    /// It has `PAMName=`, which moves its processes to a login session.
+    pub opens_session: bool,
 }
 
 impl Systemd {
@@ -66,6 +70,8 @@ impl Systemd {
             let service = service(&manager, path.as_str()).await?;
             part.service_type = Some(service.type_property().await?);
             part.commands = service.exec_start().await?.into_iter().map(|command| command.1).collect();
+            part.main_pid = service.main_pid().await?;
+            part.opens_session = !service.pam_name().await?.is_empty();
             part.group = service.control_group().await?;
             if part.group.is_empty() {
                 let root = manager.control_group().await?;

@@ -10,6 +10,7 @@ use crate::clock::since_boot;
 use crate::io::systemd::Systemd;
 use crate::storage::config_file;
 use crate::storage::paths::Paths;
+use crate::upkeep::boot::{AtBoot, at_boot};
 
 /// The unit of a service.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -19,7 +20,7 @@ pub struct ServiceUnit {
     /// `loaded`, `not-found`, `masked`, …
     pub load: String,
     /// systemd starts it at boot, which sfha does not tolerate.
-    pub at_boot: bool,
+    pub at_boot: Option<AtBoot>,
     /// Why `sfha-guard` cannot end it on this node.
     pub gap: Option<Gap>,
     /// `sfha-guard` runs; `None`: only root may know, or the daemon does not run.
@@ -36,13 +37,13 @@ pub async fn gather(paths: &Paths) -> Vec<ServiceUnit> {
     for (name, managed) in services.unwrap_or_default() {
         let service = managed.service;
         let Ok(unit) = systemd.unit(&service.unit).await else { continue };
-        let at_boot = systemd.file_state(&service.unit).await.ok().flatten();
+        let at_boot = at_boot(&systemd, &service.unit).await;
         units.push(ServiceUnit {
             gap: gap(&systemd, &service.unit, unit.active == "active").await,
             is_guarded,
             service: name,
             load: unit.load,
-            at_boot: service.elsewhere == Elsewhere::Stop && at_boot.as_deref() == Some("enabled"),
+            at_boot: at_boot.filter(|_| service.elsewhere == Elsewhere::Stop),
             unit: service.unit,
         });
     }
@@ -53,15 +54,20 @@ async fn gap(systemd: &Systemd, unit: &str, runs: bool) -> Option<Gap> {
     if !cover::kernel_can_kill() {
         return Some(Gap::Kernel);
     }
-    let groups = cover::groups(systemd, unit).await.ok()?;
-    groups.and_then(|groups| if runs { cover::check(&groups) } else { Ok(()) }).err()
+    match runs {
+        true => cover::running_groups(&systemd.parts(unit).await.ok()?).err(),
+        false => cover::groups(systemd, unit).await.ok()?.err(),
+    }
 }
 
 pub fn judge(units: &[ServiceUnit], all: &mut Vec<Observation>) {
     let fault = |unit: &ServiceUnit| match unit.load.as_str() {
         "not-found" => Some(Symptom::ServiceUnitMissing),
         "masked" => Some(Symptom::ServiceUnitMasked),
-        _ => unit.at_boot.then_some(Symptom::ServiceUnitAtBoot),
+        _ => unit.at_boot.map(|how| match how {
+            AtBoot::Enabled => Symptom::ServiceUnitAtBoot,
+            AtBoot::Generated => Symptom::ServiceUnitGenerated,
+        }),
     };
     let faults = units.iter().filter_map(|unit| {
         let found = Observation::new(Level::Warning, fault(unit)?);
@@ -101,7 +107,7 @@ mod tests {
 
     #[test]
     fn a_unit_that_cannot_run_or_runs_too_early_is_reported() {
-        let unit = |load: &str, at_boot: bool| ServiceUnit {
+        let unit = |load: &str, at_boot: Option<AtBoot>| ServiceUnit {
             service: "web".to_owned(),
             unit: "nginx.service".to_owned(),
             load: load.to_owned(),
@@ -111,10 +117,14 @@ mod tests {
         };
         for (units, expected) in [
             (vec![], vec![]),
-            (vec![unit("loaded", false); 2], vec![Symptom::ServiceUnits]),
-            (vec![unit("loaded", false), unit("loaded", true)], vec![Symptom::ServiceUnitAtBoot]),
+            (vec![unit("loaded", None); 2], vec![Symptom::ServiceUnits]),
             (
-                vec![unit("not-found", false), unit("masked", false)],
+                vec![unit("loaded", None), unit("loaded", Some(AtBoot::Enabled))],
+                vec![Symptom::ServiceUnitAtBoot],
+            ),
+            (vec![unit("loaded", Some(AtBoot::Generated))], vec![Symptom::ServiceUnitGenerated]),
+            (
+                vec![unit("not-found", None), unit("masked", None)],
                 vec![Symptom::ServiceUnitMissing, Symptom::ServiceUnitMasked],
             ),
         ] {
@@ -130,7 +140,7 @@ mod tests {
             service: "app".to_owned(),
             unit: "app.service".to_owned(),
             load: "loaded".to_owned(),
-            at_boot: false,
+            at_boot: None,
             gap,
             is_guarded,
         };

@@ -33,6 +33,7 @@ pub(super) enum Slow {
     Start,
     Stop,
     StopStandby,
+    Probe,
     Release,
     Persist,
     Reload,
@@ -188,6 +189,14 @@ impl Lab {
     /// A fresh daemon joins the group.
     pub(super) fn start(&mut self, id: NodeId) {
         self.begin(id);
+        self.tell_members(id, &[]);
+        self.settle();
+    }
+
+    /// The same, after it has handled an event.
+    pub(super) fn start_after(&mut self, id: NodeId, event: Event) {
+        self.begin(id);
+        self.tell(id, event);
         self.tell_members(id, &[]);
         self.settle();
     }
@@ -405,6 +414,11 @@ impl Lab {
                 self.stops.insert((id, action), service.unit);
                 (Slow::StopStandby, action)
             }
+            Action::ProbeService { id: action, name, .. } => {
+                self.done.push(format!("{id} probe {name}"));
+                (Slow::Probe, action)
+            }
+            Action::ConfirmStopped { name } => return self.done.push(format!("{id} confirm {name}")),
             Action::Notify { nodes, notice } => {
                 return self.direct.notices.push((self.now_ms, id, nodes, notice));
             }

@@ -8,12 +8,12 @@ use crate::{Command, Event, UnitState};
 
 const STOP: u64 = 2000;
 
-fn service(name: &str) -> Service {
+pub(super) fn service(name: &str) -> Service {
     Service { stop_timeout_ms: STOP, failure_expiry_s: 60, ..Service::new(&format!("{name}.service")) }
 }
 
 /// Three nodes, the VIPs `a` and `b`, the services `db` and `web`; `with` changes what is configured.
-fn lab(with: impl FnOnce(&mut crate::config::resources::Configured)) -> Lab {
+pub(super) fn lab(with: impl FnOnce(&mut crate::config::resources::Configured)) -> Lab {
     let mut lab = Lab::new(3);
     let state = lab.nodes[&1].state().clone();
     let mut configured = state.configured();
@@ -34,11 +34,11 @@ fn together(resource: &str, with: &str) -> Constraint {
     Constraint::Colocation { resource: resource.into(), with: with.into() }
 }
 
-fn since(lab: &Lab, from: usize) -> Vec<&str> {
+pub(super) fn since(lab: &Lab, from: usize) -> Vec<&str> {
     lab.done[from..].iter().map(String::as_str).collect()
 }
 
-fn state_of(lab: &Lab, name: &str) -> (String, Option<String>) {
+pub(super) fn state_of(lab: &Lab, name: &str) -> (String, Option<String>) {
     let statuses: BTreeSet<_> = lab
         .nodes
         .values()
@@ -51,12 +51,12 @@ fn state_of(lab: &Lab, name: &str) -> (String, Option<String>) {
     statuses.into_iter().next().unwrap()
 }
 
-fn unit(lab: &mut Lab, id: u32, name: &str, state: UnitState) {
+pub(super) fn unit(lab: &mut Lab, id: u32, name: &str, state: UnitState) {
     lab.tell(id, Event::UnitChanged { name: name.into(), state });
     lab.settle();
 }
 
-fn move_to(lab: &mut Lab, request: u64, to: u32, names: &[&str]) {
+pub(super) fn move_to(lab: &mut Lab, request: u64, to: u32, names: &[&str]) {
     let names = names.iter().map(|name| (*name).to_owned()).collect();
     lab.tell(3, Event::Move { request, to: Some(to), names });
     lab.settle();
@@ -345,12 +345,12 @@ fn a_loss_of_long_ago_holds_up_no_new_service_after_a_restart() {
     assert_eq!(since(&lab, from), ["1 start new"]);
 }
 
-fn clean_up(lab: &mut Lab, request: u64, name: &str) {
+pub(super) fn clean_up(lab: &mut Lab, request: u64, name: &str) {
     lab.tell(3, Event::CleanUp { request, name: name.into() });
     lab.settle();
 }
 
-fn status(lab: &Lab, name: &str) -> sfha_proto::status::ServiceStatus {
+pub(super) fn status(lab: &Lab, name: &str) -> sfha_proto::status::ServiceStatus {
     lab.nodes[&3].status().services.into_iter().find(|service| service.name == name).unwrap()
 }
 

@@ -1,0 +1,208 @@
+//! What may run on a node although systemd reports the unit as stopped: the resource of an OCF agent, or what a failed
+//! stop has left.
+//!
+//! ```text
+//!   daemon starts, service is added or changed ──▶ probe ──▶ result to the group ──▶ all members have answered: it may start
+//!                                                    └─ found: a stray, like a unit that was started by hand
+//! ```
+//!
+//! Results travel in [`GroupMessage::Stray`], which all versions know. Each member sends them again after a round.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
+
+use sfha_proto::status::Remains;
+
+use super::Cluster;
+use crate::action::Action;
+use crate::agreement::message::GroupMessage;
+use crate::config::ocf::agent_of;
+use crate::config::resources::{Elsewhere, Service};
+use crate::ids::{ActionId, NodeId};
+use crate::state::FIRST_PROGRAM;
+use crate::time::Time;
+
+/// Time between two probes of a resource that was found where it should not run.
+const PROBE_INTERVAL: Duration = Duration::from_secs(10);
+
+/// Versions that never probe. No member waits for their results.
+const WITHOUT_PROBES: [&str; 2] = [FIRST_PROGRAM, "0.2.0"];
+
+#[derive(Debug, Clone, Default)]
+pub(super) struct Findings {
+    /// The services with an OCF agent.
+    agents: BTreeMap<String, Service>,
+    /// Revision of the configuration that `agents` is from.
+    revision: Option<u64>,
+    probing: BTreeMap<String, ActionId>,
+    /// When the last probe of each service ended.
+    probed: BTreeMap<String, Time>,
+    /// Services that may run here although this node does not hold them.
+    found: BTreeSet<String>,
+    /// What the last stop of a service has left on this node.
+    remains: BTreeMap<String, Remains>,
+    /// Services about which the group has yet to hear from this node.
+    unreported: BTreeSet<String>,
+    /// What members have reported since the last round, by service and node.
+    reports: BTreeMap<String, BTreeMap<NodeId, Option<Remains>>>,
+}
+
+impl Findings {
+    /// The members have agreed anew. Some may have missed earlier reports.
+    pub(super) fn new_round(&mut self) {
+        self.revision = None;
+        self.reports.clear();
+        self.unreported = self.agents.keys().chain(self.remains.keys()).cloned().collect();
+    }
+
+    pub(super) fn is_found(&self, name: &str) -> bool {
+        self.found.contains(name)
+    }
+
+    pub(super) fn stop_failed(&mut self, name: &str) {
+        self.found.insert(name.to_owned());
+    }
+
+    pub(super) fn set_remains(&mut self, name: String, remains: Remains) {
+        if self.remains.insert(name.clone(), remains.clone()) != Some(remains) {
+            self.unreported.insert(name);
+        }
+    }
+
+    /// This node has started or stopped the service: earlier findings are void.
+    pub(super) fn forget(&mut self, name: &str) {
+        self.found.remove(name);
+        if self.remains.remove(name).is_some() {
+            self.unreported.insert(name.to_owned());
+        }
+    }
+
+    pub(super) fn message(&self, name: &str, runs: bool) -> GroupMessage {
+        GroupMessage::Stray { name: name.to_owned(), runs, remains: self.remains.get(name).cloned() }
+    }
+
+    /// What failed stops of a service have left, on all members.
+    pub(super) fn reported_remains(&self, name: &str) -> impl Iterator<Item = (NodeId, &Remains)> {
+        let reports = self.reports.get(name).into_iter().flatten();
+        reports.filter_map(|(node, remains)| Some((*node, remains.as_ref()?)))
+    }
+
+    fn next_probe(&self, name: &str) -> Option<Time> {
+        let last = self.probed.get(name).filter(|_| self.is_found(name) && !self.probing.contains_key(name));
+        last.map(|last| *last + PROBE_INTERVAL)
+    }
+}
+
+impl Cluster {
+    /// Probes the resources that this node does not hold and knows nothing about, or has found before.
+    pub(super) fn probe_services(&mut self, now: Time) {
+        self.follow_agents();
+        let findings = &mut self.services.findings;
+        for (name, service) in &findings.agents {
+            let is_new = !findings.probed.contains_key(name) && !findings.probing.contains_key(name);
+            let is_due = is_new || findings.next_probe(name).is_some_and(|at| at <= now);
+            if is_due && !self.held.contains(name) {
+                let id = self.outbox.new_id();
+                findings.probing.insert(name.clone(), id);
+                self.outbox.push(Action::ProbeService { id, name: name.clone(), service: service.clone() });
+            }
+        }
+    }
+
+    /// Results count only for the agent and the parameters that were probed.
+    fn follow_agents(&mut self) {
+        let (findings, services) = (&mut self.services.findings, &self.state.services);
+        if findings.revision.replace(self.state.revision) == Some(self.state.revision) {
+            return;
+        }
+        let with_agent = services.iter().filter(|(_, service)| agent_of(&service.unit).is_some());
+        let agents = with_agent.map(|(name, service)| (name.clone(), service.clone())).collect();
+        let before = std::mem::replace(&mut findings.agents, agents);
+        for name in before.keys().chain(findings.agents.keys()) {
+            let [old, new] =
+                [&before, &findings.agents].map(|all| all.get(name).map(|it| (&it.unit, &it.parameters)));
+            if old != new {
+                findings.probing.remove(name);
+                findings.probed.remove(name);
+                findings.found.remove(name);
+                findings.reports.remove(name);
+            }
+        }
+        // Only a probe or a stop can show that it has ended.
+        let is_stopped = |name: &String| services.get(name).is_some_and(|it| it.elsewhere == Elsewhere::Stop);
+        findings.found.retain(|name| findings.agents.contains_key(name) || is_stopped(name));
+    }
+
+    /// Handles the end of a probe. Returns false if it was another action.
+    pub(super) fn probe_finished(&mut self, id: ActionId, is_stopped: bool, now: Time) -> bool {
+        let findings = &mut self.services.findings;
+        let probe = findings.probing.iter().find(|(_, own)| **own == id);
+        let Some(name) = probe.map(|(name, _)| name.clone()) else { return false };
+        findings.probing.remove(&name);
+        if findings.probed.insert(name.clone(), now).is_none() {
+            findings.unreported.insert(name.clone());
+        }
+        match is_stopped {
+            true => findings.forget(&name),
+            false => drop(findings.found.insert(name.clone())),
+        }
+        self.mark_dirty(&name);
+        true
+    }
+
+    /// Must follow the search for strays: a result is sent together with whether it is one.
+    pub(super) fn report_findings(&mut self) {
+        if !self.rounds.is_in_step() {
+            return;
+        }
+        for name in std::mem::take(&mut self.services.findings.unreported) {
+            let findings = &self.services.findings;
+            let lacks_result = findings.agents.contains_key(&name) && !findings.probed.contains_key(&name);
+            if !lacks_result || self.held.contains(&name) {
+                self.send(findings.message(&name, self.services.strays().contains(&name)));
+            }
+        }
+    }
+
+    /// Takes note of a message that has changed the ledger.
+    pub(super) fn follow_findings(&mut self, from: NodeId, message: &GroupMessage, confirmed: bool) {
+        match message {
+            GroupMessage::Stray { name, remains, .. } => {
+                self.services.findings.reports.entry(name.clone()).or_default().insert(from, remains.clone());
+            }
+            GroupMessage::CleanUp { name } if confirmed => self.clean_up_findings(name),
+            _ => {}
+        }
+    }
+
+    /// An operator confirms that a failed stop has left nothing. What this node can check, it checks again.
+    fn clean_up_findings(&mut self, name: &str) {
+        self.services.findings.probed.remove(name);
+        if self.services.findings.remains.contains_key(name) || self.services.is_blocked(name) {
+            self.outbox.push(Action::ConfirmStopped { name: name.to_owned() });
+            self.held.retry_release(name);
+            self.services.retry_stray_stop(name);
+        }
+    }
+
+    /// No other member runs that service or may do so. With `elsewhere: report` the operator tolerates that.
+    pub(super) fn runs_nowhere_else(&self, name: &str) -> bool {
+        let (findings, me) = (&self.services.findings, self.settings.me);
+        let has_answered = |node: &NodeId| {
+            let version = self.rounds.version(*node);
+            findings.reports.get(name).is_some_and(|reports| reports.contains_key(node))
+                || version.is_some_and(|version| WITHOUT_PROBES.contains(&version.program.as_str()))
+        };
+        let is_probed = !findings.agents.contains_key(name)
+            || (!findings.probing.contains_key(name) && self.daemons().iter().all(has_answered));
+        let is_tolerated = self.state.services.get(name).is_some_and(|it| it.elsewhere == Elsewhere::Report);
+        let is_stray = self.ledger.strays.iter().any(|(stray, node)| stray == name && *node != me);
+        is_probed && (is_tolerated || !is_stray)
+    }
+
+    pub(super) fn probe_deadlines(&self) -> impl Iterator<Item = (Time, &'static str)> + '_ {
+        let findings = &self.services.findings;
+        let found = findings.found.iter().filter(|name| !self.held.contains(name));
+        found.filter_map(|name| Some((findings.next_probe(name)?, "probe")))
+    }
+}

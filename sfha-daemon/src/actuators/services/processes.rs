@@ -1,0 +1,100 @@
+//! The processes of services, as `/proc` and the control groups show them.
+
+use std::collections::BTreeSet;
+use std::fs;
+use std::path::{Path, PathBuf};
+
+use sfha_proto::status::Process;
+
+use crate::io::systemd::Part;
+
+/// A message names no more processes than this.
+const MAX_NAMED: usize = 5;
+
+/// Where version 2 of the control groups is mounted, alone or beside version 1.
+pub fn root() -> Option<&'static Path> {
+    let roots = ["/sys/fs/cgroup", "/sys/fs/cgroup/unified"].map(Path::new);
+    roots.into_iter().find(|root| root.join("cgroup.controllers").exists())
+}
+
+/// The folder of a control group.
+pub fn folder(group: &str) -> Option<PathBuf> {
+    Some(root()?.join(group.trim_start_matches('/')))
+}
+
+/// The processes of a control group, without those of the groups below it.
+pub fn of_group(folder: &Path) -> Vec<u32> {
+    numbers(&folder.join("cgroup.procs"))
+}
+
+/// The processes in the control group of a unit.
+pub fn of_part(part: &Part) -> Vec<u32> {
+    let folder = part.service_type.as_ref().and_then(|_| folder(&part.group));
+    folder.map(|folder| of_group(&folder)).unwrap_or_default()
+}
+
+fn numbers(file: &Path) -> Vec<u32> {
+    let text = fs::read_to_string(file).unwrap_or_default();
+    text.split_whitespace().filter_map(|number| number.parse().ok()).collect()
+}
+
+/// The name of a process. Unlike its arguments, it holds no secrets.
+pub fn name(pid: u32) -> Option<String> {
+    let name = fs::read_to_string(format!("/proc/{pid}/comm")).ok()?;
+    Some(name.trim_end().replace(char::is_control, "?"))
+}
+
+/// The first of these processes that still exist.
+pub fn named(pids: impl Iterator<Item = u32>) -> Vec<Process> {
+    let pids: BTreeSet<u32> = pids.collect();
+    pids.into_iter().filter_map(|pid| Some(Process { pid, name: name(pid)? })).take(MAX_NAMED).collect()
+}
+
+/// Control groups other than the units' own that hold a main process, or a descendant of one of their processes.
+pub fn foreign_groups(parts: &[Part]) -> BTreeSet<PathBuf> {
+    let inside: BTreeSet<u32> = parts.iter().flat_map(of_part).collect();
+    let mains = parts.iter().map(|part| part.main_pid).filter(|pid| *pid != 0);
+    let mut queue: Vec<u32> = inside.iter().copied().chain(mains).collect();
+    let (mut seen, mut groups) = (BTreeSet::new(), BTreeSet::new());
+    while let Some(pid) = queue.pop() {
+        if !seen.insert(pid) {
+            continue;
+        }
+        queue.extend(numbers(Path::new(&format!("/proc/{pid}/task/{pid}/children"))));
+        if !inside.contains(&pid) {
+            let text = fs::read_to_string(format!("/proc/{pid}/cgroup")).unwrap_or_default();
+            groups.extend(foreign_group(&text, parts).and_then(folder));
+        }
+    }
+    groups
+}
+
+/// The group in the text of `/proc/PID/cgroup`, unless it belongs to one of the units.
+fn foreign_group<'a>(text: &'a str, parts: &[Part]) -> Option<&'a str> {
+    let group = text.lines().find_map(|line| line.strip_prefix("0::"))?;
+    let is_own = |part: &Part| !part.group.is_empty() && Path::new(group).starts_with(&part.group);
+    // A new process is in systemd's group for a moment, and a zombie may outlive its group.
+    let is_passing = group.ends_with("/init.scope") || group.ends_with(" (deleted)");
+    (!is_passing && !parts.iter().any(is_own)).then_some(group)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_a_group_outside_of_the_units_is_foreign() {
+        let parts =
+            [Part { group: "/system.slice/app.service".to_owned(), ..Part::default() }, Part::default()];
+        for (text, foreign) in [
+            ("0::/system.slice/app.service\n", None),
+            ("0::/system.slice/app.service/worker\n", None),
+            ("0::/init.scope\n", None),
+            ("", None),
+            ("1:name=systemd:/\n0::/user.slice/session-c1.scope\n", Some("/user.slice/session-c1.scope")),
+            ("0::/system.slice/app.service2\n", Some("/system.slice/app.service2")),
+        ] {
+            assert_eq!(foreign_group(text, &parts), foreign, "{text}");
+        }
+    }
+}

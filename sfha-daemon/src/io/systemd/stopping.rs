@@ -1,0 +1,248 @@
+//! What systemd knows about how a unit has stopped, and the order of stops at shutdown.
+
+use std::collections::BTreeSet;
+use std::time::Duration;
+
+use zbus::proxy::CacheProperties;
+use zbus::{OwnedVariant, Variant};
+use zbus_systemd::systemd1::UnitProxy;
+
+use super::{DAEMON, SERVICE, Systemd, SystemdError, service, with_time_limit};
+
+/// `ActiveState` of a unit.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub enum Activity {
+    /// It runs, or reloads.
+    Active,
+    /// `ExecStop=` or `ExecStopPost=` is running.
+    InStopCommand,
+    /// Starting, or stopping otherwise.
+    Changing,
+    #[default]
+    /// It has stopped, or never ran.
+    Inactive,
+    /// It has stopped with an error.
+    Failed,
+}
+
+/// How a process has ended.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub enum End {
+    /// It runs or has not run. For commands, systemd also forgets the end when it reloads.
+    #[default]
+    Unknown,
+    /// With this exit status.
+    Exited(i32),
+    /// By a signal.
+    Killed,
+}
+
+impl End {
+    /// From `si_code` and `si_status` (waitid(2)).
+    fn new(code: i32, status: i32) -> Self {
+        match code {
+            0 => Self::Unknown,
+            nix::libc::CLD_EXITED => Self::Exited(status),
+            _ => Self::Killed,
+        }
+    }
+}
+
+/// A line of `ExecStop=` or `ExecStopPost=`.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct StopCommand {
+    /// The program and its arguments.
+    pub arguments: Vec<String>,
+    /// It has the prefix `-`.
+    pub may_fail: bool,
+    /// How it ended in the last run of the unit.
+    pub end: End,
+}
+
+/// The current or last run of a unit. Only services have more than a state and processes.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct Snapshot {
+    /// Its state.
+    pub activity: Activity,
+    /// Its main process, and those in its control group.
+    pub processes: Vec<u32>,
+    /// Its last start has succeeded.
+    pub was_active: bool,
+    /// `Type=oneshot`.
+    pub is_oneshot: bool,
+    /// `RemainAfterExit=yes`.
+    pub remains_after_exit: bool,
+    /// How its main process has ended.
+    pub main_end: End,
+    /// `ExecStop=`.
+    pub stop: Vec<StopCommand>,
+    /// `ExecStopPost=`.
+    pub stop_post: Vec<StopCommand>,
+}
+
+impl Snapshot {
+    /// It is stopped, and none of its processes is left. With `KillMode=process`, some outlive the unit.
+    #[must_use]
+    pub fn is_down(&self) -> bool {
+        matches!(self.activity, Activity::Inactive | Activity::Failed) && self.processes.is_empty()
+    }
+}
+
+impl Systemd {
+    async fn unit_proxy(&self, unit: &str) -> zbus::Result<UnitProxy<'static>> {
+        let manager = self.manager().await?;
+        let path = manager.load_unit(unit.to_owned()).await?;
+        UnitProxy::builder(manager.inner().connection())
+            .path(path)
+            .cache_properties(CacheProperties::No)
+            .build()
+            .await
+    }
+
+    /// Reads the state first: if the unit has stopped, the rest no longer changes.
+    pub async fn snapshot(&self, unit: &str) -> Result<Snapshot, SystemdError> {
+        let read = async {
+            let proxy = self.unit_proxy(unit).await?;
+            let activity = match proxy.active_state().await?.as_str() {
+                "active" | "reloading" | "refreshing" => Activity::Active,
+                "inactive" => Activity::Inactive,
+                "failed" => Activity::Failed,
+                _ if matches!(proxy.sub_state().await?.as_str(), "stop" | "stop-post") => {
+                    Activity::InStopCommand
+                }
+                _ => Activity::Changing,
+            };
+            if !unit.ends_with(SERVICE) {
+                return Ok(Snapshot { activity, ..Snapshot::default() });
+            }
+            let (manager, path) = (self.manager().await?, proxy.inner().path().to_string());
+            let service = service(&manager, &path).await?;
+            let commands = |lines: Vec<_>| {
+                let command = |(_, arguments, may_fail, _, _, _, _, _, code, status)| StopCommand {
+                    arguments,
+                    may_fail,
+                    end: End::new(code, status),
+                };
+                lines.into_iter().map(command).collect()
+            };
+            let active_at = proxy.active_enter_timestamp_monotonic().await?;
+            Ok(Snapshot {
+                activity,
+                processes: Vec::new(),
+                was_active: active_at > 0 && active_at >= proxy.inactive_exit_timestamp_monotonic().await?,
+                is_oneshot: service.type_property().await? == "oneshot",
+                remains_after_exit: service.remain_after_exit().await?,
+                main_end: End::new(service.exec_main_code().await?, service.exec_main_status().await?),
+                stop: commands(service.exec_stop().await?),
+                stop_post: commands(service.exec_stop_post().await?),
+            })
+        };
+        let snapshot = with_time_limit("inspect", unit, read).await?;
+        Ok(Snapshot { processes: self.processes(unit).await?, ..snapshot })
+    }
+
+    async fn processes(&self, unit: &str) -> Result<Vec<u32>, SystemdError> {
+        let processes = async { self.manager().await?.get_unit_processes(unit.to_owned()).await };
+        match with_time_limit("inspect", unit, processes).await {
+            Ok(processes) => Ok(processes.into_iter().map(|(_, pid, _)| pid).collect()),
+            Err(error) if error.refusal() == Some("org.freedesktop.systemd1.NoSuchUnit") => Ok(Vec::new()),
+            Err(error) => Err(error),
+        }
+    }
+
+    /// Keeps a unit loaded, or no longer: systemd forgets an inactive unit, and with it how it has ended.
+    pub async fn pin(&self, unit: &str, pinned: bool) -> Result<(), SystemdError> {
+        let pin = async {
+            let manager = self.manager().await?;
+            match pinned {
+                true => manager.ref_unit(unit.to_owned()).await,
+                false => manager.unref_unit(unit.to_owned()).await,
+            }
+        };
+        with_time_limit("pin", unit, pin).await
+    }
+
+    /// As `systemctl reset-failed`.
+    pub async fn reset_failed(&self, unit: &str) -> Result<(), SystemdError> {
+        let reset = async { self.manager().await?.reset_failed_unit(unit.to_owned()).await };
+        with_time_limit("reset", unit, reset).await
+    }
+
+    /// Whether systemd has jobs for both the daemon and this unit, as at shutdown. The unit's job then waits for the
+    /// daemon to end.
+    pub async fn is_queued_with_daemon(&self, unit: &str) -> Result<bool, SystemdError> {
+        let read = async {
+            Ok(self.unit_proxy(DAEMON).await?.job().await?.0 != 0
+                && self.unit_proxy(unit).await?.job().await?.0 != 0)
+        };
+        with_time_limit("inspect", unit, read).await
+    }
+
+    /// As [`Self::stop_within`], but the job does not wait for any other.
+    pub async fn stop_out_of_order(&self, unit: &str, limit: Duration) -> Result<(), SystemdError> {
+        self.job_in_mode("stop", unit, "ignore-dependencies", limit).await
+    }
+
+    /// The daemon's unit, and all that are ordered after it.
+    pub async fn daemon_and_later_units(&self) -> Result<BTreeSet<String>, SystemdError> {
+        let read = async {
+            let (mut all, mut queue) = (BTreeSet::new(), vec![DAEMON.to_owned()]);
+            while let Some(unit) = queue.pop() {
+                if all.insert(unit.clone()) {
+                    queue.extend(self.unit_proxy(&unit).await?.before().await?);
+                }
+            }
+            Ok(all)
+        };
+        with_time_limit("inspect", DAEMON, read).await
+    }
+
+    /// `After=` of a unit.
+    pub async fn earlier_units(&self, unit: &str) -> Result<Vec<String>, SystemdError> {
+        with_time_limit("inspect", unit, async { self.unit_proxy(unit).await?.after().await }).await
+    }
+
+    /// The units that start this one along with them.
+    pub async fn wanted_by(&self, unit: &str) -> Result<Vec<String>, SystemdError> {
+        let read = async {
+            let proxy = self.unit_proxy(unit).await?;
+            Ok([proxy.wanted_by().await?, proxy.required_by().await?].concat())
+        };
+        with_time_limit("inspect", unit, read).await
+    }
+
+    /// The active and starting units whose names match a pattern.
+    pub async fn running_units(&self, pattern: &str) -> Result<Vec<String>, SystemdError> {
+        let list = async {
+            let states = vec!["active".to_owned(), "activating".to_owned()];
+            let units =
+                self.manager().await?.list_units_by_patterns(states, vec![pattern.to_owned()]).await?;
+            Ok(units.into_iter().map(|unit| unit.0).collect())
+        };
+        with_time_limit("list", pattern, list).await
+    }
+
+    /// Starts a transient unit that does nothing, ordered after `units` and before the daemon. Does not wait for it.
+    pub async fn order_before_daemon(&self, name: &str, units: Vec<String>) -> Result<(), SystemdError> {
+        let start = async {
+            let nothing = vec![("/bin/true".to_owned(), vec!["/bin/true".to_owned()], false)];
+            let mut properties = Vec::new();
+            for (key, value) in [
+                ("Description", Variant::from("Lets sfha stop its services at shutdown")),
+                ("Type", Variant::from("oneshot")),
+                ("RemainAfterExit", Variant::from(true)),
+                ("ExecStart", Variant::from(nothing)),
+                ("After", Variant::from(units)),
+                ("Before", Variant::from(vec![DAEMON.to_owned()])),
+            ] {
+                properties.push((key.to_owned(), OwnedVariant::try_from(value)?));
+            }
+            let manager = self.manager().await?;
+            manager.start_transient_unit(name.to_owned(), "fail".to_owned(), properties, Vec::new()).await
+        };
+        match with_time_limit("start", name, start).await {
+            Err(error) if error.refusal() != Some("org.freedesktop.systemd1.UnitExists") => Err(error),
+            _ => Ok(()),
+        }
+    }
+}
