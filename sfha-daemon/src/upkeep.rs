@@ -8,3 +8,4 @@ pub mod fencing_test;
 pub mod links;
 pub mod members;
 pub mod qdevice;
+pub mod shutdown;

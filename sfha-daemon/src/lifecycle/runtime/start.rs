@@ -46,7 +46,7 @@ use crate::storage::paths::MESH_API_PORT;
 use crate::storage::store::{self, Node};
 use crate::upkeep::config_sync::ConfigSync;
 use crate::upkeep::links::watch_links;
-use crate::upkeep::{boot, corosync as corosync_upkeep, expiry, fencing_test, members, qdevice};
+use crate::upkeep::{boot, corosync as corosync_upkeep, expiry, fencing_test, members, qdevice, shutdown};
 
 /// CPG group of the daemons.
 const GROUP: &str = "sfha";
@@ -316,6 +316,7 @@ fn start_upkeep(
     tasks.spawn(corosync_upkeep::keep_versions(corosync(), core()));
     tasks.spawn(qdevice::keep(Arc::clone(&api.node), systemd.clone(), core(), corosync(), device_seen));
     tasks.spawn(expiry::expire_invites_and_maintenance(core()));
+    tasks.spawn(shutdown::order_units(systemd.clone(), core()));
     tasks.spawn(members::watch_absence(core()));
     tasks.spawn(fencing_test::keep_testing(core(), me, api.node.config.node.name.clone(), alerts));
     links

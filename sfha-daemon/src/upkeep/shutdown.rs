@@ -1,0 +1,84 @@
+//! Keeps systemd from stopping the units of services at shutdown before the daemon has done so, in their order.
+//!
+//! ```text
+//!   shutdown:  sfha.service ─▶ sfha-order-HASH.service ─▶ the units of all services
+//! ```
+//!
+//! The unit in between is transient, so systemd need not reload. It cannot be changed: other services get a new one.
+
+use std::collections::BTreeSet;
+use std::hash::{DefaultHasher, Hash as _, Hasher as _};
+use std::time::Duration;
+
+use sfha_core::config::resources::Service;
+use tracing::warn;
+
+use crate::engine::event_loop::CoreHandle;
+use crate::error::describe;
+use crate::io::systemd::{Systemd, SystemdError};
+
+const PREFIX: &str = "sfha-order-";
+
+const RETRY_INTERVAL: Duration = Duration::from_secs(10);
+
+/// Runs until the event loop has ended.
+pub async fn order_units(systemd: Systemd, core: CoreHandle) {
+    let mut states = core.watch_state();
+    let mut ordered = None;
+    loop {
+        let units: BTreeSet<String> =
+            states.borrow_and_update().services.values().flat_map(Service::units).cloned().collect();
+        if ordered.as_ref() != Some(&units) {
+            if let Err(error) = order(&systemd, &units).await {
+                warn!(error = describe(&error), "cannot set the order in which services stop at shutdown");
+                tokio::time::sleep(RETRY_INTERVAL).await;
+                continue;
+            }
+            ordered = Some(units);
+        }
+        if states.changed().await.is_err() {
+            return;
+        }
+    }
+}
+
+async fn order(systemd: &Systemd, units: &BTreeSet<String>) -> Result<(), SystemdError> {
+    let units = orderable(systemd, units).await?;
+    let mut hasher = DefaultHasher::new();
+    units.hash(&mut hasher);
+    let name = format!("{PREFIX}{:016x}.service", hasher.finish());
+    if !units.is_empty() {
+        systemd.order_before_daemon(&name, units.into_iter().collect()).await?;
+    }
+    for old in systemd.running_units(&format!("{PREFIX}*")).await? {
+        if old != name {
+            systemd.stop(&old).await?;
+        }
+    }
+    Ok(())
+}
+
+/// These units and what stops with them, except those that are ordered after the daemon: that would be a cycle, which
+/// systemd breaks by dropping any of its jobs.
+async fn orderable(systemd: &Systemd, units: &BTreeSet<String>) -> Result<BTreeSet<String>, SystemdError> {
+    let mut all = BTreeSet::new();
+    if units.is_empty() {
+        return Ok(all);
+    }
+    let later = systemd.daemon_and_later_units().await?;
+    for unit in units {
+        let parts = systemd.parts(unit).await?.into_iter().map(|part| part.unit);
+        for part in parts.chain(systemd.triggered(unit).await?) {
+            let earlier = systemd.earlier_units(&part).await?;
+            if !later.contains(&part) && !earlier.iter().any(|other| later.contains(other)) {
+                all.insert(part);
+            } else if part == *unit {
+                warn!(
+                    unit,
+                    "ordered after sfha.service: at shutdown, systemd stops this unit before sfha can"
+                );
+            }
+        }
+    }
+    Ok(all)
+}
