@@ -48,7 +48,7 @@ for what in "$@"; do
 			iproute2 nftables iputils-ping
 			vde-switch vde-wirefilter tcpdump wireguard-tools tmux qemu-system-x86 linux-image-amd64 busybox-static kmod
 			procps util-linux fence-agents mmdebstrap lintian libfaketime
-			resource-agents nginx haproxy postgresql patroni python3-pysyncobj
+			libpam-systemd resource-agents nginx haproxy postgresql patroni python3-pysyncobj
 			conntrack conntrackd drbd-utils e2fsprogs nfs-kernel-server
 			keepalived curl python3-venv bind9 bind9-utils bind9-dnsutils bird2 frr zsh fish"
 		tools="$tools cargo-nextest:$nextest"

@@ -101,6 +101,8 @@ mod simulated;
 mod sites;
 #[path = "e2e/slow.rs"]
 mod slow;
+#[path = "e2e/stops.rs"]
+mod stops;
 #[path = "e2e/stuck.rs"]
 mod stuck;
 #[path = "e2e/underlay.rs"]

@@ -11,7 +11,8 @@ use crate::common::stays;
 
 const AGENT: &str = "/usr/lib/ocf/resource.d/lab/Recorder";
 
-/// Runs while a file is there, and does not stop while another is.
+/// Runs while a file is there, and does not stop while another is. Like `LVM-activate`, it only tells a probe that it
+/// does not run.
 const PROGRAM: &str = r#"#!/bin/sh
 running=/root/running-$OCF_RESOURCE_INSTANCE
 case "$1" in
@@ -27,9 +28,9 @@ meta-data)
 	</actions></resource-agent>
 	END
 	;;
-start) printf %s "$OCF_RESKEY_text" >/root/text && touch "$running" ;;
+start) if [ -e /root/broken ]; then exit 1; fi; printf %s "$OCF_RESKEY_text" >/root/text && touch "$running" ;;
 stop) if [ -e /root/stuck ]; then exit 1; fi; rm -f "$running" ;;
-monitor) if [ -e "$running" ]; then exit 0; fi; exit 7 ;;
+monitor) if [ -e "$running" ]; then exit 0; fi; [ "$OCF_RESKEY_CRM_meta_interval" = 0 ] && exit 7; exit 1 ;;
 *) exit 3 ;;
 esac
 "#;
@@ -92,7 +93,15 @@ fn an_agent_runs_a_service_on_one_node_and_gets_its_parameters_as_they_were_writ
     );
 
     let text = format!("text={TEXT}");
-    let _: Value = cluster.ask(0, &["service", "add", "rec", agent, "--parameter", &text]).unwrap();
+    // It already runs on the second node, and does not stop there: it does not start on the first.
+    cluster.node(1).exec_ok(&["touch", RUNNING, "/root/stuck"]).unwrap();
+    let added =
+        cluster.sfha(0, &["--lang", "en", "service", "add", "rec", agent, "--parameter", &text]).unwrap();
+    assert!(!added.success() && added.stderr.contains("cannot stop it on node2"), "{added:?}");
+    assert_eq!(look(&cluster, 2).unwrap().elsewhere, ["node2"]);
+    assert!(!runs(&cluster, 0));
+    cluster.node(1).exec_ok(&["rm", "/root/stuck"]).unwrap();
+    let _: Value = cluster.ask(2, &["service", "cleanup", "rec"]).unwrap();
     let first = holder(&cluster);
     assert_eq!(cluster.node(first).read_file("/root/text").unwrap(), TEXT);
 
@@ -108,6 +117,18 @@ fn an_agent_runs_a_service_on_one_node_and_gets_its_parameters_as_they_were_writ
     let _: Value = cluster.ask(2, &["failover", "rec"]).unwrap();
     let second = holder(&cluster);
     assert_eq!(second, 1 - first);
+
+    // A daemon that starts finds what a power cut has left on its node.
+    cluster.node(first).exec_ok(&["touch", RUNNING]).unwrap();
+    cluster.boot_after_power_cut(first).unwrap();
+    assert_eq!(holder(&cluster), second);
+
+    // A start that fails leaves nothing behind, so another node may have it.
+    cluster.node(first).write_file("/root/broken", "").unwrap();
+    assert!(!cluster.sfha(2, &["failover", "rec"]).unwrap().success());
+    assert_eq!(holder(&cluster), second);
+    cluster.node(first).exec_ok(&["rm", "/root/broken"]).unwrap();
+    let _: Value = cluster.ask(2, &["service", "cleanup", "rec"]).unwrap();
 
     // A new value restarts it.
     let path = "/etc/sfha/config.yml";
