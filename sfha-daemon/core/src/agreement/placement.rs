@@ -347,7 +347,13 @@ impl<'a> Placing<'a, '_> {
 
     fn node(&self) -> Option<NodeId> {
         let able = self.able();
-        let restart = self.ledger.restart_node(self.state, self.group).filter(|node| able.contains(node));
+        let restart = self.ledger.restart_node(self.state, self.group);
+        // That node was fenced or had left. It is back, and has no rank until its return is recorded.
+        if restart.is_some_and(|node| self.ledger.known.contains(&node) && !self.ranks.ranked.contains(&node))
+        {
+            return None;
+        }
+        let restart = restart.filter(|node| able.contains(node));
         let (mut able, lacking) = self.fittest(able);
         if let Some(node) = self.goal().filter(|goal| able.contains(goal)).or(restart) {
             return Some(node);

@@ -5,6 +5,7 @@ use sfha_proto::ErrorCode;
 use super::harness::{Lab, Slow};
 use super::roles::{lab, pass_quickly, report_units, service, since};
 use crate::agreement::lacks::Lack;
+use crate::config::fencing_settings::{FencingSettings, Level};
 use crate::config::resources::Configured;
 use crate::ids::NodeId;
 use crate::state::last_run::LastRun;
@@ -44,7 +45,9 @@ fn lose_all_power(lab: &mut Lab, back: &[NodeId]) {
     lab.nodes.clear();
     lab.on.clear();
     lab.form(back);
+    lab.hold_messages = true;
     back.iter().for_each(|id| lab.start(*id));
+    lab.hold_messages = false;
     report_units(lab);
 }
 
@@ -78,6 +81,20 @@ fn after_a_loss_of_quorum_or_of_all_power_it_starts_where_it_last_ran() {
     let mut lab = on_node_3_without_node_1();
     lose_all_power(&mut lab, &[1, 2, 3]);
     assert_eq!(lab.holders("app"), [3]);
+}
+
+#[test]
+fn with_fencing_it_waits_until_the_return_of_that_node_is_recorded() {
+    let mut lab = on_node_3_without_node_1();
+    for disk in lab.disks.values_mut() {
+        disk.stonith =
+            FencingSettings { enabled: true, levels: vec![Level::Proxmox], ..FencingSettings::off() };
+        disk.fencing.excused.insert(3);
+    }
+    lose_all_power(&mut lab, &[3, 1, 2]);
+    lab.pass(1000);
+    assert_eq!(lab.holders("app"), [3]);
+    assert!(!lab.done.contains(&"2 start app".to_owned()), "{:?}", lab.done);
 }
 
 #[test]
