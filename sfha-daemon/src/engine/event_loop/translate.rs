@@ -51,7 +51,8 @@ pub(super) fn translate(
         }
         CorosyncEvent::Message { from, payload } => match serde_json::from_slice::<GroupMessage>(&payload) {
             Ok(message) => {
-                debug!(from = from.node, ?message, "delivered");
+                // Not the message: a command can hold the arguments of checks. `logging.record` has it.
+                debug!(from = from.node, bytes = payload.len(), "delivered");
                 Some(Event::Delivered { from: member(from), message })
             }
             Err(error) => {
