@@ -11,6 +11,8 @@ NATIVE = $(shell dpkg --print-architecture)
 # The processors that a release is built for, by Debian's names.
 ARCHITECTURES = amd64 arm64
 SETUP = ./assets/dev/setup.sh
+# The commits of 0.1.0 and 0.2.0.
+RELEASES = 344bbd1 8e196de8
 SEEDS = 200000
 SECONDS = 60
 ROUNDS = 100
@@ -29,15 +31,27 @@ demo: ## three nodes on this machine: init, join, VIP, failover
 	@./assets/dev/deb.sh demo
 	@SFHA_DEB="$${SFHA_DEB:-$$(realpath $(TARGET)/demo-deb/sfha_*.deb)}" $(TARGET)/debug/sfha-demo
 
-# Tests that need root are marked as ignored. The setup has checked for root, so they run.
 .PHONY: test
-test: setup ## all tests but DRBD; one: make test ARGS='-E "test(name)"'
+test: setup ## tests without the lab, and the main job in it; any one: make test ARGS='-E "test(name)"'
 	@./assets/dev/clients.sh
 	@./assets/dev/deb.sh lab
-	@$(WITH_DEB) cargo nextest run --run-ignored all $(ARGS)
+	@$(WITH_DEB) ./assets/dev/test.sh quick $(ARGS)
+
+.PHONY: test-lab
+test-lab: setup ## all other tests on whole nodes
+	@./assets/dev/clients.sh
+	@./assets/dev/deb.sh lab
+	@$(WITH_DEB) ./assets/dev/test.sh lab $(ARGS)
+
+.PHONY: test-all
+test-all: test test-lab ## these, and emulated guests, random faults, DRBD, upgrades from the releases, fuzzing
+	@$(WITH_DEB) ./assets/dev/test.sh slow
+	@$(MAKE) test-drbd
+	@for release in $(RELEASES); do $(MAKE) upgrade-from REV="$$release" || exit; done
+	@FUZZ_SEED=1 $(MAKE) fuzz SECONDS=30
 
 .PHONY: test-drbd
-test-drbd: setup ## the recipes with DRBD, in the guest: too slow for make test
+test-drbd: setup ## the recipes with DRBD, in the guest
 	@./assets/dev/deb.sh lab
 	@$(WITH_DEB) cargo nextest run --ignore-default-filter --no-capture --test guest -E 'test(recipes_with_drbd)'
 

@@ -1,0 +1,42 @@
+#!/bin/sh
+# test.sh TIER [ARGUMENT...]: runs one tier of the tests, then lists the slowest ones.
+#   quick  all tests that need no lab, and the lab's tests of the main job
+#   lab    all other tests on whole nodes
+#   slow   emulated guests, and random faults
+# Arguments go to cargo-nextest, and select among the tests of all tiers.
+set -eu
+# shellcheck source-path=SCRIPTDIR
+. "$(dirname -- "$0")/common.sh"
+
+slow='binary_id(/^sfha-tests::(guest|chaos)$/)'
+on_nodes='binary_id(/^(sfha-tests::(lab|e2e|package)|sfha-daemon::corosync|sfha-wg::mesh)$/)'
+main_job='test(/^(forming|config)::/)
+	or test(/^failover::an_address_survives_the_power_cut/)
+	or test(/^network::a_cut_off_holder/)
+	or test(/^services::/)
+	or test(/^fencing::a_holder_that_is_cut_off/)
+	or test(/^the_package_comes_and_goes/)'
+# In the same programs, but they only read files.
+without_nodes='test(/^(contract|repository)::|^documented::(the_|every_command_of_the_pages_is_typed)/)
+	or test(/^quick_start::the_readme/)'
+lab=$(echo "$on_nodes and not ($main_job or $without_nodes)" | tr '\n\t' '  ')
+
+case "${1:?quick, lab or slow}" in
+quick) filter="not ($lab) and not $slow" ;;
+lab) filter=$lab ;;
+slow) filter=$slow ;;
+*) die "test.sh: no such tier: $1" ;;
+esac
+shift
+[ $# -gt 0 ] || set -- -E "$filter"
+
+report=target/nextest/${NEXTEST_PROFILE:-default}/junit.xml
+rm -f "$report"
+status=0
+# Tests that need root are marked as ignored. The setup has checked for root, so they run.
+cargo nextest run --run-ignored all "$@" || status=$?
+if [ -f "$report" ]; then
+	say "slowest tests, in seconds"
+	sed -n 's/.*<testcase name="\([^"]*\)".* time="\([0-9]*\)[^"]*".*/\2 \1/p' "$report" | sort -rn | sed -n '1,10p'
+fi
+exit "$status"
