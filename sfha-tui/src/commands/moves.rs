@@ -68,7 +68,7 @@ async fn with_remains(global: &Global, problem: Problem) -> Problem {
     let name = problem.details.get("name").and_then(Value::as_str);
     let service = services.iter().find(|service| Some(service.name.as_str()) == name);
     let lines = service.map(words::remains::sentences).filter(|lines| !lines.is_empty());
-    let next = lines.map(|lines| lines.join("\n"));
+    let next = lines.map(|lines| lines.join("\n  "));
     Problem { next: next.or(problem.next), ..problem }
 }
 

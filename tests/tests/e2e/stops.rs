@@ -163,18 +163,22 @@ fn a_node_that_shuts_down_stops_its_services_in_order_and_hands_them_over() {
     for (name, lines) in [("device", DEVICE), ("app", APP), ("server", SERVER), ("front", FRONT)] {
         install(&cluster, name, lines);
     }
+    // Its socket never starts it, so systemd has no job for it at shutdown.
+    install(&cluster, "idle", "ExecStart=sleep infinity");
     for node in cluster.lab().nodes() {
         node.write_file("/etc/systemd/system/srv.mount", "[Mount]\nWhat=tmpfs\nWhere=/srv\nType=tmpfs\n")
             .unwrap();
+        node.write_file("/etc/systemd/system/idle.socket", "[Socket]\nListenDatagram=7007\n").unwrap();
         node.sh("systemctl daemon-reload").unwrap();
     }
     configure(
         &cluster,
         0,
         "services:\n  - {name: device, unit: device}\n  - {name: files, unit: srv.mount, stop_timeout: 2s, with: [device]}\n  \
-         - {name: app, unit: app, with: [files]}\n  - {name: front, unit: front, with: [app]}\n",
+         - {name: app, unit: app, with: [files]}\n  - {name: front, unit: front, with: [app]}\n  \
+         - {name: idle, unit: idle.socket, stop_timeout: 2s}\n",
     );
-    let all = ["device", "files", "app", "front"];
+    let all = ["device", "files", "app", "front", "idle"];
     wait_seen(&cluster, 1, &all.map(|name| (name, "active node1")));
     cluster.node(0).shutdown().unwrap();
     let stops = std::fs::read_to_string(cluster.node(0).disk().join("root/stops")).unwrap();

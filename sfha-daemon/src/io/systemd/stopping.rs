@@ -168,12 +168,14 @@ impl Systemd {
         with_time_limit("reset", unit, reset).await
     }
 
-    /// Whether systemd has jobs for both the daemon and this unit, as at shutdown. The unit's job then waits for the
-    /// daemon to end.
+    /// Whether a stop job for this unit would wait for the daemon to end: at shutdown, or if systemd has jobs for both.
     pub async fn is_queued_with_daemon(&self, unit: &str) -> Result<bool, SystemdError> {
         let read = async {
-            Ok(self.unit_proxy(DAEMON).await?.job().await?.0 != 0
-                && self.unit_proxy(unit).await?.job().await?.0 != 0)
+            if self.unit_proxy(DAEMON).await?.job().await?.0 == 0 {
+                return Ok(false);
+            }
+            Ok(self.manager().await?.system_state().await? == "stopping"
+                || self.unit_proxy(unit).await?.job().await?.0 != 0)
         };
         with_time_limit("inspect", unit, read).await
     }
