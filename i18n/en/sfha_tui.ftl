@@ -624,6 +624,7 @@ error-no-candidate = { $name ->
     }
     .next = Another node must be online, with its daemon running, and not in standby: sfha nodes
 error-stop-failed = { $name } failed to stop on { $node }, so it starts on no other node.
+    .bare = A service failed to stop, so it starts on no other node.
     .next = To see what still runs and what to do: sfha status
 error-kept-apart = { $name } is kept apart from { $by }, which is on { $node }.
     .bare = It is kept apart from a resource on that node.

@@ -640,6 +640,7 @@ error-no-candidate = { $name ->
     }
     .next = Il faut un autre nœud en ligne, avec son démon et hors veille : sfha nodes
 error-stop-failed = Échec de l’arrêt de { $name } sur { $node } : il ne démarre sur aucun autre nœud.
+    .bare = Échec de l’arrêt d’un service : il ne démarre sur aucun autre nœud.
     .next = Pour voir ce qui tourne encore et le remède : sfha status
 error-kept-apart = { $name } doit rester séparé de { $by }, qui est sur { $node }.
     .bare = Une ressource dont il doit rester séparé est sur ce nœud.
