@@ -43,6 +43,7 @@ mod once;
 mod outbox;
 mod quorum;
 mod session;
+mod shared_memory;
 mod timeout;
 mod votequorum;
 mod votes;
@@ -54,6 +55,7 @@ pub use fragment::MAX_PAYLOAD;
 pub use fragment::reassemble;
 pub use once::send_once;
 pub use quorum::QuorumQuery;
+pub use shared_memory::remove_leftovers;
 
 use outbox::Outbox;
 

@@ -12,7 +12,7 @@ use tracing::{info, warn};
 use crate::clock;
 use crate::engine::event_loop::CoreHandle;
 use crate::error::describe;
-use crate::io::corosync::Corosync;
+use crate::io::corosync::{Corosync, remove_leftovers};
 use crate::io::systemd::{COROSYNC, Systemd};
 
 const UNIT_CHECK_INTERVAL: Duration = Duration::from_secs(2);
@@ -42,6 +42,9 @@ pub async fn keep_running(systemd: Systemd, core: CoreHandle) {
         match (is_stopped, stays_out) {
             (Ok(true), false) => {
                 warn!("corosync is not running; starting it");
+                if let Err(error) = remove_leftovers() {
+                    warn!(%error, "cannot remove the shared memory of an earlier corosync");
+                }
                 if let Err(error) = systemd.start(COROSYNC).await {
                     warn!(error = describe(&error), "cannot start corosync");
                 }
