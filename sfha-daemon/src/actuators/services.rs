@@ -13,7 +13,7 @@
 //!
 //! For the same time it has a lease ([`Leases`]), as far as `sfha-guard` can end it.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::convert::Infallible;
 use std::sync::Mutex;
 use std::time::Duration;
@@ -21,7 +21,7 @@ use std::time::Duration;
 use sfha_core::config::ocf::agent_of;
 use sfha_core::config::resources::Service;
 use sfha_core::{ActionId, ClusterState, Event};
-use tokio::sync::mpsc;
+use tokio::sync::{mpsc, watch};
 use tracing::{info, warn};
 
 use crate::actuators::ocf;
@@ -53,6 +53,9 @@ const FIRST_COVER_INTERVAL: Duration = Duration::from_secs(1);
 /// Longest time between two of these looks.
 const COVER_INTERVAL: Duration = Duration::from_secs(15);
 
+/// How long a start waits for its unit to be [`Ordered`].
+const ORDER_TIMEOUT: Duration = Duration::from_secs(5);
+
 /// Outcome of an order that a newer one has cancelled.
 const SUPERSEDED: &str = "superseded";
 
@@ -73,20 +76,30 @@ struct Order {
     ends: u64,
 }
 
+/// The units that systemd leaves to the daemon at shutdown, as far as it can.
+pub type Ordered = watch::Receiver<BTreeSet<String>>;
+
 /// Sends orders to the tasks of the services.
 #[derive(Debug)]
 pub struct Services {
     systemd: Systemd,
     kept: Kept,
     leases: Leases,
+    ordered: Ordered,
     events: mpsc::UnboundedSender<Event>,
     tasks: Mutex<BTreeMap<String, mpsc::UnboundedSender<Order>>>,
 }
 
 impl Services {
     /// `kept` is normally empty: [`stop_left_behind`] has stopped what an earlier daemon had started.
-    pub fn new(systemd: Systemd, kept: Kept, leases: Leases, events: mpsc::UnboundedSender<Event>) -> Self {
-        Self { systemd, kept, leases, events, tasks: Mutex::default() }
+    pub fn new(
+        systemd: Systemd,
+        kept: Kept,
+        leases: Leases,
+        ordered: Ordered,
+        events: mpsc::UnboundedSender<Event>,
+    ) -> Self {
+        Self { systemd, kept, leases, ordered, events, tasks: Mutex::default() }
     }
 
     /// The services that an earlier daemon could not stop. The core stops a standby unit before it relies on that.
@@ -155,6 +168,7 @@ impl Services {
                 systemd: self.systemd.clone(),
                 kept: self.kept.clone(),
                 leases: self.leases.clone(),
+                ordered: self.ordered.clone(),
                 events: self.events.clone(),
             };
             tokio::spawn(task.run(queue));
@@ -171,6 +185,7 @@ struct Task {
     systemd: Systemd,
     kept: Kept,
     leases: Leases,
+    ordered: Ordered,
     events: mpsc::UnboundedSender<Event>,
 }
 
@@ -237,7 +252,11 @@ impl Task {
     }
 
     async fn start(&self, service: &Service, ends: u64) -> Result<(), String> {
-        let name = &self.name;
+        let (name, mut ordered) = (&self.name, self.ordered.clone());
+        let is_ordered = ordered.wait_for(|units| units.contains(&service.unit));
+        if tokio::time::timeout(ORDER_TIMEOUT, is_ordered).await.is_err() {
+            warn!(service = name, "starting before its order at shutdown is set");
+        }
         if let Err(failure) = self.kept.add(name, service) {
             warn!(service = name, %failure, "not started: cannot write the list of started services");
             return Err("start-failed".to_owned());

@@ -11,6 +11,7 @@ use std::hash::{DefaultHasher, Hash as _, Hasher as _};
 use std::time::Duration;
 
 use sfha_core::config::resources::Service;
+use tokio::sync::watch;
 use tracing::warn;
 
 use crate::engine::event_loop::CoreHandle;
@@ -21,15 +22,18 @@ const PREFIX: &str = "sfha-order-";
 
 const RETRY_INTERVAL: Duration = Duration::from_secs(10);
 
-/// Runs until the event loop has ended.
-pub async fn order_units(systemd: Systemd, core: CoreHandle) {
+/// Runs until the event loop has ended. Reports to `done` the units that may start.
+pub async fn order_units(systemd: Systemd, core: CoreHandle, done: watch::Sender<BTreeSet<String>>) {
     let mut states = core.watch_state();
     let mut ordered = None;
     loop {
         let units: BTreeSet<String> =
             states.borrow_and_update().services.values().flat_map(Service::units).cloned().collect();
         if ordered.as_ref() != Some(&units) {
-            if let Err(error) = order(&systemd, &units).await {
+            let outcome = order(&systemd, &units).await;
+            // After a failure too: a service that runs matters more than its order at shutdown.
+            done.send_replace(units.clone());
+            if let Err(error) = outcome {
                 warn!(error = describe(&error), "cannot set the order in which services stop at shutdown");
                 tokio::time::sleep(RETRY_INTERVAL).await;
                 continue;

@@ -1,6 +1,6 @@
 //! Starts a node that has a cluster: one function for each subsystem, in the order in which they need each other.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::net::{IpAddr, SocketAddr};
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
@@ -180,6 +180,7 @@ impl Engine {
         let kept = Kept::load(&node.paths.services());
         let (units, watched_units) = watch::channel(BTreeMap::new());
         let (standby_units, watched_standby_units) = watch::channel(BTreeMap::new());
+        let (ordered, ordered_rx) = watch::channel(BTreeSet::new());
         let (alerts, alerts_rx) = watch::channel(Vec::new());
         let (device_seen, device) = watch::channel(DeviceSeen::default());
         let (history, observer, follower) = History::start(&node.paths, &node.config.node.name);
@@ -196,7 +197,7 @@ impl Engine {
             disk: Disk::start(node.paths.clone(), node.me, events_tx.clone()),
             vips: Vips::start(netlink.clone(), net_events, events_tx.clone()),
             carriers: Carriers::new(node.paths.clone(), events_tx.clone()),
-            services: Services::new(systemd.clone(), kept.clone(), leases, events_tx.clone()),
+            services: Services::new(systemd.clone(), kept.clone(), leases, ordered_rx, events_tx.clone()),
             probes: Probes::start(node.me, systemd.clone(), events_tx.clone()),
             notices: Arc::clone(&notices),
             lan_notices: lan,
@@ -230,6 +231,7 @@ impl Engine {
             watch_units(watcher, watched_standby_units, report).await;
         });
         let (event_loop, core) = EventLoop::new(parts);
+        tasks.spawn(shutdown::order_units(systemd.clone(), core.clone(), ordered));
         Self { event_loop, core, history, follower, kept, notices, alerts, device_seen, tasks }
     }
 }
@@ -316,7 +318,6 @@ fn start_upkeep(
     tasks.spawn(corosync_upkeep::keep_versions(corosync(), core()));
     tasks.spawn(qdevice::keep(Arc::clone(&api.node), systemd.clone(), core(), corosync(), device_seen));
     tasks.spawn(expiry::expire_invites_and_maintenance(core()));
-    tasks.spawn(shutdown::order_units(systemd.clone(), core()));
     tasks.spawn(members::watch_absence(core()));
     tasks.spawn(fencing_test::keep_testing(core(), me, api.node.config.node.name.clone(), alerts));
     links
