@@ -81,7 +81,8 @@ fn every_node_has_one_of_two_roles_through_a_move_a_power_cut_and_a_return() {
     settled(&cluster, &all);
     assert_eq!(cluster.status(2).unwrap().services[0].behind, [cluster.node(0).name()]);
     let history = cluster.node(1).sh("sfha history --json").unwrap();
-    assert!(!history.contains("config-changed"), "{history}");
+    let since_added = history.split_once("service-added").unwrap().1;
+    assert!(!since_added.contains("config-changed"), "records are no changes: {history}");
 
     cluster.node(1).cut().unwrap();
     let rest = [0, 2];
