@@ -7,6 +7,7 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::time::Duration;
 
+use serde_json::Value;
 use sfha_tests::cluster::{Cluster, PATIENCE, VIP, package};
 use sfha_tests::lab::{Lab, LabOptions, ProbeReport, Silence, wait_until};
 
@@ -56,6 +57,22 @@ fn lost_in_moves_only(report: &ProbeReport) {
     }
 }
 
+/// A service with two roles: its record needs state format 3.
+fn add_two_roles(cluster: &Cluster) {
+    for node in cluster.lab().nodes() {
+        for unit in ["app", "app-standby"] {
+            let file = format!("/etc/systemd/system/{unit}.service");
+            node.write_file(&file, "[Service]\nExecStart=/usr/bin/sleep infinity\n").unwrap();
+        }
+        node.exec_ok(&["systemctl", "daemon-reload"]).unwrap();
+    }
+    cluster.node(0).sh("sfha service add app app --standby-unit app-standby").unwrap();
+}
+
+fn stored_state(cluster: &Cluster, node: usize) -> Value {
+    serde_json::from_str(&cluster.node(node).read_file("/var/lib/sfha/state.json").unwrap()).unwrap()
+}
+
 #[test]
 fn an_upgrade_node_by_node_loses_no_packet_but_while_an_address_is_handed_over() {
     let folder = tempfile::tempdir().unwrap();
@@ -64,6 +81,11 @@ fn an_upgrade_node_by_node_loses_no_packet_but_while_an_address_is_handed_over()
     cluster.form().unwrap();
     cluster.vip_add(0, WEB, VIP).unwrap();
     let first = cluster.wait_active(WEB, &cluster.all(), PATIENCE).unwrap();
+    let from = cluster.look(0).unwrap().version;
+    let knows_roles = from != "0.1.0";
+    if knows_roles {
+        add_two_roles(&cluster);
+    }
 
     let watcher = cluster.lab().watch_address(vip()).unwrap();
     let prober = cluster.lab().client().probe(vip()).unwrap();
@@ -94,7 +116,25 @@ fn an_upgrade_node_by_node_loses_no_packet_but_while_an_address_is_handed_over()
         let after = pids();
         assert_ne!(after[0], before[0], "the daemon is a new one");
         assert_eq!(after[1..], before[1..], "mesh and Corosync go on");
+        if node < 2 && ["0.1.0", "0.2.0"].contains(&from.as_str()) {
+            assert_eq!(
+                stored_state(&cluster, 0)["format"],
+                1 + u32::from(knows_roles),
+                "an old node is left"
+            );
+        }
     }
+    if !knows_roles {
+        add_two_roles(&cluster);
+    }
+    wait_until("all disks to know where the service runs", PATIENCE, || {
+        let holder = cluster.look(0).and_then(|status| status.services[0].holder.clone());
+        cluster.all().into_iter().map(|node| stored_state(&cluster, node)).all(|state| {
+            let recorded = &state["nodes"][state["last_runs"]["app"]["node"].to_string()]["name"];
+            state["format"] == 3 && holder.as_deref().is_some_and(|holder| recorded == holder)
+        })
+    })
+    .unwrap();
 
     for node in cluster.all() {
         let old = || cluster.node(node).read_file("/var/lib/sfha/old-nodes.json").unwrap();
