@@ -32,7 +32,7 @@ pub struct Suspends {
 
 impl Suspends {
     /// Less than this is the time between the readings of two clocks.
-    const SHORTEST: Duration = Duration::from_millis(50);
+    const MIN_SUSPEND_TIME: Duration = Duration::from_millis(50);
 
     /// Counts from now on.
     #[must_use]
@@ -46,7 +46,7 @@ impl Suspends {
     }
 
     fn note(&mut self, total: Duration) -> bool {
-        let has_grown = total >= self.total + Self::SHORTEST;
+        let has_grown = total >= self.total + Self::MIN_SUSPEND_TIME;
         self.total = self.total.max(total);
         has_grown
     }

@@ -9,7 +9,7 @@
 //! actuators   VIPs, services, health checks, fencing
 //! engine      the event loop, which runs the core
 //! mesh        the interface wg-sfha
-//! upkeep      background tasks that follow the state
+//! background  tasks that follow the state
 //! peers       the API between nodes
 //! lifecycle   init, join, start, stop, leave
 //! control     the socket for operators, metrics, hooks
@@ -17,6 +17,7 @@
 //! ```
 
 pub mod actuators;
+pub mod background;
 pub mod clock;
 pub mod control;
 pub mod engine;
@@ -29,4 +30,3 @@ pub mod peers;
 pub mod progress;
 pub mod storage;
 pub mod tools;
-pub mod upkeep;

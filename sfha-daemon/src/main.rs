@@ -196,7 +196,7 @@ async fn print_diagnosis() -> anyhow::Result<()> {
 
 async fn restore(name: String, alone: bool) -> anyhow::Result<()> {
     let mut bytes = Zeroizing::new(Vec::new());
-    std::io::stdin().take(archive::MAX_ARCHIVE).read_to_end(&mut bytes).context(name.clone())?;
+    std::io::stdin().take(archive::MAX_ARCHIVE_BYTES).read_to_end(&mut bytes).context(name.clone())?;
     let text = sfha_daemon::storage::files::secret_text(name.as_ref(), &bytes);
     let restored = match text.and_then(|text| archive::read(&name, &text)) {
         Ok(document) => {

@@ -75,13 +75,13 @@ fn messages_since_merge(events: &[Value]) -> Vec<&Value> {
 }
 
 /// Size of a message of many frames.
-const LARGE: usize = 4 << 20;
+const LARGE_BYTES: usize = 4 << 20;
 /// Size of a message of one frame.
-const SMALL: usize = 30_000;
+const SMALL_BYTES: usize = 30_000;
 
 /// Node 1 sends messages of this size continuously, and `join` adds node 3 to the group after some of them.
 fn join_during_messages(lab: &mut Lab, len: usize, join: impl Fn(&mut Lab)) {
-    let ahead = 4 * LARGE / len;
+    let ahead = 4 * LARGE_BYTES / len;
     let message = |seed| agent::digest(&agent::payload(len, seed));
     let (mut sent, mut received, mut merged_at) = (0, Vec::new(), None);
     while merged_at.is_none_or(|merged| received.len() < merged + 2 * ahead) {
@@ -121,7 +121,7 @@ fn a_process_that_joins_between_the_frames_of_a_message_delivers_the_same_messag
     for id in [1, 2] {
         lab.node(id).wait_until("a group of two", |known| known.group == [1, 2]);
     }
-    join_during_messages(&mut lab, LARGE, |lab| lab.node(3).start_agent());
+    join_during_messages(&mut lab, LARGE_BYTES, |lab| lab.node(3).start_agent());
 }
 
 #[test]
@@ -130,7 +130,7 @@ fn a_node_that_returns_between_the_frames_of_a_message_delivers_the_same_message
     // On a busy machine and under this traffic, a ring with a consensus timeout of 100 ms may need half a minute to
     // form again, which is not the subject of this test.
     let mut lab = Lab::cluster(3, Profile::Custom { token_ms: 1000, consensus_ms: 300 });
-    for len in [LARGE, SMALL] {
+    for len in [LARGE_BYTES, SMALL_BYTES] {
         lab.cable(3, false);
         let alone = |known: &lab::Known| known.quorate == Some(false) && known.group == [3];
         lab.node(3).wait_until("being alone", alone);

@@ -15,7 +15,7 @@ const DAEMON: &[&str] = &[
     "actuators",
     "engine",
     "mesh",
-    "upkeep",
+    "background",
     "peers",
     "lifecycle",
     "control",

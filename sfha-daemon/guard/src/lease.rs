@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 /// Marks a lease that is never renewed again: this node has lost quorum since it was granted.
-const FINAL: u64 = 1;
+const FINAL_FLAG: u64 = 1;
 
 /// When a lease ends, in nanoseconds since the boot, and whether it can be renewed. 0: there is no lease.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -17,19 +17,19 @@ impl End {
     #[must_use]
     pub fn after(now: Duration, length: Duration) -> Self {
         let nanos = u64::try_from((now + length).as_nanos()).unwrap_or(u64::MAX);
-        Self(nanos & !FINAL)
+        Self(nanos & !FINAL_FLAG)
     }
 
     /// The same end for a lease that is never renewed.
     #[must_use]
     pub fn finally(self) -> Self {
-        if self == Self::NONE { self } else { Self(self.0 | FINAL) }
+        if self == Self::NONE { self } else { Self(self.0 | FINAL_FLAG) }
     }
 
     /// The end after a renewal. A lease that is over stays so: another node may run the service.
     #[must_use]
     pub fn renewed(self, now: Duration, length: Duration) -> Option<Self> {
-        let renewable = self != Self::NONE && self.0 & FINAL == 0 && !self.is_over(now);
+        let renewable = self != Self::NONE && self.0 & FINAL_FLAG == 0 && !self.is_over(now);
         renewable.then(|| Self::after(now, length))
     }
 
@@ -42,7 +42,7 @@ impl End {
     /// The time at which the lease ends.
     #[must_use]
     pub fn time(self) -> Option<Duration> {
-        (self != Self::NONE).then(|| Duration::from_nanos(self.0 & !FINAL))
+        (self != Self::NONE).then(|| Duration::from_nanos(self.0 & !FINAL_FLAG))
     }
 }
 

@@ -22,22 +22,22 @@ const MAGIC: u64 = u64::from_be_bytes(*b"sfhalea1");
 /// How many services can have a lease.
 pub const MAX_LEASES: usize = 64;
 
-const PAGE: usize = 4096;
+const PAGE_BYTES: usize = 4096;
 
 /// The processes of the guard: either can end a service.
-pub const GUARDS: usize = 2;
+pub const GUARD_PROCESSES: usize = 2;
 
 /// Time between two heartbeats of a guard.
 pub const HEARTBEAT_INTERVAL: Duration = Duration::from_millis(500);
 
 /// After this time without a beat, a guard counts as lost.
-const LOST: Duration = Duration::from_millis(1500);
+const HEARTBEAT_TIMEOUT: Duration = Duration::from_millis(1500);
 
 #[repr(C)]
 struct Layout {
     magic: AtomicU64,
     /// When each guard last ran.
-    beats: [AtomicU64; GUARDS],
+    beats: [AtomicU64; GUARD_PROCESSES],
     slots: [Slot; MAX_LEASES],
     texts: [Text; MAX_LEASES],
 }
@@ -51,7 +51,7 @@ struct Slot {
 
 /// The unit, then its control groups, each with a zero byte after it.
 #[repr(C, align(4096))]
-struct Text([AtomicU8; PAGE]);
+struct Text([AtomicU8; PAGE_BYTES]);
 
 impl Text {
     fn write(&self, bytes: &[u8]) {
@@ -165,7 +165,7 @@ impl Table {
         let parts: Vec<&[u8]> = std::iter::once(leased.unit.as_bytes()).chain(groups).collect();
         let mut text = parts.join(&0);
         text.push(0);
-        if text.len() >= PAGE {
+        if text.len() >= PAGE_BYTES {
             return Err(io::Error::other("too many control groups"));
         }
         let Layout { slots, texts, .. } = self.data();
@@ -254,7 +254,7 @@ impl Table {
     #[must_use]
     pub fn is_guarded(&self, now: Duration) -> bool {
         let last = self.data().beats.iter().map(|beat| beat.load(Ordering::Acquire)).max().unwrap_or(0);
-        last != 0 && now.saturating_sub(Duration::from_nanos(last)) < LOST
+        last != 0 && now.saturating_sub(Duration::from_nanos(last)) < HEARTBEAT_TIMEOUT
     }
 }
 
@@ -336,7 +336,7 @@ mod tests {
     #[test]
     fn a_lease_that_does_not_fit_is_refused() {
         let (_folder, _, table) = table();
-        let long = Leased { unit: "a".to_owned(), groups: vec!["/long".repeat(PAGE / 5).into()] };
+        let long = Leased { unit: "a".to_owned(), groups: vec!["/long".repeat(PAGE_BYTES / 5).into()] };
         assert!(table.grant(&long, LENGTH, ms(1), true).is_err());
         for number in 0..MAX_LEASES {
             table.grant(&leased(&number.to_string()), LENGTH, ms(1), true).unwrap();

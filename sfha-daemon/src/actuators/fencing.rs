@@ -7,8 +7,8 @@
 pub mod agent;
 pub mod calls;
 pub mod group;
-pub mod guard;
 pub mod https;
+pub mod own_watchdog;
 pub mod proxmox;
 pub mod secret;
 pub mod watchdog;

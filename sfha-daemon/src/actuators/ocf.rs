@@ -40,7 +40,7 @@ const ROOT: &str = "/usr/lib/ocf";
 const RUNTIME_UNITS: &str = "/run/systemd/system";
 
 /// How often the nodes look for agents that were installed or removed.
-const LOOK_INTERVAL: Duration = Duration::from_secs(30);
+const AGENT_SCAN_INTERVAL: Duration = Duration::from_secs(30);
 
 /// Exit statuses of a monitor (OCF resource agent API, "Return codes").
 const INVALID_HERE: i32 = 2;
@@ -76,7 +76,7 @@ pub async fn provide_all(
         });
         tokio::select! {
             changed = wanted.changed() => if changed.is_err() { return },
-            () = tokio::time::sleep(LOOK_INTERVAL), if look_again => {}
+            () = tokio::time::sleep(AGENT_SCAN_INTERVAL), if look_again => {}
         }
     }
 }

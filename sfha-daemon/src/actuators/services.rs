@@ -5,7 +5,7 @@
 //!  core ◀──────────ActionFinished────────────────────────────┘
 //! ```
 //!
-//! Orders for one service are carried out one after the other. A newer order cancels a start or restart at once,
+//! Requests for one service are carried out one after the other. A newer request cancels a start or restart at once,
 //! waiting or in progress; a stop or a probe is never cancelled.
 //!
 //! A service is on a list ([`Kept`]) from before its start until it has stopped for certain. If the daemon dies,
@@ -30,8 +30,8 @@ use crate::error::describe;
 use crate::io::systemd::Systemd;
 use crate::lock::lock;
 
-pub mod cover;
 pub mod kept;
+pub mod killable;
 mod leases;
 mod left_behind;
 mod processes;
@@ -40,23 +40,23 @@ pub mod request;
 mod stop;
 mod unit;
 
-use cover::Gap;
 use kept::is_standby;
 pub use kept::{Kept, Started};
+use killable::Gap;
 pub use leases::Leases;
 pub use left_behind::stop_left_behind;
 pub use stop::KILL_DEADLINE;
 
 /// Time between the first two looks at whether the guard can end a service. It doubles each time.
-const FIRST_COVER_INTERVAL: Duration = Duration::from_secs(1);
+const FIRST_KILLABLE_CHECK_INTERVAL: Duration = Duration::from_secs(1);
 
 /// Longest time between two of these looks.
-const COVER_INTERVAL: Duration = Duration::from_secs(15);
+const KILLABLE_CHECK_INTERVAL: Duration = Duration::from_secs(15);
 
-/// How long a start waits for its unit to be [`Ordered`].
+/// How long a start waits for its unit to be in [`OrderedUnits`].
 const ORDER_TIMEOUT: Duration = Duration::from_secs(5);
 
-/// Outcome of an order that a newer one has cancelled.
+/// Outcome of a request that a newer one has cancelled.
 const SUPERSEDED: &str = "superseded";
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -68,7 +68,7 @@ enum Job {
 }
 
 #[derive(Debug)]
-struct Order {
+struct ServiceRequest {
     id: ActionId,
     job: Job,
     service: Service,
@@ -77,17 +77,17 @@ struct Order {
 }
 
 /// The units that systemd leaves to the daemon at shutdown, as far as it can.
-pub type Ordered = watch::Receiver<BTreeSet<String>>;
+pub type OrderedUnits = watch::Receiver<BTreeSet<String>>;
 
-/// Sends orders to the tasks of the services.
+/// Sends requests to the tasks of the services.
 #[derive(Debug)]
 pub struct Services {
     systemd: Systemd,
     kept: Kept,
     leases: Leases,
-    ordered: Ordered,
+    ordered: OrderedUnits,
     events: mpsc::UnboundedSender<Event>,
-    tasks: Mutex<BTreeMap<String, mpsc::UnboundedSender<Order>>>,
+    tasks: Mutex<BTreeMap<String, mpsc::UnboundedSender<ServiceRequest>>>,
 }
 
 impl Services {
@@ -96,7 +96,7 @@ impl Services {
         systemd: Systemd,
         kept: Kept,
         leases: Leases,
-        ordered: Ordered,
+        ordered: OrderedUnits,
         events: mpsc::UnboundedSender<Event>,
     ) -> Self {
         Self { systemd, kept, leases, ordered, events, tasks: Mutex::default() }
@@ -125,29 +125,29 @@ impl Services {
         self.leases.renew(delay);
     }
 
-    /// Renews no lease of a service any more that was ordered to start before this.
+    /// Renews no lease of a service any more that was asked to start before this.
     pub fn end_leases(&self) {
         self.leases.end_all();
     }
 
     /// Starts a service. The action finishes when its unit is active.
     pub fn start(&self, id: ActionId, name: String, service: Service) {
-        self.order(name, id, Job::Start, service);
+        self.send(name, id, Job::Start, service);
     }
 
     /// Stops a service. The action finishes when that is proven, or cannot be.
     pub fn stop(&self, id: ActionId, name: String, service: Service) {
-        self.order(name, id, Job::Stop, service);
+        self.send(name, id, Job::Stop, service);
     }
 
     /// Stops a service and starts it again.
     pub fn restart(&self, id: ActionId, name: String, service: Service) {
-        self.order(name, id, Job::Restart, service);
+        self.send(name, id, Job::Restart, service);
     }
 
     /// Asks the agent of a service whether it runs. The action succeeds if it does not.
     pub fn probe(&self, id: ActionId, name: String, service: Service) {
-        self.order(name, id, Job::Probe, service);
+        self.send(name, id, Job::Probe, service);
     }
 
     /// An operator confirms that the failed stops of a service and of its standby unit have left nothing behind.
@@ -158,11 +158,11 @@ impl Services {
         }
     }
 
-    fn order(&self, name: String, id: ActionId, job: Job, service: Service) {
-        let order = Order { id, job, service, ends: self.leases.ends() };
+    fn send(&self, name: String, id: ActionId, job: Job, service: Service) {
+        let request = ServiceRequest { id, job, service, ends: self.leases.ends() };
         let mut tasks = lock(&self.tasks);
         let task = tasks.entry(name.clone()).or_insert_with(|| {
-            let (orders, queue) = mpsc::unbounded_channel();
+            let (requests, queue) = mpsc::unbounded_channel();
             let task = Task {
                 name: name.clone(),
                 systemd: self.systemd.clone(),
@@ -172,9 +172,9 @@ impl Services {
                 events: self.events.clone(),
             };
             tokio::spawn(task.run(queue));
-            orders
+            requests
         });
-        if task.send(order).is_err() {
+        if task.send(request).is_err() {
             warn!(service = name, "the task of this service has ended");
         }
     }
@@ -185,45 +185,45 @@ struct Task {
     systemd: Systemd,
     kept: Kept,
     leases: Leases,
-    ordered: Ordered,
+    ordered: OrderedUnits,
     events: mpsc::UnboundedSender<Event>,
 }
 
 impl Task {
-    /// Runs until [`Services`] is dropped and all orders are carried out.
-    async fn run(self, mut orders: mpsc::UnboundedReceiver<Order>) {
+    /// Runs until [`Services`] is dropped and all requests are carried out.
+    async fn run(self, mut requests: mpsc::UnboundedReceiver<ServiceRequest>) {
         let mut next = None;
         loop {
-            let order = match next.take() {
-                Some(order) => order,
-                None => match orders.recv().await {
-                    Some(order) => order,
+            let request = match next.take() {
+                Some(request) => request,
+                None => match requests.recv().await {
+                    Some(request) => request,
                     None => return,
                 },
             };
-            if matches!(order.job, Job::Stop | Job::Probe) {
-                let outcome = self.carry_out(&order).await;
-                self.finish(order.id, outcome);
+            if matches!(request.job, Job::Stop | Job::Probe) {
+                let outcome = self.execute(&request).await;
+                self.finish(request.id, outcome);
                 continue;
             }
             let outcome = tokio::select! {
-                // A newer order that already waits is received before this one is begun.
+                // A newer request that already waits is received before this one is begun.
                 biased;
-                Some(newer) = orders.recv() => {
-                    info!(service = self.name, cancelled = ?order.job, newer = ?newer.job, "a newer order");
-                    self.finish(order.id, Err(SUPERSEDED.to_owned()));
+                Some(newer) = requests.recv() => {
+                    info!(service = self.name, cancelled = ?request.job, newer = ?newer.job, "cancelled by a newer request");
+                    self.finish(request.id, Err(SUPERSEDED.to_owned()));
                     next = Some(newer);
                     continue;
                 }
-                outcome = self.carry_out(&order) => outcome,
+                outcome = self.execute(&request) => outcome,
             };
             let runs = outcome.is_ok();
-            self.finish(order.id, outcome);
+            self.finish(request.id, outcome);
             if runs && !is_standby(&self.name) {
                 next = tokio::select! {
                     biased;
-                    newer = orders.recv() => newer,
-                    never = self.watch_cover(&order.service) => match never {},
+                    newer = requests.recv() => newer,
+                    never = self.watch_killable(&request.service) => match never {},
                 };
                 if next.is_none() {
                     return;
@@ -237,16 +237,16 @@ impl Task {
         let _ = self.events.send(Event::ActionFinished { id, outcome });
     }
 
-    async fn carry_out(&self, order: &Order) -> Result<(), String> {
-        let service = &order.service;
-        match order.job {
-            Job::Start => self.start(service, order.ends).await,
+    async fn execute(&self, request: &ServiceRequest) -> Result<(), String> {
+        let service = &request.service;
+        match request.job {
+            Job::Start => self.start(service, request.ends).await,
             Job::Stop => self.stop(service).await,
             Job::Probe => self.probe(service).await,
             Job::Restart => {
                 // Not systemd's restart, which would not kill a unit that does not stop.
                 self.stop(service).await?;
-                self.start(service, order.ends).await
+                self.start(service, request.ends).await
             }
         }
     }
@@ -266,7 +266,7 @@ impl Task {
         }
         // A standby unit may go on without quorum. What the guard cannot end, or systemd does not describe, starts without
         // a lease, too.
-        match cover::groups(&self.systemd, &service.unit).await {
+        match killable::groups(&self.systemd, &service.unit).await {
             Ok(Ok(groups)) if !is_standby(name) => self.leases.grant(service, groups, ends),
             _ => self.leases.clear(name, &service.unit),
         }
@@ -309,8 +309,8 @@ impl Task {
 
     /// Keeps the core informed whether the guard can end all of a service that runs. Its processes can change: a script
     /// may start a container later.
-    async fn watch_cover(&self, service: &Service) -> Infallible {
-        let (mut reported, mut interval) = (None, FIRST_COVER_INTERVAL);
+    async fn watch_killable(&self, service: &Service) -> Infallible {
+        let (mut reported, mut interval) = (None, FIRST_KILLABLE_CHECK_INTERVAL);
         loop {
             let found = match self.systemd.parts(&service.unit).await {
                 Ok(parts) => {
@@ -318,7 +318,7 @@ impl Task {
                     if agent_of(&service.unit).is_none() {
                         self.kept.note(&self.name, |evidence| stop::observe(evidence, &parts));
                     }
-                    cover::running_groups(&parts)
+                    killable::running_groups(&parts)
                 }
                 Err(error) => {
                     // The guard does not need systemd for what it covers already.
@@ -327,7 +327,7 @@ impl Task {
                         error = describe(&error),
                         "cannot inspect the processes of a service"
                     );
-                    clock::pause(COVER_INTERVAL).await;
+                    clock::pause(KILLABLE_CHECK_INTERVAL).await;
                     continue;
                 }
             };
@@ -336,18 +336,18 @@ impl Task {
                 info!(
                     service = self.name,
                     gap = gap.map_or("none", Gap::code),
-                    "cover by the guard of services"
+                    "checked whether sfha-guard can end the service"
                 );
                 reported = Some(gap);
             }
             match found {
-                Ok(groups) => self.leases.cover(&self.name, service, groups),
+                Ok(groups) => self.leases.set_guarded(&self.name, service, groups),
                 // systemd may be about to restart the unit.
-                Err(Gap::NoProcesses) => self.leases.uncover(&self.name),
+                Err(Gap::NoProcesses) => self.leases.set_unguarded(&self.name),
                 Err(_) => self.leases.clear(&self.name, &service.unit),
             }
             clock::pause(interval).await;
-            interval = COVER_INTERVAL.min(interval * 2);
+            interval = KILLABLE_CHECK_INTERVAL.min(interval * 2);
         }
     }
 }

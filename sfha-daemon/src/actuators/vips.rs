@@ -1,4 +1,4 @@
-//! Adds VIPs to interfaces, renews and removes them. A single task does it, one order at a time.
+//! Adds VIPs to interfaces, renews and removes them. A single task does it, one request at a time.
 //!
 //! Addresses are added with a lifetime, and live only as long as the event loop calls [`Vips::renew`]: if this process
 //! hangs or dies, the kernel removes them.
@@ -38,7 +38,7 @@ use task::Task;
 pub const LEASE_S: u32 = 1;
 
 /// Time between two renewals.
-pub const RENEWAL: Duration = clock::SHORT_TICK;
+pub const RENEWAL_INTERVAL: Duration = clock::SHORT_TICK;
 
 const _: () = assert!(LEASE.as_secs() == LEASE_S as u64);
 
@@ -48,7 +48,7 @@ const _: () = assert!(LEASE.as_secs() == LEASE_S as u64);
 pub const LEASE_BESIDE_OTHERS: Duration = LEASE.saturating_add(Duration::from_secs(1));
 
 #[derive(Debug)]
-enum Order {
+enum VipRequest {
     Expect { name: String, vip: Vip, until: Option<Instant> },
     Acquire { id: ActionId, name: String, vip: Vip, ask: Ask },
     Release { id: ActionId, name: String, vip: Vip },
@@ -57,10 +57,10 @@ enum Order {
     Renew { in_ring_at: Option<Duration> },
 }
 
-/// Sends orders to the task. Outcomes arrive as events.
+/// Sends requests to the task. Outcomes arrive as events.
 #[derive(Debug, Clone)]
 pub struct Vips {
-    orders: mpsc::UnboundedSender<Order>,
+    requests: mpsc::UnboundedSender<VipRequest>,
     watched: Arc<Mutex<BTreeMap<String, Vip>>>,
 }
 
@@ -71,30 +71,30 @@ impl Vips {
         net_events: mpsc::Receiver<NetEvent>,
         events: mpsc::UnboundedSender<Event>,
     ) -> Self {
-        let (orders, queue) = mpsc::unbounded_channel();
+        let (requests, queue) = mpsc::unbounded_channel();
         tokio::spawn(Task::new(netlink, events).run(queue, net_events));
-        Self { orders, watched: Arc::default() }
+        Self { requests, watched: Arc::default() }
     }
 
     /// Prepares for a VIP that will probably be acquired soon. `until` is set for the VIP of a lost node: the time at
     /// which that node's kernel has removed it at the latest.
     pub fn expect(&self, name: String, vip: Vip, until: Option<Instant>) {
-        self.order(Order::Expect { name, vip, until });
+        self.send(VipRequest::Expect { name, vip, until });
     }
 
     /// Asks the neighbours about a VIP as `ask` says, then adds it to its interface and announces it.
     pub fn acquire(&self, id: ActionId, name: String, vip: Vip, ask: Ask) {
-        self.order(Order::Acquire { id, name, vip, ask });
+        self.send(VipRequest::Acquire { id, name, vip, ask });
     }
 
     /// Removes a VIP from its interface.
     pub fn release(&self, id: ActionId, name: String, vip: Vip) {
-        self.order(Order::Release { id, name, vip });
+        self.send(VipRequest::Release { id, name, vip });
     }
 
     /// Announces a VIP again.
     pub fn announce(&self, name: String) {
-        self.order(Order::Announce { name });
+        self.send(VipRequest::Announce { name });
     }
 
     /// Sets the VIPs for which links and gateways are watched: all that are configured, whether this node holds them or
@@ -103,18 +103,18 @@ impl Vips {
         let mut watched = lock(&self.watched);
         if *watched != *vips {
             watched.clone_from(vips);
-            self.order(Order::Watch { vips: vips.clone() });
+            self.send(VipRequest::Watch { vips: vips.clone() });
         }
     }
 
     /// Renews the lifetime of every VIP. `in_ring_at` is the time since the boot at which this node was in its ring, if
     /// that is known. After a standstill, the VIPs stay silent until such a time follows it.
     pub fn renew(&self, in_ring_at: Option<Duration>) {
-        self.order(Order::Renew { in_ring_at });
+        self.send(VipRequest::Renew { in_ring_at });
     }
 
-    fn order(&self, order: Order) {
-        if self.orders.send(order).is_err() {
+    fn send(&self, request: VipRequest) {
+        if self.requests.send(request).is_err() {
             warn!("the task that keeps VIPs has ended");
         }
     }

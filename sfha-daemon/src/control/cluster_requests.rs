@@ -15,10 +15,10 @@ use sfha_proto::status::ClusterStatus;
 use sfha_proto::{ErrorCode, Failure, SCHEMA};
 use tokio::time::Instant;
 
+use crate::background::members;
 use crate::lifecycle::runtime::Runtime;
 use crate::peers::rotation::rotate;
 use crate::progress::Progress;
-use crate::upkeep::members;
 
 pub async fn status(runtime: &Runtime) -> ClusterStatus {
     runtime.seen().await;

@@ -39,7 +39,7 @@ mod subscription;
 mod tests;
 
 /// Maximum length of a line from a user who may only read, in bytes: the longest of these requests has few parameters.
-pub const MAX_READER_LINE: usize = 64 * 1024;
+pub const MAX_READER_LINE_BYTES: usize = 64 * 1024;
 
 /// Lines that wait for one client, at most.
 const QUEUED_LINES: usize = 8;
@@ -164,7 +164,7 @@ impl Session {
         right: Right,
     ) {
         self.send(&greeting(Some(right))).await;
-        let max_line = if right >= Right::Write { MAX_LINE } else { MAX_READER_LINE };
+        let max_line = if right >= Right::Write { MAX_LINE } else { MAX_READER_LINE_BYTES };
         let mut buffer = LineBuffer::with_limit(max_line);
         let mut bytes = vec![0; 16 * 1024];
         let mut serving = JoinSet::new();

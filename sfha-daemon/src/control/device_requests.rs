@@ -10,8 +10,8 @@ use sfha_core::config::resources::Configured;
 use sfha_proto::message::{QdeviceParams, QdeviceRequest};
 use sfha_proto::{ErrorCode, Failure};
 
+use crate::background::qdevice::certificate;
 use crate::lifecycle::runtime::Runtime;
-use crate::upkeep::qdevice::certificate;
 
 /// How long a request waits until no node uses the previous device.
 const CHANGE_DEADLINE: Duration = Duration::from_secs(15);

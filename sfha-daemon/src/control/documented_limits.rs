@@ -86,7 +86,7 @@ fn the_pages_have_the_sizes_and_times_of_the_code() {
     let limits = [
         wide(&[
             sfha_proto::MAX_LINE,
-            control_socket::MAX_READER_LINE,
+            control_socket::MAX_READER_LINE_BYTES,
             MAX_PER_USER,
             MAX_REQUESTS,
             MAX_SUBSCRIPTIONS,
@@ -103,7 +103,7 @@ fn the_pages_have_the_sizes_and_times_of_the_code() {
             server::REQUEST_TIMEOUT.as_secs(),
             server::MAX_REQUESTS as u64,
         ],
-        vec![files::MAX_FILE],
+        vec![files::MAX_FILE_BYTES],
         wide(&[MAX_DATAGRAM]),
         wide(&[sfha_config::MAX_TEXT]),
         wide(&[token::MAX_LENGTH]),
@@ -111,7 +111,7 @@ fn the_pages_have_the_sizes_and_times_of_the_code() {
         vec![agent::MAX_OUTPUT_BYTES],
         wide(&[http::MAX_BODY_BYTES]),
         wide(&[program::MAX_OUTPUT_BYTES, hooks::MAX_QUEUED_EVENTS]),
-        vec![history::MAX_BYTES, history::KEPT as u64],
+        vec![history::MAX_BYTES, history::KEPT_EVENTS as u64],
         vec![
             metrics::MAX_REQUEST_BYTES as u64,
             metrics::CONNECTION_TIMEOUT.as_secs(),

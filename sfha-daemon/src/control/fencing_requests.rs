@@ -15,13 +15,13 @@ use sfha_proto::fencing::{
 use sfha_proto::{ErrorCode, Failure, SCHEMA, Secret};
 
 use crate::actuators::fencing::driver;
+use crate::background::fencing_test::{self, others};
 use crate::clock::unix_now;
 use crate::control::cluster_requests::find_node;
 use crate::engine::author;
 use crate::error::internal;
 use crate::lifecycle::runtime::Runtime;
 use crate::storage::files;
-use crate::upkeep::fencing_test::{self, others};
 
 /// Required extension of secret files, so that a request cannot overwrite any other file of the folder.
 const SECRET_EXTENSION: &str = "secret";

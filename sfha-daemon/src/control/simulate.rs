@@ -26,7 +26,7 @@ pub const TIME_LIMIT: Duration = Duration::from_secs(10);
 const QUEUE_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// Lowers the priority of the thread to the normal one: the unit's is `Nice=-10`.
-const NICER: i32 = 10;
+const NICE_INCREMENT: i32 = 10;
 
 /// Runs one simulation at a time.
 #[derive(Debug)]
@@ -75,7 +75,7 @@ async fn run_on_thread<T: Send + 'static>(
     let (sender, result) = oneshot::channel();
     let run = move || {
         // SAFETY: takes a number. On Linux it applies to this thread; a failure changes nothing.
-        unsafe { libc::nice(NICER) };
+        unsafe { libc::nice(NICE_INCREMENT) };
         let end = Instant::now() + TIME_LIMIT;
         let result = work(&|| Instant::now() < end);
         drop(turn);

@@ -22,12 +22,12 @@ use tracing::{error, info, warn};
 
 use crate::actuators::carriers::Carriers;
 use crate::actuators::disk::Disk;
-use crate::actuators::fencing::calls::{self, Order};
-use crate::actuators::fencing::guard::Guard;
+use crate::actuators::fencing::calls::{self, DriverCall};
+use crate::actuators::fencing::own_watchdog::OwnWatchdog;
 use crate::actuators::notices::Notices;
 use crate::actuators::probes::Probes;
 use crate::actuators::services::{Services, kept};
-use crate::actuators::vips::{Ask, RENEWAL, Vips};
+use crate::actuators::vips::{Ask, RENEWAL_INTERVAL, Vips};
 use crate::clock::{self, unix_now};
 use crate::engine::history::Observer;
 use crate::engine::recorder::Recorder;
@@ -37,8 +37,8 @@ use crate::io::corosync::{Corosync, CorosyncEvent};
 use crate::storage::corosync_conf::Profile;
 use crate::storage::store;
 
-use handle::{Call, Requests};
 pub use handle::{CoreHandle, FencingSeen};
+use handle::{LoopMessage, Requests};
 pub use publisher::DeviceSeen;
 use publisher::Publisher;
 use services::ServiceStarts;
@@ -59,12 +59,12 @@ pub struct EventLoop {
     corosync_events: mpsc::UnboundedReceiver<CorosyncEvent>,
     /// Members whose messages could not be parsed.
     unparsable: BTreeSet<Member>,
-    calls: mpsc::Receiver<Call>,
+    messages: mpsc::Receiver<LoopMessage>,
     requests: Requests,
     actuators: Actuators,
     events: mpsc::UnboundedReceiver<Event>,
     events_tx: mpsc::UnboundedSender<Event>,
-    watchdog: Guard,
+    watchdog: OwnWatchdog,
     units: watch::Sender<BTreeMap<String, String>>,
     standby_units: watch::Sender<BTreeMap<String, String>>,
     service_starts: ServiceStarts,
@@ -116,9 +116,9 @@ pub(crate) struct Parts {
 impl EventLoop {
     /// Makes an event loop, to be [run](Self::run), and the handle to it.
     pub(crate) fn new(parts: Parts) -> (Self, CoreHandle) {
-        let (calls_tx, calls) = mpsc::channel(64);
+        let (messages_tx, messages) = mpsc::channel(64);
         let Parts { core, alerts, device, decorate, history, .. } = parts;
-        let (publisher, handle) = Publisher::new(&core, calls_tx, decorate, alerts, device, history);
+        let (publisher, handle) = Publisher::new(&core, messages_tx, decorate, alerts, device, history);
         let this = Self {
             profile: store::profile(core.state()),
             core,
@@ -126,12 +126,12 @@ impl EventLoop {
             corosync: parts.corosync,
             corosync_events: parts.corosync_events,
             unparsable: BTreeSet::new(),
-            calls,
+            messages,
             requests: Requests::default(),
             actuators: parts.actuators,
             events: parts.events,
             events_tx: parts.events_tx,
-            watchdog: Guard::default(),
+            watchdog: OwnWatchdog::default(),
             units: parts.units,
             standby_units: parts.standby_units,
             service_starts: ServiceStarts::default(),
@@ -147,7 +147,8 @@ impl EventLoop {
 
     /// Runs until this node has left the group. Once the loop is dropped, VIPs are not renewed and expire.
     pub async fn run(mut self) {
-        let (mut renewal, mut wall_clock) = (clock::every(RENEWAL), clock::every(WALL_CLOCK_INTERVAL));
+        let (mut renewal, mut wall_clock) =
+            (clock::every(RENEWAL_INTERVAL), clock::every(WALL_CLOCK_INTERVAL));
         // The first tick was due before the loop began, and would count as late.
         renewal.tick().await;
         for event in self.actuators.services.left_behind() {
@@ -157,9 +158,9 @@ impl EventLoop {
         while !self.left {
             let deadline = self.core.poll_timeout().map(|(at, _)| self.instant(at));
             if std::mem::replace(&mut idle, self.core.is_idle()) && !idle {
-                renewal.reset_at(clock::after(RENEWAL));
+                renewal.reset_at(clock::after(RENEWAL_INTERVAL));
                 if self.core.has_passed_ring_check() {
-                    self.actuators.carriers.permit(RENEWAL * 2);
+                    self.actuators.carriers.permit(RENEWAL_INTERVAL * 2);
                 }
             }
             let event = tokio::select! {
@@ -181,7 +182,7 @@ impl EventLoop {
                     self.feed_watchdog()
                 }
                 _ = wall_clock.tick() => Some(Event::Clock { wall: unix_now() }),
-                Some(call) = self.calls.recv() => self.accept(call),
+                Some(message) = self.messages.recv() => self.accept(message),
                 () = sleep_until(deadline) => Some(Event::Tick),
                 Ok(()) = self.publisher.device.changed() => {
                     self.publisher.status_pending = true;
@@ -234,7 +235,7 @@ impl EventLoop {
         self.actuators.vips.renew(in_ring.then_some(at));
         if in_ring {
             self.actuators.services.renew(delay);
-            self.actuators.carriers.permit(RENEWAL * 2);
+            self.actuators.carriers.permit(RENEWAL_INTERVAL * 2);
         }
     }
 
@@ -266,11 +267,11 @@ impl EventLoop {
         self.started + time.since(Time::BEGIN)
     }
 
-    fn accept(&mut self, call: Call) -> Option<Event> {
-        match call {
-            Call::Request(event, reply) => Some(self.requests.register(event, reply)),
-            Call::Event(event) => Some(*event),
-            Call::Inspect(inspect) => {
+    fn accept(&mut self, message: LoopMessage) -> Option<Event> {
+        match message {
+            LoopMessage::Request(event, reply) => Some(self.requests.register(event, reply)),
+            LoopMessage::Event(event) => Some(*event),
+            LoopMessage::Inspect(inspect) => {
                 inspect(&self.core, self.now());
                 None
             }
@@ -379,8 +380,8 @@ impl EventLoop {
             Action::Fence { id, name, level, call, deadline_ms, .. } => {
                 let deadline = Duration::from_millis(deadline_ms);
                 let is_doubted = self.publisher.is_doubted(&name, &level);
-                let order = Order { id, name, level, call, deadline, is_doubted };
-                calls::start(order, &self.core.state().stonith, self.events_tx.clone());
+                let request = DriverCall { id, name, level, call, deadline, is_doubted };
+                calls::start(request, &self.core.state().stonith, self.events_tx.clone());
             }
             Action::LeaveRing { seconds } => {
                 warn!(

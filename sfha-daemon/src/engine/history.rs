@@ -33,7 +33,7 @@ mod file;
 #[cfg(test)]
 mod tests;
 
-pub use file::{KEPT, MAX_BYTES};
+pub use file::{KEPT_EVENTS, MAX_BYTES};
 
 /// Statuses that can wait for the task.
 const STATUS_QUEUE: usize = 256;
@@ -359,7 +359,7 @@ impl Follower {
             }
             let mut ring = lock(&self.shared.ring);
             ring.push_back(Arc::new(event));
-            if ring.len() > KEPT {
+            if ring.len() > KEPT_EVENTS {
                 ring.pop_front();
             }
         }

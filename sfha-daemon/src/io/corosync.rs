@@ -50,7 +50,7 @@ mod votes;
 mod wait;
 
 pub use admin::{Link, Links, round_trips};
-pub use fragment::MAX_PAYLOAD;
+pub use fragment::MAX_PAYLOAD_BYTES;
 #[doc(hidden)]
 pub use fragment::reassemble;
 pub use once::send_once;
@@ -186,8 +186,8 @@ pub enum CorosyncError {
     /// There is no connection at the moment.
     #[error("not connected to corosync")]
     NotConnected,
-    /// The payload is larger than [`MAX_PAYLOAD`].
-    #[error("payload of {len} bytes exceeds {MAX_PAYLOAD}")]
+    /// The payload is larger than [`MAX_PAYLOAD_BYTES`].
+    #[error("payload of {len} bytes exceeds {MAX_PAYLOAD_BYTES}")]
     TooBig {
         /// Its length in bytes.
         len: usize,
@@ -257,7 +257,7 @@ impl Corosync {
     /// Never blocks. Messages keep their order. After a loss of the connection, messages that were not delivered back
     /// are dropped and counted in [`CorosyncEvent::Disconnected`].
     pub fn multicast(&self, payload: Vec<u8>) -> Result<(), CorosyncError> {
-        if payload.len() > MAX_PAYLOAD {
+        if payload.len() > MAX_PAYLOAD_BYTES {
             return Err(CorosyncError::TooBig { len: payload.len() });
         }
         self.outbox.push(payload)

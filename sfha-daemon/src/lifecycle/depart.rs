@@ -15,6 +15,7 @@ use sfha_core::cluster::may_stop_first;
 use sfha_proto::Failure;
 use tracing::{info, warn};
 
+use crate::background::qdevice::certificate;
 use crate::error::describe;
 use crate::io::netlink::Netlink;
 use crate::io::systemd::{COROSYNC, GUARD, Systemd};
@@ -23,7 +24,6 @@ use crate::storage::leaving::{Marker, Removed};
 use crate::storage::node_files::{node_files, put_back};
 use crate::storage::paths::Paths;
 use crate::storage::{corosync_conf, files};
-use crate::upkeep::qdevice::certificate;
 
 /// How long a node whose vote the others need keeps Corosync running. They remove it from their node list meanwhile.
 const OTHERS_RELOAD_TIME: Duration = Duration::from_secs(4);

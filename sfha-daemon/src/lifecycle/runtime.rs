@@ -12,6 +12,7 @@ use tokio::time::Instant;
 use tracing::warn;
 
 use crate::actuators::services::{self, Kept};
+use crate::background::config_sync::ConfigSync;
 use crate::engine::event_loop::CoreHandle;
 use crate::engine::history::History;
 use crate::io::corosync::Links;
@@ -21,7 +22,6 @@ use crate::lock::lock;
 use crate::mesh::MeshHandle;
 use crate::peers::rotation::Rotator;
 use crate::storage::store::Node;
-use crate::upkeep::config_sync::ConfigSync;
 
 mod catch_up;
 mod start;

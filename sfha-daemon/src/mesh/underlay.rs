@@ -14,7 +14,7 @@ use crate::storage::paths::INTERFACE;
 
 /// Bytes that WireGuard adds to a packet over IPv6: 40 for IPv6, 8 for UDP, 16 for its header and 16 for the tag.
 /// Over IPv4, it is 20 less, but a peer may be reached by either.
-pub const OVERHEAD: u32 = 80;
+pub const WIREGUARD_OVERHEAD_BYTES: u32 = 80;
 
 /// Largest default MTU of the mesh. It suits an MTU of 1500, the usual one on the Internet, even if this node's link
 /// has a larger one.
@@ -42,7 +42,7 @@ pub fn check_backend(device: &Device, mtu: u32) -> Result<(), Failure> {
 /// The mesh MTU for an underlay with this MTU.
 #[must_use]
 pub fn fitting(underlay: u32) -> u32 {
-    underlay.saturating_sub(OVERHEAD).clamp(MIN_MTU, MAX_DEFAULT_MTU)
+    underlay.saturating_sub(WIREGUARD_OVERHEAD_BYTES).clamp(MIN_MTU, MAX_DEFAULT_MTU)
 }
 
 /// The default MTU of the mesh.
@@ -53,12 +53,12 @@ pub async fn mesh_mtu(netlink: &Netlink, endpoint: Option<&str>) -> Result<u32, 
 /// Logs a warning if packets of the mesh are too large for this node's link.
 pub async fn warn_if_tight(netlink: &Netlink, endpoint: Option<&str>, mesh_mtu: u32) {
     if let Ok(Some(underlay)) = mtu(netlink, endpoint).await
-        && underlay < mesh_mtu.saturating_add(OVERHEAD)
+        && underlay < mesh_mtu.saturating_add(WIREGUARD_OVERHEAD_BYTES)
     {
         warn!(
             underlay,
             mesh = mesh_mtu,
-            overhead = OVERHEAD,
+            overhead = WIREGUARD_OVERHEAD_BYTES,
             "the mesh's packets are too large for this link and will be fragmented"
         );
     }

@@ -21,7 +21,7 @@ use crate::io::wireguard::{PrivateKey, PublicKey};
 use crate::peers::api::{Admission, JoinRequest, Request};
 use crate::peers::channel::Channel;
 use crate::peers::old_nodes;
-use crate::storage::files::MAX_FILE;
+use crate::storage::files::MAX_FILE_BYTES;
 use crate::storage::paths::MESH_API_PORT;
 
 /// Time limit for a connection attempt.
@@ -205,7 +205,7 @@ async fn ask<T: DeserializeOwned>(
 ) -> Result<T, Failure> {
     let exchange = async {
         channel.send(&Zeroizing::new(serde_json::to_vec(request)?)).await?;
-        let answer = channel.receive(usize::try_from(MAX_FILE).unwrap_or(usize::MAX)).await?;
+        let answer = channel.receive(usize::try_from(MAX_FILE_BYTES).unwrap_or(usize::MAX)).await?;
         Ok(serde_json::from_slice::<Result<T, Failure>>(&answer)?)
     };
     tokio::time::timeout_at(deadline, exchange)

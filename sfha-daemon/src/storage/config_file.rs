@@ -1,6 +1,6 @@
 //! `/etc/sfha/config.yml`: which cluster this is and which node.
 //!
-//! [`config_sync`](crate::upkeep::config_sync) handles the rest of the file. A fault there does not keep the node from
+//! [`config_sync`](crate::background::config_sync) handles the rest of the file. A fault there does not keep the node from
 //! starting, since the cluster runs by its replicated state.
 
 use sfha_config::local::Logging;

@@ -15,7 +15,7 @@ use zeroize::Zeroizing;
 use crate::error::internal;
 
 /// Largest file that is read, in bytes: the YAML parser is slow on hostile input.
-pub const MAX_FILE: u64 = 4 * 1024 * 1024;
+pub const MAX_FILE_BYTES: u64 = 4 * 1024 * 1024;
 
 /// Replaces a file: temporary file in the same folder, fsync, rename, fsync of the folder. After an interruption the
 /// file has either the old or the new content.
@@ -152,8 +152,10 @@ pub fn read_bytes(path: &Path) -> Result<Option<Zeroizing<Vec<u8>>>, Failure> {
         Ok(file) => file,
     };
     let mut bytes = Zeroizing::new(Vec::new());
-    file.take(MAX_FILE + 1).read_to_end(&mut bytes).map_err(|error| invalid(path, &error.to_string()))?;
-    if bytes.len() as u64 > MAX_FILE {
+    file.take(MAX_FILE_BYTES + 1)
+        .read_to_end(&mut bytes)
+        .map_err(|error| invalid(path, &error.to_string()))?;
+    if bytes.len() as u64 > MAX_FILE_BYTES {
         return Err(invalid(path, "too large"));
     }
     Ok(Some(bytes))

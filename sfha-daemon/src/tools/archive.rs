@@ -31,7 +31,7 @@ use crate::storage::store::{self, Node};
 const FORMAT: u32 = 1;
 
 /// Largest archive that is read, in bytes.
-pub const MAX_ARCHIVE: u64 = 64 * 1024 * 1024;
+pub const MAX_ARCHIVE_BYTES: u64 = 64 * 1024 * 1024;
 
 /// An archive. It contains secrets.
 #[derive(Serialize, Deserialize)]

@@ -4,7 +4,7 @@
 
 use libfuzzer_sys::fuzz_target;
 use sfha_core::GroupMessage;
-use sfha_daemon::io::corosync::{MAX_PAYLOAD, RingId, reassemble};
+use sfha_daemon::io::corosync::{MAX_PAYLOAD_BYTES, RingId, reassemble};
 
 fuzz_target!(|bytes: &[u8]| {
     // Each frame is preceded by its length.
@@ -16,7 +16,7 @@ fuzz_target!(|bytes: &[u8]| {
         rest = &after[length..];
     }
     for payload in reassemble(RingId { node: 1, seq: 4 }, &frames) {
-        assert!(payload.len() <= MAX_PAYLOAD);
+        assert!(payload.len() <= MAX_PAYLOAD_BYTES);
         if let Ok(message) = serde_json::from_slice::<GroupMessage>(&payload) {
             let again = serde_json::to_vec(&message).expect("a parsed message can be serialised");
             assert_eq!(serde_json::from_slice::<GroupMessage>(&again).ok().as_ref(), Some(&message));

@@ -78,7 +78,7 @@ fn covered(cluster: &Cluster, node: usize) {
     assert!(!found("service-unguarded"));
     wait_until("the daemon to know it", PATIENCE, || {
         let journal = cluster.node(node).journal(&["-u", "sfha.service", "-o", "cat"]).unwrap();
-        journal.contains("cover by the guard of services service=app gap=none")
+        journal.contains("checked whether sfha-guard can end the service service=app gap=none")
     })
     .unwrap();
 }

@@ -10,7 +10,7 @@ use tokio::io::AsyncReadExt as _;
 use crate::actuators::child::{self, Running};
 
 /// `EX_TEMPFAIL` of sysexits.h.
-const TRY_AGAIN: i32 = 75;
+const EXIT_TEMPFAIL: i32 = 75;
 
 const MAX_OUTPUT_BYTES: u64 = 256;
 
@@ -38,7 +38,7 @@ impl Program {
         let status = running.child.wait().await.map_err(broken)?;
         match status.code() {
             Some(0) => Ok(output.trim().replace(char::is_control, " ")),
-            Some(TRY_AGAIN) | None => {
+            Some(EXIT_TEMPFAIL) | None => {
                 Err(CarrierError::new(CarrierErrorKind::Unreachable, status.to_string()))
             }
             Some(_) => Err(CarrierError::new(failure, status.to_string())),

@@ -19,7 +19,7 @@ const RUNNING: &str = "running";
 
 /// One call of a driver.
 #[derive(Debug, Clone)]
-pub struct Order {
+pub struct DriverCall {
     /// Its number.
     pub id: RunId,
     /// Name of the node.
@@ -35,10 +35,10 @@ pub struct Order {
 }
 
 /// Starts a call. The outcome arrives as [`Event::FenceFinished`].
-pub fn start(order: Order, settings: &FencingSettings, events: mpsc::UnboundedSender<Event>) {
+pub fn start(request: DriverCall, settings: &FencingSettings, events: mpsc::UnboundedSender<Event>) {
     let settings = settings.clone();
     tokio::spawn(async move {
-        let Order { id, name, level, call, deadline, is_doubted } = order;
+        let DriverCall { id, name, level, call, deadline, is_doubted } = request;
         info!(node = name, level = level.name(), ?call, "fencing");
         let outcome = if settings.dry_run {
             info!(node = name, "dry run: nothing is switched");

@@ -15,10 +15,10 @@ use crate::actuators::child::{self, Running};
 use crate::actuators::metadata::Metadata;
 
 /// Time for an agent to print its metadata.
-const DEADLINE: Duration = Duration::from_secs(20);
+const METADATA_DEADLINE: Duration = Duration::from_secs(20);
 
 /// Longest metadata that is read, in bytes.
-const MAX_BYTES: u64 = 1024 * 1024;
+const MAX_METADATA_BYTES: u64 = 1024 * 1024;
 
 /// An agent of this node.
 #[derive(Debug)]
@@ -37,9 +37,10 @@ impl Described {
             let missing = Failure::new(ErrorCode::AgentMissing).with("program", format!("ocf:{agent}"));
             return Err(missing.with("package", "resource-agents"));
         }
-        let late =
-            || Failure::new(ErrorCode::TimedOut).with("what", agent).with("seconds", DEADLINE.as_secs());
-        let text = tokio::time::timeout(DEADLINE, read(agent)).await.map_err(|_| late())?;
+        let late = || {
+            Failure::new(ErrorCode::TimedOut).with("what", agent).with("seconds", METADATA_DEADLINE.as_secs())
+        };
+        let text = tokio::time::timeout(METADATA_DEADLINE, read(agent)).await.map_err(|_| late())?;
         let text = text.map_err(|error| crate::error::internal(agent, &error))?;
         let unreadable =
             || Failure::new(ErrorCode::Internal).with("what", agent).with("cause", "unreadable metadata");
@@ -93,7 +94,7 @@ async fn read(agent: &str) -> std::io::Result<String> {
     let mut running = Running::start(&mut command)?;
     let mut text = Vec::new();
     if let Some(stdout) = running.child.stdout.take() {
-        stdout.take(MAX_BYTES).read_to_end(&mut text).await?;
+        stdout.take(MAX_METADATA_BYTES).read_to_end(&mut text).await?;
     }
     Ok(String::from_utf8_lossy(&text).into_owned())
 }

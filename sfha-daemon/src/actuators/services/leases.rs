@@ -19,10 +19,10 @@ use crate::lock::lock;
 
 /// A renewal that is later than this renews nothing: the machine may have stood still, and the node may have lost quorum
 /// since without having noticed it.
-pub const MAX_DELAY: Duration = Duration::from_millis(100);
+pub const MAX_RENEWAL_DELAY: Duration = Duration::from_millis(100);
 
 /// How much longer leases are on the only node of a cluster, whose services may outlast any pause of the daemon.
-const ALONE: Duration = Duration::from_secs(24 * 3600);
+const SINGLE_NODE_EXTENSION: Duration = Duration::from_secs(24 * 3600);
 
 /// The leases, and what the core was told about them.
 #[derive(Debug, Clone)]
@@ -43,7 +43,7 @@ struct Inner {
 struct Told {
     guard_runs: bool,
     /// The services that the guard can end, and the lengths of their leases in milliseconds.
-    covered: BTreeMap<String, u64>,
+    guarded: BTreeMap<String, u64>,
 }
 
 impl Leases {
@@ -97,29 +97,29 @@ impl Leases {
 
     /// Removes the lease of a unit that has certainly stopped, or that the guard cannot end.
     pub fn clear(&self, name: &str, unit: &str) {
-        self.uncover(name);
+        self.set_unguarded(name);
         if let Some(table) = &self.0.table {
             table.clear(unit);
         }
     }
 
     /// The guard can end all of a service that runs, whose control groups are these.
-    pub fn cover(&self, name: &str, service: &Service, groups: Vec<PathBuf>) {
+    pub fn set_guarded(&self, name: &str, service: &Service, groups: Vec<PathBuf>) {
         let leased = Leased { unit: service.unit.clone(), groups };
         let is_leased = self.0.table.as_ref().is_some_and(|table| table.set_groups(&leased));
-        self.set_covered(name, is_leased.then_some(service.cut_off_timeout_ms));
+        self.update_guarded(name, is_leased.then_some(service.cut_off_timeout_ms));
     }
 
     /// The guard cannot end a service for now.
-    pub fn uncover(&self, name: &str) {
-        self.set_covered(name, None);
+    pub fn set_unguarded(&self, name: &str) {
+        self.update_guarded(name, None);
     }
 
-    fn set_covered(&self, name: &str, lease_ms: Option<u64>) {
+    fn update_guarded(&self, name: &str, lease_ms: Option<u64>) {
         let mut told = lock(&self.0.told);
         let before = match lease_ms {
-            Some(ms) => told.covered.insert(name.to_owned(), ms),
-            None => told.covered.remove(name),
+            Some(ms) => told.guarded.insert(name.to_owned(), ms),
+            None => told.guarded.remove(name),
         };
         if told.guard_runs && before != lease_ms {
             self.tell(name, lease_ms);
@@ -131,8 +131,8 @@ impl Leases {
         let Some(table) = &self.0.table else { return };
         let now = since_boot();
         if self.0.alone.load(Ordering::Acquire) {
-            table.renew(now, ALONE);
-        } else if delay <= MAX_DELAY {
+            table.renew(now, SINGLE_NODE_EXTENSION);
+        } else if delay <= MAX_RENEWAL_DELAY {
             table.renew(now, Duration::ZERO);
         }
         let mut told = lock(&self.0.told);
@@ -142,7 +142,7 @@ impl Leases {
                 true => info!("the guard of services runs"),
                 false => warn!("the guard of services does not run"),
             }
-            for (name, ms) in &told.covered {
+            for (name, ms) in &told.guarded {
                 self.tell(name, runs.then_some(*ms));
             }
         }
@@ -204,12 +204,12 @@ mod tests {
         let (leases, table) = (lab.leases.clone(), lab.table());
         let all = vec!["/g/app".into()];
         leases.grant(&app(), all.clone(), leases.ends());
-        leases.cover("app", &app(), all.clone());
+        leases.set_guarded("app", &app(), all.clone());
         leases.renew(Duration::ZERO);
         assert_eq!(lab.told(), []);
         table.beat(1, since_boot());
         leases.renew(Duration::ZERO);
-        leases.cover("app", &app(), all.clone());
+        leases.set_guarded("app", &app(), all.clone());
         assert_eq!(lab.told(), [("app".to_owned(), Some(3_600_000))]);
         table.beat(1, Duration::from_nanos(1));
         leases.renew(Duration::ZERO);
@@ -218,7 +218,7 @@ mod tests {
         leases.renew(Duration::ZERO);
         leases.clear("app", "app.service");
         // Without a lease there is nothing that the guard could end.
-        leases.cover("app", &app(), all);
+        leases.set_guarded("app", &app(), all);
         assert_eq!(lab.told(), [("app".to_owned(), Some(3_600_000)), ("app".to_owned(), None)]);
     }
 
@@ -228,9 +228,9 @@ mod tests {
         let (leases, table) = (&lab.leases, lab.table());
         leases.grant(&app(), Vec::new(), leases.ends());
         let granted = table.first_end();
-        leases.renew(MAX_DELAY + Duration::from_millis(1));
+        leases.renew(MAX_RENEWAL_DELAY + Duration::from_millis(1));
         assert_eq!(table.first_end(), granted);
-        leases.renew(MAX_DELAY);
+        leases.renew(MAX_RENEWAL_DELAY);
         let renewed = table.first_end();
         assert!(renewed > granted);
         let before = leases.ends();
@@ -255,10 +255,10 @@ mod tests {
         let (leases, table) = (&lab.leases, lab.table());
         leases.grant(&app(), Vec::new(), leases.ends());
         leases.set_alone(true);
-        leases.renew(MAX_DELAY * 10);
-        assert!(table.first_end() > Some(since_boot() + ALONE));
+        leases.renew(MAX_RENEWAL_DELAY * 10);
+        assert!(table.first_end() > Some(since_boot() + SINGLE_NODE_EXTENSION));
         leases.set_alone(false);
         leases.renew(Duration::ZERO);
-        assert!(table.first_end() < Some(since_boot() + ALONE));
+        assert!(table.first_end() < Some(since_boot() + SINGLE_NODE_EXTENSION));
     }
 }

@@ -8,7 +8,7 @@ use sfha_guard::table::Table;
 use tokio::task::JoinSet;
 use tracing::{info, warn};
 
-use super::leases::MAX_DELAY;
+use super::leases::MAX_RENEWAL_DELAY;
 use super::{Kept, stop};
 use crate::clock::{SHORT_TICK, since_boot};
 use crate::io::corosync::QuorumQuery;
@@ -65,7 +65,7 @@ impl Renewal {
             while !until.load(Ordering::Acquire) {
                 // The lease counts from before the question: the answer is as old.
                 let (due, now) = (Instant::now(), since_boot());
-                if quorum.is_quorate() && due.elapsed() <= MAX_DELAY {
+                if quorum.is_quorate() && due.elapsed() <= MAX_RENEWAL_DELAY {
                     table.renew(now, Duration::ZERO);
                 }
                 std::thread::sleep(SHORT_TICK.saturating_sub(due.elapsed()).max(Duration::from_millis(1)));

@@ -9,7 +9,7 @@ use sfha_proto::status::Process;
 use crate::io::systemd::Part;
 
 /// A message names no more processes than this.
-const MAX_NAMED: usize = 5;
+const MAX_NAMED_PROCESSES: usize = 5;
 
 /// Where version 2 of the control groups is mounted, alone or beside version 1.
 pub fn root() -> Option<&'static Path> {
@@ -47,7 +47,10 @@ pub fn name(pid: u32) -> Option<String> {
 /// The first of these processes that still exist.
 pub fn named(pids: impl Iterator<Item = u32>) -> Vec<Process> {
     let pids: BTreeSet<u32> = pids.collect();
-    pids.into_iter().filter_map(|pid| Some(Process { pid, name: name(pid)? })).take(MAX_NAMED).collect()
+    pids.into_iter()
+        .filter_map(|pid| Some(Process { pid, name: name(pid)? }))
+        .take(MAX_NAMED_PROCESSES)
+        .collect()
 }
 
 /// Control groups other than the units' own that hold a main process, or a descendant of one of their processes.

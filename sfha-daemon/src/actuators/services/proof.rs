@@ -39,13 +39,13 @@ pub struct Evidence {
     pub groups: BTreeSet<PathBuf>,
     /// An attempt to stop it has failed.
     pub has_failed: bool,
-    pub verdict: Verdict,
+    pub verdict: StopProof,
 }
 
 /// Whether a stop that has ended counts.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
-pub enum Verdict {
+pub enum StopProof {
     #[default]
     Open,
     Unproven(Remains),
@@ -59,8 +59,8 @@ impl Evidence {
         if self.has_failed {
             self.groups.clear();
         }
-        if matches!(self.verdict, Verdict::Unproven(_)) {
-            self.verdict = Verdict::Confirmed;
+        if matches!(self.verdict, StopProof::Unproven(_)) {
+            self.verdict = StopProof::Confirmed;
         }
     }
 
@@ -70,14 +70,14 @@ impl Evidence {
             let reason = doubt(self.units.get(unit).copied().unwrap_or_default(), after)?;
             Some(Remains { unit: unit.clone(), reason, processes: Vec::new() })
         };
-        if self.verdict == Verdict::Open
+        if self.verdict == StopProof::Open
             && let Some(remains) = units.iter().find_map(doubt)
         {
-            self.verdict = Verdict::Unproven(remains);
+            self.verdict = StopProof::Unproven(remains);
         }
         match &self.verdict {
-            Verdict::Unproven(remains) => Some(remains.clone()),
-            Verdict::Open | Verdict::Confirmed => None,
+            StopProof::Unproven(remains) => Some(remains.clone()),
+            StopProof::Open | StopProof::Confirmed => None,
         }
     }
 }

@@ -7,8 +7,8 @@ use sfha_proto::status::{Remains, RemainsReason};
 use tokio::time::Instant;
 use tracing::{info, warn};
 
-use super::proof::{Evidence, Verdict};
-use super::{Kept, Started, cover, processes};
+use super::proof::{Evidence, StopProof};
+use super::{Kept, Started, killable, processes};
 use crate::actuators::ocf;
 use crate::error::describe;
 use crate::io::systemd::{Activity, DAEMON, Part, Snapshot, Systemd, SystemdError};
@@ -48,10 +48,10 @@ pub async fn stop(systemd: &Systemd, kept: &Kept, name: &str, started: &Started)
 pub fn observe(evidence: &mut Evidence, parts: &[Part]) {
     evidence.groups.retain(|group| group.exists());
     evidence.groups.extend(processes::foreign_groups(parts));
-    for part in parts.iter().filter(|part| cover::is_client(part)) {
+    for part in parts.iter().filter(|part| killable::is_client(part)) {
         let seen = evidence.units.entry(part.unit.clone()).or_default();
         seen.works_outside = true;
-        seen.main_is_client |= cover::is_client_process(part.main_pid);
+        seen.main_is_client |= killable::is_client_process(part.main_pid);
     }
 }
 
@@ -93,7 +93,7 @@ impl Stop<'_> {
         if let Some(remains) = self.kept.note(self.name, |evidence| evidence.judge(&after)) {
             return Err(remains);
         }
-        if self.kept.evidence(self.name).verdict == Verdict::Confirmed {
+        if self.kept.evidence(self.name).verdict == StopProof::Confirmed {
             for unit in &units {
                 // Its state would raise the same doubt again. The call fails for a unit that is not loaded.
                 let _ = self.systemd.reset_failed(unit).await;
@@ -140,7 +140,7 @@ impl Stop<'_> {
                     let seen = evidence.units.entry(unit.clone()).or_default();
                     seen.before_stop(before);
                     let mut commands = before.stop.iter().chain(&before.stop_post);
-                    seen.works_outside |= commands.any(|command| cover::stops_outside(&command.arguments));
+                    seen.works_outside |= commands.any(|command| killable::stops_outside(&command.arguments));
                 }
             });
         }

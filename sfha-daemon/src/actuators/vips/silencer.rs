@@ -13,7 +13,7 @@ use std::time::Duration;
 
 use tracing::info;
 
-use super::RENEWAL;
+use super::RENEWAL_INTERVAL;
 use crate::clock::since_boot;
 use crate::io::mute::{Deadline, Mute};
 use crate::io::netlink::interface_index;
@@ -25,7 +25,7 @@ const MUTE_AFTER: Duration = Duration::from_millis(300);
 const DEADLINE_INTERVAL: Duration = Duration::from_millis(50);
 
 /// If only the event loop hangs, the deadline is no longer moved after this time.
-const MAX_RENEWAL_AGE: Duration = RENEWAL.saturating_mul(5).checked_div(2).expect("not zero");
+const MAX_RENEWAL_AGE: Duration = RENEWAL_INTERVAL.saturating_mul(5).checked_div(2).expect("not zero");
 
 /// The filter changes once no VIP has come or gone for this long. While the kernel attaches or detaches it, no address
 /// can be added or removed.
@@ -92,8 +92,8 @@ fn follow(changes: &mpsc::Receiver<Held>, renewed: &Arc<AtomicU64>) -> io::Resul
         }
         match &mut filter {
             _ if held.is_empty() => filter = None,
-            Some(filter) => filter.cover(&held)?,
-            None => filter.insert(Filter::new(renewed)?).cover(&held)?,
+            Some(filter) => filter.apply(&held)?,
+            None => filter.insert(Filter::new(renewed)?).apply(&held)?,
         }
     }
     Ok(())
@@ -113,7 +113,7 @@ impl Filter {
         Ok(Self { mute, addresses: BTreeSet::new(), _moving: moving })
     }
 
-    fn cover(&mut self, held: &Held) -> io::Result<()> {
+    fn apply(&mut self, held: &Held) -> io::Result<()> {
         let (addresses, interfaces): (BTreeSet<IpAddr>, Vec<u32>) = held.iter().copied().unzip();
         self.addresses.difference(&addresses).for_each(|address| self.mute.remove(*address));
         addresses.difference(&self.addresses).try_for_each(|address| self.mute.add(*address))?;
@@ -186,7 +186,7 @@ mod tests {
             ip("link del v0");
             let held = [("192.0.2.100", gone), ("198.51.100.100", other)];
             let mut filter = Filter::new(&Arc::default()).unwrap();
-            filter.cover(&held.map(|(address, index)| (address.parse().unwrap(), index)).into()).unwrap();
+            filter.apply(&held.map(|(address, index)| (address.parse().unwrap(), index)).into()).unwrap();
             assert_eq!(filter.mute.interfaces(), [other]);
         });
     }

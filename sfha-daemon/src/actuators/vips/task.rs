@@ -24,7 +24,7 @@ use super::gateways::{self, Gateways};
 use super::lease::Lease;
 use super::query::{Answers, Ethernet};
 use super::silencer::Silencer;
-use super::{LEASE_S, Order};
+use super::{LEASE_S, VipRequest};
 use crate::clock::since_boot;
 use crate::error::describe;
 use crate::io::announce::Speaker;
@@ -32,7 +32,7 @@ use crate::io::netlink::{NetEvent, Netlink, NetlinkError, Seen, VipPut};
 use acquire::{Acquisition, Expected};
 use needs::Needs;
 
-/// How long orders that arrive together share one dump of this node's addresses.
+/// How long requests that arrive together share one dump of this node's addresses.
 const DUMP_AGE: Duration = Duration::from_millis(100);
 
 /// The same for renewals: the kernel reports changes in between, and also if it has lost reports.
@@ -117,17 +117,17 @@ impl Task {
         }
     }
 
-    /// Runs until the sender of orders is dropped.
+    /// Runs until the sender of requests is dropped.
     pub async fn run(
         mut self,
-        mut orders: mpsc::UnboundedReceiver<Order>,
+        mut requests: mpsc::UnboundedReceiver<VipRequest>,
         mut net_events: mpsc::Receiver<NetEvent>,
     ) {
         loop {
             tokio::select! {
                 biased;
-                order = orders.recv() => match order {
-                    Some(order) => self.carry_out(order).await,
+                request = requests.recv() => match request {
+                    Some(request) => self.execute(request).await,
                     None => return,
                 },
                 Some(event) = net_events.recv() => self.observe(event).await,
@@ -135,24 +135,24 @@ impl Task {
                 Some(claim) = self.claims.recv() => self.check_claim(claim).await,
                 Some(heard) = self.gateways_heard.recv() => self.gateway_heard(heard).await,
             }
-            if orders.is_empty() {
+            if requests.is_empty() {
                 self.ask_neighbours();
                 self.report();
             }
         }
     }
 
-    async fn carry_out(&mut self, order: Order) {
-        match order {
-            Order::Expect { name, vip, until } => self.expect(name, &vip, until).await,
-            Order::Acquire { id, name, vip, ask } => self.acquire(id, name, &vip, ask).await,
-            Order::Release { id, name, vip } => {
+    async fn execute(&mut self, request: VipRequest) {
+        match request {
+            VipRequest::Expect { name, vip, until } => self.expect(name, &vip, until).await,
+            VipRequest::Acquire { id, name, vip, ask } => self.acquire(id, name, &vip, ask).await,
+            VipRequest::Release { id, name, vip } => {
                 let outcome = self.release(&name, &vip).await;
                 self.finish(id, outcome);
             }
-            Order::Announce { name } => self.announce(&name),
-            Order::Watch { vips } => self.watch(vips).await,
-            Order::Renew { in_ring_at } => {
+            VipRequest::Announce { name } => self.announce(&name),
+            VipRequest::Watch { vips } => self.watch(vips).await,
+            VipRequest::Renew { in_ring_at } => {
                 self.expected.retain(|_, expected| expected.until > Instant::now());
                 if let Some(at) = in_ring_at {
                     self.silencer.renew(at);
@@ -168,7 +168,7 @@ impl Task {
         self.pending_events.push(Event::ActionFinished { id, outcome });
     }
 
-    /// Logs and sends what has happened. Not after every order: other nodes, journal and history react to it, which
+    /// Logs and sends what has happened. Not after every request: other nodes, journal and history react to it, which
     /// would delay VIPs that are still to be moved.
     fn report(&mut self) {
         for name in self.acquired.drain(..) {
@@ -304,7 +304,7 @@ impl Task {
         }
     }
 
-    /// Tries once more, without waiting for an order of the core.
+    /// Tries once more, without waiting for a request of the core.
     fn retry_removal(&self, held: Placement) {
         let netlink = self.netlink.clone();
         tokio::spawn(async move {

@@ -14,7 +14,7 @@ use crate::io::conflict::Listener;
 use crate::io::netlink::testing::{Namespace, addresses, in_namespace, ip, veth};
 
 /// Longer than a lease lasts.
-const LATE: Duration = Duration::from_millis(LEASE_S as u64 * 1000 + 50);
+const LONGER_THAN_LEASE: Duration = Duration::from_millis(LEASE_S as u64 * 1000 + 50);
 
 const NOT_ASKED: Ask = Ask { probe: false, lost: None };
 
@@ -43,7 +43,7 @@ fn each_address_has_a_lease_of_its_own_and_one_that_lapsed_is_given_up() {
 
         vips.acquire(ActionId(1), "first".into(), vip(1), NOT_ASKED);
         assert_eq!(next().await, Some(finished(1, Ok(()))));
-        sleep(LATE).await;
+        sleep(LONGER_THAN_LEASE).await;
         // The first was not renewed and has lapsed. It must not be added again; the second stays.
         vips.acquire(ActionId(2), "second".into(), vip(2), NOT_ASKED);
         vips.renew(Some(since_boot()));
@@ -69,7 +69,7 @@ fn an_address_whose_lease_is_over_is_not_announced_any_more() {
         vips.acquire(ActionId(1), "web".into(), vip(1), NOT_ASKED);
         assert_eq!(events.recv().await, Some(finished(1, Ok(()))));
         let mut heard = 0;
-        while let Ok(claim) = timeout(LATE, neighbour.next()).await {
+        while let Ok(claim) = timeout(LONGER_THAN_LEASE, neighbour.next()).await {
             assert_eq!(claim.unwrap().address, address);
             heard += 1;
         }
@@ -129,7 +129,7 @@ fn what_a_node_lacks_is_reported_for_every_configured_vip() {
         let renewed = vips.clone();
         tokio::spawn(async move {
             loop {
-                sleep(RENEWAL).await;
+                sleep(RENEWAL_INTERVAL).await;
                 renewed.renew(Some(since_boot()));
             }
         });
@@ -213,7 +213,7 @@ fn another_card_of_this_node_in_the_same_network_claims_nothing() {
         let listener = Listener::open(nix::net::if_::if_nametoindex("v0").unwrap(), vip(1).address.addr());
         let socket = std::net::UdpSocket::bind("192.0.2.1:0").unwrap();
         socket.send_to(b"hello", "192.0.2.99:9").unwrap();
-        let claim = timeout(LATE, listener.unwrap().next()).await.unwrap().unwrap();
+        let claim = timeout(LONGER_THAN_LEASE, listener.unwrap().next()).await.unwrap().unwrap();
         assert_eq!(claim.address, vip(1).address.addr());
         assert_eq!(timeout(Duration::from_millis(300), events.recv()).await.ok(), None);
     });

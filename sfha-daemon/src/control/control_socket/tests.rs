@@ -73,9 +73,9 @@ async fn a_user_without_access_is_refused_before_any_request() {
 async fn a_user_who_may_only_read_sends_short_lines_and_no_parameters_of_other_requests() {
     let mut client = Client::connect("{}").await;
     client.line().await;
-    client.send(&"x".repeat(MAX_READER_LINE)).await;
+    client.send(&"x".repeat(MAX_READER_LINE_BYTES)).await;
     let answer = client.line().await;
-    assert_eq!(answer["error"], json!({"code": "too-long", "details": {"limit": MAX_READER_LINE}}));
+    assert_eq!(answer["error"], json!({"code": "too-long", "details": {"limit": MAX_READER_LINE_BYTES}}));
     client.send(r#"{"id":1,"method":"init","params":{"cluster":5}}"#).await;
     assert_eq!(client.line().await["error"]["code"], "not-permitted");
     client.send(r#"{"id":2,"method":"history","params":{"limit":"x"}}"#).await;

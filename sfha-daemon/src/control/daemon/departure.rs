@@ -9,6 +9,7 @@ use tokio::time::Instant;
 use tracing::{error, info, warn};
 
 use super::{Daemon, Mode, RETRY_INTERVAL};
+use crate::background::members;
 use crate::error::{describe, internal};
 use crate::io::netlink::Netlink;
 use crate::io::systemd::COROSYNC;
@@ -17,7 +18,6 @@ use crate::lifecycle::runtime::{Runtime, ShutdownReason};
 use crate::mesh::take_down;
 use crate::storage::files;
 use crate::storage::leaving::{Marker, Stage};
-use crate::upkeep::members;
 
 /// Longest time for `leave`: hand-over, removal and clean-up.
 const LEAVE_TIMEOUT: Duration = Duration::from_secs(40);

@@ -15,6 +15,7 @@ use sfha_proto::{ErrorCode, Failure};
 
 use super::{Daemon, Mode};
 use crate::actuators::services;
+use crate::background::members;
 use crate::control::{
     carrier_requests as carrier, cluster_requests as cluster, device_requests as device,
     fencing_requests as fencing,
@@ -28,7 +29,6 @@ use crate::lock::lock;
 use crate::progress::Progress;
 use crate::storage::leaving::Removed;
 use crate::storage::store::Node;
-use crate::upkeep::members;
 
 impl Daemon {
     /// Serves one request, except [`Request::Subscribe`], which needs its connection.

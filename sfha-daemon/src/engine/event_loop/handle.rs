@@ -25,7 +25,7 @@ pub(super) type RequestEvent = Box<dyn FnOnce(u64) -> Event + Send>;
 /// Runs on the core between two events.
 pub(super) type Inspection = Box<dyn FnOnce(&Cluster, Time) + Send>;
 
-pub(super) enum Call {
+pub(super) enum LoopMessage {
     Request(RequestEvent, Reply),
     Inspect(Inspection),
     /// An event that has no answer.
@@ -60,7 +60,7 @@ pub type FencingSeen = (Instant, FencingSummary);
 /// Access to the core.
 #[derive(Clone)]
 pub struct CoreHandle {
-    pub(super) calls: mpsc::Sender<Call>,
+    pub(super) messages: mpsc::Sender<LoopMessage>,
     pub(super) state: watch::Receiver<Arc<ClusterState>>,
     pub(super) status: watch::Receiver<Arc<ClusterStatus>>,
     pub(super) coordinator: watch::Receiver<bool>,
@@ -87,7 +87,10 @@ impl CoreHandle {
             // Fails if the caller no longer waits.
             let _ = reply.send(at(core, now));
         });
-        self.calls.send(Call::Inspect(inspect)).await.map_err(|_| Failure::new(ErrorCode::NoDaemon))?;
+        self.messages
+            .send(LoopMessage::Inspect(inspect))
+            .await
+            .map_err(|_| Failure::new(ErrorCode::NoDaemon))?;
         answer.await.map_err(|_| ErrorCode::NoDaemon.into())
     }
 
@@ -162,8 +165,8 @@ impl CoreHandle {
             Some(author) => Event::By { author, request: Box::new(event(request)) },
             None => event(request),
         };
-        let call = Call::Request(Box::new(event), reply);
-        self.calls.send(call).await.map_err(|_| Failure::new(ErrorCode::NoDaemon))?;
+        let message = LoopMessage::Request(Box::new(event), reply);
+        self.messages.send(message).await.map_err(|_| Failure::new(ErrorCode::NoDaemon))?;
         answer.await.map_err(|_| Failure::new(ErrorCode::NoDaemon))?
     }
 
@@ -191,7 +194,7 @@ impl CoreHandle {
 
     async fn send(&self, event: Event) {
         // Fails if the event loop has ended: nothing is left to do.
-        let _ = self.calls.send(Call::Event(Box::new(event))).await;
+        let _ = self.messages.send(LoopMessage::Event(Box::new(event))).await;
     }
 
     /// The replicated state on this node.

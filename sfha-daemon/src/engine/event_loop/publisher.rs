@@ -12,9 +12,9 @@ use tokio::sync::{mpsc, watch};
 use tokio::time::Instant;
 
 use super::changes::log_changes;
-use super::handle::{Call, CoreHandle, FencingSeen};
+use super::handle::{CoreHandle, FencingSeen, LoopMessage};
 use crate::actuators::fencing::calls;
-use crate::actuators::fencing::guard::Guard;
+use crate::actuators::fencing::own_watchdog::OwnWatchdog;
 use crate::engine::history::Observer;
 
 /// Shortest time between two publications of the status, unless a request was answered.
@@ -58,7 +58,7 @@ pub(super) struct Publisher {
 impl Publisher {
     pub fn new(
         core: &Cluster,
-        calls: mpsc::Sender<Call>,
+        messages: mpsc::Sender<LoopMessage>,
         decorate: fn(ClusterStatus, &ClusterState) -> ClusterStatus,
         alerts: watch::Receiver<Vec<FencingAlert>>,
         device: watch::Receiver<DeviceSeen>,
@@ -81,7 +81,7 @@ impl Publisher {
             next_status: Instant::now(),
         };
         let handle = CoreHandle {
-            calls,
+            messages,
             state: publisher.state.subscribe(),
             status: publisher.status.subscribe(),
             coordinator: publisher.coordinator.subscribe(),
@@ -109,7 +109,7 @@ impl Publisher {
     }
 
     /// Publishes the state, the status, and whether this node is the coordinator.
-    pub fn publish_status(&mut self, core: &Cluster, watchdog: &Guard, now: Time) {
+    pub fn publish_status(&mut self, core: &Cluster, watchdog: &OwnWatchdog, now: Time) {
         (self.status_pending, self.next_status) = (false, Instant::now() + STATUS_INTERVAL);
         self.publish_state(core);
         let mut status = (self.decorate)(core.status(), core.state());
@@ -151,7 +151,7 @@ impl Publisher {
     }
 
     /// Countdowns are published apart from the status, which would otherwise change all the time.
-    fn publish_fencing(&self, status: &mut ClusterStatus, core: &Cluster, watchdog: &Guard, now: Time) {
+    fn publish_fencing(&self, status: &mut ClusterStatus, core: &Cluster, watchdog: &OwnWatchdog, now: Time) {
         let alerts = self.alerts.borrow().clone();
         let watchdog = watchdog.status(core.is_trustworthy());
         let summary = core.fencing().summary(Some(now));

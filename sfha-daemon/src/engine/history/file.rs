@@ -18,10 +18,10 @@ use tracing::warn;
 use crate::storage::files;
 
 /// Events that are kept in memory, and in the file after a rewrite.
-pub const KEPT: usize = 2000;
+pub const KEPT_EVENTS: usize = 2000;
 
 /// The file is rewritten when it has more lines than this.
-const MAX_LINES: usize = KEPT + KEPT / 2;
+const MAX_LINES: usize = KEPT_EVENTS + KEPT_EVENTS / 2;
 
 /// The same in bytes.
 pub const MAX_BYTES: u64 = 2 * 1024 * 1024;
@@ -34,7 +34,7 @@ pub fn read(path: &Path) -> Vec<HistoryEvent> {
     let mut bytes = Vec::new();
     match File::open(path) {
         Ok(file) => {
-            if let Err(error) = file.take(files::MAX_FILE).read_to_end(&mut bytes) {
+            if let Err(error) = file.take(files::MAX_FILE_BYTES).read_to_end(&mut bytes) {
                 warn!(%error, "the history cannot be read");
             }
         }
@@ -43,7 +43,7 @@ pub fn read(path: &Path) -> Vec<HistoryEvent> {
     }
     let whole = bytes.split(|byte| *byte == b'\n').filter_map(|line| serde_json::from_slice(line).ok());
     let mut events: Vec<HistoryEvent> = whole.collect();
-    let surplus = events.len().saturating_sub(KEPT);
+    let surplus = events.len().saturating_sub(KEPT_EVENTS);
     events.drain(..surplus);
     events
 }
@@ -204,7 +204,7 @@ mod tests {
             file.append(&batch).unwrap();
             most = most.max(fs::read_to_string(&path).unwrap().lines().count());
         }
-        assert!(most <= MAX_LINES + 100 && most > KEPT, "{most}");
+        assert!(most <= MAX_LINES + 100 && most > KEPT_EVENTS, "{most}");
         assert_eq!(ids(&path).last(), Some(&5999));
         let long = "x".repeat(10_000);
         for id in 6000..6400 {

@@ -23,10 +23,10 @@ use std::collections::{BTreeMap, VecDeque};
 use super::{Member, RingId};
 
 /// Maximum size of a message, in bytes.
-pub const MAX_PAYLOAD: usize = 4 << 20;
+pub const MAX_PAYLOAD_BYTES: usize = 4 << 20;
 
 /// Maximum payload of a frame, in bytes.
-pub(super) const MAX_FRAME_PAYLOAD: usize = 32 << 10;
+pub(super) const MAX_FRAME_PAYLOAD_BYTES: usize = 32 << 10;
 
 /// Maximum number of frames sent but not yet delivered back. Corosync would accept more, until its own queue is full;
 /// then it answers no requests of any client, and messages of other members have to wait.
@@ -64,7 +64,7 @@ impl Outgoing {
     /// Whether the next message can be loaded.
     pub(super) fn can_load(&self) -> bool {
         self.sent == self.pending.len()
-            && self.pending.back().is_none_or(|last| last.payload.len() <= MAX_FRAME_PAYLOAD)
+            && self.pending.back().is_none_or(|last| last.payload.len() <= MAX_FRAME_PAYLOAD_BYTES)
     }
 
     pub(super) fn load(&mut self, payload: Vec<u8>) {
@@ -84,13 +84,13 @@ impl Outgoing {
         }
         let message = self.pending.get(self.sent)?;
         let data = message.payload.get(self.offset..)?;
-        let data = data.get(..MAX_FRAME_PAYLOAD).unwrap_or(data);
+        let data = data.get(..MAX_FRAME_PAYLOAD_BYTES).unwrap_or(data);
         let mut frame = Vec::with_capacity(HEADER_BYTES + data.len());
         frame.extend_from_slice(&MAGIC);
         frame.extend_from_slice(&ring.node.to_le_bytes());
         frame.extend_from_slice(&ring.seq.to_le_bytes());
         frame.extend_from_slice(&message.id.to_le_bytes());
-        // Both fit: a payload is at most MAX_PAYLOAD long.
+        // Both fit: a payload is at most MAX_PAYLOAD_BYTES long.
         frame.extend_from_slice(&u32::try_from(self.offset).ok()?.to_le_bytes());
         frame.extend_from_slice(&u32::try_from(message.payload.len()).ok()?.to_le_bytes());
         frame.extend_from_slice(data);
@@ -101,7 +101,7 @@ impl Outgoing {
     pub(super) fn sent(&mut self) {
         let Some(message) = self.pending.get(self.sent) else { return };
         self.in_flight += 1;
-        self.offset += MAX_FRAME_PAYLOAD;
+        self.offset += MAX_FRAME_PAYLOAD_BYTES;
         if self.offset >= message.payload.len() {
             self.offset = 0;
             self.sent += 1;
@@ -241,7 +241,7 @@ fn parse(frame: &[u8]) -> Option<Frame<'_>> {
     let (total, data) = rest.split_first_chunk::<4>()?;
     let offset = usize::try_from(u32::from_le_bytes(*offset)).ok()?;
     let total = usize::try_from(u32::from_le_bytes(*total)).ok()?;
-    let fits = total <= MAX_PAYLOAD && offset.checked_add(data.len())? <= total;
+    let fits = total <= MAX_PAYLOAD_BYTES && offset.checked_add(data.len())? <= total;
     let not_empty = !data.is_empty() || total == 0;
     let sent_in = RingId { node: u32::from_le_bytes(*node), seq: u64::from_le_bytes(*seq) };
     (fits && not_empty).then_some(Frame { sent_in, id: u64::from_le_bytes(*id), offset, total, data })

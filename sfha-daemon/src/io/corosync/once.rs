@@ -3,7 +3,7 @@
 use std::time::{Duration, Instant};
 
 use super::CorosyncError;
-use super::fragment::MAX_PAYLOAD;
+use super::fragment::MAX_PAYLOAD_BYTES;
 use super::group::Group;
 use super::session::{self, Lost};
 
@@ -13,7 +13,7 @@ use super::session::{self, Lost};
 /// The other members see this process join and leave under its own pid.
 pub fn send_once(group: &str, payload: Vec<u8>, deadline: Duration) -> Result<(), CorosyncError> {
     const ACTION: &str = "send one message";
-    if payload.len() > MAX_PAYLOAD {
+    if payload.len() > MAX_PAYLOAD_BYTES {
         return Err(CorosyncError::TooBig { len: payload.len() });
     }
     let until = Instant::now() + deadline;

@@ -73,7 +73,7 @@ mod tests {
 
     use super::*;
 
-    const SHORT: Duration = Duration::from_millis(30);
+    const SHORT_TIMEOUT: Duration = Duration::from_millis(30);
 
     /// Reads `wanted` replies; fails if the connection is closed before.
     fn read_replies(mut socket: &UnixStream, wanted: usize, progress: &Progress) -> Result<usize, CsError> {
@@ -88,7 +88,7 @@ mod tests {
     fn a_request_without_reply_fails_and_the_other_side_sees_the_shutdown() {
         let (client, mut server) = UnixStream::pair().unwrap();
         let fd = IpcFd(client.as_raw_fd());
-        let result = within(fd, SHORT, |progress| read_replies(&client, 1, progress));
+        let result = within(fd, SHORT_TIMEOUT, |progress| read_replies(&client, 1, progress));
         assert!(matches!(result, Err(CsError::CsErrTryAgain)), "{result:?}");
         assert_eq!(server.read(&mut [0]).unwrap(), 0, "shut down");
     }

@@ -18,7 +18,7 @@ use super::{CorosyncError, CorosyncEvent, NodeId, PROBE_INTERVAL};
 const QUERY_RETRY_DELAY: Duration = Duration::from_millis(20);
 
 /// A Corosync that replies within this time is not busy forming rings.
-const PROMPT_REPLY: Duration = Duration::from_millis(50);
+const PROMPT_REPLY_TIME: Duration = Duration::from_millis(50);
 
 /// Interval between the queries that wait for a prompt reply.
 const PROMPT_REPLY_INTERVAL: Duration = Duration::from_millis(200);
@@ -48,7 +48,7 @@ impl Votes {
             let sent = Instant::now();
             // Node 0 does not exist; an error is a reply, too.
             let _ = self.handle.info(0);
-            if sent.elapsed() < PROMPT_REPLY || Instant::now() >= deadline {
+            if sent.elapsed() < PROMPT_REPLY_TIME || Instant::now() >= deadline {
                 return;
             }
             std::thread::sleep(PROMPT_REPLY_INTERVAL);

@@ -25,6 +25,9 @@ use crate::actuators::ocf;
 use crate::actuators::probes::Probes;
 use crate::actuators::services::{Kept, Leases, Services};
 use crate::actuators::vips::{LEASE_BESIDE_OTHERS, Vips};
+use crate::background::config_sync::ConfigSync;
+use crate::background::links::watch_links;
+use crate::background::{boot, corosync as corosync_tasks, expiry, fencing_test, members, qdevice, shutdown};
 use crate::engine::event_loop::{Actuators, CoreHandle, DeviceSeen, EventLoop, Parts};
 use crate::engine::history::{Follower, History};
 use crate::engine::recorder::Recorder;
@@ -44,9 +47,6 @@ use crate::progress::Progress;
 use crate::storage::config_file;
 use crate::storage::paths::MESH_API_PORT;
 use crate::storage::store::{self, Node};
-use crate::upkeep::config_sync::ConfigSync;
-use crate::upkeep::links::watch_links;
-use crate::upkeep::{boot, corosync as corosync_upkeep, expiry, fencing_test, members, qdevice, shutdown};
 
 /// CPG group of the daemons.
 const GROUP: &str = "sfha";
@@ -91,7 +91,7 @@ impl Runtime {
         tasks.spawn(missed::follow(api.clone()));
         let config = ConfigSync::new(&node, core.clone());
         tasks.spawn(Arc::clone(&config).follow());
-        let links = start_upkeep(&api, &systemd, alerts, device_seen, &mut tasks);
+        let links = start_background(&api, &systemd, alerts, device_seen, &mut tasks);
         tasks.spawn(boot::disable_new_units(systemd.clone(), core.clone(), progress.is_some()));
         // Not one of the tasks that a shutdown aborts: it ends after the event loop's last event.
         tokio::spawn(follower.run(api.mesh.as_ref().map(MeshHandle::watch), links.clone()));
@@ -304,7 +304,7 @@ fn start_mesh(
 }
 
 /// Starts the background tasks that follow the state. Returns the state of Corosync's links.
-fn start_upkeep(
+fn start_background(
     api: &Api,
     systemd: &Systemd,
     alerts: watch::Sender<Vec<FencingAlert>>,
@@ -314,8 +314,8 @@ fn start_upkeep(
     let (core, corosync, me) = (|| api.core.clone(), || Arc::clone(&api.corosync), api.node.me);
     let (seen, links) = watch::channel(Links::default());
     tasks.spawn(watch_links(corosync(), core(), me, seen));
-    tasks.spawn(corosync_upkeep::keep_running(systemd.clone(), core()));
-    tasks.spawn(corosync_upkeep::keep_versions(corosync(), core()));
+    tasks.spawn(corosync_tasks::keep_running(systemd.clone(), core()));
+    tasks.spawn(corosync_tasks::keep_versions(corosync(), core()));
     tasks.spawn(qdevice::keep(Arc::clone(&api.node), systemd.clone(), core(), corosync(), device_seen));
     tasks.spawn(expiry::expire_invites_and_maintenance(core()));
     tasks.spawn(members::watch_absence(core()));

@@ -14,7 +14,7 @@ use tokio::time::Instant;
 use super::RotateRequest;
 use crate::peers::api::{Admission, JoinRequest};
 use crate::peers::client::{lost, timed_out};
-use crate::storage::files::MAX_FILE;
+use crate::storage::files::MAX_FILE_BYTES;
 
 /// `POST /v1/join`
 ///
@@ -75,7 +75,7 @@ async fn send<T: DeserializeOwned>(
             .map_err(|error| lost(&error))?;
         let response = sender.send_request(request).await.map_err(|error| lost(&error))?;
         let status = response.status();
-        let limit = usize::try_from(MAX_FILE).unwrap_or(usize::MAX);
+        let limit = usize::try_from(MAX_FILE_BYTES).unwrap_or(usize::MAX);
         let body = Limited::new(response.into_body(), limit).collect().await;
         let bytes = body.map_err(|error| lost(&*error))?.to_bytes();
         driver.abort();

@@ -10,7 +10,7 @@ use sfha_proto::status::{ClusterStatus, MissingVote};
 use super::facts::{Disk, Facts, Mesh, OwnFile, Ports, Taken, Unit};
 use super::{firewall, nat};
 use crate::io::systemd::{COROSYNC, GUARD, WG_DEVICE};
-use crate::mesh::underlay::{OVERHEAD, fitting};
+use crate::mesh::underlay::{WIREGUARD_OVERHEAD_BYTES, fitting};
 use crate::storage::paths::MESH_API_PORT;
 
 pub const SFHA: &str = "sfha.service";
@@ -336,8 +336,11 @@ pub fn lan_address(facts: &Facts) -> Option<IpAddr> {
 
 fn mtu(facts: &Facts, all: &mut Vec<Observation>) {
     let Some(mesh) = &facts.mesh else { return };
-    let too_small: Vec<_> =
-        facts.path_mtus.iter().filter(|(_, path)| *path < mesh.mtu.saturating_add(OVERHEAD)).collect();
+    let too_small: Vec<_> = facts
+        .path_mtus
+        .iter()
+        .filter(|(_, path)| *path < mesh.mtu.saturating_add(WIREGUARD_OVERHEAD_BYTES))
+        .collect();
     if let (true, Some(least)) = (too_small.is_empty(), facts.path_mtus.iter().map(|(_, mtu)| *mtu).min()) {
         all.push(ok(Symptom::Mtu).with("mtu", mesh.mtu).with("least", least));
     }

@@ -5,12 +5,12 @@ use sfha_core::config::resources::Elsewhere;
 use sfha_guard::table::Table;
 use sfha_proto::doctor::{Level, Observation, Symptom};
 
-use crate::actuators::services::cover::{self, Gap};
+use crate::actuators::services::killable::{self, Gap};
+use crate::background::boot::{AtBoot, at_boot};
 use crate::clock::since_boot;
 use crate::io::systemd::Systemd;
 use crate::storage::config_file;
 use crate::storage::paths::Paths;
-use crate::upkeep::boot::{AtBoot, at_boot};
 
 /// The unit of a service.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -51,12 +51,12 @@ pub async fn gather(paths: &Paths) -> Vec<ServiceUnit> {
 }
 
 async fn gap(systemd: &Systemd, unit: &str, runs: bool) -> Option<Gap> {
-    if !cover::kernel_can_kill() {
+    if !killable::kernel_can_kill() {
         return Some(Gap::Kernel);
     }
     match runs {
-        true => cover::running_groups(&systemd.parts(unit).await.ok()?).err(),
-        false => cover::groups(systemd, unit).await.ok()?.err(),
+        true => killable::running_groups(&systemd.parts(unit).await.ok()?).err(),
+        false => killable::groups(systemd, unit).await.ok()?.err(),
     }
 }
 
@@ -83,12 +83,12 @@ pub fn judge(units: &[ServiceUnit], all: &mut Vec<Observation>) {
 
 fn judge_guard(units: &[ServiceUnit], all: &mut Vec<Observation>) {
     let loaded = || units.iter().filter(|unit| unit.load == "loaded");
-    let covered = loaded().filter(|unit| unit.gap.is_none()).count();
+    let guarded = loaded().filter(|unit| unit.gap.is_none()).count();
     match units.first().and_then(|unit| unit.is_guarded) {
-        Some(true) if covered > 0 => {
-            all.push(Observation::new(Level::Ok, Symptom::ServiceGuard).with("count", covered));
+        Some(true) if guarded > 0 => {
+            all.push(Observation::new(Level::Ok, Symptom::ServiceGuard).with("count", guarded));
         }
-        Some(false) if covered > 0 => {
+        Some(false) if guarded > 0 => {
             all.push(Observation::new(Level::Warning, Symptom::ServiceGuardStopped));
         }
         _ => {}

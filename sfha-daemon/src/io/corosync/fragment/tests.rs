@@ -28,16 +28,16 @@ fn a_message_of_any_size_arrives_unchanged() {
     for len in [
         0,
         1,
-        MAX_FRAME_PAYLOAD - 1,
-        MAX_FRAME_PAYLOAD,
-        MAX_FRAME_PAYLOAD + 1,
-        3 * MAX_FRAME_PAYLOAD,
-        MAX_PAYLOAD,
+        MAX_FRAME_PAYLOAD_BYTES - 1,
+        MAX_FRAME_PAYLOAD_BYTES,
+        MAX_FRAME_PAYLOAD_BYTES + 1,
+        3 * MAX_FRAME_PAYLOAD_BYTES,
+        MAX_PAYLOAD_BYTES,
     ] {
         let (mut outgoing, mut incoming) = (Outgoing::default(), Incoming::default());
         outgoing.load(payload(len));
         let frames = send_all(&mut outgoing);
-        assert_eq!(frames.len(), len.div_ceil(MAX_FRAME_PAYLOAD).max(1), "{len}");
+        assert_eq!(frames.len(), len.div_ceil(MAX_FRAME_PAYLOAD_BYTES).max(1), "{len}");
         let complete: Vec<_> = frames.iter().filter_map(|f| incoming.frame(A, RING, f).unwrap()).collect();
         assert_eq!(complete.len(), 1, "{len}");
         assert!(complete[0].payload == payload(len), "{len}");
@@ -51,19 +51,19 @@ fn a_message_of_any_size_arrives_unchanged() {
 #[test]
 fn messages_of_two_members_do_not_mix() {
     let (mut a, mut b, mut incoming) = (Outgoing::default(), Outgoing::default(), Incoming::default());
-    a.load(payload(2 * MAX_FRAME_PAYLOAD));
-    b.load(vec![7; 2 * MAX_FRAME_PAYLOAD]);
+    a.load(payload(2 * MAX_FRAME_PAYLOAD_BYTES));
+    b.load(vec![7; 2 * MAX_FRAME_PAYLOAD_BYTES]);
     let (a, b) = (send_all(&mut a), send_all(&mut b));
     assert!(incoming.frame(A, RING, &a[0]) == Ok(None));
     assert!(incoming.frame(B, RING, &b[0]) == Ok(None));
-    assert!(incoming.frame(A, RING, &a[1]).unwrap().unwrap().payload == payload(2 * MAX_FRAME_PAYLOAD));
-    assert!(incoming.frame(B, RING, &b[1]).unwrap().unwrap().payload == vec![7; 2 * MAX_FRAME_PAYLOAD]);
+    assert!(incoming.frame(A, RING, &a[1]).unwrap().unwrap().payload == payload(2 * MAX_FRAME_PAYLOAD_BYTES));
+    assert!(incoming.frame(B, RING, &b[1]).unwrap().unwrap().payload == vec![7; 2 * MAX_FRAME_PAYLOAD_BYTES]);
 }
 
 #[test]
 fn the_next_message_waits_for_one_of_several_frames() {
     let mut outgoing = Outgoing::default();
-    outgoing.load(payload(2 * MAX_FRAME_PAYLOAD));
+    outgoing.load(payload(2 * MAX_FRAME_PAYLOAD_BYTES));
     send_all(&mut outgoing);
     assert!(!outgoing.can_load());
     outgoing.message_delivered(1);
@@ -73,7 +73,7 @@ fn the_next_message_waits_for_one_of_several_frames() {
 #[test]
 fn the_number_of_frames_in_flight_is_limited() {
     let mut outgoing = Outgoing::default();
-    outgoing.load(payload(MAX_PAYLOAD));
+    outgoing.load(payload(MAX_PAYLOAD_BYTES));
     for _ in 0..MAX_FRAMES_IN_FLIGHT {
         assert!(outgoing.frame(RING).is_some());
         outgoing.sent();
@@ -86,7 +86,7 @@ fn the_number_of_frames_in_flight_is_limited() {
 #[test]
 fn the_incomplete_message_of_a_member_that_left_is_discarded() {
     let (mut outgoing, mut incoming) = (Outgoing::default(), Incoming::default());
-    outgoing.load(payload(2 * MAX_FRAME_PAYLOAD));
+    outgoing.load(payload(2 * MAX_FRAME_PAYLOAD_BYTES));
     let frames = send_all(&mut outgoing);
     assert!(incoming.frame(A, RING, &frames[0]) == Ok(None));
     incoming.member_left(A);
@@ -98,7 +98,7 @@ fn the_incomplete_message_of_a_member_that_left_is_discarded() {
 fn after_a_ring_change_old_frames_are_discarded_and_undelivered_messages_sent_again() {
     let (mut outgoing, mut incoming) = (Outgoing::default(), Incoming::default());
     let mut frames = Vec::new();
-    for len in [1, 2, 3, 2 * MAX_FRAME_PAYLOAD] {
+    for len in [1, 2, 3, 2 * MAX_FRAME_PAYLOAD_BYTES] {
         assert!(outgoing.can_load());
         outgoing.load(payload(len));
         frames.append(&mut send_all(&mut outgoing));
@@ -118,14 +118,14 @@ fn after_a_ring_change_old_frames_are_discarded_and_undelivered_messages_sent_ag
             resent.push(complete.payload.len());
         }
     }
-    assert_eq!(resent, [2, 3, 2 * MAX_FRAME_PAYLOAD]);
+    assert_eq!(resent, [2, 3, 2 * MAX_FRAME_PAYLOAD_BYTES]);
     assert_eq!(outgoing.undelivered(), 0);
 }
 
 #[test]
 fn an_invalid_frame_is_an_error() {
     let mut outgoing = Outgoing::default();
-    outgoing.load(payload(3 * MAX_FRAME_PAYLOAD));
+    outgoing.load(payload(3 * MAX_FRAME_PAYLOAD_BYTES));
     let good = send_all(&mut outgoing);
     let changed = |at: usize, byte: u8| {
         let mut frame = good[1].clone();
@@ -166,7 +166,7 @@ enum Entry {
 }
 
 fn step() -> impl Strategy<Value = Step> {
-    let len = prop_oneof![0usize..100, 0..5 * MAX_FRAME_PAYLOAD];
+    let len = prop_oneof![0usize..100, 0..5 * MAX_FRAME_PAYLOAD_BYTES];
     prop_oneof![
         3 => (0usize..2, len).prop_map(|(who, len)| Step::Multicast(who, len)),
         5 => (0usize..2, 1usize..4).prop_map(|(who, n)| Step::Send(who, n)),

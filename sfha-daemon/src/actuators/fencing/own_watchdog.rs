@@ -20,7 +20,7 @@ const FEED_INTERVAL: Duration = Duration::from_secs(1);
 
 /// The watchdog of this node, if it has one.
 #[derive(Debug, Default)]
-pub struct Guard {
+pub struct OwnWatchdog {
     armed: Option<Watchdog>,
     device: Option<String>,
     failure: Option<Failure>,
@@ -30,7 +30,7 @@ pub struct Guard {
     reported: Option<Option<u64>>,
 }
 
-impl Guard {
+impl OwnWatchdog {
     /// Arms or disarms the watchdog as the settings say. An armed one keeps its timeout until the daemon restarts,
     /// since the other nodes rely on it. Returns the timeout in milliseconds if it has changed since the last call.
     pub fn follow(&mut self, settings: &FencingSettings, node: &str) -> Option<Option<u64>> {
@@ -123,12 +123,12 @@ mod tests {
         let mut settings =
             FencingSettings { enabled: true, levels: vec![Level::Watchdog], ..FencingSettings::off() };
         settings.watchdog.device = folder.path().join("watchdog");
-        let mut guard = Guard::default();
-        assert_eq!(guard.follow(&settings, "n1"), Some(None), "reported once");
-        assert_eq!(guard.follow(&settings, "n1"), None);
-        let status = guard.status(true).unwrap();
+        let mut watchdog = OwnWatchdog::default();
+        assert_eq!(watchdog.follow(&settings, "n1"), Some(None), "reported once");
+        assert_eq!(watchdog.follow(&settings, "n1"), None);
+        let status = watchdog.status(true).unwrap();
         assert!(status.error.is_some() && status.timeout_ms.is_none(), "{status:?}");
         settings.enabled = false;
-        assert_eq!((guard.follow(&settings, "n1"), guard.status(true)), (None, None));
+        assert_eq!((watchdog.follow(&settings, "n1"), watchdog.status(true)), (None, None));
     }
 }

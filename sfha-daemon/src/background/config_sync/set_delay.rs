@@ -7,10 +7,10 @@ use sfha_proto::{ErrorCode, Failure};
 use tokio::time::Instant;
 
 use super::{ConfigSync, SYNC_DEADLINE};
+use crate::background::members::propose;
 use crate::storage::config_file::read;
 use crate::storage::files;
 use crate::storage::paths::Paths;
-use crate::upkeep::members::propose;
 
 impl ConfigSync {
     /// Reports the delay set in the file; false if it has to be tried again.

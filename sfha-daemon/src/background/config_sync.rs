@@ -26,13 +26,13 @@ use tokio::time::{Duration, Instant};
 use tracing::{info, warn};
 
 use crate::actuators::ocf;
+use crate::background::members::propose;
 use crate::engine::event_loop::CoreHandle;
 use crate::storage::backup;
 use crate::storage::config_file::{failure, load_base, read, save_base};
 use crate::storage::files;
 use crate::storage::paths::Paths;
 use crate::storage::store::Node;
-use crate::upkeep::members::propose;
 
 mod set_delay;
 

@@ -20,7 +20,7 @@ const FIRST_TEST_DELAY: Duration = Duration::from_secs(2);
 
 /// Time between a test in which a device reported a running node as off, and the next one. The cluster notices a node
 /// that was just lost within this time.
-const DOUBT_DELAY: Duration = Duration::from_secs(15);
+const RETEST_DELAY: Duration = Duration::from_secs(15);
 
 /// Tests all devices of these nodes, and whether they report running nodes as off.
 pub async fn test(core: &CoreHandle, settings: &FencingSettings, nodes: &[String]) -> Vec<FencingTest> {
@@ -61,7 +61,7 @@ pub async fn keep_testing(
             let mut results = test(&core, &settings, &others(&core, me)).await;
             if results.iter().any(|result| result.power == Some(FencingPower::Off) && result.error.is_some())
             {
-                tokio::time::sleep(DOUBT_DELAY).await;
+                tokio::time::sleep(RETEST_DELAY).await;
                 results = test(&core, &settings, &others(&core, me)).await;
             }
             let before = alerts.borrow().clone();
