@@ -92,7 +92,7 @@ reference: ## keys and types of config.yml: docs/*/reference.md
 
 .PHONY: pictures
 pictures: setup ## the dashboard as pictures: target/pictures/ (docs/pictures/: those in pages)
-	@cargo nextest run --cargo-quiet --ignore-default-filter -p sfha-tui -E 'test(=ui::tests::pictures::pictures)'
+	@cargo nextest run --cargo-quiet --ignore-default-filter -p sfha-tui -E 'test(=console::ui::tests::pictures::pictures)'
 
 .PHONY: fuzz
 fuzz: ## every parser under libFuzzer: make fuzz SECONDS=3600

@@ -1,5 +1,5 @@
-//! Checks that the folders of the daemon and of the core import in one direction: from folders earlier in these lists
-//! only.
+//! Checks that the folders of the daemon, the core and the console import in one direction: from folders earlier in
+//! these lists only.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -43,6 +43,9 @@ const CORE: &[&str] = &[
     "simulate",
 ];
 
+/// Modules of `sfha-tui/src`, lowest first.
+const CONSOLE: &[&str] = &["text", "client", "demo", "model", "console", "cli"];
+
 #[test]
 fn the_daemon_imports_from_lower_folders_only() {
     let errors = wrong_imports(&source("src"), DAEMON);
@@ -52,6 +55,12 @@ fn the_daemon_imports_from_lower_folders_only() {
 #[test]
 fn the_core_imports_from_lower_folders_only() {
     let errors = wrong_imports(&source("core/src"), CORE);
+    assert!(errors.is_empty(), "{}", errors.join("\n"));
+}
+
+#[test]
+fn the_console_imports_from_lower_folders_only() {
+    let errors = wrong_imports(&source("../sfha-tui/src"), CONSOLE);
     assert!(errors.is_empty(), "{}", errors.join("\n"));
 }
 
@@ -78,8 +87,7 @@ fn wrong_imports(root: &Path, order: &[&str]) -> Vec<String> {
     let mut errors = Vec::new();
     for file in files(root) {
         let inside = file.strip_prefix(root).expect("a file in the folder");
-        let name =
-            inside.iter().next().and_then(|first| first.to_str()).unwrap_or_default().trim_end_matches(".rs");
+        let name = top_module(inside);
         if matches!(name, "lib" | "main") {
             continue;
         }
@@ -95,6 +103,10 @@ fn wrong_imports(root: &Path, order: &[&str]) -> Vec<String> {
         }
     }
     errors
+}
+
+fn top_module(path: &Path) -> &str {
+    path.iter().next().and_then(|first| first.to_str()).unwrap_or_default().trim_end_matches(".rs")
 }
 
 /// The modules named after `crate::` in a file, without comments and tests.

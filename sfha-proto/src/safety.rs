@@ -92,7 +92,7 @@ mod tests {
     }
 
     #[test]
-    fn nodes_on_standby_take_nothing_over_and_fencing_on_trial_protects_nobody() {
+    fn nodes_on_standby_and_fencing_in_dry_run_do_not_count() {
         let mut status = cluster(3, 0, 2);
         status.nodes[0].standby = true;
         status.nodes[1].standby = true;

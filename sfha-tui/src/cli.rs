@@ -8,21 +8,20 @@ use clap::builder::{StyledStr, Styles};
 use clap::error::ErrorKind;
 use clap::{Arg, ArgAction, Args, Command, CommandFactory as _, FromArgMatches as _, Parser};
 
-use crate::app::Look;
+use crate::console::Look;
 use crate::demo::Size;
-use crate::i18n::loader;
-use crate::problem::Problem;
-use crate::t;
+use crate::text::i18n::loader;
+use crate::text::problem::Problem;
+use crate::text::t;
 
+pub mod commands;
 pub mod completion;
-#[cfg(test)]
-mod documented;
 pub mod spelling;
+mod table;
 mod tasks;
 #[cfg(test)]
 mod tests;
 mod usage;
-pub mod values;
 
 pub use tasks::*;
 
@@ -43,7 +42,7 @@ struct Cli {
 pub struct Global {
     #[arg(short, long, global = true, help = t!("arg-json"))]
     pub json: bool,
-    /// Read by [`crate::i18n::choose`], before clap runs.
+    /// Read by [`crate::text::i18n::choose`], before clap runs.
     #[arg(id = "lang", long = "lang", global = true, value_name = "fr|en", value_parser = ["fr", "en"],
           help = t!("arg-lang"))]
     _lang: Option<String>,

@@ -11,21 +11,26 @@ use tokio::signal::unix::{Signal, SignalKind, signal};
 use tokio::sync::mpsc;
 use tokio::time::{Instant, MissedTickBehavior, interval_at};
 
-use crate::app::{self, App, Effect, Look, Msg, UnitAction};
 use crate::client::link::{self, LinkEvent, Request};
 use crate::client::user;
-use crate::commands::units::{Systemd, Units};
-use crate::host::{self, Need};
-use crate::peer_config::Keys;
-use crate::problem::Problem;
-use crate::ui::Spots;
-use crate::{demo, fencing_setup, format, keymap, ui};
+use crate::demo;
+use crate::model::fencing_setup;
+use crate::model::host::{self, Need};
+use crate::model::peer_config::Keys;
+use crate::model::units::{Systemd, Units};
+use crate::text::format;
+use crate::text::problem::Problem;
 
+mod app;
 mod pace;
 mod terminal;
+mod ui;
 
+pub use app::Look;
+use app::{App, Effect, Msg, UnitAction, keymap};
 use pace::{Cause, Pace};
 use terminal::Screen;
+use ui::Spots;
 
 pub enum Source {
     /// The daemon at this socket.

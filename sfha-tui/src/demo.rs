@@ -27,7 +27,7 @@ mod world;
 pub use start::Size;
 pub use world::World;
 
-const STEP: Duration = Duration::from_millis(500);
+const STEP_INTERVAL: Duration = Duration::from_millis(500);
 
 /// Runs until the dashboard closes its end.
 pub async fn run(size: Size, events: Sender<LinkEvent>, mut requests: Receiver<Request>) {
@@ -35,7 +35,7 @@ pub async fn run(size: Size, events: Sender<LinkEvent>, mut requests: Receiver<R
     if events.send(LinkEvent::Connected { right: sfha_proto::message::Right::Root }).await.is_err() {
         return;
     }
-    let mut steps = interval(STEP);
+    let mut steps = interval(STEP_INTERVAL);
     steps.set_missed_tick_behavior(MissedTickBehavior::Skip);
     loop {
         let changed = tokio::select! {

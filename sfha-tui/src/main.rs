@@ -3,26 +3,12 @@
 use std::ffi::OsString;
 use std::process::ExitCode;
 
-mod app;
-mod assess;
 mod cli;
 mod client;
-mod commands;
 mod console;
 mod demo;
-mod fencing_setup;
-mod finding;
-mod format;
-mod happened;
-mod host;
-mod i18n;
-mod keymap;
-mod paint;
-mod peer_config;
-mod problem;
-mod token;
-mod ui;
-mod words;
+mod model;
+mod text;
 
 #[cfg(test)]
 #[path = "../../tests/src/documents.rs"]
@@ -33,6 +19,9 @@ mod documents;
 #[allow(dead_code, reason = "the tests of the binary use all of it")]
 mod fake;
 #[cfg(test)]
+#[path = "../tests/common/fixtures.rs"]
+mod fixtures;
+#[cfg(test)]
 #[path = "../../tests/src/pages.rs"]
 #[allow(dead_code, reason = "the tests of the binary use a part of it")]
 mod pages;
@@ -41,10 +30,11 @@ use tracing_subscriber::filter::{LevelFilter, Targets};
 use tracing_subscriber::layer::SubscriberExt as _;
 use tracing_subscriber::util::SubscriberInitExt as _;
 
-use cli::Parsed;
-use paint::Paint;
-use problem::Problem;
-use words::Tone;
+use cli::{Parsed, commands};
+use text::paint::{self, Paint};
+use text::problem::Problem;
+use text::words::Tone;
+use text::{i18n, t};
 
 fn main() -> ExitCode {
     let args: Vec<OsString> = std::env::args_os().collect();

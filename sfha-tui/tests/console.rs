@@ -286,7 +286,7 @@ fn a_click_is_as_good_as_a_key() {
 }
 
 #[test]
-fn a_connection_that_is_lost_is_told_and_comes_back() {
+fn a_lost_connection_is_shown_and_restored() {
     let status: serde_json::Value = serde_json::from_str(include_str!("fixtures/healthy.json")).unwrap();
     let happened = |id: u64, node: &str| {
         let time = format!("2026-11-23T10:00:{id:02}Z");

@@ -77,7 +77,7 @@ fn daemon() -> Fake {
 }
 
 #[test]
-fn history_is_told_with_causes_and_durations() {
+fn history_shows_causes_and_durations() {
     let fake = daemon();
     let (code, told, complaints) = run(fake.socket(), "history");
     assert_eq!((code, complaints.as_str()), (0, ""));
@@ -142,7 +142,7 @@ fn jiff_now_ms() -> i64 {
 }
 
 #[test]
-fn events_are_followed_over_a_restart_of_the_daemon_and_none_is_told_twice_or_lost() {
+fn events_are_followed_over_a_restart_of_the_daemon_without_repeats_or_gaps() {
     let all = events();
     let fake = Fake::start(move |request| {
         let note = |index: usize| json!({"event": "history", "seq": 1, "data": all[index]});

@@ -139,7 +139,7 @@ fn document(socket: &Path, line: &str) -> Value {
 }
 
 #[test]
-fn every_document_is_as_its_schema_says() {
+fn every_document_matches_its_schema() {
     let file = tempfile::NamedTempFile::new().unwrap();
     std::fs::write(&file, "cluster: {name: prod, poll_interval_ms: 5}\nnode: {name: node1}\n").unwrap();
     let check = format!("config-check {}", file.path().display());
@@ -217,7 +217,7 @@ fn every_document_is_as_its_schema_says() {
 }
 
 #[test]
-fn a_schema_notices_what_is_missing_and_what_nobody_has_told() {
+fn a_schema_rejects_missing_undescribed_and_invalid_fields() {
     let mut document = fixture("healthy");
     document.as_object_mut().unwrap().remove("leader");
     document["nodes"][0]["novelty"] = json!(1);

@@ -88,7 +88,7 @@ fn leak(phases: Vec<Value>) -> &'static [Value] {
 }
 
 #[test]
-fn how_fencing_stands_is_told_with_what_is_left_and_what_would_not_work() {
+fn the_status_shows_remaining_times_and_failed_tests() {
     let delayed = phase("delayed", json!({"cause": "lost", "next_ms": 7_200, "watchdog_ms": 18_000}));
     let fake = fencing(leak(vec![delayed]));
     insta::assert_snapshot!("stonith_status_fr", stdout(&run(fake.socket(), "stonith status")));

@@ -56,7 +56,7 @@ fn sent(fake: &Fake, method: &str) -> Vec<Value> {
 }
 
 /// Answers every question up to the test.
-fn tell(dialogue: &mut Dialogue) {
+fn answer_all(dialogue: &mut Dialogue) {
     dialogue.answer("Dispositif de fencing", "proxmox");
     dialogue.answer("URL de l’API de Proxmox", "http://pve:8006");
     dialogue.expect("Réponse invalide");
@@ -71,7 +71,7 @@ fn tell(dialogue: &mut Dialogue) {
     dialogue.answer("Secret", SECRET);
 }
 
-fn tell_all_but_the_last_machine(dialogue: &mut Dialogue) {
+fn answer_all_but_the_last_machine(dialogue: &mut Dialogue) {
     dialogue.answer("Dispositif de fencing", "proxmox");
     dialogue.answer("URL de l’API de Proxmox", "https://pve:8006");
     dialogue.answer("Jeton", "sfha@pve!fence");
@@ -84,7 +84,7 @@ fn tell_all_but_the_last_machine(dialogue: &mut Dialogue) {
 fn setup_asks_tries_shows_what_it_will_write_and_writes() {
     let fake = daemon(leak(vec![issuer(), Value::Null]));
     let mut dialogue = start(&fake, "stonith setup");
-    tell(&mut dialogue);
+    answer_all(&mut dialogue);
     // No authority has signed the certificate, so the operator compares it.
     dialogue.expect("https://pve:8006");
     dialogue.expect(FINGERPRINT);
@@ -122,7 +122,7 @@ fn setup_asks_tries_shows_what_it_will_write_and_writes() {
 }
 
 #[test]
-fn setup_says_what_failed_and_writes_nothing() {
+fn setup_reports_what_failed_and_writes_nothing() {
     let other = "CD".repeat(32);
     let failure = |code: &str, details: Value| json!({"code": code, "details": details});
     let pinned = json!({"driver": "proxmox", "endpoint": "https://pve:8006", "fingerprint": other,
@@ -136,7 +136,7 @@ fn setup_says_what_failed_and_writes_nothing() {
     ] {
         let fake = daemon(leak(vec![failure]));
         let mut dialogue = start(&fake, "stonith setup");
-        tell(&mut dialogue);
+        answer_all(&mut dialogue);
         let (code, screen) = dialogue.end();
         assert_eq!(code, 1, "{screen}");
         assert!(!screen.contains(SECRET), "a secret is not echoed: {screen}");
@@ -154,7 +154,7 @@ fn setup_says_what_failed_and_writes_nothing() {
 fn what_is_typed_ahead_of_the_question_for_the_secret_is_not_lost() {
     let fake = daemon(leak(vec![Value::Null]));
     let mut dialogue = start(&fake, "stonith setup");
-    tell_all_but_the_last_machine(&mut dialogue);
+    answer_all_but_the_last_machine(&mut dialogue);
     dialogue.answer("Machine de node3", &format!("lxc/103\r{SECRET}"));
     dialogue.answer("Second niveau", "watchdog");
     dialogue.answer("Écrire ces réglages", "oui");
@@ -169,7 +169,7 @@ fn a_secret_can_be_corrected_and_broken_off() {
     for (typed, code) in [("é\u{7f}\u{8}hush\u{7f}", 0), ("hus\u{3}", 1), ("hus\u{1b}", 1)] {
         let fake = daemon(leak(vec![Value::Null]));
         let mut dialogue = start(&fake, "stonith setup");
-        tell_all_but_the_last_machine(&mut dialogue);
+        answer_all_but_the_last_machine(&mut dialogue);
         dialogue.answer("Machine de node3", "lxc/103");
         dialogue.answer("Secret", typed);
         if code == 0 {
@@ -214,10 +214,10 @@ fn the_question_for_a_secret_ends_with_its_terminal() {
 }
 
 #[test]
-fn a_certificate_that_somebody_does_not_know_again_is_not_believed() {
+fn a_certificate_that_the_operator_rejects_is_not_trusted() {
     let fake = daemon(leak(vec![issuer(), Value::Null]));
     let mut dialogue = start(&fake, "stonith setup");
-    tell(&mut dialogue);
+    answer_all(&mut dialogue);
     dialogue.answer("Est-ce la même", "n");
     let (code, screen) = dialogue.end();
     assert_eq!((code, sent(&fake, "stonith.check").len()), (1, 1), "{screen}");
@@ -225,7 +225,7 @@ fn a_certificate_that_somebody_does_not_know_again_is_not_believed() {
 }
 
 #[test]
-fn the_name_is_to_be_typed_before_somebody_answers_for_a_node() {
+fn confirming_that_a_node_is_off_needs_its_name_typed() {
     for (typed, done) in [("node2", true), ("node3", false), ("oui", false), ("", false)] {
         let fake = daemon(leak(vec![Value::Null]));
         let mut dialogue = start(&fake, "stonith confirm node2 --reason débranché");

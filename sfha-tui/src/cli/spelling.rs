@@ -2,7 +2,7 @@
 
 use std::ffi::OsString;
 
-use super::values;
+use crate::model::values;
 
 /// Options of all commands that a value follows.
 const WITH_VALUE: [&str; 3] = ["--lang", "--socket", "--theme"];

@@ -12,8 +12,10 @@ use sfha_core::state::PROFILES;
 use sfha_proto::carrier::Via;
 use sfha_proto::history::HistoryParams;
 
-use super::{DashboardArgs, values};
-use crate::t;
+use super::DashboardArgs;
+use crate::model::fencing_setup::SetupOptions;
+use crate::model::values;
+use crate::text::t;
 
 #[derive(Subcommand)]
 pub enum Task {
@@ -403,40 +405,5 @@ pub enum StonithTask {
         #[arg(value_name = t!("value-node"), help = t!("arg-stonith-node"))]
         node: Option<String>,
     },
-    Setup(Box<SetupTask>),
-}
-
-/// On a terminal, `sfha stonith setup` asks for what is missing.
-#[derive(Debug, Clone, Default, PartialEq, Eq, Args)]
-pub struct SetupTask {
-    #[arg(long, value_name = t!("value-name"), help = t!("arg-setup-provider"))]
-    pub provider: Option<String>,
-    #[arg(long = "url", value_name = "URL", help = t!("arg-setup-url"))]
-    pub urls: Vec<String>,
-    #[arg(long, value_name = "URL", help = t!("arg-setup-unfence-url"))]
-    pub unfence_url: Option<String>,
-    #[arg(long, value_name = "URL", help = t!("arg-setup-status-url"))]
-    pub status_url: Option<String>,
-    #[arg(long, value_name = "ID", help = t!("arg-setup-token-id", example = "sfha@pve!fence"))]
-    pub token_id: Option<String>,
-    #[arg(long, value_name = t!("value-path"), help = t!("arg-setup-secret-file"))]
-    pub secret_file: Option<PathBuf>,
-    #[arg(long, value_name = "SHA256", help = t!("arg-setup-fingerprint"))]
-    pub fingerprint: Option<String>,
-    #[arg(long, value_name = t!("value-path"), help = t!("arg-setup-ca-file"))]
-    pub ca_file: Option<String>,
-    #[arg(long = "option", value_name = format!("{}=…", t!("value-name")), help = t!("arg-setup-option"))]
-    pub options: Vec<String>,
-    #[arg(long = "node", value_name = format!("{}=…", t!("value-node")), help = t!("arg-setup-node"))]
-    pub nodes: Vec<String>,
-    #[arg(long, help = t!("arg-setup-add"))]
-    pub add: bool,
-    #[arg(long, help = t!("arg-setup-watchdog"))]
-    pub watchdog: bool,
-    #[arg(long, help = t!("arg-setup-answer-is-proof"))]
-    pub answer_is_proof: bool,
-    #[arg(long, help = t!("arg-setup-force"))]
-    pub force: bool,
-    #[arg(long, help = t!("arg-setup-dry-run"))]
-    pub dry_run: bool,
+    Setup(Box<SetupOptions>),
 }

@@ -4,6 +4,9 @@ use std::time::Duration;
 use sfha_proto::SOCKET_PATH;
 
 use super::*;
+use crate::model::fencing_setup::SetupOptions;
+
+mod documented;
 
 fn read(line: &str) -> Parsed {
     let args: Vec<OsString> = line.split_whitespace().map(Into::into).collect();
@@ -150,12 +153,12 @@ fn services_are_read_with_their_settings() {
 
 #[test]
 fn stonith_commands_are_read() {
-    let setup = SetupTask {
+    let setup = SetupOptions {
         provider: Some("proxmox".into()),
         urls: vec!["https://a".into(), "https://b".into()],
         nodes: vec!["n1=qemu/101".into()],
         force: true,
-        ..SetupTask::default()
+        ..SetupOptions::default()
     };
     for (line, expected) in [
         ("fence n2 --yes", StonithTask::Fence { node: "n2".into(), dry_run: false }),
@@ -189,6 +192,6 @@ fn every_command_has_its_text_in_the_catalogue_and_there_is_no_other() {
     }
     let mut commands = Default::default();
     names(&command(), "cmd", &mut commands);
-    let messages = crate::i18n::tests::shapes(crate::i18n::FRENCH).into_keys();
+    let messages = crate::text::i18n::tests::shapes(crate::text::i18n::FRENCH).into_keys();
     assert_eq!(commands, messages.filter(|id| id.starts_with("cmd-")).collect());
 }

@@ -4,8 +4,8 @@ use clap::error::{ContextKind, ContextValue, ErrorKind};
 use serde_json::Value;
 use sfha_proto::ErrorCode;
 
-use crate::problem::Problem;
-use crate::t;
+use crate::text::problem::Problem;
+use crate::text::t;
 
 /// The error as a [`Problem`] with exit status 2.
 pub fn problem(error: &clap::Error) -> Problem {

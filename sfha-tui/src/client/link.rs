@@ -17,16 +17,16 @@ use tokio::time::{Instant, MissedTickBehavior, interval, sleep};
 
 use super::{ClientError, Connection};
 
-/// First pause between two attempts to connect. It doubles up to [`LAST_PAUSE`].
-const FIRST_PAUSE: Duration = Duration::from_millis(250);
-const LAST_PAUSE: Duration = Duration::from_secs(2);
+/// First pause between two attempts to connect. It doubles up to [`MAX_RECONNECT_DELAY`].
+const MIN_RECONNECT_DELAY: Duration = Duration::from_millis(250);
+const MAX_RECONNECT_DELAY: Duration = Duration::from_secs(2);
 /// If the daemon has not reported the mesh for this long, it is requested: rates and ages change although the daemon
 /// reports changes only.
 const MESH_POLL_INTERVAL: Duration = Duration::from_secs(2);
 /// A daemon that sends nothing for this long is given up.
 const SILENCE_TIMEOUT: Duration = Duration::from_secs(15);
 /// Number of past events that are requested.
-const PAST_EVENTS: u32 = 300;
+const MAX_PAST_EVENTS: u32 = 300;
 
 /// What the connection reports to the dashboard.
 #[derive(Debug, Clone, PartialEq)]
@@ -73,7 +73,7 @@ struct Closed;
 
 /// Runs until the dashboard closes its end.
 pub async fn run(socket: &Path, events: Sender<LinkEvent>, mut requests: Receiver<Request>) {
-    let mut pause = FIRST_PAUSE;
+    let mut pause = MIN_RECONNECT_DELAY;
     let mut after = None;
     loop {
         let error = match Connection::open(socket).await {
@@ -84,7 +84,7 @@ pub async fn run(socket: &Path, events: Sender<LinkEvent>, mut requests: Receive
                     Err(Closed) => return,
                     Ok(error) => {
                         if session.got_status {
-                            pause = FIRST_PAUSE;
+                            pause = MIN_RECONNECT_DELAY;
                         }
                         after = session.after;
                         if session.fail_pending(&error).await.is_err() {
@@ -101,7 +101,7 @@ pub async fn run(socket: &Path, events: Sender<LinkEvent>, mut requests: Receive
         if wait(pause, &error, &events, &mut requests).await.is_err() {
             return;
         }
-        pause = (pause * 2).min(LAST_PAUSE);
+        pause = (pause * 2).min(MAX_RECONNECT_DELAY);
     }
 }
 
@@ -197,7 +197,7 @@ impl<'a> Session<'a> {
         if self.after.is_some() {
             return self.follow().await;
         }
-        let params = HistoryParams { limit: Some(PAST_EVENTS), ..HistoryParams::default() };
+        let params = HistoryParams { limit: Some(MAX_PAST_EVENTS), ..HistoryParams::default() };
         let params = serde_json::to_value(params).unwrap_or_default();
         self.past_request = Some(self.connection.outgoing.send(method::HISTORY, params).await?);
         Ok(())

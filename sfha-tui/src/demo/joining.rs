@@ -13,8 +13,8 @@ use super::start::{endpoint, key};
 use super::world::{HERE, World};
 
 /// Time from the making of a token until its node uses it, and from then until the node is a member.
-const UNTIL_USED: SignedDuration = SignedDuration::from_secs(9);
-const UNTIL_MEMBER: SignedDuration = SignedDuration::from_secs(3);
+const TOKEN_USED_AFTER: SignedDuration = SignedDuration::from_secs(9);
+const MEMBER_AFTER: SignedDuration = SignedDuration::from_secs(3);
 
 /// A node that joins.
 pub struct Joining {
@@ -75,14 +75,14 @@ impl World {
     pub fn let_nodes_join(&mut self) {
         for mut new in std::mem::take(&mut self.joining) {
             let age = self.now.duration_since(new.made);
-            if new.node.is_none() && age >= UNTIL_USED {
+            if new.node.is_none() && age >= TOKEN_USED_AFTER {
                 new.node = self.admit(&new.token);
                 if new.node.is_none() {
                     continue;
                 }
             }
             match new.node {
-                Some(node) if age >= UNTIL_USED + UNTIL_MEMBER => self.boot(node),
+                Some(node) if age >= TOKEN_USED_AFTER + MEMBER_AFTER => self.boot(node),
                 _ => self.joining.push(new),
             }
         }

@@ -101,7 +101,7 @@ fn requests_are_carried_out() {
 }
 
 #[test]
-fn a_failover_moves_what_the_forecast_says_with_colocated_resources() {
+fn a_failover_moves_colocated_resources_as_forecast() {
     let (mut world, mut now) = (small(), 0);
     let forecast = json!({"events": ["failover:to=node3,name=nginx"]});
     let forecast = ask(&mut world, &mut now, method::SIMULATE, forecast).unwrap();
@@ -118,7 +118,7 @@ fn a_failover_moves_what_the_forecast_says_with_colocated_resources() {
 
 /// Of three nodes, one can be removed while the other two are online.
 #[test]
-fn a_node_is_removed_or_not_as_the_forecast_says() {
+fn a_node_is_removed_or_kept_as_forecast() {
     for (second, can_be_removed) in [(2, true), (25, false)] {
         let (mut world, mut now) = (small(), 0);
         pass_until(&mut world, &mut now, second);

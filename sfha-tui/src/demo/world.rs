@@ -37,10 +37,10 @@ const WATCHDOG_MS: u64 = 15_000;
 const PROBE_TIMEOUT: SignedDuration = SignedDuration::from_millis(1500);
 
 /// Simulated time until a cluster that starts serves all its resources.
-const START: Duration = Duration::from_secs(5);
+const STARTUP_TIME: Duration = Duration::from_secs(5);
 /// Simulated time in which the members agree on a command. A request is answered at once; the cluster is ahead of the
 /// clock by so much then.
-const AGREEMENT: Duration = Duration::from_millis(30);
+const AGREEMENT_TIME: Duration = Duration::from_millis(30);
 
 pub struct World {
     pub group: Group,
@@ -92,7 +92,7 @@ impl World {
         for node in state.nodes.keys() {
             boot(&mut group, *node, &state, now);
         }
-        group.run_until(Time::BEGIN + START);
+        group.run_until(Time::BEGIN + STARTUP_TIME);
         let (started, here) = ((now, group.now()), state.node_name(HERE));
         let seen = Arc::new(status(&group));
         let mut world = Self {
@@ -207,7 +207,7 @@ impl World {
 
     /// Lets the members agree on what was sent to them.
     pub fn agree(&mut self) {
-        self.run_until(self.group.now() + AGREEMENT);
+        self.run_until(self.group.now() + AGREEMENT_TIME);
     }
 
     /// Lets time pass in the cluster, and observes every change at its time.

@@ -165,13 +165,13 @@ async fn the_past_comes_first_and_after_a_loss_only_what_was_missed() {
             _ => Vec::new(),
         });
     let (mut events, _requests) = start(fake.socket());
-    let mut told = Vec::new();
-    while told.len() < 4 {
+    let mut received = Vec::new();
+    while received.len() < 4 {
         if let LinkEvent::Happened(events) = next(&mut events).await {
-            told.extend(events.iter().map(|event| event.id));
+            received.extend(events.iter().map(|event| event.id));
         }
     }
-    assert_eq!(told, [1, 2, 3, 4]);
+    assert_eq!(received, [1, 2, 3, 4]);
     let asked = |name: &str| fake.requests().iter().filter(|request| request["method"] == name).count();
     assert_eq!(asked("history"), 1, "the past was asked for again");
 }
@@ -199,7 +199,7 @@ async fn where_there_is_no_past_yet_everything_is_new() {
 }
 
 #[tokio::test]
-async fn another_protocol_is_told_apart_from_no_daemon() {
+async fn another_protocol_is_not_reported_as_a_missing_daemon() {
     let folder = tempfile::tempdir().unwrap();
     let socket = folder.path().join("s");
     let _fake = Fake::listen(&socket, json!({"sfha": "9.0.0", "protocol": 2}), |_| Vec::new());

@@ -1,0 +1,302 @@
+//! Carries out the commands: most ask the daemon and print its answer.
+
+use std::io::IsTerminal;
+use std::time::Duration;
+
+use jiff::Timestamp;
+use serde::Serialize;
+use serde::de::DeserializeOwned;
+use serde_json::{Value, json};
+use sfha_proto::history::HistoryParams;
+use sfha_proto::message::{FailoverParams, MaintenanceParams, NodeParams, method};
+use sfha_proto::status::ClusterStatus;
+use sfha_proto::{ErrorCode, Failure, SCHEMA};
+
+use crate::cli::{EventFilter, ForeignProgram, Global, NodeTask, ServiceTask, Switch, Task, VipTask};
+use crate::client::Connection;
+use crate::console::Look;
+use crate::console::{self, End, Source};
+use crate::demo::World;
+use crate::model::host::{self, Membership};
+use crate::text::paint::{self, Paint};
+use crate::text::problem::Problem;
+use crate::text::{format, t};
+
+mod ask;
+mod carriers;
+mod check;
+pub mod complete;
+mod config;
+mod doctor;
+mod history;
+mod import;
+mod input;
+mod keep;
+mod members;
+mod mesh;
+mod moves;
+mod peer;
+mod programs;
+mod qdevice;
+mod rotate;
+mod services;
+mod setup;
+mod show;
+mod simulate;
+mod start;
+mod stonith;
+mod vips;
+
+/// Time limit of a request that changes nothing.
+const READ_TIMEOUT: Duration = Duration::from_secs(10);
+/// Time limit of a change, which every member writes to its disk.
+const CHANGE_TIMEOUT: Duration = Duration::from_secs(30);
+
+/// Carries out the task and prints its result.
+pub fn run(global: &Global, task: Option<Task>) -> Result<(), Problem> {
+    if global.dashboard.demo.is_some() && !has_demo(task.as_ref()) {
+        return Err(Problem::local("usage", 2, t!("demo-refused"), Some(t!("demo-refused-next"))));
+    }
+    let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().map_err(|error| {
+        Failure::new(ErrorCode::Internal).with("what", "tokio").with("cause", error.to_string())
+    })?;
+    runtime.block_on(run_task(global, task)).map_err(|problem| match problem.code.as_str() {
+        // The daemon of a new server is not meant to run.
+        "no-daemon" if host::membership(&global.socket) == Membership::None => {
+            Problem { message: t!("unconfigured"), next: Some(t!("unconfigured-next")), ..problem }
+        }
+        _ => problem,
+    })
+}
+
+/// Whether `--demo` applies: the command runs on the simulated cluster, or needs none. Any other command would reach
+/// the cluster of this machine.
+fn has_demo(task: Option<&Task>) -> bool {
+    let Some(task) = task else { return true };
+    matches!(
+        task,
+        Task::Dashboard(_)
+            | Task::Status { .. }
+            | Task::Nodes
+            | Task::Resources
+            | Task::Health
+            | Task::Vip(VipTask::List)
+            | Task::Service(ServiceTask::List)
+            | Task::ConfigCheck { .. }
+            | Task::ConfigExample
+            | Task::Import { .. }
+            | Task::Describe
+            | Task::Completions { .. }
+            | Task::Version
+    )
+}
+
+fn on_terminal() -> bool {
+    std::io::stdin().is_terminal() && std::io::stdout().is_terminal()
+}
+
+async fn dashboard(global: &Global) -> Result<(), Problem> {
+    if !on_terminal() {
+        return Err(Problem::local("no-terminal", 1, t!("no-terminal"), Some(t!("no-terminal-next"))));
+    }
+    let look = look(global)?;
+    let source = global.dashboard.demo.map_or_else(|| Source::Daemon(global.socket.clone()), Source::Demo);
+    match console::run(source, look).await? {
+        End::Quit => Ok(()),
+        End::Signal(number) => std::process::exit(128 + number),
+    }
+}
+
+/// The look from `--theme` or `SFHA_THEME`, or one that suits the terminal.
+fn look(global: &Global) -> Result<Look, Problem> {
+    let paint = Paint::stdout();
+    let env = |name: &str| std::env::var(name).ok().filter(|value| !value.is_empty());
+    let Some(name) = global.dashboard.theme.clone().or_else(|| env("SFHA_THEME")) else {
+        return Ok(Look::fitting(paint.colour, paint.utf8, env));
+    };
+    Look::named(&name, paint.utf8).ok_or_else(|| {
+        let text = t!("usage-bad-value", value = name, name = "SFHA_THEME");
+        let next = t!("usage-values", values = Look::NAMES.join(", "));
+        Problem::local("usage", 2, text, Some(next))
+    })
+}
+
+async fn run_task(global: &Global, task: Option<Task>) -> Result<(), Problem> {
+    let Some(task) = task else {
+        return if on_terminal() && !global.json {
+            dashboard(global).await
+        } else {
+            print_status(global).await
+        };
+    };
+    match task {
+        Task::Status { exit_code: true } => check(global).await,
+        Task::Status { exit_code: false } => print_status(global).await,
+        Task::Dashboard(_) if global.json => print_status(global).await,
+        Task::Dashboard(_) => dashboard(global).await,
+        Task::Nodes => {
+            let status = status(global).await?;
+            show(global, &json!({"schema": SCHEMA, "nodes": status.nodes}), |_, paint| {
+                show::nodes(&status, paint)
+            })
+        }
+        Task::Resources => {
+            let status = status(global).await?;
+            let document = json!({
+                "schema": SCHEMA,
+                "vips": status.vips,
+                "services": status.services,
+                "constraints": status.constraints,
+            });
+            show(global, &document, |_, paint| show::resources(&status, paint))
+        }
+        Task::Health => {
+            let status = status(global).await?;
+            show(global, &json!({"schema": SCHEMA, "health": status.health}), |_, paint| {
+                show::health(&status, paint)
+            })
+        }
+        Task::History { limit, since, filter: EventFilter { resource, node } } => {
+            let since_ms = since.map(Timestamp::as_millisecond);
+            history::history(global, HistoryParams { limit, since_ms, resource, node }).await
+        }
+        Task::Events(EventFilter { resource, node }) => {
+            history::events(global, HistoryParams { resource, node, ..HistoryParams::default() }).await
+        }
+        Task::Describe => history::describe(global),
+        Task::Init(args) => setup::init(global, args).await,
+        Task::Join(args) => setup::join(global, args).await,
+        Task::Leave { force } => members::leave(global, force).await,
+        Task::Node(NodeTask::Remove { node }) => members::remove_node(global, node).await,
+        Task::Mesh(task) => mesh::run(global, task).await,
+        Task::Vip(task) => vips::run(global, task).await,
+        Task::Service(task) => services::run(global, task).await,
+        Task::Qdevice(task) => qdevice::run(global, task).await,
+        Task::Stonith(task) => stonith::run(global, task).await,
+        Task::Standby { node } => moves::standby(global, node).await,
+        Task::Unstandby { node } => {
+            let done = match &node {
+                Some(node) => t!("done-unstandby", node = node.as_str()),
+                None => t!("done-unstandby-here"),
+            };
+            change(global, method::UNSTANDBY, &NodeParams { node }, done).await
+        }
+        Task::Failover { from, to, names } => {
+            let names = names.into_iter().collect();
+            moves::failover(global, FailoverParams { from, to, names }).await
+        }
+        Task::Maintenance { state, until, lasts } => {
+            maintenance(global, state == Switch::On, until.or(lasts)).await
+        }
+        Task::ConfigCheck { file } => config::check_file(global, file.as_deref()),
+        Task::ConfigExample => config::example(global),
+        Task::Reload { dry_run } => config::reload(global, dry_run).await,
+        Task::Propagate => config::propagate(global).await,
+        Task::Profile { name } => config::profile(global, name).await,
+        Task::Doctor => doctor::run(global),
+        Task::Simulate { events } => simulate::run(global, events).await,
+        Task::Report { file } => keep::report(global, file),
+        Task::Backup { file } => keep::backup(global, &file),
+        Task::Restore { file, alone } => keep::restore(global, &file, alone).await,
+        Task::Import { program: ForeignProgram::Keepalived, file, config_id } => {
+            import::keepalived(global, &file, config_id.as_deref())
+        }
+        Task::Logs { follow } => Err(programs::logs(follow, global.json)),
+        Task::Run { args } => Err(programs::daemon(&args)),
+        Task::Completions { shell } => {
+            complete::script(shell);
+            Ok(())
+        }
+        Task::Version => version(global),
+        // The parser prints the help itself.
+        Task::Help { .. } => Ok(()),
+    }
+}
+
+async fn print_status(global: &Global) -> Result<(), Problem> {
+    show(global, &status(global).await?, show::status)
+}
+
+/// Exits with the status that monitoring expects, which differs from that of other commands.
+async fn check(global: &Global) -> Result<(), Problem> {
+    let found = status(global).await;
+    let (verdict, line) = match &found {
+        Ok(status) => check::judge(status),
+        Err(problem) => check::failed(problem),
+    };
+    match found {
+        Ok(status) if global.json => show(global, &status, |_, _| String::new())?,
+        Err(problem) if global.json => paint::out(&format!("{}\n", problem.json())),
+        _ => paint::out(&line),
+    }
+    std::process::exit(verdict.exit().into())
+}
+
+async fn maintenance(global: &Global, on: bool, lasts: Option<Duration>) -> Result<(), Problem> {
+    let end = |lasts| Timestamp::now().checked_add(lasts).map(Timestamp::as_second);
+    let until = lasts.filter(|_| on).and_then(|lasts| end(lasts).ok());
+    let done = match until.and_then(|until| Timestamp::from_second(until).ok()) {
+        // With the date: a time of day that has passed means tomorrow.
+        Some(end) => {
+            let at = format::moment(end, Timestamp::UNIX_EPOCH, &format::zone());
+            t!("done-maintenance-until", at = at)
+        }
+        None if on => t!("done-maintenance-on"),
+        None => t!("done-maintenance-off"),
+    };
+    change(global, method::MAINTENANCE, &MaintenanceParams { on, until }, done).await
+}
+
+async fn status(global: &Global) -> Result<ClusterStatus, Problem> {
+    if let Some(size) = global.dashboard.demo {
+        return Ok(World::new(size, Timestamp::now()).status());
+    }
+    call(global, method::STATUS, &json!({}), READ_TIMEOUT).await
+}
+
+async fn call<P: Serialize, T: DeserializeOwned>(
+    global: &Global,
+    method: &str,
+    params: &P,
+    limit: Duration,
+) -> Result<T, Problem> {
+    let mut connection = Connection::open(&global.socket).await?;
+    Ok(connection.call(method, params, limit, drop).await?)
+}
+
+/// Sends a change whose result has no content; `done` reports its success.
+async fn change<P: Serialize>(
+    global: &Global,
+    method: &str,
+    params: &P,
+    done: String,
+) -> Result<(), Problem> {
+    let _: Value = call(global, method, params, CHANGE_TIMEOUT).await?;
+    show(global, &json!({"schema": SCHEMA, "done": true}), |_, _| format!("{done}\n"))
+}
+
+/// Prints the document as JSON, or as the text that `text` makes of it.
+fn show<T: Serialize>(
+    global: &Global,
+    document: &T,
+    text: impl FnOnce(&T, Paint) -> String,
+) -> Result<(), Problem> {
+    if global.json {
+        let json = serde_json::to_string(document).map_err(|error| {
+            Failure::new(ErrorCode::Internal).with("what", "json").with("cause", error.to_string())
+        })?;
+        paint::out(&format!("{json}\n"));
+    } else {
+        paint::out(&text(document, Paint::stdout()));
+    }
+    Ok(())
+}
+
+fn version(global: &Global) -> Result<(), Problem> {
+    let version = env!("CARGO_PKG_VERSION");
+    let document = json!({"schema": SCHEMA, "version": version, "protocol": sfha_proto::PROTOCOL});
+    show(global, &document, |_, _| format!("sfha {version}\n"))
+}
+
+#[cfg(test)]
+mod tests;

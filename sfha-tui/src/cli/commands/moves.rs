@@ -1,0 +1,140 @@
+//! `sfha failover` and `sfha standby`: they end when the resources have moved.
+
+use std::time::Duration;
+
+use serde_json::{Value, json};
+use sfha_core::state::FIRST_PROGRAM;
+use sfha_proto::message::{FailoverDone, FailoverParams, NodeParams, method};
+use sfha_proto::status::{ClusterStatus, Phase};
+use sfha_proto::{ErrorCode, SCHEMA};
+use tokio::time::Instant;
+
+use super::start::PROGRESS_DELAY;
+use super::{CHANGE_TIMEOUT, ask, call, show, simulate, status};
+use crate::cli::Global;
+use crate::client::Connection;
+use crate::text::paint::{self, Paint};
+use crate::text::problem::Problem;
+use crate::text::{t, words};
+
+/// The daemon gives up earlier: services may take ten minutes.
+const MOVE_TIMEOUT: Duration = Duration::from_secs(620);
+/// Time between two looks at what a node still holds.
+const STATUS_INTERVAL: Duration = Duration::from_millis(200);
+/// Problem of a service that its node cannot stop: waiting is of no use.
+const STOP_FAILED: &str = "stop-failed";
+
+pub async fn failover(global: &Global, params: FailoverParams) -> Result<(), Problem> {
+    // A daemon of that version ignores `from`, and would move the resources of all nodes.
+    if params.from.is_some() && Connection::open(&global.socket).await?.greeting.sfha == FIRST_PROGRAM {
+        let (text, next) = (t!("daemon-outdated", option = "--from"), t!("daemon-restart"));
+        return Err(Problem::local("daemon-outdated", 1, text, Some(next)));
+    }
+    if ask::asks(global) {
+        confirm(global, &params).await?;
+    }
+    let mut done: FailoverDone =
+        match explained(global, call(global, method::FAILOVER, &params, MOVE_TIMEOUT)).await {
+            Ok(done) => done,
+            Err(problem) if problem.code == STOP_FAILED => return Err(with_remains(global, problem).await),
+            Err(problem) => return Err(for_a_node(global, problem, &params).await),
+        };
+    let accepted = Instant::now();
+    let names: Vec<&str> = done.moves.iter().map(|moved| moved.name.as_str()).collect();
+    if !super::carriers::routed(global, &names).await?.is_empty() {
+        done.elapsed_ms += u64::try_from(accepted.elapsed().as_millis()).unwrap_or_default();
+    }
+    show(global, &done, |done, paint| {
+        let lines = words::moved(done, |names| names.join(", "));
+        lines.into_iter().map(|line| format!("{} {line}\n", paint.mark(words::Tone::Good))).collect()
+    })
+}
+
+/// Waits for a move, with a note if it takes long.
+async fn explained<T>(global: &Global, moving: impl Future<Output = T>) -> T {
+    let mut moving = std::pin::pin!(moving);
+    if let Ok(done) = tokio::time::timeout(PROGRESS_DELAY, &mut moving).await {
+        return done;
+    }
+    if !global.json {
+        paint::err(&t!("moving"));
+    }
+    moving.await
+}
+
+/// Adds what a failed stop has left, and what to do.
+async fn with_remains(global: &Global, problem: Problem) -> Problem {
+    let services = status(global).await.map(|status| status.services).unwrap_or_default();
+    let name = problem.details.get("name").and_then(Value::as_str);
+    let service = services.iter().find(|service| Some(service.name.as_str()) == name);
+    let lines = service.map(words::remains::sentences).filter(|lines| !lines.is_empty());
+    let next = lines.map(|lines| lines.join("\n  "));
+    Problem { next: next.or(problem.next), ..problem }
+}
+
+/// Explains `sfha failover node2`, where `--to` or `--from` was forgotten.
+async fn for_a_node(global: &Global, problem: Problem, params: &FailoverParams) -> Problem {
+    if problem.code != ErrorCode::NotFound.as_str() {
+        return problem;
+    }
+    let nodes = status(global).await.map(|status| status.nodes).unwrap_or_default();
+    let Some(node) = nodes.iter().find(|node| params.names.contains(&node.name)) else { return problem };
+    let node = node.name.as_str();
+    Problem {
+        message: t!("failover-node", node = node),
+        next: Some(t!("failover-node-next", node = node)),
+        ..problem
+    }
+}
+
+/// Shows what would move, and asks. If nothing would, the daemon's answer has the reason.
+async fn confirm(global: &Global, params: &FailoverParams) -> Result<(), Problem> {
+    match simulate::forecast(global, params.event()).await {
+        Ok(step) if step.refused.is_some() || step.changes.is_empty() => return Ok(()),
+        Ok(step) => paint::err(simulate::changes(&step, Paint::stderr()).trim_end()),
+        Err(problem) => paint::err(&t!("plan-unknown", why = problem.message)),
+    }
+    ask::confirm(global, &t!("ask-failover"))
+}
+
+pub async fn standby(global: &Global, node: Option<String>) -> Result<(), Problem> {
+    let _: Value = call(global, method::STANDBY, &NodeParams { node: node.clone() }, CHANGE_TIMEOUT).await?;
+    let text = explained(global, emptied(global, node.as_deref())).await;
+    show(global, &json!({"schema": SCHEMA, "done": true}), |_, _| format!("{text}\n"))
+}
+
+/// Waits until the resources of a node in standby have left it, and reports what became of them.
+async fn emptied(global: &Global, node: Option<&str>) -> String {
+    let started = Instant::now();
+    loop {
+        let Ok(status) = status(global).await else {
+            // The node is in standby, whatever happens to this connection.
+            return node.map_or_else(|| t!("done-standby-here"), |node| t!("done-standby", node = node));
+        };
+        let node = node.unwrap_or(&status.node);
+        if !status.nodes.iter().any(|known| known.name == node && known.standby) {
+            // The status is older than the request, or another operator has already ended the standby.
+            return t!("done-standby", node = node);
+        }
+        let left = held(&status, node);
+        let is_settled = status.phase == Phase::Operational
+            && (status.maintenance || left.iter().all(|(_, problem)| *problem == Some(STOP_FAILED)));
+        if is_settled || started.elapsed() > MOVE_TIMEOUT {
+            let names = left.iter().map(|(name, _)| *name).collect::<Vec<_>>().join(", ");
+            return match (left.is_empty(), status.maintenance) {
+                (true, _) => t!("done-standby-empty", node = node),
+                (false, true) => t!("done-standby-maintenance", node = node, names = names),
+                (false, false) => t!("done-standby-left", node = node, names = names),
+            };
+        }
+        tokio::time::sleep(STATUS_INTERVAL).await;
+    }
+}
+
+/// The resources that a node holds, and their problems.
+fn held<'a>(status: &'a ClusterStatus, node: &str) -> Vec<(&'a str, Option<&'a str>)> {
+    let vips = status.vips.iter().map(|vip| (&vip.name, &vip.holder, &vip.problem));
+    let services = status.services.iter().map(|service| (&service.name, &service.holder, &service.problem));
+    let here = vips.chain(services).filter(|(_, holder, _)| holder.as_deref() == Some(node));
+    here.map(|(name, _, problem)| (name.as_str(), problem.as_deref())).collect()
+}

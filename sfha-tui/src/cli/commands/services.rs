@@ -1,0 +1,91 @@
+//! `sfha service`
+
+use std::time::Duration;
+
+use serde_json::{Value, json};
+use sfha_core::state::FIRST_PROGRAM;
+use sfha_proto::SCHEMA;
+use sfha_proto::message::{NameParams, ServiceAddParams, method};
+use sfha_proto::status::ServiceStatus;
+
+use super::{CHANGE_TIMEOUT, ask, call, change, show, start, status};
+use crate::cli::{Global, ServiceTask, spelling};
+use crate::client::Connection;
+use crate::text::paint::Paint;
+use crate::text::problem::Problem;
+use crate::text::t;
+use crate::text::words::{self, Tone};
+
+pub async fn run(global: &Global, task: ServiceTask) -> Result<(), Problem> {
+    match task {
+        ServiceTask::List => {
+            let status = status(global).await?;
+            show(global, &json!({"schema": SCHEMA, "services": status.services}), |_, paint| {
+                show::services(&status, paint)
+            })
+        }
+        ServiceTask::Add {
+            name,
+            unit,
+            standby_unit,
+            prefer,
+            with,
+            critical,
+            restarts,
+            start_timeout,
+            stop_timeout,
+            cut_off_timeout,
+            parameters,
+        } => {
+            let (name, unit) = spelling::service(name, unit);
+            let millis = |time: Duration| u64::try_from(time.as_millis()).unwrap_or(u64::MAX);
+            // A daemon of that version ignores `with`, and would run the service anywhere.
+            if !with.is_empty() && Connection::open(&global.socket).await?.greeting.sfha == FIRST_PROGRAM {
+                let (text, next) = (t!("daemon-outdated", option = "--with"), t!("daemon-restart"));
+                return Err(Problem::local("daemon-outdated", 1, text, Some(next)));
+            }
+            let (start_timeout_ms, stop_timeout_ms) = (start_timeout.map(millis), stop_timeout.map(millis));
+            let params = ServiceAddParams {
+                name,
+                unit,
+                prefer,
+                with,
+                critical,
+                restarts,
+                start_timeout_ms,
+                stop_timeout_ms,
+                cut_off_timeout_ms: cut_off_timeout.map(millis),
+                parameters: parameters.into_iter().collect(),
+                standby_unit,
+            };
+            let _: Value = call(global, method::SERVICE_ADD, &params, CHANGE_TIMEOUT).await?;
+            let (status, first) = start::wait(global, &params.name).await?;
+            let service = status.iter().flat_map(|it| &it.services).find(|it| it.name == params.name);
+            show(global, &json!({"schema": SCHEMA, "done": true}), |_, paint| {
+                let done = t!("done-service-added", name = params.name.as_str(), unit = params.unit.as_str());
+                format!("{done}\n{first}{}", service.map(|it| notes(it, paint)).unwrap_or_default())
+            })
+        }
+        ServiceTask::Remove { name } => {
+            ask::confirm(global, &t!("ask-service-remove", name = name.as_str()))?;
+            let done = t!("done-service-removed", name = name.as_str());
+            change(global, method::SERVICE_REMOVE, &NameParams { name }, done).await
+        }
+        ServiceTask::Cleanup { name } => {
+            let done = t!("done-service-cleaned", name = name.as_str());
+            change(global, method::SERVICE_CLEANUP, &NameParams { name }, done).await
+        }
+    }
+}
+
+/// What an operator should know about a new service. Units of OCF agents never start at boot.
+fn notes(service: &ServiceStatus, paint: Paint) -> String {
+    let (name, mut lines) = (service.name.as_str(), Vec::new());
+    if !service.unit.contains(':') {
+        lines.push((Tone::Dim, t!("service-at-boot", unit = service.unit.as_str())));
+    }
+    lines.push((Tone::Dim, t!("service-cut-off", name = name)));
+    lines.extend(words::standby_units(service));
+    lines.extend(words::service_advice(service));
+    lines.into_iter().map(|(tone, text)| format!("{} {text}\n", paint.mark(tone))).collect()
+}

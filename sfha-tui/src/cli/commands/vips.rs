@@ -1,0 +1,57 @@
+//! `sfha vip`
+
+use serde_json::{Value, json};
+use sfha_proto::SCHEMA;
+use sfha_proto::carrier::Via;
+use sfha_proto::message::{NameParams, VipAddParams, VipAnnounceParams, VipsAnnounced, method};
+
+use super::{CHANGE_TIMEOUT, ask, call, carriers, change, show, start, status};
+use crate::cli::{Global, VipTask, spelling};
+use crate::model::values;
+use crate::text::problem::Problem;
+use crate::text::t;
+
+pub async fn run(global: &Global, task: VipTask) -> Result<(), Problem> {
+    match task {
+        VipTask::List => {
+            let status = status(global).await?;
+            show(global, &json!({"schema": SCHEMA, "vips": status.vips}), |_, paint| {
+                show::vips(&status, paint)
+            })
+        }
+        VipTask::Add { name, address, interface, carrier }
+            if !matches!(carrier.via, None | Some(Via::Lan | Via::Mesh)) =>
+        {
+            let (name, address, interface) = spelling::vip(name, address, interface);
+            carriers::add(global, name, address, interface, carrier).await
+        }
+        VipTask::Test { name } => carriers::test(global, name).await,
+        VipTask::Add { name, address, interface, .. } => {
+            let (name, address, interface) = spelling::vip(name, address, interface);
+            let wrong = |why: String| {
+                Problem::local(
+                    "invalid-parameter",
+                    2,
+                    t!("vip-bad-address", value = address.as_str(), why = why),
+                    Some(t!("usage-help")),
+                )
+            };
+            let address = values::ip(&address).or_else(|_| values::cidr(&address)).map_err(wrong)?;
+            let done = t!("done-vip-added", name = name.as_str(), address = address.as_str());
+            let params = VipAddParams { name, address, interface };
+            let _: Value = call(global, method::VIP_ADD, &params, CHANGE_TIMEOUT).await?;
+            let (_, first) = start::wait(global, &params.name).await?;
+            show(global, &json!({"schema": SCHEMA, "done": true}), |_, _| format!("{done}\n{first}"))
+        }
+        VipTask::Remove { name } => {
+            ask::confirm(global, &t!("ask-vip-remove", name = name.as_str()))?;
+            let done = t!("done-vip-removed", name = name.as_str());
+            change(global, method::VIP_REMOVE, &NameParams { name }, done).await
+        }
+        VipTask::Announce { names } => {
+            let params = VipAnnounceParams { names: names.into_iter().collect() };
+            let done: VipsAnnounced = call(global, method::VIP_ANNOUNCE, &params, CHANGE_TIMEOUT).await?;
+            show(global, &done, show::announced)
+        }
+    }
+}

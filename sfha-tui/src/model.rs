@@ -1,0 +1,9 @@
+//! What the command line and the dashboard both know and prepare.
+
+pub mod assess;
+pub mod fencing_setup;
+pub mod host;
+pub mod peer_config;
+pub mod token;
+pub mod units;
+pub mod values;

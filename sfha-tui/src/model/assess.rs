@@ -1,0 +1,408 @@
+//! Finds what an operator should know first about a cluster.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use jiff::Timestamp;
+use sfha_proto::config::FileState;
+use sfha_proto::fencing::{FencingPhase, FencingSummary};
+use sfha_proto::status::{ClusterStatus, MissingVote, Phase, VipState};
+
+use crate::text::words::{self, Tone};
+use crate::text::{format, t};
+
+/// A problem, or something unusual.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Concern {
+    /// [`Tone::Bad`] or [`Tone::Warn`].
+    pub tone: Tone,
+    pub text: String,
+    pub about: About,
+}
+
+/// What a concern is about.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum About {
+    Cluster,
+    Mesh,
+    Fencing,
+    /// That node, or the first of several.
+    Node(String),
+    Vip(String),
+    Service(String),
+    Check(String),
+}
+
+/// All problems, the worst first; none if the cluster is healthy.
+pub fn concerns(status: &ClusterStatus) -> Vec<Concern> {
+    let mut found = Vec::new();
+    group(status, &mut found);
+    waiting_fencing(&status.fencing, &mut found);
+    nodes(status, &mut found);
+    vips(status, &mut found);
+    others(status, &mut found);
+    found.sort_by_key(|concern| std::cmp::Reverse(concern.tone));
+    found
+}
+
+/// What a single further failure would bring about, the worst first. Monitoring does not report it.
+pub fn risks(status: &ClusterStatus) -> Vec<String> {
+    if status.phase != Phase::Operational {
+        return Vec::new();
+    }
+    let last = match status.nodes.len() {
+        0 => None,
+        1 => Some(t!("advice-one-node")),
+        _ => (status.assess_safety().failures_survived == Some(0)).then(|| t!("advice-last-node")),
+    };
+    [last, advice(status), fencing_gap(status)].into_iter().flatten().collect()
+}
+
+/// All problems, then the risks.
+pub fn concerns_and_risks(status: &ClusterStatus) -> Vec<Concern> {
+    let risks = risks(status).into_iter();
+    let risks =
+        risks.map(|text| Concern { tone: Tone::Warn, text: text.replace('\n', " "), about: About::Cluster });
+    concerns(status).into_iter().chain(risks).collect()
+}
+
+/// What would make a healthy cluster safer. It is no problem, and monitoring does not report it.
+pub fn advice(status: &ClusterStatus) -> Option<String> {
+    if status.phase != Phase::Operational {
+        return None;
+    }
+    Some(match status.missing_vote()? {
+        MissingVote::Both => t!("advice-two-votes"),
+        MissingVote::Neither => t!("advice-even-votes", count = status.nodes.len()),
+    })
+}
+
+/// Warns of nodes whose resources a single failure leaves stopped, in spite of fencing.
+fn fencing_gap(status: &ClusterStatus) -> Option<String> {
+    let outlook = status.fencing.outlook.iter().filter(|one| one.freed_by.is_none());
+    let names: BTreeSet<&str> = outlook.map(|one| one.node.as_str()).collect();
+    let names: Vec<&str> = names.into_iter().collect();
+    (!names.is_empty()).then(|| t!("advice-fencing-gap", names = names.join(", ")))
+}
+
+fn push(found: &mut Vec<Concern>, about: &About, tone: Tone, text: String) {
+    found.push(Concern { tone, text, about: about.clone() });
+}
+
+fn group(status: &ClusterStatus, found: &mut Vec<Concern>) {
+    let quorum = &status.quorum;
+    match status.phase {
+        Phase::Operational => {}
+        _ if status.left_ring => push(found, &About::Cluster, Tone::Bad, t!("concern-left-ring")),
+        Phase::Inquorate => match (quorum.votes, quorum.needed) {
+            (Some(votes), Some(needed)) => {
+                push(
+                    found,
+                    &About::Cluster,
+                    Tone::Bad,
+                    t!("concern-no-quorum", votes = votes, needed = needed),
+                );
+            }
+            _ => push(found, &About::Cluster, Tone::Bad, words::phase(status.phase).1),
+        },
+        phase => {
+            let (tone, text) = words::phase(phase);
+            push(found, &About::Cluster, tone, text);
+        }
+    }
+    if words::is_cut_off(status) && !(status.vips.is_empty() && status.services.is_empty()) {
+        push(found, &About::Cluster, Tone::Bad, t!("concern-cut-off"));
+    }
+    if let Some(device) = &quorum.device
+        && let Some(problem) = &device.problem
+    {
+        let (host, why) = (device.host.as_str(), words::device_problem(problem));
+        let nodes = device.without.join(", ");
+        push(found, &About::Cluster, Tone::Warn, t!("concern-device", host = host, nodes = nodes, why = why));
+    }
+    if status.phase == Phase::Operational && status.leader.is_none() {
+        push(found, &About::Cluster, Tone::Warn, t!("concern-no-leader"));
+    }
+    if status.maintenance {
+        let until = status.maintenance_until.and_then(|until| Timestamp::from_second(until).ok());
+        let text = match until {
+            // With the date: the status may be read on another day.
+            Some(until) => {
+                let at = format::moment(until, Timestamp::UNIX_EPOCH, &format::zone());
+                t!("concern-maintenance-until", at = at)
+            }
+            None => t!("concern-maintenance"),
+        };
+        push(found, &About::Cluster, Tone::Warn, text);
+    }
+}
+
+fn nodes(status: &ClusterStatus, found: &mut Vec<Concern>) {
+    if matches!(status.phase, Phase::Unconfigured | Phase::Disconnected) {
+        return;
+    }
+    let named = |wanted: &dyn Fn(&&sfha_proto::status::NodeStatus) -> bool| {
+        status.nodes.iter().filter(wanted).map(|n| n.name.as_str()).collect::<Vec<_>>()
+    };
+    let mut report = |names: Vec<&str>, tone, text: &dyn Fn(usize, String) -> String| {
+        if let Some(first) = names.first() {
+            push(found, &About::Node((*first).to_owned()), tone, text(names.len(), names.join(", ")));
+        }
+    };
+    report(named(&|n| !n.online), Tone::Bad, &|count, names| match words::is_cut_off(status) {
+        true => t!("concern-unreachable", names = names),
+        false => t!("concern-offline", count = count, names = names),
+    });
+    report(named(&|n| n.online && !n.daemon), Tone::Bad, &|_, names| t!("concern-no-daemon", names = names));
+    let standby = named(&|n| n.online && n.daemon && n.standby);
+    report(standby, Tone::Warn, &|_, names| t!("concern-standby", names = names));
+}
+
+fn vips(status: &ClusterStatus, found: &mut Vec<Concern>) {
+    let is_unknown = |state| words::is_cut_off(status) && state == VipState::Stopped;
+    for vip in status.vips.iter().filter(|vip| !is_unknown(vip.state)) {
+        let (tone, state) = words::vip(vip, status);
+        let (name, about) = (vip.name.as_str(), About::Vip(vip.name.clone()));
+        if let Some((tone, text)) = words::carrier::state(vip).filter(|(tone, _)| *tone != Tone::Good) {
+            push(found, &about, tone, text);
+        }
+        for text in words::carrier::problems(vip) {
+            push(found, &about, Tone::Warn, text);
+        }
+        if let Some(by) = vip.conflict_with.as_deref() {
+            let address = vip.address.split('/').next().unwrap_or_default();
+            let holder = vip.holder.as_deref().unwrap_or("no-value");
+            push(
+                found,
+                &about,
+                Tone::Bad,
+                t!("concern-vip-conflict", name = name, address = address, by = by, holder = holder),
+            );
+            continue;
+        }
+        match words::vip_problem(vip) {
+            Some(why) => {
+                push(
+                    found,
+                    &about,
+                    Tone::Bad,
+                    t!("concern-vip-problem", name = name, state = state, why = why),
+                );
+            }
+            None if vip.state != VipState::Active => {
+                push(found, &about, tone, t!("concern-vip", name = name, state = state));
+            }
+            None => {
+                let holder = vip.holder.as_deref().unwrap_or_default();
+                if let Some(why) = words::lacking(vip).get(holder) {
+                    let why = why.as_str();
+                    push(
+                        found,
+                        &about,
+                        Tone::Bad,
+                        t!("concern-vip-lacking", name = name, why = why, node = holder),
+                    );
+                }
+            }
+        }
+    }
+}
+
+fn others(status: &ClusterStatus, found: &mut Vec<Concern>) {
+    let mesh = &status.mesh;
+    if mesh.enabled && mesh.connected < mesh.peers {
+        let missing = mesh.peers - mesh.connected;
+        push(found, &About::Mesh, Tone::Warn, t!("concern-mesh", missing = missing, peers = mesh.peers));
+    }
+    for link in status.links.iter().filter(|link| !link.down.is_empty()) {
+        let (name, names) = (link.name.as_str(), link.down.join(", "));
+        push(found, &About::Mesh, Tone::Warn, t!("concern-link", name = name, names = names));
+    }
+    for service in status.services.iter().filter(|it| !(words::is_cut_off(status) && it.state == "stopped")) {
+        let (tone, state) = words::service(service, status);
+        let (name, about) = (service.name.as_str(), About::Service(service.name.clone()));
+        match words::service_problem(service) {
+            Some(why) => {
+                let tone = if tone == Tone::Good { Tone::Warn } else { tone };
+                push(
+                    found,
+                    &about,
+                    tone,
+                    t!("concern-service-problem", name = name, state = state, why = why),
+                );
+            }
+            None if tone != Tone::Good => {
+                let waits = words::waiting::service(service, Timestamp::now());
+                let text = waits.map(|waits| format!("{waits}."));
+                push(
+                    found,
+                    &about,
+                    tone,
+                    text.unwrap_or_else(|| t!("concern-service", name = name, state = state)),
+                );
+            }
+            None => {}
+        }
+        for text in words::remains::sentences(service) {
+            push(found, &about, Tone::Bad, text);
+        }
+        for (tone, text) in words::standby_units(service).into_iter().filter(|(tone, _)| *tone == Tone::Warn)
+        {
+            push(found, &about, tone, text);
+        }
+    }
+    let programs: BTreeMap<&str, &str> =
+        status.nodes.iter().filter_map(|node| Some((node.name.as_str(), node.program.as_deref()?))).collect();
+    if programs.values().collect::<BTreeSet<_>>().len() > 1 {
+        let each: Vec<String> =
+            programs.iter().map(|(node, version)| format!("{node} ({version})")).collect();
+        push(found, &About::Cluster, Tone::Warn, t!("concern-versions", nodes = each.join(", ")));
+    }
+    for check in status.health.iter().filter(|check| check.healthy == Some(false)) {
+        let failing = check.nodes.iter().filter(|(_, healthy)| **healthy == Some(false));
+        let nodes = failing.map(|(node, _)| node.as_str()).collect::<Vec<_>>().join(", ");
+        let nodes = if nodes.is_empty() { "no-value" } else { &nodes };
+        push(
+            found,
+            &About::Check(check.name.clone()),
+            Tone::Bad,
+            t!("concern-health", name = check.name.as_str(), nodes = nodes),
+        );
+    }
+    if status.config_file == Some(FileState::Invalid) {
+        push(found, &About::Cluster, Tone::Warn, t!("concern-config", node = status.node.as_str()));
+    }
+    fencing(&status.fencing, found);
+}
+
+fn has_failed(fencing: &FencingSummary, name: &str) -> bool {
+    let node = fencing.nodes.iter().find(|node| node.name == name);
+    node.is_some_and(|node| node.phase == Some(FencingPhase::Failed))
+}
+
+/// Fencing that waits for the operator.
+fn waiting_fencing(fencing: &FencingSummary, found: &mut Vec<Concern>) {
+    if let Some(ms) = fencing.watchdog.as_ref().and_then(|watchdog| watchdog.reset_ms) {
+        push(found, &About::Fencing, Tone::Bad, t!("concern-watchdog", time = format::millis(ms)));
+    }
+    let failed: Vec<&str> =
+        fencing.pending.iter().map(String::as_str).filter(|name| has_failed(fencing, name)).collect();
+    if !failed.is_empty() {
+        push(found, &About::Fencing, Tone::Bad, t!("concern-fencing-failed", names = failed.join(", ")));
+    }
+    if fencing.storm.is_some_and(|storm| storm.holding) {
+        push(found, &About::Fencing, Tone::Bad, t!("concern-fencing-storm"));
+    }
+}
+
+fn fencing(fencing: &FencingSummary, found: &mut Vec<Concern>) {
+    let under_way: Vec<&str> =
+        fencing.pending.iter().map(String::as_str).filter(|name| !has_failed(fencing, name)).collect();
+    if let Some(first) = under_way.first() {
+        let text = t!("concern-fencing", names = under_way.join(", "));
+        push(found, &About::Node((*first).to_owned()), Tone::Bad, text);
+    }
+    if !fencing.alerts.is_empty() {
+        let alerted: BTreeSet<&str> = fencing.alerts.iter().map(|alert| alert.node.as_str()).collect();
+        let alerted = alerted.into_iter().collect::<Vec<_>>().join(", ");
+        push(found, &About::Fencing, Tone::Warn, t!("concern-fencing-alert", names = alerted));
+    }
+    if fencing.enabled && fencing.dry_run {
+        push(found, &About::Fencing, Tone::Warn, t!("concern-fencing-dry-run"));
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use sfha_proto::mesh::LinkStatus;
+    use sfha_proto::status::Lacking;
+
+    #[test]
+    fn the_end_of_maintenance_and_an_outdated_node_are_reported() {
+        let mut status: ClusterStatus = crate::fixtures::fixture("healthy");
+        (status.maintenance, status.maintenance_until) = (true, Some(1_800_000_000));
+        let versions = ["0.1.0", "0.2.0", "0.1.0"];
+        for (node, version) in status.nodes.iter_mut().zip(versions) {
+            node.program = Some(version.to_owned());
+        }
+        let found: Vec<String> = concerns(&status).into_iter().map(|concern| concern.text).collect();
+        assert_eq!(found.len(), 2, "{found:?}");
+        assert!(found[0].contains("15/01/2027"), "{found:?}");
+        assert!(found[1].contains("node2 (0.2.0)"), "{found:?}");
+        status.nodes[1].program = Some("0.1.0".to_owned());
+        assert_eq!(concerns(&status).len(), 1);
+    }
+
+    #[test]
+    fn a_node_that_has_left_the_ring_reports_why() {
+        let mut status: ClusterStatus = crate::fixtures::fixture("no-quorum");
+        (status.phase, status.left_ring) = (Phase::Disconnected, true);
+        assert_eq!(concerns(&status)[0].text, t!("concern-left-ring"));
+    }
+
+    #[test]
+    fn a_vip_whose_holder_has_no_link_is_a_concern() {
+        let mut status: ClusterStatus = crate::fixtures::fixture("healthy");
+        let lacks = |node: &str| Lacking {
+            node: node.to_owned(),
+            code: "no-link".to_owned(),
+            name: Some("eth7".to_owned()),
+        };
+        let holder = status.vips[0].holder.clone().unwrap();
+        status.vips[0].lacking = vec![lacks("another")];
+        assert_eq!(concerns(&status), []);
+        status.vips[0].lacking.push(lacks(&holder));
+        let found = concerns(&status);
+        assert_eq!((found.len(), found[0].tone), (1, Tone::Bad));
+        assert!(found[0].text.contains("eth7") && found[0].text.contains(&holder), "{found:?}");
+    }
+
+    #[test]
+    fn a_failed_fencing_shows_the_next_step() {
+        let mut status: ClusterStatus = crate::fixtures::fixture("healthy");
+        let node = |name: &str, phase: &str| {
+            serde_json::from_value(serde_json::json!({"name": name, "phase": phase})).unwrap()
+        };
+        status.fencing.pending = vec!["node2".to_owned(), "node3".to_owned()];
+        status.fencing.nodes = vec![node("node2", "failed"), node("node3", "delayed")];
+        let found: Vec<String> = concerns(&status).into_iter().map(|concern| concern.text).collect();
+        assert_eq!(found.len(), 2, "{found:?}");
+        assert!(found[0].contains("node2") && found[0].contains("sfha stonith confirm"), "{found:?}");
+        assert!(found[1].contains("node3") && !found[1].contains("confirm"), "{found:?}");
+    }
+
+    #[test]
+    fn a_link_that_does_not_reach_a_node_is_a_concern() {
+        let text = include_str!("../../tests/fixtures/healthy.json");
+        let mut status: ClusterStatus = serde_json::from_str(text).unwrap();
+        assert_eq!(concerns(&status), []);
+        let link = |name: &str, number, down: &[&str]| LinkStatus {
+            name: name.to_owned(),
+            number,
+            connected: 2 - u32::try_from(down.len()).unwrap(),
+            peers: 2,
+            down: down.iter().map(|name| (*name).to_owned()).collect(),
+        };
+        status.links = vec![link("mesh", 0, &[]), link("lan", 1, &["node3"])];
+        let found = concerns(&status);
+        assert_eq!(found.len(), 1, "{found:?}");
+        assert_eq!(found[0].tone, Tone::Warn);
+        assert!(found[0].text.contains("node3"), "{found:?}");
+        assert!(words::links(&status.links).ends_with(" 1/2"), "{}", words::links(&status.links));
+    }
+
+    #[test]
+    fn a_silent_quorum_device_is_a_concern_and_a_missing_one_only_advice() {
+        let mut status: ClusterStatus = crate::fixtures::fixture("healthy");
+        assert_eq!(advice(&status), None, "three nodes");
+        status.nodes.pop();
+        assert!(advice(&status).is_some_and(|advice| advice.contains("sfha qdevice setup")));
+        assert_eq!(concerns(&status), []);
+        let device = serde_json::json!({"host": "192.0.2.9", "votes": false, "problem": "unreachable", "without": ["node1"]});
+        status.quorum.device = serde_json::from_value(device).unwrap();
+        let found = concerns(&status);
+        assert_eq!((found.len(), found[0].tone), (1, Tone::Warn), "{found:?}");
+        assert!(found[0].text.contains("192.0.2.9") && found[0].text.contains("node1"), "{found:?}");
+        assert_eq!(advice(&status), None);
+    }
+}

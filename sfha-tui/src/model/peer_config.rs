@@ -1,0 +1,104 @@
+//! The WireGuard configuration of a peer that is not a node, in the format of wg-quick(8), and as a QR code.
+
+use std::net::{IpAddr, SocketAddr};
+
+use ipnet::IpNet;
+use qrcode::render::unicode::Dense1x2;
+use qrcode::{EcLevel, QrCode};
+use sfha_proto::Secret;
+use sfha_proto::mesh::MeshStatus;
+use sfha_proto::status::ClusterStatus;
+
+/// Seconds between keepalives: a peer behind NAT has to keep its path open.
+const KEEPALIVE_S: u16 = 25;
+/// Stands for the private key of a peer that has its own keys.
+const KEY_PLACEHOLDER: &str = "PRIVATE_KEY";
+
+/// New keys for a peer. The cluster only learns the public one.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Keys {
+    pub private: Secret<String>,
+    pub public: String,
+}
+
+impl Keys {
+    pub fn generate() -> Self {
+        let pair = wireguard_control::KeyPair::generate();
+        Self { private: Secret::new(pair.private.to_base64()), public: pair.public.to_base64() }
+    }
+}
+
+/// The highest free address of the mesh. Tokens reserve addresses from the lowest one upwards.
+pub fn free_address(mesh: &MeshStatus, status: &ClusterStatus) -> Option<IpAddr> {
+    let network: IpNet = mesh.address.parse().ok()?;
+    let used = mesh.peers.iter().map(|peer| &peer.ip).chain(status.vips.iter().map(|vip| &vip.address));
+    let used: Vec<IpAddr> = used.filter_map(|text| text.split('/').next()?.parse().ok()).collect();
+    network.hosts().rev().find(|ip| *ip != network.addr() && *ip != network.broadcast() && !used.contains(ip))
+}
+
+/// The configuration, with a tunnel to each node. `here`: an address of this machine, for a node that no other one
+/// has heard yet.
+pub fn text(mesh: &MeshStatus, ip: &str, keys: Option<&Keys>, here: Option<IpAddr>) -> Secret<String> {
+    let nodes = || mesh.peers.iter().filter(|peer| peer.member);
+    let heard = nodes().find_map(|peer| peer.heard_at.clone());
+    let endpoint = heard.or_else(|| Some(SocketAddr::new(here?, mesh.port).to_string()));
+    let own = (&mesh.public_key, mesh.address.split('/').next().unwrap_or_default(), endpoint.as_ref());
+    let others = nodes().map(|peer| (&peer.public_key, peer.ip.as_str(), peer.endpoint.as_ref()));
+    let key = keys.map_or(KEY_PLACEHOLDER, |keys| keys.private.reveal());
+    // Without spaces, the QR code for three nodes fits into 80 columns.
+    let mut text = format!("[Interface]\nPrivateKey={key}\nAddress={ip}\nMTU={}\n", mesh.mtu);
+    for (key, ip, endpoint) in std::iter::once(own).chain(others) {
+        text.push_str(&format!("[Peer]\nPublicKey={key}\nAllowedIPs={ip}\n"));
+        if let Some(endpoint) = endpoint {
+            text.push_str(&format!("Endpoint={endpoint}\nPersistentKeepalive={KEEPALIVE_S}\n"));
+        }
+    }
+    Secret::new(text)
+}
+
+/// The lines of a QR code for light text on a dark background; `None` if the text is too long for one.
+pub fn qr_code(text: &str) -> Option<Vec<String>> {
+    let code = QrCode::with_error_correction_level(text, EcLevel::L).ok()?;
+    let mut render = code.render::<Dense1x2>();
+    let drawn = render.quiet_zone(false).dark_color(Dense1x2::Light).light_color(Dense1x2::Dark).build();
+    // A border of one module instead of four. The width is odd, so the last line has its lower half free for it.
+    let above = "▄".repeat(code.width() + 2);
+    let mut lines: Vec<String> = drawn.lines().map(|line| format!("█{line}█")).collect();
+    if let Some(last) = lines.last_mut() {
+        *last = last.replace('▀', "█").replace(' ', "▄");
+    }
+    Some(std::iter::once(above).chain(lines).collect())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::fixtures::fixture;
+
+    #[test]
+    fn the_free_address_is_the_highest_that_no_peer_and_no_vip_has() {
+        let mut status = fixture("healthy");
+        let mut mesh = status.mesh_detail.take().unwrap();
+        assert_eq!(free_address(&mesh, &status), "10.100.0.254".parse().ok());
+        (mesh.peers[0].ip, status.vips[0].address) = ("10.100.0.254".into(), "10.100.0.253/24".into());
+        assert_eq!(free_address(&mesh, &status), "10.100.0.252".parse().ok());
+        (mesh.address, mesh.peers[0].ip) = ("10.100.0.1/30".into(), "10.100.0.2".into());
+        assert_eq!(free_address(&mesh, &status), None);
+    }
+
+    #[test]
+    fn the_configuration_has_a_tunnel_to_each_node_and_none_to_other_peers() {
+        let mut mesh = fixture("healthy").mesh_detail.unwrap();
+        mesh.peers[1].member = false;
+        mesh.peers.iter_mut().for_each(|peer| peer.heard_at = None);
+        let keys = Keys::generate();
+        let config = text(&mesh, "10.100.0.254", Some(&keys), "2001:db8::1".parse().ok());
+        let values = |key: &str| -> Vec<&str> {
+            config.reveal().lines().filter_map(|it| it.strip_prefix(key)).collect()
+        };
+        assert_eq!(values("PrivateKey="), [keys.private.reveal()]);
+        assert_eq!(values("AllowedIPs="), ["10.100.0.1", "10.100.0.2"]);
+        assert_eq!(values("Endpoint="), ["[2001:db8::1]:51820", mesh.peers[0].endpoint.as_deref().unwrap()]);
+        assert!(!format!("{keys:?} {config:?}").contains(keys.private.reveal()));
+    }
+}

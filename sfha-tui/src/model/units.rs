@@ -1,0 +1,57 @@
+//! The daemon's systemd unit, as far as `init`, `join` and `leave` need it.
+
+use std::process::Stdio;
+
+use tokio::process::Command;
+
+use sfha_proto::{ErrorCode, Failure};
+
+pub const UNIT: &str = "sfha.service";
+
+pub trait Units {
+    /// Starts the unit, and waits until it has started.
+    async fn start(&self) -> Result<(), Failure>;
+    async fn stop(&self);
+    /// Has it start at boot. Returns whether that succeeded.
+    async fn enable(&self) -> bool;
+}
+
+/// Has it no longer start at boot. A running daemon goes on.
+pub async fn disable() -> bool {
+    systemctl("disable").arg("--quiet").status().await.is_ok_and(|status| status.success())
+}
+
+pub struct Systemd;
+
+impl Units for Systemd {
+    async fn start(&self) -> Result<(), Failure> {
+        let failed = |cause: String| {
+            Failure::new(ErrorCode::Internal)
+                .with("what", format!("systemctl start {UNIT}"))
+                .with("cause", cause)
+        };
+        let output = systemctl("start").output().await.map_err(|error| failed(error.to_string()))?;
+        if output.status.success() {
+            return Ok(());
+        }
+        let stderr = String::from_utf8_lossy(&output.stderr);
+        Err(failed(stderr.lines().next().unwrap_or("?").trim().to_owned()))
+    }
+
+    async fn stop(&self) {
+        let _ = systemctl("stop").status().await;
+    }
+
+    async fn enable(&self) -> bool {
+        systemctl("enable").arg("--quiet").status().await.is_ok_and(|status| status.success())
+    }
+}
+
+fn systemctl(verb: &str) -> Command {
+    let mut command = Command::new("systemctl");
+    command.args([verb, UNIT]).stdin(Stdio::null()).stdout(Stdio::null());
+    if verb != "start" {
+        command.stderr(Stdio::null());
+    }
+    command
+}

@@ -1,0 +1,28 @@
+//! Escapes for the characters that a terminal would obey or hide.
+
+use sfha_config::text::is_invisible;
+
+/// A value on one line.
+pub fn visible(text: &str) -> String {
+    escaped(text, |_| false)
+}
+
+/// The same for a whole output, which keeps its lines and the colours.
+pub fn harmless(text: &str) -> String {
+    const KEPT: [&str; 9] =
+        ["\n", "\r\n", "\t", "\x1b[0m", "\x1b[1m", "\x1b[2m", "\x1b[31m", "\x1b[32m", "\x1b[33m"];
+    escaped(text, |rest| KEPT.iter().any(|kept| rest.starts_with(kept)))
+}
+
+/// The escapes are those of JSON and YAML, so a document keeps its meaning.
+fn escaped(text: &str, is_kept: impl Fn(&str) -> bool) -> String {
+    let mut out = String::with_capacity(text.len());
+    for (at, c) in text.char_indices() {
+        if (c.is_control() || is_invisible(c)) && !is_kept(&text[at..]) {
+            out.push_str(&format!("\\u{:04X}", u32::from(c)));
+        } else {
+            out.push(c);
+        }
+    }
+    out
+}

@@ -1,0 +1,509 @@
+//! Short names for the states of the protocol, each with its tone.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use sfha_proto::mesh::{Backend, EndpointProblem, LinkStatus, PeerState, PeerStatus, Rotating};
+use sfha_proto::message::{FailoverDone, RotateStep, Step};
+use sfha_proto::simulate::Change;
+use sfha_proto::status::{
+    ClusterStatus, ConstraintStatus, HealthStatus, Lacking, Load, NodeStatus, Phase, ServiceStatus, VipState,
+    VipStatus,
+};
+
+use crate::text::{format, t};
+
+pub mod carrier;
+pub mod remains;
+pub mod safety;
+pub mod start;
+pub mod waiting;
+
+/// How good or bad something is. Decides its mark and colour.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Tone {
+    Good,
+    Plain,
+    /// Less important.
+    Dim,
+    /// In progress, or intended.
+    Warn,
+    /// Broken.
+    Bad,
+}
+
+/// The mark of a tone, for screens without colours.
+pub fn mark(tone: Tone, utf8: bool) -> &'static str {
+    match (tone, utf8) {
+        (Tone::Good, true) => "●",
+        (Tone::Good, false) => "*",
+        (Tone::Warn, true) => "○",
+        (Tone::Warn, false) => "o",
+        (Tone::Bad, true) => "✗",
+        (Tone::Bad, false) => "x",
+        (Tone::Plain | Tone::Dim, true) => "·",
+        (Tone::Plain | Tone::Dim, false) => ".",
+    }
+}
+
+/// Whether this node has no quorum. The other nodes may then be up and serve, without its knowledge.
+pub fn is_cut_off(status: &ClusterStatus) -> bool {
+    matches!(status.phase, Phase::Inquorate | Phase::Disconnected)
+}
+
+pub fn node(node: &NodeStatus, status: &ClusterStatus) -> (Tone, String) {
+    match node {
+        NodeStatus { online: false, .. } if is_cut_off(status) => (Tone::Bad, t!("node-unknown")),
+        NodeStatus { online: false, .. } => (Tone::Bad, t!("node-offline")),
+        NodeStatus { daemon: false, .. } => (Tone::Bad, t!("node-no-daemon")),
+        NodeStatus { standby: true, .. } => (Tone::Warn, t!("node-standby")),
+        NodeStatus { .. } => (Tone::Good, t!("node-online")),
+    }
+}
+
+/// What a failover has moved: one sentence for each new node. `list` joins the names.
+pub fn moved(done: &FailoverDone, list: impl Fn(Vec<String>) -> String) -> Vec<String> {
+    let mut nodes: Vec<(&str, Vec<String>)> = Vec::new();
+    for moved in &done.moves {
+        match nodes.iter_mut().find(|(to, _)| *to == moved.to) {
+            Some((_, names)) => names.push(moved.name.clone()),
+            None => nodes.push((&moved.to, vec![moved.name.clone()])),
+        }
+    }
+    if nodes.is_empty() {
+        nodes.push((&done.to, done.moved.clone()));
+    }
+    let time = format::millis(done.elapsed_ms);
+    let sentence = |(to, names): (&str, Vec<String>)| {
+        t!("done-failover", count = names.len(), to = to, time = time.as_str(), names = list(names))
+    };
+    nodes.into_iter().map(sentence).collect()
+}
+
+/// The first `most` names, and the number of the others.
+pub fn some_of(mut names: Vec<String>, most: usize) -> String {
+    let more = names.len().saturating_sub(most);
+    names.truncate(most);
+    let names = names.join(", ");
+    if more > 0 { t!("plan-and-more", names = names, more = more) } else { names }
+}
+
+/// The roles of a node: leader, and the node that answered.
+pub fn roles(node: &NodeStatus, status: &ClusterStatus) -> String {
+    let mut roles = Vec::new();
+    if node.leader {
+        roles.push(t!("role-leader"));
+    }
+    if node.standby && !(node.online && node.daemon) {
+        roles.push(t!("node-standby"));
+    }
+    if node.name == status.node {
+        roles.push(t!("role-here"));
+    }
+    roles.join(", ")
+}
+
+pub fn vip(vip: &VipStatus, status: &ClusterStatus) -> (Tone, String) {
+    match vip.state {
+        VipState::Stopped if is_cut_off(status) => (Tone::Bad, t!("vip-unknown")),
+        VipState::Active => match carrier::state(vip) {
+            None | Some((Tone::Good, _)) => (Tone::Good, t!("vip-active")),
+            Some((tone, _)) => (tone, t!("vip-unconfirmed")),
+        },
+        VipState::Acquiring => (Tone::Warn, t!("vip-acquiring")),
+        VipState::Releasing => (Tone::Warn, t!("vip-releasing")),
+        VipState::Waiting => (Tone::Warn, t!("vip-waiting")),
+        VipState::Stopped => (Tone::Bad, t!("vip-stopped")),
+        VipState::Failed => (Tone::Bad, t!("vip-failed")),
+        VipState::Conflict => (Tone::Bad, t!("vip-conflict")),
+        VipState::Unknown => (Tone::Warn, t!("vip-unknown")),
+    }
+}
+
+/// The node that holds a VIP, or that takes it over.
+pub fn vip_place(vip: &VipStatus, utf8: bool) -> String {
+    place(vip.holder.as_ref(), vip.target.as_ref(), utf8)
+}
+
+/// The node that runs a service, or that takes it over.
+pub fn service_place(service: &ServiceStatus, utf8: bool) -> String {
+    place(service.holder.as_ref(), service.target.as_ref(), utf8)
+}
+
+/// The problem of a VIP, if it has one.
+pub fn vip_problem(vip: &VipStatus) -> Option<String> {
+    vip.problem.as_deref().map(problem).or_else(|| apart_from(&vip.apart_from))
+}
+
+/// Why a resource that is kept apart from these has no node.
+pub fn apart_from(names: &[String]) -> Option<String> {
+    (!names.is_empty()).then(|| t!("problem-apart", names = names.join(", ")))
+}
+
+/// The problem of a service, if it has one.
+pub fn service_problem(service: &ServiceStatus) -> Option<String> {
+    let elsewhere = (!service.elsewhere.is_empty())
+        .then(|| t!("service-elsewhere", names = service.elsewhere.join(", ")));
+    let own = service.problem.as_deref().map(problem);
+    let found: Vec<String> =
+        own.into_iter().chain(apart_from(&service.apart_from)).chain(elsewhere).collect();
+    (!found.is_empty()).then(|| found.join(", "))
+}
+
+/// Where the standby unit of a service runs, and why it does not run on other nodes.
+pub fn standby_units(service: &ServiceStatus) -> Vec<(Tone, String)> {
+    let Some(unit) = service.standby_unit.as_deref() else { return Vec::new() };
+    let active = service.standby.iter().filter(|(_, standby)| standby.state == "active");
+    let nodes = active.map(|(node, _)| node.as_str()).collect::<Vec<_>>().join(", ");
+    let runs = (!nodes.is_empty()).then(|| (Tone::Good, t!("standby-unit-runs", unit = unit, nodes = nodes)));
+    let failed = service.standby.iter().filter_map(|(node, standby)| {
+        let why = problem(standby.problem.as_deref()?);
+        let name = service.name.as_str();
+        let text = t!("standby-unit-failed", name = name, unit = unit, node = node.as_str(), why = why);
+        Some((Tone::Warn, text))
+    });
+    let (name, nodes) = (service.name.as_str(), service.behind.join(", "));
+    let behind =
+        (!nodes.is_empty()).then(|| (Tone::Plain, t!("standby-unit-behind", name = name, nodes = nodes)));
+    runs.into_iter().chain(failed).chain(behind).collect()
+}
+
+/// What an operator can do for a service: clean it up after a failure, or install its unit where it is missing.
+pub fn service_advice(service: &ServiceStatus) -> Vec<(Tone, String)> {
+    let name = service.name.as_str();
+    let remains = remains::sentences(service);
+    let failed = service.state == "failed" && remains.is_empty();
+    let failed = failed.then(|| t!("service-cleanup", name = name));
+    let missing = (!service.without_unit.is_empty()).then(|| {
+        let nodes = service.without_unit.join(", ");
+        (Tone::Warn, t!("service-without-unit", name = name, unit = service.unit.as_str(), nodes = nodes))
+    });
+    remains.into_iter().chain(failed).map(|text| (Tone::Bad, text)).chain(missing).collect()
+}
+
+/// The nodes on which a health check fails; if there is none, the nodes that run it.
+pub fn check_place(check: &HealthStatus, utf8: bool) -> String {
+    let named = |fails: bool| {
+        let those = check.nodes.iter().filter(|(_, healthy)| !fails || **healthy == Some(false));
+        those.map(|(name, _)| name.as_str()).collect::<Vec<_>>().join(", ")
+    };
+    [named(true), named(false)].into_iter().find(|names| !names.is_empty()).unwrap_or_else(|| none(utf8))
+}
+
+fn place(holder: Option<&String>, target: Option<&String>, utf8: bool) -> String {
+    let arrow = if utf8 { "→" } else { ">" };
+    match (holder, target) {
+        (Some(from), Some(to)) if from != to => format!("{from} {arrow} {to}"),
+        (Some(at), _) => at.clone(),
+        (None, Some(to)) => format!("{arrow} {to}"),
+        (None, None) => none(utf8),
+    }
+}
+
+/// Why a node cannot take a VIP or a service, or fence another. Unknown codes are shown as they are.
+pub fn problem(code: &str) -> String {
+    match code {
+        "no-interface" => t!("problem-no-interface"),
+        "address-refused" => t!("problem-address-refused"),
+        "own-address" => t!("problem-own-address"),
+        "carrier-failed" => t!("problem-carrier-failed"),
+        "netlink" => t!("problem-netlink"),
+        "duplicate-address" => t!("problem-duplicate-address"),
+        "start-failed" => t!("problem-start-failed"),
+        "start-timed-out" => t!("problem-start-timed-out"),
+        "no-such-unit" => t!("problem-no-such-unit"),
+        "unit-masked" => t!("problem-unit-masked"),
+        "stop-failed" => t!("problem-stop-failed"),
+        "unit-failed" => t!("problem-unit-failed"),
+        "unhealthy" => t!("problem-unhealthy"),
+        "not-recorded" => t!("problem-not-recorded"),
+        "standby-unit-runs" => t!("problem-standby-unit-runs"),
+        "invalid-parameter" | "agent-parameter" => t!("problem-invalid-setting"),
+        "timed-out" => t!("check-timed-out"),
+        "internal" => t!("problem-internal"),
+        "fence-unconfirmed" | "fence-unproven" => t!("problem-fence-unconfirmed"),
+        "fence-unreachable" => t!("problem-fence-unreachable"),
+        "fence-denied" => t!("problem-fence-denied"),
+        "fence-certificate" => t!("check-certificate"),
+        "fence-target" => t!("problem-fence-target"),
+        "fence-failed" => t!("problem-fence-failed"),
+        "agent-missing" => t!("problem-agent-missing"),
+        other => other.to_owned(),
+    }
+}
+
+/// Why the quorum device does not vote.
+pub fn device_problem(code: &str) -> String {
+    match code {
+        "no-program" => t!("device-no-program"),
+        "no-certificate" => t!("device-no-certificate"),
+        "certificate" => t!("device-certificate"),
+        "refused" => t!("device-refused"),
+        "unreachable" => t!("device-unreachable"),
+        "start-failed" => t!("device-start-failed"),
+        "no-vote" => t!("device-no-vote"),
+        "changing" => t!("device-changing"),
+        "elsewhere" => t!("device-elsewhere"),
+        other => other.to_owned(),
+    }
+}
+
+/// What a node lacks to serve a VIP. Unknown codes are shown as they are.
+pub fn lack(code: &str, name: &str) -> String {
+    match code {
+        "no-link" => t!("lacks-link", name = name),
+        "no-gateway" => t!("lacks-gateway", name = name),
+        "check-failed" => t!("lacks-check", name = name),
+        "unchecked" => t!("lacks-result", name = name),
+        "recovering" => t!("lacks-recovering"),
+        other => problem(other),
+    }
+}
+
+/// What each node lacks to serve a VIP, by node.
+pub fn lacking(vip: &VipStatus) -> BTreeMap<&str, String> {
+    let one = |lacking: &Lacking| lack(&lacking.code, lacking.name.as_deref().unwrap_or_default());
+    vip.lacking.iter().map(|lacking| (lacking.node.as_str(), one(lacking))).collect()
+}
+
+/// Shown in a column that has no value.
+pub fn none(utf8: bool) -> String {
+    if utf8 { "–" } else { "-" }.to_owned()
+}
+
+/// The name of a peer, marked if it is not a node.
+pub fn peer_name(peer: &PeerStatus) -> String {
+    if peer.member { peer.name.clone() } else { t!("peer-foreign", name = peer.name.as_str()) }
+}
+
+/// State of a peer. One that is not a node may be off.
+pub fn peer_state(peer: &PeerStatus) -> (Tone, String) {
+    let (tone, state) = self::peer(peer.state);
+    (if peer.member || tone == Tone::Good { tone } else { Tone::Dim }, state)
+}
+
+pub fn peer(state: PeerState) -> (Tone, String) {
+    match state {
+        PeerState::Connected => (Tone::Good, t!("peer-connected")),
+        PeerState::Stale => (Tone::Bad, t!("peer-stale")),
+        PeerState::Never => (Tone::Bad, t!("peer-never")),
+    }
+}
+
+pub fn service(service: &ServiceStatus, status: &ClusterStatus) -> (Tone, String) {
+    match service.state.as_str() {
+        "stopped" if is_cut_off(status) => (Tone::Bad, t!("service-unknown")),
+        "active" => (Tone::Good, t!("service-active")),
+        "starting" => (Tone::Warn, t!("service-starting")),
+        "stopping" => (Tone::Warn, t!("service-stopping")),
+        "stopped" => (Tone::Bad, t!("service-stopped")),
+        "failed" => (Tone::Bad, t!("service-failed")),
+        _ => (Tone::Warn, t!("service-unknown")),
+    }
+}
+
+pub fn health(healthy: Option<bool>) -> (Tone, String) {
+    match healthy {
+        Some(true) => (Tone::Good, t!("health-good")),
+        Some(false) => (Tone::Bad, t!("health-bad")),
+        None => (Tone::Plain, t!("health-none")),
+    }
+}
+
+/// The kind of a health check. Unknown ones are shown as they are.
+pub fn probe(kind: &str) -> String {
+    match kind {
+        "http" => t!("probe-http"),
+        "tcp" => t!("probe-tcp"),
+        "systemd" => t!("probe-systemd"),
+        "program" => t!("probe-program"),
+        "ocf" => t!("probe-ocf"),
+        other => other.to_owned(),
+    }
+}
+
+/// Why a health check fails. Unknown codes are shown as they are.
+pub fn check_error(code: &str) -> String {
+    match code {
+        "timed-out" => t!("check-timed-out"),
+        "refused" => t!("check-refused"),
+        "unreachable" => t!("check-unreachable"),
+        "name" => t!("check-name"),
+        "target" => t!("check-target"),
+        "url" => t!("check-url"),
+        "answer" => t!("check-answer"),
+        "certificate" => t!("check-certificate"),
+        "ca-file" => t!("check-ca-file"),
+        "body" => t!("check-body"),
+        "killed" => t!("check-killed"),
+        "program" => t!("check-program"),
+        "user" => t!("check-user"),
+        "systemd" => t!("check-systemd"),
+        other => match other.split_once('-') {
+            Some(("status", status)) => t!("check-status", status = status),
+            Some(("exit", code)) => t!("check-exit", code = code),
+            Some(("unit", state)) => t!("check-unit", state = state),
+            _ => other.to_owned(),
+        },
+    }
+}
+
+/// State of a token. The daemon sends it as text.
+pub fn token(state: &str) -> (Tone, String) {
+    match state {
+        "open" => (Tone::Good, t!("token-open")),
+        "redeemed" => (Tone::Dim, t!("token-redeemed")),
+        "expired" => (Tone::Warn, t!("token-expired")),
+        _ => (Tone::Plain, state.to_owned()),
+    }
+}
+
+/// State of the daemon in its group.
+pub fn phase(phase: Phase) -> (Tone, String) {
+    match phase {
+        Phase::Unconfigured => (Tone::Warn, t!("phase-unconfigured")),
+        Phase::Disconnected => (Tone::Bad, t!("phase-disconnected")),
+        Phase::Synchronising => (Tone::Warn, t!("phase-synchronising")),
+        Phase::Inquorate => (Tone::Bad, t!("phase-inquorate")),
+        Phase::Operational => (Tone::Good, t!("phase-operational")),
+        Phase::Leaving => (Tone::Warn, t!("phase-leaving")),
+    }
+}
+
+/// The kind of WireGuard implementation.
+pub fn backend(backend: Backend) -> String {
+    match backend {
+        Backend::Kernel => t!("backend-kernel"),
+        Backend::Userspace => t!("backend-userspace"),
+    }
+}
+
+/// How packets reach a peer.
+pub fn path(path: &str) -> String {
+    if path == "direct" { t!("path-direct") } else { t!("path-relay", node = path) }
+}
+
+/// Corosync's links, each with the number of online nodes that it reaches.
+pub fn links(links: &[LinkStatus]) -> String {
+    let one = |link: &LinkStatus| {
+        t!("link-summary", name = link.name.as_str(), connected = link.connected, peers = link.peers)
+    };
+    links.iter().map(one).collect::<Vec<_>>().join(", ")
+}
+
+/// Share of lost probes from which on a warning is shown.
+pub const LOSS_WARNING_SHARE: f64 = 0.05;
+
+/// Why there is no direct path.
+pub fn endpoint_problem(problem: EndpointProblem) -> String {
+    match problem {
+        EndpointProblem::Unresolved => t!("endpoint-unresolved"),
+        EndpointProblem::Unreachable => t!("endpoint-unreachable"),
+        EndpointProblem::Unknown => t!("endpoint-unknown"),
+    }
+}
+
+/// A step of `init` or `join`.
+pub fn step(step: Step) -> String {
+    match step {
+        Step::Checking => t!("step-checking"),
+        Step::Keys => t!("step-keys"),
+        Step::Interface => t!("step-interface"),
+        Step::Contacting => t!("step-contacting"),
+        Step::Admission => t!("step-admission"),
+        Step::Files => t!("step-files"),
+        Step::Corosync => t!("step-corosync"),
+        Step::Membership => t!("step-membership"),
+        Step::KeyPrepare => t!("step-key-prepare"),
+        Step::KeyCommit => t!("step-key-commit"),
+        Step::KeyCleanup => t!("step-key-cleanup"),
+        _ => t!("step-other"),
+    }
+}
+
+/// A node whose key is being changed.
+pub fn rotating(rotating: &Rotating) -> String {
+    let node = rotating.node.as_str();
+    match rotating.next {
+        RotateStep::Prepare => t!("rotating-prepare", node = node),
+        RotateStep::Commit => t!("rotating-commit", node = node),
+        RotateStep::Cleanup => t!("rotating-cleanup", node = node),
+    }
+}
+
+/// A single step of a key rotation.
+pub fn rotate_step(step: RotateStep) -> String {
+    match step {
+        RotateStep::Prepare => t!("step-key-prepare"),
+        RotateStep::Commit => t!("step-key-commit"),
+        RotateStep::Cleanup => t!("step-key-cleanup"),
+    }
+}
+
+/// Why no node runs a resource after a simulation, if that is known.
+pub fn why_unserved(change: &Change) -> Option<String> {
+    Some(match (change.why.as_deref()?, &change.waits_for) {
+        ("removed", _) => t!("simulate-why-removed"),
+        ("no-quorum", _) => t!("simulate-why-no-quorum"),
+        ("maintenance", _) => t!("simulate-why-maintenance"),
+        ("no-candidate", _) => t!("simulate-why-no-candidate"),
+        ("stuck", _) => t!("simulate-why-stuck"),
+        ("not-harmless", _) => t!("simulate-why-not-harmless"),
+        ("apart", Some(names)) => t!("simulate-why-apart", names = names.as_str()),
+        ("waits", Some(first)) => t!("simulate-why-waits", first = first.as_str()),
+        (code, _) => problem(code),
+    })
+}
+
+/// The resource that a constraint is about, and the rule.
+pub fn constraint(constraint: &ConstraintStatus) -> Option<(&str, String)> {
+    match constraint {
+        ConstraintStatus::Colocation { resource, with } => {
+            Some((resource, t!("constraint-with", name = with.as_str())))
+        }
+        ConstraintStatus::Order { first, then } => {
+            Some((then, t!("constraint-after", name = first.as_str())))
+        }
+        ConstraintStatus::Apart { resources, .. } => {
+            let (first, others) = resources.split_first()?;
+            Some((first, t!("constraint-apart", names = others.join(", "))))
+        }
+        ConstraintStatus::Other => None,
+    }
+}
+
+/// Whether a constraint is satisfied.
+pub fn kept(status: &ClusterStatus, constraint: &ConstraintStatus) -> (Tone, String) {
+    let holder = |name: &str| {
+        let vip = status.vips.iter().find(|vip| vip.name == name).and_then(|vip| vip.holder.as_deref());
+        let service = || status.services.iter().find(|s| s.name == name).and_then(|s| s.holder.as_deref());
+        vip.or_else(service)
+    };
+    let (bound, to, together) = match constraint {
+        ConstraintStatus::Apart { resources, strict } => {
+            let holders: Vec<&str> = resources.iter().filter_map(|name| holder(name)).collect();
+            let nodes: BTreeSet<&str> = holders.iter().copied().collect();
+            let is_kept = nodes.len() == if *strict { resources.len() } else { holders.len() };
+            return match is_kept {
+                true => (Tone::Good, t!("constraint-kept")),
+                false => (Tone::Warn, t!("constraint-broken")),
+            };
+        }
+        ConstraintStatus::Colocation { resource, with } => (holder(resource), holder(with), true),
+        ConstraintStatus::Order { first, then } => (holder(then), holder(first), false),
+        ConstraintStatus::Other => return (Tone::Dim, t!("constraint-idle")),
+    };
+    match (bound, to) {
+        (None, _) => (Tone::Dim, t!("constraint-idle")),
+        (Some(bound), Some(to)) if bound == to || !together => (Tone::Good, t!("constraint-kept")),
+        (Some(_), _) => (Tone::Warn, t!("constraint-broken")),
+    }
+}
+
+/// Memory and processor time of the daemon.
+pub fn load(load: &Load) -> String {
+    let cpu = load.cpu.map(|share| t!("load-cpu", share = format::share(share)));
+    let memory = load.memory_bytes.map(format::bytes);
+    let age = format::age(i64::try_from(load.uptime_s).unwrap_or(i64::MAX));
+    let since = t!("load-since", age = age);
+    cpu.into_iter().chain(memory).chain([since]).collect::<Vec<_>>().join(", ")
+}

@@ -1,0 +1,62 @@
+//! The safety line: what the cluster still survives, and what protects it.
+
+use sfha_proto::status::ClusterStatus;
+
+use super::Tone;
+use crate::text::t;
+
+/// A warning if one more failure could stop everything or leave a resource on two nodes. `None` without quorum.
+pub fn line(status: &ClusterStatus) -> Option<(Tone, String)> {
+    let safety = status.assess_safety();
+    let count = safety.failures_survived.filter(|_| status.quorum.quorate)?;
+    let fencing = match (status.fencing.enabled, safety.fencing) {
+        (false, _) => t!("safety-no-fencing"),
+        (true, false) => t!("safety-dry-run"),
+        (true, true) => t!("safety-levels", count = status.fencing.levels.len().max(1)),
+    };
+    let vote = match (status.nodes.len(), safety.third_voice) {
+        (0 | 1, _) => None,
+        // The vote is configured, but would not save the cluster from the next failure.
+        (_, true) if count == 0 => None,
+        (2 | 3, true) => Some(t!("safety-third-vote")),
+        (2 | 3, false) => Some(t!("safety-no-third-vote")),
+        (_, true) => Some(t!("safety-casting-vote")),
+        (_, false) => Some(t!("safety-no-casting-vote")),
+    };
+    let parts: Vec<String> = [t!("survives", count = count), fencing].into_iter().chain(vote).collect();
+    let tone = if safety.warnings.is_empty() { Tone::Good } else { Tone::Warn };
+    Some((tone, parts.join(", ")))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::fixtures::fixture;
+    use crate::text::i18n::{self, Lang};
+
+    #[test]
+    fn the_line_warns_where_one_failure_is_enough() {
+        i18n::set(Lang::English);
+        let shown = |status: &ClusterStatus| line(status).unwrap();
+        let mut status = fixture("healthy");
+        assert_eq!(
+            shown(&status),
+            (Tone::Good, "Tolerates 1 node failure, without fencing, with a third vote".into())
+        );
+        status.nodes[2].online = false;
+        status.quorum.votes = Some(2);
+        assert_eq!(shown(&status), (Tone::Warn, format!("{}, without fencing", t!("survives", count = 0))));
+        status.nodes.pop();
+        (status.quorum.votes, status.quorum.needed) = (Some(2), Some(1));
+        assert_eq!(
+            shown(&status),
+            (Tone::Warn, "Tolerates 1 node failure, without fencing, without a third vote".into())
+        );
+        (status.fencing.enabled, status.fencing.levels) = (true, vec!["proxmox".into(), "watchdog".into()]);
+        let fenced = "Tolerates 1 node failure, with 2 fencing levels, without a third vote";
+        assert_eq!(shown(&status), (Tone::Good, fenced.into()));
+        status.fencing.dry_run = true;
+        assert_eq!(shown(&status).0, Tone::Warn);
+        assert_eq!(line(&fixture("no-quorum")), None);
+    }
+}

@@ -1,0 +1,151 @@
+//! Commands that change the cluster: what they send, ask and wait for.
+
+use std::sync::atomic::{AtomicUsize, Ordering};
+
+use super::*;
+
+#[test]
+fn changes_are_sent_as_the_protocol_wants_them() {
+    let fake = cluster("healthy");
+    for (line, method, params) in [
+        ("standby node2", "standby", json!({"node": "node2"})),
+        ("unstandby", "unstandby", json!({"node": null})),
+        ("maintenance on", "maintenance", json!({"on": true, "until": null})),
+        ("maintenance off", "maintenance", json!({"on": false, "until": null})),
+        ("mesh revoke k7f2", "mesh.revoke", json!({"name": "k7f2"})),
+        ("profile wan", "profile", json!({"name": "wan"})),
+        ("vip announce", "vip.announce", json!({"names": []})),
+        ("vip announce web blog", "vip.announce", json!({"names": ["blog", "web"]})),
+        ("mesh token --expires 90s", "mesh.token", json!({"expires_s": 90, "ip": null})),
+        (
+            "vip add web 10.77.0.100/24 eth1",
+            "vip.add",
+            json!({"name": "web", "address": "10.77.0.100/24", "interface": "eth1"}),
+        ),
+        (
+            "service add db pg --prefer node2,node1 --critical --restarts 1 --stop-timeout 1min --cut-off-timeout 2s",
+            "service.add",
+            json!({"name": "db", "unit": "pg", "prefer": ["node2", "node1"], "critical": true, "restarts": 1,
+                   "start_timeout_ms": null, "stop_timeout_ms": 60_000, "cut_off_timeout_ms": 2_000}),
+        ),
+        (
+            "service add app app --with web",
+            "service.add",
+            json!({"name": "app", "unit": "app", "prefer": [], "with": ["web"], "restarts": null,
+                   "start_timeout_ms": null, "stop_timeout_ms": null}),
+        ),
+        ("service remove db --yes", "service.remove", json!({"name": "db"})),
+        ("failover --to node2", "failover", json!({"to": "node2", "names": []})),
+        ("failover web", "failover", json!({"to": null, "names": ["web"]})),
+    ] {
+        let output = run(fake.socket(), line);
+        assert_eq!(code(&output), 0, "{line}: {}", stderr(&output));
+        let request = fake.requests().into_iter().rfind(|request| request["method"] != "status").unwrap();
+        assert_eq!((&request["method"], &request["params"]), (&json!(method), &params), "{line}");
+        assert!(stdout(&output).len() > 10, "{line}");
+    }
+}
+
+/// A daemon of 0.1.0 ignores `from` and would move the resources of all nodes.
+#[test]
+fn only_a_daemon_that_can_is_asked_to_empty_a_node() {
+    let folder = tempfile::tempdir().unwrap();
+    let socket = folder.path().join("old.sock");
+    let old =
+        Fake::listen(&socket, json!({"sfha": "0.1.0", "protocol": 1}), |request| result(request, json!({})));
+    for line in ["failover --from node2 --json", "service add app app --with web"] {
+        let output = run(old.socket(), line);
+        assert_eq!((code(&output), old.requests()), (1, Vec::new()), "{line}");
+    }
+    let socket = folder.path().join("sfhad.sock");
+    let new = Fake::listen(&socket, json!({"sfha": "0.2.0", "protocol": 1}), |request| {
+        let way = |name: &str, to: &str| json!({"name": name, "from": "node2", "to": to});
+        let moves = [way("db", "node3"), way("mail", "node1"), way("web", "node3")];
+        let moved = json!({"schema": 1, "moved": ["db", "mail", "web"], "to": "node3", "elapsed_ms": 4,
+                           "moves": moves});
+        result(request, moved)
+    });
+    let output = run(&socket, "failover --from node2 --lang en");
+    assert_eq!(code(&output), 0, "{}", stderr(&output));
+    assert_eq!(new.requests()[0]["params"], json!({"from": "node2", "to": null, "names": []}));
+    let told = stdout(&output);
+    assert!(told.contains("2 resources moved to node3") && told.contains("mail."), "{told}");
+}
+
+#[test]
+fn on_a_terminal_a_failover_shows_what_moves_and_asks() {
+    let fake = Fake::start(|request| {
+        let standing = json!({"quorate": ["node1", "node2"], "leader": "node1", "resources": []});
+        let change = json!({"name": "web", "kind": "vip", "from": "node1", "to": "node2", "holders": ["node2"],
+                            "within_ms": 33, "waits": [], "why": null, "waits_for": null});
+        let step = json!({"event": "failover", "refused": null, "leader_before": "node1", "after": standing,
+                          "changes": [change], "within_ms": 33, "settled": true});
+        match request["method"].as_str() {
+            Some("simulate") => {
+                result(request, json!({"schema": 1, "node": "node1", "start": standing, "steps": [step]}))
+            }
+            _ => result(request, json!({"schema": 1, "moved": ["web"], "to": "node2", "elapsed_ms": 4})),
+        }
+    });
+    for (answer, exit, methods) in
+        [("n", 1, vec!["simulate"]), ("o", 0, vec!["simulate", "failover", "status"])]
+    {
+        let before = fake.requests().len();
+        let mut dialogue = terminal::start(&fake, "failover");
+        dialogue.expect("web");
+        dialogue.expect("node2");
+        dialogue.answer("Basculer ces ressources", answer);
+        assert_eq!(dialogue.end().0, exit);
+        let asked = fake.requests().split_off(before);
+        assert_eq!(asked.iter().map(|request| &request["method"]).collect::<Vec<_>>(), methods);
+    }
+}
+
+/// A fake whose node2 is in standby, and holds a VIP until it was asked for the third time.
+#[test]
+fn a_standby_ends_when_the_node_holds_nothing() {
+    let looks = AtomicUsize::new(0);
+    let fake = Fake::start(move |request| {
+        if request["method"] != "status" {
+            return result(request, json!({}));
+        }
+        let mut status = fixture("healthy");
+        status["nodes"][1]["standby"] = json!(true);
+        let holder = if looks.fetch_add(1, Ordering::Relaxed) < 2 { "node2" } else { "node3" };
+        status["vips"].as_array_mut().unwrap().iter_mut().for_each(|vip| vip["holder"] = json!(holder));
+        result(request, status)
+    });
+    let output = run(fake.socket(), "standby node2 --lang en");
+    assert_eq!(stdout(&output), "node2 is in standby and holds no resources.\n", "{}", stderr(&output));
+    assert_eq!(fake.requests().len(), 4);
+}
+
+#[test]
+fn a_rotation_shows_each_step_of_each_node_and_then_the_result() {
+    let fake = Fake::start(|request| {
+        let mut lines = Vec::new();
+        for node in ["node1", "node2"] {
+            for step in ["key-prepare", "key-commit", "key-cleanup"] {
+                let mut line = progress(request, step, 5);
+                line["data"]["node"] = node.into();
+                lines.push(line);
+            }
+        }
+        let nodes =
+            ["node1", "node2"].map(|node| json!({"node": node, "public_key": "k", "elapsed_ms": 270}));
+        lines.extend(result(request, json!({"schema": 1, "nodes": nodes})));
+        lines
+    });
+    let output = run(fake.socket(), "mesh rotate-keys --all");
+    assert_eq!(code(&output), 0);
+    let told = stderr(&output);
+    assert_eq!(told.lines().count(), 6, "{told}");
+    assert!(told.contains("node2\u{a0}: Passage à la nouvelle clé"), "{told}");
+    assert!(stdout(&output).contains("node2 a changé de clé en 270"), "{}", stdout(&output));
+    let json = run(fake.socket(), "mesh rotate-keys -j --lang en --commit");
+    assert_eq!(document(&json)["nodes"][1]["node"], "node2");
+    let refused = Fake::start(|request| error(request, "nodes-away", json!({"nodes": "node3"})));
+    let output = run(refused.socket(), "mesh rotate-keys");
+    assert_eq!(code(&output), 4);
+    assert!(stderr(&output).contains("node3"), "{}", stderr(&output));
+}
