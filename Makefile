@@ -87,7 +87,7 @@ bench: ## measure what users get (the release package), against keepalived and P
 	@SFHA_DEB="$${SFHA_DEB:-$$(realpath $(TARGET)/debian/sfha_*_$(NATIVE).deb)}" cargo run -q --profile lab -p sfha-tests --no-default-features --bin sfha-bench -- --write docs/benchmarks.md $(ARGS)
 
 .PHONY: reference
-reference: ## keys and types of config.yml: docs/*/reference.md
+reference: ## keys, types and defaults of config.yml: docs/*/reference.md
 	@SFHA_RENEW=1 cargo nextest run --cargo-quiet -p sfha-config --test reference -E 'test(/^every_key/)'
 
 .PHONY: pictures

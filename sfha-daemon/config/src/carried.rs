@@ -12,7 +12,7 @@ use sfha_proto::{ErrorCode, Failure};
 use crate::render::{self, Written};
 use crate::schema::providers::no_address;
 use crate::shared::Entry;
-use crate::{Context, check};
+use crate::{Context, check, schema};
 
 /// The first VIP of a provider brings its settings. Later ones change none: they keep what differs for themselves.
 ///
@@ -37,9 +37,9 @@ pub fn add(mut configured: Configured, params: &VipAddViaParams) -> Result<Confi
     provider.servers.extend(params.servers.clone());
 
     let mut lines = vec!["cluster: {name: x}\nnode: {name: x}\nvips:".to_owned()];
-    lines.extend(render::item(&render::fields(name, &Entry::Vip(vip, None)), 2));
+    lines.extend(render::item(&schema::fields(name, &Entry::Vip(vip, None)), 2));
     if provider != Provider::default() {
-        let fields = render::fields("", &Entry::Providers([(*via, provider)].into()));
+        let fields = schema::fields("", &Entry::Providers([(*via, provider)].into()));
         lines.extend(render::pair("providers", &Written::Map(fields), 0));
     }
     let checked = check(&lines.join("\n"), &Context::default());

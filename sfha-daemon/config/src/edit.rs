@@ -7,7 +7,6 @@
 
 use std::ops::Range;
 
-use crate::findings::Findings;
 use crate::reader::Reader;
 use crate::render::{self, Field, Written};
 use crate::schema;
@@ -70,11 +69,11 @@ type Splice = (Range<usize>, String);
 impl<'t> Document<'t> {
     /// `None` if the text is invalid or has invalid keys or values. Consistency between entries is not checked.
     fn read(text: &'t str) -> Option<Self> {
-        let mut reader = Reader { findings: Findings::new(text) };
+        let mut reader = Reader::new(text);
         let root = yaml::parse(text, &mut reader.findings)?;
-        let decoded = schema::decode(&root, &mut reader);
+        let shared = schema::read(&root, &mut reader).shared;
         let newline = if text.contains("\r\n") { "\r\n" } else { "\n" };
-        (!reader.findings.has_errors()).then_some(Self { text, root, shared: decoded.config.shared, newline })
+        (!reader.findings.has_errors()).then_some(Self { text, root, shared, newline })
     }
 
     /// The text after one change.
@@ -431,7 +430,7 @@ fn fields(key: &Key, entry: &Entry) -> Vec<Field> {
         Key::Vip(name) | Key::Service(name) | Key::Check(name) => name,
         Key::Constraint(_) | Key::Failback | Key::Stonith | Key::Providers | Key::Qdevice => "",
     };
-    render::fields(name, entry)
+    schema::fields(name, entry)
 }
 
 /// With the prefix length of a VIP in `ip` if the item has it there, so that `ip` and `cidr` never disagree.

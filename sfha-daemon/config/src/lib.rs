@@ -7,6 +7,8 @@
 //!   edit ◀────────── changes ◀────── Shared ◀───▶ the replicated state
 //! ```
 //!
+//! Each key is declared once, in a table of `schema`.
+//!
 //! Pure: text in, text and findings out. [`check`] reports all errors at once, as codes with positions; `sfha` turns
 //! them into sentences. [`edit::edit`] changes single entries of a text and keeps all other lines byte by byte. Keys
 //! have the same names and meanings as in the original program's file; there is a warning for each exception.
@@ -21,21 +23,24 @@ pub mod edit;
 mod findings;
 pub mod keepalived;
 pub mod local;
+mod places;
 mod reader;
+pub mod reference;
 mod references;
 mod render;
 mod schema;
 pub mod secret_names;
 pub mod shared;
+mod shown;
 pub mod stonith;
 mod stray;
+mod table;
 pub mod template;
 pub mod text;
 pub mod values;
 mod yaml;
 
 pub use render::new_file;
-pub use schema::SCHEMA;
 pub use shared::Shared;
 pub use yaml::MAX_TEXT;
 
@@ -43,7 +48,7 @@ pub use yaml::MAX_TEXT;
 pub const EXAMPLE: &str = include_str!("../../../assets/config.example.yml");
 
 /// The content of a `config.yml`.
-#[derive(Debug, Clone, PartialEq, Eq)]
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Config {
     /// `cluster.name`; empty if invalid.
     pub cluster: String,
@@ -85,17 +90,24 @@ pub struct Checked {
 pub fn check(text: &str, context: &Context<'_>) -> Checked {
     // The mark counts towards the size: callers cut a file off just after the limit.
     let text = if text.len() > MAX_TEXT { text } else { text.trim_start_matches(text::BOM) };
-    let mut reader = reader::Reader { findings: findings::Findings::new(text) };
+    let mut reader = reader::Reader::new(text);
     let Some(root) = yaml::parse(text, &mut reader.findings) else {
         return Checked { config: None, findings: reader.findings.into_vec() };
     };
-    let decoded = schema::decode(&root, &mut reader);
+    let config = schema::read(&root, &mut reader);
     // Entries beyond a limit are not read, so each reference to them would be one more error.
     if !reader.findings.keep_only_long_sections() {
-        references::check(&decoded, context, &mut reader.findings);
+        references::check(&config, &reader.places, context, &mut reader.findings);
         stray::report(text, Severity::Warning, &mut reader.findings);
     }
-    Checked { config: Some(decoded.config), findings: reader.findings.into_vec() }
+    Checked { config: Some(config), findings: reader.findings.into_vec() }
+}
+
+/// All sections with their keys, by paths such as `vips[].check` and `stonith.nodes.NAME`. The first, with an empty
+/// path, is the file.
+#[must_use]
+pub fn sections() -> Vec<(String, Vec<reference::KeyInfo>)> {
+    reference::sections(&schema::describe())
 }
 
 impl Checked {

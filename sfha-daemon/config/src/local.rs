@@ -56,7 +56,7 @@ pub struct Hook {
     pub name: String,
     /// The events; `None`: all.
     pub on: Option<BTreeSet<EventKind>>,
-    pub call: Call,
+    pub target: HookTarget,
     /// What it is sent, with [placeholders](PLACEHOLDERS), instead of the event as JSON. May contain a key.
     pub body_template: Option<Secret<String>>,
     /// Timeout of one attempt, in milliseconds.
@@ -67,8 +67,9 @@ pub struct Hook {
     pub everywhere: bool,
 }
 
+/// Where a hook delivers its events.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum Call {
+pub enum HookTarget {
     Program {
         /// The program, with its full path, and its arguments.
         command: Vec<String>,

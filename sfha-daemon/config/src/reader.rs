@@ -7,8 +7,10 @@ use serde_json::json;
 use sfha_proto::config::FindingCode;
 
 use crate::findings::Findings;
+use crate::places::Places;
+use crate::stonith::LocalSecrets;
 use crate::text::trim;
-use crate::values;
+use crate::values::{self, duration_text};
 use crate::yaml::{Mark, Node, Value};
 
 /// The keys of a map, without duplicates.
@@ -37,19 +39,18 @@ impl<'n> Fields<'n> {
     }
 }
 
-/// Unit of a duration that is written as a plain number.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Unit {
-    Milliseconds,
-    Seconds,
-}
-
-/// Reads values and collects findings.
+/// Reads values, and collects what belongs to the file as a whole.
 pub struct Reader<'t> {
     pub findings: Findings<'t>,
+    pub places: Places,
+    pub secrets: LocalSecrets,
 }
 
-impl Reader<'_> {
+impl<'t> Reader<'t> {
+    pub fn new(text: &'t str) -> Self {
+        Self { findings: Findings::new(text), places: Places::default(), secrets: LocalSecrets::default() }
+    }
+
     /// Reads a map with these keys; null counts as an empty map.
     pub fn fields<'n>(&mut self, node: &'n Node, path: &str, keys: &[&str]) -> Option<Fields<'n>> {
         let pairs = match &node.value {
@@ -186,18 +187,10 @@ impl Reader<'_> {
         number
     }
 
-    /// Reads a duration in milliseconds: `20s`, or a number in the unit of its key. Only one of the keys may be
-    /// present.
-    pub fn duration(
-        &mut self,
-        fields: &Fields<'_>,
-        keys: &[(&'static str, Unit)],
-        range: RangeInclusive<u64>,
-    ) -> Option<u64> {
-        let name = self.one_of(fields, &keys.iter().map(|(name, _)| *name).collect::<Vec<_>>())?;
-        let (_, unit) = keys.iter().find(|(key, _)| *key == name)?;
+    /// Reads a duration in milliseconds. A plain number is in seconds, unless the key ends in `_ms`.
+    pub fn duration(&mut self, fields: &Fields<'_>, name: &str, range: RangeInclusive<u64>) -> Option<u64> {
         let text = self.text(fields, name)?;
-        let duration = values::duration_in(text, if *unit == Unit::Seconds { "s" } else { "ms" })
+        let duration = values::duration_in(text, if name.ends_with("_ms") { "ms" } else { "s" })
             .filter(|duration| duration.subsec_nanos() % 1_000_000 == 0)
             .map(|duration| u64::try_from(duration.as_millis()).unwrap_or(u64::MAX));
         let Some(duration) = duration else {
@@ -239,6 +232,12 @@ impl Reader<'_> {
                 .with("allowed", allowed.join(", "));
         }
         found
+    }
+
+    /// Reads one of several words.
+    pub fn word(&mut self, fields: &Fields<'_>, name: &str, words: &[&str]) -> Option<String> {
+        let words: Vec<(&str, &str)> = words.iter().map(|word| (*word, *word)).collect();
+        self.choice(fields, name, &words).map(str::to_owned)
     }
 
     /// Reports an invalid value.
@@ -286,9 +285,4 @@ pub fn closest<'a>(text: &str, words: impl Iterator<Item = &'a str>) -> Option<&
     let words = words.filter(|word| word.len().abs_diff(length) <= 1 + word.len() / 4);
     let best = words.map(|word| (near(&word), word)).min_by_key(|(distance, _)| *distance);
     best.filter(|(distance, word)| *distance <= 1 + word.chars().count() / 4).map(|(_, word)| word)
-}
-
-/// Formats a duration as in the file.
-pub fn duration_text(milliseconds: u64) -> String {
-    humantime::format_duration(std::time::Duration::from_millis(milliseconds)).to_string()
 }

@@ -8,14 +8,13 @@ use sfha_core::config::resources::{Constraint, HealthCheck, Probe, Vip};
 use sfha_core::state::command::contradiction;
 use sfha_proto::config::FindingCode;
 
-use crate::Context;
 use crate::findings::{Findings, MAX_FINDINGS};
+use crate::places::{Placed, Places};
 use crate::reader::closest;
-use crate::schema::{Decoded, Placed, Places};
 use crate::yaml::Mark;
+use crate::{Config, Context, Shared};
 
-pub fn check(decoded: &Decoded, context: &Context<'_>, findings: &mut Findings<'_>) {
-    let Decoded { config, places } = decoded;
+pub fn check(config: &Config, places: &Places, context: &Context<'_>, findings: &mut Findings<'_>) {
     names(places, findings);
     let without_link = config.shared.vips.values().filter(|vip| vip.link().is_none());
     let without_link: BTreeSet<IpAddr> = without_link.map(|vip| vip.address.addr()).collect();
@@ -54,8 +53,8 @@ pub fn check(decoded: &Decoded, context: &Context<'_>, findings: &mut Findings<'
             .with("name", name.as_str())
             .with_some("suggestion", closest(name, vips.iter().copied()));
     }
-    asking_vips(decoded, findings);
-    providers(decoded, findings);
+    asking_vips(&config.shared, places, findings);
+    providers(&config.shared, places, findings);
     if let Some(nodes) = context.nodes {
         let unknown = places.nodes.iter().filter(|(_, name, _)| nodes.iter().all(|node| node != name));
         for (key, name, at) in unknown.take(MAX_FINDINGS) {
@@ -83,10 +82,10 @@ pub fn check(decoded: &Decoded, context: &Context<'_>, findings: &mut Findings<'
 }
 
 /// The provider of each VIP has the settings that it needs.
-fn providers(Decoded { config, places }: &Decoded, findings: &mut Findings<'_>) {
+fn providers(shared: &Shared, places: &Places, findings: &mut Findings<'_>) {
     for (name, at) in &places.vips {
-        let Some(vip) = config.shared.vips.get(name) else { continue };
-        let provider = config.shared.providers.get(&vip.via).cloned().unwrap_or_default();
+        let Some(vip) = shared.vips.get(name) else { continue };
+        let provider = shared.providers.get(&vip.via).cloned().unwrap_or_default();
         for key in provider.missing(vip.via, &vip.via_options) {
             findings
                 .error(FindingCode::ProviderNeeds, "vips", *at)
@@ -97,8 +96,7 @@ fn providers(Decoded { config, places }: &Decoded, findings: &mut Findings<'_>) 
 }
 
 /// Warns of checks that should move a VIP and ask one: they have the same result on all nodes.
-fn asking_vips(decoded: &Decoded, findings: &mut Findings<'_>) {
-    let Decoded { config: crate::Config { shared, .. }, places } = decoded;
+fn asking_vips(shared: &Shared, places: &Places, findings: &mut Findings<'_>) {
     let own = places.vip_checks.iter().map(|(name, at)| ("vips", shared.vip_checks.get(name), at));
     let others = places.checks.iter().map(|(name, at)| ("health_checks", shared.checks.get(name), at));
     for (list, check, at) in own.chain(others) {

@@ -1,19 +1,8 @@
-//! Writes entries as lines of `config.yml`, in the style of the example and without default values.
+//! Writes keys and values as lines of `config.yml`, in the style of the example.
 
 use serde_json::{Map, Value, json};
-use sfha_core::config::ocf;
-use sfha_core::config::qdevice::{Algorithm, QDEVICE_PORT, Qdevice, Tls};
-use sfha_core::config::resources::{
-    Constraint, Elsewhere, HealthCheck, Probe, Service, Vip, WhenUnhealthy, default_cut_off_timeout_ms,
-    default_failure_expiry_s, default_start_timeout_ms, default_stop_timeout_ms,
-};
 
-use crate::reader::duration_text;
-use crate::schema::Defaults;
-use crate::shared::Entry;
-
-mod providers;
-pub mod stonith;
+use crate::values::duration_text;
 
 /// The value of a key.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -33,6 +22,38 @@ pub enum Written {
 }
 
 impl Written {
+    pub fn text(text: &(impl ToString + ?Sized)) -> Self {
+        Self::Text(text.to_string())
+    }
+
+    pub fn bare(value: &impl ToString) -> Self {
+        Self::Bare(value.to_string())
+    }
+
+    pub fn duration(milliseconds: u64) -> Self {
+        Self::Text(duration_text(milliseconds))
+    }
+
+    pub fn texts(items: &[impl ToString]) -> Self {
+        Self::Texts(items.iter().map(ToString::to_string).collect())
+    }
+
+    pub fn by_name<'s>(texts: impl IntoIterator<Item = (&'s String, &'s String)>) -> Self {
+        Self::Named(texts.into_iter().map(|(name, text)| (name.clone(), Self::text(text))).collect())
+    }
+
+    /// `None` for an empty list or block.
+    pub fn non_empty(self) -> Option<Self> {
+        let is_empty = match &self {
+            Self::Text(_) | Self::Bare(_) => false,
+            Self::Texts(texts) => texts.is_empty(),
+            Self::List(items) => items.is_empty(),
+            Self::Map(fields) => fields.is_empty(),
+            Self::Named(pairs) => pairs.is_empty(),
+        };
+        (!is_empty).then_some(self)
+    }
+
     /// The content of a block.
     pub fn inner(&self) -> Option<Vec<(&str, &Self)>> {
         match self {
@@ -46,180 +67,6 @@ impl Written {
 }
 
 pub type Field = (&'static str, Written);
-
-/// The keys and values of an entry.
-pub fn fields(name: &str, entry: &Entry) -> Vec<Field> {
-    match entry {
-        Entry::Failback(failback) => vec![("failback", bare(failback))],
-        Entry::Qdevice(qdevice) => qdevice_fields(qdevice),
-        Entry::Vip(vip, check) => {
-            let mut fields = vip_fields(name, vip);
-            let check = check.as_deref().map(|check| Written::Map(check_fields(check, true)));
-            fields.extend(check.map(|check| ("check", check)));
-            if vip.when_unhealthy == WhenUnhealthy::Nowhere {
-                fields.push(("when_unhealthy", text("nowhere")));
-            }
-            if !vip.routes.is_empty() {
-                fields.push(("routes", Written::Texts(vip.routes.iter().map(ToString::to_string).collect())));
-            }
-            fields.extend(vip.label.as_deref().map(|label| ("label", text(label))));
-            if vip.nonlocal_bind {
-                fields.push(("nonlocal_bind", bare(&true)));
-            }
-            fields
-        }
-        Entry::Service(managed) => {
-            let mut fields = service_fields(name, &managed.service);
-            if let Some(check) = &managed.check {
-                fields.push(("healthcheck", Written::Map(check_fields(check, true))));
-            }
-            fields
-        }
-        Entry::Check(check) => {
-            let mut fields = vec![("name", text(name))];
-            fields.extend(check_fields(check, false));
-            fields
-        }
-        Entry::Constraint(Constraint::Colocation { resource, with }) => {
-            vec![("type", text("colocation")), ("resource", text(resource)), ("with", text(with))]
-        }
-        Entry::Constraint(Constraint::Order { first, then }) => {
-            vec![("type", text("order")), ("first", text(first)), ("then", text(then))]
-        }
-        Entry::Constraint(Constraint::Group { resources, ordered }) => {
-            let free = (!ordered).then(|| ("ordered", bare(&false)));
-            [("group", Written::Texts(resources.clone()))].into_iter().chain(free).collect()
-        }
-        Entry::Constraint(Constraint::Apart { resources, strict }) => {
-            let loose = (!strict).then(|| ("strict", bare(&false)));
-            [("apart", Written::Texts(resources.clone()))].into_iter().chain(loose).collect()
-        }
-        Entry::Stonith(settings) => stonith::fields(settings),
-        Entry::Providers(all) => providers::fields(all),
-    }
-}
-
-fn qdevice_fields(qdevice: &Qdevice) -> Vec<Field> {
-    let Qdevice { host, port, algorithm, tls } = qdevice;
-    let mut fields = vec![("model", text("net")), ("host", text(host))];
-    if *port != QDEVICE_PORT {
-        fields.push(("port", bare(port)));
-    }
-    match algorithm {
-        Algorithm::Ffsplit => {}
-        Algorithm::Lms => fields.push(("algorithm", text("lms"))),
-    }
-    match tls {
-        Tls::Required => {}
-        Tls::On => fields.push(("tls", text("on"))),
-        Tls::Off => fields.push(("tls", text("off"))),
-    }
-    fields
-}
-
-fn vip_fields(name: &str, vip: &Vip) -> Vec<Field> {
-    let mut fields = vec![("name", text(name))];
-    fields.extend(providers::address(vip));
-    fields.extend(vip.interface.as_deref().map(|interface| ("interface", text(interface))));
-    fields.extend(prefer(&vip.prefer));
-    if !vip.track.is_empty() {
-        fields.push(("track", Written::Texts(vip.track.clone())));
-    }
-    fields.extend(vip.gateway.map(|gateway| ("gateway", text(&gateway.to_string()))));
-    fields
-}
-
-fn service_fields(name: &str, service: &Service) -> Vec<Field> {
-    let mut fields = vec![("name", text(name))];
-    match ocf::agent_of(&service.unit) {
-        None => fields.extend([("type", text("systemd")), ("unit", text(&service.unit))]),
-        Some(agent) => fields.extend([("type", text("ocf")), ("agent", text(agent))]),
-    }
-    if !service.parameters.is_empty() {
-        let parameters = service.parameters.iter().map(|(name, value)| (name.clone(), text(value)));
-        fields.push(("parameters", Written::Named(parameters.collect())));
-    }
-    fields.extend(service.standby_unit.as_deref().map(|unit| ("standby_unit", text(unit))));
-    fields.extend(prefer(&service.prefer));
-    // An absent key means the same, but could be an oversight.
-    if service.critical || service.restarts == 0 {
-        fields.push(("critical", bare(&service.critical)));
-    }
-    if service.restarts != 0 {
-        fields.push(("restarts", bare(&service.restarts)));
-    }
-    let durations = [
-        ("failure_expiry", service.failure_expiry_s.saturating_mul(1000), default_failure_expiry_s() * 1000),
-        ("start_timeout", service.start_timeout_ms, default_start_timeout_ms()),
-        ("stop_timeout", service.stop_timeout_ms, default_stop_timeout_ms()),
-        ("cut_off_timeout", service.cut_off_timeout_ms, default_cut_off_timeout_ms()),
-    ];
-    fields.extend(differing(&durations));
-    if service.elsewhere == Elsewhere::Report {
-        fields.push(("elsewhere", text("report")));
-    }
-    match service.with.as_slice() {
-        [] => {}
-        [one] => fields.push(("with", text(one))),
-        several => fields.push(("with", Written::Texts(several.to_vec()))),
-    }
-    fields
-}
-
-fn check_fields(check: &HealthCheck, nested: bool) -> Vec<Field> {
-    let mut fields = vec![("type", text(check.probe.kind()))];
-    match &check.probe {
-        Probe::Http { url, status, body, ca_file } => {
-            fields.push(("url", text(url)));
-            fields.extend(status.map(|status| ("status", bare(&status))));
-            fields.extend(body.as_deref().map(|body| ("body", text(body))));
-            fields.extend(ca_file.as_deref().map(|file| ("ca_file", text(file))));
-        }
-        Probe::Tcp { target } => fields.push(("target", text(target))),
-        Probe::Systemd { unit } => fields.push(("target", text(unit))),
-        Probe::Program { command, user } => {
-            fields.push(("command", Written::Texts(command.clone())));
-            fields.extend(user.as_deref().map(|user| ("user", text(user))));
-        }
-        Probe::Ocf { .. } => {}
-    }
-    let Defaults { interval, timeout, fall, rise } = Defaults::new(Some(&check.probe), nested);
-    let durations = [("interval", check.interval_ms, interval), ("timeout", check.timeout_ms, timeout)];
-    fields.extend(differing(&durations));
-    if check.fall != fall {
-        fields.push(("failures_before_unhealthy", bare(&check.fall)));
-    }
-    if check.rise != rise {
-        fields.push(("successes_before_healthy", bare(&check.rise)));
-    }
-    fields.extend(differing(&[("start_grace", check.start_grace_ms, 0)]));
-    if !nested {
-        fields.extend(check.service.as_deref().map(|service| ("service", text(service))));
-        fields.extend(check.vip.as_deref().map(|vip| ("vip", text(vip))));
-        if check.critical {
-            fields.push(("critical", bare(&true)));
-        }
-        fields.extend(check.restart_unit.as_deref().map(|unit| ("restart_service", text(unit))));
-    }
-    fields
-}
-
-fn prefer(nodes: &[String]) -> Option<Field> {
-    (!nodes.is_empty()).then(|| ("prefer", Written::Texts(nodes.to_vec())))
-}
-
-fn differing(durations: &[(&'static str, u64, u64)]) -> Vec<Field> {
-    let other = durations.iter().filter(|(_, is, default)| is != default);
-    other.map(|(name, is, _)| (*name, text(&duration_text(*is)))).collect()
-}
-
-fn text(text: &str) -> Written {
-    Written::Text(text.to_owned())
-}
-
-fn bare(value: &impl ToString) -> Written {
-    Written::Bare(value.to_string())
-}
 
 /// The keys and values as JSON, for display.
 pub fn value(fields: &[Field]) -> Value {

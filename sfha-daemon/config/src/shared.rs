@@ -3,12 +3,10 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
-use serde_json::{Value, json};
 use sfha_core::config::fencing_settings::FencingSettings;
 use sfha_core::config::provider::Providers;
 use sfha_core::config::qdevice::Qdevice;
 use sfha_core::config::resources::{Configured, Constraint, HealthCheck, Policy, Service, Vip};
-use sfha_proto::config::Change as ReportedChange;
 
 /// The shared configuration.
 ///
@@ -275,41 +273,6 @@ impl Change {
         }
         let mut left = before.into_iter().filter(|name| !names.contains(name));
         left.try_fold(old.clone(), |rest, name| rest.without(name)).as_ref() == Some(new)
-    }
-
-    /// The change as reported by the protocol.
-    #[must_use]
-    pub fn report(&self) -> ReportedChange {
-        let (kind, name) = match &self.key {
-            Key::Failback => ("failback", String::new()),
-            Key::Stonith => ("stonith", String::new()),
-            Key::Providers => ("providers", String::new()),
-            Key::Qdevice => ("qdevice", String::new()),
-            Key::Vip(name) => ("vip", name.clone()),
-            Key::Service(name) => ("service", name.clone()),
-            Key::Check(name) => ("health-check", name.clone()),
-            Key::Constraint(Constraint::Colocation { resource, with }) => {
-                ("constraint", format!("{resource} + {with}"))
-            }
-            Key::Constraint(Constraint::Order { first, then }) => ("constraint", format!("{first} → {then}")),
-            Key::Constraint(Constraint::Group { resources, ordered }) => {
-                ("constraint", resources.join(if *ordered { " → " } else { " + " }))
-            }
-            Key::Constraint(Constraint::Apart { resources, .. }) => ("constraint", resources.join(" / ")),
-        };
-        let (from, to) = (self.from.as_ref().map(Entry::value), self.to.as_ref().map(Entry::value));
-        ReportedChange { kind: kind.to_owned(), name, from, to }
-    }
-}
-
-impl Entry {
-    /// The entry as JSON, with the keys of the file.
-    fn value(&self) -> Value {
-        match self {
-            Self::Failback(failback) => json!(failback),
-            Self::Stonith(settings) => crate::render::stonith::shown(settings),
-            other => crate::render::value(&crate::render::fields("", other)),
-        }
     }
 }
 

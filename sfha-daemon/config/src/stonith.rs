@@ -9,7 +9,7 @@ use sfha_proto::Secret;
 pub use sfha_core::config::fencing_settings as settings;
 
 use crate::shared::Entry;
-use crate::{Context, check, render};
+use crate::{Context, check, render, schema};
 
 /// Default file of the Proxmox VE token's secret.
 pub const PROXMOX_SECRET: &str = "/etc/sfha/proxmox.secret";
@@ -55,7 +55,7 @@ pub fn level(name: &str) -> Level {
 pub fn judge(settings: &FencingSettings) -> Result<(), Vec<sfha_proto::config::Finding>> {
     let entry = Entry::Stonith(Box::new(settings.clone()));
     let mut text = String::from("cluster: {name: x}\nnode: {name: x}\nstonith:\n");
-    for line in render::lines(&render::fields("", &entry), 2) {
+    for line in render::lines(&schema::fields("", &entry), 2) {
         text.push_str(&line);
         text.push('\n');
     }

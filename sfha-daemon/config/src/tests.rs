@@ -75,8 +75,10 @@ fn what_a_vip_needs_is_read_with_names_as_ip_link_prints_them() {
 #[test]
 fn the_example_contains_every_key() {
     let mut missing = Vec::new();
-    for (map, keys) in SCHEMA {
-        for key in *keys {
+    let sections = sections();
+    // It does not show all providers.
+    for (map, keys) in sections.iter().filter(|(map, _)| !map.starts_with("providers")) {
+        for key in keys.iter().map(|key| key.name) {
             let shown = EXAMPLE.lines().any(|line| {
                 line.trim_start()
                     .trim_start_matches("- ")
@@ -95,7 +97,8 @@ fn the_example_contains_every_key() {
         .map(|line| {
             let sign = line.trim_start().strip_prefix("# ").filter(|rest| {
                 let key = rest.trim_start().split(':').next().unwrap();
-                SCHEMA.iter().any(|(_, keys)| keys.contains(&key)) || ["Content-Type"].contains(&key)
+                sections.iter().flat_map(|(_, keys)| keys).any(|it| it.name == key)
+                    || ["Content-Type"].contains(&key)
             });
             match sign {
                 Some(rest) => format!("{}{rest}", &line[..line.len() - line.trim_start().len()]),
@@ -249,8 +252,8 @@ fn settings_of_this_node_alone_are_read() {
     assert_eq!(local.metrics, Some(local::Listen::Address("[::1]:9777".parse().unwrap())));
     let (program, webhook) = (&local.hooks[0], &local.hooks[1]);
     assert_eq!(
-        program.call,
-        local::Call::Program { command: vec!["/bin/x".into(), "y".into()], user: Some("ops".into()) }
+        program.target,
+        local::HookTarget::Program { command: vec!["/bin/x".into(), "y".into()], user: Some("ops".into()) }
     );
     assert_eq!((program.timeout_ms, program.retries, program.everywhere), (500, 0, true));
     assert!(program.on.as_ref().is_some_and(|on| on.len() == 1) && webhook.on.is_none());

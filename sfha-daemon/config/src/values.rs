@@ -50,6 +50,12 @@ pub(crate) fn duration_in(text: &str, unit: &str) -> Option<Duration> {
     humantime::parse_duration(&text).ok()
 }
 
+/// A duration as sfha writes it in the file.
+#[must_use]
+pub fn duration_text(milliseconds: u64) -> String {
+    humantime::format_duration(Duration::from_millis(milliseconds)).to_string()
+}
+
 /// A whole number, also as `24.0`, which spreadsheets and templates make of it.
 pub(crate) fn whole_number(text: &str) -> Option<u64> {
     let text = trim(text);

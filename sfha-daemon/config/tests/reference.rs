@@ -1,106 +1,134 @@
-//! Compares the reference of `config.yml` (`docs/*/reference.md`) with the program: it has to contain every key with
-//! its type, which is determined by giving the reader invalid values, and the correct default. `make reference`
-//! updates keys and types; the other columns are written by hand.
+//! Writes the reference of `config.yml` (`docs/*/reference.md`) from the tables of keys (`make reference`), and checks
+//! that the reader does what the tables say. The last column and the text above a table are written by hand.
 
 #![allow(clippy::unwrap_used, reason = "a failure of a helper fails the test")]
 #![allow(clippy::disallowed_methods, reason = "the reference is read from files")]
 
 use std::fmt::Write as _;
-use std::path::{Path, PathBuf};
+use std::path::Path;
 
 use serde_json::{Value, json};
-use sfha_config::{Context, SCHEMA, check};
+use sfha_config::reference::{KeyInfo, Kind, Need};
+use sfha_config::values::duration_text;
+use sfha_config::{Context, check, sections};
 use sfha_proto::config::{Finding, FindingCode};
 
-/// Terms of one language of the documentation.
-struct Language {
-    page: &'static str,
-    root: &'static str,
-    columns: &'static str,
-    required: &'static str,
-    between: &'static str,
-    /// Translations from English.
-    words: &'static [(&'static str, &'static str)],
+#[derive(Clone, Copy)]
+enum Language {
+    English,
+    French,
 }
 
-const LANGUAGES: [Language; 2] = [
-    Language {
-        page: "en/reference.md",
-        root: "The file",
-        columns: "| key | type | default | meaning |",
-        required: "required",
-        between: "to",
-        words: &[],
-    },
-    Language {
-        page: "fr/reference.md",
-        root: "Le fichier",
-        columns: "| clé | type | par défaut | sens |",
-        required: "obligatoire",
-        between: "à",
-        words: &[
-            ("list", "liste"),
-            ("list of sections", "liste de sections"),
-            ("duration", "durée"),
-            ("number", "nombre"),
-            ("text", "texte"),
-            ("texts by name", "textes par nom"),
-            ("sections by name", "sections par nom"),
-            ("name", "nom"),
-            ("address", "adresse"),
-            ("unit", "unité"),
-            ("path", "chemin"),
-            ("fingerprint", "empreinte"),
-            ("fence agent", "agent de fencing"),
-            ("OCF agent", "agent OCF"),
-            ("host", "hôte"),
-            ("address or path", "adresse ou chemin"),
-        ],
-    },
-];
-
-/// Keys whose default is not one of their values.
-const WITHOUT_DEFAULT: &[&str] = &[
-    "cluster.failover_delay_ms",
-    "cluster.poll_interval_ms",
-    "node.priority",
-    "vips[].check.status",
-    "services[].healthcheck.status",
-    "health_checks[].status",
-    "stonith.provider",
-    "stonith.nodes.NAME.vmid",
-    "stonith.safety.fence_delay_on_node_left",
-];
-
-/// Type of a key.
-#[derive(Debug, Clone, PartialEq)]
-enum Kind {
-    Bool,
-    Words(Vec<String>),
-    Number(u64, u64),
-    Duration(String, String),
-    Other(&'static str),
-}
-
-impl Kind {
-    fn text(&self, language: &Language) -> String {
-        let translate = |word: &str| {
-            let found = language.words.iter().find(|(english, _)| *english == word);
-            found.map_or(word, |(_, own)| *own).to_owned()
-        };
+impl Language {
+    fn pick<'t>(self, english: &'t str, french: &'t str) -> &'t str {
         match self {
-            Self::Bool => "`true`, `false`".to_owned(),
-            Self::Words(words) => words.iter().map(|word| format!("`{word}`")).collect::<Vec<_>>().join(", "),
-            Self::Number(0, u64::MAX) => translate("number"),
-            Self::Number(least, most) => {
-                format!("{}, {least} {} {most}", translate("number"), language.between)
-            }
-            Self::Duration(least, most) => {
-                format!("{}, `{least}` {} `{most}`", translate("duration"), language.between)
-            }
-            Self::Other(word) => translate(word),
+            Self::English => english,
+            Self::French => french,
         }
     }
+}
+
+fn code(words: &[&str], separator: &str) -> String {
+    words.iter().map(|word| format!("`{word}`")).collect::<Vec<_>>().join(separator)
+}
+
+fn type_cell(kind: &Kind, language: Language) -> String {
+    let to = language.pick("to", "à");
+    let (english, french) = match kind {
+        Kind::Bool => return code(&["true", "false"], ", "),
+        Kind::Words(words) => return code(words, ", "),
+        Kind::Number(range) if *range != (0..=u64::MAX) => {
+            return format!("{}, {} {to} {}", language.pick("number", "nombre"), range.start(), range.end());
+        }
+        Kind::Duration(range) => {
+            let (least, most) = (duration_text(*range.start()), duration_text(*range.end()));
+            return format!("{}, `{least}` {to} `{most}`", language.pick("duration", "durée"));
+        }
+        Kind::Number(_) => ("number", "nombre"),
+        Kind::Text => ("text", "texte"),
+        Kind::Name => ("name", "nom"),
+        Kind::Address => ("address", "adresse"),
+        Kind::Host => ("host", "hôte"),
+        Kind::AddressOrPath => ("address or path", "adresse ou chemin"),
+        Kind::Interface => ("interface", "interface"),
+        Kind::Unit => ("unit", "unité"),
+        Kind::Url => ("URL", "URL"),
+        Kind::Path => ("path", "chemin"),
+        Kind::Fingerprint => ("fingerprint", "empreinte"),
+        Kind::FenceAgent => ("fence agent", "agent de fencing"),
+        Kind::OcfAgent => ("OCF agent", "agent OCF"),
+        Kind::List => ("list", "liste"),
+        Kind::TextsByName => ("texts by name", "textes par nom"),
+        Kind::Section(_) => ("section", "section"),
+        Kind::ListOfSections(_) => ("list of sections", "liste de sections"),
+        Kind::SectionsByName(_) => ("sections by name", "sections par nom"),
+    };
+    language.pick(english, french).to_owned()
+}
+
+fn default_cell(key: &KeyInfo, language: Language) -> String {
+    let required = language.pick("required", "obligatoire");
+    match key.need {
+        Need::Optional => key.default.as_ref().map(|default| format!("`{default}`")).unwrap_or_default(),
+        Need::Required | Need::WhenUsed => required.to_owned(),
+        Need::With(any) => format!(
+            "{required} {} {}",
+            language.pick("with", "avec"),
+            code(any, language.pick(" or ", " ou "))
+        ),
+        Need::Without(any) => format!(
+            "{required} {} {}",
+            language.pick("without", "sans"),
+            code(any, language.pick(" or ", " ni "))
+        ),
+    }
+}
+
+/// The page with the keys of the tables, and the keys that it does not describe.
+fn updated(page: &str, language: Language) -> (String, Vec<String>) {
+    let columns = language.pick("| key | type | default | meaning |", "| clé | type | par défaut | sens |");
+    let mut text = page.split("\n## ").next().unwrap().to_owned();
+    let mut undescribed = Vec::new();
+    for (map, keys) in sections() {
+        let heading = match map.as_str() {
+            "" => format!("\n## {}\n", language.pick("The file", "Le fichier")),
+            map => format!("\n## `{map}`\n"),
+        };
+        let old = page.split_once(&heading).map_or("", |(_, rest)| rest).split("\n## ").next().unwrap();
+        let intro = old.split(columns).next().unwrap().trim();
+        let gap = if intro.is_empty() { "" } else { "\n\n" };
+        write!(text, "{heading}\n{intro}{gap}{columns}\n|---|---|---|---|\n").unwrap();
+        for key in keys {
+            let start = format!("| `{}` |", key.name);
+            let row = old.lines().find(|line| line.starts_with(&start));
+            let meaning = row.and_then(|row| row.rsplit('|').nth(1)).unwrap_or_default().trim();
+            if meaning.is_empty() {
+                undescribed.push(path(&map, key.name));
+            }
+            let (kind, default) = (type_cell(&key.kind, language), default_cell(&key, language));
+            writeln!(text, "{start} {kind} | {default} | {meaning} |").unwrap();
+        }
+    }
+    (text, undescribed)
+}
+
+#[test]
+fn every_key_is_in_the_reference_with_its_type_in_both_languages() {
+    let mut undescribed = Vec::new();
+    for language in [Language::English, Language::French] {
+        let name = language.pick("docs/en/reference.md", "docs/fr/reference.md");
+        let file = Path::new(env!("CARGO_MANIFEST_DIR")).join("../..").join(name);
+        let page = std::fs::read_to_string(&file).unwrap();
+        let (wanted, keys) = updated(&page, language);
+        undescribed.extend(keys.iter().map(|key| format!("{name}: {key}")));
+        if std::env::var_os("SFHA_RENEW").is_some() {
+            std::fs::write(&file, &wanted).unwrap();
+        } else {
+            let difference = page.lines().zip(wanted.lines()).find(|(is, wanted)| is != wanted);
+            assert!(page == wanted, "{name}: run `make reference`: {difference:?}");
+        }
+    }
+    assert_eq!(undescribed, Vec::<String>::new(), "keys without a description");
 }
 
 /// The minimal content of a map with which the given key is read.
@@ -117,6 +145,7 @@ fn base(map: &str, key: &str) -> Value {
         "node" => json!({"name": "node1"}),
         "corosync.qdevice" => json!({"host": "h"}),
         "vips[]" if key == "record" => json!({"name": "web", "via": "dns", "record": "a.b"}),
+        "vips[]" if key == "via_options" => json!({"name": "web", "ip": "10.0.0.9", "via": "aws"}),
         "vips[]" => json!({"name": "web", "ip": "10.0.0.9"}),
         "services[]" if ["agent", "parameters"].contains(&key) => {
             json!({"name": "app", "type": "ocf", "agent": "heartbeat:Dummy"})
@@ -134,13 +163,18 @@ fn base(map: &str, key: &str) -> Value {
             json!({"type": "order", "first": "a", "then": "b"})
         }
         "constraints[]" => json!({"type": "colocation", "resource": "a", "with": "b"}),
+        "providers.aws" if key == "route_tables" => json!({"kind": "route"}),
+        "providers.scaleway" if key == "servers" => json!({"kind": "metal"}),
         "stonith.proxmox" if key == "token_secret" => {
-            json!({"api_url": "https://h", "token_id": "a@b!c"})
+            json!({"api_url": "https://h", "token_id": "a@b!c", "token_secret": "s"})
         }
-        "stonith.proxmox" if key == "api_urls" => json!({"token_id": "a@b!c", "token_secret_file": "/s"}),
+        "stonith.proxmox" if key == "api_urls" => {
+            json!({"api_urls": ["https://h"], "token_id": "a@b!c", "token_secret_file": "/s"})
+        }
         "stonith.proxmox" => json!({"api_url": "https://h", "token_id": "a@b!c", "token_secret_file": "/s"}),
         "stonith.webhook" => json!({"fence_url": "https://h"}),
         "stonith.fence_agents.NAME" => json!({"agent": "fence_x"}),
+        "stonith.nodes.NAME" if key == "vmid" => json!({"vmid": 101, "levels": ["proxmox"]}),
         "stonith.nodes.NAME" => json!({"vmid": 101}),
         "hooks[]" if ["webhook", "headers_file", "ca_file"].contains(&key) => {
             json!({"name": "h", "webhook": "https://h"})
@@ -156,7 +190,10 @@ fn file(map: &str, inner: Value) -> String {
     match map {
         "" => whole = inner,
         "vips[].check" => whole["vips"] = json!([{"name": "web", "ip": "10.0.0.9", "check": inner}]),
-        "services[].healthcheck" => whole["services"] = json!([{"name": "app", "healthcheck": inner}]),
+        "services[].healthcheck" => {
+            whole["services"] =
+                json!([{"name": "app", "type": "ocf", "agent": "heartbeat:Dummy", "healthcheck": inner}])
+        }
         _ => {
             let mut value = inner;
             let mut parts: Vec<&str> = map.split('.').collect();
@@ -169,6 +206,9 @@ fn file(map: &str, inner: Value) -> String {
                 None => whole[first] = value,
             }
         }
+    }
+    if let Some(via) = map.strip_prefix("providers.") {
+        whole["vips"] = json!([{"name": "web", "via": via, "ip": "10.0.0.9"}]);
     }
     // JSON is valid YAML.
     whole.to_string()
@@ -200,186 +240,87 @@ fn detail<'f>(found: &'f [Finding], code: FindingCode, name: &str) -> Option<&'f
     found.iter().find(|finding| finding.code == code)?.details.get(name)
 }
 
-/// Determines the type of a key from the findings about invalid values.
-fn kind(map: &str, key: &str) -> Kind {
-    let whole = path(map, key);
-    if SCHEMA.iter().any(|(other, _)| *other == whole) {
-        return Kind::Other("section");
-    }
-    if SCHEMA.iter().any(|(other, _)| *other == format!("{whole}[]")) {
-        return Kind::Other("list of sections");
-    }
-    if SCHEMA.iter().any(|(other, _)| *other == format!("{whole}.NAME")) {
-        return Kind::Other("sections by name");
-    }
-    if whole == "vips[].via_options" {
-        return Kind::Other("texts by name");
-    }
-    // The names are those of the agents in use, or of the providers.
-    if whole == "stonith.nodes.NAME.agents" || whole == "providers" {
-        return Kind::Other("sections by name");
-    }
-    let found = findings_about(map, key, Some(json!({"x": []})));
-    let wanted = detail(&found, FindingCode::WrongType, "wanted").and_then(Value::as_str);
-    match wanted {
-        Some("bool") => return Kind::Bool,
-        Some("list") => return Kind::Other("list"),
-        // The map was accepted, but not the list in it.
-        Some("text") if found.iter().any(|finding| finding.key.ends_with(".x")) => {
-            return Kind::Other("texts by name");
-        }
-        Some("text") => {}
-        Some("number") => {
-            let found = findings_about(map, key, Some(json!(u64::MAX)));
-            let most = detail(&found, FindingCode::OutOfRange, "most").and_then(Value::as_u64);
-            let least = detail(&found, FindingCode::OutOfRange, "least").and_then(Value::as_u64);
-            return Kind::Number(least.unwrap_or(0), most.unwrap_or(u64::MAX));
-        }
-        other => panic!("{whole}: the reader wants {other:?}: {found:?}"),
-    }
-    let found = findings_about(map, key, Some(json!("?? no such\u{7}")));
-    if let Some(Value::String(allowed)) = detail(&found, FindingCode::NotAllowed, "allowed") {
-        return Kind::Words(allowed.split(", ").map(str::to_owned).collect());
-    }
-    let code = found.iter().map(|finding| finding.code).find(|code| *code != FindingCode::SecretInFile);
-    let word = match code {
-        Some(FindingCode::BadDuration) => {
-            let found = findings_about(map, key, Some(json!("9999days")));
-            let end = |name| detail(&found, FindingCode::DurationRange, name).unwrap().as_str().unwrap();
-            return Kind::Duration(end("least").to_owned(), end("most").to_owned());
-        }
-        Some(FindingCode::BadName) => "name",
-        Some(FindingCode::BadAddress | FindingCode::BadGateway) => "address",
-        Some(FindingCode::BadInterface) => "interface",
-        Some(FindingCode::BadUnit) => "unit",
-        Some(FindingCode::BadUrl) => "URL",
-        Some(FindingCode::BadPath) => "path",
-        Some(FindingCode::BadHost) => "host",
-        Some(FindingCode::BadListen) => "address or path",
-        Some(FindingCode::BadFingerprint) => "fingerprint",
-        Some(FindingCode::BadAgent) => "fence agent",
-        Some(FindingCode::BadResourceAgent) => "OCF agent",
-        Some(FindingCode::BadTarget) | None => "text",
-        other => panic!("{whole}: no word for {other:?}"),
-    };
-    Kind::Other(word)
-}
-
-fn folder() -> PathBuf {
-    Path::new(env!("CARGO_MANIFEST_DIR")).join("../../docs")
-}
-
-/// The last two columns of a key's row.
-fn row<'p>(page: &'p str, heading: &str, key: &str) -> Option<(&'p str, &'p str)> {
-    let (_, section) = page.split_once(&format!("\n## {heading}\n"))?;
-    let section = section.split("\n## ").next()?;
-    let row = section.lines().find(|line| line.starts_with(&format!("| `{key}` | ")))?;
-    let cells: Vec<&str> = row.strip_prefix("| ")?.strip_suffix(" |")?.split(" | ").collect();
-    let [_, _, default, meaning] = cells.as_slice() else { panic!("{row}: not four columns") };
-    Some((default.trim(), meaning))
-}
-
-fn heading(map: &str, language: &Language) -> String {
-    if map.is_empty() { language.root.to_owned() } else { format!("`{map}`") }
-}
-
-/// The updated page, with its hand-written columns.
-fn updated(page: &str, language: &Language) -> String {
-    let before = page.split("\n## ").next().unwrap();
-    let mut text = before.to_owned();
-    for (map, keys) in SCHEMA {
-        let heading = heading(map, language);
-        let old = page.split_once(&format!("\n## {heading}\n")).map_or("", |(_, rest)| rest);
-        let intro = old.split("\n## ").next().unwrap().split(language.columns).next().unwrap().trim();
-        write!(text, "\n## {heading}\n\n").unwrap();
-        if !intro.is_empty() {
-            write!(text, "{intro}\n\n").unwrap();
-        }
-        write!(text, "{}\n|---|---|---|---|\n", language.columns).unwrap();
-        for key in *keys {
-            let (default, meaning) = row(page, &heading, key).unwrap_or_default();
-            let kind = kind(map, key).text(language);
-            writeln!(text, "| `{key}` | {kind} | {default} | {meaning} |").unwrap();
+/// Asserts that `fault` finds nothing wrong with any key.
+fn assert_all_keys(fault: impl Fn(&str, &[KeyInfo], &KeyInfo) -> Option<String>) {
+    let mut faults = Vec::new();
+    for (map, keys) in sections() {
+        for key in &keys {
+            faults.extend(fault(&map, &keys, key).map(|fault| format!("{}: {fault}", path(&map, key.name))));
         }
     }
-    text
+    assert_eq!(faults, Vec::<String>::new());
 }
 
 #[test]
-fn every_key_is_in_the_reference_with_its_type_in_both_languages() {
-    for language in &LANGUAGES {
-        let file = folder().join(language.page);
-        let page = std::fs::read_to_string(&file).unwrap();
-        let wanted = updated(&page, language);
-        if std::env::var_os("SFHA_RENEW").is_some() {
-            std::fs::write(&file, &wanted).unwrap();
-        } else {
-            let stale = page.lines().filter(|line| !wanted.lines().any(|other| other == *line));
-            assert_eq!(stale.collect::<Vec<_>>(), Vec::<&str>::new(), "{}: make reference", language.page);
-            let lacking = wanted.lines().filter(|line| !page.lines().any(|other| other == *line));
-            assert_eq!(lacking.collect::<Vec<_>>(), Vec::<&str>::new(), "{}: make reference", language.page);
-            assert!(page == wanted, "{}: the order differs: make reference", language.page);
-        }
-        for (map, keys) in SCHEMA {
-            for key in *keys {
-                let (_, meaning) = row(&wanted, &heading(map, language), key).unwrap();
-                assert!(!meaning.trim().is_empty(), "{}: {map}.{key} has no description", language.page);
+fn the_types_of_the_reference_are_those_of_the_program() {
+    assert_all_keys(|map, _, key| {
+        let (value, code, name, wanted) = match &key.kind {
+            Kind::Words(words) => (json!("?"), FindingCode::NotAllowed, "allowed", json!(words.join(", "))),
+            Kind::Number(range) => (json!(-1), FindingCode::OutOfRange, "most", json!(range.end())),
+            Kind::Duration(range) => {
+                (json!("9999days"), FindingCode::DurationRange, "most", json!(duration_text(*range.end())))
             }
-        }
-    }
+            Kind::Bool => (json!({}), FindingCode::WrongType, "wanted", json!("bool")),
+            Kind::List | Kind::ListOfSections(_) => {
+                (json!({}), FindingCode::WrongType, "wanted", json!("list"))
+            }
+            Kind::TextsByName | Kind::Section(_) | Kind::SectionsByName(_) => {
+                (json!([]), FindingCode::WrongType, "wanted", json!("map"))
+            }
+            _ => (json!({}), FindingCode::WrongType, "wanted", json!("text")),
+        };
+        let found = findings_about(map, key.name, Some(value));
+        (detail(&found, code, name) != Some(&wanted)).then(|| format!("no {name}={wanted} in {found:?}"))
+    });
 }
 
 #[test]
 fn the_defaults_of_the_reference_are_those_of_the_program() {
-    let mut wrong = Vec::new();
-    for (map, keys) in SCHEMA {
-        for key in *keys {
-            let mut defaults = Vec::new();
-            for language in &LANGUAGES {
-                let page = std::fs::read_to_string(folder().join(language.page)).unwrap();
-                let row = row(&page, &heading(map, language), key);
-                let (default, _) = row.unwrap_or_else(|| panic!("{}: no {map}.{key}", language.page));
-                defaults.push(if default == language.required {
-                    "required".to_owned()
-                } else {
-                    default.to_owned()
-                });
+    assert_all_keys(|map, _, key| {
+        let config = |value| check(&with(map, key.name, value), &Context::default()).config;
+        let is_default = |text: &str| {
+            config(Some(serde_json::from_str(text).unwrap_or_else(|_| json!(text)))) == config(None)
+        };
+        match (&key.default, &key.kind) {
+            (Some(default), _) => (!is_default(default)).then(|| format!("{default} is not its default")),
+            (None, _) if key.need != Need::Optional => None,
+            // Its default depends on which devices are configured.
+            (None, _) if path(map, key.name) == "stonith.provider" => None,
+            (None, Kind::Bool) => ["true", "false"]
+                .into_iter()
+                .find(|word| is_default(word))
+                .map(|word| format!("has the default {word}")),
+            (None, Kind::Words(words)) => {
+                words.iter().find(|word| is_default(word)).map(|word| format!("has the default {word}"))
             }
-            assert_eq!(defaults[0], defaults[1], "{map}.{key}: the languages differ");
-            wrong.extend(fault(map, key, &defaults[0]).map(|fault| format!("{}: {fault}", path(map, key))));
+            (None, _) => None,
         }
-    }
-    assert_eq!(wrong, Vec::<String>::new());
+    });
 }
 
-/// Returns an error message if the documented default of a key is wrong.
-fn fault(map: &str, key: &str, documented: &str) -> Option<String> {
-    let absent = findings_about(map, key, None);
-    let whole = check(&with(map, key, None), &Context::default());
-    let missing = whole.findings.iter().any(|finding| {
-        finding.code == FindingCode::MissingKey && finding.key == path(map, key).replace("[]", "[0]")
+#[test]
+fn a_key_is_called_required_only_if_no_valid_file_lacks_it() {
+    assert_all_keys(|map, keys, key| {
+        let is_reported = |file: &str| {
+            let path = path(map, key.name).replace("[]", "[0]");
+            check(file, &Context::default()).findings.iter().any(|finding| match finding.code {
+                FindingCode::MissingKey => finding.key == path,
+                FindingCode::ProviderNeeds => finding.details["name"] == key.name,
+                _ => false,
+            })
+        };
+        // The section in each of its forms, without the key.
+        let lacking = keys.iter().map(|other| {
+            let mut section = base(map, other.name);
+            section.as_object_mut().unwrap().remove(key.name);
+            is_reported(&file(map, section))
+        });
+        let lacking: Vec<bool> = lacking.collect();
+        let is_right = match key.need {
+            Need::Optional => !is_reported(&with(map, key.name, None)),
+            Need::Required | Need::WhenUsed => !lacking.contains(&false),
+            Need::With(_) | Need::Without(_) => lacking.contains(&true) && lacking.contains(&false),
+        };
+        (!is_right).then(|| format!("is not {:?}", key.need))
     });
-    match (missing, documented) {
-        (true, "required") => return None,
-        (true, _) => return Some("is required".to_owned()),
-        (false, "required") => return Some(format!("is not required: {absent:?}")),
-        (false, _) => {}
-    }
-    let same = |value: Value| check(&with(map, key, Some(value)), &Context::default()).config == whole.config;
-    if let Some(default) = documented.strip_prefix('`').and_then(|rest| rest.strip_suffix('`')) {
-        let value = serde_json::from_str(default).unwrap_or_else(|_| json!(default));
-        return (!same(value)).then(|| format!("{default} is not its default"));
-    }
-    if WITHOUT_DEFAULT.contains(&path(map, key).as_str()) {
-        return None;
-    }
-    let usual = match kind(map, key) {
-        Kind::Bool => {
-            [true, false].into_iter().find(|value| same(json!(value))).map(|value| value.to_string())
-        }
-        Kind::Words(words) => words.into_iter().find(|word| same(json!(word))),
-        Kind::Number(..) | Kind::Duration(..) => Some("a default".to_owned()),
-        Kind::Other(_) => None,
-    };
-    usual.map(|usual| format!("has {usual}, which is not documented"))
 }

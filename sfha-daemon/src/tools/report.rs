@@ -14,7 +14,7 @@ use std::time::Duration;
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use serde::Serialize;
-use sfha_config::local::Call;
+use sfha_config::local::HookTarget;
 use sfha_config::text::trim;
 use sfha_config::{Checked, Context};
 use sfha_proto::Failure;
@@ -238,7 +238,7 @@ fn secrets(paths: &Paths, values: &Values) -> Forms {
         named.extend(targets.map(|target| token_file(paths, target.via, &target.options)));
     }
     for hook in config.iter().flat_map(|config| &config.local.hooks) {
-        if let Call::Webhook { headers_file, .. } = &hook.call {
+        if let HookTarget::Webhook { headers_file, .. } = &hook.target {
             named.extend(headers_file.iter().map(PathBuf::from));
         }
     }

@@ -1,3 +1,6 @@
+use serde_json::json;
+use sfha_proto::config::Change as ReportedChange;
+
 use super::*;
 
 fn vip(address: &str) -> Vip {

@@ -4,7 +4,7 @@ use std::process::Stdio;
 
 use reqwest::Client;
 use reqwest::header::{CONTENT_TYPE, HeaderMap, HeaderName, HeaderValue};
-use sfha_config::local::{Call, Hook};
+use sfha_config::local::{Hook, HookTarget};
 use sfha_config::template;
 use sfha_core::config::placeholders;
 use sfha_proto::history::HistoryEvent;
@@ -24,12 +24,12 @@ const MAX_SENTENCE_BYTES: u64 = 4096;
 /// Returns an error code, which never contains the URL: it can be a secret.
 pub(super) async fn attempt(hook: &Hook, message: &Message) -> Result<(), String> {
     let (body, content_type) = body(hook, message).await?;
-    match &hook.call {
-        Call::Program { command, user } => {
+    match &hook.target {
+        HookTarget::Program { command, user } => {
             let command = [command.as_slice(), &message.arguments].concat();
             program::feed(&command, user.as_deref(), body).await
         }
-        Call::Webhook { url, headers_file, ca_file } => {
+        HookTarget::Webhook { url, headers_file, ca_file } => {
             let (headers_file, ca_file) = (headers_file.clone(), ca_file.clone());
             // Certificates and secrets can be replaced at any time.
             let made = tokio::task::spawn_blocking(move || prepare(headers_file, ca_file)).await;

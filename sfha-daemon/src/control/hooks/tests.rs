@@ -1,7 +1,7 @@
 use std::collections::BTreeSet;
 use std::path::Path;
 
-use sfha_config::local::Call;
+use sfha_config::local::HookTarget;
 use sfha_proto::history::Level;
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 
@@ -18,8 +18,8 @@ fn event(kind: EventKind, node: Option<&str>) -> HistoryEvent {
     }
 }
 
-fn hook(call: Call, timeout_ms: u64, retries: u32) -> Hook {
-    Hook { name: "h".into(), on: None, call, body_template: None, timeout_ms, retries, everywhere: false }
+fn hook(target: HookTarget, timeout_ms: u64, retries: u32) -> Hook {
+    Hook { name: "h".into(), on: None, target, body_template: None, timeout_ms, retries, everywhere: false }
 }
 
 fn message(arguments: &[&str]) -> Message {
@@ -37,8 +37,8 @@ async fn run(hook: Hook) -> Calls {
     tally.read()
 }
 
-fn shell(script: &str) -> Call {
-    Call::Program { command: ["/bin/sh", "-c", script].map(str::to_owned).to_vec(), user: None }
+fn shell(script: &str) -> HookTarget {
+    HookTarget::Program { command: ["/bin/sh", "-c", script].map(str::to_owned).to_vec(), user: None }
 }
 
 fn counted(outcome: &'static str) -> Calls {
@@ -112,9 +112,9 @@ async fn answer(status: &str) -> (String, tokio::task::JoinHandle<String>) {
     (url, serving)
 }
 
-fn webhook(url: &str, headers: Option<&Path>) -> Call {
+fn webhook(url: &str, headers: Option<&Path>) -> HookTarget {
     let headers_file = headers.map(|path| path.display().to_string());
-    Call::Webhook { url: url.into(), headers_file, ca_file: None }
+    HookTarget::Webhook { url: url.into(), headers_file, ca_file: None }
 }
 
 #[tokio::test]

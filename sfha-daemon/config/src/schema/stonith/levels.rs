@@ -1,28 +1,53 @@
 //! `stonith.levels` and `stonith.provider`: which devices fence a node, and in which order.
 
 use sfha_core::config::fencing_settings::Level;
+use sfha_core::state::command::check_name;
 use sfha_proto::config::FindingCode;
 
 use crate::reader::{Fields, Reader, closest};
+use crate::render::Written;
 use crate::stonith::{RESERVED, level};
-use crate::yaml::{Node, Value};
+use crate::yaml::{Mark, Node, Value};
 
-/// The valid names of fencing levels.
-pub fn names(fields: &Fields<'_>, reader: &mut Reader<'_>) -> Vec<String> {
-    let mut names: Vec<String> = ["proxmox", "webhook", "watchdog"].map(str::to_owned).into();
-    if let Some(node) = fields.get("fence_agents") {
-        let path = fields.path_of("fence_agents");
-        if let Value::Map(pairs) = &node.value {
-            for (key, _) in pairs {
-                let Some(name) = key.text() else { continue };
-                if RESERVED.contains(&name) || sfha_core::state::command::check_name("name", name).is_err() {
-                    reader.findings.error(FindingCode::BadName, &path, key.at).with("value", name);
-                }
-                names.push(name.to_owned());
-            }
+/// Values of `provider`, besides the names of agents. Each is also a section.
+pub const PROVIDERS: [&str; 4] = ["proxmox", "webhook", "fence_agents", "watchdog"];
+
+/// The names that levels can have.
+pub fn names(fields: &Fields<'_>) -> Vec<String> {
+    let agents = agent_keys(fields).map(|(name, _)| name);
+    ["proxmox", "webhook", "watchdog"].into_iter().chain(agents).map(str::to_owned).collect()
+}
+
+pub fn check_agent_names(fields: &Fields<'_>, reader: &mut Reader<'_>) {
+    for (name, at) in agent_keys(fields) {
+        if RESERVED.contains(&name) || check_name("name", name).is_err() {
+            reader
+                .findings
+                .error(FindingCode::BadName, &fields.path_of("fence_agents"), at)
+                .with("value", name);
         }
     }
-    names
+}
+
+fn agent_keys<'n>(fields: &Fields<'n>) -> impl Iterator<Item = (&'n str, Mark)> {
+    let pairs = match fields.get("fence_agents") {
+        Some(Node { value: Value::Map(pairs), .. }) => pairs.as_slice(),
+        _ => &[],
+    };
+    pairs.iter().filter_map(|(key, _)| Some((key.text()?, key.at)))
+}
+
+pub fn write(levels: &[Level]) -> Written {
+    let written = |level: &Level| match level {
+        Level::All(devices) => Written::Texts(devices.iter().map(Level::name).collect()),
+        device => Written::Text(device.name()),
+    };
+    Written::List(levels.iter().map(written).collect())
+}
+
+/// The only level, if it is one device: it is written as `provider`.
+pub fn single(levels: &[Level]) -> Option<&Level> {
+    levels.first().filter(|one| levels.len() == 1 && !one.is_group())
 }
 
 /// Whether a device is one of the levels, or in a group of them.
@@ -31,13 +56,13 @@ pub fn contain(levels: &[Level], device: &Level) -> bool {
 }
 
 /// Reads `levels` or `provider`. The default is the only configured provider, if there is exactly one.
-pub fn decode(fields: &Fields<'_>, names: &[String], enabled: bool, reader: &mut Reader<'_>) -> Vec<Level> {
-    let sections = ["proxmox", "webhook", "fence_agents", "watchdog"];
+pub fn read(fields: &Fields<'_>, enabled: bool, reader: &mut Reader<'_>) -> Vec<Level> {
+    let names = &names(fields);
     let levels = match reader.one_of(fields, &["levels", "provider"]) {
         Some("levels") => listed(fields, names, reader),
         Some(_) => {
             let words: Vec<(&str, &str)> =
-                sections.into_iter().chain(names[3..].iter().map(String::as_str)).map(|n| (n, n)).collect();
+                PROVIDERS.into_iter().chain(names[3..].iter().map(String::as_str)).map(|n| (n, n)).collect();
             match reader.choice(fields, "provider", &words) {
                 Some("fence_agents") => {
                     if enabled && names.len() == 3 {
@@ -50,7 +75,7 @@ pub fn decode(fields: &Fields<'_>, names: &[String], enabled: bool, reader: &mut
             }
         }
         None => {
-            let mut there = sections.into_iter().filter(|name| fields.get(name).is_some());
+            let mut there = PROVIDERS.into_iter().filter(|name| fields.get(name).is_some());
             match (there.next(), there.next()) {
                 (Some("fence_agents"), None) => names[3..].iter().map(|name| level(name)).collect(),
                 (Some(name), None) => vec![level(name)],

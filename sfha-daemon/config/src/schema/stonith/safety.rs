@@ -1,56 +1,47 @@
 //! `stonith.safety:`, limits and delays.
 
+use std::sync::LazyLock;
+
 use sfha_core::config::fencing_settings::{DEFAULT_DELAY_MS, Safety};
-use sfha_proto::config::FindingCode;
 
-use super::MAX_DURATION_MS;
-use crate::reader::{Fields, Reader, Unit};
+use crate::reference::Kind;
+use crate::render::Written;
+use crate::schema::common::{DAY_MS, warn_about_quorum};
+use crate::table::value::{duration, flag, number};
+use crate::table::{Key, Table};
 
-/// Keys of durations and the corresponding fields. Plain numbers are seconds.
-pub const DURATIONS: &[(&str, Field)] = &[
-    ("min_delay_between_fence", |safety| &mut safety.min_delay_between_fence_ms),
-    ("startup_grace_period", |safety| &mut safety.startup_grace_ms),
-    ("fence_delay_on_node_left", |safety| &mut safety.delay_ms),
-    ("head_start", |safety| &mut safety.head_start_ms),
-    ("retry_delay", |safety| &mut safety.retry_ms),
-    ("backoff", |safety| &mut safety.backoff_ms),
-    ("backoff_max", |safety| &mut safety.backoff_max_ms),
-    ("call_timeout", |safety| &mut safety.call_ms),
-    ("verify_timeout", |safety| &mut safety.verify_ms),
-    ("verify_interval", |safety| &mut safety.verify_every_ms),
-    ("watchdog_margin", |safety| &mut safety.watchdog_margin_ms),
-];
+type Row = Key<Safety>;
 
-/// Access to a field in milliseconds.
-pub type Field = fn(&mut Safety) -> &mut u64;
-
-/// Keys that must not be zero.
-const NON_ZERO: [&str; 3] = ["call_timeout", "verify_interval", "backoff"];
-
-pub fn decode(fields: &Fields<'_>, reader: &mut Reader<'_>) -> Safety {
-    let mut safety = Safety::default();
-    if reader.boolean(fields, "require_quorum") == Some(false) {
-        let at = fields.place("require_quorum");
-        reader.findings.warning(FindingCode::QuorumAlways, &fields.path_of("require_quorum"), at);
-    }
-    for (name, place) in DURATIONS {
-        let least = if NON_ZERO.contains(name) { 100 } else { 0 };
-        if let Some(time) = reader.duration(fields, &[(*name, Unit::Seconds)], least..=MAX_DURATION_MS) {
-            *place(&mut safety) = time;
-        }
-    }
-    // Any other value shows by itself that it was set.
-    safety.always_delay =
-        safety.delay_ms == DEFAULT_DELAY_MS && fields.get("fence_delay_on_node_left").is_some();
-    let mut count = |name, into: &mut u32, most| {
-        if let Some(count) = reader.number(fields, name, 1..=most) {
-            *into = u32::try_from(count).unwrap_or(u32::MAX);
-        }
-    };
-    count("max_fences_per_5min", &mut safety.max_fences_per_5min, 100);
-    count("attempts", &mut safety.attempts, 100);
-    if let Some(on) = reader.boolean(fields, "power_on") {
-        safety.power_on = on;
-    }
-    safety
-}
+pub static KEYS: LazyLock<Table<Safety>> = LazyLock::new(|| {
+    let (delay, non_zero) = (|| duration(0..=DAY_MS), || duration(100..=DAY_MS));
+    let keys = [
+        Row::custom("require_quorum", Kind::Bool)
+            .default("true")
+            .reads(|_, fields, reader| warn_about_quorum(fields, "require_quorum", reader)),
+        Row::field("min_delay_between_fence", delay(), |it| &mut it.min_delay_between_fence_ms),
+        Row::field("max_fences_per_5min", number(1..=100), |it| &mut it.max_fences_per_5min),
+        Row::field("startup_grace_period", delay(), |it| &mut it.startup_grace_ms),
+        // Set to its default, it means more than an absent key. Any other value shows by itself that it was set.
+        Row::field("fence_delay_on_node_left", delay(), |it| &mut it.delay_ms)
+            .reads(|it, fields, _| {
+                it.always_delay =
+                    it.delay_ms == DEFAULT_DELAY_MS && fields.get("fence_delay_on_node_left").is_some();
+            })
+            .writes(|it| {
+                (it.delay_ms != DEFAULT_DELAY_MS || it.always_delay).then(|| Written::duration(it.delay_ms))
+            }),
+        Row::field("head_start", delay(), |it| &mut it.head_start_ms),
+        Row::field("attempts", number(1..=100), |it| &mut it.attempts),
+        Row::field("retry_delay", delay(), |it| &mut it.retry_ms),
+        Row::field("backoff", non_zero(), |it| &mut it.backoff_ms),
+        Row::field("backoff_max", delay(), |it| &mut it.backoff_max_ms),
+        Row::field("call_timeout", non_zero(), |it| &mut it.call_ms),
+        Row::field("verify_timeout", delay(), |it| &mut it.verify_ms),
+        Row::field("verify_interval", non_zero(), |it| &mut it.verify_every_ms),
+        Row::field("watchdog_margin", delay(), |it| &mut it.watchdog_margin_ms),
+        Row::field("power_on", flag(), |it| &mut it.power_on),
+    ];
+    // The durations are written first.
+    Table::new(Safety::default(), keys)
+        .written_by_rank(|(_, value)| usize::from(matches!(value, Written::Bare(_))))
+});

@@ -1,50 +1,93 @@
 //! `stonith.webhook:`
 
-use sfha_core::config::fencing_settings::{FencingSettings, Level, StatusAnswer, Webhook};
+use std::collections::BTreeMap;
+use std::sync::LazyLock;
+
+use sfha_core::config::fencing_settings::{FencingSettings, Level, StatusAnswer, Trust, Webhook};
 use sfha_core::config::placeholders;
 use sfha_proto::Secret;
 use sfha_proto::config::FindingCode;
 
-use super::{
-    MAX_DURATION_MS, levels, own_file, required_url, take_secrets, texts, trust, url, warn_about_secret,
-};
-use crate::reader::{Fields, Reader, Unit};
+use super::access::{own_file, take_secrets, trust, trust_keys, url};
+use super::levels;
+use crate::reader::{Fields, Reader};
+use crate::reference::Kind;
+use crate::render::Written;
+use crate::schema::common::{DAY_MS, read_texts, warn_about_secret};
 use crate::secret_names::may_hold_key;
-use crate::stonith::{LocalSecrets, WEBHOOK_SECRET};
+use crate::stonith::WEBHOOK_SECRET;
+use crate::table::value::{Value, duration, flag, list, text, word};
+use crate::table::{Key, Table};
 
-/// Default timeout of a webhook request, in milliseconds.
-pub const DEFAULT_TIMEOUT_MS: u64 = 30_000;
+type Row = Key<Webhook>;
 
-pub fn decode(fields: &Fields<'_>, reader: &mut Reader<'_>, secrets: &mut LocalSecrets) -> Option<Webhook> {
-    let fence_url = required_url(fields, "fence_url", reader);
-    let unfence_url = url(fields, "unfence_url", reader);
-    let status_url = url(fields, "status_url", reader);
-    let urls = [("fence_url", &fence_url), ("unfence_url", &unfence_url), ("status_url", &status_url)];
-    for (name, _) in urls.into_iter().filter(|(_, url)| url.as_deref().is_some_and(may_hold_key)) {
-        warn_about_secret(fields, name, reader);
+pub static KEYS: LazyLock<Table<Webhook>> = LazyLock::new(|| {
+    let url = || secret(Value::new(Kind::Url, read_url, Written::text));
+    let has_url = |it: &Webhook| !it.fence_url.reveal().is_empty();
+    let [verify_ssl, ca_file, fingerprint] = trust_keys(|it: &Webhook| &it.trust);
+    let keys = [
+        Row::field("fence_url", url(), |it| &mut it.fence_url).required(),
+        Row::field("unfence_url", url().optional(), |it| &mut it.unfence_url),
+        Row::field("status_url", url().optional(), |it| &mut it.status_url),
+        Row::field("status_path", text().filter(|path| !path.is_empty()).optional(), |it| {
+            &mut it.status_answer.path
+        }),
+        Row::field("on_values", list(|fields, key, reader| words(fields, key, &[], reader)), |it| {
+            &mut it.status_answer.on
+        }),
+        Row::custom("off_values", Kind::List)
+            .default("[]")
+            .reads(|it, fields, reader| {
+                it.status_answer.off = words(fields, "off_values", &it.status_answer.on, reader)
+            })
+            .writes(|it| Written::texts(&it.status_answer.off).non_empty()),
+        Row::field("method", word(&["GET", "POST", "PUT", "DELETE"]), |it| &mut it.method),
+        Row::custom("headers", Kind::TextsByName).reads(headers).writes(|it| {
+            Written::by_name(it.headers.iter().map(|(name, value)| (name, value.reveal()))).non_empty()
+        }),
+        Row::custom("headers_file", Kind::Path)
+            .writes(|it| Some(Written::text(&it.headers_file.as_ref()?.display()))),
+        Row::field("body_template", secret(text()).optional(), |it| &mut it.body_template).read_if(has_url),
+        Row::field("timeout", duration(100..=DAY_MS), |it| &mut it.timeout_ms),
+        verify_ssl.read_if(has_url).reads(|it, fields, reader| it.trust = trust(fields, reader)),
+        ca_file,
+        fingerprint,
+        Row::field("answer_is_proof", flag(), |it| &mut it.answer_is_proof).read_if(has_url),
+    ];
+    let blank = Webhook {
+        fence_url: "".into(),
+        unfence_url: None,
+        status_url: None,
+        method: "POST".to_owned(),
+        headers: BTreeMap::new(),
+        headers_file: None,
+        body_template: None,
+        timeout_ms: 30_000,
+        trust: Trust::System,
+        answer_is_proof: false,
+        status_answer: StatusAnswer::default(),
+    };
+    Table::new(blank, keys)
+});
+
+fn secret(text: Value<String>) -> Value<Secret<String>> {
+    text.map(Secret::new, |secret| secret.reveal().clone())
+}
+
+fn read_url(fields: &Fields<'_>, key: &str, reader: &mut Reader<'_>) -> Option<String> {
+    let url = url(fields, key, reader)?;
+    if may_hold_key(&url) {
+        warn_about_secret(fields, key, reader);
     }
-    let methods = ["GET", "POST", "PUT", "DELETE"].map(|method| (method, method));
-    let method = reader.choice(fields, "method", &methods).unwrap_or("POST");
-    let mut headers = texts(fields, "headers", reader);
+    Some(url)
+}
+
+/// Reads `headers` and `headers_file`.
+fn headers(webhook: &mut Webhook, fields: &Fields<'_>, reader: &mut Reader<'_>) {
+    let mut headers = read_texts(fields, "headers", reader);
     let local = take_secrets(&mut headers, ": ");
-    let headers_file = own_file(fields, "headers", "headers_file", WEBHOOK_SECRET, local, reader, secrets);
-    let timeout = reader.duration(fields, &[("timeout", Unit::Seconds)], 100..=MAX_DURATION_MS);
-    let on = words(fields, "on_values", &[], reader);
-    let off = words(fields, "off_values", &on, reader);
-    let path = reader.text(fields, "status_path").filter(|path| !path.is_empty()).map(str::to_owned);
-    Some(Webhook {
-        fence_url: fence_url?.into(),
-        unfence_url: unfence_url.map(Secret::new),
-        status_url: status_url.map(Secret::new),
-        method: method.to_owned(),
-        headers: headers.into_iter().map(|(name, value)| (name, value.into())).collect(),
-        headers_file,
-        body_template: reader.text(fields, "body_template").map(Secret::from),
-        timeout_ms: timeout.unwrap_or(DEFAULT_TIMEOUT_MS),
-        trust: trust(fields, reader),
-        answer_is_proof: reader.boolean(fields, "answer_is_proof").unwrap_or_default(),
-        status_answer: StatusAnswer { path, on, off },
-    })
+    webhook.headers_file = own_file(fields, "headers", "headers_file", WEBHOOK_SECRET, local, reader);
+    webhook.headers = headers.into_iter().map(|(name, value)| (name, value.into())).collect();
 }
 
 /// Reads words that mean "on" or "off". An empty answer means neither, and no word means both.

@@ -1,4 +1,4 @@
-use sfha_config::{Context, EXAMPLE, SCHEMA};
+use sfha_config::{Context, EXAMPLE};
 
 use super::*;
 
@@ -63,7 +63,7 @@ fn every_key_of_the_example_is_either_public_or_hidden_on_purpose() {
         values.hidden().collect::<Vec<_>>().join(" "),
         "--quick /srv 1 192.168.1.21 http://127.0.0.1/health https://chat.example.com/hooks/sfha ok onoff welcome"
     );
-    let keys = SCHEMA.iter().flat_map(|(_, keys)| keys.iter().copied());
+    let keys = sfha_config::sections().into_iter().flat_map(|(_, keys)| keys).map(|key| key.name);
     let secret = keys.filter(|key| sfha_config::secret_names::is_secret_key(key));
     assert_eq!(secret.filter(|key| is_public(key)).collect::<Vec<_>>(), Vec::<&str>::new());
 }

@@ -1,0 +1,182 @@
+//! `services:`
+
+use std::sync::LazyLock;
+
+use sfha_core::config::ocf;
+use sfha_core::config::resources::{
+    Elsewhere, HealthCheck, MAX_SERVICE_TIMEOUT_MS, MIN_CUT_OFF_TIMEOUT_MS, Service,
+};
+use sfha_proto::config::FindingCode;
+
+use super::checks;
+use super::common::{
+    DAY_MS, MAX_COUNT, nodes, not_for, read_required_name, read_resources, read_texts, unit, unit_name,
+};
+use crate::places::Placed;
+use crate::reader::{Fields, Reader};
+use crate::reference::{Kind, Need};
+use crate::render::{Field, Written};
+use crate::secret_names::is_secret;
+use crate::shared::{Managed, Shared};
+use crate::table::value::{TextsByName, choice, duration, duration_in_seconds, flag, number, texts_by_name};
+use crate::table::{Key, Table};
+use crate::yaml::Mark;
+
+/// An item of the list.
+#[derive(Clone)]
+pub struct Item {
+    name: String,
+    is_agent: bool,
+    /// Its unit is empty if it is invalid.
+    service: Service,
+    /// Positions of the names in `with`.
+    with_at: Vec<Mark>,
+    check: Option<HealthCheck>,
+}
+
+impl Item {
+    fn new(name: &str, service: Service, check: Option<HealthCheck>) -> Self {
+        let is_agent = ocf::agent_of(&service.unit).is_some();
+        Self { name: name.to_owned(), is_agent, service, with_at: Vec::new(), check }
+    }
+
+    /// The unit, if it is that of an OCF agent.
+    fn agent_unit(&self) -> Option<&str> {
+        Some(self.service.unit.as_str()).filter(|unit| ocf::agent_of(unit).is_some())
+    }
+}
+
+const ELSEWHERE: &[(&str, Elsewhere)] = &[("stop", Elsewhere::Stop), ("report", Elsewhere::Report)];
+
+type Row = Key<Item>;
+
+pub static KEYS: LazyLock<Table<Item>> = LazyLock::new(|| {
+    let timeout = |least_ms| duration(least_ms..=MAX_SERVICE_TIMEOUT_MS);
+    let keys = [
+        Row::custom("name", Kind::Name).required().writes(|it| Some(Written::text(&it.name))),
+        Row::field("type", choice(&[("systemd", false), ("ocf", true)]), |it| &mut it.is_agent)
+            .always_written()
+            .reads(|it, fields, reader| match it.is_agent {
+                true => not_for("ocf", &["unit"], fields, reader),
+                false => not_for("systemd", &["agent", "parameters"], fields, reader),
+            }),
+        Row::custom("unit", Kind::Unit)
+            .read_if(|it| !it.is_agent)
+            .reads(|it, fields, reader| {
+                it.service.unit = systemd_unit(fields, &it.name, reader).unwrap_or_default()
+            })
+            .writes(|it| (!it.is_agent).then(|| Written::text(&it.service.unit))),
+        Row::custom("agent", Kind::OcfAgent)
+            .needed(Need::With(&["type: ocf"]))
+            .read_if(|it| it.is_agent)
+            .reads(|it, fields, reader| {
+                it.service.unit = agent_unit(fields, &it.name, reader).unwrap_or_default()
+            })
+            .writes(|it| ocf::agent_of(&it.service.unit).map(Written::text)),
+        Row::field("parameters", texts_by_name(parameters), |it| &mut it.service.parameters)
+            .read_if(|it| it.is_agent),
+        Row::field("standby_unit", unit().optional(), |it| &mut it.service.standby_unit),
+        Row::field("prefer", nodes(), |it| &mut it.service.prefer),
+        // Also written if nothing is done about a failure: an absent key could be an oversight.
+        Row::field("critical", flag(), |it| &mut it.service.critical).writes(|it| {
+            (it.service.critical || it.service.restarts == 0).then(|| Written::bare(&it.service.critical))
+        }),
+        Row::field("restarts", number(0..=MAX_COUNT), |it| &mut it.service.restarts),
+        Row::custom("restart_service", Kind::Bool).default("false").reads(|it, fields, reader| {
+            if reader.one_of(fields, &["restarts", "restart_service"]) == Some("restart_service") {
+                it.service.restarts = reader.boolean(fields, "restart_service").map_or(0, u32::from);
+            }
+        }),
+        Row::field("failure_expiry", duration_in_seconds(1000..=7 * DAY_MS), |it| {
+            &mut it.service.failure_expiry_s
+        })
+        .or_in_ms("failure_expiry_ms"),
+        Row::field("start_timeout", timeout(100), |it| &mut it.service.start_timeout_ms)
+            .or_in_ms("start_timeout_ms"),
+        Row::field("stop_timeout", timeout(100), |it| &mut it.service.stop_timeout_ms)
+            .or_in_ms("stop_timeout_ms"),
+        Row::field("cut_off_timeout", timeout(MIN_CUT_OFF_TIMEOUT_MS), |it| {
+            &mut it.service.cut_off_timeout_ms
+        })
+        .or_in_ms("cut_off_timeout_ms"),
+        Row::field("elsewhere", choice(ELSEWHERE), |it| &mut it.service.elsewhere),
+        Row::custom("with", Kind::List)
+            .default("[]")
+            .reads(|it, fields, reader| {
+                (it.service.with, it.with_at) = read_resources(fields, "with", reader).into_iter().unzip();
+            })
+            .writes(|it| match it.service.with.as_slice() {
+                [one] => Some(Written::text(one)),
+                names => Written::texts(names).non_empty(),
+            }),
+        Row::custom("healthcheck", Kind::Section(checks::OF_SERVICE.describe()))
+            .reads(|it, fields, reader| it.check = health_check(it, fields, reader))
+            .writes(|it| it.check.as_ref().map(checks::write_own)),
+    ];
+    Table::new(Item::new("", Service::new(""), None), keys)
+});
+
+pub fn read(fields: &Fields<'_>, shared: &mut Shared, reader: &mut Reader<'_>) {
+    let Some(name) = read_required_name(fields, reader) else { return };
+    let name_at = fields.place("name");
+    reader.places.services.push((name.clone(), name_at));
+    if ["critical", "restarts", "restart_service"].iter().all(|key| fields.get(key).is_none()) {
+        reader.places.without_remedy.push((fields.path.clone(), name.clone(), name_at));
+    }
+    let mut item = Item { name, ..KEYS.blank() };
+    KEYS.read_into(&mut item, fields, reader);
+    let Item { name, service, with_at, check, .. } = item;
+    if service.unit.is_empty() {
+        return;
+    }
+    reader.places.ties.extend(service.ties(&name).zip(with_at).map(|(constraint, at)| Placed {
+        constraint,
+        key: fields.path_of("with"),
+        at,
+        names: vec![at, name_at],
+    }));
+    shared.services.entry(name).or_insert(Managed { service, check });
+}
+
+pub fn fields(name: &str, managed: &Managed) -> Vec<Field> {
+    KEYS.write(Item::new(name, managed.service.clone(), managed.check.clone()))
+}
+
+fn systemd_unit(fields: &Fields<'_>, service: &str, reader: &mut Reader<'_>) -> Option<String> {
+    match fields.get("unit") {
+        Some(_) => reader.parsed(fields, "unit", FindingCode::BadUnit, unit_name),
+        None => unit_name(service),
+    }
+}
+
+/// Reads the OCF agent of a service.
+fn agent_unit(fields: &Fields<'_>, service: &str, reader: &mut Reader<'_>) -> Option<String> {
+    reader.required(fields, "agent")?;
+    reader.parsed(fields, "agent", FindingCode::BadResourceAgent, |text| {
+        ocf::agent_name(text).map(|agent| ocf::unit(agent, service))
+    })
+}
+
+/// Reads the parameters of an OCF agent. Whether it accepts them is known only on a node that has it.
+fn parameters(fields: &Fields<'_>, key: &str, reader: &mut Reader<'_>) -> TextsByName {
+    let parameters = read_texts(fields, key, reader);
+    let path = fields.path_of(key);
+    if let Some(name) = parameters.keys().find(|name| !ocf::is_parameter(name)) {
+        let finding = reader.findings.error(FindingCode::BadName, &path, fields.place(key));
+        finding.with("value", name.as_str());
+    }
+    if let Some(name) = parameters.keys().find(|name| is_secret(name)) {
+        let finding = reader.findings.warning(FindingCode::SecretInFile, &path, fields.place(key));
+        finding.with("name", name.as_str());
+    }
+    parameters
+}
+
+/// Its agent monitors a service that has no check of its own.
+fn health_check(item: &Item, fields: &Fields<'_>, reader: &mut Reader<'_>) -> Option<HealthCheck> {
+    if fields.get("healthcheck").is_none() {
+        return item.agent_unit().map(|unit| ocf::monitor(&item.name, unit));
+    }
+    let check = checks::read_own(fields, "healthcheck", item.agent_unit(), reader)?;
+    Some(HealthCheck { service: Some(item.name.clone()), ..check })
+}

@@ -1,0 +1,71 @@
+//! Changes of the configuration as the protocol reports them: with the keys of the file, and without secrets.
+
+use serde_json::{Value, json};
+use sfha_core::config::fencing_settings::FencingSettings;
+use sfha_core::config::resources::Constraint;
+use sfha_proto::Secret;
+use sfha_proto::config::Change as ReportedChange;
+
+use crate::secret_names::is_secret;
+use crate::shared::{Change, Entry, Key};
+use crate::{render, schema};
+
+/// Replaces possible secrets where settings are displayed.
+const HIDDEN: &str = "…";
+
+impl Change {
+    /// The change as reported by the protocol.
+    #[must_use]
+    pub fn report(&self) -> ReportedChange {
+        let (kind, name) = match &self.key {
+            Key::Failback => ("failback", String::new()),
+            Key::Stonith => ("stonith", String::new()),
+            Key::Providers => ("providers", String::new()),
+            Key::Qdevice => ("qdevice", String::new()),
+            Key::Vip(name) => ("vip", name.clone()),
+            Key::Service(name) => ("service", name.clone()),
+            Key::Check(name) => ("health-check", name.clone()),
+            Key::Constraint(Constraint::Colocation { resource, with }) => {
+                ("constraint", format!("{resource} + {with}"))
+            }
+            Key::Constraint(Constraint::Order { first, then }) => ("constraint", format!("{first} → {then}")),
+            Key::Constraint(Constraint::Group { resources, ordered }) => {
+                ("constraint", resources.join(if *ordered { " → " } else { " + " }))
+            }
+            Key::Constraint(Constraint::Apart { resources, .. }) => ("constraint", resources.join(" / ")),
+        };
+        let (from, to) = (self.from.as_ref().map(Entry::value), self.to.as_ref().map(Entry::value));
+        ReportedChange { kind: kind.to_owned(), name, from, to }
+    }
+}
+
+impl Entry {
+    /// The entry as JSON, with the keys of the file.
+    fn value(&self) -> Value {
+        match self {
+            Self::Failback(failback) => json!(failback),
+            Self::Stonith(settings) => render::value(&schema::stonith::fields(&without_secrets(settings))),
+            other => render::value(&schema::fields("", other)),
+        }
+    }
+}
+
+fn without_secrets(settings: &FencingSettings) -> FencingSettings {
+    let mut settings = settings.clone();
+    if let Some(webhook) = &mut settings.webhook {
+        let hide = |secret: &mut Secret<String>| *secret = HIDDEN.into();
+        hide(&mut webhook.fence_url);
+        webhook.unfence_url.iter_mut().for_each(hide);
+        webhook.status_url.iter_mut().for_each(hide);
+        webhook.body_template.iter_mut().for_each(hide);
+        webhook.headers.values_mut().for_each(hide);
+    }
+    let agents = settings.agents.values_mut().map(|agent| &mut agent.parameters);
+    let nodes = settings.nodes.values_mut();
+    let nodes = nodes.flat_map(|node| std::iter::once(&mut node.parameters).chain(node.agents.values_mut()));
+    let parameters = agents.chain(nodes).flatten();
+    for (_, value) in parameters.filter(|(name, _)| is_secret(name)) {
+        HIDDEN.clone_into(value);
+    }
+    settings
+}
