@@ -25,6 +25,7 @@ awk -v version="$version" -v maintainer="$(package_field authors)" -v changed="$
 	}
 	/^## \[/ {
 		close_entry()
+		topic = ""
 		name = $2; gsub(/[][]/, "", name)
 		day = $NF
 		if (name == "Unreleased") name = version
@@ -36,7 +37,8 @@ awk -v version="$version" -v maintainer="$(package_field authors)" -v changed="$
 		open = 1
 		next
 	}
-	open && /^- / { flush(); item = substr($0, 3); next }
+	/^### / { topic = substr($0, 5) ": " }
+	open && /^- / { flush(); item = topic substr($0, 3); next }
 	open && /^  [^ ]/ { item = item " " substr($0, 3) }
 	END { close_entry() }
 ' CHANGELOG.md
