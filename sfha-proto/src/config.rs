@@ -3,6 +3,7 @@
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value};
 
+use crate::code::codes;
 use crate::status::StateVersion;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
@@ -218,14 +219,32 @@ pub struct Reloaded {
 /// A difference between two configurations.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct Change {
-    /// `vip`, `service`, `health-check`, `constraint`, `failback`, `qdevice`, `providers`, `stonith` or `priority`.
-    pub kind: String,
+    pub kind: EntryKind,
     /// Name of the entry, or description of the constraint.
     pub name: String,
     /// Old value; `null` for a new entry.
     pub from: Option<Value>,
     /// New value; `null` for a removed entry.
     pub to: Option<Value>,
+}
+
+codes! {
+    /// A part of the configuration, or the type of one of its entries.
+    EntryKind {
+        Cluster = "cluster",
+        Node = "node",
+        Peer = "peer",
+        Token = "token",
+        Vip = "vip",
+        Service = "service",
+        HealthCheck = "health-check",
+        Constraint = "constraint",
+        Failback = "failback",
+        Providers = "providers",
+        Qdevice = "qdevice",
+        Stonith = "stonith",
+        Priority = "priority",
+    }
 }
 
 /// State of a node's `config.yml` in relation to the shared configuration.

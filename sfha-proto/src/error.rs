@@ -193,6 +193,12 @@ impl ErrorCode {
         }
     }
 
+    /// The code with this name in JSON; [`ErrorCode::Unknown`] if there is none.
+    #[must_use]
+    pub fn named(name: &str) -> Self {
+        serde_json::from_value(name.into()).unwrap_or(Self::Unknown)
+    }
+
     /// Exit status of `sfha`: 1 failed, 2 usage, 3 no daemon, 4 refused in the current state, 5 not permitted, 6
     /// timed out.
     #[must_use]

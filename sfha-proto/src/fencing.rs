@@ -115,7 +115,6 @@ pub struct NodeFencing {
 /// Progress of a node's fencing.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
-#[non_exhaustive]
 pub enum FencingPhase {
     /// Lost; the fencing has not started.
     Suspected,
@@ -137,7 +136,6 @@ pub enum FencingPhase {
 /// Why the fencing of a suspected node is on hold.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
-#[non_exhaustive]
 pub enum FencingHeld {
     /// Too many fencings in five minutes.
     Storm,
@@ -154,7 +152,6 @@ pub enum FencingHeld {
 /// Why a node counts as fenced.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
-#[non_exhaustive]
 pub enum FencingProof {
     /// The driver reports its status as off.
     Off,
@@ -172,7 +169,6 @@ pub enum FencingProof {
 /// Why a node is to be fenced.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
-#[non_exhaustive]
 pub enum FencingCause {
     /// It was a member and disappeared without leaving.
     Lost,
@@ -204,7 +200,6 @@ pub struct FencingOutlook {
 /// A failure at the same time as the loss of a node.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
-#[non_exhaustive]
 pub enum FencingFailure {
     /// The machine has no power, or its virtualisation host has failed.
     Host,
@@ -351,7 +346,6 @@ pub struct FencingEntry {
 /// Types of history entries.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
-#[non_exhaustive]
 pub enum FencingHappened {
     /// The node is to be fenced.
     Suspected,
@@ -430,7 +424,6 @@ impl FencingTest {
 /// Power state of a node.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
-#[non_exhaustive]
 pub enum FencingPower {
     On,
     Off,

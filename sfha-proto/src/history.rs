@@ -2,6 +2,8 @@
 
 use serde::{Deserialize, Serialize};
 
+use crate::config::EntryKind;
+
 /// An event as recorded by one node.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct HistoryEvent {
@@ -100,9 +102,7 @@ pub struct Author {
 /// One difference between two states of the cluster.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Difference {
-    /// `node`, `peer`, `token`, `vip`, `service`, `health-check`, `constraint`, `providers`, `qdevice`, `stonith` or
-    /// `cluster`.
-    pub kind: String,
+    pub kind: EntryKind,
     /// Name of the entry, if there can be several of its kind.
     #[serde(default)]
     pub name: Option<String>,

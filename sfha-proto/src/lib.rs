@@ -12,6 +12,7 @@
 #![allow(missing_docs, reason = "a comment that only repeats a name costs more than it gives")]
 
 pub mod carrier;
+mod code;
 pub mod codec;
 pub mod config;
 pub mod credit;

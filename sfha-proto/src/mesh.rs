@@ -2,6 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 
+use crate::code::codes;
 use crate::message::RotateStep;
 
 /// Document of `sfha mesh status --json`.
@@ -173,10 +174,18 @@ pub struct TokenListed {
     pub expires: String,
     /// Name of the node that created the token and admits the new node.
     pub initiator: String,
-    /// `open`, `redeemed` or `expired`.
-    pub state: String,
+    pub state: TokenState,
     /// Name of the node that joined with the token.
     pub node: Option<String>,
+}
+
+codes! {
+    /// State of a join token.
+    TokenState {
+        Open = "open",
+        Redeemed = "redeemed",
+        Expired = "expired",
+    }
 }
 
 /// Document of `sfha join --json`.

@@ -7,7 +7,9 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 
-pub use line::{Greeting, Notification, Outcome, Response, Right, ServerLine};
+use crate::code::codes;
+
+pub use line::{Greeting, Notification, NotificationKind, Outcome, Response, Right, ServerLine};
 pub use request::{Params, Request, RequestLine, method};
 
 /// Progress of a long request, sent before its response.
@@ -27,7 +29,6 @@ pub struct Progress {
 /// Steps of `init` and `join` in their order, then those of `mesh.rotate-keys`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
-#[non_exhaustive]
 pub enum Step {
     /// Checking the requirements.
     Checking,
@@ -61,18 +62,27 @@ pub enum Step {
 pub struct LogLine {
     /// RFC 3339, with milliseconds.
     pub time: String,
-    /// `ERROR`, `WARN`, `INFO`, `DEBUG` or `TRACE`.
-    pub level: String,
+    pub level: LogLevel,
     /// Module that wrote it.
     pub target: String,
     /// Message and fields.
     pub message: String,
 }
 
+codes! {
+    /// Severity of a line of the log.
+    LogLevel {
+        Error = "ERROR",
+        Warn = "WARN",
+        Info = "INFO",
+        Debug = "DEBUG",
+        Trace = "TRACE",
+    }
+}
+
 /// What a client can subscribe to.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
-#[non_exhaustive]
 pub enum Topic {
     /// The complete status, at once and after every change.
     Status,

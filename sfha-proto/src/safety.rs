@@ -2,6 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 
+use crate::code::codes;
 use crate::status::{ClusterStatus, MissingVote, Phase};
 
 /// How safe a cluster is now, even if nothing is wrong.
@@ -13,9 +14,19 @@ pub struct Safety {
     pub fencing: bool,
     /// Whether one side has a majority if the network splits the nodes into two halves.
     pub third_voice: bool,
-    /// What a single further failure could bring about: `two-holders-possible`, `standstill-possible` (everything stops),
-    /// `stopped-resources-possible` (those of a node that cannot be fenced).
-    pub warnings: Vec<String>,
+    /// What a single further failure could bring about.
+    pub warnings: Vec<SafetyWarning>,
+}
+
+codes! {
+    /// What a single further failure could bring about.
+    SafetyWarning {
+        TwoHoldersPossible = "two-holders-possible",
+        /// Everything stops.
+        StandstillPossible = "standstill-possible",
+        /// Those of a node that cannot be fenced stay stopped.
+        StoppedResourcesPossible = "stopped-resources-possible",
+    }
 }
 
 impl ClusterStatus {
@@ -26,16 +37,19 @@ impl ClusterStatus {
         let missing = self.missing_vote();
         let stands_still = missing == Some(MissingVote::Neither) || failures_survived == Some(0);
         let warnings = [
-            (missing == Some(MissingVote::Both), "two-holders-possible"),
-            (stands_still, "standstill-possible"),
-            (self.fencing.outlook.iter().any(|one| one.freed_by.is_none()), "stopped-resources-possible"),
+            (missing == Some(MissingVote::Both), SafetyWarning::TwoHoldersPossible),
+            (stands_still, SafetyWarning::StandstillPossible),
+            (
+                self.fencing.outlook.iter().any(|one| one.freed_by.is_none()),
+                SafetyWarning::StoppedResourcesPossible,
+            ),
         ];
         let device = self.quorum.device.as_ref();
         Safety {
             failures_survived,
             fencing: self.fencing.enabled && !self.fencing.dry_run,
             third_voice: device.map_or(self.nodes.len() % 2 == 1, |device| device.votes == Some(true)),
-            warnings: warnings.into_iter().filter(|(is, _)| *is).map(|(_, code)| code.to_owned()).collect(),
+            warnings: warnings.into_iter().filter(|(is, _)| *is).map(|(_, code)| code).collect(),
         }
     }
 
@@ -86,7 +100,8 @@ mod tests {
         ] {
             let safety = cluster(nodes, offline, needed).assess_safety();
             let found = (safety.failures_survived, safety.third_voice, safety.warnings);
-            let expected = (Some(survived), third_voice, warnings.iter().map(ToString::to_string).collect());
+            let expected =
+                (Some(survived), third_voice, warnings.iter().map(|code| (*code).into()).collect());
             assert_eq!(found, expected, "{offline} of {nodes} nodes offline");
         }
     }

@@ -4,6 +4,7 @@
 use serde::{Deserialize, Serialize};
 
 use crate::Failure;
+use crate::code::codes;
 
 /// Parameters of [`crate::message::method::SIMULATE`].
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -44,8 +45,7 @@ pub struct Standing {
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct Place {
     pub name: String,
-    /// `vip` or `service`.
-    pub kind: String,
+    pub kind: ResourceKind,
     /// Names of the nodes on which it is active: at most one, except in a split of two nodes without fencing, where
     /// both can keep it.
     pub holders: Vec<String>,
@@ -74,8 +74,7 @@ pub struct Step {
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct Change {
     pub name: String,
-    /// `vip` or `service`.
-    pub kind: String,
+    pub kind: ResourceKind,
     /// Name of the previous holder.
     pub from: Option<String>,
     /// Name of the new holder; the first, if there are several.
@@ -86,10 +85,8 @@ pub struct Change {
     pub within_ms: u64,
     /// Parts of that time.
     pub waits: Vec<Wait>,
-    /// Why no node has the resource in the end: `removed`, `no-quorum`, `maintenance`, `no-candidate`, `stuck` (its
-    /// holder cannot stop it), `not-harmless` (its holder is lost and not confirmed to be off), `waits` (for
-    /// `waits_for`), `apart` (`waits_for` names the resources that have all nodes), or the code of its failure; `null` if a node has it or the reason is unknown.
-    pub why: Option<String>,
+    /// Why no node has the resource in the end; `null` if a node has it or the reason is unknown.
+    pub why: Option<Unserved>,
     /// The resource for which it waits.
     pub waits_for: Option<String>,
 }
@@ -97,10 +94,53 @@ pub struct Change {
 /// A part of a duration.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Wait {
-    /// `detection` (of the loss), `takeover` (until a lost holder must have released the resource), `fencing` (until
-    /// the lost holder is fenced), `stop` and `start` (of a service, or removing and adding an address), `order`
-    /// (start or stop of another resource that comes first), `agreement` (messages and disk writes).
-    pub reason: String,
+    pub reason: WaitReason,
     /// Maximum, in milliseconds.
     pub ms: u64,
+}
+
+codes! {
+    /// Type of a resource.
+    ResourceKind {
+        Vip = "vip",
+        Service = "service",
+    }
+}
+
+codes! {
+    /// Why no node has a resource. The `problem` of a VIP or service in the status can stand here, too.
+    Unserved {
+        Removed = "removed",
+        NoQuorum = "no-quorum",
+        Maintenance = "maintenance",
+        NoCandidate = "no-candidate",
+        /// Its holder cannot stop it.
+        Stuck = "stuck",
+        /// Its holder is lost and not confirmed to be off.
+        NotHarmless = "not-harmless",
+        /// It waits for the resource `waits_for`.
+        Waits = "waits",
+        /// The resources in `waits_for`, from which it is kept apart, have all nodes.
+        Apart = "apart",
+    }
+}
+
+codes! {
+    /// What takes time.
+    WaitReason {
+        /// Until the loss is detected.
+        Detection = "detection",
+        /// Until a lost holder must have released the resource.
+        Takeover = "takeover",
+        /// Until the lost holder is fenced.
+        Fencing = "fencing",
+        /// Stopping a service, or removing an address.
+        Stop = "stop",
+        /// Starting a service, or adding an address.
+        Start = "start",
+        /// Start or stop of another resource that comes first.
+        Order = "order",
+        /// Messages and disk writes.
+        Agreement = "agreement",
+    }
 }

@@ -10,6 +10,13 @@ use crate::fencing::FencingSummary;
 use crate::mesh::{LinkStatus, MeshStatus};
 use crate::safety::Safety;
 
+mod codes;
+
+pub use codes::{
+    CheckError, CheckKind, DeviceProblem, LackCode, LongerWait, ResourceProblem, ServiceState,
+    StandbyUnitState, WaitCause,
+};
+
 /// Document of `sfha status --json` and of `subscribe`. The documented fields come first.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct ClusterStatus {
@@ -131,12 +138,9 @@ pub struct QuorumDevice {
     pub host: String,
     /// Whether it votes for this node's side; `null` if it is unreachable or has not decided yet.
     pub votes: Option<bool>,
-    /// Why nodes have not had its vote for some seconds: `elsewhere` if this node has it, otherwise `no-program`
-    /// (corosync-qdevice is not installed), `no-certificate`, `certificate` (refused), `refused`, `unreachable`,
-    /// `start-failed`, `no-vote`, or `changing` (a node still uses the previous device). Absent if the other side of a
-    /// split has the vote.
+    /// Why nodes have not had its vote for some seconds. Absent if they have it, or if the other side of a split has.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub problem: Option<String>,
+    pub problem: Option<DeviceProblem>,
     /// Names of the online nodes that do not have its vote now.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub without: Vec<String>,
@@ -184,9 +188,9 @@ pub struct VipStatus {
     /// The node to which it is moving.
     #[serde(default)]
     pub target: Option<String>,
-    /// Code of the last failure to acquire it, until it succeeds.
+    /// The last failure to acquire it, until it succeeds.
     #[serde(default)]
-    pub problem: Option<String>,
+    pub problem: Option<ResourceProblem>,
     /// MAC address of another host with this address.
     #[serde(default)]
     pub conflict_with: Option<String>,
@@ -218,24 +222,19 @@ impl VipStatus {
 /// What a resource waits for before it starts.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct WaitsFor {
-    /// `node-may-still-run-it`: a lost node, which is not fenced; `fencing`: that node has to be off; `dependency`:
-    /// another resource has to be active; `maintenance`.
-    pub code: String,
+    pub code: WaitCause,
     /// The node or the resource; `null` if unknown.
     pub name: Option<String>,
-    /// Why the wait for a lost node is not shorter: `not-covered`: no guard there was known to cover the service;
-    /// `old-version`: a member runs a version without guards.
+    /// Why the wait for a lost node is not shorter.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub longer: Option<String>,
+    pub longer: Option<LongerWait>,
 }
 
 /// What a node lacks to serve a VIP.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Lacking {
     pub node: String,
-    /// `no-interface`, `no-link`, `no-gateway`, `check-failed`, `unchecked`: its check has no result yet, or
-    /// `recovering`: nothing any more, but only for a short time.
-    pub code: String,
+    pub code: LackCode,
     /// The interface, the gateway or the check.
     pub name: Option<String>,
 }
@@ -266,8 +265,7 @@ pub struct ServiceStatus {
     pub name: String,
     /// Systemd unit.
     pub unit: String,
-    /// `active`, `stopped`, `starting`, `stopping`, `failed` or `unknown`.
-    pub state: String,
+    pub state: ServiceState,
     /// The node that runs it.
     pub holder: Option<String>,
     /// Result of its health check; `null` if there is none yet.
@@ -277,9 +275,9 @@ pub struct ServiceStatus {
     /// The node on which it should run, while it does not.
     #[serde(default)]
     pub target: Option<String>,
-    /// Code of the problem that prevents it from running.
+    /// The problem that prevents it from running.
     #[serde(default)]
-    pub problem: Option<String>,
+    pub problem: Option<ResourceProblem>,
     /// Nodes on which its unit was started by something other than sfha.
     #[serde(default)]
     pub elsewhere: Vec<String>,
@@ -353,10 +351,8 @@ pub struct Process {
 /// The standby unit of a service on one node.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct StandbyUnitStatus {
-    /// `active` or `failed`.
-    pub state: String,
-    /// Code of the problem.
-    pub problem: Option<String>,
+    pub state: StandbyUnitState,
+    pub problem: Option<ResourceProblem>,
 }
 
 /// A rule for the placement or the start order of resources. What a service goes with, and groups, are reported as rules
@@ -389,13 +385,12 @@ pub struct Load {
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct HealthStatus {
     pub name: String,
-    /// `http`, `tcp`, `systemd` or `program`.
     #[serde(rename = "type")]
-    pub kind: String,
+    pub kind: CheckKind,
     /// `null` until enough probes agree.
     pub healthy: Option<bool>,
-    /// Code of the last error, while it persists.
-    pub last_error: Option<String>,
+    /// The last error, while it persists.
+    pub last_error: Option<CheckError>,
     /// The service to which it belongs.
     #[serde(default)]
     pub service: Option<String>,

@@ -25,6 +25,7 @@ use anyhow::{Context, Result, bail, ensure};
 
 use crate::cluster::{Cluster, NOTED_UNIT, PATIENCE, Run, VIP, at_once, killed_at, lapsed_at, now};
 use crate::lab::{AddressWatcher, LabOptions, Node, Prober, wait_until};
+use sfha_proto::status::ServiceState;
 use sfha_sim::Rng;
 
 use changes::Changes;
@@ -302,7 +303,9 @@ impl Chaos {
         let status = self.cluster.look(node)?;
         let service = status.services.into_iter().find(|service| service.name == "app")?;
         let vip = status.vips.into_iter().find(|vip| vip.name == "web")?;
-        service.holder.filter(|holder| service.state == "active" && vip.holder.as_ref() == Some(holder))
+        service
+            .holder
+            .filter(|holder| service.state == ServiceState::Active && vip.holder.as_ref() == Some(holder))
     }
 
     /// What the nodes wrote in that time.

@@ -4,7 +4,7 @@ use serde_json::{Value, json};
 use sfha_core::config::fencing_settings::FencingSettings;
 use sfha_core::config::resources::Constraint;
 use sfha_proto::Secret;
-use sfha_proto::config::Change as ReportedChange;
+use sfha_proto::config::{Change as ReportedChange, EntryKind};
 
 use crate::secret_names::is_secret;
 use crate::shared::{Change, Entry, Key};
@@ -18,24 +18,28 @@ impl Change {
     #[must_use]
     pub fn report(&self) -> ReportedChange {
         let (kind, name) = match &self.key {
-            Key::Failback => ("failback", String::new()),
-            Key::Stonith => ("stonith", String::new()),
-            Key::Providers => ("providers", String::new()),
-            Key::Qdevice => ("qdevice", String::new()),
-            Key::Vip(name) => ("vip", name.clone()),
-            Key::Service(name) => ("service", name.clone()),
-            Key::Check(name) => ("health-check", name.clone()),
+            Key::Failback => (EntryKind::Failback, String::new()),
+            Key::Stonith => (EntryKind::Stonith, String::new()),
+            Key::Providers => (EntryKind::Providers, String::new()),
+            Key::Qdevice => (EntryKind::Qdevice, String::new()),
+            Key::Vip(name) => (EntryKind::Vip, name.clone()),
+            Key::Service(name) => (EntryKind::Service, name.clone()),
+            Key::Check(name) => (EntryKind::HealthCheck, name.clone()),
             Key::Constraint(Constraint::Colocation { resource, with }) => {
-                ("constraint", format!("{resource} + {with}"))
+                (EntryKind::Constraint, format!("{resource} + {with}"))
             }
-            Key::Constraint(Constraint::Order { first, then }) => ("constraint", format!("{first} → {then}")),
+            Key::Constraint(Constraint::Order { first, then }) => {
+                (EntryKind::Constraint, format!("{first} → {then}"))
+            }
             Key::Constraint(Constraint::Group { resources, ordered }) => {
-                ("constraint", resources.join(if *ordered { " → " } else { " + " }))
+                (EntryKind::Constraint, resources.join(if *ordered { " → " } else { " + " }))
             }
-            Key::Constraint(Constraint::Apart { resources, .. }) => ("constraint", resources.join(" / ")),
+            Key::Constraint(Constraint::Apart { resources, .. }) => {
+                (EntryKind::Constraint, resources.join(" / "))
+            }
         };
         let (from, to) = (self.from.as_ref().map(Entry::value), self.to.as_ref().map(Entry::value));
-        ReportedChange { kind: kind.to_owned(), name, from, to }
+        ReportedChange { kind, name, from, to }
     }
 }
 

@@ -367,10 +367,10 @@ impl Tracker {
     }
 
     fn quorum_device(&mut self, status: &ClusterStatus) {
-        let problem = status.quorum.device.as_ref().and_then(|device| device.problem.as_deref());
+        let problem = status.quorum.device.as_ref().and_then(|device| device.problem.as_ref());
         match (problem, self.has_begun(Condition::NoDeviceVote, "")) {
             (Some(problem), false) => {
-                let id = self.emit(Draft::new(EventKind::DeviceLost).detail(problem));
+                let id = self.emit(Draft::new(EventKind::DeviceLost).detail(problem.as_str()));
                 self.begin(Condition::NoDeviceVote, "", Some(id), None, None);
             }
             (None, true) => {

@@ -21,6 +21,7 @@ use std::time::Duration;
 use sfha_core::config::ocf::agent_of;
 use sfha_core::config::resources::Service;
 use sfha_core::{ActionId, ClusterState, Event};
+use sfha_proto::status::ResourceProblem;
 use tokio::sync::{mpsc, watch};
 use tracing::{info, warn};
 
@@ -259,7 +260,7 @@ impl Task {
         }
         if let Err(failure) = self.kept.add(name, service) {
             warn!(service = name, %failure, "not started: cannot write the list of started services");
-            return Err("start-failed".to_owned());
+            return Err(ResourceProblem::StartFailed.to_string());
         }
         if let Some(agent) = agent_of(&service.unit) {
             ocf::provide(&self.systemd, &self.kept.ocf_folder(), agent).await;
@@ -283,7 +284,7 @@ impl Task {
                 // Fails once the event loop has ended.
                 let _ = self.events.send(Event::StopFailed { name: self.name.clone(), remains });
             }
-            return Err("stop-failed".to_owned());
+            return Err(ResourceProblem::StopFailed.to_string());
         }
         self.leases.clear(&self.name, &service.unit);
         self.kept.remove(&self.name);

@@ -18,7 +18,7 @@ use sfha_config::edit::{Stuck, edit};
 use sfha_config::stonith::LocalSecrets;
 use sfha_config::{Checked, Context, Shared};
 use sfha_core::{ClusterState, Command};
-use sfha_proto::config::{Change, FileState, NodeVersion, Propagated, Reloaded};
+use sfha_proto::config::{Change, EntryKind, FileState, NodeVersion, Propagated, Reloaded};
 use sfha_proto::status::Phase;
 use sfha_proto::{ErrorCode, Failure};
 use tokio::sync::{Mutex, watch};
@@ -231,7 +231,7 @@ impl Plan {
         let had = state.node_id(node).and_then(|id| state.nodes.get(&id)).map(|node| node.priority);
         let priority = config.priority.filter(|priority| Some(*priority) != had);
         if let Some(priority) = priority {
-            let (kind, name) = ("priority".to_owned(), node.to_owned());
+            let (kind, name) = (EntryKind::Priority, node.to_owned());
             changes.push(Change { kind, name, from: had.map(Into::into), to: Some(priority.into()) });
         }
         Ok(Self {

@@ -10,7 +10,7 @@ use sfha_core::state::CorosyncSettings;
 use sfha_core::state::device::{Program, Step};
 use sfha_core::{ClusterState, Command, NodeId};
 use sfha_proto::ErrorCode;
-use sfha_proto::status::{ClusterStatus, Phase};
+use sfha_proto::status::{ClusterStatus, DeviceProblem, Phase};
 use tokio::net::TcpStream;
 use tokio::sync::watch;
 use tokio::time::{Duration, Instant, timeout};
@@ -107,7 +107,7 @@ struct Keeper {
     /// The settings that the running program is known to have.
     current: Option<CorosyncSettings>,
     /// Why the program cannot be started: a code.
-    blocked: Option<&'static str>,
+    blocked: Option<DeviceProblem>,
     /// Since when these online nodes have not had the device's vote.
     voteless: BTreeMap<NodeId, Instant>,
 }
@@ -140,7 +140,7 @@ impl Keeper {
                 info!("corosync-qdevice stopped");
             }
             Step::Report => self.report(state).await,
-            Step::Start if unit.load == "not-found" => self.blocked = Some("no-program"),
+            Step::Start if unit.load == "not-found" => self.blocked = Some(DeviceProblem::NoProgram),
             Step::Start => self.start(state).await?,
             Step::Done if program == Program::Stopped && state.corosync.certificate.is_none() => {
                 certificate::uninstall(&self.node.paths).map_err(|failure| failure.to_string())?;
@@ -157,17 +157,17 @@ impl Keeper {
             None => certificate::uninstall(paths),
         };
         if let Err(failure) = installed {
-            self.blocked = Some("no-certificate");
+            self.blocked = Some(DeviceProblem::NoCertificate);
             return Err(failure.to_string());
         }
         let encrypted = state.corosync.qdevice.as_ref().is_some_and(|device| device.tls != Tls::Off);
         if encrypted && !paths.device_database().exists() {
-            self.blocked = Some("no-certificate");
+            self.blocked = Some(DeviceProblem::NoCertificate);
             return Ok(());
         }
         self.systemd.disable(QDEVICE).await.map_err(|error| describe(&error))?;
         if let Err(error) = self.systemd.start(QDEVICE).await {
-            self.blocked = Some("start-failed");
+            self.blocked = Some(DeviceProblem::StartFailed);
             return Err(describe(&error));
         }
         info!("corosync-qdevice started");
@@ -228,32 +228,29 @@ impl Keeper {
         // A side without quorum has no vote because the other one has it.
         let problem = match voteless.iter().any(is_late) {
             true if is_late(&self.node.me) => self.diagnose(state, status).await,
-            is_elsewhere => (is_elsewhere && status.quorum.quorate).then_some("elsewhere"),
+            is_elsewhere => (is_elsewhere && status.quorum.quorate).then_some(DeviceProblem::Elsewhere),
         };
-        DeviceSeen {
-            problem: problem.map(str::to_owned),
-            without: voteless.into_iter().map(|node| state.node_name(node)).collect(),
-        }
+        DeviceSeen { problem, without: voteless.into_iter().map(|node| state.node_name(node)).collect() }
     }
 
     /// Why this node does not get the vote; `None` if the device has decided so.
-    async fn diagnose(&self, state: &ClusterState, status: &ClusterStatus) -> Option<&'static str> {
+    async fn diagnose(&self, state: &ClusterState, status: &ClusterStatus) -> Option<DeviceProblem> {
         let device = state.corosync.qdevice.as_ref()?;
         if self.blocked.is_some() {
-            return self.blocked;
+            return self.blocked.clone();
         }
         if !state.corosync.old_device.is_empty() {
-            return Some("changing");
+            return Some(DeviceProblem::Changing);
         }
-        let Some(client) = Client::query().await else { return Some("start-failed") };
+        let Some(client) = Client::query().await else { return Some(DeviceProblem::StartFailed) };
         if client.is_connected() {
-            return status.quorum.quorate.then_some("no-vote");
+            return status.quorum.quorate.then_some(DeviceProblem::NoVote);
         }
         let reached = timeout(ANSWER_TIMEOUT, connect(&device.host, device.port)).await;
         Some(match (reached, device.tls) {
-            (Ok(Ok(_)), Tls::Off) => "refused",
-            (Ok(Ok(_)), Tls::On | Tls::Required) => "certificate",
-            _ => "unreachable",
+            (Ok(Ok(_)), Tls::Off) => DeviceProblem::Refused,
+            (Ok(Ok(_)), Tls::On | Tls::Required) => DeviceProblem::Certificate,
+            _ => DeviceProblem::Unreachable,
         })
     }
 }

@@ -15,7 +15,8 @@ use serde_json::value::{RawValue, to_raw_value};
 use serde_json::{Value, json};
 use sfha_proto::codec::{CodecError, LineBuffer, decode, encode};
 use sfha_proto::message::{
-    Greeting, Notification, Outcome, Progress as ProgressNote, Request, RequestLine, Response,
+    Greeting, Notification, NotificationKind, Outcome, Progress as ProgressNote, Request, RequestLine,
+    Response,
 };
 use sfha_proto::{ErrorCode, Failure, MAX_LINE, PROTOCOL};
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
@@ -255,7 +256,7 @@ impl Session {
         let mut report = async |started: StepStarted| {
             seq += 1;
             let StepStarted { step, node, elapsed_ms } = started;
-            self.notify("progress", seq, &ProgressNote { id, step, node, elapsed_ms }).await
+            self.notify(NotificationKind::Progress, seq, &ProgressNote { id, step, node, elapsed_ms }).await
         };
         let outcome = loop {
             tokio::select! {
@@ -270,9 +271,9 @@ impl Session {
     }
 
     /// Returns `false` when the client has disconnected.
-    async fn notify(&self, event: &str, seq: u64, data: &impl serde::Serialize) -> bool {
+    async fn notify(&self, event: NotificationKind, seq: u64, data: &impl serde::Serialize) -> bool {
         let Ok(data) = to_raw_value(data) else { return true };
-        self.send(&Notification { event: event.to_owned(), seq, data }).await
+        self.send(&Notification { event, seq, data }).await
     }
 
     /// Answers a request. Its place is free as soon as the user may have another line.

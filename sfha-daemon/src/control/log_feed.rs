@@ -44,7 +44,7 @@ impl<S: Subscriber> Layer<S> for LogFeed {
         message.truncate(message.floor_char_boundary(MAX_MESSAGE_BYTES));
         let line = LogLine {
             time: jiff::Timestamp::now().to_string(),
-            level: event.metadata().level().to_string(),
+            level: event.metadata().level().as_str().into(),
             target: event.metadata().target().to_owned(),
             message,
         };

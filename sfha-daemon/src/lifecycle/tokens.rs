@@ -6,7 +6,7 @@ use sfha_core::Command;
 use sfha_core::refusal::invalid;
 use sfha_core::state::command::rfc3339;
 use sfha_core::state::token::{Claims, Initiator, MeshClaims, Token};
-use sfha_proto::mesh::{TokenListed, TokenMade};
+use sfha_proto::mesh::{TokenListed, TokenMade, TokenState};
 use sfha_proto::message::TokenParams;
 use sfha_proto::{ErrorCode, Failure};
 
@@ -97,11 +97,10 @@ pub fn list(runtime: &Runtime) -> Vec<TokenListed> {
         expires: rfc3339(invite.expires),
         initiator: state.node_name(invite.initiator),
         state: match &invite.redeemed {
-            Some(_) => "redeemed",
-            None if invite.expires <= now => "expired",
-            None => "open",
-        }
-        .to_owned(),
+            Some(_) => TokenState::Redeemed,
+            None if invite.expires <= now => TokenState::Expired,
+            None => TokenState::Open,
+        },
         node: invite.redeemed.as_ref().map(|redeemed| state.node_name(redeemed.node)),
     };
     state.invites.iter().map(entry).collect()

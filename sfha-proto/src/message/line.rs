@@ -5,6 +5,7 @@ use serde::{Deserialize, Deserializer, Serialize};
 use serde_json::Value;
 use serde_json::value::RawValue;
 
+use crate::code::codes;
 use crate::error::Failure;
 
 /// First line from the daemon.
@@ -61,12 +62,21 @@ pub enum Outcome {
 /// | `history` | [`HistoryEvent`](crate::history::HistoryEvent); a slow client gets every event that is still stored |
 #[derive(Debug, Clone, Serialize)]
 pub struct Notification {
-    /// `status`, `progress`, `log` or `history`.
-    pub event: String,
+    pub event: NotificationKind,
     /// Number of this notification in its subscription.
     pub seq: u64,
     /// Raw JSON, because a status can be long.
     pub data: Box<RawValue>,
+}
+
+codes! {
+    /// What a [`Notification`] carries.
+    NotificationKind {
+        Status = "status",
+        Progress = "progress",
+        Log = "log",
+        History = "history",
+    }
 }
 
 impl Notification {
@@ -94,7 +104,7 @@ impl<'de> Deserialize<'de> for ServerLine {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
         #[derive(Deserialize)]
         struct Line {
-            event: Option<String>,
+            event: Option<NotificationKind>,
             seq: Option<u64>,
             data: Option<Box<RawValue>>,
             id: Option<u64>,

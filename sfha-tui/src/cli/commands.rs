@@ -60,9 +60,9 @@ pub fn run(global: &Global, task: Option<Task>) -> Result<(), Problem> {
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().map_err(|error| {
         Failure::new(ErrorCode::Internal).with("what", "tokio").with("cause", error.to_string())
     })?;
-    runtime.block_on(run_task(global, task)).map_err(|problem| match problem.code.as_str() {
+    runtime.block_on(run_task(global, task)).map_err(|problem| match ErrorCode::named(&problem.code) {
         // The daemon of a new server is not meant to run.
-        "no-daemon" if host::membership(&global.socket) == Membership::None => {
+        ErrorCode::NoDaemon if host::membership(&global.socket) == Membership::None => {
             Problem { message: t!("unconfigured"), next: Some(t!("unconfigured-next")), ..problem }
         }
         _ => problem,

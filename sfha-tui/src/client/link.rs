@@ -8,7 +8,8 @@ use serde_json::{Value, json};
 use sfha_proto::history::{History, HistoryEvent, HistoryParams};
 use sfha_proto::mesh::MeshStatus;
 use sfha_proto::message::{
-    LogLine, Notification, Outcome, Progress, Response, Right, ServerLine, SubscribeParams, Topic, method,
+    LogLine, Notification, NotificationKind, Outcome, Progress, Response, Right, ServerLine, SubscribeParams,
+    Topic, method,
 };
 use sfha_proto::status::ClusterStatus;
 use sfha_proto::{ErrorCode, Failure};
@@ -273,8 +274,8 @@ impl<'a> Session<'a> {
     }
 
     async fn notification(&mut self, notification: Notification) -> Result<(), Closed> {
-        match notification.event.as_str() {
-            "status" => match notification.read::<ClusterStatus>() {
+        match notification.event {
+            NotificationKind::Status => match notification.read::<ClusterStatus>() {
                 Ok(status) => {
                     self.got_status = true;
                     if status.mesh_detail.is_some() {
@@ -287,25 +288,25 @@ impl<'a> Session<'a> {
                     Ok(())
                 }
             },
-            "history" => match notification.read::<HistoryEvent>() {
+            NotificationKind::History => match notification.read::<HistoryEvent>() {
                 Ok(event) => {
                     self.after = Some(event.id);
                     self.send(LinkEvent::Happened(vec![event])).await
                 }
                 Err(_) => Ok(()),
             },
-            "log" => match notification.read() {
+            NotificationKind::Log => match notification.read() {
                 Ok(line) => self.send(LinkEvent::Log(line)).await,
                 Err(_) => Ok(()),
             },
-            "progress" => match notification.read::<Progress>() {
+            NotificationKind::Progress => match notification.read::<Progress>() {
                 Ok(progress) => match self.pending.get(&progress.id) {
                     Some(tag) => self.send(LinkEvent::Progress { tag: *tag, progress }).await,
                     None => Ok(()),
                 },
                 Err(_) => Ok(()),
             },
-            _ => Ok(()),
+            NotificationKind::Other(_) => Ok(()),
         }
     }
 

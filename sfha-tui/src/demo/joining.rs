@@ -5,7 +5,7 @@ use sfha_core::refusal::invalid;
 use sfha_core::state::Invite;
 use sfha_core::state::command::rfc3339;
 use sfha_core::{Command, NodeId};
-use sfha_proto::mesh::{TokenListed, TokenMade};
+use sfha_proto::mesh::{TokenListed, TokenMade, TokenState};
 use sfha_proto::message::TokenParams;
 use sfha_proto::{ErrorCode, Failure, SCHEMA};
 
@@ -62,7 +62,7 @@ impl World {
             ip: invite.ip.map(|ip| ip.to_string()),
             expires: rfc3339(invite.expires),
             initiator: state.node_name(invite.initiator),
-            state: if invite.redeemed.is_some() { "redeemed" } else { "open" }.to_owned(),
+            state: if invite.redeemed.is_some() { TokenState::Redeemed } else { TokenState::Open },
             node: invite.redeemed.as_ref().map(|redeemed| state.node_name(redeemed.node)),
         };
         state.invites.iter().map(listed).collect()

@@ -4,14 +4,14 @@ use std::collections::BTreeMap;
 
 use jiff::Timestamp;
 use sfha_proto::fencing::FencingPhase;
-use sfha_proto::message::LogLine;
+use sfha_proto::message::{LogLevel, LogLine};
 use sfha_proto::status::ClusterStatus;
 
 /// The lines about the differences between two statuses.
 pub fn changes(old: &ClusterStatus, new: &ClusterStatus, now: Timestamp) -> Vec<LogLine> {
     let mut lines = Vec::new();
     let mut log = |module: &str, message: String| {
-        let (time, level) = (now.to_string(), "INFO".to_owned());
+        let (time, level) = (now.to_string(), LogLevel::Info);
         lines.push(LogLine { time, level, target: format!("sfha_daemon::{module}"), message });
     };
     let online = |status: &ClusterStatus| -> Vec<u32> {
@@ -31,7 +31,7 @@ pub fn changes(old: &ClusterStatus, new: &ClusterStatus, now: Timestamp) -> Vec<
     let known = by_name(old.health.iter().map(|check| (&check.name, check.healthy)));
     for check in &new.health {
         if let Some(healthy) = check.healthy.filter(|_| known.get(&check.name) != Some(&check.healthy)) {
-            let error = field("error", check.last_error.as_ref());
+            let error = field("error", check.last_error.clone().map(String::from).as_ref());
             log("actuators::probes", format!("health check={} healthy={healthy}{error}", check.name));
         }
     }

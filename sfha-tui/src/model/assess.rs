@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use jiff::Timestamp;
 use sfha_proto::config::FileState;
 use sfha_proto::fencing::{FencingPhase, FencingSummary};
-use sfha_proto::status::{ClusterStatus, MissingVote, Phase, VipState};
+use sfha_proto::status::{ClusterStatus, MissingVote, Phase, ServiceState, VipState};
 
 use crate::text::words::{self, Tone};
 use crate::text::{format, t};
@@ -217,7 +217,9 @@ fn others(status: &ClusterStatus, found: &mut Vec<Concern>) {
         let (name, names) = (link.name.as_str(), link.down.join(", "));
         push(found, &About::Mesh, Tone::Warn, t!("concern-link", name = name, names = names));
     }
-    for service in status.services.iter().filter(|it| !(words::is_cut_off(status) && it.state == "stopped")) {
+    for service in
+        status.services.iter().filter(|it| !(words::is_cut_off(status) && it.state == ServiceState::Stopped))
+    {
         let (tone, state) = words::service(service, status);
         let (name, about) = (service.name.as_str(), About::Service(service.name.clone()));
         match words::service_problem(service) {
@@ -345,7 +347,7 @@ mod tests {
         let mut status: ClusterStatus = crate::fixtures::fixture("healthy");
         let lacks = |node: &str| Lacking {
             node: node.to_owned(),
-            code: "no-link".to_owned(),
+            code: "no-link".into(),
             name: Some("eth7".to_owned()),
         };
         let holder = status.vips[0].holder.clone().unwrap();

@@ -19,7 +19,7 @@ pub fn phase(phase: Option<FencingPhase>) -> (Tone, String) {
         Some(FencingPhase::Verifying) => (Tone::Warn, t!("fencing-verifying")),
         Some(FencingPhase::Fenced) => (Tone::Good, t!("fencing-fenced")),
         Some(FencingPhase::Failed) => (Tone::Bad, t!("fencing-failed")),
-        Some(_) => (Tone::Warn, t!("fencing-unknown")),
+        Some(FencingPhase::Unknown) => (Tone::Warn, t!("fencing-unknown")),
     }
 }
 
@@ -30,7 +30,7 @@ pub fn held(held: FencingHeld) -> String {
         FencingHeld::TooSoon => t!("held-too-soon"),
         FencingHeld::Maintenance => t!("held-maintenance"),
         FencingHeld::NoDriver => t!("held-no-driver"),
-        _ => t!("held-unknown"),
+        FencingHeld::Unknown => t!("held-unknown"),
     }
 }
 
@@ -39,7 +39,7 @@ pub fn power(power: FencingPower) -> String {
     match power {
         FencingPower::On => t!("power-on"),
         FencingPower::Off => t!("power-off"),
-        _ => t!("power-unknown"),
+        FencingPower::Unknown => t!("power-unknown"),
     }
 }
 
@@ -49,7 +49,7 @@ fn cause(cause: FencingCause) -> String {
         FencingCause::Unseen => t!("cause-unseen"),
         FencingCause::Requested => t!("cause-requested"),
         FencingCause::StopFailed => t!("cause-stop-failed"),
-        _ => t!("cause-unknown"),
+        FencingCause::Unknown => t!("cause-unknown"),
     }
 }
 
@@ -59,7 +59,7 @@ fn proof(proof: FencingProof, level: Option<&str>) -> String {
         (FencingProof::Answer, Some(level)) => t!("proof-answer", level = level),
         (FencingProof::Confirmed, _) => t!("proof-confirmed"),
         (FencingProof::Watchdog, _) => t!("proof-watchdog"),
-        _ => t!("proof-unknown"),
+        (FencingProof::Off | FencingProof::Answer, None) | (FencingProof::Unknown, _) => t!("proof-unknown"),
     }
 }
 
@@ -146,7 +146,7 @@ pub fn outlook(fencing: &FencingSummary) -> Vec<(Tone, String)> {
             FencingFailure::Host => t!("outlook-host"),
             FencingFailure::Device => t!("outlook-device"),
             FencingFailure::Lock => t!("outlook-lock"),
-            _ => t!("outlook-other"),
+            FencingFailure::Unknown => t!("outlook-other"),
         };
         let (tone, then) = match (&one.freed_by, one.after_ms) {
             (None, _) => (Tone::Warn, t!("outlook-stopped")),
@@ -177,7 +177,7 @@ pub fn happened(entry: &FencingEntry) -> (Tone, String) {
         FencingHappened::SwitchOn => (Tone::Plain, t!("happened-switch-on")),
         FencingHappened::SwitchedOn => (Tone::Good, t!("happened-switched-on")),
         FencingHappened::SwitchOnFailed => (Tone::Bad, t!("happened-switch-on-failed")),
-        _ => (Tone::Plain, t!("fencing-unknown")),
+        FencingHappened::Unknown => (Tone::Plain, t!("fencing-unknown")),
     };
     let proven = entry.proof.map(|found| proof(found, entry.level.as_deref()));
     let level = entry.level.clone().filter(|_| entry.proof.is_none());

@@ -93,7 +93,7 @@ fn fact(event: &HistoryEvent) -> String {
         EventKind::CorosyncBack => t!("event-corosync-back", node = node),
         EventKind::QuorumLost => t!("event-no-quorum"),
         EventKind::QuorumRegained => t!("event-quorum"),
-        EventKind::DeviceLost => t!("event-device-lost", why = words::device_problem(&detail)),
+        EventKind::DeviceLost => t!("event-device-lost", why = words::device_problem(&detail.into())),
         EventKind::DeviceBack => t!("event-device-back"),
         EventKind::LeaderChanged => match &event.to {
             Some(leader) => t!("event-leader", node = leader.as_str()),
@@ -111,10 +111,10 @@ fn fact(event: &HistoryEvent) -> String {
         EventKind::VipLost => t!("event-vip-lost", name = name, node = node),
         EventKind::VipServed => t!("event-vip-active", name = name, node = node),
         EventKind::VipMoved => t!("event-vip-moved", name = name, from = from, to = to),
-        EventKind::VipProblem => t!("event-vip-problem", name = name, why = words::problem(&detail)),
+        EventKind::VipProblem => t!("event-vip-problem", name = name, why = words::problem(&detail.into())),
         EventKind::VipDegraded => {
             let (code, subject) = detail.split_once(':').unwrap_or((&detail, ""));
-            t!("event-vip-degraded", name = name, node = node, why = words::lack(code, subject))
+            t!("event-vip-degraded", name = name, node = node, why = words::lack(&code.into(), subject))
         }
         EventKind::VipRecovered => t!("event-vip-recovered", name = name, node = node),
         EventKind::VipConflict => t!("event-vip-conflict", name = name, by = detail),
@@ -139,7 +139,7 @@ fn fact(event: &HistoryEvent) -> String {
         EventKind::ServiceStopped => t!("event-service-stopped", name = name, node = node),
         // Otherwise the detail is the number of failures.
         EventKind::ServiceFailed if detail.parse::<u32>().is_err() && event.detail.is_some() => {
-            t!("event-service-failed-why", name = name, node = node, why = words::problem(&detail))
+            t!("event-service-failed-why", name = name, node = node, why = words::problem(&detail.into()))
         }
         EventKind::ServiceFailed => t!("event-service-failed", name = name, node = node),
         EventKind::CheckFailed => t!("event-check-bad", name = name),
@@ -162,9 +162,11 @@ fn fact_of_nodes(event: &HistoryEvent) -> String {
         EventKind::FencingStarted => t!("event-fencing", node = node),
         EventKind::FencingBegun => t!("event-fencing-begun", node = node, level = name),
         EventKind::FencingTryFailed => {
-            t!("event-fencing-try-failed", node = node, level = name, why = words::problem(&detail))
+            t!("event-fencing-try-failed", node = node, level = name, why = words::problem(&detail.into()))
         }
-        EventKind::FencingFailed => t!("event-fencing-failed", node = node, why = words::problem(&detail)),
+        EventKind::FencingFailed => {
+            t!("event-fencing-failed", node = node, why = words::problem(&detail.into()))
+        }
         EventKind::FencingHeld => t!("event-fencing-held", node = node, why = detail),
         EventKind::FencingStorm => t!("event-fencing-storm", node = node),
         EventKind::FencingConfirmed => t!("event-fencing-confirmed", node = node, by = detail),
@@ -172,9 +174,11 @@ fn fact_of_nodes(event: &HistoryEvent) -> String {
         EventKind::FencingOver => t!("event-fencing-over", node = node),
         EventKind::UnfenceBegun => t!("event-unfence-begun", node = node, by = detail),
         EventKind::UnfenceDone => t!("event-unfence-done", node = node),
-        EventKind::UnfenceFailed => t!("event-unfence-failed", node = node, why = words::problem(&detail)),
+        EventKind::UnfenceFailed => {
+            t!("event-unfence-failed", node = node, why = words::problem(&detail.into()))
+        }
         EventKind::FencingTestFailed => {
-            t!("event-fencing-test-failed", node = node, level = name, why = words::problem(&detail))
+            t!("event-fencing-test-failed", node = node, level = name, why = words::problem(&detail.into()))
         }
         EventKind::FencingTestGood => t!("event-fencing-test-good", node = node, level = name),
         EventKind::RoleChanged => t!("event-role", name = name, node = node, role = to),

@@ -79,6 +79,10 @@ impl Problem {
         problem
     }
 
+    pub fn is(&self, code: ErrorCode) -> bool {
+        self.code == code.as_str()
+    }
+
     /// Whether the operator cancelled the command: then nothing is wrong.
     pub fn is_choice(&self) -> bool {
         matches!(self.code.as_str(), "cancelled" | "interrupted")

@@ -2,21 +2,24 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use sfha_proto::mesh::{Backend, EndpointProblem, LinkStatus, PeerState, PeerStatus, Rotating};
+use sfha_proto::mesh::{Backend, EndpointProblem, LinkStatus, PeerState, PeerStatus, Rotating, TokenState};
 use sfha_proto::message::{FailoverDone, RotateStep, Step};
-use sfha_proto::simulate::Change;
+use sfha_proto::simulate::{Change, Unserved};
 use sfha_proto::status::{
-    ClusterStatus, ConstraintStatus, HealthStatus, Lacking, Load, NodeStatus, Phase, ServiceStatus, VipState,
-    VipStatus,
+    CheckKind, ClusterStatus, ConstraintStatus, HealthStatus, Lacking, Load, NodeStatus, Phase, ServiceState,
+    ServiceStatus, StandbyUnitState, VipState, VipStatus,
 };
 
 use crate::text::{format, t};
 
 pub mod carrier;
+mod problems;
 pub mod remains;
 pub mod safety;
 pub mod start;
 pub mod waiting;
+
+pub use problems::{check_error, device_problem, lack, problem};
 
 /// How good or bad something is. Decides its mark and colour.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -131,7 +134,7 @@ pub fn service_place(service: &ServiceStatus, utf8: bool) -> String {
 
 /// The problem of a VIP, if it has one.
 pub fn vip_problem(vip: &VipStatus) -> Option<String> {
-    vip.problem.as_deref().map(problem).or_else(|| apart_from(&vip.apart_from))
+    vip.problem.as_ref().map(problem).or_else(|| apart_from(&vip.apart_from))
 }
 
 /// Why a resource that is kept apart from these has no node.
@@ -143,7 +146,7 @@ pub fn apart_from(names: &[String]) -> Option<String> {
 pub fn service_problem(service: &ServiceStatus) -> Option<String> {
     let elsewhere = (!service.elsewhere.is_empty())
         .then(|| t!("service-elsewhere", names = service.elsewhere.join(", ")));
-    let own = service.problem.as_deref().map(problem);
+    let own = service.problem.as_ref().map(problem);
     let found: Vec<String> =
         own.into_iter().chain(apart_from(&service.apart_from)).chain(elsewhere).collect();
     (!found.is_empty()).then(|| found.join(", "))
@@ -152,11 +155,11 @@ pub fn service_problem(service: &ServiceStatus) -> Option<String> {
 /// Where the standby unit of a service runs, and why it does not run on other nodes.
 pub fn standby_units(service: &ServiceStatus) -> Vec<(Tone, String)> {
     let Some(unit) = service.standby_unit.as_deref() else { return Vec::new() };
-    let active = service.standby.iter().filter(|(_, standby)| standby.state == "active");
+    let active = service.standby.iter().filter(|(_, standby)| standby.state == StandbyUnitState::Active);
     let nodes = active.map(|(node, _)| node.as_str()).collect::<Vec<_>>().join(", ");
     let runs = (!nodes.is_empty()).then(|| (Tone::Good, t!("standby-unit-runs", unit = unit, nodes = nodes)));
     let failed = service.standby.iter().filter_map(|(node, standby)| {
-        let why = problem(standby.problem.as_deref()?);
+        let why = problem(standby.problem.as_ref()?);
         let name = service.name.as_str();
         let text = t!("standby-unit-failed", name = name, unit = unit, node = node.as_str(), why = why);
         Some((Tone::Warn, text))
@@ -171,7 +174,7 @@ pub fn standby_units(service: &ServiceStatus) -> Vec<(Tone, String)> {
 pub fn service_advice(service: &ServiceStatus) -> Vec<(Tone, String)> {
     let name = service.name.as_str();
     let remains = remains::sentences(service);
-    let failed = service.state == "failed" && remains.is_empty();
+    let failed = service.state == ServiceState::Failed && remains.is_empty();
     let failed = failed.then(|| t!("service-cleanup", name = name));
     let missing = (!service.without_unit.is_empty()).then(|| {
         let nodes = service.without_unit.join(", ");
@@ -196,66 +199,6 @@ fn place(holder: Option<&String>, target: Option<&String>, utf8: bool) -> String
         (Some(at), _) => at.clone(),
         (None, Some(to)) => format!("{arrow} {to}"),
         (None, None) => none(utf8),
-    }
-}
-
-/// Why a node cannot take a VIP or a service, or fence another. Unknown codes are shown as they are.
-pub fn problem(code: &str) -> String {
-    match code {
-        "no-interface" => t!("problem-no-interface"),
-        "address-refused" => t!("problem-address-refused"),
-        "own-address" => t!("problem-own-address"),
-        "carrier-failed" => t!("problem-carrier-failed"),
-        "netlink" => t!("problem-netlink"),
-        "duplicate-address" => t!("problem-duplicate-address"),
-        "start-failed" => t!("problem-start-failed"),
-        "start-timed-out" => t!("problem-start-timed-out"),
-        "no-such-unit" => t!("problem-no-such-unit"),
-        "unit-masked" => t!("problem-unit-masked"),
-        "stop-failed" => t!("problem-stop-failed"),
-        "unit-failed" => t!("problem-unit-failed"),
-        "unhealthy" => t!("problem-unhealthy"),
-        "not-recorded" => t!("problem-not-recorded"),
-        "standby-unit-runs" => t!("problem-standby-unit-runs"),
-        "invalid-parameter" | "agent-parameter" => t!("problem-invalid-setting"),
-        "timed-out" => t!("check-timed-out"),
-        "internal" => t!("problem-internal"),
-        "fence-unconfirmed" | "fence-unproven" => t!("problem-fence-unconfirmed"),
-        "fence-unreachable" => t!("problem-fence-unreachable"),
-        "fence-denied" => t!("problem-fence-denied"),
-        "fence-certificate" => t!("check-certificate"),
-        "fence-target" => t!("problem-fence-target"),
-        "fence-failed" => t!("problem-fence-failed"),
-        "agent-missing" => t!("problem-agent-missing"),
-        other => other.to_owned(),
-    }
-}
-
-/// Why the quorum device does not vote.
-pub fn device_problem(code: &str) -> String {
-    match code {
-        "no-program" => t!("device-no-program"),
-        "no-certificate" => t!("device-no-certificate"),
-        "certificate" => t!("device-certificate"),
-        "refused" => t!("device-refused"),
-        "unreachable" => t!("device-unreachable"),
-        "start-failed" => t!("device-start-failed"),
-        "no-vote" => t!("device-no-vote"),
-        "changing" => t!("device-changing"),
-        "elsewhere" => t!("device-elsewhere"),
-        other => other.to_owned(),
-    }
-}
-
-/// What a node lacks to serve a VIP. Unknown codes are shown as they are.
-pub fn lack(code: &str, name: &str) -> String {
-    match code {
-        "no-link" => t!("lacks-link", name = name),
-        "no-gateway" => t!("lacks-gateway", name = name),
-        "check-failed" => t!("lacks-check", name = name),
-        "unchecked" => t!("lacks-result", name = name),
-        "recovering" => t!("lacks-recovering"),
-        other => problem(other),
     }
 }
 
@@ -290,14 +233,14 @@ pub fn peer(state: PeerState) -> (Tone, String) {
 }
 
 pub fn service(service: &ServiceStatus, status: &ClusterStatus) -> (Tone, String) {
-    match service.state.as_str() {
-        "stopped" if is_cut_off(status) => (Tone::Bad, t!("service-unknown")),
-        "active" => (Tone::Good, t!("service-active")),
-        "starting" => (Tone::Warn, t!("service-starting")),
-        "stopping" => (Tone::Warn, t!("service-stopping")),
-        "stopped" => (Tone::Bad, t!("service-stopped")),
-        "failed" => (Tone::Bad, t!("service-failed")),
-        _ => (Tone::Warn, t!("service-unknown")),
+    match service.state {
+        ServiceState::Stopped if is_cut_off(status) => (Tone::Bad, t!("service-unknown")),
+        ServiceState::Active => (Tone::Good, t!("service-active")),
+        ServiceState::Starting => (Tone::Warn, t!("service-starting")),
+        ServiceState::Stopping => (Tone::Warn, t!("service-stopping")),
+        ServiceState::Stopped => (Tone::Bad, t!("service-stopped")),
+        ServiceState::Failed => (Tone::Bad, t!("service-failed")),
+        ServiceState::Unknown | ServiceState::Other(_) => (Tone::Warn, t!("service-unknown")),
     }
 }
 
@@ -310,50 +253,24 @@ pub fn health(healthy: Option<bool>) -> (Tone, String) {
 }
 
 /// The kind of a health check. Unknown ones are shown as they are.
-pub fn probe(kind: &str) -> String {
+pub fn probe(kind: &CheckKind) -> String {
     match kind {
-        "http" => t!("probe-http"),
-        "tcp" => t!("probe-tcp"),
-        "systemd" => t!("probe-systemd"),
-        "program" => t!("probe-program"),
-        "ocf" => t!("probe-ocf"),
-        other => other.to_owned(),
+        CheckKind::Http => t!("probe-http"),
+        CheckKind::Tcp => t!("probe-tcp"),
+        CheckKind::Systemd => t!("probe-systemd"),
+        CheckKind::Program => t!("probe-program"),
+        CheckKind::Ocf => t!("probe-ocf"),
+        CheckKind::Other(code) => code.clone(),
     }
 }
 
-/// Why a health check fails. Unknown codes are shown as they are.
-pub fn check_error(code: &str) -> String {
-    match code {
-        "timed-out" => t!("check-timed-out"),
-        "refused" => t!("check-refused"),
-        "unreachable" => t!("check-unreachable"),
-        "name" => t!("check-name"),
-        "target" => t!("check-target"),
-        "url" => t!("check-url"),
-        "answer" => t!("check-answer"),
-        "certificate" => t!("check-certificate"),
-        "ca-file" => t!("check-ca-file"),
-        "body" => t!("check-body"),
-        "killed" => t!("check-killed"),
-        "program" => t!("check-program"),
-        "user" => t!("check-user"),
-        "systemd" => t!("check-systemd"),
-        other => match other.split_once('-') {
-            Some(("status", status)) => t!("check-status", status = status),
-            Some(("exit", code)) => t!("check-exit", code = code),
-            Some(("unit", state)) => t!("check-unit", state = state),
-            _ => other.to_owned(),
-        },
-    }
-}
-
-/// State of a token. The daemon sends it as text.
-pub fn token(state: &str) -> (Tone, String) {
+/// State of a token.
+pub fn token(state: &TokenState) -> (Tone, String) {
     match state {
-        "open" => (Tone::Good, t!("token-open")),
-        "redeemed" => (Tone::Dim, t!("token-redeemed")),
-        "expired" => (Tone::Warn, t!("token-expired")),
-        _ => (Tone::Plain, state.to_owned()),
+        TokenState::Open => (Tone::Good, t!("token-open")),
+        TokenState::Redeemed => (Tone::Dim, t!("token-redeemed")),
+        TokenState::Expired => (Tone::Warn, t!("token-expired")),
+        TokenState::Other(state) => (Tone::Plain, state.clone()),
     }
 }
 
@@ -416,7 +333,7 @@ pub fn step(step: Step) -> String {
         Step::KeyPrepare => t!("step-key-prepare"),
         Step::KeyCommit => t!("step-key-commit"),
         Step::KeyCleanup => t!("step-key-cleanup"),
-        _ => t!("step-other"),
+        Step::Other => t!("step-other"),
     }
 }
 
@@ -441,16 +358,17 @@ pub fn rotate_step(step: RotateStep) -> String {
 
 /// Why no node runs a resource after a simulation, if that is known.
 pub fn why_unserved(change: &Change) -> Option<String> {
-    Some(match (change.why.as_deref()?, &change.waits_for) {
-        ("removed", _) => t!("simulate-why-removed"),
-        ("no-quorum", _) => t!("simulate-why-no-quorum"),
-        ("maintenance", _) => t!("simulate-why-maintenance"),
-        ("no-candidate", _) => t!("simulate-why-no-candidate"),
-        ("stuck", _) => t!("simulate-why-stuck"),
-        ("not-harmless", _) => t!("simulate-why-not-harmless"),
-        ("apart", Some(names)) => t!("simulate-why-apart", names = names.as_str()),
-        ("waits", Some(first)) => t!("simulate-why-waits", first = first.as_str()),
-        (code, _) => problem(code),
+    Some(match (change.why.as_ref()?, &change.waits_for) {
+        (Unserved::Removed, _) => t!("simulate-why-removed"),
+        (Unserved::NoQuorum, _) => t!("simulate-why-no-quorum"),
+        (Unserved::Maintenance, _) => t!("simulate-why-maintenance"),
+        (Unserved::NoCandidate, _) => t!("simulate-why-no-candidate"),
+        (Unserved::Stuck, _) => t!("simulate-why-stuck"),
+        (Unserved::NotHarmless, _) => t!("simulate-why-not-harmless"),
+        (Unserved::Apart, Some(names)) => t!("simulate-why-apart", names = names.as_str()),
+        (Unserved::Waits, Some(first)) => t!("simulate-why-waits", first = first.as_str()),
+        (code @ (Unserved::Apart | Unserved::Waits), None) => code.to_string(),
+        (Unserved::Other(code), _) => problem(&code.as_str().into()),
     })
 }
 

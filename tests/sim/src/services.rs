@@ -9,6 +9,7 @@ use sfha_core::config::resources::{Configured, Constraint, HealthCheck, Probe, S
 use sfha_core::event::UnitState;
 use sfha_core::state::command::contradiction;
 use sfha_core::{ActionId, Command, Event, NodeId};
+use sfha_proto::status::ServiceState;
 
 use super::actions::Work;
 use super::machine::STOPS;
@@ -415,7 +416,9 @@ impl World {
             };
             let on: Vec<String> =
                 self.machines.values().filter(runs).map(|machine| format!("node{}", machine.id)).collect();
-            if service.state != "active" || on != service.holder.iter().cloned().collect::<Vec<_>>() {
+            if service.state != ServiceState::Active
+                || on != service.holder.iter().cloned().collect::<Vec<_>>()
+            {
                 return Err(format!(
                     "at the end {} runs on {on:?}, and the status says {service:?}",
                     service.unit

@@ -82,7 +82,7 @@ fn others(cluster: &Cluster, node: usize) -> Vec<usize> {
 /// What the nodes lack for the VIP in the eyes of one of them.
 fn lacking(cluster: &Cluster, node: usize) -> Vec<String> {
     let vip = cluster.look(node).and_then(|status| status.vips.into_iter().next());
-    vip.into_iter().flat_map(|vip| vip.lacking).map(|lacking| lacking.code).collect()
+    vip.into_iter().flat_map(|vip| vip.lacking).map(|lacking| String::from(lacking.code)).collect()
 }
 
 fn wait_all_lack(cluster: &Cluster, code: &str) {

@@ -7,7 +7,7 @@ use std::thread;
 use std::time::Duration;
 
 use sfha_proto::message::FailoverDone;
-use sfha_proto::status::HealthStatus;
+use sfha_proto::status::{CheckError, HealthStatus, ResourceProblem};
 use sfha_tests::cluster::{Cluster, PATIENCE};
 use sfha_tests::lab::wait_until;
 use sfha_tests::proxmox::Fake;
@@ -103,7 +103,7 @@ fn checks_of_every_kind_judge_real_servers_and_say_what_is_wrong() {
             health(&cluster, node, name).is_some_and(|check| {
                 check.nodes.len() == 2
                     && check.nodes.values().all(|healthy| *healthy == Some(wrong.is_none()))
-                    && check.last_error.as_deref() == *wrong
+                    && check.last_error.as_ref().map(CheckError::as_str) == *wrong
             })
         };
         wait_until(name, PATIENCE, || cluster.all().into_iter().all(judged))
@@ -235,7 +235,9 @@ fn a_failing_check_of_a_vip_moves_this_vip_alone_or_takes_it_from_all_nodes() {
         cluster.all().into_iter().all(|node| {
             let vips = cluster.look(node).map(|status| status.vips).unwrap_or_default();
             let data = vips.into_iter().find(|vip| vip.name == "data");
-            data.is_some_and(|vip| vip.holder.is_none() && vip.problem.as_deref() == Some("unhealthy"))
+            data.is_some_and(|vip| {
+                vip.holder.is_none() && vip.problem.as_ref() == Some(&ResourceProblem::Unhealthy)
+            })
         })
     })
     .unwrap_or_else(|error| panic!("{error:#}\n{}", cluster.describe()));

@@ -3,7 +3,7 @@
 use std::net::IpAddr;
 use std::time::Duration;
 
-use sfha_proto::status::{VipState, VipStatus};
+use sfha_proto::status::{ResourceProblem, VipState, VipStatus};
 use sfha_tests::cluster::{Cluster, PATIENCE};
 use sfha_tests::lab::wait_until;
 
@@ -42,7 +42,7 @@ fn an_address_that_somebody_has_is_not_taken_and_a_claim_on_one_that_is_held_is_
         }
         let vip = seen(&cluster, 1, name);
         let claimant = vip.conflict_with.unwrap();
-        assert_eq!((vip.holder, vip.problem.as_deref()), (None, Some("duplicate-address")));
+        assert_eq!((vip.holder, vip.problem.as_ref()), (None, Some(&ResourceProblem::DuplicateAddress)));
         let text = cluster.sfha(0, &["--lang", "en", "status"]).unwrap().stdout;
         assert!(text.contains(&format!("{address} is already in use by {claimant}")), "{text}");
 

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use sfha_proto::status::ServiceStatus;
+use sfha_proto::status::{ServiceState, ServiceStatus};
 use sfha_tests::cluster::{Cluster, PATIENCE, UnixSignal};
 use sfha_tests::lab::wait_until;
 
@@ -31,7 +31,7 @@ fn look(cluster: &Cluster, name: &str) -> Option<ServiceStatus> {
 
 fn runs_on(cluster: &Cluster, name: &str, node: usize) -> bool {
     let holder = Some(cluster.node(node).name());
-    look(cluster, name).is_some_and(|seen| seen.state == "active" && seen.holder == holder)
+    look(cluster, name).is_some_and(|seen| seen.state == ServiceState::Active && seen.holder == holder)
 }
 
 #[test]

@@ -6,7 +6,7 @@ use std::time::Duration;
 use nix::sys::signal::kill;
 use nix::unistd::Pid;
 use serde_json::Value;
-use sfha_proto::status::ServiceStatus;
+use sfha_proto::status::{ServiceState, ServiceStatus};
 use sfha_tests::cluster::{Cluster, PATIENCE, UnixSignal};
 use sfha_tests::lab::{wait_for, wait_until};
 
@@ -52,7 +52,8 @@ fn others(cluster: &Cluster, node: usize) -> Vec<usize> {
 /// Waits until it is active on one of these nodes in the eyes of all of them.
 fn active_on(cluster: &Cluster, nodes: &[usize]) -> usize {
     let holder = wait_for("the service to be active", PATIENCE, || {
-        let mut seen = nodes.iter().map(|node| look(cluster, *node).filter(|seen| seen.state == "active"));
+        let mut seen =
+            nodes.iter().map(|node| look(cluster, *node).filter(|seen| seen.state == ServiceState::Active));
         let holder = seen.next()??.holder?;
         let index = cluster.lab().find_node(&holder).ok()?.index();
         (seen.all(|other| other.is_some_and(|other| other.holder.as_ref() == Some(&holder)))

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use serde_json::Value;
-use sfha_proto::status::ServiceStatus;
+use sfha_proto::status::{ServiceState, ServiceStatus};
 use sfha_tests::cluster::{Cluster, PATIENCE, UnixSignal};
 use sfha_tests::lab::{wait_for, wait_until};
 
@@ -51,7 +51,7 @@ fn runs(cluster: &Cluster, node: usize) -> bool {
 /// The node that runs the service in the eyes of all, and in fact.
 fn holder(cluster: &Cluster) -> usize {
     let held = || {
-        let seen = |node| look(cluster, node).filter(|seen| seen.state == "active")?.holder;
+        let seen = |node| look(cluster, node).filter(|seen| seen.state == ServiceState::Active)?.holder;
         let holder = cluster.lab().find_node(&seen(0)?).ok()?.index();
         let same = cluster
             .all()

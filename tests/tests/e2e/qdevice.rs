@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use sfha_proto::config::Reloaded;
-use sfha_proto::status::{Phase, QuorumDevice, QuorumStatus};
+use sfha_proto::status::{DeviceProblem, Phase, QuorumDevice, QuorumStatus};
 use sfha_tests::cluster::{CLUSTER, Cluster, PATIENCE, VIP};
 use sfha_tests::lab::{Endpoint, LabOptions, wait_until};
 
@@ -62,7 +62,7 @@ fn set_device(cluster: &Cluster, settings: &str) {
     };
     cluster.node(0).write_file(path, &text).unwrap();
     let done: Reloaded = cluster.ask(0, &["reload"]).unwrap();
-    assert_eq!(done.changes[0].kind, "qdevice");
+    assert_eq!(done.changes[0].kind.as_str(), "qdevice");
 }
 
 #[test]
@@ -77,7 +77,7 @@ fn with_a_quorum_device_one_of_two_nodes_goes_on_and_only_one() {
     let section = format!("\ncorosync:\n  qdevice:\n    host: {host}   # by hand\n    tls: 'off'\n");
     cluster.node(1).write_file(path, &format!("{old}{section}")).unwrap();
     let done: Reloaded = cluster.ask(1, &["reload"]).unwrap();
-    assert_eq!(done.changes[0].kind, "qdevice");
+    assert_eq!(done.changes[0].kind.as_str(), "qdevice");
     wait_voted(&cluster, &[0, 1]);
     wait_until("the device in the other file", PATIENCE, || {
         cluster.node(0).read_file(path).is_ok_and(|text| text.contains(&format!("host: {host}\n")))
@@ -245,7 +245,7 @@ fn a_changed_quorum_device_is_asked_by_no_node_while_another_one_asks_the_old_on
 /// Waits until this node reports that problem with the device.
 fn wait_problem(cluster: &Cluster, node: usize, problem: Option<&str>) {
     let found = || votes(cluster, node).and_then(|quorum| quorum.device?.problem);
-    wait_until("the problem", PATIENCE, || found().as_deref() == problem)
+    wait_until("the problem", PATIENCE, || found().as_ref().map(DeviceProblem::as_str) == problem)
         .unwrap_or_else(|error| panic!("{error:#}: {:?} instead of {problem:?}", found()));
 }
 

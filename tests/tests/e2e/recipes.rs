@@ -4,6 +4,7 @@
 
 use std::time::Duration;
 
+use sfha_proto::status::ServiceState;
 use sfha_tests::cluster::{Cluster, PATIENCE, UnixSignal};
 use sfha_tests::lab::{Node, wait_for, wait_until};
 use sfha_tests::pages::root;
@@ -82,7 +83,7 @@ fn holder(cluster: &Cluster, name: &str, units: &[&str]) -> usize {
     let held = || {
         let seen = |node| {
             let service = cluster.look(node)?.services.into_iter().find(|service| service.name == name)?;
-            service.holder.filter(|_| service.state == "active")
+            service.holder.filter(|_| service.state == ServiceState::Active)
         };
         let holder = cluster.lab().find_node(&seen(0)?).ok()?.index();
         let same = cluster.all().into_iter().all(|node| {

@@ -1,6 +1,7 @@
 //! A service with two units, set up as its page says: one node runs the first, all others run the second, and no node
 //! ever runs both.
 
+use sfha_proto::status::StandbyUnitState;
 use sfha_tests::cluster::{Cluster, PATIENCE};
 use sfha_tests::lab::{Node, wait_for};
 use sfha_tests::pages::{blocks, root};
@@ -40,7 +41,8 @@ fn settled(cluster: &Cluster, nodes: &[usize]) -> usize {
         let (holder, _) = holders.next().filter(|_| holders.next().is_none())?;
         let is_shown = |node: &usize| {
             let service = cluster.look(*node)?.services.into_iter().find(|service| service.name == "app")?;
-            let standby = service.standby.iter().filter(|(_, standby)| standby.state == "active");
+            let standby =
+                service.standby.iter().filter(|(_, standby)| standby.state == StandbyUnitState::Active);
             let standby: Vec<String> = standby.map(|(name, _)| name.clone()).collect();
             let others = nodes.iter().filter(|node| *node != holder).map(|node| cluster.node(*node).name());
             Some(standby == others.collect::<Vec<_>>())

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use sfha_proto::message::FailoverDone;
-use sfha_proto::status::ServiceStatus;
+use sfha_proto::status::{ServiceState, ServiceStatus};
 use sfha_tests::cluster::{Cluster, NOTED_UNIT, PATIENCE, Run, UnixSignal, VIP, at_once, now};
 use sfha_tests::lab::{wait_for, wait_until};
 
@@ -37,7 +37,7 @@ fn active_on(cluster: &Cluster, nodes: &[usize]) -> usize {
     let holder = wait_for("the service to be active", PATIENCE, || {
         let mut seen = nodes.iter().map(|node| look(cluster, *node));
         let first = seen.next()??;
-        let holder = first.holder.clone().filter(|_| first.state == "active")?;
+        let holder = first.holder.clone().filter(|_| first.state == ServiceState::Active)?;
         let same = seen.all(|other| other.as_ref().is_some_and(|other| other.holder == first.holder));
         let index = cluster.lab().find_node(&holder).ok()?.index();
         (same && nodes.contains(&index)).then_some(index)
@@ -141,7 +141,8 @@ fn a_service_that_fails_is_restarted_then_moved_and_runs_nowhere_else() {
     cluster.signal(first, UNIT, UnixSignal::SIGKILL).unwrap();
     wait_until("the restart", PATIENCE, || {
         cluster.unit_pid(first, UNIT).is_ok_and(|now| now != pid)
-            && look(&cluster, other).is_some_and(|seen| seen.state == "active" && seen.failures == 1)
+            && look(&cluster, other)
+                .is_some_and(|seen| seen.state == ServiceState::Active && seen.failures == 1)
     })
     .unwrap_or_else(|error| panic!("{error:#}\n{:#?}", look(&cluster, other)));
     assert_eq!(active_on(&cluster, &cluster.all()), first);
@@ -149,7 +150,7 @@ fn a_service_that_fails_is_restarted_then_moved_and_runs_nowhere_else() {
     let second = wait_for("the service to move", PATIENCE, || {
         let seen = look(&cluster, other)?;
         let holder = cluster.lab().find_node(seen.holder.as_deref()?).ok()?.index();
-        (seen.state == "active" && holder != first).then_some(holder)
+        (seen.state == ServiceState::Active && holder != first).then_some(holder)
     })
     .unwrap();
     assert_eq!(active_on(&cluster, &cluster.all()), second);
@@ -163,8 +164,9 @@ fn a_service_that_fails_is_restarted_then_moved_and_runs_nowhere_else() {
     cluster.node(second).exec_ok(&["rm", "/root/well"]).unwrap();
     let third = others(&cluster, first).into_iter().find(|node| *node != second).unwrap();
     wait_until("the service to move", PATIENCE, || {
-        look(&cluster, first)
-            .is_some_and(|seen| seen.state == "active" && seen.holder == Some(cluster.node(third).name()))
+        look(&cluster, first).is_some_and(|seen| {
+            seen.state == ServiceState::Active && seen.holder == Some(cluster.node(third).name())
+        })
     })
     .unwrap_or_else(|error| panic!("{error:#}\n{:#?}", look(&cluster, first)));
     never_twice(&cluster, None);

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use sfha_proto::simulate::{Simulation, Step};
+use sfha_proto::status::ServiceState;
 use sfha_tests::cluster::{NOTED_UNIT, PATIENCE};
 use sfha_tests::lab::wait_until;
 
@@ -81,7 +82,7 @@ fn what_simulate_says_then_happens() {
     };
     wait_until("all of it to run", PATIENCE, || cluster.all().into_iter().all(settled)).unwrap();
     wait_until("the service to run", PATIENCE, || {
-        cluster.look(0).is_some_and(|status| status.services[0].state == "active")
+        cluster.look(0).is_some_and(|status| status.services[0].state == ServiceState::Active)
     })
     .unwrap();
 
@@ -102,7 +103,7 @@ fn what_simulate_says_then_happens() {
     let gap = watched.gap_since(before);
     println!("{gap:?} without an answer, at most {} ms were said", change.within_ms);
     assert!(gap <= Duration::from_millis(change.within_ms) + BESIDE, "{gap:?}: {change:#?}");
-    assert!(change.waits.iter().any(|wait| wait.reason == "detection"), "{change:#?}");
+    assert!(change.waits.iter().any(|wait| wait.reason.as_str() == "detection"), "{change:#?}");
 
     let name = cluster.node(first).name();
     simulated(&watched, rest[0], &format!("node-back:{name}"), &cluster.all(), || {

@@ -8,6 +8,7 @@ use std::time::{Duration, Instant};
 use nix::sys::signal::kill;
 use nix::unistd::Pid;
 use sfha_proto::message::FailoverDone;
+use sfha_proto::status::ServiceState;
 use sfha_tests::cluster::{Cluster, NOTED_UNIT, PATIENCE, UnixSignal};
 use sfha_tests::lab::wait_until;
 use sfha_tests::proxmox::FaultKind;
@@ -112,7 +113,9 @@ fn whatever_hangs_holds_nothing_else_up() {
     }
     configure(cluster, 0, &format!("services:\n  - {{name: app, unit: {NOTED_UNIT}, stop_timeout: 2s}}\n"));
     wait_until("the service", PATIENCE, || {
-        cluster.look(0).is_some_and(|status| status.services.iter().any(|service| service.state == "active"))
+        cluster
+            .look(0)
+            .is_some_and(|status| status.services.iter().any(|service| service.state == ServiceState::Active))
     })
     .unwrap();
     let pids: Vec<u32> =

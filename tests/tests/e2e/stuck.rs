@@ -3,7 +3,7 @@
 
 use std::time::Duration;
 
-use sfha_proto::status::ServiceStatus;
+use sfha_proto::status::{ResourceProblem, ServiceState, ServiceStatus};
 use sfha_tests::cluster::{Cluster, PATIENCE};
 use sfha_tests::lab::wait_until;
 
@@ -35,7 +35,10 @@ fn what_does_not_even_stop_when_killed_stays_down_is_said_and_is_fenced_where_th
     let what = format!("services:\n  - {{name: {APP}, unit: {UNIT}, critical: true, stop_timeout: 1s}}\n");
     configure(&cluster, 1, &what);
     wait_until("the service", PATIENCE, || {
-        cluster.all().into_iter().all(|node| look(&cluster, node).is_some_and(|seen| seen.state == "active"))
+        cluster
+            .all()
+            .into_iter()
+            .all(|node| look(&cluster, node).is_some_and(|seen| seen.state == ServiceState::Active))
     })
     .unwrap();
     let holder = look(&cluster, 0).unwrap().holder.unwrap();
@@ -48,8 +51,8 @@ fn what_does_not_even_stop_when_killed_stays_down_is_said_and_is_fenced_where_th
     assert!(!moved.success(), "{moved:?}");
     let stuck = |node: usize| {
         look(&cluster, node).is_some_and(|seen| {
-            seen.state == "failed"
-                && seen.problem.as_deref() == Some("stop-failed")
+            seen.state == ServiceState::Failed
+                && seen.problem.as_ref() == Some(&ResourceProblem::StopFailed)
                 && seen.holder == Some(holder.clone())
         })
     };
@@ -77,7 +80,7 @@ fn what_does_not_even_stop_when_killed_stays_down_is_said_and_is_fenced_where_th
         on.len() == 1
             && others.iter().all(|node| {
                 look(&cluster, *node).is_some_and(|seen| {
-                    seen.state == "active" && seen.holder == Some(cluster.node(on[0]).name())
+                    seen.state == ServiceState::Active && seen.holder == Some(cluster.node(on[0]).name())
                 })
             })
     })

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use serde_json::Value;
-use sfha_proto::status::ServiceStatus;
+use sfha_proto::status::{ResourceProblem, ServiceState, ServiceStatus};
 use sfha_tests::cluster::{Cluster, PATIENCE, UnixSignal};
 use sfha_tests::lab::wait_until;
 
@@ -47,7 +47,8 @@ fn wait_on(cluster: &Cluster, name: &str, unit: &str, on: usize) {
     let holder = Some(cluster.node(on).name());
     let so = || {
         cluster.all().into_iter().all(|node| {
-            look(cluster, node, name).is_some_and(|seen| seen.state == "active" && seen.holder == holder)
+            look(cluster, node, name)
+                .is_some_and(|seen| seen.state == ServiceState::Active && seen.holder == holder)
                 && runs(cluster, node, unit) == (node == on)
         })
     };
@@ -71,8 +72,10 @@ fn units_that_behave_badly_are_killed_told_or_left_alone_as_configured() {
 
     // What does not start in its time has failed, is told, and does not run.
     wait_until("the start to be given up", PATIENCE, || {
-        look(&cluster, 2, "slow")
-            .is_some_and(|seen| seen.state == "failed" && seen.problem.as_deref() == Some("start-timed-out"))
+        look(&cluster, 2, "slow").is_some_and(|seen| {
+            seen.state == ServiceState::Failed
+                && seen.problem.as_ref() == Some(&ResourceProblem::StartTimedOut)
+        })
     })
     .unwrap_or_else(|error| panic!("{error:#}\n{:#?}", look(&cluster, 2, "slow")));
     let idle = ["systemctl", "show", "-P", "ActiveState", "lab-slow"];
@@ -116,7 +119,7 @@ fn units_that_behave_badly_are_killed_told_or_left_alone_as_configured() {
         let before = cluster.unit_pid(0, "lab-tolerated").unwrap();
         let _ = cluster.node(0).exec(command).unwrap();
         stays("the service", Duration::from_secs(1), || {
-            look(&cluster, 2, "tolerated").is_some_and(|seen| seen.state == "active")
+            look(&cluster, 2, "tolerated").is_some_and(|seen| seen.state == ServiceState::Active)
         });
         assert_eq!(cluster.unit_pid(0, "lab-tolerated").unwrap(), before, "{command:?}");
         let failures = || look(&cluster, 2, "tolerated").map_or(0, |seen| seen.failures);
@@ -187,7 +190,8 @@ fn services_added_by_command_survive_crashes_and_can_be_cleaned_up() {
     cluster.signal(0, "lab-web", UnixSignal::SIGKILL).unwrap();
     wait_until("the restart", PATIENCE, || {
         cluster.unit_pid(0, "lab-web").is_ok_and(|now| now != 0 && now != pid)
-            && look(&cluster, 1, "web").is_some_and(|seen| seen.state == "active" && seen.failures == 1)
+            && look(&cluster, 1, "web")
+                .is_some_and(|seen| seen.state == ServiceState::Active && seen.failures == 1)
     })
     .unwrap_or_else(|error| panic!("{error:#}\n{:#?}", look(&cluster, 1, "web")));
     for node in cluster.lab().nodes() {
@@ -195,8 +199,9 @@ fn services_added_by_command_survive_crashes_and_can_be_cleaned_up() {
     }
     cluster.signal(0, "lab-web", UnixSignal::SIGKILL).unwrap();
     wait_until("the service to fail", PATIENCE, || {
-        look(&cluster, 2, "web")
-            .is_some_and(|seen| seen.state == "failed" && seen.holder.is_none() && seen.failures >= 6)
+        look(&cluster, 2, "web").is_some_and(|seen| {
+            seen.state == ServiceState::Failed && seen.holder.is_none() && seen.failures >= 6
+        })
     })
     .unwrap_or_else(|error| panic!("{error:#}\n{:#?}", look(&cluster, 2, "web")));
     let told = cluster.sfha(1, &["--lang", "en", "status"]).unwrap().stdout;
@@ -218,7 +223,7 @@ fn services_added_by_command_survive_crashes_and_can_be_cleaned_up() {
     wait_on(&cluster, "each", "lab-each@one", 0);
     cluster.signal(0, "lab-fork", UnixSignal::SIGKILL).unwrap();
     wait_until("the forking unit to fail", PATIENCE, || {
-        look(&cluster, 2, "fork").is_some_and(|seen| seen.state == "failed")
+        look(&cluster, 2, "fork").is_some_and(|seen| seen.state == ServiceState::Failed)
     })
     .unwrap();
     let _: Value = cluster.ask(2, &["failover", "fork", "--to", "node1"]).unwrap();
@@ -232,7 +237,8 @@ fn a_oneshot_unit_runs_once_at_each_start(cluster: &Cluster) {
         let holder = Some(cluster.node(node).name());
         let runs = cluster.node(node).read_file("/root/once").unwrap_or_default();
         let seen = look(cluster, 2, "once");
-        runs == "once\n" && seen.is_some_and(|seen| seen.state == "active" && seen.holder == holder)
+        runs == "once\n"
+            && seen.is_some_and(|seen| seen.state == ServiceState::Active && seen.holder == holder)
     };
     wait_until("the oneshot unit", PATIENCE, || once(0)).unwrap();
     stays("once", Duration::from_secs(1), || once(0));

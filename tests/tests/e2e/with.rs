@@ -1,7 +1,7 @@
 //! A service that goes with its address, and services that are kept apart.
 
 use serde_json::Value;
-use sfha_proto::status::ServiceStatus;
+use sfha_proto::status::{ServiceState, ServiceStatus};
 use sfha_tests::cluster::{Cluster, NOTED_UNIT, PATIENCE, VIP, at_once, now};
 use sfha_tests::lab::{wait_for, wait_until};
 
@@ -19,7 +19,8 @@ fn service(cluster: &Cluster, node: usize, name: &str) -> Option<ServiceStatus> 
 /// Waits until a service is active on one of these nodes, and returns that node.
 fn active_on(cluster: &Cluster, name: &str, nodes: &[usize]) -> usize {
     let holder = wait_for("the service to be active", PATIENCE, || {
-        let service = service(cluster, nodes[0], name).filter(|service| service.state == "active")?;
+        let service =
+            service(cluster, nodes[0], name).filter(|service| service.state == ServiceState::Active)?;
         let index = cluster.lab().find_node(&service.holder?).ok()?.index();
         nodes.contains(&index).then_some(index)
     });
@@ -57,7 +58,7 @@ fn a_service_follows_its_address_after_a_power_cut_and_others_stay_apart() {
     active_on(&cluster, OTHER, &cluster.all());
     configure(&cluster, 2, &format!("constraints:\n  - apart: [{APP}, {OTHER}]\n"));
     let parted = wait_for("two nodes", PATIENCE, || {
-        let at = |name| service(&cluster, 0, name).filter(|seen| seen.state == "active")?.holder;
+        let at = |name| service(&cluster, 0, name).filter(|seen| seen.state == ServiceState::Active)?.holder;
         at(APP).zip(at(OTHER)).filter(|(app, other)| app != other)
     });
     parted.unwrap_or_else(|error| panic!("{error:#}\n{}", cluster.describe()));

@@ -6,6 +6,7 @@ use std::time::Instant;
 
 use serde_json::Value;
 use sfha_proto::mesh::TokenMade;
+use sfha_proto::status::ServiceState;
 use sfha_tests::cluster::{CLUSTER, Cluster, PATIENCE};
 use sfha_tests::lab::{Lab, LabOptions, Node, wait_for, wait_until};
 use sfha_tests::proxmox::Fake;
@@ -73,7 +74,8 @@ impl Pair {
     fn active_on(&self, name: &str, nodes: &[usize]) -> usize {
         let services = || self.cluster.look(nodes[0]).map(|status| status.services);
         let holder = || {
-            let service = services()?.into_iter().find(|it| it.name == name && it.state == "active")?;
+            let service =
+                services()?.into_iter().find(|it| it.name == name && it.state == ServiceState::Active)?;
             let holder = self.cluster.lab().find_node(&service.holder?).ok()?.index();
             nodes.contains(&holder).then_some(holder)
         };

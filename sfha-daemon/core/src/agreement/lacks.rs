@@ -7,6 +7,8 @@ use std::net::IpAddr;
 
 use serde::{Deserialize, Serialize};
 
+use sfha_proto::status::LackCode;
+
 use crate::agreement::ledger::Ledger;
 use crate::agreement::placement::Order;
 use crate::config::resources::WhenUnhealthy;
@@ -49,14 +51,14 @@ impl Lack {
 
     /// Code and name, as in the status.
     #[must_use]
-    pub fn shown(&self) -> (&'static str, Option<String>) {
+    pub fn shown(&self) -> (LackCode, Option<String>) {
         match self {
-            Self::Interface => ("no-interface", None),
-            Self::Link(interface) | Self::Tracked(interface) => ("no-link", Some(interface.clone())),
-            Self::Gateway(address) => ("no-gateway", Some(address.to_string())),
-            Self::Check(name) => ("check-failed", Some(name.clone())),
-            Self::Unchecked(name) => ("unchecked", Some(name.clone())),
-            Self::Recovering(_) => ("recovering", None),
+            Self::Interface => (LackCode::NoInterface, None),
+            Self::Link(interface) | Self::Tracked(interface) => (LackCode::NoLink, Some(interface.clone())),
+            Self::Gateway(address) => (LackCode::NoGateway, Some(address.to_string())),
+            Self::Check(name) => (LackCode::CheckFailed, Some(name.clone())),
+            Self::Unchecked(name) => (LackCode::Unchecked, Some(name.clone())),
+            Self::Recovering(_) => (LackCode::Recovering, None),
         }
     }
 }

@@ -6,6 +6,7 @@
 use std::collections::BTreeMap;
 
 use sfha_proto::carrier::{CarrierReport, CarrierState};
+use sfha_proto::status::ResourceProblem;
 
 use super::Cluster;
 use crate::action::Action;
@@ -14,9 +15,6 @@ use crate::agreement::message::{Failures, GroupMessage};
 use crate::carrier::{Carrier, Outcome};
 use crate::ids::{ActionId, NodeId};
 use crate::time::Time;
-
-/// The problem of a VIP that no provider has routed to its node.
-const PROBLEM: &str = "carrier-failed";
 
 #[derive(Debug, Clone, Default)]
 pub(super) struct Carriers {
@@ -115,7 +113,7 @@ impl Cluster {
             Some(kind) if kind.is_temporary() && !self.has_better_node(name, vip) => vip.own.serve_anyway(),
             Some(_) => {
                 vip.own.give_up(now);
-                self.give_up(name, PROBLEM);
+                self.give_up(name, ResourceProblem::CarrierFailed.as_str());
             }
             None => {}
         }

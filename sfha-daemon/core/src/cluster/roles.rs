@@ -19,6 +19,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
+use sfha_proto::status::ResourceProblem;
+
 use super::Cluster;
 use crate::action::Action;
 use crate::agreement::ledger::Ledger;
@@ -271,12 +273,16 @@ impl Cluster {
         };
         match &mut own.phase {
             // One that systemd restarts has missed something, too.
-            Phase::Running if is_dead || state == UnitState::Died => own.fail("unit-failed", now),
+            Phase::Running if is_dead || state == UnitState::Died => {
+                own.fail(ResourceProblem::UnitFailed.as_str(), now)
+            }
             // It was started by something other than sfha.
             Phase::Stopped if state == UnitState::Active => own.phase = Phase::Unknown,
             Phase::Failed { .. } if state == UnitState::Active => own.phase = Phase::Running,
             // It has been installed.
-            Phase::Failed { code, retry } if code == "no-such-unit" && state == UnitState::Inactive => {
+            Phase::Failed { code, retry }
+                if code == ResourceProblem::NoSuchUnit.as_str() && state == UnitState::Inactive =>
+            {
                 *retry = now;
             }
             _ => {}

@@ -12,6 +12,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
+use sfha_proto::status::ResourceProblem;
+
 use super::Cluster;
 use crate::agreement::ledger::Ledger;
 use crate::agreement::message::{GroupMessage, Outcome, StandbyUnit};
@@ -110,7 +112,10 @@ impl Cluster {
         let late =
             waiting.iter_mut().filter_map(|(name, at)| at.take_if(|at| *at <= now).map(|_| name.clone()));
         for name in late.collect::<Vec<_>>() {
-            self.send(GroupMessage::Report { name, outcome: Outcome::Idle(Some("not-recorded".to_owned())) });
+            self.send(GroupMessage::Report {
+                name,
+                outcome: Outcome::Idle(Some(ResourceProblem::NotRecorded.to_string())),
+            });
         }
     }
 

@@ -2,7 +2,9 @@
 
 use std::collections::BTreeMap;
 
-use sfha_proto::status::{HealthStatus, ServiceStatus, StandbyUnitStatus};
+use sfha_proto::status::{
+    HealthStatus, ResourceProblem, ServiceState, ServiceStatus, StandbyUnitState, StandbyUnitStatus,
+};
 
 use super::Cluster;
 use crate::agreement::ledger::Slot;
@@ -19,9 +21,9 @@ impl Cluster {
         let named = |id: NodeId| self.state.node_name(id);
         let without_unit: Vec<NodeId> =
             self.state.nodes.keys().copied().filter(|id| self.ledger.lacks_unit(name, *id)).collect();
-        let mut problem = self.ledger.problems.get(name).cloned();
+        let mut problem = self.ledger.problems.get(name).cloned().map(ResourceProblem::from);
         if self.ledger.target(name).is_none() && !without_unit.is_empty() && self.is_operational() {
-            problem = problem.or_else(|| Some("no-such-unit".to_owned()));
+            problem = problem.or(Some(ResourceProblem::NoSuchUnit));
         }
         let stuck = self.ledger.stuck.contains_key(name);
         let mut holder = None;
@@ -30,23 +32,23 @@ impl Cluster {
             _ if !self.is_quorate() => {
                 let mine = self.held.contains(name);
                 holder = mine.then_some(self.settings.me);
-                if mine { "stopping" } else { "stopped" }
+                if mine { ServiceState::Stopping } else { ServiceState::Stopped }
             }
             Some(Slot::Held { node, active, .. }) => {
                 holder = (*active || stuck).then_some(*node);
                 match (self.is_given_to(name, *node), active) {
-                    _ if stuck => "failed",
-                    (true, true) => "active",
-                    (false, true) => "stopping",
-                    (true, false) if problem.is_some() => "failed",
-                    (true, false) if !self.dependencies_are_active(name) => "stopped",
-                    (true, false) => "starting",
-                    (false, false) => "stopped",
+                    _ if stuck => ServiceState::Failed,
+                    (true, true) => ServiceState::Active,
+                    (false, true) => ServiceState::Stopping,
+                    (true, false) if problem.is_some() => ServiceState::Failed,
+                    (true, false) if !self.dependencies_are_active(name) => ServiceState::Stopped,
+                    (true, false) => ServiceState::Starting,
+                    (false, false) => ServiceState::Stopped,
                 }
             }
-            Some(Slot::Lost { .. } | Slot::Free) if problem.is_some() => "failed",
-            Some(Slot::Lost { .. } | Slot::Free) => "stopped",
-            None => "unknown",
+            Some(Slot::Lost { .. } | Slot::Free) if problem.is_some() => ServiceState::Failed,
+            Some(Slot::Lost { .. } | Slot::Free) => ServiceState::Stopped,
+            None => ServiceState::Unknown,
         };
         let target = self.ledger.target(name);
         let target = target.filter(|target| self.is_operational() && Some(*target) != holder);
@@ -56,7 +58,7 @@ impl Cluster {
         ServiceStatus {
             name: name.to_owned(),
             unit: service.unit.clone(),
-            state: state.to_owned(),
+            state,
             holder: holder.map(named),
             healthy: holder.and_then(|holder| self.healthy(name, holder)),
             failures: failures.map(|(_, failures)| failures.count).fold(0, u32::saturating_add),
@@ -78,10 +80,10 @@ impl Cluster {
     fn standby_unit_statuses(&self, service: &str) -> BTreeMap<String, StandbyUnitStatus> {
         let status = |(id, standby): (&NodeId, &StandbyUnit)| {
             let (state, problem) = match standby {
-                StandbyUnit::Active => ("active", None),
-                StandbyUnit::Failed(code) => ("failed", Some(code.clone())),
+                StandbyUnit::Active => (StandbyUnitState::Active, None),
+                StandbyUnit::Failed(code) => (StandbyUnitState::Failed, Some(code.as_str().into())),
             };
-            (self.state.node_name(*id), StandbyUnitStatus { state: state.to_owned(), problem })
+            (self.state.node_name(*id), StandbyUnitStatus { state, problem })
         };
         self.ledger.standby_units.get(service).into_iter().flatten().map(status).collect()
     }
@@ -105,9 +107,9 @@ impl Cluster {
             let error = |id: &NodeId| verdict(id).and_then(|verdict| verdict.error.clone());
             HealthStatus {
                 name: name.clone(),
-                kind: check.probe.kind().to_owned(),
+                kind: check.probe.kind().into(),
                 healthy: together(asked.iter().map(healthy)),
-                last_error: asked.iter().find_map(error),
+                last_error: asked.iter().find_map(error).map(Into::into),
                 service: check.service.clone(),
                 vip: check.vip.clone(),
                 nodes: asked.iter().map(|id| (self.state.node_name(*id), healthy(id))).collect(),

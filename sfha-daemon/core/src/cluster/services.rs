@@ -16,6 +16,8 @@
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::time::Duration;
 
+use sfha_proto::status::ResourceProblem;
+
 use super::Cluster;
 use super::findings::Findings;
 use super::holding::{Fault, Hold, Next, What};
@@ -204,7 +206,7 @@ impl Cluster {
             false => self.services.blocked.remove(name),
         };
         if changed && is_blocked && self.ledger.is_held_by(name, self.settings.me) {
-            self.report_failed(name, "standby-unit-runs");
+            self.report_failed(name, ResourceProblem::StandbyUnitRuns.as_str());
         } else if changed {
             self.send_failures(name);
         }
@@ -261,9 +263,9 @@ impl Cluster {
                 self.services.tolerated.remove(name);
             }
             if dead {
-                self.fail(name, "unit-failed", now);
+                self.fail(name, ResourceProblem::UnitFailed.as_str(), now);
             } else if unhealthy && !self.services.tolerated.contains(name) {
-                self.fail(name, "unhealthy", now);
+                self.fail(name, ResourceProblem::Unhealthy.as_str(), now);
             }
         }
         self.drop_verdicts(names);
@@ -282,7 +284,7 @@ impl Cluster {
         let counted = self.services.units.get(name) == Some(&UnitState::Changing)
             && self.services.failures.contains_key(name);
         let next = self.count_failure(name, (!counted).then_some(now));
-        if next == Next::Rest && code == "unhealthy" {
+        if next == Next::Rest && code == ResourceProblem::Unhealthy.as_str() {
             // It keeps running as well as it can.
             self.services.tolerated.insert(name.to_owned());
             return self.report_failures(name);
@@ -300,8 +302,9 @@ impl Cluster {
         self.mark_dirty(name);
         let first = !self.services.failures.contains_key(name);
         if self.count_failure(name, Some(now)) == Next::GiveBack && !first {
-            self.held.fail(name, Fault { code: "unit-failed".to_owned(), next: Next::GiveBack });
-            return self.report_failed(name, "unit-failed");
+            self.held
+                .fail(name, Fault { code: ResourceProblem::UnitFailed.to_string(), next: Next::GiveBack });
+            return self.report_failed(name, ResourceProblem::UnitFailed.as_str());
         }
         if let Some(record) = self.services.failures.get_mut(name) {
             record.unable = false;

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use sfha_proto::carrier::Via;
 use sfha_proto::status::{
     ClusterStatus, ConstraintStatus, Lacking, MeshSummary, NodeStatus, Phase, QuorumDevice, QuorumStatus,
-    StateVersion, VipState, VipStatus,
+    ResourceProblem, StateVersion, VipState, VipStatus,
 };
 
 use super::Cluster;
@@ -149,12 +149,12 @@ impl Cluster {
             Some(Slot::Free) => (VipState::Stopped, None, None),
             None => (VipState::Unknown, None, None),
         };
-        let mut problem = self.ledger.problems.get(name).cloned();
+        let mut problem = self.ledger.problems.get(name).cloned().map(ResourceProblem::from);
         if state == VipState::Stopped && problem.is_some() && self.is_quorate() {
             state = VipState::Failed;
         }
         if state == VipState::Stopped && self.is_unhealthy_everywhere(name) {
-            problem = Some("unhealthy".to_owned());
+            problem = Some(ResourceProblem::Unhealthy);
         }
         let conflict_with = self.ledger.conflicts.get(name).filter(|_| self.is_quorate()).cloned();
         if conflict_with.is_some() && matches!(state, VipState::Active | VipState::Failed) {
@@ -187,7 +187,7 @@ impl Cluster {
 
 fn lacking_of(node: String, lack: &Lack) -> Lacking {
     let (code, name) = lack.shown();
-    Lacking { node, code: code.to_owned(), name }
+    Lacking { node, code, name }
 }
 
 fn rule(rule: Constraint) -> Option<ConstraintStatus> {

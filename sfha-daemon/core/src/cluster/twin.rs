@@ -6,6 +6,9 @@
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::time::Duration;
 
+use sfha_proto::simulate::Unserved;
+use sfha_proto::status::ResourceProblem;
+
 use super::heartbeat::Heartbeat;
 use super::holding::{Held, Hold, Phase, What};
 use super::lacks::OwnLacks;
@@ -124,36 +127,36 @@ impl Cluster {
     }
 
     /// Why no node has that resource, as far as this member knows: a code, and the resource that it waits for.
-    pub(crate) fn why_not(&self, name: &str) -> (Option<String>, Option<String>) {
-        let code = |text: &str| (Some(text.to_owned()), None);
+    pub(crate) fn why_not(&self, name: &str) -> (Option<Unserved>, Option<String>) {
+        let code = |code| (Some(code), None);
         if !self.is_operational() {
-            return code("no-quorum");
+            return code(Unserved::NoQuorum);
         }
         if self.state.maintenance {
-            return code("maintenance");
+            return code(Unserved::Maintenance);
         }
         if self.ledger.stuck.contains_key(name) {
-            return code("stuck");
+            return code(Unserved::Stuck);
         }
         if matches!(self.ledger.slots.get(name), Some(Slot::Lost { .. })) && self.state.stonith.gates() {
-            return code("not-harmless");
+            return code(Unserved::NotHarmless);
         }
         let mut firsts = self.state.order().firsts(name).iter();
         if let Some(first) = firsts.find(|first| !self.ledger.is_active(first)) {
-            return (Some("waits".to_owned()), Some(first.clone()));
+            return (Some(Unserved::Waits), Some(first.clone()));
         }
         if let Some(problem) = self.ledger.problems.get(name) {
-            return (Some(problem.clone()), None);
+            return code(problem.as_str().into());
         }
         if self.is_unhealthy_everywhere(name) {
-            return code("unhealthy");
+            return code(ResourceProblem::Unhealthy.as_str().into());
         }
         let apart_from = self.apart_from(name);
         if !apart_from.is_empty() {
-            return (Some("apart".to_owned()), Some(apart_from.join(", ")));
+            return (Some(Unserved::Apart), Some(apart_from.join(", ")));
         }
         if self.ledger.target(name).is_none() {
-            return code("no-candidate");
+            return code(Unserved::NoCandidate);
         }
         (None, None)
     }

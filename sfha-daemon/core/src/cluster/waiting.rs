@@ -1,6 +1,6 @@
 //! What resources wait for before they start, and until when: for the status.
 
-use sfha_proto::status::{ClusterStatus, WaitsFor};
+use sfha_proto::status::{ClusterStatus, LongerWait, WaitCause, WaitsFor};
 
 use super::Cluster;
 use crate::agreement::ledger::{Slot, Thing};
@@ -10,49 +10,47 @@ use crate::time::Time;
 impl Cluster {
     /// What a resource waits for, if it does.
     pub(super) fn waits_for(&self, name: &str) -> Option<WaitsFor> {
-        let waits = |code: &str, name: Option<String>, longer: Option<&str>| {
-            Some(WaitsFor { code: code.to_owned(), name, longer: longer.map(str::to_owned) })
-        };
+        let waits = |code, name, longer| Some(WaitsFor { code, name, longer });
         if !self.is_operational() {
             return None;
         }
         match self.ledger.slots.get(name)? {
             Slot::Lost { .. } | Slot::Held { active: false, .. } if self.state.maintenance => {
-                waits("maintenance", None, None)
+                waits(WaitCause::Maintenance, None, None)
             }
             Slot::Lost { node } => {
                 let named = node.map(|node| self.state.node_name(node));
                 let is_gated = self.state.stonith.gates() || self.ledger.stuck.contains_key(name);
                 match is_gated {
-                    true => waits("fencing", named, None),
-                    false => waits("node-may-still-run-it", named, self.why_longer(name, *node)),
+                    true => waits(WaitCause::Fencing, named, None),
+                    false => waits(WaitCause::NodeMayStillRunIt, named, self.why_longer(name, *node)),
                 }
             }
             Slot::Held { active: false, .. } => {
                 let mut firsts = self.state.order().firsts(name).iter();
                 let first = firsts.find(|first| !self.ledger.is_active(first))?;
-                waits("dependency", Some(first.clone()), None)
+                waits(WaitCause::Dependency, Some(first.clone()), None)
             }
             Slot::Held { .. } | Slot::Free => None,
         }
     }
 
     /// Why the others wait until a service must have been stopped, instead of the end of its lease.
-    fn why_longer(&self, name: &str, holder: Option<NodeId>) -> Option<&'static str> {
+    fn why_longer(&self, name: &str, holder: Option<NodeId>) -> Option<LongerWait> {
         let is_unit = matches!(self.ledger.given.get(name)?.thing, Thing::Unit(_));
         let Some(leases) = self.ledger.leases.as_ref().filter(|_| is_unit) else {
-            return is_unit.then_some("old-version");
+            return is_unit.then_some(LongerWait::OldVersion);
         };
         let is_covered = holder.is_some_and(|holder| leases.get(name, holder).is_some());
-        (!is_covered).then_some("not-covered")
+        (!is_covered).then_some(LongerWait::NotCovered)
     }
 
     /// When a resource that waits may start; `None` if that does not depend on time.
     fn waits_until(&self, name: &str, depth: usize) -> Option<Time> {
         let waits = self.waits_for(name).filter(|_| depth <= self.state.constraints.len())?;
-        match (waits.code.as_str(), self.ledger.slots.get(name)) {
-            ("node-may-still-run-it", Some(Slot::Lost { node })) => self.takeover_at(name, *node),
-            ("dependency", _) => self.waits_until(&waits.name?, depth + 1),
+        match (waits.code, self.ledger.slots.get(name)) {
+            (WaitCause::NodeMayStillRunIt, Some(Slot::Lost { node })) => self.takeover_at(name, *node),
+            (WaitCause::Dependency, _) => self.waits_until(&waits.name?, depth + 1),
             _ => None,
         }
     }

@@ -3,6 +3,7 @@
 //! The core reports a command before the status that shows its effect. The events of that status get the author and
 //! the differences that they are about. The other differences of the command become one `config-changed`.
 
+use sfha_proto::config::EntryKind;
 use sfha_proto::history::{Author, Difference, Edit, EventKind, HistoryEvent};
 
 use super::differences::{differences, short};
@@ -127,18 +128,19 @@ fn requests(asked: Asked, by: &Author) -> Vec<Draft> {
 /// Whether the event reports this difference.
 fn is_about(event: &HistoryEvent, difference: &Difference) -> bool {
     let Difference { kind, name, action, field, to, .. } = difference;
-    let entry = |wanted: &str, edit: Edit, subject| kind == wanted && *action == edit && name == subject;
+    let entry =
+        |wanted: EntryKind, edit: Edit, subject| *kind == wanted && *action == edit && name == subject;
     let set = |wanted: &str, on: bool| field.as_deref() == Some(wanted) && *to == Some(on.to_string());
     let is_end_time = || field.as_deref() == Some("maintenance_until");
     match event.kind {
-        EventKind::VipAdded => entry("vip", Edit::Added, &event.resource),
-        EventKind::VipRemoved => entry("vip", Edit::Removed, &event.resource),
-        EventKind::ServiceAdded => entry("service", Edit::Added, &event.resource),
-        EventKind::ServiceRemoved => entry("service", Edit::Removed, &event.resource),
-        EventKind::NodeAdded => entry("node", Edit::Added, &event.node),
-        EventKind::NodeRemoved => entry("node", Edit::Removed, &event.node),
-        EventKind::StandbyOn => entry("node", Edit::Changed, &event.node) && set("standby", true),
-        EventKind::StandbyOff => entry("node", Edit::Changed, &event.node) && set("standby", false),
+        EventKind::VipAdded => entry(EntryKind::Vip, Edit::Added, &event.resource),
+        EventKind::VipRemoved => entry(EntryKind::Vip, Edit::Removed, &event.resource),
+        EventKind::ServiceAdded => entry(EntryKind::Service, Edit::Added, &event.resource),
+        EventKind::ServiceRemoved => entry(EntryKind::Service, Edit::Removed, &event.resource),
+        EventKind::NodeAdded => entry(EntryKind::Node, Edit::Added, &event.node),
+        EventKind::NodeRemoved => entry(EntryKind::Node, Edit::Removed, &event.node),
+        EventKind::StandbyOn => entry(EntryKind::Node, Edit::Changed, &event.node) && set("standby", true),
+        EventKind::StandbyOff => entry(EntryKind::Node, Edit::Changed, &event.node) && set("standby", false),
         EventKind::MaintenanceOn => set("maintenance", true) || (is_end_time() && to.is_some()),
         EventKind::MaintenanceOff => set("maintenance", false) || (is_end_time() && to.is_none()),
         _ => false,

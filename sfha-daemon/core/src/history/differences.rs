@@ -7,6 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde::Serialize;
 use serde_json::{Value, json};
+use sfha_proto::config::EntryKind;
 use sfha_proto::history::{Difference, Edit};
 
 use crate::state::ClusterState;
@@ -49,17 +50,17 @@ const MAX_TEXT_BYTES: usize = 100;
 #[must_use]
 pub fn differences(before: &ClusterState, after: &ClusterState) -> Vec<Difference> {
     let mut found = Found::default();
-    found.entry("cluster", None, Some(&general(before)), Some(&general(after)));
-    found.entries("node", &nodes(before), &nodes(after));
-    found.entries("peer", &before.peers, &after.peers);
-    found.entries("token", &tokens(before), &tokens(after));
-    found.entries("vip", &before.vips, &after.vips);
-    found.entries("service", &before.services, &after.services);
-    found.entries("health-check", &before.checks, &after.checks);
-    found.entries("constraint", &constraints(before), &constraints(after));
-    found.entry("providers", None, Some(&before.providers), Some(&after.providers));
-    found.entry("qdevice", None, device(before).as_ref(), device(after).as_ref());
-    found.entry("stonith", None, Some(&before.stonith), Some(&after.stonith));
+    found.entry(EntryKind::Cluster, None, Some(&general(before)), Some(&general(after)));
+    found.entries(EntryKind::Node, &nodes(before), &nodes(after));
+    found.entries(EntryKind::Peer, &before.peers, &after.peers);
+    found.entries(EntryKind::Token, &tokens(before), &tokens(after));
+    found.entries(EntryKind::Vip, &before.vips, &after.vips);
+    found.entries(EntryKind::Service, &before.services, &after.services);
+    found.entries(EntryKind::HealthCheck, &before.checks, &after.checks);
+    found.entries(EntryKind::Constraint, &constraints(before), &constraints(after));
+    found.entry(EntryKind::Providers, None, Some(&before.providers), Some(&after.providers));
+    found.entry(EntryKind::Qdevice, None, device(before).as_ref(), device(after).as_ref());
+    found.entry(EntryKind::Stonith, None, Some(&before.stonith), Some(&after.stonith));
     found.0
 }
 
@@ -104,18 +105,18 @@ struct Found(Vec<Difference>);
 impl Found {
     fn entries<T: PartialEq + Serialize>(
         &mut self,
-        kind: &str,
+        kind: EntryKind,
         before: &BTreeMap<String, T>,
         after: &BTreeMap<String, T>,
     ) {
         for name in before.keys().chain(after.keys()).collect::<BTreeSet<_>>() {
-            self.entry(kind, Some(name), before.get(name), after.get(name));
+            self.entry(kind.clone(), Some(name), before.get(name), after.get(name));
         }
     }
 
     fn entry<T: PartialEq + Serialize>(
         &mut self,
-        kind: &str,
+        kind: EntryKind,
         name: Option<&str>,
         before: Option<&T>,
         after: Option<&T>,
@@ -124,7 +125,7 @@ impl Found {
             return;
         }
         let difference = |action, field, from, to| Difference {
-            kind: kind.to_owned(),
+            kind: kind.clone(),
             name: name.map(short),
             action,
             field,

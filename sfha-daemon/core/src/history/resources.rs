@@ -1,5 +1,7 @@
 //! Events about VIPs, services, health checks, flags and changes of the configuration.
 
+use sfha_proto::status::ServiceState;
+
 use super::{Arc, ClusterStatus, Condition, Draft, EventKind, ServiceStatus, Tracker, VipState, VipStatus};
 
 /// The node that serves a VIP. A VIP with an address conflict is still served while its holder defends it.
@@ -17,7 +19,7 @@ fn is_lost(vip: &VipStatus) -> bool {
 }
 
 fn run_by(service: &ServiceStatus) -> Option<&str> {
-    (service.state == "active").then_some(service.holder.as_deref()).flatten()
+    (service.state == ServiceState::Active).then_some(service.holder.as_deref()).flatten()
 }
 
 impl Tracker {
@@ -138,7 +140,7 @@ impl Tracker {
         if let Some(problem) = &vip.problem
             && was.problem.as_ref() != Some(problem)
         {
-            let draft = Draft::new(EventKind::VipProblem).resource(name).detail(problem);
+            let draft = Draft::new(EventKind::VipProblem).resource(name).detail(problem.as_str());
             let cause = self.recent_event(|event| event.resource.as_deref() == Some(name));
             self.emit(draft.cause(cause));
         }
@@ -189,7 +191,8 @@ impl Tracker {
         let lack = |vip: &VipStatus| vip.lacking.iter().find(|lacking| lacking.node == holder).cloned();
         match (lack(was), lack(vip)) {
             (None, Some(lacking)) => {
-                let detail = [Some(lacking.code), lacking.name].into_iter().flatten().collect::<Vec<_>>();
+                let detail =
+                    [Some(lacking.code.into()), lacking.name].into_iter().flatten().collect::<Vec<_>>();
                 let draft = Draft::new(EventKind::VipDegraded).resource(name).node(holder);
                 let id = self.emit(draft.detail(detail.join(":")));
                 self.begin(Condition::VipDegraded, name, Some(id), Some(holder), None);
@@ -235,7 +238,7 @@ impl Tracker {
             match (was, check.healthy) {
                 (Some(true) | None, Some(false)) => {
                     let mut draft = Draft::new(EventKind::CheckFailed).resource(name);
-                    draft.detail.clone_from(&check.last_error);
+                    draft.detail = check.last_error.clone().map(String::from);
                     draft.node =
                         check.nodes.iter().find(|(_, ok)| **ok == Some(false)).map(|(node, _)| node.clone());
                     let id = self.emit(draft);
@@ -273,12 +276,15 @@ impl Tracker {
         let runs =
             |event: &super::Recent| is_own(event, &[EventKind::ServiceStarted, EventKind::ServiceMoved]);
         // The last failure, after which the service stays down, was already reported.
-        let down = service.state == "failed" && was.state != "failed" && self.recent_event(failed).is_none();
+        let down = service.state == ServiceState::Failed
+            && was.state != ServiceState::Failed
+            && self.recent_event(failed).is_none();
         if down || service.failures > was.failures {
             let mut draft = Draft::new(EventKind::ServiceFailed).resource(name).cause(check);
             // The service may never have run on that node.
             draft.node = [&was.holder, &service.holder, &was.target].into_iter().flatten().next().cloned();
-            draft.detail = service.problem.clone().or_else(|| Some(service.failures.to_string()));
+            draft.detail =
+                service.problem.clone().map(String::from).or_else(|| Some(service.failures.to_string()));
             self.emit(draft);
         }
         let (from, to) = (run_by(was), run_by(service));
@@ -292,7 +298,7 @@ impl Tracker {
             });
             self.begin(Condition::ServiceAway, name, None, Some(node), cause);
         }
-        if matches!(service.state.as_str(), "stopped" | "failed")
+        if matches!(service.state, ServiceState::Stopped | ServiceState::Failed)
             && let Some(begin) = self.conditions.get(&(Condition::ServiceAway, name.to_owned())).cloned()
             && begin.event.is_none()
         {

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use sfha_proto::Failure;
-use sfha_proto::simulate::{Change, Place, Standing, Step, Wait};
+use sfha_proto::simulate::{Change, Place, ResourceKind, Standing, Step, Unserved, Wait, WaitReason};
 
 use super::group::{Group, ResourceState, Transition};
 use crate::cluster::Cluster;
@@ -65,7 +65,7 @@ pub(super) fn standing(group: &Group, names: &Names) -> Standing {
     };
     let place = |(name, vip): &(String, bool)| Place {
         name: name.clone(),
-        kind: if *vip { "vip" } else { "service" }.to_owned(),
+        kind: if *vip { ResourceKind::Vip } else { ResourceKind::Service },
         holders: group.holders(name).into_iter().map(|id| names.node(id)).collect(),
     };
     Standing {
@@ -113,15 +113,15 @@ fn change(
     let judge = judge(group);
     let (why, waits_for) = match judge {
         _ if !after.is_empty() => (None, None),
-        Some(core) if !exists(core, name) => (Some("removed".to_owned()), None),
+        Some(core) if !exists(core, name) => (Some(Unserved::Removed), None),
         Some(core) => core.why_not(name),
-        None => (Some("no-quorum".to_owned()), None),
+        None => (Some(Unserved::NoQuorum), None),
     };
     let last = transitions.last().map_or(group.begin, |transition| transition.at);
     let tied = judge.is_some_and(|core| core.is_tied(name));
     Some(Change {
         name: name.to_owned(),
-        kind: if vip { "vip" } else { "service" }.to_owned(),
+        kind: if vip { ResourceKind::Vip } else { ResourceKind::Service },
         from: before.first().cloned(),
         to: after.first().cloned(),
         holders: after,
@@ -136,12 +136,12 @@ fn change(
 fn waits(group: &Group, names: &Names, transitions: &[&Transition], tied: bool) -> Vec<Wait> {
     let mut parts: Vec<Wait> = Vec::new();
     let mut cursor = group.begin;
-    let mut add = |reason: &str, until: Time| {
+    let mut add = |reason: WaitReason, until: Time| {
         let ms = ms(cursor, until);
         cursor = cursor.max(until);
         match parts.last_mut() {
             Some(last) if last.reason == reason => last.ms += ms,
-            _ if ms > 0 => parts.push(Wait { reason: reason.to_owned(), ms }),
+            _ if ms > 0 => parts.push(Wait { reason, ms }),
             _ => {}
         }
     };
@@ -152,18 +152,20 @@ fn waits(group: &Group, names: &Names, transitions: &[&Transition], tied: bool) 
     );
     for transition in transitions {
         if let Some(off) = group.switched_off.filter(|at| *at <= transition.at) {
-            add("fencing", off);
+            add(WaitReason::Fencing, off);
         }
         if let Some(noticed) = group.noticed.filter(|at| *at <= transition.at) {
-            add("detection", noticed);
+            add(WaitReason::Detection, noticed);
         }
         let reason = match transition.state {
-            ResourceState::Active => "start",
-            ResourceState::Stopped => "stop",
-            ResourceState::Starting | ResourceState::Stopping if tied && !lost => "order",
-            ResourceState::Starting if lost && names.fencing && group.noticed.is_some() => "fencing",
-            ResourceState::Starting if lost && group.noticed.is_some() => "takeover",
-            ResourceState::Starting | ResourceState::Stopping => "agreement",
+            ResourceState::Active => WaitReason::Start,
+            ResourceState::Stopped => WaitReason::Stop,
+            ResourceState::Starting | ResourceState::Stopping if tied && !lost => WaitReason::Order,
+            ResourceState::Starting if lost && names.fencing && group.noticed.is_some() => {
+                WaitReason::Fencing
+            }
+            ResourceState::Starting if lost && group.noticed.is_some() => WaitReason::Takeover,
+            ResourceState::Starting | ResourceState::Stopping => WaitReason::Agreement,
         };
         add(reason, transition.at);
     }

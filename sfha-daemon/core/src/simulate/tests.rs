@@ -1,6 +1,6 @@
 use std::collections::BTreeSet;
 
-use sfha_proto::simulate::Change;
+use sfha_proto::simulate::{Change, Unserved};
 
 use super::*;
 use crate::action::Action;
@@ -98,7 +98,7 @@ fn resources_of_a_lost_node_move_after_detection_and_a_delay() {
     let (v, s) = (of(step, "v"), of(step, "s"));
     assert_eq!((ends(v), ends(s)), ((Some("n1"), Some("n2")), (Some("n1"), Some("n2"))));
     assert_eq!((v.waits[0].reason.as_str(), v.waits[0].ms), ("detection", DETECTION));
-    assert_eq!(v.waits[1].reason, "takeover");
+    assert_eq!(v.waits[1].reason.as_str(), "takeover");
     assert!((20..50).contains(&v.waits[1].ms), "{v:?}");
     // The delay covers a service's stop timeout and the time to kill a hung daemon.
     assert!((8020..8120).contains(&s.waits[1].ms), "{s:?}");
@@ -162,7 +162,7 @@ fn without_quorum_everything_stops_and_requests_are_refused() {
     assert_eq!((step.after.quorate.len(), step.after.leader.clone()), (0, None));
     for name in ["v", "s", "t"] {
         let change = of(step, name);
-        assert_eq!((change.to.as_deref(), change.why.as_deref()), (None, Some("no-quorum")), "{name}");
+        assert_eq!((change.to.as_deref(), change.why.as_ref()), (None, Some(&Unserved::NoQuorum)), "{name}");
     }
     let refused = result.steps[1].refused.as_ref().unwrap();
     assert_eq!(refused.code, sfha_proto::ErrorCode::NoQuorum);
@@ -183,7 +183,7 @@ fn only_critical_services_move_after_a_failure() {
     let result = predict(&seen, &["service-failed:t", "service-failed:s"]);
     assert_eq!(ends(of(&result.steps[0], "t")), (Some("n2"), Some("n1")));
     let s = of(&result.steps[1], "s");
-    assert_eq!((ends(s), s.why.as_deref()), ((Some("n1"), None), Some("unit-failed")));
+    assert_eq!((ends(s), s.why.as_ref().map(Unserved::as_str)), ((Some("n1"), None), Some("unit-failed")));
 }
 
 #[test]
@@ -198,7 +198,7 @@ fn in_maintenance_nothing_moves() {
     let result = predict(&seen(3, &[1, 2, 3]), &["maintenance:on", "node-lost:n1", "maintenance:off"]);
     assert!(result.steps[0].changes.is_empty());
     let lost = of(&result.steps[1], "v");
-    assert_eq!((lost.to.as_deref(), lost.why.as_deref()), (None, Some("maintenance")));
+    assert_eq!((lost.to.as_deref(), lost.why.as_ref()), (None, Some(&Unserved::Maintenance)));
     assert_eq!(of(&result.steps[2], "v").to.as_deref(), Some("n2"));
 }
 
@@ -237,10 +237,10 @@ fn added_resources_are_placed_and_removed_ones_disappear() {
     // Later events include the added resources.
     assert_eq!(ends(of(&result.steps[2], "w")), (Some("n1"), Some("n2")));
     let v = of(&result.steps[3], "v");
-    assert_eq!((ends(v), v.why.as_deref()), ((Some("n2"), None), Some("removed")));
+    assert_eq!((ends(v), v.why.as_ref()), ((Some("n2"), None), Some(&Unserved::Removed)));
     // The service that was colocated with it can now run on any node.
     assert_eq!(places(4), ["w", "s", "u"]);
-    assert_eq!(of(&result.steps[4], "t").why.as_deref(), Some("removed"));
+    assert_eq!(of(&result.steps[4], "t").why, Some(Unserved::Removed));
 }
 
 #[test]
@@ -265,7 +265,7 @@ fn a_removed_node_hands_over_its_resources_and_has_no_vote() {
     );
     let v = of(step, "v");
     assert_eq!(ends(v), (Some("n1"), Some("n2")));
-    assert!(v.waits.iter().all(|wait| wait.reason != "detection"), "an orderly leave: {v:?}");
+    assert!(v.waits.iter().all(|wait| wait.reason.as_str() != "detection"), "an orderly leave: {v:?}");
     // One of the two remaining nodes is quorate alone.
     assert_eq!(result.steps[1].after.quorate, ["n3"]);
     assert_eq!(of(&result.steps[1], "v").to.as_deref(), Some("n3"));
@@ -283,7 +283,7 @@ fn takeover_follows_the_fencing_of_a_node_which_returns_when_switched_on() {
     let result = predict(&seen_with_fencing(3), &["fence:n1", "unfence:n1"]);
     let v = of(&result.steps[0], "v");
     assert_eq!((ends(v), result.steps[0].after.quorate.len()), ((Some("n1"), Some("n2")), 2));
-    assert_eq!(v.waits[0].reason, "fencing", "{v:?}");
+    assert_eq!(v.waits[0].reason.as_str(), "fencing", "{v:?}");
     assert!(v.waits.iter().any(|wait| (wait.reason.as_str(), wait.ms) == ("detection", DETECTION)), "{v:?}");
     assert!(result.steps[1].refused.is_none(), "{:?}", result.steps[1]);
     assert_eq!(result.steps[1].after.quorate, ["n1", "n2", "n3"]);
@@ -301,7 +301,7 @@ fn takeover_follows_the_confirmation_that_a_lost_node_is_off() {
     seen = (group.core(1).unwrap().clone(), group.now());
     let result = predict(&seen, &["node-lost:n2", "confirm:n2"]);
     let t = of(&result.steps[0], "t");
-    assert_eq!((t.to.as_deref(), t.why.as_deref()), (None, Some("not-harmless")));
+    assert_eq!((t.to.as_deref(), t.why.as_ref()), (None, Some(&Unserved::NotHarmless)));
     assert_eq!(of(&result.steps[1], "t").to.as_deref(), Some("n1"));
 }
 

@@ -5,6 +5,8 @@ use std::time::Duration;
 use tokio::time::Instant;
 use tracing::warn;
 
+use sfha_proto::status::ResourceProblem;
+
 use crate::error::describe;
 use crate::io::systemd::{Systemd, SystemdError};
 
@@ -20,25 +22,25 @@ pub async fn start(systemd: &Systemd, unit: &str, limit: Duration) -> Result<(),
             Ok(state) if state.active == "active" || state.is_done => return Ok(()),
             Ok(state) => {
                 warn!(unit, state = state.active, "the unit was started but does not run");
-                "start-failed"
+                ResourceProblem::StartFailed
             }
             Err(error) => failed(unit, &error),
         },
         Err(error) => failed(unit, &error),
     };
-    if code == "start-failed" && Instant::now() >= deadline {
-        return Err("start-timed-out".to_owned());
+    if code == ResourceProblem::StartFailed && Instant::now() >= deadline {
+        return Err(ResourceProblem::StartTimedOut.into());
     }
-    Err(code.to_owned())
+    Err(code.into())
 }
 
-fn failed(unit: &str, error: &SystemdError) -> &'static str {
+fn failed(unit: &str, error: &SystemdError) -> ResourceProblem {
     warn!(unit, error = describe(error), "cannot start the unit");
     match (error, error.refusal()) {
-        (_, Some("org.freedesktop.systemd1.NoSuchUnit")) => "no-such-unit",
-        (_, Some("org.freedesktop.systemd1.UnitMasked")) => "unit-masked",
-        (SystemdError::Deadline { .. }, _) => "start-timed-out",
-        (SystemdError::Job { result, .. }, _) if result == "timeout" => "start-timed-out",
-        (SystemdError::Bus { .. } | SystemdError::Job { .. }, _) => "start-failed",
+        (_, Some("org.freedesktop.systemd1.NoSuchUnit")) => ResourceProblem::NoSuchUnit,
+        (_, Some("org.freedesktop.systemd1.UnitMasked")) => ResourceProblem::UnitMasked,
+        (SystemdError::Deadline { .. }, _) => ResourceProblem::StartTimedOut,
+        (SystemdError::Job { result, .. }, _) if result == "timeout" => ResourceProblem::StartTimedOut,
+        (SystemdError::Bus { .. } | SystemdError::Job { .. }, _) => ResourceProblem::StartFailed,
     }
 }

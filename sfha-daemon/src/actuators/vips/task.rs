@@ -14,6 +14,7 @@ use sfha_core::config::resources::Vip;
 use sfha_core::config::route::Route;
 use sfha_core::{ActionId, Event};
 use sfha_proto::carrier::Via;
+use sfha_proto::status::ResourceProblem;
 use tokio::sync::mpsc;
 use tokio::time::{Instant, sleep};
 use tokio_util::task::AbortOnDropHandle;
@@ -229,7 +230,7 @@ impl Task {
         };
         found.map_err(|error| {
             warn!(vip = name, %error, "cannot look for an interface");
-            "netlink".to_owned()
+            ResourceProblem::Netlink.to_string()
         })
     }
 
@@ -262,7 +263,7 @@ impl Task {
 
     /// Finds out where to add a VIP.
     async fn place(&mut self, name: &str, vip: &Vip) -> Result<Placement, String> {
-        let interface = self.interface_of(name, vip).await?.ok_or("no-interface")?;
+        let interface = self.interface_of(name, vip).await?.ok_or(ResourceProblem::NoInterface.as_str())?;
         // The gateway of a provider may answer for any address, and ignores announcements.
         let ethernet = self.ethernet(&interface).await.filter(|_| vip.via == Via::Lan);
         let (address, label, routes) = (vip.address.addr(), vip.label.clone(), vip.routes.clone());
@@ -299,7 +300,7 @@ impl Task {
             Err(error) => {
                 warn!(vip = name, interface = held.interface, %error, "cannot remove the address; it will expire");
                 self.retry_removal(held);
-                Err("netlink".to_owned())
+                Err(ResourceProblem::Netlink.to_string())
             }
         }
     }

@@ -4,7 +4,7 @@ use std::future::pending;
 use std::time::Duration;
 
 use sfha_proto::credit::Credit;
-use sfha_proto::message::{LogLine, SubscribeParams, Topic};
+use sfha_proto::message::{LogLine, NotificationKind, SubscribeParams, Topic};
 use tokio::sync::{broadcast, watch};
 use tokio::time::{Instant, sleep_until};
 
@@ -65,7 +65,7 @@ impl Subscription {
         drop(mode);
         if wants_status {
             let status = self.session.daemon.any_status();
-            self.notify("status", &status).await?;
+            self.notify(NotificationKind::Status, &status).await?;
             self.status_credit.spend(Instant::now().into_std());
         }
         let status_allowed = Instant::from_std(self.status_credit.next());
@@ -86,7 +86,7 @@ impl Subscription {
                 changed = self.mode_changes.changed() => return changed.map_err(|_| Closed),
                 () = changed(history.as_mut().map(|(_, newest)| newest)) => {}
                 line = next_line(&mut self.logs) => if let Some(line) = line {
-                    self.notify("log", &line).await?;
+                    self.notify(NotificationKind::Log, &line).await?;
                 },
                 () = self.session.lines.closed() => return Err(Closed),
             }
@@ -97,13 +97,13 @@ impl Subscription {
         // Ids start again in a new cluster.
         let after = self.last_event.map_or(newest, |last| if last > newest { 0 } else { last });
         for event in history.after(after) {
-            self.notify("history", &*event).await?;
+            self.notify(NotificationKind::History, &*event).await?;
         }
         self.last_event = Some(newest);
         Ok(())
     }
 
-    async fn notify(&mut self, event: &str, data: &impl serde::Serialize) -> Result<(), Closed> {
+    async fn notify(&mut self, event: NotificationKind, data: &impl serde::Serialize) -> Result<(), Closed> {
         self.notifications += 1;
         if self.session.notify(event, self.notifications, data).await { Ok(()) } else { Err(Closed) }
     }

@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use sfha_core::ClusterState;
 use sfha_proto::history::{EventKind, HistoryEvent};
-use sfha_proto::status::{ClusterStatus, Phase, VipState};
+use sfha_proto::status::{ClusterStatus, Phase, ServiceState, VipState};
 
 use super::Message;
 
@@ -98,10 +98,9 @@ fn in_group(status: &ClusterStatus) -> Told {
     };
     let active = |state| matches!(state, VipState::Active | VipState::Conflict);
     let vips = status.vips.iter().map(|vip| (vip.name.clone(), role(active(vip.state), vip.holder.as_ref())));
-    let services = status
-        .services
-        .iter()
-        .map(|service| (service.name.clone(), role(service.state == "active", service.holder.as_ref())));
+    let services = status.services.iter().map(|service| {
+        (service.name.clone(), role(service.state == ServiceState::Active, service.holder.as_ref()))
+    });
     vips.chain(services).collect()
 }
 

@@ -4,7 +4,7 @@ use sfha_proto::carrier::CarrierState;
 use sfha_proto::config::FileState;
 use sfha_proto::history::EventKind;
 use sfha_proto::mesh::{MeshStatus, PeerState};
-use sfha_proto::status::{ClusterStatus, NodeStatus, Phase, VipState};
+use sfha_proto::status::{ClusterStatus, NodeStatus, Phase, ServiceState, VipState};
 
 use super::text::{Labels, Text};
 use crate::control::daemon::{Daemon, Mode};
@@ -125,7 +125,7 @@ fn put_resources(text: &mut Text, status: &ClusterStatus) {
     put_carriers(text, status);
     let services = || status.services.iter();
     let service = |name: &str| label([("service", name)]);
-    let active = services().map(|s| (service(&s.name), flag(s.state == "active")));
+    let active = services().map(|s| (service(&s.name), flag(s.state == ServiceState::Active)));
     text.family("sfha_service_active", "Whether a service runs.", active);
     let holder = |service: &sfha_proto::status::ServiceStatus| {
         let node = service.holder.as_deref()?;
@@ -135,7 +135,7 @@ fn put_resources(text: &mut Text, status: &ClusterStatus) {
     let failures = services().map(|s| (service(&s.name), f64::from(s.failures)));
     text.family("sfha_service_failures", "Recent failures of a service.", failures);
     let healthy = |check: &sfha_proto::status::HealthStatus| {
-        let labels = label([("check", &check.name), ("type", &check.kind)]);
+        let labels = label([("check", &check.name), ("type", check.kind.as_str())]);
         check.healthy.map(|healthy| (labels, flag(healthy)))
     };
     let checks = status.health.iter().filter_map(healthy);

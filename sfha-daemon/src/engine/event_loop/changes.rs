@@ -1,6 +1,6 @@
 //! Logs the differences between two statuses.
 
-use sfha_proto::status::{ClusterStatus, ServiceStatus};
+use sfha_proto::status::{ClusterStatus, ResourceProblem, ServiceStatus};
 use tracing::info;
 
 /// Logs a line for each change that an operator may look for later.
@@ -33,6 +33,7 @@ pub(super) fn log_changes(old: &ClusterStatus, new: &ClusterStatus) {
         };
         if before.is_none_or(|before| essence(before) != essence(service)) {
             let ServiceStatus { state, holder, problem, elsewhere, standby, .. } = service;
+            let (state, problem) = (state.as_str(), problem.as_ref().map(ResourceProblem::as_str));
             info!(service = service.name, state, holder, problem, ?elsewhere, ?standby, "service");
         }
     }

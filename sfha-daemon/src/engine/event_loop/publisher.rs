@@ -7,7 +7,7 @@ use sfha_core::fencing::Level;
 use sfha_core::state::mesh_vips::Holders;
 use sfha_core::{Cluster, ClusterState, Time};
 use sfha_proto::fencing::{FencingAlert, FencingSummary, WatchdogStatus};
-use sfha_proto::status::ClusterStatus;
+use sfha_proto::status::{ClusterStatus, DeviceProblem};
 use tokio::sync::{mpsc, watch};
 use tokio::time::Instant;
 
@@ -27,7 +27,7 @@ const CLOCK_TOLERANCE_MS: i64 = 100;
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct DeviceSeen {
     /// Why this node is without its vote.
-    pub problem: Option<String>,
+    pub problem: Option<DeviceProblem>,
     /// All nodes that are.
     pub without: Vec<String>,
 }

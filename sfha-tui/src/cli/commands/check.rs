@@ -2,7 +2,7 @@
 //! (<https://www.monitoring-plugins.org/doc/guidelines.html>).
 
 use sfha_proto::mesh::PeerState;
-use sfha_proto::status::{ClusterStatus, VipState};
+use sfha_proto::status::{ClusterStatus, ServiceState, VipState};
 
 use crate::model::assess;
 use crate::text::problem::Problem;
@@ -85,7 +85,7 @@ fn figures(status: &ClusterStatus) -> String {
     let online = status.nodes.iter().filter(|node| node.online && node.daemon).count();
     counted("nodes", online, status.nodes.len());
     counted("vips", serving(status), status.vips.len());
-    let active = status.services.iter().filter(|service| service.state == "active").count();
+    let active = status.services.iter().filter(|service| service.state == ServiceState::Active).count();
     counted("services", active, status.services.len());
     let healthy = status.health.iter().filter(|check| check.healthy == Some(true)).count();
     counted("checks", healthy, status.health.len());

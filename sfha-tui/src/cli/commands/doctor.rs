@@ -56,7 +56,9 @@ fn sentences(found: &Observation) -> Sentences {
     if let Some(ms) = ms {
         details.insert("milliseconds".to_owned(), decimal(ms, 1).into());
     }
-    if let Some(code) = details.get("problem").and_then(Value::as_str).map(words::device_problem) {
+    if let Some(code) =
+        details.get("problem").and_then(Value::as_str).map(|code| words::device_problem(&code.into()))
+    {
         details.insert("problem".to_owned(), code.into());
     }
     // The sentence of another error.

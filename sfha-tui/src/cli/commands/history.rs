@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use serde_json::json;
 use sfha_proto::history::{History, HistoryEvent, HistoryParams};
-use sfha_proto::message::{Outcome, ServerLine, SubscribeParams, Topic, method};
+use sfha_proto::message::{NotificationKind, Outcome, ServerLine, SubscribeParams, Topic, method};
 use sfha_proto::{ErrorCode, Failure, SCHEMA};
 
 use super::{READ_TIMEOUT, call, show};
@@ -135,7 +135,7 @@ async fn try_follow(
                     return Err(failure.into());
                 }
             }
-            ServerLine::Notification(reported) if reported.event == "history" => {
+            ServerLine::Notification(reported) if reported.event == NotificationKind::History => {
                 let Ok(event) = reported.read::<HistoryEvent>() else { continue };
                 *after = Some(event.id);
                 if !filter.wants(&event) {

@@ -5,7 +5,7 @@ use std::time::Duration;
 use serde_json::{Value, json};
 use sfha_core::state::FIRST_PROGRAM;
 use sfha_proto::message::{FailoverDone, FailoverParams, NodeParams, method};
-use sfha_proto::status::{ClusterStatus, Phase};
+use sfha_proto::status::{ClusterStatus, Phase, ResourceProblem};
 use sfha_proto::{ErrorCode, SCHEMA};
 use tokio::time::Instant;
 
@@ -21,8 +21,6 @@ use crate::text::{t, words};
 const MOVE_TIMEOUT: Duration = Duration::from_secs(620);
 /// Time between two looks at what a node still holds.
 const STATUS_INTERVAL: Duration = Duration::from_millis(200);
-/// Problem of a service that its node cannot stop: waiting is of no use.
-const STOP_FAILED: &str = "stop-failed";
 
 pub async fn failover(global: &Global, params: FailoverParams) -> Result<(), Problem> {
     // A daemon of that version ignores `from`, and would move the resources of all nodes.
@@ -36,7 +34,9 @@ pub async fn failover(global: &Global, params: FailoverParams) -> Result<(), Pro
     let mut done: FailoverDone =
         match explained(global, call(global, method::FAILOVER, &params, MOVE_TIMEOUT)).await {
             Ok(done) => done,
-            Err(problem) if problem.code == STOP_FAILED => return Err(with_remains(global, problem).await),
+            Err(problem) if problem.is(ErrorCode::StopFailed) => {
+                return Err(with_remains(global, problem).await);
+            }
             Err(problem) => return Err(for_a_node(global, problem, &params).await),
         };
     let accepted = Instant::now();
@@ -74,7 +74,7 @@ async fn with_remains(global: &Global, problem: Problem) -> Problem {
 
 /// Explains `sfha failover node2`, where `--to` or `--from` was forgotten.
 async fn for_a_node(global: &Global, problem: Problem, params: &FailoverParams) -> Problem {
-    if problem.code != ErrorCode::NotFound.as_str() {
+    if !problem.is(ErrorCode::NotFound) {
         return problem;
     }
     let nodes = status(global).await.map(|status| status.nodes).unwrap_or_default();
@@ -118,7 +118,8 @@ async fn emptied(global: &Global, node: Option<&str>) -> String {
         }
         let left = held(&status, node);
         let is_settled = status.phase == Phase::Operational
-            && (status.maintenance || left.iter().all(|(_, problem)| *problem == Some(STOP_FAILED)));
+            && (status.maintenance
+                || left.iter().all(|(_, problem)| *problem == Some(&ResourceProblem::StopFailed)));
         if is_settled || started.elapsed() > MOVE_TIMEOUT {
             let names = left.iter().map(|(name, _)| *name).collect::<Vec<_>>().join(", ");
             return match (left.is_empty(), status.maintenance) {
@@ -132,9 +133,9 @@ async fn emptied(global: &Global, node: Option<&str>) -> String {
 }
 
 /// The resources that a node holds, and their problems.
-fn held<'a>(status: &'a ClusterStatus, node: &str) -> Vec<(&'a str, Option<&'a str>)> {
+fn held<'a>(status: &'a ClusterStatus, node: &str) -> Vec<(&'a str, Option<&'a ResourceProblem>)> {
     let vips = status.vips.iter().map(|vip| (&vip.name, &vip.holder, &vip.problem));
     let services = status.services.iter().map(|service| (&service.name, &service.holder, &service.problem));
     let here = vips.chain(services).filter(|(_, holder, _)| holder.as_deref() == Some(node));
-    here.map(|(name, _, problem)| (name.as_str(), problem.as_deref())).collect()
+    here.map(|(name, _, problem)| (name.as_str(), problem.as_ref())).collect()
 }

@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use serde_json::json;
 use sfha_proto::message::{QdeviceParams, QdeviceRequest, method};
-use sfha_proto::status::{ClusterStatus, QuorumDevice};
+use sfha_proto::status::{ClusterStatus, DeviceProblem, QuorumDevice};
 use sfha_proto::{Failure, SCHEMA};
 use tokio::time::{Instant, sleep};
 
@@ -158,8 +158,7 @@ async fn wait_for_vote(global: &Global, host: &str) -> Result<ClusterStatus, Pro
         }
         if Instant::now() >= deadline {
             let device = status.quorum.device.as_ref();
-            let code =
-                device.and_then(|device| device.problem.clone()).unwrap_or_else(|| "no-vote".to_owned());
+            let code = device.and_then(|device| device.problem.clone()).unwrap_or(DeviceProblem::NoVote);
             let nodes = device.map(|device| device.without.join(", ")).unwrap_or_default();
             let why = words::device_problem(&code);
             let text = t!("concern-device", host = host, nodes = nodes, why = why);

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use sfha_proto::message::{Notification, Progress, RotateDone, RotateParams, method};
+use sfha_proto::message::{Notification, NotificationKind, Progress, RotateDone, RotateParams, method};
 
 use super::setup::steps::Steps;
 use super::show;
@@ -21,7 +21,7 @@ pub async fn run(global: &Global, params: RotateParams) -> Result<(), Problem> {
     let limit = if params.all { NODE_TIMEOUT * MAX_NODES } else { NODE_TIMEOUT };
     let steps = Steps::stderr();
     let on_progress = |notification: Notification| {
-        if notification.event == "progress"
+        if notification.event == NotificationKind::Progress
             && let Ok(progress) = notification.read::<Progress>()
         {
             let step = words::step(progress.step);

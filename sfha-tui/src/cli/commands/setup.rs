@@ -9,7 +9,9 @@ use serde::Serialize;
 use serde::de::DeserializeOwned;
 use serde_json::json;
 use sfha_proto::mesh::Joined;
-use sfha_proto::message::{InitMesh, InitParams, Initialised, JoinParams, Progress, method};
+use sfha_proto::message::{
+    InitMesh, InitParams, Initialised, JoinParams, NotificationKind, Progress, method,
+};
 use sfha_proto::{ErrorCode, Failure, SCHEMA, SOCKET_PATH};
 use tokio::time::{Instant, sleep};
 
@@ -117,7 +119,7 @@ impl<'a, U: Units, I: Fn() -> Problem> LongRequest<'a, U, I> {
         let attempt = async {
             let mut connection = self.reach(&started).await?;
             let show_step = |notification: sfha_proto::message::Notification| {
-                if notification.event == "progress"
+                if notification.event == NotificationKind::Progress
                     && let Ok(progress) = notification.read::<Progress>()
                 {
                     self.steps.begin(progress.step);

@@ -254,7 +254,7 @@ pub fn health(status: &ClusterStatus, paint: Paint) -> String {
             (tone, state),
             (Tone::Plain, words::check_place(check, paint.utf8)),
             (Tone::Plain, check.vip.clone().unwrap_or_default()),
-            (Tone::Plain, check.last_error.as_deref().map(words::check_error).unwrap_or_default()),
+            (Tone::Plain, check.last_error.as_ref().map(words::check_error).unwrap_or_default()),
         ]);
     }
     or(table, paint, t!("no-health"))

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use sfha_proto::message::method;
-use sfha_proto::simulate::{Change, SimulateParams, Simulation, Standing, Step};
+use sfha_proto::simulate::{Change, SimulateParams, Simulation, Standing, Step, WaitReason};
 
 use super::{call, show};
 use crate::cli::Global;
@@ -125,14 +125,14 @@ fn reason(change: &Change) -> Option<String> {
     }
     let waits = change.waits.iter().filter(|wait| wait.ms >= 100).map(|wait| {
         let time = format::millis(wait.ms);
-        match wait.reason.as_str() {
-            "detection" => t!("simulate-wait-detection", time = time),
-            "takeover" => t!("simulate-wait-takeover", time = time),
-            "fencing" => t!("simulate-wait-fencing", time = time),
-            "stop" => t!("simulate-wait-stop", time = time),
-            "start" => t!("simulate-wait-start", time = time),
-            "order" => t!("simulate-wait-order", time = time),
-            _ => t!("simulate-wait-agreement", time = time),
+        match wait.reason {
+            WaitReason::Detection => t!("simulate-wait-detection", time = time),
+            WaitReason::Takeover => t!("simulate-wait-takeover", time = time),
+            WaitReason::Fencing => t!("simulate-wait-fencing", time = time),
+            WaitReason::Stop => t!("simulate-wait-stop", time = time),
+            WaitReason::Start => t!("simulate-wait-start", time = time),
+            WaitReason::Order => t!("simulate-wait-order", time = time),
+            WaitReason::Agreement | WaitReason::Other(_) => t!("simulate-wait-agreement", time = time),
         }
     });
     let waits: Vec<String> = waits.collect();
@@ -152,10 +152,10 @@ mod tests {
             leader: leader.map(str::to_owned),
             resources: Vec::new(),
         };
-        let wait = |reason: &str, ms: u64| Wait { reason: reason.to_owned(), ms };
+        let wait = |reason: &str, ms: u64| Wait { reason: reason.into(), ms };
         let change = |name: &str, from: &str, to: Option<&str>| Change {
             name: name.to_owned(),
-            kind: "service".to_owned(),
+            kind: "service".into(),
             from: Some(from.to_owned()),
             to: to.map(str::to_owned),
             holders: to.into_iter().map(str::to_owned).collect(),
@@ -182,7 +182,7 @@ mod tests {
             within_ms: 38_412,
             settled: true,
         };
-        let stopped = Change { why: Some("no-quorum".to_owned()), ..change("database", "node2", None) };
+        let stopped = Change { why: Some("no-quorum".into()), ..change("database", "node2", None) };
         let refused = Some(
             sfha_proto::Failure::new(sfha_proto::ErrorCode::NoQuorum).with("votes", 1).with("needed", 2),
         );

@@ -2,6 +2,7 @@
 
 use jiff::Timestamp;
 use sfha_config::stonith::settings::FencingSettings;
+use sfha_proto::ErrorCode;
 use sfha_proto::mesh::MeshStatus;
 use sfha_proto::message::Right;
 use sfha_proto::status::{ClusterStatus, Phase};
@@ -116,7 +117,7 @@ impl Feed {
     }
 
     fn has_no_daemon(&self) -> bool {
-        matches!(&self.link, Link::Lost { problem, .. } if problem.code == "no-daemon")
+        matches!(&self.link, Link::Lost { problem, .. } if problem.is(ErrorCode::NoDaemon))
     }
 
     /// The cluster, while the daemon is connected and this node is a member.

@@ -2,7 +2,9 @@
 
 use jiff::Timestamp;
 use sfha_proto::fencing::{FencingPhase, NodeFencing};
-use sfha_proto::status::{ClusterStatus, NodeStatus, Phase, ServiceStatus, VipState, VipStatus, WaitsFor};
+use sfha_proto::status::{
+    ClusterStatus, NodeStatus, Phase, ServiceState, ServiceStatus, VipState, VipStatus, WaitsFor,
+};
 
 use super::{App, Event, Item, Topic};
 use crate::model::assess::{self, About, Concern};
@@ -57,8 +59,8 @@ fn is_vip_broken(vip: &VipStatus, status: &ClusterStatus) -> bool {
 
 /// During a planned move a service is stopped, too. Then it has a target, or waits for something.
 fn is_service_broken(service: &ServiceStatus) -> bool {
-    service.state == "failed"
-        || service.state == "stopped" && service.target.is_none() && service.waits_for.is_none()
+    service.state == ServiceState::Failed
+        || service.state == ServiceState::Stopped && service.target.is_none() && service.waits_for.is_none()
 }
 
 impl App {
@@ -86,7 +88,7 @@ impl App {
         let Some(status) = &self.feed.status else { return Vec::new() };
         let nodes = status.nodes.iter().filter(|node| is_down(node));
         let vips = status.vips.iter().filter(|it| is_vip_troubled(it, status));
-        let services = status.services.iter().filter(|service| service.state != "active");
+        let services = status.services.iter().filter(|service| service.state != ServiceState::Active);
         let checks = status.health.iter().filter(|check| check.healthy == Some(false));
         (nodes.map(|node| Item::Node(node.name.clone())))
             .chain(vips.map(|vip| Item::Vip(vip.name.clone())))
@@ -124,10 +126,7 @@ impl App {
                 let check = status.health.iter().find(|check| check.name == *name)?;
                 let nodes = words::check_place(check, self.look.utf8);
                 let place = (!check.nodes.is_empty()).then(|| t!("incident-on", nodes = nodes));
-                (
-                    words::health(check.healthy),
-                    vec![place, check.last_error.as_deref().map(words::check_error)],
-                )
+                (words::health(check.healthy), vec![place, check.last_error.as_ref().map(words::check_error)])
             }
             Item::Peer(_) | Item::Event(_) | Item::Constraint(_) => return None,
         };
@@ -174,7 +173,7 @@ fn outlook(status: &ClusterStatus) -> (Tone, String) {
     let is_blocked = status.maintenance || status.fencing.nodes.iter().any(is_stuck);
     let vips = status.vips.iter().filter(|it| is_vip_troubled(it, status));
     let vips = vips.map(|vip| (&vip.name, words::vip(vip, status).0 == Tone::Warn));
-    let services = status.services.iter().filter(|service| service.state != "active");
+    let services = status.services.iter().filter(|service| service.state != ServiceState::Active);
     let services = services.map(|it| (&it.name, !is_service_broken(it)));
     let (coming, down): (Vec<_>, Vec<_>) = vips.chain(services).partition(|(_, comes)| *comes && !is_blocked);
     let names =

@@ -331,7 +331,7 @@ pub fn possible(app: &App, msg: &Msg) -> bool {
             _ => true,
         }),
         Msg::Copy => app.wizards.open.as_ref().is_some_and(|wizard| match &wizard.stage {
-            Stage::Token(invite) => invite.state() == "open",
+            Stage::Token(invite) => invite.is_open(),
             stage => matches!(stage, Stage::Peer { .. }),
         }),
         Msg::Focus(_) => app.wizards.open.as_ref().is_some_and(|wizard| wizard.fields.len() > 1),

@@ -1,7 +1,7 @@
 //! The rows of each view's list: sorted and filtered.
 
 use sfha_proto::mesh::PeerStatus;
-use sfha_proto::status::{NodeStatus, ServiceStatus, VipStatus};
+use sfha_proto::status::{CheckError, NodeStatus, ServiceStatus, VipStatus};
 
 use super::{App, Item, View};
 use crate::text::words::{self, Tone};
@@ -195,7 +195,7 @@ impl App {
         }
         for check in &status.health {
             let (tone, state) = words::health(check.healthy);
-            let error = check.last_error.as_deref().unwrap_or_default();
+            let error = check.last_error.as_ref().map(CheckError::as_str).unwrap_or_default();
             let text = text(searched, || format!("check {} {state} {} {error}", check.name, check.kind));
             let key = key(&check.name, tone, None);
             into.push(Entry { item: Item::Check(check.name.clone()), section: 3, tone, key, text });

@@ -5,7 +5,7 @@
 use std::sync::Arc;
 
 use log::{Level, Record};
-use sfha_proto::message::LogLine;
+use sfha_proto::message::{LogLevel, LogLine};
 use tui_logger::{Drain, TuiWidgetEvent, TuiWidgetState};
 
 /// State of the widgets: the levels shown for each target, and the position in the log.
@@ -52,12 +52,12 @@ impl Logs {
 /// Adds a line to tui-logger's buffer. The daemon's time is stored as the name of the source file, from where
 /// [`crate::console::ui`] reads it.
 pub fn record(line: &LogLine) {
-    let level = match line.level.as_str() {
-        "ERROR" => Level::Error,
-        "WARN" => Level::Warn,
-        "DEBUG" => Level::Debug,
-        "TRACE" => Level::Trace,
-        _ => Level::Info,
+    let level = match line.level {
+        LogLevel::Error => Level::Error,
+        LogLevel::Warn => Level::Warn,
+        LogLevel::Debug => Level::Debug,
+        LogLevel::Trace => Level::Trace,
+        LogLevel::Info | LogLevel::Other(_) => Level::Info,
     };
     let target = line.target.rsplit("::").next().unwrap_or_default();
     let text = format_args!("{}", line.message);

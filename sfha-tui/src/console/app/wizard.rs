@@ -14,7 +14,7 @@ use std::net::IpAddr;
 
 use jiff::Timestamp;
 use sfha_proto::Secret;
-use sfha_proto::mesh::{TokenListed, TokenMade};
+use sfha_proto::mesh::{TokenListed, TokenMade, TokenState};
 use sfha_proto::message::Progress;
 use tui_input::{Input, InputRequest};
 
@@ -96,8 +96,8 @@ pub struct Invite {
 
 impl Invite {
     /// `open`, `redeemed` or `expired`.
-    pub fn state(&self) -> &str {
-        self.listed.as_ref().map_or("open", |listed| &listed.state)
+    pub fn state(&self) -> &TokenState {
+        self.listed.as_ref().map_or(&TokenState::Open, |listed| &listed.state)
     }
 }
 
@@ -338,7 +338,7 @@ impl App {
             Stage::Form => wizard.fields.iter().any(Field::touched),
             Stage::Review { .. } => wizard.has_shown_form,
             Stage::Running { .. } => true,
-            Stage::Token(invite) => invite.state() == "open",
+            Stage::Token(invite) => invite.is_open(),
             Stage::Done { .. } | Stage::Peer { .. } | Stage::Failed(_) => false,
         };
         if unfinished {

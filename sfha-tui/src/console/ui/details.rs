@@ -199,7 +199,7 @@ fn peer(app: &App, peer: &PeerStatus) -> Vec<Pair> {
 
 fn check(app: &App, check: &HealthStatus) -> Vec<Pair> {
     let (tone, state) = words::health(check.healthy);
-    let error = check.last_error.as_deref().map_or_else(|| words::none(app.look.utf8), words::check_error);
+    let error = check.last_error.as_ref().map_or_else(|| words::none(app.look.utf8), words::check_error);
     let mut pairs = vec![
         (t!("pair-state"), state, tone),
         plain(t!("pair-kind"), words::probe(&check.kind)),

@@ -282,7 +282,7 @@ pub fn vips(app: &App, items: &[Item]) -> Option<Section> {
                 text(app, words::vip_place(vip, app.look.utf8)),
                 text(app, vip.address.clone()),
                 text(app, vip.interface.clone().unwrap_or_else(|| t!("interface-auto"))),
-                toned(app, Tone::Bad, vip.problem.as_deref().map(words::problem).unwrap_or_default()),
+                toned(app, Tone::Bad, vip.problem.as_ref().map(words::problem).unwrap_or_default()),
             ],
             selected: is_selected(app, item),
         });
@@ -371,7 +371,7 @@ pub fn checks(app: &App, items: &[Item]) -> Option<Section> {
                 text(app, check.name.clone()),
                 toned(app, tone, state),
                 text(app, words::probe(&check.kind)),
-                text(app, check.last_error.as_deref().map(words::check_error).unwrap_or_default()),
+                text(app, check.last_error.as_ref().map(words::check_error).unwrap_or_default()),
             ],
             selected: is_selected(app, item),
         });

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use sfha_proto::status::{ClusterStatus, ConstraintStatus, NodeStatus, Phase, VipState};
+use sfha_proto::status::{ClusterStatus, ConstraintStatus, NodeStatus, Phase, ResourceProblem, VipState};
 
 use crate::console::app::{App, Item, Topic};
 use crate::text::t;
@@ -19,8 +19,8 @@ pub fn reasons(app: &App, item: &Item) -> Vec<(Tone, String)> {
                 Some(by) => reasons.push((Tone::Bad, t!("why-conflict-by", by = by))),
                 None => vip_state(status, vip.state, &mut reasons),
             }
-            match vip.problem.as_deref() {
-                Some("unhealthy") => reasons.push((Tone::Bad, t!("why-vip-unhealthy"))),
+            match vip.problem.as_ref() {
+                Some(ResourceProblem::Unhealthy) => reasons.push((Tone::Bad, t!("why-vip-unhealthy"))),
                 Some(problem) => reasons.push((Tone::Bad, t!("why-problem", why = words::problem(problem)))),
                 None => {}
             }

@@ -65,7 +65,7 @@ mod tests {
             |online, daemon, standby| NodeStatus { online, daemon, standby, ..status.nodes[0].clone() };
         let vip = |state| VipStatus { state, ..status.vips[0].clone() };
         let nginx = fixture("failing-over").services.remove(0);
-        let service = |state: &str| ServiceStatus { state: state.to_owned(), ..nginx.clone() };
+        let service = |state: &str| ServiceStatus { state: state.into(), ..nginx.clone() };
         for lang in [Lang::French, Lang::English] {
             i18n::set(lang);
             let known =

@@ -6,6 +6,7 @@ use ratatui::Frame;
 use ratatui::layout::Rect;
 use ratatui::style::{Modifier, Style};
 use ratatui::text::{Line, Span};
+use sfha_proto::mesh::TokenState;
 use sfha_proto::message::{Progress, Step};
 use unicode_width::UnicodeWidthStr;
 
@@ -352,13 +353,13 @@ fn token(app: &App, invite: &Invite, lines: &mut Vec<Line<'static>>, width: usiz
         ip = made.ip.as_deref().unwrap_or("no-value"),
         expires = deadline
     );
-    let news = invite.news.as_ref().filter(|_| state == "open");
+    let news = invite.news.as_ref().filter(|_| invite.is_open());
     if let Some(news) = news {
         marked(app, lines, Tone::Good, news, width);
     }
     marked(app, lines, Tone::Dim, &about, width);
     match (state, node) {
-        ("redeemed", node) => {
+        (TokenState::Redeemed, node) => {
             let node = node.unwrap_or_default();
             marked(app, lines, Tone::Good, &t!("token-used-by", node = node), width);
             let status = app.feed.status.as_ref();
@@ -374,11 +375,13 @@ fn token(app: &App, invite: &Invite, lines: &mut Vec<Line<'static>>, width: usiz
                 marked(app, lines, tone, &t!("token-path", state = state), width);
             }
         }
-        ("expired", _) => marked(app, lines, Tone::Bad, &t!("token-has-expired"), width),
-        _ => marked(app, lines, Tone::Warn, &t!("token-waiting"), width),
+        (TokenState::Expired, _) => marked(app, lines, Tone::Bad, &t!("token-has-expired"), width),
+        (TokenState::Open | TokenState::Other(_), _) => {
+            marked(app, lines, Tone::Warn, &t!("token-waiting"), width)
+        }
     }
     // The token is last, since it is long and may be cut on a small screen. The clipboard has all of it.
-    if state == "open" {
+    if invite.is_open() {
         if news.is_none() {
             lines.push(Line::default());
         }

@@ -1,7 +1,7 @@
 //! What has become of a VIP or a service that was just added.
 
 use jiff::Timestamp;
-use sfha_proto::status::{ClusterStatus, ServiceStatus, VipState, VipStatus};
+use sfha_proto::status::{ClusterStatus, ResourceProblem, ServiceState, ServiceStatus, VipState, VipStatus};
 
 use super::{Tone, waiting};
 use crate::text::t;
@@ -42,7 +42,7 @@ impl Start {
                 remedy: t!(
                     "start-remedy-vip",
                     name = name,
-                    problem = vip.problem.as_deref().unwrap_or("none")
+                    problem = vip.problem.as_ref().map_or("none", ResourceProblem::as_str)
                 ),
             },
             (_, None) => Self::Waiting(waiting::vip(vip, now).unwrap_or_else(plain)),
@@ -54,20 +54,22 @@ impl Start {
         let plain = || t!("concern-service", name = name, state = super::service(service, status).1);
         let mut able = status.nodes.iter().filter(|node| node.daemon && !node.standby).peekable();
         let is_missing = able.peek().is_some() && able.all(|node| service.without_unit.contains(&node.name));
-        let problem = match service.state.as_str() {
-            _ if is_missing => Some("no-such-unit"),
-            "failed" => Some(service.problem.as_deref().unwrap_or("unit-failed")),
-            _ => service.problem.as_deref(),
+        let problem = match service.state {
+            _ if is_missing => Some(ResourceProblem::NoSuchUnit),
+            ServiceState::Failed => Some(service.problem.clone().unwrap_or(ResourceProblem::UnitFailed)),
+            _ => service.problem.clone(),
         };
         // It was found on a node that cannot stop it.
         let left = super::remains::sentences(service);
-        match (service.state.as_str(), service.holder.as_deref(), problem) {
-            ("active", Some(node), _) => Self::Active(t!("service-runs", name = name, node = node)),
+        match (&service.state, service.holder.as_deref(), problem) {
+            (ServiceState::Active, Some(node), _) => {
+                Self::Active(t!("service-runs", name = name, node = node))
+            }
             _ if left.len() > 1 => Self::Failed { why: left[0].clone(), remedy: left[1..].join(" ") },
-            ("starting", ..) => Self::UnderWay(plain()),
+            (ServiceState::Starting, ..) => Self::UnderWay(plain()),
             (_, _, Some(problem)) => Self::Failed {
-                why: t!("start-failed", name = name, why = super::problem(problem)),
-                remedy: t!("start-remedy-service", name = name, unit = unit, problem = problem),
+                why: t!("start-failed", name = name, why = super::problem(&problem)),
+                remedy: t!("start-remedy-service", name = name, unit = unit, problem = problem.as_str()),
             },
             _ => Self::Waiting(waiting::service(service, now).unwrap_or_else(plain)),
         }

@@ -1,7 +1,7 @@
 //! What a resource waits for before it starts, and how much longer.
 
 use jiff::Timestamp;
-use sfha_proto::status::{ServiceStatus, VipStatus, WaitsFor};
+use sfha_proto::status::{LongerWait, ServiceStatus, VipStatus, WaitCause, WaitsFor};
 
 use crate::text::{format, t};
 
@@ -37,27 +37,27 @@ fn left(until: Option<i64>, now: Timestamp) -> Option<String> {
 fn reasons(waits: &WaitsFor) -> String {
     let reason = reason(&waits.code, waits.name.as_deref().unwrap_or("none"));
     let reasons: Vec<String> =
-        std::iter::once(reason).chain(waits.longer.as_deref().and_then(longer)).collect();
+        std::iter::once(reason).chain(waits.longer.as_ref().and_then(longer)).collect();
     reasons.join(", ")
 }
 
 /// Unknown codes are shown as they are.
-fn reason(code: &str, name: &str) -> String {
+fn reason(code: &WaitCause, name: &str) -> String {
     match code {
-        "node-may-still-run-it" => t!("waits-node", node = name),
-        "fencing" => t!("waits-fencing", node = name),
-        "dependency" => t!("waits-dependency", name = name),
-        "maintenance" => t!("waits-maintenance"),
-        other => other.to_owned(),
+        WaitCause::NodeMayStillRunIt => t!("waits-node", node = name),
+        WaitCause::Fencing => t!("waits-fencing", node = name),
+        WaitCause::Dependency => t!("waits-dependency", name = name),
+        WaitCause::Maintenance => t!("waits-maintenance"),
+        WaitCause::Other(code) => code.clone(),
     }
 }
 
 /// Why the wait is not shorter.
-fn longer(code: &str) -> Option<String> {
+fn longer(code: &LongerWait) -> Option<String> {
     match code {
-        "not-covered" => Some(t!("waits-not-covered")),
-        "old-version" => Some(t!("waits-old-version")),
-        _ => None,
+        LongerWait::NotCovered => Some(t!("waits-not-covered")),
+        LongerWait::OldVersion => Some(t!("waits-old-version")),
+        LongerWait::Other(_) => None,
     }
 }
 
@@ -70,9 +70,9 @@ mod tests {
     fn a_wait_counts_down_and_names_its_reason() {
         i18n::set(Lang::English);
         let waits = |code: &str, name: Option<&str>, longer: Option<&str>| WaitsFor {
-            code: code.to_owned(),
+            code: code.into(),
             name: name.map(str::to_owned),
-            longer: longer.map(str::to_owned),
+            longer: longer.map(Into::into),
         };
         let now = Timestamp::from_millisecond(1_000_000).unwrap();
         let lost = waits("node-may-still-run-it", Some("node2"), None);

@@ -1,6 +1,7 @@
 //! On which node a service with two roles starts. [`Lab`] checks at every start that most disks name that node.
 
 use sfha_proto::ErrorCode;
+use sfha_proto::status::ResourceProblem;
 
 use super::harness::{Lab, Slow};
 use super::roles::{lab, pass_quickly, report_units, service, since};
@@ -194,7 +195,7 @@ fn it_does_not_start_before_most_disks_know_where() {
     move_to(&mut lab, Some(2));
     lab.pass(20_000);
     assert_eq!(lab.holders("app"), [] as [NodeId; 0]);
-    assert_eq!(lab.nodes[&1].status().services[0].problem.as_deref(), Some("not-recorded"));
+    assert_eq!(lab.nodes[&1].status().services[0].problem.as_ref(), Some(&ResourceProblem::NotRecorded));
     // One disk stays away.
     lab.slow.remove(&(3, Slow::Persist));
     lab.disks.insert(3, lab.nodes[&3].state().clone());

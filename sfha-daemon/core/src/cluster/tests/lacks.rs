@@ -2,6 +2,8 @@
 
 use proptest::prelude::*;
 
+use sfha_proto::status::ResourceProblem;
+
 use super::harness::{Lab, Slow, add_vip};
 use crate::agreement::lacks::{Lack, severity};
 use crate::{Command, Event, NodeId};
@@ -146,7 +148,7 @@ fn an_operator_need_not_wait_until_a_link_is_stable() {
     lab.pass(300);
     link(&mut lab, 1, true);
     lab.pass(5000);
-    assert_eq!(lab.nodes[&2].status().vips[0].lacking[0].code, "recovering");
+    assert_eq!(lab.nodes[&2].status().vips[0].lacking[0].code.as_str(), "recovering");
     lab.tell(2, Event::Move { request: 1, to: Some(1), names: ["a".to_owned()].into() });
     lab.settle();
     lab.pass(1000);
@@ -167,7 +169,7 @@ fn a_vip_that_no_node_could_add_is_taken_as_soon_as_there_is_an_interface() {
     lab.on.clear();
     lab.finish(Slow::Acquire, Err("no-interface".into()));
     assert_eq!(lab.holders("c"), [] as [NodeId; 0]);
-    assert_eq!(lab.nodes[&1].status().vips[2].problem.as_deref(), Some("no-interface"));
+    assert_eq!(lab.nodes[&1].status().vips[2].problem.as_ref(), Some(&ResourceProblem::NoInterface));
     tell(&mut lab, None);
     assert_eq!(lab.holders("c"), [1]);
 }

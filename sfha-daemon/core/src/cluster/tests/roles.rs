@@ -5,6 +5,8 @@ use std::collections::BTreeMap;
 
 use proptest::prelude::*;
 
+use sfha_proto::status::ResourceProblem;
+
 use super::harness::{Lab, NODE_LOST, Slow, UNIT_MARGIN};
 use crate::config::resources::Service;
 use crate::ids::NodeId;
@@ -68,7 +70,9 @@ fn shown(lab: &Lab) -> BTreeMap<String, (String, Option<String>)> {
     let shown = |id: &NodeId| {
         let service = lab.nodes[id].status().services.remove(0);
         let nodes = service.standby.into_iter();
-        nodes.map(|(name, seen)| (name, (seen.state, seen.problem))).collect::<BTreeMap<_, _>>()
+        nodes
+            .map(|(name, seen)| (name, (seen.state.into(), seen.problem.map(String::from))))
+            .collect::<BTreeMap<_, _>>()
     };
     let mut all: Vec<_> = lab.nodes.keys().map(shown).collect();
     all.dedup();
@@ -195,7 +199,10 @@ fn the_status_says_why_a_service_starts_nowhere() {
     lab.pass(10_000);
     lab.finish(Slow::StopStandby, Err("stop-failed".into()));
     let service = lab.nodes[&3].status().services.remove(0);
-    assert_eq!((service.state.as_str(), service.problem.as_deref()), ("failed", Some("standby-unit-runs")));
+    assert_eq!(
+        (service.state.as_str(), service.problem.as_ref()),
+        ("failed", Some(&ResourceProblem::StandbyUnitRuns))
+    );
     lab.pass(1000);
     assert_eq!(running(&lab), [(2, UNIT)]);
 }

@@ -44,7 +44,7 @@ pub(super) fn state_of(lab: &Lab, name: &str) -> (String, Option<String>) {
         .values()
         .map(|node| {
             let status = node.status().services.into_iter().find(|service| service.name == name).unwrap();
-            (status.state, status.holder)
+            (String::from(status.state), status.holder)
         })
         .collect();
     assert_eq!(statuses.len(), 1, "{statuses:?}");
@@ -426,7 +426,7 @@ fn a_node_without_the_unit_never_has_the_service_until_it_is_installed() {
     unit(&mut lab, 2, "db", UnitState::Failed);
     assert_eq!(lab.holders("db"), [3]);
     unit(&mut lab, 3, "db", UnitState::Failed);
-    assert_eq!(status(&lab, "db").state, "failed");
+    assert_eq!(status(&lab, "db").state.as_str(), "failed");
     // Forgetting failures does not make it installed.
     clean_up(&mut lab, 2, "db");
     assert_eq!((lab.holders("db"), status(&lab, "db").without_unit), (vec![2], vec!["n1".to_owned()]));

@@ -1,5 +1,7 @@
 //! VIPs with a check of their own.
 
+use sfha_proto::status::ResourceProblem;
+
 use super::harness::Lab;
 use crate::agreement::lacks::Lack;
 use crate::config::resources::WhenUnhealthy;
@@ -59,12 +61,12 @@ fn the_status_says_why_no_node_has_a_vip() {
     judge(&mut lab, 1, false);
     judge(&mut lab, 2, false);
     let vip = &lab.nodes[&3].status().vips[0];
-    assert_eq!((vip.holder.as_deref(), vip.problem.as_deref()), (None, Some("unhealthy")));
+    assert_eq!((vip.holder.as_deref(), vip.problem.as_ref()), (None, Some(&ResourceProblem::Unhealthy)));
     let lacking: Vec<_> = vip.lacking.iter().map(|it| (it.node.as_str(), it.code.as_str())).collect();
     assert_eq!(lacking, [("n1", "check-failed"), ("n2", "check-failed"), ("n3", "unchecked")]);
     judge(&mut lab, 3, true);
     let vip = &lab.nodes[&1].status().vips[0];
-    assert_eq!((vip.holder.as_deref(), vip.problem.as_deref()), (Some("n3"), None));
+    assert_eq!((vip.holder.as_deref(), vip.problem.as_ref()), (Some("n3"), None));
 }
 
 /// After a power cut no check has a result.

@@ -5,6 +5,7 @@ use std::net::IpAddr;
 
 use sfha_core::config::resources::Vip;
 use sfha_core::{ActionId, Event};
+use sfha_proto::status::ResourceProblem;
 use tokio::time::Instant;
 use tracing::warn;
 
@@ -123,7 +124,7 @@ impl Task {
                         (&vip.place.interface, vip.place.address, conflict::show(mac));
                     warn!(vip = name, interface, %address, by, "another host has the address");
                     self.pending_events.push(Event::Conflict { name, by: Some(by) });
-                    Err("duplicate-address".to_owned())
+                    Err(ResourceProblem::DuplicateAddress.to_string())
                 }
                 None => self.add(&name, vip.place).await,
             };
@@ -138,9 +139,9 @@ impl Task {
             let (interface, address) = (&place.interface, place.address);
             warn!(vip = name, interface, %address, %error, "cannot add the address");
             let code = match error {
-                NetlinkError::NoInterface { .. } => "no-interface",
-                NetlinkError::AddressTaken { .. } => "own-address",
-                _ => "address-refused",
+                NetlinkError::NoInterface { .. } => ResourceProblem::NoInterface.as_str(),
+                NetlinkError::AddressTaken { .. } => ResourceProblem::OwnAddress.as_str(),
+                _ => ResourceProblem::AddressRefused.as_str(),
             };
             return Err(code.to_owned());
         }

@@ -56,7 +56,12 @@ impl Task {
                 match &lack {
                     Some(lack) => {
                         let (problem, at) = lack.shown();
-                        warn!(vip = name, problem, at, "this node cannot serve the vip well");
+                        warn!(
+                            vip = name,
+                            problem = problem.as_str(),
+                            at,
+                            "this node cannot serve the vip well"
+                        );
                     }
                     None => info!(vip = name, "this node can serve the vip again"),
                 }

@@ -8,7 +8,7 @@ const PLAIN: Paint = Paint { colour: false, utf8: true };
 
 fn change(kind: &str, name: &str, from: Value, to: Value) -> Change {
     let some = |value: Value| (!value.is_null()).then_some(value);
-    Change { kind: kind.to_owned(), name: name.to_owned(), from: some(from), to: some(to) }
+    Change { kind: kind.into(), name: name.to_owned(), from: some(from), to: some(to) }
 }
 
 #[test]

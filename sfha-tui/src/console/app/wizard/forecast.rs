@@ -4,7 +4,7 @@
 
 use serde_json::Value;
 use sfha_proto::message::method;
-use sfha_proto::simulate::{Change, SimulateParams, Simulation, Step};
+use sfha_proto::simulate::{Change, SimulateParams, Simulation, Step, Unserved};
 use sfha_proto::status::ClusterStatus;
 
 use super::operations::{Operation, call};
@@ -119,7 +119,7 @@ impl App {
             return vec![(Tone::Bad, t!("plan-refused", why = problem.message))];
         }
         // The operation's own plan has what is removed.
-        let changes = step.changes.iter().filter(|change| change.why.as_deref() != Some("removed"));
+        let changes = step.changes.iter().filter(|change| change.why.as_ref() != Some(&Unserved::Removed));
         let mut lines = sentences(groups(changes));
         if lines.is_empty() {
             lines.push((Tone::Plain, (operation.nothing_moves)()));

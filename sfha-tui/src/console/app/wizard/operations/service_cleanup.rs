@@ -1,12 +1,12 @@
 //! Forgets the failures of a service and starts it again.
 
-use sfha_proto::status::ServiceStatus;
+use sfha_proto::status::{ServiceState, ServiceStatus};
 
 use super::*;
 
 fn failed(app: &App) -> impl Iterator<Item = &ServiceStatus> {
     let services = app.feed.cluster().into_iter().flat_map(|status| &status.services);
-    services.filter(|service| service.state == "failed" || service.failures > 0)
+    services.filter(|service| service.state == ServiceState::Failed || service.failures > 0)
 }
 
 pub static OPERATION: Operation = Operation {

@@ -1,7 +1,7 @@
 //! Makes a token for a new node, and waits until that node has joined.
 
 use jiff::Timestamp;
-use sfha_proto::mesh::TokenListed;
+use sfha_proto::mesh::{TokenListed, TokenState};
 use sfha_proto::message::TokenParams;
 
 use super::*;
@@ -45,8 +45,8 @@ impl Invite {
         Self { made, news, listed: None, requested: now, pending: None }
     }
 
-    fn is_open(&self) -> bool {
-        self.state() == "open"
+    pub fn is_open(&self) -> bool {
+        *self.state() == TokenState::Open
     }
 }
 
@@ -84,7 +84,7 @@ impl App {
                 invite.pending = None;
             }
             if let Some(token) = tokens.iter().find(|token| token.id == invite.made.id) {
-                if invite.is_open() && token.state == "redeemed" {
+                if invite.is_open() && token.state == TokenState::Redeemed {
                     joined = token.node.clone();
                 }
                 invite.listed = Some(token.clone());

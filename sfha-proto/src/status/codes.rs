@@ -1,0 +1,148 @@
+//! States and problems in the status.
+
+use crate::code::codes;
+
+codes! {
+    /// State of a service.
+    ServiceState {
+        Active = "active",
+        Stopped = "stopped",
+        Starting = "starting",
+        Stopping = "stopping",
+        Failed = "failed",
+        /// Unknown to this node.
+        Unknown = "unknown",
+    }
+}
+
+codes! {
+    /// State of the standby unit of a service on one node.
+    StandbyUnitState {
+        Active = "active",
+        Failed = "failed",
+    }
+}
+
+codes! {
+    /// Why a VIP or a service does not run.
+    ResourceProblem {
+        /// No interface fits the VIP.
+        NoInterface = "no-interface",
+        /// The kernel refuses the address.
+        AddressRefused = "address-refused",
+        /// The node has the address already, and sfha did not add it.
+        OwnAddress = "own-address",
+        /// Another host uses the address.
+        DuplicateAddress = "duplicate-address",
+        /// A request to the kernel has failed.
+        Netlink = "netlink",
+        /// The provider does not route the address to the node.
+        CarrierFailed = "carrier-failed",
+        StartFailed = "start-failed",
+        StartTimedOut = "start-timed-out",
+        NoSuchUnit = "no-such-unit",
+        UnitMasked = "unit-masked",
+        StopFailed = "stop-failed",
+        /// The unit has ended by itself.
+        UnitFailed = "unit-failed",
+        /// The check of the service fails, or no node passes the check of the VIP.
+        Unhealthy = "unhealthy",
+        /// The cluster could not record where the service runs.
+        NotRecorded = "not-recorded",
+        /// The standby unit cannot be stopped.
+        StandbyUnitRuns = "standby-unit-runs",
+    }
+}
+
+codes! {
+    /// Why nodes do not have the vote of the quorum device.
+    DeviceProblem {
+        /// corosync-qdevice is not installed.
+        NoProgram = "no-program",
+        NoCertificate = "no-certificate",
+        /// The certificate is refused.
+        Certificate = "certificate",
+        Refused = "refused",
+        Unreachable = "unreachable",
+        StartFailed = "start-failed",
+        NoVote = "no-vote",
+        /// A node still uses the previous device.
+        Changing = "changing",
+        /// This node has the vote, but others do not.
+        Elsewhere = "elsewhere",
+    }
+}
+
+codes! {
+    /// What a resource waits for.
+    WaitCause {
+        /// A lost node, which is not fenced.
+        NodeMayStillRunIt = "node-may-still-run-it",
+        /// A lost node has to be off.
+        Fencing = "fencing",
+        /// Another resource has to be active.
+        Dependency = "dependency",
+        Maintenance = "maintenance",
+    }
+}
+
+codes! {
+    /// Why the wait for a lost node is not shorter.
+    LongerWait {
+        /// No guard there was known to cover the service.
+        NotCovered = "not-covered",
+        /// A member runs a version without guards.
+        OldVersion = "old-version",
+    }
+}
+
+codes! {
+    /// What a node lacks to serve a VIP.
+    LackCode {
+        NoInterface = "no-interface",
+        NoLink = "no-link",
+        NoGateway = "no-gateway",
+        CheckFailed = "check-failed",
+        /// Its check has no result yet.
+        Unchecked = "unchecked",
+        /// Nothing any more, but only for a short time.
+        Recovering = "recovering",
+    }
+}
+
+codes! {
+    /// Type of a health check.
+    CheckKind {
+        Http = "http",
+        Tcp = "tcp",
+        Systemd = "systemd",
+        Program = "program",
+        Ocf = "ocf",
+    }
+}
+
+codes! {
+    /// Why a health check fails. Three more codes carry a value: `status-N` (of HTTP), `exit-N` and `unit-STATE`.
+    CheckError {
+        TimedOut = "timed-out",
+        Refused = "refused",
+        Unreachable = "unreachable",
+        /// The host name cannot be resolved.
+        Name = "name",
+        /// The target is not `HOST:PORT`.
+        Target = "target",
+        Url = "url",
+        /// The answer cannot be read.
+        Answer = "answer",
+        Certificate = "certificate",
+        CaFile = "ca-file",
+        /// The body lacks the expected text.
+        Body = "body",
+        Killed = "killed",
+        /// The program cannot be run.
+        Program = "program",
+        User = "user",
+        /// systemd does not answer.
+        Systemd = "systemd",
+    }
+}
