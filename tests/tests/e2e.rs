@@ -1,7 +1,7 @@
-//! The main job, end to end: the package in whole Debian systems, and what an operator does with it. These
-//! tests need root, and the package that `make lab-deb` builds.
+//! End-to-end tests: the package on complete Debian systems, used as an operator would. They need root, and the package
+//! that `make lab-deb` builds.
 
-#![allow(clippy::unwrap_used, reason = "helpers of tests fail as tests do")]
+#![allow(clippy::unwrap_used, reason = "a failure of a helper fails the test")]
 
 #[path = "e2e/absence.rs"]
 mod absence;

@@ -1,7 +1,7 @@
-//! The drivers of fencing, against the Proxmox stand-in, a small HTTP server, and real programs of Debian's
+//! The fencing drivers, against the Proxmox stand-in, a small HTTP server, and real programs of Debian's
 //! `fence-agents`; and the stand-in itself, against Debian's `fence_pve`.
 
-#![allow(clippy::unwrap_used, reason = "helpers of tests fail as tests do")]
+#![allow(clippy::unwrap_used, reason = "a failure of a helper fails the test")]
 
 #[path = "fencing/agents.rs"]
 mod agents;

@@ -1,7 +1,7 @@
-//! sfha against what only the guest has for certain: kernel WireGuard, DRBD and a watchdog. The tests on this machine
-//! boot it and run, in it, those of `inside` from this very program.
+//! Tests of what only the guest is sure to have: kernel WireGuard, DRBD and a watchdog. The tests on this machine boot
+//! the guest, and run the tests of `inside` in it, from this same program.
 
-#![allow(clippy::unwrap_used, reason = "helpers of tests fail as tests do")]
+#![allow(clippy::unwrap_used, reason = "a failure of a helper fails the test")]
 
 #[path = "guest/dead_host.rs"]
 mod dead_host;
@@ -19,11 +19,11 @@ use std::time::Duration;
 use sfha_tests::cluster::package;
 use sfha_tests::guest::Guest;
 
-/// For a machine that does much else at the same time. Less than nextest allows, so that the end is told here.
-const LIMIT: Duration = Duration::from_secs(29 * 60);
+/// Allows for a busy machine. Less than nextest's timeout, so that this test reports the hang.
+const GUEST_TIMEOUT: Duration = Duration::from_secs(29 * 60);
 
-/// For each further round of a scenario.
-const ROUND: Duration = Duration::from_secs(5 * 60);
+/// Added for each further round of a scenario.
+const TIMEOUT_PER_ROUND: Duration = Duration::from_secs(5 * 60);
 
 /// Enough for a panic's message.
 const PANIC_LINES: usize = 15;
@@ -37,11 +37,12 @@ fn kernel_wireguard_carries_the_cluster_and_works_with_userspace() {
 fn the_watchdog_ends_a_machine_whose_daemon_hangs() {
     let (guest, program) = made();
     let (mut hangs, mut resets) = (false, false);
-    let reset = guest.run_until_reset(&command(&program, "inside::a_node_with_a_watchdog"), LIMIT, |line| {
-        tell(line);
-        hangs |= line.contains(watchdog::HANGS);
-        resets |= line.contains(watchdog::RESETS);
-    });
+    let reset =
+        guest.run_until_reset(&command(&program, "inside::a_node_with_a_watchdog"), GUEST_TIMEOUT, |line| {
+            tell(line);
+            hangs |= line.contains(watchdog::HANG_MESSAGE);
+            resets |= line.contains(watchdog::RESET_MESSAGE);
+        });
     reset.unwrap_or_else(|error| panic!("{error:#}"));
     assert!(hangs, "the daemon was not stopped");
     assert!(resets, "it was not the watchdog");
@@ -55,7 +56,7 @@ fn the_watchdog_frees_what_a_dead_host_held() {
     let environment = format!("{}={rounds}", dead_host::ROUNDS);
     let mut all = vec!["env", environment.as_str()];
     all.extend(command(&program, "inside::nodes_whose_host_dies"));
-    pass(&guest, &all, LIMIT + ROUND * u32::try_from(rounds - 1).unwrap());
+    pass(&guest, &all, GUEST_TIMEOUT + TIMEOUT_PER_ROUND * u32::try_from(rounds - 1).unwrap());
 }
 
 /// Only in `make test-drbd`.
@@ -73,10 +74,10 @@ fn the_recipes_with_drbd_keep_the_open_file_of_an_nfs_client() {
 /// Boots a guest for this test.
 fn pass_inside(test: &str) {
     let (guest, program) = made();
-    pass(&guest, &command(&program, test), LIMIT);
+    pass(&guest, &command(&program, test), GUEST_TIMEOUT);
 }
 
-/// A failure repeats the panic in the guest, which the journals of its nodes push far up in the output.
+/// A failure repeats the guest's panic, which the nodes' journals push far up in the output.
 fn pass(guest: &Guest, command: &[&str], limit: Duration) {
     let mut panic = Vec::new();
     let status = guest.run(command, limit, |line| {

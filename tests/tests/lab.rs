@@ -1,7 +1,7 @@
-//! The lab itself: what tests of the cluster take for granted. They need root; without it, or without one of
-//! the programs the lab runs, they fail with a sentence that says so.
+//! Tests of the lab itself, on which the cluster tests rely. They need root and the programs that the lab runs, and
+//! fail with a clear message otherwise.
 
-#![allow(clippy::unwrap_used, reason = "helpers of tests fail as tests do")]
+#![allow(clippy::unwrap_used, reason = "a failure of a helper fails the test")]
 
 use std::fs;
 use std::io::{BufRead, BufReader};
@@ -22,7 +22,7 @@ fn lab(label: &str, nodes: usize) -> Lab {
     Lab::up(&LabOptions::unique(label).nodes(nodes)).unwrap_or_else(|error| panic!("{error:#}"))
 }
 
-/// Waits until the target answers: after a silence the kernel looks for a neighbour only once a second.
+/// Waits until the target answers: after an interruption, the kernel retries a neighbour only once a second.
 fn await_ping(node: &Node, target: &Node) {
     let what = format!("{} to reach {}", node.name(), target.name());
     wait_until(&what, PATIENCE, || pings(node, target)).unwrap();
@@ -84,7 +84,7 @@ fn a_node_is_a_debian_system_whose_disk_survives_a_power_cut() {
 }
 
 #[test]
-fn cables_and_partitions_separate_exactly_whom_they_should() {
+fn cables_and_partitions_separate_only_the_intended_nodes() {
     let lab = lab("cables", 3);
     let [one, two, three] = [lab.node(0), lab.node(1), lab.node(2)];
     let reaches = |node: &Node| lab.client().can_ping(node.ip().into()).unwrap();
@@ -135,7 +135,7 @@ fn cables_and_partitions_separate_exactly_whom_they_should() {
 }
 
 #[test]
-fn a_paused_node_stands_still_and_goes_on() {
+fn a_paused_node_freezes_and_resumes() {
     let lab = lab("pause", 1);
     let node = lab.node(0);
     let _ticker = node.spawn(&["sh", "-c", "while :; do echo >>/run/ticks; sleep 0.01; done"]).unwrap();
@@ -145,10 +145,10 @@ fn a_paused_node_stands_still_and_goes_on() {
     node.pause().unwrap();
     let (paused, console) = (ticks(), node.is_paused());
     let error = node.exec_within(Duration::from_millis(300), &["true"]).unwrap_err();
-    assert!(console && format!("{error:#}").contains("not done"), "commands stand still too: {error:#}");
+    assert!(console && format!("{error:#}").contains("not done"), "commands are frozen too: {error:#}");
     assert_eq!(ticks(), paused);
     node.resume().unwrap();
-    wait_until("it to go on", PATIENCE, || ticks() > paused + 3).unwrap();
+    wait_until("the node to resume", PATIENCE, || ticks() > paused + 3).unwrap();
 
     node.pause().unwrap();
     node.cut().unwrap();
@@ -156,7 +156,7 @@ fn a_paused_node_stands_still_and_goes_on() {
     node.boot().unwrap();
 }
 
-/// Makes the node tell everybody about its addresses, with the gratuitous ARP of its kernel.
+/// Makes the node's kernel announce its addresses with gratuitous ARP.
 fn announce(node: &Node) {
     let set = "sysctl -qw net.ipv4.conf.eth0.arp_notify=1; ip link set eth0 address $(cat /sys/class/net/eth0/address)";
     node.sh(set).unwrap();
@@ -173,18 +173,19 @@ fn the_instruments_see_a_gap_who_answers_and_two_holders() {
     prober.wait_answered_by(0, PATIENCE).unwrap();
     watcher.wait_holders(&[0], PATIENCE).unwrap();
 
-    // Both have it, but only one has told: the client stays with that one until it hears otherwise.
+    // Both have the address, but only one has announced it: the client keeps using that one until the next
+    // announcement.
     two.exec_ok(&["ip", "addr", "add", &address, "dev", "eth0"]).unwrap();
     watcher.wait_holders(&[0, 1], PATIENCE).unwrap();
     one.exec_ok(&["ip", "addr", "del", &address, "dev", "eth0"]).unwrap();
     watcher.wait_holders(&[1], PATIENCE).unwrap();
     let removed = prober.started().elapsed();
-    assert!(prober.wait_answered_by(1, Duration::from_millis(300)).is_err(), "nobody announced it");
+    assert!(prober.wait_answered_by(1, Duration::from_millis(300)).is_err(), "no node announced it");
     announce(two);
     prober.wait_answered_by(1, PATIENCE).unwrap();
     let answered = prober.started().elapsed();
 
-    // A holder that loses its power has the address no more, whatever its network's remains say.
+    // A holder that loses power no longer counts, even if its network namespace still has the address.
     two.cut().unwrap();
     watcher.wait_holders(&[], PATIENCE).unwrap();
     two.boot().unwrap();
@@ -195,7 +196,7 @@ fn the_instruments_see_a_gap_who_answers_and_two_holders() {
     let report = prober.finish().unwrap();
     let moved = report.silences.iter().find(|silence| silence.length > Duration::from_millis(250)).unwrap();
     assert!(moved.from < removed && moved.length < answered - moved.from, "{report:#?}");
-    assert!(moved.lost > 50, "a silence of 300 ms at a probe every 2 ms: {moved:?}");
+    assert!(moved.lost > 50, "an interruption of 300 ms at a probe every 2 ms: {moved:?}");
     assert_eq!(report.nodes(), [0, 1]);
     assert_eq!(report.runs.iter().map(|run| run.node).collect::<Vec<_>>(), [Some(0), Some(1)]);
     let report = watcher.finish().unwrap();
@@ -207,7 +208,7 @@ fn the_instruments_see_a_gap_who_answers_and_two_holders() {
 }
 
 #[test]
-fn an_address_that_nobody_moves_is_never_silent() {
+fn an_address_that_does_not_move_is_never_interrupted() {
     let lab = lab("steady", 1);
     lab.node(0).exec_ok(&["ip", "addr", "add", "fd77::100/128", "dev", "eth0", "nodad"]).unwrap();
     let prober = lab.client().probe("fd77::100".parse().unwrap()).unwrap();
@@ -260,7 +261,7 @@ fn a_node_behind_a_router_reaches_others_and_is_not_reached() {
     await_ping(one, three);
 }
 
-/// A package with a unit, as small as they come.
+/// A minimal package with a unit.
 fn build_package(folder: &Path) -> PathBuf {
     let tree = folder.join("tree");
     let unit = tree.join("lib/systemd/system/lab-test.service");
@@ -345,7 +346,7 @@ fn debians_corosync_forms_a_ring_and_notices_a_cut() {
 }
 
 #[test]
-fn a_lab_whose_process_was_killed_is_removed_by_whoever_comes_next() {
+fn a_lab_whose_process_was_killed_is_removed_by_the_next_one() {
     let name = format!("orphan-{}", std::process::id());
     let mut holder = Command::new(env!("CARGO_BIN_EXE_sfha-lab"))
         .args(["up", &name, "--nodes", "1"])
@@ -362,7 +363,7 @@ fn a_lab_whose_process_was_killed_is_removed_by_whoever_comes_next() {
     holder.kill().unwrap();
     holder.wait().unwrap();
     assert!(Lab::attach(&name).is_err(), "nobody holds it any more");
-    // Another test may just be doing it.
+    // Another test may be doing this at the same time.
     reap::reap().unwrap();
     assert!(!reap::labs().iter().any(|place| place.name() == name));
     let namespaces = fs::read_dir("/run/netns").unwrap().flatten();

@@ -1,8 +1,8 @@
-//! The package on a bare Debian, 12 and 13: installed from a signed repository, installed over itself, removed and
-//! purged, as piuparts does it. It asks nothing, starts nothing, and leaves nothing but what is listed here. Needs root,
-//! and the package that `make lab-deb` builds; the base system is fetched once (mmdebstrap) and kept in the build folder.
+//! The package on a bare Debian 12 and 13: installed from a signed repository, reinstalled, removed and purged, as
+//! piuparts does. It asks nothing, starts nothing, and leaves only what is listed here. Needs root, and the package
+//! that `make lab-deb` builds; the base system is fetched once (mmdebstrap) and kept in the build folder.
 
-#![allow(clippy::unwrap_used, reason = "helpers of tests fail as tests do")]
+#![allow(clippy::unwrap_used, reason = "a failure of a helper fails the test")]
 
 use std::collections::BTreeSet;
 use std::fs;
@@ -18,11 +18,11 @@ mod repository;
 #[path = "package/without_package.rs"]
 mod without_package;
 
-/// The group stays, as the policy on system users has it (files may still belong to it); the rest is what the
-/// programs that make one leave behind.
+/// The group stays, as Debian's policy on system users requires (files may still belong to it); the rest is left by the
+/// tools that create it.
 const MAY_STAY: &[&str] = &["/etc/group-", "/etc/gshadow-", "/etc/.pwd.lock"];
 
-/// A system that is there for one test.
+/// A temporary system for one test.
 struct System {
     root: tempfile::TempDir,
 }
@@ -35,13 +35,13 @@ impl System {
         assert!(copied.success());
         fs::copy(package().unwrap(), root.path().join("sfha.deb")).unwrap();
         let system = Self { root };
-        // What the package depends on, and what its pages and completions are for.
+        // The package's dependencies, and the programs that use its man pages and completions.
         system.sh("DEBIAN_FRONTEND=noninteractive apt-get install --yes --no-download -o Dpkg::Use-Pty=0 \
                  ca-certificates corosync man-db bash-completion");
         system
     }
 
-    /// Runs a script in it, without a network, a terminal or anybody to answer a question.
+    /// Runs a script in it, without a network, a terminal or any input.
     fn run(&self, script: &str) -> Output {
         Command::new("systemd-nspawn")
             .args([
@@ -67,7 +67,7 @@ impl System {
         String::from_utf8(output.stdout).unwrap()
     }
 
-    /// Every file with its kind, mode, owner and target, but what only dpkg and its like keep for themselves.
+    /// Every file with its kind, mode, owner and target, except the private files of dpkg and similar tools.
     fn files(&self) -> BTreeSet<String> {
         let list = self.sh(
             "find / -xdev \\( -path /proc -o -path /sys -o -path /dev -o -path /run -o -path /tmp -o -path /var/log \
@@ -81,16 +81,16 @@ impl System {
 #[test]
 #[ignore = "needs root"]
 fn the_package_comes_and_goes_without_a_question_and_without_a_trace() {
-    comes_and_goes(Debian::Bookworm);
+    install_and_purge(Debian::Bookworm);
 }
 
 #[test]
 #[ignore = "needs root"]
 fn it_does_so_on_debian_13() {
-    comes_and_goes(Debian::Trixie);
+    install_and_purge(Debian::Trixie);
 }
 
-/// What Ubuntu 22.04 has, without its revisions. 24.04 has the same names with later versions.
+/// The versions of Ubuntu 22.04, without their revisions. 24.04 has the same names with later versions.
 const UBUNTU_22_04: &[(&str, &str)] = &[
     ("ca-certificates", "20211016"),
     ("corosync libcfg7 libcmap4 libcpg4 libquorum5 libvotequorum8", "3.1.6"),
@@ -106,7 +106,7 @@ fn ubuntu_has_all_that_it_depends_on() {
     let depends = control_field("Depends");
     assert!(depends.contains("libc6 (>= "), "{depends}");
     for dependency in depends.split(", ") {
-        // Of alternatives, the first.
+        // The first of several alternatives.
         let words: Vec<&str> = dependency.split('|').next().unwrap().split_whitespace().collect();
         let known = UBUNTU_22_04.iter().find(|(names, _)| names.split(' ').any(|name| name == words[0]));
         let (_, version) = known.unwrap_or_else(|| panic!("look up {dependency} in Ubuntu 22.04 and 24.04"));
@@ -196,7 +196,7 @@ fn what_is_not_released_has_the_date_of_its_last_change() {
     }
 }
 
-fn comes_and_goes(debian: Debian) {
+fn install_and_purge(debian: Debian) {
     let system = System::new(debian);
     let lines = repository::Publisher::new().serve(system.root.path());
     // A bare system has no curl; `without_package` types that line.
@@ -208,9 +208,9 @@ fn comes_and_goes(debian: Debian) {
 
     system.sh(install);
     let installed = system.files();
-    what_it_brings(&system);
+    check_contents(&system);
 
-    // Over itself: as an upgrade, postinst is told the old version.
+    // Reinstalled: as in an upgrade, postinst gets the old version.
     system.sh("dpkg -i /sfha.deb");
     assert_eq!(system.files(), installed);
 
@@ -246,11 +246,11 @@ fn lintian_has_no_error() {
     assert!(judged.status.success(), "{}", String::from_utf8_lossy(&judged.stdout));
 }
 
-fn what_it_brings(system: &System) {
+fn check_contents(system: &System) {
     assert!(system.sh("sfha version").starts_with("sfha "));
     assert!(system.sh("sfhad --version").starts_with("sfhad "));
     system.sh("getent group sfha");
-    // Nothing starts with the machine.
+    // Nothing starts at boot.
     assert_eq!(
         system.run("systemctl is-enabled sfha sfha-wg sfha-guard").stdout,
         b"disabled\nstatic\nstatic\n"
@@ -258,7 +258,7 @@ fn what_it_brings(system: &System) {
     system.sh(
         "cd /usr/lib/systemd/system; systemd-analyze verify ./sfha.service ./sfha-wg.service ./sfha-guard.service",
     );
-    // What systemd leaves open by its own count, in tenths; the page on security has the figures.
+    // The exposure score of `systemd-analyze security`, in tenths; the page on security has the figures.
     for (unit, most) in [("sfha", 38), ("sfha-wg", 27), ("sfha-guard", 17)] {
         system.sh(&format!(
             "systemd-analyze security --offline=true --threshold={most} {unit}.service >/dev/null"
@@ -272,7 +272,7 @@ fn what_it_brings(system: &System) {
     for (folder, words) in [("man1", "Convert another"), ("fr/man1", "Convertir la configuration")] {
         system.sh(&format!("zcat /usr/share/man/{folder}/sfha.1.gz | grep -q '{words}'"));
     }
-    // Those of the other programs are written by hand: all that can be typed is in them, too.
+    // The pages of the other programs are written by hand: they must list all commands and options too.
     let help = system.sh("sfhad --help; sfhad restore --help; /usr/lib/sfha/sfha-wg --help");
     let words = help.lines().filter_map(|line| {
         let word = line.strip_prefix("  ")?.trim_start().split([' ', '=']).next()?;
@@ -289,7 +289,7 @@ fn what_it_brings(system: &System) {
     }
     for page in ["man1/sfha.1", "man8/sfhad.8", "man8/sfha-wg.8", "man8/sfha-guard.8"] {
         for folder in ["man", "man/fr"] {
-            // man(1) says what it cannot set.
+            // man(1) warns about what it cannot format.
             let complaints = system.sh(&format!(
                 "LC_ALL=C.UTF-8 man --warnings -E UTF-8 -l -Tutf8 -Z /usr/share/{folder}/{page}.gz 2>&1 >/dev/null"
             ));

@@ -33,7 +33,7 @@ fn a_cluster_without_power_comes_back_in_any_order_and_a_node_that_was_away_catc
     let names: Vec<_> = cluster.status(away).unwrap().vips.into_iter().map(|vip| vip.name).collect();
     assert_eq!(names, ["v7", "web"]);
 
-    // All of them lose their power at once, and come back one after another, the last holder last.
+    // All lose power at once and return one after another, the last holder last.
     let holder = watched.holder();
     cut_all(&watched);
     let [first, second] = watched.others(holder)[..] else { panic!("three nodes") };
@@ -45,14 +45,14 @@ fn a_cluster_without_power_comes_back_in_any_order_and_a_node_that_was_away_catc
     cluster.node(holder).boot().unwrap();
     watched.settled_on(now);
 
-    // And all at once.
+    // They all return at once.
     cut_all(&watched);
     cluster.lab().boot_all().unwrap();
     cluster.wait_in_step(&cluster.all(), PATIENCE).unwrap();
     let now = watched.served_by_one_of(&cluster.all());
     watched.settled_on(now);
 
-    // In good order, too.
+    // The same after a clean shutdown.
     thread::scope(|scope| {
         for node in cluster.lab().nodes() {
             scope.spawn(|| node.shutdown().unwrap());

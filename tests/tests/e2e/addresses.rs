@@ -1,5 +1,5 @@
-//! Several floating addresses of both families on one interface, and on one that lies on another as a VLAN does
-//! (a macvlan: the kernel here has no VLANs): moved, mended, and nothing else touched.
+//! Several IPv4 and IPv6 VIPs on one interface, and on a macvlan that stands in for a VLAN: they are moved and
+//! restored, and no other address is touched.
 
 use std::net::IpAddr;
 
@@ -22,7 +22,7 @@ fn has(node: &Node, address: &str) -> bool {
     node.has_address(ip).unwrap()
 }
 
-/// Waits until that node has all of them in the eyes of all, on their interfaces, and no other node has any.
+/// Waits until every node reports that this one holds all VIPs, and only its interfaces have them.
 fn wait_all_on(cluster: &Cluster, on: usize) {
     for (name, address, _, interface) in VIPS {
         assert_eq!(cluster.wait_active(name, &[on], PATIENCE).unwrap(), on);
@@ -34,7 +34,7 @@ fn wait_all_on(cluster: &Cluster, on: usize) {
     }
 }
 
-/// Everything that is not a floating address, as the kernel tells it.
+/// All addresses in the kernel that are not VIPs.
 fn rest(node: &Node) -> Vec<String> {
     let text = node.exec_ok(&["ip", "-o", "address", "show"]).unwrap();
     let ours = |line: &&str| VIPS.iter().any(|(_, address, ..)| line.contains(&format!(" {address}/")));
@@ -43,7 +43,7 @@ fn rest(node: &Node) -> Vec<String> {
 }
 
 #[test]
-fn addresses_of_both_families_and_on_stacked_interfaces_move_together_and_are_mended() {
+fn addresses_of_both_families_and_on_stacked_interfaces_move_together_and_are_restored() {
     let cluster = Cluster::formed("addresses", 3).unwrap();
     for node in cluster.lab().nodes() {
         let own = 1 + node.index();
@@ -67,14 +67,14 @@ fn addresses_of_both_families_and_on_stacked_interfaces_move_together_and_are_me
     let to = cluster.node(1).name();
     let _: Value = cluster.ask(2, &["failover", "--to", &to]).unwrap();
     wait_all_on(&cluster, 1);
-    // A client on the other interface and one of the other family learn of it from what is announced.
+    // The announcements reach an IPv6 client and a client on the other interface.
     let neighbour = cluster.node(2);
     for address in ["10.78.0.141", "fd00:77::141"] {
         let output = neighbour.exec(&["ping", "-c", "1", "-W", "5", address]).unwrap();
         assert!(output.success(), "{output:?}");
     }
 
-    // Somebody takes them away, one by one; each is back, and a line in the log says so.
+    // Deleted by hand one by one, each is restored and logged.
     for (name, address, _, interface) in VIPS {
         let prefix = if address.contains(':') { 128 } else { 32 };
         let node = cluster.node(1);
@@ -82,8 +82,7 @@ fn addresses_of_both_families_and_on_stacked_interfaces_move_together_and_are_me
         wait_until("the address to be back", PATIENCE, || has(node, address)).unwrap();
         let journal = || node.journal(&["-u", "sfha.service", "-o", "cat"]).unwrap();
         let told = || journal().lines().any(|line| line.contains("it is back") && line.contains(name));
-        wait_until("a line about it", PATIENCE, told)
-            .unwrap_or_else(|error| panic!("{error:#}\n{}", journal()));
+        wait_until("the log line", PATIENCE, told).unwrap_or_else(|error| panic!("{error:#}\n{}", journal()));
     }
     wait_all_on(&cluster, 1);
 
@@ -95,7 +94,7 @@ fn addresses_of_both_families_and_on_stacked_interfaces_move_together_and_are_me
     cluster.node(0).exec_ok(&["systemctl", "restart", "sfha"]).unwrap();
     cluster.wait_in_step(&left, PATIENCE).unwrap();
     for node in left {
-        assert_eq!(rest(cluster.node(node)), before[node], "what is not ours stays");
+        assert_eq!(rest(cluster.node(node)), before[node], "other addresses are untouched");
     }
     cluster.check_journals(&left).unwrap();
 }

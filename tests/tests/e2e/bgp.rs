@@ -38,7 +38,7 @@ fn the_route_follows_the_vip(heading: &str) {
     assert!(address.contains("dynamic") && !address.contains("noprefixroute"), "{address}");
     let _: Value = cluster.ask(0, &["failover", "web", "--to", "node2"]).unwrap();
     routed_to(1);
-    // The session stays up: the route goes because the address expires.
+    // The session stays up: the route is withdrawn because the address expires.
     cluster.signal(1, "sfha.service", UnixSignal::SIGSTOP).unwrap();
     routed_to(0);
 }

@@ -1,4 +1,4 @@
-//! A VIP on a network of its own: its cables, a tracked interface and its gateway fail, and Corosync's network does not.
+//! A VIP on a separate network: its cables, a tracked interface and its gateway fail, while Corosync's network works.
 
 use std::net::IpAddr;
 use std::time::Duration;
@@ -30,10 +30,10 @@ fn a_vip_leaves_a_node_without_link_or_gateway_unless_all_nodes_lose_them() {
     let second = wait_served(&cluster, &others(&cluster, first));
     prober.wait_answered_by(second, PATIENCE).unwrap();
     let gap = prober.report().gap;
-    println!("cable out: silent for {gap:?}");
+    println!("cable out: interrupted for {gap:?}");
     assert!(gap < Duration::from_secs(4), "{gap:?}");
 
-    // A loose plug moves nothing more.
+    // A flapping link causes no further move.
     for plugged in [true, false, true, false, true] {
         lab.plug_second(first, plugged).unwrap();
         stays("the holder", Duration::from_millis(700), || watcher.holders() == [second]);
@@ -61,7 +61,7 @@ fn a_vip_leaves_a_node_without_link_or_gateway_unless_all_nodes_lose_them() {
     let history = cluster.sfha(third, &["--lang", "en", "history"]).unwrap().stdout;
     assert!(history.contains("no link on extra"), "{history}");
 
-    // Nobody has this address.
+    // An unused address.
     let elsewhere = "ip route replace default via 10.79.0.249 dev eth1 metric 500";
     cluster.node(third).sh(elsewhere).unwrap();
     let last = wait_served(&cluster, &others(&cluster, third));
@@ -79,7 +79,7 @@ fn others(cluster: &Cluster, node: usize) -> Vec<usize> {
     cluster.all().into_iter().filter(|other| *other != node).collect()
 }
 
-/// What the nodes lack for the VIP in the eyes of one of them.
+/// The links and gateways that each node lacks for the VIP, as one node reports them.
 fn lacking(cluster: &Cluster, node: usize) -> Vec<String> {
     let vip = cluster.look(node).and_then(|status| status.vips.into_iter().next());
     vip.into_iter().flat_map(|vip| vip.lacking).map(|lacking| String::from(lacking.code)).collect()
@@ -87,11 +87,11 @@ fn lacking(cluster: &Cluster, node: usize) -> Vec<String> {
 
 fn wait_all_lack(cluster: &Cluster, code: &str) {
     let all = || cluster.all().into_iter().all(|node| lacking(cluster, node) == [code; 3]);
-    wait_until("all nodes to lack it", PATIENCE, all)
+    wait_until("all nodes to report the loss", PATIENCE, all)
         .unwrap_or_else(|error| panic!("{error:#}\n{}", cluster.describe()));
 }
 
-/// Waits until one of these has it in the eyes of all nodes.
+/// Waits until all nodes report one of these as the holder.
 fn wait_served(cluster: &Cluster, among: &[usize]) -> usize {
     let served = || cluster.active_on(WEB, &cluster.all()).filter(|holder| among.contains(holder));
     wait_for("the VIP to be served", PATIENCE, served)

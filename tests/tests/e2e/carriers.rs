@@ -1,4 +1,4 @@
-//! Public addresses at three sites: the pages are followed, with a stand-in for the provider and Debian's name server.
+//! Public addresses at three sites, set up as documented, with a stand-in for the provider and Debian's name server.
 
 use std::net::IpAddr;
 use std::time::Duration;
@@ -38,7 +38,7 @@ fn settings(via: Via, stand_in: &StandIn, servers: &[String]) -> String {
     format!("  {via}: {all}\n")
 }
 
-fn look(cluster: &Cluster, node: usize, name: &str) -> Option<VipStatus> {
+fn status_on(cluster: &Cluster, node: usize, name: &str) -> Option<VipStatus> {
     cluster.look(node)?.vips.into_iter().find(|vip| vip.name == name)
 }
 
@@ -52,21 +52,21 @@ fn settled(
     also: impl Fn(usize) -> bool,
 ) -> usize {
     let holder = wait_for("the VIP", PATIENCE, || {
-        let vip = look(cluster, nodes[0], name).filter(|vip| vip.carrier_state == state)?;
+        let vip = status_on(cluster, nodes[0], name).filter(|vip| vip.carrier_state == state)?;
         let node = cluster.lab().find_node(&vip.holder?).ok()?.index();
         (nodes.contains(&node) && also(node)).then_some(node)
     });
-    assert!(holder.is_ok(), "{nodes:?} {state:?}: {:#?}", look(cluster, nodes[0], name));
+    assert!(holder.is_ok(), "{nodes:?} {state:?}: {:#?}", status_on(cluster, nodes[0], name));
     holder.unwrap()
 }
 
-/// Clients reach one of these nodes at the address.
+/// Waits until clients reach one of these nodes at the address.
 #[track_caller]
 fn served(cluster: &Cluster, nodes: &[usize]) -> usize {
     settled(cluster, "web", nodes, CarrierState::Here, |node| reached(cluster, VIP) == Some(node))
 }
 
-/// The page on several sites, but for the package, which the machines have.
+/// Follows the page on several sites, except for installing the package.
 fn set_up_by_the_page() -> (Cluster, StandIn, Vec<String>) {
     let cluster = internet::sites("public");
     let (provider, servers) = internet::provider(&cluster, Via::HetznerCloud, ip());
@@ -127,7 +127,7 @@ fn a_public_address_ends_on_the_side_with_quorum() {
             _ => {
                 internet::cut_off(cluster, lost);
                 served(cluster, &rest);
-                // As a call of the old holder would, had it been on its way for long.
+                // Simulates a late call from the old holder.
                 provider.route(ip(), Some(&servers[lost]));
             }
         }
@@ -172,7 +172,7 @@ fn each_provider_is_set_up_by_one_command_that_names_what_is_wrong() {
         let refused = cluster.sfha(0, &add).unwrap();
         assert!(refused.code == 1 && refused.stdout.contains("denied:"), "{via}: {refused:?}");
         assert!(
-            look(&cluster, 0, "web").is_none()
+            status_on(&cluster, 0, "web").is_none()
                 && cluster.node(0).read_file(&format!("/etc/sfha/{via}.token")).is_err()
         );
         provider.set_fault(None);

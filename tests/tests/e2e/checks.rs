@@ -15,16 +15,16 @@ use sfha_tests::proxmox::Fake;
 use crate::common::{WEB, Watched, configure, stays};
 use crate::slow::LoopTimes;
 
-/// The plain server; the one with a certificate; one that accepts and says nothing; one whose packets are lost.
-const PLAIN: u16 = 8080;
-const TLS: u16 = 8443;
-const MUTE: u16 = 8081;
-const LOST: u16 = 8082;
+/// Ports of the plain server, the TLS server, one that accepts but never responds, and one whose packets are dropped.
+const PLAIN_PORT: u16 = 8080;
+const TLS_PORT: u16 = 8443;
+const SILENT_PORT: u16 = 8081;
+const DROPPED_PORT: u16 = 8082;
 
 /// Moves with and without targets that hang.
 const MOVES: usize = 6;
 
-/// Answers every request with what its path asks for: `/503` with that status, anything else with 200.
+/// Responds to `/503` with that status, and to any other path with 200.
 fn serve(listener: TcpListener) {
     thread::spawn(move || {
         for stream in listener.incoming().map_while(Result::ok) {
@@ -40,7 +40,7 @@ fn answer(mut stream: TcpStream) {
     let path = text.split_whitespace().nth(1).unwrap_or_default().trim_start_matches('/').to_owned();
     let status = path.parse::<u16>().unwrap_or(200);
     let body = "all is well here";
-    // Whoever asked may have hung up.
+    // The client may have disconnected.
     let _ = write!(
         stream,
         "HTTP/1.1 {status} So\r\nContent-Length: {}\r\nConnection: close\r\n\r\n{body}",
@@ -59,15 +59,15 @@ impl Servers {
         let client = cluster.lab().client();
         let ip = client.ip();
         let bind = move |port| Ok(TcpListener::bind(SocketAddr::from((ip, port)))?);
-        serve(client.within_network(move || bind(PLAIN)).unwrap());
-        let mute = client.within_network(move || bind(MUTE)).unwrap();
+        serve(client.within_network(move || bind(PLAIN_PORT)).unwrap());
+        let mute = client.within_network(move || bind(SILENT_PORT)).unwrap();
         thread::spawn(move || {
             let kept: Vec<TcpStream> = mute.incoming().map_while(Result::ok).collect();
             drop(kept);
         });
-        let tls = client.within_network(move || Fake::start_on((ip, TLS).into(), &["pve1"])).unwrap();
+        let tls = client.within_network(move || Fake::start_on((ip, TLS_PORT).into(), &["pve1"])).unwrap();
         let rules = format!(
-            "table inet lost {{\n chain in {{\n type filter hook input priority 0\n tcp dport {LOST} drop\n }}\n}}\n"
+            "table inet lost {{\n chain in {{\n type filter hook input priority 0\n tcp dport {DROPPED_PORT} drop\n }}\n}}\n"
         );
         client.exec_ok(&["nft", &rules]).unwrap();
         Self { tls, ip }
@@ -79,7 +79,7 @@ fn health(cluster: &Cluster, node: usize, name: &str) -> Option<HealthStatus> {
 }
 
 #[test]
-fn checks_of_every_kind_judge_real_servers_and_say_what_is_wrong() {
+fn checks_of_every_kind_test_real_servers_and_report_the_cause() {
     let cluster = Cluster::formed("checks", 2).unwrap();
     let servers = Servers::start(&cluster);
     let other = Servers::start_authority(&cluster);
@@ -109,7 +109,7 @@ fn checks_of_every_kind_judge_real_servers_and_say_what_is_wrong() {
         wait_until(name, PATIENCE, || cluster.all().into_iter().all(judged))
             .unwrap_or_else(|error| panic!("{error:#}\n{:#?}", health(&cluster, 1, name)));
     }
-    stays("what they say", Duration::from_secs(2), || {
+    stays("the results of the checks", Duration::from_secs(2), || {
         wanted.iter().all(|(name, _, wrong)| {
             health(&cluster, 0, name).is_some_and(|check| check.healthy == Some(wrong.is_none()))
         })
@@ -128,7 +128,7 @@ fn checks_of_every_kind_judge_real_servers_and_say_what_is_wrong() {
     })
     .unwrap();
 
-    // A certificate's authority is replaced by the right one: from the next question on all is well.
+    // Once the CA file is replaced by the right one, the next check passes.
     for node in cluster.lab().nodes() {
         node.write_file("/etc/sfha/foreign.pem", servers.tls.authority()).unwrap();
     }
@@ -139,10 +139,10 @@ fn checks_of_every_kind_judge_real_servers_and_say_what_is_wrong() {
     cluster.check_journals(&cluster.all()).unwrap();
 }
 
-/// Name, what is asked of the servers at that address, and what is wrong with it.
+/// The name of each check, its settings for the servers at that address, and the expected failure.
 fn checks_of_every_kind(ip: impl std::fmt::Display) -> [(&'static str, String, Option<&'static str>); 18] {
-    let plain = format!("http://{ip}:{PLAIN}");
-    let tls = format!("https://{ip}:{TLS}/api2/json/version");
+    let plain = format!("http://{ip}:{PLAIN_PORT}");
+    let tls = format!("https://{ip}:{TLS_PORT}/api2/json/version");
     [
         ("page", format!("type: http, url: '{plain}/'"), None),
         ("gone", format!("type: http, url: '{plain}/404'"), Some("status-404")),
@@ -150,7 +150,7 @@ fn checks_of_every_kind(ip: impl std::fmt::Display) -> [(&'static str, String, O
         ("not-teapot", format!("type: http, url: '{plain}/', status: 418"), Some("status-200")),
         ("body", format!("type: http, url: '{plain}/', body: 'is well'"), None),
         ("no-body", format!("type: http, url: '{plain}/', body: 'is ill'"), Some("body")),
-        // The stand-in for Proxmox lets nobody in without a token: an answer all the same.
+        // The Proxmox stand-in refuses requests without a token, which still counts as a response.
         ("own-ca", format!("type: http, url: '{tls}', status: 401, ca_file: /etc/sfha/own.pem"), None),
         (
             "foreign-ca",
@@ -159,7 +159,7 @@ fn checks_of_every_kind(ip: impl std::fmt::Display) -> [(&'static str, String, O
         ),
         ("system-ca", format!("type: http, url: '{tls}', status: 401"), Some("certificate")),
         ("no-ca", format!("type: http, url: '{tls}', ca_file: /etc/sfha/none.pem"), Some("ca-file")),
-        ("tcp", format!("type: tcp, target: '{ip}:{PLAIN}'"), None),
+        ("tcp", format!("type: tcp, target: '{ip}:{PLAIN_PORT}'"), None),
         ("closed", format!("type: tcp, target: '{ip}:9'"), Some("refused")),
         ("program", "type: program, command: [/usr/bin/test, -d, /etc]".to_owned(), None),
         // D-Bus runs as another user.
@@ -182,10 +182,10 @@ fn checks_of_every_kind(ip: impl std::fmt::Display) -> [(&'static str, String, O
 }
 
 impl Servers {
-    /// An authority that has signed nothing that is asked here.
+    /// A CA that has signed none of the servers' certificates.
     fn start_authority(cluster: &Cluster) -> String {
         let ip = cluster.lab().client().ip();
-        let start = move || Fake::start_on((ip, TLS + 1).into(), &["pve1"]);
+        let start = move || Fake::start_on((ip, TLS_PORT + 1).into(), &["pve1"]);
         cluster.lab().client().within_network(start).unwrap().authority().to_owned()
     }
 }
@@ -226,7 +226,7 @@ fn a_failing_check_of_a_vip_moves_this_vip_alone_or_takes_it_from_all_nodes() {
         cluster.active_on("data", &cluster.all()) == Some(0)
             && cluster.active_on("shop", &cluster.all()) == Some(1)
     });
-    // No node passes: one VIP stays, the other one is nowhere.
+    // No node passes: one VIP stays, the other becomes inactive.
     stop(1, "shop");
     stop(0, "data");
     on("data", 1);
@@ -259,7 +259,7 @@ fn a_failing_check_of_a_vip_moves_this_vip_alone_or_takes_it_from_all_nodes() {
     cluster.check_journals(&cluster.all()).unwrap();
 }
 
-/// The silences of some planned moves there and back, in milliseconds.
+/// The interruptions of some planned moves there and back, in milliseconds.
 fn moves(watched: &Watched) -> Vec<u128> {
     let cluster = &watched.cluster;
     let mut silences = Vec::new();
@@ -283,7 +283,7 @@ fn a_hundred_targets_that_hang_keep_no_decision_waiting() {
     let ip = servers.ip;
     let mut text = String::from("metrics: {listen: '127.0.0.1:9777'}\nhealth_checks:\n");
     for number in 0..100 {
-        let port = if number % 2 == 0 { MUTE } else { LOST };
+        let port = if number % 2 == 0 { SILENT_PORT } else { DROPPED_PORT };
         let target = match number % 4 {
             0 | 1 => format!("type: http, url: 'http://{ip}:{port}/{number}'"),
             2 => format!("type: http, url: 'https://{ip}:{port}/{number}'"),
@@ -295,7 +295,7 @@ fn a_hundred_targets_that_hang_keep_no_decision_waiting() {
         )
         .unwrap();
     }
-    writeln!(text, "  - {{name: well, type: tcp, target: '{ip}:{PLAIN}', interval: 200ms}}").unwrap();
+    writeln!(text, "  - {{name: well, type: tcp, target: '{ip}:{PLAIN_PORT}', interval: 200ms}}").unwrap();
     for node in cluster.all() {
         let config = "/etc/sfha/config.yml";
         let old = cluster.node(node).read_file(config).unwrap();
@@ -314,14 +314,14 @@ fn a_hundred_targets_that_hang_keep_no_decision_waiting() {
             hanging.clone().count() == 100 && hanging.clone().all(|check| check.healthy == Some(false))
         })
     };
-    wait_until("all of them to hang", PATIENCE, || cluster.all().into_iter().all(hang)).unwrap();
-    // One more that answers is heard among them.
+    wait_until("all checks to time out", PATIENCE, || cluster.all().into_iter().all(hang)).unwrap();
+    // A check whose target responds still passes among them.
     assert_eq!(health(cluster, 1, "well").unwrap().healthy, Some(true));
     let with = moves(&watched);
     let after = LoopTimes::read(cluster, 0);
     println!("moves without them: {without:?} ms, with a hundred: {with:?} ms");
     println!("the loop without them: {before:#?}\nand with them: {:#?}", after.since(&before));
-    stays("what answers", Duration::from_secs(2), || {
+    stays("the check that passes", Duration::from_secs(2), || {
         cluster.all().into_iter().all(|node| {
             health(cluster, node, "well").is_some_and(|check| check.healthy == Some(true)) && hang(node)
         })

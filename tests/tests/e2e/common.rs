@@ -1,4 +1,4 @@
-//! What the tests share.
+//! Shared helpers.
 
 use std::net::IpAddr;
 use std::thread;
@@ -7,12 +7,12 @@ use std::time::Duration;
 use sfha_tests::cluster::{Cluster, PATIENCE, VIP};
 use sfha_tests::lab::{AddressWatcher, Endpoint, Node, ProbeReport, Prober, WatchReport, wait_until};
 
-/// Longest silence after a power cut. Detection, take-over delay and announcement take 1.4 s, and 2.3 s more where the
-/// members agree before their Corosyncs have told them of quorum; the limit that counts is measured by `sfha-bench`.
+/// Longest interruption after a power cut. Detection, takeover delay and announcement take 1.4 s, and 2.3 s more if the
+/// members agree before Corosync reports quorum. `sfha-bench` checks the real target.
 pub const CUT_LIMIT: Duration = Duration::from_secs(5);
 
 /// Longest time for which a holder may be without the VIP when a ring breaks while nodes meet (docs/decisions/0016).
-const MOMENT: Duration = Duration::from_millis(300);
+const RING_BREAK_LIMIT: Duration = Duration::from_millis(300);
 
 /// The name of the VIP of most tests.
 pub const WEB: &str = "web";
@@ -21,7 +21,7 @@ pub fn vip() -> IpAddr {
     VIP.parse().unwrap()
 }
 
-/// A formed cluster with one VIP, under observation from before the VIP's first moment.
+/// A formed cluster with one VIP, which is watched from before it is added.
 pub struct Watched {
     pub cluster: Cluster,
     pub watcher: AddressWatcher,
@@ -53,7 +53,7 @@ impl Watched {
         self.cluster.all().into_iter().filter(|other| *other != node).collect()
     }
 
-    /// Waits until one of these nodes has the VIP, all of them know it and the client reaches it there.
+    /// Waits until all of these nodes report one of them as the holder, and the client reaches the VIP there.
     pub fn served_by_one_of(&self, nodes: &[usize]) -> usize {
         let holder = self.cluster.wait_active(WEB, nodes, PATIENCE).unwrap();
         self.watcher.wait_holders(&[holder], PATIENCE).unwrap_or_else(|error| {
@@ -64,17 +64,17 @@ impl Watched {
         holder
     }
 
-    /// Waits until all nodes are in step, and the one that has the VIP keeps it for a while.
+    /// Waits until all nodes are in sync, and the holder keeps the VIP for a while.
     pub fn settled_on(&self, holder: usize) {
         self.cluster.wait_in_step(&self.cluster.all(), PATIENCE).unwrap();
-        self.watcher.wait_holders(&[holder], MOMENT).unwrap();
+        self.watcher.wait_holders(&[holder], RING_BREAK_LIMIT).unwrap();
         let before = self.watcher.report().holdings.len();
         stays("the holder", Duration::from_secs(2), || self.watcher.holders() == [holder]);
         assert_eq!(self.watcher.report().holdings.len(), before, "nothing moves any more");
         assert_eq!(self.cluster.wait_active(WEB, &self.cluster.all(), PATIENCE).unwrap(), holder);
     }
 
-    /// Fails when two nodes ever had the address at once.
+    /// Fails if two nodes ever had the address at once.
     pub fn never_two_holders(&self) {
         let report = self.watcher.report();
         assert_eq!(
@@ -85,9 +85,9 @@ impl Watched {
         );
     }
 
-    /// Two nodes hear each other no more, and both hear all others, `between` among them. Corosync cannot take all into
-    /// one ring, leaves some without any for seconds, and tells these of their last one meanwhile.
-    pub fn survives_a_cut_in_part(&self, between: usize) {
+    /// Two nodes cannot reach each other, but both reach all others, including `between`. Corosync cannot put them all
+    /// in one ring: it leaves some without a ring for seconds, and keeps reporting their last one.
+    pub fn survives_a_partial_cut(&self, between: usize) {
         let cluster = &self.cluster;
         let others = self.others(between);
         let (one, other) = (Endpoint::Node(others[0]), Endpoint::Node(others[1]));
@@ -99,18 +99,18 @@ impl Watched {
         self.never_two_holders();
     }
 
-    /// So many times, and until some node was in no ring and heard so from others, or eight times: whom it takes into one
-    /// is Corosync's to choose. It chooses the same again and again when the cut is the same, so the next one is
-    /// elsewhere: the first has the VIP's holder between its ends.
-    pub fn survives_cuts_in_part(&self, times: usize) {
+    /// Repeats the partial cut this many times, then until a node was notified that it has no ring, eight times at
+    /// most. Corosync forms the same ring for the same cut, so each cut is elsewhere; the first has the holder between
+    /// its ends.
+    pub fn survives_partial_cuts(&self, times: usize) {
         let (first, mut cuts) = (self.holder(), 0);
-        while cuts < times || (cuts < 8 && !self.somebody_was_told_of_a_ring()) {
-            self.survives_a_cut_in_part((first + cuts) % self.cluster.all().len());
+        while cuts < times || (cuts < 8 && !self.a_node_got_a_ring_notice()) {
+            self.survives_a_partial_cut((first + cuts) % self.cluster.all().len());
             cuts += 1;
         }
     }
 
-    fn somebody_was_told_of_a_ring(&self) -> bool {
+    fn a_node_got_a_ring_notice(&self) -> bool {
         let told = |node: &usize| {
             let log = self.cluster.node(*node).journal(&["-u", "sfha.service", "-o", "cat"]).unwrap();
             log.contains("others have quorum without this node")
@@ -118,7 +118,7 @@ impl Watched {
         self.cluster.all().iter().any(told)
     }
 
-    /// The longest silence that ended after that moment of the prober.
+    /// The longest interruption that ended after this time of the prober.
     pub fn gap_since(&self, moment: Duration) -> Duration {
         let silences = self.prober.report().silences;
         let after = silences.iter().filter(|silence| silence.from + silence.length > moment);
@@ -132,7 +132,7 @@ impl Watched {
     }
 }
 
-/// Adds to a node's `config.yml` and has the cluster run what it then says.
+/// Appends to a node's `config.yml` and reloads it.
 pub fn configure(cluster: &Cluster, node: usize, what: &str) {
     let path = "/etc/sfha/config.yml";
     let old = cluster.node(node).read_file(path).unwrap();
@@ -141,18 +141,18 @@ pub fn configure(cluster: &Cluster, node: usize, what: &str) {
     assert!(!done.changes.is_empty());
 }
 
-/// How often a scenario is gone through: `name` in the environment, or a few times.
+/// Number of rounds: the environment variable `name`, or a small default.
 pub fn rounds(name: &str, few: usize) -> usize {
     std::env::var(name).ok().and_then(|text| text.parse().ok()).unwrap_or(few)
 }
 
-/// Looks for that long whether something stays true.
+/// Checks that a condition stays true for this long.
 pub fn stays(what: &str, time: Duration, condition: impl Fn() -> bool) {
     let broke = wait_until(what, time, || !condition());
     assert!(broke.is_err(), "{what} did not stay");
 }
 
-/// Lets a node neither send to nor receive on this UDP port, until [`unblock`].
+/// Drops a node's incoming and outgoing packets for this UDP port, until [`unblock`].
 pub fn block(node: &Node, port: u16) {
     let rules = format!(
         "table inet sfhatest {{

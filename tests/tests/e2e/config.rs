@@ -9,7 +9,7 @@ use sfha_tests::lab::{Node, Task, wait_until};
 
 const CONFIG: &str = "/etc/sfha/config.yml";
 
-/// Waits until the file of a node is as wanted.
+/// Waits until a node's file meets the condition.
 fn file_of(cluster: &Cluster, node: usize, what: &str, wanted: impl Fn(&str) -> bool) -> String {
     let read = || cluster.node(node).read_file(CONFIG).unwrap();
     wait_until(what, PATIENCE, || wanted(&read())).unwrap_or_else(|error| panic!("{error:#}\n{}", read()));
@@ -26,13 +26,13 @@ fn inode(cluster: &Cluster, node: usize) -> String {
     cluster.node(node).sh(&format!("stat -c %i:%Y {CONFIG}")).unwrap()
 }
 
-/// What a node asks of its system bus, and what changes of its network, while it has no VIP to renew.
-struct Overheard<'a> {
+/// Records a node's D-Bus calls and network changes, while it has no VIP to renew.
+struct Monitor<'a> {
     node: &'a Node,
     _listening: [Task; 2],
 }
 
-impl<'a> Overheard<'a> {
+impl<'a> Monitor<'a> {
     fn on(node: &'a Node) -> Self {
         let listen = |command: &str| node.spawn(&["sh", "-c", command]).unwrap();
         let listening = [
@@ -40,8 +40,8 @@ impl<'a> Overheard<'a> {
             listen("exec ip monitor address link route >/root/net 2>&1"),
         ];
         let overheard = Self { node, _listening: listening };
-        // What comes in between two marks is all that there was.
-        wait_until("both to listen", PATIENCE, || {
+        // Sets a mark: the record between two marks is complete.
+        wait_until("both monitors to start", PATIENCE, || {
             overheard.mark();
             overheard.calls().contains(&"Ping".to_owned()) && !overheard.changes().is_empty()
         })
@@ -71,7 +71,7 @@ impl<'a> Overheard<'a> {
     }
 
     /// Methods called and changes made, without the marks themselves.
-    fn since_it_began(&self) -> (Vec<String>, Vec<String>) {
+    fn since_start(&self) -> (Vec<String>, Vec<String>) {
         let pings = |calls: &[String]| calls.iter().filter(|call| *call == "Ping").count();
         let marks = |changes: &[String]| changes.iter().filter(|line| line.contains("127.9.9.9")).count();
         let (before, changed) = (pings(&self.calls()), marks(&self.changes()));
@@ -100,7 +100,7 @@ fn names(reloaded: &Reloaded) -> Vec<&str> {
 fn what_is_edited_on_one_node_is_on_all_and_no_edit_is_lost() {
     let cluster = Cluster::formed("config", 3).unwrap();
 
-    // What a command adds comes into every file, beside what people wrote there.
+    // A change by command is written to every file, and manual edits are kept.
     append(&cluster, 1, "\n# node2's own remark\n");
     cluster.vip_add(0, "web", VIP).unwrap();
     for node in cluster.all() {
@@ -111,7 +111,7 @@ fn what_is_edited_on_one_node_is_on_all_and_no_edit_is_lost() {
     let good = cluster.sfha(1, &["config-check", "--json"]).unwrap();
     assert_eq!(good.code, 0, "{good:?}");
 
-    // An edit by hand: shown, then done, on all nodes.
+    // A manual edit is previewed, then applied on all nodes.
     let edit = "  - name: second   # by hand\n    ip: 10.77.0.150/24\n    prefer: [node2, node1]\n\
                 health_checks:\n  - {name: ssh, target: '127.0.0.1:22', interval: 7s}\n";
     append(&cluster, 1, edit);
@@ -129,21 +129,21 @@ fn what_is_edited_on_one_node_is_on_all_and_no_edit_is_lost() {
     }
     assert!(cluster.node(1).read_file(CONFIG).unwrap().ends_with(edit));
 
-    // The same again does nothing at all.
+    // A second reload does nothing.
     let before: Vec<_> =
         cluster.all().into_iter().map(|node| (revision(&cluster, node), inode(&cluster, node))).collect();
-    let overheard = Overheard::on(cluster.node(2));
+    let overheard = Monitor::on(cluster.node(2));
     for node in cluster.all() {
         let nothing: Reloaded = cluster.ask(node, &["reload"]).unwrap();
         assert_eq!(nothing.changes, []);
     }
-    assert_eq!(overheard.since_it_began(), (Vec::new(), Vec::new()));
+    assert_eq!(overheard.since_start(), (Vec::new(), Vec::new()));
     cluster.node(0).exec_ok(&["systemctl", "reload", "sfha"]).unwrap();
     let after: Vec<_> =
         cluster.all().into_iter().map(|node| (revision(&cluster, node), inode(&cluster, node))).collect();
     assert_eq!(after, before);
 
-    // A priority is this node's, and everybody's to know.
+    // The priority is set on its node, and all nodes learn it.
     let old = cluster.node(2).read_file(CONFIG).unwrap();
     cluster
         .node(2)
@@ -154,7 +154,7 @@ fn what_is_edited_on_one_node_is_on_all_and_no_edit_is_lost() {
 
     an_invalid_file_waits_until_it_is_corrected(&cluster);
 
-    // A node that was away follows when it is back, with the edit that waited on it.
+    // A node that was away catches up when it returns, and keeps its pending edit.
     append(&cluster, 2, "# waiting\n");
     cluster.node(2).cut().unwrap();
     cluster.wait_in_step(&[0, 1], PATIENCE).unwrap();
@@ -165,7 +165,7 @@ fn what_is_edited_on_one_node_is_on_all_and_no_edit_is_lost() {
     let text = file_of(&cluster, 2, "the removal", |text| !text.contains("name: web"));
     assert!(text.contains("# waiting") && text.contains("priority: 50"), "{text}");
 
-    wait_until("everybody in step", Duration::from_secs(20), || {
+    wait_until("all nodes to be in sync", Duration::from_secs(20), || {
         let all: Propagated = cluster.ask(0, &["propagate"]).unwrap();
         let known = all.nodes.iter().all(|node| node.in_step == Some(true) && node.program.is_some());
         all.in_step && known && all.nodes.len() == 3 && all.file == Some(FileState::InStep)
@@ -175,7 +175,7 @@ fn what_is_edited_on_one_node_is_on_all_and_no_edit_is_lost() {
 }
 
 fn an_invalid_file_waits_until_it_is_corrected(cluster: &Cluster) {
-    // It changes nothing, all its errors are reported, and other nodes go on.
+    // An invalid file changes nothing, all its errors are reported, and the other nodes continue.
     let sound = cluster.node(1).read_file(CONFIG).unwrap();
     let faulty = format!("{}colour: blue\n", sound.replace("interval: 7s", "interval: soon"));
     cluster.node(1).write_file(CONFIG, &faulty).unwrap();
@@ -187,17 +187,17 @@ fn an_invalid_file_waits_until_it_is_corrected(cluster: &Cluster) {
     assert_eq!(revision(cluster, 0), before);
     cluster.vip_add(0, "third", "10.77.0.151").unwrap();
     file_of(cluster, 2, "the third", |text| text.contains("10.77.0.151"));
-    wait_until("the fault in the status", PATIENCE, || {
+    wait_until("the error in the status", PATIENCE, || {
         cluster.status(1).is_ok_and(|status| status.config_file == Some(FileState::Invalid))
     })
     .unwrap();
-    assert_eq!(cluster.node(1).read_file(CONFIG).unwrap(), faulty, "a file with a fault is left alone");
+    assert_eq!(cluster.node(1).read_file(CONFIG).unwrap(), faulty, "an invalid file is not modified");
 
-    // Mended: what was added meanwhile comes in, and is not taken for something deleted here.
+    // Once the file is corrected, entries added meanwhile are merged in, and are not mistaken for deletions.
     cluster.node(1).write_file(CONFIG, &sound).unwrap();
     let mended: Reloaded = cluster.ask(1, &["reload"]).unwrap();
     assert_eq!(mended.changes, []);
-    file_of(cluster, 1, "what came meanwhile", |text| {
+    file_of(cluster, 1, "the entry that was added meanwhile", |text| {
         text.contains("10.77.0.151") && text.contains("# by hand")
     });
 }

@@ -1,4 +1,4 @@
-//! A floating address that somebody outside the cluster has as well.
+//! A VIP whose address a machine outside the cluster also has.
 
 use std::net::IpAddr;
 use std::time::Duration;
@@ -27,7 +27,7 @@ fn client(cluster: &Cluster, verb: &str, address: &str, prefix: &str) {
 }
 
 #[test]
-fn an_address_that_somebody_has_is_not_taken_and_a_claim_on_one_that_is_held_is_told() {
+fn an_address_in_use_is_not_activated_and_a_later_conflict_is_reported() {
     let cluster = Cluster::formed("conflict", 2).unwrap();
     for (name, address, prefix) in TAKEN {
         client(&cluster, "add", address, prefix);
@@ -36,9 +36,9 @@ fn an_address_that_somebody_has_is_not_taken_and_a_claim_on_one_that_is_held_is_
         let added = cluster.sfha(1, &["--lang", "en", "vip", "add", name, &cidr, "eth0"]).unwrap();
         assert!(added.code == 1 && added.stderr.contains("free it on the other machine"), "{added:?}");
         let conflict = || seen(&cluster, 0, name).state == VipState::Conflict;
-        wait_until("the conflict to be told", PATIENCE, conflict).unwrap();
+        wait_until("the conflict to be reported", PATIENCE, conflict).unwrap();
         for node in cluster.all() {
-            assert!(!cluster.node(node).has_address(ip).unwrap(), "{name}: taken all the same");
+            assert!(!cluster.node(node).has_address(ip).unwrap(), "{name}: activated despite the conflict");
         }
         let vip = seen(&cluster, 1, name);
         let claimant = vip.conflict_with.unwrap();
@@ -46,7 +46,7 @@ fn an_address_that_somebody_has_is_not_taken_and_a_claim_on_one_that_is_held_is_
         let text = cluster.sfha(0, &["--lang", "en", "status"]).unwrap().stdout;
         assert!(text.contains(&format!("{address} is already in use by {claimant}")), "{text}");
 
-        // It goes; the next try takes it.
+        // The other machine releases the address; the next attempt succeeds.
         client(&cluster, "del", address, prefix);
         let holder = cluster.wait_active(name, &cluster.all(), PATIENCE).unwrap();
         assert_eq!(seen(&cluster, 1, name).conflict_with, None);
@@ -54,12 +54,12 @@ fn an_address_that_somebody_has_is_not_taken_and_a_claim_on_one_that_is_held_is_
         if ip.is_ipv6() {
             continue;
         }
-        // And comes back while the address is held: asking for somebody else from it, it claims it.
+        // It takes the address again while the VIP is active, and reveals that in an ARP request for another address.
         client(&cluster, "add", address, prefix);
         cluster.lab().client().forget_neighbours().unwrap();
         let other = cluster.node(1 - holder).ip().to_string();
         cluster.lab().client().exec(&["ping", "-c", "1", "-W", "1", "-I", address, &other]).unwrap();
-        wait_until("the claim to be told", PATIENCE, conflict).unwrap();
+        wait_until("the claim to be reported", PATIENCE, conflict).unwrap();
         let vip = seen(&cluster, 1, name);
         assert_eq!((vip.holder, vip.conflict_with), (Some(cluster.node(holder).name()), Some(claimant)));
         assert!(cluster.node(holder).has_address(ip).unwrap());
@@ -68,8 +68,8 @@ fn an_address_that_somebody_has_is_not_taken_and_a_claim_on_one_that_is_held_is_
     cluster.down().unwrap();
 }
 
-/// A packet that leaves by the second card names the VIP as its sender, and the first card hears the question for its
-/// receiver.
+/// A packet sent from the second card has the VIP as its source, and the first card receives the ARP request for its
+/// destination.
 #[test]
 fn of_two_cards_in_one_network_one_has_the_address_and_the_other_claims_nothing() {
     let cluster = Cluster::formed("cards", 2).unwrap();

@@ -1,5 +1,4 @@
-//! The console in a node, before a real daemon: keys in, and what an operator sees on 80 columns and 24 lines, in
-//! French.
+//! The console on a node with a real daemon: keys are typed, and the 80 x 24 screen is checked, in French.
 
 use sfha_tests::cluster::{Cluster, PATIENCE};
 use sfha_tests::lab::LabOptions;
@@ -25,7 +24,7 @@ impl Console {
         self.0.press(keys).unwrap();
     }
 
-    /// Confirms a change, once its question was on the screen for long enough.
+    /// Confirms a change, once the question has been on the screen for long enough.
     fn confirm(&mut self) {
         self.see(&["Ctrl-Y confirmer"]);
         self.press(CTRL_Y);
@@ -43,7 +42,7 @@ impl Console {
         self.press(ENTER);
     }
 
-    /// The token that is shown: over several lines, between the borders of its box.
+    /// The token on the screen, which spans several lines inside a box.
     fn token(&self) -> String {
         let shown = self.0.shown();
         let inside = shown.lines().map(|line| line.split('│').nth(1).unwrap_or_default().trim());
@@ -63,7 +62,7 @@ fn an_operator_adds_an_address_moves_it_and_takes_a_node_out_of_service() {
     let mut console = Console::open(&cluster, 0);
     console.see(&["sfha prod vu de node1", "● en direct", "Nœuds 3/3", "Aucune VIP"]);
 
-    // A VIP: name, address, and the plan of the simulator before anything is done.
+    // Adding a VIP: name, address, then the simulated plan before any change.
     console.press("3n");
     console.see(&["Ajouter une VIP", "Saisie"]);
     console.press("web");
@@ -72,7 +71,7 @@ fn an_operator_adds_an_address_moves_it_and_takes_a_node_out_of_service() {
     console.press(ENTER);
     console.press(ENTER);
     console.see(&["10.77.0.100/24 est activée", "1 ressource sera activée sur node1 en", "web."]);
-    assert!(cluster.status(0).unwrap().vips.is_empty(), "it was only asked");
+    assert!(cluster.status(0).unwrap().vips.is_empty(), "nothing changes before the confirmation");
     console.confirm();
     console.see(&["VIP web (10.77.0.100/24) ajoutée", "web est active sur node1"]);
     let holder = cluster.wait_active("web", &cluster.all(), PATIENCE).unwrap();
@@ -80,7 +79,7 @@ fn an_operator_adds_an_address_moves_it_and_takes_a_node_out_of_service() {
     console.press(ENTER);
     console.see(&["VIP 1/1", "● web", "active", "node1"]);
 
-    // What cannot work is said in the plan, and by the command line.
+    // An impossible change is refused in the plan, and on the command line.
     console.press("nfar\r198.51.100.7\r\r");
     console.see(&["198.51.100.7 n’est dans aucun réseau de ce nœud"]);
     console.press("\x1b");
@@ -96,7 +95,7 @@ fn an_operator_adds_an_address_moves_it_and_takes_a_node_out_of_service() {
     }
     console.see(&["VIP 1/1"]);
 
-    // Failover to a chosen node: what was foreseen is what happens.
+    // Failover to a chosen node: the result matches the plan.
     console.press("f");
     console.see(&["Basculer", "le mieux placé"]);
     console.press("\x1b[C\x1b[C\x1b[C");
@@ -123,12 +122,12 @@ fn an_operator_adds_an_address_moves_it_and_takes_a_node_out_of_service() {
     console.see(&["node3 est de nouveau en service"]);
     assert_eq!(cluster.wait_active("web", &cluster.all(), PATIENCE).unwrap(), holder, "nothing moves back");
 
-    // All of it is in the view of events, with what was there before the console was opened.
+    // The events view shows all of it, including events from before the console was opened.
     console.press("6");
     console.see(&["VIP web ajoutée", "VIP web basculée de node1 à node3", "node3 a été mis en veille"]);
     console.quit();
 
-    // A second console knows it from the daemon.
+    // A second console gets the history from the daemon.
     let mut console = Console::open(&cluster, 1);
     console.see(&["Nœuds 3/3"]);
     console.press("6");
@@ -148,7 +147,7 @@ fn a_cluster_is_founded_and_joined_from_the_console_alone() {
     first.press(&ENTER.repeat(5));
     first.see(&["Le cluster prod est créé avec ce seul nœud"]);
     first.confirm();
-    // Its wizard goes on with the first invitation.
+    // The wizard continues with the first invitation.
     first.see(&["node1 en est le premier nœud", "En attente du nouveau nœud", "sfha-join://", "OSC 52"]);
     let token = first.token();
 
@@ -161,7 +160,7 @@ fn a_cluster_is_founded_and_joined_from_the_console_alone() {
     second.see(&["Connexion au tunnel"]);
     second.confirm();
     second.see(&["node2 a rejoint le cluster prod"]);
-    // Whoever invited it sees it arrive.
+    // The inviting console shows the new node.
     first.see(&["Utilisé par node2", "node2\u{a0}: en ligne", "connecté"]);
     second.press(ENTER);
     second.see(&["sfha prod vu de node2", "Nœuds 2/2"]);

@@ -1,4 +1,4 @@
-//! The documents of the contract: what is in its examples is in ours, with the same types.
+//! The JSON contract: every field of its examples is in our documents, with the same type.
 
 use serde_json::Value;
 
@@ -23,7 +23,7 @@ pub const JOINED: &str =
 
 pub const ERROR: &str = r#"{"error":{"code":"no-quorum","message":"…","details":{}}}"#;
 
-/// What may be `null` for "not known", by its path in the example.
+/// Fields that may be `null` for "unknown", by their path in the example.
 const NULLABLE: &[&str] =
     &["/leader", "/vips/interface", "/vips/holder", "/peers/rtt_ms", "/peers/latest_handshake"];
 

@@ -15,7 +15,7 @@ const UNIT_FILE: &str = "[Service]\n\
     Restart=always\n\
     RestartSec=5\n";
 
-/// Restarted so quickly that its state hardly shows it, and as often as it likes.
+/// Restarted without limit, and so quickly that its state hardly shows it.
 const QUICK_UNIT: &str = "lab-quick.service";
 
 const QUICK_UNIT_FILE: &str = "[Unit]\n\
@@ -25,13 +25,13 @@ const QUICK_UNIT_FILE: &str = "[Unit]\n\
     Restart=always\n\
     RestartSec=0\n";
 
-fn look(cluster: &Cluster, name: &str) -> Option<ServiceStatus> {
+fn status_on(cluster: &Cluster, name: &str) -> Option<ServiceStatus> {
     cluster.look(2)?.services.into_iter().find(|service| service.name == name)
 }
 
 fn runs_on(cluster: &Cluster, name: &str, node: usize) -> bool {
     let holder = Some(cluster.node(node).name());
-    look(cluster, name).is_some_and(|seen| seen.state == ServiceState::Active && seen.holder == holder)
+    status_on(cluster, name).is_some_and(|seen| seen.state == ServiceState::Active && seen.holder == holder)
 }
 
 #[test]
@@ -51,12 +51,12 @@ fn a_service_that_dies_again_and_again_moves_though_systemd_restarts_it() {
     configure(&cluster, 0, &format!("services:\n{}", each.concat()));
     for (name, _) in services {
         wait_until("the service to move", PATIENCE, || runs_on(&cluster, name, 1))
-            .unwrap_or_else(|error| panic!("{error:#}\n{:#?}", look(&cluster, name)));
+            .unwrap_or_else(|error| panic!("{error:#}\n{:#?}", status_on(&cluster, name)));
     }
     let state = cluster.node(0).exec(&["systemctl", "is-active", UNIT]).unwrap();
     assert_eq!(state.stdout.trim(), "inactive");
 
-    // Killed once, it is systemd's to start again, and stays.
+    // After one kill, systemd restarts it and it does not move.
     let before = cluster.unit_pid(1, UNIT).unwrap();
     cluster.signal(1, UNIT, UnixSignal::SIGKILL).unwrap();
     wait_until("systemd to start it again", PATIENCE, || {

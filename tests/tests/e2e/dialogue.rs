@@ -1,4 +1,4 @@
-//! A command on a terminal inside a node, which `script` makes.
+//! A command on a terminal inside a node; `script` provides the terminal.
 
 use std::process::{ChildStdin, Stdio};
 

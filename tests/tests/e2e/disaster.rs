@@ -1,5 +1,4 @@
-//! What `sfha doctor`, `report` and `backup` are for: a node that is looked at, and a cluster of which most is lost, or
-//! all.
+//! `sfha doctor`, `report` and `backup`: diagnosing a node, and recovering a cluster that has lost most or all nodes.
 
 use std::time::Duration;
 
@@ -9,8 +8,8 @@ use sfha_tests::lab::wait_until;
 
 const BACKUP: &str = "/root/node1.backup";
 
-/// All that makes a node one of its cluster, gone as with its disk.
-const LOSE: &str = "systemctl disable --quiet --now sfha; systemctl stop corosync sfha-wg
+/// Deletes all cluster files of a node, as the loss of its disk would.
+const WIPE_NODE: &str = "systemctl disable --quiet --now sfha; systemctl stop corosync sfha-wg
     ip link del wg-sfha 2>/dev/null || true
     rm -rf /etc/sfha /var/lib/sfha /run/sfha/* /etc/corosync/corosync.conf /etc/corosync/authkey /var/lib/corosync/*";
 
@@ -19,9 +18,9 @@ fn a_cluster_that_lost_every_node_comes_back_from_the_backup_of_one() {
     let cluster = Cluster::formed("disaster", 3).unwrap();
     cluster.vip_add(0, "web", VIP).unwrap();
     cluster.wait_active("web", &[0, 1, 2], PATIENCE).unwrap();
-    looked_at(&cluster);
-    reported(&cluster);
-    spoken(&cluster);
+    check_doctor(&cluster);
+    check_report(&cluster);
+    check_log(&cluster);
 
     let made: Value = cluster.ask(0, &["backup", BACKUP]).unwrap();
     assert_eq!((&made["cluster"], &made["node"]), (&"prod".into(), &"node1".into()));
@@ -29,20 +28,20 @@ fn a_cluster_that_lost_every_node_comes_back_from_the_backup_of_one() {
     assert_eq!(node.sh(&format!("stat -c %a {BACKUP}")).unwrap().trim(), "600");
     let again = cluster.sfha(0, &["backup", BACKUP, "--json"]).unwrap();
     assert_eq!((again.code, again.json().unwrap()["error"]["code"].as_str()), (1, Some("file-write")));
-    // Of another node it is no backup.
+    // Another node's backup is refused.
     let strange = node.read_file(BACKUP).unwrap();
     cluster.node(1).write_file(BACKUP, &strange).unwrap();
     let refused = cluster.sfha(1, &["restore", BACKUP, "--yes", "--json"]).unwrap();
     assert_eq!(refused.json().unwrap()["error"]["code"], "already-configured", "{refused:?}");
 
     for lost in cluster.all() {
-        cluster.node(lost).sh(LOSE).unwrap();
+        cluster.node(lost).sh(WIPE_NODE).unwrap();
     }
     let unasked = cluster.sfha(0, &["restore", BACKUP, "--alone", "--json"]).unwrap();
     assert_eq!(unasked.json().unwrap()["error"]["code"], "needs-yes");
     let restored: Value = cluster.ask(0, &["restore", BACKUP, "--alone", "--yes"]).unwrap();
     assert_eq!(restored["nodes"], serde_json::json!(["node1"]));
-    // It serves before anybody else is back.
+    // It serves before any other node is back.
     assert_eq!(cluster.wait_active("web", &[0], PATIENCE).unwrap(), 0);
     for back in [1, 2] {
         let token = cluster.token(0).unwrap().token;
@@ -51,16 +50,16 @@ fn a_cluster_that_lost_every_node_comes_back_from_the_backup_of_one() {
     cluster.wait_in_step(&[0, 1, 2], PATIENCE).unwrap();
     let status = cluster.status(2).unwrap();
     assert_eq!((status.quorum.votes, status.quorum.expected), (Some(3), Some(3)));
-    // Numbers of nodes are never used again.
+    // Node ids are never reused.
     let ids: Vec<u32> = status.nodes.iter().map(|node| node.id).collect();
     assert_eq!(ids, [1, 4, 5]);
 
-    restored_as_it_was(&cluster);
+    check_restore_in_place(&cluster);
     cluster.down().unwrap();
 }
 
 #[test]
-fn the_one_that_is_left_of_most_goes_on_alone_and_takes_the_others_in_again() {
+fn the_last_surviving_node_continues_alone_and_readmits_the_others() {
     let cluster = Cluster::formed("survivor", 3).unwrap();
     cluster.vip_add(0, "web", VIP).unwrap();
     cluster.wait_active("web", &[0, 1, 2], PATIENCE).unwrap();
@@ -71,13 +70,13 @@ fn the_one_that_is_left_of_most_goes_on_alone_and_takes_the_others_in_again() {
     let without = || cluster.look(2).is_some_and(|status| !status.quorum.quorate);
     wait_until("the survivor to have no quorum", PATIENCE, without).unwrap();
 
-    // As the page on operations has it.
+    // As on the page on operations.
     let _: Value = cluster.ask(2, &["backup", "/root/survivor"]).unwrap();
     let restored: Value = cluster.ask(2, &["restore", "/root/survivor", "--alone", "--yes"]).unwrap();
     assert_eq!(restored["nodes"], serde_json::json!(["node3"]));
     assert_eq!(cluster.wait_active("web", &[2], PATIENCE).unwrap(), 2);
     for back in [0, 1] {
-        // With what it knew of the old cluster: alone it has no quorum, and the survivor does not know it.
+        // It returns with the old cluster's state: alone it has no quorum, and the survivor does not know it.
         cluster.node(back).boot().unwrap();
         wait_until("the machine's daemon", PATIENCE, || cluster.look(back).is_some()).unwrap();
         let _: Value = cluster.ask(back, &["leave", "--force", "--yes"]).unwrap();
@@ -90,17 +89,17 @@ fn the_one_that_is_left_of_most_goes_on_alone_and_takes_the_others_in_again() {
     cluster.down().unwrap();
 }
 
-/// One node of a cluster that lives loses its disk, and is put back as it was.
-fn restored_as_it_was(cluster: &Cluster) {
+/// One node of a running cluster loses its disk and is restored.
+fn check_restore_in_place(cluster: &Cluster) {
     let _: Value = cluster.ask(1, &["backup", "/root/again"]).unwrap();
-    cluster.node(1).sh(LOSE).unwrap();
+    cluster.node(1).sh(WIPE_NODE).unwrap();
     let _: Value = cluster.ask(1, &["restore", "/root/again", "--yes"]).unwrap();
     cluster.wait_in_step(&[0, 1, 2], PATIENCE).unwrap();
     assert_eq!(cluster.status(1).unwrap().nodes.len(), 3);
 }
 
-/// What the daemon says, in the journal and on a terminal.
-fn spoken(cluster: &Cluster) {
+/// Checks the daemon's log, in the journal and on a terminal.
+fn check_log(cluster: &Cluster) {
     let logs = cluster.sfha(1, &["logs"]).unwrap().ok().unwrap();
     assert!(logs.contains("sfhad"), "{logs}");
     let node = cluster.node(1);
@@ -113,7 +112,7 @@ fn spoken(cluster: &Cluster) {
     cluster.wait_in_step(&[0, 1, 2], PATIENCE).unwrap();
 }
 
-fn looked_at(cluster: &Cluster) {
+fn check_doctor(cluster: &Cluster) {
     let doctor = || -> Value {
         let output = cluster.sfha(1, &["doctor", "--json"]).unwrap();
         output.json().unwrap_or_else(|error| panic!("{error}: {output:?}"))
@@ -143,9 +142,9 @@ fn looked_at(cluster: &Cluster) {
 /// The secret part of a webhook's URL.
 const HOOK_PATH: &str = "/services/T024BE7LD/Zx81Kq";
 
-fn reported(cluster: &Cluster) {
+fn check_report(cluster: &Cluster) {
     let node = cluster.node(0);
-    // Even a key that somebody put where it has no place stays here.
+    // Even a key that was pasted in the wrong place stays out of the report.
     let hook =
         format!("hooks: [{{name: chat, on: [fencing-storm], webhook: 'https://127.0.0.1:9{HOOK_PATH}'}}]");
     node.sh(&format!("echo \"{hook}\" >>/etc/sfha/config.yml")).unwrap();

@@ -1,5 +1,5 @@
-//! Every command of the documentation is typed into a terminal as it stands there, in one cluster. What is typed where, and
-//! when, is in `documented.txt`.
+//! Every command of the documentation is typed verbatim into a terminal, in one cluster. `documented.txt` gives the
+//! node and the order.
 
 use std::path::PathBuf;
 use std::time::Duration;
@@ -12,10 +12,10 @@ use sfha_tests::proxmox::{TOKEN_ID, TOKEN_SECRET};
 use crate::dialogue;
 use crate::fencing::Plant;
 
-/// What is typed, line by line.
+/// The script, one step a line.
 const SCRIPT: &str = include_str!("documented.txt");
 
-/// Programs whose name in a sentence, with arguments, is a command.
+/// Programs whose name, followed by arguments in a sentence, counts as a command.
 const PROGRAMS: &[&str] = &[
     "sfha",
     "sfhad",
@@ -31,26 +31,26 @@ const PROGRAMS: &[&str] = &[
     "tcpdump",
 ];
 
-/// Commands that are not typed here, or how they begin, and why.
-const ELSEWHERE: &[(&str, &str)] = &[
-    ("pveum ", "is for a host of Proxmox VE"),
-    ("for id in 101 102 103; do pveum ", "is for a host of Proxmox VE"),
-    ("ha-manager ", "is for a host of Proxmox VE"),
+/// Commands or prefixes that are not typed here, with the reason.
+const NOT_TYPED_HERE: &[(&str, &str)] = &[
+    ("pveum ", "is for a Proxmox VE host"),
+    ("for id in 101 102 103; do pveum ", "is for a Proxmox VE host"),
+    ("ha-manager ", "is for a Proxmox VE host"),
     ("apt install corosync-qnetd", "is another package, which the lab's machines have"),
     ("apt install corosync-qdevice", "is another package, which the lab's machines have"),
     ("apt install fence-agents", "is another package; `fencing` runs its programs"),
     ("cargo test -p sfha-proto --lib safety", "runs a test that CI runs with all others"),
-    ("sfhad install", "is for a server without the package, as there is in the tests of `package`"),
+    ("sfhad install", "is for a server without the package; tested in `package`"),
     ("sfhad uninstall", "likewise"),
     ("systemctl start sfha", "is typed in `package`, after `sfhad uninstall`"),
     ("ip route", "is how the routes of a VIP are written"),
-    ("sfha vip test", "wants a provider, as there is in `carriers`"),
-    ("sfha stonith setup", "asks much, and is answered in `fencing`"),
-    ("sfha stonith confirm NŒUD", "wants a node that nothing can switch off, as there is in `fencing`"),
+    ("sfha vip test", "needs a provider; tested in `carriers`"),
+    ("sfha stonith setup", "is interactive; tested in `fencing`"),
+    ("sfha stonith confirm NŒUD", "needs a node that cannot be fenced; tested in `fencing`"),
 ];
 
-/// Words in English where the French pages have others.
-const WORDS: &[(&str, &str)] = &[
+/// Placeholders that differ between the French and English pages.
+const TRANSLATIONS: &[(&str, &str)] = &[
     ("CLÉ", "KEY"),
     ("AUTRE_NŒUD", "OTHER_NODE"),
     ("NŒUD", "NODE"),
@@ -63,7 +63,7 @@ const WORDS: &[(&str, &str)] = &[
     ("sortie", "out"),
 ];
 
-/// The pages, and what each is called in English.
+/// The French pages, with their English names.
 const PAGES: &[(&str, &str)] = &[
     ("acheminement", "carriers"),
     ("bgp", "bgp"),
@@ -95,19 +95,19 @@ const PAGES: &[(&str, &str)] = &[
 #[derive(Debug)]
 struct Step {
     nodes: Vec<usize>,
-    what: What,
-    /// What it has to say.
+    what: StepKind,
+    /// Expected output.
     wanted: Vec<&'static str>,
 }
 
 #[derive(Debug, Clone, Copy)]
-enum What {
-    /// Typed as it stands in a page, and ends with that status.
+enum StepKind {
+    /// A command from a page, with its expected exit status.
     Typed(&'static str, i32),
-    /// The same for one that goes on until Ctrl-C.
-    GoesOn(&'static str),
-    /// What the pages take for granted.
-    Given(&'static str),
+    /// A command from a page that runs until Ctrl-C.
+    LongRunning(&'static str),
+    /// Setup that the pages assume.
+    Setup(&'static str),
     InStep,
 }
 
@@ -123,11 +123,11 @@ fn script() -> Vec<Step> {
         let nodes = if who == "all" { "1,2,3" } else { who };
         let nodes = nodes.split(',').map(|number| number.parse::<usize>().unwrap() - 1).collect();
         let what = match kind {
-            "$" => What::Typed(text, 0),
-            "$1" => What::Typed(text, 1),
-            "~" => What::GoesOn(text),
-            "+" => What::Given(text),
-            "=" => What::InStep,
+            "$" => StepKind::Typed(text, 0),
+            "$1" => StepKind::Typed(text, 1),
+            "~" => StepKind::LongRunning(text),
+            "+" => StepKind::Setup(text),
+            "=" => StepKind::InStep,
             _ => panic!("{line}"),
         };
         steps.push(Step { nodes, what, wanted: Vec::new() });
@@ -135,7 +135,7 @@ fn script() -> Vec<Step> {
     steps
 }
 
-/// Whether this is to be typed, and not a file, a key or an option.
+/// Whether this is a command, and not a file, a key or an option.
 fn is_command(told: &Told) -> bool {
     let program = told.text.split_once(' ').map(|(program, _)| program);
     told.block.is_some() || program.is_some_and(|program| PROGRAMS.contains(&program))
@@ -145,8 +145,8 @@ fn commands(page: &str) -> Vec<Told> {
     told(&root().join(page)).into_iter().filter(is_command).collect()
 }
 
-/// A name in passing says less than what is typed somewhere: `sfha init` is run where `sfha init --cluster …` is.
-fn is_that(told: &Told, line: &str) -> bool {
+/// A mention may be shorter than the typed command: `sfha init --cluster …` also covers `sfha init`.
+fn is_covered_by(told: &Told, line: &str) -> bool {
     line == told.text
         || told.block.is_none() && line.strip_prefix(&told.text).is_some_and(|rest| rest.starts_with(' '))
 }
@@ -156,8 +156,8 @@ fn every_command_of_the_pages_is_typed() {
     let typed: Vec<&str> = script()
         .iter()
         .filter_map(|step| match step.what {
-            What::Typed(line, _) | What::GoesOn(line) => Some(line),
-            What::Given(_) | What::InStep => None,
+            StepKind::Typed(line, _) | StepKind::LongRunning(line) => Some(line),
+            StepKind::Setup(_) | StepKind::InStep => None,
         })
         .collect();
     let mut all: Vec<PathBuf> = pages(&["docs/fr"]);
@@ -181,18 +181,21 @@ fn every_command_of_the_pages_is_typed() {
     let all: Vec<Told> = all.iter().flat_map(|page| told(page)).filter(is_command).collect();
     let is_it =
         |told: &Told, start: &str| told.text == start || start.ends_with(' ') && told.text.starts_with(start);
-    let elsewhere = |told: &Told| ELSEWHERE.iter().any(|(start, _)| is_it(told, start));
+    let elsewhere = |told: &Told| NOT_TYPED_HERE.iter().any(|(start, _)| is_it(told, start));
     let missing: Vec<String> = all
         .iter()
-        .filter(|told| !followed(told) && !elsewhere(told) && !typed.iter().any(|line| is_that(told, line)))
+        .filter(|told| {
+            !followed(told) && !elsewhere(told) && !typed.iter().any(|line| is_covered_by(told, line))
+        })
         .map(|told| format!("{}: {}", told.place, told.text))
         .collect();
     assert!(missing.is_empty(), "documented.txt does not type\n{}", missing.join("\n"));
-    let stale: Vec<&&str> = typed.iter().filter(|line| !all.iter().any(|told| is_that(told, line))).collect();
-    assert!(stale.is_empty(), "no page says {stale:#?}");
+    let stale: Vec<&&str> =
+        typed.iter().filter(|line| !all.iter().any(|told| is_covered_by(told, line))).collect();
+    assert!(stale.is_empty(), "no page has {stale:#?}");
     let stale: Vec<_> =
-        ELSEWHERE.iter().filter(|(start, _)| !all.iter().any(|told| is_it(told, start))).collect();
-    assert!(stale.is_empty(), "no page says {stale:#?}");
+        NOT_TYPED_HERE.iter().filter(|(start, _)| !all.iter().any(|told| is_it(told, start))).collect();
+    assert!(stale.is_empty(), "no page has {stale:#?}");
 }
 
 #[test]
@@ -201,7 +204,8 @@ fn the_pages_have_the_same_commands_in_both_languages() {
     let pairs = PAGES.iter().map(|(fr, en)| (format!("docs/fr/{fr}.md"), format!("docs/en/{en}.md")));
     assert_eq!(pages(&["docs/fr", "docs/en"]).len(), 2 * PAGES.len());
     for (french, english) in pairs.chain(readmes) {
-        let in_english = |text: String| WORDS.iter().fold(text, |text, (from, to)| text.replace(from, to));
+        let in_english =
+            |text: String| TRANSLATIONS.iter().fold(text, |text, (from, to)| text.replace(from, to));
         let lines = |page: &str| -> Vec<String> {
             let mut lines: Vec<_> = commands(page).into_iter().map(|told| in_english(told.text)).collect();
             // A sentence may name them in another order.
@@ -249,17 +253,17 @@ fn the_targets_and_crates_that_contributors_are_told_to_use_exist() {
     }
 }
 
-/// The cluster, and what has been said in it.
+/// The cluster, and the values that its commands have printed.
 struct Stage {
     cluster: Cluster,
     plant: Plant,
-    /// The latest one that was shown.
+    /// The last token that was shown.
     token: String,
 }
 
 impl Stage {
-    /// What is typed where a page has something that stands for it.
-    fn meant(&self, line: &str) -> String {
+    /// Values for the placeholders in the pages.
+    fn with_placeholders_filled(&self, line: &str) -> String {
         let (fake, second) = (&self.plant.fake, self.cluster.node(1));
         let table = [
             ("JETON", self.token.clone()),
@@ -283,7 +287,7 @@ impl Stage {
         table.iter().fold(line.to_owned(), |line, (page, here)| line.replace(page, here))
     }
 
-    /// Types a line, agrees to what it asks, and returns its exit status and all that the terminal showed.
+    /// Types a line, confirms its questions, and returns its exit status and terminal output.
     fn enter(&mut self, node: usize, line: &str) -> (i32, String) {
         let typed = format!("cd /root; export PAGER=cat EDITOR=/root/editor; {line}");
         let mut terminal = dialogue::start(self.cluster.node(node), &typed);
@@ -291,7 +295,7 @@ impl Stage {
         let answer = if asks_for_token { self.token.as_str() } else { "y" };
         terminal.answer("", answer);
         let (code, screen) = terminal.end();
-        // It stands out in colour: letters that are none are around it.
+        // It is coloured, so escape sequences surround it.
         let words = screen.split(|letter: char| letter.is_whitespace() || letter.is_control());
         let token = |word: &str| word.find("sfha-join://").map(|at| word[at..].to_owned());
         if let Some(token) = words.rev().find_map(token).filter(|token| token.len() > 64) {
@@ -303,19 +307,23 @@ impl Stage {
     fn play(&mut self, step: &Step) {
         for node in &step.nodes {
             let (line, wanted) = match step.what {
-                What::Typed(line, code) => (self.meant(line), code),
-                // As `timeout` ends.
-                What::GoesOn(line) => {
-                    (format!("timeout --foreground -s INT -k 5 1 {}", self.meant(line)), 124)
-                }
-                What::Given(line) => {
-                    self.cluster.node(*node).exec_ok(&["bash", "-ec", &self.meant(line)]).unwrap();
+                StepKind::Typed(line, code) => (self.with_placeholders_filled(line), code),
+                // The exit status of `timeout`.
+                StepKind::LongRunning(line) => (
+                    format!("timeout --foreground -s INT -k 5 1 {}", self.with_placeholders_filled(line)),
+                    124,
+                ),
+                StepKind::Setup(line) => {
+                    self.cluster
+                        .node(*node)
+                        .exec_ok(&["bash", "-ec", &self.with_placeholders_filled(line)])
+                        .unwrap();
                     continue;
                 }
-                What::InStep => return self.in_step(&step.nodes),
+                StepKind::InStep => return self.in_step(&step.nodes),
             };
             let (code, screen) = self.enter(*node, &line);
-            // The program sets French with spaces that do not break.
+            // French output has no-break spaces.
             let screen = screen.replace('\u{a0}', " ");
             let said = step.wanted.iter().all(|text| screen.contains(text));
             assert!(
@@ -348,11 +356,11 @@ fn every_command_of_the_pages_does_what_it_says() {
         stage.play(&step);
     }
     let off: Vec<usize> = stage.plant.cuts().iter().map(|cut| cut.node).collect();
-    assert_eq!(off, [1], "who was to be fenced, and nobody else");
+    assert_eq!(off, [1], "only the intended node was fenced");
     stage.cluster.down().unwrap();
 }
 
-/// The page as it stands, but for the packages, which the machines have, and for SSH, which they have not.
+/// Follows the page, except for the packages, which are installed, and SSH, which is not.
 #[test]
 fn two_servers_set_up_by_their_page_survive_a_power_cut() {
     let page = blocks(&root().join("docs/fr/deux-serveurs.md"));

@@ -1,4 +1,4 @@
-//! A floating address through the end of its holder: by the power, by an operator, by the daemon's death.
+//! Failover of a VIP: after a power cut, on an operator's request, and after the daemon's death.
 
 use std::time::Duration;
 
@@ -9,11 +9,11 @@ use sfha_tests::lab::{LabOptions, wait_until};
 
 use crate::common::{CUT_LIMIT, WEB, Watched, vip};
 
-/// Longest silence of a planned move, likewise.
+/// Longest interruption of a planned move; `sfha-bench` checks the real target.
 const MOVE_LIMIT: Duration = Duration::from_millis(500);
 
-/// After this time the kernel has removed an address that nobody renews: 1 s, 250 ms of rounding, and the time
-/// of the looking itself.
+/// After this time the kernel has removed an address that is not renewed: 1 s, 250 ms of rounding, and the time to
+/// poll.
 const LEASE_LIMIT: Duration = Duration::from_millis(1750);
 
 #[test]
@@ -25,19 +25,19 @@ fn an_address_survives_the_power_cut_of_its_holder_and_a_clean_stop() {
     cluster.node(first).cut().unwrap();
     let second = watched.served_by_one_of(&watched.others(first));
     let gap = watched.gap_since(cut_at);
-    println!("power cut: silent for {gap:?}");
+    println!("power cut: interrupted for {gap:?}");
     assert!(gap < CUT_LIMIT, "{gap:?}");
 
     cluster.boot_operational(first, PATIENCE).unwrap();
     watched.settled_on(second);
     same_state_on_disk(&watched);
 
-    // A clean stop hands over before it ends.
+    // A clean stop hands the VIP over first.
     let before = watched.prober.started().elapsed();
     cluster.node(second).exec_ok(&["systemctl", "stop", "sfha.service"]).unwrap();
     let third = watched.served_by_one_of(&watched.others(second));
     let gap = watched.gap_since(before);
-    println!("clean stop: silent for {gap:?}");
+    println!("clean stop: interrupted for {gap:?}");
     assert!(gap < MOVE_LIMIT, "{gap:?}");
     cluster.node(second).exec_ok(&["systemctl", "start", "sfha.service"]).unwrap();
     watched.settled_on(third);
@@ -49,7 +49,7 @@ fn an_address_survives_the_power_cut_of_its_holder_and_a_clean_stop() {
     assert_eq!((done.moved, done.to), (vec![WEB.to_owned()], to));
     watched.served_by_one_of(&[second]);
     let gap = watched.gap_since(before);
-    println!("planned move: silent for {gap:?}");
+    println!("planned move: interrupted for {gap:?}");
     assert!(gap < MOVE_LIMIT, "{gap:?}");
 
     only_the_leader_is_emptied(&watched, second);
@@ -60,7 +60,7 @@ fn an_address_survives_the_power_cut_of_its_holder_and_a_clean_stop() {
     assert_eq!(nodes, [first, second, third, second], "{seen:#?}");
 }
 
-/// The VIP of the tests is on another node than the leader, which gets one of its own.
+/// The main VIP is not on the leader, which gets a second one.
 fn only_the_leader_is_emptied(watched: &Watched, elsewhere: usize) {
     let cluster = &watched.cluster;
     cluster.vip_add(elsewhere, "db", "10.77.0.101").unwrap();
@@ -86,7 +86,7 @@ fn same_state_on_disk(watched: &Watched) {
     .unwrap();
 }
 
-/// What is left in a unit that cannot save itself.
+/// Drop-ins that disable the unit's safeguards.
 const NO_RESTART: &str = "[Service]\nRestart=no\n";
 const ONLY_THE_LEASE: &str = "[Service]\nRestart=no\nExecStopPost=\n";
 
@@ -94,7 +94,7 @@ const ONLY_THE_LEASE: &str = "[Service]\nRestart=no\nExecStopPost=\n";
 fn a_daemon_that_dies_or_hangs_leaves_no_address_behind() {
     let watched = Watched::new("kill", 3);
     let cluster = &watched.cluster;
-    // Company for the address: the kernel looks at lifetimes at most once a second, at all of them together.
+    // A second address with a lifetime: the kernel checks all lifetimes together, at most once a second.
     let companion = |host: u8| {
         let ip = format!("10.77.0.{host}");
         cluster.vip_add(0, &format!("v{host}"), &ip).unwrap();
@@ -112,7 +112,7 @@ fn a_daemon_that_dies_or_hangs_leaves_no_address_behind() {
             .count()
     };
 
-    // As shipped: systemd takes the address away and starts the daemon again.
+    // As shipped: systemd removes the address and restarts the daemon.
     let holder = watched.holder();
     let before = releases(holder);
     let gone = kill_holder(&watched, holder, UnixSignal::SIGKILL);
@@ -122,20 +122,20 @@ fn a_daemon_that_dies_or_hangs_leaves_no_address_behind() {
     let holder = watched.served_by_one_of(&cluster.all());
     watched.settled_on(holder);
 
-    // Nobody starts it again.
+    // Without a restart.
     let before = releases(holder);
-    let gone = without_its_guards(&watched, holder, NO_RESTART);
+    let gone = kill_without_safeguards(&watched, holder, NO_RESTART);
     println!("kill -9, no restart: gone after {gone:?}");
     wait_until("sfhad release", PATIENCE, || releases(holder) > before).unwrap();
 
-    // Nobody takes the address away either: the kernel does.
+    // Without the stop hook either: the kernel removes the address.
     let holder = watched.holder();
-    let gone = without_its_guards(&watched, holder, ONLY_THE_LEASE);
+    let gone = kill_without_safeguards(&watched, holder, ONLY_THE_LEASE);
     println!("kill -9, only the lease: gone after {gone:?}");
     assert!(gone < LEASE_LIMIT, "{gone:?}");
     assert!(gone > Duration::from_millis(500), "something else removed it: {gone:?}");
 
-    // A daemon that hangs lives on for the group until systemd's watchdog ends it.
+    // A hung daemon stays in the group until systemd's watchdog kills it.
     let holder = watched.holder();
     let gone = kill_holder(&watched, holder, UnixSignal::SIGSTOP);
     println!("SIGSTOP: gone after {gone:?}");
@@ -151,9 +151,10 @@ fn a_daemon_that_dies_or_hangs_leaves_no_address_behind() {
     watched.finish();
 }
 
-/// Corosync misses it after 0.4 s with this profile, and its kernel answers for the address for up to 1.25 s.
+/// With this profile Corosync detects the loss after 0.4 s, and the node's kernel answers for the address for up to
+/// 1.25 s.
 #[test]
-fn a_holder_that_stands_still_keeps_its_address_until_its_kernel_answers_no_more() {
+fn a_frozen_holder_keeps_its_address_until_its_kernel_stops_answering() {
     let cluster = Cluster::fresh(LabOptions::unique("still").nodes(3)).unwrap();
     cluster.form_as(MESH_IP, &["--profile", "fast"]).unwrap();
     let watched = Watched::over(cluster);
@@ -168,9 +169,9 @@ fn a_holder_that_stands_still_keeps_its_address_until_its_kernel_answers_no_more
     watched.finish();
 }
 
-/// The others cannot ask it whether it still answers: only the filter keeps it from answering clients.
+/// The others cannot probe it: only the filter keeps it from answering clients.
 #[test]
-fn a_holder_that_stands_still_and_is_cut_off_is_silent_before_another_takes_over() {
+fn a_frozen_holder_that_is_cut_off_stops_answering_before_another_takes_over() {
     let release = std::fs::read_to_string("/proc/sys/kernel/osrelease").unwrap();
     let version: Vec<u32> = release.split('.').map_while(|number| number.parse().ok()).collect();
     if version < vec![6, 6] {
@@ -182,7 +183,7 @@ fn a_holder_that_stands_still_and_is_cut_off_is_silent_before_another_takes_over
     let cluster = &watched.cluster;
     for _ in 0..3 {
         let holder = watched.served_by_one_of(&cluster.all());
-        // It is attached shortly after a move.
+        // The filter is attached shortly after a move.
         let has_filter = || cluster.node(holder).sh("grep -qs tcx /proc/$(pgrep -x sfhad)/fdinfo/*").is_ok();
         wait_until("the filter", PATIENCE, has_filter).unwrap();
         cluster.node(holder).pause().unwrap();
@@ -195,8 +196,8 @@ fn a_holder_that_stands_still_and_is_cut_off_is_silent_before_another_takes_over
     watched.finish();
 }
 
-/// Ends the holder's daemon with its unit so changed, waits until another node serves, and brings it back.
-fn without_its_guards(watched: &Watched, holder: usize, drop_in: &str) -> Duration {
+/// Kills the holder's daemon with this drop-in, waits until another node serves, and restarts it.
+fn kill_without_safeguards(watched: &Watched, holder: usize, drop_in: &str) -> Duration {
     let cluster = &watched.cluster;
     let node = cluster.node(holder);
     let path = "/etc/systemd/system/sfha.service.d/test.conf";
@@ -230,7 +231,7 @@ fn kill_holder(watched: &Watched, holder: usize, signal: UnixSignal) -> Duration
         let now = of_holder();
         now.len() > before.len() || !watched.watcher.holders().contains(&holder)
     };
-    wait_until("the address to go", PATIENCE, ended).unwrap();
+    wait_until("the address to be removed", PATIENCE, ended).unwrap();
     let until = of_holder()[before.len() - 1].until;
     until.saturating_sub(at - watched.watcher.started())
 }

@@ -1,4 +1,4 @@
-//! Fencing end to end: a stand-in for Proxmox whose "off" cuts a node's power in the lab.
+//! Fencing end to end, with a Proxmox stand-in that cuts a node's power in the lab.
 
 use std::io::{BufRead as _, BufReader, Write as _};
 use std::os::unix::net::UnixStream;
@@ -37,15 +37,15 @@ fn request(node: &Node, method: &str, params: Value) -> Result<Value, Value> {
     panic!("no answer to {method}")
 }
 
-/// What was seen when a node's power was cut.
+/// Observations at the moment when a node's power was cut.
 #[derive(Debug, Clone)]
 pub struct Cut {
     pub node: usize,
-    /// Others that had the address at that moment.
+    /// Other nodes that had the address at that moment.
     others: Vec<usize>,
 }
 
-/// The place where the nodes get their power from.
+/// The lab with the Proxmox stand-in that controls its power.
 pub struct Plant {
     pub fake: Fake,
     cuts: Arc<Mutex<Vec<Cut>>>,
@@ -61,13 +61,13 @@ fn vmid(node: usize) -> u32 {
 }
 
 impl Plant {
-    /// On the client, which every node reaches whatever is between the nodes.
+    /// On the client, which every node reaches even during a split.
     pub fn build(cluster: &Cluster) -> Self {
         let ip = cluster.lab().client().ip();
         let start = move || Fake::start_on((ip, 8006).into(), &["pve1"]);
         let fake = cluster.lab().client().within_network(start).unwrap();
         let cuts = Arc::new(Mutex::new(Vec::new()));
-        // The server's own threads are in another network than those of the nodes.
+        // The server's threads are in a different network namespace than the nodes.
         let (orders, queue) = channel::<(usize, Sender<Result<(), String>>)>();
         let (nodes, log) = (cluster.lab().nodes().to_vec(), Arc::clone(&cuts));
         thread::spawn(move || {
@@ -79,7 +79,7 @@ impl Plant {
                 };
                 let others = (0..nodes.len()).filter(has).collect();
                 log.lock().unwrap().push(Cut { node: index, others });
-                // It may have lost its power before.
+                // It may already be off.
                 let outcome = if nodes[index].is_running() { nodes[index].cut() } else { Ok(()) };
                 let _ = done.send(outcome.map_err(|error| format!("{error:#}")));
             }
@@ -118,7 +118,7 @@ impl Plant {
         })
     }
 
-    /// Tested without switching anything, then stored; every node has its own file with the secret.
+    /// The settings are tested without powering anything off, then stored. Every node has its own file with the secret.
     pub fn configure(&self, cluster: &Cluster, safety: Value) {
         for node in cluster.all().into_iter().skip(1) {
             cluster.node(node).write_file(SECRET_FILE, TOKEN_SECRET).unwrap();
@@ -137,7 +137,7 @@ impl Plant {
         wait_until("fencing on every node", PATIENCE, || cluster.all().into_iter().all(known)).unwrap();
     }
 
-    /// As a person does it, at the first node. The certificate is compared by eye.
+    /// Interactive setup on the first node, with a confirmation of the certificate's fingerprint.
     fn set_up_at_a_terminal(&self, cluster: &Cluster) {
         let node = cluster.node(0);
         let mut terminal = dialogue::start(node, "sfha stonith setup");
@@ -162,19 +162,19 @@ impl Plant {
             node.sh(&format!("stat -c '%a %u' {SECRET_FILE}; cat {SECRET_FILE}")).unwrap().trim(),
             format!("600 0\n{TOKEN_SECRET}")
         );
-        assert!(self.cuts().is_empty(), "nothing was switched");
+        assert!(self.cuts().is_empty(), "nothing was powered off");
     }
 
     pub fn cuts(&self) -> Vec<Cut> {
         self.cuts.lock().unwrap().clone()
     }
 
-    /// Mends the network and starts what was switched off.
+    /// Repairs the network and boots the nodes that were powered off.
     fn restore(&self, cluster: &Cluster, node: usize) {
         cluster.lab().heal().unwrap();
         self.fake.add_guest(kind(node), vmid(node), "pve1");
         cluster.boot_operational(node, PATIENCE).unwrap();
-        wait_until("nobody fenced", PATIENCE, || {
+        wait_until("no fencing", PATIENCE, || {
             let free = |on: usize| fencing_of(cluster, on, node).is_none_or(|told| told.phase.is_none());
             cluster.all().into_iter().all(free)
         })
@@ -182,7 +182,7 @@ impl Plant {
     }
 }
 
-/// How fencing stands to a node, as another one sees it.
+/// The fencing state of a node, as another node reports it.
 fn fencing_of(cluster: &Cluster, on: usize, node: usize) -> Option<NodeFencing> {
     let name = cluster.node(node).name();
     cluster.look(on)?.fencing.nodes.into_iter().find(|told| told.name == name)
@@ -204,7 +204,7 @@ fn a_holder_that_is_cut_off_is_switched_off_before_others_take_over_and_comes_ba
     for round in 1..=rounds("SFHA_FENCE_ROUNDS", 2) {
         let holder = watched.holder();
         cluster.lab().isolate(holder).unwrap();
-        wait_until("the holder's end", PATIENCE, || !cluster.node(holder).is_running())
+        wait_until("the holder to be powered off", PATIENCE, || !cluster.node(holder).is_running())
             .unwrap_or_else(|error| panic!("round {round}: {error:#}\n{}", cluster.describe()));
         watched.served_by_one_of(&watched.others(holder));
         let cuts = plant.cuts();
@@ -212,14 +212,14 @@ fn a_holder_that_is_cut_off_is_switched_off_before_others_take_over_and_comes_ba
         let last = cuts.last().unwrap();
         assert_eq!((last.node, last.others.as_slice()), (holder, [].as_slice()), "off first, then moved");
         plant.restore(cluster, holder);
-        // The way there is another one now: the ring may have to be formed once more.
+        // The path has changed, so the ring may form once more.
         cluster.wait_in_step(&cluster.all(), PATIENCE).unwrap();
         let next = watched.served_by_one_of(&cluster.all());
         wait_until("a holder that stays", PATIENCE, || {
             wait_until("another one", Duration::from_secs(3), || watched.watcher.holders() != [next]).is_err()
         })
         .unwrap_or_else(|error| panic!("round {round}: {error:#}\n{}", cluster.describe()));
-        assert_eq!(plant.cuts().len(), round, "nobody else was switched off");
+        assert_eq!(plant.cuts().len(), round, "no other node was powered off");
     }
     let history = request(cluster.node(0), "stonith.history", json!({})).unwrap();
     let history: FencingHistory = serde_json::from_value(history).unwrap();
@@ -232,9 +232,9 @@ fn a_holder_that_is_cut_off_is_switched_off_before_others_take_over_and_comes_ba
     ];
     assert_eq!(what, wanted, "{history:#?}");
 
-    // One more would be too many, and whoever wants to know is told.
+    // One more fencing would exceed the limit, and a hook reports that.
     for node in cluster.all() {
-        cluster.node(node).write_file("/usr/local/bin/tell", TELL).unwrap();
+        cluster.node(node).write_file("/usr/local/bin/tell", HOOK_SCRIPT).unwrap();
         cluster.node(node).sh("chmod 755 /usr/local/bin/tell").unwrap();
         let config = "/etc/sfha/config.yml";
         let old = cluster.node(node).read_file(config).unwrap();
@@ -252,14 +252,14 @@ fn a_holder_that_is_cut_off_is_switched_off_before_others_take_over_and_comes_ba
         cluster.look(other).is_some_and(|status| status.fencing.storm.is_some_and(|storm| storm.holding))
     })
     .unwrap_or_else(|error| panic!("{error:#}\n{}", cluster.describe()));
-    stays("nobody is switched off and nothing moves", Duration::from_secs(5), || {
+    stays("no node is powered off and nothing moves", Duration::from_secs(5), || {
         plant.cuts().len() == before && watched.watcher.holders().is_empty()
     });
     let said = cluster.sfha(other, &["status"]).unwrap().stdout;
     assert!(said.contains("Trop de fencings en cinq minutes"), "{said}");
-    // One node runs it.
+    // The hook runs on one node only.
     wait_until("the hook", PATIENCE, || {
-        let told = |node: &usize| cluster.node(*node).sh(&format!("cat {TOLD}"));
+        let told = |node: &usize| cluster.node(*node).sh(&format!("cat {HOOK_OUTPUT}"));
         let told = watched.others(holder).iter().filter_map(|node| told(node).ok()).collect::<String>();
         told.contains("\"fencing-storm\"")
     })
@@ -271,9 +271,9 @@ fn a_holder_that_is_cut_off_is_switched_off_before_others_take_over_and_comes_ba
     keeps_its_secret(&cluster, arguments);
 }
 
-/// Writes what happened where the daemon may write.
-const TELL: &str = "#!/bin/sh\ncat >> /run/sfha/told\n";
-const TOLD: &str = "/run/sfha/told";
+/// A hook that logs events to a folder that the daemon may write to.
+const HOOK_SCRIPT: &str = "#!/bin/sh\ncat >> /run/sfha/told\n";
+const HOOK_OUTPUT: &str = "/run/sfha/told";
 const HOOK: &str =
     "hooks:\n- {name: tell, on: [fencing-storm], program: [/usr/local/bin/tell], everywhere: true}\n";
 
@@ -281,7 +281,7 @@ fn events(cluster: &Cluster, node: usize) -> Vec<HistoryEvent> {
     cluster.ask::<History>(node, &["history", "--limit", "1000"]).unwrap().events
 }
 
-/// The token's secret is in its file and nowhere else: no journal, argument, readable file, answer or report.
+/// The token's secret is only in its file: not in a journal, argument, readable file, response or report.
 fn keeps_its_secret(cluster: &Cluster, arguments: ArgumentSpy) {
     let mut all = secrets::of(cluster, &[]);
     all.push(TOKEN_SECRET.to_owned());
@@ -316,7 +316,7 @@ fn a_node_without_power_is_fenced_at_once_and_one_that_only_restarts_something_i
     for command in ["systemctl restart corosync", "systemctl kill --signal=KILL sfha"] {
         cluster.node(restarted).sh(command).unwrap();
         cluster.wait_in_step(&cluster.all(), PATIENCE).unwrap();
-        stays("nobody is switched off", Duration::from_secs(3), || plant.cuts().is_empty());
+        stays("no node is powered off", Duration::from_secs(3), || plant.cuts().is_empty());
     }
     cluster.wait_in_step(&cluster.all(), PATIENCE).unwrap();
 
@@ -334,7 +334,7 @@ fn a_node_without_power_is_fenced_at_once_and_one_that_only_restarts_something_i
 }
 
 #[test]
-fn while_nothing_can_switch_a_node_off_nothing_moves_until_somebody_answers_for_it() {
+fn if_fencing_fails_nothing_moves_until_an_operator_confirms() {
     let watched = Watched::new("nofence", 3);
     let cluster = &watched.cluster;
     let plant = Plant::build(cluster);
@@ -392,12 +392,12 @@ fn of_two_nodes_without_a_cable_between_them_exactly_one_survives() {
     let plant = Plant::build(cluster);
     plant.configure(cluster, quick());
     for round in 1..=rounds("SFHA_DUEL_ROUNDS", 3) {
-        // Who has more changes.
+        // The node that holds more resources alternates.
         let name = cluster.node(round % 2).name();
         let _ = cluster.sfha(0, &["failover", "--to", &name]).unwrap();
         cluster.lab().partition(&[&[0], &[1]]).unwrap();
         let runs = |node: &usize| cluster.node(*node).is_running();
-        wait_until("the end of one", PATIENCE, || !cluster.all().iter().all(runs)).unwrap();
+        wait_until("one node to be powered off", PATIENCE, || !cluster.all().iter().all(runs)).unwrap();
         stays("the other", Duration::from_secs(15), || cluster.all().iter().any(runs));
         let survivors: Vec<usize> = cluster.all().into_iter().filter(runs).collect();
         let [survivor] = survivors.as_slice() else { panic!("round {round}: {survivors:?}") };

@@ -10,7 +10,7 @@ use sfha_tests::pages::{blocks, root};
 const UFW: usize = 0;
 const NFTABLES: usize = 1;
 
-/// Debian's `/etc/nftables.conf`, closed.
+/// Debian's `/etc/nftables.conf`, with a policy of drop.
 const RULES: &str = "table inet filter { chain input { type filter hook input priority filter; policy drop;
     ct state established,related accept; iif lo accept; }; }";
 
@@ -28,7 +28,7 @@ fn commands(text: &str, program: &str) -> Vec<String> {
     lines.map(str::to_owned).collect()
 }
 
-/// What doctor says about the firewall: levels with codes, and the remedies.
+/// The firewall findings of `sfha doctor`: levels with codes, and the remedies.
 fn diagnosis(cluster: &Cluster, node: usize) -> (Vec<String>, String) {
     let told: Value = cluster.sfha(node, &["doctor", "--json"]).unwrap().json().unwrap();
     let text = |found: &Value, field: &str| found[field].as_str().unwrap_or_default().to_owned();

@@ -7,8 +7,8 @@ use sfha_tests::lab::wait_until;
 
 use crate::common::stays;
 
-/// The probes of node2 to node1 claim that their direct path is dead, as sfha 0.1.0 would write them. The daemon needs
-/// less than two seconds to use a relay then.
+/// Forged probes from node2 to node1, in the format of sfha 0.1.0, claim that their direct path is dead. A daemon that
+/// believed them would switch to a relay within two seconds.
 const PROBES: &str = r#"
     my $socket = IO::Socket::INET->new(
         Proto => "udp", LocalAddr => "10.100.0.2", PeerAddr => "10.100.0.1:7777") or die $!;

@@ -1,4 +1,4 @@
-//! Three nodes become a cluster, one command each; and what they look like then.
+//! Three nodes form a cluster, with one command each; then their state is checked.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -13,7 +13,7 @@ use crate::common::WEB;
 use crate::contract;
 use crate::secrets::{self, ArgumentSpy};
 
-/// What the issue allows a join, from the command to quorate membership.
+/// Longest time for a join, from the command to quorate membership.
 const JOIN_LIMIT: Duration = Duration::from_secs(5);
 
 #[test]
@@ -49,7 +49,7 @@ fn three_nodes_become_a_cluster_with_one_command_each() {
     cluster.wait_active(WEB, &[0, 1, 2], PATIENCE).unwrap();
     documents_are_those_of_the_contract(&cluster);
     files_have_their_modes(&cluster);
-    wg_and_sfha_tell_the_same(&cluster);
+    wg_and_sfha_agree(&cluster);
     let arguments = spy.finish();
     secrets::assert_kept(&cluster, &secrets::of(&cluster, &[first_token, second_token]), &arguments);
     the_data_plane_outlives_the_daemon(&cluster);
@@ -128,7 +128,7 @@ fn files_have_their_modes(cluster: &Cluster) {
 }
 
 /// `wg show wg-sfha dump`: see wg(8).
-fn wg_and_sfha_tell_the_same(cluster: &Cluster) {
+fn wg_and_sfha_agree(cluster: &Cluster) {
     for node in [0, 1, 2] {
         let mesh = cluster.mesh(node).unwrap();
         let dump = cluster.node(node).exec_ok(&["wg", "show", "wg-sfha", "dump"]).unwrap();
@@ -149,19 +149,18 @@ fn wg_and_sfha_tell_the_same(cluster: &Cluster) {
     }
 }
 
-/// Requests without an answer, but for the last ones: ping(8) calls those lost that are on their way when it ends.
+/// Unanswered requests, except the last ones: ping(8) counts those still in flight at its end as lost.
 fn unanswered(told: &str) -> Vec<u32> {
-    const ON_THEIR_WAY: u32 = 3;
+    const PINGS_IN_FLIGHT: u32 = 3;
     let number = |line: &str| line.split_once("icmp_seq=")?.1.split(' ').next()?.parse().ok();
     let answered: BTreeSet<u32> =
         told.lines().filter(|line| line.contains("time=")).filter_map(number).collect();
     let sent = |line: &str| line.split_once(" packets transmitted")?.0.parse().ok();
     let sent: u32 = told.lines().find_map(sent).expect("a summary");
-    (1..=sent.saturating_sub(ON_THEIR_WAY)).filter(|number| !answered.contains(number)).collect()
+    (1..=sent.saturating_sub(PINGS_IN_FLIGHT)).filter(|number| !answered.contains(number)).collect()
 }
 
-/// A stop, a restart and two violent ends of `sfhad` on one node: the tunnel to it loses nothing, and the
-/// ring does not form anew.
+/// `sfhad` is stopped, restarted and killed twice on one node: its tunnel loses no packet, and no new ring forms.
 fn the_data_plane_outlives_the_daemon(cluster: &Cluster) {
     let [observer, victim] = [cluster.node(1), cluster.node(2)];
     let before = corosyncs(cluster, &[0, 1, 2]);
@@ -186,7 +185,7 @@ fn the_data_plane_outlives_the_daemon(cluster: &Cluster) {
     let told = observer.read_file("/run/ping.log").unwrap();
     assert_eq!(unanswered(&told), Vec::<u32>::new(), "{told}");
     assert_eq!(corosyncs(cluster, &[0, 1, 2]), before);
-    assert_eq!((0..3).map(rings).collect::<Vec<_>>(), formed, "the ring was formed anew");
+    assert_eq!((0..3).map(rings).collect::<Vec<_>>(), formed, "a new ring was formed");
     victim.exec_ok(&["systemctl", "start", "sfha.service"]).unwrap();
     cluster.wait_in_step(&[0, 1, 2], PATIENCE).unwrap();
 }

@@ -1,4 +1,5 @@
-//! Services on a node that is cut off: `sfha-guard` ends them, whatever else hangs there, before they run elsewhere.
+//! Services on a node that is cut off: `sfha-guard` kills them before they start elsewhere, even if other processes
+//! hang.
 
 use std::thread;
 use std::time::Duration;
@@ -15,12 +16,13 @@ use crate::common::{configure, rounds, stays};
 const APP: &str = "app";
 const UNIT: &str = "lab-beats.service";
 
-/// Notes every few milliseconds that it runs, is deaf to SIGTERM, and comes back at once.
+/// Logs a heartbeat every few milliseconds, ignores SIGTERM, and is restarted at once.
 const UNIT_FILE: &str = "[Unit]\nStartLimitIntervalSec=0\n\
     [Service]\nExecStart=/root/beats\nRestart=always\nRestartSec=0\n";
-const BEATS: &str = "#!/bin/sh\ntrap '' TERM\nwhile :; do date +%s%N >>/root/beats.log; sleep 0.01; done\n";
+const HEARTBEATS: &str =
+    "#!/bin/sh\ntrap '' TERM\nwhile :; do date +%s%N >>/root/beats.log; sleep 0.01; done\n";
 
-/// What else is wrong with the node that is cut off.
+/// Which processes also hang on the node that is cut off.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Hangs {
     Nothing,
@@ -33,7 +35,7 @@ enum Hangs {
 fn formed(label: &str) -> Cluster {
     let cluster = Cluster::formed(label, 3).unwrap();
     for node in cluster.lab().nodes() {
-        node.write_file("/root/beats", BEATS).unwrap();
+        node.write_file("/root/beats", HEARTBEATS).unwrap();
         node.write_file(&format!("/etc/systemd/system/{UNIT}"), UNIT_FILE).unwrap();
         node.sh("chmod 755 /root/beats; systemctl daemon-reload").unwrap();
     }
@@ -41,7 +43,7 @@ fn formed(label: &str) -> Cluster {
     cluster
 }
 
-fn look(cluster: &Cluster, node: usize) -> Option<ServiceStatus> {
+fn status_on(cluster: &Cluster, node: usize) -> Option<ServiceStatus> {
     cluster.look(node)?.services.into_iter().find(|service| service.name == APP)
 }
 
@@ -49,11 +51,12 @@ fn others(cluster: &Cluster, node: usize) -> Vec<usize> {
     cluster.all().into_iter().filter(|other| *other != node).collect()
 }
 
-/// Waits until it is active on one of these nodes in the eyes of all of them.
+/// Waits until all of these nodes report it as active on one of them.
 fn active_on(cluster: &Cluster, nodes: &[usize]) -> usize {
     let holder = wait_for("the service to be active", PATIENCE, || {
-        let mut seen =
-            nodes.iter().map(|node| look(cluster, *node).filter(|seen| seen.state == ServiceState::Active));
+        let mut seen = nodes
+            .iter()
+            .map(|node| status_on(cluster, *node).filter(|seen| seen.state == ServiceState::Active));
         let holder = seen.next()??.holder?;
         let index = cluster.lab().find_node(&holder).ok()?.index();
         (seen.all(|other| other.is_some_and(|other| other.holder.as_ref() == Some(&holder)))
@@ -77,7 +80,7 @@ fn covered(cluster: &Cluster, node: usize) {
         panic!("{error:#}\n{}", guard_journal(cluster, node));
     });
     assert!(!found("service-unguarded"));
-    wait_until("the daemon to know it", PATIENCE, || {
+    wait_until("the daemon to report the guard", PATIENCE, || {
         let journal = cluster.node(node).journal(&["-u", "sfha.service", "-o", "cat"]).unwrap();
         journal.contains("checked whether sfha-guard can end the service service=app gap=none")
     })
@@ -88,8 +91,8 @@ fn guard_journal(cluster: &Cluster, node: usize) -> String {
     cluster.node(node).journal(&["-u", "sfha-guard.service", "-o", "cat"]).unwrap()
 }
 
-/// Every sign of life in order: nanoseconds since 1970, and the node.
-fn beats(cluster: &Cluster) -> Vec<(u128, usize)> {
+/// All heartbeats in order: nanoseconds since 1970, and the node.
+fn heartbeats(cluster: &Cluster) -> Vec<(u128, usize)> {
     let mut beats: Vec<(u128, usize)> = Vec::new();
     for node in cluster.all() {
         let log = cluster.node(node).read_file("/root/beats.log").unwrap_or_default();
@@ -103,7 +106,7 @@ fn beats(cluster: &Cluster) -> Vec<(u128, usize)> {
 
 /// The nodes on which it ran, one after the other. Had it run on two at once, they would alternate.
 fn ran_on(cluster: &Cluster) -> Vec<usize> {
-    let mut nodes: Vec<usize> = beats(cluster).into_iter().map(|(_, node)| node).collect();
+    let mut nodes: Vec<usize> = heartbeats(cluster).into_iter().map(|(_, node)| node).collect();
     nodes.dedup();
     nodes
 }
@@ -142,7 +145,7 @@ fn cut_off(cluster: &Cluster, holder: usize, hangs: Hangs) -> usize {
     }
     let next = active_on(cluster, &others(cluster, holder));
     // A unit is active before its program has done anything.
-    wait_until("a sign of life", PATIENCE, || ran_on(cluster).last() == Some(&next)).unwrap();
+    wait_until("a heartbeat", PATIENCE, || ran_on(cluster).last() == Some(&next)).unwrap();
     drop(load);
     wait_until("the guard's line in the journal", PATIENCE, || ends() > before).unwrap();
     for pid in stopped {
@@ -165,7 +168,7 @@ fn a_service_on_a_node_that_is_cut_off_ends_before_it_runs_elsewhere() {
         covered(&cluster, holder);
         let next = cut_off(&cluster, holder, hangs);
         holders.push(next);
-        let beats = beats(&cluster);
+        let beats = heartbeats(&cluster);
         let change = beats.windows(2).rfind(|pair| pair[0].1 != pair[1].1).unwrap();
         println!("round {round}, {hangs:?}: on no node for {} ms", (change[1].0 - change[0].0) / 1_000_000);
         assert_eq!(ran_on(&cluster), holders, "round {round}, {hangs:?}");
@@ -177,7 +180,7 @@ fn a_service_on_a_node_that_is_cut_off_ends_before_it_runs_elsewhere() {
 fn a_daemon_that_dies_or_is_upgraded_does_not_have_its_services_killed() {
     let cluster = Cluster::formed("guard-release", 2).unwrap();
     let (unit, note) = ("lab-slow-stop.service", "/root/stopped");
-    // It needs longer to stop than its lease lasts, and notes that it could.
+    // Its stop takes longer than its lease, and leaves a mark if it completes.
     let file = format!(
         "[Service]\nExecStart=/bin/sleep infinity\nExecStop=/bin/sh -c 'sleep 3; echo in order >>{note}'\n"
     );
@@ -190,7 +193,7 @@ fn a_daemon_that_dies_or_is_upgraded_does_not_have_its_services_killed() {
     covered(&cluster, first);
     cluster.signal(first, "sfha.service", UnixSignal::SIGKILL).unwrap();
     let stopped = |node: usize| cluster.node(node).read_file(note).unwrap_or_default().lines().count();
-    wait_until("it to stop in order", PATIENCE, || stopped(first) == 1).unwrap();
+    wait_until("the service to stop cleanly", PATIENCE, || stopped(first) == 1).unwrap();
     cluster.wait_in_step(&cluster.all(), PATIENCE).unwrap();
     let second = active_on(&cluster, &cluster.all());
     covered(&cluster, second);
@@ -230,7 +233,7 @@ fn the_server_of_debians_postgresql_ends_with_its_lease() {
     let daemon = Pid::from_raw(i32::try_from(cluster.unit_pid(first, "sfha.service").unwrap()).unwrap());
     cluster.node(first).unplug().unwrap();
     kill(daemon, UnixSignal::SIGSTOP).unwrap();
-    wait_until("the end of the server", PATIENCE, || !runs(first)).unwrap();
+    wait_until("the server to stop", PATIENCE, || !runs(first)).unwrap();
     assert!(guard_journal(&cluster, first).contains("postgresql.service: its lease is over"));
     let second = active_on(&cluster, &others(&cluster, first));
     wait_until("the server elsewhere", PATIENCE, || runs(second)).unwrap();

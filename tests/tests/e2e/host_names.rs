@@ -1,11 +1,11 @@
-//! Clones of one machine: every host has the same name, by which Corosync looks for itself first.
+//! Clones of one machine: all have the same host name, which Corosync tries first to find its own node.
 
 use sfha_proto::mesh::{Joined, TokenMade};
 use sfha_tests::cluster::{CLUSTER, Cluster, MESH_IP, PATIENCE};
 use sfha_tests::lab::LabOptions;
 
-/// Forms a cluster of three such machines, one of which keeps its host name. Before the third one joins, the name
-/// server of all falls silent: a Corosync that looks for itself by its addresses would wait for it.
+/// Forms a cluster of three clones, one of which uses its host name as node name. The name server stops responding
+/// before the third joins: a Corosync that resolved addresses to find its node would block.
 fn clones_form_a_cluster(label: &str, init: &[&str], join: &[&str]) {
     let cluster = Cluster::fresh(LabOptions::unique(label).nodes(3).host_name("debian")).unwrap();
     assert_eq!(cluster.node(1).sh("uname -n").unwrap(), "debian\n");
@@ -25,7 +25,7 @@ fn clones_form_a_cluster(label: &str, init: &[&str], join: &[&str]) {
         assert!(log.contains("Config reload") && !log.contains("A processor failed"), "{log}");
     }
 
-    // Not by what they have read once, either.
+    // It still works after a reboot.
     for node in [0, 1] {
         cluster.node(node).shutdown().unwrap();
         cluster.node(node).boot().unwrap();

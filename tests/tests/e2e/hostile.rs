@@ -1,4 +1,4 @@
-//! Neighbours that mean no good, all at once: they cost the cluster nothing, and get nothing.
+//! Several attacks at once: the cluster keeps working, and the attackers gain nothing.
 
 use std::fs;
 
@@ -7,7 +7,7 @@ use sfha_tests::lab::{LabOptions, Node, Task, wait_until};
 
 use crate::common::{WEB, Watched, vip};
 
-/// One that attacks from within a node.
+/// An attacking process on a node.
 struct Attacker {
     task: Task,
     node: Node,
@@ -15,7 +15,7 @@ struct Attacker {
 }
 
 impl Attacker {
-    /// `user`: in whose name; it is one of the group that may use the socket.
+    /// `user`: the user that runs it, a member of the group that may use the socket.
     fn new(node: &Node, name: &str, user: &str, words: &[&str]) -> Self {
         let program = "/usr/local/bin/sfha-hostile";
         let there = node.disk().join(program.trim_start_matches('/'));
@@ -28,29 +28,29 @@ impl Attacker {
         Self { task: node.spawn(&command).unwrap(), node: node.clone(), log }
     }
 
-    /// The number that it told last under that name.
-    fn told(&self, what: &str) -> u64 {
+    /// The last count that it reported under this name.
+    fn last_count(&self, what: &str) -> u64 {
         let text = self.node.read_file(&self.log).unwrap_or_default();
         let mut words = text.lines().last().unwrap_or_default().split(' ');
         words.find(|word| *word == what).and_then(|_| words.next()?.parse().ok()).unwrap_or(0)
     }
 
-    /// Waits until it has done something, and that more often than so.
+    /// Waits until this count is above the given number.
     fn wait(&self, what: &str, more_than: u64) {
-        let has = || self.told(what) > more_than;
+        let has = || self.last_count(what) > more_than;
         wait_until(&format!("{}: {what} to exceed {more_than}", self.log), PATIENCE, has)
             .unwrap_or_else(|error| panic!("{error:#}: {:?}", self.node.read_file(&self.log)));
     }
 }
 
-/// The ring and who is in it, as Corosync says.
+/// The ring and its members, as Corosync reports them.
 fn ring(cluster: &Cluster, node: usize) -> String {
     let text = cluster.node(node).exec_ok(&["corosync-quorumtool", "-s"]).unwrap();
     text.lines().find(|line| line.starts_with("Ring ID")).unwrap().to_owned()
 }
 
 #[test]
-fn hostile_neighbours_cost_nobody_anything() {
+fn the_cluster_keeps_working_under_attack_from_its_own_machines() {
     let cluster = Cluster::fresh(LabOptions::unique("hostile").nodes(4)).unwrap();
     let used = cluster.init(0).unwrap().token;
     cluster.join(1, &used).unwrap();
@@ -66,11 +66,11 @@ fn hostile_neighbours_cost_nobody_anything() {
     let watched = Watched { cluster, watcher, prober };
     let cluster = &watched.cluster;
 
-    // Users of each member, a member's process in the mesh, and one in the group on another.
+    // Users on each member, a member's process in the mesh, and a process in the Corosync group on another member.
     let socket = sfha_proto::SOCKET_PATH;
     let mut attackers = Vec::new();
     for node in members.map(|node| cluster.node(node)) {
-        // Each in another name: of one user there are only so many.
+        // Each as a different user, because connections are limited per user.
         for (kind, user) in [("connections", "nobody"), ("deaf", "daemon"), ("endless", "games")] {
             attackers.push(Attacker::new(node, kind, user, &["socket", kind, socket]));
         }
@@ -90,7 +90,7 @@ fn hostile_neighbours_cost_nobody_anything() {
         attacker.wait(what, enough);
     }
 
-    // Everybody else is served: who looks, who changes, who moves, who joins.
+    // Other clients are still served: reading, changing, moving and joining.
     cluster.wait_in_step(&members, PATIENCE).unwrap();
     let first = watched.served_by_one_of(&members);
     let to = (first + 1) % 3;
@@ -102,16 +102,16 @@ fn hostile_neighbours_cost_nobody_anything() {
     assert!(moved.is_object(), "{moved}");
     assert_eq!(watched.served_by_one_of(&members), to);
     cluster.vip_add(1, "another", "10.77.0.102").unwrap();
-    // A daemon that comes into the group after the stranger on its node.
+    // A daemon joins the group after the foreign process on its node.
     cluster.node(0).exec_ok(&["systemctl", "restart", "sfha.service"]).unwrap();
     cluster.wait_in_step(&members, PATIENCE).unwrap();
     watched.served_by_one_of(&members);
-    assert_eq!(members.map(|node| ring(cluster, node)), before, "no ring was formed anew");
+    assert_eq!(members.map(|node| ring(cluster, node)), before, "no new ring was formed");
     let token = cluster.token(0).unwrap().token;
     cluster.join(3, &token).unwrap();
     cluster.wait_in_step(&cluster.all(), PATIENCE).unwrap();
 
-    assert_eq!(in_mesh.told("admitted"), 0, "a join that has been is no join");
+    assert_eq!(in_mesh.last_count("admitted"), 0, "the attacker is never admitted");
     let mut all: Vec<Attacker> = attackers.into_iter().chain([in_mesh, in_group]).collect();
     for attacker in &mut all {
         assert!(
@@ -133,9 +133,9 @@ fn logged_only_a_few_lines(node: &Node) {
     assert!((1..=4).contains(&lines), "{lines} lines about the group");
 }
 
-/// Whether it is a stranger, or a daemon that died at the wrong moment and is still on Corosync's list.
+/// It may be a foreign process, or a daemon that died at the wrong moment and is still in Corosync's list.
 #[test]
-fn a_member_without_a_daemon_is_not_waited_for_for_good() {
+fn a_member_without_a_daemon_is_not_waited_for_forever() {
     let cluster = Cluster::formed("ghost", 3).unwrap();
     cluster.node(2).exec_ok(&["systemctl", "stop", "sfha.service"]).unwrap();
     let stranger = Attacker::new(cluster.node(2), "group", "root", &["group", "sfha"]);

@@ -1,5 +1,5 @@
-//! A user of a member who is not root, and a container on it: what they get from the other daemons, what they are
-//! believed, and what happens when they take the daemon's port.
+//! An unprivileged user and a container on a member: what they can read from the other daemons, whether they are
+//! trusted, and what happens if they take the daemon's port.
 
 use std::fs;
 use std::time::Duration;
@@ -14,7 +14,7 @@ const STATE: &str = "/var/lib/sfha/state.json";
 
 const NOBODY: [&str; 4] = ["setpriv", "--reuid=65534", "--regid=65534", "--clear-groups"];
 
-/// A container of the second node, whose root user this is: its packets leave with that node's address.
+/// A container on the second node, in which this user is root: its packets have that node's source address.
 const CONTAINER: [&str; 4] = ["ip", "netns", "exec", "box"];
 const MAKE_CONTAINER: &str = "
     ip netns add box
@@ -72,7 +72,7 @@ fn public_key(cluster: &Cluster, node: usize) -> String {
     cluster.node(node).read_file("/etc/sfha/wireguard/public.key").unwrap().trim().to_owned()
 }
 
-/// The requests of sfha 0.1.0, what everybody can read there, and the token that was used.
+/// Tries the requests of sfha 0.1.0, the files that any user can read, and the used token.
 fn asks_over_http(cluster: &Cluster, who: &[&str], server: usize, used: &str) {
     let to = |path: &str| format!("{}:7777{path}", server + 1);
     let post = |path: &str, body: &str| {
@@ -107,7 +107,8 @@ fn asks_with_a_key_of_its_own(cluster: &Cluster, who: &[&str], server: usize, us
     assert_eq!(told.lines().collect::<Vec<_>>(), refused.repeat(2));
 }
 
-/// The first node's daemon is stopped. Its user answers a node that boots, and keeps the port when the daemon starts.
+/// The first node's daemon is stopped. A user takes its port, responds to a booting node, and keeps the port when the
+/// daemon starts.
 fn takes_the_port(cluster: &Cluster) {
     let member = cluster.node(0);
     let mut state: Value = serde_json::from_str(&member.read_file(STATE).unwrap()).unwrap();
@@ -120,7 +121,7 @@ fn takes_the_port(cluster: &Cluster) {
     let command = [&NOBODY[..], &["perl", "-MIO::Socket::INET", "-e", SERVER]].concat();
     let server = member.spawn(&command).unwrap();
     let state = || member.sh("curl -s --max-time 5 http://10.100.0.1:7777/v1/state || true").unwrap();
-    wait_until("the made-up state to be served", PATIENCE, || state().contains("node3")).unwrap();
+    wait_until("the forged state to be served", PATIENCE, || state().contains("node3")).unwrap();
 
     cluster.node(2).cut().unwrap();
     cluster.node(2).boot().unwrap();
@@ -130,7 +131,7 @@ fn takes_the_port(cluster: &Cluster) {
 
     member.exec_ok(&["systemctl", "start", "sfha"]).unwrap();
     cluster.wait_in_step(&cluster.all(), PATIENCE).unwrap();
-    assert!(!cluster.status(2).unwrap().maintenance, "the made-up state was believed");
+    assert!(!cluster.status(2).unwrap().maintenance, "the forged state was accepted");
     let told = cluster.sfha(0, &["doctor", "--json"]).unwrap().json().unwrap();
     let findings = told["findings"].as_array().unwrap();
     let taken = findings.iter().find(|found| found["code"] == "port-taken");

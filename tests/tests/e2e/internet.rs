@@ -87,7 +87,7 @@ pub fn provider(cluster: &Cluster, via: Via, vip: IpAddr) -> (StandIn, Vec<Strin
     (stand_in, servers)
 }
 
-/// A program on the router, with a folder of its own. It ends when this is dropped.
+/// A program on the router, with its own folder. It is killed on drop.
 pub struct Server {
     child: Child,
     _folder: tempfile::TempDir,
@@ -105,7 +105,7 @@ impl Server {
 
 impl Drop for Server {
     fn drop(&mut self) {
-        // Fails if it has ended, which the test has noticed then.
+        // Fails if it has already exited; the test has detected that.
         let _ = self.child.kill().and_then(|()| self.child.wait());
     }
 }

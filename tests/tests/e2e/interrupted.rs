@@ -1,4 +1,4 @@
-//! Joins that something breaks off: the same token finishes them.
+//! Interrupted joins: the same token completes them.
 
 use std::path::Path;
 use std::thread;
@@ -7,21 +7,21 @@ use std::time::Duration;
 use sfha_tests::cluster::{Cluster, PATIENCE};
 use sfha_tests::lab::{LabOptions, Node, Output, wait_until};
 
-/// For a join that is repeated: what is left of the first one must have given up.
-const AGAIN: Duration = Duration::from_secs(90);
+/// Timeout of a repeated join: the remains of the first attempt must have timed out.
+const REJOIN_TIMEOUT: Duration = Duration::from_secs(90);
 
-/// Whether a join has come that far on this node.
-type Moment = fn(&Node) -> bool;
+/// Whether a join has reached this stage on the node.
+type JoinStage = fn(&Node) -> bool;
 
 #[test]
-fn the_same_token_finishes_a_join_that_was_broken_off() {
+fn the_same_token_completes_an_interrupted_join() {
     let cluster = Cluster::fresh(LabOptions::unique("broken").nodes(7)).unwrap();
     let first = cluster.init(0).unwrap();
     let mut members = vec![0];
 
-    // The joiner's daemon dies: with its own key made, with the tunnel up, with its files written, with its
-    // Corosync running.
-    let moments: [(&str, Moment); 4] = [
+    // The joiner's daemon is killed: after creating its key, with the tunnel up, with its files written, with Corosync
+    // running.
+    let moments: [(&str, JoinStage); 4] = [
         ("its key is made", |node| exists(node, "var/lib/sfha/joining.key")),
         ("the tunnel is up", |node| has_interface(node)),
         ("it has a configuration", |node| exists(node, "etc/sfha/config.yml")),
@@ -30,14 +30,14 @@ fn the_same_token_finishes_a_join_that_was_broken_off() {
     for (joiner, (what, moment)) in (1..).zip(moments) {
         let token = if joiner == 1 { first.token.clone() } else { cluster.token(0).unwrap().token };
         let broken = during_a_join(&cluster, joiner, &token, what, moment, || {
-            // Not by its unit's name: at that moment systemd itself may be busy with it.
+            // Not through its unit: systemd may be busy with it at that moment.
             cluster.node(joiner).exec_ok(&["pkill", "-KILL", "-x", "sfhad"]).map(drop).unwrap();
         });
         println!("killed when {what}: exit status {} after {:?}", broken.code, broken.elapsed);
         finish(&cluster, joiner, &token, &mut members);
     }
 
-    // The cable of the joiner, until the first attempt has failed.
+    // The joiner's cable is pulled until the first attempt has failed.
     let token = cluster.token(0).unwrap().token;
     let broken = during_a_join(&cluster, 5, &token, "the tunnel is up", has_interface, || {
         cluster.node(5).unplug().unwrap();
@@ -46,7 +46,7 @@ fn the_same_token_finishes_a_join_that_was_broken_off() {
     cluster.node(5).plug().unwrap();
     finish(&cluster, 5, &token, &mut members);
 
-    // The daemon of the node that lets it in.
+    // The daemon of the admitting node is killed.
     let token = cluster.token(0).unwrap().token;
     let broken = during_a_join(&cluster, 6, &token, "the tunnel is up", has_interface, || {
         cluster.node(0).exec_ok(&["pkill", "-KILL", "-x", "sfhad"]).map(drop).unwrap();
@@ -62,7 +62,7 @@ fn the_same_token_finishes_a_join_that_was_broken_off() {
     assert_eq!(names.len(), 7, "each of them once: {names:?}");
 }
 
-/// Starts a join, breaks in at the moment, and returns how the join ended.
+/// Starts a join, interrupts it at the given stage, and returns its result.
 fn during_a_join(
     cluster: &Cluster,
     joiner: usize,
@@ -81,10 +81,10 @@ fn during_a_join(
     })
 }
 
-/// The same token again; the operator need not know how far it had come.
+/// The same token again; the operator need not know how far the join got.
 fn finish(cluster: &Cluster, joiner: usize, token: &str, members: &mut Vec<usize>) {
     let command = ["sfha", "--json", "join", "--timeout", "60s", token];
-    let output = cluster.node(joiner).exec_within(AGAIN, &command).unwrap();
+    let output = cluster.node(joiner).exec_within(REJOIN_TIMEOUT, &command).unwrap();
     assert!(
         output.success() || is_member(cluster, joiner),
         "{}: {output:?}\n{}",

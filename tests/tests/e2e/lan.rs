@@ -1,4 +1,4 @@
-//! A cluster on a LAN, without a mesh: nodes come in, serve, miss changes, and go.
+//! A cluster on a LAN, without a mesh: nodes join, serve, miss changes, and leave.
 
 use serde_json::Value;
 use sfha_proto::mesh::{Joined, TokenMade};
@@ -8,10 +8,10 @@ use sfha_tests::lab::{LabOptions, Output, wait_until};
 use crate::common::{WEB, Watched, vip};
 
 #[test]
-fn a_cluster_without_a_mesh_takes_nodes_in_and_gives_them_up() {
+fn nodes_join_and_leave_a_cluster_without_a_mesh() {
     let cluster = Cluster::fresh(LabOptions::unique("lan").nodes(5)).unwrap();
     let first: TokenMade = cluster.ask(0, &["init", "--cluster", CLUSTER]).unwrap();
-    assert_eq!(first.ip, None, "whoever joins has an address");
+    assert_eq!(first.ip, None, "without a mesh, a token reserves no address");
     let joined: Joined = cluster.ask(1, &["join", &first.token]).unwrap();
     assert_eq!((joined.id, joined.ip), (2, cluster.node(1).ip().to_string()));
     let used = cluster.sfha(2, &["--json", "join", &first.token]).unwrap();
@@ -46,8 +46,8 @@ fn a_cluster_without_a_mesh_takes_nodes_in_and_gives_them_up() {
     let cluster = &watched.cluster;
     let gone = cluster.wait_active(WEB, &members, PATIENCE).unwrap();
 
-    // Its power is cut, another takes over, and while it is away a node joins: its Corosync may only start
-    // with what the others have.
+    // Its power is cut, another node takes over, and a new node joins meanwhile: its Corosync must start with the new
+    // configuration.
     let left: Vec<usize> = members.into_iter().filter(|node| *node != gone).collect();
     cluster.node(gone).cut().unwrap();
     watched.served_by_one_of(&left);
@@ -68,10 +68,10 @@ fn a_cluster_without_a_mesh_takes_nodes_in_and_gives_them_up() {
     cluster.wait_in_step(&rest, PATIENCE).unwrap();
     let told = || code(&cluster.sfha(holder, &["--json", "status"]).unwrap());
     wait_until("the node to know that it was removed", PATIENCE, || told() == "removed").unwrap();
-    // And comes back, with the same address.
+    // It joins again, with the same address.
     cluster.join(holder, &cluster.token(rest[0]).unwrap().token).unwrap();
     cluster.wait_in_step(&cluster.all(), PATIENCE).unwrap();
-    watched.survives_a_cut_in_part(watched.holder());
+    watched.survives_a_partial_cut(watched.holder());
     cluster.check_journals(&rest).unwrap();
     watched.finish();
 }

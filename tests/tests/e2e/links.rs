@@ -1,4 +1,4 @@
-//! Corosync over the mesh and over the LAN beside it: either may go.
+//! Corosync with one link in the mesh and one on the LAN: either may fail.
 
 use std::time::Duration;
 
@@ -31,7 +31,7 @@ fn links(cluster: &Cluster, node: usize) -> Vec<LinkStatus> {
     cluster.look(node).map(|status| status.links).unwrap_or_default()
 }
 
-/// Waits until all nodes say so of their links: name, and whether it reaches all others.
+/// Waits until all nodes report these links: name, and whether it reaches all other nodes.
 fn wait_links(cluster: &Cluster, wanted: [(&str, bool); 2]) {
     let others = u32::try_from(cluster.all().len() - 1).unwrap();
     let so = |node: usize| {
@@ -77,7 +77,7 @@ fn the_cluster_lives_while_either_of_its_links_does() {
         assert_eq!(down.down, ["node2", "node3"]);
         let text = cluster.sfha(0, &["--lang", "en", "status"]).unwrap().stdout;
         assert!(text.contains(sentence), "{text}");
-        // Commands still go to everybody.
+        // Commands still reach all nodes.
         let _: serde_json::Value = cluster.ask(1, &["maintenance", "on"]).unwrap();
         let _: serde_json::Value = cluster.ask(2, &["maintenance", "off"]).unwrap();
 
@@ -96,16 +96,16 @@ fn the_cluster_lives_while_either_of_its_links_does() {
     cluster.check_journals(&cluster.all()).unwrap();
 }
 
-/// Whoever is left without a ring hears it on the LAN, too: here it can be heard nowhere else.
+/// A node without a ring is also notified over the LAN, which is the only path here.
 #[test]
-fn without_the_mesh_a_cut_in_part_never_makes_two_holders_either() {
+fn without_the_mesh_a_partial_cut_never_makes_two_holders_either() {
     let watched = Watched::over(formed("halves", 3, 3));
     let cluster = &watched.cluster;
     for node in cluster.all() {
         block(cluster.node(node), MESH_PORT);
     }
     wait_links(cluster, [("mesh", false), ("lan", true)]);
-    watched.survives_cuts_in_part(2);
+    watched.survives_partial_cuts(2);
     cluster.check_journals(&cluster.all()).unwrap();
     watched.finish();
 }
@@ -114,7 +114,7 @@ fn without_the_mesh_a_cut_in_part_never_makes_two_holders_either() {
 fn a_node_without_an_address_on_the_lan_is_refused_until_it_names_one() {
     let cluster = formed("lanless", 4, 3);
     let node = cluster.node(3);
-    // Reachable, but without an address on a card.
+    // Reachable, but without an address on a network card.
     let ip = node.ip();
     node.sh(&format!(
         "ip -6 address flush dev eth0; ip address flush dev eth0; ip address add {ip}/32 dev lo; ip route add 10.77.0.0/24 dev eth0 src {ip}"

@@ -1,4 +1,4 @@
-//! Floating addresses inside the mesh: reached from every node through the tunnels, wherever they are.
+//! VIPs inside the mesh: every node reaches them through the tunnels, on any holder.
 
 use std::io::{Read, Write};
 use std::net::{IpAddr, Ipv6Addr, SocketAddr, TcpListener, TcpStream};
@@ -14,13 +14,13 @@ use crate::common::{CUT_LIMIT, block, stays, unblock};
 /// The name of the VIP.
 const DB: &str = "db";
 
-/// Longest silence of a planned move.
+/// Longest interruption of a planned move.
 const MOVE_LIMIT: Duration = Duration::from_millis(500);
 
 /// UDP port of Corosync's link 0, inside the mesh.
 const COROSYNC: u16 = 5405;
 
-/// Where every node answers with its name.
+/// The port on which every node responds with its name.
 const SERVICE: u16 = 9099;
 
 #[test]
@@ -72,7 +72,7 @@ impl MeshVip {
         self.only_on_the_mesh(first);
         self.is_a_source_too(first);
 
-        // A planned move, seen from a node that is neither.
+        // A planned move, seen from the third node.
         let second = self.others(first)[0];
         let seen_from = self.others_of(&[first, second])[0];
         let pinger = Pinger::start(cluster.node(seen_from), self.ip);
@@ -80,19 +80,19 @@ impl MeshVip {
         let _: serde_json::Value = cluster.ask(first, &["failover", "--to", &name]).unwrap();
         assert_eq!(self.served_by_one_of(&[second]), second);
         let silence = pinger.finish(self.ip);
-        println!("{}: planned move: silent for {silence:?}", self.ip);
+        println!("{}: planned move: interrupted for {silence:?}", self.ip);
         assert!(silence < MOVE_LIMIT, "{silence:?}");
 
-        // A daemon that only looks on is restarted: what its node sends goes on.
+        // The third node's daemon is restarted: its traffic continues.
         let pinger = Pinger::start(cluster.node(seen_from), self.ip);
         cluster.node(seen_from).exec_ok(&["systemctl", "restart", "sfha.service"]).unwrap();
         cluster.wait_in_step(&cluster.all(), PATIENCE).unwrap();
         let silence = pinger.finish(self.ip);
-        println!("{}: restart of another daemon: silent for {silence:?}", self.ip);
+        println!("{}: restart of another daemon: interrupted for {silence:?}", self.ip);
         assert!(silence < MOVE_LIMIT, "{silence:?}");
         self.stays_reached_from_a_node_outside_the_group(seen_from, second);
 
-        // The power of the holder.
+        // The holder's power is cut.
         let pinger = Pinger::start(cluster.node(seen_from), self.ip);
         cluster.node(second).cut().unwrap();
         let third = self.served_by_one_of(&self.others(second));
@@ -100,7 +100,7 @@ impl MeshVip {
             false => Some(pinger.finish(self.ip)),
             true => None,
         };
-        println!("{}: power cut: silent for {silence:?}", self.ip);
+        println!("{}: power cut: interrupted for {silence:?}", self.ip);
         assert!(silence.unwrap_or_default() < CUT_LIMIT, "{silence:?}");
         cluster.boot_operational(second, PATIENCE).unwrap();
         answer_with_the_name(cluster.node(second));
@@ -113,13 +113,13 @@ impl MeshVip {
         cluster.node(third).exec_ok(&["systemctl", "stop", "sfha.service"]).unwrap();
         let fourth = self.served_by_one_of(&self.others(third));
         let silence = pinger.finish(self.ip);
-        println!("{}: clean stop: silent for {silence:?}", self.ip);
+        println!("{}: clean stop: interrupted for {silence:?}", self.ip);
         assert!(silence < MOVE_LIMIT, "{silence:?}");
         cluster.node(third).exec_ok(&["systemctl", "start", "sfha.service"]).unwrap();
         cluster.wait_in_step(&cluster.all(), PATIENCE).unwrap();
         assert_eq!(self.served_by_one_of(&cluster.all()), fourth);
 
-        // The cable of the holder: without quorum it must not have the address.
+        // The holder's cable is pulled: without quorum it must not have the address.
         cluster.node(fourth).unplug().unwrap();
         let fifth = self.served_by_one_of(&self.others(fourth));
         cluster.wait_phase(fourth, Phase::Inquorate, PATIENCE).unwrap();
@@ -129,7 +129,7 @@ impl MeshVip {
         assert_eq!(self.served_by_one_of(&cluster.all()), fifth);
     }
 
-    /// A node that Corosync does not reach knows nothing new: it sends to where the address was.
+    /// A node that Corosync does not reach keeps sending to the old holder.
     fn stays_reached_from_a_node_outside_the_group(&self, outside: usize, holder: usize) {
         let (cluster, node) = (&self.cluster, self.cluster.node(outside));
         block(node, COROSYNC);
@@ -138,12 +138,13 @@ impl MeshVip {
         cluster.wait_in_step(&inside, PATIENCE).unwrap();
         let name = cluster.node(holder).name();
         if cluster.wait_active(DB, &inside, PATIENCE).unwrap() != holder {
-            // Where the others took long to agree, nobody had quorum for a moment. Back to where it is known.
+            // If the others were slow to agree, quorum was lost briefly. The VIP is moved back to the holder that this
+            // node knows.
             let _: serde_json::Value = cluster.ask(holder, &["failover", "--to", &name]).unwrap();
         }
         node.exec_ok(&["systemctl", "restart", "sfha.service"]).unwrap();
         cluster.wait_phase(outside, Phase::Inquorate, PATIENCE).unwrap();
-        stays("the way to the address", Duration::from_secs(2), || {
+        stays("the route to the VIP", Duration::from_secs(2), || {
             name_at(node, self.ip).as_ref() == Some(&name)
         });
         unblock(node);
@@ -151,7 +152,7 @@ impl MeshVip {
         assert_eq!(self.served_by_one_of(&cluster.all()), holder);
     }
 
-    /// A client's packets are let into the mesh with the address of the node that they come through.
+    /// A client's packets enter the mesh with the source address of the node that routes them.
     fn serves_a_client_behind_a_node(&self) {
         let holder = self.served_by_one_of(&self.cluster.all());
         let router = self.others(holder)[0];
@@ -177,7 +178,7 @@ impl MeshVip {
         self.cluster.all().into_iter().filter(|node| !nodes.contains(node)).collect()
     }
 
-    /// Waits until one of these nodes has it and each of them speaks to that one through it.
+    /// Waits until one of these nodes holds the VIP, and all of them reach it there.
     fn served_by_one_of(&self, nodes: &[usize]) -> usize {
         let seen_by = match nodes {
             [_] => self.cluster.all(),
@@ -197,7 +198,7 @@ impl MeshVip {
         holder
     }
 
-    /// On `wg-sfha`, alone in its network, and with an end.
+    /// The address is on `wg-sfha`, with a host prefix and a lifetime.
     fn only_on_the_mesh(&self, holder: usize) {
         let node = self.cluster.node(holder);
         let on_mesh = node.addresses("wg-sfha").unwrap();
@@ -209,7 +210,7 @@ impl MeshVip {
         assert_eq!(status.vips[0].interface.as_deref(), Some("wg-sfha"));
     }
 
-    /// The others accept it as a sender from its holder.
+    /// The other nodes accept it as a source address from its holder.
     fn is_a_source_too(&self, holder: usize) {
         let from = self.ip.to_string();
         for peer in self.cluster.mesh(holder).unwrap().peers {
@@ -225,7 +226,7 @@ impl MeshVip {
     }
 }
 
-/// Says the node's name to everybody who connects, until the node's network is gone.
+/// Responds to every connection with the node's name, until the node's network is removed.
 fn answer_with_the_name(node: &Node) {
     let listener = node
         .within_network(|| {
@@ -237,7 +238,7 @@ fn answer_with_the_name(node: &Node) {
     std::thread::spawn(move || {
         for stream in listener.incoming() {
             let Ok(mut stream) = stream else { return };
-            // Whoever asked may have hung up.
+            // The client may have disconnected.
             let _ = stream.write_all(name.as_bytes());
         }
     });
@@ -274,7 +275,7 @@ impl<'a> Pinger<'a> {
         pinger
     }
 
-    /// When answers came.
+    /// The times of the replies.
     fn answers(&self) -> Vec<Duration> {
         let text = self.node.read_file(Self::LOG).unwrap_or_default();
         let at = |line: &str| {
@@ -289,7 +290,7 @@ impl<'a> Pinger<'a> {
         text.lines().filter_map(at).collect()
     }
 
-    /// The longest time without an answer, once there is one again.
+    /// Waits for a reply, and returns the longest time without one.
     fn finish(self, ip: IpAddr) -> Duration {
         let before = self.answers().len();
         wait_until(&format!("answers of {ip} again"), PATIENCE, || self.answers().len() > before + 5)

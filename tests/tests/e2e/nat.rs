@@ -1,4 +1,4 @@
-//! Nodes that cannot simply be called: behind NAT, cut off from one another, known by a name only.
+//! Nodes that cannot be reached directly: behind NAT, cut off from each other, or known only by name.
 
 use std::time::{Duration, Instant};
 
@@ -9,11 +9,11 @@ use sfha_tests::lab::{Endpoint, LabOptions, Nat, wait_until};
 
 use crate::common::{WEB, stays, vip};
 
-/// What the requirements allow a relay to take over.
-const TAKEOVER: Duration = Duration::from_secs(10);
+/// Longest time until a relay takes over.
+const RELAY_TAKEOVER_LIMIT: Duration = Duration::from_secs(10);
 
-/// What they allow a path to heal after its NAT has forgotten it.
-const HEALING: Duration = Duration::from_secs(30);
+/// Longest time until a path recovers after its NAT has dropped the mapping.
+const NAT_RECOVERY_LIMIT: Duration = Duration::from_secs(30);
 
 fn behind(label: &str, nats: [Option<Nat>; 2]) -> Cluster {
     let mut options = LabOptions::unique(label).nodes(3);
@@ -28,7 +28,7 @@ fn behind(label: &str, nats: [Option<Nat>; 2]) -> Cluster {
     cluster
 }
 
-/// Inside the tunnel, with packets as large as they get.
+/// Pings inside the tunnel, with packets of the maximum size.
 fn pings(cluster: &Cluster, from: usize, to: usize) -> bool {
     let target = format!("10.100.0.{}", to + 1);
     let ping = ["ping", "-n", "-q", "-c", "3", "-i", "0.2", "-W", "2", "-M", "do", "-s", "1392", &target];
@@ -44,8 +44,8 @@ fn serves(cluster: &Cluster) {
     watcher.finish().unwrap();
 }
 
-/// Waits until `sfha doctor` of a node says so of its NAT; what it tells with it.
-fn told_of_nat(cluster: &Cluster, node: usize, code: &str) -> Value {
+/// Waits until `sfha doctor` reports this type of NAT on a node, and returns the details.
+fn wait_nat_report(cluster: &Cluster, node: usize, code: &str) -> Value {
     let mut found = Value::Null;
     let told = wait_until(&format!("node{} to tell {code}", node + 1), PATIENCE, || {
         let diagnosis = cluster.sfha(node, &["doctor", "--json"]).unwrap().json().unwrap();
@@ -69,18 +69,18 @@ fn two_cones_find_the_direct_path_by_what_the_third_node_sees() {
     assert!(endpoint.starts_with(&format!("{}:", cluster.node(2).outside_ip())), "{endpoint}");
     serves(&cluster);
     for node in [1, 2] {
-        let told = told_of_nat(&cluster, node, "nat-same");
+        let told = wait_nat_report(&cluster, node, "nat-same");
         assert_eq!(told["endpoint"], format!("{}:51820", cluster.node(node).outside_ip()), "{told}");
         assert_eq!(told["count"], 2);
     }
-    told_of_nat(&cluster, 0, "nat-none");
+    wait_nat_report(&cluster, 0, "nat-none");
 
-    // The router of node3 is restarted: other nodes hear it from another port.
+    // The router of node3 is restarted: its packets now come from another port.
     cluster.node(2).rebind(52_001).unwrap();
     let start = Instant::now();
-    cluster.wait_path(0, 2, "direct", HEALING).unwrap();
+    cluster.wait_path(0, 2, "direct", NAT_RECOVERY_LIMIT).unwrap();
     let what = "the direct path to heal";
-    wait_until(what, HEALING, || {
+    wait_until(what, NAT_RECOVERY_LIMIT, || {
         let peer = cluster.mesh(1).unwrap().peers.remove(1);
         peer.endpoint.is_some_and(|endpoint| endpoint.ends_with(":52001"))
             && cluster.path(1, 2).as_deref() == Some("direct")
@@ -88,7 +88,7 @@ fn two_cones_find_the_direct_path_by_what_the_third_node_sees() {
     })
     .unwrap();
     println!("healed {:?} after the NAT was rebound", start.elapsed());
-    assert!(start.elapsed() < HEALING);
+    assert!(start.elapsed() < NAT_RECOVERY_LIMIT);
     cluster.wait_in_step(&[0, 1, 2], PATIENCE).unwrap();
     cluster.check_journals(&[0, 1, 2]).unwrap();
 }
@@ -99,11 +99,11 @@ fn one_side_behind_nat_calls_the_other() {
     cluster.wait_path(1, 2, "direct", PATIENCE).unwrap();
     cluster.wait_path(0, 2, "direct", PATIENCE).unwrap();
     serves(&cluster);
-    let told = told_of_nat(&cluster, 2, "nat-differs");
+    let told = wait_nat_report(&cluster, 2, "nat-differs");
     assert_ne!(told["endpoint"], told["other_endpoint"], "{told}");
     let outside = format!("{}:", cluster.node(2).outside_ip());
     assert!(told["endpoint"].as_str().is_some_and(|at| at.starts_with(&outside)), "{told}");
-    assert_eq!(told_of_nat(&cluster, 0, "nat-none")["count"], 2);
+    assert_eq!(wait_nat_report(&cluster, 0, "nat-none")["count"], 2);
     cluster.check_journals(&[0, 1, 2]).unwrap();
 }
 
@@ -121,10 +121,10 @@ fn two_symmetric_nats_are_relayed_by_the_node_that_both_reach() {
     let text = cluster.sfha(1, &["mesh", "status"]).unwrap().ok().unwrap();
     assert!(text.contains("via node1"), "{text}");
     serves(&cluster);
-    // Only node1 hears it directly.
-    assert_eq!(told_of_nat(&cluster, 1, "nat-unclear")["node"], "node1");
+    // Only node1 has a direct path to it.
+    assert_eq!(wait_nat_report(&cluster, 1, "nat-unclear")["node"], "node1");
 
-    // An address of the mesh is reached over the relay, on whichever end it is.
+    // A VIP in the mesh is reached over the relay, on either end.
     let _: Value = cluster.ask(0, &["vip", "add", "db", "10.100.0.50/24"]).unwrap();
     for holder in [2, 1] {
         if cluster.wait_active("db", &[0, 1, 2], PATIENCE).unwrap() != holder {
@@ -161,15 +161,15 @@ fn two_symmetric_nats_are_relayed_by_the_node_that_both_reach() {
         cluster.wait_in_step(&[0, 1, 2], PATIENCE).unwrap();
         cluster.wait_path(1, 2, "node1", PATIENCE).unwrap();
     }
-    // To its own end: broken off, it would count a packet that is still under way as lost.
+    // The ping runs to its end: if it were interrupted, it would count a packet in flight as lost.
     ping.wait(PATIENCE).unwrap();
     let told = cluster.node(1).read_file("/run/ping.log").unwrap();
     assert!(told.contains(" 0% packet loss"), "{told}");
 
-    // A device that is made anew: the probes go on over the new one.
+    // The device is recreated: the probes continue over the new one.
     cluster.signal(1, "sfha-wg.service", UnixSignal::SIGKILL).unwrap();
     let killed = Instant::now();
-    // What answered before counts for 3 s.
+    // An earlier reply still counts for 3 s.
     std::thread::sleep(Duration::from_secs(5));
     cluster.wait_path(0, 1, "direct", PATIENCE).unwrap();
     cluster.wait_path(1, 2, "node1", PATIENCE).unwrap();
@@ -187,8 +187,8 @@ fn a_relay_takes_over_when_the_direct_path_breaks_and_is_given_up_when_it_is_bac
     serves(&cluster);
     cluster.lab().block(Endpoint::Node(1), Endpoint::Node(2)).unwrap();
     let broken = Instant::now();
-    // Until it is noticed it answered a moment ago.
-    let took = cluster.wait_path(1, 2, "node1", TAKEOVER).unwrap();
+    // Until the loss is detected, the last reply looks recent.
+    let took = cluster.wait_path(1, 2, "node1", RELAY_TAKEOVER_LIMIT).unwrap();
     println!("relayed {took:?} after the break");
     assert!(pings(&cluster, 1, 2));
     cluster.wait_in_step(&[0, 1, 2], PATIENCE).unwrap();
@@ -224,7 +224,7 @@ fn a_name_that_does_not_resolve_delays_nothing() {
     })
     .unwrap();
 
-    // Names that nobody knows, and a name server that answers nothing.
+    // Unknown names, and a name server that never responds.
     let usual = cluster.boot_after_power_cut(2).unwrap();
     let node = cluster.node(2);
     node.write_file("/etc/hosts", "127.0.0.1 localhost\n").unwrap();

@@ -1,4 +1,4 @@
-//! Cables and partitions: whoever may not have the address gives it up before another takes it.
+//! Pulled cables and partitions: a node without quorum releases the VIP before another one takes it.
 
 use std::time::Duration;
 
@@ -13,12 +13,12 @@ fn a_cut_off_holder_gives_the_address_up_before_another_takes_it() {
     let watched = Watched::new("network", 3);
     let cluster = &watched.cluster;
 
-    // The cable of the holder.
+    // The holder's cable is pulled.
     let first = watched.holder();
     cluster.node(first).unplug().unwrap();
     let second = watched.served_by_one_of(&watched.others(first));
     cluster.wait_phase(first, Phase::Inquorate, PATIENCE).unwrap();
-    // With the plug in it would answer at once: it must not be there at all.
+    // It would answer as soon as the cable is back, so it must not have the address at all.
     assert!(!cluster.node(first).has_address(vip()).unwrap(), "kept behind a dead cable");
     let refused = cluster.sfha(first, &["--json", "vip", "add", "more", "10.77.0.101/24"]).unwrap();
     assert_eq!(
@@ -26,7 +26,7 @@ fn a_cut_off_holder_gives_the_address_up_before_another_takes_it() {
         (4, "no-quorum".into())
     );
     cluster.node(first).plug().unwrap();
-    // Corosync's messages of a second ago would break the ring that is formed now.
+    // Corosync's queued messages would break the ring that is now forming.
     let dropped = || {
         let journal = cluster.node(first).journal(&["-u", "sfha.service", "-o", "cat"]);
         journal.is_ok_and(|text| text.contains("dropped packets queued while it was down"))
@@ -35,7 +35,7 @@ fn a_cut_off_holder_gives_the_address_up_before_another_takes_it() {
     watched.settled_on(second);
     watched.never_two_holders();
 
-    // One node on this side, two on the other, and a client that hears both.
+    // One node on one side, two on the other, and a client that reaches both.
     let others = watched.others(second);
     cluster.lab().partition(&[&[second], &others]).unwrap();
     let third = watched.served_by_one_of(&others);
@@ -45,7 +45,7 @@ fn a_cut_off_holder_gives_the_address_up_before_another_takes_it() {
     watched.settled_on(third);
     watched.never_two_holders();
 
-    // A holder on the side of the majority notices nothing.
+    // A holder on the majority side is not affected.
     let outside = watched.others(third)[0];
     let inside = watched.others(outside);
     let before = watched.prober.started().elapsed();
@@ -58,7 +58,7 @@ fn a_cut_off_holder_gives_the_address_up_before_another_takes_it() {
     let gap = watched.gap_since(before);
     assert!(gap < Duration::from_millis(500), "{gap:?}");
 
-    // Nobody has a majority: nobody has the address.
+    // No side has a majority: no node has the address.
     cluster.lab().partition(&[&[0], &[1], &[2]]).unwrap();
     for node in cluster.all() {
         cluster.wait_phase(node, Phase::Inquorate, PATIENCE).unwrap();
@@ -72,9 +72,9 @@ fn a_cut_off_holder_gives_the_address_up_before_another_takes_it() {
 }
 
 #[test]
-fn a_holder_that_no_ring_takes_in_gives_the_address_up_in_time() {
+fn a_holder_without_a_ring_releases_the_address_in_time() {
     let watched = Watched::new("partly", 5);
-    watched.survives_cuts_in_part(3);
+    watched.survives_partial_cuts(3);
     watched.cluster.check_journals(&watched.cluster.all()).unwrap();
     watched.finish();
 }

@@ -1,4 +1,4 @@
-//! What happened, told afterwards, while it happens, in figures and to hooks; and who may look.
+//! History, live events, metrics and hooks, and the permissions to read them.
 
 use std::time::Duration;
 
@@ -12,10 +12,10 @@ use crate::slow::LoopTimes;
 
 const CONFIG: &str = "/etc/sfha/config.yml";
 
-/// Where the hook writes: the unit lets it write nowhere else.
-const TOLD: &str = "/run/sfha/told";
+/// The hook's output file; the unit permits writing nowhere else.
+const HOOK_OUTPUT: &str = "/run/sfha/told";
 
-/// Writes its role and the sentence that says so, with the arguments that keepalived would give it.
+/// A hook that gets keepalived's arguments, and logs its role and the event's sentence.
 const ROLE: &str = "#!/bin/sh\necho \"$1 $2 $3: $(cat)\" >> /run/sfha/roles\n";
 
 const HOOK: &str = "#!/bin/sh\nread -r event\necho \"$event\" >> /run/sfha/told\n";
@@ -36,7 +36,7 @@ fn events_in(text: &str) -> Vec<HistoryEvent> {
 }
 
 #[test]
-fn a_power_cut_is_told_with_all_it_caused_and_survives_the_death_of_the_daemon() {
+fn the_history_has_a_power_cut_with_its_effects_and_survives_a_killed_daemon() {
     let watched = Watched::new("observe", 3);
     let cluster = &watched.cluster;
     for node in cluster.all() {
@@ -54,13 +54,13 @@ fn a_power_cut_is_told_with_all_it_caused_and_survives_the_death_of_the_daemon()
     for node in &others {
         cluster.node(*node).sh(follow).unwrap();
     }
-    // It follows once the daemon has answered.
+    // `sfha events` receives events once it is connected.
     for node in &others {
         let node = cluster.node(*node);
         wait_until("the follower", PATIENCE, || node.sh("ss -xp | grep -q '\"sfha\"'").is_ok()).unwrap();
     }
 
-    // Whoever has nothing to renew wakes up less often.
+    // A node without a VIP to renew wakes up less often.
     let strikes = || [first, others[0]].map(|node| LoopTimes::read(cluster, node).all("late"));
     let before = strikes();
     std::thread::sleep(Duration::from_secs(4));
@@ -76,7 +76,7 @@ fn a_power_cut_is_told_with_all_it_caused_and_survives_the_death_of_the_daemon()
         moved.map(|moved| (moved, events))
     };
     for node in &others {
-        wait_until("the move is told", PATIENCE, || moved(*node).is_some()).unwrap();
+        wait_until("the move is reported", PATIENCE, || moved(*node).is_some()).unwrap();
         let (moved, events) = moved(*node).unwrap();
         println!("{} saw the VIP unserved for {:?} ms", cluster.node(*node).name(), moved.duration_ms);
         assert_eq!(moved.resource.as_deref(), Some(WEB));
@@ -90,12 +90,13 @@ fn a_power_cut_is_told_with_all_it_caused_and_survives_the_death_of_the_daemon()
             "{events:#?}"
         );
         let followed = || events_in(&cluster.node(*node).sh("cat /run/followed").unwrap());
-        wait_until("it is followed", PATIENCE, || followed().contains(&moved)).unwrap();
+        wait_until("the event stream runs", PATIENCE, || followed().contains(&moved)).unwrap();
     }
 
     // The hook ran once, where the VIP is now.
-    let told =
-        |node: usize| events_in(&cluster.node(node).sh(&format!("cat {TOLD} 2>/dev/null || true")).unwrap());
+    let told = |node: usize| {
+        events_in(&cluster.node(node).sh(&format!("cat {HOOK_OUTPUT} 2>/dev/null || true")).unwrap())
+    };
     wait_until("the hook", PATIENCE, || !told(second).is_empty()).unwrap();
     for node in &others {
         let kinds: Vec<EventKind> = told(*node).iter().map(|event| event.kind).collect();
@@ -116,7 +117,7 @@ fn a_power_cut_is_told_with_all_it_caused_and_survives_the_death_of_the_daemon()
     cluster.check_journals(&others).unwrap();
 }
 
-/// Each node was told its role when the hook was configured, and each change since.
+/// Each node's hook got its role when it was configured, and at each change since.
 fn hooks_know_each_role(cluster: &Cluster, nodes: &[usize], holder: usize) {
     let role = |state: &str| format!("INSTANCE {WEB} {state}: ");
     for node in nodes {
@@ -145,7 +146,7 @@ fn metrics_count_the_move(cluster: &Cluster, from: usize, to: usize) {
     }
 }
 
-/// `sfha events` follows it through the restart.
+/// `sfha events` continues across the restart.
 fn history_survives_a_killed_daemon(cluster: &Cluster, node: usize) {
     let before = history(cluster, node);
     cluster.signal(node, "sfha.service", UnixSignal::SIGKILL).unwrap();
@@ -157,15 +158,15 @@ fn history_survives_a_killed_daemon(cluster: &Cluster, node: usize) {
     };
     wait_until("the daemon is back", PATIENCE, || restarted().is_some()).unwrap();
     let after = history(cluster, node);
-    assert_eq!(after[..before.len()], before, "nothing of it is gone");
+    assert_eq!(after[..before.len()], before, "no event is lost");
     let followed = || events_in(&cluster.node(node).sh("cat /run/followed").unwrap());
     let started = after.iter().rev().find(|event| event.kind == EventKind::DaemonStarted).unwrap();
-    wait_until("it is followed again", PATIENCE, || followed().contains(started)).unwrap();
+    wait_until("the event stream runs again", PATIENCE, || followed().contains(started)).unwrap();
     let ids: Vec<u64> = followed().iter().map(|event| event.id).collect();
     assert!(ids.windows(2).all(|pair| pair[0] < pair[1]), "{ids:?}");
 }
 
-/// Has `alice`, who has logged in and become root, run a command. This replaces a login that the tests inherit.
+/// Runs a command as root, with `alice` as the login user. This replaces the login that the tests inherit.
 fn as_alice(cluster: &Cluster, node: usize, command: &str) {
     let login =
         "id alice 2>/dev/null || useradd alice; uid=$(id -u alice); printf $uid > /proc/self/loginuid";
@@ -182,7 +183,7 @@ fn wait_for(cluster: &Cluster, node: usize, kind: EventKind, fetched: bool) -> V
 }
 
 #[test]
-fn every_node_tells_who_changed_what_also_one_that_was_cut_off_or_off() {
+fn every_node_reports_who_changed_what_even_after_an_absence() {
     let cluster = &Cluster::formed("who", 3).unwrap();
     let alice = Some(Author { user: "root".into(), login: Some("alice".into()), node: "node2".into() });
     cluster.node(2).write_file("/usr/local/bin/tell", HOOK).unwrap();
@@ -228,12 +229,12 @@ fn every_node_tells_who_changed_what_also_one_that_was_cut_off_or_off() {
 
     // Hooks run in order: the one for the token would come before this one.
     as_alice(cluster, 1, "maintenance on --yes");
-    let told = || events_in(&cluster.node(2).sh(&format!("cat {TOLD} 2>/dev/null || true")).unwrap());
+    let told = || events_in(&cluster.node(2).sh(&format!("cat {HOOK_OUTPUT} 2>/dev/null || true")).unwrap());
     let is_last = |event: &HistoryEvent| event.kind == EventKind::MaintenanceOn && event.by == alice;
     wait_until("the hook", PATIENCE, || told().iter().any(is_last)).unwrap();
     assert!(!told().iter().any(|event| event.fetched), "{:#?}", told());
 
-    // Whoever takes a mesh down is named on the other nodes, whoever brings it up on its own.
+    // The user who takes the mesh down is named on the other nodes; the user who brings it up, on that node.
     cluster.node(2).sh("sfha mesh down --yes").unwrap();
     assert!(wait_for(cluster, 0, EventKind::MeshDownRequested, false)[0].by.is_some());
     cluster.wait_in_step(&[0, 1], PATIENCE).unwrap();
@@ -246,7 +247,7 @@ fn every_node_tells_who_changed_what_also_one_that_was_cut_off_or_off() {
 }
 
 #[test]
-fn users_may_what_they_were_given_and_are_refused_clearly() {
+fn users_have_only_their_permissions_and_are_refused_clearly() {
     let cluster = Cluster::formed("access", 1).unwrap();
     let node = cluster.node(0);
     node.sh("groupadd ops; for user in alice bob carol; do useradd -G sfha $user; done; usermod -aG ops carol; useradd mallory")
@@ -254,10 +255,10 @@ fn users_may_what_they_were_given_and_are_refused_clearly() {
     let may = |user: &str, command: &[&str]| {
         let whole = [&["runuser", "-u", user, "--", "sfha"], command].concat();
         let output = node.exec_within(Duration::from_secs(30), &whole).unwrap();
-        assert!(output.code == 0 || output.stderr.contains(user), "who is refused is named: {output:?}");
+        assert!(output.code == 0 || output.stderr.contains(user), "the refused user is named: {output:?}");
         output.code
     };
-    // Without a word in the file: the group looks, root changes.
+    // By default, the group may read and root may write.
     for user in ["alice", "bob", "carol"] {
         assert_eq!((may(user, &["status"]), may(user, &["history"])), (0, 0), "{user}");
         assert_eq!((may(user, &["standby"]), may(user, &["mesh", "tokens"])), (5, 5), "{user}");
@@ -267,5 +268,5 @@ fn users_may_what_they_were_given_and_are_refused_clearly() {
     assert_eq!((may("alice", &["status"]), may("alice", &["maintenance", "on"])), (0, 5));
     assert_eq!((may("carol", &["status"]), may("carol", &["maintenance", "on"])), (0, 0));
     assert_eq!((may("bob", &["status"]), may("bob", &["events"])), (5, 5));
-    assert_eq!(cluster.sfha(0, &["maintenance", "off"]).unwrap().code, 0, "root may everything");
+    assert_eq!(cluster.sfha(0, &["maintenance", "off"]).unwrap().code, 0, "root has full access");
 }

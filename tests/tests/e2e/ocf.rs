@@ -1,4 +1,4 @@
-//! Services that OCF agents run, with an agent of our own that notes what it is given.
+//! Services run by OCF agents, with a test agent that logs its parameters.
 
 use std::time::Duration;
 
@@ -11,8 +11,8 @@ use crate::common::stays;
 
 const AGENT: &str = "/usr/lib/ocf/resource.d/lab/Recorder";
 
-/// Runs while a file is there, and does not stop while another is. Like `LVM-activate`, it only tells a probe that it
-/// does not run.
+/// Runs while one file exists, and refuses to stop while another does. Like `LVM-activate`, it reports "not running"
+/// only to a probe.
 const PROGRAM: &str = r#"#!/bin/sh
 running=/root/running-$OCF_RESOURCE_INSTANCE
 case "$1" in
@@ -35,12 +35,12 @@ monitor) if [ -e "$running" ]; then exit 0; fi; [ "$OCF_RESKEY_CRM_meta_interval
 esac
 "#;
 
-/// Whatever has a meaning for systemd, a shell or YAML.
+/// Characters that are special for systemd, a shell or YAML.
 const TEXT: &str = "a 'b' \"c\" $HOME ${HOME} `id` %i %% \\n \\\nnext line\té—日本 #;&|{}: ";
 
 const RUNNING: &str = "/root/running-rec";
 
-fn look(cluster: &Cluster, node: usize) -> Option<ServiceStatus> {
+fn status_on(cluster: &Cluster, node: usize) -> Option<ServiceStatus> {
     cluster.look(node)?.services.into_iter().find(|service| service.name == "rec")
 }
 
@@ -48,10 +48,10 @@ fn runs(cluster: &Cluster, node: usize) -> bool {
     cluster.node(node).exec(&["test", "-e", RUNNING]).unwrap().success()
 }
 
-/// The node that runs the service in the eyes of all, and in fact.
+/// The node that runs the service, according to all nodes and in fact.
 fn holder(cluster: &Cluster) -> usize {
     let held = || {
-        let seen = |node| look(cluster, node).filter(|seen| seen.state == ServiceState::Active)?.holder;
+        let seen = |node| status_on(cluster, node).filter(|seen| seen.state == ServiceState::Active)?.holder;
         let holder = cluster.lab().find_node(&seen(0)?).ok()?.index();
         let same = cluster
             .all()
@@ -60,7 +60,7 @@ fn holder(cluster: &Cluster) -> usize {
         same.then_some(holder)
     };
     wait_for("the service on one node", PATIENCE, held)
-        .unwrap_or_else(|error| panic!("{error:#}\n{}\n{:#?}", cluster.describe(), look(cluster, 0)))
+        .unwrap_or_else(|error| panic!("{error:#}\n{}\n{:#?}", cluster.describe(), status_on(cluster, 0)))
 }
 
 /// The error code and its reason, as `sfha` gives them.
@@ -98,7 +98,7 @@ fn an_agent_runs_a_service_on_one_node_and_gets_its_parameters_as_they_were_writ
     let added =
         cluster.sfha(0, &["--lang", "en", "service", "add", "rec", agent, "--parameter", &text]).unwrap();
     assert!(!added.success() && added.stderr.contains("cannot stop it on node2"), "{added:?}");
-    assert_eq!(look(&cluster, 2).unwrap().elsewhere, ["node2"]);
+    assert_eq!(status_on(&cluster, 2).unwrap().elsewhere, ["node2"]);
     assert!(!runs(&cluster, 0));
     cluster.node(1).exec_ok(&["rm", "/root/stuck"]).unwrap();
     let _: Value = cluster.ask(2, &["service", "cleanup", "rec"]).unwrap();
@@ -108,7 +108,7 @@ fn an_agent_runs_a_service_on_one_node_and_gets_its_parameters_as_they_were_writ
     // Its monitor finds it stopped: it is started again in place.
     cluster.node(first).exec_ok(&["rm", RUNNING]).unwrap();
     wait_until("the restart", PATIENCE, || {
-        runs(&cluster, first) && look(&cluster, 0).is_some_and(|seen| seen.failures == 1)
+        runs(&cluster, first) && status_on(&cluster, 0).is_some_and(|seen| seen.failures == 1)
     })
     .unwrap();
     assert_eq!(holder(&cluster), first);
@@ -123,7 +123,7 @@ fn an_agent_runs_a_service_on_one_node_and_gets_its_parameters_as_they_were_writ
     cluster.boot_after_power_cut(first).unwrap();
     assert_eq!(holder(&cluster), second);
 
-    // A start that fails leaves nothing behind, so another node may have it.
+    // A failed start leaves nothing behind, so another node may take the service.
     cluster.node(first).write_file("/root/broken", "").unwrap();
     assert!(!cluster.sfha(2, &["failover", "rec"]).unwrap().success());
     assert_eq!(holder(&cluster), second);
@@ -140,12 +140,12 @@ fn an_agent_runs_a_service_on_one_node_and_gets_its_parameters_as_they_were_writ
         || (0..2).any(|node| cluster.node(node).read_file("/root/text").is_ok_and(|text| text == "other"));
     wait_until("the new value", PATIENCE, written).unwrap();
 
-    // The daemon dies: what it had started is stopped.
+    // The daemon dies: its services are stopped.
     let third = holder(&cluster);
     cluster.signal(third, "sfha.service", UnixSignal::SIGKILL).unwrap();
     cluster.wait_in_step(&cluster.all(), PATIENCE).unwrap();
 
-    // It cannot be stopped: it starts nowhere else until somebody has stopped it.
+    // It cannot be stopped: it starts nowhere else until an operator has stopped it.
     let fourth = holder(&cluster);
     cluster.node(fourth).write_file("/root/stuck", "").unwrap();
     cluster.sfha(2, &["standby", &cluster.node(fourth).name()]).unwrap();

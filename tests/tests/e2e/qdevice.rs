@@ -1,4 +1,4 @@
-//! Two nodes and a quorum device: however they are cut off from each other, one of them goes on, and only one.
+//! Two nodes and a quorum device: in any split, one of them continues, never both.
 
 use std::time::Duration;
 
@@ -51,7 +51,7 @@ fn two_nodes(label: &str, witnesses: &[usize]) -> Cluster {
     cluster
 }
 
-/// Puts a device with these settings in force, in place of the one before.
+/// Replaces the device with one that has these settings.
 fn set_device(cluster: &Cluster, settings: &str) {
     let path = "/etc/sfha/config.yml";
     let text = cluster.node(0).read_file(path).unwrap();
@@ -70,7 +70,7 @@ fn with_a_quorum_device_one_of_two_nodes_goes_on_and_only_one() {
     let cluster = two_nodes("qdevice", &[WITNESS]);
     let witness = cluster.node(WITNESS);
 
-    // Written into one node's file, it is in both, and in force without a restart of anything.
+    // Written into one node's file, it reaches both and takes effect without a restart.
     let path = "/etc/sfha/config.yml";
     let old = cluster.node(1).read_file(path).unwrap();
     let host = witness.ip();
@@ -93,7 +93,7 @@ fn with_a_quorum_device_one_of_two_nodes_goes_on_and_only_one() {
     let cluster = &watched.cluster;
     assert_eq!(watched.served_by_one_of(&[0, 1]), 0, "the lowest id");
 
-    // The holder is cut off from the other and from the device, and lives on.
+    // The holder is cut off from the other node and from the device, and keeps running.
     let lab = cluster.lab();
     lab.block(Endpoint::Node(0), Endpoint::Node(1)).unwrap();
     lab.block(Endpoint::Node(0), Endpoint::Node(WITNESS)).unwrap();
@@ -113,7 +113,7 @@ fn with_a_quorum_device_one_of_two_nodes_goes_on_and_only_one() {
     lab.block(Endpoint::Node(0), Endpoint::Node(1)).unwrap();
     watched.served_by_one_of(&[0]);
     cluster.wait_phase(1, Phase::Inquorate, PATIENCE).unwrap();
-    // What the device gave it goes with the device, and comes to the other: in this order.
+    // The holder loses the device too, and the VIP with it; only then does the other node get both.
     lab.block(Endpoint::Node(0), Endpoint::Node(WITNESS)).unwrap();
     watched.served_by_one_of(&[1]);
     lab.heal().unwrap();
@@ -122,7 +122,7 @@ fn with_a_quorum_device_one_of_two_nodes_goes_on_and_only_one() {
 
     one_node_serves_only_with_the_device(&watched);
 
-    // Taken out of the file, it is gone from Corosync and its program has ended.
+    // Removed from the file, it is removed from Corosync and its program stops.
     let text = cluster.node(1).read_file(path).unwrap();
     cluster.node(1).write_file(path, &text.replace(&section[1..], "")).unwrap();
     let _: Reloaded = cluster.ask(1, &["reload"]).unwrap();
@@ -143,7 +143,7 @@ fn with_a_quorum_device_one_of_two_nodes_goes_on_and_only_one() {
 
 fn one_node_serves_only_with_the_device(watched: &Watched) {
     let cluster = &watched.cluster;
-    // Without the device two votes of three are left, and nobody notices; alone, no node goes on.
+    // Without the device, two votes of three remain and nothing changes; a single node has no quorum.
     let holder = watched.served_by_one_of(&[0, 1]);
     cluster.node(WITNESS).cut().unwrap();
     for node in [0, 1] {
@@ -154,7 +154,7 @@ fn one_node_serves_only_with_the_device(watched: &Watched) {
                     && quorum.device.is_some_and(|device| device.votes != Some(true))
             })
         };
-        wait_until("the device to be missed", PATIENCE, gone).unwrap();
+        wait_until("the loss of the device to be reported", PATIENCE, gone).unwrap();
     }
     assert_eq!(watched.watcher.holders(), [holder]);
     cluster.node(1 - holder).cut().unwrap();
@@ -171,7 +171,7 @@ fn one_node_serves_only_with_the_device(watched: &Watched) {
     wait_voted(cluster, &[0, 1]);
 }
 
-/// When the nodes logged that about corosync-qdevice last, in microseconds.
+/// When each node last logged this about corosync-qdevice, in microseconds.
 fn logged(cluster: &Cluster, what: &str) -> Vec<u64> {
     let last = |node: usize| {
         let pattern = format!("corosync-qdevice {what}");
@@ -194,7 +194,7 @@ fn a_changed_quorum_device_is_asked_by_no_node_while_another_one_asks_the_old_on
     let watcher = cluster.lab().watch_address(vip()).unwrap();
     let holder = watcher.wait_one_holder(PATIENCE).unwrap();
 
-    // A daemon that has just been started does not know what the program was started with.
+    // A daemon that has just started does not know the settings of the running program.
     cluster.node(1).exec_ok(&["systemctl", "restart", "sfha"]).unwrap();
     cluster.wait_in_step(&[0, 1], PATIENCE).unwrap();
     set_device(&cluster, &host(NEW_WITNESS));
@@ -233,7 +233,7 @@ fn a_changed_quorum_device_is_asked_by_no_node_while_another_one_asks_the_old_on
     cluster.wait_in_step(&[0, 1], PATIENCE).unwrap();
     wait_voted_by(&cluster, WITNESS, &[0, 1]);
 
-    // One that cannot work: its certificate is missing. systemd reads no unit again for that.
+    // A device that cannot work, because its certificate is missing. systemd does not reload its units for it.
     set_device(&cluster, &format!("host: {}", cluster.node(NEW_WITNESS).ip()));
     wait_problem(&cluster, 0, Some("no-certificate"));
     let lines = || cluster.node(0).journal(&["_PID=1", "-o", "cat", "-g", "^Reloading"]);
@@ -249,7 +249,7 @@ fn wait_problem(cluster: &Cluster, node: usize, problem: Option<&str>) {
         .unwrap_or_else(|error| panic!("{error:#}: {:?} instead of {problem:?}", found()));
 }
 
-/// Sets the device up by the command, as for a machine without ssh.
+/// Sets the device up with the command, as for a machine without SSH.
 fn set_up(cluster: &Cluster, witness: usize) {
     let witness = cluster.node(witness);
     witness.write_file("/etc/default/corosync-qnetd", "").unwrap();
@@ -265,7 +265,7 @@ fn set_up(cluster: &Cluster, witness: usize) {
 }
 
 #[test]
-fn of_two_nodes_with_a_device_the_idle_one_is_switched_off_and_nobody_notices() {
+fn with_two_nodes_and_a_device_shutting_down_the_idle_one_interrupts_nothing() {
     let cluster = two_nodes("idle", &[WITNESS]);
     let said = cluster.sfha(0, &["status"]).unwrap().stdout;
     assert!(said.contains("sfha qdevice setup"), "{said}");

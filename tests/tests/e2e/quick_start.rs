@@ -1,4 +1,4 @@
-//! The quick start of the documentation, followed to the letter on three servers that have nothing but Debian.
+//! The quick start, followed verbatim on three servers with a bare Debian.
 
 use std::path::Path;
 use std::thread;
@@ -14,20 +14,21 @@ const PAGE: &str = "docs/fr/prise-en-main.md";
 /// The same lines are in the README.
 const README: &str = "README.md";
 
-/// The address that the page makes float.
+/// The VIP of the page.
 const WEB: &str = "192.0.2.10";
 
 /// apt has to unpack all that Corosync needs.
-const INSTALL: Duration = Duration::from_secs(300);
+const INSTALL_TIMEOUT: Duration = Duration::from_secs(300);
 
-/// Types a line in a root shell, and agrees to what it asks.
+/// Types a line in a root shell, and confirms its questions.
 fn enter(node: &Node, line: &str) -> String {
     enter_and_answer(node, line, "y")
 }
 
 fn enter_and_answer(node: &Node, line: &str, answer: &str) -> String {
     let typed = format!("cd /root; export TERM=dumb; {line}");
-    let output = node.exec_with_input(INSTALL, &["bash", "-ec", &typed], &format!("{answer}\n")).unwrap();
+    let output =
+        node.exec_with_input(INSTALL_TIMEOUT, &["bash", "-ec", &typed], &format!("{answer}\n")).unwrap();
     assert!(output.success(), "{}: {line}: {output:#?}", node.name());
     output.stdout
 }
@@ -100,7 +101,7 @@ fn followed_on(debian: Debian, label: &str) {
     let prober = cluster.lab().client().probe(WEB.parse().unwrap()).unwrap();
     prober.wait_answered_by(holder, PATIENCE).unwrap();
 
-    // It moves, and node1 holds nothing any more.
+    // The VIP moves, and node1 no longer holds anything.
     assert_eq!(moves.len(), 2, "{moves:?}");
     enter(&nodes[2], &moves[0]);
     wait_until("another holder", PATIENCE, || {
@@ -112,7 +113,7 @@ fn followed_on(debian: Debian, label: &str) {
     prober.wait_answered_by(now, PATIENCE).unwrap();
     prober.wait_answered_again(PATIENCE).unwrap();
 
-    // Who may look.
+    // Permissions.
     first
         .sh("useradd mary; adduser mary sfha; setpriv --reuid mary --regid mary --init-groups sfha status")
         .unwrap();

@@ -1,4 +1,4 @@
-//! The recipes of the documentation, followed to the letter: files and commands on every node, those of `sfha` on one.
+//! The recipes of the documentation, followed verbatim: files and commands on every node, `sfha` commands on one.
 //!
 //! The routers are in `routers`. DRBD needs a kernel with its module: `guest/drbd.rs`.
 
@@ -10,11 +10,11 @@ use sfha_tests::lab::{Node, wait_for, wait_until};
 use sfha_tests::pages::root;
 use sfha_tests::recipe;
 
-/// The reader's own disk, and what a node of the lab has instead.
+/// The disk in the page, and its replacement in the lab.
 const DISK: [(&str, &str); 2] = [("device=/dev/vg/data", "device=tmpfs"), ("fstype=ext4", "fstype=tmpfs")];
 
-/// A container is no process of the client that starts it, but ends when that client is asked to end. A project
-/// with a restart policy fails here: Docker would start it a second time after a power cut.
+/// A stand-in for Docker. A container is not a child of the client that starts it, but stops when that client is asked
+/// to stop. A project with a restart policy fails here: Docker would start it a second time after a power cut.
 const DOCKER: &str = r#"#!/bin/sh
 case "$*" in
 "run --rm --name "*) name=$4 ;;
@@ -34,8 +34,8 @@ while systemctl --quiet is-active "container-$name"; do sleep 0.1; done
 exit 0
 "#;
 
-/// Something for HAProxy to pass on to, and what the recipes with containers and jobs take for granted.
-const GIVEN: &str = r"
+/// A backend for HAProxy, and the files that the recipes with containers and jobs assume.
+const SETUP: &str = r"
 mkdir -p /srv/wiki /srv/pages
 echo a page >/srv/pages/index.html
 printf '[Service]\nExecStart=/bin/busybox httpd -f -p 8080 -h /srv/pages\n' >/etc/systemd/system/pages.service
@@ -67,7 +67,7 @@ fn on_all(cluster: &Cluster, work: impl Fn(&Node) + Sync) {
     recipe::on_each(cluster.lab().nodes(), work).unwrap();
 }
 
-/// Does what the page says below that heading.
+/// Follows the section of the page with this heading.
 pub fn follow(cluster: &Cluster, heading: &str) {
     let page = std::fs::read_to_string(root().join(recipe::PAGE)).unwrap();
     let page = DISK.iter().fold(page, |page, (theirs, ours)| page.replace(theirs, ours));
@@ -78,7 +78,7 @@ fn runs(node: &Node, unit: &str) -> bool {
     node.exec(&["systemctl", "is-active", unit]).unwrap().success()
 }
 
-/// The node that has a service in the eyes of all. The units run there, and on no other node.
+/// The holder of a service according to all nodes. Its units run there and on no other node.
 fn holder(cluster: &Cluster, name: &str, units: &[&str]) -> usize {
     let held = || {
         let seen = |node| {
@@ -109,7 +109,7 @@ fn remove(cluster: &Cluster, kind: &str, name: &str) {
     let _: serde_json::Value = cluster.ask(0, &[kind, "remove", name, "--yes"]).unwrap();
 }
 
-/// What a client of the network gets there.
+/// The page that a client on the network gets from this address.
 fn page_at(cluster: &Cluster, address: &str) -> String {
     let ask = format!("exec 3<>/dev/tcp/{address}/80; printf 'GET / HTTP/1.0\\r\\n\\r\\n' >&3; cat <&3");
     cluster.lab().client().exec(&["timeout", "5", "bash", "-c", &ask]).unwrap().stdout
@@ -120,7 +120,7 @@ fn prepared(label: &str, nodes: usize) -> Cluster {
     cluster.lab().client().exec(&["ip", "addr", "add", "192.0.2.250/24", "dev", "eth0"]).unwrap();
     on_all(&cluster, |node| {
         node.write_file("/usr/bin/docker", DOCKER).unwrap();
-        node.exec_ok(&["bash", "-ec", GIVEN]).unwrap();
+        node.exec_ok(&["bash", "-ec", SETUP]).unwrap();
     });
     cluster
 }
@@ -145,7 +145,7 @@ fn servers_containers_and_jobs_run_on_one_node_by_what_the_page_says() {
         follow(&cluster, heading);
         let container = format!("container-{name}");
         let node = moved(&cluster, name, &[name, &container]);
-        // The client dies, and its container goes on: the unit has to remove it before it starts another.
+        // The client dies and its container keeps running: the unit has to remove it before it starts another.
         let unit = format!("{name}.service");
         let client = cluster.unit_pid(node, &unit).unwrap();
         cluster.signal(node, &unit, UnixSignal::SIGKILL).unwrap();
@@ -158,7 +158,7 @@ fn servers_containers_and_jobs_run_on_one_node_by_what_the_page_says() {
 
     follow(&cluster, "Une tâche planifiée sur un seul nœud");
     let node = holder(&cluster, "report", &["report.timer"]);
-    // The job goes on for ever. It ends when its timer moves.
+    // The job never ends by itself. It is stopped when its timer moves.
     cluster.node(node).exec_ok(&["systemctl", "start", "--no-block", "report.service"]).unwrap();
     let job = || cluster.node(node).exec(&["systemctl", "is-active", "report.service"]).unwrap().stdout;
     wait_until("the job", PATIENCE, || job().trim() == "activating").unwrap();
@@ -194,7 +194,7 @@ fn servers_containers_and_jobs_run_on_one_node_by_what_the_page_says() {
     cluster.down().unwrap();
 }
 
-/// Patroni without another program to agree by, as its page on Raft has it.
+/// Patroni with its built-in Raft, set up as in its documentation.
 fn patroni(node: &Node, nodes: &[Node]) -> String {
     let (name, ip) = (node.name(), node.ip());
     let programs =

@@ -1,4 +1,4 @@
-//! What daemons write down of their decisions, told to the decisions again.
+//! Recordings of the daemons' decisions, and their replay.
 
 use sfha_core::Event;
 use sfha_core::record::{Log, replay};
@@ -19,7 +19,7 @@ fn recordings(cluster: &Cluster, node: usize) -> Vec<(String, String)> {
     paths.map(|path| (path.clone(), cluster.node(node).read_file(&path).unwrap())).collect()
 }
 
-/// Has every daemon begin anew, one after the other.
+/// Restarts the daemons, one after the other.
 fn restart(cluster: &Cluster) {
     for node in cluster.lab().nodes() {
         node.exec_ok(&["systemctl", "restart", "sfha"]).unwrap();
@@ -31,14 +31,14 @@ fn restart(cluster: &Cluster) {
 fn what_daemons_record_replays_to_the_same_actions_byte_for_byte() {
     let cluster = Cluster::formed("record", 3).unwrap();
     restart(&cluster);
-    assert!(cluster.node(0).sh(&format!("ls {FOLDER}")).is_err(), "nothing is recorded unless it is wanted");
+    assert!(cluster.node(0).sh(&format!("ls {FOLDER}")).is_err(), "recording is off by default");
     for node in cluster.lab().nodes() {
         let old = node.read_file(CONFIG).unwrap();
         node.write_file(CONFIG, &format!("{old}\nlogging: {{record: true}}\n")).unwrap();
     }
     restart(&cluster);
 
-    // An address, a planned move, a power cut and the return, as they come.
+    // A VIP, a planned move, a power cut and the node's return.
     cluster.vip_add(2, WEB, VIP).unwrap();
     let first = cluster.wait_active(WEB, &cluster.all(), PATIENCE).unwrap();
     let to = cluster.node((first + 1) % 3).name();
@@ -60,7 +60,7 @@ fn what_daemons_record_replays_to_the_same_actions_byte_for_byte() {
             if let Err(difference) = replay(&log) {
                 panic!("node{} {path}: {difference}", node + 1);
             }
-            assert!(text.starts_with(&log.to_lines().unwrap()), "what was compared is what is written");
+            assert!(text.starts_with(&log.to_lines().unwrap()), "the compared actions are the recorded ones");
             let replayed = cluster.node(node).exec(&["sfhad", "replay", path]).unwrap();
             // A line may have been added meanwhile.
             assert!(replayed.success(), "{replayed:?}");
@@ -68,7 +68,7 @@ fn what_daemons_record_replays_to_the_same_actions_byte_for_byte() {
         }
     }
 
-    // The one that took over was told of the loss, and of everything else.
+    // The new holder's recording has the loss and all other events.
     let taken = || {
         let text = recordings(&cluster, third)[0].1.clone();
         let log = Log::from_lines(&text).unwrap();
@@ -83,7 +83,7 @@ fn what_daemons_record_replays_to_the_same_actions_byte_for_byte() {
         std::fs::write(keep, &text).unwrap();
     }
 
-    // With one word of what was told changed, something else is asked for: it is said where.
+    // With one recorded event changed, the replay gives other actions and reports where.
     let changed = text.replacen("\"quorate\":true", "\"quorate\":false", 1);
     assert_ne!(changed, text);
     cluster.node(third).write_file("/root/changed.jsonl", &changed).unwrap();

@@ -1,4 +1,4 @@
-//! What is refused: with a code, an exit status, a sentence in either language, and the machine as it was.
+//! Refusals: each has a code, an exit status and a sentence in both languages, and leaves the machine unchanged.
 
 use std::net::UdpSocket;
 
@@ -15,7 +15,7 @@ const STRANGER: usize = 2;
 const USER: usize = 3;
 
 #[test]
-fn what_cannot_be_done_is_said_and_leaves_the_node_as_it_was() {
+fn a_refused_command_names_the_cause_and_leaves_the_node_unchanged() {
     let cluster = Cluster::fresh(LabOptions::unique("refusals").nodes(4)).unwrap();
     let used = cluster.init(MEMBER).unwrap().token;
     cluster.join(USER, &used).unwrap();
@@ -28,7 +28,7 @@ fn what_cannot_be_done_is_said_and_leaves_the_node_as_it_was() {
     tokens_that_are_no_longer_good(&refused, &used);
     machines_that_are_not_ready(&refused, &good);
 
-    // After all these attempts the same token still does what it is for.
+    // After all these attempts, the same token still works.
     let joined = cluster.join(JOINER, &good).unwrap();
     assert_eq!(joined.cluster, "prod");
     members_that_ask_for_what_is_not_possible(&cluster);
@@ -62,7 +62,7 @@ impl Refused<'_> {
 
 /// What a failed command must not change: files with their modes, units, interfaces, addresses.
 fn footprint(node: &Node) -> String {
-    // systemd notes when it last did something in some files, and makes the folders of a service it starts.
+    // systemd updates time stamps in some files, and creates the folders of a service that it starts.
     let script = "
         find /etc /var/lib -path /var/lib/systemd -prune -o -path /var/lib/postgresql -prune -o -path /etc/machine-id -prune -o \
             -type d -printf '%p %m\n' -o -printf '%p %m %s %l\n' | grep -v ' /etc/mtab' | sort
@@ -92,7 +92,7 @@ fn tokens_that_do_not_read(refused: &Refused<'_>, good: &str) {
     refused.join(&[&good[..good.len() - 1]], "token-damaged", 1);
     refused.join(&["sfha-join://"], "token-damaged", 1);
     refused.join(&["hello"], "token-damaged", 1);
-    // Right in every respect but for the secret that signed it.
+    // Valid except for the secret that signed it.
     let token = Token::decode(good).unwrap();
     let foreign = Token::new(token.claims, token.invite_key, b"the secret of another cluster").encode();
     refused.join(&[&foreign], "token-foreign", 1);
@@ -110,7 +110,7 @@ fn tokens_that_are_no_longer_good(refused: &Refused<'_>, used: &str) {
     let _: serde_json::Value = cluster.ask(MEMBER, &["mesh", "revoke", &revoked.id]).unwrap();
     refused.join(&["--timeout", "6s", &revoked.token], "token-unknown unreachable", 1);
 
-    // The key of a token that has served is no peer any more: WireGuard does not answer it.
+    // The key of a used token is no longer a peer: WireGuard does not respond to it.
     refused.join(&["--timeout", "6s", used], "token-used unreachable", 1);
 }
 
@@ -171,7 +171,7 @@ fn members_that_ask_for_what_is_not_possible(cluster: &Cluster) {
     cluster.wait_phase(JOINER, sfha_proto::status::Phase::Inquorate, PATIENCE).unwrap();
     refused(JOINER, &["vip", "add", "web", "10.77.0.100/24"], "no-quorum", 4);
     refused(JOINER, &["mesh", "token"], "no-quorum", 4);
-    assert_eq!(cluster.sfha(JOINER, &["status"]).unwrap().code, 0, "looking is always possible");
+    assert_eq!(cluster.sfha(JOINER, &["status"]).unwrap().code, 0, "read-only commands always work");
     cluster.node(JOINER).exec_ok(&["systemctl", "stop", "sfha"]).unwrap();
     refused(JOINER, &["vip", "list"], "no-daemon", 3);
     for (lang, word) in [("fr", "Erreur"), ("en", "Error")] {

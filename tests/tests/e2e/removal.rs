@@ -1,4 +1,4 @@
-//! Nodes that go, by their own will or not; what is left of them, and of the cluster.
+//! Nodes that leave or are removed, and what remains of them and of the cluster.
 
 use std::thread;
 use std::time::Duration;
@@ -12,7 +12,7 @@ use sfha_tests::lab::{Output, wait_until};
 use crate::common::{Watched, stays};
 use crate::contract;
 
-/// A WireGuard key that nobody has.
+/// An unused WireGuard key.
 const KEY: &str = "8f3Yq0m1Tq7mZ2b6c0VtX9a1kP4rS5uW7yB2nD6hJ1M=";
 
 #[test]
@@ -25,7 +25,7 @@ fn live_and_dead_nodes_are_removed_and_the_rest_serves() {
     let losses = losses_of_quorum(cluster, &rest);
     let address = cluster.status(gone).unwrap().nodes[gone].address.clone();
 
-    // The holder, alive: 4 to 3. It takes a confirmation.
+    // The running holder is removed, from 4 nodes to 3. This needs a confirmation.
     let name = cluster.node(gone).name();
     let unconfirmed = cluster.sfha(rest[0], &["--json", "node", "remove", &name]).unwrap();
     assert_eq!((unconfirmed.code, code(&unconfirmed)), (2, "needs-yes".to_owned()));
@@ -39,12 +39,12 @@ fn live_and_dead_nodes_are_removed_and_the_rest_serves() {
     assert_eq!((told.code, code(&told)), (4, "removed".to_owned()));
     assert_eq!(versions(cluster, &rest), ["5", "5", "5"]);
 
-    // One that is dead: 3 to 2.
+    // A dead node is removed, from 3 to 2.
     let dead = *rest.iter().find(|node| **node != now).unwrap();
     let rest: Vec<usize> = rest.into_iter().filter(|node| *node != dead).collect();
     cluster.node(dead).cut().unwrap();
     cluster.wait_in_step(&rest, PATIENCE).unwrap();
-    // The third cannot go now: the one that is left would be one of two.
+    // The third cannot leave now: the remaining node would be one of two.
     let other = *rest.iter().find(|node| **node != now).unwrap();
     let refused =
         cluster.sfha(now, &["--json", "node", "remove", &cluster.node(other).name(), "--yes"]).unwrap();
@@ -54,10 +54,10 @@ fn live_and_dead_nodes_are_removed_and_the_rest_serves() {
     assert_eq!(losses_of_quorum(cluster, &rest), losses_of_quorum_of(&losses, &rest), "quorum was lost");
     two_node_holds(cluster, &[now, other]);
 
-    // It comes back, and nobody knows it.
+    // The removed node boots, and is unknown to the cluster.
     cluster.node(dead).boot().unwrap();
     cluster.wait_phase(dead, Phase::Inquorate, PATIENCE).unwrap();
-    stays("the stranger without quorum", Duration::from_secs(5), || {
+    stays("the removed node to have no quorum", Duration::from_secs(5), || {
         cluster.look(dead).is_some_and(|status| !status.quorum.quorate)
     });
     assert!(!cluster.node(dead).has_address(crate::common::vip()).unwrap());
@@ -66,7 +66,7 @@ fn live_and_dead_nodes_are_removed_and_the_rest_serves() {
     let _: Value = cluster.ask(dead, &["leave", "--force", "--yes"]).unwrap();
     is_clean(cluster, dead);
 
-    // Both come back for good: names and addresses are theirs, ids are new.
+    // Both join again, with their old names and addresses and with new ids.
     let token: TokenMade = cluster.ask(now, &["mesh", "token", "--ip", &address]).unwrap();
     let again: Joined = cluster.ask(gone, &["join", &token.token]).unwrap();
     assert_eq!((again.node.as_str(), again.ip.as_str(), again.id), (name.as_str(), address.as_str(), 5));
@@ -96,7 +96,7 @@ fn nodes_leave_until_one_is_left_and_come_back() {
     }
     assert_eq!(losses_of_quorum(cluster, &[0]), losses, "quorum was lost");
 
-    // And back, the holder being one of those who went.
+    // They join again; then the holder leaves.
     for node in [1, 2] {
         cluster.join(node, &cluster.token(0).unwrap().token).unwrap();
     }
@@ -106,7 +106,7 @@ fn nodes_leave_until_one_is_left_and_come_back() {
     watched.settled_on_members(now, &[1, 2]);
     is_clean(cluster, 0);
 
-    // The last one takes the cluster with it; nobody else is asked.
+    // The last node deletes the cluster when it leaves.
     let _: Value = cluster.ask(now, &["node", "remove", &cluster.node(3 - now).name(), "--yes"]).unwrap();
     watched.settled_on_members(now, &[now]);
     let last = cluster.sfha(now, &["--json", "node", "remove", &cluster.node(now).name(), "--yes"]).unwrap();
@@ -123,7 +123,7 @@ fn a_leave_whose_daemon_is_killed_is_finished_by_the_next() {
     let watched = Watched::new("killed", 4);
     let cluster = &watched.cluster;
     let mut rest = cluster.all();
-    // From the moment at which it is about to go, sooner and later.
+    // At various delays from the start of the leave.
     for (leaver, wait) in [(3, 0), (2, 60), (1, 250)] {
         rest.retain(|node| *node != leaver);
         let node = cluster.node(leaver);
@@ -137,7 +137,7 @@ fn a_leave_whose_daemon_is_killed_is_finished_by_the_next() {
             let _ = node.exec(&["pkill", "-KILL", "-x", "sfhad"]);
             println!("killed after {wait} ms: {:?}", leave.join().unwrap());
         });
-        // Its daemon answers as a member until the leave goes on.
+        // Its daemon responds as a member until the leave resumes.
         wait_until("the end of the leave", PATIENCE, || refuses_with(cluster, leaver, "not-configured"))
             .unwrap_or_else(|error| panic!("{error:#}\n{}", cluster.describe()));
         is_clean(cluster, leaver);
@@ -149,13 +149,13 @@ fn a_leave_whose_daemon_is_killed_is_finished_by_the_next() {
 }
 
 #[test]
-fn a_node_that_the_others_cannot_spare_at_once_goes_all_the_same() {
+fn a_node_whose_vote_is_still_needed_can_leave() {
     let watched = Watched::new("spare", 4);
     let cluster = &watched.cluster;
     cluster.node(3).cut().unwrap();
     cluster.wait_in_step(&[0, 1, 2], PATIENCE).unwrap();
     let losses = losses_of_quorum(cluster, &[0, 1]);
-    // Three of four: without node 3's vote the two that stay have quorum only once Corosync knows.
+    // Three of four: without node 3's vote, the two remaining nodes have quorum only once Corosync is updated.
     let _: Value = cluster.ask(0, &["node", "remove", &cluster.node(2).name(), "--yes"]).unwrap();
     watched.served_by_one_of(&[0, 1]);
     cluster.wait_in_step(&[0, 1], PATIENCE).unwrap();
@@ -184,7 +184,7 @@ fn peers_that_are_no_nodes_and_a_mesh_that_goes_down_and_up() {
         })
         .unwrap();
         assert!(cluster.sfha(node, &["mesh", "status"]).unwrap().stdout.contains("laptop"));
-        assert_eq!(cluster.status(node).unwrap().mesh.peers, 2, "a laptop is not missed");
+        assert_eq!(cluster.status(node).unwrap().mesh.peers, 2, "a peer is not reported as missing");
     }
     for (args, wanted) in [
         (&add[..], (4, "already-exists")),
@@ -237,7 +237,7 @@ fn peers_that_are_no_nodes_and_a_mesh_that_goes_down_and_up() {
 }
 
 #[test]
-fn a_node_that_is_away_for_too_long_is_removed_where_that_is_wanted() {
+fn a_node_that_is_away_for_too_long_is_removed_if_configured() {
     let cluster = Cluster::formed("away", 3).unwrap();
     let _: Value = cluster.ask(0, &["mesh", "auto-remove", "1min"]).unwrap();
     cluster.node(2).cut().unwrap();
@@ -245,7 +245,7 @@ fn a_node_that_is_away_for_too_long_is_removed_where_that_is_wanted() {
     stays("the node that is away", Duration::from_secs(40), || {
         cluster.look(0).is_some_and(|status| status.nodes.len() == 3)
     });
-    // Whoever remembers it, and whoever takes over.
+    // The removal also happens after a restart of a daemon.
     cluster.node(0).exec_ok(&["systemctl", "restart", "sfha"]).unwrap();
     wait_until("its removal", Duration::from_secs(60), || {
         cluster.look(1).is_some_and(|status| status.nodes.len() == 2)
@@ -256,7 +256,7 @@ fn a_node_that_is_away_for_too_long_is_removed_where_that_is_wanted() {
 }
 
 impl Watched {
-    /// As [`Watched::settled_on`], where these nodes alone are members.
+    /// Like [`Watched::settled_on`], if only these nodes are members.
     fn settled_on_members(&self, holder: usize, members: &[usize]) {
         self.cluster.wait_in_step(members, PATIENCE).unwrap();
         stays("the holder", Duration::from_secs(2), || self.watcher.holders() == [holder]);
@@ -272,14 +272,14 @@ fn code(output: &Output) -> String {
     contract::error_code(&output.json().unwrap_or_else(|error| panic!("{error:#}: {output:?}")))
 }
 
-/// Whether the node refuses to tell its status, and for this reason. A status that is told fails too
-/// where the node has no part in its cluster yet.
+/// Whether the node refuses to return its status, with this code. The command also fails, with a status, if the node
+/// has not yet rejoined its cluster.
 fn refuses_with(cluster: &Cluster, node: usize, reason: &str) -> bool {
     let status = cluster.sfha(node, &["--json", "status"]).unwrap();
     status.json().is_ok_and(|told| told.get("error").is_some()) && code(&status) == reason
 }
 
-/// Nothing of a cluster is left on the node but its daemon, which knows of none.
+/// The node has no trace of a cluster, and its daemon reports none.
 fn is_clean(cluster: &Cluster, node: usize) {
     let node = cluster.node(node);
     let left = || {
@@ -295,7 +295,7 @@ fn is_clean(cluster: &Cluster, node: usize) {
     clean.unwrap_or_else(|error| panic!("{error:#}: {}", left()));
 }
 
-/// How often each of these nodes lost its quorum, as its Corosync tells.
+/// How often each of these nodes lost quorum, according to Corosync.
 fn losses_of_quorum(cluster: &Cluster, nodes: &[usize]) -> Vec<(usize, usize)> {
     let count = |node: &usize| {
         let log = cluster.node(*node).journal(&["-u", "corosync", "-o", "cat"]).unwrap();
@@ -317,7 +317,7 @@ fn versions(cluster: &Cluster, nodes: &[usize]) -> Vec<String> {
     nodes.iter().map(version).collect()
 }
 
-/// Of two nodes either goes on alone.
+/// Either of two nodes continues alone.
 fn two_node_holds(cluster: &Cluster, nodes: &[usize]) {
     let [stays_on, away] = nodes[..] else { panic!("two nodes") };
     cluster.node(away).cut().unwrap();

@@ -1,4 +1,4 @@
-//! Corosync that dies, hangs or delivers nothing, and old disks: under a floating address that never has two holders.
+//! Corosync dies, hangs or delivers nothing, and disks return to an old state: the VIP never has two holders.
 
 use std::time::Duration;
 
@@ -12,7 +12,7 @@ use crate::common::{WEB, Watched, stays};
 const COROSYNC: &str = "corosync.service";
 
 /// Longer than any detection.
-const HANG: Duration = Duration::from_secs(10);
+const HANG_DURATION: Duration = Duration::from_secs(10);
 
 #[test]
 fn a_corosync_that_dies_or_hangs_costs_its_node_no_more_than_its_address() {
@@ -31,23 +31,23 @@ fn a_corosync_that_dies_or_hangs_costs_its_node_no_more_than_its_address() {
         .unwrap();
         cluster.wait_in_step(&all, PATIENCE).unwrap();
         let now = watched.served_by_one_of(&all);
-        assert!(holds || now == holder, "somebody else's corosync: {holder} {now}");
+        assert!(holds || now == holder, "the VIP moved for another node's Corosync: {holder} {now}");
 
-        // Stopped for longer than the others wait, and then going on as if nothing had been.
+        // Stopped for longer than the others wait, then resumed.
         let holder = watched.holder();
         let node = if holds { holder } else { watched.others(holder)[0] };
         cluster.signal(node, COROSYNC, UnixSignal::SIGSTOP).unwrap();
         let rest = watched.others(node);
         let now = watched.served_by_one_of(&rest);
         assert_eq!(now == holder, !holds);
-        stays("the holder", HANG, || watched.watcher.holders() == [now]);
+        stays("the holder", HANG_DURATION, || watched.watcher.holders() == [now]);
         cluster.signal(node, COROSYNC, UnixSignal::SIGCONT).unwrap();
         cluster.wait_in_step(&all, PATIENCE).unwrap();
         watched.served_by_one_of(&all);
         watched.never_two_holders();
     }
 
-    // Hands off, also from what is lost; but whoever is alone gives up what it has, maintenance or not.
+    // In maintenance, lost resources are not taken over; but an isolated node still releases its own.
     let holder = watched.holder();
     let rest = watched.others(holder);
     let _: Value = cluster.ask(holder, &["maintenance", "on"]).unwrap();
@@ -57,13 +57,16 @@ fn a_corosync_that_dies_or_hangs_costs_its_node_no_more_than_its_address() {
     stays("nobody", Duration::from_secs(3), || watched.watcher.holders().is_empty());
     let _: Value = cluster.ask(rest[0], &["maintenance", "off"]).unwrap();
     let now = watched.served_by_one_of(&rest);
-    assert!(cluster.look(holder).is_some_and(|status| status.maintenance), "it has not heard of the end");
+    assert!(
+        cluster.look(holder).is_some_and(|status| status.maintenance),
+        "the node has not learned of the end"
+    );
     stays("the new holder", Duration::from_secs(1), || watched.watcher.holders() == [now]);
     cluster.lab().heal().unwrap();
     cluster.wait_in_step(&all, PATIENCE).unwrap();
     assert!(!cluster.look(holder).unwrap().maintenance);
 
-    // Remembered by all through the loss of all power, and said twice is said once.
+    // Maintenance survives a power cut of all nodes, and enabling it twice changes nothing.
     let away = cluster.node(2).name();
     let _: Value = cluster.ask(0, &["standby", &away]).unwrap();
     let _: Value = cluster.ask(1, &["maintenance", "on", "--until", "1h"]).unwrap();
@@ -153,7 +156,7 @@ fn two_nodes_serve_only_after_they_have_met_and_old_disks_only_lose_what_they_ne
     let watched = Watched::new("pair", 2);
     let cluster = &watched.cluster;
 
-    // Each of them alone after a loss of all power: the other one may be serving somewhere.
+    // Each node alone after a power cut of both: the other one may be serving.
     for alone in [0, 1] {
         cut_both(cluster);
         cluster.node(alone).boot().unwrap();
@@ -164,7 +167,7 @@ fn two_nodes_serve_only_after_they_have_met_and_old_disks_only_lose_what_they_ne
         watched.served_by_one_of(&[0, 1]);
     }
 
-    // One node's disk is put back to what it was before twenty changes, and Corosync's file with it.
+    // One node's disk, with `corosync.conf`, is restored to its state before twenty changes.
     let old = ["var/lib/sfha", "etc/sfha", "etc/corosync"];
     let keep = format!("mkdir -p /root/old && cd / && tar cf /root/old/disk.tar {}", old.join(" "));
     for node in cluster.lab().nodes() {
@@ -180,7 +183,7 @@ fn two_nodes_serve_only_after_they_have_met_and_old_disks_only_lose_what_they_ne
     assert!(after.version >= now.version, "{now:?} {after:?}");
     assert_eq!(cluster.look(1).unwrap().vips.len(), 21);
 
-    // Both: the cluster goes back in time, agrees, and serves.
+    // Both disks: the cluster returns to the old state, agrees, and serves.
     for node in [0, 1] {
         restore(cluster, node);
     }
@@ -200,7 +203,7 @@ fn cut_both(cluster: &Cluster) {
     }
 }
 
-/// Cuts a node's power and puts its disk back to the copy that it has of itself.
+/// Cuts a node's power and restores its disk from its copy.
 fn restore(cluster: &Cluster, node: usize) {
     let node = cluster.node(node);
     node.cut().unwrap();

@@ -1,5 +1,5 @@
-//! A service with two units, set up as its page says: one node runs the first, all others run the second, and no node
-//! ever runs both.
+//! A service with two units, set up as documented: one node runs the first, all others run the second, and no node ever
+//! runs both.
 
 use sfha_proto::status::StandbyUnitState;
 use sfha_tests::cluster::{Cluster, PATIENCE};
@@ -10,7 +10,7 @@ const PAGE: &str = "docs/en/roles.md";
 
 const UNITS: [&str; 2] = ["app.service", "app-standby.service"];
 
-/// Notes that a unit starts while the other one has not stopped.
+/// Records a unit that starts while the other one has not stopped.
 const ALONE: &str = "#!/bin/sh\n\
     case $(systemctl is-active \"$1\") in inactive|failed) ;; *) echo \"beside $1\" >>/root/both ;; esac\n";
 
@@ -23,7 +23,7 @@ fn watch_both(node: &Node) {
     node.sh("chmod 755 /root/alone; systemctl daemon-reload").unwrap();
 }
 
-/// What a node says that it is, if just that unit runs.
+/// The role that a node reports, if only that role's unit runs.
 fn role(node: &Node) -> Option<String> {
     let runs =
         |unit| node.exec(&["systemctl", "is-active", unit]).ok().map(|out| out.stdout.trim() == "active");
@@ -84,7 +84,7 @@ fn every_node_has_one_of_two_roles_through_a_move_a_power_cut_and_a_return() {
     assert_eq!(cluster.status(2).unwrap().services[0].behind, [cluster.node(0).name()]);
     let history = cluster.node(1).sh("sfha history --json").unwrap();
     let since_added = history.split_once("service-added").unwrap().1;
-    assert!(!since_added.contains("config-changed"), "records are no changes: {history}");
+    assert!(!since_added.contains("config-changed"), "records of runs are not logged as changes: {history}");
 
     cluster.node(1).cut().unwrap();
     let rest = [0, 2];
@@ -93,7 +93,7 @@ fn every_node_has_one_of_two_roles_through_a_move_a_power_cut_and_a_return() {
     cluster.boot_operational(1, PATIENCE).unwrap();
     assert_eq!(settled(&cluster, &all), holder, "{}", cluster.describe());
 
-    // The daemon's end stops whichever unit its node runs.
+    // When the daemon exits, the unit that its node runs is stopped.
     cluster.node(1).exec_ok(&["systemctl", "stop", "sfha.service"]).unwrap();
     for unit in UNITS {
         assert_eq!(

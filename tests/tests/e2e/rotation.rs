@@ -1,4 +1,4 @@
-//! Keys that change under traffic: nobody notices, and whatever is interrupted can be finished.
+//! Key rotation under traffic: traffic continues, and an interrupted rotation can be completed.
 
 use std::collections::BTreeSet;
 use std::net::IpAddr;
@@ -13,15 +13,15 @@ use crate::common::Watched;
 use crate::contract;
 use crate::secrets::{self, ArgumentSpy};
 
-/// Between two probes of a pair of nodes.
-const PACE: Duration = Duration::from_millis(10);
+/// Interval between two probes of a pair of nodes.
+const PROBE_INTERVAL: Duration = Duration::from_millis(10);
 
-/// Longer silences are those that are not to be: a handshake that was lost is repeated after 5 s. (What it takes
-/// on a machine with nothing else to do is measured, not tested.)
-const SILENCE: Duration = Duration::from_secs(2);
+/// A longer interruption means a lost handshake, which is repeated after 5 s. `sfha-bench` measures the time on an idle
+/// machine.
+const INTERRUPTION_LIMIT: Duration = Duration::from_secs(2);
 
-/// Whether a rotation has come that far.
-type Mark = fn(&Cluster) -> bool;
+/// Whether a rotation has reached this stage.
+type RotationStage = fn(&Cluster) -> bool;
 
 /// A prober for every node to every other one.
 struct Pairs(Vec<(String, Prober)>);
@@ -31,7 +31,7 @@ impl Pairs {
         let mut pairs = Vec::new();
         for from in cluster.all() {
             for to in cluster.all().into_iter().filter(|to| *to != from) {
-                let prober = cluster.node(from).probe_mesh(mesh_ip(to), PACE).unwrap();
+                let prober = cluster.node(from).probe_mesh(mesh_ip(to), PROBE_INTERVAL).unwrap();
                 prober.wait_answered(PATIENCE).unwrap();
                 pairs.push((format!("node{} to node{}", from + 1, to + 1), prober));
             }
@@ -40,14 +40,14 @@ impl Pairs {
     }
 
     /// Waits until every node reaches every other one.
-    fn whole(&self) {
+    fn wait_all_reachable(&self) {
         for (pair, prober) in &self.0 {
             prober.wait_answered_again(PATIENCE).unwrap_or_else(|error| panic!("{pair}: {error:#}"));
         }
     }
 
-    /// Fails when a pair was silent for longer, and tells how long it was.
-    fn never_silent(self) {
+    /// Fails if a pair was interrupted for longer, and prints the longest interruption.
+    fn assert_no_long_interruption(self) {
         for (pair, prober) in self.0 {
             let report = prober.finish().unwrap();
             let (gap, lost, own) = (report.gap, report.lost, report.longest_send_pause);
@@ -55,7 +55,7 @@ impl Pairs {
                 "{pair}: {gap:?} without an answer at most, {lost} of {} lost, own pause {own:?}",
                 report.sent
             );
-            assert!(gap < SILENCE + own, "{pair}: {gap:?}");
+            assert!(gap < INTERRUPTION_LIMIT + own, "{pair}: {gap:?}");
         }
     }
 }
@@ -73,7 +73,7 @@ fn rings(cluster: &Cluster) -> Vec<usize> {
     cluster.all().into_iter().map(count).collect()
 }
 
-/// The public key of a node, the same in the eyes of all.
+/// The public key of a node; all nodes must report the same.
 fn key(cluster: &Cluster, node: usize) -> String {
     let own = cluster.mesh(node).unwrap().public_key;
     let name = cluster.node(node).name();
@@ -98,7 +98,7 @@ fn refused(cluster: &Cluster, node: usize, args: &[&str], code: &str) {
 }
 
 #[test]
-fn every_node_changes_its_key_and_nobody_notices() {
+fn every_node_changes_its_key_under_traffic() {
     let watched = Watched::new("rotate", 3);
     let cluster = &watched.cluster;
     let (holder, before) = (watched.holder(), rings(cluster));
@@ -110,12 +110,12 @@ fn every_node_changes_its_key_and_nobody_notices() {
     let pairs = Pairs::start(cluster);
 
     let mut changed = |node: usize, done: &RotateDone| {
-        pairs.whole();
+        pairs.wait_all_reachable();
         let new = key(cluster, node);
         let told = done.nodes.iter().find(|told| told.node == cluster.node(node).name()).unwrap();
         println!("{}: {} ms", told.node, told.elapsed_ms);
         assert_eq!(told.public_key, new);
-        assert!(keys.insert(new), "every key is another one");
+        assert!(keys.insert(new), "every key has changed");
         kept.extend(secrets::of(cluster, &[]));
     };
     for node in cluster.all() {
@@ -134,7 +134,7 @@ fn every_node_changes_its_key_and_nobody_notices() {
 
     a_forged_step_is_refused(cluster);
 
-    // Step by step, with a token of that node open.
+    // Step by step, while a token of that node is valid.
     let token = cluster.token(1).unwrap();
     refused(cluster, 1, &["--commit"], "wrong-step");
     refused(cluster, 1, &["--cleanup"], "already-so");
@@ -142,7 +142,8 @@ fn every_node_changes_its_key_and_nobody_notices() {
     let modes = "stat -c '%a %U' /etc/sfha/wireguard/next.key /etc/sfha/wireguard/wg-sfha.conf";
     assert_eq!(cluster.node(1).sh(modes).unwrap(), "600 root\n600 root\n");
     let conf = || cluster.node(0).read_file("/etc/sfha/wireguard/wg-sfha.conf").unwrap();
-    wait_until("wg-sfha.conf to tell", PATIENCE, || conf().contains("# node2 (next key)")).unwrap();
+    wait_until("wg-sfha.conf to show the next key", PATIENCE, || conf().contains("# node2 (next key)"))
+        .unwrap();
     assert!(!conf().contains("PrivateKey"), "{}", conf());
     let rotating = cluster.mesh(0).unwrap().rotating;
     assert_eq!(
@@ -157,20 +158,20 @@ fn every_node_changes_its_key_and_nobody_notices() {
     rotate(cluster, 0, &["--commit", "--node", "node2"]);
     refused(cluster, 1, &["--commit"], "already-so");
     refused(cluster, 1, &["--prepare"], "wrong-step");
-    pairs.whole();
+    pairs.wait_all_reachable();
     let done = rotate(cluster, 1, &["--cleanup"]);
     changed(1, &done);
     wait_until("the change to be over", PATIENCE, || cluster.mesh(0).unwrap().rotating.is_empty()).unwrap();
     let tokens: serde_json::Value = cluster.ask(0, &["mesh", "tokens"]).unwrap();
     assert!(!tokens.to_string().contains(&token.id), "its key is gone: {tokens}");
-    // Lost on disk while it is in use.
+    // The key file is lost while the key is in use.
     cluster.node(0).exec_ok(&["rm", "/etc/sfha/wireguard/private.key"]).unwrap();
     let done = rotate(cluster, 0, &[]);
     changed(0, &done);
     kept.extend(prepared);
 
-    pairs.never_silent();
-    assert_eq!(rings(cluster), before, "the ring was formed anew");
+    pairs.assert_no_long_interruption();
+    assert_eq!(rings(cluster), before, "a new ring was formed");
     assert_eq!(cluster.agreed(&cluster.all()).unwrap().epoch, epoch, "the group changed");
     assert_eq!((watched.holder(), watched.watcher.report().holdings.len()), (holder, moves));
     secrets::assert_kept(cluster, &kept.into_iter().collect::<Vec<_>>(), &spy.finish());
@@ -199,35 +200,35 @@ fn a_rotation_that_was_interrupted_anywhere_is_finished_by_the_same_command() {
     for step in ["--prepare", "--commit", "--cleanup"] {
         rotate(&cluster, 2, &[step]);
         kill(&cluster, 2);
-        pairs.whole();
+        pairs.wait_all_reachable();
     }
     seen.push(key(&cluster, 2));
 
-    // Inside them, by the files that mark how far it is.
-    let marks: [(&str, Mark); 3] = [
+    // During the steps, at the files that mark their progress.
+    let marks: [(&str, RotationStage); 3] = [
         ("the key is made", |cluster| has_next(cluster)),
         ("the key is changed on disk", |cluster| !has_next(cluster)),
         ("the commit is on disk", |cluster| state(cluster).contains("old_key")),
     ];
     for (what, mark) in marks {
         interrupted(&cluster, what, || {
-            let started = wait_until("it to begin", PATIENCE, || has_next(&cluster));
+            let started = wait_until("the rotation to begin", PATIENCE, || has_next(&cluster));
             started.and_then(|_| wait_until(what, PATIENCE, || mark(&cluster))).unwrap();
         });
-        pairs.whole();
+        pairs.wait_all_reachable();
         seen.push(key(&cluster, 2));
     }
 
     // And at any other moment.
     for millis in [5, 15, 30, 60, 90, 130] {
         interrupted(&cluster, "some moment", || thread::sleep(Duration::from_millis(millis)));
-        pairs.whole();
+        pairs.wait_all_reachable();
         seen.push(key(&cluster, 2));
     }
     let different: BTreeSet<_> = seen.iter().collect();
-    assert_eq!(different.len(), seen.len(), "every time another key");
-    pairs.never_silent();
-    assert_eq!(rings(&cluster), before, "the ring was formed anew");
+    assert_eq!(different.len(), seen.len(), "a new key each time");
+    pairs.assert_no_long_interruption();
+    assert_eq!(rings(&cluster), before, "a new ring was formed");
     cluster.down().unwrap();
 }
 
@@ -246,7 +247,7 @@ fn kill(cluster: &Cluster, node: usize) {
     cluster.wait_in_step(&cluster.all(), PATIENCE).unwrap();
 }
 
-/// Begins a rotation of the third node, kills its daemon at the moment, and has the same command finish it.
+/// Starts a rotation of the third node, kills its daemon at the given stage, and completes it with the same command.
 fn interrupted(cluster: &Cluster, what: &str, moment: impl FnOnce()) {
     let node = cluster.node(2);
     let old = key(cluster, 2);
@@ -259,7 +260,7 @@ fn interrupted(cluster: &Cluster, what: &str, moment: impl FnOnce()) {
         println!("{what}: killed within {:?}", killed.elapsed());
         rotation.join().unwrap()
     });
-    // So often in so short a time is nothing that the unit puts up with.
+    // The unit's start limit would not allow so many restarts.
     node.exec_ok(&["systemctl", "reset-failed", "sfha.service"]).unwrap();
     println!("{what}: exit status {} after {:?}", broken.code, broken.elapsed);
     cluster.wait_in_step(&cluster.all(), PATIENCE).unwrap();
@@ -280,7 +281,7 @@ fn a_node_that_was_away_finds_the_others_with_the_keys_they_have_changed_to() {
     for node in [0, 1] {
         rotate(&cluster, node, &["--commit"]);
         rotate(&cluster, node, &["--cleanup"]);
-        // It would not know the next one.
+        // The absent node would not learn the next key.
         refused(&cluster, node, &[], "nodes-away");
     }
     let back = cluster.boot_operational(2, PATIENCE).unwrap();
@@ -288,9 +289,9 @@ fn a_node_that_was_away_finds_the_others_with_the_keys_they_have_changed_to() {
     cluster.wait_in_step(&cluster.all(), PATIENCE).unwrap();
     let new: Vec<String> = cluster.all().into_iter().map(|node| key(&cluster, node)).collect();
     assert!(new[0] != old[0] && new[1] != old[1] && new[2] == old[2]);
-    Pairs::start(&cluster).whole();
+    Pairs::start(&cluster).wait_all_reachable();
 
-    // The other way round: the node that changes its key loses its power in between.
+    // The other way round: the node that changes its key loses power in between.
     rotate(&cluster, 2, &["--prepare"]);
     rotate(&cluster, 2, &["--commit"]);
     cluster.node(2).cut().unwrap();
@@ -299,7 +300,7 @@ fn a_node_that_was_away_finds_the_others_with_the_keys_they_have_changed_to() {
     cluster.wait_in_step(&cluster.all(), PATIENCE).unwrap();
     rotate(&cluster, 2, &[]);
     assert_ne!(key(&cluster, 2), old[2]);
-    Pairs::start(&cluster).whole();
+    Pairs::start(&cluster).wait_all_reachable();
     cluster.check_journals(&cluster.all()).unwrap();
     cluster.down().unwrap();
 }

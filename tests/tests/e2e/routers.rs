@@ -22,7 +22,7 @@ fn addresses(host: usize) -> String {
     format!("ip addr add 192.0.2.{host}/24 dev eth0; ip addr add 198.51.100.{host}/24 dev eth1")
 }
 
-/// What the page takes for granted.
+/// Setup that the page assumes.
 fn make_router(node: &Node, other: &Node) {
     let conntrackd = format!(
         "Sync {{\n Mode FTFW {{\n }}\n UDP {{\n  IPv4_address {}\n  IPv4_Destination_Address {}\n  \

@@ -1,4 +1,4 @@
-//! Looking for secrets where they have no business: journals, arguments of processes, readable files, swapped memory.
+//! Searches for leaked secrets: in journals, process arguments, readable files and swappable memory.
 
 use std::collections::BTreeSet;
 use std::fs;
@@ -12,8 +12,8 @@ use base64::engine::general_purpose::{STANDARD, URL_SAFE_NO_PAD};
 use sfha_tests::cluster::Cluster;
 use sfha_tests::lab::Node;
 
-/// Time between two looks at the processes.
-const LOOK: Duration = Duration::from_millis(20);
+/// Interval between two scans of the processes.
+const SCAN_INTERVAL: Duration = Duration::from_millis(20);
 
 /// Collects the arguments of every process of every node, from now on.
 pub struct ArgumentSpy {
@@ -31,7 +31,7 @@ impl ArgumentSpy {
                 let mut seen = BTreeSet::new();
                 while !stop.load(Ordering::Relaxed) {
                     nodes.iter().for_each(|node| collect(node, &mut seen));
-                    thread::sleep(LOOK);
+                    thread::sleep(SCAN_INTERVAL);
                 }
                 seen
             }
@@ -55,17 +55,17 @@ fn collect(node: &Node, seen: &mut BTreeSet<String>) {
     }
 }
 
-/// Every secret of a cluster as it might be written somewhere.
+/// Every secret of a cluster, in each form in which it might be written.
 pub fn of(cluster: &Cluster, tokens: &[&str]) -> Vec<String> {
     let mut secrets = BTreeSet::new();
     for node in cluster.lab().nodes() {
         for file in ["/etc/sfha/wireguard/private.key", "/etc/sfha/cluster.key"] {
             secrets.insert(node.read_file(file).unwrap().trim().to_owned());
         }
-        // While one is prepared.
+        // Exists while a rotation is prepared.
         secrets.extend(node.read_file("/etc/sfha/wireguard/next.key").map(|key| key.trim().to_owned()));
         let key = fs::read(node.disk().join("etc/corosync/authkey")).unwrap();
-        // Long enough to be no chance, short enough for a line that breaks.
+        // Long enough not to match by chance, short enough to match in a wrapped line.
         secrets.insert(STANDARD.encode(&key[..24]));
         secrets.insert(key[..12].iter().map(|byte| format!("{byte:02x}")).collect());
     }
@@ -76,7 +76,7 @@ pub fn of(cluster: &Cluster, tokens: &[&str]) -> Vec<String> {
             serde_json::from_slice(&URL_SAFE_NO_PAD.decode(body).unwrap()).unwrap();
         secrets.insert(claims["inviteKey"].as_str().unwrap().to_owned());
     }
-    assert!(secrets.iter().all(|secret| secret.len() >= 20), "too short to be looked for");
+    assert!(secrets.iter().all(|secret| secret.len() >= 20), "too short to search for");
     secrets.into_iter().collect()
 }
 
@@ -84,7 +84,7 @@ pub fn of(cluster: &Cluster, tokens: &[&str]) -> Vec<String> {
 /// out.
 pub fn assert_kept(cluster: &Cluster, secrets: &[String], arguments: &BTreeSet<String>) {
     for line in arguments {
-        // The one place where the contract itself puts one: what the operator typed.
+        // The only permitted place: a token that the operator passed as an argument.
         let typed = line.contains("sfha --json join sfha-join://");
         let found = secrets.iter().any(|secret| line.contains(secret));
         assert!(typed || !found, "an argument shows a secret: {line}");

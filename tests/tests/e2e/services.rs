@@ -1,4 +1,4 @@
-//! A service of the cluster, a real unit in each node: it runs on one node at a time, whatever ends that.
+//! A service with a real unit on each node: it runs on one node at a time, through every kind of failure.
 
 use std::time::Duration;
 
@@ -13,7 +13,7 @@ use crate::common::{WEB, configure, stays, vip};
 const APP: &str = "app";
 const UNIT: &str = NOTED_UNIT;
 
-/// Fails when it ran on two nodes at once. What a power cut ended, ended by then.
+/// Fails if it ran on two nodes at once. A run that a power cut ended counts until that cut.
 fn never_twice(cluster: &Cluster, cut: Option<(usize, u128)>) -> Vec<Run> {
     let all = cluster.noted_runs(cut.as_slice()).unwrap();
     let twice = at_once(&all, &[]);
@@ -28,14 +28,14 @@ fn install(cluster: &Cluster) {
     }
 }
 
-fn look(cluster: &Cluster, node: usize) -> Option<ServiceStatus> {
+fn status_on(cluster: &Cluster, node: usize) -> Option<ServiceStatus> {
     cluster.look(node)?.services.into_iter().find(|service| service.name == APP)
 }
 
-/// Waits until it is active on one of these nodes in the eyes of all of them, and really is.
+/// Waits until all of these nodes report it as active on one of them, and its unit runs there.
 fn active_on(cluster: &Cluster, nodes: &[usize]) -> usize {
     let holder = wait_for("the service to be active", PATIENCE, || {
-        let mut seen = nodes.iter().map(|node| look(cluster, *node));
+        let mut seen = nodes.iter().map(|node| status_on(cluster, *node));
         let first = seen.next()??;
         let holder = first.holder.clone().filter(|_| first.state == ServiceState::Active)?;
         let same = seen.all(|other| other.as_ref().is_some_and(|other| other.holder == first.holder));
@@ -43,7 +43,7 @@ fn active_on(cluster: &Cluster, nodes: &[usize]) -> usize {
         (same && nodes.contains(&index)).then_some(index)
     });
     let holder = holder.unwrap_or_else(|error| {
-        panic!("{error:#}\n{}\n{:#?}", cluster.describe(), look(cluster, nodes[0]));
+        panic!("{error:#}\n{}\n{:#?}", cluster.describe(), status_on(cluster, nodes[0]));
     });
     assert_eq!(unit_state(cluster, holder), "active");
     holder
@@ -99,7 +99,7 @@ fn a_service_with_its_address_survives_a_power_cut_and_is_never_twice() {
     cluster.node(first).exec_ok(&["systemctl", "start", "sfha.service"]).unwrap();
     cluster.wait_in_step(&cluster.all(), PATIENCE).unwrap();
 
-    // The daemon dies and nobody starts it again: systemd stops what it had before another node starts it.
+    // The daemon dies and is not restarted: systemd stops its service before another node starts it.
     let drop_in = "/etc/systemd/system/sfha.service.d/test.conf";
     cluster.node(third).write_file(drop_in, "[Service]\nRestart=no\n").unwrap();
     cluster.node(third).exec_ok(&["systemctl", "daemon-reload"]).unwrap();
@@ -126,7 +126,7 @@ fn a_service_that_fails_is_restarted_then_moved_and_runs_nowhere_else() {
     configure(&cluster, 0, &what);
     let first = active_on(&cluster, &cluster.all());
 
-    // Somebody starts it where it is not to run.
+    // The unit is started by hand on another node.
     let other = others(&cluster, first)[0];
     cluster.node(other).exec_ok(&["systemctl", "start", UNIT]).unwrap();
     wait_until("the stray to be stopped", PATIENCE, || unit_state(&cluster, other) == "inactive").unwrap();
@@ -141,14 +141,14 @@ fn a_service_that_fails_is_restarted_then_moved_and_runs_nowhere_else() {
     cluster.signal(first, UNIT, UnixSignal::SIGKILL).unwrap();
     wait_until("the restart", PATIENCE, || {
         cluster.unit_pid(first, UNIT).is_ok_and(|now| now != pid)
-            && look(&cluster, other)
+            && status_on(&cluster, other)
                 .is_some_and(|seen| seen.state == ServiceState::Active && seen.failures == 1)
     })
-    .unwrap_or_else(|error| panic!("{error:#}\n{:#?}", look(&cluster, other)));
+    .unwrap_or_else(|error| panic!("{error:#}\n{:#?}", status_on(&cluster, other)));
     assert_eq!(active_on(&cluster, &cluster.all()), first);
     cluster.signal(first, UNIT, UnixSignal::SIGKILL).unwrap();
     let second = wait_for("the service to move", PATIENCE, || {
-        let seen = look(&cluster, other)?;
+        let seen = status_on(&cluster, other)?;
         let holder = cluster.lab().find_node(seen.holder.as_deref()?).ok()?.index();
         (seen.state == ServiceState::Active && holder != first).then_some(holder)
     })
@@ -156,18 +156,18 @@ fn a_service_that_fails_is_restarted_then_moved_and_runs_nowhere_else() {
     assert_eq!(active_on(&cluster, &cluster.all()), second);
     never_twice(&cluster, None);
 
-    // Its check says no: restarted once, then moved, to the one node that has not failed.
+    // Its check fails: it is restarted once, then moved to the only node on which it has not failed.
     wait_until("a healthy service", PATIENCE, || {
-        look(&cluster, first).is_some_and(|s| s.healthy == Some(true))
+        status_on(&cluster, first).is_some_and(|s| s.healthy == Some(true))
     })
     .unwrap();
     cluster.node(second).exec_ok(&["rm", "/root/well"]).unwrap();
     let third = others(&cluster, first).into_iter().find(|node| *node != second).unwrap();
     wait_until("the service to move", PATIENCE, || {
-        look(&cluster, first).is_some_and(|seen| {
+        status_on(&cluster, first).is_some_and(|seen| {
             seen.state == ServiceState::Active && seen.holder == Some(cluster.node(third).name())
         })
     })
-    .unwrap_or_else(|error| panic!("{error:#}\n{:#?}", look(&cluster, first)));
+    .unwrap_or_else(|error| panic!("{error:#}\n{:#?}", status_on(&cluster, first)));
     never_twice(&cluster, None);
 }

@@ -1,4 +1,4 @@
-//! What `sfha simulate` says would happen, and then really happens.
+//! The predictions of `sfha simulate`, compared with what then happens.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -10,16 +10,16 @@ use sfha_tests::lab::wait_until;
 
 use crate::common::{WEB, Watched, configure, stays};
 
-/// On top of what is said, for a machine that does other things meanwhile; `sfha-bench` measures on an idle one.
-const BESIDE: Duration = Duration::from_secs(1);
+/// Added to the predicted time, for a busy machine; `sfha-bench` measures on an idle one.
+const TIME_MARGIN: Duration = Duration::from_secs(1);
 
 const OTHER: &str = "10.77.0.101";
 
-/// Where everything is, by its name.
+/// The holder of each resource, by name.
 type Holders = BTreeMap<String, Option<String>>;
 
-/// What the daemon of a node says now; `None` while something moves.
-fn really(watched: &Watched, on: usize) -> Option<Holders> {
+/// The holders that a node reports; `None` while a resource is moving.
+fn actual_holders(watched: &Watched, on: usize) -> Option<Holders> {
     let status = watched.cluster.look(on)?;
     let vips = status.vips.iter().map(|vip| (vip.name.clone(), vip.holder.clone(), vip.target.is_none()));
     let services = status
@@ -32,7 +32,7 @@ fn really(watched: &Watched, on: usize) -> Option<Holders> {
         .then(|| all.into_iter().map(|(name, holder, _)| (name, holder)).collect())
 }
 
-fn said(step: &Step) -> Holders {
+fn reported_holders(step: &Step) -> Holders {
     assert!(step.settled && step.refused.is_none(), "{step:#?}");
     let first = |holders: &[String]| {
         assert!(holders.len() <= 1, "{step:#?}");
@@ -41,31 +41,31 @@ fn said(step: &Step) -> Holders {
     step.after.resources.iter().map(|place| (place.name.clone(), first(&place.holders))).collect()
 }
 
-/// Asks on a node what an event would do, does it, and compares.
+/// Simulates an event on a node, causes it, and compares.
 fn simulated(watched: &Watched, on: usize, event: &str, eyes: &[usize], happen: impl FnOnce()) -> Step {
     let cluster = &watched.cluster;
-    wait_until("all to be served", PATIENCE, || really(watched, on).is_some()).unwrap();
-    let before = really(watched, on);
+    wait_until("all to be served", PATIENCE, || actual_holders(watched, on).is_some()).unwrap();
+    let before = actual_holders(watched, on);
     let mut simulation: Simulation = cluster.ask(on, &["simulate", event]).unwrap();
     let step = simulation.steps.remove(0);
-    let wanted = said(&step);
-    assert_eq!(really(watched, on), before, "nothing has happened yet");
+    let wanted = reported_holders(&step);
+    assert_eq!(actual_holders(watched, on), before, "nothing has happened yet");
     happen();
     for eye in eyes {
-        wait_until(&format!("{event} to end as was said"), PATIENCE, || {
-            really(watched, *eye).as_ref() == Some(&wanted)
+        wait_until(&format!("{event} to end as predicted"), PATIENCE, || {
+            actual_holders(watched, *eye).as_ref() == Some(&wanted)
         })
-        .unwrap_or_else(|error| panic!("{error:#}\n{step:#?}\n{:#?}", really(watched, *eye)));
+        .unwrap_or_else(|error| panic!("{error:#}\n{step:#?}\n{:#?}", actual_holders(watched, *eye)));
     }
-    stays(event, Duration::from_secs(1), || really(watched, eyes[0]).as_ref() == Some(&wanted));
+    stays(event, Duration::from_secs(1), || actual_holders(watched, eyes[0]).as_ref() == Some(&wanted));
     let status = cluster.look(eyes[0]).unwrap();
     assert_eq!(status.leader, step.after.leader, "{step:#?}");
-    println!("{event}: at most {} ms were said", step.within_ms);
+    println!("{event}: at most {} ms were predicted", step.within_ms);
     step
 }
 
 #[test]
-fn what_simulate_says_then_happens() {
+fn the_predictions_of_simulate_come_true() {
     let watched = Watched::new("simulate", 3);
     let cluster = &watched.cluster;
     cluster.install_noted().unwrap();
@@ -78,9 +78,9 @@ fn what_simulate_says_then_happens() {
     );
     configure(cluster, 0, &what);
     let settled = |node: usize| {
-        really(&watched, node).is_some_and(|all| all.len() == 3 && all.values().all(Option::is_some))
+        actual_holders(&watched, node).is_some_and(|all| all.len() == 3 && all.values().all(Option::is_some))
     };
-    wait_until("all of it to run", PATIENCE, || cluster.all().into_iter().all(settled)).unwrap();
+    wait_until("all resources to run", PATIENCE, || cluster.all().into_iter().all(settled)).unwrap();
     wait_until("the service to run", PATIENCE, || {
         cluster.look(0).is_some_and(|status| status.services[0].state == ServiceState::Active)
     })
@@ -90,7 +90,7 @@ fn what_simulate_says_then_happens() {
     let to = cluster.node(apart).name();
     assert!(cluster.sfha(0, &["failover", "other", "--to", &to]).unwrap().success());
 
-    // The power of the one that has most.
+    // A power cut on the node with the most resources.
     let first = watched.holder();
     let rest = watched.others(first);
     let before = watched.prober.started().elapsed();
@@ -101,8 +101,8 @@ fn what_simulate_says_then_happens() {
     watched.prober.wait_answered_again(PATIENCE).unwrap();
     let change = step.changes.iter().find(|change| change.name == WEB).unwrap();
     let gap = watched.gap_since(before);
-    println!("{gap:?} without an answer, at most {} ms were said", change.within_ms);
-    assert!(gap <= Duration::from_millis(change.within_ms) + BESIDE, "{gap:?}: {change:#?}");
+    println!("{gap:?} without an answer, at most {} ms were predicted", change.within_ms);
+    assert!(gap <= Duration::from_millis(change.within_ms) + TIME_MARGIN, "{gap:?}: {change:#?}");
     assert!(change.waits.iter().any(|wait| wait.reason.as_str() == "detection"), "{change:#?}");
 
     let name = cluster.node(first).name();
@@ -130,13 +130,14 @@ fn what_simulate_says_then_happens() {
     let change = step.changes.iter().find(|change| change.name == WEB).unwrap();
     watched.prober.wait_answered_again(PATIENCE).unwrap();
     let gap = watched.gap_since(before);
-    println!("{gap:?} without an answer, at most {} ms were said", change.within_ms);
-    assert!(gap <= Duration::from_millis(change.within_ms) + BESIDE, "{gap:?}: {change:#?}");
+    println!("{gap:?} without an answer, at most {} ms were predicted", change.within_ms);
+    assert!(gap <= Duration::from_millis(change.within_ms) + TIME_MARGIN, "{gap:?}: {change:#?}");
 
-    // What would be refused is said, and is refused.
+    // A predicted refusal is also a real one.
     let holder = cluster.node(watched.holder()).name();
     let again = format!("failover:{holder}");
-    let everything = really(&watched, 0).unwrap().values().all(|at| at.as_deref() == Some(holder.as_str()));
+    let everything =
+        actual_holders(&watched, 0).unwrap().values().all(|at| at.as_deref() == Some(holder.as_str()));
     let simulation: Simulation = cluster.ask(0, &["simulate", &again]).unwrap();
     assert_eq!(simulation.steps[0].refused.is_some(), everything, "{simulation:#?}");
     cluster.check_journals(&cluster.all()).unwrap();

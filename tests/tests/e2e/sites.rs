@@ -8,17 +8,17 @@ use sfha_tests::lab::LabOptions;
 use crate::common::{WEB, Watched};
 
 /// From the switch to each of two nodes, one way: 40 ms there and back, and 80 between the two.
-const AWAY: Duration = Duration::from_millis(20);
+const ONE_WAY_DELAY: Duration = Duration::from_millis(20);
 
 #[test]
 fn a_cluster_of_distant_sites_moves_rotates_and_survives_a_loss() {
-    let options = LabOptions::unique("sites").away(1, AWAY).away(2, AWAY);
+    let options = LabOptions::unique("sites").away(1, ONE_WAY_DELAY).away(2, ONE_WAY_DELAY);
     let watched = Watched::over(Cluster::formed_in(options).unwrap());
     let cluster = &watched.cluster;
     let text = cluster.node(0).exec_ok(&["ping", "-n", "-c", "1", "-W", "2", "10.100.0.2"]).unwrap();
     let (_, time) = text.split_once("time=").unwrap();
     let rtt: f64 = time.split_whitespace().next().unwrap().parse().unwrap();
-    assert!(rtt > 35.0, "the line delays nothing: {text}");
+    assert!(rtt > 35.0, "the link adds no delay: {text}");
 
     let first = watched.holder();
     let ring = |node: usize| cluster.node(node).exec_ok(&["corosync-quorumtool", "-s"]).unwrap();
@@ -28,14 +28,14 @@ fn a_cluster_of_distant_sites_moves_rotates_and_survives_a_loss() {
         let name = cluster.node(to).name();
         let _: serde_json::Value = cluster.ask(first, &["failover", WEB, "--to", &name]).unwrap();
         watched.served_by_one_of(&[to]);
-        println!("to {name}: silent for {:?}", watched.gap_since(begin));
+        println!("to {name}: interrupted for {:?}", watched.gap_since(begin));
     }
     for node in cluster.all() {
         let _: serde_json::Value = cluster.ask(node, &["mesh", "rotate-keys"]).unwrap();
     }
     let ring_id = |text: &String| text.lines().find(|line| line.starts_with("Ring ID")).unwrap().to_owned();
     let after: Vec<_> = cluster.all().into_iter().map(ring).collect();
-    assert!(before.iter().map(ring_id).eq(after.iter().map(ring_id)), "a ring was formed anew");
+    assert!(before.iter().map(ring_id).eq(after.iter().map(ring_id)), "a new ring was formed");
 
     cluster.node(0).cut().unwrap();
     let next = watched.served_by_one_of(&[1, 2]);

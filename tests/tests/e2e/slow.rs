@@ -1,4 +1,4 @@
-//! Everything that the daemon asks answers late or never, and nothing else waits for it.
+//! The daemon's dependencies respond late or never, and nothing else waits for them.
 
 use std::collections::BTreeMap;
 use std::io::Write as _;
@@ -16,13 +16,13 @@ use sfha_tests::proxmox::FaultKind;
 use crate::common::{WEB, Watched, configure, stays};
 use crate::fencing::{Plant, quick};
 
-/// Longer than it takes until a watchdog that is told of through systemd's socket would wait for room in it.
-const ENOUGH: Duration = Duration::from_secs(30);
+/// Longer than it takes the watchdog notifications to fill systemd's socket.
+const FREEZE_DURATION: Duration = Duration::from_secs(30);
 
-/// The histograms of a daemon's event loop: how many turns, or strikes of its clock, took up to so many seconds.
+/// The histograms of a daemon's event loop: how many turns, or timer ticks, took up to so many seconds.
 #[derive(Debug, Clone, PartialEq)]
 pub struct LoopTimes {
-    /// By metric, then by upper end as Prometheus writes it.
+    /// By metric, then by upper bound as Prometheus writes it.
     pub counts: BTreeMap<String, Vec<(String, u64)>>,
 }
 
@@ -43,7 +43,7 @@ impl LoopTimes {
         Self { counts }
     }
 
-    /// What has come since.
+    /// The increase since an earlier reading.
     pub fn since(&self, before: &Self) -> Self {
         let mut counts = self.counts.clone();
         for (name, ends) in &mut counts {
@@ -54,13 +54,13 @@ impl LoopTimes {
         Self { counts }
     }
 
-    /// All of a metric.
+    /// The total count of a metric.
     pub fn all(&self, name: &str) -> u64 {
         self.counts[name].last().unwrap().1
     }
 }
 
-/// A process that stands still until this is dropped.
+/// A process that is frozen until this is dropped.
 struct Stopped(Pid);
 
 impl Drop for Stopped {
@@ -70,7 +70,7 @@ impl Drop for Stopped {
     }
 }
 
-/// Stops the bus of a node, its journal, and last its systemd.
+/// Freezes a node's D-Bus, its journal, and last its systemd.
 fn stop(cluster: &Cluster, node: usize) -> Vec<Stopped> {
     let units = ["dbus.service", "systemd-journald.service"];
     let mut pids: Vec<u32> = units.map(|unit| cluster.unit_pid(node, unit).unwrap()).to_vec();
@@ -83,8 +83,8 @@ fn stop(cluster: &Cluster, node: usize) -> Vec<Stopped> {
     stopped
 }
 
-/// Asks for everything and reads nothing.
-fn deaf(cluster: &Cluster, node: usize) -> UnixStream {
+/// A client that subscribes to everything and reads nothing.
+fn client_that_never_reads(cluster: &Cluster, node: usize) -> UnixStream {
     let path = format!("/proc/{}/root/run/sfha/sfhad.sock", cluster.node(node).pid().unwrap());
     let mut stream = UnixStream::connect(path).unwrap();
     let topics = "{\"id\":1,\"method\":\"subscribe\",\"params\":{\"topics\":[\"status\",\"log\",\"history\"],\"after\":0}}\n";
@@ -97,7 +97,7 @@ fn deaf(cluster: &Cluster, node: usize) -> UnixStream {
 }
 
 #[test]
-fn whatever_hangs_holds_nothing_else_up() {
+fn a_hanging_dependency_delays_nothing_else() {
     let watched = Watched::new("slow", 3);
     let cluster = &watched.cluster;
     let plant = Plant::build(cluster);
@@ -122,7 +122,7 @@ fn whatever_hangs_holds_nothing_else_up() {
         cluster.all().into_iter().map(|node| cluster.unit_pid(node, "sfha.service").unwrap()).collect();
     let before: Vec<_> = cluster.all().into_iter().map(|node| LoopTimes::read(cluster, node)).collect();
 
-    // The bus, systemd itself, its journal, what fences, hooks, and clients: all of them at once.
+    // D-Bus, systemd, the journal, the fencing device, hooks and clients all hang at once.
     let stopped: Vec<Stopped> = cluster.all().into_iter().flat_map(|node| stop(cluster, node)).collect();
     let since = Instant::now();
     plant.fake.fault("/", FaultKind::Slow(Duration::from_secs(3600)), None);
@@ -130,7 +130,7 @@ fn whatever_hangs_holds_nothing_else_up() {
         .all()
         .into_iter()
         .flat_map(|node| (0..8).map(move |_| node))
-        .map(|node| deaf(cluster, node))
+        .map(|node| client_that_never_reads(cluster, node))
         .collect();
 
     for _ in 0..6 {
@@ -146,8 +146,8 @@ fn whatever_hangs_holds_nothing_else_up() {
     cluster.vip_add(1, "more", "10.77.0.102").unwrap();
     cluster.wait_active("more", &cluster.all(), PATIENCE).unwrap();
     cluster.wait_in_step(&cluster.all(), PATIENCE).unwrap();
-    // Whoever speaks to a systemd that does not listen is not heard some ten times, and then waits.
-    stays("the address, served where it is", ENOUGH.saturating_sub(since.elapsed()), || {
+    // If systemd does not read its socket, a sender blocks after about ten messages.
+    stays("the address, served where it is", FREEZE_DURATION.saturating_sub(since.elapsed()), || {
         watched.watcher.holders().len() == 1
     });
     watched.prober.wait_answered_again(PATIENCE).unwrap();
@@ -160,7 +160,7 @@ fn whatever_hangs_holds_nothing_else_up() {
     drop(readers);
     plant.fake.heal();
     assert!(plant.cuts().is_empty());
-    // What waited goes on.
+    // Pending work resumes.
     let holder = cluster.look(0).unwrap().services[0].holder.clone().unwrap();
     let other = cluster.all().into_iter().find(|node| cluster.node(*node).name() != holder).unwrap();
     let name = cluster.node(other).name();

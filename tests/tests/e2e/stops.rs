@@ -53,7 +53,7 @@ fn services(cluster: &Cluster, node: usize) -> Vec<ServiceStatus> {
     cluster.look(node).map(|status| status.services).unwrap_or_default()
 }
 
-/// Waits until `node` sees these services like that: state and holder, then why a stop has failed.
+/// Waits until `node` reports this for the services: state and holder, then why a stop has failed.
 fn wait_seen(cluster: &Cluster, node: usize, expected: &[(&str, &str)]) {
     let seen = || -> BTreeMap<String, String> {
         let line = |service: ServiceStatus| {
@@ -96,7 +96,7 @@ fn a_service_whose_stop_is_not_proven_starts_nowhere_else_until_it_is() {
     wait_seen(&cluster, 1, &all.map(|name| (name, "active node1")));
     wait_until("their work", PATIENCE, || at_work(&cluster, 0) == all).unwrap();
 
-    // What fails by itself and leaves nothing behind moves.
+    // A service that fails by itself and leaves nothing behind moves.
     wait_seen(&cluster, 1, &[("quits", "active node1")]);
     first.write_file("/root/quit", "").unwrap();
     wait_seen(&cluster, 1, &[("quits", "active node2")]);
@@ -105,7 +105,7 @@ fn a_service_whose_stop_is_not_proven_starts_nowhere_else_until_it_is() {
     let doctor = cluster.sfha(0, &["--json", "doctor"]).unwrap().json().unwrap();
     let moved = cluster.sfha(1, &["--lang", "en", "failover", "disk"]).unwrap();
     let _: Value = cluster.ask(1, &["standby", "node1"]).unwrap();
-    // The workers were killed. The others are still at work.
+    // The workers were killed. The other services still run.
     let stuck = [
         ("client", "failed node1 ClientKilled"),
         ("disk", "failed node1 CommandFailed"),
@@ -134,7 +134,7 @@ fn a_service_whose_stop_is_not_proven_starts_nowhere_else_until_it_is() {
     let _: Value = cluster.ask(1, &["service", "cleanup", "project"]).unwrap();
     wait_until("the workers", PATIENCE, || at_work(&cluster, 1) == ["workers"]).unwrap();
 
-    // Where sfha can see the end, the service moves by itself. The others need an operator's word.
+    // If sfha can verify the stop, the service moves by itself. The others need an operator's confirmation.
     first.sh("touch /root/ended; pkill -x in-session; systemctl stop busy client-work; umount /mnt").unwrap();
     wait_seen(&cluster, 1, &[("project", "active node2"), ("session", "active node2"), stuck[0], stuck[1]]);
     for name in ["client", "disk"] {

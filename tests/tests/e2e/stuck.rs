@@ -1,5 +1,4 @@
-//! A service that does not stop whatever is done: killed, then its node is fenced, then it stays down, and that is
-//! said.
+//! A service that cannot be stopped: it is killed, then its node is fenced, or it stays down and is reported.
 
 use std::time::Duration;
 
@@ -14,10 +13,10 @@ const APP: &str = "app";
 const UNIT: &str = "lab-undying.service";
 
 /// systemd refuses to stop it, and starts it again whenever it was killed.
-const UNDYING: &str = "[Unit]\nRefuseManualStop=yes\nStartLimitIntervalSec=0\n\
+const UNSTOPPABLE_UNIT: &str = "[Unit]\nRefuseManualStop=yes\nStartLimitIntervalSec=0\n\
                        [Service]\nExecStart=/bin/sleep infinity\nRestart=always\nRestartSec=1ms\n";
 
-fn look(cluster: &Cluster, node: usize) -> Option<ServiceStatus> {
+fn status_on(cluster: &Cluster, node: usize) -> Option<ServiceStatus> {
     cluster.look(node)?.services.into_iter().find(|service| service.name == APP)
 }
 
@@ -26,10 +25,10 @@ fn runs(cluster: &Cluster, node: usize) -> bool {
 }
 
 #[test]
-fn what_does_not_even_stop_when_killed_stays_down_is_said_and_is_fenced_where_that_can_be() {
+fn a_service_that_survives_being_killed_is_reported_and_its_node_fenced_if_possible() {
     let cluster = Cluster::formed("stuck", 3).unwrap();
     for node in cluster.lab().nodes() {
-        node.write_file(&format!("/etc/systemd/system/{UNIT}"), UNDYING).unwrap();
+        node.write_file(&format!("/etc/systemd/system/{UNIT}"), UNSTOPPABLE_UNIT).unwrap();
         node.exec_ok(&["systemctl", "daemon-reload"]).unwrap();
     }
     let what = format!("services:\n  - {{name: {APP}, unit: {UNIT}, critical: true, stop_timeout: 1s}}\n");
@@ -38,51 +37,51 @@ fn what_does_not_even_stop_when_killed_stays_down_is_said_and_is_fenced_where_th
         cluster
             .all()
             .into_iter()
-            .all(|node| look(&cluster, node).is_some_and(|seen| seen.state == ServiceState::Active))
+            .all(|node| status_on(&cluster, node).is_some_and(|seen| seen.state == ServiceState::Active))
     })
     .unwrap();
-    let holder = look(&cluster, 0).unwrap().holder.unwrap();
+    let holder = status_on(&cluster, 0).unwrap().holder.unwrap();
     let first = cluster.lab().find_node(&holder).unwrap().index();
     let others: Vec<usize> = cluster.all().into_iter().filter(|node| *node != first).collect();
     let to = cluster.node(others[0]).name();
 
-    // Nothing can fence: it is killed, in vain, and nobody else starts it.
+    // Without fencing: killing it fails, and no other node starts it.
     let moved = cluster.sfha(others[1], &["--json", "failover", APP, "--to", &to]).unwrap();
     assert!(!moved.success(), "{moved:?}");
     let stuck = |node: usize| {
-        look(&cluster, node).is_some_and(|seen| {
+        status_on(&cluster, node).is_some_and(|seen| {
             seen.state == ServiceState::Failed
                 && seen.problem.as_ref() == Some(&ResourceProblem::StopFailed)
                 && seen.holder == Some(holder.clone())
         })
     };
-    wait_until("it to be said", PATIENCE, || cluster.all().into_iter().all(stuck))
-        .unwrap_or_else(|error| panic!("{error:#}\n{:#?}", look(&cluster, others[0])));
+    wait_until("the failure to be reported", PATIENCE, || cluster.all().into_iter().all(stuck))
+        .unwrap_or_else(|error| panic!("{error:#}\n{:#?}", status_on(&cluster, others[0])));
     let journal = cluster.node(first).journal(&["-u", "sfha.service", "-o", "cat"]).unwrap();
     for line in ["its processes are killed", "the unit runs in spite of being killed"] {
         assert!(journal.contains(line), "no {line} in\n{journal}");
     }
-    stays("nobody else starts it", Duration::from_secs(3), || {
+    stays("no other node starts it", Duration::from_secs(3), || {
         others.iter().all(|node| !runs(&cluster, *node)) && stuck(others[0])
     });
     let text = cluster.sfha(others[0], &["--lang", "en", "resources"]).unwrap().stdout;
     assert!(text.contains("failed to stop"), "{text}");
 
-    // Something can: the node is switched off, and only then it runs elsewhere.
+    // With fencing: the node is powered off, and only then does the service start elsewhere.
     let plant = Plant::build(&cluster);
     plant.configure(&cluster, quick());
-    wait_until("the end of its node", PATIENCE, || !cluster.node(first).is_running())
+    wait_until("its node to be powered off", PATIENCE, || !cluster.node(first).is_running())
         .unwrap_or_else(|error| panic!("{error:#}\n{}", cluster.describe()));
     assert_eq!(plant.cuts().len(), 1);
     assert_eq!(plant.cuts()[0].node, first);
-    wait_until("it to run elsewhere", PATIENCE, || {
+    wait_until("the service to run elsewhere", PATIENCE, || {
         let on: Vec<usize> = others.iter().copied().filter(|node| runs(&cluster, *node)).collect();
         on.len() == 1
             && others.iter().all(|node| {
-                look(&cluster, *node).is_some_and(|seen| {
+                status_on(&cluster, *node).is_some_and(|seen| {
                     seen.state == ServiceState::Active && seen.holder == Some(cluster.node(on[0]).name())
                 })
             })
     })
-    .unwrap_or_else(|error| panic!("{error:#}\n{:#?}", look(&cluster, others[0])));
+    .unwrap_or_else(|error| panic!("{error:#}\n{:#?}", status_on(&cluster, others[0])));
 }

@@ -1,4 +1,4 @@
-//! The network under the mesh: IPv6 alone, and links that take less than usual.
+//! The network under the mesh: IPv6 only, and links with a small MTU.
 
 use std::time::Duration;
 
@@ -9,7 +9,7 @@ use sfha_tests::lab::{LabOptions, Node, wait_until};
 
 use crate::common::WEB;
 
-/// Packets that had to be cut, of either family.
+/// Number of fragmented packets, IPv4 and IPv6.
 fn fragments(node: &Node) -> u64 {
     let text = node.sh("cat /proc/net/snmp6; awk '/^Ip:/ {l=$0} END {}; /^Ip:/' /proc/net/snmp").unwrap();
     let v6 = text.lines().find_map(|line| line.strip_prefix("Ip6FragCreates")).unwrap_or("0");
@@ -43,7 +43,7 @@ fn nodes_that_have_only_ipv6_form_a_mesh_whose_packets_fit() {
         for peer in &mesh.peers {
             let endpoint = peer.endpoint.clone().unwrap();
             assert!(endpoint.starts_with("[fd77::"), "{endpoint}");
-            // As large as the mesh takes, not to be cut: 20 bytes of IP and 8 of ICMP.
+            // The largest packet that fits the mesh unfragmented: 20 bytes of IP header and 8 of ICMP.
             let ping = ["ping", "-n", "-M", "do", "-s", "1292", "-c", "3", "-i", "0.2", "-W", "2", &peer.ip];
             cluster.node(node).exec_ok(&ping).unwrap();
         }
@@ -57,7 +57,7 @@ fn nodes_that_have_only_ipv6_form_a_mesh_whose_packets_fit() {
     let _: Value = cluster.ask(2, &["vip", "add", WEB, "fd77::100/64"]).unwrap();
     prober.wait_answered(PATIENCE).unwrap();
     let holder = watcher.wait_one_holder(PATIENCE).unwrap();
-    // A state that takes many packets, to be sent as one message.
+    // A state that is sent as one message of many packets.
     for number in 1..=40 {
         let _: Value =
             cluster.ask(0, &["vip", "add", &format!("v{number}"), &format!("fd77::1:{number}/64")]).unwrap();
@@ -68,12 +68,12 @@ fn nodes_that_have_only_ipv6_form_a_mesh_whose_packets_fit() {
     watcher.wait_holders(&[next], PATIENCE).unwrap();
     prober.wait_answered_again(PATIENCE).unwrap();
     let gap = prober.report().silences.iter().map(|silence| silence.length).max().unwrap_or_default();
-    println!("power cut over IPv6: silent for {gap:?}");
+    println!("power cut over IPv6: interrupted for {gap:?}");
     assert!(gap < Duration::from_millis(2500), "{gap:?}");
     cluster.boot_operational(holder, PATIENCE).unwrap();
     cluster.wait_in_step(&cluster.all(), PATIENCE).unwrap();
 
-    wait_until("no packet to be cut", Duration::ZERO, || {
+    wait_until("no fragmented packet", Duration::ZERO, || {
         cluster.all().into_iter().all(|node| fragments(cluster.node(node)) == 0)
     })
     .unwrap();
@@ -86,7 +86,7 @@ fn the_mtu_of_the_operator_counts_and_an_impossible_one_does_not() {
     let cluster = Cluster::fresh(LabOptions::unique("mtu").nodes(2)).unwrap();
     let init =
         |mtu: &'static str| ["--json", "init", "--cluster", CLUSTER, "--mesh", "--ip", MESH_IP, "--mtu", mtu];
-    // The last one is too large for the userspace device, and is found out when that is up.
+    // The last MTU is too large for the userspace device, which shows only once that is up.
     for wrong in ["1279", "9001", "8920"] {
         assert_eq!(cluster.sfha(0, &init(wrong)).unwrap().code, 2);
     }

@@ -1,4 +1,4 @@
-//! Units that behave badly, and a systemd that is restarted under the daemon's feet.
+//! Misbehaving units, and a restart of systemd while the daemon runs.
 
 use std::time::Duration;
 
@@ -9,18 +9,18 @@ use sfha_tests::lab::wait_until;
 
 use crate::common::{configure, stays};
 
-/// Does not end when it is asked to, and systemd alone would wait for ever.
+/// Ignores SIGTERM, and systemd alone would wait forever.
 const STUBBORN: &str =
     "[Service]\nExecStart=/bin/sh -c 'trap \"\" TERM; while :; do sleep 1; done'\nTimeoutStopSec=infinity\n";
 
-/// Never gets as far as to run.
+/// Never finishes starting.
 const SLOW: &str =
     "[Service]\nExecStartPre=/bin/sleep infinity\nExecStart=/bin/sleep infinity\nTimeoutStartSec=infinity\n";
 
-/// Runs, and does as it is told.
+/// A well-behaved unit.
 const PLAIN: &str = "[Service]\nExecStart=/bin/sleep infinity\n";
 
-/// Makes well again whatever a check asks for, and counts.
+/// Repairs what the check tests, and counts its runs.
 const HELPER: &str =
     "[Service]\nType=oneshot\nExecStart=/bin/sh -c 'echo once >>/root/helped; touch /root/well'\n";
 
@@ -34,7 +34,7 @@ health_checks:
      interval: 200ms, successes_before_healthy: 1, failures_before_unhealthy: 2}
 ";
 
-fn look(cluster: &Cluster, node: usize, name: &str) -> Option<ServiceStatus> {
+fn status_on(cluster: &Cluster, node: usize, name: &str) -> Option<ServiceStatus> {
     cluster.look(node)?.services.into_iter().find(|service| service.name == name)
 }
 
@@ -42,22 +42,22 @@ fn runs(cluster: &Cluster, node: usize, unit: &str) -> bool {
     cluster.node(node).exec(&["systemctl", "is-active", unit]).is_ok_and(|output| output.success())
 }
 
-/// Waits until a service is active on that node in the eyes of all, and its unit runs there and nowhere else.
+/// Waits until all nodes report a service as active on this node, and its unit runs there and nowhere else.
 fn wait_on(cluster: &Cluster, name: &str, unit: &str, on: usize) {
     let holder = Some(cluster.node(on).name());
     let so = || {
         cluster.all().into_iter().all(|node| {
-            look(cluster, node, name)
+            status_on(cluster, node, name)
                 .is_some_and(|seen| seen.state == ServiceState::Active && seen.holder == holder)
                 && runs(cluster, node, unit) == (node == on)
         })
     };
     wait_until(&format!("{name} on {holder:?}"), PATIENCE, so)
-        .unwrap_or_else(|error| panic!("{error:#}\n{:#?}", look(cluster, on, name)));
+        .unwrap_or_else(|error| panic!("{error:#}\n{:#?}", status_on(cluster, on, name)));
 }
 
 #[test]
-fn units_that_behave_badly_are_killed_told_or_left_alone_as_configured() {
+fn misbehaving_units_are_killed_reported_or_left_alone_as_configured() {
     let cluster = Cluster::formed("units", 3).unwrap();
     for node in cluster.lab().nodes() {
         for (unit, text) in [("stubborn", STUBBORN), ("slow", SLOW), ("tolerated", PLAIN), ("helper", HELPER)]
@@ -70,16 +70,16 @@ fn units_that_behave_badly_are_killed_told_or_left_alone_as_configured() {
     wait_on(&cluster, "stubborn", "lab-stubborn", 0);
     wait_on(&cluster, "tolerated", "lab-tolerated", 0);
 
-    // What does not start in its time has failed, is told, and does not run.
-    wait_until("the start to be given up", PATIENCE, || {
-        look(&cluster, 2, "slow").is_some_and(|seen| {
+    // A service that does not start in time fails, is reported, and does not run.
+    wait_until("the start to time out", PATIENCE, || {
+        status_on(&cluster, 2, "slow").is_some_and(|seen| {
             seen.state == ServiceState::Failed
                 && seen.problem.as_ref() == Some(&ResourceProblem::StartTimedOut)
         })
     })
-    .unwrap_or_else(|error| panic!("{error:#}\n{:#?}", look(&cluster, 2, "slow")));
+    .unwrap_or_else(|error| panic!("{error:#}\n{:#?}", status_on(&cluster, 2, "slow")));
     let idle = ["systemctl", "show", "-P", "ActiveState", "lab-slow"];
-    wait_until("nothing of it to be left", PATIENCE, || {
+    wait_until("its processes to be gone", PATIENCE, || {
         cluster.all().into_iter().all(|node| {
             let state = cluster.node(node).exec(&idle).unwrap().stdout;
             ["inactive", "failed"].contains(&state.trim())
@@ -89,21 +89,21 @@ fn units_that_behave_badly_are_killed_told_or_left_alone_as_configured() {
     let text = cluster.sfha(0, &["--lang", "en", "resources"]).unwrap().stdout;
     assert!(text.contains("slow"), "{text}");
 
-    // What ignores its end is killed after its stop time, and only then it begins elsewhere.
+    // A service that ignores its stop is killed after its stop timeout, and only then starts elsewhere.
     let _: Value = cluster.ask(2, &["failover", "stubborn", "--to", "node2"]).unwrap();
     wait_on(&cluster, "stubborn", "lab-stubborn", 1);
     let journal = cluster.node(0).journal(&["-u", "sfha.service", "-o", "cat"]).unwrap();
     assert!(journal.contains("its processes are killed"), "{journal}");
 
-    // What somebody starts elsewhere is told and goes on, where that is what is wanted.
+    // With `elsewhere: report`, a unit that is started on another node is reported and keeps running.
     cluster.node(2).exec_ok(&["systemctl", "start", "lab-tolerated"]).unwrap();
     let elsewhere = |nodes: &[&str]| {
         cluster
             .all()
             .into_iter()
-            .all(|node| look(&cluster, node, "tolerated").is_some_and(|seen| seen.elsewhere == nodes))
+            .all(|node| status_on(&cluster, node, "tolerated").is_some_and(|seen| seen.elsewhere == nodes))
     };
-    wait_until("the stray to be told", PATIENCE, || elsewhere(&["node3"])).unwrap();
+    wait_until("the stray unit to be reported", PATIENCE, || elsewhere(&["node3"])).unwrap();
     stays("the stray", Duration::from_secs(1), || runs(&cluster, 2, "lab-tolerated"));
     cluster.node(2).exec_ok(&["systemctl", "stop", "lab-tolerated"]).unwrap();
     wait_until("the stray to be forgotten", PATIENCE, || elsewhere(&[])).unwrap();
@@ -114,21 +114,21 @@ fn units_that_behave_badly_are_killed_told_or_left_alone_as_configured() {
     wait_until("the unit to be restarted", PATIENCE, || helped(1) == "once\n").unwrap();
     stays("once", Duration::from_secs(1), || helped(1) == "once\n" && helped(0).is_empty());
 
-    // systemd begins anew, and the bus: nothing stops, and what happens afterwards is seen.
+    // systemd and D-Bus are restarted: nothing stops, and later changes are detected.
     for command in [&["systemctl", "daemon-reexec"][..], &["systemctl", "restart", "dbus"]] {
         let before = cluster.unit_pid(0, "lab-tolerated").unwrap();
         let _ = cluster.node(0).exec(command).unwrap();
         stays("the service", Duration::from_secs(1), || {
-            look(&cluster, 2, "tolerated").is_some_and(|seen| seen.state == ServiceState::Active)
+            status_on(&cluster, 2, "tolerated").is_some_and(|seen| seen.state == ServiceState::Active)
         });
         assert_eq!(cluster.unit_pid(0, "lab-tolerated").unwrap(), before, "{command:?}");
-        let failures = || look(&cluster, 2, "tolerated").map_or(0, |seen| seen.failures);
+        let failures = || status_on(&cluster, 2, "tolerated").map_or(0, |seen| seen.failures);
         let count = failures();
         cluster.signal(0, "lab-tolerated", UnixSignal::SIGKILL).unwrap();
-        wait_until("the death to be seen", PATIENCE, || failures() > count).unwrap_or_else(|error| {
-            panic!("after {command:?}: {error:#}\n{:#?}", look(&cluster, 2, "tolerated"));
+        wait_until("the crash to be detected", PATIENCE, || failures() > count).unwrap_or_else(|error| {
+            panic!("after {command:?}: {error:#}\n{:#?}", status_on(&cluster, 2, "tolerated"));
         });
-        // Somebody has mended it.
+        // An operator has repaired it.
         let _: Value = cluster.ask(2, &["failover", "tolerated", "--to", "node3"]).unwrap();
         wait_on(&cluster, "tolerated", "lab-tolerated", 2);
         let _: Value = cluster.ask(2, &["failover", "tolerated", "--to", "node1"]).unwrap();
@@ -137,7 +137,7 @@ fn units_that_behave_badly_are_killed_told_or_left_alone_as_configured() {
     cluster.check_journals(&cluster.all()).unwrap();
 }
 
-/// Units of every kind that people have, with a switch that breaks the first.
+/// Units of every common kind, with a way to break the first.
 const KINDS: [(&str, &str); 4] = [
     (
         "lab-web.service",
@@ -166,14 +166,14 @@ fn services_added_by_command_survive_crashes_and_can_be_cleaned_up() {
         "systemctl disable lab-web; rm /etc/systemd/system/lab-web.service; systemctl daemon-reload";
     cluster.node(2).sh(removed).unwrap();
 
-    // Where its unit is missing it never runs, and nowhere does systemd start it at boot.
+    // It never runs on a node without its unit, and systemd starts it at boot on no node.
     let told = cluster.sfha(0, &["--lang", "en", "service", "add", "web", "lab-web"]).unwrap().stdout;
     assert!(told.contains("running on node1") && told.contains("at boot"), "{told}");
     wait_on(&cluster, "web", "lab-web", 0);
     wait_until("the missing unit to be reported", PATIENCE, || {
-        look(&cluster, 1, "web").is_some_and(|seen| seen.without_unit == ["node3"])
+        status_on(&cluster, 1, "web").is_some_and(|seen| seen.without_unit == ["node3"])
     })
-    .unwrap_or_else(|error| panic!("{error:#}\n{:#?}", look(&cluster, 1, "web")));
+    .unwrap_or_else(|error| panic!("{error:#}\n{:#?}", status_on(&cluster, 1, "web")));
     let at_boot = |node: usize| {
         cluster.node(node).exec(&["systemctl", "is-enabled", "lab-web"]).unwrap().stdout.trim().to_owned()
     };
@@ -190,20 +190,20 @@ fn services_added_by_command_survive_crashes_and_can_be_cleaned_up() {
     cluster.signal(0, "lab-web", UnixSignal::SIGKILL).unwrap();
     wait_until("the restart", PATIENCE, || {
         cluster.unit_pid(0, "lab-web").is_ok_and(|now| now != 0 && now != pid)
-            && look(&cluster, 1, "web")
+            && status_on(&cluster, 1, "web")
                 .is_some_and(|seen| seen.state == ServiceState::Active && seen.failures == 1)
     })
-    .unwrap_or_else(|error| panic!("{error:#}\n{:#?}", look(&cluster, 1, "web")));
+    .unwrap_or_else(|error| panic!("{error:#}\n{:#?}", status_on(&cluster, 1, "web")));
     for node in cluster.lab().nodes() {
         node.write_file("/root/broken", "").unwrap();
     }
     cluster.signal(0, "lab-web", UnixSignal::SIGKILL).unwrap();
     wait_until("the service to fail", PATIENCE, || {
-        look(&cluster, 2, "web").is_some_and(|seen| {
+        status_on(&cluster, 2, "web").is_some_and(|seen| {
             seen.state == ServiceState::Failed && seen.holder.is_none() && seen.failures >= 6
         })
     })
-    .unwrap_or_else(|error| panic!("{error:#}\n{:#?}", look(&cluster, 2, "web")));
+    .unwrap_or_else(|error| panic!("{error:#}\n{:#?}", status_on(&cluster, 2, "web")));
     let told = cluster.sfha(1, &["--lang", "en", "status"]).unwrap().stdout;
     assert!(told.contains("sfha service cleanup web"), "{told}");
     for node in cluster.lab().nodes() {
@@ -211,7 +211,7 @@ fn services_added_by_command_survive_crashes_and_can_be_cleaned_up() {
     }
     let _: Value = cluster.ask(2, &["service", "cleanup", "web"]).unwrap();
     wait_on(&cluster, "web", "lab-web", 0);
-    assert_eq!(look(&cluster, 1, "web").unwrap().failures, 0);
+    assert_eq!(status_on(&cluster, 1, "web").unwrap().failures, 0);
 
     a_oneshot_unit_runs_once_at_each_start(&cluster);
 
@@ -223,7 +223,7 @@ fn services_added_by_command_survive_crashes_and_can_be_cleaned_up() {
     wait_on(&cluster, "each", "lab-each@one", 0);
     cluster.signal(0, "lab-fork", UnixSignal::SIGKILL).unwrap();
     wait_until("the forking unit to fail", PATIENCE, || {
-        look(&cluster, 2, "fork").is_some_and(|seen| seen.state == ServiceState::Failed)
+        status_on(&cluster, 2, "fork").is_some_and(|seen| seen.state == ServiceState::Failed)
     })
     .unwrap();
     let _: Value = cluster.ask(2, &["failover", "fork", "--to", "node1"]).unwrap();
@@ -236,7 +236,7 @@ fn a_oneshot_unit_runs_once_at_each_start(cluster: &Cluster) {
     let once = |node: usize| {
         let holder = Some(cluster.node(node).name());
         let runs = cluster.node(node).read_file("/root/once").unwrap_or_default();
-        let seen = look(cluster, 2, "once");
+        let seen = status_on(cluster, 2, "once");
         runs == "once\n"
             && seen.is_some_and(|seen| seen.state == ServiceState::Active && seen.holder == holder)
     };

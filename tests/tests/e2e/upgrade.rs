@@ -1,6 +1,6 @@
-//! A cluster that serves is upgraded, node by node, as the page on operations has it. From the programs of this very
-//! package: what an upgrade does to a cluster that runs. From those of an older revision (`make upgrade-from REV=…`,
-//! which gives its package as `SFHA_OLD_DEB`): what two versions think of each other, too.
+//! A cluster in service is upgraded node by node, as on the page on operations. From the same programs, this tests the
+//! effect of an upgrade on a running cluster. From an older revision (`make upgrade-from REV=…`, which passes its
+//! package in `SFHA_OLD_DEB`), it also tests that the two versions work together.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -13,7 +13,7 @@ use sfha_tests::lab::{Lab, LabOptions, ProbeReport, Silence, wait_until};
 
 use crate::common::{WEB, vip};
 
-/// Older than any that there will be.
+/// Older than any real version.
 const OLD: &str = "0.0.1";
 
 /// The package to upgrade from, under an older version than that of the one to upgrade to.
@@ -36,13 +36,12 @@ fn previous(folder: &Path) -> PathBuf {
     file
 }
 
-/// Silences that are over; what was asked last may still be answered.
+/// Interruptions that have ended; the last probes may still be answered.
 fn ended(report: &ProbeReport) -> impl Iterator<Item = &Silence> {
     report.silences.iter().filter(|silence| silence.ended)
 }
 
-/// Every probe that nobody answered was sent while the address went from one node to another. How long that takes
-/// is printed, and measured by `sfha-bench`.
+/// Every unanswered probe was sent during a move. The duration is printed here, and measured by `sfha-bench`.
 fn lost_in_moves_only(report: &ProbeReport) {
     let moves: Vec<Duration> = report
         .runs
@@ -53,7 +52,7 @@ fn lost_in_moves_only(report: &ProbeReport) {
     assert!(!moves.is_empty(), "the holder's daemon was restarted: {:#?}", report.runs);
     for silence in ended(report) {
         assert!(moves.contains(&silence.from), "no move: {silence:?}\n{:#?}", report.runs);
-        println!("hand-over: silent for {:?}", silence.length);
+        println!("handover: interrupted for {:?}", silence.length);
     }
 }
 

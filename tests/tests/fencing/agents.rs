@@ -1,5 +1,5 @@
-//! Debian's fence agents: `fence_pve` shows that the Proxmox stand-in is one; our driver of agents is tested with
-//! it and with `fence_dummy`.
+//! Debian's fence agents: `fence_pve` validates the Proxmox stand-in; our driver for agents is tested with it and with
+//! `fence_dummy`.
 
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -14,7 +14,7 @@ use sfha_tests::proxmox::{Fake, FaultKind, Kind, PASSWORD, USER};
 
 use super::secret_file;
 
-const LONG: Duration = Duration::from_secs(40);
+const CALL_TIMEOUT: Duration = Duration::from_secs(40);
 
 fn pairs(pairs: &[(&str, &str)]) -> BTreeMap<String, String> {
     pairs.iter().map(|(name, value)| ((*name).to_owned(), (*value).to_owned())).collect()
@@ -27,7 +27,7 @@ fn site() -> Fake {
     fake
 }
 
-/// `fence_pve` for the stand-in; which guest is each node's own parameter.
+/// `fence_pve` for the stand-in; each node has its guest as a parameter.
 fn pve(fake: &Fake, folder: &Path) -> (Agent, NodeParameters) {
     let port = fake.address().port().to_string();
     let agent = Agent {
@@ -37,7 +37,7 @@ fn pve(fake: &Fake, folder: &Path) -> (Agent, NodeParameters) {
             ("ipport", &port),
             ("username", USER),
             ("pve_node_auto", "1"),
-            // The stand-in's authority is not this system's.
+            // This system does not trust the stand-in's CA.
             ("ssl_insecure", "1"),
         ]),
         secrets_file: Some(secret_file(folder, "password", &format!("password={PASSWORD}\n"))),
@@ -95,13 +95,13 @@ async fn an_agent_is_driven_through_its_standard_input() {
     assert!(!format!("{driver:?}").contains(PASSWORD));
     driver.validate("n1").await.unwrap();
     assert_eq!(driver.test("n2").await.unwrap(), Power::On);
-    call(&driver, "n2", Call::Off, LONG).await.unwrap();
+    call(&driver, "n2", Call::Off, CALL_TIMEOUT).await.unwrap();
     assert_eq!((fake.runs(101), fake.runs(102)), (Some(true), Some(false)));
-    assert_eq!(call(&driver, "n2", Call::Status, LONG).await.unwrap(), Power::Off);
-    call(&driver, "n2", Call::On, LONG).await.unwrap();
+    assert_eq!(call(&driver, "n2", Call::Status, CALL_TIMEOUT).await.unwrap(), Power::Off);
+    call(&driver, "n2", Call::On, CALL_TIMEOUT).await.unwrap();
     assert_eq!(fake.runs(102), Some(true));
     fake.fault("/access/ticket", FaultKind::Status(401), None);
-    let failure = call(&driver, "n2", Call::Off, LONG).await.unwrap_err();
+    let failure = call(&driver, "n2", Call::Off, CALL_TIMEOUT).await.unwrap_err();
     assert_eq!(failure.code, ErrorCode::FenceFailed);
     assert!(!failure.to_string().contains(PASSWORD));
 }
@@ -152,8 +152,8 @@ async fn fence_dummy_is_switched_in_its_file() {
     let driver = dummy(&[("status_file", file.to_str().unwrap())]);
     driver.validate("n1").await.unwrap();
     for (switch, expected) in [(Call::Off, Power::Off), (Call::On, Power::On)] {
-        call(&driver, "n1", switch, LONG).await.unwrap();
-        assert_eq!(call(&driver, "n1", Call::Status, LONG).await.unwrap(), expected);
+        call(&driver, "n1", switch, CALL_TIMEOUT).await.unwrap();
+        assert_eq!(call(&driver, "n1", Call::Status, CALL_TIMEOUT).await.unwrap(), expected);
     }
     assert!(folder.path().join("n1").exists(), "the node's name was filled in");
 }
@@ -192,7 +192,7 @@ async fn an_exit_status_of_2_means_off_only_from_an_agent_that_can_tell() {
     ];
     for (name, body, expected) in cases {
         let driver = script(folder.path(), &format!("fence_{name}"), &body);
-        assert_eq!(call(&driver, "n1", Call::Status, LONG).await.unwrap(), expected, "{name}");
+        assert_eq!(call(&driver, "n1", Call::Status, CALL_TIMEOUT).await.unwrap(), expected, "{name}");
         let tested = driver.test("n1").await;
         match expected {
             Power::Unknown => assert_eq!(tested.unwrap_err().code, ErrorCode::FenceUnproven, "{name}"),
@@ -235,15 +235,15 @@ async fn a_node_with_two_supplies_is_off_once_both_outlets_are() {
     let settings = FencingSettings { agents: [outlet("a"), outlet("b")].into(), ..FencingSettings::off() };
     let one = driver(&settings, &Level::Agent("a".into())).unwrap().unwrap();
     let group = driver(&settings, &both).unwrap().unwrap();
-    call(&*group, "n1", Call::On, LONG).await.unwrap();
-    call(&*one, "n1", Call::Off, LONG).await.unwrap();
-    assert_eq!(call(&*one, "n1", Call::Status, LONG).await.unwrap(), Power::Off);
-    assert_eq!(call(&*group, "n1", Call::Status, LONG).await.unwrap(), Power::On);
-    call(&*group, "n1", Call::Off, LONG).await.unwrap();
-    assert_eq!(call(&*group, "n1", Call::Status, LONG).await.unwrap(), Power::Off);
+    call(&*group, "n1", Call::On, CALL_TIMEOUT).await.unwrap();
+    call(&*one, "n1", Call::Off, CALL_TIMEOUT).await.unwrap();
+    assert_eq!(call(&*one, "n1", Call::Status, CALL_TIMEOUT).await.unwrap(), Power::Off);
+    assert_eq!(call(&*group, "n1", Call::Status, CALL_TIMEOUT).await.unwrap(), Power::On);
+    call(&*group, "n1", Call::Off, CALL_TIMEOUT).await.unwrap();
+    assert_eq!(call(&*group, "n1", Call::Status, CALL_TIMEOUT).await.unwrap(), Power::Off);
 }
 
-/// The agent and whatever it started.
+/// The agent and its child processes.
 fn left_over(marker: &str) -> usize {
     let processes = std::fs::read_dir("/proc").unwrap().flatten();
     let environment = |entry: std::fs::DirEntry| std::fs::read(entry.path().join("cmdline")).ok();
@@ -271,7 +271,7 @@ async fn an_agent_ends_with_its_deadline_and_so_does_what_it_started() {
 }
 
 #[test]
-fn what_is_no_agent_is_never_run() {
+fn a_program_that_is_not_an_agent_is_never_run() {
     for program in ["fence_there_is_none", "../bin/sh", "sh", "fence_x/../../bin/sh", "/bin/sh", ""] {
         let agent = Agent { program: program.into(), parameters: BTreeMap::new(), secrets_file: None };
         let failure = AgentDriver::new(&agent, BTreeMap::new()).unwrap_err();

@@ -17,7 +17,7 @@ use sfha_tests::pages::root;
 use super::secret_file;
 use super::webhook::serve;
 
-const LONG: Duration = Duration::from_secs(20);
+const CALL_TIMEOUT: Duration = Duration::from_secs(20);
 
 /// The code blocks of that language below a heading of the English page.
 fn blocks(heading: &str, language: &str) -> Vec<String> {
@@ -57,8 +57,8 @@ async fn drive(example: &str, address: SocketAddr) {
     assert_eq!(driver.test("node1").await.unwrap(), Power::On, "{example}");
     // A node that is off already can be switched off, too.
     for (switch, expected) in [(Call::Off, Power::Off), (Call::Off, Power::Off), (Call::On, Power::On)] {
-        call(&*driver, "node1", switch, LONG).await.unwrap();
-        assert_eq!(call(&*driver, "node1", Call::Status, LONG).await.unwrap(), expected, "{example}");
+        call(&*driver, "node1", switch, CALL_TIMEOUT).await.unwrap();
+        assert_eq!(call(&*driver, "node1", Call::Status, CALL_TIMEOUT).await.unwrap(), expected, "{example}");
     }
 }
 

@@ -13,7 +13,7 @@ use sfha_tests::proxmox::{Fake, FaultKind, Kind, TOKEN_ID, TOKEN_SECRET};
 
 use super::{nodes, secret_file};
 
-const LONG: Duration = Duration::from_secs(20);
+const CALL_TIMEOUT: Duration = Duration::from_secs(20);
 
 struct Site {
     fake: Fake,
@@ -42,15 +42,15 @@ impl Site {
         ProxmoxDriver::new(&self.settings(), &nodes()).unwrap()
     }
 
-    /// Posts so far: what may switch a guest.
+    /// Number of POST requests so far: only these can power a guest on or off.
     fn posts(&self) -> usize {
         self.fake.requests().iter().filter(|request| request.starts_with("POST")).count()
     }
 }
 
-/// What a driver says must tell nobody the token.
+/// A driver's errors must not contain the token.
 async fn refused(driver: &ProxmoxDriver, node: &str, what: Call) -> Failure {
-    let failure = call(driver, node, what, LONG).await.unwrap_err();
+    let failure = call(driver, node, what, CALL_TIMEOUT).await.unwrap_err();
     assert!(!failure.to_string().contains(TOKEN_SECRET), "{failure}");
     failure
 }
@@ -60,14 +60,14 @@ async fn guests_of_both_kinds_are_switched_off_and_on() {
     let site = Site::new();
     let driver = site.driver();
     for (node, vmid) in [("n1", 101), ("n2", 102)] {
-        assert_eq!(call(&driver, node, Call::Status, LONG).await.unwrap(), Power::On);
-        call(&driver, node, Call::Off, LONG).await.unwrap();
+        assert_eq!(call(&driver, node, Call::Status, CALL_TIMEOUT).await.unwrap(), Power::On);
+        call(&driver, node, Call::Off, CALL_TIMEOUT).await.unwrap();
         assert_eq!(site.fake.runs(vmid), Some(false));
-        assert_eq!(call(&driver, node, Call::Status, LONG).await.unwrap(), Power::Off);
+        assert_eq!(call(&driver, node, Call::Status, CALL_TIMEOUT).await.unwrap(), Power::Off);
         let before = site.posts();
-        call(&driver, node, Call::Off, LONG).await.unwrap();
-        assert_eq!(site.posts(), before, "off is off: nothing is switched");
-        call(&driver, node, Call::On, LONG).await.unwrap();
+        call(&driver, node, Call::Off, CALL_TIMEOUT).await.unwrap();
+        assert_eq!(site.posts(), before, "a guest that is off is not stopped again");
+        call(&driver, node, Call::On, CALL_TIMEOUT).await.unwrap();
         assert_eq!(site.fake.runs(vmid), Some(true));
     }
     assert!(!format!("{driver:?}").contains(TOKEN_SECRET));
@@ -83,7 +83,7 @@ async fn off_waits_for_the_task_and_the_power_is_really_cut() {
         seen.lock().unwrap().push(on);
         Ok(())
     });
-    call(&site.driver(), "n1", Call::Off, LONG).await.unwrap();
+    call(&site.driver(), "n1", Call::Off, CALL_TIMEOUT).await.unwrap();
     assert_eq!(*cut.lock().unwrap(), [false]);
     assert_eq!(site.fake.runs(101), Some(false));
 }
@@ -92,9 +92,9 @@ async fn off_waits_for_the_task_and_the_power_is_really_cut() {
 async fn a_guest_is_found_on_the_host_that_it_was_moved_to() {
     let site = Site::new();
     let driver = site.driver();
-    assert_eq!(call(&driver, "n1", Call::Status, LONG).await.unwrap(), Power::On);
+    assert_eq!(call(&driver, "n1", Call::Status, CALL_TIMEOUT).await.unwrap(), Power::On);
     site.fake.migrate(101, "pve2");
-    call(&driver, "n1", Call::Off, LONG).await.unwrap();
+    call(&driver, "n1", Call::Off, CALL_TIMEOUT).await.unwrap();
     assert_eq!(site.fake.runs(101), Some(false));
     assert!(site.fake.requests().contains(&"POST /api2/json/nodes/pve2/qemu/101/status/stop".to_owned()));
 }
@@ -124,7 +124,7 @@ async fn every_fault_has_its_code_and_none_is_taken_for_success() {
         }
     }
     site.fake.heal();
-    call(&driver, "n1", Call::Off, LONG).await.unwrap();
+    call(&driver, "n1", Call::Off, CALL_TIMEOUT).await.unwrap();
 }
 
 #[tokio::test]
@@ -137,7 +137,7 @@ async fn a_slow_answer_ends_with_the_deadline() {
 }
 
 #[tokio::test]
-async fn a_token_without_the_privileges_is_told_from_a_wrong_one_and_from_an_unknown_guest() {
+async fn missing_privileges_a_wrong_token_and_an_unknown_guest_are_different_errors() {
     let site = Site::new();
     let driver = site.driver();
     let failure = refused(&driver, "n3", Call::Status).await;
@@ -145,7 +145,7 @@ async fn a_token_without_the_privileges_is_told_from_a_wrong_one_and_from_an_unk
     site.fake.revoke("VM.PowerMgmt");
     let failure = refused(&driver, "n1", Call::Off).await;
     assert_eq!((failure.code, &failure.details["status"]), (ErrorCode::FenceDenied, &403.into()));
-    assert_eq!(call(&driver, "n1", Call::Status, LONG).await.unwrap(), Power::On);
+    assert_eq!(call(&driver, "n1", Call::Status, CALL_TIMEOUT).await.unwrap(), Power::On);
     site.fake.revoke("VM.Audit");
     let failure = refused(&driver, "n1", Call::Status).await;
     assert_eq!((failure.code, &failure.details["value"]), (ErrorCode::FenceTarget, &"qemu/101".into()));
@@ -168,7 +168,7 @@ async fn a_guest_of_the_other_kind_is_not_the_guest() {
 }
 
 #[tokio::test]
-async fn a_certificate_is_believed_by_fingerprint_or_authority_and_no_other_way() {
+async fn a_certificate_is_trusted_only_by_fingerprint_or_authority() {
     let site = Site::new();
     let other = Fake::start(&["pve1"]).unwrap();
     let authority = |fake: &Fake, name: &str| {
@@ -189,11 +189,11 @@ async fn a_certificate_is_believed_by_fingerprint_or_authority_and_no_other_way(
         let before = site.fake.requests().len();
         let driver =
             ProxmoxDriver::new(&Proxmox { trust: trust.clone(), ..site.settings() }, &nodes()).unwrap();
-        let outcome = call(&driver, "n1", Call::Status, LONG).await;
+        let outcome = call(&driver, "n1", Call::Status, CALL_TIMEOUT).await;
         let code = outcome.as_ref().err().map(|failure| failure.code);
         assert_eq!(code, expected, "{trust:?}: {outcome:?}");
         if let Some(code) = code {
-            assert_eq!(site.fake.requests().len(), before, "the token was sent to a stranger");
+            assert_eq!(site.fake.requests().len(), before, "the token was sent to an untrusted server");
             let mut details = outcome.unwrap_err().details;
             let (shown, why) = (details.remove("fingerprint"), details.remove("reason"));
             assert_eq!((code, shown), (ErrorCode::FenceCertificate, Some(site.fake.fingerprint().into())));
@@ -206,18 +206,18 @@ async fn a_certificate_is_believed_by_fingerprint_or_authority_and_no_other_way(
     }
 }
 
-/// Of the certificate that an invented Proxmox shows, and of nothing where nobody answers.
+/// The fingerprint of the stand-in's certificate, and none if no server responds.
 #[tokio::test]
 async fn the_end_of_a_certificate_is_seen_without_giving_the_token_away() {
     let site = Site::new();
-    let end = certificate_end(&site.fake.url(), LONG).await.unwrap();
+    let end = certificate_end(&site.fake.url(), CALL_TIMEOUT).await.unwrap();
     let now = i64::try_from(std::time::UNIX_EPOCH.elapsed().unwrap().as_secs()).unwrap();
     assert!(end > now, "{end}");
     let closed = std::net::TcpListener::bind("127.0.0.1:0").unwrap().local_addr().unwrap();
-    assert_eq!(certificate_end(&format!("https://{closed}"), LONG).await, None);
+    assert_eq!(certificate_end(&format!("https://{closed}"), CALL_TIMEOUT).await, None);
 }
 
-/// A fault of every kind for a container, too: its paths are others.
+/// Every kind of fault for a container too, whose API paths differ.
 #[tokio::test]
 async fn containers_meet_the_same_faults() {
     let site = Site::new();
@@ -234,17 +234,17 @@ async fn containers_meet_the_same_faults() {
     }
     site.fake.heal();
     site.fake.migrate(102, "pve1");
-    call(&driver, "n2", Call::Off, LONG).await.unwrap();
+    call(&driver, "n2", Call::Off, CALL_TIMEOUT).await.unwrap();
     assert_eq!(site.fake.runs(102), Some(false));
 }
 
 #[tokio::test]
-async fn another_host_is_asked_where_one_does_not_answer() {
+async fn another_host_is_asked_if_one_does_not_answer() {
     let site = Site::new();
     let closed = std::net::TcpListener::bind("127.0.0.1:0").unwrap().local_addr().unwrap();
     let urls = vec![format!("https://{closed}"), site.fake.url()];
     let driver = ProxmoxDriver::new(&Proxmox { api_urls: urls, ..site.settings() }, &nodes()).unwrap();
-    call(&driver, "n1", Call::Off, LONG).await.unwrap();
+    call(&driver, "n1", Call::Off, CALL_TIMEOUT).await.unwrap();
     assert_eq!(site.fake.runs(101), Some(false));
 }
 

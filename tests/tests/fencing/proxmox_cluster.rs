@@ -13,8 +13,8 @@ use sfha_tests::proxmox::{Condition, Fake, Kind, TOKEN_ID, TOKEN_SECRET};
 
 use super::{nodes, secret_file};
 
-/// What the core allows a call.
-const CALL: Duration = Duration::from_secs(30);
+/// The core's timeout for a call.
+const CALL_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// pve1 and pve2 answer, each with its own certificate. n1 is on pve1, n2 on pve2.
 struct Site {
@@ -62,7 +62,7 @@ impl Site {
             nodes: nodes(),
             ..FencingSettings::off()
         };
-        calls::test(&settings, &["n1".to_owned()], CALL).await
+        calls::test(&settings, &["n1".to_owned()], CALL_TIMEOUT).await
     }
 }
 
@@ -72,19 +72,19 @@ async fn the_second_host_is_asked_if_the_first_is_dead_or_hangs() {
         let site = Site::new();
         site.fake.migrate(101, "pve2");
         site.fake.set_host("pve1", condition);
-        let off = call(&site.driver(), "n1", Call::Off, CALL).await;
+        let off = call(&site.driver(), "n1", Call::Off, CALL_TIMEOUT).await;
         assert!(off.is_ok(), "{condition:?}: {off:?}");
         assert_eq!(site.fake.runs(101), Some(false), "{condition:?}");
     }
 }
 
-/// Nobody can tell whether its guests are off: the next level has to go on, in time.
+/// The state of its guests is unknown: the next level has to take over in time.
 #[tokio::test]
 async fn a_guest_whose_host_is_dead_or_hangs_is_never_reported_off() {
     for condition in [Condition::Dead, Condition::Hangs] {
         let site = Site::new();
         site.fake.set_host("pve2", condition);
-        let failure = call(&site.driver(), "n2", Call::Off, CALL).await.unwrap_err();
+        let failure = call(&site.driver(), "n2", Call::Off, CALL_TIMEOUT).await.unwrap_err();
         assert_eq!(failure.code, ErrorCode::FenceUnreachable, "{condition:?}: {failure}");
         if condition == Condition::Dead {
             assert_eq!(failure.details["endpoint"], "pve2", "it is named");
@@ -115,7 +115,7 @@ async fn each_host_has_its_own_certificate() {
         }
     }
     let driver = ProxmoxDriver::new(&site.settings(second_only), &nodes()).unwrap();
-    call(&driver, "n1", Call::Off, CALL).await.unwrap();
+    call(&driver, "n1", Call::Off, CALL_TIMEOUT).await.unwrap();
     assert_eq!(site.fake.runs(101), Some(false), "the host with the known certificate has done it");
 }
 
@@ -126,16 +126,16 @@ async fn a_locked_guest_is_not_waited_for_and_the_operation_is_named() {
         [("n1", 101, "backup", "VM is locked (backup)"), ("n2", 102, "migrate", "CT is locked (migrate)")]
     {
         site.fake.lock(vmid, Some(by));
-        let failure = call(&site.driver(), node, Call::Off, CALL).await.unwrap_err();
+        let failure = call(&site.driver(), node, Call::Off, CALL_TIMEOUT).await.unwrap_err();
         assert_eq!((failure.code, &failure.details["cause"]), (ErrorCode::FenceFailed, &cause.into()));
         assert!(
             !site.fake.requests().iter().any(|request| request.starts_with("POST")),
             "nothing was started"
         );
-        assert_eq!(call(&site.driver(), node, Call::Status, CALL).await.unwrap(), Power::On);
+        assert_eq!(call(&site.driver(), node, Call::Status, CALL_TIMEOUT).await.unwrap(), Power::On);
     }
     site.fake.lock(101, None);
-    call(&site.driver(), "n1", Call::Off, CALL).await.unwrap();
+    call(&site.driver(), "n1", Call::Off, CALL_TIMEOUT).await.unwrap();
     assert_eq!(site.fake.runs(101), Some(false));
 }
 
@@ -147,6 +147,6 @@ async fn a_guest_of_the_ha_manager_is_off_only_when_that_has_acted() {
     for result in &results {
         assert_eq!((result.power, result.ha_name.as_deref()), (Some(FencingPower::On), Some("vm:101")));
     }
-    assert_eq!(call(&site.driver(), "n1", Call::Off, CALL).await.unwrap(), Power::Off);
+    assert_eq!(call(&site.driver(), "n1", Call::Off, CALL_TIMEOUT).await.unwrap(), Power::Off);
     assert_eq!(site.fake.runs(101), Some(false));
 }

@@ -15,13 +15,13 @@ use sfha_proto::{ErrorCode, Failure};
 
 use super::secret_file;
 
-const LONG: Duration = Duration::from_secs(20);
+const CALL_TIMEOUT: Duration = Duration::from_secs(20);
 
-/// What a request was: its first line, its headers, its body.
-pub type Seen = Arc<Mutex<Vec<(String, Vec<String>, String)>>>;
+/// A received request: its first line, headers and body.
+pub type Received = Arc<Mutex<Vec<(String, Vec<String>, String)>>>;
 
-/// Answers each path with a whole response of its own; what it does not know waits for ever.
-fn server(answers: &'static [(&'static str, &'static str)]) -> (SocketAddr, Seen) {
+/// Gives each path its own complete response; other paths hang.
+fn server(answers: &'static [(&'static str, &'static str)]) -> (SocketAddr, Received) {
     serve(move |request| {
         let path = request.split(' ').nth(1).unwrap();
         answers.iter().find(|(known, _)| path.starts_with(known)).map(|(_, answer)| (*answer).to_owned())
@@ -29,10 +29,10 @@ fn server(answers: &'static [(&'static str, &'static str)]) -> (SocketAddr, Seen
 }
 
 /// Answers requests, given their first line.
-pub fn serve(mut answer: impl FnMut(&str) -> Option<String> + Send + 'static) -> (SocketAddr, Seen) {
+pub fn serve(mut answer: impl FnMut(&str) -> Option<String> + Send + 'static) -> (SocketAddr, Received) {
     let listener = TcpListener::bind("127.0.0.1:0").unwrap();
     let address = listener.local_addr().unwrap();
-    let seen = Seen::default();
+    let seen = Received::default();
     let log = Arc::clone(&seen);
     thread::spawn(move || {
         let mut waiting = Vec::new();
@@ -83,7 +83,7 @@ fn settings(address: SocketAddr) -> Webhook {
 
 async fn refused(settings: &Webhook) -> Failure {
     let driver = WebhookDriver::new(settings, &BTreeMap::new()).unwrap();
-    let failure = call(&driver, "n1", Call::Off, LONG).await.unwrap_err();
+    let failure = call(&driver, "n1", Call::Off, CALL_TIMEOUT).await.unwrap_err();
     assert!(!failure.to_string().contains("hush"), "{failure}");
     assert!(!format!("{driver:?} {settings:?}").contains("hush"), "{driver:?} {settings:?}");
     failure
@@ -106,9 +106,9 @@ async fn urls_body_and_headers_are_sent_as_they_are_configured() {
         ..settings(address)
     };
     let driver = WebhookDriver::new(&with, &BTreeMap::new()).unwrap();
-    assert_eq!(call(&driver, "n1", Call::Off, LONG).await.unwrap(), Power::Unknown);
-    call(&driver, "n 2", Call::On, LONG).await.unwrap();
-    assert_eq!(call(&driver, "n1", Call::Status, LONG).await.unwrap(), Power::Off);
+    assert_eq!(call(&driver, "n1", Call::Off, CALL_TIMEOUT).await.unwrap(), Power::Unknown);
+    call(&driver, "n 2", Call::On, CALL_TIMEOUT).await.unwrap();
+    assert_eq!(call(&driver, "n1", Call::Status, CALL_TIMEOUT).await.unwrap(), Power::Off);
     let seen = seen.lock().unwrap();
     let firsts: Vec<&str> = seen.iter().map(|(first, _, _)| first.as_str()).collect();
     assert_eq!(
@@ -130,7 +130,7 @@ async fn urls_body_and_headers_are_sent_as_they_are_configured() {
 }
 
 #[tokio::test]
-async fn what_is_no_success_is_a_failure_without_secrets() {
+async fn any_other_response_is_a_failure_without_secrets() {
     let (denied, _) = server(&[("/fence", "HTTP/1.1 403 No\r\ncontent-length: 0\r\n\r\n")]);
     assert_eq!(refused(&settings(denied)).await.code, ErrorCode::FenceDenied);
     let (broken, _) = server(&[("/fence", "HTTP/1.1 500 Oops\r\ncontent-length: 0\r\n\r\n")]);
@@ -139,7 +139,7 @@ async fn what_is_no_success_is_a_failure_without_secrets() {
     assert_eq!(refused(&settings(cut)).await.code, ErrorCode::FenceUnreachable);
     let (silent, _) = server(&[]);
     assert_eq!(refused(&settings(silent)).await.code, ErrorCode::FenceUnreachable);
-    // A redirect may lead the credentials anywhere.
+    // A redirect could send the credentials anywhere.
     let moved = "HTTP/1.1 302 Found\r\nlocation: http://127.0.0.1:1/\r\ncontent-length: 0\r\n\r\n";
     let (elsewhere, _) = server(Box::leak(Box::new([("/fence", moved)])));
     assert_eq!(refused(&settings(elsewhere)).await.code, ErrorCode::FenceFailed);
@@ -160,8 +160,8 @@ async fn settings_are_checked_before_anything_is_sent() {
         assert_eq!(failure.code, ErrorCode::InvalidParameter, "{settings:?}");
     }
     let driver = WebhookDriver::new(&settings(address), &BTreeMap::new()).unwrap();
-    assert_eq!(call(&driver, "n1", Call::Status, LONG).await.unwrap(), Power::Unknown);
-    let failure = call(&driver, "n1", Call::On, LONG).await.unwrap_err();
+    assert_eq!(call(&driver, "n1", Call::Status, CALL_TIMEOUT).await.unwrap(), Power::Unknown);
+    let failure = call(&driver, "n1", Call::On, CALL_TIMEOUT).await.unwrap_err();
     assert_eq!(failure.code, ErrorCode::InvalidParameter);
 }
 

@@ -1,5 +1,5 @@
-//! A Proxmox host dies, with the node on it and its API: nothing can tell whether that node is off, and its resources
-//! are back once its watchdog must have reset it. `softdog` only counts here, since the guest has to outlive it.
+//! A Proxmox host dies, with its node and its API: no device can confirm that the node is off, so its resources are
+//! taken over once its watchdog must have reset it. Here `softdog` does not reboot, because the guest has to survive.
 
 use std::time::{Duration, Instant};
 
@@ -11,7 +11,7 @@ use sfha_tests::proxmox::{Condition, Fake, Kind, TOKEN_ID, TOKEN_SECRET};
 
 use crate::watchdog::{DEVICE, attribute, host, timeout};
 
-/// How often it happens, in the environment of the guest's program.
+/// The environment variable with the number of rounds.
 pub const ROUNDS: &str = "SFHA_DEAD_HOST_ROUNDS";
 
 const WEB: &str = "web";
@@ -33,7 +33,7 @@ impl Site {
         let started = Instant::now();
         host(&["modprobe", "softdog", "soft_noboot=1"]);
         let cluster = Cluster::on(Lab::up(&LabOptions::named("deadhost").nodes(3)).unwrap());
-        // Without a mesh, which costs an emulated machine much and has no part in this.
+        // Without a mesh, which is slow under emulation and irrelevant here.
         let init = ["init", "--cluster", CLUSTER, "--profile", "wan"];
         let mut made: Value = cluster.ask(0, &init).unwrap();
         for node in 1..3 {
@@ -90,10 +90,10 @@ impl Site {
         println!("[{:4} s] {what}", self.started.elapsed().as_secs());
     }
 
-    /// The VIP and the service are there, and the others count on the watchdog.
+    /// The victim holds the VIP and the service, and the others rely on its watchdog.
     fn victim_holds_all(&self) {
         let cluster = &self.cluster;
-        // A container's devices are those that it is given.
+        // A container only has the devices that are passed to it.
         let devices = format!("/proc/{}/root/dev", cluster.node(VICTIM).pid().unwrap());
         host(&["cp", "--archive", DEVICE, &devices]);
         wait_until("a watchdog that the others know", PATIENCE, || {
@@ -145,7 +145,7 @@ impl Site {
     }
 }
 
-/// From the environment; once without it.
+/// From the environment; 1 by default.
 pub fn rounds() -> usize {
     std::env::var(ROUNDS).ok().and_then(|text| text.parse().ok()).unwrap_or(1)
 }

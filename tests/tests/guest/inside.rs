@@ -4,7 +4,7 @@
 
 use std::path::Path;
 
-use crate::steps::{BACKENDS, Both, skip_system_call_filters};
+use crate::steps::{BACKENDS, MixedCluster, skip_system_call_filters};
 use crate::watchdog::Watched;
 use crate::{dead_host, drbd};
 
@@ -12,10 +12,10 @@ use crate::{dead_host, drbd};
 #[ignore = "runs in the guest"]
 fn a_cluster_of_both_backends() {
     only_here();
-    let both = Both::formed();
+    let both = MixedCluster::formed();
     both.backends_are(&BACKENDS);
     both.all_connected();
-    both.wg_tells_the_same();
+    both.wg_and_sfha_agree();
     both.tunnels_carry_packets();
     both.the_mesh_outlives_the_daemon();
     both.keys_rotate();
@@ -25,7 +25,7 @@ fn a_cluster_of_both_backends() {
     both.a_broken_path_is_relayed_and_healed();
 }
 
-/// It ends the guest.
+/// This test resets the guest.
 #[test]
 #[ignore = "runs in the guest"]
 fn a_node_with_a_watchdog() {

@@ -9,13 +9,13 @@ use sfha_proto::mesh::{Backend, PeerState};
 use sfha_tests::cluster::{Cluster, MESH_IP, PATIENCE};
 use sfha_tests::lab::{Endpoint, Lab, LabOptions, wait_for, wait_until};
 
-/// The node without WireGuard in its kernel, as far as its daemon is concerned.
+/// The node whose daemon is configured not to use kernel WireGuard.
 const USERSPACE: usize = 2;
 
-/// What the nodes have.
+/// The backend of each node.
 pub const BACKENDS: [Backend; 3] = [Backend::Kernel, Backend::Kernel, Backend::Userspace];
 
-/// What an operator writes with `systemctl edit sfha` to have it so.
+/// The drop-in that an operator would write with `systemctl edit sfha`.
 const DROP_IN: &str = "/etc/systemd/system/sfha.service.d/override.conf";
 const NO_KERNEL: &str = "[Service]\nEnvironment=SFHA_WIREGUARD=userspace\n";
 
@@ -23,19 +23,19 @@ const NO_KERNEL: &str = "[Service]\nEnvironment=SFHA_WIREGUARD=userspace\n";
 const DB: &str = "db";
 const DB_IP: &str = "10.100.0.50";
 
-/// Has the nodes' systemd start units without their filters of system calls, which take seconds to compile here.
-/// To be called before nodes are made: their disks are layers over the guest's.
+/// Makes the nodes' systemd start units without system call filters, which take seconds to compile here. Call it before
+/// creating nodes: their disks are overlays on the guest's.
 pub fn skip_system_call_filters() {
     std::fs::write("/etc/systemd/system.conf", "[Manager]\nManagerEnvironment=SYSTEMD_SECCOMP=0\n").unwrap();
 }
 
 /// Three members: kernel, kernel, userspace.
-pub struct Both {
+pub struct MixedCluster {
     cluster: Cluster,
     started: Instant,
 }
 
-/// A peer as `wg show wg-sfha dump` tells it: see wg(8).
+/// A peer in the output of `wg show wg-sfha dump`: see wg(8).
 #[derive(Debug, PartialEq, Eq)]
 struct Row {
     public_key: String,
@@ -46,7 +46,7 @@ struct Row {
     sent: u64,
 }
 
-impl Both {
+impl MixedCluster {
     /// `init` and two `join`s, as on any machine. The kernel loads its module when the first daemon asks for it.
     pub fn formed() -> Self {
         let started = Instant::now();
@@ -75,7 +75,7 @@ impl Both {
         self.reached(&format!("{} has joined", self.cluster.node(node).name()));
     }
 
-    /// For whoever waits: what is done, and when.
+    /// Prints progress, with the time.
     fn reached(&self, what: &str) {
         println!("[{:4} s] {what}", self.started.elapsed().as_secs());
     }
@@ -102,12 +102,12 @@ impl Both {
         rows.collect()
     }
 
-    fn all_shaken(&self, node: usize) -> bool {
+    fn all_have_handshakes(&self, node: usize) -> bool {
         let rows = self.rows(node);
         rows.len() == 2 && rows.iter().all(|row| row.handshake > 0 && row.received > 0)
     }
 
-    /// The interface's number, which a new one never shares, and its kind; `None` when there is none.
+    /// The interface's index, which is never reused, and its kind; `None` if it does not exist.
     fn link(&self, node: usize) -> Option<(u64, String)> {
         let show = ["ip", "-d", "-j", "link", "show", "wg-sfha"];
         let links: Value = self.cluster.node(node).exec(&show).unwrap().json().ok()?;
@@ -115,7 +115,7 @@ impl Both {
         Some((links[0]["ifindex"].as_u64()?, kind.to_owned()))
     }
 
-    /// By sfha's own word, by the kernel's, and by what runs.
+    /// Checks the backends in sfha's status, in the kernel, and by the running processes.
     pub fn backends_are(&self, wanted: &[Backend]) {
         for (node, wanted) in wanted.iter().enumerate() {
             assert_eq!(self.cluster.mesh(node).unwrap().backend, *wanted, "node{}", node + 1);
@@ -142,7 +142,7 @@ impl Both {
         self.reached("all peers are connected");
     }
 
-    pub fn wg_tells_the_same(&self) {
+    pub fn wg_and_sfha_agree(&self) {
         for node in self.cluster.all() {
             let mesh = self.cluster.mesh(node).unwrap();
             let rows = self.rows(node);
@@ -155,7 +155,7 @@ impl Both {
                 assert!(row.sent >= peer.tx_bytes && peer.tx_bytes > 0, "{peer:?} {row:?}");
             }
         }
-        self.reached("wg and sfha tell the same");
+        self.reached("wg and sfha agree");
     }
 
     /// Every pair, in both directions: kernel with kernel, kernel with userspace.
@@ -163,7 +163,7 @@ impl Both {
         for from in self.cluster.all() {
             for to in self.cluster.all().into_iter().filter(|to| *to != from) {
                 self.ping(from, to, &[]);
-                // As large as the tunnel takes it in one piece: 1420 bytes with the headers.
+                // The largest packet that fits the tunnel unfragmented: 1420 bytes with the headers.
                 self.ping(from, to, &["-M", "do", "-s", "1392"]);
             }
         }
@@ -178,8 +178,8 @@ impl Both {
         self.cluster.node(from).exec_ok(&ping).unwrap();
     }
 
-    /// A restart and a kill: the interface, the peers and Corosync stay, and so do the sessions. (A handshake that is
-    /// due after two minutes gives a later time, never none.)
+    /// A restart and a kill: the interface, the peers, the sessions and Corosync stay. A regular handshake after two
+    /// minutes gives a later time, but never none.
     pub fn the_mesh_outlives_the_daemon(&self) {
         let node = 1;
         let name = self.cluster.node(node).name();
@@ -194,7 +194,7 @@ impl Both {
             assert_eq!(self.link(node), link, "{name}: another interface after {end}");
             assert_eq!(self.cluster.unit_pid(node, "corosync.service").unwrap(), corosync);
             for (then, now) in before.iter().zip(self.rows(node)) {
-                // A new peer would count from nothing and have no handshake yet.
+                // A new peer would have zero counters and no handshake yet.
                 assert_eq!((&then.public_key, &then.endpoint), (&now.public_key, &now.endpoint));
                 assert!(now.handshake >= then.handshake, "{name}: {then:?} {now:?}");
                 assert!(now.received >= then.received && now.sent >= then.sent, "{name}: {then:?} {now:?}");
@@ -203,7 +203,7 @@ impl Both {
         self.reached(&format!("{name}: the mesh outlived the daemon"));
     }
 
-    /// Somebody deletes the interface of a node with a kernel device: it is back, as it was.
+    /// The kernel interface of a node is deleted: the daemon restores it.
     pub fn the_interface_comes_back(&self) {
         let node = 1;
         let (index, kind) = self.link(node).unwrap();
@@ -213,7 +213,7 @@ impl Both {
             self.link(node).filter(|(number, _)| *number != index)
         });
         assert_eq!(back.unwrap().1, kind);
-        wait_until("new handshakes", PATIENCE, || self.all_shaken(node)).unwrap();
+        wait_until("new handshakes", PATIENCE, || self.all_have_handshakes(node)).unwrap();
         self.in_step(&[0, 1, 2]);
         assert_eq!(self.cluster.mesh(node).unwrap().public_key, key.unwrap().trim());
         self.ping(node, 0, &[]);
@@ -221,7 +221,7 @@ impl Both {
         self.reached("a deleted interface is back");
     }
 
-    /// All nodes get new keys, one after another, and every pair of them shakes hands with those.
+    /// All nodes get new keys, one after another, and every pair completes a handshake with them.
     pub fn keys_rotate(&self) {
         let cluster = &self.cluster;
         let keys = || cluster.all().into_iter().map(|node| cluster.mesh(node).unwrap().public_key);
@@ -232,7 +232,8 @@ impl Both {
         assert!(new.iter().all(|key| !old.contains(key)), "{old:?} {new:?}");
         for node in cluster.all() {
             wait_until("handshakes with the new keys", PATIENCE, || {
-                self.all_shaken(node) && self.rows(node).iter().all(|row| new.contains(&row.public_key))
+                self.all_have_handshakes(node)
+                    && self.rows(node).iter().all(|row| new.contains(&row.public_key))
             })
             .unwrap();
         }
@@ -241,15 +242,15 @@ impl Both {
         self.tunnels_carry_packets();
     }
 
-    /// An operator puts a node on the userspace device, and back: the running daemon finds the interface gone and
-    /// makes the other kind.
+    /// An operator switches a node to the userspace device and back: the running daemon finds the interface gone and
+    /// creates the other kind.
     pub fn a_node_changes_its_backend(&self) {
         let node = self.cluster.node(1);
         let daemon = "systemctl daemon-reload; systemctl restart sfha.service";
         let changed = |backends: &[Backend]| {
             let wanted = || self.cluster.mesh(1).is_ok_and(|mesh| mesh.backend == backends[1] && mesh.up);
             wait_until("the other backend", PATIENCE, wanted).unwrap();
-            wait_until("new handshakes", PATIENCE, || self.all_shaken(1)).unwrap();
+            wait_until("new handshakes", PATIENCE, || self.all_have_handshakes(1)).unwrap();
             self.in_step(&[0, 1, 2]);
             self.backends_are(backends);
             self.ping(1, 0, &[]);
@@ -290,7 +291,7 @@ impl Both {
         self.cluster.node(from).exec(&ping).unwrap().success()
     }
 
-    /// Two kernel devices that cannot reach each other go by the third node, until they can again.
+    /// Two kernel devices that cannot reach each other use the third node as a relay, until the path is back.
     pub fn a_broken_path_is_relayed_and_healed(&self) {
         let (cluster, relay) = (&self.cluster, self.cluster.node(USERSPACE).name());
         cluster.lab().block(Endpoint::Node(0), Endpoint::Node(1)).unwrap();

@@ -1,5 +1,5 @@
-//! A node with a watchdog: `softdog`, which resets the guest and with it all that runs there. Time is the guest's
-//! own, the one that its watchdog goes by.
+//! A node with a watchdog: `softdog`, which resets the whole guest. Times are those of the guest's clock, which its
+//! watchdog uses.
 
 use std::fs;
 use std::path::Path;
@@ -12,31 +12,31 @@ use sfha_core::fencing::FencingSettings;
 use sfha_tests::cluster::{CLUSTER, Cluster, PATIENCE, UnixSignal, VIP};
 use sfha_tests::lab::{Lab, LabOptions, wait_for, wait_until};
 
-/// Said when only the watchdog can go on from there.
-pub const HANGS: &str = "the daemon hangs";
+/// Printed when only the watchdog can end the test.
+pub const HANG_MESSAGE: &str = "the daemon hangs";
 
-/// What the kernel says when it is the watchdog that resets.
-pub const RESETS: &str = "softdog: Initiating system reboot";
+/// The kernel's message when the watchdog resets the machine.
+pub const RESET_MESSAGE: &str = "softdog: Initiating system reboot";
 
-/// What the kernel says when the device is closed without the word that switches it off.
-const RUNS_ON: &str = "watchdog did not stop";
+/// The kernel's message when the device is closed without the magic character that disables it.
+const NOT_DISABLED_MESSAGE: &str = "watchdog did not stop";
 
 pub const DEVICE: &str = "/dev/watchdog";
 const UNIT: &str = "sfha.service";
 const WEB: &str = "web";
 const CONFIG: &str = "/etc/sfha/config.yml";
 
-/// Time enough for systemd to start the daemon anew.
-const GENEROUS: &str = "timeout: 60s";
+/// Long enough for systemd to restart the daemon.
+const LONG_TIMEOUT: &str = "timeout: 60s";
 
-/// Not less than what is fed every second needs on a busy machine.
-const SHORT: &str = "timeout: 10s";
+/// The shortest timeout that is safe on a busy machine, with a feed every second.
+const SHORT_TIMEOUT: &str = "timeout: 10s";
 
-/// systemd is no help against a daemon that hangs.
+/// A drop-in with which systemd does not restart a hung daemon.
 const DROP_IN: &str = "/etc/systemd/system/sfha.service.d/override.conf";
 const NO_SYSTEMD: &str = "[Service]\nWatchdogSec=0\n";
 
-/// A cluster of one, which has an address.
+/// A cluster of one node, with a VIP.
 pub struct Watched {
     cluster: Cluster,
     started: Instant,
@@ -50,14 +50,14 @@ impl Watched {
         let watched = Self { cluster: Cluster::on(lab), started };
         let cluster = &watched.cluster;
         watched.reached("a node is up");
-        // A container's devices are those that it is given.
+        // A container only has the devices that are passed to it.
         let devices = format!("/proc/{}/root/dev", cluster.node(0).pid().unwrap());
         host(&["cp", "--archive", DEVICE, &devices]);
         let _: Value = cluster.ask(0, &["init", "--cluster", CLUSTER]).unwrap();
         cluster.vip_add(0, WEB, VIP).unwrap();
         assert_eq!(attribute("state"), "inactive");
         let old = cluster.node(0).read_file(CONFIG).unwrap();
-        let stonith = format!("stonith: {{enabled: true, provider: watchdog, watchdog: {{{GENEROUS}}}}}");
+        let stonith = format!("stonith: {{enabled: true, provider: watchdog, watchdog: {{{LONG_TIMEOUT}}}}}");
         cluster.node(0).write_file(CONFIG, &format!("{old}\n{stonith}\n")).unwrap();
         let _: Value = cluster.ask(0, &["reload"]).unwrap();
         watched.serves();
@@ -70,7 +70,7 @@ impl Watched {
         println!("[{:4} s] {what}", self.started.elapsed().as_secs());
     }
 
-    /// The address is there, and the daemon that has it has the watchdog. Returns the daemon's process id.
+    /// Checks that the VIP is active and its daemon has opened the watchdog. Returns the daemon's process id.
     fn serves(&self) -> u32 {
         let daemon = wait_for("a daemon that has the watchdog", PATIENCE, || {
             let daemon = self.daemon()?;
@@ -92,28 +92,30 @@ impl Watched {
         self.cluster.node(0).has_address(VIP.parse().unwrap()).unwrap()
     }
 
-    /// Nothing is reset: systemd kills it in time, which leaves the watchdog running, and starts another, which
-    /// goes on with it.
+    /// No reset: systemd kills the daemon in time, which leaves the watchdog running, and the next daemon feeds it.
     pub fn systemd_replaces_a_daemon_that_hangs(&self) {
         let hung = self.serves();
         self.cluster.signal(0, UNIT, UnixSignal::SIGSTOP).unwrap();
         wait_until("another daemon", PATIENCE, || self.daemon().is_some_and(|pid| pid != hung)).unwrap();
-        assert!(host(&["dmesg"]).contains(RUNS_ON), "its death has switched the watchdog off");
+        assert!(
+            host(&["dmesg"]).contains(NOT_DISABLED_MESSAGE),
+            "killing the daemon has disabled the watchdog"
+        );
         assert_ne!(self.serves(), hung);
         let journal = self.cluster.node(0).journal(&["-u", UNIT, "-o", "cat"]).unwrap();
         assert!(journal.contains("Watchdog timeout"), "{journal}");
         self.reached("systemd has replaced a daemon that hung");
     }
 
-    /// It switches the watchdog off, and the next one sets it as it now is to be.
+    /// A clean stop disables the watchdog, and the next daemon applies the new timeout.
     pub fn a_clean_stop_switches_it_off(&self) {
         let node = self.cluster.node(0);
         let config = node.read_file(CONFIG).unwrap();
-        assert!(config.contains(GENEROUS), "{config}");
-        node.write_file(CONFIG, &config.replace(GENEROUS, SHORT)).unwrap();
+        assert!(config.contains(LONG_TIMEOUT), "{config}");
+        node.write_file(CONFIG, &config.replace(LONG_TIMEOUT, SHORT_TIMEOUT)).unwrap();
         let _: Value = self.cluster.ask(0, &["reload"]).unwrap();
         self.serves();
-        assert_eq!(attribute("timeout"), "60", "others count on it");
+        assert_eq!(attribute("timeout"), "60", "the other nodes rely on it");
         node.exec_ok(&["systemctl", "stop", UNIT]).unwrap();
         assert_eq!(attribute("state"), "inactive");
         assert!(!self.has_address());
@@ -131,22 +133,22 @@ impl Watched {
         self.reached("the watchdog was fed for longer than its time-out");
     }
 
-    /// The machine's end, before others would take the address over.
+    /// The machine is reset before other nodes would take the VIP over.
     pub fn a_daemon_that_hangs_takes_the_machine_with_it(&self) {
         self.cluster.signal(0, UNIT, UnixSignal::SIGSTOP).unwrap();
-        self.reached(HANGS);
+        self.reached(HANG_MESSAGE);
         let margin = FencingSettings::off().safety.watchdog_margin_ms;
         sleep(timeout() + Duration::from_millis(margin));
         panic!("the machine runs although others may have its address now");
     }
 }
 
-/// What the device says of itself.
+/// An attribute of the device.
 pub fn attribute(name: &str) -> String {
     fs::read_to_string(format!("/sys/class/watchdog/watchdog0/{name}")).unwrap().trim().to_owned()
 }
 
-/// What the device took.
+/// The timeout that the device has accepted.
 pub fn timeout() -> Duration {
     Duration::from_secs(attribute("timeout").parse().unwrap())
 }

@@ -81,10 +81,10 @@ fn installs(node: &Node) {
     assert_eq!(states.stdout, "disabled\nstatic\nstatic\n");
 }
 
-/// All four programs do their work.
+/// All four programs work.
 fn serves(cluster: &Cluster) {
     let node = cluster.node(NODE);
-    // Also where the kernel has WireGuard.
+    // Even if the kernel has WireGuard.
     node.sh("systemctl set-environment SFHA_WIREGUARD=userspace").unwrap();
     cluster.form().unwrap();
     cluster.install_noted().unwrap();
