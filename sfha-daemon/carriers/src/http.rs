@@ -9,9 +9,9 @@ use serde_json::Value;
 use sfha_proto::Secret;
 use tokio::sync::OnceCell;
 
+use crate::client::{http_client, read_body};
 use crate::context::{Context, unexpected};
 use crate::credentials::expected;
-use crate::resolver::http_client;
 use crate::{Answer, CarrierError, Kind, Result};
 
 /// A page of fifty servers has a few hundred kilobytes.
@@ -138,13 +138,9 @@ impl Context {
                 self.may_change()?;
             }
             let mut response = builder.send().await.map_err(|error| self.unreachable(error))?;
-            let mut body = Vec::new();
-            while let Some(chunk) = response.chunk().await.map_err(|error| self.unreachable(error))? {
-                if body.len() + chunk.len() > MAX_ANSWER_BYTES {
-                    return Err(CarrierError::new(Kind::Unreachable, "answer too long"));
-                }
-                body.extend_from_slice(&chunk);
-            }
+            let body =
+                read_body(&mut response, MAX_ANSWER_BYTES).await.map_err(|error| self.unreachable(error))?;
+            let body = body.ok_or_else(|| CarrierError::new(Kind::Unreachable, "answer too long"))?;
             let text = String::from_utf8_lossy(&body).into_owned();
             let json = serde_json::from_str(&text).unwrap_or_default();
             let headers = std::mem::take(response.headers_mut());

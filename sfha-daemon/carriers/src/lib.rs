@@ -4,6 +4,7 @@
 //! decided in the core. A move in several steps carries its next step in the ticket.
 
 mod aws;
+pub mod client;
 mod context;
 mod credentials;
 mod digitalocean;

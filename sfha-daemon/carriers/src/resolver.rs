@@ -13,8 +13,6 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use futures_util::FutureExt as _;
 use futures_util::future::Shared;
-use reqwest::dns::{Addrs, Name, Resolve, Resolving};
-use reqwest::{Client, ClientBuilder, redirect};
 use tokio::sync::oneshot;
 
 /// Stack of a lookup's thread, in bytes. Small, since the daemon's memory is locked.
@@ -84,24 +82,4 @@ fn begin(resolve: fn(&str) -> io::Result<Vec<SocketAddr>>, host: &str) -> io::Re
     let lookup = answer.shared();
     lookups.insert(host.to_owned(), lookup.clone());
     Ok(lookup)
-}
-
-/// The base of every HTTP client of the daemon: this resolver, no proxy, no redirects.
-#[allow(clippy::disallowed_methods, reason = "sets the resolver")]
-pub fn http_client() -> ClientBuilder {
-    // Fails if another client has installed it.
-    let _ = rustls::crypto::ring::default_provider().install_default();
-    Client::builder()
-        .user_agent(concat!("sfha/", env!("CARGO_PKG_VERSION")))
-        .no_proxy()
-        .redirect(redirect::Policy::none())
-        .dns_resolver(Arc::new(Resolver))
-}
-
-struct Resolver;
-
-impl Resolve for Resolver {
-    fn resolve(&self, name: Name) -> Resolving {
-        Box::pin(async move { Ok(Box::new(lookup(name.as_str(), 0).await?.into_iter()) as Addrs) })
-    }
 }

@@ -12,7 +12,7 @@ use rustls::pki_types::pem::PemObject as _;
 use rustls::pki_types::{CertificateDer, ServerName, UnixTime};
 use rustls::{CertificateError, ClientConfig, DigitallySignedStruct, RootCertStore, SignatureScheme};
 use rustls_platform_verifier::Verifier;
-use sfha_carriers::resolver::http_client;
+use sfha_carriers::client::{http_client, read_body};
 use sfha_core::config::fencing_settings::Trust;
 use sfha_proto::{ErrorCode, Failure};
 use sha2::{Digest as _, Sha256};
@@ -86,14 +86,10 @@ impl Https {
     /// # Errors
     /// `fence-unreachable` if the connection breaks, `fence-failed` if the response is too long.
     pub async fn read(&self, endpoint: &str, mut response: Response) -> Result<Vec<u8>, Failure> {
-        let mut bytes = Vec::new();
-        while let Some(piece) = response.chunk().await.map_err(|error| self.failure(endpoint, error))? {
-            if bytes.len() + piece.len() > MAX_RESPONSE_BYTES {
-                return Err(super::failed(self.driver, "the answer is too long"));
-            }
-            bytes.extend_from_slice(&piece);
-        }
-        Ok(bytes)
+        let body = read_body(&mut response, MAX_RESPONSE_BYTES)
+            .await
+            .map_err(|error| self.failure(endpoint, error))?;
+        body.ok_or_else(|| super::failed(self.driver, "the answer is too long"))
     }
 }
 

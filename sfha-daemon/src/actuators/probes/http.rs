@@ -3,7 +3,7 @@
 //! The URL may hold a password: it appears in no log and no error.
 
 use reqwest::{Certificate, Client};
-use sfha_carriers::resolver::http_client;
+use sfha_carriers::client::http_client;
 use tracing::debug;
 
 use crate::error::describe;

@@ -6,8 +6,8 @@ use std::os::fd::AsRawFd as _;
 use std::time::Duration;
 
 use jiff::Timestamp;
-use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
-use tokio::net::TcpStream;
+use reqwest::header::DATE;
+use sfha_carriers::client::http_client;
 
 use super::facts::{Ports, Taken};
 use crate::io::sockets::{self, Socket};
@@ -58,23 +58,13 @@ pub fn path_mtu(to: SocketAddr) -> Option<u32> {
 
 /// Seconds by which an HTTP server's clock is ahead, from its `Date` header (RFC 9110 § 6.6.1).
 pub async fn clock_offset(server: SocketAddr) -> Option<i64> {
-    tokio::time::timeout(CLOCK_TIMEOUT, request_clock_offset(server)).await.ok()?
+    // Without certificates, which take time to read.
+    let client = http_client().tls_certs_only(Vec::new()).timeout(CLOCK_TIMEOUT).build().ok()?;
+    let response = client.head(format!("http://{server}/")).send().await.ok()?;
+    parse_clock_offset(response.headers().get(DATE)?.to_str().ok()?, Timestamp::now())
 }
 
-async fn request_clock_offset(server: SocketAddr) -> Option<i64> {
-    let mut stream = TcpStream::connect(server).await.ok()?;
-    let request = format!("HEAD / HTTP/1.1\r\nHost: {server}\r\nConnection: close\r\n\r\n");
-    stream.write_all(request.as_bytes()).await.ok()?;
-    let mut answer = Vec::new();
-    stream.take(4096).read_to_end(&mut answer).await.ok()?;
-    parse_clock_offset(&String::from_utf8_lossy(&answer), Timestamp::now())
-}
-
-fn parse_clock_offset(answer: &str, now: Timestamp) -> Option<i64> {
-    let date = answer.lines().find_map(|line| {
-        let (name, value) = line.split_once(':')?;
-        name.eq_ignore_ascii_case("date").then(|| value.trim())
-    })?;
+fn parse_clock_offset(date: &str, now: Timestamp) -> Option<i64> {
     let theirs = jiff::fmt::rfc2822::parse(date).ok()?.timestamp();
     Some(theirs.as_second() - now.as_second())
 }
@@ -86,8 +76,7 @@ mod tests {
     #[test]
     fn the_clock_offset_comes_from_the_date_header() {
         let now: Timestamp = "2026-03-01T12:00:10Z".parse().unwrap();
-        let date =
-            |date: &str| parse_clock_offset(&format!("HTTP/1.1 404 Not Found\r\ndate: {date}\r\n\r\n"), now);
+        let date = |date: &str| parse_clock_offset(date, now);
         assert_eq!(date("Sun, 01 Mar 2026 12:00:10 GMT"), Some(0));
         assert_eq!(date("Sun, 01 Mar 2026 12:01:10 GMT"), Some(60));
         assert_eq!(date("Sun, 01 Mar 2026 11:59:10 GMT"), Some(-60));
