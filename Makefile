@@ -84,7 +84,7 @@ lab-deb: ## the package, quick to build: target/lab-deb/
 bench: ## measure what users get (the release package), against keepalived and Pacemaker
 	@$(SETUP) build lab bench
 	@./assets/dev/deb.sh release
-	@SFHA_DEB="$${SFHA_DEB:-$$(realpath $(TARGET)/debian/sfha_*_$(NATIVE).deb)}" cargo run -q --profile lab -p sfha-tests --no-default-features --bin sfha-bench -- --write docs/benchmarks.md $(ARGS)
+	@SFHA_DEB="$${SFHA_DEB:-$$(realpath $(TARGET)/debian/sfha_*_$(NATIVE).deb)}" cargo run -q --profile lab -p sfha-tests --no-default-features --features tools --bin sfha-bench -- --write docs/benchmarks.md $(ARGS)
 
 .PHONY: reference
 reference: ## keys, types and defaults of config.yml: docs/*/reference.md

@@ -22,11 +22,11 @@ use std::thread;
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, bail, ensure};
+use sfha_proto::status::ServiceState;
 
 use crate::cluster::{Cluster, NOTED_UNIT, PATIENCE, Run, VIP, at_once, killed_at, lapsed_at, now};
 use crate::lab::{AddressWatcher, LabOptions, Node, Prober, wait_until};
-use sfha_proto::status::ServiceState;
-use sfha_sim::Rng;
+use crate::rng::Rng;
 
 use changes::Changes;
 use holders::Excuses;

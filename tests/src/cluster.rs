@@ -3,6 +3,7 @@
 //! Commands go through `sfha` in the node, as an operator's do. What is polled goes straight to the daemon's
 //! socket: a process for each look would slow down what is being looked at.
 
+#[cfg(feature = "tools")]
 mod fencing;
 mod host;
 mod noted;
@@ -111,8 +112,8 @@ impl Cluster {
         let mut command = vec!["sfha"];
         command.extend(args);
         let output = self.node(node).exec(&command)?;
-        #[cfg(feature = "judge")]
-        judge(args, &output).with_context(|| format!("{}: {command:?}", self.node(node).name()))?;
+        #[cfg(feature = "schemas")]
+        check_schema(args, &output).with_context(|| format!("{}: {command:?}", self.node(node).name()))?;
         Ok(output)
     }
 
@@ -318,8 +319,8 @@ impl Cluster {
 }
 
 /// Fails where a document is not as its schema says. Nothing is asked of a command that was killed.
-#[cfg(feature = "judge")]
-fn judge(args: &[&str], output: &Output) -> Result<()> {
+#[cfg(feature = "schemas")]
+fn check_schema(args: &[&str], output: &Output) -> Result<()> {
     let asked = args.iter().any(|arg| ["--json", "-j"].contains(arg));
     let Some(schema) = crate::documents::schema_of(args).filter(|_| asked && output.code < 128) else {
         return Ok(());

@@ -1,14 +1,23 @@
 //! The lab and the scenarios of sfha.
 
+#[cfg(feature = "tools")]
 pub mod bench;
+#[cfg(feature = "tools")]
 pub mod chaos;
 pub mod cluster;
 pub mod demo;
-#[cfg(feature = "judge")]
+#[cfg(feature = "schemas")]
 pub mod documents;
+#[cfg(feature = "tools")]
 pub mod guest;
 pub mod lab;
+#[cfg(feature = "tools")]
 pub mod pages;
-pub mod proxmox;
+#[cfg(feature = "tools")]
 pub mod recipe;
+// The simulation's generator, without compiling the simulation.
+#[cfg(feature = "tools")]
+#[path = "../sim/src/rng.rs"]
+pub mod rng;
+#[cfg(feature = "tools")]
 pub mod terminal;

@@ -165,7 +165,7 @@ mod tests {
     use tokio::time::timeout;
 
     use super::*;
-    use crate::io::netlink::testing::{Namespace, in_namespace, ip, veth};
+    use sfha_netns::{Namespace, in_namespace, ip, veth};
 
     #[test]
     fn only_an_echo_reply_counts() {

@@ -320,7 +320,7 @@ fn program(addresses: &OwnedFd, times: &OwnedFd) -> Vec<u64> {
 mod tests {
     use super::*;
     use crate::clock::since_boot;
-    use crate::io::netlink::testing::{Namespace, blocking_in_namespace, ip, try_ip, veth, wait_carrier};
+    use sfha_netns::{Namespace, blocking_in_namespace, ip, try_run, veth, wait_carrier};
 
     /// Whether an address answers a neighbour that has not asked before.
     fn answers(neighbour: &Namespace, address: &str) -> bool {
@@ -365,7 +365,7 @@ mod tests {
             // Without the process there is no filter.
             drop(mute);
             assert_eq!(state(), [[true; 2]; 2]);
-            assert!(try_ip("link show v0").is_ok());
+            assert!(try_run("ip", "link show v0").is_ok());
         });
     }
 }

@@ -77,7 +77,7 @@ pub async fn detect(netlink: &Netlink) -> Result<Option<IpAddr>, Failure> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::io::netlink::testing::{in_namespace, ip, veth};
+    use sfha_netns::{in_namespace, ip, veth};
 
     /// As Hetzner's images configure it: a host address, and a gateway on the interface.
     #[test]

@@ -224,7 +224,7 @@ pub(super) fn lost(error: &dyn std::error::Error) -> Failure {
 
 #[cfg(test)]
 mod tests {
-    use nix::sched::{CloneFlags, unshare};
+    use sfha_netns::in_namespace;
     use socket2::{SockFilter, SockRef};
     use tokio::net::TcpListener;
 
@@ -262,12 +262,8 @@ mod tests {
     }
 
     /// In a network namespace, where the port is free.
-    fn in_own_network(test: impl AsyncFnOnce(SocketAddr)) {
-        unshare(CloneFlags::CLONE_NEWNET).unwrap();
-        let up = std::process::Command::new("ip").args(["link", "set", "lo", "up"]).status().unwrap();
-        assert!(up.success());
-        let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap();
-        runtime.block_on(test(SocketAddr::from(([127, 0, 0, 1], MESH_API_PORT))));
+    fn in_own_network(test: impl AsyncFnOnce(SocketAddr) + Send) {
+        in_namespace(|| test(SocketAddr::from(([127, 0, 0, 1], MESH_API_PORT))));
     }
 
     /// Connections in this namespace in state SYN_SENT (02 in proc_net_tcp).

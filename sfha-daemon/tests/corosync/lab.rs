@@ -1,6 +1,6 @@
 //! Nodes on one machine: each has its own network and mount namespace with a real Corosync, connected by a bridge.
 //!
-//! Names and files exist only inside the namespaces, and the kernel kills every process when the test's thread ends
+//! Names and files exist only inside the namespaces, and the kernel kills every process when the thread of its namespace ends
 //! (`PR_SET_PDEATHSIG`). So there is nothing to clean up, and tests do not affect each other.
 
 use std::collections::VecDeque;
@@ -13,18 +13,23 @@ use std::time::{Duration, Instant};
 
 use serde_json::Value;
 use sfha_daemon::storage::corosync_conf::{ConfNode, CorosyncConf, Profile, render};
+use sfha_netns::{Namespace, Switch};
 
 use super::agent;
 
 /// Default time limit for all waiting.
 pub const TIMEOUT: Duration = Duration::from_secs(30);
 
+/// The folders that each node has for itself.
+const PRIVATE_FOLDERS: &[&str] =
+    &["/etc/corosync", "/var/lib/corosync", "/var/log/corosync", "/run", "/dev/shm"];
+
 /// A process, killed when dropped.
 struct Running(Child);
 
 impl Running {
-    fn start(command: &mut Command) -> Self {
-        Self(command.spawn().unwrap_or_else(|error| panic!("{command:?}: {error}")))
+    fn start(space: &Namespace, mut command: Command) -> Self {
+        Self(space.run(move || command.spawn().unwrap_or_else(|error| panic!("{command:?}: {error}"))))
     }
 
     fn pid(&self) -> i32 {
@@ -43,53 +48,24 @@ impl Drop for Running {
     }
 }
 
-/// A command whose process is killed when this thread ends.
+/// A command whose process is killed when the thread that starts it ends.
 fn command(program: &str) -> Command {
     let mut command = Command::new("setpriv");
     command.args(["--pdeathsig", "KILL", "--", program]);
     command
 }
 
-fn run(command: &mut Command) {
-    let output = command.output().unwrap_or_else(|error| panic!("{command:?}: {error}"));
-    assert!(output.status.success(), "{command:?}: {}", String::from_utf8_lossy(&output.stderr));
-}
-
-/// Namespaces, kept alive by an idle process.
-struct Namespaces(Running);
-
-impl Namespaces {
-    fn new(prepare: &str) -> Self {
-        let mut command = command("unshare");
-        command.args(["--net", "--mount", "--propagation", "private", "sh", "-ec"]);
-        command.arg(format!("ip link set lo up; {prepare}; echo ready; exec sleep infinity"));
-        command.stdin(Stdio::null()).stdout(Stdio::piped());
-        let mut keeper = Running::start(&mut command);
-        let mut ready = [0; 6];
-        keeper.0.stdout.take().unwrap().read_exact(&mut ready).expect("needs root and unshare(1)");
-        Self(keeper)
-    }
-
-    fn command(&self, program: &str) -> Command {
-        let mut command = command("nsenter");
-        command.args(["--target", &self.0.pid().to_string(), "--net", "--mount", "--", program]);
-        command
-    }
-
-    /// Converts a path in the namespace to one that is valid outside.
-    fn path(&self, path: &str) -> String {
-        format!("/proc/{}/root{path}", self.0.pid())
-    }
-
-    fn ip(&self, args: &str) {
-        run(self.command("ip").args(args.split_whitespace()));
-    }
+fn agent_command() -> Command {
+    let mut command = command(std::env::current_exe().unwrap().to_str().unwrap());
+    command.args(["--ignored", "--exact", "agent_process", "--nocapture"]);
+    command.env(agent::GROUP, "sfha-test");
+    command
 }
 
 /// A number of nodes, and the switch that connects them.
 pub struct Lab {
     nodes: Vec<Node>,
-    switch: Namespaces,
+    switch: Switch,
     profile: Profile,
 }
 
@@ -99,23 +75,18 @@ pub struct Node {
     /// Fields are dropped, and the processes killed, in this order.
     agent: Option<Agent>,
     corosync: Option<Running>,
-    space: Namespaces,
+    space: Namespace,
 }
 
 impl Lab {
     /// Creates nodes with a network but without processes.
     pub fn new(count: u32, profile: Profile) -> Self {
-        let switch = Namespaces::new("ip link add br0 type bridge mcast_snooping 0; ip link set br0 up");
+        let switch = Switch::new();
         let mut key = [0; 256];
         fs::File::open("/dev/urandom").and_then(|mut file| file.read_exact(&mut key)).unwrap();
         let node = |id| {
-            let dirs = "/etc/corosync /var/lib/corosync /var/log/corosync /run /dev/shm";
-            let space = Namespaces::new(&format!("for d in {dirs}; do mount -t tmpfs none $d; done"));
-            let peer = space.0.pid();
-            switch.ip(&format!("link add p{id} type veth peer name eth0 netns {peer}"));
-            switch.ip(&format!("link set p{id} master br0 up"));
-            space.ip(&format!("address add {}/24 dev eth0", address(id)));
-            space.ip("link set eth0 up");
+            let space = Namespace::with_empty_folders(PRIVATE_FOLDERS);
+            switch.connect(id, &space, &format!("{}/24", address(id)));
             fs::write(space.path("/etc/corosync/authkey"), key).unwrap();
             Node { id, agent: None, corosync: None, space }
         };
@@ -174,7 +145,7 @@ impl Lab {
 
     /// Plugs or unplugs the node's cable.
     pub fn cable(&self, id: u32, plugged: bool) {
-        self.switch.ip(&format!("link set p{id} {}", if plugged { "up" } else { "down" }));
+        self.switch.set_cable(id, plugged);
     }
 
     /// Unplugs the cable first, so that nothing sent by the dying processes arrives.
@@ -219,9 +190,9 @@ impl Node {
             .create(true)
             .open(self.space.path("/var/log/corosync/out"))
             .unwrap();
-        let mut command = self.space.command("corosync");
+        let mut command = command("corosync");
         command.arg("-f").stdin(Stdio::null()).stdout(log.try_clone().unwrap()).stderr(log);
-        self.corosync = Some(Running::start(&mut command));
+        self.corosync = Some(Running::start(&self.space, command));
     }
 
     /// Corosync's log.
@@ -254,21 +225,16 @@ impl Node {
     }
 
     pub fn start_agent(&mut self) {
-        self.agent = Some(Agent::start(&mut self.agent_command()));
+        self.agent = Some(Agent::start(&self.space, agent_command()));
     }
 
     /// Runs a helper process that sends one message. Returns its process id.
     pub fn send_once(&self, message: &str) -> u32 {
-        let mut helper = Running::start(self.agent_command().env(agent::ONCE, message).stdout(Stdio::null()));
+        let mut command = agent_command();
+        command.env(agent::ONCE, message).stdout(Stdio::null());
+        let mut helper = Running::start(&self.space, command);
         assert!(helper.0.wait().unwrap().success());
         helper.0.id()
-    }
-
-    fn agent_command(&self) -> Command {
-        let mut command = self.space.command(std::env::current_exe().unwrap().to_str().unwrap());
-        command.args(["--ignored", "--exact", "agent_process", "--nocapture"]);
-        command.env(agent::GROUP, "sfha-test");
-        command
     }
 
     pub fn kill_agent(&mut self) {
@@ -404,9 +370,9 @@ struct Agent {
 }
 
 impl Agent {
-    fn start(command: &mut Command) -> Self {
+    fn start(space: &Namespace, mut command: Command) -> Self {
         command.stdin(Stdio::piped()).stdout(Stdio::piped());
-        let mut process = Running::start(command);
+        let mut process = Running::start(space, command);
         let (sender, events) = mpsc::channel();
         let output = BufReader::new(process.0.stdout.take().unwrap());
         std::thread::spawn(move || {

@@ -17,7 +17,7 @@ const PEER: &str = "de9edb7d7b7dc1b4d35b61c2ece435373f8343c85b78674dadfc7e146f88
 
 #[test]
 fn it_notifies_the_service_manager_when_it_listens() {
-    Namespace::new().run(|| {
+    namespace().run(|| {
         let manager = UnixDatagram::bind("/run/notify").unwrap();
         manager.set_read_timeout(Some(Duration::from_secs(10))).unwrap();
         let mut command = Command::new(env!("CARGO_BIN_EXE_sfha-wg"));
@@ -34,7 +34,7 @@ fn it_notifies_the_service_manager_when_it_listens() {
 
 #[test]
 fn it_exits_on_sigterm_and_removes_interface_and_socket() {
-    Namespace::new().run(|| {
+    namespace().run(|| {
         let process = Process::start();
         let mode = |path: &str| std::fs::metadata(path).unwrap().permissions().mode() & 0o777;
         assert_eq!(mode("/var/run/wireguard"), 0o700);
@@ -55,7 +55,7 @@ fn it_exits_on_sigterm_and_removes_interface_and_socket() {
 
 #[test]
 fn it_does_not_take_over_an_existing_interface() {
-    Namespace::new().run(|| {
+    namespace().run(|| {
         ip(&format!("tuntap add dev {INTERFACE} mode tun"));
         let (status, output) = Process::spawn(&[INTERFACE]).end();
         assert_eq!(status.code(), Some(3));
@@ -67,7 +67,7 @@ fn it_does_not_take_over_an_existing_interface() {
 
 #[test]
 fn it_does_not_replace_a_socket_in_use() {
-    Namespace::new().run(|| {
+    namespace().run(|| {
         std::fs::create_dir("/var/run/wireguard").unwrap();
         let _other = std::os::unix::net::UnixListener::bind(SOCKET).unwrap();
         let (status, output) = Process::spawn(&[INTERFACE]).end();
@@ -80,7 +80,7 @@ fn it_does_not_replace_a_socket_in_use() {
 
 #[test]
 fn it_rejects_invalid_arguments() {
-    Namespace::new().run(|| {
+    namespace().run(|| {
         for name in ["a/b", "sixteen-letters-", "", "..", "a b", "a:b"] {
             assert_eq!(Process::spawn(&[name]).end().0.code(), Some(2), "{name}");
         }
@@ -90,7 +90,7 @@ fn it_rejects_invalid_arguments() {
 
 #[test]
 fn it_writes_no_core_dumps_and_logs_no_keys() {
-    Namespace::new().run(|| {
+    namespace().run(|| {
         let mut command = Command::new(env!("CARGO_BIN_EXE_sfha-wg"));
         command
             .arg(INTERFACE)
@@ -130,7 +130,7 @@ fn listens() -> bool {
 
 #[test]
 fn a_connection_remains_usable_after_errors() {
-    Namespace::new().run(|| {
+    namespace().run(|| {
         let _process = Process::start();
         let mut client = Client::connect();
         assert_eq!(client.ask("set=1\nlisten_port=65536\n\n"), "errno=-22\n\n");
@@ -151,7 +151,7 @@ fn a_connection_remains_usable_after_errors() {
 
 #[test]
 fn a_key_can_be_set_after_the_peers_and_removed_and_set_again() {
-    Namespace::new().run(|| {
+    namespace().run(|| {
         let _process = Process::start();
         let mut client = Client::connect();
         let peer = format!("public_key={PEER}\n");
@@ -177,7 +177,7 @@ fn a_key_can_be_set_after_the_peers_and_removed_and_set_again() {
 
 #[test]
 fn a_port_in_use_is_an_error_unless_it_becomes_free_soon() {
-    Namespace::new().run(|| {
+    namespace().run(|| {
         let _process = Process::start();
         let mut client = Client::connect();
         let other = std::net::UdpSocket::bind("0.0.0.0:5000").unwrap();
@@ -194,7 +194,7 @@ fn a_port_in_use_is_an_error_unless_it_becomes_free_soon() {
 
 #[test]
 fn wg_sets_and_shows_two_hundred_peers() {
-    Namespace::new().run(|| {
+    namespace().run(|| {
         let process = Process::start();
         let mut config = format!("[Interface]\nListenPort = 5000\nPrivateKey = {}\n", run("wg", "genkey"));
         for number in 0..200 {

@@ -1,14 +1,9 @@
 //! HTTP/1.1 with one request a connection. Written directly, so that an answer can break off.
 
 use std::collections::BTreeMap;
-use std::io::{BufRead as _, BufReader, Read as _, Write as _};
-use std::net::TcpStream;
-use std::time::Duration;
+use std::io::{BufRead as _, BufReader, Read, Write};
 
 use serde_json::Value;
-
-/// Ends the thread of a client that has lost its power.
-const READ_DEADLINE: Duration = Duration::from_secs(60);
 
 pub struct Request {
     pub method: String,
@@ -39,8 +34,7 @@ pub fn hex(bytes: impl AsRef<[u8]>) -> String {
 }
 
 impl Request {
-    pub fn read(stream: &TcpStream) -> Option<Self> {
-        stream.set_read_timeout(Some(READ_DEADLINE)).ok()?;
+    pub fn read(stream: impl Read) -> Option<Self> {
         let mut reader = BufReader::new(stream);
         let mut lines = reader.by_ref().lines().map_while(Result::ok);
         let first = lines.next()?;
@@ -56,6 +50,16 @@ impl Request {
         let segments =
             target.split('?').next()?.trim_matches('/').split('/').map(decode).collect::<Option<_>>()?;
         Some(Self { method, target, body: String::from_utf8(body).ok()?, segments, headers })
+    }
+
+    /// The path, as sent.
+    pub fn path(&self) -> &str {
+        self.target.split_once('?').map_or(&self.target, |(path, _)| path)
+    }
+
+    /// The query, as sent; empty if there is none.
+    pub fn query(&self) -> &str {
+        self.target.split_once('?').map_or("", |(_, query)| query)
     }
 
     /// The method, then the segments of the path.
@@ -85,7 +89,7 @@ impl Request {
     }
 
     pub fn query_number(&self, key: &str) -> Option<usize> {
-        parameter(self.target.split_once('?')?.1, key)?.parse().ok().filter(|number| *number > 0)
+        parameter(self.query(), key)?.parse().ok().filter(|number| *number > 0)
     }
 
     /// The page that the query asks for, and the number of the next.
@@ -104,8 +108,12 @@ pub struct Response {
 
 impl Response {
     pub fn new(status: u16, content_type: &str, body: String) -> Self {
+        Self::with_reason(status, "Stand-in", content_type, body)
+    }
+
+    pub fn with_reason(status: u16, reason: &str, content_type: &str, body: String) -> Self {
         let head =
-            format!("HTTP/1.1 {status} Stand-in\r\nConnection: close\r\nContent-Length: {}\r\n", body.len());
+            format!("HTTP/1.1 {status} {reason}\r\nConnection: close\r\nContent-Length: {}\r\n", body.len());
         Self { head, body }.header("Content-Type", content_type)
     }
 
@@ -135,7 +143,7 @@ impl Response {
             .header("RateLimit-Reset", jiff::Timestamp::now().as_second() + 3600)
     }
 
-    pub fn write(&self, mut stream: &TcpStream, cut_off: bool) {
+    pub fn write(&self, mut stream: impl Write, cut_off: bool) {
         let length = if cut_off { self.body.len() / 2 } else { self.body.len() };
         // Fails if the client has gone.
         let _ = stream.write_all(&[self.head.as_bytes(), b"\r\n", &self.body.as_bytes()[..length]].concat());

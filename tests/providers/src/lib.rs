@@ -1,6 +1,6 @@
-//! Stand-ins for the APIs of hosting providers.
+//! Stand-ins for the APIs of hosting providers, and for that of [Proxmox VE](proxmox).
 //!
-//! Each checks credentials and signatures, serves the provider's metadata service on the same port, and offers every
+//! That of a provider checks credentials and signatures, serves the provider's metadata service on the same port, and offers every
 //! address as each kind that the provider has. They share no code with the drivers.
 
 mod aws;
@@ -10,19 +10,22 @@ mod hetzner_robot;
 mod http;
 mod outscale;
 mod ovh;
+pub mod proxmox;
 mod scaleway;
+mod server;
 mod sigv4;
 mod webhook;
 mod world;
 
-use std::net::{IpAddr, Shutdown, TcpListener, TcpStream};
+use std::net::{IpAddr, TcpListener, TcpStream};
 use std::sync::{Arc, Mutex, MutexGuard};
-use std::thread::{self, JoinHandle};
+use std::thread;
 use std::time::Duration;
 
 use sfha_proto::carrier::{Options, Via};
 
 use crate::http::{Request, Response};
+use crate::server::Server;
 use crate::world::World;
 
 /// The option `network`, for an alias IP at Hetzner Cloud. Its range is 10.0.0.0/8.
@@ -101,8 +104,7 @@ fn uuid(number: usize) -> String {
 pub struct StandIn {
     provider: &'static dyn Provider,
     world: Arc<Mutex<World>>,
-    listener: Arc<TcpListener>,
-    thread: Option<JoinHandle<()>>,
+    server: Server,
 }
 
 fn lock(world: &Mutex<World>) -> MutexGuard<'_, World> {
@@ -128,22 +130,16 @@ impl StandIn {
             Via::Webhook => &webhook::Webhook,
             _ => panic!("no stand-in for {via}"),
         };
-        listener.set_nonblocking(false).expect("a usable listener");
-        let (listener, world) = (Arc::new(listener), Arc::<Mutex<World>>::default());
-        let (accepting, shared) = (Arc::clone(&listener), Arc::clone(&world));
-        let thread = thread::spawn(move || {
-            while let Ok((stream, _)) = accepting.accept() {
-                let world = Arc::clone(&shared);
-                thread::spawn(move || serve(provider, &world, &stream));
-            }
-        });
-        Self { provider, world, listener, thread: Some(thread) }
+        let world = Arc::<Mutex<World>>::default();
+        let shared = Arc::clone(&world);
+        let server = Server::start(listener, move |stream| serve(provider, &shared, stream));
+        Self { provider, world, server }
     }
 
     /// All that the driver needs for its default kind of address.
     #[must_use]
     pub fn options(&self) -> Options {
-        let origin = format!("http://{}", self.listener.local_addr().expect("a bound listener"));
+        let origin = format!("http://{}", self.server.address());
         self.provider.options(&origin).into_iter().map(|(key, value)| (key.to_owned(), value)).collect()
     }
 
@@ -213,9 +209,6 @@ impl StandIn {
 
 impl Drop for StandIn {
     fn drop(&mut self) {
-        // Ends `accept` without connecting: the listener may be in another network namespace.
-        let _ = socket2::SockRef::from(&*self.listener).shutdown(Shutdown::Both);
-        let _ = self.thread.take().map(JoinHandle::join);
         // A slow request may outlive the test's network.
         if let Ok(mut world) = self.world.lock() {
             world.hooks.clear();

@@ -9,7 +9,7 @@
 mod api;
 mod certificate;
 mod faults;
-mod server;
+mod host;
 mod world;
 
 use std::net::SocketAddr;
@@ -22,7 +22,7 @@ pub use faults::{Fault, FaultKind};
 pub use world::{Condition, Guest, Kind};
 
 use certificate::Authority;
-use server::Server;
+use host::Host;
 use world::World;
 
 /// `USER@REALM!NAME` of the one API token there is.
@@ -39,8 +39,8 @@ pub const PASSWORD: &str = "an-open-secret";
 pub struct Fake {
     world: Arc<Mutex<World>>,
     authority: Authority,
-    server: Server,
-    others: Vec<Server>,
+    first: Host,
+    others: Vec<Host>,
 }
 
 impl Fake {
@@ -61,8 +61,8 @@ impl Fake {
         let world = Arc::new(Mutex::new(World::new(hosts)));
         let authority = Authority::generate()?;
         let host = hosts.first().copied().unwrap_or_default();
-        let server = Server::start(address, host, &authority, Arc::clone(&world))?;
-        Ok(Self { world, authority, server, others: Vec::new() })
+        let first = Host::start(address, host, &authority, Arc::clone(&world))?;
+        Ok(Self { world, authority, first, others: Vec::new() })
     }
 
     /// Lets another host answer too, with its own certificate. Returns its URL and fingerprint.
@@ -70,16 +70,16 @@ impl Fake {
     /// # Errors
     /// As [`Self::start`].
     pub fn answer_at(&mut self, address: SocketAddr, host: &str) -> Result<(String, String)> {
-        let server = Server::start(address, host, &self.authority, Arc::clone(&self.world))?;
-        let told = (format!("https://{}", server.address()), server.fingerprint().to_owned());
-        self.others.push(server);
-        Ok(told)
+        let host = Host::start(address, host, &self.authority, Arc::clone(&self.world))?;
+        let endpoint = (format!("https://{}", host.server.address()), host.fingerprint.clone());
+        self.others.push(host);
+        Ok(endpoint)
     }
 
     /// Where it listens.
     #[must_use]
     pub fn address(&self) -> SocketAddr {
-        self.server.address()
+        self.first.server.address()
     }
 
     /// `https://127.0.0.1:PORT`
@@ -91,7 +91,7 @@ impl Fake {
     /// SHA-256 of its certificate, as Proxmox shows it: capital hexadecimal digits with colons.
     #[must_use]
     pub fn fingerprint(&self) -> &str {
-        self.server.fingerprint()
+        &self.first.fingerprint
     }
 
     /// The authority that signed the certificates of its hosts, PEM.

@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use anyhow::{Context as _, Result, bail};
 use clap::Parser;
-use sfha_tests::proxmox::{Condition, Fake, Kind, PASSWORD, TOKEN_ID, TOKEN_SECRET, USER};
+use sfha_providers::proxmox::{Condition, Fake, Kind, PASSWORD, TOKEN_ID, TOKEN_SECRET, USER};
 
 /// A stand-in for Proxmox VE's API, for tests of fencing
 #[derive(Debug, Parser)]

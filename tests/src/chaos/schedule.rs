@@ -3,7 +3,7 @@
 use std::fmt;
 use std::time::Duration;
 
-use sfha_sim::Rng;
+use crate::rng::Rng;
 
 /// The unit of `sfhad`.
 pub(super) const DAEMON: &str = "sfha.service";

@@ -3,10 +3,10 @@
 use std::time::Duration;
 
 use anyhow::Result;
+use sfha_providers::proxmox::{Fake, Kind, TOKEN_ID, TOKEN_SECRET};
 
 use super::{Cluster, PATIENCE};
 use crate::lab::wait_until;
-use crate::proxmox::{Fake, Kind, TOKEN_ID, TOKEN_SECRET};
 
 const CONFIG: &str = "/etc/sfha/config.yml";
 const SECRET_FILE: &str = "/etc/sfha/proxmox.secret";

@@ -8,9 +8,9 @@ use std::time::Duration;
 
 use sfha_proto::message::FailoverDone;
 use sfha_proto::status::{CheckError, HealthStatus, ResourceProblem};
+use sfha_providers::proxmox::Fake;
 use sfha_tests::cluster::{Cluster, PATIENCE};
 use sfha_tests::lab::wait_until;
-use sfha_tests::proxmox::Fake;
 
 use crate::common::{WEB, Watched, configure, stays};
 use crate::slow::LoopTimes;

@@ -4,10 +4,10 @@
 use std::path::PathBuf;
 use std::time::Duration;
 
+use sfha_providers::proxmox::{TOKEN_ID, TOKEN_SECRET};
 use sfha_tests::cluster::{Cluster, PATIENCE, package};
 use sfha_tests::lab::{LabOptions, Node};
 use sfha_tests::pages::{Told, blocks, pages, root, told};
-use sfha_tests::proxmox::{TOKEN_ID, TOKEN_SECRET};
 
 use crate::dialogue;
 use crate::fencing::Plant;

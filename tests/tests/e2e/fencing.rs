@@ -11,9 +11,9 @@ use serde_json::{Value, json};
 use sfha_core::config::fencing_settings::DEFAULT_DELAY_MS;
 use sfha_proto::fencing::{FencingHappened, FencingHistory, FencingPhase, FencingTested, NodeFencing};
 use sfha_proto::history::{EventKind, History, HistoryEvent};
+use sfha_providers::proxmox::{Fake, FaultKind, Kind, TOKEN_ID, TOKEN_SECRET};
 use sfha_tests::cluster::{Cluster, PATIENCE};
 use sfha_tests::lab::{Node, wait_until};
-use sfha_tests::proxmox::{Fake, FaultKind, Kind, TOKEN_ID, TOKEN_SECRET};
 
 use crate::common::{Watched, rounds, stays, vip};
 use crate::dialogue;

@@ -9,9 +9,9 @@ use nix::sys::signal::kill;
 use nix::unistd::Pid;
 use sfha_proto::message::FailoverDone;
 use sfha_proto::status::ServiceState;
+use sfha_providers::proxmox::FaultKind;
 use sfha_tests::cluster::{Cluster, NOTED_UNIT, PATIENCE, UnixSignal};
 use sfha_tests::lab::wait_until;
-use sfha_tests::proxmox::FaultKind;
 
 use crate::common::{WEB, Watched, configure, stays};
 use crate::fencing::{Plant, quick};

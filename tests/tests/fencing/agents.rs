@@ -10,7 +10,7 @@ use sfha_core::fencing::{Call, Power};
 use sfha_daemon::actuators::fencing::agent::{AgentDriver, NodeParameters};
 use sfha_daemon::actuators::fencing::{Driver as _, call, driver};
 use sfha_proto::ErrorCode;
-use sfha_tests::proxmox::{Fake, FaultKind, Kind, PASSWORD, USER};
+use sfha_providers::proxmox::{Fake, FaultKind, Kind, PASSWORD, USER};
 
 use super::secret_file;
 

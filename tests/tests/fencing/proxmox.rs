@@ -9,7 +9,7 @@ use sfha_daemon::actuators::fencing::https::certificate_end;
 use sfha_daemon::actuators::fencing::proxmox::ProxmoxDriver;
 use sfha_daemon::actuators::fencing::{Driver as _, call};
 use sfha_proto::{ErrorCode, Failure};
-use sfha_tests::proxmox::{Fake, FaultKind, Kind, TOKEN_ID, TOKEN_SECRET};
+use sfha_providers::proxmox::{Fake, FaultKind, Kind, TOKEN_ID, TOKEN_SECRET};
 
 use super::{nodes, secret_file};
 

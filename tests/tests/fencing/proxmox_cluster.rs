@@ -9,7 +9,7 @@ use sfha_daemon::actuators::fencing::proxmox::ProxmoxDriver;
 use sfha_daemon::actuators::fencing::{call, calls};
 use sfha_proto::ErrorCode;
 use sfha_proto::fencing::FencingPower;
-use sfha_tests::proxmox::{Condition, Fake, Kind, TOKEN_ID, TOKEN_SECRET};
+use sfha_providers::proxmox::{Condition, Fake, Kind, TOKEN_ID, TOKEN_SECRET};
 
 use super::{nodes, secret_file};
 

@@ -5,9 +5,9 @@ use std::time::{Duration, Instant};
 
 use serde_json::Value;
 use sfha_proto::fencing::{FencingHappened, FencingHistory, FencingProof};
+use sfha_providers::proxmox::{Condition, Fake, Kind, TOKEN_ID, TOKEN_SECRET};
 use sfha_tests::cluster::{CLUSTER, Cluster, NOTED_UNIT, PATIENCE, VIP, now};
 use sfha_tests::lab::{Lab, LabOptions, wait_until};
-use sfha_tests::proxmox::{Condition, Fake, Kind, TOKEN_ID, TOKEN_SECRET};
 
 use crate::watchdog::{DEVICE, attribute, host, timeout};
 

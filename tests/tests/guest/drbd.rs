@@ -7,9 +7,9 @@ use std::time::Instant;
 use serde_json::Value;
 use sfha_proto::mesh::TokenMade;
 use sfha_proto::status::ServiceState;
+use sfha_providers::proxmox::Fake;
 use sfha_tests::cluster::{CLUSTER, Cluster, PATIENCE};
 use sfha_tests::lab::{Lab, LabOptions, Node, wait_for, wait_until};
-use sfha_tests::proxmox::Fake;
 use sfha_tests::recipe::{follow, on_each};
 
 use crate::watchdog::host;

@@ -175,7 +175,7 @@ fn keep_moving(deadline: Deadline, renewed: Arc<AtomicU64>) -> io::Result<mpsc::
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::io::netlink::testing::{blocking_in_namespace, ip, veth};
+    use sfha_netns::{blocking_in_namespace, ip, veth};
 
     #[test]
     fn an_interface_that_has_gone_leaves_the_others_filtered() {

@@ -11,7 +11,8 @@ use super::*;
 use crate::clock::since_boot;
 use crate::io::announce::BURST_COUNT;
 use crate::io::conflict::Listener;
-use crate::io::netlink::testing::{Namespace, addresses, in_namespace, ip, veth};
+use crate::io::netlink::testing::addresses;
+use sfha_netns::{Namespace, in_namespace, ip, veth};
 
 /// Longer than a lease lasts.
 const LONGER_THAN_LEASE: Duration = Duration::from_millis(LEASE_S as u64 * 1000 + 50);

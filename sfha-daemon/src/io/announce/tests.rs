@@ -2,8 +2,8 @@ use std::time::Instant;
 
 use socket2::{Domain, Protocol, Socket, Type};
 
-use super::super::netlink::testing::*;
 use super::*;
+use sfha_netns::*;
 
 const MAC: Mac = [0x02, 0, 0, 0xaa, 0xbb, 0xcc];
 const V4: Ipv4Addr = Ipv4Addr::new(192, 0, 2, 100);

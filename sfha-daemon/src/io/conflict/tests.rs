@@ -6,8 +6,8 @@ use socket2::{Domain, Protocol, Socket, Type};
 use super::super::announce::{
     ArpOperation, Speaker, arp_probe, gratuitous_arp, neighbour_advertisement, neighbour_solicitation,
 };
-use super::super::netlink::testing::{Namespace, in_namespace, ip, runtime, veth};
 use super::*;
+use sfha_netns::{Namespace, in_namespace, ip, runtime, veth};
 
 const MAC: Mac = [2, 0, 0, 0xaa, 0xbb, 0xcc];
 const OTHER: Mac = [2, 0, 0, 0, 0, 1];

@@ -55,8 +55,8 @@ impl Netlink {
 mod tests {
     use std::net::UdpSocket;
 
-    use super::super::testing::*;
     use super::*;
+    use sfha_netns::*;
 
     #[test]
     fn only_unresolved_neighbours_of_the_interface_are_deleted() {

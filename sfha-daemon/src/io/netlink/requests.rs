@@ -206,8 +206,8 @@ mod tests {
 
     use tokio::time::timeout;
 
-    use super::super::testing::{in_namespace, ip, veth};
     use super::super::{NetEvent, Netlink, VipPut};
+    use sfha_netns::{in_namespace, ip, veth};
 
     const VIP: IpAddr = IpAddr::V4(Ipv4Addr::new(192, 0, 2, 100));
 

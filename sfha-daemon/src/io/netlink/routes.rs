@@ -114,8 +114,8 @@ fn message(index: u32, vip: IpAddr, route: &Route, gateway: Option<IpAddr>) -> R
 
 #[cfg(test)]
 mod tests {
-    use super::super::testing::{in_namespace, ip, veth};
     use super::*;
+    use sfha_netns::{in_namespace, ip, veth};
 
     fn routes(options: &str) -> Vec<String> {
         ip(&format!("{options} route show proto {TAG} table all"))

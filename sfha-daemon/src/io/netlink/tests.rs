@@ -5,6 +5,7 @@ use tokio::time::timeout;
 
 use super::testing::*;
 use super::*;
+use sfha_netns::*;
 
 mod events;
 mod links;

@@ -7,82 +7,20 @@ use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 use std::os::unix::net::UnixStream;
 use std::path::Path;
 use std::process::{Child, Command, ExitStatus, Stdio};
-use std::sync::mpsc;
-use std::thread::JoinHandle;
 use std::time::{Duration, Instant};
 
-use nix::mount::{MsFlags, mount};
-use nix::sched::{CloneFlags, unshare};
 use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
 use sfha_daemon::io::wireguard::{Device, Peer, PrivateKey, PublicKey, forbid_programs};
+pub use sfha_netns::{Namespace, Switch, block_on, ip, run, wait_for};
 
 pub const INTERFACE: &str = "wg-sfha";
 pub const SOCKET: &str = "/var/run/wireguard/wg-sfha.sock";
 pub const PORT: u16 = 51820;
 
-type Job = Box<dyn FnOnce() + Send>;
-
-/// A thread with its own network namespace and `/run`.
-pub struct Namespace {
-    jobs: Option<mpsc::Sender<Job>>,
-    thread: Option<JoinHandle<()>>,
-    pub task: i32,
-}
-
-impl Namespace {
-    pub fn new() -> Self {
-        assert!(nix::unistd::geteuid().is_root(), "this test needs root to create network namespaces");
-        let (jobs, queue) = mpsc::channel::<Job>();
-        let (started, task) = mpsc::channel();
-        let thread = std::thread::spawn(move || {
-            unshare(CloneFlags::CLONE_NEWNET | CloneFlags::CLONE_NEWNS).expect("new namespaces");
-            let none: Option<&str> = None;
-            mount(none, "/", none, MsFlags::MS_REC | MsFlags::MS_PRIVATE, none).expect("a private tree");
-            mount(Some("tmpfs"), "/run", Some("tmpfs"), MsFlags::empty(), none).expect("a new /run");
-            ip("link set lo up");
-            started.send(nix::unistd::gettid().as_raw()).unwrap();
-            queue.into_iter().for_each(|job| job());
-        });
-        let task = task.recv().expect("new namespaces");
-        Self { jobs: Some(jobs), thread: Some(thread), task }
-    }
-
-    /// Runs `job` on the namespace's thread.
-    pub fn run<T: Send + 'static>(&self, job: impl FnOnce() -> T + Send + 'static) -> T {
-        let (done, result) = mpsc::channel();
-        let job: Job = Box::new(move || {
-            let _ = done.send(std::panic::catch_unwind(std::panic::AssertUnwindSafe(job)));
-        });
-        self.jobs.as_ref().unwrap().send(job).unwrap();
-        match result.recv().unwrap() {
-            Ok(result) => result,
-            Err(panic) => std::panic::resume_unwind(panic),
-        }
-    }
-}
-
-impl Drop for Namespace {
-    fn drop(&mut self) {
-        drop(self.jobs.take());
-        let _ = self.thread.take().unwrap().join();
-    }
-}
-
-pub fn block_on<T>(future: impl Future<Output = T>) -> T {
-    tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap().block_on(future)
-}
-
-pub fn ip(arguments: &str) -> String {
-    run("ip", arguments)
-}
-
-/// Runs a program; panics with its error output if it fails.
-pub fn run(program: &str, arguments: &str) -> String {
-    let output =
-        Command::new(program).args(arguments.split_whitespace()).stdin(Stdio::null()).output().unwrap();
-    assert!(output.status.success(), "{program} {arguments}: {}", String::from_utf8_lossy(&output.stderr));
-    String::from_utf8(output.stdout).unwrap()
+/// A network namespace with its own `/run`.
+pub fn namespace() -> Namespace {
+    Namespace::with_empty_folders(&["/run"])
 }
 
 /// An `sfha-wg` process, killed when dropped.
@@ -133,14 +71,6 @@ impl Drop for Process {
     fn drop(&mut self) {
         let _ = self.0.kill();
         let _ = self.0.wait();
-    }
-}
-
-pub fn wait_for(what: &str, mut condition: impl FnMut() -> bool) {
-    let deadline = Instant::now() + Duration::from_secs(10);
-    while !condition() {
-        assert!(Instant::now() < deadline, "waited for {what}");
-        std::thread::sleep(Duration::from_millis(10));
     }
 }
 
@@ -219,8 +149,7 @@ impl Node {
     }
 
     pub fn ip(&self, arguments: &str) -> String {
-        let arguments = arguments.to_owned();
-        self.namespace.run(move || ip(&arguments))
+        self.namespace.ip(arguments)
     }
 
     pub fn ping(&self, to: IpAddr) -> bool {
@@ -248,30 +177,20 @@ pub fn peer(public_key: PublicKey, endpoint: SocketAddr, networks: &[&str]) -> P
 }
 
 /// Creates nodes 1 to `count` on one switch. Each device has a key and addresses, but no peers.
-pub fn nodes(count: u8) -> (Namespace, Vec<Node>) {
+pub fn nodes(count: u8) -> (Switch, Vec<Node>) {
     // SAFETY: no test reads the environment at the same time.
     unsafe { forbid_programs() };
-    let switch = Namespace::new();
-    switch.run(|| {
-        ip("link add br0 type bridge mcast_snooping 0");
-        ip("link set br0 up");
-    });
+    let switch = Switch::new();
     let nodes = (1..=count).map(|number| node(&switch, number)).collect();
     (switch, nodes)
 }
 
-fn node(switch: &Namespace, number: u8) -> Node {
-    let namespace = Namespace::new();
-    let task = namespace.task;
-    switch.run(move || {
-        ip(&format!("link add port{number} type veth peer name eth0 netns {task}"));
-        ip(&format!("link set port{number} master br0 up"));
-    });
+fn node(switch: &Switch, number: u8) -> Node {
+    let namespace = namespace();
+    switch.connect(number.into(), &namespace, &format!("192.0.2.{number}/24"));
     let key = PrivateKey::generate().unwrap();
     let own = key.clone();
     let (process, device) = namespace.run(move || {
-        ip(&format!("addr add 192.0.2.{number}/24 dev eth0"));
-        ip("link set eth0 up");
         // Started explicitly, so that the kernel's WireGuard is not used.
         let process = Process::start();
         let device = block_on(async {

@@ -269,7 +269,7 @@ fn configure(other: &Foreign) {
     if let Some(seconds) = other.lifetime {
         command += &format!(" valid_lft {seconds} preferred_lft {seconds}");
     }
-    let _ = try_ip(&command);
+    let _ = try_run("ip", &command);
 }
 
 /// Adds, renews and removes VIPs; returns those present after adding.

@@ -2,7 +2,7 @@
 
 use super::super::forbid_programs;
 use super::*;
-use crate::io::netlink::testing::*;
+use sfha_netns::*;
 
 /// Under nextest each test has its own process; otherwise all tests set the same value.
 fn forbid() {
