@@ -22,6 +22,7 @@ use std::time::Duration;
 use sfha_core::config::ocf;
 use sfha_core::config::resources::{MAX_SERVICE_TIMEOUT_MS, Service};
 use sfha_proto::Failure;
+use sfha_proto::status::CheckError;
 use tokio::sync::{Mutex, watch};
 use tracing::{info, warn};
 
@@ -225,14 +226,14 @@ fn escaped(value: &str) -> String {
 ///
 /// # Errors
 /// The code of a failed health check.
-pub async fn monitor(systemd: &Systemd, unit: &str) -> Result<(), String> {
+pub async fn monitor(systemd: &Systemd, unit: &str) -> Result<(), CheckError> {
     match systemd.run(&ocf::monitor_unit(unit), Duration::from_millis(MAX_SERVICE_TIMEOUT_MS)).await {
         Ok(0) => Ok(()),
-        Ok(NOT_RUNNING) => Err("unit-inactive".to_owned()),
-        Ok(status) => Err(format!("exit-{status}")),
+        Ok(NOT_RUNNING) => Err(CheckError::from("unit-inactive")),
+        Ok(status) => Err(CheckError::Other(format!("exit-{status}"))),
         Err(error) => {
             warn!(unit, error = describe(&error), "cannot run the agent's monitor");
-            Err("systemd".to_owned())
+            Err(CheckError::Systemd)
         }
     }
 }

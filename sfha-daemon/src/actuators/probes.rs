@@ -9,6 +9,7 @@ use sfha_core::agreement::ledger::Verdict;
 use sfha_core::config::resources::{HealthCheck, Probe};
 use sfha_core::health::{Judge, seed};
 use sfha_core::{Event, NodeId, Time};
+use sfha_proto::status::CheckError;
 use tokio::sync::{mpsc, watch};
 use tokio::time::Instant;
 use tokio_util::task::AbortOnDropHandle;
@@ -105,8 +106,9 @@ impl Runner {
             judge.ask(now());
             let outcome = match tokio::time::timeout(limit, target.probe()).await {
                 Ok(outcome) => outcome,
-                Err(_) => Err("timed-out".to_owned()),
+                Err(_) => Err(CheckError::TimedOut),
             };
+            let outcome = outcome.map_err(|error| error.to_string());
             if let Err(code) = &outcome {
                 debug!(check = name, code, "probe failed");
             }
@@ -165,16 +167,16 @@ impl Target {
     }
 
     /// Probes once, until done or dropped. The caller sets the deadline.
-    async fn probe(&mut self) -> Result<(), String> {
+    async fn probe(&mut self) -> Result<(), CheckError> {
         match self {
             Self::Http(http) => http.probe().await,
             Self::Tcp { target } => connect(target).await,
             Self::Systemd { unit, systemd } => match systemd.active_state(unit).await {
                 Ok(state) if state == "active" => Ok(()),
-                Ok(state) => Err(format!("unit-{state}")),
+                Ok(state) => Err(CheckError::Other(format!("unit-{state}"))),
                 Err(error) => {
                     debug!(unit, error = describe(&error), "cannot query systemd");
-                    Err("systemd".to_owned())
+                    Err(CheckError::Systemd)
                 }
             },
             Self::Program { command, user } => program::run(command, user.as_deref()).await,
@@ -184,26 +186,26 @@ impl Target {
 }
 
 /// Succeeds if any address of the target accepts a TCP connection.
-async fn connect(target: &str) -> Result<(), String> {
-    let (host, port) = target.rsplit_once(':').ok_or("target")?;
-    let port: u16 = port.parse().map_err(|_| "target")?;
+async fn connect(target: &str) -> Result<(), CheckError> {
+    let (host, port) = target.rsplit_once(':').ok_or(CheckError::Target)?;
+    let port: u16 = port.parse().map_err(|_| CheckError::Target)?;
     let host = host.trim_start_matches('[').trim_end_matches(']');
-    let mut code = "name";
-    for address in resolver::lookup(host, port).await.map_err(|_| "name")? {
+    let mut code = CheckError::Name;
+    for address in resolver::lookup(host, port).await.map_err(|_| CheckError::Name)? {
         match tokio::net::TcpStream::connect(address).await {
             Ok(_) => return Ok(()),
             Err(error) => code = refusal(&error),
         }
     }
-    Err(code.to_owned())
+    Err(code)
 }
 
 /// The code of a failed connection.
-fn refusal(error: &std::io::Error) -> &'static str {
+fn refusal(error: &std::io::Error) -> CheckError {
     match error.kind() {
-        std::io::ErrorKind::ConnectionRefused => "refused",
-        std::io::ErrorKind::TimedOut => "timed-out",
-        _ => "unreachable",
+        std::io::ErrorKind::ConnectionRefused => CheckError::Refused,
+        std::io::ErrorKind::TimedOut => CheckError::TimedOut,
+        _ => CheckError::Unreachable,
     }
 }
 

@@ -60,6 +60,9 @@ const ORDER_TIMEOUT: Duration = Duration::from_secs(5);
 /// Outcome of a request that a newer one has cancelled.
 const SUPERSEDED: &str = "superseded";
 
+/// Outcome of a probe that cannot rule out that the service runs.
+const MAY_RUN: &str = "may-run";
+
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Job {
     Start,
@@ -212,7 +215,7 @@ impl Task {
                 biased;
                 Some(newer) = requests.recv() => {
                     info!(service = self.name, cancelled = ?request.job, newer = ?newer.job, "cancelled by a newer request");
-                    self.finish(request.id, Err(SUPERSEDED.to_owned()));
+                    self.finish(request.id, Err(SUPERSEDED.into()));
                     next = Some(newer);
                     continue;
                 }
@@ -233,12 +236,13 @@ impl Task {
         }
     }
 
-    fn finish(&self, id: ActionId, outcome: Result<(), String>) {
+    fn finish(&self, id: ActionId, outcome: Result<(), ResourceProblem>) {
+        let outcome = outcome.map_err(|error| error.to_string());
         // Fails once the event loop has ended.
         let _ = self.events.send(Event::ActionFinished { id, outcome });
     }
 
-    async fn execute(&self, request: &ServiceRequest) -> Result<(), String> {
+    async fn execute(&self, request: &ServiceRequest) -> Result<(), ResourceProblem> {
         let service = &request.service;
         match request.job {
             Job::Start => self.start(service, request.ends).await,
@@ -252,7 +256,7 @@ impl Task {
         }
     }
 
-    async fn start(&self, service: &Service, ends: u64) -> Result<(), String> {
+    async fn start(&self, service: &Service, ends: u64) -> Result<(), ResourceProblem> {
         let (name, mut ordered) = (&self.name, self.ordered.clone());
         let is_ordered = ordered.wait_for(|units| units.contains(&service.unit));
         if tokio::time::timeout(ORDER_TIMEOUT, is_ordered).await.is_err() {
@@ -260,7 +264,7 @@ impl Task {
         }
         if let Err(failure) = self.kept.add(name, service) {
             warn!(service = name, %failure, "not started: cannot write the list of started services");
-            return Err(ResourceProblem::StartFailed.to_string());
+            return Err(ResourceProblem::StartFailed);
         }
         if let Some(agent) = agent_of(&service.unit) {
             ocf::provide(&self.systemd, &self.kept.ocf_folder(), agent).await;
@@ -277,14 +281,14 @@ impl Task {
         Ok(())
     }
 
-    async fn stop(&self, service: &Service) -> Result<(), String> {
+    async fn stop(&self, service: &Service) -> Result<(), ResourceProblem> {
         let started = self.kept.add_for_stop(&self.name, service);
         if let Err(remains) = stop::stop(&self.systemd, &self.kept, &self.name, &started).await {
             if !is_standby(&self.name) {
                 // Fails once the event loop has ended.
                 let _ = self.events.send(Event::StopFailed { name: self.name.clone(), remains });
             }
-            return Err(ResourceProblem::StopFailed.to_string());
+            return Err(ResourceProblem::StopFailed);
         }
         self.leases.clear(&self.name, &service.unit);
         self.kept.remove(&self.name);
@@ -292,12 +296,12 @@ impl Task {
         Ok(())
     }
 
-    async fn probe(&self, service: &Service) -> Result<(), String> {
+    async fn probe(&self, service: &Service) -> Result<(), ResourceProblem> {
         let (name, folder) = (&self.name, self.kept.ocf_folder());
         let is_listed = self.kept.contains(name);
         if !is_listed && let Err(failure) = ocf::write_environment(&folder, name, service) {
             warn!(service = name, %failure, "cannot probe the service");
-            return Err("may-run".to_owned());
+            return Err(MAY_RUN.into());
         }
         let may_run = ocf::probe(&self.systemd, &folder, &service.unit).await;
         match (may_run, is_listed) {
@@ -305,7 +309,7 @@ impl Task {
             (false, true) => self.kept.remove(name),
             (_, false) => ocf::forget_environment(&folder, name),
         }
-        if may_run { Err("may-run".to_owned()) } else { Ok(()) }
+        if may_run { Err(MAY_RUN.into()) } else { Ok(()) }
     }
 
     /// Keeps the core informed whether the guard can end all of a service that runs. Its processes can change: a script

@@ -19,6 +19,7 @@ use std::time::Duration;
 
 use sfha_config::local::Hook;
 use sfha_proto::history::{EventKind, HistoryEvent};
+use sfha_proto::status::CheckError;
 use sfha_proto::status::ClusterStatus;
 use tokio::sync::mpsc;
 use tokio::task::JoinHandle;
@@ -259,7 +260,8 @@ async fn work(hook: Arc<Hook>, mut messages: mpsc::Receiver<Message>, tally: Tal
         loop {
             let attempt = attempt(&hook, &message);
             let outcome = tokio::time::timeout(Duration::from_millis(hook.timeout_ms), attempt).await;
-            match outcome.unwrap_or_else(|_| Err("timed-out".to_owned())) {
+            let outcome = outcome.unwrap_or_else(|_| Err(CheckError::TimedOut.into()));
+            match outcome.map_err(|error| error.to_string()) {
                 Ok(()) => {
                     info!(hook = hook.name, event = kind, event_id = id, "hook done");
                     tally.count(&hook.name, "done");

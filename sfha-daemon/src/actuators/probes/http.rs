@@ -4,6 +4,7 @@
 
 use reqwest::{Certificate, Client};
 use sfha_carriers::client::http_client;
+use sfha_proto::status::CheckError;
 use tracing::debug;
 
 use crate::error::describe;
@@ -11,9 +12,6 @@ use crate::storage::files;
 
 /// Longest part of a body that is searched, in bytes.
 pub(crate) const MAX_BODY_BYTES: usize = 64 * 1024;
-
-/// Error code for a certificate that is not trusted.
-const UNTRUSTED: &str = "certificate";
 
 /// One target.
 pub struct Http {
@@ -34,7 +32,7 @@ impl Http {
     }
 
     /// Probes once.
-    pub async fn probe(&mut self) -> Result<(), String> {
+    pub async fn probe(&mut self) -> Result<(), CheckError> {
         let client = match self.client.take() {
             Some(client) => client,
             None => self.connect().await?,
@@ -42,25 +40,25 @@ impl Http {
         // Before the request: this future may be dropped at its deadline.
         self.client = Some(client.clone());
         let outcome = self.get(&client).await;
-        if outcome.as_ref().is_err_and(|code| code == UNTRUSTED) {
+        if outcome.as_ref().is_err_and(|error| *error == CheckError::Certificate) {
             self.client = None;
         }
         outcome
     }
 
-    async fn connect(&self) -> Result<Client, String> {
+    async fn connect(&self) -> Result<Client, CheckError> {
         let ca_file = self.ca_file.clone();
         // Blocks: reads the system's certificates, a few hundred.
         let made = tokio::task::spawn_blocking(move || client(ca_file.as_deref()));
-        made.await.unwrap_or_else(|_| Err("internal".to_owned()))
+        made.await.unwrap_or_else(|_| Err(CheckError::from("internal")))
     }
 
-    async fn get(&self, client: &Client) -> Result<(), String> {
+    async fn get(&self, client: &Client) -> Result<(), CheckError> {
         let mut response = client.get(&self.url).send().await.map_err(failure)?;
         let status = response.status().as_u16();
         let well = self.status.map_or((200..400).contains(&status), |wanted| status == wanted);
         if !well {
-            return Err(format!("status-{status}"));
+            return Err(CheckError::Other(format!("status-{status}")));
         }
         let Some(wanted) = &self.body else { return Ok(()) };
         let mut body = Vec::new();
@@ -72,7 +70,7 @@ impl Http {
                 return Ok(());
             }
         }
-        if contains(&body, wanted.as_bytes()) { Ok(()) } else { Err("body".to_owned()) }
+        if contains(&body, wanted.as_bytes()) { Ok(()) } else { Err(CheckError::Body) }
     }
 }
 
@@ -81,16 +79,18 @@ fn contains(body: &[u8], wanted: &[u8]) -> bool {
 }
 
 /// Makes a client. Blocks: it reads files.
-pub fn client(ca_file: Option<&str>) -> Result<Client, String> {
+pub fn client(ca_file: Option<&str>) -> Result<Client, CheckError> {
     let builder = http_client().pool_max_idle_per_host(0);
     let builder = match ca_file {
         None => builder,
         Some(path) => {
-            let pem =
-                files::read_text(std::path::Path::new(path)).map_err(|_| "ca-file")?.ok_or("ca-file")?;
-            let certificates = Certificate::from_pem_bundle(pem.as_bytes()).map_err(|_| "ca-file")?;
+            let pem = files::read_text(std::path::Path::new(path))
+                .map_err(|_| CheckError::CaFile)?
+                .ok_or(CheckError::CaFile)?;
+            let certificates =
+                Certificate::from_pem_bundle(pem.as_bytes()).map_err(|_| CheckError::CaFile)?;
             if certificates.is_empty() {
-                return Err("ca-file".to_owned());
+                return Err(CheckError::CaFile);
             }
             builder.tls_certs_only(certificates)
         }
@@ -99,32 +99,33 @@ pub fn client(ca_file: Option<&str>) -> Result<Client, String> {
 }
 
 /// The error code of a failed request.
-pub fn failure(error: reqwest::Error) -> String {
+pub fn failure(error: reqwest::Error) -> CheckError {
     let error = error.without_url();
     debug!(error = describe(&error), "http");
     if let Some(code) = known_cause(&error) {
-        return code.to_owned();
+        return code;
     }
-    let code = if error.is_builder() {
-        "url"
+    if error.is_builder() {
+        CheckError::Url
     } else if error.is_timeout() {
-        "timed-out"
+        CheckError::TimedOut
     } else if error.is_connect() {
-        "unreachable"
+        CheckError::Unreachable
     } else {
-        "answer"
-    };
-    code.to_owned()
+        CheckError::Answer
+    }
 }
 
 /// The error code of the first cause that has one. An `io::Error` does not list the error it wraps among its sources,
 /// and rustls' errors are wrapped like that.
-fn known_cause(error: &(dyn std::error::Error + 'static)) -> Option<&'static str> {
+fn known_cause(error: &(dyn std::error::Error + 'static)) -> Option<CheckError> {
     if error.is::<rustls::Error>() {
-        return Some(UNTRUSTED);
+        return Some(CheckError::Certificate);
     }
     let inside = match error.downcast_ref::<std::io::Error>() {
-        Some(error) if error.kind() == std::io::ErrorKind::ConnectionRefused => return Some("refused"),
+        Some(error) if error.kind() == std::io::ErrorKind::ConnectionRefused => {
+            return Some(CheckError::Refused);
+        }
         Some(error) => error.get_ref().and_then(|inner| known_cause(inner)),
         None => None,
     };

@@ -3,6 +3,7 @@
 
 use std::process::Stdio;
 
+use sfha_proto::status::CheckError;
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use tracing::{debug, warn};
 
@@ -12,13 +13,13 @@ use crate::actuators::child::{self, Account, Running};
 pub(crate) const MAX_OUTPUT_BYTES: usize = 1024;
 
 /// Runs a program as root or as another user. It is killed when the future is dropped.
-pub async fn run(command: &[String], user: Option<&str>) -> Result<(), String> {
+pub async fn run(command: &[String], user: Option<&str>) -> Result<(), CheckError> {
     feed(command, user, Vec::new()).await
 }
 
 /// The same with this standard input.
-pub async fn feed(command: &[String], user: Option<&str>, input: Vec<u8>) -> Result<(), String> {
-    let Some((program, arguments)) = command.split_first() else { return Err("program".to_owned()) };
+pub async fn feed(command: &[String], user: Option<&str>, input: Vec<u8>) -> Result<(), CheckError> {
+    let Some((program, arguments)) = command.split_first() else { return Err(CheckError::Program) };
     let account = match user {
         Some(user) => Some(account(user).await?),
         None => None,
@@ -31,7 +32,7 @@ pub async fn feed(command: &[String], user: Option<&str>, input: Vec<u8>) -> Res
         .stderr(Stdio::piped());
     let mut running = Running::start(&mut command).map_err(|error| {
         warn!(program, %error, "cannot run the program");
-        "program"
+        CheckError::Program
     })?;
     let stdin = running.child.stdin.take();
     let feeding = async move {
@@ -46,7 +47,7 @@ pub async fn feed(command: &[String], user: Option<&str>, input: Vec<u8>) -> Res
     let status = match running.child.stderr.take() {
         None => tokio::select! {
             status = running.child.wait() => status,
-            () = feeding => return Err("program".to_owned()),
+            () = feeding => return Err(CheckError::Program),
         },
         Some(mut stderr) => {
             let listening = async {
@@ -61,8 +62,8 @@ pub async fn feed(command: &[String], user: Option<&str>, input: Vec<u8>) -> Res
             };
             tokio::select! {
                 status = running.child.wait() => status,
-                () = feeding => return Err("program".to_owned()),
-                () = listening => return Err("program".to_owned()),
+                () = feeding => return Err(CheckError::Program),
+                () = listening => return Err(CheckError::Program),
             }
         }
     };
@@ -70,21 +71,21 @@ pub async fn feed(command: &[String], user: Option<&str>, input: Vec<u8>) -> Res
         Ok(status) if status.success() => Ok(()),
         Ok(status) => {
             debug!(program, output = %String::from_utf8_lossy(&output), "program failed");
-            Err(status.code().map_or_else(|| "killed".to_owned(), |code| format!("exit-{code}")))
+            Err(status.code().map_or(CheckError::Killed, |code| CheckError::Other(format!("exit-{code}"))))
         }
         Err(error) => {
             warn!(program, %error, "cannot wait for the program");
-            Err("program".to_owned())
+            Err(CheckError::Program)
         }
     }
 }
 
-async fn account(user: &str) -> Result<Account, String> {
+async fn account(user: &str) -> Result<Account, CheckError> {
     let error = match Account::find(user).await {
         Ok(Some(account)) => return Ok(account),
         Ok(None) => "no such user".to_owned(),
         Err(error) => error.to_string(),
     };
     warn!(user, error, "cannot run a program as this user");
-    Err("user".to_owned())
+    Err(CheckError::User)
 }

@@ -40,7 +40,8 @@ async fn probe(probe: Probe) -> Result<(), String> {
     let (_sender, maintenance) = watch::channel(false);
     let runner = Runner { me: 1, systemd: Systemd::default(), events, maintenance };
     let mut target = Target::new(&probe, &runner);
-    tokio::time::timeout(TEST_DEADLINE, target.probe()).await.expect("no answer at all")
+    let outcome = tokio::time::timeout(TEST_DEADLINE, target.probe()).await.expect("no answer at all");
+    outcome.map_err(|error| error.to_string())
 }
 
 /// The next verdict that is reported.
@@ -234,7 +235,7 @@ async fn a_replaced_authority_is_read_after_a_failure() {
     let path = folder.path().join("ca.pem");
     std::fs::write(&path, foreign).unwrap();
     let mut http = Http::new(format!("https://{address}/"), None, None, Some(path.display().to_string()));
-    assert_eq!(http.probe().await, Err("certificate".to_owned()));
+    assert_eq!(http.probe().await, Err(CheckError::Certificate));
     std::fs::write(&path, authority).unwrap();
     assert_eq!(http.probe().await, Ok(()));
 }

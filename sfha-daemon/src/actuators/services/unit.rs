@@ -2,19 +2,15 @@
 
 use std::time::Duration;
 
+use sfha_proto::status::ResourceProblem;
 use tokio::time::Instant;
 use tracing::warn;
-
-use sfha_proto::status::ResourceProblem;
 
 use crate::error::describe;
 use crate::io::systemd::{Systemd, SystemdError};
 
 /// Starts a unit and waits until it is active, or has done its work (`Type=oneshot`).
-///
-/// # Errors
-/// `no-such-unit`, `unit-masked`, `start-timed-out`, or `start-failed`.
-pub async fn start(systemd: &Systemd, unit: &str, limit: Duration) -> Result<(), String> {
+pub async fn start(systemd: &Systemd, unit: &str, limit: Duration) -> Result<(), ResourceProblem> {
     let deadline = Instant::now() + limit;
     let started = systemd.start_within(unit, limit).await;
     let code = match started {
@@ -29,9 +25,9 @@ pub async fn start(systemd: &Systemd, unit: &str, limit: Duration) -> Result<(),
         Err(error) => failed(unit, &error),
     };
     if code == ResourceProblem::StartFailed && Instant::now() >= deadline {
-        return Err(ResourceProblem::StartTimedOut.into());
+        return Err(ResourceProblem::StartTimedOut);
     }
-    Err(code.into())
+    Err(code)
 }
 
 fn failed(unit: &str, error: &SystemdError) -> ResourceProblem {

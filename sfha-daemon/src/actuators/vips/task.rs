@@ -165,7 +165,8 @@ impl Task {
         }
     }
 
-    fn finish(&mut self, id: ActionId, outcome: Result<(), String>) {
+    fn finish(&mut self, id: ActionId, outcome: Result<(), ResourceProblem>) {
+        let outcome = outcome.map_err(|error| error.to_string());
         self.pending_events.push(Event::ActionFinished { id, outcome });
     }
 
@@ -211,8 +212,8 @@ impl Task {
         Ok(removed)
     }
 
-    /// The interface for a VIP, with or without a link; `None` if there is none. An error is a code.
-    async fn interface_of(&mut self, name: &str, vip: &Vip) -> Result<Option<String>, String> {
+    /// The interface for a VIP, with or without a link; `None` if there is none.
+    async fn interface_of(&mut self, name: &str, vip: &Vip) -> Result<Option<String>, ResourceProblem> {
         let netlink = self.netlink.clone();
         let found = match (self.dump(DUMP_AGE).await, &vip.interface) {
             (Ok(dump), Some(interface)) => {
@@ -230,7 +231,7 @@ impl Task {
         };
         found.map_err(|error| {
             warn!(vip = name, %error, "cannot look for an interface");
-            ResourceProblem::Netlink.to_string()
+            ResourceProblem::Netlink
         })
     }
 
@@ -262,8 +263,8 @@ impl Task {
     }
 
     /// Finds out where to add a VIP.
-    async fn place(&mut self, name: &str, vip: &Vip) -> Result<Placement, String> {
-        let interface = self.interface_of(name, vip).await?.ok_or(ResourceProblem::NoInterface.as_str())?;
+    async fn place(&mut self, name: &str, vip: &Vip) -> Result<Placement, ResourceProblem> {
+        let interface = self.interface_of(name, vip).await?.ok_or(ResourceProblem::NoInterface)?;
         // The gateway of a provider may answer for any address, and ignores announcements.
         let ethernet = self.ethernet(&interface).await.filter(|_| vip.via == Via::Lan);
         let (address, label, routes) = (vip.address.addr(), vip.label.clone(), vip.routes.clone());
@@ -277,12 +278,12 @@ impl Task {
         link.mac.map(|mac| (link.index, mac))
     }
 
-    async fn release(&mut self, name: &str, vip: &Vip) -> Result<(), String> {
+    async fn release(&mut self, name: &str, vip: &Vip) -> Result<(), ResourceProblem> {
         self.announcing.remove(name);
         self.conflicts.forget(name);
         self.expected.remove(name);
         if let Some(acquisition) = self.acquiring.remove(name) {
-            self.finish(acquisition.id, Err("cancelled".to_owned()));
+            self.finish(acquisition.id, Err("cancelled".into()));
         }
         // Not renewed from here on, even if the removal fails.
         let Some(held) = self.held.remove(name) else {
@@ -300,7 +301,7 @@ impl Task {
             Err(error) => {
                 warn!(vip = name, interface = held.interface, %error, "cannot remove the address; it will expire");
                 self.retry_removal(held);
-                Err(ResourceProblem::Netlink.to_string())
+                Err(ResourceProblem::Netlink)
             }
         }
     }

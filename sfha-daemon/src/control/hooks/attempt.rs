@@ -7,7 +7,9 @@ use reqwest::header::{CONTENT_TYPE, HeaderMap, HeaderName, HeaderValue};
 use sfha_config::local::{Hook, HookTarget};
 use sfha_config::template;
 use sfha_core::config::placeholders;
+use sfha_proto::ErrorCode;
 use sfha_proto::history::HistoryEvent;
+use sfha_proto::status::CheckError;
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 
 use super::Message;
@@ -21,30 +23,56 @@ const CONSOLE: &str = "sfha";
 /// Longest sentence, in bytes.
 const MAX_SENTENCE_BYTES: u64 = 4096;
 
-/// Returns an error code, which never contains the URL: it can be a secret.
-pub(super) async fn attempt(hook: &Hook, message: &Message) -> Result<(), String> {
+/// Why a call has failed. Displayed as the code in the log, which never contains the URL: it can be a secret.
+#[derive(Debug, PartialEq, Eq, thiserror::Error)]
+pub(super) enum HookError {
+    /// The program or the request has failed.
+    #[error("{0}")]
+    Call(CheckError),
+    /// `sfha describe` has failed.
+    #[error("describe")]
+    Describe,
+    /// The file of headers cannot be read.
+    #[error("{}", .0.as_str())]
+    UnreadableHeaders(ErrorCode),
+    /// It contains an invalid name or value.
+    #[error("headers-file")]
+    InvalidHeader,
+}
+
+impl From<CheckError> for HookError {
+    fn from(error: CheckError) -> Self {
+        Self::Call(error)
+    }
+}
+
+pub(super) async fn attempt(hook: &Hook, message: &Message) -> Result<(), HookError> {
     let (body, content_type) = body(hook, message).await?;
     match &hook.target {
         HookTarget::Program { command, user } => {
             let command = [command.as_slice(), &message.arguments].concat();
-            program::feed(&command, user.as_deref(), body).await
+            Ok(program::feed(&command, user.as_deref(), body).await?)
         }
         HookTarget::Webhook { url, headers_file, ca_file } => {
             let (headers_file, ca_file) = (headers_file.clone(), ca_file.clone());
             // Certificates and secrets can be replaced at any time.
             let made = tokio::task::spawn_blocking(move || prepare(headers_file, ca_file)).await;
-            let (client, mut headers) = made.unwrap_or_else(|_| Err("internal".to_owned()))?;
+            let (client, mut headers) = made.unwrap_or_else(|_| Err(CheckError::from("internal").into()))?;
             headers.entry(CONTENT_TYPE).or_insert(HeaderValue::from_static(content_type));
             let request = client.post(url.reveal()).headers(headers).body(body);
             let status = request.send().await.map_err(http::failure)?.status();
-            if status.is_success() { Ok(()) } else { Err(format!("status-{}", status.as_u16())) }
+            if status.is_success() {
+                Ok(())
+            } else {
+                Err(CheckError::Other(format!("status-{}", status.as_u16())).into())
+            }
         }
     }
 }
 
 /// What the hook is sent, and its type.
-async fn body(hook: &Hook, message: &Message) -> Result<(Vec<u8>, &'static str), String> {
-    let json = serde_json::to_vec(&*message.event).map_err(|_| "internal")?;
+async fn body(hook: &Hook, message: &Message) -> Result<(Vec<u8>, &'static str), HookError> {
+    let json = serde_json::to_vec(&*message.event).map_err(|_| CheckError::from("internal"))?;
     let Some(template) = hook.body_template.as_ref().map(|template| template.reveal()) else {
         return Ok((json, "application/json"));
     };
@@ -72,35 +100,35 @@ fn field(event: &HistoryEvent, name: &str) -> String {
 }
 
 /// The event as a sentence, in the language of this machine.
-async fn describe(event: &[u8]) -> Result<String, String> {
+async fn describe(event: &[u8]) -> Result<String, HookError> {
     let mut command = child::command(sfha_proto::program_path(CONSOLE), None);
     let language = ["SFHA_LANG", "LC_ALL", "LC_MESSAGES", "LANG"];
     command
         .env_remove("LANG")
         .envs(language.into_iter().filter_map(|name| Some((name, std::env::var_os(name)?))));
     command.arg("describe").stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::null());
-    let mut running = Running::start(&mut command).map_err(|_| "describe")?;
+    let mut running = Running::start(&mut command).map_err(|_| HookError::Describe)?;
     let (Some(mut stdin), Some(stdout)) = (running.child.stdin.take(), running.child.stdout.take()) else {
-        return Err("internal".to_owned());
+        return Err(CheckError::from("internal").into());
     };
-    stdin.write_all(event).await.map_err(|_| "describe")?;
+    stdin.write_all(event).await.map_err(|_| HookError::Describe)?;
     drop(stdin);
     let mut sentence = String::new();
-    stdout.take(MAX_SENTENCE_BYTES).read_to_string(&mut sentence).await.map_err(|_| "describe")?;
+    stdout.take(MAX_SENTENCE_BYTES).read_to_string(&mut sentence).await.map_err(|_| HookError::Describe)?;
     let sentence = sentence.trim();
-    if sentence.is_empty() { Err("describe".to_owned()) } else { Ok(sentence.to_owned()) }
+    if sentence.is_empty() { Err(HookError::Describe) } else { Ok(sentence.to_owned()) }
 }
 
-fn prepare(headers_file: Option<String>, ca_file: Option<String>) -> Result<(Client, HeaderMap), String> {
+fn prepare(headers_file: Option<String>, ca_file: Option<String>) -> Result<(Client, HeaderMap), HookError> {
     let mut headers = HeaderMap::new();
     if let Some(path) = headers_file {
         let pairs = read_pairs(path.as_ref(), ':').map_err(|failure| {
             tracing::warn!(%failure, "cannot read the headers of a hook");
-            failure.code.as_str()
+            HookError::UnreadableHeaders(failure.code)
         })?;
         for (name, value) in pairs {
-            let name = HeaderName::try_from(name).map_err(|_| "headers-file")?;
-            let mut value = HeaderValue::try_from(value.reveal()).map_err(|_| "headers-file")?;
+            let name = HeaderName::try_from(name).map_err(|_| HookError::InvalidHeader)?;
+            let mut value = HeaderValue::try_from(value.reveal()).map_err(|_| HookError::InvalidHeader)?;
             value.set_sensitive(true);
             headers.insert(name, value);
         }

@@ -132,14 +132,14 @@ async fn a_url_is_posted_to_with_the_headers_of_a_secret_file() {
 
     files::write_atomic(&path, b"Authorization: Bearer hush\n", 0o644).unwrap();
     let refused = attempt(&hook(webhook(&url, Some(&path)), 5000, 0), &message(&[])).await;
-    assert_eq!(refused, Err("file-mode".to_owned()));
+    assert_eq!(refused.unwrap_err().to_string(), "file-mode");
 }
 
 #[tokio::test]
 async fn a_response_other_than_success_is_a_failure() {
     let (url, serving) = answer("500 Oops").await;
     let refused = attempt(&hook(webhook(&url, None), 5000, 0), &message(&[])).await;
-    assert_eq!(refused, Err("status-500".to_owned()));
+    assert_eq!(refused.unwrap_err().to_string(), "status-500");
     serving.await.unwrap();
 }
 

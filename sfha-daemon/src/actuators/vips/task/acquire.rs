@@ -1,4 +1,4 @@
-//! Acquiring a VIP: its neighbours are asked first, which no other order waits for.
+//! Acquiring a VIP: its neighbours are asked first, which no other request waits for.
 
 use std::collections::BTreeMap;
 use std::net::IpAddr;
@@ -124,7 +124,7 @@ impl Task {
                         (&vip.place.interface, vip.place.address, conflict::show(mac));
                     warn!(vip = name, interface, %address, by, "another host has the address");
                     self.pending_events.push(Event::Conflict { name, by: Some(by) });
-                    Err(ResourceProblem::DuplicateAddress.to_string())
+                    Err(ResourceProblem::DuplicateAddress)
                 }
                 None => self.add(&name, vip.place).await,
             };
@@ -134,16 +134,16 @@ impl Task {
     }
 
     /// Adds a VIP to its interface and announces it.
-    async fn add(&mut self, name: &str, mut place: Placement) -> Result<(), String> {
+    async fn add(&mut self, name: &str, mut place: Placement) -> Result<(), ResourceProblem> {
         if let Err(error) = self.put(&mut place, DUMP_AGE).await {
             let (interface, address) = (&place.interface, place.address);
             warn!(vip = name, interface, %address, %error, "cannot add the address");
             let code = match error {
-                NetlinkError::NoInterface { .. } => ResourceProblem::NoInterface.as_str(),
-                NetlinkError::AddressTaken { .. } => ResourceProblem::OwnAddress.as_str(),
-                _ => ResourceProblem::AddressRefused.as_str(),
+                NetlinkError::NoInterface { .. } => ResourceProblem::NoInterface,
+                NetlinkError::AddressTaken { .. } => ResourceProblem::OwnAddress,
+                _ => ResourceProblem::AddressRefused,
             };
-            return Err(code.to_owned());
+            return Err(code);
         }
         self.held.insert(name.to_owned(), place);
         self.announce(name);
