@@ -5,7 +5,7 @@ use std::sync::{Mutex, PoisonError};
 use reqwest::Url;
 use sfha_proto::Secret;
 
-use crate::http::{Clients, encode};
+use crate::http::{Clients, Script, encode};
 use crate::{CarrierError, Kind, Result, Setup};
 
 /// Longest detail of an error, and longest id of a server.
@@ -14,6 +14,8 @@ const MAX_TEXT_CHARS: usize = 255;
 pub struct Context {
     pub setup: Setup,
     pub clients: Clients,
+    /// For fuzzing: replaces the network.
+    pub script: Option<Script>,
     /// Longest first, since one may contain another.
     hidden: Mutex<Vec<Secret<String>>>,
 }
@@ -37,7 +39,7 @@ fn is_word(text: &str) -> bool {
 
 impl Context {
     pub fn new(setup: Setup) -> Self {
-        Self { setup, clients: Clients::default(), hidden: Mutex::default() }
+        Self { setup, clients: Clients::default(), script: None, hidden: Mutex::default() }
     }
 
     pub fn optional(&self, key: &str) -> Option<&str> {

@@ -4,7 +4,7 @@
 //! is routed to their list, which is no server's id and is therefore replaced.
 
 mod tsig;
-mod wire;
+pub mod wire;
 
 use std::io;
 use std::net::{IpAddr, SocketAddr};
@@ -122,11 +122,16 @@ impl Dns {
             self.cx.may_change()?;
         }
         let bytes = round_trip(&mut stream, &message).await.map_err(unreachable)?;
-        let response = Response::parse(&bytes).ok_or_else(unexpected)?;
+        self.accept(&signature, &bytes)
+    }
+
+    /// Parses the answer to the request with this MAC, and checks its signature and its code.
+    pub fn accept(&self, request_mac: &[u8], bytes: &[u8]) -> Result<Response> {
+        let response = Response::parse(bytes).ok_or_else(unexpected)?;
         if response.signature.is_none() {
             check_code(response.code)?;
         }
-        self.key.verify(&signature, &bytes, &response)?;
+        self.key.verify(request_mac, bytes, &response)?;
         check_code(response.code)?;
         Ok(response)
     }

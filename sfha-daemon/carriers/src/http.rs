@@ -36,6 +36,9 @@ pub struct Clients {
     https: OnceCell<Client>,
 }
 
+/// Returns the answer to the next request.
+pub type Script = Box<dyn Fn() -> Option<Reply> + Send + Sync>;
+
 pub struct Request {
     pub method: Method,
     pub url: String,
@@ -88,6 +91,12 @@ pub struct Reply {
 }
 
 impl Reply {
+    pub fn new(status: u16, headers: HeaderMap, body: &[u8]) -> Self {
+        let text = String::from_utf8_lossy(body).into_owned();
+        let json = serde_json::from_str(&text).unwrap_or_default();
+        Self { status, text, json, headers }
+    }
+
     pub fn is_success(&self) -> bool {
         (200..300).contains(&self.status)
     }
@@ -122,6 +131,9 @@ impl Context {
     /// Any complete answer is `Ok`. Boxed, to keep the drivers' futures small.
     pub fn send(&self, request: Request) -> Answer<'_, Reply> {
         Box::pin(async move {
+            if let Some(script) = &self.script {
+                return script().ok_or_else(unexpected);
+            }
             let client = self.client(request.url.starts_with("https:")).await?;
             let mut builder = client.request(request.method.clone(), request.url);
             for (name, value) in &request.headers {
@@ -141,10 +153,7 @@ impl Context {
             let body =
                 read_body(&mut response, MAX_ANSWER_BYTES).await.map_err(|error| self.unreachable(error))?;
             let body = body.ok_or_else(|| CarrierError::new(Kind::Unreachable, "answer too long"))?;
-            let text = String::from_utf8_lossy(&body).into_owned();
-            let json = serde_json::from_str(&text).unwrap_or_default();
-            let headers = std::mem::take(response.headers_mut());
-            Ok(Reply { status: response.status().as_u16(), text, json, headers })
+            Ok(Reply::new(response.status().as_u16(), std::mem::take(response.headers_mut()), &body))
         })
     }
 

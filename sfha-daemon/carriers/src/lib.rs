@@ -9,6 +9,8 @@ mod context;
 mod credentials;
 mod digitalocean;
 mod dns;
+#[doc(hidden)]
+pub mod fuzzing;
 mod hetzner_cloud;
 mod hetzner_robot;
 mod http;
@@ -81,7 +83,10 @@ pub trait Carrier: Send + Sync {
 /// `Setting` or `Credentials` if one of them is missing or unusable; `NoSuchAddress` for an IPv6 address that the
 /// provider cannot move.
 pub fn open(setup: Setup) -> Result<Box<dyn Carrier>, CarrierError> {
-    let cx = Context::new(setup);
+    driver(Context::new(setup))
+}
+
+fn driver(cx: Context) -> Result<Box<dyn Carrier>> {
     Ok(match cx.setup.via {
         Via::HetznerCloud => Box::new(hetzner_cloud::HetznerCloud::new(cx)?),
         Via::HetznerRobot => Box::new(hetzner_robot::Robot::new(cx)?),

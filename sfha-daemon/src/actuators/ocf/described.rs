@@ -42,9 +42,17 @@ impl Described {
         };
         let text = tokio::time::timeout(METADATA_DEADLINE, read(agent)).await.map_err(|_| late())?;
         let text = text.map_err(|error| crate::error::internal(agent, &error))?;
+        Self::parse(agent, &text)
+    }
+
+    /// Reads the metadata that an agent has printed.
+    ///
+    /// # Errors
+    /// `invalid-parameter` for an agent with two roles, `internal`.
+    pub fn parse(agent: &str, text: &str) -> Result<Self, Failure> {
         let unreadable =
             || Failure::new(ErrorCode::Internal).with("what", agent).with("cause", "unreadable metadata");
-        let metadata = Metadata::parse(&text).ok_or_else(unreadable)?;
+        let metadata = Metadata::parse(text).ok_or_else(unreadable)?;
         if metadata.action("promote").is_some() {
             return Err(invalid("agent", agent, "promotable"));
         }
