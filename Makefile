@@ -13,6 +13,8 @@ ARCHITECTURES = amd64 arm64
 SETUP = ./assets/dev/setup.sh
 # The commits of 0.1.0 and 0.2.0.
 RELEASES = 344bbd1 8e196de8
+# ARGS may select a test of any tier.
+WITH_ARGS = $(if $(ARGS),all)
 SEEDS = 200000
 SECONDS = 60
 ROUNDS = 100
@@ -22,8 +24,9 @@ help: ## this list
 	@sed -n 's/^\([a-z-]*\):.*## \(.*\)/  make \1\t\2/p' Makefile | expand -t 22
 
 .PHONY: setup
-setup: ## install what builds, tests and demo need (root; Debian 12)
-	@$(SETUP) build lab apt
+setup: ## install what builds, all tests and demo need (root; Debian 12)
+	@$(SETUP) build all
+	@./assets/dev/clients.sh
 
 .PHONY: demo
 demo: ## three nodes on this machine: init, join, VIP, failover
@@ -32,19 +35,21 @@ demo: ## three nodes on this machine: init, join, VIP, failover
 	@SFHA_DEB="$${SFHA_DEB:-$$(realpath $(TARGET)/demo-deb/sfha_*.deb)}" $(TARGET)/debug/sfha-demo
 
 .PHONY: test
-test: setup ## tests without the lab, and the main job in it; any one: make test ARGS='-E "test(name)"'
+test: ## tests without the lab, and the main job in it; any one: make test ARGS='-E "test(name)"'
+	@$(SETUP) build test $(WITH_ARGS)
 	@./assets/dev/clients.sh
 	@./assets/dev/deb.sh lab
 	@$(WITH_DEB) ./assets/dev/test.sh quick $(ARGS)
 
 .PHONY: test-lab
-test-lab: setup ## all other tests on whole nodes
-	@./assets/dev/clients.sh
+test-lab: ## all other tests on whole nodes
+	@$(SETUP) build lab $(WITH_ARGS)
+	@$(if $(ARGS),./assets/dev/clients.sh)
 	@./assets/dev/deb.sh lab
 	@$(WITH_DEB) ./assets/dev/test.sh lab $(ARGS)
 
 .PHONY: test-all
-test-all: test test-lab ## these, and emulated guests, random faults, DRBD, upgrades from the releases, fuzzing
+test-all: setup test test-lab ## these, and emulated guests, random faults, DRBD, upgrades from the releases, fuzzing
 	@$(WITH_DEB) ./assets/dev/test.sh slow
 	@$(MAKE) test-drbd
 	@for release in $(RELEASES); do $(MAKE) upgrade-from REV="$$release" || exit; done
@@ -56,7 +61,7 @@ test-drbd: setup ## the recipes with DRBD, in the guest
 	@$(WITH_DEB) cargo nextest run --ignore-default-filter --no-capture --test guest -E 'test(recipes_with_drbd)'
 
 .PHONY: check
-check: ## format, lints, documentation, licences
+check: ## format, lints, documentation, licences, dependencies
 	@$(SETUP) build check
 	@./assets/dev/check.sh
 
@@ -91,7 +96,8 @@ reference: ## keys, types and defaults of config.yml: docs/*/reference.md
 	@SFHA_RENEW=1 cargo nextest run --cargo-quiet -p sfha-config --test reference -E 'test(/^every_key/)'
 
 .PHONY: pictures
-pictures: setup ## the dashboard as pictures: target/pictures/ (docs/pictures/: those in pages)
+pictures: ## the dashboard as pictures: target/pictures/ (docs/pictures/: those in pages)
+	@$(SETUP) build runner
 	@cargo nextest run --cargo-quiet --ignore-default-filter -p sfha-tui -E 'test(=console::ui::tests::pictures::pictures)'
 
 .PHONY: fuzz
@@ -106,8 +112,8 @@ chaos: setup ## random faults in the lab: make chaos SECONDS=3600 [SEED=1 NODES=
 		cargo nextest run --profile soak --no-capture --test chaos
 
 .PHONY: upgrade-from
-upgrade-from: setup ## a cluster that serves, upgraded from an older revision: make upgrade-from REV=HEAD~100
-	@$(SETUP) old
+upgrade-from: ## a cluster that serves, upgraded from an older revision: make upgrade-from REV=HEAD~100
+	@$(SETUP) build lab old
 	@./assets/dev/deb.sh lab
 	@./assets/dev/old-deb.sh "$(REV)"
 	@$(WITH_DEB) SFHA_OLD_DEB="$$(realpath $(TARGET)/upgrade/target/lab-deb/sfha_*_$(NATIVE).deb)" \
@@ -120,23 +126,25 @@ soak-fencing: setup ## fencing in the lab, twenty rounds, fifty of two nodes, an
 		cargo nextest run --profile soak --no-capture --test e2e --test guest -E 'test(fencing::) or test(dead_host)'
 
 .PHONY: soak-services
-soak-services: setup ## a service on a node that is cut off, hangs and is busy: make soak-services ROUNDS=100
+soak-services: ## a service on a node that is cut off, hangs and is busy: make soak-services ROUNDS=100
+	@$(SETUP) build lab
 	@./assets/dev/deb.sh lab
 	@$(WITH_DEB) SFHA_ISOLATION_ROUNDS=$(ROUNDS) \
 		cargo nextest run --profile soak --no-capture --test e2e -E 'test(guard::a_service_on_a_node_that_is_cut_off)'
 
 .PHONY: soak-providers
-soak-providers: setup ## a public address at three sites, through fifty failures
+soak-providers: ## a public address at three sites, through fifty failures
+	@$(SETUP) build lab
 	@./assets/dev/deb.sh lab
 	@$(WITH_DEB) SFHA_PROVIDER_ROUNDS=50 \
 		cargo nextest run --profile soak --no-capture --test e2e -E 'test(carriers::a_public_address)'
 
 .PHONY: soak
 soak: ## the simulation with many more faults: make soak SEEDS=1000000 [FROM=500000]
-	@$(SETUP) build lab
+	@$(SETUP) build runner
 	@SFHA_SIM_SEEDS=$(SEEDS) $(if $(FROM),SFHA_SIM_FROM=$(FROM)) cargo nextest run --profile soak --cargo-profile soak -p sfha-sim $(ARGS)
 
 .PHONY: mutations
 mutations: ## whether the simulation bites: the core's rules broken, one at a time
-	@$(SETUP) build lab
+	@$(SETUP) build runner
 	@./assets/dev/mutations.sh 20000 $(ARGS)

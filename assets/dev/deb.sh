@@ -67,7 +67,8 @@ release) cargo build $locked --profile release -p sfha-daemon -p sfha-wg -p sfha
 # With the whole workspace, as the tests are compiled: with other features everything would be compiled twice.
 lab) cargo build $locked --bins ;;
 demo)
-	cargo build $locked -p sfha-daemon -p sfha-wg -p sfha-guard -p sfha-tui -p sfha-tests --no-default-features \
+	cargo build $locked --config assets/dev/demo.toml --no-default-features \
+		-p sfha-daemon -p sfha-wg -p sfha-guard -p sfha-tui -p sfha-tests \
 		--bin sfhad --bin sfha --bin sfha-wg --bin sfha-guard --bin sfha-demo
 	;;
 esac

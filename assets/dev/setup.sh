@@ -3,10 +3,13 @@
 #   build  the compiler's companions and what makes the package
 #   for=A  the same for the Debian architecture A: compiler, emulator, Rust's library
 #   apt    what writes and signs a repository
+#   runner what runs tests
 #   demo   whole nodes on this machine: namespaces and nspawn
-#   lab    what tests want besides: more programs in the nodes, a guest kernel
+#   test   `make test`: demo, runner, apt, and the programs that its tests run
+#   lab    `make test-lab`: the same, and what the other tests run in the nodes
+#   all    `make test-all`: the same, and the guests and false clocks
 #   old    what packed older revisions
-#   check  lints of scripts, licences and alert rules
+#   check  lints of scripts, licences, dependencies and alert rules
 #   fuzz   the compiler of libFuzzer
 #   bench  what the measurements compare with
 # Debian's packages by apt-get, cargo's tools by `cargo install`. Starts and
@@ -19,6 +22,12 @@ set -eu
 nextest=0.9.143
 deb=3.8.0
 deny=0.20.2
+machete=0.9.1
+
+# Each tier of the tests includes the one before it.
+case " $* " in *" all "*) set -- "$@" lab ;; esac
+case " $* " in *" lab "*) set -- "$@" test ;; esac
+case " $* " in *" test "*) set -- "$@" demo runner apt ;; esac
 
 packages=
 tools=
@@ -39,23 +48,28 @@ for what in "$@"; do
 	apt)
 		packages="$packages apt-utils gpg gpg-agent"
 		;;
+	runner)
+		tools="$tools cargo-nextest:$nextest"
+		;;
 	demo)
 		packages="$packages ca-certificates corosync systemd systemd-container dbus
-			iproute2 nftables iputils-ping procps util-linux"
+			iproute2 nftables iputils-ping procps psmisc util-linux"
+		;;
+	test)
+		packages="$packages wireguard-tools fence-agents corosync-qnetd keepalived mmdebstrap
+			python3 python3-venv bind9 bind9-utils bind9-dnsutils zsh fish"
 		;;
 	lab)
-		packages="$packages ca-certificates corosync corosync-qdevice corosync-qnetd systemd systemd-container dbus
-			iproute2 nftables iputils-ping
-			vde-switch vde-wirefilter tcpdump wireguard-tools tmux qemu-system-x86 linux-image-amd64 busybox-static kmod
-			procps util-linux fence-agents mmdebstrap lintian libfaketime
+		packages="$packages corosync-qdevice vde-switch vde-wirefilter tcpdump busybox-static curl lintian
 			libpam-systemd resource-agents nginx haproxy postgresql patroni python3-pysyncobj
-			conntrack conntrackd drbd-utils e2fsprogs nfs-kernel-server
-			keepalived curl python3-venv bind9 bind9-utils bind9-dnsutils bird2 frr zsh fish"
-		tools="$tools cargo-nextest:$nextest"
+			conntrack conntrackd bird2 frr"
+		;;
+	all)
+		packages="$packages qemu-system-x86 linux-image-amd64 kmod drbd-utils e2fsprogs nfs-kernel-server libfaketime"
 		;;
 	check)
 		packages="$packages shellcheck jq prometheus"
-		tools="$tools cargo-deny:$deny"
+		tools="$tools cargo-deny:$deny cargo-machete:$machete"
 		;;
 	old)
 		tools="$tools cargo-deb:$deb"
@@ -95,14 +109,12 @@ if [ -n "$missing" ]; then
 	command -v apt-get >/dev/null || die "this is set up for Debian; missing here:$missing"
 	[ "$(id -u)" = 0 ] || die "must be root once, to install:$missing"
 fi
-# Only the laboratory itself needs root beyond that.
-for what in "$@"; do
-	case "$what" in
-	lab | demo)
-		[ "$(id -u)" = 0 ] || die "must be root: the tests and the demo make network namespaces and boot nodes in them"
-		;;
-	esac
-done
+# Only the lab itself needs root beyond that.
+case " $* " in
+*" demo "*)
+	[ "$(id -u)" = 0 ] || die "must be root: the tests and the demo make network namespaces and boot nodes in them"
+	;;
+esac
 
 for triple in $targets; do
 	[ ! -d "$("${RUSTC:-rustc}" --print target-libdir --target "$triple")" ] || continue

@@ -54,7 +54,7 @@ fn fence_pve(fake: &Fake, action: &str, kind: &str, vmid: u32) -> i32 {
         .stdin(std::process::Stdio::piped())
         .stdout(std::process::Stdio::null())
         .spawn()
-        .expect("fence_pve: assets/dev/setup.sh lab installs it");
+        .expect("fence_pve: assets/dev/setup.sh test installs it");
     let port = fake.address().port();
     let input = format!(
         "action={action}\nip=127.0.0.1\nipport={port}\nusername={USER}\npassword={PASSWORD}\n\
