@@ -1,8 +1,8 @@
 //! What sfha costs and how long it takes, beside keepalived and Pacemaker in the same lab, at the same prober.
 //!
 //! Every number is taken from outside: silences by a client that asks every half a millisecond and learns moves from
-//! gratuitous ARP alone, holders by the kernels of the nodes, memory and processor time by `/proc`. Only the
-//! moment at which Corosync told of a lost node comes from the journal of `sfhad`.
+//! gratuitous ARP alone, holders by the kernels of the nodes, memory and processor time by `/proc`. Only the moment at
+//! which Corosync reported a lost node comes from the journal of `sfhad`.
 
 mod alarms;
 mod console;
@@ -60,7 +60,7 @@ pub enum Part {
     Holding,
     /// Sixteen nodes: joins and new keys.
     Scale,
-    /// Three nodes and five hundred peers that are none.
+    /// Three nodes and five hundred peers that are not members.
     Peers,
     /// Clusters to which nothing happens, on an idle and on a busy machine: false alarms.
     Alarms,
@@ -68,11 +68,11 @@ pub enum Part {
     Wireguard,
     /// The decisions: how long a core takes for an event.
     Decisions,
-    /// The console, before an invented daemon.
+    /// The console, before a simulated daemon.
     Console,
 }
 
-/// Measures these parts, telling on standard error how far it is. What was measured before one fails is in the report, too.
+/// Measures these parts, with progress on standard error. What was measured before one fails is in the report, too.
 pub fn run(plan: Plan, parts: &[Part]) -> (Report, Result<()>) {
     let mut report = Report::new(plan);
     let outcome = parts.iter().try_for_each(|part| match part {
@@ -106,7 +106,7 @@ fn faults(plan: Plan, report: &mut Report) -> Result<()> {
     Ok(())
 }
 
-/// Programs of one node each: whose they are, and their processes on this machine.
+/// Programs that run once on each node: their system, and their processes on this machine.
 type Processes = Vec<(&'static str, Vec<u32>)>;
 
 /// Those of units, on all nodes where they run.
@@ -121,7 +121,7 @@ fn unit_processes(cluster: &Cluster, units: &[(&'static str, &str)]) -> Result<P
     Ok(found)
 }
 
-/// What they take of the machine while nothing happens.
+/// Their resource usage while idle.
 fn resting(processes: Processes, plan: Plan, report: &mut Report) -> Result<()> {
     let sum = |pids: &[u32]| -> Result<Usage> { pids.iter().map(|pid| usage(*pid)).sum() };
     let before: Vec<Usage> = processes.iter().map(|(_, pids)| sum(pids)).collect::<Result<_>>()?;
@@ -138,7 +138,7 @@ fn resting(processes: Processes, plan: Plan, report: &mut Report) -> Result<()> 
     Ok(())
 }
 
-fn tell(what: &str) {
+fn progress(what: &str) {
     eprintln!("bench: {what}");
 }
 
@@ -154,20 +154,20 @@ fn end(child: &mut Child) {
 const PROBES: Duration = Duration::from_micros(500);
 
 /// An address under observation, from before a fault to after it.
-struct Sight {
+struct Observation {
     watcher: AddressWatcher,
     prober: Prober,
 }
 
-/// What a fault did.
+/// The effects of a fault.
 struct Seen {
     probes: ProbeReport,
     watch: WatchReport,
     watch_start: std::time::Instant,
 }
 
-impl Sight {
-    /// Begins when the address answers, and returns who has it.
+impl Observation {
+    /// Begins when the address answers, and returns its holder.
     fn on(lab: &Lab, ip: IpAddr) -> Result<(Self, usize)> {
         let watcher = lab.watch_address(ip)?;
         let prober = lab.client().probe_every(ip, PROBES)?;
@@ -201,7 +201,7 @@ impl Seen {
         Ok(self.watch_start + held.context("it had the address")?.until)
     }
 
-    /// The longest silence, if the prober itself was steady enough to say so.
+    /// The longest silence, if the prober itself was steady enough to measure it.
     fn gap(&self) -> Result<Duration> {
         ensure!(
             self.probes.longest_send_pause < self.probes.gap.max(Duration::from_millis(50)),

@@ -59,7 +59,7 @@ pub struct Options {
     pub time: Duration,
 }
 
-/// What it came to.
+/// The totals of a run.
 #[derive(Debug, Default, Clone)]
 pub struct Summary {
     /// Rounds.
@@ -184,8 +184,8 @@ struct Chaos {
     cluster: Cluster,
     watched: Vec<(&'static str, AddressWatcher, Prober)>,
     ends: Ends,
-    /// Whoever switches a node off holds its lock until it has booted: on a busy machine that may take longer than the
-    /// schedule has it.
+    /// A fault that powers a node off holds its lock until it has booted, which may take longer than scheduled on a
+    /// busy machine.
     power: Vec<Mutex<()>>,
 }
 
@@ -223,7 +223,7 @@ impl Chaos {
         self.power[node].lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Whether a daemon's clock can be set, as the faults do: a day ahead, it tells of what happens tomorrow.
+    /// Whether a daemon's clock can be set, as the faults do: a day ahead, it must report tomorrow's date.
     fn clocks_can_be_set(&self) -> Result<()> {
         let all = self.cluster.lab().nodes();
         for node in all {

@@ -1,7 +1,7 @@
-//! An sfha cluster in a [lab](crate::lab): the package on every node, and the words of an operator.
+//! An sfha cluster in a [lab](crate::lab): the package on every node, and the operator's commands.
 //!
-//! Commands go through `sfha` in the node, as an operator's do. What is polled goes straight to the daemon's
-//! socket: a process for each look would slow down what is being looked at.
+//! Commands run `sfha` in the node, as an operator would. Polling uses the daemon's socket directly: a process for each
+//! poll would slow down the cluster.
 
 #[cfg(feature = "tools")]
 mod fencing;
@@ -35,7 +35,7 @@ pub const MESH_IP: &str = "10.100.0.1/24";
 /// The floating address of most tests, in the lab's network.
 pub const VIP: &str = "10.77.0.100";
 
-/// For what takes moments on an idle machine.
+/// Timeout for steps that are quick on an idle machine.
 pub const PATIENCE: Duration = Duration::from_secs(60);
 
 /// Nodes with sfha installed, members of a cluster or not yet.
@@ -45,7 +45,7 @@ pub struct Cluster {
 }
 
 impl Cluster {
-    /// Nodes on which the package is installed and nothing else has happened.
+    /// Nodes with the package installed, and no cluster yet.
     pub fn fresh(options: LabOptions) -> Result<Self> {
         let lab = Lab::up(&options.package(package()?))?;
         Ok(Self { lab })
@@ -87,7 +87,7 @@ impl Cluster {
         Ok(())
     }
 
-    /// Takes the lab down, and says what went wrong with that.
+    /// Removes the lab, and reports errors.
     pub fn down(self) -> Result<()> {
         self.lab.down()
     }
@@ -97,7 +97,7 @@ impl Cluster {
         &self.lab
     }
 
-    /// A node by position, from 0. Panics when there is none.
+    /// A node by position, from 0. Panics if there is none.
     pub fn node(&self, index: usize) -> &Node {
         self.lab.node(index)
     }
@@ -107,7 +107,7 @@ impl Cluster {
         (0..self.lab.nodes().len()).collect()
     }
 
-    /// Runs `sfha` in a node. What it prints with `--json` is what `docs/json/` says, or that is an error.
+    /// Runs `sfha` in a node. Fails if its output with `--json` does not match the schema in `docs/json/`.
     pub fn sfha(&self, node: usize, args: &[&str]) -> Result<Output> {
         let mut command = vec!["sfha"];
         command.extend(args);
@@ -159,7 +159,7 @@ impl Cluster {
         self.ask(node, &["mesh", "status"])
     }
 
-    /// How that node reaches another one, as it says: `direct` or the relay's name, if it answers at all.
+    /// How that node reaches another one, by its status: `direct` or the relay's name, if it answers at all.
     pub fn path(&self, from: usize, to: usize) -> Option<String> {
         let result = socket::call(self.node(from), "mesh.status").ok()?;
         let mesh: MeshStatus = serde_json::from_value(result).ok()?;
@@ -187,7 +187,7 @@ impl Cluster {
         Ok(())
     }
 
-    /// The status straight from the daemon's socket; `None` when nobody answers.
+    /// The status straight from the daemon's socket; `None` if it does not answer.
     pub fn look(&self, node: usize) -> Option<ClusterStatus> {
         let result = socket::call(self.node(node), "status").ok()?;
         serde_json::from_value(result).ok()
@@ -217,13 +217,13 @@ impl Cluster {
             .with_context(|| self.describe())
     }
 
-    /// Waits until a VIP is active on one of these nodes in the eyes of all of them, and returns which.
+    /// Waits until all of these nodes report a VIP as active on the same one of them, and returns that node.
     pub fn wait_active(&self, vip: &str, nodes: &[usize], timeout: Duration) -> Result<usize> {
         let what = format!("the vip {vip} to be active for the nodes {nodes:?}");
         wait_for(&what, timeout, || self.active_on(vip, nodes)).with_context(|| self.describe())
     }
 
-    /// On which of these nodes a VIP is active, if all of them say so.
+    /// On which of these nodes a VIP is active, if all of them agree.
     pub fn active_on(&self, vip: &str, nodes: &[usize]) -> Option<usize> {
         let mut holders = nodes.iter().map(|node| {
             let status = self.look(*node)?;
@@ -235,7 +235,7 @@ impl Cluster {
         (holders.all(|holder| holder.as_ref() == Some(&first)) && nodes.contains(&index)).then_some(index)
     }
 
-    /// Waits until a daemon says it is in that phase.
+    /// Waits until a daemon reports that phase.
     pub fn wait_phase(&self, node: usize, phase: Phase, timeout: Duration) -> Result<()> {
         let what = format!("{} to be {phase:?}", self.node(node).name());
         wait_until(&what, timeout, || self.look(node).is_some_and(|status| status.phase == phase))
@@ -243,7 +243,7 @@ impl Cluster {
         Ok(())
     }
 
-    /// One line a node: what an error message needs of all of them.
+    /// One line for each node, for error messages.
     pub fn describe(&self) -> String {
         let line = |node: usize| {
             let name = self.node(node).name();
@@ -269,7 +269,7 @@ impl Cluster {
         host::pid_of(self.node(node), inside)
     }
 
-    /// The process ids, on this machine, of all processes of a unit in a node; none where it does not run.
+    /// The process ids, on this machine, of all processes of a unit in a node; none if it does not run.
     pub fn unit_pids(&self, node: usize, unit: &str) -> Result<Vec<u32>> {
         let group = format!("cat /sys/fs/cgroup/system.slice/{unit}/cgroup.procs 2>/dev/null || true");
         self.pids(node, &group)
@@ -306,7 +306,7 @@ impl Cluster {
         Ok(start.elapsed())
     }
 
-    /// Fails when any daemon of these nodes logged an error, or died by itself.
+    /// Fails if a daemon of these nodes has logged an error or crashed.
     pub fn check_journals(&self, nodes: &[usize]) -> Result<()> {
         for node in nodes {
             let errors = self.node(*node).journal(&["-u", "sfha.service", "-p", "err", "-o", "cat"])?;
@@ -318,7 +318,7 @@ impl Cluster {
     }
 }
 
-/// Fails where a document is not as its schema says. Nothing is asked of a command that was killed.
+/// Fails if a document does not match its schema. A command that was killed is not checked.
 #[cfg(feature = "schemas")]
 fn check_schema(args: &[&str], output: &Output) -> Result<()> {
     let asked = args.iter().any(|arg| ["--json", "-j"].contains(arg));
@@ -328,6 +328,6 @@ fn check_schema(args: &[&str], output: &Output) -> Result<()> {
     let document = output.json()?;
     let name = if document.get("error").is_some() { "error" } else { schema.as_str() };
     let faults = crate::documents::faults(name, &document);
-    ensure!(faults.is_empty(), "docs/json/ says otherwise: {}\n{document}", faults.join("\n"));
+    ensure!(faults.is_empty(), "does not match docs/json/: {}\n{document}", faults.join("\n"));
     Ok(())
 }

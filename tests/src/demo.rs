@@ -1,4 +1,4 @@
-//! The demonstration: the main job of sfha, told step by step as it happens.
+//! The demonstration: the main job of sfha, shown step by step.
 
 pub mod words;
 
@@ -13,8 +13,8 @@ use crate::cluster::{Cluster, MESH_IP, PATIENCE, VIP, package};
 use crate::lab::{AddressWatcher, LabOptions, Prober};
 use words::{t, time};
 
-/// Longest silence to expect after a power cut: Corosync's detection with the default profile (1.1 s) and the
-/// take-over delay. A machine that does other things may take longer: that is told, and no failure.
+/// Longest silence to expect after a power cut: Corosync's detection with the default profile (1.1 s) and the take-over
+/// delay. A busy machine may take longer: the demo shows that, and does not fail.
 const CUT_EXPECTED: Duration = Duration::from_millis(1600);
 
 /// The same of a planned move.
@@ -26,14 +26,14 @@ const LEAVE_FULL_SCREEN: &str = "\x1b[?1049l\x1b[?25h";
 /// Name of the VIP.
 const WEB: &str = "web";
 
-/// What was told so far, and what was seen of the address.
+/// The cluster, and the number of steps shown so far.
 #[derive(Debug)]
 pub struct Demo {
     cluster: Cluster,
     steps: u32,
 }
 
-struct Sight {
+struct Observers {
     watcher: AddressWatcher,
     prober: Prober,
 }
@@ -65,16 +65,16 @@ impl Demo {
         println!("   {}# {command}", self.name(node));
     }
 
-    /// Runs the whole story; fails when the address does not come back, or is where it should not be. Returns a node that is up.
+    /// Runs all steps; fails if the address does not come back or is on the wrong node. Returns a node that is up.
     pub fn run(&mut self) -> Result<usize> {
         self.form()?;
         let ip = VIP.parse().context("the address")?;
         let watcher = self.cluster.lab().watch_address(ip)?;
-        let sight = Sight { watcher, prober: self.cluster.lab().client().probe(ip)? };
-        let first = self.add_vip(&sight)?;
-        let second = self.cut(&sight, first)?;
-        self.stop_and_move_back(&sight, second)?;
-        let two_holders = sight.watcher.report().two_holders;
+        let observers = Observers { watcher, prober: self.cluster.lab().client().probe(ip)? };
+        let first = self.add_vip(&observers)?;
+        let second = self.cut(&observers, first)?;
+        self.stop_and_move_back(&observers, second)?;
+        let two_holders = observers.watcher.report().two_holders;
         if !two_holders.is_zero() {
             bail!(t!("demo-two-holders", ip = VIP, time = time(two_holders)));
         }
@@ -106,21 +106,21 @@ impl Demo {
         self.cluster.wait_in_step(&[0, 1, 2], PATIENCE).map(drop)
     }
 
-    fn add_vip(&mut self, sight: &Sight) -> Result<usize> {
+    fn add_vip(&mut self, observers: &Observers) -> Result<usize> {
         self.step(&t!("demo-step-vip"));
         self.command(1, &format!("sfha vip add {WEB} {VIP}/24"));
         self.cluster.vip_add(1, WEB, VIP)?;
-        let holder = self.served(sight, &[0, 1, 2])?;
+        let holder = self.served(observers, &[0, 1, 2])?;
         done(&t!("demo-done-vip", ip = VIP, node = self.name(holder)));
         Ok(holder)
     }
 
-    fn cut(&mut self, sight: &Sight, first: usize) -> Result<usize> {
+    fn cut(&mut self, observers: &Observers, first: usize) -> Result<usize> {
         self.step(&t!("demo-step-cut", node = self.name(first)));
-        let before = sight.prober.started().elapsed();
+        let before = observers.prober.started().elapsed();
         self.cluster.node(first).cut()?;
-        let second = self.served(sight, &self.others(first))?;
-        let gap = gap_since(sight, before);
+        let second = self.served(observers, &self.others(first))?;
+        let gap = gap_since(observers, before);
         done(&t!("demo-done-cut", ip = VIP, node = self.name(second)));
         silence(gap, CUT_EXPECTED);
         let quorum = self.cluster.status(second)?.quorum;
@@ -131,7 +131,7 @@ impl Demo {
         let took = self.cluster.boot_operational(first, PATIENCE)?;
         self.cluster.wait_in_step(&[0, 1, 2], PATIENCE)?;
         done(&t!("demo-done-boot", time = time(took)));
-        let holder = self.served(sight, &[0, 1, 2])?;
+        let holder = self.served(observers, &[0, 1, 2])?;
         if holder != second {
             bail!(t!("demo-moved-back", node = self.name(first)));
         }
@@ -139,13 +139,13 @@ impl Demo {
         Ok(second)
     }
 
-    fn stop_and_move_back(&mut self, sight: &Sight, holder: usize) -> Result<()> {
+    fn stop_and_move_back(&mut self, observers: &Observers, holder: usize) -> Result<()> {
         self.step(&t!("demo-step-stop", node = self.name(holder)));
         self.command(holder, "systemctl stop sfha");
-        let before = sight.prober.started().elapsed();
+        let before = observers.prober.started().elapsed();
         self.cluster.node(holder).exec_ok(&["systemctl", "stop", "sfha.service"])?;
-        let next = self.served(sight, &self.others(holder))?;
-        let gap = gap_since(sight, before);
+        let next = self.served(observers, &self.others(holder))?;
+        let gap = gap_since(observers, before);
         done(&t!("demo-done-stop", node = self.name(next)));
         silence(gap, MOVE_EXPECTED);
 
@@ -155,11 +155,11 @@ impl Demo {
         self.cluster.node(holder).exec_ok(&["systemctl", "start", "sfha.service"])?;
         self.cluster.wait_in_step(&[0, 1, 2], PATIENCE)?;
         self.command(holder, &format!("sfha failover --to {to}"));
-        let before = sight.prober.started().elapsed();
+        let before = observers.prober.started().elapsed();
         let moved: FailoverDone = self.cluster.ask(holder, &["failover", "--to", &to])?;
         ensure!(moved.to == to && moved.moved == [WEB], "{moved:?}");
-        self.served(sight, &[0, 1, 2])?;
-        let gap = gap_since(sight, before);
+        self.served(observers, &[0, 1, 2])?;
+        let gap = gap_since(observers, before);
         done(&t!("demo-done-failover", node = to));
         silence(gap, MOVE_EXPECTED);
         Ok(())
@@ -169,12 +169,12 @@ impl Demo {
         self.cluster.all().into_iter().filter(|other| *other != node).collect()
     }
 
-    /// Waits until one of these has the address in the eyes of all of them, and the client reaches it there.
-    fn served(&self, sight: &Sight, nodes: &[usize]) -> Result<usize> {
+    /// Waits until all of these nodes agree on the holder, and the client reaches the address there.
+    fn served(&self, observers: &Observers, nodes: &[usize]) -> Result<usize> {
         let holder = self.cluster.wait_active(WEB, nodes, PATIENCE)?;
-        sight.watcher.wait_holders(&[holder], PATIENCE)?;
-        sight.prober.wait_answered_again(PATIENCE)?;
-        ensure!(sight.prober.report().last_node() == Some(holder), "{VIP} / {}", self.name(holder));
+        observers.watcher.wait_holders(&[holder], PATIENCE)?;
+        observers.prober.wait_answered_again(PATIENCE)?;
+        ensure!(observers.prober.report().last_node() == Some(holder), "{VIP} / {}", self.name(holder));
         Ok(holder)
     }
 
@@ -186,7 +186,7 @@ impl Demo {
         let before = tcgetattr(std::io::stdin()).context("the terminal")?;
         let ended = dashboard.env("TERM", terminal).status().context("the dashboard")?;
         if !ended.success() {
-            // Its node may have had a power cut, from another terminal: then it has put nothing back.
+            // Its node may have had a power cut, from another terminal: then it has not restored this one.
             tcsetattr(std::io::stdin(), SetArg::TCSANOW, &before).context("the terminal")?;
             println!("{LEAVE_FULL_SCREEN}");
         }
@@ -210,13 +210,13 @@ fn done(what: &str) {
 }
 
 /// The longest silence that ended after that moment of the prober.
-fn gap_since(sight: &Sight, moment: Duration) -> Duration {
-    let silences = sight.prober.report().silences;
+fn gap_since(observers: &Observers, moment: Duration) -> Duration {
+    let silences = observers.prober.report().silences;
     let after = silences.iter().filter(|silence| silence.from + silence.length > moment);
     after.map(|silence| silence.length).max().unwrap_or_default()
 }
 
-/// Tells how long the client got no answer, beside what is to be expected.
+/// Shows how long the client got no answer, and the expected time.
 fn silence(took: Duration, expected: Duration) {
     let (gap, usual) = (time(took), time(expected));
     if took > expected {

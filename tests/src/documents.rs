@@ -1,5 +1,5 @@
-//! The documents that `sfha` prints with `--json`, held against their schemas in `docs/json/`: nothing may be
-//! missing, and nothing may be there that they do not tell. The tests of the command line read this file, too.
+//! The documents that `sfha` prints with `--json`, checked against their schemas in `docs/json/`: no field may be
+//! missing or undocumented. The tests of the command line read this file, too.
 
 use std::collections::BTreeMap;
 use std::fs;
@@ -10,7 +10,7 @@ use jsonschema::Validator;
 use serde_json::Value;
 
 /// Commands whose document has a schema of their own name, a `-` between their words.
-const OWN: &[&str] = &[
+const WITH_OWN_SCHEMA: &[&str] = &[
     "status",
     "nodes",
     "resources",
@@ -52,19 +52,19 @@ const OWN: &[&str] = &[
 const NONE: &[&str] = &["events", "describe", "logs", "run", "completions", "help"];
 
 /// Options of all commands that a value follows.
-const VALUED: &[&str] = &["--lang", "--socket", "--theme"];
+const OPTIONS_WITH_VALUE: &[&str] = &["--lang", "--socket", "--theme"];
 
 /// Where the schemas are.
 pub fn folder() -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("../docs/json")
 }
 
-/// The schema of what a command line prints when it succeeds; `None` where that is no document.
+/// The schema of what a command line prints when it succeeds; `None` if it prints no document.
 pub fn schema_of(args: &[&str]) -> Option<String> {
     let mut words = Vec::new();
     let mut rest = args.iter();
     while let Some(arg) = rest.next() {
-        if VALUED.contains(arg) {
+        if OPTIONS_WITH_VALUE.contains(arg) {
             rest.next();
         } else if !arg.starts_with('-') {
             words.push(*arg);
@@ -75,23 +75,26 @@ pub fn schema_of(args: &[&str]) -> Option<String> {
         return None;
     }
     let both = words.iter().take(2).copied().collect::<Vec<_>>().join(" ");
-    let own = [first, &both].into_iter().find(|name| OWN.contains(name));
+    let own = [first, &both].into_iter().find(|name| WITH_OWN_SCHEMA.contains(name));
     Some(own.unwrap_or("done").replace(' ', "-"))
 }
 
-/// What a document has that its schema does not allow, or lacks. Panics where there is no such schema. Inside of a
-/// guest there are none at all: what is printed there is printed in the lab, too.
+/// The violations of a document's schema. Panics if there is no such schema. A guest has no schemas: the tests in the
+/// lab check the same documents.
 pub fn faults(name: &str, document: &Value) -> Vec<String> {
     if !folder().exists() {
         return Vec::new();
     }
-    static JUDGES: Mutex<BTreeMap<String, Validator>> = Mutex::new(BTreeMap::new());
-    let mut judges = JUDGES.lock().unwrap_or_else(PoisonError::into_inner);
-    let judge = judges.entry(name.to_owned()).or_insert_with(|| {
+    static VALIDATORS: Mutex<BTreeMap<String, Validator>> = Mutex::new(BTreeMap::new());
+    let mut validators = VALIDATORS.lock().unwrap_or_else(PoisonError::into_inner);
+    let validator = validators.entry(name.to_owned()).or_insert_with(|| {
         let options = jsonschema::draft202012::options().should_validate_formats(true);
         options.build(&closed(schema(name))).unwrap_or_else(|error| panic!("{name}: {error}"))
     });
-    judge.iter_errors(document).map(|error| format!("{name} {}: {error}", error.instance_path())).collect()
+    validator
+        .iter_errors(document)
+        .map(|error| format!("{name} {}: {error}", error.instance_path()))
+        .collect()
 }
 
 fn schema(name: &str) -> Value {
@@ -100,7 +103,7 @@ fn schema(name: &str) -> Value {
     serde_json::from_str(&text).unwrap_or_else(|error| panic!("{}: {error}", path.display()))
 }
 
-/// The same without room for anything that it does not name.
+/// The schema, changed to refuse fields that it does not name.
 fn closed(mut schema: Value) -> Value {
     match &mut schema {
         Value::Object(fields) => {

@@ -11,7 +11,7 @@
 //! instructions instead of real time: a slow or busy host makes a test take longer, but no timeout in the guest expires
 //! because of that.
 //!
-//! Whatever ends the process that made it ends the guest; what it leaves is a lab's, and goes as those do.
+//! The guest ends with the process that started it. Its files belong to a lab, and are removed with it.
 
 mod cpio;
 mod kernel;
@@ -43,17 +43,17 @@ const CLOCK: &str = "shift=1";
 /// The plainest processor: with newer features, memory is copied by instructions that QEMU emulates byte by byte.
 const PROCESSOR: &str = "qemu64,+rdrand";
 
-/// Quiet, off after a panic, and without what costs an emulated processor most and protects nobody here. The time stamp
+/// Quiet, powers off after a panic, and without the mitigations that slow down an emulated processor. The time stamp
 /// counter counts the nanoseconds of [`CLOCK`], so it needs no calibration.
 const KERNEL_ARGUMENTS: &str = "console=ttyS0 panic=-1 quiet mitigations=off nowatchdog audit=0 apparmor=0 \
                                 norandmaps init_on_alloc=0 rcupdate.rcu_expedited=1 \
                                 tsc=reliable tsc_early_khz=1000000 no_timer_check";
 
-/// Where the guest finds what is made for it.
+/// The folder of the files that are generated for the guest.
 const FOLDER: &str = "/sfha-guest";
 
-/// What it says at last.
-const FAREWELL: &str = "sfha-guest: exit status ";
+/// The guest's last line of output.
+const EXIT_LINE_PREFIX: &str = "sfha-guest: exit status ";
 
 /// How much of its output an error repeats.
 const LAST_LINES: usize = 30;
@@ -86,7 +86,7 @@ impl Guest {
         self.lab.node(0)
     }
 
-    /// Beside the disk, so that it goes when that does.
+    /// Beside the disk, so that it is removed with it.
     fn initramfs(&self) -> PathBuf {
         self.disk().dir().join("initramfs")
     }
@@ -129,7 +129,7 @@ impl Guest {
     pub fn run(&self, command: &[&str], limit: Duration, on_line: impl FnMut(&str)) -> Result<i32> {
         match self.watch(command, limit, on_line)? {
             (Some(status), _) => Ok(status),
-            (None, last) => bail!("the guest ended before its time; it said last:\n{last}"),
+            (None, last) => bail!("the guest ended early; its last output:\n{last}"),
         }
     }
 
@@ -142,11 +142,13 @@ impl Guest {
     ) -> Result<()> {
         match self.watch(command, limit, on_line)? {
             (None, _) => Ok(()),
-            (Some(status), last) => bail!("the guest ended in order, with {status}; it said last:\n{last}"),
+            (Some(status), last) => {
+                bail!("the guest was not reset but ended with {status}; its last output:\n{last}")
+            }
         }
     }
 
-    /// The exit status, if it came to that, and the end of what was on the console.
+    /// The exit status, if the command has ended, and the last lines of the console.
     fn watch(
         &self,
         command: &[&str],
@@ -161,7 +163,7 @@ impl Guest {
             match lines.recv_timeout(deadline.saturating_duration_since(Instant::now())) {
                 Ok(line) => {
                     on_line(&line);
-                    if let Some(status) = line.strip_prefix(FAREWELL) {
+                    if let Some(status) = line.strip_prefix(EXIT_LINE_PREFIX) {
                         break Some(status.parse().with_context(|| line.clone())?);
                     }
                     last.push_back(line);
@@ -176,7 +178,7 @@ impl Guest {
                 }
                 Err(RecvTimeoutError::Timeout) => {
                     let limit = humantime::format_duration(limit);
-                    bail!("the guest was not done after {limit}; it said last:\n{}", text(&last));
+                    bail!("the guest was not done after {limit}; its last output:\n{}", text(&last));
                 }
             }
         };
@@ -194,7 +196,7 @@ impl Guest {
         let words: Vec<_> = command.iter().map(|word| quoted(word)).collect();
         self.script("command", &format!("#!/bin/sh\nexec {}\n", words.join(" ")))?;
         let mut qemu = Command::new(QEMU);
-        // Always emulated: a /dev/kvm that is there need not work, and whoever has one runs the same as CI.
+        // Always emulated: /dev/kvm may exist and not work, and all machines should behave like CI.
         qemu.args(["-accel", "tcg", "-icount", CLOCK, "-cpu", PROCESSOR, "-m", &MEMORY_MIB.to_string()]);
         qemu.args(["-nodefaults", "-no-user-config", "-no-reboot", "-display", "none", "-serial", "stdio"]);
         qemu.arg("-kernel").arg(self.kernel.image()).arg("-initrd").arg(self.initramfs());
@@ -214,7 +216,7 @@ impl Guest {
     }
 }
 
-/// A guest that runs; dropping it is pulling the plug.
+/// A running guest; dropping it kills QEMU.
 struct Machine(Child);
 
 impl Drop for Machine {
@@ -246,7 +248,7 @@ fn read_lines(child: &mut Child) -> Receiver<String> {
     rx
 }
 
-/// A word for a shell.
+/// Quotes an argument for a shell.
 fn quoted(word: &str) -> String {
     format!("'{}'", word.replace('\'', "'\\''"))
 }

@@ -9,9 +9,9 @@
 //!   └───────────────────────────┘
 //! ```
 //!
-//! The networks of two labs are unconnected, so all labs have the same addresses and several run at once. A
-//! lab ends with its [`Lab`] value. When its process is killed instead, the next one to be made removes it
-//! ([`reap`]). It is only for root, and it needs what [`require`] lists.
+//! The networks of two labs are unconnected, so all labs have the same addresses and several run at once. Dropping a
+//! [`Lab`] removes it. If its process is killed instead, the next lab removes it ([`reap`]). It needs root, and what
+//! [`require`] lists.
 //!
 //! Everything is blocking and may be called from any thread; faults take effect before the call returns.
 
@@ -72,10 +72,10 @@ use place::Place;
 use reap::GlobalLock;
 use switch::Switch;
 
-/// Nodes and client have host numbers below 100; what is above is for floating addresses.
+/// Nodes and client have host numbers below 100; higher ones are for VIPs.
 const MAX_NODES: usize = 32;
 
-/// What a lab is made of.
+/// The options of a lab.
 #[derive(Debug, Clone)]
 pub struct LabOptions {
     name: String,
@@ -105,14 +105,14 @@ impl LabOptions {
         }
     }
 
-    /// Three nodes under a name that begins with `label` and that no other lab has: what tests want.
+    /// Three nodes under a name that begins with `label` and that no other lab has, for tests.
     pub fn unique(label: &str) -> Self {
         static NEXT: AtomicU32 = AtomicU32::new(1);
         let number = NEXT.fetch_add(1, Ordering::Relaxed);
         Self::named(&format!("{label}-{}-{number}", std::process::id()))
     }
 
-    /// That many nodes.
+    /// Sets the number of nodes.
     pub fn nodes(mut self, nodes: usize) -> Self {
         self.nodes = nodes;
         self
@@ -130,8 +130,7 @@ impl LabOptions {
         self
     }
 
-    /// Puts a long line between a node (counted from 0) and the switch: whatever passes takes that long, in either
-    /// direction.
+    /// Adds this delay in each direction between a node (counted from 0) and the switch.
     pub fn away(mut self, node: usize, delay: Duration) -> Self {
         self.lines.push((node, delay));
         self
@@ -143,7 +142,7 @@ impl LabOptions {
         self
     }
 
-    /// Gives every node a small disk of its own, of that many bytes, at that path: one that can be full.
+    /// Mounts a small disk of that many bytes at that path in every node, so that a test can fill it.
     pub fn disk(mut self, path: &str, bytes: u64) -> Self {
         self.disk = Some((path.to_owned(), bytes));
         self
@@ -172,13 +171,13 @@ pub struct Lab {
 }
 
 impl Lab {
-    /// Builds the lab and boots its nodes, all at once. Labs that killed processes left behind go first.
+    /// Builds the lab and boots its nodes, all at once. First removes the labs of killed processes.
     pub fn up(options: &LabOptions) -> Result<Self> {
         require::check()?;
         ensure!((1..=MAX_NODES).contains(&options.nodes), "a lab has 1 to {MAX_NODES} nodes");
         let place = Place::new(&options.name)?;
         claim(&place)?;
-        // From here on dropping the value cleans up, however far the rest has come.
+        // From here on dropping the value cleans up, even if a later step fails.
         let nodes = (0..options.nodes).map(|index| Node::new(&place, index)).collect();
         let lab = Self { client: Client::of(&place), place, nodes, owned: true };
         lab.build(options).with_context(|| format!("cannot build the lab {}", options.name))?;
@@ -245,7 +244,7 @@ impl Lab {
         &self.nodes
     }
 
-    /// A node by position, from 0. Panics when there is none.
+    /// A node by position, from 0. Panics if there is none.
     pub fn node(&self, index: usize) -> &Node {
         &self.nodes[index]
     }
@@ -266,8 +265,8 @@ impl Lab {
         Switch::of(&self.place)
     }
 
-    /// Splits the network: nodes of different groups no longer hear each other, those in no group and the
-    /// client hear everybody. Replaces every earlier split and block.
+    /// Partitions the network: nodes of different groups no longer reach each other. The client and nodes in no group
+    /// reach all nodes. Replaces all earlier partitions and blocks.
     pub fn partition(&self, groups: &[&[usize]]) -> Result<()> {
         let mut seen = BTreeSet::new();
         for index in groups.iter().copied().flatten() {
@@ -296,12 +295,12 @@ impl Lab {
         Ok(())
     }
 
-    /// Additionally lets nothing pass between these two, in either direction.
+    /// Also blocks the traffic between these two, in both directions.
     pub fn block(&self, one: Endpoint, other: Endpoint) -> Result<()> {
         self.switch().block(&[(one, other), (other, one)])
     }
 
-    /// Additionally lets nothing pass from one to the other; the way back stays open.
+    /// Also blocks the traffic from one to the other, in that direction only.
     pub fn block_one_way(&self, from: Endpoint, to: Endpoint) -> Result<()> {
         self.switch().block(&[(from, to)])
     }
@@ -324,7 +323,7 @@ impl Lab {
         self.switch().lose_if(&pairs, &format!("ip length > {bytes}"))
     }
 
-    /// Has that share of all frames between nodes arrive twice, at random.
+    /// Duplicates that share of all frames between nodes, at random.
     pub fn duplicate(&self, percent: u8) -> Result<()> {
         self.switch().duplicate(self.nodes.len(), percent)
     }
@@ -339,7 +338,7 @@ impl Lab {
         AddressWatcher::start(self.nodes.clone(), &self.client.netns(), ip)
     }
 
-    /// The state of every node and the end of its journal: printed by itself when a test panics.
+    /// The state of every node and the end of its journal: printed automatically if a test panics.
     pub fn diagnostics(&self) -> String {
         let mut text = format!("lab {}", self.name());
         for node in &self.nodes {
@@ -351,7 +350,7 @@ impl Lab {
         text
     }
 
-    /// Removes the lab and says what went wrong with that, which dropping it cannot.
+    /// Removes the lab. Unlike dropping it, this reports errors.
     pub fn down(mut self) -> Result<()> {
         self.owned = false;
         reap::tear_down(&self.place)
@@ -372,7 +371,7 @@ impl Drop for Lab {
     }
 }
 
-/// Makes the lab's folder and puts this process's name on it; after that it is the owner's to remove.
+/// Creates the lab's folder and records this process as its owner.
 fn claim(place: &Place) -> Result<()> {
     let lock = GlobalLock::take()?;
     reap::reap_locked(&lock)?;
@@ -387,5 +386,5 @@ fn claim(place: &Place) -> Result<()> {
     Ok(())
 }
 
-/// How long tests wait for something that takes moments on an idle machine.
+/// Timeout for steps that are quick on an idle machine.
 pub const PATIENCE: Duration = Duration::from_secs(30);

@@ -1,16 +1,16 @@
-//! What the documentation has somebody type. The tests of the command line read this file, too.
+//! The shell commands of the documentation. The tests of the command line read this file, too.
 
 use std::fs;
 use std::path::{Path, PathBuf};
 
-/// A command as a page has it.
+/// A command in a page.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Told {
     /// The page, and the line in it.
     pub place: String,
     /// As a shell gets it, without its comment and on one line.
     pub text: String,
-    /// Its number among what a page shows apart; `None` in a sentence, where arguments may be left out.
+    /// The number of its code block; `None` in a sentence, where arguments may be left out.
     pub block: Option<usize>,
 }
 
@@ -31,7 +31,7 @@ pub fn pages(folders: &[&str]) -> Vec<PathBuf> {
     pages
 }
 
-/// Everything that a page marks as code and that may be a command: what is to be typed, and what is named in passing.
+/// All code of a page that may be a command, in blocks and in sentences.
 pub fn told(page: &Path) -> Vec<Told> {
     let text = fs::read_to_string(page).unwrap_or_else(|error| panic!("{}: {error}", page.display()));
     let name = page.strip_prefix(root()).unwrap_or(page).display();
@@ -49,7 +49,7 @@ pub fn told(page: &Path) -> Vec<Told> {
     found
 }
 
-/// What a page has somebody type, block by block.
+/// The commands of a page, block by block.
 pub fn blocks(page: &Path) -> Vec<Vec<String>> {
     let mut blocks: Vec<(usize, Vec<String>)> = Vec::new();
     for told in told(page) {
@@ -86,7 +86,7 @@ pub fn typed(block: &str) -> Vec<(usize, String)> {
         let line = if console { line.strip_prefix("$ ").unwrap_or_default() } else { line };
         let line = if line.trim_start().starts_with('#') { "" } else { line };
         open.push_str(line.split(" #").next().unwrap_or_default().trim());
-        // One that goes on in the next line, and one of several commands.
+        // Continued lines, and lines with several commands.
         if let Some(begun) = open.strip_suffix('\\') {
             open = begun.to_owned();
         } else if open.starts_with("for ") && !open.ends_with("done") {

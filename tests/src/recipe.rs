@@ -1,5 +1,5 @@
 //! Follows a recipe of the French documentation: files and commands on every node, those of `sfha` on the first one,
-//! unless a comment on the line says otherwise.
+//! unless a comment on the line names other nodes.
 
 use std::thread;
 
@@ -14,7 +14,7 @@ pub const PAGE: &str = "docs/fr/recettes.md";
 
 const CONFIG: &str = "/etc/sfha/config.yml";
 
-/// Does what the text of the page says below that heading.
+/// Runs the recipe below that heading.
 pub fn follow(cluster: &Cluster, page: &str, heading: &str) -> Result<()> {
     let (_, rest) = page.split_once(&format!("\n## {heading}\n")).with_context(|| format!("no {heading}"))?;
     let section = rest.split("\n## ").next().unwrap_or(rest);
@@ -54,7 +54,7 @@ pub fn on_each(nodes: &[Node], work: impl Fn(&Node) -> Result<()> + Sync) -> Res
     })
 }
 
-/// Types a line in a root shell, and agrees to what it asks.
+/// Runs a line in a root shell, and confirms its prompts.
 fn enter(node: &Node, line: &str) -> Result<()> {
     let output = node.exec_with_input(4 * PATIENCE, &["bash", "-ec", line], "y\n")?;
     output.ok().map(drop).with_context(|| format!("{}: {line}", node.name()))

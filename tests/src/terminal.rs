@@ -23,13 +23,13 @@ impl Terminal {
     /// Starts it on a terminal of that size.
     ///
     /// # Errors
-    /// There is no terminal to be had, or no such program.
+    /// If no terminal can be opened, or the program does not exist.
     pub fn start(mut command: Command, columns: u16, rows: u16) -> Result<Self> {
         let (master, slave) = pair(columns, rows)?;
         command.env("TERM", "xterm-256color").env_remove("NO_COLOR");
         command.stdin(slave.try_clone()?).stdout(slave.try_clone()?).stderr(slave);
         let child = command.spawn().context("the program on the terminal")?;
-        // Its descriptors of the terminal's end go with it: only the program has them from now on.
+        // Closes our descriptors of the program's end of the terminal.
         drop(command);
         let keyboard = File::from(master);
         let mut screen = keyboard.try_clone()?;
@@ -71,7 +71,7 @@ impl Terminal {
         while self.read_until(end).is_some() {}
     }
 
-    /// Reads until something comes; when that was.
+    /// Reads until there is output, and returns its time.
     fn read_until(&mut self, end: Instant) -> Option<Instant> {
         match self.output.recv_timeout(end.saturating_duration_since(Instant::now())) {
             Ok((at, bytes)) => {
@@ -83,19 +83,19 @@ impl Terminal {
         }
     }
 
-    /// Waits until all of that is on the screen at once; when it came.
+    /// Waits until all of that is on the screen together, and returns the time.
     ///
     /// # Errors
-    /// It did not come; the text has the screen.
+    /// On timeout; the message contains the screen.
     pub fn see(&mut self, wanted: &[&str], patience: Duration) -> Result<Instant> {
         self.wait(patience, |shown| wanted.iter().all(|text| shown.contains(text)))
             .with_context(|| format!("{wanted:?} was not to be seen"))
     }
 
-    /// Waits until the screen is as wanted; when that was.
+    /// Waits until the screen matches, and returns the time.
     ///
     /// # Errors
-    /// It is not; the text has the screen.
+    /// On timeout; the message contains the screen.
     pub fn wait(&mut self, patience: Duration, wanted: impl Fn(&str) -> bool) -> Result<Instant> {
         let end = Instant::now() + patience;
         let mut at = Instant::now();
@@ -119,7 +119,7 @@ impl Terminal {
         Ok(self.keyboard.write_all(keys.as_bytes())?)
     }
 
-    /// Waits for its end; what it wrote last is read. The exit status.
+    /// Waits until it exits and reads its last output. Returns the exit status.
     ///
     /// # Errors
     /// It does not end.
@@ -163,6 +163,6 @@ fn pair(columns: u16, rows: u16) -> Result<(OwnedFd, OwnedFd)> {
         // SAFETY: the descriptor is open, and F_SETFD takes a number.
         unsafe { libc::fcntl(end, libc::F_SETFD, libc::FD_CLOEXEC) };
     }
-    // SAFETY: openpty has just opened them, for nobody else.
+    // SAFETY: openpty has just opened them, and they have no other owner.
     Ok(unsafe { (OwnedFd::from_raw_fd(master), OwnedFd::from_raw_fd(slave)) })
 }

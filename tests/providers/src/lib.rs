@@ -59,7 +59,7 @@ pub enum Fault {
     Away,
 }
 
-/// What each provider says in its own way.
+/// The refusals, for which each provider has its own format.
 #[derive(Clone, Copy)]
 enum Refusal {
     Unauthorized,

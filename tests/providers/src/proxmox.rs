@@ -1,7 +1,7 @@
-//! A stand-in for Proxmox VE's API, true enough for Debian's `fence_pve`: HTTPS, API tokens and tickets, hosts,
+//! A stand-in for Proxmox VE's API, close enough for Debian's `fence_pve`: HTTPS, API tokens and tickets, hosts,
 //! guests, tasks, and the ways in which the real one fails.
 //!
-//! What a guest's power does is the test's business ([`Fake::on_power`]): "stop" can cut a node of the lab.
+//! The test defines the effect of a guest's power ([`Fake::on_power`]): "stop" can cut a node of the lab.
 //!
 //! Forms and codes follow the API viewer of Proxmox VE 8 (pve.proxmox.com/pve-docs/api-viewer) and what
 //! `fence_pve` 4.12.1 expects.
@@ -31,7 +31,7 @@ pub const TOKEN_ID: &str = "sfha@pve!fencing";
 pub const TOKEN_SECRET: &str = "3f2b7c1e-0d5a-4a53-9a3f-5fa5fa5fa5fa";
 /// The user that gets tickets.
 pub const USER: &str = "root@pam";
-/// His password.
+/// That user's password.
 pub const PASSWORD: &str = "an-open-secret";
 
 /// A Proxmox VE cluster that exists for one test.
@@ -48,12 +48,12 @@ impl Fake {
     /// answers.
     ///
     /// # Errors
-    /// When there is no port or no certificate to be had.
+    /// If the port cannot be bound or a certificate cannot be generated.
     pub fn start(hosts: &[&str]) -> Result<Self> {
         Self::start_on(SocketAddr::from(([127, 0, 0, 1], 0)), hosts)
     }
 
-    /// The same at an address of choice.
+    /// The same at this address.
     ///
     /// # Errors
     /// As [`Self::start`].
@@ -121,7 +121,7 @@ impl Fake {
         }
     }
 
-    /// A host dies, hangs, or is well again. Its guests are the test's business.
+    /// Sets the condition of a host. Its guests are not affected.
     pub fn set_host(&self, host: &str, condition: Condition) {
         self.world().conditions.insert(host.to_owned(), condition);
     }
@@ -133,7 +133,7 @@ impl Fake {
         }
     }
 
-    /// The HA manager looks after a guest, and takes that long to switch it.
+    /// Lets the HA manager manage a guest, and take that long to switch it.
     pub fn manage(&self, vmid: u32, delay: Duration) {
         if let Some(guest) = self.world().guests.get_mut(&vmid) {
             guest.managed = Some(delay);
@@ -156,12 +156,12 @@ impl Fake {
         self.world().privileges.remove(privilege);
     }
 
-    /// Requests whose path contains `path` meet that fault from now on; `times` of them, or all.
+    /// Injects a fault into the next `times` requests whose path contains `path`, or into all of them.
     pub fn fault(&self, path: &str, kind: FaultKind, times: Option<u32>) {
         self.world().faults.push(Fault { path: path.to_owned(), kind, times });
     }
 
-    /// Everything works again.
+    /// Removes all injected faults.
     pub fn heal(&self) {
         self.world().faults.clear();
     }

@@ -1,8 +1,8 @@
-//! False alarms: clusters to which nothing happens, first while the machine does nothing else, then while it does all
-//! that it can. One for each profile of detection, side by side.
+//! False alarms: clusters to which nothing happens, first on an idle machine, then on an overloaded one. One for each
+//! profile of detection, side by side.
 //!
 //! The nodes share one machine. When that stands still itself, as a virtual one does now and then, all of them miss
-//! each other, which says nothing of a cluster: such a minute does not count, and another one is watched instead.
+//! each other, which is not the cluster's fault: such a minute does not count, and another one is watched instead.
 
 use std::process::{Child, Command, Stdio};
 use std::thread;
@@ -11,7 +11,7 @@ use std::time::Duration;
 use anyhow::{Context, Result, ensure};
 
 use super::scale::{changed, rings};
-use super::{Plan, Report, end, tell};
+use super::{Plan, Report, end, progress};
 use crate::cluster::{Cluster, MESH_IP, PATIENCE, VIP};
 use crate::lab::{AddressWatcher, LabOptions, Prober};
 
@@ -20,16 +20,16 @@ pub(super) const PROFILES: [(&str, &str); 4] =
     [("metal", "alarms-metal"), ("fast", "alarms-fast"), ("lan", "alarms-lan"), ("wan", "alarms-wan")];
 
 /// Between two probes of an address: all clusters are probed together.
-const PACE: Duration = Duration::from_millis(10);
+const ALARM_PROBE_INTERVAL: Duration = Duration::from_millis(10);
 
-/// What is watched at a time.
-const SLICE: Duration = Duration::from_secs(60);
+/// The length of one observation.
+const OBSERVATION_TIME: Duration = Duration::from_secs(60);
 
 /// A thread with real-time priority that comes so late has stood still with the whole machine.
-const STALL: Duration = Duration::from_millis(150);
+const MIN_STALL_TIME: Duration = Duration::from_millis(150);
 
-/// After this time everybody is together again.
-const SETTLES: Duration = Duration::from_secs(5);
+/// Time for all nodes to rejoin.
+const REJOIN_TIME: Duration = Duration::from_secs(5);
 
 /// A cluster that is left alone.
 struct Quiet {
@@ -42,9 +42,9 @@ struct Quiet {
 pub(super) fn run(plan: Plan, report: &mut Report) -> Result<()> {
     let mut quiet =
         PROFILES.map(|(profile, series)| formed(profile, series)).into_iter().collect::<Result<Vec<_>>>()?;
-    tell(&format!("nothing happens for {} s", plan.idle.as_secs()));
+    progress(&format!("nothing happens for {} s", plan.idle.as_secs()));
     watch(&mut quiet, "idle", plan, report)?;
-    tell(&format!("nothing happens for {} s on a machine that is busy", plan.idle.as_secs()));
+    progress(&format!("nothing happens for {} s on a machine that is busy", plan.idle.as_secs()));
     let load = Load::begin()?;
     watch(&mut quiet, "load", plan, report)?;
     drop(load);
@@ -63,11 +63,14 @@ fn watch(quiet: &mut [Quiet], when: &str, plan: Plan, report: &mut Report) -> Re
     let mut seen = vec![Alarms::default(); quiet.len()];
     let (mut watched, mut stalled) = (Duration::ZERO, Duration::ZERO);
     while watched < plan.idle {
-        ensure!(stalled <= plan.idle.max(SLICE * 5), "this machine stands still too often to tell");
-        let time = SLICE.min(plan.idle - watched);
+        ensure!(
+            stalled <= plan.idle.max(OBSERVATION_TIME * 5),
+            "this machine stands still too often for a measurement"
+        );
+        let time = OBSERVATION_TIME.min(plan.idle - watched);
         let sights = quiet.iter().map(Quiet::look).collect::<Result<Vec<_>>>()?;
         thread::sleep(time);
-        let alarms = quiet.iter_mut().zip(sights).map(|(quiet, sight)| quiet.alarms(sight));
+        let alarms = quiet.iter_mut().zip(sights).map(|(quiet, observation)| quiet.alarms(observation));
         let alarms = alarms.collect::<Result<Vec<_>>>()?;
         match alarms.into_iter().collect::<Option<Vec<_>>>() {
             Some(alarms) => {
@@ -75,14 +78,18 @@ fn watch(quiet: &mut [Quiet], when: &str, plan: Plan, report: &mut Report) -> Re
                 for ((quiet, all), more) in quiet.iter().zip(&mut seen).zip(&alarms) {
                     all.add(more);
                     if more.rings + more.moves > 0.0 {
-                        tell(&format!("after {} s {}", watched.as_secs(), more.told(quiet.series, when)));
+                        progress(&format!(
+                            "after {} s {}",
+                            watched.as_secs(),
+                            more.summary(quiet.series, when)
+                        ));
                     }
                 }
             }
             None => {
                 stalled += time;
-                // What followed from it may go on.
-                thread::sleep(SETTLES);
+                // Its effects may continue.
+                thread::sleep(REJOIN_TIME);
                 for quiet in quiet.iter_mut() {
                     quiet.rings = rings(&quiet.cluster)?;
                 }
@@ -90,17 +97,17 @@ fn watch(quiet: &mut [Quiet], when: &str, plan: Plan, report: &mut Report) -> Re
         }
     }
     for (quiet, seen) in quiet.iter().zip(&seen) {
-        tell(&seen.told(quiet.series, when));
+        progress(&seen.summary(quiet.series, when));
         report.add(quiet.series, &format!("{when}_rings"), seen.rings);
         report.add(quiet.series, &format!("{when}_moves"), seen.moves);
         report.add_ms(quiet.series, &format!("{when}_gap"), seen.gap);
         report.add_ms(quiet.series, &format!("{when}_two_holders"), seen.two_holders);
     }
-    tell(&format!("not counted, since the machine itself stood still in it: {} s", stalled.as_secs()));
+    progress(&format!("not counted, since the machine itself stood still in it: {} s", stalled.as_secs()));
     Ok(())
 }
 
-/// What happened where nothing did.
+/// The false alarms of one cluster.
 #[derive(Default, Clone)]
 struct Alarms {
     rings: f64,
@@ -117,7 +124,7 @@ impl Alarms {
         self.two_holders += more.two_holders;
     }
 
-    fn told(&self, series: &str, when: &str) -> String {
+    fn summary(&self, series: &str, when: &str) -> String {
         let Self { rings, moves, gap, two_holders } = self;
         let (gap, two_holders) = (gap.as_millis(), two_holders.as_millis());
         format!(
@@ -129,13 +136,13 @@ impl Alarms {
 impl Quiet {
     fn look(&self) -> Result<(AddressWatcher, Prober)> {
         let watcher = self.cluster.lab().watch_address(VIP.parse()?)?;
-        let prober = self.cluster.lab().client().probe_every(VIP.parse()?, PACE)?;
+        let prober = self.cluster.lab().client().probe_every(VIP.parse()?, ALARM_PROBE_INTERVAL)?;
         prober.wait_answered(PATIENCE)?;
         watcher.wait_one_holder(PATIENCE)?;
         Ok((watcher, prober))
     }
 
-    /// What was seen; `None` when the machine stood still meanwhile.
+    /// The observations; `None` if the machine stood still meanwhile.
     fn alarms(&mut self, (watcher, prober): (AddressWatcher, Prober)) -> Result<Option<Alarms>> {
         let (watch, probes) = (watcher.finish()?, prober.finish()?);
         let before = std::mem::replace(&mut self.rings, rings(&self.cluster)?);
@@ -145,11 +152,11 @@ impl Quiet {
             gap: probes.gap,
             two_holders: watch.two_holders,
         };
-        Ok((probes.longest_send_pause < STALL).then_some(alarms))
+        Ok((probes.longest_send_pause < MIN_STALL_TIME).then_some(alarms))
     }
 }
 
-/// More processes than processors, memory that is written all the time, and a disk that is.
+/// Overloads processors, memory and disk.
 struct Load(Child);
 
 impl Load {
@@ -164,7 +171,7 @@ impl Load {
 
 impl Drop for Load {
     fn drop(&mut self) {
-        // With it its processes.
+        // Its children end with it.
         end(&mut self.0);
     }
 }

@@ -1,7 +1,7 @@
-//! What the console costs: the package's `sfha` on a terminal, before a daemon that is invented here.
+//! What the console costs: the package's `sfha` on a terminal, against a simulated daemon.
 //!
-//! Processor time is that of its process, so that what else the machine does counts for nothing; moments are seen at
-//! the terminal's other end, with all that lies between.
+//! Processor time is that of its process, so other load does not count. Latencies are measured at the other end of the
+//! terminal.
 
 mod daemon;
 
@@ -10,20 +10,20 @@ use std::time::{Duration, Instant};
 
 use anyhow::{Context as _, Result, ensure};
 
-use super::{Plan, Report, tell};
+use super::{Plan, Report, progress};
 use crate::cluster::{PATIENCE, package};
 use crate::terminal::Terminal;
 use daemon::{Daemon, Size};
 
-/// Of the terminal.
+/// Size of the terminal.
 const COLUMNS: u16 = 120;
 const ROWS: u16 = 40;
 
 /// States a second of a cluster in which much happens.
-const MANY: u32 = 10;
+const BUSY_STATES_PER_SECOND: u32 = 10;
 
 /// Between two states of a cluster in which little happens: what a mesh measures of itself changes then.
-const LITTLE: Duration = Duration::from_secs(2);
+const QUIET_STATE_INTERVAL: Duration = Duration::from_secs(2);
 
 const SMALL: Size = Size { nodes: 3, vips: 3, services: 2 };
 const LARGE: Size = Size { nodes: 16, vips: 100, services: 200 };
@@ -41,7 +41,7 @@ pub(super) fn run(plan: Plan, report: &mut Report) -> Result<()> {
     };
     for (name, size) in [("small", SMALL), ("large", LARGE)] {
         let daemon = Daemon::start(size)?;
-        tell(&format!("console: {} nodes, {} VIPs, {} services", size.nodes, size.vips, size.services));
+        progress(&format!("console: {} nodes, {} VIPs, {} services", size.nodes, size.vips, size.services));
         for _ in 0..plan.runs {
             let began = Instant::now();
             let mut terminal = open(&daemon)?;
@@ -67,10 +67,10 @@ pub(super) fn run(plan: Plan, report: &mut Report) -> Result<()> {
         for (view, keys) in [("overview", "1"), ("mesh", "2"), ("resources", "3")] {
             terminal.press(keys)?;
             terminal.read_for(Duration::from_secs(1));
-            let little = watch(&mut terminal, &daemon, each, LITTLE)?;
+            let little = watch(&mut terminal, &daemon, each, QUIET_STATE_INTERVAL)?;
             report.add("console", &format!("idle_cpu_{name}_{view}"), little.share);
             report.add("console", &format!("idle_bytes_{name}_{view}"), little.bytes);
-            let much = watch(&mut terminal, &daemon, each, Duration::from_secs(1) / MANY)?;
+            let much = watch(&mut terminal, &daemon, each, Duration::from_secs(1) / BUSY_STATES_PER_SECOND)?;
             report.add("console", &format!("busy_cpu_{name}_{view}"), much.share);
             report.add("console", &format!("busy_bytes_{name}_{view}"), much.bytes);
         }
@@ -108,11 +108,11 @@ fn watch(terminal: &mut Terminal, daemon: &Daemon, time: Duration, every: Durati
     Ok(Cost { share: used.as_secs_f64() / seconds * 100.0, bytes })
 }
 
-/// What a process had of the processors so far.
+/// The processor time of a process so far.
 struct Time {
-    /// It ran.
+    /// Time on a processor.
     ran: Duration,
-    /// It could have run, and others did: what a busy machine costs it.
+    /// Time spent waiting for a processor.
     waited: Duration,
 }
 

@@ -14,20 +14,20 @@ use sfha_core::simulate::{Group, Times};
 use sfha_core::state::Node;
 use sfha_core::{ClusterState, Command, Event, GroupMessage, Settings, Time, UnitState};
 
-use super::{Plan, Report, tell};
+use super::{Plan, Report, progress};
 
 const VIPS: u32 = 100;
 const SERVICES: u32 = 200;
 
 /// Every so many services one has a VIP that it runs beside, and after.
-const TIED: u32 = 2;
+const SERVICES_PER_VIP: u32 = 2;
 
-/// Lets everything happen that operators and bad luck bring, and measures every turn of every core.
+/// Runs operators' commands and faults, and measures every turn of every core.
 pub(super) fn run(plan: Plan, report: &mut Report) -> Result<()> {
     let nodes = NodeId::try_from(plan.nodes)?;
     for spread in [false, true] {
         let system = if spread { "decision-spread" } else { "decision" };
-        tell(&format!("decisions of {nodes} nodes, {VIPS} VIPs, {SERVICES} services; spread: {spread}"));
+        progress(&format!("decisions of {nodes} nodes, {VIPS} VIPs, {SERVICES} services; spread: {spread}"));
         let mut turns = Turns::new(nodes, spread);
         turns.live(plan.runs)?;
         for (kind, times) in &turns.taken {
@@ -65,7 +65,7 @@ impl Turns {
         Self { nodes, group, taken: BTreeMap::new(), requests: 0 }
     }
 
-    /// Until nothing happens for a minute; two where a node is missing, which the others go on telling of.
+    /// Until nothing happens for a minute; two where a node is missing, to which the others keep sending notices.
     fn settle(&mut self) {
         let end = self.group.now() + Duration::from_secs(120);
         let goes_on = |at: Time, now: Time| at <= end && at <= now + Duration::from_secs(60);
@@ -219,11 +219,14 @@ fn state(nodes: NodeId, spread: bool) -> ClusterState {
     }
     for nr in 0..SERVICES {
         let name = format!("s{nr:03}");
-        let service =
-            Service { prefer: prefer(nr / TIED), restarts: 1000, ..Service::new(&format!("u{nr}.service")) };
+        let service = Service {
+            prefer: prefer(nr / SERVICES_PER_VIP),
+            restarts: 1000,
+            ..Service::new(&format!("u{nr}.service"))
+        };
         state.services.insert(name.clone(), service);
-        if nr % TIED == 0 {
-            let vip = format!("v{:03}", nr / TIED);
+        if nr % SERVICES_PER_VIP == 0 {
+            let vip = format!("v{:03}", nr / SERVICES_PER_VIP);
             state.constraints.push(Constraint::Colocation { resource: name.clone(), with: vip.clone() });
             state.constraints.push(Constraint::Order { first: vip, then: name.clone() });
             state.checks.insert(format!("c{nr:03}"), check(name));

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use anyhow::{Context, Result, ensure};
 
-use super::{Plan, Report, Sight, resting, tell};
+use super::{Observation, Plan, Report, progress, resting};
 use crate::cluster::{Cluster, PATIENCE};
 use crate::lab::{Lab, Task};
 
@@ -14,7 +14,7 @@ use crate::lab::{Lab, Task};
 const ADDRESS: &str = "10.77.0.120";
 
 /// How long a killed keepalived is left with the address, before the run takes it away: for ever, otherwise.
-const LEFT_ALONE: Duration = Duration::from_secs(4);
+const STALE_ADDRESS_TIME: Duration = Duration::from_secs(4);
 
 /// One way to configure it.
 pub(super) struct Settings {
@@ -22,7 +22,7 @@ pub(super) struct Settings {
     advertisement: &'static str,
 }
 
-/// As it comes, and as those tune it who want to be quick.
+/// With its defaults, and tuned for speed.
 pub(super) const SETTINGS: &[Settings] = &[
     Settings { name: "keepalived", advertisement: "1" },
     Settings { name: "keepalived-0.1", advertisement: "0.1" },
@@ -64,7 +64,7 @@ impl<'a> Group<'a> {
         Ok(())
     }
 
-    /// In step means here: one has it, and the others have had the time to hear of it.
+    /// Settled: one node has the address, and the others have received its advertisements.
     fn settle(&self, settings: &Settings) -> Result<()> {
         let advertisement: f64 = settings.advertisement.parse()?;
         thread::sleep(Duration::from_secs_f64(advertisement * 4.0 + 0.5));
@@ -83,18 +83,18 @@ pub(super) fn faults(cluster: &Cluster, settings: &Settings, plan: Plan, report:
     let address: IpAddr = ADDRESS.parse()?;
     let mut group = Group::start(lab, settings)?;
     group.settle(settings)?;
-    tell(&format!("{} idle for {} s", settings.name, plan.idle.as_secs()));
+    progress(&format!("{} idle for {} s", settings.name, plan.idle.as_secs()));
     let processes = cluster.all().into_iter();
     let processes =
         processes.map(|node| Ok((settings.name, cluster.pids(node, "pgrep -r S,R,D -x keepalived")?)));
     resting(processes.collect::<Result<_>>()?, plan, report)?;
     for run in 1..=plan.runs {
-        tell(&format!("{}, run {run} of {}", settings.name, plan.runs));
+        progress(&format!("{}, run {run} of {}", settings.name, plan.runs));
         group.settle(settings)?;
-        let (sight, holder) = Sight::on(lab, address)?;
+        let (observation, holder) = Observation::on(lab, address)?;
         lab.node(holder).cut()?;
-        sight.wait_moved(holder)?;
-        let seen = sight.finish()?;
+        observation.wait_moved(holder)?;
+        let seen = observation.finish()?;
         report.add_ms(settings.name, "cut_gap", seen.gap()?);
         group.running[holder] = None;
         lab.node(holder).boot()?;
@@ -102,34 +102,34 @@ pub(super) fn faults(cluster: &Cluster, settings: &Settings, plan: Plan, report:
         group.start_on(holder)?;
         group.settle(settings)?;
 
-        let (sight, holder) = Sight::on(lab, address)?;
+        let (observation, holder) = Observation::on(lab, address)?;
         lab.node(holder).sh("pkill -TERM -o -r S,R,D -x keepalived")?;
-        sight.wait_moved(holder).context("after a stop of keepalived")?;
-        report.add_ms(settings.name, "stop_gap", sight.finish()?.gap()?);
+        observation.wait_moved(holder).context("after a stop of keepalived")?;
+        report.add_ms(settings.name, "stop_gap", observation.finish()?.gap()?);
         group.start_on(holder)?;
         group.settle(settings)?;
 
-        let (sight, holder) = Sight::on(lab, address)?;
+        let (observation, holder) = Observation::on(lab, address)?;
         // Stopped first: the parent replaces a child that dies, and the child releases the address if its parent does.
         lab.node(holder).sh("pkill -STOP -x keepalived; pkill -KILL -x keepalived")?;
-        sight.wait_moved(holder).context("after a kill of keepalived")?;
-        thread::sleep(LEFT_ALONE);
+        observation.wait_moved(holder).context("after a kill of keepalived")?;
+        thread::sleep(STALE_ADDRESS_TIME);
         let node = lab.node(holder);
         ensure!(node.has_address(address)?, "the dead keepalived's address is gone");
         node.exec_ok(&["ip", "addr", "del", &format!("{ADDRESS}/32"), "dev", "eth0"])?;
-        sight.watcher.wait_one_holder(PATIENCE)?;
-        let seen = sight.finish()?;
+        observation.watcher.wait_one_holder(PATIENCE)?;
+        let seen = observation.finish()?;
         report.add_ms(settings.name, "two_holders", seen.watch.two_holders);
         group.start_on(holder)?;
         group.settle(settings)?;
 
         // Cut from its peers, and not from the client; for as long as a person takes to notice.
-        let (sight, holder) = Sight::on(lab, address)?;
+        let (observation, holder) = Observation::on(lab, address)?;
         lab.isolate(holder)?;
-        thread::sleep(LEFT_ALONE);
+        thread::sleep(STALE_ADDRESS_TIME);
         lab.heal()?;
-        sight.watcher.wait_one_holder(PATIENCE)?;
-        let seen = sight.finish()?;
+        observation.watcher.wait_one_holder(PATIENCE)?;
+        let seen = observation.finish()?;
         report.add_ms(settings.name, "isolation_two_holders", seen.watch.two_holders);
     }
     // Killed, they leave their address behind.

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use anyhow::{Context, Result};
 
-use super::{Plan, Report, Sight, resting, tell, unit_processes};
+use super::{Observation, Plan, Report, progress, resting, unit_processes};
 use crate::cluster::{Cluster, PATIENCE};
 use crate::lab::{Node, wait_until};
 
@@ -15,10 +15,10 @@ const ADDRESS: &str = "10.77.0.130";
 
 const SYSTEM: &str = "pacemaker";
 
-/// It looks at what it has every few seconds, and takes its time to start.
-const SLOW: Duration = Duration::from_secs(90);
+/// Pacemaker monitors its resources every few seconds, and is slow to start.
+const PACEMAKER_TIMEOUT: Duration = Duration::from_secs(90);
 
-/// What an operator has to say before anything runs. Fencing is off: nobody is to be switched off here.
+/// The minimal configuration. Fencing is disabled.
 const SETUP: &str = "\
     crm_attribute --type crm_config --name stonith-enabled --update false &&\n\
     crm_attribute --type rsc_defaults --name resource-stickiness --update 1000 &&\n\
@@ -60,10 +60,10 @@ pub(super) fn settle(cluster: &Cluster) -> Result<()> {
         "test $(crm_mon -1 --output-as=xml | grep -c '<node .*online=\"true\".*pending=\"false\"') = {nodes} && \
          crmadmin -q -S $(crmadmin -q -D) | grep -q S_IDLE"
     );
-    wait_until("Pacemaker at rest", SLOW, || {
+    wait_until("Pacemaker at rest", PACEMAKER_TIMEOUT, || {
         cluster.node(0).exec(&["sh", "-c", &online]).is_ok_and(|output| output.success())
     })?;
-    // Its scheduler may be about to look again.
+    // Its scheduler may be about to run again.
     thread::sleep(Duration::from_secs(1));
     Ok(())
 }
@@ -80,7 +80,7 @@ pub(super) fn form(cluster: &Cluster, timeouts: &str) -> Result<IpAddr> {
     settle(cluster).context("Pacemaker does not start")?;
     lab.node(0).sh(SETUP)?;
     let address: IpAddr = ADDRESS.parse()?;
-    Sight::on(lab, address)?.0.finish()?;
+    Observation::on(lab, address)?.0.finish()?;
     Ok(address)
 }
 
@@ -100,43 +100,43 @@ pub(super) fn faults(cluster: &Cluster, plan: Plan, report: &mut Report) -> Resu
     let lab = cluster.lab();
     let address = form(cluster, LAN_TIMEOUTS)?;
     settle(cluster)?;
-    tell(&format!("Pacemaker idle for {} s", plan.idle.as_secs()));
+    progress(&format!("Pacemaker idle for {} s", plan.idle.as_secs()));
     let units = [(SYSTEM, "pacemaker.service"), ("pacemaker-corosync", "corosync.service")];
     resting(unit_processes(cluster, &units)?, plan, report)?;
     for run in 1..=plan.runs {
-        tell(&format!("Pacemaker, run {run} of {}", plan.runs));
-        let (sight, holder) = Sight::on(lab, address)?;
+        progress(&format!("Pacemaker, run {run} of {}", plan.runs));
+        let (observation, holder) = Observation::on(lab, address)?;
         lab.node(holder).cut()?;
-        sight.wait_moved(holder)?;
-        report.add_ms(SYSTEM, "cut_gap", sight.finish()?.gap()?);
+        observation.wait_moved(holder)?;
+        report.add_ms(SYSTEM, "cut_gap", observation.finish()?.gap()?);
         lab.node(holder).boot()?;
         start(lab.node(holder))?;
         settle(cluster)?;
 
-        let (sight, holder) = Sight::on(lab, address)?;
+        let (observation, holder) = Observation::on(lab, address)?;
         lab.node(holder).exec_ok(&["systemctl", "stop", "pacemaker.service"])?;
-        sight.wait_moved(holder)?;
-        report.add_ms(SYSTEM, "stop_gap", sight.finish()?.gap()?);
+        observation.wait_moved(holder)?;
+        report.add_ms(SYSTEM, "stop_gap", observation.finish()?.gap()?);
         start(lab.node(holder))?;
         settle(cluster)?;
 
-        let (sight, holder) = Sight::on(lab, address)?;
+        let (observation, holder) = Observation::on(lab, address)?;
         lab.node(holder).exec_ok(&["crm_resource", "--resource", "web", "--move"])?;
-        sight.wait_moved(holder)?;
-        report.add_ms(SYSTEM, "failover_gap", sight.finish()?.gap()?);
+        observation.wait_moved(holder)?;
+        report.add_ms(SYSTEM, "failover_gap", observation.finish()?.gap()?);
         // The constraint that a move leaves behind.
         lab.node(holder).exec_ok(&["crm_resource", "--resource", "web", "--clear"])?;
         settle(cluster)?;
 
-        let (sight, holder) = Sight::on(lab, address)?;
+        let (observation, holder) = Observation::on(lab, address)?;
         lab.isolate(holder)?;
-        sight.wait_moved(holder)?;
-        let seen = sight.finish()?;
+        observation.wait_moved(holder)?;
+        let seen = observation.finish()?;
         report.add_ms(SYSTEM, "isolation_gap", seen.gap()?);
         report.add_ms(SYSTEM, "isolation_two_holders", seen.watch.two_holders);
         lab.heal()?;
         settle(cluster)?;
-        Sight::on(lab, address)?.0.watcher.wait_one_holder(PATIENCE)?;
+        Observation::on(lab, address)?.0.watcher.wait_one_holder(PATIENCE)?;
     }
     for node in lab.nodes() {
         node.exec_ok(&["systemctl", "stop", "pacemaker.service", "corosync.service"])?;

@@ -48,7 +48,7 @@ fn put(path: &Path, text: &str) -> Result<()> {
     write_atomic(path, text.as_bytes(), 0o644).map_err(|failure| anyhow!("{failure}"))
 }
 
-/// What it was measured on, in a sentence.
+/// Describes the machine in a sentence.
 fn machine() -> String {
     let cpus = fs::read_to_string("/proc/cpuinfo").unwrap_or_default();
     let model = cpus.lines().find_map(|line| line.strip_prefix("model name")?.split_once(": "));

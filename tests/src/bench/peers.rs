@@ -9,7 +9,7 @@ use sfha_core::state::mesh::KEEPALIVE_S;
 use sfha_daemon::io::wireguard::{Device, Peer, PrivateKey};
 
 use super::wireguard::{Kind, Running, block_on, unpack};
-use super::{Plan, Report, Sight, resting, tell, unit_processes};
+use super::{Observation, Plan, Report, progress, resting, unit_processes};
 use crate::cluster::{Cluster, PATIENCE, VIP};
 use crate::lab::{LabOptions, wait_for};
 
@@ -18,7 +18,7 @@ const SYSTEM: &str = "peers";
 const PEERS: u16 = 500;
 
 /// For the handshakes of all of them, on a machine that has just started as many processes.
-const MEETING: Duration = Duration::from_secs(120);
+const HANDSHAKES_TIMEOUT: Duration = Duration::from_secs(120);
 
 /// Planned moves of a VIP meanwhile.
 const MOVES: usize = 10;
@@ -27,24 +27,24 @@ pub(super) fn run(plan: Plan, report: &mut Report) -> Result<()> {
     let cluster = Cluster::fresh(LabOptions::unique("peers").nodes(3))?;
     cluster.form_as("10.100.0.1/16", &[])?;
     cluster.vip_add(0, "web", VIP)?;
-    tell(&format!("{PEERS} peers that are no nodes"));
+    progress(&format!("{PEERS} peers that are not members"));
     let keys = added(&cluster, report)?;
     let unpacked = tempfile::tempdir()?;
     let program = unpack(unpacked.path())?;
     let start = Instant::now();
     let devices = connected(&cluster, keys, program)?;
-    tell(&format!("all devices run after {:.1} s", start.elapsed().as_secs_f64()));
-    wait_for("all peers to be connected", MEETING, || {
+    progress(&format!("all devices run after {:.1} s", start.elapsed().as_secs_f64()));
+    wait_for("all peers to be connected", HANDSHAKES_TIMEOUT, || {
         (shaken(&cluster).ok()? == usize::from(PEERS)).then_some(())
     })?;
     report.add_ms(SYSTEM, "met", start.elapsed());
     let units = [("peers-sfhad", "sfha.service"), ("peers-sfha-wg", "sfha-wg.service")];
     resting(unit_processes(&cluster, &units)?, plan, report)?;
     for _ in 0..MOVES {
-        let (sight, holder) = Sight::on(cluster.lab(), VIP.parse()?)?;
+        let (observation, holder) = Observation::on(cluster.lab(), VIP.parse()?)?;
         let _: serde_json::Value = cluster.ask(holder, &["failover"])?;
-        sight.wait_moved(holder)?;
-        report.add_ms(SYSTEM, "move_gap", sight.finish()?.gap()?);
+        observation.wait_moved(holder)?;
+        report.add_ms(SYSTEM, "move_gap", observation.finish()?.gap()?);
         cluster.wait_in_step(&cluster.all(), PATIENCE)?;
     }
     ensure!(shaken(&cluster)? == usize::from(PEERS), "some peers are gone");
@@ -94,7 +94,7 @@ fn connected(cluster: &Cluster, keys: Vec<PrivateKey>, program: Kind) -> Result<
     cluster.lab().client().within_network(move || (0..).zip(keys).map(begin).collect())
 }
 
-/// How many peers have shaken hands with the first node.
+/// How many peers have completed a handshake with the first node.
 fn shaken(cluster: &Cluster) -> Result<usize> {
     let shown = cluster.node(0).exec_ok(&["wg", "show", "wg-sfha", "latest-handshakes"])?;
     let ever = shown.lines().filter(|line| !line.ends_with("\t0")).count();

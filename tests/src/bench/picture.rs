@@ -1,4 +1,4 @@
-//! Every value of what is compared, as a dot: a median hides the one time in ten that somebody remembers.
+//! Every value of what is compared, as a dot: a median hides outliers.
 
 use std::fmt::Write as _;
 

@@ -29,16 +29,16 @@ pub struct Report {
     pub series: BTreeMap<String, BTreeMap<String, Series>>,
 }
 
-/// A promise, and what became of it.
+/// A limit, and the value measured.
 #[derive(Debug, Clone, PartialEq, Serialize)]
 pub struct Limit {
-    /// What was promised.
+    /// What is limited.
     pub what: String,
     /// The greatest value allowed.
     pub limit: f64,
     /// The value measured.
     pub measured: f64,
-    /// Whether it was kept.
+    /// Whether the value is within the limit.
     pub kept: bool,
 }
 
@@ -73,7 +73,7 @@ impl Report {
         self.series.get(system)?.get(name)
     }
 
-    /// What sfha takes of what Pacemaker does, where neither has a mesh.
+    /// The ratios of sfha to Pacemaker, both without a mesh.
     pub(super) fn compare(&mut self) {
         for (name, ours, theirs, series) in BESIDE_PACEMAKER {
             let median = |system| self.get(system, series).and_then(Series::median);
@@ -85,7 +85,7 @@ impl Report {
         }
     }
 
-    /// The promises, as far as they were measured.
+    /// The limits of the series that were measured.
     pub fn limits(&self) -> Vec<Limit> {
         let judge = |system, name: &str, what: &str, limit, worst| {
             let series = self.get(system, name)?;
@@ -228,7 +228,7 @@ impl Report {
         text
     }
 
-    /// What happened to clusters to which nothing was done.
+    /// The table of false alarms.
     fn alarms(&self) -> String {
         if self.get(PROFILES[0].1, "idle_rings").is_none() {
             return String::new();
@@ -270,7 +270,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_limit_that_is_not_kept_is_said_and_ratios_are_of_medians() {
+    fn a_missed_limit_is_reported_and_ratios_are_of_medians() {
         let plan = Plan { runs: 2, idle: Duration::from_secs(1), peers: true, nodes: 16 };
         let mut report = Report::new(plan);
         for (system, name, ms) in

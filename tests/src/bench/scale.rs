@@ -11,29 +11,29 @@ use std::time::{Duration, Instant};
 use anyhow::{Context, Result};
 use sfha_proto::message::RotateDone;
 
-use super::{Plan, Report, tell};
+use super::{Plan, Report, progress};
 use crate::cluster::{Cluster, PATIENCE, VIP};
 use crate::lab::{LabOptions, Prober};
 
 const SYSTEM: &str = "sixteen";
 
 /// Between two probes of a pair.
-const PACE: Duration = Duration::from_millis(10);
+const PAIR_PROBE_INTERVAL: Duration = Duration::from_millis(10);
 
 /// How long the probes of a rotation go on when the command is over.
-const AFTER: Duration = Duration::from_millis(500);
+const ROTATION_PROBE_TIME: Duration = Duration::from_millis(500);
 
 /// How often the cluster is cut in two, once in halves and once with a majority, in turn.
 const CUTS: usize = 6;
 
 /// For how long: with more than eight nodes a loss is noticed after 2.2 s.
-const CUT: Duration = Duration::from_secs(5);
+const PARTITION_TIME: Duration = Duration::from_secs(5);
 
 /// Forms the cluster, watches it idle, cuts it in two, and rotates every key.
 pub(super) fn run(plan: Plan, report: &mut Report) -> Result<()> {
     let cluster = formed(plan.nodes, report)?;
     let rings = rings(&cluster)?;
-    tell(&format!("{} nodes idle for {} s", plan.nodes, plan.idle.as_secs()));
+    progress(&format!("{} nodes idle for {} s", plan.nodes, plan.idle.as_secs()));
     thread::sleep(plan.idle);
     let after = self::rings(&cluster)?;
     report.add(SYSTEM, "idle_rings", changed(&rings, &after));
@@ -57,14 +57,14 @@ fn formed(nodes: usize, report: &mut Report) -> Result<Cluster> {
         // The lab is gone with the error.
         let joined = cluster.join(node, &token.token).with_context(|| cluster.lab().diagnostics())?;
         report.add_ms(SYSTEM, "join", Duration::from_millis(joined.elapsed_ms));
-        // What this one loses while it joins is its own affair.
-        let pair = cluster.node(0).probe_mesh(address(&cluster, node)?, PACE)?;
+        // Losses of the joining node itself do not count.
+        let pair = cluster.node(0).probe_mesh(address(&cluster, node)?, PAIR_PROBE_INTERVAL)?;
         pair.wait_answered(PATIENCE)?;
         pairs.push(pair);
     }
     report.add_ms(SYSTEM, "formed", start.elapsed());
     cluster.wait_in_step(&cluster.all(), PATIENCE)?;
-    tell(&format!("{nodes} nodes after {:.1} s", start.elapsed().as_secs_f64()));
+    progress(&format!("{nodes} nodes after {:.1} s", start.elapsed().as_secs_f64()));
     for pair in pairs {
         let seen = pair.finish()?;
         report.add(SYSTEM, "join_lost", seen.lost as f64);
@@ -79,12 +79,12 @@ fn cut(cluster: &Cluster, report: &mut Report) -> Result<()> {
     for cut in 0..CUTS {
         let (one, other) = all.split_at(all.len() / 2 - cut % 2);
         cluster.lab().partition(&[one, other])?;
-        thread::sleep(CUT);
+        thread::sleep(PARTITION_TIME);
         cluster.lab().heal()?;
         let healed = Instant::now();
         cluster.wait_in_step(&all, PATIENCE)?;
         report.add_ms(SYSTEM, "met_again", healed.elapsed());
-        tell(&format!(
+        progress(&format!(
             "{} nodes met {} again after {} ms",
             one.len(),
             other.len(),
@@ -100,16 +100,17 @@ fn rotate(cluster: &Cluster, report: &mut Report) -> Result<()> {
     for node in cluster.all() {
         let to = address(cluster, node)?;
         let others = cluster.all().into_iter().filter(|other| *other != node);
-        let pairs: Vec<Prober> =
-            others.map(|other| cluster.node(other).probe_mesh(to, PACE)).collect::<Result<_>>()?;
+        let pairs: Vec<Prober> = others
+            .map(|other| cluster.node(other).probe_mesh(to, PAIR_PROBE_INTERVAL))
+            .collect::<Result<_>>()?;
         for pair in &pairs {
             pair.wait_answered(PATIENCE)?;
         }
         let name = cluster.node(node).name();
         let done: RotateDone = cluster.ask(0, &["mesh", "rotate-keys", "--node", &name])?;
-        let told = done.nodes.first().context("a node changed its key")?;
-        report.add_ms(SYSTEM, "rotation", Duration::from_millis(told.elapsed_ms));
-        thread::sleep(AFTER);
+        let rotated = done.nodes.first().context("a node changed its key")?;
+        report.add_ms(SYSTEM, "rotation", Duration::from_millis(rotated.elapsed_ms));
+        thread::sleep(ROTATION_PROBE_TIME);
         let mut worst = Duration::ZERO;
         for pair in pairs {
             let seen = pair.finish()?;
@@ -117,7 +118,7 @@ fn rotate(cluster: &Cluster, report: &mut Report) -> Result<()> {
             report.add_ms(SYSTEM, "prober_pause", seen.longest_send_pause);
             worst = worst.max(seen.gap);
         }
-        tell(&format!("{name} has a new key, {} ms without an answer at most", worst.as_millis()));
+        progress(&format!("{name} has a new key, {} ms without an answer at most", worst.as_millis()));
     }
     Ok(())
 }

@@ -1,4 +1,4 @@
-//! Some values of the same thing.
+//! A series of measurements.
 
 use std::time::Duration;
 

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use anyhow::{Context, Result};
 
-use super::{Plan, Report, Sight, pacemaker, tell};
+use super::{Observation, Plan, Report, pacemaker, progress};
 use crate::cluster::{Cluster, MESH_IP, NOTED_UNIT, PATIENCE, VIP, now};
 use crate::lab::{LabOptions, wait_for, wait_until};
 
@@ -62,16 +62,16 @@ fn power_cut(cluster: &Cluster, address: IpAddr, system: &str, report: &mut Repo
     let runs = |node| cluster.node(node).exec_ok(&["systemctl", "is-active", NOTED_UNIT]).is_ok();
     wait_until("the service", PATIENCE, || cluster.all().into_iter().any(runs))?;
     thread::sleep(SETTLE_TIME);
-    let (sight, holder) = Sight::on(cluster.lab(), address)?;
+    let (observation, holder) = Observation::on(cluster.lab(), address)?;
     let cut = now();
     cluster.node(holder).cut()?;
-    let next = sight.wait_moved(holder)?;
-    let gap = sight.finish()?.gap()?;
+    let next = observation.wait_moved(holder)?;
+    let gap = observation.finish()?.gap()?;
     let started = || cluster.noted_runs(&[]).ok()?.into_iter().find(|run| run.node == next && run.from > cut);
     let run =
         wait_for("the service on another node", PATIENCE, started).with_context(|| system.to_owned())?;
     let start = Duration::from_nanos(u64::try_from(run.from - cut)?);
-    tell(&format!("{system}: VIP after {} ms, service after {} ms", gap.as_millis(), start.as_millis()));
+    progress(&format!("{system}: VIP after {} ms, service after {} ms", gap.as_millis(), start.as_millis()));
     report.add_ms(system, "cut_gap", gap);
     report.add_ms(system, "cut_start", start);
     Ok(holder)

@@ -10,11 +10,11 @@ use serde_json::Value;
 use sfha_proto::mesh::TokenMade;
 use sfha_proto::message::FailoverDone;
 
-use super::{Plan, Report, Seen, Sight, holding, resting, tell, unit_processes};
+use super::{Observation, Plan, Report, Seen, holding, progress, resting, unit_processes};
 use crate::cluster::{CLUSTER, Cluster, PATIENCE, VIP};
 use crate::lab::{LabOptions, Node, wait_for};
 
-/// The system that all of this is about.
+/// The name of sfha in the report.
 pub(super) const SFHA: &str = "sfha";
 
 /// The same on a LAN alone, as the others are.
@@ -36,7 +36,7 @@ pub(super) fn formed(plan: Plan, report: &mut Report) -> Result<Cluster> {
         }
         cluster.wait_in_step(&[0, 1, 2], PATIENCE)?;
         let joins = report.count(SFHA, "join");
-        tell(&format!("{joins} joins"));
+        progress(&format!("{joins} joins"));
         if joins >= plan.runs {
             cluster.vip_add(1, "web", VIP)?;
             cluster.wait_active("web", &[0, 1, 2], PATIENCE)?;
@@ -46,11 +46,11 @@ pub(super) fn formed(plan: Plan, report: &mut Report) -> Result<Cluster> {
     }
 }
 
-/// Nothing happens for as long as planned, once what joining has stirred up is over: handshakes, the second burst of
+/// Nothing happens for as long as planned, after the traffic that follows a join: handshakes, the second burst of
 /// announcements.
 fn settle(plan: Plan) {
     thread::sleep(Duration::from_secs(8));
-    tell(&format!("idle for {} s", plan.idle.as_secs()));
+    progress(&format!("idle for {} s", plan.idle.as_secs()));
 }
 
 /// Everything once more where there is no mesh, as there is none below the others.
@@ -80,7 +80,7 @@ pub(super) fn idle(cluster: &Cluster, plan: Plan, report: &mut Report) -> Result
 /// Every fault, as many times as planned.
 pub(super) fn faults(cluster: &Cluster, system: &str, plan: Plan, report: &mut Report) -> Result<()> {
     for run in 1..=plan.runs {
-        tell(&format!("{system}, run {run} of {}", plan.runs));
+        progress(&format!("{system}, run {run} of {}", plan.runs));
         power_cut(cluster, system, report).context("power cut")?;
         clean_stop(cluster, system, report).context("clean stop")?;
         kill(cluster, system, report).context("kill")?;
@@ -99,10 +99,10 @@ fn in_step(cluster: &Cluster) -> Result<()> {
 }
 
 fn power_cut(cluster: &Cluster, system: &str, report: &mut Report) -> Result<()> {
-    let (sight, holder) = Sight::on(cluster.lab(), ip()?)?;
+    let (observation, holder) = Observation::on(cluster.lab(), ip()?)?;
     cluster.node(holder).cut()?;
-    let next = sight.wait_moved(holder)?;
-    let seen = sight.finish()?;
+    let next = observation.wait_moved(holder)?;
+    let seen = observation.finish()?;
     let gap = seen.gap()?;
     report.add_ms(system, "cut_gap", gap);
     report.add_ms(system, "two_holders", seen.watch.two_holders);
@@ -115,7 +115,7 @@ fn power_cut(cluster: &Cluster, system: &str, report: &mut Report) -> Result<()>
     in_step(cluster)
 }
 
-/// From the cut to the line in which a survivor's `sfhad` tells Corosync's callback.
+/// From the cut to the line in which a survivor's `sfhad` logs Corosync's callback.
 pub(super) fn detection(node: &Node, cut: Instant) -> Result<Duration> {
     let cut = SystemTime::now().duration_since(UNIX_EPOCH)? - cut.elapsed();
     wait_for("the line about the quorum", PATIENCE, || {
@@ -134,10 +134,10 @@ pub(super) fn detection(node: &Node, cut: Instant) -> Result<Duration> {
 }
 
 fn clean_stop(cluster: &Cluster, system: &str, report: &mut Report) -> Result<()> {
-    let (sight, holder) = Sight::on(cluster.lab(), ip()?)?;
+    let (observation, holder) = Observation::on(cluster.lab(), ip()?)?;
     cluster.node(holder).exec_ok(&["systemctl", "stop", "sfha.service"])?;
-    sight.wait_moved(holder)?;
-    record(sight.finish()?, system, "stop_gap", report)?;
+    observation.wait_moved(holder)?;
+    record(observation.finish()?, system, "stop_gap", report)?;
     cluster.node(holder).exec_ok(&["systemctl", "start", "sfha.service"])?;
     in_step(cluster)
 }
@@ -149,25 +149,25 @@ fn record(seen: Seen, system: &str, name: &str, report: &mut Report) -> Result<(
 }
 
 fn kill(cluster: &Cluster, system: &str, report: &mut Report) -> Result<()> {
-    let (sight, holder) = Sight::on(cluster.lab(), ip()?)?;
+    let (observation, holder) = Observation::on(cluster.lab(), ip()?)?;
     let at = cluster.signal(holder, "sfha.service", Signal::SIGKILL)?;
-    let gone = || !sight.watcher.holders().contains(&holder);
+    let gone = || !observation.watcher.holders().contains(&holder);
     crate::lab::wait_until("the address to go", PATIENCE, gone)?;
     // It may well come back to the same node: the daemon is there again before the others may take it.
-    sight.prober.wait_answered_again(PATIENCE)?;
+    observation.prober.wait_answered_again(PATIENCE)?;
     cluster.wait_active("web", &cluster.all(), PATIENCE)?;
-    let seen = sight.finish()?;
+    let seen = observation.finish()?;
     report.add_ms(system, "kill_address_left", seen.end_of(holder)? - at);
     record(seen, system, "kill_gap", report)?;
     in_step(cluster)
 }
 
 fn planned(cluster: &Cluster, system: &str, report: &mut Report) -> Result<()> {
-    let (sight, holder) = Sight::on(cluster.lab(), ip()?)?;
+    let (observation, holder) = Observation::on(cluster.lab(), ip()?)?;
     let done: FailoverDone = cluster.ask(holder, &["failover"])?;
-    sight.wait_moved(holder)?;
+    observation.wait_moved(holder)?;
     report.add_ms(system, "failover_command", Duration::from_millis(done.elapsed_ms));
-    record(sight.finish()?, system, "failover_gap", report)?;
+    record(observation.finish()?, system, "failover_gap", report)?;
     in_step(cluster)
 }
 

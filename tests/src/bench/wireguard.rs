@@ -1,11 +1,11 @@
-//! The device of the mesh by itself: how long peers take to be applied and what it costs to look at them, by the
-//! code of the daemon; and what `sfha-wg` carries, beside Debian's `wireguard-go`.
+//! The device of the mesh by itself: how long peers take to be applied and what it costs to read them, by the code of
+//! the daemon; and what `sfha-wg` carries, beside Debian's `wireguard-go`.
 //!
-//! Everything in one run on one machine, in alternating rounds, so that the ratios mean something where the
-//! machine is noisy.
+//! Everything in one run on one machine, in alternating rounds, so that the ratios are meaningful even if the machine
+//! is noisy.
 
 mod data;
-mod room;
+mod sandbox;
 
 use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 use std::path::{Path, PathBuf};
@@ -16,14 +16,14 @@ use std::time::{Duration, Instant};
 use anyhow::{Context, Result, ensure};
 use sfha_daemon::io::wireguard::{Device, Peer, PrivateKey};
 
-use self::room::Room;
-use super::{Plan, Report, end, tell};
+use self::sandbox::Sandbox;
+use super::{Plan, Report, end, progress};
 use crate::cluster::{PATIENCE, package, usage};
 use crate::lab::{run as run_program, wait_until};
 
 const SYSTEM: &str = "wireguard";
 
-/// Name of every device: each has a room of its own.
+/// Name of every device: each has a sandbox of its own.
 const INTERFACE: &str = "wg-bench";
 
 const PORT: u16 = 51820;
@@ -31,8 +31,8 @@ const PORT: u16 = 51820;
 /// Peers of a large mesh.
 const PEERS: u16 = 200;
 
-/// How long the peers are looked at, once a second.
-const READING: Duration = Duration::from_secs(20);
+/// How long the peers are read, once a second.
+const READ_TIME: Duration = Duration::from_secs(20);
 
 /// Measures all of it.
 pub(super) fn run(plan: Plan, report: &mut Report) -> Result<()> {
@@ -60,13 +60,13 @@ pub(super) struct Kind {
 pub(super) struct Running(Child);
 
 impl Running {
-    /// Starts it in the room of the calling thread, and waits until it can be configured.
+    /// Starts it in the sandbox of the calling thread, and waits until it can be configured.
     pub(super) fn start(kind: &Kind, interface: &str) -> Result<Self> {
         let mut command = Command::new(&kind.program);
         command.arg(interface).stdin(Stdio::null()).stdout(Stdio::null());
-        // wireguard-go's word for: stay in the foreground.
+        // Keeps wireguard-go in the foreground.
         command.env("WG_PROCESS_FOREGROUND", "1").env_remove("NOTIFY_SOCKET");
-        // Of both only what went wrong.
+        // Both log only errors.
         command.env("LOG_LEVEL", "error").env("SFHA_WG_LOG", "error,gotatun=off");
         let running = Self(command.spawn().with_context(|| kind.program.display().to_string())?);
         let listens = || run_program("wg", &["show", interface]).is_ok();
@@ -81,22 +81,22 @@ impl Running {
 
 impl Drop for Running {
     fn drop(&mut self) {
-        // It takes its socket away.
+        // It removes its socket.
         end(&mut self.0);
     }
 }
 
 /// Applies and reads the peers of a large mesh.
 fn peers(kind: &Kind, folder: &Path, plan: Plan, report: &mut Report) -> Result<()> {
-    tell(&format!("{PEERS} peers, {} rounds", plan.runs));
-    let room = Room::new()?;
+    progress(&format!("{PEERS} peers, {} rounds", plan.runs));
+    let sandbox = Sandbox::new()?;
     let own = PrivateKey::generate()?;
     let wanted = (0..PEERS).map(peer).collect::<Result<Vec<_>>>()?;
     let (full, empty) = (folder.join("full.conf"), folder.join("empty.conf"));
     std::fs::write(&full, conf(&own, &wanted))?;
     std::fs::write(&empty, conf(&own, &[]))?;
     let (program, runs) = (kind.clone(), plan.runs);
-    let (rounds, cpu) = room.run(move || {
+    let (rounds, cpu) = sandbox.run(move || {
         let process = Running::start(&program, INTERFACE)?;
         let device = block_on(async {
             let device = Device::ensure(INTERFACE, 1420, async |_, _| Err("it runs already")).await?;
@@ -118,7 +118,7 @@ fn peers(kind: &Kind, folder: &Path, plan: Plan, report: &mut Report) -> Result<
         }
         let cpu = || Ok::<_, anyhow::Error>(process.cpu()? + usage(std::process::id())?.cpu);
         let (before, start) = (cpu()?, Instant::now());
-        while start.elapsed() < READING {
+        while start.elapsed() < READ_TIME {
             block_on(async { Ok(device.status().await.map(drop)?) })?;
             thread::sleep(Duration::from_secs(1));
         }
@@ -142,7 +142,7 @@ fn set_conf(file: &Path) -> Result<()> {
     run_program("wg", &["setconf", INTERFACE, &file.to_string_lossy()]).map(drop)
 }
 
-/// With an endpoint, and without keepalive: a peer that nobody answers for costs nothing by itself.
+/// With an endpoint, and without keepalive: an absent peer then causes no traffic.
 fn peer(number: u16) -> Result<Peer> {
     let host = Ipv4Addr::from(u32::from(Ipv4Addr::new(10, 100, 0, 1)) + u32::from(number));
     let endpoint = Ipv4Addr::from(u32::from(Ipv4Addr::new(198, 18, 0, 1)) + u32::from(number));

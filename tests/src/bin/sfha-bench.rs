@@ -14,7 +14,7 @@ struct Arguments {
     /// Runs of each fault
     #[arg(long, default_value_t = 10)]
     runs: usize,
-    /// Three runs and a short look at the idle cluster
+    /// Three runs and a short observation of the idle cluster
     #[arg(long)]
     quick: bool,
     /// How long the idle cluster is observed

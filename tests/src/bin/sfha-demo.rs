@@ -1,4 +1,4 @@
-//! `make demo`: three nodes on this machine, the main job, and the dashboard where there is a terminal.
+//! `make demo`: three nodes on this machine, the main job, and the dashboard if there is a terminal.
 
 use std::io::IsTerminal;
 use std::process::ExitCode;
@@ -37,7 +37,7 @@ fn main() -> ExitCode {
 }
 
 fn run(lang: Lang, dashboard: bool) -> Result<()> {
-    // Before anything is made or said: the machine can do this, and we may.
+    // Check the requirements before any change or output.
     require::check()?;
     let name = format!("demo-{}", std::process::id());
     clean_up_on_signals(&name, lang)?;
@@ -61,7 +61,7 @@ fn clean_up_on_signals(lab: &str, lang: Lang) -> Result<()> {
         words::set(lang);
         let Ok(signal) = signals.wait() else { return };
         eprintln!("\n{}", words::text("demo-tearing-down"));
-        // What is only just being made escapes this; the next lab on this machine removes it.
+        // A lab that is still being created escapes this; the next lab on this machine removes it.
         if let Err(error) = Lab::attach(&lab).and_then(Lab::down) {
             eprintln!("{error:#}");
         }

@@ -1,5 +1,5 @@
-//! `sfha-hostile`: what a neighbour can do who means no good. Attacks until it is killed, and writes every second to
-//! standard output how it fares, as one line of numbers: for tests.
+//! `sfha-hostile`: a hostile neighbour, for tests. Attacks until it is killed, and prints its counters as one line
+//! every second.
 
 use std::io::{self, BufRead as _, BufReader, Read as _, Write as _};
 use std::net::{SocketAddr, TcpStream};
@@ -39,7 +39,7 @@ enum Attack {
         token: String,
         /// Where the API is
         at: SocketAddr,
-        /// The node's public key, which everybody can read there
+        /// The node's public key, which all users can read there
         key: String,
     },
     /// A process in Corosync's group, with frames of no version and messages that mean nothing
@@ -49,8 +49,8 @@ enum Attack {
     },
 }
 
-/// Between two blows: it is the daemon that is attacked, not the processors that all nodes of a lab share.
-const PACE: Duration = Duration::from_millis(1);
+/// Pause between two attempts: the target is the daemon, not the processors that all nodes of a lab share.
+const ATTEMPT_INTERVAL: Duration = Duration::from_millis(1);
 
 #[derive(Debug, Subcommand)]
 enum AtSocket {
@@ -73,24 +73,24 @@ fn main() -> Result<()> {
     }
 }
 
-/// Numbers that are told every second.
+/// Counters that are printed every second.
 struct Tally<const N: usize> {
     names: [&'static str; N],
     counts: [u64; N],
-    told: Instant,
+    printed_at: Instant,
 }
 
 impl<const N: usize> Tally<N> {
     fn new(names: [&'static str; N]) -> Self {
-        Self { names, counts: [0; N], told: Instant::now() }
+        Self { names, counts: [0; N], printed_at: Instant::now() }
     }
 
     fn count(&mut self, index: usize) -> Result<()> {
         self.counts[index] += 1;
-        if self.told.elapsed() < Duration::from_secs(1) {
+        if self.printed_at.elapsed() < Duration::from_secs(1) {
             return Ok(());
         }
-        self.told = Instant::now();
+        self.printed_at = Instant::now();
         let mut out = io::stdout().lock();
         for (name, count) in self.names.iter().zip(self.counts) {
             write!(out, "{name} {count} ")?;
@@ -99,17 +99,17 @@ impl<const N: usize> Tally<N> {
     }
 }
 
-/// Keeps all that it gets. What is refused gets a line that says so, or nothing.
+/// Keeps all connections open. A refused one gets an error line, or nothing.
 fn connections(path: &std::path::Path) -> Result<()> {
     let mut tally = Tally::new(["tried", "open", "refused"]);
     let mut kept = Vec::new();
     loop {
-        thread::sleep(PACE);
+        thread::sleep(ATTEMPT_INTERVAL);
         tally.count(0)?;
         let refused = match UnixStream::connect(path) {
             Ok(stream) => {
                 stream.set_read_timeout(Some(Duration::from_millis(200)))?;
-                // Everybody is greeted; who is refused is told so, and cut off.
+                // Every connection gets a greeting; a refused one then gets an error, and is closed.
                 let mut lines = BufReader::new(&stream).lines();
                 let waits = |error: io::Error| error.kind() == io::ErrorKind::WouldBlock;
                 let open = lines.next().is_some() && lines.next().is_some_and(|line| line.is_err_and(waits));
@@ -127,7 +127,7 @@ fn connections(path: &std::path::Path) -> Result<()> {
     }
 }
 
-/// Asks for everything, again and again, and takes no answer.
+/// Asks for everything, again and again, and reads no answer.
 fn deaf(path: &std::path::Path) -> Result<()> {
     let mut tally = Tally::new(["asked", "cut"]);
     loop {
@@ -138,11 +138,11 @@ fn deaf(path: &std::path::Path) -> Result<()> {
         };
         stream.set_write_timeout(Some(Duration::from_millis(500)))?;
         for id in 0.. {
-            thread::sleep(PACE);
+            thread::sleep(ATTEMPT_INTERVAL);
             let line = format!("{{\"id\":{id},\"method\":\"status\"}}\n");
             match stream.write_all(line.as_bytes()) {
                 Ok(()) => tally.count(0)?,
-                // Nobody takes it any more: wait until it is cut off.
+                // The daemon no longer reads: wait until it closes the connection.
                 Err(error) if error.kind() == io::ErrorKind::WouldBlock => tally.count(0)?,
                 Err(_) => break,
             }
@@ -161,7 +161,7 @@ fn endless(path: &std::path::Path) -> Result<()> {
             continue;
         };
         while stream.write_all(&block).is_ok() {
-            thread::sleep(PACE);
+            thread::sleep(ATTEMPT_INTERVAL);
             tally.count(0)?;
         }
         tally.count(1)?;
@@ -174,7 +174,7 @@ fn mesh(token: &Token, at: &[SocketAddr]) -> Result<()> {
     let bodies = joins(token)?;
     for turn in 0_usize.. {
         for address in at {
-            thread::sleep(PACE);
+            thread::sleep(ATTEMPT_INTERVAL);
             tally.count(0)?;
             let Ok(mut stream) = TcpStream::connect_timeout(address, Duration::from_millis(300)) else {
                 tally.count(1)?;
@@ -232,7 +232,7 @@ async fn api(token: &Token, at: SocketAddr, key: &str) -> Result<()> {
     Ok(())
 }
 
-/// The join that has been, by the same name and by others, with the same key and another one; and rubbish.
+/// Replays a join, with the same and other names and keys, and sends garbage.
 fn joins(token: &Token) -> Result<Vec<Vec<u8>>> {
     let join = |name: &str, key: char| {
         let request = JoinRequest {
@@ -269,12 +269,12 @@ fn group(name: &str) -> Result<()> {
             Ok(()) | Err(CsError::CsErrTryAgain) => {}
             Err(error) => return Err(error).context("dispatch"),
         }
-        thread::sleep(PACE);
+        thread::sleep(ATTEMPT_INTERVAL);
     }
     Ok(())
 }
 
-/// No frame at all; one of another version; frames of this one for rings that there are not, with lengths that lie.
+/// Garbage; a frame of another version; frames of this version for unknown rings, with wrong lengths.
 fn rubbish() -> Vec<Vec<u8>> {
     let frame = |version: u8, ring: u64, offset: u32, total: u32, data: &[u8]| {
         let mut frame = vec![b'S', b'F', version, 0];

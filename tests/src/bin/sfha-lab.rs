@@ -53,16 +53,16 @@ enum Verb {
     Plug(Nodes),
     /// Stop all processes of nodes where they are
     Pause(Nodes),
-    /// Let the processes go on
+    /// Resume the processes
     Resume(Nodes),
-    /// Split the network into groups, as in `partition demo 1 2,3`; the client hears everybody
+    /// Split the network into groups, as in `partition demo 1 2,3`; the client reaches all nodes
     Partition {
         name: String,
         /// Nodes separated by commas
         #[arg(required = true)]
         groups: Vec<String>,
     },
-    /// Additionally let nothing pass between two of them (`1`, `node1`, `client`)
+    /// Also block the traffic between two of them (`1`, `node1`, `client`)
     Block { name: String, one: String, other: String },
     /// Lose a share of all frames between nodes
     Lose {
@@ -79,7 +79,7 @@ enum Verb {
         #[arg(last = true)]
         arguments: Vec<String>,
     },
-    /// Probe an address from the client every 2 ms and watch who has it; print both as JSON
+    /// Probe an address from the client every 2 ms and watch which nodes have it; print both as JSON
     Probe {
         name: String,
         address: IpAddr,
@@ -107,7 +107,7 @@ struct Up {
     /// The same with a router that takes another port for each destination
     #[arg(long, value_name = "NODE")]
     symmetric_nat: Vec<usize>,
-    /// Put a node at the end of a long line, as in `--away 3=20ms`: so long in either direction; may be repeated
+    /// Add a delay in each direction for a node, as in `--away 3=20ms`; may be repeated
     #[arg(long, value_name = "NODE=TIME", value_parser = away)]
     away: Vec<(usize, Duration)>,
     /// Return when it is up; `down` ends it
@@ -142,7 +142,7 @@ fn main() -> ExitCode {
 fn run(verb: Verb) -> Result<ExitCode> {
     require::check()?;
     match verb {
-        Verb::Up(up) if up.detach && std::env::var_os(HOLDER).is_none() => detach(&up.name)?,
+        Verb::Up(up) if up.detach && std::env::var_os(HOLDER_VARIABLE).is_none() => detach(&up.name)?,
         Verb::Up(up) => hold(&up)?,
         Verb::Down { name } => down(&name)?,
         Verb::List => list()?,
@@ -222,13 +222,13 @@ fn hold(up: &Up) -> Result<()> {
     lab.down()
 }
 
-/// Tells a process that it was started to hold a detached lab.
-const HOLDER: &str = "SFHA_LAB_HOLDER";
+/// Set for a process that holds a detached lab.
+const HOLDER_VARIABLE: &str = "SFHA_LAB_HOLDER";
 
-/// Lets a process of its own hold the lab, and waits until that one is done with booting or has given up.
+/// Starts a process that holds the lab, and waits until it has booted the nodes or has failed.
 fn detach(name: &str) -> Result<()> {
     let mut command = Command::new("setsid");
-    command.arg(std::env::current_exe()?).args(std::env::args_os().skip(1)).env(HOLDER, "1");
+    command.arg(std::env::current_exe()?).args(std::env::args_os().skip(1)).env(HOLDER_VARIABLE, "1");
     let mut holder = command.stdin(Stdio::null()).stdout(Stdio::piped()).stderr(Stdio::piped()).spawn()?;
     let mut line = String::new();
     if let Some(stdout) = holder.stdout.take() {

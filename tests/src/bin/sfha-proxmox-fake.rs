@@ -1,5 +1,5 @@
-//! `sfha-proxmox-fake`: the Proxmox VE stand-in by hand. Prints where it is, its fingerprint and its token; a
-//! program per guest can do what power means.
+//! `sfha-proxmox-fake`: the Proxmox VE stand-in by hand. Prints where it is, its fingerprint and its token; a program
+//! per guest can carry out the power changes.
 
 use std::io::Write as _;
 use std::net::SocketAddr;
@@ -35,7 +35,7 @@ struct Arguments {
     /// A guest that is locked, `101=backup`
     #[arg(long, value_name = "VMID=OPERATION")]
     lock: Vec<String>,
-    /// A guest that the HA manager looks after, and the seconds that it takes: `101=15`
+    /// A guest that the HA manager manages, and the seconds that it takes: `101=15`
     #[arg(long, value_name = "VMID=SECONDS")]
     ha: Vec<String>,
     /// File for the authority's certificate, PEM

@@ -11,7 +11,7 @@ use crate::cluster::Cluster;
 /// VIPs that were added and removed meanwhile.
 #[derive(Debug, Default)]
 pub(super) struct Changes {
-    /// Whether they have to be there; `None`: nobody was told.
+    /// Whether they have to be there; `None` if the command got no answer.
     expected: BTreeMap<u64, Option<bool>>,
     acknowledged: usize,
 }
@@ -26,8 +26,8 @@ impl Changes {
         self.acknowledged
     }
 
-    /// Takes in what came of a step of the round; in the order of their beginnings. What two operators ask for
-    /// at the same time may come in either order.
+    /// Records the outcome of a step; call it in the order of their starts. Concurrent commands of two operators may
+    /// apply in either order.
     pub(super) fn note(&mut self, fault: &Fault, outcome: Outcome) {
         self.acknowledged += usize::from(outcome == Outcome::Acknowledged);
         let (number, there) = match fault {

@@ -1,7 +1,7 @@
 //! How a fault is brought about in the lab, and ended.
 //!
-//! A fault that does nothing would be one that nobody notices: where it could fail to bite, it is an error when it
-//! does. A node that is off, and a process that does not run just then, have been missed, and that is counted.
+//! A fault that should have had an effect and had none is an error. A fault whose node was off, or whose process was
+//! not running, is counted as missed.
 
 use std::fs;
 use std::io::{self, Write as _};
@@ -17,10 +17,10 @@ use super::{Chaos, Fault, Step, Story};
 use crate::cluster::{VIP, now};
 use crate::lab::{Endpoint, Node, run, wait_for, wait_until};
 
-/// What an operator waits for an answer.
+/// Timeout of an operator's command.
 const COMMAND_DEADLINE: Duration = Duration::from_secs(40);
 
-/// What came of a step.
+/// The outcome of a step.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Outcome {
     /// The lab did it.
@@ -221,7 +221,7 @@ impl Chaos {
             "exec 2>/dev/null; echo 1000 >/proc/self/oom_score_adj; while :; do tail /dev/zero; done";
         let task = node.spawn(&["sh", "-c", greedy]);
         last();
-        // On a busy machine greed takes its time, too.
+        // This is slow on a busy machine.
         let refused = || node.memory_refusals().is_ok_and(|count| count > before);
         let bitten = wait_until("memory to be short", ANSWERS_WITHIN, || node.pid().is_err() || refused());
         let ended = node.limit_memory(None);
@@ -240,8 +240,8 @@ impl Chaos {
         Ok(Outcome::Done)
     }
 
-    /// The power is cut, a file has lost its end when it comes back, and later somebody puts back what it was. Until
-    /// then the daemon says what is wrong, or can do without.
+    /// Cuts the power and truncates a file, then restores the file later. Until then the daemon must report the fault
+    /// or work without the file.
     fn tear(&self, node: usize, file: &str, left: u8, last: impl Fn()) -> Result<Outcome> {
         let place = self.cluster.node(node);
         let power = self.power_of(node);
@@ -288,7 +288,7 @@ pub(super) const STATE: &str = "/var/lib/sfha";
 /// What fills it.
 const FILLING: &str = ".filling";
 
-/// A daemon that reads its files answers, or says why not.
+/// A daemon that reads its files either answers or logs an error.
 const ANSWERS_WITHIN: Duration = Duration::from_secs(60);
 
 /// Writes until nothing more can be written.
@@ -304,7 +304,7 @@ fn fill(disk: &Path) -> Result<()> {
     }
 }
 
-/// Whether what a process takes for the time is ours to say.
+/// Whether libfaketime controls the clock of a process.
 fn takes_its_time_from_us(pid: u32) -> Result<()> {
     // It may have ended meanwhile.
     let maps = fs::read_to_string(format!("/proc/{pid}/maps")).unwrap_or_default();
@@ -312,10 +312,10 @@ fn takes_its_time_from_us(pid: u32) -> Result<()> {
     Ok(())
 }
 
-/// What a node's daemon takes for the time, in libfaketime's words.
+/// The clock offset of a node's daemon, in the format of libfaketime.
 pub(super) const CLOCK: &str = "/run/sfha-clock";
 
-/// Has a node's daemon take the time for that many seconds later than it is.
+/// Sets the clock of a node's daemon that many seconds ahead.
 pub(super) fn set_clock(node: &Node, seconds: i64) -> Result<()> {
     node.write_file(CLOCK, &format!("{seconds:+}s\n"))
 }

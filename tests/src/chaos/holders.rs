@@ -1,4 +1,4 @@
-//! Whether something was on two nodes at once, but for what `docs/*/security.md` tells of.
+//! Whether something was on two nodes at once, except in the cases that `docs/*/security.md` describes.
 
 use std::time::{Duration, Instant};
 
@@ -66,7 +66,7 @@ impl Excuses {
     }
 
     /// Pairs of holdings that overlap, the earlier one first. Where the first holder stood still and the second did not
-    /// reach it, its kernel may go on until the lifetime of the address is over: nobody could ask it.
+    /// reach it, its kernel may go on until the lifetime of the address is over: the second could not probe it.
     pub(super) fn two_holders(&self, start: Instant, holdings: &[Holding]) -> Vec<(Holding, Holding)> {
         let pairs = holdings.iter().enumerate().flat_map(|(at, one)| {
             let later = holdings[at + 1..].iter().filter(|other| other.from < one.until);

@@ -29,7 +29,7 @@ pub enum Fault {
     PowerCut(usize),
     /// The cable is pulled, and put back.
     Unplug(usize),
-    /// Two groups of nodes do not hear each other; the client hears all.
+    /// Two groups of nodes do not reach each other; the client reaches all.
     Partition(Vec<usize>, Vec<usize>),
     /// Nothing of the first node's reaches the second; the way back stays open.
     OneWay(usize, usize),
@@ -53,14 +53,14 @@ pub enum Fault {
     ReadOnly(usize),
     /// The disk with what the daemon keeps is full.
     DiskFull(usize),
-    /// The power is cut, and so much of a hundred is left of a file when it comes back; later somebody puts the
-    /// whole file back.
+    /// The power is cut, and so much of a hundred is left of a file when it comes back; later an operator restores the
+    /// file.
     Torn(usize, &'static str, u8),
     /// D-Bus is restarted.
     Bus(usize),
     /// More processes want to run than there are processors.
     Busy(usize),
-    /// Somebody removes the first VIP's address from that node.
+    /// Another program removes the first VIP's address from that node.
     Withdraw(usize),
     /// An operator there adds a VIP of that number.
     Add(usize, u64),

@@ -1,4 +1,4 @@
-//! A node's processes as this machine sees them: they are its own.
+//! A node's processes, as seen from this machine.
 
 use std::fs;
 use std::time::Duration;
@@ -15,7 +15,7 @@ pub(crate) fn pid_of(node: &Node, inside: u32) -> Result<u32> {
     let wanted = namespace(node.pid()?).context("the node's process ids")?;
     for entry in fs::read_dir("/proc")?.flatten() {
         let Some(pid) = entry.file_name().to_str().and_then(|name| name.parse().ok()) else { continue };
-        // Any process may end while it is looked at.
+        // Any process may end while it is read.
         let Ok(status) = fs::read_to_string(format!("/proc/{pid}/status")) else { continue };
         let ids = status.lines().find_map(|line| line.strip_prefix("NSpid:")).unwrap_or_default();
         let is_it = ids.split_whitespace().next_back() == Some(&inside.to_string());
@@ -26,15 +26,14 @@ pub(crate) fn pid_of(node: &Node, inside: u32) -> Result<u32> {
     bail!("{} has no process {inside}", node.name())
 }
 
-/// What a process takes of the machine.
+/// The resource usage of a process.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Usage {
     /// Resident set, in bytes.
     pub rss: u64,
     /// Proportional set: shared pages counted in parts, in bytes.
     pub pss: u64,
-    /// Processor time since its start, in user and kernel together, with that of its children that have ended: a
-    /// program that has others do its work does not work less.
+    /// User and system time since its start, including that of its children that have exited.
     pub cpu: Duration,
 }
 
@@ -49,7 +48,7 @@ impl std::iter::Sum for Usage {
     }
 }
 
-/// What a process takes, by its id on this machine.
+/// The resource usage of a process, by its id on this machine.
 pub fn usage(pid: u32) -> Result<Usage> {
     let read = |file: &str| {
         fs::read_to_string(format!("/proc/{pid}/{file}")).with_context(|| format!("{pid} {file}"))
@@ -61,7 +60,7 @@ pub fn usage(pid: u32) -> Result<Usage> {
         let kib: u64 = line.trim().trim_end_matches("kB").trim().parse().with_context(|| name.to_owned())?;
         Ok(kib * 1024)
     };
-    // The ticks of `stat` are too coarse for a daemon that hardly runs, and a thread that ends takes its own count along.
+    // The ticks of `stat` are too coarse for a daemon that hardly runs, and the count of a thread is lost when it ends.
     let own = ClockId::pid_cpu_clock_id(Pid::from_raw(i32::try_from(pid)?))?.now()?;
     let cpu = Duration::from(own) + ended_children(&read("stat")?)?;
     Ok(Usage { rss: bytes("Rss:")?, pss: bytes("Pss:")?, cpu })
@@ -81,14 +80,14 @@ mod tests {
     use super::*;
 
     #[test]
-    fn this_process_takes_something() {
+    fn this_process_uses_memory_and_time() {
         let usage = usage(std::process::id()).unwrap();
         assert!(usage.rss >= usage.pss && usage.pss > 1 << 16, "{usage:?}");
         assert!(usage.cpu > Duration::ZERO);
     }
 
     #[test]
-    fn what_others_did_for_a_process_counts() {
+    fn the_time_of_child_processes_counts() {
         let fields = (4..=44).map(|field| field.to_string()).collect::<Vec<_>>().join(" ");
         let stat = format!("812 (a name) S 2) S {fields}");
         assert_eq!(ended_children(&stat).unwrap(), Duration::from_millis(330));

@@ -1,4 +1,4 @@
-//! A service whose unit notes when it runs: told from every node's disk, on whichever it ran, whatever ended it.
+//! A service whose unit logs its starts and stops on the disk of each node.
 
 use std::time::{SystemTime, UNIX_EPOCH};
 
@@ -11,7 +11,7 @@ pub const NOTED_UNIT: &str = "lab-app.service";
 
 const LOG: &str = "/root/app.log";
 
-/// Notes when it begins, before anything of it runs, and when it has ended, after all of it has.
+/// Logs the start before the service runs, and the end after it has stopped.
 const UNIT_FILE: &str = "[Service]\n\
     ExecStartPre=/root/note up\n\
     ExecStart=/bin/sleep infinity\n\
@@ -34,7 +34,7 @@ pub struct Run {
     pub with_address: bool,
 }
 
-/// A time in which something was so on a node.
+/// An interval on a node.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Span {
     /// The node, counted from 0.
@@ -106,22 +106,22 @@ fn parse(node: usize, log: &str, cuts: &[u128]) -> Result<Vec<Run>> {
 /// process that was to note the end.
 pub fn killed_at(journal: &str) -> Vec<u128> {
     let killed = [format!("killed unit={NOTED_UNIT}"), format!("{NOTED_UNIT}: its lease is over; killed")];
-    said_at(journal, |line| killed.iter().any(|killed| line.ends_with(killed)))
+    logged_at(journal, |line| killed.iter().any(|killed| line.ends_with(killed)))
 }
 
-/// When, by the same journal, the unit's address had lapsed because the machine stood still. What was told to begin before
-/// that may begin after it.
+/// When, by the same journal, the unit's address had lapsed because the machine stood still. A start that was requested
+/// before that may happen after it.
 pub fn lapsed_at(journal: &str) -> Vec<u128> {
-    said_at(journal, |line| line.contains("it has lapsed vip=web "))
+    logged_at(journal, |line| line.contains("it has lapsed vip=web "))
 }
 
-fn said_at(journal: &str, what: impl Fn(&str) -> bool) -> Vec<u128> {
+fn logged_at(journal: &str, what: impl Fn(&str) -> bool) -> Vec<u128> {
     let at = |line: &str| Some(line.split(' ').next()?.replace('.', "").parse::<u128>().ok()? * 1000);
     journal.lines().filter(|line| what(line)).filter_map(at).collect()
 }
 
-/// Pairs of runs that were at once on two nodes. While all processes of a node stood still, and until they have
-/// been told to stop after that, what they are does not count: without fencing nobody can know of it.
+/// Pairs of runs that overlapped on two nodes. A frozen node does not count until it has had time to stop the service
+/// after resuming: without fencing, the other nodes cannot prevent that overlap.
 pub fn at_once(runs: &[Run], still: &[Span]) -> Vec<(Run, Run)> {
     let mut found = Vec::new();
     for (number, run) in runs.iter().enumerate() {

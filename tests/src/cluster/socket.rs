@@ -1,4 +1,4 @@
-//! A question to a node's daemon over its socket, from outside the node.
+//! A request to a node's daemon over its socket, from outside the node.
 
 use std::io::{BufRead, BufReader, Write};
 use std::os::unix::net::UnixStream;
@@ -10,16 +10,16 @@ use sfha_proto::message::{Outcome, RequestLine, Response};
 
 use crate::lab::Node;
 
-/// A daemon that takes longer counts as none.
-const TIMEOUT: Duration = Duration::from_secs(2);
+/// A daemon that takes longer counts as not running.
+const ANSWER_TIMEOUT: Duration = Duration::from_secs(2);
 
-/// Asks a method without parameters.
+/// Calls a method without parameters.
 pub(crate) fn call(node: &Node, method: &str) -> Result<Value> {
-    // The socket is in the node's memory, which only its processes show.
+    // The socket is in the node's memory, so it is reached through one of its processes.
     let path = format!("/proc/{}/root{}", node.pid()?, sfha_proto::SOCKET_PATH);
-    let mut stream = UnixStream::connect(path).context("nobody listens")?;
-    stream.set_read_timeout(Some(TIMEOUT))?;
-    stream.set_write_timeout(Some(TIMEOUT))?;
+    let mut stream = UnixStream::connect(path).context("the daemon does not listen")?;
+    stream.set_read_timeout(Some(ANSWER_TIMEOUT))?;
+    stream.set_write_timeout(Some(ANSWER_TIMEOUT))?;
     let request = RequestLine { id: 1, method: method.to_owned(), params: Value::Null };
     stream.write_all(&sfha_proto::codec::encode(&request)?)?;
     let mut lines = BufReader::new(stream).lines();

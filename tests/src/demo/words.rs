@@ -28,7 +28,7 @@ pub enum Lang {
 }
 
 impl Lang {
-    /// As the command line of sfha wants it.
+    /// The value for `--lang`.
     pub fn tag(self) -> &'static str {
         match self {
             Self::French => "fr",
@@ -104,12 +104,12 @@ pub fn text(id: &str) -> String {
     loader().get(id)
 }
 
-/// What is said when the demonstration fails.
+/// The message for a failed demonstration.
 pub fn failed(what: &str) -> String {
     t!("demo-failed", what = what)
 }
 
-/// A time as people say it: `8 ms`, `1,42 s`.
+/// A duration for people: `8 ms`, `1,42 s`.
 pub fn time(time: Duration) -> String {
     let text = match time.as_millis() {
         0..1000 => format!("{}\u{a0}ms", time.as_millis()),

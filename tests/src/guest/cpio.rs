@@ -4,7 +4,7 @@ use std::io::{self, Write};
 
 const FOLDER: u32 = 0o04_0755;
 const PROGRAM: u32 = 0o10_0755;
-const LAST: &str = "TRAILER!!!";
+const TRAILER_NAME: &str = "TRAILER!!!";
 
 /// Writes an archive; [`finish`](Self::finish) completes it.
 #[derive(Debug)]
@@ -23,13 +23,13 @@ impl<W: Write> Archive<W> {
         self.entry(path, FOLDER, &[])
     }
 
-    /// A file that everybody may read and execute.
+    /// A file that all users may read and execute.
     pub(crate) fn file(&mut self, path: &str, content: &[u8]) -> io::Result<()> {
         self.entry(path, PROGRAM, content)
     }
 
     pub(crate) fn finish(mut self) -> io::Result<W> {
-        self.entry(LAST, 0, &[])?;
+        self.entry(TRAILER_NAME, 0, &[])?;
         self.to.flush()?;
         Ok(self.to)
     }

@@ -8,12 +8,11 @@ use anyhow::{Context, Result, bail, ensure};
 use super::cpio::Archive;
 use crate::lab::run;
 
-/// What the kernel itself needs to reach its disk. It loads everything else from there, when it is asked for
-/// it, as on any machine.
+/// What the kernel itself needs to reach its disk. It loads everything else from there, on demand, as on any machine.
 const MODULES: &[&str] = &["virtio_pci", "9pnet_virtio", "9p", "overlay"];
 
-/// What the tests need it to have.
-const WANTED: &[&str] = &["wireguard", "veth", "bridge", "tun", "nf_tables", "softdog"];
+/// The modules that the tests need.
+const TEST_MODULES: &[&str] = &["wireguard", "veth", "bridge", "tun", "nf_tables", "softdog"];
 
 const BUSYBOX: &str = "/bin/busybox";
 const FIRST_PROGRAM: &str = include_str!("init.sh");
@@ -33,7 +32,7 @@ impl Kernel {
         let newest = kernels.max_by_key(|kernel| numbers(&kernel.version));
         let kernel =
             newest.context("no kernel in /boot with its modules: apt-get install linux-image-amd64")?;
-        for module in WANTED {
+        for module in TEST_MODULES {
             kernel.files_of(module).with_context(|| {
                 format!("the kernel {} lacks {module}: apt-get install linux-image-amd64", kernel.version)
             })?;
@@ -72,13 +71,13 @@ impl Kernel {
 
     /// The files of a module and of those it needs, in the order in which they load; none for what is built in.
     fn files_of(&self, module: &str) -> Result<Vec<PathBuf>> {
-        let told = run("modprobe", &["-S", &self.version, "--show-depends", module])?;
+        let output = run("modprobe", &["-S", &self.version, "--show-depends", module])?;
         let mut files = Vec::new();
-        for line in told.lines() {
+        for line in output.lines() {
             match line.trim().split_once(' ') {
                 Some(("insmod", file)) => files.push(file.trim().into()),
                 Some(("builtin", _)) => {}
-                _ => bail!("modprobe says {line:?}"),
+                _ => bail!("unexpected output of modprobe: {line:?}"),
             }
         }
         Ok(files)
@@ -89,7 +88,7 @@ fn read(file: &Path) -> Result<Vec<u8>> {
     fs::read(file).with_context(|| format!("cannot read {}", file.display()))
 }
 
-/// What makes 6.1.0-56 newer than 6.1.0-9.
+/// The numbers of a version, so that 6.1.0-56 sorts after 6.1.0-9.
 fn numbers(version: &str) -> Vec<u64> {
     version.split(|c: char| !c.is_ascii_digit()).filter_map(|number| number.parse().ok()).collect()
 }

@@ -22,7 +22,7 @@ pub fn ipv6(host: u8) -> Ipv6Addr {
     Ipv6Addr::new(0xfd77, 0, 0, 0, 0, 0, 0, host.into())
 }
 
-/// The hardware address of an `eth0`, which tells who answered.
+/// The hardware address of an `eth0`, which identifies the node that answered.
 pub(crate) fn mac(host: u8) -> [u8; 6] {
     [0x02, 0x77, 0, 0, 0, host]
 }
@@ -83,7 +83,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_hardware_address_tells_the_node() {
+    fn a_hardware_address_identifies_the_node() {
         assert_eq!(node_of_mac(mac(3)), Some(2));
         assert_eq!(node_of_mac(mac(CLIENT_HOST)), None);
         assert_eq!(node_of_mac([0; 6]), None);

@@ -16,7 +16,7 @@ use super::address::{CLIENT_HOST, ipv4, mac};
 use super::netns;
 
 /// A kernel answers within microseconds.
-const PATIENCE: Duration = Duration::from_millis(3);
+const ANSWER_TIMEOUT: Duration = Duration::from_millis(3);
 
 #[derive(Debug)]
 pub(crate) struct Asker {
@@ -31,7 +31,7 @@ impl Asker {
             let interface = if_nametoindex("eth0")?;
             let arp = Protocol::from(i32::from(u16::to_be(libc::ETH_P_ARP as u16)));
             let socket = Socket::new(Domain::PACKET, Type::RAW, Some(arp)).context("a packet socket")?;
-            socket.set_read_timeout(Some(PATIENCE))?;
+            socket.set_read_timeout(Some(ANSWER_TIMEOUT))?;
             Ok(Self { socket, interface })
         })
     }
@@ -43,7 +43,7 @@ impl Asker {
         let mut frame = arp_request(mac(CLIENT_HOST), ipv4(CLIENT_HOST), ip);
         frame[..6].copy_from_slice(&node);
         let mut buffer = [MaybeUninit::<u8>::uninit(); 64];
-        // What the node said before is no answer.
+        // Discard earlier frames.
         while self.socket.recv_with_flags(&mut buffer, libc::MSG_DONTWAIT).is_ok() {}
         self.socket.send_to(&frame, &link_layer_address(self.interface, &frame))?;
         loop {

@@ -1,5 +1,4 @@
-//! A bare Debian: what a server is before anybody has installed anything on it. It has no network in a lab, so
-//! the packages that ours brings along are in apt's cache, as they are after a download.
+//! A Debian with nothing installed. It has no network in a lab, so the dependencies of our package are in apt's cache.
 
 use std::fs::{self, File};
 use std::path::{Path, PathBuf};
@@ -17,7 +16,7 @@ const CACHED: &str = "ca-certificates corosync man-db bash-completion";
 /// A release that the package is tried on.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Debian {
-    /// 12: what the package is built on.
+    /// 12, on which the package is built.
     Bookworm,
     /// 13.
     Trixie,
@@ -37,7 +36,7 @@ pub fn bare_debian(debian: Debian, kept: &Path) -> Result<PathBuf> {
     let (name, release) = debian.names();
     let root = kept.join(name);
     fs::create_dir_all(kept).with_context(|| kept.display().to_string())?;
-    // Several tests want it at once.
+    // Several tests may need it at the same time.
     let lock = File::create(kept.join(format!("{name}.lock")))?;
     let _lock = Flock::lock(lock, FlockArg::LockExclusive).map_err(|(_, errno)| errno)?;
     // One that was made with other packages is made again.
@@ -61,8 +60,8 @@ pub fn bare_debian(debian: Debian, kept: &Path) -> Result<PathBuf> {
         .output()
         .context("mmdebstrap is missing: make setup")?;
     if !made.status.success() {
-        let said = String::from_utf8_lossy(&made.stderr);
-        bail!("no base system (is Debian's archive to be reached?): {said}");
+        let stderr = String::from_utf8_lossy(&made.stderr);
+        bail!("no base system (is Debian's archive reachable?): {stderr}");
     }
     fs::rename(&new, &root)?;
     fs::write(&list, packages)?;

@@ -1,5 +1,5 @@
-//! Control groups: they name all processes of a node, whoever started them, so that these can be frozen and
-//! killed at once. Both only need version 2, which a host with the old hierarchies mounts beside them.
+//! Control groups, to freeze or kill all processes of a node together. Both need version 2, which a host with version 1
+//! also mounts.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -15,7 +15,7 @@ struct Hierarchies {
     unified: PathBuf,
     /// `name=systemd` of a host with version 1: `systemd-nspawn` places the node where it finds itself in it.
     named: Option<PathBuf>,
-    /// What counts and limits memory, where that is one of version 1.
+    /// The memory controller, if it is of version 1.
     memory: Option<PathBuf>,
 }
 
@@ -32,7 +32,7 @@ fn hierarchies() -> Option<Hierarchies> {
     })
 }
 
-/// Fails where control groups of version 2 are not mounted or cannot kill.
+/// Fails if control groups of version 2 are not mounted or cannot kill.
 pub(crate) fn check() -> Result<()> {
     let found = hierarchies().context("no cgroup2 file system is mounted")?;
     let probe = found.unified.join("sfha-lab");
@@ -74,8 +74,8 @@ impl Cgroup {
         Ok(())
     }
 
-    /// A command that becomes a member of this group before it runs `program`. The shell in between is what
-    /// stands still when the group is stopped: a child that stopped before its exec would stop its parent too.
+    /// A command that becomes a member of this group before it runs `program`. A shell joins the group for it: in a
+    /// frozen group, a child that joined before its exec would block its parent too.
     pub(crate) fn command(&self, program: &str) -> Command {
         let script: String =
             self.paths().map(|path| format!("echo 0 >{}/cgroup.procs && ", path.display())).collect();
@@ -89,7 +89,7 @@ impl Cgroup {
         self.write("cgroup.kill", "1")
     }
 
-    /// Stops all processes of the group where they are, or lets them go on; returns when that is done.
+    /// Freezes or thaws the group, and waits until that is done.
     pub(crate) fn freeze(&self, frozen: bool) -> Result<()> {
         self.write("cgroup.freeze", if frozen { "1" } else { "0" })?;
         let wanted = format!("frozen {}", u8::from(frozen));
@@ -104,12 +104,12 @@ impl Cgroup {
         self.events().lines().any(|line| line == "populated 1")
     }
 
-    /// Whether the group is stopped.
+    /// Whether the group is frozen.
     pub(crate) fn is_frozen(&self) -> bool {
         self.events().lines().any(|line| line == "frozen 1")
     }
 
-    /// Leaves the group that many bytes beyond what it takes now; `None`: as many as there are.
+    /// Limits the group's memory to its current use plus that many bytes; `None` removes the limit.
     pub(crate) fn limit_memory(&self, left: Option<u64>) -> Result<()> {
         let (path, usage, limit, none) = match &self.memory {
             Some(path) => (path, "memory.usage_in_bytes", "memory.limit_in_bytes", "-1"),
@@ -174,6 +174,6 @@ fn remove_tree(path: &Path) {
     for name in folders(path) {
         remove_tree(&path.join(name));
     }
-    // A group with a process that is still dying stays; whoever reaps next takes it along.
+    // A group with a process that is still dying stays; the next cleanup removes it.
     let _ = fs::remove_dir(path);
 }

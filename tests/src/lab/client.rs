@@ -15,17 +15,16 @@ use super::process::{Output, output_within};
 use super::reap::GlobalLock;
 use super::switch::{Endpoint, Switch};
 
-/// How the client's neighbour table behaves. An entry is asked for once and then neither doubted nor
-/// forgotten, so that a moved address is found again only when its new holder announces it: as with a real
-/// client in the half minute before it doubts. (Left to itself Linux would ask the old holder again 5 s after
-/// any announcement, and everybody when that one is silent.)
+/// The client's neighbour entries are resolved once and never expire, so it finds a moved address only if the new
+/// holder announces it. A real client behaves so for about half a minute. (By default, Linux would probe the old holder
+/// 5 s after any announcement, and broadcast if that one is silent.)
 const NEIGHBOUR_SETTINGS: &[(&str, &str)] = &[
     ("base_reachable_time_ms", "86400000"),
     ("delay_first_probe_time", "86400"),
     ("gc_stale_time", "86400"),
 ];
 
-/// How often the prober asks unless told otherwise.
+/// Default time between two probes.
 const PROBE_INTERVAL: Duration = Duration::from_millis(2);
 
 /// The client of a lab.
@@ -103,12 +102,12 @@ impl Client {
         self.probe_every(ip, PROBE_INTERVAL)
     }
 
-    /// Probes an address at an interval of your own.
+    /// Probes an address at this interval.
     pub fn probe_every(&self, ip: IpAddr, interval: Duration) -> Result<Prober> {
         Prober::start(self.netns(), "eth0", ip, interval)
     }
 
-    /// Forgets who has which address, as a machine that was just switched on.
+    /// Flushes the neighbour table.
     pub fn forget_neighbours(&self) -> Result<()> {
         netns::ip(&self.netns(), "neigh flush dev eth0 nud all")
     }

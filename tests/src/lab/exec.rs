@@ -16,7 +16,7 @@ use super::cgroup::Cgroup;
 use super::node::Node;
 use super::process::{Output, code_of, output_within, wait_within};
 
-/// How long a command may take where its caller does not say.
+/// Default timeout of a command.
 const EXEC_TIMEOUT: Duration = Duration::from_secs(120);
 
 impl Node {
@@ -34,7 +34,7 @@ impl Node {
     pub fn exec_with_input(&self, timeout: Duration, command: &[&str], input: &str) -> Result<Output> {
         let group = self.task_group()?;
         let result = output_within(&mut self.entering(&group, command)?, input, timeout, Some(&group));
-        // What the command left running in the background keeps the group, until the node's end.
+        // Background processes of the command keep the group until the node ends.
         group.remove();
         result.with_context(|| self.label(command))
     }
@@ -56,13 +56,13 @@ impl Node {
         Ok(Task { child, group })
     }
 
-    /// The command line that runs a command in the node, for callers with wishes about standard input and
-    /// output. Killing it does not kill what it started: use [`spawn`](Self::spawn) for that.
+    /// The command line that runs a command in the node, for callers that set up standard input and output themselves.
+    /// Killing it does not kill what it started: use [`spawn`](Self::spawn) for that.
     pub fn command(&self, command: &[&str]) -> Result<Command> {
         self.entering(&self.cgroup()?.child("exec"), command)
     }
 
-    /// A group for one command and whatever that starts.
+    /// A group for one command and its children.
     fn task_group(&self) -> Result<Cgroup> {
         static NEXT: AtomicU64 = AtomicU64::new(0);
         let number = NEXT.fetch_add(1, Ordering::Relaxed);
@@ -84,7 +84,7 @@ impl Node {
         Ok(nsenter)
     }
 
-    /// Becomes a command inside the node, on this very terminal. Returns only if that fails.
+    /// Replaces this process with a command in the node, on this terminal. Returns only on failure.
     pub fn become_command(&self, command: &[&str]) -> anyhow::Error {
         let terminal = std::env::var_os("TERM").unwrap_or_else(|| "dumb".into());
         match self.command(command) {
@@ -107,7 +107,7 @@ impl Node {
         file.write_all(content.as_bytes()).with_context(|| format!("{}: {path}", self.name()))
     }
 
-    /// Reads a file in the node; also while the node is off, but for what is in its memory (`/run`, `/tmp`).
+    /// Reads a file in the node; also while the node is off, except for files in memory (`/run`, `/tmp`).
     pub fn read_file(&self, path: &str) -> Result<String> {
         let mut text = String::new();
         self.open(path, OFlag::O_RDONLY)?.read_to_string(&mut text)?;
@@ -132,7 +132,7 @@ impl Node {
         Ok(())
     }
 
-    /// Opens a path as the node sees it: its symbolic links lead nowhere but into the node.
+    /// Opens a path as the node sees it: symbolic links are resolved inside the node.
     fn open(&self, path: &str, flags: OFlag) -> Result<File> {
         let root = match self.pid() {
             Ok(pid) => format!("/proc/{pid}/root"),
@@ -150,7 +150,7 @@ impl Node {
     }
 }
 
-/// A command running in a node; dropping it kills the command and whatever that started.
+/// A command running in a node; dropping it kills the command and its children.
 #[derive(Debug)]
 pub struct Task {
     child: Child,
@@ -158,7 +158,7 @@ pub struct Task {
 }
 
 impl Task {
-    /// Waits for its end and returns the exit status; `None` when `timeout` passed first.
+    /// Waits for its end and returns the exit status; `None` if `timeout` passes first.
     pub fn wait(&mut self, timeout: Duration) -> Result<Option<i32>> {
         Ok(wait_within(&mut self.child, timeout)?.map(code_of))
     }
@@ -174,8 +174,8 @@ impl Task {
 
 impl Drop for Task {
     fn drop(&mut self) {
-        // First the child, which may only just be about to join the group; once it is dead, everything that
-        // it started is in there. The group is gone already when the lab went first.
+        // Kill the child first: it may not have joined the group yet. Once it is dead, all its children are in the
+        // group. The group no longer exists if the lab was removed first.
         let _ = self.child.kill();
         let _ = self.child.wait();
         let _ = self.group.kill();

@@ -16,8 +16,8 @@ use nix::mount::{MntFlags, MsFlags, mount, umount2};
 use super::place::Place;
 use super::process::output_within;
 
-/// Units that the host may have and that nothing in a node wants. What is merely enabled on the host is
-/// switched off with the `.wants` folders; these start by themselves or would, if somebody asked for them.
+/// Units of the host that must not run in a node. Removing the `.wants` folders disables the others; these can also
+/// start as dependencies or on demand.
 const MASKED_UNITS: &[&str] = &[
     "systemd-logind.service",
     "getty.target",
@@ -57,7 +57,7 @@ const MASKED_UNITS: &[&str] = &[
 const IDLE_GENERATORS: &str = "cryptsetup debug getty gpt-auto hibernate-resume integritysetup rc-local run \
                                system-update sysv veritysetup";
 
-/// What a cluster left on the host; and the mark that makes every installation index the manual for 4 s.
+/// Files of a cluster on the host, and the flag that makes every installation index the man pages for 4 s.
 const REMOVED: &[&str] = &[
     "etc/corosync/corosync.conf",
     "etc/corosync/authkey",
@@ -69,7 +69,7 @@ const REMOVED: &[&str] = &[
     "var/lib/man-db/auto-update",
 ];
 
-/// The journal survives a power cut, keeps everything and bothers nobody else.
+/// The journal survives a power cut, keeps everything and forwards nothing.
 const JOURNALD: &str = "[Journal]\nStorage=persistent\nRateLimitIntervalSec=0\nSystemMaxUse=256M\n\
                         SyncIntervalSec=1s\nForwardToSyslog=no\nForwardToConsole=no\nForwardToWall=no\n";
 
@@ -89,7 +89,7 @@ impl Image {
         Self { dir: place.dir().join("image"), base: base.to_owned() }
     }
 
-    /// Makes the shared layer: once a lab, so that a package is installed once for all nodes.
+    /// Makes the shared layer: once for each lab, so that a package is installed once for all nodes.
     pub(crate) fn build(
         &self,
         place: &Place,

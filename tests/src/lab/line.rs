@@ -1,4 +1,4 @@
-//! A long line between a node and the switch: what passes takes its time, as between two sites.
+//! A link with delay between a node and the switch, as between two sites.
 //!
 //! ```text
 //!   br0 ── p3 ══ wirefilter ══ vde_switch ══ hub-p3 ── line-p3 ── cable-p3 ── eth0 node3
@@ -50,7 +50,7 @@ impl Line {
         format!("cable-{}", self.port)
     }
 
-    /// Whatever passes takes that long, in either direction.
+    /// Adds this delay in each direction.
     pub(crate) fn create(&self, delay: Duration) -> Result<()> {
         let (dir, port, bridge, hub) = (self.dir(), &self.port, self.bridge(), format!("hub-{}", self.port));
         let netns = self.place.part("switch");
@@ -63,7 +63,8 @@ impl Line {
                  tuntap add mode tap name {port}\nlink set {port} master {BRIDGE} up"
             ),
         )?;
-        // wirefilter ends with its standard input. First in line, as all that measures: a busy machine is no longer line.
+        // wirefilter ends with its standard input. It runs with real-time priority, so that a busy machine adds no
+        // delay.
         let script = format!(
             "cd {dir} && exec >log 2>&1 </dev/null
              vde_switch --daemon --hub --tap {hub} --sock hub

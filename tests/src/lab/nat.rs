@@ -18,10 +18,9 @@ use super::switch::{Endpoint, Switch};
 /// How a router translates the addresses of what is behind it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Nat {
-    /// One outside port for all that a socket sends, the socket's own where it is free: two such routers can be
-    /// talked through once both sides have sent something.
+    /// One outside port for each socket, the socket's own if it is free. Hole punching works between two such routers.
     Cone,
-    /// Another, random outside port for each destination: nobody but the destination can use it.
+    /// Another, random outside port for each destination: only the destination can use it.
     Symmetric,
 }
 
@@ -33,8 +32,8 @@ impl Nat {
         }
     }
 
-    /// As home routers do, it drops what nobody behind it asked for. One that answers it would remember it, and
-    /// give the same socket another port when that calls back (Linux: the connection is taken).
+    /// Like a home router, it drops unsolicited packets. If it rejected them, Linux would track the connection and give
+    /// the socket another port when it calls back.
     fn table(rule: &str) -> String {
         format!(
             "table ip nat {{
@@ -80,7 +79,7 @@ impl Router {
         u8::try_from(self.index + 1).unwrap_or(u8::MAX)
     }
 
-    /// Its address on the switch, where what the node sends seems to come from.
+    /// Its address on the switch: the source address of the node's packets.
     pub(crate) fn outside(&self) -> Ipv4Addr {
         address::ipv4(FIRST_HOST + self.number())
     }
@@ -130,7 +129,7 @@ impl Router {
         let netns = self.netns();
         let table = Nat::table(&format!("meta l4proto udp masquerade to :{port}"));
         netns::nft(&netns, &format!("delete table ip nat\n{table}"))?;
-        // What was masqueraded to an address is forgotten with it.
+        // Removing an address drops its masqueraded connections.
         let configure = address::configure(FIRST_HOST + self.number());
         netns::ip(&netns, &format!("addr flush dev eth0 scope global\n{configure}"))
     }

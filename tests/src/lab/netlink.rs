@@ -1,5 +1,5 @@
-//! Reading from the kernel which interfaces of a namespace have a carrier and an address: only the few
-//! fields that takes, so that no attribute of a newer kernel can get in the way.
+//! Reads which interfaces of a namespace have a carrier and an address. Parses only the fields that it needs, so that
+//! attributes of newer kernels cannot break it.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io::{self, Read};
@@ -30,7 +30,7 @@ const HEADER_LEN: usize = 16;
 const IFINFOMSG_LEN: usize = 16;
 const IFADDRMSG_LEN: usize = 8;
 
-/// One message, reduced to what is looked for.
+/// The relevant fields of one message.
 #[derive(Debug, PartialEq, Eq)]
 enum Fact {
     Link { index: u32, carrier: bool },
@@ -55,7 +55,7 @@ impl AddressSocket {
         let flags = SockFlag::SOCK_CLOEXEC;
         let fd = socket(AddressFamily::Netlink, SockType::Raw, flags, SockProtocol::NetlinkRoute)?;
         bind(fd.as_raw_fd(), &NetlinkAddr::new(0, GROUPS)).context("netlink")?;
-        // Without the right to it there are overruns sooner, which are dealt with.
+        // Without the permission, overruns come sooner; they are handled.
         let _ = setsockopt(&fd, sockopt::RcvBufForce, &(1 << 20));
         let mut opened = Self { socket: fd.into(), ip, links: BTreeMap::new(), holding: BTreeSet::new() };
         opened.read_all()?;
@@ -72,7 +72,7 @@ impl AddressSocket {
         self.holding.iter().any(|index| self.links.get(index) == Some(&true))
     }
 
-    /// Takes in one datagram; false when there is none.
+    /// Processes one datagram; false if there is none.
     pub(crate) fn update(&mut self) -> Result<bool> {
         match self.receive() {
             Ok(_) => Ok(true),
@@ -87,7 +87,7 @@ impl AddressSocket {
         }
     }
 
-    /// Forgets everything and asks anew: at the start, and after the kernel had to drop messages.
+    /// Reads the whole state again: at the start, and after the kernel has dropped messages.
     fn read_all(&mut self) -> Result<()> {
         self.links.clear();
         self.holding.clear();
@@ -98,7 +98,7 @@ impl AddressSocket {
         Ok(())
     }
 
-    /// Takes in one datagram; true when it was the last of an answer.
+    /// Processes one datagram; true if it was the last of an answer.
     fn receive(&mut self) -> io::Result<bool> {
         let mut buffer = vec![0; 64 << 10];
         let length = self.socket.read(&mut buffer)?;
@@ -168,7 +168,7 @@ fn parse_message(kind: u16, body: &[u8]) -> Option<Fact> {
     }
 }
 
-/// The local address: of a point-to-point interface the other attribute is the far end's.
+/// The local address: on a point-to-point interface, the other attribute is the peer's.
 fn address_of(body: &[u8]) -> Option<IpAddr> {
     let mut attributes = body.get(IFADDRMSG_LEN..)?;
     let (mut local, mut address) = (None, None);

@@ -20,8 +20,8 @@ pub(crate) fn path(name: &str) -> PathBuf {
     Path::new(FOLDER).join(name)
 }
 
-/// Makes a namespace with its loopback device up. The very first one on a machine mounts a folder, in which
-/// two at once get in each other's way: hence the lock.
+/// Makes a namespace with its loopback device up. The very first one on a machine mounts a folder, which is not safe
+/// concurrently: hence the lock.
 pub(crate) fn add(name: &str, _lock: &GlobalLock) -> Result<()> {
     run("ip", &["netns", "add", name])?;
     ip(name, "link set lo up")
@@ -54,7 +54,7 @@ pub(crate) fn nft(name: &str, script: &str) -> Result<()> {
     run_with_input("nsenter", &[&net, "nft", "-f", "-"], script).with_context(|| script.to_owned()).map(drop)
 }
 
-/// Takes a link up or down, in well under a millisecond: a fault has a moment at which it happens.
+/// Takes a link up or down, in well under a millisecond, so that a fault has a precise time.
 pub(crate) fn set_link(name: &str, link: &str, up: bool) -> Result<()> {
     let link = link.to_owned();
     let label = format!("link {link} in {name}");
@@ -80,7 +80,7 @@ fn change_flags(link: &str, up: bool) -> Result<()> {
     Ok(())
 }
 
-/// Takes this thread into the namespace, for good: only for threads that end there.
+/// Moves this thread into the namespace permanently.
 pub(crate) fn enter(name: &str) -> Result<()> {
     let file = File::open(path(name)).with_context(|| format!("no network namespace {name}"))?;
     setns(file, CloneFlags::CLONE_NEWNET).with_context(|| format!("cannot enter {name}"))

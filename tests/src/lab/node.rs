@@ -26,13 +26,13 @@ use super::wait::wait_until;
 /// is emulated.
 const BOOT_TIMEOUT: Duration = Duration::from_secs(180);
 
-/// For so long a command may live that was given to a node in the moment of its power cut.
-const STRAGGLERS: Duration = Duration::from_millis(500);
+/// How long a command that was started during the node's power cut may survive it.
+const LATE_COMMAND_TIMEOUT: Duration = Duration::from_millis(500);
 
-/// What the processes of a node may do beyond what `systemd-nspawn` grants by itself.
+/// Capabilities in addition to those that `systemd-nspawn` grants.
 const CAPABILITIES: &str = "CAP_NET_ADMIN,CAP_NET_RAW,CAP_SYS_NICE,CAP_IPC_LOCK,CAP_SYS_RESOURCE,CAP_BPF";
 
-/// One node of a lab. All its state is in the lab's folder, so a copy of this value stays true.
+/// One node of a lab. All its state is in the lab's folder, so a copy of this value stays valid.
 #[derive(Debug, Clone)]
 pub struct Node {
     pub(crate) place: Place,
@@ -80,7 +80,7 @@ impl Node {
         self.dir().join("root")
     }
 
-    /// What its console showed at the last boot.
+    /// The console output of the last boot.
     pub fn console(&self) -> String {
         fs::read_to_string(self.dir().join("console.log")).unwrap_or_default()
     }
@@ -135,11 +135,11 @@ impl Node {
         Cgroup::at(&self.place.cgroup().join(format!("{}.{boot}", self.name())))
     }
 
-    /// Switches the node on and returns once systemd in it has started everything, with the time that took.
-    /// Its network is a new one, as a real machine's: nothing of the addresses of its last life is left.
+    /// Switches the node on and returns once systemd in it has started everything, with the time that took. Its network
+    /// namespace is new, so no address of the previous boot remains.
     pub fn boot(&self) -> Result<Duration> {
         let start = Instant::now();
-        wait_until("its last life to end", STRAGGLERS, || !self.is_running())
+        wait_until("its last life to end", LATE_COMMAND_TIMEOUT, || !self.is_running())
             .with_context(|| format!("{} is running already", self.name()))?;
         self.connect()?;
         let boot =
@@ -152,7 +152,7 @@ impl Node {
         let notices = UnixDatagram::bind(&socket).context("cannot listen for the end of the boot")?;
         let mut child = self.start(&group, &socket)?;
         let leader = self.await_ready(&mut child, &notices, start + BOOT_TIMEOUT);
-        // Only so that no zombie is left: its end is seen by its control group.
+        // Only reaps the process: its control group shows when it ends.
         thread::spawn(move || child.wait());
         let leader =
             leader.with_context(|| format!("{} does not boot; console: {}", self.name(), self.console()))?;
@@ -198,7 +198,7 @@ impl Node {
         command.spawn().context("cannot start systemd-nspawn")
     }
 
-    /// `systemd-nspawn` tells the id of the node's init, and hands on the word of its systemd that it is done.
+    /// `systemd-nspawn` reports the process id of the node's init, and forwards its notification of readiness.
     fn await_ready(&self, child: &mut Child, notices: &UnixDatagram, deadline: Instant) -> Result<ProcessId> {
         notices.set_read_timeout(Some(Duration::from_millis(200)))?;
         let mut leader = None;
@@ -235,10 +235,10 @@ impl Node {
         Ok(())
     }
 
-    /// Switches the node off in good order: services stop first. Its disk stays.
+    /// Shuts the node down: services stop first. Its disk stays.
     pub fn shutdown(&self) -> Result<()> {
         let group = self.cgroup()?;
-        // What systemd takes as the order to power off, as from a machine's button.
+        // The signal that makes systemd power off.
         let power_off = libc::SIGRTMIN() + 4;
         // SAFETY: the call takes two numbers.
         let result = unsafe { libc::kill(i32::try_from(self.pid()?)?, power_off) };
@@ -268,21 +268,21 @@ impl Node {
         self.dir().join("unplugged")
     }
 
-    /// Stops every process of the node where it is. Its kernel is this machine's and goes on: addresses keep
-    /// answering, and their lifetimes run out; [`Lab::isolate`](super::Lab::isolate) it too to be a frozen VM.
+    /// Stops every process of the node where it is. Its kernel is this machine's and goes on: addresses keep answering,
+    /// and their lifetimes run out; [`Lab::isolate`](super::Lab::isolate) it too to simulate a frozen VM.
     pub fn pause(&self) -> Result<()> {
         self.cgroup()?.freeze(true)
     }
 
-    /// Lets the processes go on.
+    /// Resumes the processes.
     pub fn resume(&self) -> Result<()> {
         self.cgroup()?.freeze(false)
     }
 
-    /// Leaves the node that much memory, in bytes, beyond what it takes now; `None`: as much as there is.
+    /// Limits the node's memory to its current use plus that many bytes; `None` removes the limit.
     ///
     /// # Errors
-    /// Where no control group counts memory.
+    /// If there is no memory controller.
     pub fn limit_memory(&self, left: Option<u64>) -> Result<()> {
         self.cgroup()?.limit_memory(left)
     }
@@ -307,8 +307,8 @@ impl Node {
         Ok(address::parse(&json)?.iter().any(|address| address.ip == ip))
     }
 
-    /// Runs `work` in a thread inside the node's network; sockets that it returns stay there. For servers and
-    /// clients made of the test's own code. They die with no power cut, but lose their network.
+    /// Runs `work` in a thread inside the node's network; sockets that it returns stay there. For servers and clients
+    /// made of the test's own code. They survive a power cut, but lose their network.
     pub fn within_network<T: Send + 'static>(
         &self,
         work: impl FnOnce() -> Result<T> + Send + 'static,
@@ -316,8 +316,8 @@ impl Node {
         netns::within(&self.netns(), work)
     }
 
-    /// The node's journal, filtered by `journalctl`'s own arguments; read from its disk, so it also tells what
-    /// led to the node's end.
+    /// The node's journal, filtered by `journalctl`'s own arguments; read from its disk, so it also works while the
+    /// node is off.
     pub fn journal(&self, args: &[&str]) -> Result<String> {
         let folder = self.disk().join("var/log/journal");
         let folder = folder.to_string_lossy();

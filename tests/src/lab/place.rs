@@ -1,5 +1,4 @@
-//! Where a lab keeps its things: every name and path follows from the lab's name alone, so that a lab
-//! whose owner was killed can be removed by anyone who reads its name in [`ROOT`].
+//! The names and paths of a lab. All derive from its name, so any process can remove a lab that it finds in [`ROOT`].
 
 use std::path::{Path, PathBuf};
 
@@ -38,12 +37,12 @@ impl Place {
         Path::new(ROOT).join(&self.name)
     }
 
-    /// Who holds the lab: see [`reap`](super::reap).
+    /// The file that names the lab's owner: see [`reap`](super::reap).
     pub fn owner_file(&self) -> PathBuf {
         self.dir().join("owner")
     }
 
-    /// What a part (`switch`, `client`, `node1`) is called wherever the machine wants one name for it.
+    /// The name of a part (`switch`, `client`, `node1`) that is unique on this machine.
     pub fn part(&self, part: &str) -> String {
         format!("{}{part}", self.prefix())
     }

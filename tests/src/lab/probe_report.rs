@@ -1,4 +1,4 @@
-//! What a series of probes says about an address: when it was silent, and who answered.
+//! The result of probing an address: when it was silent, and which node answered.
 
 use std::time::Duration;
 
@@ -81,9 +81,9 @@ pub struct ProbeReport {
     pub gap: Duration,
     /// Every silence in which a request was lost, in order.
     pub silences: Vec<Silence>,
-    /// Who answered, in order.
+    /// The nodes that answered, in order.
     pub runs: Vec<AnswerRun>,
-    /// The prober's own unsteadiness: a `gap` near this value says nothing about the cluster.
+    /// The longest delay of the prober itself. A `gap` near this value is not caused by the cluster.
     #[serde(serialize_with = "as_ms", rename = "longest_send_pause_ms")]
     pub longest_send_pause: Duration,
 }

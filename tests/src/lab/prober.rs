@@ -1,5 +1,5 @@
-//! The VIP prober: echo requests from the client at a fixed pace. It needs no service on the nodes, sees from
-//! the hardware address who answered, and takes the time of each answer from the kernel.
+//! The VIP prober: echo requests from the client at a fixed pace. It needs no service on the nodes, identifies the node
+//! by its hardware address, and takes the time of each answer from the kernel.
 
 use std::io::IoSliceMut;
 use std::net::{IpAddr, SocketAddr};
@@ -22,7 +22,7 @@ use super::realtime::prioritise_this_thread;
 use super::wait::wait_for;
 
 /// How long the last requests may still be answered after the end of the probing.
-const LINGER: Duration = Duration::from_millis(20);
+const LAST_ANSWER_TIMEOUT: Duration = Duration::from_millis(20);
 
 /// A series of probes that is going on.
 #[derive(Debug)]
@@ -69,7 +69,7 @@ impl Prober {
         Ok(Self { ip, shared, thread: Some(thread) })
     }
 
-    /// When the probing began: what the times in a report count from.
+    /// The start, from which the times in a report count.
     pub fn started(&self) -> Instant {
         self.shared.start
     }
@@ -93,17 +93,17 @@ impl Prober {
     fn wait_answer(&self, timeout: Duration, wanted: impl Fn(Answer) -> bool) -> Result<()> {
         let what = format!("an answer of {}", self.ip);
         wait_for(&what, timeout, || {
-            // From the newest: what is awaited has hardly happened long ago.
+            // Newest first: the awaited answer is probably recent.
             self.shared.probes().iter().rev().filter_map(|probe| probe.answer).any(&wanted).then_some(())
         })
     }
 
-    /// What was seen so far; the probing goes on. Requests under way count as lost.
+    /// The report so far; the prober continues. Requests under way count as lost.
     pub fn report(&self) -> ProbeReport {
         ProbeReport::new(&self.shared.probes(), self.shared.start.elapsed())
     }
 
-    /// Ends the probing.
+    /// Stops the prober.
     pub fn finish(mut self) -> Result<ProbeReport> {
         let end = self.shared.start.elapsed();
         self.stop()?;
@@ -121,7 +121,7 @@ impl Prober {
 
 impl Drop for Prober {
     fn drop(&mut self) {
-        // Whoever drops it does not want to know.
+        // A caller that wants the error calls `finish`.
         let _ = self.stop();
     }
 }
@@ -133,7 +133,7 @@ struct Line {
     frames: Socket,
     format: Format,
     id: u16,
-    /// The wall clock's time at the prober's start: the kernel's time stamps are of that clock.
+    /// Wall-clock time at the start: the kernel's timestamps use that clock.
     epoch: Duration,
 }
 
@@ -171,7 +171,7 @@ impl Line {
             next = (next + interval).max(Instant::now());
             self.receive_until(next, shared)?;
         }
-        self.receive_until(Instant::now() + LINGER, shared)
+        self.receive_until(Instant::now() + LAST_ANSWER_TIMEOUT, shared)
     }
 
     fn receive_until(&self, deadline: Instant, shared: &Shared) -> Result<()> {
@@ -277,7 +277,7 @@ impl Format {
         packet.extend((index as u16).to_be_bytes());
         packet.extend(index.to_be_bytes());
         if let Self::V4(_) = self {
-            // That of ICMPv6 covers the addresses and is the kernel's to make.
+            // The kernel computes the checksum of ICMPv6, which covers the addresses.
             let checksum = checksum(&packet).to_be_bytes();
             packet[2..4].copy_from_slice(&checksum);
         }

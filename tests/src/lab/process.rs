@@ -1,4 +1,4 @@
-//! Running programs of this machine, and telling one process from a later one with the same id.
+//! Runs programs on this machine, and distinguishes a process from a later one with the same id.
 
 use std::fs;
 use std::io::{Read, Write};
@@ -21,9 +21,9 @@ const OUTPUT_GRACE: Duration = Duration::from_millis(500);
 pub struct Output {
     /// The exit status; a program killed by a signal has 128 + that signal, as in a shell.
     pub code: i32,
-    /// What it printed, invalid UTF-8 replaced.
+    /// Standard output, with invalid UTF-8 replaced.
     pub stdout: String,
-    /// What it complained about.
+    /// Standard error.
     pub stderr: String,
     /// From start to end.
     pub elapsed: Duration,
@@ -64,8 +64,7 @@ pub(crate) fn run_with_input(program: &str, args: &[&str], input: &str) -> Resul
         .with_context(|| format!("{program} {}", args.join(" ")))
 }
 
-/// Runs a command to its end, but not beyond `timeout`: then it is killed, with all in its group where it has
-/// one of its own, and the result is an error.
+/// Runs a command. After `timeout` it is killed, with its control group if it has one, and the result is an error.
 pub(crate) fn output_within(
     command: &mut Command,
     input: &str,
@@ -104,9 +103,9 @@ pub(crate) fn code_of(status: ExitStatus) -> i32 {
     status.code().unwrap_or_else(|| 128 + status.signal().unwrap_or(0))
 }
 
-/// Waits for the end of `child` without a moment's delay once it has come; `None` when `timeout` passed first.
+/// Waits until `child` exits, without polling; `None` if `timeout` passes first.
 pub(crate) fn wait_within(child: &mut Child, timeout: Duration) -> Result<Option<ExitStatus>> {
-    // SAFETY: the call takes two numbers; the descriptor it returns belongs to nobody else.
+    // SAFETY: the call takes two numbers; the descriptor it returns has no other owner.
     let pidfd = unsafe {
         let fd = libc::syscall(libc::SYS_pidfd_open, libc::c_long::from(child.id()), 0);
         if fd < 0 {
@@ -179,7 +178,7 @@ impl ProcessId {
         Self::of(pid).unwrap_or(Self { pid, started: 0 })
     }
 
-    /// Whether that very process still runs.
+    /// Whether this process still runs.
     pub fn is_alive(self) -> bool {
         Self::of(self.pid) == Some(self)
     }
@@ -202,7 +201,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_process_is_told_from_a_later_one_with_its_id() {
+    fn a_process_is_distinguished_from_a_later_one_with_its_id() {
         let me = ProcessId::current();
         assert!(me.is_alive());
         assert!(!ProcessId { started: me.started + 1, ..me }.is_alive());

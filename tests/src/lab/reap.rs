@@ -1,9 +1,9 @@
-//! Who holds a lab, and removing those that nobody holds any more.
+//! The owners of labs, and the removal of labs whose owner has died.
 //!
-//! A lab's folder names its owner: the process that made it, with its start time. A killed test cannot clean
-//! up; whoever makes the next lab does it for him. Everything a lab has outside its folder is found by names
-//! that follow from the lab's own, so that removal needs nothing but the name and can itself be interrupted
-//! and repeated: the folder goes last.
+//! A lab's folder names its owner: the process that made it, with its start time. A killed test cannot clean up; the
+//! process that creates the next lab does it. Everything a lab has outside its folder is found by names that follow
+//! from the lab's own, so that removal needs nothing but the name and can itself be interrupted and repeated: the
+//! folder goes last.
 
 use std::collections::BTreeSet;
 use std::fs::{self, File, OpenOptions};
@@ -64,7 +64,7 @@ pub(crate) fn reap_locked(_lock: &GlobalLock) -> Result<Vec<String>> {
             reaped.push(place.name().to_owned());
         }
     }
-    // What a child of a killed process still made after the lab was removed.
+    // A child of a killed process may have created these after the lab was removed.
     for name in stray_names()? {
         if let Ok(place) = Place::new(&name)
             && !place.dir().exists()
@@ -88,7 +88,7 @@ pub(crate) fn tear_down(place: &Place) -> Result<()> {
     let group = Cgroup::at(&place.cgroup())?;
     if group.is_populated() {
         group.kill()?;
-        // The kernel may be slow to bury them; what it still holds is out of everybody's way by then.
+        // The kernel may be slow to remove them, but they no longer interfere with other labs.
         let _ =
             wait_until("the end of the lab's processes", Duration::from_secs(5), || !group.is_populated());
     }
@@ -108,7 +108,7 @@ pub(crate) fn tear_down(place: &Place) -> Result<()> {
         umount2(&dir, MntFlags::MNT_DETACH).with_context(|| format!("cannot unmount {}", dir.display()))?;
     }
     if dir.exists() {
-        // Not with what is in it: all of that was in the tmpfs, and what shows through a mount is not the lab's.
+        // Not recursively: the lab's files were in the tmpfs, and anything still mounted below is not the lab's.
         fs::remove_dir(&dir).with_context(|| format!("cannot remove {}", dir.display()))?;
     }
     Ok(())

@@ -1,4 +1,4 @@
-//! What the lab needs of this machine, asked before anything is touched.
+//! The lab's requirements, checked before anything is changed.
 
 use std::path::Path;
 
@@ -24,7 +24,7 @@ const PROGRAMS: &[(&str, &str)] = &[
 
 const FOLDERS: &[&str] = &["/usr/local/sbin", "/usr/local/bin", "/usr/sbin", "/usr/bin", "/sbin", "/bin"];
 
-/// Fails with one sentence naming everything that is missing, so that a single visit to `apt` is enough.
+/// Fails with one message that names all missing packages.
 pub fn check() -> Result<()> {
     if !geteuid().is_root() {
         bail!("the lab makes namespaces and mounts: run it as root");

@@ -70,8 +70,8 @@ impl Switch {
         netns::nft(&self.netns, RULES)
     }
 
-    /// Connects a namespace: its end of the cable is `eth0` with that hardware address. An old cable of this
-    /// endpoint is thrown away first, whatever was at its other end.
+    /// Connects a namespace: its end of the cable is `eth0` with that hardware address. An old cable of this endpoint
+    /// is removed first.
     pub(crate) fn connect(&self, endpoint: Endpoint, netns: &str, mac: &str, plugged: bool) -> Result<()> {
         let cable = self.cable(endpoint);
         let bridge = Line::of(&self.place, endpoint).map_or_else(|| BRIDGE.to_owned(), |line| line.bridge());
@@ -125,7 +125,7 @@ impl Switch {
         netns::nft(&self.netns, &script)
     }
 
-    /// Of what the nodes, so many of them, send to each other, `percent` arrives twice, from now on.
+    /// From now on, duplicates `percent` of the frames between that many nodes.
     pub(crate) fn duplicate(&self, nodes: usize, percent: u8) -> Result<()> {
         let (mut script, chance) = (String::from(NO_COPIES), chance(percent));
         script.push_str("table netdev copies {\n");
@@ -143,7 +143,7 @@ impl Switch {
         netns::nft(&self.netns, &script)
     }
 
-    /// Lets everybody talk to everybody, each frame once. Pulled cables stay pulled.
+    /// Removes all blocks, losses and duplications. Pulled cables stay pulled.
     pub(crate) fn heal(&self) -> Result<()> {
         netns::nft(
             &self.netns,
@@ -152,7 +152,7 @@ impl Switch {
     }
 }
 
-/// What is true of that share of all frames.
+/// An expression that matches that share of all frames.
 fn chance(percent: u8) -> String {
     match percent {
         100.. => String::new(),

@@ -5,10 +5,10 @@ use std::time::{Duration, Instant};
 
 use anyhow::{Result, bail};
 
-/// How often a condition is looked at; most of them cost a few milliseconds themselves.
+/// Time between two checks of a condition; most checks take a few milliseconds.
 const POLL_INTERVAL: Duration = Duration::from_millis(10);
 
-/// A condition that takes long to look at gets longer pauses, up to this: the nodes need the processors.
+/// Slow checks get longer pauses, up to this limit: the nodes need the processors.
 const MAX_POLL_INTERVAL: Duration = Duration::from_millis(100);
 
 /// Polls `condition` until it holds and returns how long that took.
@@ -38,7 +38,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_wait_that_ends_in_vain_says_what_was_awaited() {
+    fn a_timeout_names_what_was_awaited() {
         let error = wait_until("the moon", Duration::from_millis(30), || false).unwrap_err();
         assert_eq!(error.to_string(), "waited 30ms for: the moon");
     }

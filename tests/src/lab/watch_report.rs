@@ -1,4 +1,4 @@
-//! What watching an address on all nodes tells: who had it when, and for how long two had it.
+//! The result of watching an address: which node had it when, and for how long two had it.
 
 use std::time::Duration;
 
@@ -24,10 +24,10 @@ pub struct Holding {
 pub struct WatchReport {
     /// In the order in which they began.
     pub holdings: Vec<Holding>,
-    /// Altogether, how long two or more nodes had it.
+    /// Total time during which two or more nodes had it.
     #[serde(serialize_with = "as_ms", rename = "two_holders_ms")]
     pub two_holders: Duration,
-    /// Altogether, how long nobody had it, from the first holding on.
+    /// Total time during which no node had it, from the first holding on.
     #[serde(serialize_with = "as_ms", rename = "nobody_ms")]
     pub nobody: Duration,
 }

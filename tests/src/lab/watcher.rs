@@ -1,5 +1,5 @@
-//! The address watcher: hears from every node's kernel, the moment it happens, that the address came or went. Of a paused
-//! node it also asks whether it answers: a filter may have silenced its address.
+//! The address watcher: each node's kernel notifies it when the address is added or removed. It also probes a paused
+//! node, whose address a filter may have silenced.
 
 use std::net::IpAddr;
 use std::os::unix::fs::MetadataExt;
@@ -19,10 +19,10 @@ use super::realtime::prioritise_this_thread;
 use super::wait::wait_for;
 use super::watch_report::{Change, WatchReport};
 
-/// How often it looks whether a node has booted, and with that got a new network; a boot takes far longer.
-const REBOOT_CHECK: Duration = Duration::from_millis(20);
+/// Time between two checks for a node that has booted, and so has a new network. A boot takes far longer.
+const REBOOT_CHECK_INTERVAL: Duration = Duration::from_millis(20);
 
-/// Watching one address on all nodes of a lab, wherever these go meanwhile: cut, booted, paused.
+/// Watches one address on all nodes of a lab, also across power cuts, boots and pauses.
 #[derive(Debug)]
 pub struct AddressWatcher {
     ip: IpAddr,
@@ -51,21 +51,21 @@ impl AddressWatcher {
             start: Instant::now(),
             changes: Mutex::default(),
         });
-        let mut ears: Vec<_> = nodes.into_iter().map(Ear::new).collect();
-        for ear in &mut ears {
-            ear.follow(ip, &shared)?;
+        let mut listeners: Vec<_> = nodes.into_iter().map(Listener::new).collect();
+        for listener in &mut listeners {
+            listener.follow(ip, &shared)?;
         }
         let thread = thread::spawn({
             let shared = Arc::clone(&shared);
             move || {
                 prioritise_this_thread();
-                watch(&mut ears, &asker, ip, &shared)
+                watch(&mut listeners, &asker, ip, &shared)
             }
         });
         Ok(Self { ip, shared, thread: Some(thread) })
     }
 
-    /// When the watching began: what the times in a report count from.
+    /// The start, from which the times in a report count.
     pub fn started(&self) -> Instant {
         self.shared.start
     }
@@ -98,13 +98,13 @@ impl AddressWatcher {
         })
     }
 
-    /// What was seen so far; the watching goes on.
+    /// The report so far; the watcher continues.
     pub fn report(&self) -> WatchReport {
         let end = self.shared.start.elapsed();
         WatchReport::new(&self.shared.changes(), end)
     }
 
-    /// Ends the watching.
+    /// Stops the watcher.
     pub fn finish(mut self) -> Result<WatchReport> {
         self.stop()?;
         Ok(self.report())
@@ -121,14 +121,14 @@ impl AddressWatcher {
 
 impl Drop for AddressWatcher {
     fn drop(&mut self) {
-        // Whoever drops it does not want to know.
+        // A caller that wants the error calls `finish`.
         let _ = self.stop();
     }
 }
 
-/// One node's side.
+/// The listener for one node.
 #[derive(Debug)]
-struct Ear {
+struct Listener {
     node: Node,
     /// The namespace that the socket is in: a node gets another with each boot.
     netns_inode: Option<(u64, u64)>,
@@ -138,19 +138,19 @@ struct Ear {
     unanswered: u32,
 }
 
-impl Ear {
+impl Listener {
     fn new(node: Node) -> Self {
         Self { node, netns_inode: None, socket: None, held: false, unanswered: 0 }
     }
 
-    /// Opens the socket when the node has a network it was not opened in.
+    /// Opens the socket again if the node has a new network namespace.
     fn follow(&mut self, ip: IpAddr, shared: &Shared) -> Result<()> {
         let inode = inode_of(&self.node);
         if inode == self.netns_inode {
             return Ok(());
         }
         self.socket = match inode {
-            // The network may be taken away under our hands: then there is another one at the next look.
+            // The namespace may be removed meanwhile; the next check then finds the new one.
             Some(_) => netns::within(&self.node.netns(), move || AddressSocket::open(ip)).ok(),
             None => None,
         };
@@ -159,7 +159,7 @@ impl Ear {
         Ok(())
     }
 
-    fn hear(&mut self, at: Duration, shared: &Shared) -> Result<()> {
+    fn receive(&mut self, at: Duration, shared: &Shared) -> Result<()> {
         while let Some(socket) = &mut self.socket {
             if !socket.update()? {
                 break;
@@ -190,37 +190,37 @@ impl Ear {
     }
 }
 
-/// Tells a namespace from the one that had its name before. While `ip` makes one, its name is an empty file:
-/// to enter that fails, and the next look finds the namespace.
+/// Distinguishes a namespace from an earlier one of the same name. While `ip` creates one, its name is an empty file:
+/// entering it fails, and the next check finds the namespace.
 fn inode_of(node: &Node) -> Option<(u64, u64)> {
     let metadata = std::fs::metadata(netns::path(&node.netns())).ok()?;
     Some((metadata.dev(), metadata.ino()))
 }
 
-fn watch(ears: &mut [Ear], asker: &Asker, ip: IpAddr, shared: &Shared) -> Result<()> {
+fn watch(listeners: &mut [Listener], asker: &Asker, ip: IpAddr, shared: &Shared) -> Result<()> {
     let mut next_check = Instant::now();
     while !shared.stop.load(Ordering::Relaxed) {
         if Instant::now() >= next_check {
-            for ear in ears.iter_mut() {
-                ear.follow(ip, shared)?;
-                ear.ask(asker, ip, shared)?;
+            for listener in listeners.iter_mut() {
+                listener.follow(ip, shared)?;
+                listener.ask(asker, ip, shared)?;
             }
-            next_check = Instant::now() + REBOOT_CHECK;
+            next_check = Instant::now() + REBOOT_CHECK_INTERVAL;
         }
         {
-            let sockets = ears.iter().filter_map(|ear| ear.socket.as_ref());
+            let sockets = listeners.iter().filter_map(|listener| listener.socket.as_ref());
             let mut fds: Vec<_> =
                 sockets.map(|socket| PollFd::new(socket.as_fd(), PollFlags::POLLIN)).collect();
-            match poll(&mut fds, PollTimeout::try_from(REBOOT_CHECK)?) {
+            match poll(&mut fds, PollTimeout::try_from(REBOOT_CHECK_INTERVAL)?) {
                 Ok(_) | Err(nix::errno::Errno::EINTR) => {}
                 Err(error) => return Err(error).context("poll"),
             }
         }
-        // What is there together came while this thread waited for a processor, in an order that nobody knows: it has
-        // one moment. A virtual machine's idle processor may take longer to wake up than an address to go elsewhere.
+        // Messages that arrived while this thread waited for a processor have no known order, so they get one
+        // timestamp. An idle virtual processor may take longer to wake up than an address takes to move.
         let at = shared.start.elapsed();
-        for ear in ears.iter_mut() {
-            ear.hear(at, shared)?;
+        for listener in listeners.iter_mut() {
+            listener.receive(at, shared)?;
         }
     }
     Ok(())

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-/// One way.
+/// A kind of failure.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum FaultKind {
     /// 401, 403, 500, 596 (the host that the request was passed on to does not answer) …
@@ -11,7 +11,7 @@ pub enum FaultKind {
     Slow(Duration),
     /// The connection ends in the middle of the answer.
     Cut,
-    /// The request is accepted and its task fails, saying this.
+    /// The request is accepted and its task fails with this message.
     TaskFails(String),
 }
 
@@ -26,7 +26,7 @@ pub struct Fault {
     pub times: Option<u32>,
 }
 
-/// Takes the fault that a request to that path meets.
+/// Returns the fault for a request to that path, and counts it.
 pub(super) fn take(faults: &mut Vec<Fault>, path: &str) -> Option<FaultKind> {
     let index = faults.iter().position(|fault| path.contains(&fault.path))?;
     let kind = faults[index].kind.clone();

@@ -28,7 +28,7 @@ impl Kind {
         }
     }
 
-    /// What its tasks begin with.
+    /// The prefix of its tasks' types.
     const fn tool(self) -> &'static str {
         match self {
             Self::Qemu => "qm",
@@ -48,17 +48,17 @@ pub struct Guest {
     pub running: bool,
     /// The operation that has locked it.
     pub lock: Option<String>,
-    /// What the HA manager takes to switch it, if that looks after it.
+    /// The time that the HA manager takes to switch it, if it manages the guest.
     pub managed: Option<Duration>,
 }
 
-/// How a host is.
+/// The condition of a host.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub enum Condition {
     /// It answers.
     #[default]
     Up,
-    /// Nobody reaches it. Its own address ends connections at once, since it cannot be silent here.
+    /// It is unreachable. Its own address closes connections at once, since a listener cannot drop packets.
     Dead,
     /// It accepts connections and never answers.
     Hangs,

@@ -57,7 +57,7 @@ impl Drop for Python {
     }
 }
 
-/// Cases, and what their client's exception says for wrong credentials, a rate limit and a lock.
+/// Cases, and the text of their client's exception for wrong credentials, a rate limit and a lock.
 const CLIENTS: [(&[&str], [&str; 3]); 7] = [
     (&["hetzner-cloud", "hetzner-cloud alias"], ["(unauthorized)", "(rate_limit_exceeded)", "(locked)"]),
     (&["hetzner-robot"], ["RobotError: 401", "RobotError: 403", "RobotError: 409"]),

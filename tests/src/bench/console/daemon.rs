@@ -1,4 +1,4 @@
-//! A daemon that is none: it greets, and tells of a cluster of any size, in which something changes when it is told to.
+//! A simulated daemon: it serves the status of a cluster of any size, and changes it on request.
 
 use std::io::{BufRead as _, BufReader, Write as _};
 use std::os::unix::net::{UnixListener, UnixStream};
@@ -8,7 +8,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use anyhow::Result;
 use serde_json::{Value, json};
 
-/// How much there is.
+/// The size of the cluster.
 #[derive(Debug, Clone, Copy)]
 pub struct Size {
     pub nodes: u32,
@@ -51,26 +51,26 @@ impl Daemon {
         Ok(daemon)
     }
 
-    /// Where.
+    /// The path of its socket.
     pub fn socket(&self) -> PathBuf {
         Path::new(self.folder.path()).join("sfhad.sock")
     }
 
-    /// Something that everybody sees at once.
+    /// A change that is visible at once.
     pub fn maintenance(&self, on: bool) {
         let mut shared = lock(&self.shared);
         shared.maintenance = on;
-        shared.tell();
+        shared.publish();
     }
 
     /// What a cluster does all the time: counters go up, latencies change, a service fails its check, a VIP moves.
     pub fn change(&self) {
-        lock(&self.shared).tell();
+        lock(&self.shared).publish();
     }
 }
 
 impl Shared {
-    fn tell(&mut self) {
+    fn publish(&mut self) {
         self.state += 1;
         let line = format!("{}\n", json!({"event": "status", "seq": self.state, "data": self.status()}));
         self.subscribers.retain_mut(|stream| stream.write_all(line.as_bytes()).is_ok());
@@ -161,8 +161,8 @@ fn serve(mut stream: UnixStream, shared: &Mutex<Shared>) {
         // The second subscription is to events: there are none.
         if request["method"] == "subscribe" && request["params"]["topics"].is_null() {
             let status = json!({"event": "status", "seq": 0, "data": shared.status()});
-            let told = writeln!(stream, "{status}");
-            if let (Ok(()), Ok(subscriber)) = (told, stream.try_clone()) {
+            let sent = writeln!(stream, "{status}");
+            if let (Ok(()), Ok(subscriber)) = (sent, stream.try_clone()) {
                 shared.subscribers.push(subscriber);
             }
         }

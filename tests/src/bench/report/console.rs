@@ -5,8 +5,7 @@ const CLUSTERS: [(&str, &str); 2] = [("small", "3 nodes"), ("large", "16 nodes")
 
 const VIEWS: [&str; 3] = ["overview", "mesh", "resources"];
 
-/// What a console costs: name, words, unit; and what it may cost while little happens and while much does in a
-/// large cluster, where that is promised.
+/// The costs of a console: name, description, unit, and the limits (if any) for a quiet and for a large, busy cluster.
 const COSTS: [(&str, &str, f64, Option<f64>); 2] =
     [("cpu", "share of a core, %", 1.0, Some(5.0)), ("bytes", "bytes a second", 2048.0, None)];
 

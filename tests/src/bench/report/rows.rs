@@ -1,4 +1,4 @@
-//! Which series there are, and what is promised of them.
+//! Which series there are, and their limits.
 
 /// The bare detection that `corosync.conf`'s token 850 and consensus 250 give, in milliseconds, and what
 /// sfha may add to it.
@@ -10,7 +10,7 @@ pub(super) type Row = (&'static str, &'static str, &'static str);
 /// System, series, statement, limit, and whether the worst run counts rather than the median.
 type Promise = (&'static str, &'static str, &'static str, f64, bool);
 
-/// What is promised.
+/// The limits.
 pub(super) const LIMITS: &[Promise] = &[
     ("sfha", "join", "join, from the command to a quorate member, ms", 5000.0, true),
     ("sfha", "cut_gap", "power cut: VIP unavailable, ms", CUT_LIMIT_MS, false),
@@ -82,7 +82,7 @@ pub(super) const LIMITS: &[Promise] = &[
     ("console", "event_large", "console, 16 nodes: from a change to the screen, ms", 100.0, true),
 ];
 
-/// Name of the ratio, whose series of ours stands beside whose of Pacemaker's, and which.
+/// Name of the ratio, our system, Pacemaker's system, and the series.
 pub(super) const BESIDE_PACEMAKER: [(&str, &str, &str, &str); 4] = [
     ("stop", "sfha-lan", "pacemaker", "stop_gap"),
     ("move", "sfha-lan", "pacemaker", "failover_gap"),
@@ -99,7 +99,7 @@ pub(super) const SYSTEMS: &[(&str, &str)] = &[
     ("pacemaker", "Pacemaker"),
 ];
 
-/// What happens to all of them.
+/// The faults that all of them are measured with.
 pub(super) const COMPARED: &[(&str, &str)] = &[
     ("cut_gap", "power cut: VIP unavailable"),
     ("stop_gap", "clean stop: VIP unavailable"),
@@ -129,7 +129,7 @@ pub(super) const RESTING: &[(&str, &str)] = &[
     ("pacemaker-corosync", "Corosync below Pacemaker"),
 ];
 
-/// What may happen to a cluster though nothing does.
+/// The kinds of false alarms.
 pub(super) const ALARMS: [(&str, &str); 4] = [
     ("rings", "new Corosync rings"),
     ("moves", "takeovers"),

@@ -1,4 +1,4 @@
-//! What a device carries between two rooms, and what that costs it.
+//! The throughput of a device between two namespaces, and its processor time.
 
 use std::io::{Read as _, Write as _};
 use std::net::{Ipv4Addr, Shutdown, TcpListener, TcpStream};
@@ -10,18 +10,18 @@ use std::time::{Duration, Instant};
 use anyhow::{Context, Result, ensure};
 use sfha_daemon::io::wireguard::PrivateKey;
 
-use super::{INTERFACE, Kind, PORT, Room, Running, SYSTEM};
-use crate::bench::{Plan, Report, tell};
+use super::{INTERFACE, Kind, PORT, Running, SYSTEM, Sandbox};
+use crate::bench::{Plan, Report, progress};
 use crate::lab::run as run_program;
 
 /// Streams at once.
 const STREAMS: [usize; 2] = [1, 4];
 
-/// Between the begin of the streams and that of the measurement.
-const WARM_UP: Duration = Duration::from_millis(500);
+/// Time between the start of the streams and that of the measurement.
+const WARM_UP_TIME: Duration = Duration::from_millis(500);
 
 /// Bytes handed to the kernel at once.
-const CHUNK: usize = 128 * 1024;
+const CHUNK_BYTES: usize = 128 * 1024;
 
 /// What was carried.
 struct Carried {
@@ -36,7 +36,7 @@ pub(super) fn run(kinds: &[Kind; 2], plan: Plan, report: &mut Report) -> Result<
         for streams in STREAMS {
             let mut rates = [0.0; 2];
             let mut costs = [0.0; 2];
-            // Whatever the machine does meanwhile, it does not always do it to the same one.
+            // Alternates, so that other load does not always hit the same device.
             let order = if round % 2 == 0 { [0, 1] } else { [1, 0] };
             for which in order {
                 let carried = carry(&kinds[which], streams, time)?;
@@ -47,20 +47,20 @@ pub(super) fn run(kinds: &[Kind; 2], plan: Plan, report: &mut Report) -> Result<
             report.add(SYSTEM, &format!("rate_ratio_{streams}"), rates[1] / rates[0]);
             report.add(SYSTEM, &format!("cpu_ratio_{streams}"), costs[0] / costs[1]);
         }
-        tell(&format!("data path, round {}", round + 1));
+        progress(&format!("data path, round {}", round + 1));
     }
     Ok(())
 }
 
 fn carry(kind: &Kind, streams: usize, time: Duration) -> Result<Carried> {
-    let rooms = [Room::new()?, Room::new()?];
+    let sandboxes = [Sandbox::new()?, Sandbox::new()?];
     let keys = [PrivateKey::generate()?, PrivateKey::generate()?];
-    rooms[0].connect(&rooms[1])?;
+    sandboxes[0].connect(&sandboxes[1])?;
     let mut devices = Vec::new();
-    for (number, room) in (0_u8..).zip(&rooms) {
+    for (number, sandbox) in (0_u8..).zip(&sandboxes) {
         let (own, other) = (keys[usize::from(number)].clone(), keys[usize::from(1 - number)].public());
         let kind = kind.clone();
-        devices.push(room.run(move || {
+        devices.push(sandbox.run(move || {
             let address = |network: u8, host: u8| Ipv4Addr::new(192, 168, network, 1 + host).to_string();
             run_program("ip", &["addr", "add", &format!("{}/24", address(1, number)), "dev", "eth0"])?;
             run_program("ip", &["link", "set", "eth0", "up"])?;
@@ -78,10 +78,10 @@ fn carry(kind: &Kind, streams: usize, time: Duration) -> Result<Carried> {
         })?);
     }
     let inside = Ipv4Addr::new(192, 168, 2, 2);
-    let listener = rooms[1].run(move || Ok(TcpListener::bind((inside, PORT))?))?;
+    let listener = sandboxes[1].run(move || Ok(TcpListener::bind((inside, PORT))?))?;
     let mut ends = Vec::new();
     for _ in 0..streams {
-        let out = rooms[0].run(move || Ok(TcpStream::connect((inside, PORT))?))?;
+        let out = sandboxes[0].run(move || Ok(TcpStream::connect((inside, PORT))?))?;
         ends.push((out, listener.accept()?.0));
     }
     measure(ends, &devices, time)
@@ -94,17 +94,17 @@ fn measure(ends: Vec<(TcpStream, TcpStream)>, devices: &[Running], time: Duratio
     for (mut out, mut back) in ends {
         let bytes = Arc::clone(&bytes);
         threads.push(thread::spawn(move || {
-            let chunk = vec![0; CHUNK];
+            let chunk = vec![0; CHUNK_BYTES];
             while out.write_all(&chunk).is_ok() {}
         }));
         threads.push(thread::spawn(move || {
-            let mut buffer = vec![0; CHUNK];
+            let mut buffer = vec![0; CHUNK_BYTES];
             while let Ok(length @ 1..) = back.read(&mut buffer) {
                 bytes.fetch_add(length as u64, Ordering::Relaxed);
             }
         }));
     }
-    thread::sleep(WARM_UP);
+    thread::sleep(WARM_UP_TIME);
     let cpu = || devices.iter().map(Running::cpu).sum::<Result<Duration>>();
     let (cpu_before, start, before) = (cpu()?, Instant::now(), bytes.load(Ordering::Relaxed));
     thread::sleep(time);

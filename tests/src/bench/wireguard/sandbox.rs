@@ -1,4 +1,5 @@
-//! A place for one device: a network and a `/run` of its own, which end with it whatever becomes of this process.
+//! A sandbox for one device: a network namespace and a `/run` of its own, which end with it even if this process is
+//! killed.
 
 use std::sync::mpsc;
 use std::thread::{self, JoinHandle};
@@ -11,15 +12,15 @@ use crate::lab::run;
 
 type Job = Box<dyn FnOnce() + Send>;
 
-/// A thread that is in there; whatever it starts is too.
-pub(super) struct Room {
+/// A thread in the sandbox; processes that it starts are in there too.
+pub(super) struct Sandbox {
     jobs: Option<mpsc::Sender<Job>>,
     thread: Option<JoinHandle<()>>,
     /// The thread, as the kernel knows it.
     task: i32,
 }
 
-impl Room {
+impl Sandbox {
     pub fn new() -> Result<Self> {
         let (jobs, queue) = mpsc::channel::<Job>();
         let (begun, task) = mpsc::channel();
@@ -41,12 +42,12 @@ impl Room {
         let job = Box::new(move || {
             let _ = done.send(job());
         });
-        let jobs = self.jobs.as_ref().ok_or_else(|| anyhow!("the room is closed"))?;
-        jobs.send(job).map_err(|_| anyhow!("nobody is in the room"))?;
+        let jobs = self.jobs.as_ref().ok_or_else(|| anyhow!("the sandbox is closed"))?;
+        jobs.send(job).map_err(|_| anyhow!("the thread of the sandbox has ended"))?;
         result.recv()?
     }
 
-    /// Lays a cable to another room; both ends are called `eth0`.
+    /// Lays a cable to another sandbox; both ends are called `eth0`.
     pub fn connect(&self, other: &Self) -> Result<()> {
         let task = other.task.to_string();
         self.run(move || {
@@ -56,7 +57,7 @@ impl Room {
     }
 }
 
-impl Drop for Room {
+impl Drop for Sandbox {
     fn drop(&mut self) {
         drop(self.jobs.take());
         if let Some(thread) = self.thread.take() {
