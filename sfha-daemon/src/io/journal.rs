@@ -2,6 +2,9 @@
 //!
 //! `MESSAGE` contains the text and all fields, for plain `journalctl`; each field is also a journal field of its own
 //! (`SFHA_VIP=web`), for scripts that filter.
+//!
+//! `tracing-journald`, which `sfha-wg` uses, does not fit the daemon: it leaves the fields out of `MESSAGE`, prefixes
+//! `MESSAGE_ID` like any other field, and blocks if the journal does not read.
 
 use std::fmt::Write as _;
 use std::io;
