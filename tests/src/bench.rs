@@ -29,7 +29,7 @@ use anyhow::{Context, Result, ensure};
 use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
 
-use crate::cluster::{Cluster, PATIENCE, Usage, usage};
+use crate::cluster::{Cluster, MAX_WAIT, Usage, usage};
 use crate::lab::{AddressWatcher, Lab, ProbeReport, Prober, WatchReport};
 
 pub use page::write;
@@ -171,8 +171,8 @@ impl Observation {
     fn on(lab: &Lab, ip: IpAddr) -> Result<(Self, usize)> {
         let watcher = lab.watch_address(ip)?;
         let prober = lab.client().probe_every(ip, PROBES)?;
-        prober.wait_answered(PATIENCE)?;
-        let holder = watcher.wait_one_holder(PATIENCE)?;
+        prober.wait_answered(MAX_WAIT)?;
+        let holder = watcher.wait_one_holder(MAX_WAIT)?;
         Ok((Self { watcher, prober }, holder))
     }
 
@@ -183,8 +183,8 @@ impl Observation {
             holders.retain(|holder| *holder != from);
             holders
         };
-        let next = crate::lab::wait_for("another holder", PATIENCE, || others().first().copied())?;
-        self.prober.wait_answered_by(next, PATIENCE)?;
+        let next = crate::lab::wait_for("another holder", MAX_WAIT, || others().first().copied())?;
+        self.prober.wait_answered_by(next, MAX_WAIT)?;
         Ok(next)
     }
 

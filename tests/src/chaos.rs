@@ -24,7 +24,7 @@ use std::time::{Duration, Instant};
 use anyhow::{Context, Result, bail, ensure};
 use sfha_proto::status::ServiceState;
 
-use crate::cluster::{Cluster, NOTED_UNIT, PATIENCE, Run, VIP, at_once, killed_at, lapsed_at, now};
+use crate::cluster::{Cluster, MAX_WAIT, NOTED_UNIT, Run, VIP, at_once, killed_at, lapsed_at, now};
 use crate::lab::{AddressWatcher, LabOptions, Node, Prober, wait_until};
 use crate::rng::Rng;
 
@@ -238,7 +238,7 @@ impl Chaos {
                 times.filter_map(|time| time.parse::<jiff::Timestamp>().ok()).max()
             };
             let what = format!("node{} to believe that it is tomorrow", node + 1);
-            wait_until(&what, PATIENCE, || told().is_some_and(|time| time > tomorrow))?;
+            wait_until(&what, MAX_WAIT, || told().is_some_and(|time| time > tomorrow))?;
         }
         for node in all {
             faults::set_clock(node, 0)?;

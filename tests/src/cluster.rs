@@ -36,7 +36,7 @@ pub const MESH_IP: &str = "10.100.0.1/24";
 pub const VIP: &str = "10.77.0.100";
 
 /// Timeout for steps that are quick on an idle machine.
-pub const PATIENCE: Duration = Duration::from_secs(60);
+pub const MAX_WAIT: Duration = Duration::from_secs(60);
 
 /// Nodes with sfha installed, members of a cluster or not yet.
 #[derive(Debug)]
@@ -83,7 +83,7 @@ impl Cluster {
             }
             self.join(node, &token.token)?;
         }
-        self.wait_in_step(&self.all(), PATIENCE)?;
+        self.wait_in_step(&self.all(), MAX_WAIT)?;
         Ok(())
     }
 
@@ -301,8 +301,8 @@ impl Cluster {
     pub fn boot_after_power_cut(&self, node: usize) -> Result<Duration> {
         self.node(node).cut()?;
         let start = Instant::now();
-        self.boot_operational(node, PATIENCE)?;
-        self.wait_in_step(&self.all(), PATIENCE)?;
+        self.boot_operational(node, MAX_WAIT)?;
+        self.wait_in_step(&self.all(), MAX_WAIT)?;
         Ok(start.elapsed())
     }
 

@@ -9,7 +9,7 @@ use nix::sys::termios::{SetArg, tcgetattr, tcsetattr};
 use sfha_proto::mesh::Joined;
 use sfha_proto::message::FailoverDone;
 
-use crate::cluster::{Cluster, MESH_IP, PATIENCE, VIP, package};
+use crate::cluster::{Cluster, MAX_WAIT, MESH_IP, VIP, package};
 use crate::lab::{AddressWatcher, LabOptions, Prober};
 use words::{t, time};
 
@@ -103,7 +103,7 @@ impl Demo {
             let elapsed = time(Duration::from_millis(joined.elapsed_ms));
             done(&t!("demo-done-join", time = elapsed, ip = joined.ip));
         }
-        self.cluster.wait_in_step(&[0, 1, 2], PATIENCE).map(drop)
+        self.cluster.wait_in_step(&[0, 1, 2], MAX_WAIT).map(drop)
     }
 
     fn add_vip(&mut self, observers: &Observers) -> Result<usize> {
@@ -128,8 +128,8 @@ impl Demo {
         done(&t!("demo-cut-quorum", votes = count(quorum.votes), expected = count(quorum.expected)));
 
         self.step(&t!("demo-step-boot", node = self.name(first)));
-        let took = self.cluster.boot_operational(first, PATIENCE)?;
-        self.cluster.wait_in_step(&[0, 1, 2], PATIENCE)?;
+        let took = self.cluster.boot_operational(first, MAX_WAIT)?;
+        self.cluster.wait_in_step(&[0, 1, 2], MAX_WAIT)?;
         done(&t!("demo-done-boot", time = time(took)));
         let holder = self.served(observers, &[0, 1, 2])?;
         if holder != second {
@@ -153,7 +153,7 @@ impl Demo {
         let to = self.name(holder);
         self.command(holder, "systemctl start sfha");
         self.cluster.node(holder).exec_ok(&["systemctl", "start", "sfha.service"])?;
-        self.cluster.wait_in_step(&[0, 1, 2], PATIENCE)?;
+        self.cluster.wait_in_step(&[0, 1, 2], MAX_WAIT)?;
         self.command(holder, &format!("sfha failover --to {to}"));
         let before = observers.prober.started().elapsed();
         let moved: FailoverDone = self.cluster.ask(holder, &["failover", "--to", &to])?;
@@ -171,9 +171,9 @@ impl Demo {
 
     /// Waits until all of these nodes agree on the holder, and the client reaches the address there.
     fn served(&self, observers: &Observers, nodes: &[usize]) -> Result<usize> {
-        let holder = self.cluster.wait_active(WEB, nodes, PATIENCE)?;
-        observers.watcher.wait_holders(&[holder], PATIENCE)?;
-        observers.prober.wait_answered_again(PATIENCE)?;
+        let holder = self.cluster.wait_active(WEB, nodes, MAX_WAIT)?;
+        observers.watcher.wait_holders(&[holder], MAX_WAIT)?;
+        observers.prober.wait_answered_again(MAX_WAIT)?;
         ensure!(observers.prober.report().last_node() == Some(holder), "{VIP} / {}", self.name(holder));
         Ok(holder)
     }

@@ -388,4 +388,4 @@ fn claim(place: &Place) -> Result<()> {
 }
 
 /// Timeout for steps that are quick on an idle machine.
-pub const PATIENCE: Duration = Duration::from_secs(30);
+pub const MAX_WAIT: Duration = Duration::from_secs(30);

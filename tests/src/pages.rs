@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 
 /// A command in a page.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Told {
+pub struct PageCommand {
     /// The page, and the line in it.
     pub place: String,
     /// As a shell gets it, without its comment and on one line.
@@ -32,14 +32,14 @@ pub fn pages(folders: &[&str]) -> Vec<PathBuf> {
 }
 
 /// All code of a page that may be a command, in blocks and in sentences.
-pub fn told(page: &Path) -> Vec<Told> {
+pub fn page_commands(page: &Path) -> Vec<PageCommand> {
     let text = fs::read_to_string(page).unwrap_or_else(|error| panic!("{}: {error}", page.display()));
     let name = page.strip_prefix(root()).unwrap_or(page).display();
     let (mut found, mut line) = (Vec::new(), 1);
     for (number, part) in text.split("```").enumerate() {
         let commands = if number % 2 == 0 { in_passing(part) } else { typed(part) };
         let block = (number % 2 == 1).then_some(number / 2);
-        found.extend(commands.into_iter().map(|(offset, text)| Told {
+        found.extend(commands.into_iter().map(|(offset, text)| PageCommand {
             place: format!("{name}:{}", line + offset),
             text,
             block,
@@ -52,11 +52,11 @@ pub fn told(page: &Path) -> Vec<Told> {
 /// The commands of a page, block by block.
 pub fn blocks(page: &Path) -> Vec<Vec<String>> {
     let mut blocks: Vec<(usize, Vec<String>)> = Vec::new();
-    for told in told(page) {
-        let Some(number) = told.block else { continue };
+    for command in page_commands(page) {
+        let Some(number) = command.block else { continue };
         match blocks.last_mut() {
-            Some((last, lines)) if *last == number => lines.push(told.text),
-            _ => blocks.push((number, vec![told.text])),
+            Some((last, lines)) if *last == number => lines.push(command.text),
+            _ => blocks.push((number, vec![command.text])),
         }
     }
     blocks.into_iter().map(|(_, lines)| lines).collect()

@@ -5,7 +5,7 @@ use std::thread;
 
 use anyhow::{Context, Result, anyhow};
 
-use crate::cluster::{Cluster, PATIENCE};
+use crate::cluster::{Cluster, MAX_WAIT};
 use crate::lab::Node;
 use crate::pages::typed;
 
@@ -56,6 +56,6 @@ pub fn on_each(nodes: &[Node], work: impl Fn(&Node) -> Result<()> + Sync) -> Res
 
 /// Runs a line in a root shell, and confirms its prompts.
 fn enter(node: &Node, line: &str) -> Result<()> {
-    let output = node.exec_with_input(4 * PATIENCE, &["bash", "-ec", line], "y\n")?;
+    let output = node.exec_with_input(4 * MAX_WAIT, &["bash", "-ec", line], "y\n")?;
     output.ok().map(drop).with_context(|| format!("{}: {line}", node.name()))
 }

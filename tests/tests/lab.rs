@@ -10,7 +10,7 @@ use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 use std::time::Duration;
 
-use sfha_tests::lab::{Endpoint, Lab, LabOptions, Nat, Node, PATIENCE, reap, wait_for, wait_until};
+use sfha_tests::lab::{Endpoint, Lab, LabOptions, MAX_WAIT, Nat, Node, reap, wait_for, wait_until};
 
 const VIP: &str = "10.77.0.100";
 
@@ -25,12 +25,12 @@ fn lab(label: &str, nodes: usize) -> Lab {
 /// Waits until the target answers: after an interruption, the kernel retries a neighbour only once a second.
 fn await_ping(node: &Node, target: &Node) {
     let what = format!("{} to reach {}", node.name(), target.name());
-    wait_until(&what, PATIENCE, || pings(node, target)).unwrap();
+    wait_until(&what, MAX_WAIT, || pings(node, target)).unwrap();
 }
 
 fn await_client(lab: &Lab, node: &Node) {
     let what = format!("the client to reach {}", node.name());
-    wait_until(&what, PATIENCE, || lab.client().can_ping(node.ip().into()).unwrap()).unwrap();
+    wait_until(&what, MAX_WAIT, || lab.client().can_ping(node.ip().into()).unwrap()).unwrap();
 }
 
 fn pings(node: &Node, target: &Node) -> bool {
@@ -49,7 +49,7 @@ fn a_node_is_a_debian_system_whose_disk_survives_a_power_cut() {
     assert_eq!(node.sh("hostname").unwrap(), "node1\n");
     assert!(node.exec_ok(&["busctl", "list"]).unwrap().contains("org.freedesktop.systemd1"));
     assert_eq!(node.exec(&["sh", "-c", "echo no >&2; exit 7"]).unwrap().code, 7);
-    let echo = node.exec_with_input(PATIENCE, &["cat"], "through the pipe").unwrap();
+    let echo = node.exec_with_input(MAX_WAIT, &["cat"], "through the pipe").unwrap();
     assert_eq!(echo.stdout, "through the pipe");
     let error = node.exec_within(Duration::from_millis(200), &["sleep", "60"]).unwrap_err();
     assert!(format!("{error:#}").contains("node1: sleep 60"), "{error:#}");
@@ -94,7 +94,7 @@ fn cables_and_partitions_separate_only_the_intended_nodes() {
     lab.nodes().iter().for_each(|node| await_client(&lab, node));
 
     one.unplug().unwrap();
-    wait_until("node1 to lose its carrier", PATIENCE, || !carrier(one)).unwrap();
+    wait_until("node1 to lose its carrier", MAX_WAIT, || !carrier(one)).unwrap();
     assert!(!pings(two, one) && pings(two, three) && !reaches(one));
     one.plug().unwrap();
     await_ping(two, one);
@@ -140,7 +140,7 @@ fn a_paused_node_freezes_and_resumes() {
     let node = lab.node(0);
     let _ticker = node.spawn(&["sh", "-c", "while :; do echo >>/run/ticks; sleep 0.01; done"]).unwrap();
     let ticks = || node.read_file("/run/ticks").map_or(0, |text| text.len());
-    wait_until("the first ticks", PATIENCE, || ticks() > 3).unwrap();
+    wait_until("the first ticks", MAX_WAIT, || ticks() > 3).unwrap();
 
     node.pause().unwrap();
     let (paused, console) = (ticks(), node.is_paused());
@@ -148,7 +148,7 @@ fn a_paused_node_freezes_and_resumes() {
     assert!(console && format!("{error:#}").contains("not done"), "commands are frozen too: {error:#}");
     assert_eq!(ticks(), paused);
     node.resume().unwrap();
-    wait_until("the node to resume", PATIENCE, || ticks() > paused + 3).unwrap();
+    wait_until("the node to resume", MAX_WAIT, || ticks() > paused + 3).unwrap();
 
     node.pause().unwrap();
     node.cut().unwrap();
@@ -170,28 +170,28 @@ fn the_instruments_see_a_gap_who_answers_and_two_holders() {
     let watcher = lab.watch_address(vip()).unwrap();
     let prober = lab.client().probe(vip()).unwrap();
     one.exec_ok(&["ip", "addr", "add", &address, "dev", "eth0"]).unwrap();
-    prober.wait_answered_by(0, PATIENCE).unwrap();
-    watcher.wait_holders(&[0], PATIENCE).unwrap();
+    prober.wait_answered_by(0, MAX_WAIT).unwrap();
+    watcher.wait_holders(&[0], MAX_WAIT).unwrap();
 
     // Both have the address, but only one has announced it: the client keeps using that one until the next
     // announcement.
     two.exec_ok(&["ip", "addr", "add", &address, "dev", "eth0"]).unwrap();
-    watcher.wait_holders(&[0, 1], PATIENCE).unwrap();
+    watcher.wait_holders(&[0, 1], MAX_WAIT).unwrap();
     one.exec_ok(&["ip", "addr", "del", &address, "dev", "eth0"]).unwrap();
-    watcher.wait_holders(&[1], PATIENCE).unwrap();
+    watcher.wait_holders(&[1], MAX_WAIT).unwrap();
     let removed = prober.started().elapsed();
     assert!(prober.wait_answered_by(1, Duration::from_millis(300)).is_err(), "no node announced it");
     announce(two);
-    prober.wait_answered_by(1, PATIENCE).unwrap();
+    prober.wait_answered_by(1, MAX_WAIT).unwrap();
     let answered = prober.started().elapsed();
 
     // A holder that loses power no longer counts, even if its network namespace still has the address.
     two.cut().unwrap();
-    watcher.wait_holders(&[], PATIENCE).unwrap();
+    watcher.wait_holders(&[], MAX_WAIT).unwrap();
     two.boot().unwrap();
     two.exec_ok(&["ip", "addr", "add", &address, "dev", "eth0"]).unwrap();
-    watcher.wait_holders(&[1], PATIENCE).unwrap();
-    prober.wait_answered_again(PATIENCE).unwrap();
+    watcher.wait_holders(&[1], MAX_WAIT).unwrap();
+    prober.wait_answered_again(MAX_WAIT).unwrap();
 
     let report = prober.finish().unwrap();
     let moved = report.silences.iter().find(|silence| silence.length > Duration::from_millis(250)).unwrap();
@@ -212,8 +212,8 @@ fn an_address_that_does_not_move_is_never_interrupted() {
     let lab = lab("steady", 1);
     lab.node(0).exec_ok(&["ip", "addr", "add", "fd77::100/128", "dev", "eth0", "nodad"]).unwrap();
     let prober = lab.client().probe("fd77::100".parse().unwrap()).unwrap();
-    prober.wait_answered(PATIENCE).unwrap();
-    wait_until("200 answers", PATIENCE, || prober.report().answered > 200).unwrap();
+    prober.wait_answered(MAX_WAIT).unwrap();
+    wait_until("200 answers", MAX_WAIT, || prober.report().answered > 200).unwrap();
     let report = prober.finish().unwrap();
     assert_eq!(report.lost, 0, "{report:#?}");
     assert!(report.gap <= report.longest_send_pause + Duration::from_millis(50), "{report:#?}");
@@ -224,7 +224,7 @@ fn outside_ports(lab: &Lab, node: usize) -> [u16; 2] {
     let client = lab.client().ip();
     let listen = move || {
         let sockets = [UdpSocket::bind((client, 0))?, UdpSocket::bind((client, 0))?];
-        sockets.iter().try_for_each(|socket| socket.set_read_timeout(Some(PATIENCE)))?;
+        sockets.iter().try_for_each(|socket| socket.set_read_timeout(Some(MAX_WAIT)))?;
         Ok(sockets)
     };
     let listeners = lab.client().within_network(listen).unwrap();
@@ -253,7 +253,7 @@ fn a_node_behind_a_router_reaches_others_and_is_not_reached() {
     assert_ne!(first, second, "another outside port for each destination");
 
     one.unplug().unwrap();
-    wait_until("node1 to lose its carrier", PATIENCE, || !carrier(one)).unwrap();
+    wait_until("node1 to lose its carrier", MAX_WAIT, || !carrier(one)).unwrap();
     one.plug().unwrap();
     await_ping(one, three);
     one.cut().unwrap();
@@ -338,10 +338,10 @@ fn debians_corosync_forms_a_ring_and_notices_a_cut() {
         let output = node.exec(&["corosync-quorumtool", "-l"]).unwrap();
         (1..=2).filter(|index| output.stdout.contains(&format!("node{index}"))).count()
     };
-    wait_until("both members on both nodes", PATIENCE, || lab.nodes().iter().all(|node| members(node) == 2))
+    wait_until("both members on both nodes", MAX_WAIT, || lab.nodes().iter().all(|node| members(node) == 2))
         .unwrap();
     lab.node(1).cut().unwrap();
-    wait_until("node1 to be alone", PATIENCE, || members(lab.node(0)) == 1).unwrap();
+    wait_until("node1 to be alone", MAX_WAIT, || members(lab.node(0)) == 1).unwrap();
     assert_eq!(lab.node(0).exec_ok(&["systemctl", "is-active", "corosync"]).unwrap(), "active\n");
 }
 
@@ -372,5 +372,5 @@ fn a_lab_whose_process_was_killed_is_removed_by_the_next_one() {
     let gone = || {
         (!fs::read_to_string(format!("/proc/{pid}/cmdline")).is_ok_and(|line| !line.is_empty())).then_some(())
     };
-    wait_for("the node's init to be gone", PATIENCE, gone).unwrap();
+    wait_for("the node's init to be gone", MAX_WAIT, gone).unwrap();
 }

@@ -12,7 +12,7 @@ use anyhow::{Context, Result, ensure};
 
 use super::scale::{changed, rings};
 use super::{Plan, Report, end, progress};
-use crate::cluster::{Cluster, MESH_IP, PATIENCE, VIP};
+use crate::cluster::{Cluster, MAX_WAIT, MESH_IP, VIP};
 use crate::lab::{AddressWatcher, LabOptions, Prober};
 
 /// The profiles of `sfha init --profile`, and the names of their series.
@@ -55,7 +55,7 @@ fn formed(profile: &str, series: &'static str) -> Result<Quiet> {
     let cluster = Cluster::fresh(LabOptions::unique("alarms").nodes(3))?;
     cluster.form_as(MESH_IP, &["--profile", profile])?;
     cluster.vip_add(0, "web", VIP)?;
-    cluster.wait_active("web", &cluster.all(), PATIENCE)?;
+    cluster.wait_active("web", &cluster.all(), MAX_WAIT)?;
     Ok(Quiet { series, rings: rings(&cluster)?, cluster })
 }
 
@@ -137,8 +137,8 @@ impl Quiet {
     fn look(&self) -> Result<(AddressWatcher, Prober)> {
         let watcher = self.cluster.lab().watch_address(VIP.parse()?)?;
         let prober = self.cluster.lab().client().probe_every(VIP.parse()?, ALARM_PROBE_INTERVAL)?;
-        prober.wait_answered(PATIENCE)?;
-        watcher.wait_one_holder(PATIENCE)?;
+        prober.wait_answered(MAX_WAIT)?;
+        watcher.wait_one_holder(MAX_WAIT)?;
         Ok((watcher, prober))
     }
 

@@ -11,7 +11,7 @@ use std::time::{Duration, Instant};
 use anyhow::{Context as _, Result, ensure};
 
 use super::{Plan, Report, progress};
-use crate::cluster::{PATIENCE, package};
+use crate::cluster::{MAX_WAIT, package};
 use crate::terminal::Terminal;
 use daemon::{Daemon, Size};
 
@@ -45,7 +45,7 @@ pub(super) fn run(plan: Plan, report: &mut Report) -> Result<()> {
         for _ in 0..plan.runs {
             let began = Instant::now();
             let mut terminal = open(&daemon)?;
-            let at = terminal.see(&["en direct"], PATIENCE)?;
+            let at = terminal.see(&["en direct"], MAX_WAIT)?;
             report.add_ms("console", &format!("first_{name}"), at - began);
             let Time { ran, waited } = processor_time(terminal.id())?;
             report.add_ms("console", &format!("first_cpu_{name}"), ran);
@@ -53,14 +53,14 @@ pub(super) fn run(plan: Plan, report: &mut Report) -> Result<()> {
             close(terminal)?;
         }
         let mut terminal = open(&daemon)?;
-        terminal.see(&["en direct"], PATIENCE)?;
+        terminal.see(&["en direct"], MAX_WAIT)?;
         for run in 0..plan.runs * 2 {
             // Not in step with anything that the console does by itself.
             terminal.read_for(Duration::from_millis(1100 + 37 * (run as u64 % 20)));
             let on = run % 2 == 0;
             let began = Instant::now();
             daemon.maintenance(on);
-            let at = terminal.wait(PATIENCE, |shown| shown.contains("MAINTENANCE") == on)?;
+            let at = terminal.wait(MAX_WAIT, |shown| shown.contains("MAINTENANCE") == on)?;
             report.add_ms("console", &format!("event_{name}"), at.saturating_duration_since(began));
         }
         let each = plan.idle / 3;
@@ -81,7 +81,7 @@ pub(super) fn run(plan: Plan, report: &mut Report) -> Result<()> {
 
 fn close(mut terminal: Terminal) -> Result<()> {
     terminal.press("\x03")?;
-    let status = terminal.end(PATIENCE)?;
+    let status = terminal.end(MAX_WAIT)?;
     ensure!(status == Some(0), "the console ended with {status:?}");
     Ok(())
 }

@@ -12,7 +12,7 @@ use sfha_proto::message::FailoverDone;
 
 use super::sfha::detection;
 use super::{Observation, Plan, Report, progress};
-use crate::cluster::{Cluster, PATIENCE, VIP};
+use crate::cluster::{Cluster, MAX_WAIT, VIP};
 use crate::lab::{LabOptions, Prober};
 
 const SYSTEM: &str = "holding";
@@ -32,7 +32,7 @@ const MANY_PROBE_INTERVAL: Duration = Duration::from_millis(5);
 pub(super) fn run(plan: Plan, report: &mut Report) -> Result<()> {
     let cluster = Cluster::formed_in(LabOptions::unique("benchold").nodes(3))?;
     cluster.vip_add(1, "web", VIP)?;
-    cluster.wait_active("web", &cluster.all(), PATIENCE)?;
+    cluster.wait_active("web", &cluster.all(), MAX_WAIT)?;
     progress("planned moves of one address");
     for _ in 0..plan.runs * MOVES {
         move_one(&cluster, report)?;
@@ -52,7 +52,7 @@ pub(super) fn run(plan: Plan, report: &mut Report) -> Result<()> {
     for (number, address) in addresses.iter().enumerate() {
         let name = format!("web{number}");
         cluster.vip_add(0, &name, &address.to_string())?;
-        cluster.wait_active(&name, &cluster.all(), PATIENCE)?;
+        cluster.wait_active(&name, &cluster.all(), MAX_WAIT)?;
     }
     progress("planned moves of many addresses");
     for _ in 0..plan.runs {
@@ -72,7 +72,7 @@ fn move_one(cluster: &Cluster, report: &mut Report) -> Result<()> {
     let seen = observation.finish()?;
     report.add_ms(SYSTEM, "move_gap", seen.gap()?);
     report.add_ms(SYSTEM, "two_holders", seen.watch.two_holders);
-    cluster.wait_in_step(&cluster.all(), PATIENCE).map(drop)
+    cluster.wait_in_step(&cluster.all(), MAX_WAIT).map(drop)
 }
 
 /// What an operator types on each node after a new package came.
@@ -83,7 +83,7 @@ fn restart(cluster: &Cluster, report: &mut Report) -> Result<()> {
     let seen = observation.finish()?;
     report.add_ms(SYSTEM, "upgrade_gap", seen.gap()?);
     report.add_ms(SYSTEM, "two_holders", seen.watch.two_holders);
-    cluster.wait_in_step(&cluster.all(), PATIENCE).map(drop)
+    cluster.wait_in_step(&cluster.all(), MAX_WAIT).map(drop)
 }
 
 /// Cut from its peers, it still answers the client until it notices.
@@ -95,7 +95,7 @@ pub(super) fn isolate(cluster: &Cluster, system: &str, report: &mut Report) -> R
     report.add_ms(system, "isolation_gap", seen.gap()?);
     report.add_ms(system, "isolation_two_holders", seen.watch.two_holders);
     cluster.lab().heal()?;
-    cluster.wait_in_step(&cluster.all(), PATIENCE).map(drop)
+    cluster.wait_in_step(&cluster.all(), MAX_WAIT).map(drop)
 }
 
 fn move_many(cluster: &Cluster, addresses: &[IpAddr], report: &mut Report) -> Result<()> {
@@ -105,35 +105,35 @@ fn move_many(cluster: &Cluster, addresses: &[IpAddr], report: &mut Report) -> Re
         .map(|address| client.probe_every(*address, MANY_PROBE_INTERVAL))
         .collect::<Result<_>>()?;
     for prober in &probers {
-        prober.wait_answered(PATIENCE)?;
+        prober.wait_answered(MAX_WAIT)?;
     }
     let done: FailoverDone = cluster.ask(0, &["failover"])?;
     report.add_ms(SYSTEM, "many_command", Duration::from_millis(done.elapsed_ms));
     for prober in probers {
-        prober.wait_answered_again(PATIENCE)?;
+        prober.wait_answered_again(MAX_WAIT)?;
         let seen = prober.finish()?;
         report.add_ms(SYSTEM, "many_gap", seen.gap);
     }
-    cluster.wait_in_step(&cluster.all(), PATIENCE).map(drop)
+    cluster.wait_in_step(&cluster.all(), MAX_WAIT).map(drop)
 }
 
 /// How long it takes to take them all, once Corosync has reported that their holder is lost.
 fn lose_many(cluster: &Cluster, addresses: &[IpAddr], report: &mut Report) -> Result<()> {
-    let holder = cluster.wait_active("web0", &cluster.all(), PATIENCE)?;
+    let holder = cluster.wait_active("web0", &cluster.all(), MAX_WAIT)?;
     // It listens long before the others miss the holder.
     let announced = listen(cluster, addresses);
     let cut = Instant::now();
     cluster.node(holder).cut()?;
     let received = announced.join().map_err(|_| anyhow!("the client's listener panicked"))??;
     let rest: Vec<usize> = cluster.all().into_iter().filter(|node| *node != holder).collect();
-    let next = cluster.wait_active("web0", &rest, PATIENCE)?;
+    let next = cluster.wait_active("web0", &rest, MAX_WAIT)?;
     let detected = cut + detection(cluster.node(next), cut)?;
     let (first, last) =
         received.iter().fold((received[0], received[0]), |(a, b), at| (a.min(*at), b.max(*at)));
     report.add_ms(SYSTEM, "many_taken", last.saturating_duration_since(detected));
     report.add_ms(SYSTEM, "many_announced", last - first);
-    cluster.boot_operational(holder, PATIENCE)?;
-    cluster.wait_in_step(&cluster.all(), PATIENCE).map(drop)
+    cluster.boot_operational(holder, MAX_WAIT)?;
+    cluster.wait_in_step(&cluster.all(), MAX_WAIT).map(drop)
 }
 
 /// The time at which the client receives the next announcement of each address.
@@ -153,7 +153,7 @@ fn listen(cluster: &Cluster, addresses: &[IpAddr]) -> JoinHandle<Result<Vec<Inst
     thread::spawn(move || {
         client.within_network(move || {
             let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
-            runtime.block_on(async { tokio::time::timeout(PATIENCE, listen()).await })?
+            runtime.block_on(async { tokio::time::timeout(MAX_WAIT, listen()).await })?
         })
     })
 }

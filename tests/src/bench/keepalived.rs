@@ -7,7 +7,7 @@ use std::time::Duration;
 use anyhow::{Context, Result, ensure};
 
 use super::{Observation, Plan, Report, progress, resting};
-use crate::cluster::{Cluster, PATIENCE};
+use crate::cluster::{Cluster, MAX_WAIT};
 use crate::lab::{Lab, Task};
 
 /// Its own address, so that nothing of sfha's is mistaken for it.
@@ -117,7 +117,7 @@ pub(super) fn faults(cluster: &Cluster, settings: &Settings, plan: Plan, report:
         let node = lab.node(holder);
         ensure!(node.has_address(address)?, "the dead keepalived's address is gone");
         node.exec_ok(&["ip", "addr", "del", &format!("{ADDRESS}/32"), "dev", "eth0"])?;
-        observation.watcher.wait_one_holder(PATIENCE)?;
+        observation.watcher.wait_one_holder(MAX_WAIT)?;
         let seen = observation.finish()?;
         report.add_ms(settings.name, "two_holders", seen.watch.two_holders);
         group.start_on(holder)?;
@@ -128,7 +128,7 @@ pub(super) fn faults(cluster: &Cluster, settings: &Settings, plan: Plan, report:
         lab.isolate(holder)?;
         thread::sleep(STALE_ADDRESS_TIME);
         lab.heal()?;
-        observation.watcher.wait_one_holder(PATIENCE)?;
+        observation.watcher.wait_one_holder(MAX_WAIT)?;
         let seen = observation.finish()?;
         report.add_ms(settings.name, "isolation_two_holders", seen.watch.two_holders);
     }

@@ -7,7 +7,7 @@ use std::time::Duration;
 use anyhow::{Context, Result};
 
 use super::{Observation, Plan, Report, progress, resting, unit_processes};
-use crate::cluster::{Cluster, PATIENCE};
+use crate::cluster::{Cluster, MAX_WAIT};
 use crate::lab::{Node, wait_until};
 
 /// Its own address, so that nothing of sfha's is mistaken for it.
@@ -136,7 +136,7 @@ pub(super) fn faults(cluster: &Cluster, plan: Plan, report: &mut Report) -> Resu
         report.add_ms(SYSTEM, "isolation_two_holders", seen.watch.two_holders);
         lab.heal()?;
         settle(cluster)?;
-        Observation::on(lab, address)?.0.watcher.wait_one_holder(PATIENCE)?;
+        Observation::on(lab, address)?.0.watcher.wait_one_holder(MAX_WAIT)?;
     }
     for node in lab.nodes() {
         node.exec_ok(&["systemctl", "stop", "pacemaker.service", "corosync.service"])?;

@@ -10,7 +10,7 @@ use sfha_daemon::io::wireguard::{Device, Peer, PrivateKey};
 
 use super::wireguard::{Kind, Running, block_on, unpack};
 use super::{Observation, Plan, Report, progress, resting, unit_processes};
-use crate::cluster::{Cluster, PATIENCE, VIP};
+use crate::cluster::{Cluster, MAX_WAIT, VIP};
 use crate::lab::{LabOptions, wait_for};
 
 const SYSTEM: &str = "peers";
@@ -45,7 +45,7 @@ pub(super) fn run(plan: Plan, report: &mut Report) -> Result<()> {
         let _: serde_json::Value = cluster.ask(holder, &["failover"])?;
         observation.wait_moved(holder)?;
         report.add_ms(SYSTEM, "move_gap", observation.finish()?.gap()?);
-        cluster.wait_in_step(&cluster.all(), PATIENCE)?;
+        cluster.wait_in_step(&cluster.all(), MAX_WAIT)?;
     }
     ensure!(shaken(&cluster)? == usize::from(PEERS), "some peers are gone");
     drop(devices);
@@ -64,7 +64,7 @@ fn added(cluster: &Cluster, report: &mut Report) -> Result<Vec<PrivateKey>> {
         report.add_ms(SYSTEM, "add", start.elapsed());
         keys.push(key);
     }
-    cluster.wait_in_step(&cluster.all(), PATIENCE)?;
+    cluster.wait_in_step(&cluster.all(), MAX_WAIT)?;
     Ok(keys)
 }
 

@@ -12,7 +12,7 @@ use anyhow::{Context, Result};
 use sfha_proto::message::RotateDone;
 
 use super::{Plan, Report, progress};
-use crate::cluster::{Cluster, PATIENCE, VIP};
+use crate::cluster::{Cluster, MAX_WAIT, VIP};
 use crate::lab::{LabOptions, Prober};
 
 const SYSTEM: &str = "sixteen";
@@ -41,7 +41,7 @@ pub(super) fn run(plan: Plan, report: &mut Report) -> Result<()> {
     let after = self::rings(&cluster)?;
     rotate(&cluster, report)?;
     report.add(SYSTEM, "rotation_rings", changed(&after, &self::rings(&cluster)?));
-    cluster.wait_in_step(&cluster.all(), PATIENCE)?;
+    cluster.wait_in_step(&cluster.all(), MAX_WAIT)?;
     cluster.down()
 }
 
@@ -59,11 +59,11 @@ fn formed(nodes: usize, report: &mut Report) -> Result<Cluster> {
         report.add_ms(SYSTEM, "join", Duration::from_millis(joined.elapsed_ms));
         // Losses of the joining node itself do not count.
         let pair = cluster.node(0).probe_mesh(address(&cluster, node)?, PAIR_PROBE_INTERVAL)?;
-        pair.wait_answered(PATIENCE)?;
+        pair.wait_answered(MAX_WAIT)?;
         pairs.push(pair);
     }
     report.add_ms(SYSTEM, "formed", start.elapsed());
-    cluster.wait_in_step(&cluster.all(), PATIENCE)?;
+    cluster.wait_in_step(&cluster.all(), MAX_WAIT)?;
     progress(&format!("{nodes} nodes after {:.1} s", start.elapsed().as_secs_f64()));
     for pair in pairs {
         let seen = pair.finish()?;
@@ -82,7 +82,7 @@ fn cut(cluster: &Cluster, report: &mut Report) -> Result<()> {
         thread::sleep(PARTITION_TIME);
         cluster.lab().heal()?;
         let healed = Instant::now();
-        cluster.wait_in_step(&all, PATIENCE)?;
+        cluster.wait_in_step(&all, MAX_WAIT)?;
         report.add_ms(SYSTEM, "met_again", healed.elapsed());
         progress(&format!(
             "{} nodes met {} again after {} ms",
@@ -90,7 +90,7 @@ fn cut(cluster: &Cluster, report: &mut Report) -> Result<()> {
             other.len(),
             healed.elapsed().as_millis()
         ));
-        cluster.wait_active("web", &all, PATIENCE)?;
+        cluster.wait_active("web", &all, MAX_WAIT)?;
     }
     report.add_ms(SYSTEM, "two_holders", watcher.finish()?.two_holders);
     Ok(())
@@ -104,7 +104,7 @@ fn rotate(cluster: &Cluster, report: &mut Report) -> Result<()> {
             .map(|other| cluster.node(other).probe_mesh(to, PAIR_PROBE_INTERVAL))
             .collect::<Result<_>>()?;
         for pair in &pairs {
-            pair.wait_answered(PATIENCE)?;
+            pair.wait_answered(MAX_WAIT)?;
         }
         let name = cluster.node(node).name();
         let done: RotateDone = cluster.ask(0, &["mesh", "rotate-keys", "--node", &name])?;

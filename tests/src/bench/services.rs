@@ -7,7 +7,7 @@ use std::time::Duration;
 use anyhow::{Context, Result};
 
 use super::{Observation, Plan, Report, pacemaker, progress};
-use crate::cluster::{Cluster, MESH_IP, NOTED_UNIT, PATIENCE, VIP, now};
+use crate::cluster::{Cluster, MAX_WAIT, MESH_IP, NOTED_UNIT, VIP, now};
 use crate::lab::{LabOptions, wait_for, wait_until};
 
 /// Time for the holder to report that its guard covers the service, and for a node that has booted to come to rest.
@@ -18,8 +18,8 @@ pub(super) fn run(plan: Plan, report: &mut Report) -> Result<()> {
         let cluster = serving(profile)?;
         for _ in 0..plan.runs {
             let lost = power_cut(&cluster, VIP.parse()?, &format!("services-{profile}"), report)?;
-            cluster.boot_operational(lost, PATIENCE)?;
-            cluster.wait_in_step(&cluster.all(), PATIENCE)?;
+            cluster.boot_operational(lost, MAX_WAIT)?;
+            cluster.wait_in_step(&cluster.all(), MAX_WAIT)?;
         }
         cluster.down()?;
     }
@@ -60,7 +60,7 @@ fn with_pacemaker(plan: Plan, report: &mut Report) -> Result<()> {
 /// Returns the node that has lost its power.
 fn power_cut(cluster: &Cluster, address: IpAddr, system: &str, report: &mut Report) -> Result<usize> {
     let runs = |node| cluster.node(node).exec_ok(&["systemctl", "is-active", NOTED_UNIT]).is_ok();
-    wait_until("the service", PATIENCE, || cluster.all().into_iter().any(runs))?;
+    wait_until("the service", MAX_WAIT, || cluster.all().into_iter().any(runs))?;
     thread::sleep(SETTLE_TIME);
     let (observation, holder) = Observation::on(cluster.lab(), address)?;
     let cut = now();
@@ -69,7 +69,7 @@ fn power_cut(cluster: &Cluster, address: IpAddr, system: &str, report: &mut Repo
     let gap = observation.finish()?.gap()?;
     let started = || cluster.noted_runs(&[]).ok()?.into_iter().find(|run| run.node == next && run.from > cut);
     let run =
-        wait_for("the service on another node", PATIENCE, started).with_context(|| system.to_owned())?;
+        wait_for("the service on another node", MAX_WAIT, started).with_context(|| system.to_owned())?;
     let start = Duration::from_nanos(u64::try_from(run.from - cut)?);
     progress(&format!("{system}: VIP after {} ms, service after {} ms", gap.as_millis(), start.as_millis()));
     report.add_ms(system, "cut_gap", gap);

@@ -11,7 +11,7 @@ use sfha_proto::mesh::TokenMade;
 use sfha_proto::message::FailoverDone;
 
 use super::{Observation, Plan, Report, Seen, holding, progress, resting, unit_processes};
-use crate::cluster::{CLUSTER, Cluster, PATIENCE, VIP};
+use crate::cluster::{CLUSTER, Cluster, MAX_WAIT, VIP};
 use crate::lab::{LabOptions, Node, wait_for};
 
 /// The name of sfha in the report.
@@ -34,12 +34,12 @@ pub(super) fn formed(plan: Plan, report: &mut Report) -> Result<Cluster> {
             let joined = cluster.join(node, &token.token)?;
             report.add_ms(SFHA, "join", Duration::from_millis(joined.elapsed_ms));
         }
-        cluster.wait_in_step(&[0, 1, 2], PATIENCE)?;
+        cluster.wait_in_step(&[0, 1, 2], MAX_WAIT)?;
         let joins = report.count(SFHA, "join");
         progress(&format!("{joins} joins"));
         if joins >= plan.runs {
             cluster.vip_add(1, "web", VIP)?;
-            cluster.wait_active("web", &[0, 1, 2], PATIENCE)?;
+            cluster.wait_active("web", &[0, 1, 2], MAX_WAIT)?;
             return Ok(cluster);
         }
         cluster.down()?;
@@ -62,7 +62,7 @@ pub(super) fn without_mesh(plan: Plan, report: &mut Report) -> Result<()> {
         token = cluster.token(0)?;
     }
     cluster.vip_add(1, "web", VIP)?;
-    cluster.wait_active("web", &[0, 1, 2], PATIENCE)?;
+    cluster.wait_active("web", &[0, 1, 2], MAX_WAIT)?;
     settle(plan);
     resting(unit_processes(&cluster, &[("sfhad-lan", "sfha.service")])?, plan, report)?;
     faults(&cluster, WITHOUT_MESH, plan, report)?;
@@ -95,7 +95,7 @@ fn ip() -> Result<IpAddr> {
 }
 
 fn in_step(cluster: &Cluster) -> Result<()> {
-    cluster.wait_in_step(&cluster.all(), PATIENCE).map(drop)
+    cluster.wait_in_step(&cluster.all(), MAX_WAIT).map(drop)
 }
 
 fn power_cut(cluster: &Cluster, system: &str, report: &mut Report) -> Result<()> {
@@ -110,7 +110,7 @@ fn power_cut(cluster: &Cluster, system: &str, report: &mut Report) -> Result<()>
     let detection = detection(cluster.node(next), cut)?;
     report.add_ms(system, "corosync_detection", detection);
     report.add_ms(system, "cut_beyond", gap.saturating_sub(detection));
-    let boot = cluster.boot_operational(holder, PATIENCE)?;
+    let boot = cluster.boot_operational(holder, MAX_WAIT)?;
     report.add_ms(system, "boot_to_operational", boot);
     in_step(cluster)
 }
@@ -118,7 +118,7 @@ fn power_cut(cluster: &Cluster, system: &str, report: &mut Report) -> Result<()>
 /// From the cut to the line in which a survivor's `sfhad` logs Corosync's callback.
 pub(super) fn detection(node: &Node, cut: Instant) -> Result<Duration> {
     let cut = SystemTime::now().duration_since(UNIX_EPOCH)? - cut.elapsed();
-    wait_for("the line about the quorum", PATIENCE, || {
+    wait_for("the line about the quorum", MAX_WAIT, || {
         node.exec_ok(&["journalctl", "--sync"]).ok()?;
         let journal = node.journal(&["-u", "sfha.service", "-o", "json", "-n", "400"]).ok()?;
         let times = journal.lines().filter_map(|line| {
@@ -152,10 +152,10 @@ fn kill(cluster: &Cluster, system: &str, report: &mut Report) -> Result<()> {
     let (observation, holder) = Observation::on(cluster.lab(), ip()?)?;
     let at = cluster.signal(holder, "sfha.service", Signal::SIGKILL)?;
     let gone = || !observation.watcher.holders().contains(&holder);
-    crate::lab::wait_until("the address to go", PATIENCE, gone)?;
+    crate::lab::wait_until("the address to go", MAX_WAIT, gone)?;
     // It may well come back to the same node: the daemon is there again before the others may take it.
-    observation.prober.wait_answered_again(PATIENCE)?;
-    cluster.wait_active("web", &cluster.all(), PATIENCE)?;
+    observation.prober.wait_answered_again(MAX_WAIT)?;
+    cluster.wait_active("web", &cluster.all(), MAX_WAIT)?;
     let seen = observation.finish()?;
     report.add_ms(system, "kill_address_left", seen.end_of(holder)? - at);
     record(seen, system, "kill_gap", report)?;

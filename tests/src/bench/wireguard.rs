@@ -18,7 +18,7 @@ use sfha_daemon::io::wireguard::{Device, Peer, PrivateKey};
 
 use self::sandbox::Sandbox;
 use super::{Plan, Report, end, progress};
-use crate::cluster::{PATIENCE, package, usage};
+use crate::cluster::{MAX_WAIT, package, usage};
 use crate::lab::{run as run_program, wait_until};
 
 const SYSTEM: &str = "wireguard";
@@ -70,7 +70,7 @@ impl Running {
         command.env("LOG_LEVEL", "error").env("SFHA_WG_LOG", "error,gotatun=off");
         let running = Self(command.spawn().with_context(|| kind.program.display().to_string())?);
         let listens = || run_program("wg", &["show", interface]).is_ok();
-        wait_until(&format!("{} to listen", kind.name), PATIENCE, listens)?;
+        wait_until(&format!("{} to listen", kind.name), MAX_WAIT, listens)?;
         Ok(running)
     }
 

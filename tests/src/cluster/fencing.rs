@@ -5,7 +5,7 @@ use std::time::Duration;
 use anyhow::Result;
 use sfha_providers::proxmox::{Fake, Kind, TOKEN_ID, TOKEN_SECRET};
 
-use super::{Cluster, PATIENCE};
+use super::{Cluster, MAX_WAIT};
 use crate::lab::wait_until;
 
 const CONFIG: &str = "/etc/sfha/config.yml";
@@ -35,7 +35,7 @@ impl Cluster {
         self.node(0).write_file(CONFIG, &config)?;
         let _: serde_json::Value = self.ask(0, &["reload"])?;
         let is_enabled = |node| self.look(node).is_some_and(|status| status.fencing.enabled);
-        wait_until("fencing on every node", PATIENCE, || self.all().into_iter().all(is_enabled))?;
+        wait_until("fencing on every node", MAX_WAIT, || self.all().into_iter().all(is_enabled))?;
         Ok(fake)
     }
 }

@@ -3,7 +3,7 @@
 use std::thread;
 
 use sfha_proto::status::Phase;
-use sfha_tests::cluster::PATIENCE;
+use sfha_tests::cluster::MAX_WAIT;
 
 use crate::common::Watched;
 
@@ -16,7 +16,7 @@ fn a_cluster_without_power_comes_back_in_any_order_and_a_node_that_was_away_catc
     let away = watched.others(watched.holder())[1];
     cluster.node(away).cut().unwrap();
     let left = watched.others(away);
-    let before = cluster.wait_in_step(&left, PATIENCE).unwrap().version;
+    let before = cluster.wait_in_step(&left, MAX_WAIT).unwrap().version;
     for number in 0..10 {
         let on = left[number % 2];
         cluster.vip_add(on, &format!("v{number}"), &format!("10.77.0.{}", 110 + number)).unwrap();
@@ -27,8 +27,8 @@ fn a_cluster_without_power_comes_back_in_any_order_and_a_node_that_was_away_catc
             cluster.ask(on, &["--yes", "vip", "remove", &format!("v{number}")]).unwrap();
     }
     let _: serde_json::Value = cluster.ask(left[0], &["mesh", "token"]).unwrap();
-    cluster.boot_operational(away, PATIENCE).unwrap();
-    let state = cluster.wait_in_step(&cluster.all(), PATIENCE).unwrap();
+    cluster.boot_operational(away, MAX_WAIT).unwrap();
+    let state = cluster.wait_in_step(&cluster.all(), MAX_WAIT).unwrap();
     assert!(state.version >= before + 20, "{before} {state:?}");
     let names: Vec<_> = cluster.status(away).unwrap().vips.into_iter().map(|vip| vip.name).collect();
     assert_eq!(names, ["v7", "web"]);
@@ -38,7 +38,7 @@ fn a_cluster_without_power_comes_back_in_any_order_and_a_node_that_was_away_catc
     cut_all(&watched);
     let [first, second] = watched.others(holder)[..] else { panic!("three nodes") };
     cluster.node(first).boot().unwrap();
-    cluster.wait_phase(first, Phase::Inquorate, PATIENCE).unwrap();
+    cluster.wait_phase(first, Phase::Inquorate, MAX_WAIT).unwrap();
     assert!(watched.watcher.holders().is_empty(), "one of three is no quorum");
     cluster.node(second).boot().unwrap();
     let now = watched.served_by_one_of(&[first, second]);
@@ -48,7 +48,7 @@ fn a_cluster_without_power_comes_back_in_any_order_and_a_node_that_was_away_catc
     // They all return at once.
     cut_all(&watched);
     cluster.lab().boot_all().unwrap();
-    cluster.wait_in_step(&cluster.all(), PATIENCE).unwrap();
+    cluster.wait_in_step(&cluster.all(), MAX_WAIT).unwrap();
     let now = watched.served_by_one_of(&cluster.all());
     watched.settled_on(now);
 

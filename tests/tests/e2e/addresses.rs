@@ -4,7 +4,7 @@
 use std::net::IpAddr;
 
 use serde_json::Value;
-use sfha_tests::cluster::{Cluster, PATIENCE};
+use sfha_tests::cluster::{Cluster, MAX_WAIT};
 use sfha_tests::lab::{Node, wait_until};
 
 use crate::common::configure;
@@ -25,7 +25,7 @@ fn has(node: &Node, address: &str) -> bool {
 /// Waits until every node reports that this one holds all VIPs, and only its interfaces have them.
 fn wait_all_on(cluster: &Cluster, on: usize) {
     for (name, address, _, interface) in VIPS {
-        assert_eq!(cluster.wait_active(name, &[on], PATIENCE).unwrap(), on);
+        assert_eq!(cluster.wait_active(name, &[on], MAX_WAIT).unwrap(), on);
         for node in cluster.all() {
             assert_eq!(has(cluster.node(node), address), node == on, "{name} on node {node}");
         }
@@ -79,20 +79,20 @@ fn addresses_of_both_families_and_on_stacked_interfaces_move_together_and_are_re
         let prefix = if address.contains(':') { 128 } else { 32 };
         let node = cluster.node(1);
         node.exec_ok(&["ip", "address", "del", &format!("{address}/{prefix}"), "dev", interface]).unwrap();
-        wait_until("the address to be back", PATIENCE, || has(node, address)).unwrap();
+        wait_until("the address to be back", MAX_WAIT, || has(node, address)).unwrap();
         let journal = || node.journal(&["-u", "sfha.service", "-o", "cat"]).unwrap();
         let told = || journal().lines().any(|line| line.contains("it is back") && line.contains(name));
-        wait_until("the log line", PATIENCE, told).unwrap_or_else(|error| panic!("{error:#}\n{}", journal()));
+        wait_until("the log line", MAX_WAIT, told).unwrap_or_else(|error| panic!("{error:#}\n{}", journal()));
     }
     wait_all_on(&cluster, 1);
 
     cluster.node(1).cut().unwrap();
     let left = [0, 2];
     for (name, ..) in VIPS {
-        assert_eq!(cluster.wait_active(name, &left, PATIENCE).unwrap(), 0);
+        assert_eq!(cluster.wait_active(name, &left, MAX_WAIT).unwrap(), 0);
     }
     cluster.node(0).exec_ok(&["systemctl", "restart", "sfha"]).unwrap();
-    cluster.wait_in_step(&left, PATIENCE).unwrap();
+    cluster.wait_in_step(&left, MAX_WAIT).unwrap();
     for node in left {
         assert_eq!(rest(cluster.node(node)), before[node], "other addresses are untouched");
     }
@@ -109,7 +109,7 @@ fn a_link_local_address_is_served_on_each_of_its_links() {
     configure(&cluster, 0, &format!("vips:\n{}", lines.concat()));
     let wait_on = |holders: [usize; 2], up: &[usize]| {
         for ((name, link), holder) in vips.into_iter().zip(holders) {
-            assert_eq!(cluster.wait_active(name, up, PATIENCE).unwrap(), holder, "{name}");
+            assert_eq!(cluster.wait_active(name, up, MAX_WAIT).unwrap(), holder, "{name}");
             let has = |node: &usize| {
                 cluster.node(*node).addresses(link).unwrap().iter().any(|it| it.ip.to_string() == "fe80::1")
             };

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use serde_json::Value;
 use sfha_proto::message::VipsAnnounced;
-use sfha_tests::cluster::{PATIENCE, VIP};
+use sfha_tests::cluster::{MAX_WAIT, VIP};
 use sfha_tests::lab::wait_until;
 
 use crate::common::{WEB, Watched};
@@ -42,7 +42,7 @@ fn poison_neighbour_entry(watched: &Watched) {
 
 /// Waits until the client's entry is correct again, and the VIP has not moved.
 fn wait_entry_corrected(watched: &Watched, holder: usize) {
-    watched.prober.wait_answered_again(PATIENCE).unwrap();
+    watched.prober.wait_answered_again(MAX_WAIT).unwrap();
     assert_eq!(watched.prober.report().last_node(), Some(holder));
     assert_eq!(watched.holder(), holder, "it has not moved");
 }
@@ -78,10 +78,10 @@ fn addresses_are_announced_on_request_on_link_up_and_after_a_healed_split() {
     // One of the others is cut off and comes back: it could have announced the address meanwhile.
     let (away, rest) = (others[1], [holder, others[0]]);
     cluster.lab().isolate(away).unwrap();
-    cluster.wait_in_step(&rest, PATIENCE).unwrap();
+    cluster.wait_in_step(&rest, MAX_WAIT).unwrap();
     poison_neighbour_entry(&watched);
     cluster.lab().heal().unwrap();
-    cluster.wait_in_step(&cluster.all(), PATIENCE).unwrap();
+    cluster.wait_in_step(&cluster.all(), MAX_WAIT).unwrap();
     wait_entry_corrected(&watched, holder);
 
     let holdings = watched.watcher.report().holdings;
@@ -90,7 +90,7 @@ fn addresses_are_announced_on_request_on_link_up_and_after_a_healed_split() {
     for node in cluster.all() {
         let _: Value = cluster.ask(0, &["standby", &cluster.node(node).name()]).unwrap();
     }
-    watched.watcher.wait_holders(&[], PATIENCE).unwrap();
+    watched.watcher.wait_holders(&[], MAX_WAIT).unwrap();
     let refused = cluster.sfha(holder, &["--json", "vip", "announce", WEB]).unwrap();
     assert_eq!((refused.code, error_code(&refused.json().unwrap())), (4, "not-served".into()));
     let none: VipsAnnounced = cluster.ask(holder, &["vip", "announce"]).unwrap();

@@ -1,7 +1,7 @@
 //! A VIP that Debian's BIRD and FRR announce, as the page sets them up, to a router with BIRD.
 
 use serde_json::Value;
-use sfha_tests::cluster::{Cluster, PATIENCE, UnixSignal};
+use sfha_tests::cluster::{Cluster, MAX_WAIT, UnixSignal};
 use sfha_tests::lab::wait_until;
 use sfha_tests::pages::root;
 use sfha_tests::recipe::follow;
@@ -31,7 +31,7 @@ fn the_route_follows_the_vip(heading: &str) {
                 .contains(&format!("via 192.0.2.{} ", node + 1))
         };
         let answers = || cluster.lab().client().can_ping(VIP.parse().unwrap()).unwrap();
-        wait_until("the route", PATIENCE, || is_routed() && answers()).unwrap();
+        wait_until("the route", MAX_WAIT, || is_routed() && answers()).unwrap();
     };
     routed_to(0);
     let address = cluster.node(0).sh(&format!("ip -o addr show dev lo to {VIP}")).unwrap();

@@ -3,7 +3,7 @@
 use std::net::IpAddr;
 use std::time::Duration;
 
-use sfha_tests::cluster::{Cluster, PATIENCE};
+use sfha_tests::cluster::{Cluster, MAX_WAIT};
 use sfha_tests::lab::{wait_for, wait_until};
 
 use crate::common::{WEB, configure, stays};
@@ -23,12 +23,12 @@ fn a_vip_leaves_a_node_without_link_or_gateway_unless_all_nodes_lose_them() {
     let (watcher, prober) = (lab.watch_address(vip).unwrap(), lab.probe_second(vip).unwrap());
     let needs = "track: [extra], gateway: auto";
     configure(&cluster, 0, &format!("vips:\n  - {{name: {WEB}, ip: {vip}/24, {needs}}}\n"));
-    let first = cluster.wait_active(WEB, &cluster.all(), PATIENCE).unwrap();
-    prober.wait_answered_by(first, PATIENCE).unwrap();
+    let first = cluster.wait_active(WEB, &cluster.all(), MAX_WAIT).unwrap();
+    prober.wait_answered_by(first, MAX_WAIT).unwrap();
 
     lab.plug_second(first, false).unwrap();
     let second = wait_served(&cluster, &others(&cluster, first));
-    prober.wait_answered_by(second, PATIENCE).unwrap();
+    prober.wait_answered_by(second, MAX_WAIT).unwrap();
     let gap = prober.report().gap;
     println!("cable out: interrupted for {gap:?}");
     assert!(gap < Duration::from_secs(4), "{gap:?}");
@@ -50,7 +50,7 @@ fn a_vip_leaves_a_node_without_link_or_gateway_unless_all_nodes_lose_them() {
     stays("the holder", Duration::from_secs(2), || served_by() == Some(second));
     lab.plug_second(first, true).unwrap();
     assert_eq!(wait_served(&cluster, &others(&cluster, second)), first);
-    prober.wait_answered_by(first, PATIENCE).unwrap();
+    prober.wait_answered_by(first, MAX_WAIT).unwrap();
     assert_eq!(prober.finish().unwrap().last_node(), Some(first));
     for node in cluster.all() {
         lab.plug_second(node, true).unwrap();
@@ -69,7 +69,7 @@ fn a_vip_leaves_a_node_without_link_or_gateway_unless_all_nodes_lose_them() {
 
     let address = ["10.79.0.250/24", "dev", "eth1"];
     lab.client().exec_ok(&[&["ip", "address", "del"], &address[..]].concat()).unwrap();
-    wait_until("the loss of the gateway", PATIENCE, || lacking(&cluster, 0).len() == 3)
+    wait_until("the loss of the gateway", MAX_WAIT, || lacking(&cluster, 0).len() == 3)
         .unwrap_or_else(|error| panic!("{error:#}\n{}", cluster.describe()));
     stays("the holder", Duration::from_secs(3), || watcher.holders() == [last]);
     assert_eq!(watcher.finish().unwrap().two_holders, Duration::ZERO);
@@ -87,13 +87,13 @@ fn lacking(cluster: &Cluster, node: usize) -> Vec<String> {
 
 fn wait_all_lack(cluster: &Cluster, code: &str) {
     let all = || cluster.all().into_iter().all(|node| lacking(cluster, node) == [code; 3]);
-    wait_until("all nodes to report the loss", PATIENCE, all)
+    wait_until("all nodes to report the loss", MAX_WAIT, all)
         .unwrap_or_else(|error| panic!("{error:#}\n{}", cluster.describe()));
 }
 
 /// Waits until all nodes report one of these as the holder.
 fn wait_served(cluster: &Cluster, among: &[usize]) -> usize {
     let served = || cluster.active_on(WEB, &cluster.all()).filter(|holder| among.contains(holder));
-    wait_for("the VIP to be served", PATIENCE, served)
+    wait_for("the VIP to be served", MAX_WAIT, served)
         .unwrap_or_else(|error| panic!("{error:#}\n{}", cluster.describe()))
 }

@@ -7,7 +7,7 @@ use serde_json::Value;
 use sfha_proto::carrier::{CarrierState, Via, VipTested};
 use sfha_proto::status::VipStatus;
 use sfha_providers::{Fault, StandIn};
-use sfha_tests::cluster::{Cluster, PATIENCE};
+use sfha_tests::cluster::{Cluster, MAX_WAIT};
 use sfha_tests::lab::{wait_for, wait_until};
 use sfha_tests::pages::{blocks, root};
 use sfha_tests::recipe::follow;
@@ -22,7 +22,7 @@ fn ip() -> IpAddr {
 }
 
 fn enter(cluster: &Cluster, node: usize, lines: &[String], input: &str) -> String {
-    let typed = cluster.node(node).exec_with_input(2 * PATIENCE, &["bash", "-ec", &lines.join("\n")], input);
+    let typed = cluster.node(node).exec_with_input(2 * MAX_WAIT, &["bash", "-ec", &lines.join("\n")], input);
     typed.unwrap().ok().unwrap_or_else(|error| panic!("{lines:?}: {error:#}"))
 }
 
@@ -51,7 +51,7 @@ fn settled(
     state: CarrierState,
     also: impl Fn(usize) -> bool,
 ) -> usize {
-    let holder = wait_for("the VIP", PATIENCE, || {
+    let holder = wait_for("the VIP", MAX_WAIT, || {
         let vip = status_on(cluster, nodes[0], name).filter(|vip| vip.carrier_state == state)?;
         let node = cluster.lab().find_node(&vip.holder?).ok()?.index();
         (nodes.contains(&node) && also(node)).then_some(node)
@@ -78,7 +78,7 @@ fn set_up_by_the_page() -> (Cluster, StandIn, Vec<String>) {
     for node in [1, 2] {
         enter(&cluster, node, join, &format!("{}\n", cluster.token(0).unwrap().token));
     }
-    cluster.wait_in_step(&cluster.all(), PATIENCE).unwrap();
+    cluster.wait_in_step(&cluster.all(), MAX_WAIT).unwrap();
     cluster
         .all()
         .into_iter()
@@ -96,7 +96,7 @@ fn set_up_by_the_page() -> (Cluster, StandIn, Vec<String>) {
         enter(&cluster, 2, line, "");
         for node in cluster.lab().nodes() {
             let token = || node.sh("corosync-cmapctl -g runtime.config.totem.token").unwrap();
-            wait_until("Corosync's new timeout", PATIENCE, || token().contains(token_ms)).unwrap();
+            wait_until("Corosync's new timeout", MAX_WAIT, || token().contains(token_ms)).unwrap();
         }
     }
     assert_eq!((served(&cluster, &cluster.all()), provider.moves().len()), (1, 2));
@@ -138,9 +138,9 @@ fn a_public_address_ends_on_the_side_with_quorum() {
             assert!(!cluster.node(lost).has_address(ip()).unwrap());
             internet::heal(cluster);
         } else {
-            cluster.boot_operational(lost, PATIENCE).unwrap();
+            cluster.boot_operational(lost, MAX_WAIT).unwrap();
         }
-        cluster.wait_in_step(&all, PATIENCE).unwrap();
+        cluster.wait_in_step(&all, MAX_WAIT).unwrap();
         println!("round {} passed", round + 1);
     }
     let history: String =
@@ -221,7 +221,7 @@ fn a_dns_record_and_a_program_follow_the_holder() {
     );
     let resolved =
         |name| on_router(&cluster, &format!("dig +short +time=1 +tries=1 @{API} {name}.example.org || true"));
-    wait_until("the name server", PATIENCE, || resolved("ns").trim() == API).unwrap();
+    wait_until("the name server", MAX_WAIT, || resolved("ns").trim() == API).unwrap();
     for node in cluster.all() {
         give_secret(&cluster, node, Via::Dns, &key);
         enter(&cluster, node, &["install /dev/stdin /usr/local/sbin/move-ip".to_owned()], MOVE_IP);

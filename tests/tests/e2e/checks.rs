@@ -9,7 +9,7 @@ use std::time::Duration;
 use sfha_proto::message::FailoverDone;
 use sfha_proto::status::{CheckError, HealthStatus, ResourceProblem};
 use sfha_providers::proxmox::Fake;
-use sfha_tests::cluster::{Cluster, PATIENCE};
+use sfha_tests::cluster::{Cluster, MAX_WAIT};
 use sfha_tests::lab::wait_until;
 
 use crate::common::{WEB, Watched, configure, stays};
@@ -106,7 +106,7 @@ fn checks_of_every_kind_test_real_servers_and_report_the_cause() {
                     && check.last_error.as_ref().map(CheckError::as_str) == *wrong
             })
         };
-        wait_until(name, PATIENCE, || cluster.all().into_iter().all(judged))
+        wait_until(name, MAX_WAIT, || cluster.all().into_iter().all(judged))
             .unwrap_or_else(|error| panic!("{error:#}\n{:#?}", health(&cluster, 1, name)));
     }
     stays("the results of the checks", Duration::from_secs(2), || {
@@ -122,7 +122,7 @@ fn checks_of_every_kind_test_real_servers_and_report_the_cause() {
     let told = cluster.sfha(0, &["--lang", "en", "status"]).unwrap().stdout;
     assert!(told.contains("Health check gone is failing on node1, node2."), "{told}");
     // Programs that take too long do not pile up. The last one may still be dying when the next has begun.
-    wait_until("one slow program at most", PATIENCE, || {
+    wait_until("one slow program at most", MAX_WAIT, || {
         let running = cluster.node(0).exec(&["pgrep", "-fc", "^/bin/sleep 4711"]).unwrap().stdout;
         running.trim().parse::<u32>().unwrap() <= 1
     })
@@ -132,7 +132,7 @@ fn checks_of_every_kind_test_real_servers_and_report_the_cause() {
     for node in cluster.lab().nodes() {
         node.write_file("/etc/sfha/foreign.pem", servers.tls.authority()).unwrap();
     }
-    wait_until("the new authority", PATIENCE, || {
+    wait_until("the new authority", MAX_WAIT, || {
         health(&cluster, 0, "foreign-ca").is_some_and(|check| check.healthy == Some(true))
     })
     .unwrap();
@@ -212,7 +212,7 @@ fn a_failing_check_of_a_vip_moves_this_vip_alone_or_takes_it_from_all_nodes() {
     let (shop, data) = (vip("shop", 101), vip("data", 102));
     configure(&cluster, 0, &format!("vips:\n{shop}{data}    when_unhealthy: nowhere\n"));
     let on = |name: &str, node: usize| {
-        wait_until(&format!("{name} on node {node}"), PATIENCE, || {
+        wait_until(&format!("{name} on node {node}"), MAX_WAIT, || {
             cluster.active_on(name, &cluster.all()) == Some(node)
         })
         .unwrap_or_else(|error| panic!("{error:#}\n{}", cluster.describe()));
@@ -231,7 +231,7 @@ fn a_failing_check_of_a_vip_moves_this_vip_alone_or_takes_it_from_all_nodes() {
     stop(0, "data");
     on("data", 1);
     stop(1, "data");
-    wait_until("no node to have the VIP", PATIENCE, || {
+    wait_until("no node to have the VIP", MAX_WAIT, || {
         cluster.all().into_iter().all(|node| {
             let vips = cluster.look(node).map(|status| status.vips).unwrap_or_default();
             let data = vips.into_iter().find(|vip| vip.name == "data");
@@ -247,7 +247,7 @@ fn a_failing_check_of_a_vip_moves_this_vip_alone_or_takes_it_from_all_nodes() {
     }
     let told = cluster.sfha(1, &["--lang", "en", "status"]).unwrap().stdout;
     assert!(told.contains("health check failing"), "{told}");
-    wait_until("the check of the other VIP", PATIENCE, || {
+    wait_until("the check of the other VIP", MAX_WAIT, || {
         health(&cluster, 0, "shop")
             .is_some_and(|check| check.nodes.values().all(|healthy| *healthy == Some(false)))
     })
@@ -269,7 +269,7 @@ fn moves(watched: &Watched) -> Vec<u128> {
         let before = watched.prober.started().elapsed();
         let done: FailoverDone = cluster.ask(0, &["failover", "--to", &to]).unwrap();
         assert_eq!((done.moved.as_slice(), done.to), ([WEB.to_owned()].as_slice(), to));
-        watched.prober.wait_answered_again(PATIENCE).unwrap();
+        watched.prober.wait_answered_again(MAX_WAIT).unwrap();
         silences.push(watched.gap_since(before).as_millis());
     }
     silences
@@ -314,7 +314,7 @@ fn a_hundred_targets_that_hang_keep_no_decision_waiting() {
             hanging.clone().count() == 100 && hanging.clone().all(|check| check.healthy == Some(false))
         })
     };
-    wait_until("all checks to time out", PATIENCE, || cluster.all().into_iter().all(hang)).unwrap();
+    wait_until("all checks to time out", MAX_WAIT, || cluster.all().into_iter().all(hang)).unwrap();
     // A check whose target responds still passes among them.
     assert_eq!(health(cluster, 1, "well").unwrap().healthy, Some(true));
     let with = moves(&watched);

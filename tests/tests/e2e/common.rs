@@ -4,7 +4,7 @@ use std::net::IpAddr;
 use std::thread;
 use std::time::Duration;
 
-use sfha_tests::cluster::{Cluster, PATIENCE, VIP};
+use sfha_tests::cluster::{Cluster, MAX_WAIT, VIP};
 use sfha_tests::lab::{AddressWatcher, Endpoint, Node, ProbeReport, Prober, WatchReport, wait_until};
 
 /// Longest interruption after a power cut. Detection, takeover delay and announcement take 1.4 s, and 2.3 s more if the
@@ -38,14 +38,14 @@ impl Watched {
         let watcher = cluster.lab().watch_address(vip()).unwrap();
         let prober = cluster.lab().client().probe(vip()).unwrap();
         cluster.vip_add(cluster.all().len() - 1, WEB, VIP).unwrap();
-        prober.wait_answered(PATIENCE).unwrap();
-        cluster.wait_active(WEB, &cluster.all(), PATIENCE).unwrap();
+        prober.wait_answered(MAX_WAIT).unwrap();
+        cluster.wait_active(WEB, &cluster.all(), MAX_WAIT).unwrap();
         Self { cluster, watcher, prober }
     }
 
     /// The node that has the address now.
     pub fn holder(&self) -> usize {
-        self.watcher.wait_one_holder(PATIENCE).unwrap()
+        self.watcher.wait_one_holder(MAX_WAIT).unwrap()
     }
 
     /// All nodes but one.
@@ -55,23 +55,23 @@ impl Watched {
 
     /// Waits until all of these nodes report one of them as the holder, and the client reaches the VIP there.
     pub fn served_by_one_of(&self, nodes: &[usize]) -> usize {
-        let holder = self.cluster.wait_active(WEB, nodes, PATIENCE).unwrap();
-        self.watcher.wait_holders(&[holder], PATIENCE).unwrap_or_else(|error| {
+        let holder = self.cluster.wait_active(WEB, nodes, MAX_WAIT).unwrap();
+        self.watcher.wait_holders(&[holder], MAX_WAIT).unwrap_or_else(|error| {
             panic!("{error:#}\n{}", self.cluster.describe());
         });
-        self.prober.wait_answered_again(PATIENCE).unwrap();
+        self.prober.wait_answered_again(MAX_WAIT).unwrap();
         assert_eq!(self.prober.report().last_node(), Some(holder));
         holder
     }
 
     /// Waits until all nodes are in sync, and the holder keeps the VIP for a while.
     pub fn settled_on(&self, holder: usize) {
-        self.cluster.wait_in_step(&self.cluster.all(), PATIENCE).unwrap();
+        self.cluster.wait_in_step(&self.cluster.all(), MAX_WAIT).unwrap();
         self.watcher.wait_holders(&[holder], RING_BREAK_LIMIT).unwrap();
         let before = self.watcher.report().holdings.len();
         stays("the holder", Duration::from_secs(2), || self.watcher.holders() == [holder]);
         assert_eq!(self.watcher.report().holdings.len(), before, "nothing moves any more");
-        assert_eq!(self.cluster.wait_active(WEB, &self.cluster.all(), PATIENCE).unwrap(), holder);
+        assert_eq!(self.cluster.wait_active(WEB, &self.cluster.all(), MAX_WAIT).unwrap(), holder);
     }
 
     /// Fails if two nodes ever had the address at once.
@@ -94,7 +94,7 @@ impl Watched {
         cluster.lab().block(one, other).unwrap();
         thread::sleep(Duration::from_secs(6));
         cluster.lab().heal().unwrap();
-        cluster.wait_in_step(&cluster.all(), PATIENCE).unwrap();
+        cluster.wait_in_step(&cluster.all(), MAX_WAIT).unwrap();
         self.settled_on(self.served_by_one_of(&cluster.all()));
         self.never_two_holders();
     }

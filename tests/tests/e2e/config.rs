@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use serde_json::Value;
 use sfha_proto::config::{FileState, Propagated, Reloaded};
-use sfha_tests::cluster::{Cluster, PATIENCE, VIP};
+use sfha_tests::cluster::{Cluster, MAX_WAIT, VIP};
 use sfha_tests::lab::{Node, Task, wait_until};
 
 const CONFIG: &str = "/etc/sfha/config.yml";
@@ -12,7 +12,7 @@ const CONFIG: &str = "/etc/sfha/config.yml";
 /// Waits until a node's file meets the condition.
 fn file_of(cluster: &Cluster, node: usize, what: &str, wanted: impl Fn(&str) -> bool) -> String {
     let read = || cluster.node(node).read_file(CONFIG).unwrap();
-    wait_until(what, PATIENCE, || wanted(&read())).unwrap_or_else(|error| panic!("{error:#}\n{}", read()));
+    wait_until(what, MAX_WAIT, || wanted(&read())).unwrap_or_else(|error| panic!("{error:#}\n{}", read()));
     read()
 }
 
@@ -41,7 +41,7 @@ impl<'a> Monitor<'a> {
         ];
         let overheard = Self { node, _listening: listening };
         // Sets a mark: the record between two marks is complete.
-        wait_until("both monitors to start", PATIENCE, || {
+        wait_until("both monitors to start", MAX_WAIT, || {
             overheard.mark();
             overheard.calls().contains(&"Ping".to_owned()) && !overheard.changes().is_empty()
         })
@@ -76,7 +76,7 @@ impl<'a> Monitor<'a> {
         let marks = |changes: &[String]| changes.iter().filter(|line| line.contains("127.9.9.9")).count();
         let (before, changed) = (pings(&self.calls()), marks(&self.changes()));
         self.mark();
-        wait_until("the mark", PATIENCE, || {
+        wait_until("the mark", MAX_WAIT, || {
             pings(&self.calls()) > before && marks(&self.changes()) >= changed + 2
         })
         .unwrap();
@@ -121,7 +121,7 @@ fn what_is_edited_on_one_node_is_on_all_and_no_edit_is_lost() {
     assert_eq!(revision(&cluster, 0), before);
     let done: Reloaded = cluster.ask(1, &["reload"]).unwrap();
     assert_eq!(names(&done), ["second", "ssh"]);
-    cluster.wait_active("second", &cluster.all(), PATIENCE).unwrap();
+    cluster.wait_active("second", &cluster.all(), MAX_WAIT).unwrap();
     for node in [0, 2] {
         let text = file_of(&cluster, node, "the edit", |text| text.contains("10.77.0.150"));
         assert!(text.contains("interval: 7s") && text.contains("prefer: [node2, node1]"), "{text}");
@@ -157,11 +157,11 @@ fn what_is_edited_on_one_node_is_on_all_and_no_edit_is_lost() {
     // A node that was away catches up when it returns, and keeps its pending edit.
     append(&cluster, 2, "# waiting\n");
     cluster.node(2).cut().unwrap();
-    cluster.wait_in_step(&[0, 1], PATIENCE).unwrap();
+    cluster.wait_in_step(&[0, 1], MAX_WAIT).unwrap();
     let _: Value = cluster.ask(0, &["--yes", "vip", "remove", "web"]).unwrap();
     file_of(&cluster, 1, "the removal", |text| !text.contains("name: web"));
-    cluster.boot_operational(2, PATIENCE).unwrap();
-    cluster.wait_in_step(&cluster.all(), PATIENCE).unwrap();
+    cluster.boot_operational(2, MAX_WAIT).unwrap();
+    cluster.wait_in_step(&cluster.all(), MAX_WAIT).unwrap();
     let text = file_of(&cluster, 2, "the removal", |text| !text.contains("name: web"));
     assert!(text.contains("# waiting") && text.contains("priority: 50"), "{text}");
 
@@ -187,7 +187,7 @@ fn an_invalid_file_waits_until_it_is_corrected(cluster: &Cluster) {
     assert_eq!(revision(cluster, 0), before);
     cluster.vip_add(0, "third", "10.77.0.151").unwrap();
     file_of(cluster, 2, "the third", |text| text.contains("10.77.0.151"));
-    wait_until("the error in the status", PATIENCE, || {
+    wait_until("the error in the status", MAX_WAIT, || {
         cluster.status(1).is_ok_and(|status| status.config_file == Some(FileState::Invalid))
     })
     .unwrap();

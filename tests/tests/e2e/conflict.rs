@@ -4,7 +4,7 @@ use std::net::IpAddr;
 use std::time::Duration;
 
 use sfha_proto::status::{ResourceProblem, VipState, VipStatus};
-use sfha_tests::cluster::{Cluster, PATIENCE};
+use sfha_tests::cluster::{Cluster, MAX_WAIT};
 use sfha_tests::lab::wait_until;
 
 use crate::common::stays;
@@ -36,7 +36,7 @@ fn an_address_in_use_is_not_activated_and_a_later_conflict_is_reported() {
         let added = cluster.sfha(1, &["--lang", "en", "vip", "add", name, &cidr, "eth0"]).unwrap();
         assert!(added.code == 1 && added.stderr.contains("free it on the other machine"), "{added:?}");
         let conflict = || seen(&cluster, 0, name).state == VipState::Conflict;
-        wait_until("the conflict to be reported", PATIENCE, conflict).unwrap();
+        wait_until("the conflict to be reported", MAX_WAIT, conflict).unwrap();
         for node in cluster.all() {
             assert!(!cluster.node(node).has_address(ip).unwrap(), "{name}: activated despite the conflict");
         }
@@ -48,7 +48,7 @@ fn an_address_in_use_is_not_activated_and_a_later_conflict_is_reported() {
 
         // The other machine releases the address; the next attempt succeeds.
         client(&cluster, "del", address, prefix);
-        let holder = cluster.wait_active(name, &cluster.all(), PATIENCE).unwrap();
+        let holder = cluster.wait_active(name, &cluster.all(), MAX_WAIT).unwrap();
         assert_eq!(seen(&cluster, 1, name).conflict_with, None);
 
         if ip.is_ipv6() {
@@ -59,7 +59,7 @@ fn an_address_in_use_is_not_activated_and_a_later_conflict_is_reported() {
         cluster.lab().client().forget_neighbours().unwrap();
         let other = cluster.node(1 - holder).ip().to_string();
         cluster.lab().client().exec(&["ping", "-c", "1", "-W", "1", "-I", address, &other]).unwrap();
-        wait_until("the claim to be reported", PATIENCE, conflict).unwrap();
+        wait_until("the claim to be reported", MAX_WAIT, conflict).unwrap();
         let vip = seen(&cluster, 1, name);
         assert_eq!((vip.holder, vip.conflict_with), (Some(cluster.node(holder).name()), Some(claimant)));
         assert!(cluster.node(holder).has_address(ip).unwrap());
@@ -77,7 +77,7 @@ fn of_two_cards_in_one_network_one_has_the_address_and_the_other_claims_nothing(
         cluster.lab().add_card(node).unwrap();
     }
     let _: serde_json::Value = cluster.ask(0, &["vip", "add", "web", "10.77.0.100/24"]).unwrap();
-    let holder = cluster.wait_active("web", &cluster.all(), PATIENCE).unwrap();
+    let holder = cluster.wait_active("web", &cluster.all(), MAX_WAIT).unwrap();
     let node = cluster.node(holder);
     let on = |card: &str| node.exec_ok(&["ip", "-o", "address", "show", "dev", card]).unwrap();
     assert!(on("eth0").contains("10.77.0.100/") && !on("eth2").contains("10.77.0.100/"), "not on the route");

@@ -1,6 +1,6 @@
 //! The console on a node with a real daemon: keys are typed, and the 80 x 24 screen is checked, in French.
 
-use sfha_tests::cluster::{Cluster, PATIENCE};
+use sfha_tests::cluster::{Cluster, MAX_WAIT};
 use sfha_tests::lab::LabOptions;
 use sfha_tests::terminal::Terminal;
 
@@ -17,7 +17,7 @@ impl Console {
     }
 
     fn see(&mut self, wanted: &[&str]) {
-        self.0.see(wanted, PATIENCE).unwrap_or_else(|error| panic!("{error:#}"));
+        self.0.see(wanted, MAX_WAIT).unwrap_or_else(|error| panic!("{error:#}"));
     }
 
     fn press(&mut self, keys: &str) {
@@ -52,7 +52,7 @@ impl Console {
 
     fn quit(mut self) {
         self.press("\x03");
-        assert_eq!(self.0.end(PATIENCE).unwrap(), Some(0));
+        assert_eq!(self.0.end(MAX_WAIT).unwrap(), Some(0));
     }
 }
 
@@ -74,7 +74,7 @@ fn an_operator_adds_an_address_moves_it_and_takes_a_node_out_of_service() {
     assert!(cluster.status(0).unwrap().vips.is_empty(), "nothing changes before the confirmation");
     console.confirm();
     console.see(&["VIP web (10.77.0.100/24) ajoutée", "web est active sur node1"]);
-    let holder = cluster.wait_active("web", &cluster.all(), PATIENCE).unwrap();
+    let holder = cluster.wait_active("web", &cluster.all(), MAX_WAIT).unwrap();
     assert_eq!(holder, 0);
     console.press(ENTER);
     console.see(&["VIP 1/1", "● web", "active", "node1"]);
@@ -106,7 +106,7 @@ fn an_operator_adds_an_address_moves_it_and_takes_a_node_out_of_service() {
     console.see(&["1 ressource bascule de node1 à node3 en", "web."]);
     console.confirm();
     console.see(&["1 ressource basculée vers node3 en"]);
-    assert_eq!(cluster.wait_active("web", &cluster.all(), PATIENCE).unwrap(), 2);
+    assert_eq!(cluster.wait_active("web", &cluster.all(), MAX_WAIT).unwrap(), 2);
     console.press(ENTER);
 
     // Standby, and back: node3 is the third line of the overview.
@@ -114,13 +114,13 @@ fn an_operator_adds_an_address_moves_it_and_takes_a_node_out_of_service() {
     console.see(&["Mettre un nœud en veille", "bascule de node3 à node"]);
     console.confirm();
     console.see(&["node3 est en veille", "▸○ node3"]);
-    let holder = cluster.wait_active("web", &cluster.all(), PATIENCE).unwrap();
+    let holder = cluster.wait_active("web", &cluster.all(), MAX_WAIT).unwrap();
     assert_ne!(holder, 2);
     console.press("S");
     console.see(&["Aucune bascule."]);
     console.confirm();
     console.see(&["node3 est de nouveau en service"]);
-    assert_eq!(cluster.wait_active("web", &cluster.all(), PATIENCE).unwrap(), holder, "nothing moves back");
+    assert_eq!(cluster.wait_active("web", &cluster.all(), MAX_WAIT).unwrap(), holder, "nothing moves back");
 
     // The events view shows all of it, including events from before the console was opened.
     console.press("6");
@@ -164,7 +164,7 @@ fn a_cluster_is_founded_and_joined_from_the_console_alone() {
     first.see(&["Utilisé par node2", "node2\u{a0}: en ligne", "connecté"]);
     second.press(ENTER);
     second.see(&["sfha prod vu de node2", "Nœuds 2/2"]);
-    cluster.wait_in_step(&[0, 1], PATIENCE).unwrap();
+    cluster.wait_in_step(&[0, 1], MAX_WAIT).unwrap();
 
     // New keys for both.
     first.press(ENTER);

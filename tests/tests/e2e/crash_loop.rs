@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use sfha_proto::status::{ServiceState, ServiceStatus};
-use sfha_tests::cluster::{Cluster, PATIENCE, UnixSignal};
+use sfha_tests::cluster::{Cluster, MAX_WAIT, UnixSignal};
 use sfha_tests::lab::wait_until;
 
 use crate::common::{configure, stays};
@@ -50,7 +50,7 @@ fn a_service_that_dies_again_and_again_moves_though_systemd_restarts_it() {
     let each = services.map(|(name, unit)| format!("  - {{name: {name}, unit: {unit}, critical: true}}\n"));
     configure(&cluster, 0, &format!("services:\n{}", each.concat()));
     for (name, _) in services {
-        wait_until("the service to move", PATIENCE, || runs_on(&cluster, name, 1))
+        wait_until("the service to move", MAX_WAIT, || runs_on(&cluster, name, 1))
             .unwrap_or_else(|error| panic!("{error:#}\n{:#?}", status_on(&cluster, name)));
     }
     let state = cluster.node(0).exec(&["systemctl", "is-active", UNIT]).unwrap();
@@ -59,7 +59,7 @@ fn a_service_that_dies_again_and_again_moves_though_systemd_restarts_it() {
     // After one kill, systemd restarts it and it does not move.
     let before = cluster.unit_pid(1, UNIT).unwrap();
     cluster.signal(1, UNIT, UnixSignal::SIGKILL).unwrap();
-    wait_until("systemd to start it again", PATIENCE, || {
+    wait_until("systemd to start it again", MAX_WAIT, || {
         cluster.unit_pid(1, UNIT).is_ok_and(|now| now != before)
     })
     .unwrap();

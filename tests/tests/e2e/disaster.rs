@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use serde_json::Value;
-use sfha_tests::cluster::{Cluster, PATIENCE, VIP};
+use sfha_tests::cluster::{Cluster, MAX_WAIT, VIP};
 use sfha_tests::lab::wait_until;
 
 const BACKUP: &str = "/root/node1.backup";
@@ -17,7 +17,7 @@ const WIPE_NODE: &str = "systemctl disable --quiet --now sfha; systemctl stop co
 fn a_cluster_that_lost_every_node_comes_back_from_the_backup_of_one() {
     let cluster = Cluster::formed("disaster", 3).unwrap();
     cluster.vip_add(0, "web", VIP).unwrap();
-    cluster.wait_active("web", &[0, 1, 2], PATIENCE).unwrap();
+    cluster.wait_active("web", &[0, 1, 2], MAX_WAIT).unwrap();
     check_doctor(&cluster);
     check_report(&cluster);
     check_log(&cluster);
@@ -42,12 +42,12 @@ fn a_cluster_that_lost_every_node_comes_back_from_the_backup_of_one() {
     let restored: Value = cluster.ask(0, &["restore", BACKUP, "--alone", "--yes"]).unwrap();
     assert_eq!(restored["nodes"], serde_json::json!(["node1"]));
     // It serves before any other node is back.
-    assert_eq!(cluster.wait_active("web", &[0], PATIENCE).unwrap(), 0);
+    assert_eq!(cluster.wait_active("web", &[0], MAX_WAIT).unwrap(), 0);
     for back in [1, 2] {
         let token = cluster.token(0).unwrap().token;
         cluster.join(back, &token).unwrap();
     }
-    cluster.wait_in_step(&[0, 1, 2], PATIENCE).unwrap();
+    cluster.wait_in_step(&[0, 1, 2], MAX_WAIT).unwrap();
     let status = cluster.status(2).unwrap();
     assert_eq!((status.quorum.votes, status.quorum.expected), (Some(3), Some(3)));
     // Node ids are never reused.
@@ -62,29 +62,29 @@ fn a_cluster_that_lost_every_node_comes_back_from_the_backup_of_one() {
 fn the_last_surviving_node_continues_alone_and_readmits_the_others() {
     let cluster = Cluster::formed("survivor", 3).unwrap();
     cluster.vip_add(0, "web", VIP).unwrap();
-    cluster.wait_active("web", &[0, 1, 2], PATIENCE).unwrap();
+    cluster.wait_active("web", &[0, 1, 2], MAX_WAIT).unwrap();
     let watcher = cluster.lab().watch_address(crate::common::vip()).unwrap();
     for lost in [0, 1] {
         cluster.node(lost).cut().unwrap();
     }
     let without = || cluster.look(2).is_some_and(|status| !status.quorum.quorate);
-    wait_until("the survivor to have no quorum", PATIENCE, without).unwrap();
+    wait_until("the survivor to have no quorum", MAX_WAIT, without).unwrap();
 
     // As on the page on operations.
     let _: Value = cluster.ask(2, &["backup", "/root/survivor"]).unwrap();
     let restored: Value = cluster.ask(2, &["restore", "/root/survivor", "--alone", "--yes"]).unwrap();
     assert_eq!(restored["nodes"], serde_json::json!(["node3"]));
-    assert_eq!(cluster.wait_active("web", &[2], PATIENCE).unwrap(), 2);
+    assert_eq!(cluster.wait_active("web", &[2], MAX_WAIT).unwrap(), 2);
     for back in [0, 1] {
         // It returns with the old cluster's state: alone it has no quorum, and the survivor does not know it.
         cluster.node(back).boot().unwrap();
-        wait_until("the machine's daemon", PATIENCE, || cluster.look(back).is_some()).unwrap();
+        wait_until("the machine's daemon", MAX_WAIT, || cluster.look(back).is_some()).unwrap();
         let _: Value = cluster.ask(back, &["leave", "--force", "--yes"]).unwrap();
         let token = cluster.token(2).unwrap().token;
         cluster.join(back, &token).unwrap();
     }
-    cluster.wait_in_step(&[0, 1, 2], PATIENCE).unwrap();
-    assert_eq!(cluster.wait_active("web", &[0, 1, 2], PATIENCE).unwrap(), 2, "nothing moved");
+    cluster.wait_in_step(&[0, 1, 2], MAX_WAIT).unwrap();
+    assert_eq!(cluster.wait_active("web", &[0, 1, 2], MAX_WAIT).unwrap(), 2, "nothing moved");
     assert_eq!(watcher.finish().unwrap().two_holders, Duration::ZERO);
     cluster.down().unwrap();
 }
@@ -94,7 +94,7 @@ fn check_restore_in_place(cluster: &Cluster) {
     let _: Value = cluster.ask(1, &["backup", "/root/again"]).unwrap();
     cluster.node(1).sh(WIPE_NODE).unwrap();
     let _: Value = cluster.ask(1, &["restore", "/root/again", "--yes"]).unwrap();
-    cluster.wait_in_step(&[0, 1, 2], PATIENCE).unwrap();
+    cluster.wait_in_step(&[0, 1, 2], MAX_WAIT).unwrap();
     assert_eq!(cluster.status(1).unwrap().nodes.len(), 3);
 }
 
@@ -106,10 +106,10 @@ fn check_log(cluster: &Cluster) {
     node.exec_ok(&["systemctl", "stop", "sfha"]).unwrap();
     assert!(cluster.look(1).is_none());
     let mut run = node.spawn(&["timeout", "20", "sfha", "run"]).unwrap();
-    cluster.wait_in_step(&[0, 1, 2], PATIENCE).unwrap();
-    run.wait(PATIENCE).unwrap();
+    cluster.wait_in_step(&[0, 1, 2], MAX_WAIT).unwrap();
+    run.wait(MAX_WAIT).unwrap();
     node.exec_ok(&["systemctl", "start", "sfha"]).unwrap();
-    cluster.wait_in_step(&[0, 1, 2], PATIENCE).unwrap();
+    cluster.wait_in_step(&[0, 1, 2], MAX_WAIT).unwrap();
 }
 
 fn check_doctor(cluster: &Cluster) {
@@ -204,7 +204,7 @@ fn a_report_has_no_password_wherever_it_was_written() {
              ! systemd-run --wait /bin/false -ppw-unit")
         .unwrap();
     let checked = "pgrep -f 'p[w]-arg' && journalctl -u sfha | grep -q 'program failed'";
-    wait_until("the checks to run", PATIENCE, || node.sh(checked).is_ok()).unwrap();
+    wait_until("the checks to run", MAX_WAIT, || node.sh(checked).is_ok()).unwrap();
     let leaks = || {
         let script = "cd /root; rm -rf r.tgz sfha-report-*; sfha report r.tgz >/dev/null; tar xzf r.tgz
                       grep -ro 'pw-[a-z]*' sfha-report-* | sort -u";
@@ -221,7 +221,7 @@ fn a_report_has_no_password_wherever_it_was_written() {
     // The daemon logs why it cannot use the file.
     node.write_file("/etc/sfha/config.yml", &config.replace("-ppw-arg]", "-ppw-arg")).unwrap();
     node.sh("systemctl restart sfha || true").unwrap();
-    wait_until("the error", PATIENCE, || node.sh("journalctl -u sfha | grep -q file-invalid").is_ok())
+    wait_until("the error", MAX_WAIT, || node.sh("journalctl -u sfha | grep -q file-invalid").is_ok())
         .unwrap();
     assert_eq!(leaks(), "");
     cluster.down().unwrap();

@@ -5,9 +5,9 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use sfha_providers::proxmox::{TOKEN_ID, TOKEN_SECRET};
-use sfha_tests::cluster::{Cluster, PATIENCE, package};
+use sfha_tests::cluster::{Cluster, MAX_WAIT, package};
 use sfha_tests::lab::{LabOptions, Node};
-use sfha_tests::pages::{Told, blocks, pages, root, told};
+use sfha_tests::pages::{PageCommand, blocks, page_commands, pages, root};
 
 use crate::dialogue;
 use crate::fencing::Plant;
@@ -136,19 +136,20 @@ fn script() -> Vec<Step> {
 }
 
 /// Whether this is a command, and not a file, a key or an option.
-fn is_command(told: &Told) -> bool {
-    let program = told.text.split_once(' ').map(|(program, _)| program);
-    told.block.is_some() || program.is_some_and(|program| PROGRAMS.contains(&program))
+fn is_command(command: &PageCommand) -> bool {
+    let program = command.text.split_once(' ').map(|(program, _)| program);
+    command.block.is_some() || program.is_some_and(|program| PROGRAMS.contains(&program))
 }
 
-fn commands(page: &str) -> Vec<Told> {
-    told(&root().join(page)).into_iter().filter(is_command).collect()
+fn commands(page: &str) -> Vec<PageCommand> {
+    page_commands(&root().join(page)).into_iter().filter(is_command).collect()
 }
 
 /// A mention may be shorter than the typed command: `sfha init --cluster …` also covers `sfha init`.
-fn is_covered_by(told: &Told, line: &str) -> bool {
-    line == told.text
-        || told.block.is_none() && line.strip_prefix(&told.text).is_some_and(|rest| rest.starts_with(' '))
+fn is_covered_by(command: &PageCommand, line: &str) -> bool {
+    line == command.text
+        || command.block.is_none()
+            && line.strip_prefix(&command.text).is_some_and(|rest| rest.starts_with(' '))
 }
 
 #[test]
@@ -163,8 +164,8 @@ fn every_command_of_the_pages_is_typed() {
     let mut all: Vec<PathBuf> = pages(&["docs/fr"]);
     all.push(root().join("README.md"));
     // Other lab tests follow these pages to the letter, and the README has the same lines as the quick start.
-    let followed = |told: &Told| {
-        told.block.is_some()
+    let followed = |command: &PageCommand| {
+        command.block.is_some()
             && [
                 "prise-en-main",
                 "recettes",
@@ -176,25 +177,28 @@ fn every_command_of_the_pages_is_typed() {
                 "README",
             ]
             .iter()
-            .any(|page| told.place.contains(page))
+            .any(|page| command.place.contains(page))
     };
-    let all: Vec<Told> = all.iter().flat_map(|page| told(page)).filter(is_command).collect();
-    let is_it =
-        |told: &Told, start: &str| told.text == start || start.ends_with(' ') && told.text.starts_with(start);
-    let elsewhere = |told: &Told| NOT_TYPED_HERE.iter().any(|(start, _)| is_it(told, start));
+    let all: Vec<PageCommand> = all.iter().flat_map(|page| page_commands(page)).filter(is_command).collect();
+    let is_it = |command: &PageCommand, start: &str| {
+        command.text == start || start.ends_with(' ') && command.text.starts_with(start)
+    };
+    let elsewhere = |command: &PageCommand| NOT_TYPED_HERE.iter().any(|(start, _)| is_it(command, start));
     let missing: Vec<String> = all
         .iter()
-        .filter(|told| {
-            !followed(told) && !elsewhere(told) && !typed.iter().any(|line| is_covered_by(told, line))
+        .filter(|command| {
+            !followed(command)
+                && !elsewhere(command)
+                && !typed.iter().any(|line| is_covered_by(command, line))
         })
-        .map(|told| format!("{}: {}", told.place, told.text))
+        .map(|command| format!("{}: {}", command.place, command.text))
         .collect();
     assert!(missing.is_empty(), "documented.txt does not type\n{}", missing.join("\n"));
     let stale: Vec<&&str> =
-        typed.iter().filter(|line| !all.iter().any(|told| is_covered_by(told, line))).collect();
+        typed.iter().filter(|line| !all.iter().any(|command| is_covered_by(command, line))).collect();
     assert!(stale.is_empty(), "no page has {stale:#?}");
     let stale: Vec<_> =
-        NOT_TYPED_HERE.iter().filter(|(start, _)| !all.iter().any(|told| is_it(told, start))).collect();
+        NOT_TYPED_HERE.iter().filter(|(start, _)| !all.iter().any(|command| is_it(command, start))).collect();
     assert!(stale.is_empty(), "no page has {stale:#?}");
 }
 
@@ -207,7 +211,8 @@ fn the_pages_have_the_same_commands_in_both_languages() {
         let in_english =
             |text: String| TRANSLATIONS.iter().fold(text, |text, (from, to)| text.replace(from, to));
         let lines = |page: &str| -> Vec<String> {
-            let mut lines: Vec<_> = commands(page).into_iter().map(|told| in_english(told.text)).collect();
+            let mut lines: Vec<_> =
+                commands(page).into_iter().map(|command| in_english(command.text)).collect();
             // A sentence may name them in another order.
             lines.sort();
             lines
@@ -239,8 +244,8 @@ fn the_targets_and_crates_that_contributors_are_told_to_use_exist() {
     let read = |file: &str| std::fs::read_to_string(root().join(file)).unwrap();
     let (makefile, lock) = (read("Makefile"), read("Cargo.lock"));
     for page in ["README.md", "README.en.md", "docs/fr/contribuer.md", "docs/en/contributing.md"] {
-        for told in told(&root().join(page)) {
-            let exists = match told.text.split(' ').collect::<Vec<_>>()[..] {
+        for command in page_commands(&root().join(page)) {
+            let exists = match command.text.split(' ').collect::<Vec<_>>()[..] {
                 ["make", target, ..] => makefile.contains(&format!("\n{target}:")),
                 ["cargo", "test", "-p", name, "--lib", module] => {
                     read(&format!("{name}/src/{module}.rs")).contains("#[test]")
@@ -248,7 +253,7 @@ fn the_targets_and_crates_that_contributors_are_told_to_use_exist() {
                 ["cargo", "test", "-p", name] => lock.contains(&format!("name = \"{name}\"")),
                 _ => true,
             };
-            assert!(exists, "{}: {}", told.place, told.text);
+            assert!(exists, "{}: {}", command.place, command.text);
         }
     }
 }
@@ -340,7 +345,7 @@ impl Stage {
         for node in nodes.iter().map(|node| self.cluster.node(*node)).filter(|node| !node.is_running()) {
             node.boot().unwrap();
         }
-        self.cluster.wait_in_step(nodes, PATIENCE).unwrap();
+        self.cluster.wait_in_step(nodes, MAX_WAIT).unwrap();
     }
 }
 
@@ -374,7 +379,7 @@ fn two_servers_set_up_by_their_page_survive_a_power_cut() {
     third.exec_ok(&["systemctl", "start", "corosync-qnetd"]).unwrap();
     let enter = |node: &Node, lines: &[String], input: &str| {
         let typed = format!("cd /root; {}", lines.join("\n"));
-        let output = node.exec_with_input(4 * PATIENCE, &["bash", "-ec", &typed], input).unwrap();
+        let output = node.exec_with_input(4 * MAX_WAIT, &["bash", "-ec", &typed], input).unwrap();
         output.ok().unwrap_or_else(|error| panic!("{}: {lines:?}: {error:#}", node.name()))
     };
     let copy =
@@ -383,7 +388,7 @@ fn two_servers_set_up_by_their_page_survive_a_power_cut() {
     let said = enter(first, init, "");
     let token = said.split_whitespace().find(|word| word.starts_with("sfha-join://")).unwrap();
     enter(second, join, &format!("{token}\n"));
-    cluster.wait_in_step(&[0, 1], PATIENCE).unwrap();
+    cluster.wait_in_step(&[0, 1], MAX_WAIT).unwrap();
     enter(first, &by_hand[..1], "");
     copy("/root/sign.sh", first, third);
     enter(third, &by_hand[1..2], "");
@@ -393,11 +398,11 @@ fn two_servers_set_up_by_their_page_survive_a_power_cut() {
     let vip = "192.0.2.10".parse().unwrap();
     let watcher = cluster.lab().watch_address(vip).unwrap();
     enter(first, address, "");
-    let holder = cluster.wait_active("web", &[0, 1], PATIENCE).unwrap();
+    let holder = cluster.wait_active("web", &[0, 1], MAX_WAIT).unwrap();
     let prober = cluster.lab().client().probe(vip).unwrap();
-    prober.wait_answered_by(holder, PATIENCE).unwrap();
+    prober.wait_answered_by(holder, MAX_WAIT).unwrap();
     cluster.node(holder).cut().unwrap();
-    prober.wait_answered_by(1 - holder, 2 * PATIENCE).unwrap();
+    prober.wait_answered_by(1 - holder, 2 * MAX_WAIT).unwrap();
     println!("power cut: unavailable for {:?}", prober.finish().unwrap().gap);
     assert_eq!(watcher.finish().unwrap().two_holders, Duration::ZERO);
     cluster.down().unwrap();

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use sfha_proto::message::FailoverDone;
 use sfha_proto::status::Phase;
-use sfha_tests::cluster::{Cluster, MESH_IP, PATIENCE, UnixSignal};
+use sfha_tests::cluster::{Cluster, MAX_WAIT, MESH_IP, UnixSignal};
 use sfha_tests::lab::{LabOptions, wait_until};
 
 use crate::common::{CUT_LIMIT, WEB, Watched, vip};
@@ -28,7 +28,7 @@ fn an_address_survives_the_power_cut_of_its_holder_and_a_clean_stop() {
     println!("power cut: interrupted for {gap:?}");
     assert!(gap < CUT_LIMIT, "{gap:?}");
 
-    cluster.boot_operational(first, PATIENCE).unwrap();
+    cluster.boot_operational(first, MAX_WAIT).unwrap();
     watched.settled_on(second);
     same_state_on_disk(&watched);
 
@@ -64,15 +64,15 @@ fn an_address_survives_the_power_cut_of_its_holder_and_a_clean_stop() {
 fn only_the_leader_is_emptied(watched: &Watched, elsewhere: usize) {
     let cluster = &watched.cluster;
     cluster.vip_add(elsewhere, "db", "10.77.0.101").unwrap();
-    let leader = cluster.wait_active("db", &cluster.all(), PATIENCE).unwrap();
+    let leader = cluster.wait_active("db", &cluster.all(), MAX_WAIT).unwrap();
     let name = cluster.node(leader).name();
     assert_eq!(cluster.status(elsewhere).unwrap().leader.as_ref(), Some(&name));
     assert_ne!(leader, elsewhere);
     let done: FailoverDone = cluster.ask(elsewhere, &["failover"]).unwrap();
     assert_eq!(done.moved, ["db"]);
     assert_eq!(done.moves[0].from.as_ref(), Some(&name));
-    assert_ne!(cluster.wait_active("db", &cluster.all(), PATIENCE).unwrap(), leader);
-    assert_eq!(cluster.wait_active(WEB, &cluster.all(), PATIENCE).unwrap(), elsewhere);
+    assert_ne!(cluster.wait_active("db", &cluster.all(), MAX_WAIT).unwrap(), leader);
+    assert_eq!(cluster.wait_active(WEB, &cluster.all(), MAX_WAIT).unwrap(), elsewhere);
 }
 
 fn same_state_on_disk(watched: &Watched) {
@@ -80,7 +80,7 @@ fn same_state_on_disk(watched: &Watched) {
         let text = watched.cluster.node(node).read_file("/var/lib/sfha/state.json").unwrap_or_default();
         serde_json::from_str::<serde_json::Value>(&text).unwrap_or_default()
     };
-    wait_until("the same state on every disk", PATIENCE, || {
+    wait_until("the same state on every disk", MAX_WAIT, || {
         state(0).is_object() && watched.cluster.all().into_iter().all(|node| state(node) == state(0))
     })
     .unwrap();
@@ -117,8 +117,8 @@ fn a_daemon_that_dies_or_hangs_leaves_no_address_behind() {
     let before = releases(holder);
     let gone = kill_holder(&watched, holder, UnixSignal::SIGKILL);
     println!("kill -9: gone after {gone:?}");
-    wait_until("sfhad release", PATIENCE, || releases(holder) > before).unwrap();
-    cluster.wait_in_step(&cluster.all(), PATIENCE).unwrap();
+    wait_until("sfhad release", MAX_WAIT, || releases(holder) > before).unwrap();
+    cluster.wait_in_step(&cluster.all(), MAX_WAIT).unwrap();
     let holder = watched.served_by_one_of(&cluster.all());
     watched.settled_on(holder);
 
@@ -126,7 +126,7 @@ fn a_daemon_that_dies_or_hangs_leaves_no_address_behind() {
     let before = releases(holder);
     let gone = kill_without_safeguards(&watched, holder, NO_RESTART);
     println!("kill -9, no restart: gone after {gone:?}");
-    wait_until("sfhad release", PATIENCE, || releases(holder) > before).unwrap();
+    wait_until("sfhad release", MAX_WAIT, || releases(holder) > before).unwrap();
 
     // Without the stop hook either: the kernel removes the address.
     let holder = watched.holder();
@@ -164,7 +164,7 @@ fn a_frozen_holder_keeps_its_address_until_its_kernel_stops_answering() {
         node.pause().unwrap();
         watched.served_by_one_of(&watched.others(holder));
         node.resume().unwrap();
-        watched.cluster.wait_in_step(&watched.cluster.all(), PATIENCE).unwrap();
+        watched.cluster.wait_in_step(&watched.cluster.all(), MAX_WAIT).unwrap();
     }
     watched.finish();
 }
@@ -185,13 +185,13 @@ fn a_frozen_holder_that_is_cut_off_stops_answering_before_another_takes_over() {
         let holder = watched.served_by_one_of(&cluster.all());
         // The filter is attached shortly after a move.
         let has_filter = || cluster.node(holder).sh("grep -qs tcx /proc/$(pgrep -x sfhad)/fdinfo/*").is_ok();
-        wait_until("the filter", PATIENCE, has_filter).unwrap();
+        wait_until("the filter", MAX_WAIT, has_filter).unwrap();
         cluster.node(holder).pause().unwrap();
         cluster.lab().partition(&[&[holder], &watched.others(holder)]).unwrap();
         watched.served_by_one_of(&watched.others(holder));
         cluster.node(holder).resume().unwrap();
         cluster.lab().heal().unwrap();
-        cluster.wait_in_step(&cluster.all(), PATIENCE).unwrap();
+        cluster.wait_in_step(&cluster.all(), MAX_WAIT).unwrap();
     }
     watched.finish();
 }
@@ -206,14 +206,14 @@ fn kill_without_safeguards(watched: &Watched, holder: usize, drop_in: &str) -> D
     let gone = kill_holder(watched, holder, UnixSignal::SIGKILL);
     let others = watched.others(holder);
     let next = watched.served_by_one_of(&others);
-    cluster.wait_in_step(&others, PATIENCE).unwrap();
+    cluster.wait_in_step(&others, MAX_WAIT).unwrap();
     assert!(cluster.look(holder).is_none(), "it stays down");
     assert!(!node.has_address(vip()).unwrap());
     node.sh(&format!(
         "rm {path}; systemctl daemon-reload; systemctl reset-failed sfha; systemctl start sfha"
     ))
     .unwrap();
-    cluster.wait_phase(holder, Phase::Operational, PATIENCE).unwrap();
+    cluster.wait_phase(holder, Phase::Operational, MAX_WAIT).unwrap();
     watched.settled_on(next);
     gone
 }
@@ -231,7 +231,7 @@ fn kill_holder(watched: &Watched, holder: usize, signal: UnixSignal) -> Duration
         let now = of_holder();
         now.len() > before.len() || !watched.watcher.holders().contains(&holder)
     };
-    wait_until("the address to be removed", PATIENCE, ended).unwrap();
+    wait_until("the address to be removed", MAX_WAIT, ended).unwrap();
     let until = of_holder()[before.len() - 1].until;
     until.saturating_sub(at - watched.watcher.started())
 }

@@ -12,7 +12,7 @@ use sfha_core::config::fencing_settings::DEFAULT_DELAY_MS;
 use sfha_proto::fencing::{FencingHappened, FencingHistory, FencingPhase, FencingTested, NodeFencing};
 use sfha_proto::history::{EventKind, History, HistoryEvent};
 use sfha_providers::proxmox::{Fake, FaultKind, Kind, TOKEN_ID, TOKEN_SECRET};
-use sfha_tests::cluster::{Cluster, PATIENCE};
+use sfha_tests::cluster::{Cluster, MAX_WAIT};
 use sfha_tests::lab::{Node, wait_until};
 
 use crate::common::{Watched, rounds, stays, vip};
@@ -25,7 +25,7 @@ const SECRET_FILE: &str = "/etc/sfha/proxmox.secret";
 fn request(node: &Node, method: &str, params: Value) -> Result<Value, Value> {
     let path = format!("/proc/{}/root/run/sfha/sfhad.sock", node.pid().unwrap());
     let mut stream = UnixStream::connect(path).unwrap();
-    stream.set_read_timeout(Some(PATIENCE)).unwrap();
+    stream.set_read_timeout(Some(MAX_WAIT)).unwrap();
     writeln!(stream, "{}", json!({"id": 1, "method": method, "params": params})).unwrap();
     for line in BufReader::new(stream).lines() {
         let answer: Value = serde_json::from_str(&line.unwrap()).unwrap();
@@ -134,7 +134,7 @@ impl Plant {
         assert_eq!(checked.results.len(), cluster.all().len() - 1);
         request(cluster.node(0), "stonith.configure", params).unwrap();
         let known = |node| cluster.look(node).is_some_and(|status| status.fencing.enabled);
-        wait_until("fencing on every node", PATIENCE, || cluster.all().into_iter().all(known)).unwrap();
+        wait_until("fencing on every node", MAX_WAIT, || cluster.all().into_iter().all(known)).unwrap();
     }
 
     /// Interactive setup on the first node, with a confirmation of the certificate's fingerprint.
@@ -173,8 +173,8 @@ impl Plant {
     fn restore(&self, cluster: &Cluster, node: usize) {
         cluster.lab().heal().unwrap();
         self.fake.add_guest(kind(node), vmid(node), "pve1");
-        cluster.boot_operational(node, PATIENCE).unwrap();
-        wait_until("no fencing", PATIENCE, || {
+        cluster.boot_operational(node, MAX_WAIT).unwrap();
+        wait_until("no fencing", MAX_WAIT, || {
             let free = |on: usize| fencing_of(cluster, on, node).is_none_or(|told| told.phase.is_none());
             cluster.all().into_iter().all(free)
         })
@@ -204,7 +204,7 @@ fn a_holder_that_is_cut_off_is_switched_off_before_others_take_over_and_comes_ba
     for round in 1..=rounds("SFHA_FENCE_ROUNDS", 2) {
         let holder = watched.holder();
         cluster.lab().isolate(holder).unwrap();
-        wait_until("the holder to be powered off", PATIENCE, || !cluster.node(holder).is_running())
+        wait_until("the holder to be powered off", MAX_WAIT, || !cluster.node(holder).is_running())
             .unwrap_or_else(|error| panic!("round {round}: {error:#}\n{}", cluster.describe()));
         watched.served_by_one_of(&watched.others(holder));
         let cuts = plant.cuts();
@@ -213,9 +213,9 @@ fn a_holder_that_is_cut_off_is_switched_off_before_others_take_over_and_comes_ba
         assert_eq!((last.node, last.others.as_slice()), (holder, [].as_slice()), "off first, then moved");
         plant.restore(cluster, holder);
         // The path has changed, so the ring may form once more.
-        cluster.wait_in_step(&cluster.all(), PATIENCE).unwrap();
+        cluster.wait_in_step(&cluster.all(), MAX_WAIT).unwrap();
         let next = watched.served_by_one_of(&cluster.all());
-        wait_until("a holder that stays", PATIENCE, || {
+        wait_until("a holder that stays", MAX_WAIT, || {
             wait_until("another one", Duration::from_secs(3), || watched.watcher.holders() != [next]).is_err()
         })
         .unwrap_or_else(|error| panic!("round {round}: {error:#}\n{}", cluster.describe()));
@@ -248,7 +248,7 @@ fn a_holder_that_is_cut_off_is_switched_off_before_others_take_over_and_comes_ba
     let other = watched.others(holder)[0];
     let before = plant.cuts().len();
     cluster.lab().isolate(holder).unwrap();
-    wait_until("the limit", PATIENCE, || {
+    wait_until("the limit", MAX_WAIT, || {
         cluster.look(other).is_some_and(|status| status.fencing.storm.is_some_and(|storm| storm.holding))
     })
     .unwrap_or_else(|error| panic!("{error:#}\n{}", cluster.describe()));
@@ -258,7 +258,7 @@ fn a_holder_that_is_cut_off_is_switched_off_before_others_take_over_and_comes_ba
     let said = cluster.sfha(other, &["status"]).unwrap().stdout;
     assert!(said.contains("Trop de fencings en cinq minutes"), "{said}");
     // The hook runs on one node only.
-    wait_until("the hook", PATIENCE, || {
+    wait_until("the hook", MAX_WAIT, || {
         let told = |node: &usize| cluster.node(*node).sh(&format!("cat {HOOK_OUTPUT}"));
         let told = watched.others(holder).iter().filter_map(|node| told(node).ok()).collect::<String>();
         told.contains("\"fencing-storm\"")
@@ -315,10 +315,10 @@ fn a_node_without_power_is_fenced_at_once_and_one_that_only_restarts_something_i
     // An upgrade of Corosync, and the death of the daemon.
     for command in ["systemctl restart corosync", "systemctl kill --signal=KILL sfha"] {
         cluster.node(restarted).sh(command).unwrap();
-        cluster.wait_in_step(&cluster.all(), PATIENCE).unwrap();
+        cluster.wait_in_step(&cluster.all(), MAX_WAIT).unwrap();
         stays("no node is powered off", Duration::from_secs(3), || plant.cuts().is_empty());
     }
-    cluster.wait_in_step(&cluster.all(), PATIENCE).unwrap();
+    cluster.wait_in_step(&cluster.all(), MAX_WAIT).unwrap();
 
     cluster.node(holder).cut().unwrap();
     let other = watched.served_by_one_of(&watched.others(holder));
@@ -344,7 +344,7 @@ fn if_fencing_fails_nothing_moves_until_an_operator_confirms() {
     let holder = watched.holder();
     let other = watched.others(holder)[0];
     cluster.node(holder).cut().unwrap();
-    wait_until("several rounds of all levels", PATIENCE, || {
+    wait_until("several rounds of all levels", MAX_WAIT, || {
         fencing_of(cluster, other, holder).is_some_and(|told| told.rounds >= 2 && told.error.is_some())
     })
     .unwrap_or_else(|error| panic!("{error:#}\n{}", cluster.describe()));
@@ -397,14 +397,14 @@ fn of_two_nodes_without_a_cable_between_them_exactly_one_survives() {
         let _ = cluster.sfha(0, &["failover", "--to", &name]).unwrap();
         cluster.lab().partition(&[&[0], &[1]]).unwrap();
         let runs = |node: &usize| cluster.node(*node).is_running();
-        wait_until("one node to be powered off", PATIENCE, || !cluster.all().iter().all(runs)).unwrap();
+        wait_until("one node to be powered off", MAX_WAIT, || !cluster.all().iter().all(runs)).unwrap();
         stays("the other", Duration::from_secs(15), || cluster.all().iter().any(runs));
         let survivors: Vec<usize> = cluster.all().into_iter().filter(runs).collect();
         let [survivor] = survivors.as_slice() else { panic!("round {round}: {survivors:?}") };
         watched.served_by_one_of(&[*survivor]);
         assert_eq!(plant.cuts().len(), round);
         plant.restore(cluster, 1 - survivor);
-        cluster.wait_in_step(&cluster.all(), PATIENCE).unwrap();
+        cluster.wait_in_step(&cluster.all(), MAX_WAIT).unwrap();
     }
     watched.finish();
 }

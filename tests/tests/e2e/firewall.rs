@@ -3,7 +3,7 @@
 use std::fs;
 
 use serde_json::Value;
-use sfha_tests::cluster::{Cluster, PATIENCE, node_packages};
+use sfha_tests::cluster::{Cluster, MAX_WAIT, node_packages};
 use sfha_tests::lab::{LabOptions, Node};
 use sfha_tests::pages::{blocks, root};
 
@@ -67,10 +67,10 @@ fn nodes_behind_firewalls_join_after_the_commands_that_sfha_prints() {
     cluster.node(NFTABLES).sh(&commands(&remedy, "nft").join("\n")).unwrap();
 
     cluster.join(NFTABLES, &token).unwrap();
-    cluster.wait_in_step(&cluster.all(), PATIENCE).unwrap();
+    cluster.wait_in_step(&cluster.all(), MAX_WAIT).unwrap();
     assert_eq!(diagnosis(&cluster, NFTABLES).0, ["ok firewall-mentions"]);
     for (from, to) in [(UFW, NFTABLES), (NFTABLES, UFW)] {
-        cluster.wait_path(from, to, "direct", PATIENCE).unwrap();
+        cluster.wait_path(from, to, "direct", MAX_WAIT).unwrap();
         // The rest of the tunnel stays closed.
         let script = format!(
             "! timeout 0.5 bash -c ': </dev/tcp/10.100.0.{}/22'; [ ${{PIPESTATUS[0]}} = 124 ]",

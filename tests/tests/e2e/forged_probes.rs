@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use sfha_tests::cluster::{Cluster, PATIENCE};
+use sfha_tests::cluster::{Cluster, MAX_WAIT};
 use sfha_tests::lab::wait_until;
 
 use crate::common::stays;
@@ -20,11 +20,11 @@ const PROBES: &str = r#"
 #[test]
 fn a_user_of_a_member_cannot_change_the_path_between_two_nodes() {
     let cluster = Cluster::formed("forged", 3).unwrap();
-    cluster.wait_path(0, 1, "direct", PATIENCE).unwrap();
+    cluster.wait_path(0, 1, "direct", MAX_WAIT).unwrap();
     let user = ["setpriv", "--reuid=65534", "--regid=65534", "--clear-groups"];
     let command = [&user[..], &["perl", "-MIO::Socket::INET", "-e", PROBES]].concat();
     let forger = cluster.node(1).spawn(&command).unwrap();
-    wait_until("the probes to arrive", PATIENCE, || {
+    wait_until("the probes to arrive", MAX_WAIT, || {
         let log = cluster.node(0).journal(&["-u", "sfha", "-o", "cat"]).unwrap();
         log.contains("ignoring probes from this node that sfhad did not send")
     })

@@ -6,7 +6,7 @@ use std::time::Duration;
 use serde_json::Value;
 use sfha_proto::mesh::{MeshStatus, PeerState};
 use sfha_proto::status::ClusterStatus;
-use sfha_tests::cluster::{Cluster, PATIENCE, UnixSignal, VIP};
+use sfha_tests::cluster::{Cluster, MAX_WAIT, UnixSignal, VIP};
 use sfha_tests::lab::{LabOptions, wait_until};
 
 use crate::common::WEB;
@@ -43,10 +43,10 @@ fn three_nodes_become_a_cluster_with_one_command_each() {
     let joined: Value = cluster.ask(2, &["join", "--token-file", "/root/token"]).unwrap();
     check_join(&joined, 3);
     assert_eq!(corosyncs(&cluster, &[0, 1]), before, "no restart on the members");
-    cluster.wait_in_step(&[0, 1, 2], PATIENCE).unwrap();
+    cluster.wait_in_step(&[0, 1, 2], MAX_WAIT).unwrap();
 
     cluster.vip_add(1, WEB, VIP).unwrap();
-    cluster.wait_active(WEB, &[0, 1, 2], PATIENCE).unwrap();
+    cluster.wait_active(WEB, &[0, 1, 2], MAX_WAIT).unwrap();
     documents_are_those_of_the_contract(&cluster);
     files_have_their_modes(&cluster);
     wg_and_sfha_agree(&cluster);
@@ -90,7 +90,7 @@ fn documents_are_those_of_the_contract(cluster: &Cluster) {
             insta::assert_json_snapshot!("status", held, { ".version" => "[version]" });
         }
         let what = "all peers to have had a handshake";
-        wait_until(what, PATIENCE, || {
+        wait_until(what, MAX_WAIT, || {
             cluster.mesh(node).unwrap().peers.iter().all(|peer| peer.state == PeerState::Connected)
         })
         .unwrap();
@@ -172,20 +172,20 @@ fn the_data_plane_outlives_the_daemon(cluster: &Cluster) {
     let mut ping =
         observer.spawn(&["sh", "-c", "exec ping -n -i 0.02 -W 1 10.100.0.3 >/run/ping.log 2>&1"]).unwrap();
     victim.exec_ok(&["systemctl", "restart", "sfha.service"]).unwrap();
-    cluster.wait_in_step(&[0, 1, 2], PATIENCE).unwrap();
+    cluster.wait_in_step(&[0, 1, 2], MAX_WAIT).unwrap();
     for signal in [UnixSignal::SIGKILL, UnixSignal::SIGABRT] {
         cluster.signal(2, "sfha.service", signal).unwrap();
-        wait_until("the daemon to be gone", PATIENCE, || cluster.look(2).is_none()).unwrap();
-        cluster.wait_in_step(&[0, 1, 2], PATIENCE).unwrap();
+        wait_until("the daemon to be gone", MAX_WAIT, || cluster.look(2).is_none()).unwrap();
+        cluster.wait_in_step(&[0, 1, 2], MAX_WAIT).unwrap();
     }
     victim.exec_ok(&["systemctl", "stop", "sfha.service"]).unwrap();
-    cluster.wait_in_step(&[0, 1], PATIENCE).unwrap();
+    cluster.wait_in_step(&[0, 1], MAX_WAIT).unwrap();
     observer.exec_ok(&["pkill", "-INT", "-x", "ping"]).unwrap();
-    ping.wait(PATIENCE).unwrap();
+    ping.wait(MAX_WAIT).unwrap();
     let told = observer.read_file("/run/ping.log").unwrap();
     assert_eq!(unanswered(&told), Vec::<u32>::new(), "{told}");
     assert_eq!(corosyncs(cluster, &[0, 1, 2]), before);
     assert_eq!((0..3).map(rings).collect::<Vec<_>>(), formed, "a new ring was formed");
     victim.exec_ok(&["systemctl", "start", "sfha.service"]).unwrap();
-    cluster.wait_in_step(&[0, 1, 2], PATIENCE).unwrap();
+    cluster.wait_in_step(&[0, 1, 2], MAX_WAIT).unwrap();
 }

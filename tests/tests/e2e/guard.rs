@@ -8,7 +8,7 @@ use nix::sys::signal::kill;
 use nix::unistd::Pid;
 use serde_json::Value;
 use sfha_proto::status::{ServiceState, ServiceStatus};
-use sfha_tests::cluster::{Cluster, PATIENCE, UnixSignal};
+use sfha_tests::cluster::{Cluster, MAX_WAIT, UnixSignal};
 use sfha_tests::lab::{wait_for, wait_until};
 
 use crate::common::{configure, rounds, stays};
@@ -53,7 +53,7 @@ fn others(cluster: &Cluster, node: usize) -> Vec<usize> {
 
 /// Waits until all of these nodes report it as active on one of them.
 fn active_on(cluster: &Cluster, nodes: &[usize]) -> usize {
-    let holder = wait_for("the service to be active", PATIENCE, || {
+    let holder = wait_for("the service to be active", MAX_WAIT, || {
         let mut seen = nodes
             .iter()
             .map(|node| status_on(cluster, *node).filter(|seen| seen.state == ServiceState::Active));
@@ -76,11 +76,11 @@ fn diagnosis(cluster: &Cluster, node: usize) -> Vec<String> {
 /// Waits until the node's guard can end the service.
 fn covered(cluster: &Cluster, node: usize) {
     let found = |code: &str| diagnosis(cluster, node).iter().any(|found| found == code);
-    wait_until("the guard", PATIENCE, || found("service-guard")).unwrap_or_else(|error| {
+    wait_until("the guard", MAX_WAIT, || found("service-guard")).unwrap_or_else(|error| {
         panic!("{error:#}\n{}", guard_journal(cluster, node));
     });
     assert!(!found("service-unguarded"));
-    wait_until("the daemon to report the guard", PATIENCE, || {
+    wait_until("the daemon to report the guard", MAX_WAIT, || {
         let journal = cluster.node(node).journal(&["-u", "sfha.service", "-o", "cat"]).unwrap();
         journal.contains("checked whether sfha-guard can end the service service=app gap=none")
     })
@@ -118,8 +118,8 @@ fn a_service_runs_elsewhere_after_a_power_cut_and_never_twice() {
     covered(&cluster, first);
     cluster.node(first).cut().unwrap();
     let second = active_on(&cluster, &others(&cluster, first));
-    cluster.boot_operational(first, PATIENCE).unwrap();
-    cluster.wait_in_step(&cluster.all(), PATIENCE).unwrap();
+    cluster.boot_operational(first, MAX_WAIT).unwrap();
+    cluster.wait_in_step(&cluster.all(), MAX_WAIT).unwrap();
     stays("the service", Duration::from_secs(2), || active_on(&cluster, &cluster.all()) == second);
     assert_eq!(ran_on(&cluster), [first, second]);
 }
@@ -145,15 +145,15 @@ fn cut_off(cluster: &Cluster, holder: usize, hangs: Hangs) -> usize {
     }
     let next = active_on(cluster, &others(cluster, holder));
     // A unit is active before its program has done anything.
-    wait_until("a heartbeat", PATIENCE, || ran_on(cluster).last() == Some(&next)).unwrap();
+    wait_until("a heartbeat", MAX_WAIT, || ran_on(cluster).last() == Some(&next)).unwrap();
     drop(load);
-    wait_until("the guard's line in the journal", PATIENCE, || ends() > before).unwrap();
+    wait_until("the guard's line in the journal", MAX_WAIT, || ends() > before).unwrap();
     for pid in stopped {
         // systemd may have killed a daemon that hangs.
         let _ = kill(pid, UnixSignal::SIGCONT);
     }
     node.plug().unwrap();
-    cluster.wait_in_step(&cluster.all(), PATIENCE).unwrap();
+    cluster.wait_in_step(&cluster.all(), MAX_WAIT).unwrap();
     next
 }
 
@@ -193,8 +193,8 @@ fn a_daemon_that_dies_or_is_upgraded_does_not_have_its_services_killed() {
     covered(&cluster, first);
     cluster.signal(first, "sfha.service", UnixSignal::SIGKILL).unwrap();
     let stopped = |node: usize| cluster.node(node).read_file(note).unwrap_or_default().lines().count();
-    wait_until("the service to stop cleanly", PATIENCE, || stopped(first) == 1).unwrap();
-    cluster.wait_in_step(&cluster.all(), PATIENCE).unwrap();
+    wait_until("the service to stop cleanly", MAX_WAIT, || stopped(first) == 1).unwrap();
+    cluster.wait_in_step(&cluster.all(), MAX_WAIT).unwrap();
     let second = active_on(&cluster, &cluster.all());
     covered(&cluster, second);
     let before = stopped(second);
@@ -228,15 +228,15 @@ fn the_server_of_debians_postgresql_ends_with_its_lease() {
         let servers = cluster.node(node).exec(&["pgrep", "-x", "postgres"]).unwrap();
         servers.success()
     };
-    wait_until("the server", PATIENCE, || runs(first)).unwrap();
+    wait_until("the server", MAX_WAIT, || runs(first)).unwrap();
     covered(&cluster, first);
     let daemon = Pid::from_raw(i32::try_from(cluster.unit_pid(first, "sfha.service").unwrap()).unwrap());
     cluster.node(first).unplug().unwrap();
     kill(daemon, UnixSignal::SIGSTOP).unwrap();
-    wait_until("the server to stop", PATIENCE, || !runs(first)).unwrap();
+    wait_until("the server to stop", MAX_WAIT, || !runs(first)).unwrap();
     assert!(guard_journal(&cluster, first).contains("postgresql.service: its lease is over"));
     let second = active_on(&cluster, &others(&cluster, first));
-    wait_until("the server elsewhere", PATIENCE, || runs(second)).unwrap();
+    wait_until("the server elsewhere", MAX_WAIT, || runs(second)).unwrap();
 }
 
 #[test]

@@ -1,7 +1,7 @@
 //! Clones of one machine: all have the same host name, which Corosync tries first to find its own node.
 
 use sfha_proto::mesh::{Joined, TokenMade};
-use sfha_tests::cluster::{CLUSTER, Cluster, MESH_IP, PATIENCE};
+use sfha_tests::cluster::{CLUSTER, Cluster, MAX_WAIT, MESH_IP};
 use sfha_tests::lab::LabOptions;
 
 /// Forms a cluster of three clones, one of which uses its host name as node name. The name server stops responding
@@ -12,14 +12,14 @@ fn clones_form_a_cluster(label: &str, init: &[&str], join: &[&str]) {
     let first = ["init", "--cluster", CLUSTER, "--mesh", "--ip", MESH_IP];
     let token: TokenMade = cluster.ask(0, &[&first, init].concat()).unwrap();
     let _: Joined = cluster.ask(1, &[&["join", &token.token], join].concat()).unwrap();
-    cluster.wait_in_step(&[0, 1], PATIENCE).unwrap();
+    cluster.wait_in_step(&[0, 1], MAX_WAIT).unwrap();
 
     for node in cluster.lab().nodes() {
         node.write_file("/etc/resolv.conf", "nameserver 10.77.0.99\n").unwrap();
     }
     let token = cluster.token(0).unwrap().token;
     let _: Joined = cluster.ask(2, &["join", &token, "--name", "node3"]).unwrap();
-    cluster.wait_in_step(&cluster.all(), PATIENCE).unwrap();
+    cluster.wait_in_step(&cluster.all(), MAX_WAIT).unwrap();
     for node in [0, 1] {
         let log = cluster.node(node).journal(&["-u", "corosync", "-o", "cat"]).unwrap();
         assert!(log.contains("Config reload") && !log.contains("A processor failed"), "{log}");
@@ -29,7 +29,7 @@ fn clones_form_a_cluster(label: &str, init: &[&str], join: &[&str]) {
     for node in [0, 1] {
         cluster.node(node).shutdown().unwrap();
         cluster.node(node).boot().unwrap();
-        cluster.wait_in_step(&cluster.all(), PATIENCE).unwrap();
+        cluster.wait_in_step(&cluster.all(), MAX_WAIT).unwrap();
     }
     cluster.check_journals(&cluster.all()).unwrap();
 }

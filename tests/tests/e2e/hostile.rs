@@ -2,7 +2,7 @@
 
 use std::fs;
 
-use sfha_tests::cluster::{Cluster, PATIENCE, VIP};
+use sfha_tests::cluster::{Cluster, MAX_WAIT, VIP};
 use sfha_tests::lab::{LabOptions, Node, Task, wait_until};
 
 use crate::common::{WEB, Watched, vip};
@@ -38,7 +38,7 @@ impl Attacker {
     /// Waits until this count is above the given number.
     fn wait(&self, what: &str, more_than: u64) {
         let has = || self.last_count(what) > more_than;
-        wait_until(&format!("{}: {what} to exceed {more_than}", self.log), PATIENCE, has)
+        wait_until(&format!("{}: {what} to exceed {more_than}", self.log), MAX_WAIT, has)
             .unwrap_or_else(|error| panic!("{error:#}: {:?}", self.node.read_file(&self.log)));
     }
 }
@@ -57,11 +57,11 @@ fn the_cluster_keeps_working_under_attack_from_its_own_machines() {
     let token = cluster.token(0).unwrap().token;
     cluster.join(2, &token).unwrap();
     let members = [0, 1, 2];
-    cluster.wait_in_step(&members, PATIENCE).unwrap();
+    cluster.wait_in_step(&members, MAX_WAIT).unwrap();
     let watcher = cluster.lab().watch_address(vip()).unwrap();
     let prober = cluster.lab().client().probe(vip()).unwrap();
     cluster.vip_add(2, WEB, VIP).unwrap();
-    prober.wait_answered(PATIENCE).unwrap();
+    prober.wait_answered(MAX_WAIT).unwrap();
     let before = members.map(|node| ring(&cluster, node));
     let watched = Watched { cluster, watcher, prober };
     let cluster = &watched.cluster;
@@ -91,7 +91,7 @@ fn the_cluster_keeps_working_under_attack_from_its_own_machines() {
     }
 
     // Other clients are still served: reading, changing, moving and joining.
-    cluster.wait_in_step(&members, PATIENCE).unwrap();
+    cluster.wait_in_step(&members, MAX_WAIT).unwrap();
     let first = watched.served_by_one_of(&members);
     let to = (first + 1) % 3;
     for node in members {
@@ -104,12 +104,12 @@ fn the_cluster_keeps_working_under_attack_from_its_own_machines() {
     cluster.vip_add(1, "another", "10.77.0.102").unwrap();
     // A daemon joins the group after the foreign process on its node.
     cluster.node(0).exec_ok(&["systemctl", "restart", "sfha.service"]).unwrap();
-    cluster.wait_in_step(&members, PATIENCE).unwrap();
+    cluster.wait_in_step(&members, MAX_WAIT).unwrap();
     watched.served_by_one_of(&members);
     assert_eq!(members.map(|node| ring(cluster, node)), before, "no new ring was formed");
     let token = cluster.token(0).unwrap().token;
     cluster.join(3, &token).unwrap();
-    cluster.wait_in_step(&cluster.all(), PATIENCE).unwrap();
+    cluster.wait_in_step(&cluster.all(), MAX_WAIT).unwrap();
 
     assert_eq!(in_mesh.last_count("admitted"), 0, "the attacker is never admitted");
     let mut all: Vec<Attacker> = attackers.into_iter().chain([in_mesh, in_group]).collect();
@@ -141,13 +141,13 @@ fn a_member_without_a_daemon_is_not_waited_for_forever() {
     let stranger = Attacker::new(cluster.node(2), "group", "root", &["group", "sfha"]);
     stranger.wait("sent", 100);
     let rest = [0, 1];
-    cluster.wait_in_step(&rest, PATIENCE).unwrap();
+    cluster.wait_in_step(&rest, MAX_WAIT).unwrap();
     cluster.vip_add(0, WEB, VIP).unwrap();
     cluster.node(0).exec_ok(&["systemctl", "restart", "sfha.service"]).unwrap();
-    cluster.wait_in_step(&rest, PATIENCE).unwrap();
-    cluster.wait_active(WEB, &rest, PATIENCE).unwrap();
+    cluster.wait_in_step(&rest, MAX_WAIT).unwrap();
+    cluster.wait_active(WEB, &rest, MAX_WAIT).unwrap();
     cluster.node(2).exec_ok(&["systemctl", "start", "sfha.service"]).unwrap();
-    cluster.wait_in_step(&cluster.all(), PATIENCE).unwrap();
+    cluster.wait_in_step(&cluster.all(), MAX_WAIT).unwrap();
     drop(stranger);
     cluster.down().unwrap();
 }

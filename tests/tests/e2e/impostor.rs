@@ -7,7 +7,7 @@ use std::time::Duration;
 use serde_json::{Value, json};
 use sfha_core::state::token::Token;
 use sfha_daemon::peers::api::JoinRequest;
-use sfha_tests::cluster::{Cluster, PATIENCE};
+use sfha_tests::cluster::{Cluster, MAX_WAIT};
 use sfha_tests::lab::{LabOptions, wait_until};
 
 const STATE: &str = "/var/lib/sfha/state.json";
@@ -52,7 +52,7 @@ fn a_user_of_a_member_is_not_taken_for_its_daemon() {
     cluster.join(1, &used).unwrap();
     let token = cluster.token(0).unwrap().token;
     cluster.join(2, &token).unwrap();
-    cluster.wait_in_step(&cluster.all(), PATIENCE).unwrap();
+    cluster.wait_in_step(&cluster.all(), MAX_WAIT).unwrap();
 
     let keys = || cluster.all().into_iter().map(|node| public_key(&cluster, node)).collect::<Vec<_>>();
     let before = keys();
@@ -121,21 +121,21 @@ fn takes_the_port(cluster: &Cluster) {
     let command = [&NOBODY[..], &["perl", "-MIO::Socket::INET", "-e", SERVER]].concat();
     let server = member.spawn(&command).unwrap();
     let state = || member.sh("curl -s --max-time 5 http://10.100.0.1:7777/v1/state || true").unwrap();
-    wait_until("the forged state to be served", PATIENCE, || state().contains("node3")).unwrap();
+    wait_until("the forged state to be served", MAX_WAIT, || state().contains("node3")).unwrap();
 
     cluster.node(2).cut().unwrap();
     cluster.node(2).boot().unwrap();
-    cluster.wait_in_step(&[1, 2], PATIENCE).unwrap();
+    cluster.wait_in_step(&[1, 2], MAX_WAIT).unwrap();
     let log = cluster.node(2).journal(&["-b", "-u", "sfha", "-o", "cat"]).unwrap();
     assert!(log.contains("another program uses the port of this node's daemon"), "it was asked: {log}");
 
     member.exec_ok(&["systemctl", "start", "sfha"]).unwrap();
-    cluster.wait_in_step(&cluster.all(), PATIENCE).unwrap();
+    cluster.wait_in_step(&cluster.all(), MAX_WAIT).unwrap();
     assert!(!cluster.status(2).unwrap().maintenance, "the forged state was accepted");
     let told = cluster.sfha(0, &["doctor", "--json"]).unwrap().json().unwrap();
     let findings = told["findings"].as_array().unwrap();
     let taken = findings.iter().find(|found| found["code"] == "port-taken");
     assert_eq!(taken.unwrap_or_else(|| panic!("{told}"))["details"]["program"], "perl");
     server.kill();
-    wait_until("the daemon to answer", PATIENCE, || state().contains("not-permitted")).unwrap();
+    wait_until("the daemon to answer", MAX_WAIT, || state().contains("not-permitted")).unwrap();
 }

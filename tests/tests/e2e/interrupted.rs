@@ -4,7 +4,7 @@ use std::path::Path;
 use std::thread;
 use std::time::Duration;
 
-use sfha_tests::cluster::{Cluster, PATIENCE};
+use sfha_tests::cluster::{Cluster, MAX_WAIT};
 use sfha_tests::lab::{LabOptions, Node, Output, wait_until};
 
 /// Timeout of a repeated join: the remains of the first attempt must have timed out.
@@ -53,8 +53,8 @@ fn the_same_token_completes_an_interrupted_join() {
     });
     println!("initiator killed: exit status {} after {:?}", broken.code, broken.elapsed);
     cluster
-        .wait_in_step(&members, PATIENCE)
-        .or_else(|_| cluster.wait_in_step(&cluster.all(), PATIENCE))
+        .wait_in_step(&members, MAX_WAIT)
+        .or_else(|_| cluster.wait_in_step(&cluster.all(), MAX_WAIT))
         .unwrap();
     finish(&cluster, 6, &token, &mut members);
 
@@ -75,7 +75,7 @@ fn during_a_join(
     thread::scope(|scope| {
         let command = ["sfha", "--json", "join", "--timeout", "10s", token];
         let join = scope.spawn(move || node.exec(&command).unwrap());
-        wait_until(what, PATIENCE, || moment(node) || join.is_finished()).unwrap();
+        wait_until(what, MAX_WAIT, || moment(node) || join.is_finished()).unwrap();
         fault();
         join.join().unwrap()
     })
@@ -93,7 +93,7 @@ fn finish(cluster: &Cluster, joiner: usize, token: &str, members: &mut Vec<usize
     );
     members.push(joiner);
     members.sort_unstable();
-    cluster.wait_in_step(members, PATIENCE).unwrap();
+    cluster.wait_in_step(members, MAX_WAIT).unwrap();
 }
 
 fn is_member(cluster: &Cluster, node: usize) -> bool {

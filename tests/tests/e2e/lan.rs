@@ -2,7 +2,7 @@
 
 use serde_json::Value;
 use sfha_proto::mesh::{Joined, TokenMade};
-use sfha_tests::cluster::{CLUSTER, Cluster, PATIENCE};
+use sfha_tests::cluster::{CLUSTER, Cluster, MAX_WAIT};
 use sfha_tests::lab::{LabOptions, Output, wait_until};
 
 use crate::common::{WEB, Watched, vip};
@@ -24,10 +24,10 @@ fn nodes_join_and_leave_a_cluster_without_a_mesh() {
     cluster.join(2, &made.token).unwrap();
     cluster.join(3, &cluster.token(2).unwrap().token).unwrap();
     let members = [0, 1, 2, 3];
-    cluster.wait_in_step(&members, PATIENCE).unwrap();
+    cluster.wait_in_step(&members, MAX_WAIT).unwrap();
     assert!(!cluster.node(2).exec(&["ip", "link", "show", "wg-sfha"]).unwrap().success(), "no mesh");
     let mut told = Value::Null;
-    let measured = wait_until("the latency to be known", PATIENCE, || {
+    let measured = wait_until("the latency to be known", MAX_WAIT, || {
         told = cluster.sfha(1, &["doctor", "--json"]).unwrap().json().unwrap();
         let all = told["findings"].as_array().cloned().unwrap_or_default();
         let latency = all.iter().find(|found| found["code"] == "latency");
@@ -41,10 +41,10 @@ fn nodes_join_and_leave_a_cluster_without_a_mesh() {
     let watcher = cluster.lab().watch_address(vip()).unwrap();
     let prober = cluster.lab().client().probe(vip()).unwrap();
     cluster.vip_add(2, WEB, sfha_tests::cluster::VIP).unwrap();
-    prober.wait_answered(PATIENCE).unwrap();
+    prober.wait_answered(MAX_WAIT).unwrap();
     let watched = Watched { cluster, watcher, prober };
     let cluster = &watched.cluster;
-    let gone = cluster.wait_active(WEB, &members, PATIENCE).unwrap();
+    let gone = cluster.wait_active(WEB, &members, MAX_WAIT).unwrap();
 
     // Its power is cut, another node takes over, and a new node joins meanwhile: its Corosync must start with the new
     // configuration.
@@ -55,8 +55,8 @@ fn nodes_join_and_leave_a_cluster_without_a_mesh() {
         cluster.ask(left[0], &["mesh", "token", "--ip", &cluster.node(4).ip().to_string()]).unwrap();
     let joined: Joined = cluster.ask(4, &["join", &made.token]).unwrap();
     assert_eq!(joined.id, 5);
-    cluster.boot_operational(gone, PATIENCE).unwrap();
-    cluster.wait_in_step(&cluster.all(), PATIENCE).unwrap();
+    cluster.boot_operational(gone, MAX_WAIT).unwrap();
+    cluster.wait_in_step(&cluster.all(), MAX_WAIT).unwrap();
     let restarts = cluster.node(gone).journal(&["-b", "-u", "corosync", "-o", "cat"]).unwrap();
     assert!(!restarts.contains("config version"), "it was up to date: {restarts}");
 
@@ -65,12 +65,12 @@ fn nodes_join_and_leave_a_cluster_without_a_mesh() {
     let rest = watched.others(holder);
     let _: Value = cluster.ask(rest[0], &["--yes", "node", "remove", &name]).unwrap();
     watched.served_by_one_of(&rest);
-    cluster.wait_in_step(&rest, PATIENCE).unwrap();
+    cluster.wait_in_step(&rest, MAX_WAIT).unwrap();
     let told = || code(&cluster.sfha(holder, &["--json", "status"]).unwrap());
-    wait_until("the node to know that it was removed", PATIENCE, || told() == "removed").unwrap();
+    wait_until("the node to know that it was removed", MAX_WAIT, || told() == "removed").unwrap();
     // It joins again, with the same address.
     cluster.join(holder, &cluster.token(rest[0]).unwrap().token).unwrap();
-    cluster.wait_in_step(&cluster.all(), PATIENCE).unwrap();
+    cluster.wait_in_step(&cluster.all(), MAX_WAIT).unwrap();
     watched.survives_a_partial_cut(watched.holder());
     cluster.check_journals(&rest).unwrap();
     watched.finish();

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use sfha_proto::mesh::{LinkStatus, TokenMade};
-use sfha_tests::cluster::{CLUSTER, Cluster, MESH_IP, PATIENCE, VIP};
+use sfha_tests::cluster::{CLUSTER, Cluster, MAX_WAIT, MESH_IP, VIP};
 use sfha_tests::lab::{LabOptions, wait_until};
 
 use crate::common::{WEB, Watched, block, stays, unblock, vip};
@@ -23,7 +23,7 @@ fn formed(label: &str, nodes: usize, members: usize) -> Cluster {
         }
         cluster.join(node, &token.token).unwrap();
     }
-    cluster.wait_in_step(&(0..members).collect::<Vec<_>>(), PATIENCE).unwrap();
+    cluster.wait_in_step(&(0..members).collect::<Vec<_>>(), MAX_WAIT).unwrap();
     cluster
 }
 
@@ -42,7 +42,7 @@ fn wait_links(cluster: &Cluster, wanted: [(&str, bool); 2]) {
                 (link.name.as_str(), link.connected, link.peers) == (name, reaches, others)
             })
     };
-    wait_until(&format!("links {wanted:?}"), PATIENCE, || cluster.all().into_iter().all(so)).unwrap_or_else(
+    wait_until(&format!("links {wanted:?}"), MAX_WAIT, || cluster.all().into_iter().all(so)).unwrap_or_else(
         |error| {
             panic!("{error:#}: {:?}", links(cluster, 0));
         },
@@ -55,7 +55,7 @@ fn the_cluster_lives_while_either_of_its_links_does() {
     wait_links(&cluster, [("mesh", true), ("lan", true)]);
     let watcher = cluster.lab().watch_address(vip()).unwrap();
     cluster.vip_add(0, WEB, VIP).unwrap();
-    let holder = cluster.wait_active(WEB, &cluster.all(), PATIENCE).unwrap();
+    let holder = cluster.wait_active(WEB, &cluster.all(), MAX_WAIT).unwrap();
     let epoch = cluster.agreed(&cluster.all()).unwrap().epoch;
     let unmoved = || {
         // Each change of membership begins an epoch.
@@ -91,7 +91,7 @@ fn the_cluster_lives_while_either_of_its_links_does() {
     // One link of one node.
     block(cluster.node(2), LAN_PORT);
     let seen = || links(&cluster, 0).get(1).is_some_and(|link| link.down == ["node3"]);
-    wait_until("node1 to miss node3 on the LAN", PATIENCE, seen).unwrap();
+    wait_until("node1 to miss node3 on the LAN", MAX_WAIT, seen).unwrap();
     assert!(unmoved());
     cluster.check_journals(&cluster.all()).unwrap();
 }
@@ -130,8 +130,8 @@ fn a_node_without_an_address_on_the_lan_is_refused_until_it_names_one() {
     let wrong = cluster.sfha(3, &["--json", "join", &token.token, "--lan-ip", "10.77.0.99"]).unwrap();
     assert_eq!(wrong.code, 2, "{}", wrong.stdout);
     let _: serde_json::Value = cluster.ask(3, &["join", &token.token, "--lan-ip", &ip]).unwrap();
-    cluster.wait_in_step(&cluster.all(), PATIENCE).unwrap();
+    cluster.wait_in_step(&cluster.all(), MAX_WAIT).unwrap();
     let reached = || links(&cluster, 3).iter().filter(|link| link.connected == 3).count() == 2;
-    wait_until("both links to reach all", PATIENCE, reached).unwrap();
+    wait_until("both links to reach all", MAX_WAIT, reached).unwrap();
     cluster.check_journals(&cluster.all()).unwrap();
 }

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use sfha_proto::mesh::{Joined, TokenMade};
 use sfha_proto::status::Phase;
-use sfha_tests::cluster::{CLUSTER, Cluster, PATIENCE};
+use sfha_tests::cluster::{CLUSTER, Cluster, MAX_WAIT};
 use sfha_tests::lab::{AddressWatcher, LabOptions, Node, Task, wait_until};
 
 use crate::common::{CUT_LIMIT, block, stays, unblock};
@@ -55,7 +55,7 @@ impl MeshVip {
             }
             let _: Joined = cluster.join(node, &token.token).unwrap();
         }
-        cluster.wait_in_step(&cluster.all(), PATIENCE).unwrap();
+        cluster.wait_in_step(&cluster.all(), MAX_WAIT).unwrap();
         let ip = vip.split_once('/').unwrap().0.parse().unwrap();
         let watcher = cluster.lab().watch_address(ip).unwrap();
         let _: serde_json::Value = cluster.ask(2, &["vip", "add", DB, vip]).unwrap();
@@ -86,7 +86,7 @@ impl MeshVip {
         // The third node's daemon is restarted: its traffic continues.
         let pinger = Pinger::start(cluster.node(seen_from), self.ip);
         cluster.node(seen_from).exec_ok(&["systemctl", "restart", "sfha.service"]).unwrap();
-        cluster.wait_in_step(&cluster.all(), PATIENCE).unwrap();
+        cluster.wait_in_step(&cluster.all(), MAX_WAIT).unwrap();
         let silence = pinger.finish(self.ip);
         println!("{}: restart of another daemon: interrupted for {silence:?}", self.ip);
         assert!(silence < MOVE_LIMIT, "{silence:?}");
@@ -102,9 +102,9 @@ impl MeshVip {
         };
         println!("{}: power cut: interrupted for {silence:?}", self.ip);
         assert!(silence.unwrap_or_default() < CUT_LIMIT, "{silence:?}");
-        cluster.boot_operational(second, PATIENCE).unwrap();
+        cluster.boot_operational(second, MAX_WAIT).unwrap();
         answer_with_the_name(cluster.node(second));
-        cluster.wait_in_step(&cluster.all(), PATIENCE).unwrap();
+        cluster.wait_in_step(&cluster.all(), MAX_WAIT).unwrap();
         assert_eq!(self.served_by_one_of(&cluster.all()), third);
 
         // A clean stop of the holder's daemon.
@@ -116,16 +116,16 @@ impl MeshVip {
         println!("{}: clean stop: interrupted for {silence:?}", self.ip);
         assert!(silence < MOVE_LIMIT, "{silence:?}");
         cluster.node(third).exec_ok(&["systemctl", "start", "sfha.service"]).unwrap();
-        cluster.wait_in_step(&cluster.all(), PATIENCE).unwrap();
+        cluster.wait_in_step(&cluster.all(), MAX_WAIT).unwrap();
         assert_eq!(self.served_by_one_of(&cluster.all()), fourth);
 
         // The holder's cable is pulled: without quorum it must not have the address.
         cluster.node(fourth).unplug().unwrap();
         let fifth = self.served_by_one_of(&self.others(fourth));
-        cluster.wait_phase(fourth, Phase::Inquorate, PATIENCE).unwrap();
+        cluster.wait_phase(fourth, Phase::Inquorate, MAX_WAIT).unwrap();
         assert!(!cluster.node(fourth).has_address(self.ip).unwrap(), "kept behind a dead cable");
         cluster.node(fourth).plug().unwrap();
-        cluster.wait_in_step(&cluster.all(), PATIENCE).unwrap();
+        cluster.wait_in_step(&cluster.all(), MAX_WAIT).unwrap();
         assert_eq!(self.served_by_one_of(&cluster.all()), fifth);
     }
 
@@ -133,22 +133,22 @@ impl MeshVip {
     fn stays_reached_from_a_node_outside_the_group(&self, outside: usize, holder: usize) {
         let (cluster, node) = (&self.cluster, self.cluster.node(outside));
         block(node, COROSYNC);
-        cluster.wait_phase(outside, Phase::Inquorate, PATIENCE).unwrap();
+        cluster.wait_phase(outside, Phase::Inquorate, MAX_WAIT).unwrap();
         let inside = self.others(outside);
-        cluster.wait_in_step(&inside, PATIENCE).unwrap();
+        cluster.wait_in_step(&inside, MAX_WAIT).unwrap();
         let name = cluster.node(holder).name();
-        if cluster.wait_active(DB, &inside, PATIENCE).unwrap() != holder {
+        if cluster.wait_active(DB, &inside, MAX_WAIT).unwrap() != holder {
             // If the others were slow to agree, quorum was lost briefly. The VIP is moved back to the holder that this
             // node knows.
             let _: serde_json::Value = cluster.ask(holder, &["failover", "--to", &name]).unwrap();
         }
         node.exec_ok(&["systemctl", "restart", "sfha.service"]).unwrap();
-        cluster.wait_phase(outside, Phase::Inquorate, PATIENCE).unwrap();
+        cluster.wait_phase(outside, Phase::Inquorate, MAX_WAIT).unwrap();
         stays("the route to the VIP", Duration::from_secs(2), || {
             name_at(node, self.ip).as_ref() == Some(&name)
         });
         unblock(node);
-        cluster.wait_in_step(&cluster.all(), PATIENCE).unwrap();
+        cluster.wait_in_step(&cluster.all(), MAX_WAIT).unwrap();
         assert_eq!(self.served_by_one_of(&cluster.all()), holder);
     }
 
@@ -163,11 +163,11 @@ impl MeshVip {
         let (ip, via) = (format!("{}/32", self.ip), node.ip().to_string());
         client.exec_ok(&["ip", "route", "add", &ip, "via", &via]).unwrap();
         let reached = || client.can_ping(self.ip).unwrap();
-        wait_until("the client to reach the address through a node", PATIENCE, reached).unwrap();
+        wait_until("the client to reach the address through a node", MAX_WAIT, reached).unwrap();
         // It moves onto the router itself.
         let _: serde_json::Value = self.cluster.ask(holder, &["failover", "--to", &node.name()]).unwrap();
         self.served_by_one_of(&[router]);
-        wait_until("the client to reach the address on that node", PATIENCE, reached).unwrap();
+        wait_until("the client to reach the address on that node", MAX_WAIT, reached).unwrap();
     }
 
     fn others(&self, node: usize) -> Vec<usize> {
@@ -184,14 +184,14 @@ impl MeshVip {
             [_] => self.cluster.all(),
             _ => nodes.to_vec(),
         };
-        let holder = self.cluster.wait_active(DB, &seen_by, PATIENCE).unwrap();
+        let holder = self.cluster.wait_active(DB, &seen_by, MAX_WAIT).unwrap();
         assert!(nodes.contains(&holder), "on {holder}, not on {nodes:?}");
-        self.watcher.wait_holders(&[holder], PATIENCE).unwrap();
+        self.watcher.wait_holders(&[holder], MAX_WAIT).unwrap();
         let name = self.cluster.node(holder).name();
         for from in seen_by {
             let what = format!("node{} to speak to {name} at {}", from + 1, self.ip);
             let asked = || name_at(self.cluster.node(from), self.ip).as_ref() == Some(&name);
-            wait_until(&what, PATIENCE, asked).unwrap_or_else(|error| {
+            wait_until(&what, MAX_WAIT, asked).unwrap_or_else(|error| {
                 panic!("{error:#}\n{}", self.cluster.describe());
             });
         }
@@ -271,7 +271,7 @@ impl<'a> Pinger<'a> {
         let _ = node.sh(&format!("rm -f {log}"));
         let task = node.spawn(&["sh", "-c", &format!("exec ping -n -D -i 0.02 {ip} >{log} 2>&1")]).unwrap();
         let pinger = Self { node, _task: task };
-        wait_until("a first answer", PATIENCE, || pinger.answers().len() > 5).unwrap();
+        wait_until("a first answer", MAX_WAIT, || pinger.answers().len() > 5).unwrap();
         pinger
     }
 
@@ -293,7 +293,7 @@ impl<'a> Pinger<'a> {
     /// Waits for a reply, and returns the longest time without one.
     fn finish(self, ip: IpAddr) -> Duration {
         let before = self.answers().len();
-        wait_until(&format!("answers of {ip} again"), PATIENCE, || self.answers().len() > before + 5)
+        wait_until(&format!("answers of {ip} again"), MAX_WAIT, || self.answers().len() > before + 5)
             .unwrap();
         let answers = self.answers();
         answers.windows(2).map(|pair| pair[1].saturating_sub(pair[0])).max().unwrap_or_default()

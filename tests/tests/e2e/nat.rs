@@ -4,7 +4,7 @@ use std::time::{Duration, Instant};
 
 use serde_json::Value;
 use sfha_proto::mesh::EndpointProblem;
-use sfha_tests::cluster::{Cluster, PATIENCE, UnixSignal, VIP};
+use sfha_tests::cluster::{Cluster, MAX_WAIT, UnixSignal, VIP};
 use sfha_tests::lab::{Endpoint, LabOptions, Nat, wait_until};
 
 use crate::common::{WEB, stays, vip};
@@ -36,18 +36,18 @@ fn pings(cluster: &Cluster, from: usize, to: usize) -> bool {
 }
 
 fn serves(cluster: &Cluster) {
-    cluster.wait_in_step(&[0, 1, 2], PATIENCE).unwrap();
+    cluster.wait_in_step(&[0, 1, 2], MAX_WAIT).unwrap();
     let watcher = cluster.lab().watch_address(vip()).unwrap();
     cluster.vip_add(2, WEB, VIP).unwrap();
-    let holder = cluster.wait_active(WEB, &[0, 1, 2], PATIENCE).unwrap();
-    watcher.wait_holders(&[holder], PATIENCE).unwrap();
+    let holder = cluster.wait_active(WEB, &[0, 1, 2], MAX_WAIT).unwrap();
+    watcher.wait_holders(&[holder], MAX_WAIT).unwrap();
     watcher.finish().unwrap();
 }
 
 /// Waits until `sfha doctor` reports this type of NAT on a node, and returns the details.
 fn wait_nat_report(cluster: &Cluster, node: usize, code: &str) -> Value {
     let mut found = Value::Null;
-    let told = wait_until(&format!("node{} to tell {code}", node + 1), PATIENCE, || {
+    let told = wait_until(&format!("node{} to tell {code}", node + 1), MAX_WAIT, || {
         let diagnosis = cluster.sfha(node, &["doctor", "--json"]).unwrap().json().unwrap();
         let all = diagnosis["findings"].as_array().cloned().unwrap_or_default();
         let of_nat = |finding: &Value| finding["code"].as_str().is_some_and(|code| code.starts_with("nat-"));
@@ -61,7 +61,7 @@ fn wait_nat_report(cluster: &Cluster, node: usize, code: &str) -> Value {
 #[test]
 fn two_cones_find_the_direct_path_by_what_the_third_node_sees() {
     let cluster = behind("cones", [Some(Nat::Cone), Some(Nat::Cone)]);
-    let took = cluster.wait_path(1, 2, "direct", PATIENCE).unwrap();
+    let took = cluster.wait_path(1, 2, "direct", MAX_WAIT).unwrap();
     println!("direct after {took:?}");
     assert!(pings(&cluster, 1, 2) && pings(&cluster, 2, 1));
     let mesh = cluster.mesh(1).unwrap();
@@ -89,15 +89,15 @@ fn two_cones_find_the_direct_path_by_what_the_third_node_sees() {
     .unwrap();
     println!("healed {:?} after the NAT was rebound", start.elapsed());
     assert!(start.elapsed() < NAT_RECOVERY_LIMIT);
-    cluster.wait_in_step(&[0, 1, 2], PATIENCE).unwrap();
+    cluster.wait_in_step(&[0, 1, 2], MAX_WAIT).unwrap();
     cluster.check_journals(&[0, 1, 2]).unwrap();
 }
 
 #[test]
 fn one_side_behind_nat_calls_the_other() {
     let cluster = behind("oneside", [None, Some(Nat::Symmetric)]);
-    cluster.wait_path(1, 2, "direct", PATIENCE).unwrap();
-    cluster.wait_path(0, 2, "direct", PATIENCE).unwrap();
+    cluster.wait_path(1, 2, "direct", MAX_WAIT).unwrap();
+    cluster.wait_path(0, 2, "direct", MAX_WAIT).unwrap();
     serves(&cluster);
     let told = wait_nat_report(&cluster, 2, "nat-differs");
     assert_ne!(told["endpoint"], told["other_endpoint"], "{told}");
@@ -110,7 +110,7 @@ fn one_side_behind_nat_calls_the_other() {
 #[test]
 fn two_symmetric_nats_are_relayed_by_the_node_that_both_reach() {
     let cluster = behind("symmetric", [Some(Nat::Symmetric), Some(Nat::Symmetric)]);
-    let took = cluster.wait_path(1, 2, "node1", PATIENCE).unwrap();
+    let took = cluster.wait_path(1, 2, "node1", MAX_WAIT).unwrap();
     println!("relayed after {took:?}");
     assert!(pings(&cluster, 1, 2) && pings(&cluster, 2, 1), "whole packets pass the relay");
     let mesh = cluster.mesh(1).unwrap();
@@ -127,15 +127,15 @@ fn two_symmetric_nats_are_relayed_by_the_node_that_both_reach() {
     // A VIP in the mesh is reached over the relay, on either end.
     let _: Value = cluster.ask(0, &["vip", "add", "db", "10.100.0.50/24"]).unwrap();
     for holder in [2, 1] {
-        if cluster.wait_active("db", &[0, 1, 2], PATIENCE).unwrap() != holder {
+        if cluster.wait_active("db", &[0, 1, 2], MAX_WAIT).unwrap() != holder {
             let to = cluster.node(holder).name();
             let _: Value = cluster.ask(0, &["failover", "--to", &to, "db"]).unwrap();
         }
-        assert_eq!(cluster.wait_active("db", &[0, 1, 2], PATIENCE).unwrap(), holder);
+        assert_eq!(cluster.wait_active("db", &[0, 1, 2], MAX_WAIT).unwrap(), holder);
         for from in [0, 1, 2] {
             let ping = ["ping", "-n", "-q", "-c", "1", "-W", "2", "10.100.0.50"];
             let answers = || cluster.node(from).exec(&ping).unwrap().success();
-            wait_until("the address to answer", PATIENCE, answers)
+            wait_until("the address to answer", MAX_WAIT, answers)
                 .unwrap_or_else(|error| panic!("node{} to node{}: {error:#}", from + 1, holder + 1));
         }
     }
@@ -149,20 +149,20 @@ fn two_symmetric_nats_are_relayed_by_the_node_that_both_reach() {
     assert_eq!(forwarding(1, "wg-sfha"), "0");
 
     // A relay carries Corosync without a change of membership, and a restart of a daemon changes nothing.
-    let before = cluster.wait_in_step(&[0, 1, 2], PATIENCE).unwrap().epoch;
+    let before = cluster.wait_in_step(&[0, 1, 2], MAX_WAIT).unwrap().epoch;
     stays("the relayed path", Duration::from_secs(20), || cluster.path(1, 2).as_deref() == Some("node1"));
-    assert_eq!(cluster.wait_in_step(&[0, 1, 2], PATIENCE).unwrap().epoch, before, "the membership changed");
+    assert_eq!(cluster.wait_in_step(&[0, 1, 2], MAX_WAIT).unwrap().epoch, before, "the membership changed");
     let mut ping = cluster
         .node(1)
         .spawn(&["sh", "-c", "exec ping -n -q -i 0.05 -c 160 -W 1 10.100.0.3 >/run/ping.log 2>&1"])
         .unwrap();
     for node in [2, 1, 0] {
         cluster.node(node).exec_ok(&["systemctl", "restart", "sfha.service"]).unwrap();
-        cluster.wait_in_step(&[0, 1, 2], PATIENCE).unwrap();
-        cluster.wait_path(1, 2, "node1", PATIENCE).unwrap();
+        cluster.wait_in_step(&[0, 1, 2], MAX_WAIT).unwrap();
+        cluster.wait_path(1, 2, "node1", MAX_WAIT).unwrap();
     }
     // The ping runs to its end: if it were interrupted, it would count a packet in flight as lost.
-    ping.wait(PATIENCE).unwrap();
+    ping.wait(MAX_WAIT).unwrap();
     let told = cluster.node(1).read_file("/run/ping.log").unwrap();
     assert!(told.contains(" 0% packet loss"), "{told}");
 
@@ -171,9 +171,9 @@ fn two_symmetric_nats_are_relayed_by_the_node_that_both_reach() {
     let killed = Instant::now();
     // An earlier reply still counts for 3 s.
     std::thread::sleep(Duration::from_secs(5));
-    cluster.wait_path(0, 1, "direct", PATIENCE).unwrap();
-    cluster.wait_path(1, 2, "node1", PATIENCE).unwrap();
-    cluster.wait_in_step(&[0, 1, 2], PATIENCE).unwrap();
+    cluster.wait_path(0, 1, "direct", MAX_WAIT).unwrap();
+    cluster.wait_path(1, 2, "node1", MAX_WAIT).unwrap();
+    cluster.wait_in_step(&[0, 1, 2], MAX_WAIT).unwrap();
     println!("all paths back {:?} after the end of the device", killed.elapsed());
     cluster.check_journals(&[0, 1, 2]).unwrap();
 }
@@ -182,7 +182,7 @@ fn two_symmetric_nats_are_relayed_by_the_node_that_both_reach() {
 fn a_relay_takes_over_when_the_direct_path_breaks_and_is_given_up_when_it_is_back() {
     let cluster = behind("relay", [None, None]);
     for (one, other) in [(0, 1), (0, 2), (1, 2)] {
-        cluster.wait_path(one, other, "direct", PATIENCE).unwrap();
+        cluster.wait_path(one, other, "direct", MAX_WAIT).unwrap();
     }
     serves(&cluster);
     cluster.lab().block(Endpoint::Node(1), Endpoint::Node(2)).unwrap();
@@ -191,15 +191,15 @@ fn a_relay_takes_over_when_the_direct_path_breaks_and_is_given_up_when_it_is_bac
     let took = cluster.wait_path(1, 2, "node1", RELAY_TAKEOVER_LIMIT).unwrap();
     println!("relayed {took:?} after the break");
     assert!(pings(&cluster, 1, 2));
-    cluster.wait_in_step(&[0, 1, 2], PATIENCE).unwrap();
+    cluster.wait_in_step(&[0, 1, 2], MAX_WAIT).unwrap();
     println!("three members {:?} after the break", broken.elapsed());
     stays("the relayed path", Duration::from_secs(5), || cluster.path(2, 1).as_deref() == Some("node1"));
 
     cluster.lab().heal().unwrap();
-    let took = cluster.wait_path(1, 2, "direct", PATIENCE).unwrap();
+    let took = cluster.wait_path(1, 2, "direct", MAX_WAIT).unwrap();
     println!("direct {took:?} after the repair");
     stays("the direct path", Duration::from_secs(10), || cluster.path(1, 2).as_deref() == Some("direct"));
-    cluster.wait_in_step(&[0, 1, 2], PATIENCE).unwrap();
+    cluster.wait_in_step(&[0, 1, 2], MAX_WAIT).unwrap();
     cluster.check_journals(&[0, 1, 2]).unwrap();
 }
 
@@ -215,10 +215,10 @@ fn a_name_that_does_not_resolve_delays_nothing() {
     };
     join(1, &made.token, "node2");
     join(2, &cluster.token(0).unwrap().token, "node3");
-    cluster.wait_in_step(&[0, 1, 2], PATIENCE).unwrap();
-    cluster.wait_path(1, 2, "direct", PATIENCE).unwrap();
+    cluster.wait_in_step(&[0, 1, 2], MAX_WAIT).unwrap();
+    cluster.wait_path(1, 2, "direct", MAX_WAIT).unwrap();
     let kept = "the endpoints to be on disk";
-    wait_until(kept, PATIENCE, || {
+    wait_until(kept, MAX_WAIT, || {
         let file = cluster.node(2).read_file("/var/lib/sfha/endpoints.json").unwrap_or_default();
         file.contains("10.77.0.1:51820") && file.contains("10.77.0.2:51820")
     })
@@ -233,6 +233,6 @@ fn a_name_that_does_not_resolve_delays_nothing() {
     println!("operational after {usual:?}, without names after {without:?}");
     // One time-out of the resolver is 5 s, and two names would ask twice each.
     assert!(without < usual + Duration::from_secs(4), "{usual:?} {without:?}");
-    cluster.wait_path(1, 2, "direct", PATIENCE).unwrap();
+    cluster.wait_path(1, 2, "direct", MAX_WAIT).unwrap();
     cluster.check_journals(&[0, 1, 2]).unwrap();
 }

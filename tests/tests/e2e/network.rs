@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use sfha_proto::status::Phase;
-use sfha_tests::cluster::PATIENCE;
+use sfha_tests::cluster::MAX_WAIT;
 use sfha_tests::lab::wait_until;
 
 use crate::common::{Watched, stays, vip};
@@ -17,7 +17,7 @@ fn a_cut_off_holder_gives_the_address_up_before_another_takes_it() {
     let first = watched.holder();
     cluster.node(first).unplug().unwrap();
     let second = watched.served_by_one_of(&watched.others(first));
-    cluster.wait_phase(first, Phase::Inquorate, PATIENCE).unwrap();
+    cluster.wait_phase(first, Phase::Inquorate, MAX_WAIT).unwrap();
     // It would answer as soon as the cable is back, so it must not have the address at all.
     assert!(!cluster.node(first).has_address(vip()).unwrap(), "kept behind a dead cable");
     let refused = cluster.sfha(first, &["--json", "vip", "add", "more", "10.77.0.101/24"]).unwrap();
@@ -31,7 +31,7 @@ fn a_cut_off_holder_gives_the_address_up_before_another_takes_it() {
         let journal = cluster.node(first).journal(&["-u", "sfha.service", "-o", "cat"]);
         journal.is_ok_and(|text| text.contains("dropped packets queued while it was down"))
     };
-    wait_until("queued packets to be dropped", PATIENCE, dropped).unwrap();
+    wait_until("queued packets to be dropped", MAX_WAIT, dropped).unwrap();
     watched.settled_on(second);
     watched.never_two_holders();
 
@@ -39,7 +39,7 @@ fn a_cut_off_holder_gives_the_address_up_before_another_takes_it() {
     let others = watched.others(second);
     cluster.lab().partition(&[&[second], &others]).unwrap();
     let third = watched.served_by_one_of(&others);
-    cluster.wait_phase(second, Phase::Inquorate, PATIENCE).unwrap();
+    cluster.wait_phase(second, Phase::Inquorate, MAX_WAIT).unwrap();
     stays("the majority's holder", Duration::from_secs(2), || watched.watcher.holders() == [third]);
     cluster.lab().heal().unwrap();
     watched.settled_on(third);
@@ -50,8 +50,8 @@ fn a_cut_off_holder_gives_the_address_up_before_another_takes_it() {
     let inside = watched.others(outside);
     let before = watched.prober.started().elapsed();
     cluster.lab().partition(&[&[outside], &inside]).unwrap();
-    cluster.wait_phase(outside, Phase::Inquorate, PATIENCE).unwrap();
-    cluster.wait_in_step(&inside, PATIENCE).unwrap();
+    cluster.wait_phase(outside, Phase::Inquorate, MAX_WAIT).unwrap();
+    cluster.wait_in_step(&inside, MAX_WAIT).unwrap();
     assert_eq!(watched.served_by_one_of(&inside), third);
     cluster.lab().heal().unwrap();
     watched.settled_on(third);
@@ -61,9 +61,9 @@ fn a_cut_off_holder_gives_the_address_up_before_another_takes_it() {
     // No side has a majority: no node has the address.
     cluster.lab().partition(&[&[0], &[1], &[2]]).unwrap();
     for node in cluster.all() {
-        cluster.wait_phase(node, Phase::Inquorate, PATIENCE).unwrap();
+        cluster.wait_phase(node, Phase::Inquorate, MAX_WAIT).unwrap();
     }
-    watched.watcher.wait_holders(&[], PATIENCE).unwrap();
+    watched.watcher.wait_holders(&[], MAX_WAIT).unwrap();
     cluster.lab().heal().unwrap();
     let last = watched.served_by_one_of(&cluster.all());
     watched.settled_on(last);

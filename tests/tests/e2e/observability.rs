@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use serde_json::Value;
 use sfha_proto::history::{Author, EventKind, History, HistoryEvent};
-use sfha_tests::cluster::{CLUSTER, Cluster, PATIENCE, UnixSignal, VIP};
+use sfha_tests::cluster::{CLUSTER, Cluster, MAX_WAIT, UnixSignal, VIP};
 use sfha_tests::lab::wait_until;
 
 use crate::common::{WEB, Watched};
@@ -57,7 +57,7 @@ fn the_history_has_a_power_cut_with_its_effects_and_survives_a_killed_daemon() {
     // `sfha events` receives events once it is connected.
     for node in &others {
         let node = cluster.node(*node);
-        wait_until("the follower", PATIENCE, || node.sh("ss -xp | grep -q '\"sfha\"'").is_ok()).unwrap();
+        wait_until("the follower", MAX_WAIT, || node.sh("ss -xp | grep -q '\"sfha\"'").is_ok()).unwrap();
     }
 
     // A node without a VIP to renew wakes up less often.
@@ -76,7 +76,7 @@ fn the_history_has_a_power_cut_with_its_effects_and_survives_a_killed_daemon() {
         moved.map(|moved| (moved, events))
     };
     for node in &others {
-        wait_until("the move is reported", PATIENCE, || moved(*node).is_some()).unwrap();
+        wait_until("the move is reported", MAX_WAIT, || moved(*node).is_some()).unwrap();
         let (moved, events) = moved(*node).unwrap();
         println!("{} saw the VIP unserved for {:?} ms", cluster.node(*node).name(), moved.duration_ms);
         assert_eq!(moved.resource.as_deref(), Some(WEB));
@@ -90,14 +90,14 @@ fn the_history_has_a_power_cut_with_its_effects_and_survives_a_killed_daemon() {
             "{events:#?}"
         );
         let followed = || events_in(&cluster.node(*node).sh("cat /run/followed").unwrap());
-        wait_until("the event stream runs", PATIENCE, || followed().contains(&moved)).unwrap();
+        wait_until("the event stream runs", MAX_WAIT, || followed().contains(&moved)).unwrap();
     }
 
     // The hook ran once, where the VIP is now.
     let told = |node: usize| {
         events_in(&cluster.node(node).sh(&format!("cat {HOOK_OUTPUT} 2>/dev/null || true")).unwrap())
     };
-    wait_until("the hook", PATIENCE, || !told(second).is_empty()).unwrap();
+    wait_until("the hook", MAX_WAIT, || !told(second).is_empty()).unwrap();
     for node in &others {
         let kinds: Vec<EventKind> = told(*node).iter().map(|event| event.kind).collect();
         let wanted = if *node == second { vec![EventKind::VipMoved] } else { Vec::new() };
@@ -124,7 +124,7 @@ fn hooks_know_each_role(cluster: &Cluster, nodes: &[usize], holder: usize) {
         let told = || cluster.node(*node).sh("cat /run/sfha/roles").unwrap_or_default();
         let last = if *node == holder { "MASTER" } else { "BACKUP" };
         let is_told = || told().lines().last().is_some_and(|line| line.starts_with(&role(last)));
-        wait_until("the node's role", PATIENCE, is_told).unwrap();
+        wait_until("the node's role", MAX_WAIT, is_told).unwrap();
         assert!(told().starts_with(&role("BACKUP")), "{}", told());
         assert!(told().lines().all(|line| line.contains(&cluster.node(*node).name())), "{}", told());
     }
@@ -156,12 +156,12 @@ fn history_survives_a_killed_daemon(cluster: &Cluster, node: usize) {
         let last = history.events.iter().rev().find(|event| event.kind == EventKind::DaemonStarted)?;
         (last.id > before.last()?.id).then_some(history.events)
     };
-    wait_until("the daemon is back", PATIENCE, || restarted().is_some()).unwrap();
+    wait_until("the daemon is back", MAX_WAIT, || restarted().is_some()).unwrap();
     let after = history(cluster, node);
     assert_eq!(after[..before.len()], before, "no event is lost");
     let followed = || events_in(&cluster.node(node).sh("cat /run/followed").unwrap());
     let started = after.iter().rev().find(|event| event.kind == EventKind::DaemonStarted).unwrap();
-    wait_until("the event stream runs again", PATIENCE, || followed().contains(started)).unwrap();
+    wait_until("the event stream runs again", MAX_WAIT, || followed().contains(started)).unwrap();
     let ids: Vec<u64> = followed().iter().map(|event| event.id).collect();
     assert!(ids.windows(2).all(|pair| pair[0] < pair[1]), "{ids:?}");
 }
@@ -177,7 +177,7 @@ fn as_alice(cluster: &Cluster, node: usize, command: &str) {
 fn wait_for(cluster: &Cluster, node: usize, kind: EventKind, fetched: bool) -> Vec<HistoryEvent> {
     let found = || Vec::from_iter(history(cluster, node).into_iter().filter(|event| event.kind == kind));
     let what = format!("{kind:?} on node{}", node + 1);
-    wait_until(&what, PATIENCE, || found().iter().any(|event| event.fetched == fetched))
+    wait_until(&what, MAX_WAIT, || found().iter().any(|event| event.fetched == fetched))
         .unwrap_or_else(|error| panic!("{error:#}\n{:#?}", history(cluster, node)));
     found()
 }
@@ -195,7 +195,7 @@ fn every_node_reports_who_changed_what_even_after_an_absence() {
         &format!("hooks: [{{name: t, on: {on}, everywhere: true, program: [/usr/local/bin/tell]}}]"),
     );
     as_alice(cluster, 1, &format!("vip add {WEB} {VIP}"));
-    cluster.wait_active(WEB, &cluster.all(), PATIENCE).unwrap();
+    cluster.wait_active(WEB, &cluster.all(), MAX_WAIT).unwrap();
     as_alice(cluster, 1, "failover --yes --to node3");
     for node in cluster.all() {
         for kind in [EventKind::VipAdded, EventKind::FailoverRequested] {
@@ -206,16 +206,16 @@ fn every_node_reports_who_changed_what_even_after_an_absence() {
     assert_eq!(joined.by.map(|by| by.node), joined.node);
     let logged =
         || cluster.node(0).journal(&["-o", "cat", "SFHA_EVENT=vip-added", "SFHA_BY_LOGIN=alice"]).unwrap();
-    wait_until("the author in the journal", PATIENCE, || !logged().is_empty()).unwrap();
+    wait_until("the author in the journal", MAX_WAIT, || !logged().is_empty()).unwrap();
 
     cluster.node(2).unplug().unwrap();
-    cluster.wait_in_step(&[0, 1], PATIENCE).unwrap();
-    cluster.wait_active(WEB, &[0, 1], PATIENCE).unwrap();
+    cluster.wait_in_step(&[0, 1], MAX_WAIT).unwrap();
+    cluster.wait_active(WEB, &[0, 1], MAX_WAIT).unwrap();
     wait_for(cluster, 2, EventKind::QuorumLost, false);
     as_alice(cluster, 1, "standby --yes node3");
     as_alice(cluster, 1, "mesh token");
     cluster.node(2).plug().unwrap();
-    cluster.wait_in_step(&cluster.all(), PATIENCE).unwrap();
+    cluster.wait_in_step(&cluster.all(), MAX_WAIT).unwrap();
     let standby = wait_for(cluster, 2, EventKind::StandbyOn, true);
     assert_eq!(Vec::from_iter(standby.iter().map(|event| &event.by)), [&alice], "once");
     let moves = wait_for(cluster, 2, EventKind::VipMoved, true);
@@ -231,13 +231,13 @@ fn every_node_reports_who_changed_what_even_after_an_absence() {
     as_alice(cluster, 1, "maintenance on --yes");
     let told = || events_in(&cluster.node(2).sh(&format!("cat {HOOK_OUTPUT} 2>/dev/null || true")).unwrap());
     let is_last = |event: &HistoryEvent| event.kind == EventKind::MaintenanceOn && event.by == alice;
-    wait_until("the hook", PATIENCE, || told().iter().any(is_last)).unwrap();
+    wait_until("the hook", MAX_WAIT, || told().iter().any(is_last)).unwrap();
     assert!(!told().iter().any(|event| event.fetched), "{:#?}", told());
 
     // The user who takes the mesh down is named on the other nodes; the user who brings it up, on that node.
     cluster.node(2).sh("sfha mesh down --yes").unwrap();
     assert!(wait_for(cluster, 0, EventKind::MeshDownRequested, false)[0].by.is_some());
-    cluster.wait_in_step(&[0, 1], PATIENCE).unwrap();
+    cluster.wait_in_step(&[0, 1], MAX_WAIT).unwrap();
     as_alice(cluster, 1, "maintenance off");
     cluster.node(2).sh("sfha mesh up").unwrap();
     assert_eq!(wait_for(cluster, 2, EventKind::MaintenanceOff, true)[0].by, alice);

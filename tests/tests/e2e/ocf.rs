@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use serde_json::Value;
 use sfha_proto::status::{ServiceState, ServiceStatus};
-use sfha_tests::cluster::{Cluster, PATIENCE, UnixSignal};
+use sfha_tests::cluster::{Cluster, MAX_WAIT, UnixSignal};
 use sfha_tests::lab::{wait_for, wait_until};
 
 use crate::common::stays;
@@ -59,7 +59,7 @@ fn holder(cluster: &Cluster) -> usize {
             .all(|node| seen(node) == seen(0) && runs(cluster, node) == (node == holder));
         same.then_some(holder)
     };
-    wait_for("the service on one node", PATIENCE, held)
+    wait_for("the service on one node", MAX_WAIT, held)
         .unwrap_or_else(|error| panic!("{error:#}\n{}\n{:#?}", cluster.describe(), status_on(cluster, 0)))
 }
 
@@ -107,7 +107,7 @@ fn an_agent_runs_a_service_on_one_node_and_gets_its_parameters_as_they_were_writ
 
     // Its monitor finds it stopped: it is started again in place.
     cluster.node(first).exec_ok(&["rm", RUNNING]).unwrap();
-    wait_until("the restart", PATIENCE, || {
+    wait_until("the restart", MAX_WAIT, || {
         runs(&cluster, first) && status_on(&cluster, 0).is_some_and(|seen| seen.failures == 1)
     })
     .unwrap();
@@ -138,12 +138,12 @@ fn an_agent_runs_a_service_on_one_node_and_gets_its_parameters_as_they_were_writ
     let _: Value = cluster.ask(second, &["reload"]).unwrap();
     let written =
         || (0..2).any(|node| cluster.node(node).read_file("/root/text").is_ok_and(|text| text == "other"));
-    wait_until("the new value", PATIENCE, written).unwrap();
+    wait_until("the new value", MAX_WAIT, written).unwrap();
 
     // The daemon dies: its services are stopped.
     let third = holder(&cluster);
     cluster.signal(third, "sfha.service", UnixSignal::SIGKILL).unwrap();
-    cluster.wait_in_step(&cluster.all(), PATIENCE).unwrap();
+    cluster.wait_in_step(&cluster.all(), MAX_WAIT).unwrap();
 
     // It cannot be stopped: it starts nowhere else until an operator has stopped it.
     let fourth = holder(&cluster);

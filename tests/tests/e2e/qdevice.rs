@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use sfha_proto::config::Reloaded;
 use sfha_proto::status::{DeviceProblem, Phase, QuorumDevice, QuorumStatus};
-use sfha_tests::cluster::{CLUSTER, Cluster, PATIENCE, VIP};
+use sfha_tests::cluster::{CLUSTER, Cluster, MAX_WAIT, VIP};
 use sfha_tests::lab::{Endpoint, LabOptions, wait_until};
 
 use crate::common::{WEB, Watched, stays, vip};
@@ -32,7 +32,7 @@ fn wait_voted_by(cluster: &Cluster, witness: usize, nodes: &[usize]) {
         device: Some(QuorumDevice { host, votes: Some(true), problem: None, without: Vec::new() }),
     };
     for node in nodes {
-        wait_until("the device's vote", PATIENCE, || votes(cluster, *node).as_ref() == Some(&wanted))
+        wait_until("the device's vote", MAX_WAIT, || votes(cluster, *node).as_ref() == Some(&wanted))
             .unwrap_or_else(|error| panic!("{error:#}: {:?}\n{}", votes(cluster, *node), cluster.describe()));
     }
 }
@@ -47,7 +47,7 @@ fn two_nodes(label: &str, witnesses: &[usize]) -> Cluster {
     }
     let token: sfha_proto::mesh::TokenMade = cluster.ask(0, &["init", "--cluster", CLUSTER]).unwrap();
     cluster.join(1, &token.token).unwrap();
-    cluster.wait_in_step(&[0, 1], PATIENCE).unwrap();
+    cluster.wait_in_step(&[0, 1], MAX_WAIT).unwrap();
     cluster
 }
 
@@ -79,7 +79,7 @@ fn with_a_quorum_device_one_of_two_nodes_goes_on_and_only_one() {
     let done: Reloaded = cluster.ask(1, &["reload"]).unwrap();
     assert_eq!(done.changes[0].kind.as_str(), "qdevice");
     wait_voted(&cluster, &[0, 1]);
-    wait_until("the device in the other file", PATIENCE, || {
+    wait_until("the device in the other file", MAX_WAIT, || {
         cluster.node(0).read_file(path).is_ok_and(|text| text.contains(&format!("host: {host}\n")))
     })
     .unwrap();
@@ -98,26 +98,26 @@ fn with_a_quorum_device_one_of_two_nodes_goes_on_and_only_one() {
     lab.block(Endpoint::Node(0), Endpoint::Node(1)).unwrap();
     lab.block(Endpoint::Node(0), Endpoint::Node(WITNESS)).unwrap();
     watched.served_by_one_of(&[1]);
-    cluster.wait_phase(0, Phase::Inquorate, PATIENCE).unwrap();
+    cluster.wait_phase(0, Phase::Inquorate, MAX_WAIT).unwrap();
     stays("the holder", Duration::from_secs(3), || watched.watcher.holders() == [1]);
     lab.heal().unwrap();
-    cluster.wait_in_step(&[0, 1], PATIENCE).unwrap();
+    cluster.wait_in_step(&[0, 1], MAX_WAIT).unwrap();
     wait_voted(cluster, &[0, 1]);
 
     // They are cut off from each other only: the device decides.
     let failover = ["failover", "--to", "node2"];
-    if cluster.wait_active(WEB, &[0, 1], PATIENCE).unwrap() != 1 {
+    if cluster.wait_active(WEB, &[0, 1], MAX_WAIT).unwrap() != 1 {
         let _: serde_json::Value = cluster.ask(0, &failover).unwrap();
     }
     watched.served_by_one_of(&[1]);
     lab.block(Endpoint::Node(0), Endpoint::Node(1)).unwrap();
     watched.served_by_one_of(&[0]);
-    cluster.wait_phase(1, Phase::Inquorate, PATIENCE).unwrap();
+    cluster.wait_phase(1, Phase::Inquorate, MAX_WAIT).unwrap();
     // The holder loses the device too, and the VIP with it; only then does the other node get both.
     lab.block(Endpoint::Node(0), Endpoint::Node(WITNESS)).unwrap();
     watched.served_by_one_of(&[1]);
     lab.heal().unwrap();
-    cluster.wait_in_step(&[0, 1], PATIENCE).unwrap();
+    cluster.wait_in_step(&[0, 1], MAX_WAIT).unwrap();
     wait_voted(cluster, &[0, 1]);
 
     one_node_serves_only_with_the_device(&watched);
@@ -129,10 +129,10 @@ fn with_a_quorum_device_one_of_two_nodes_goes_on_and_only_one() {
     for node in [0, 1] {
         let without =
             QuorumStatus { quorate: true, votes: Some(2), expected: Some(2), needed: Some(1), device: None };
-        wait_until("the votes of two nodes", PATIENCE, || votes(cluster, node).as_ref() == Some(&without))
+        wait_until("the votes of two nodes", MAX_WAIT, || votes(cluster, node).as_ref() == Some(&without))
             .unwrap_or_else(|error| panic!("{error:#}: {:?}", votes(cluster, node)));
         let active = ["systemctl", "is-active", "corosync-qdevice"];
-        wait_until("its program to end", PATIENCE, || {
+        wait_until("its program to end", MAX_WAIT, || {
             cluster.node(node).exec(&active).is_ok_and(|output| output.stdout.trim() != "active")
         })
         .unwrap();
@@ -154,20 +154,20 @@ fn one_node_serves_only_with_the_device(watched: &Watched) {
                     && quorum.device.is_some_and(|device| device.votes != Some(true))
             })
         };
-        wait_until("the loss of the device to be reported", PATIENCE, gone).unwrap();
+        wait_until("the loss of the device to be reported", MAX_WAIT, gone).unwrap();
     }
     assert_eq!(watched.watcher.holders(), [holder]);
     cluster.node(1 - holder).cut().unwrap();
-    cluster.wait_phase(holder, Phase::Inquorate, PATIENCE).unwrap();
-    wait_until("the address to be gone", PATIENCE, || watched.watcher.holders().is_empty()).unwrap();
+    cluster.wait_phase(holder, Phase::Inquorate, MAX_WAIT).unwrap();
+    wait_until("the address to be gone", MAX_WAIT, || watched.watcher.holders().is_empty()).unwrap();
 
     // It comes back alone, with the device: that is enough.
     cluster.node(WITNESS).boot().unwrap();
     cluster.node(WITNESS).exec_ok(&["systemctl", "start", "corosync-qnetd"]).unwrap();
     wait_voted(cluster, &[holder]);
     watched.served_by_one_of(&[holder]);
-    cluster.boot_operational(1 - holder, PATIENCE).unwrap();
-    cluster.wait_in_step(&[0, 1], PATIENCE).unwrap();
+    cluster.boot_operational(1 - holder, MAX_WAIT).unwrap();
+    cluster.wait_in_step(&[0, 1], MAX_WAIT).unwrap();
     wait_voted(cluster, &[0, 1]);
 }
 
@@ -192,17 +192,17 @@ fn a_changed_quorum_device_is_asked_by_no_node_while_another_one_asks_the_old_on
     wait_voted(&cluster, &[0, 1]);
     cluster.vip_add(1, WEB, VIP).unwrap();
     let watcher = cluster.lab().watch_address(vip()).unwrap();
-    let holder = watcher.wait_one_holder(PATIENCE).unwrap();
+    let holder = watcher.wait_one_holder(MAX_WAIT).unwrap();
 
     // A daemon that has just started does not know the settings of the running program.
     cluster.node(1).exec_ok(&["systemctl", "restart", "sfha"]).unwrap();
-    cluster.wait_in_step(&[0, 1], PATIENCE).unwrap();
+    cluster.wait_in_step(&[0, 1], MAX_WAIT).unwrap();
     set_device(&cluster, &host(NEW_WITNESS));
     let asks = |node: usize, witness: usize| {
         let status = cluster.node(node).exec(&["corosync-qdevice-tool", "-s"]).unwrap().stdout;
         status.contains(&cluster.node(witness).ip().to_string()) && status.contains("Connected")
     };
-    wait_until("the new device", PATIENCE, || [0, 1].iter().all(|node| asks(*node, NEW_WITNESS))).unwrap();
+    wait_until("the new device", MAX_WAIT, || [0, 1].iter().all(|node| asks(*node, NEW_WITNESS))).unwrap();
     wait_voted_by(&cluster, NEW_WITNESS, &[0, 1]);
     let (stopped, started) = (logged(&cluster, "stopped"), logged(&cluster, "started"));
     assert!(stopped.iter().max() < started.iter().min(), "stopped {stopped:?}, started {started:?}");
@@ -210,12 +210,12 @@ fn a_changed_quorum_device_is_asked_by_no_node_while_another_one_asks_the_old_on
 
     // Each reaches both devices, and only one has quorum.
     cluster.lab().block(Endpoint::Node(0), Endpoint::Node(1)).unwrap();
-    cluster.wait_phase(1, Phase::Inquorate, PATIENCE).unwrap();
-    watcher.wait_holders(&[0], PATIENCE).unwrap();
+    cluster.wait_phase(1, Phase::Inquorate, MAX_WAIT).unwrap();
+    watcher.wait_holders(&[0], MAX_WAIT).unwrap();
     stays("one holder", Duration::from_secs(5), || watcher.holders() == [0]);
     assert_eq!(watcher.finish().unwrap().two_holders, Duration::ZERO);
     cluster.lab().heal().unwrap();
-    cluster.wait_in_step(&[0, 1], PATIENCE).unwrap();
+    cluster.wait_in_step(&[0, 1], MAX_WAIT).unwrap();
 
     // One node is rebooted before it has left the old device, and comes back cut off from the other. Each reaches both
     // devices. The other one may still have quorum with the old one.
@@ -224,13 +224,13 @@ fn a_changed_quorum_device_is_asked_by_no_node_while_another_one_asks_the_old_on
     cluster.lab().block(Endpoint::Node(0), Endpoint::Node(1)).unwrap();
     let watcher = cluster.lab().watch_address(vip()).unwrap();
     cluster.node(1).boot().unwrap();
-    cluster.wait_phase(1, Phase::Inquorate, PATIENCE).unwrap();
+    cluster.wait_phase(1, Phase::Inquorate, MAX_WAIT).unwrap();
     stays("no quorum for it", Duration::from_secs(8), || {
         votes(&cluster, 1).is_none_or(|quorum| !quorum.quorate) && !watcher.holders().contains(&1)
     });
     assert_eq!(watcher.finish().unwrap().two_holders, Duration::ZERO);
     cluster.lab().heal().unwrap();
-    cluster.wait_in_step(&[0, 1], PATIENCE).unwrap();
+    cluster.wait_in_step(&[0, 1], MAX_WAIT).unwrap();
     wait_voted_by(&cluster, WITNESS, &[0, 1]);
 
     // A device that cannot work, because its certificate is missing. systemd does not reload its units for it.
@@ -245,7 +245,7 @@ fn a_changed_quorum_device_is_asked_by_no_node_while_another_one_asks_the_old_on
 /// Waits until this node reports that problem with the device.
 fn wait_problem(cluster: &Cluster, node: usize, problem: Option<&str>) {
     let found = || votes(cluster, node).and_then(|quorum| quorum.device?.problem);
-    wait_until("the problem", PATIENCE, || found().as_ref().map(DeviceProblem::as_str) == problem)
+    wait_until("the problem", MAX_WAIT, || found().as_ref().map(DeviceProblem::as_str) == problem)
         .unwrap_or_else(|error| panic!("{error:#}: {:?} instead of {problem:?}", found()));
 }
 
@@ -273,16 +273,16 @@ fn with_two_nodes_and_a_device_shutting_down_the_idle_one_interrupts_nothing() {
     wait_voted(&cluster, &[0, 1]);
     cluster.vip_add(1, WEB, VIP).unwrap();
     let watcher = cluster.lab().watch_address(vip()).unwrap();
-    let holder = watcher.wait_one_holder(PATIENCE).unwrap();
-    cluster.wait_active(WEB, &[0, 1], PATIENCE).unwrap();
+    let holder = watcher.wait_one_holder(MAX_WAIT).unwrap();
+    cluster.wait_active(WEB, &[0, 1], MAX_WAIT).unwrap();
     let prober = cluster.lab().client().probe(vip()).unwrap();
-    prober.wait_answered(PATIENCE).unwrap();
+    prober.wait_answered(MAX_WAIT).unwrap();
     for _ in 0..3 {
         cluster.node(1 - holder).shutdown().unwrap();
         wait_voted(&cluster, &[holder]);
         stays("the holder", Duration::from_secs(3), || watcher.holders() == [holder]);
-        cluster.boot_operational(1 - holder, PATIENCE).unwrap();
-        cluster.wait_in_step(&[0, 1], PATIENCE).unwrap();
+        cluster.boot_operational(1 - holder, MAX_WAIT).unwrap();
+        cluster.wait_in_step(&[0, 1], MAX_WAIT).unwrap();
         wait_voted(&cluster, &[0, 1]);
     }
     let report = prober.finish().unwrap();
@@ -298,12 +298,12 @@ fn with_two_nodes_and_a_device_shutting_down_the_idle_one_interrupts_nothing() {
         let told = cluster.sfha(node, &["doctor", "--json"]).unwrap().json().unwrap();
         assert!(told["findings"].to_string().contains("qdevice-silent"), "{told}");
         let past = || cluster.sfha(node, &["history", "--json"]).unwrap().stdout;
-        wait_until("the event", PATIENCE, || past().contains("device-lost")).unwrap();
+        wait_until("the event", MAX_WAIT, || past().contains("device-lost")).unwrap();
     }
     cluster.node(WITNESS).exec_ok(&["systemctl", "start", "corosync-qnetd"]).unwrap();
     wait_problem(&cluster, 0, None);
     let _: serde_json::Value = cluster.ask(0, &["qdevice", "remove", "--yes"]).unwrap();
-    wait_until("no device", PATIENCE, || votes(&cluster, 1).is_some_and(|quorum| quorum.device.is_none()))
+    wait_until("no device", MAX_WAIT, || votes(&cluster, 1).is_some_and(|quorum| quorum.device.is_none()))
         .unwrap();
     cluster.check_journals(&[0, 1]).unwrap();
 }

@@ -4,7 +4,7 @@ use std::path::Path;
 use std::thread;
 use std::time::Duration;
 
-use sfha_tests::cluster::{Cluster, PATIENCE, package};
+use sfha_tests::cluster::{Cluster, MAX_WAIT, package};
 use sfha_tests::lab::{Debian, Lab, LabOptions, Node, bare_debian, wait_until};
 use sfha_tests::pages::{blocks, root};
 
@@ -92,26 +92,26 @@ fn followed_on(debian: Debian, label: &str) {
         }
         said = enter(first, "sfha mesh token");
     }
-    cluster.wait_in_step(&[0, 1, 2], PATIENCE).unwrap();
+    cluster.wait_in_step(&[0, 1, 2], MAX_WAIT).unwrap();
     for line in address {
         enter(&nodes[1], line);
     }
-    let holder = cluster.wait_active("web", &[0, 1, 2], PATIENCE).unwrap();
-    cluster.wait_active("web6", &[0, 1, 2], PATIENCE).unwrap();
+    let holder = cluster.wait_active("web", &[0, 1, 2], MAX_WAIT).unwrap();
+    cluster.wait_active("web6", &[0, 1, 2], MAX_WAIT).unwrap();
     let prober = cluster.lab().client().probe(WEB.parse().unwrap()).unwrap();
-    prober.wait_answered_by(holder, PATIENCE).unwrap();
+    prober.wait_answered_by(holder, MAX_WAIT).unwrap();
 
     // The VIP moves, and node1 no longer holds anything.
     assert_eq!(moves.len(), 2, "{moves:?}");
     enter(&nodes[2], &moves[0]);
-    wait_until("another holder", PATIENCE, || {
-        cluster.wait_active("web", &[0, 1, 2], PATIENCE).is_ok_and(|now| now != holder)
+    wait_until("another holder", MAX_WAIT, || {
+        cluster.wait_active("web", &[0, 1, 2], MAX_WAIT).is_ok_and(|now| now != holder)
     })
     .unwrap();
     enter(&nodes[2], &moves[1]);
-    let now = cluster.wait_active("web", &[1, 2], PATIENCE).unwrap();
-    prober.wait_answered_by(now, PATIENCE).unwrap();
-    prober.wait_answered_again(PATIENCE).unwrap();
+    let now = cluster.wait_active("web", &[1, 2], MAX_WAIT).unwrap();
+    prober.wait_answered_by(now, MAX_WAIT).unwrap();
+    prober.wait_answered_again(MAX_WAIT).unwrap();
 
     // Permissions.
     first

@@ -5,7 +5,7 @@
 use std::time::Duration;
 
 use sfha_proto::status::ServiceState;
-use sfha_tests::cluster::{Cluster, PATIENCE, UnixSignal};
+use sfha_tests::cluster::{Cluster, MAX_WAIT, UnixSignal};
 use sfha_tests::lab::{Node, wait_for, wait_until};
 use sfha_tests::pages::root;
 use sfha_tests::recipe;
@@ -92,7 +92,7 @@ fn holder(cluster: &Cluster, name: &str, units: &[&str]) -> usize {
         });
         same.then_some(holder)
     };
-    wait_for(&format!("{name} on one node"), PATIENCE, held)
+    wait_for(&format!("{name} on one node"), MAX_WAIT, held)
         .unwrap_or_else(|error| panic!("{error:#}\n{}\n{:#?}", cluster.describe(), cluster.status(0)))
 }
 
@@ -131,14 +131,14 @@ fn servers_containers_and_jobs_run_on_one_node_by_what_the_page_says() {
 
     follow(&cluster, "nginx avec son adresse");
     let node = moved(&cluster, "nginx", &["nginx"]);
-    assert_eq!(cluster.wait_active("web", &cluster.all(), PATIENCE).unwrap(), node);
+    assert_eq!(cluster.wait_active("web", &cluster.all(), MAX_WAIT).unwrap(), node);
     assert!(page_at(&cluster, "192.0.2.10").contains("nginx"));
     remove(&cluster, "service", "nginx");
 
     follow(&cluster, "HAProxy sur une adresse flottante");
     let node = moved(&cluster, "haproxy", &["haproxy"]);
-    assert_eq!(cluster.wait_active("front", &cluster.all(), PATIENCE).unwrap(), node);
-    wait_until("a page through HAProxy", PATIENCE, || page_at(&cluster, "192.0.2.11").contains("a page"))
+    assert_eq!(cluster.wait_active("front", &cluster.all(), MAX_WAIT).unwrap(), node);
+    wait_until("a page through HAProxy", MAX_WAIT, || page_at(&cluster, "192.0.2.11").contains("a page"))
         .unwrap();
 
     for (heading, name) in [("Un conteneur sur un seul nœud", "shop"), ("Un projet Compose", "wiki")] {
@@ -149,7 +149,7 @@ fn servers_containers_and_jobs_run_on_one_node_by_what_the_page_says() {
         let unit = format!("{name}.service");
         let client = cluster.unit_pid(node, &unit).unwrap();
         cluster.signal(node, &unit, UnixSignal::SIGKILL).unwrap();
-        wait_until("another client", PATIENCE, || {
+        wait_until("another client", MAX_WAIT, || {
             cluster.unit_pid(node, &unit).is_ok_and(|now| now != client)
         })
         .unwrap();
@@ -161,7 +161,7 @@ fn servers_containers_and_jobs_run_on_one_node_by_what_the_page_says() {
     // The job never ends by itself. It is stopped when its timer moves.
     cluster.node(node).exec_ok(&["systemctl", "start", "--no-block", "report.service"]).unwrap();
     let job = || cluster.node(node).exec(&["systemctl", "is-active", "report.service"]).unwrap().stdout;
-    wait_until("the job", PATIENCE, || job().trim() == "activating").unwrap();
+    wait_until("the job", MAX_WAIT, || job().trim() == "activating").unwrap();
     assert_ne!(moved(&cluster, "report", &["report.timer"]), node);
     assert_ne!(job().trim(), "activating");
 
@@ -183,7 +183,7 @@ fn servers_containers_and_jobs_run_on_one_node_by_what_the_page_says() {
             cluster.node(before).exec_ok(&["bash", "-c", ask]).unwrap();
         }
         if ["kind.path", "kind.socket", "kind.target"].contains(&unit) {
-            wait_until("what the unit starts", PATIENCE, || runs(cluster.node(before), "kind.service"))
+            wait_until("what the unit starts", MAX_WAIT, || runs(cluster.node(before), "kind.service"))
                 .unwrap();
         }
         moved(&cluster, "kind", &[unit]);
@@ -240,13 +240,13 @@ fn an_address_follows_the_primary_that_patroni_has_elected() {
         let holder = cluster.wait_active("primary", &cluster.all(), Duration::from_secs(1)).ok()?;
         (holder == primary).then_some(primary)
     };
-    let first = wait_for("the address on the first primary", 2 * PATIENCE, follows).unwrap_or_else(|error| {
+    let first = wait_for("the address on the first primary", 2 * MAX_WAIT, follows).unwrap_or_else(|error| {
         panic!("{error:#}\n{}", cluster.node(0).journal(&["-u", "patroni", "-n", "30"]).unwrap())
     });
     // Refused until the other node has its copy of the data.
     let switch = "patronictl -c /etc/patroni/config.yml switchover --force";
-    wait_until("the switchover", PATIENCE, || cluster.node(first).sh(switch).is_ok()).unwrap();
-    wait_until("the address on the next primary", PATIENCE, || follows().is_some_and(|now| now != first))
+    wait_until("the switchover", MAX_WAIT, || cluster.node(first).sh(switch).is_ok()).unwrap();
+    wait_until("the address on the next primary", MAX_WAIT, || follows().is_some_and(|now| now != first))
         .unwrap();
     cluster.down().unwrap();
 }

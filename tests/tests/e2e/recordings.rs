@@ -3,7 +3,7 @@
 use sfha_core::Event;
 use sfha_core::record::{Log, replay};
 use sfha_proto::message::FailoverDone;
-use sfha_tests::cluster::{Cluster, PATIENCE, VIP};
+use sfha_tests::cluster::{Cluster, MAX_WAIT, VIP};
 use sfha_tests::lab::wait_until;
 
 use crate::common::WEB;
@@ -23,7 +23,7 @@ fn recordings(cluster: &Cluster, node: usize) -> Vec<(String, String)> {
 fn restart(cluster: &Cluster) {
     for node in cluster.lab().nodes() {
         node.exec_ok(&["systemctl", "restart", "sfha"]).unwrap();
-        cluster.wait_in_step(&cluster.all(), PATIENCE).unwrap();
+        cluster.wait_in_step(&cluster.all(), MAX_WAIT).unwrap();
     }
 }
 
@@ -40,15 +40,15 @@ fn what_daemons_record_replays_to_the_same_actions_byte_for_byte() {
 
     // A VIP, a planned move, a power cut and the node's return.
     cluster.vip_add(2, WEB, VIP).unwrap();
-    let first = cluster.wait_active(WEB, &cluster.all(), PATIENCE).unwrap();
+    let first = cluster.wait_active(WEB, &cluster.all(), MAX_WAIT).unwrap();
     let to = cluster.node((first + 1) % 3).name();
     let _: FailoverDone = cluster.ask(first, &["failover", "--to", &to]).unwrap();
-    let second = cluster.wait_active(WEB, &cluster.all(), PATIENCE).unwrap();
+    let second = cluster.wait_active(WEB, &cluster.all(), MAX_WAIT).unwrap();
     cluster.node(second).cut().unwrap();
     let rest: Vec<usize> = cluster.all().into_iter().filter(|node| *node != second).collect();
-    let third = cluster.wait_active(WEB, &rest, PATIENCE).unwrap();
-    cluster.boot_operational(second, PATIENCE).unwrap();
-    cluster.wait_in_step(&cluster.all(), PATIENCE).unwrap();
+    let third = cluster.wait_active(WEB, &rest, MAX_WAIT).unwrap();
+    cluster.boot_operational(second, MAX_WAIT).unwrap();
+    cluster.wait_in_step(&cluster.all(), MAX_WAIT).unwrap();
 
     let secrets = secrets::of(&cluster, &[]);
     for node in cluster.all() {
@@ -77,7 +77,7 @@ fn what_daemons_record_replays_to_the_same_actions_byte_for_byte() {
         let lost = log.turns.iter().any(|turn| lost(&turn.event));
         (lost && acquired).then_some(text)
     };
-    wait_until("the disk", PATIENCE, || taken().is_some()).unwrap();
+    wait_until("the disk", MAX_WAIT, || taken().is_some()).unwrap();
     let text = taken().unwrap();
     if let Some(keep) = std::env::var_os("SFHA_KEEP_RECORDING") {
         std::fs::write(keep, &text).unwrap();

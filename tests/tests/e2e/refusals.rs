@@ -3,7 +3,7 @@
 use std::net::UdpSocket;
 
 use sfha_core::state::token::Token;
-use sfha_tests::cluster::{Cluster, PATIENCE};
+use sfha_tests::cluster::{Cluster, MAX_WAIT};
 use sfha_tests::lab::{Endpoint, LabOptions, Node, Output, wait_until};
 
 use crate::contract;
@@ -103,7 +103,7 @@ fn tokens_that_are_no_longer_good(refused: &Refused<'_>, used: &str) {
     let short: sfha_proto::mesh::TokenMade =
         cluster.ask(MEMBER, &["mesh", "token", "--expires", "1s"]).unwrap();
     let expires: jiff::Timestamp = short.expires.parse().unwrap();
-    wait_until("the token to expire", PATIENCE, || jiff::Timestamp::now() > expires).unwrap();
+    wait_until("the token to expire", MAX_WAIT, || jiff::Timestamp::now() > expires).unwrap();
     refused.join(&[&short.token], "token-expired", 1);
 
     let revoked = cluster.token(MEMBER).unwrap();
@@ -168,7 +168,7 @@ fn members_that_ask_for_what_is_not_possible(cluster: &Cluster) {
     for gone in [MEMBER, USER] {
         cluster.node(gone).cut().unwrap();
     }
-    cluster.wait_phase(JOINER, sfha_proto::status::Phase::Inquorate, PATIENCE).unwrap();
+    cluster.wait_phase(JOINER, sfha_proto::status::Phase::Inquorate, MAX_WAIT).unwrap();
     refused(JOINER, &["vip", "add", "web", "10.77.0.100/24"], "no-quorum", 4);
     refused(JOINER, &["mesh", "token"], "no-quorum", 4);
     assert_eq!(cluster.sfha(JOINER, &["status"]).unwrap().code, 0, "read-only commands always work");

@@ -6,7 +6,7 @@ use std::time::Duration;
 use serde_json::Value;
 use sfha_proto::mesh::{Joined, MeshStatus, TokenMade};
 use sfha_proto::status::Phase;
-use sfha_tests::cluster::{Cluster, PATIENCE};
+use sfha_tests::cluster::{Cluster, MAX_WAIT};
 use sfha_tests::lab::{Output, wait_until};
 
 use crate::common::{Watched, stays};
@@ -43,7 +43,7 @@ fn live_and_dead_nodes_are_removed_and_the_rest_serves() {
     let dead = *rest.iter().find(|node| **node != now).unwrap();
     let rest: Vec<usize> = rest.into_iter().filter(|node| *node != dead).collect();
     cluster.node(dead).cut().unwrap();
-    cluster.wait_in_step(&rest, PATIENCE).unwrap();
+    cluster.wait_in_step(&rest, MAX_WAIT).unwrap();
     // The third cannot leave now: the remaining node would be one of two.
     let other = *rest.iter().find(|node| **node != now).unwrap();
     let refused =
@@ -56,7 +56,7 @@ fn live_and_dead_nodes_are_removed_and_the_rest_serves() {
 
     // The removed node boots, and is unknown to the cluster.
     cluster.node(dead).boot().unwrap();
-    cluster.wait_phase(dead, Phase::Inquorate, PATIENCE).unwrap();
+    cluster.wait_phase(dead, Phase::Inquorate, MAX_WAIT).unwrap();
     stays("the removed node to have no quorum", Duration::from_secs(5), || {
         cluster.look(dead).is_some_and(|status| !status.quorum.quorate)
     });
@@ -113,7 +113,7 @@ fn nodes_leave_until_one_is_left_and_come_back() {
     assert_eq!((last.code, code(&last)), (4, "last-node".to_owned()));
     let _: Value = cluster.ask(now, &["leave", "--yes"]).unwrap();
     is_clean(cluster, now);
-    watched.watcher.wait_holders(&[], PATIENCE).unwrap();
+    watched.watcher.wait_holders(&[], MAX_WAIT).unwrap();
     cluster.init(now).unwrap();
     watched.finish();
 }
@@ -129,7 +129,7 @@ fn a_leave_whose_daemon_is_killed_is_finished_by_the_next() {
         let node = cluster.node(leaver);
         thread::scope(|scope| {
             let leave = scope.spawn(|| cluster.sfha(leaver, &["--json", "leave", "--yes"]).unwrap());
-            wait_until("the marker", PATIENCE, || {
+            wait_until("the marker", MAX_WAIT, || {
                 node.disk().join("var/lib/sfha/leaving.json").exists() || leave.is_finished()
             })
             .unwrap();
@@ -138,7 +138,7 @@ fn a_leave_whose_daemon_is_killed_is_finished_by_the_next() {
             println!("killed after {wait} ms: {:?}", leave.join().unwrap());
         });
         // Its daemon responds as a member until the leave resumes.
-        wait_until("the end of the leave", PATIENCE, || refuses_with(cluster, leaver, "not-configured"))
+        wait_until("the end of the leave", MAX_WAIT, || refuses_with(cluster, leaver, "not-configured"))
             .unwrap_or_else(|error| panic!("{error:#}\n{}", cluster.describe()));
         is_clean(cluster, leaver);
         let now = watched.served_by_one_of(&rest);
@@ -153,19 +153,19 @@ fn a_node_whose_vote_is_still_needed_can_leave() {
     let watched = Watched::new("spare", 4);
     let cluster = &watched.cluster;
     cluster.node(3).cut().unwrap();
-    cluster.wait_in_step(&[0, 1, 2], PATIENCE).unwrap();
+    cluster.wait_in_step(&[0, 1, 2], MAX_WAIT).unwrap();
     let losses = losses_of_quorum(cluster, &[0, 1]);
     // Three of four: without node 3's vote, the two remaining nodes have quorum only once Corosync is updated.
     let _: Value = cluster.ask(0, &["node", "remove", &cluster.node(2).name(), "--yes"]).unwrap();
     watched.served_by_one_of(&[0, 1]);
-    cluster.wait_in_step(&[0, 1], PATIENCE).unwrap();
-    wait_until("its end", PATIENCE, || refuses_with(cluster, 2, "removed")).unwrap();
+    cluster.wait_in_step(&[0, 1], MAX_WAIT).unwrap();
+    wait_until("its end", MAX_WAIT, || refuses_with(cluster, 2, "removed")).unwrap();
     is_clean(cluster, 2);
     assert_eq!(losses_of_quorum(cluster, &[0, 1]), losses, "quorum was lost");
     // The dead one is still a member.
     cluster.node(3).boot().unwrap();
-    cluster.wait_in_step(&[0, 1, 3], PATIENCE).unwrap();
-    wait_until("corosync's configuration there", PATIENCE, || {
+    cluster.wait_in_step(&[0, 1, 3], MAX_WAIT).unwrap();
+    wait_until("corosync's configuration there", MAX_WAIT, || {
         versions(cluster, &[0, 1, 3]) == ["5", "5", "5"]
     })
     .unwrap();
@@ -178,7 +178,7 @@ fn peers_that_are_no_nodes_and_a_mesh_that_goes_down_and_up() {
     let add = ["mesh", "add-peer", "--name", "laptop", "--pubkey", KEY, "--ip", "10.100.0.9"];
     let _: Value = cluster.ask(1, &add).unwrap();
     for node in cluster.all() {
-        wait_until("the peer", PATIENCE, || {
+        wait_until("the peer", MAX_WAIT, || {
             let mesh = cluster.mesh(node).unwrap();
             mesh.peers.iter().any(|peer| (peer.name.as_str(), peer.member) == ("laptop", false))
         })
@@ -209,10 +209,10 @@ fn peers_that_are_no_nodes_and_a_mesh_that_goes_down_and_up() {
         assert_eq!((refused.code, code(&refused)), (wanted.0, wanted.1.to_owned()), "{args:?}");
     }
     let _: Value = cluster.ask(2, &["mesh", "remove-peer", "laptop", "--yes"]).unwrap();
-    wait_until("its end", PATIENCE, || cluster.mesh(0).unwrap().peers.len() == 2).unwrap();
+    wait_until("its end", MAX_WAIT, || cluster.mesh(0).unwrap().peers.len() == 2).unwrap();
 
     let _: Value = cluster.ask(0, &["mesh", "auto-remove", "7d"]).unwrap();
-    wait_until("the setting", PATIENCE, || {
+    wait_until("the setting", MAX_WAIT, || {
         let mesh: MeshStatus = cluster.mesh(2).unwrap();
         mesh.auto_remove_after_s == Some(604_800)
     })
@@ -222,17 +222,17 @@ fn peers_that_are_no_nodes_and_a_mesh_that_goes_down_and_up() {
 
     // Down on one node, across a restart of its daemon, and up again.
     let _: Value = cluster.ask(2, &["mesh", "down", "--yes"]).unwrap();
-    cluster.wait_in_step(&[0, 1], PATIENCE).unwrap();
+    cluster.wait_in_step(&[0, 1], MAX_WAIT).unwrap();
     cluster.node(2).exec_ok(&["systemctl", "restart", "sfha"]).unwrap();
     let down = cluster.sfha(2, &["--json", "status"]).unwrap();
     assert_eq!((down.code, code(&down)), (4, "mesh-down".to_owned()));
     assert!(!cluster.node(2).sh("ip -br link").unwrap().contains("wg-sfha"));
     let _: Value = cluster.ask(2, &["mesh", "up"]).unwrap();
-    cluster.wait_in_step(&cluster.all(), PATIENCE).unwrap();
+    cluster.wait_in_step(&cluster.all(), MAX_WAIT).unwrap();
 
     // By the name of a node, remove-peer removes the node.
     let _: Value = cluster.ask(0, &["mesh", "remove-peer", &cluster.node(2).name(), "--yes"]).unwrap();
-    cluster.wait_in_step(&[0, 1], PATIENCE).unwrap();
+    cluster.wait_in_step(&[0, 1], MAX_WAIT).unwrap();
     is_clean(&cluster, 2);
 }
 
@@ -241,7 +241,7 @@ fn a_node_that_is_away_for_too_long_is_removed_if_configured() {
     let cluster = Cluster::formed("away", 3).unwrap();
     let _: Value = cluster.ask(0, &["mesh", "auto-remove", "1min"]).unwrap();
     cluster.node(2).cut().unwrap();
-    cluster.wait_in_step(&[0, 1], PATIENCE).unwrap();
+    cluster.wait_in_step(&[0, 1], MAX_WAIT).unwrap();
     stays("the node that is away", Duration::from_secs(40), || {
         cluster.look(0).is_some_and(|status| status.nodes.len() == 3)
     });
@@ -251,14 +251,14 @@ fn a_node_that_is_away_for_too_long_is_removed_if_configured() {
         cluster.look(1).is_some_and(|status| status.nodes.len() == 2)
     })
     .unwrap();
-    cluster.wait_in_step(&[0, 1], PATIENCE).unwrap();
+    cluster.wait_in_step(&[0, 1], MAX_WAIT).unwrap();
     assert!(!versions(&cluster, &[0]).is_empty());
 }
 
 impl Watched {
     /// Like [`Watched::settled_on`], if only these nodes are members.
     fn settled_on_members(&self, holder: usize, members: &[usize]) {
-        self.cluster.wait_in_step(members, PATIENCE).unwrap();
+        self.cluster.wait_in_step(members, MAX_WAIT).unwrap();
         stays("the holder", Duration::from_secs(2), || self.watcher.holders() == [holder]);
         assert_eq!(self.cluster.look(members[0]).unwrap().nodes.len(), members.len());
     }
@@ -291,7 +291,7 @@ fn is_clean(cluster: &Cluster, node: usize) {
                       pgrep -x corosync; pgrep -x sfha-wg; pgrep -x sfha-guard; true";
         node.sh(script).unwrap()
     };
-    let clean = wait_until("nothing of the cluster", PATIENCE, || left().trim().is_empty());
+    let clean = wait_until("nothing of the cluster", MAX_WAIT, || left().trim().is_empty());
     clean.unwrap_or_else(|error| panic!("{error:#}: {}", left()));
 }
 
@@ -321,10 +321,10 @@ fn versions(cluster: &Cluster, nodes: &[usize]) -> Vec<String> {
 fn two_node_holds(cluster: &Cluster, nodes: &[usize]) {
     let [stays_on, away] = nodes[..] else { panic!("two nodes") };
     cluster.node(away).cut().unwrap();
-    wait_until("being alone", PATIENCE, || {
+    wait_until("being alone", MAX_WAIT, || {
         cluster.look(stays_on).is_some_and(|status| status.quorum.quorate && status.quorum.votes == Some(1))
     })
     .unwrap_or_else(|error| panic!("{error:#}\n{}", cluster.describe()));
     cluster.node(away).boot().unwrap();
-    cluster.wait_in_step(nodes, PATIENCE).unwrap();
+    cluster.wait_in_step(nodes, MAX_WAIT).unwrap();
 }

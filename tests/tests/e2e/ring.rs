@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use serde_json::Value;
 use sfha_proto::status::Phase;
-use sfha_tests::cluster::{Cluster, NOTED_UNIT, PATIENCE, UnixSignal, at_once};
+use sfha_tests::cluster::{Cluster, MAX_WAIT, NOTED_UNIT, UnixSignal, at_once};
 use sfha_tests::lab::wait_until;
 
 use crate::common::{WEB, Watched, stays};
@@ -25,11 +25,11 @@ fn a_corosync_that_dies_or_hangs_costs_its_node_no_more_than_its_address() {
         let node = if holds { holder } else { watched.others(holder)[0] };
         let before = cluster.unit_pid(node, COROSYNC).unwrap();
         cluster.signal(node, COROSYNC, UnixSignal::SIGKILL).unwrap();
-        wait_until("another corosync", PATIENCE, || {
+        wait_until("another corosync", MAX_WAIT, || {
             cluster.unit_pid(node, COROSYNC).is_ok_and(|now| now != before)
         })
         .unwrap();
-        cluster.wait_in_step(&all, PATIENCE).unwrap();
+        cluster.wait_in_step(&all, MAX_WAIT).unwrap();
         let now = watched.served_by_one_of(&all);
         assert!(holds || now == holder, "the VIP moved for another node's Corosync: {holder} {now}");
 
@@ -42,7 +42,7 @@ fn a_corosync_that_dies_or_hangs_costs_its_node_no_more_than_its_address() {
         assert_eq!(now == holder, !holds);
         stays("the holder", HANG_DURATION, || watched.watcher.holders() == [now]);
         cluster.signal(node, COROSYNC, UnixSignal::SIGCONT).unwrap();
-        cluster.wait_in_step(&all, PATIENCE).unwrap();
+        cluster.wait_in_step(&all, MAX_WAIT).unwrap();
         watched.served_by_one_of(&all);
         watched.never_two_holders();
     }
@@ -52,8 +52,8 @@ fn a_corosync_that_dies_or_hangs_costs_its_node_no_more_than_its_address() {
     let rest = watched.others(holder);
     let _: Value = cluster.ask(holder, &["maintenance", "on"]).unwrap();
     cluster.lab().isolate(holder).unwrap();
-    watched.watcher.wait_holders(&[], PATIENCE).unwrap();
-    wait_until("the loss to be seen", PATIENCE, || cluster.agreed(&rest).is_some()).unwrap();
+    watched.watcher.wait_holders(&[], MAX_WAIT).unwrap();
+    wait_until("the loss to be seen", MAX_WAIT, || cluster.agreed(&rest).is_some()).unwrap();
     stays("nobody", Duration::from_secs(3), || watched.watcher.holders().is_empty());
     let _: Value = cluster.ask(rest[0], &["maintenance", "off"]).unwrap();
     let now = watched.served_by_one_of(&rest);
@@ -63,14 +63,14 @@ fn a_corosync_that_dies_or_hangs_costs_its_node_no_more_than_its_address() {
     );
     stays("the new holder", Duration::from_secs(1), || watched.watcher.holders() == [now]);
     cluster.lab().heal().unwrap();
-    cluster.wait_in_step(&all, PATIENCE).unwrap();
+    cluster.wait_in_step(&all, MAX_WAIT).unwrap();
     assert!(!cluster.look(holder).unwrap().maintenance);
 
     // Maintenance survives a power cut of all nodes, and enabling it twice changes nothing.
     let away = cluster.node(2).name();
     let _: Value = cluster.ask(0, &["standby", &away]).unwrap();
     let _: Value = cluster.ask(1, &["maintenance", "on", "--until", "1h"]).unwrap();
-    let before = cluster.wait_in_step(&all, PATIENCE).unwrap();
+    let before = cluster.wait_in_step(&all, MAX_WAIT).unwrap();
     let again = cluster.sfha(1, &["--json", "standby", &away]).unwrap();
     let code = crate::contract::error_code(&again.json().unwrap());
     assert_eq!((again.code, code.as_str()), (4, "already-so"), "{again:?}");
@@ -81,7 +81,7 @@ fn a_corosync_that_dies_or_hangs_costs_its_node_no_more_than_its_address() {
         node.cut().unwrap();
     }
     cluster.lab().boot_all().unwrap();
-    cluster.wait_in_step(&all, PATIENCE).unwrap();
+    cluster.wait_in_step(&all, MAX_WAIT).unwrap();
     for node in &all {
         let status = cluster.look(*node).unwrap();
         assert!(status.nodes[2].standby && status.maintenance && status.maintenance_until == until);
@@ -120,7 +120,7 @@ fn a_holder_that_loses_large_packets_holds_nothing_beside_another_node() {
         let runs = || {
             cluster.noted_runs(&[]).unwrap().last().is_some_and(|run| run.node == node && run.until.is_none())
         };
-        wait_until("the service to run", PATIENCE, runs).unwrap();
+        wait_until("the service to run", MAX_WAIT, runs).unwrap();
     };
 
     // A path of 1280 bytes is enough.
@@ -128,7 +128,7 @@ fn a_holder_that_loses_large_packets_holds_nothing_beside_another_node() {
     cluster.lab().lose_larger_than(1280, &pairs(holder, true)).unwrap();
     start_round(holder);
     stays("the holder", Duration::from_secs(7), || watched.watcher.holders() == [holder]);
-    cluster.wait_in_step(&all, PATIENCE).unwrap();
+    cluster.wait_in_step(&all, MAX_WAIT).unwrap();
     assert_eq!(cluster.noted_runs(&[]).unwrap().len(), 1);
 
     for both_ways in [false, true] {
@@ -141,7 +141,7 @@ fn a_holder_that_loses_large_packets_holds_nothing_beside_another_node() {
         assert!(cluster.status(holder).unwrap().left_ring);
         if !both_ways {
             cluster.lab().heal().unwrap();
-            cluster.wait_in_step(&all, PATIENCE).unwrap();
+            cluster.wait_in_step(&all, MAX_WAIT).unwrap();
             let left = cluster.node(holder).sh("ls /dev/shm").unwrap();
             assert_eq!(left.matches("blackbox-data").count(), 1, "of the Corosync that runs: {left}");
         }
@@ -160,10 +160,10 @@ fn two_nodes_serve_only_after_they_have_met_and_old_disks_only_lose_what_they_ne
     for alone in [0, 1] {
         cut_both(cluster);
         cluster.node(alone).boot().unwrap();
-        cluster.wait_phase(alone, Phase::Inquorate, PATIENCE).unwrap();
+        cluster.wait_phase(alone, Phase::Inquorate, MAX_WAIT).unwrap();
         stays("nobody", Duration::from_secs(3), || watched.watcher.holders().is_empty());
         cluster.node(1 - alone).boot().unwrap();
-        cluster.wait_in_step(&[0, 1], PATIENCE).unwrap();
+        cluster.wait_in_step(&[0, 1], MAX_WAIT).unwrap();
         watched.served_by_one_of(&[0, 1]);
     }
 
@@ -176,10 +176,10 @@ fn two_nodes_serve_only_after_they_have_met_and_old_disks_only_lose_what_they_ne
     for number in 0..20 {
         cluster.vip_add(number % 2, &format!("v{number}"), &format!("10.77.0.{}", 110 + number)).unwrap();
     }
-    let now = cluster.wait_in_step(&[0, 1], PATIENCE).unwrap();
+    let now = cluster.wait_in_step(&[0, 1], MAX_WAIT).unwrap();
     restore(cluster, 1);
     cluster.node(1).boot().unwrap();
-    let after = cluster.wait_in_step(&[0, 1], PATIENCE).unwrap();
+    let after = cluster.wait_in_step(&[0, 1], MAX_WAIT).unwrap();
     assert!(after.version >= now.version, "{now:?} {after:?}");
     assert_eq!(cluster.look(1).unwrap().vips.len(), 21);
 
@@ -188,7 +188,7 @@ fn two_nodes_serve_only_after_they_have_met_and_old_disks_only_lose_what_they_ne
         restore(cluster, node);
     }
     cluster.lab().boot_all().unwrap();
-    cluster.wait_in_step(&[0, 1], PATIENCE).unwrap();
+    cluster.wait_in_step(&[0, 1], MAX_WAIT).unwrap();
     watched.served_by_one_of(&[0, 1]);
     for node in [0, 1] {
         let names: Vec<_> = cluster.look(node).unwrap().vips.into_iter().map(|vip| vip.name).collect();

@@ -2,7 +2,7 @@
 //! runs both.
 
 use sfha_proto::status::StandbyUnitState;
-use sfha_tests::cluster::{Cluster, PATIENCE};
+use sfha_tests::cluster::{Cluster, MAX_WAIT};
 use sfha_tests::lab::{Node, wait_for};
 use sfha_tests::pages::{blocks, root};
 
@@ -34,7 +34,7 @@ fn role(node: &Node) -> Option<String> {
 
 /// Waits until one of these nodes runs the service and the others its standby unit, in fact and in every status.
 fn settled(cluster: &Cluster, nodes: &[usize]) -> usize {
-    let found = wait_for("one role on each node", PATIENCE, || {
+    let found = wait_for("one role on each node", MAX_WAIT, || {
         let roles: Option<Vec<String>> = nodes.iter().map(|node| role(cluster.node(*node))).collect();
         let roles = roles?;
         let mut holders = nodes.iter().zip(&roles).filter(|(_, role)| *role == "active");
@@ -79,7 +79,7 @@ fn every_node_has_one_of_two_roles_through_a_move_a_power_cut_and_a_return() {
     // The leader has been away, so it comes last.
     cluster.node(0).cut().unwrap();
     settled(&cluster, &[1, 2]);
-    cluster.boot_operational(0, PATIENCE).unwrap();
+    cluster.boot_operational(0, MAX_WAIT).unwrap();
     settled(&cluster, &all);
     assert_eq!(cluster.status(2).unwrap().services[0].behind, [cluster.node(0).name()]);
     let history = cluster.node(1).sh("sfha history --json").unwrap();
@@ -90,7 +90,7 @@ fn every_node_has_one_of_two_roles_through_a_move_a_power_cut_and_a_return() {
     let rest = [0, 2];
     let holder = settled(&cluster, &rest);
     assert_eq!(holder, 2);
-    cluster.boot_operational(1, PATIENCE).unwrap();
+    cluster.boot_operational(1, MAX_WAIT).unwrap();
     assert_eq!(settled(&cluster, &all), holder, "{}", cluster.describe());
 
     // When the daemon exits, the unit that its node runs is stopped.

@@ -6,7 +6,7 @@ use std::thread;
 use std::time::{Duration, Instant};
 
 use sfha_proto::message::{RotateDone, RotateStep};
-use sfha_tests::cluster::{Cluster, PATIENCE, UnixSignal};
+use sfha_tests::cluster::{Cluster, MAX_WAIT, UnixSignal};
 use sfha_tests::lab::{Output, Prober, wait_until};
 
 use crate::common::Watched;
@@ -32,7 +32,7 @@ impl Pairs {
         for from in cluster.all() {
             for to in cluster.all().into_iter().filter(|to| *to != from) {
                 let prober = cluster.node(from).probe_mesh(mesh_ip(to), PROBE_INTERVAL).unwrap();
-                prober.wait_answered(PATIENCE).unwrap();
+                prober.wait_answered(MAX_WAIT).unwrap();
                 pairs.push((format!("node{} to node{}", from + 1, to + 1), prober));
             }
         }
@@ -42,7 +42,7 @@ impl Pairs {
     /// Waits until every node reaches every other one.
     fn wait_all_reachable(&self) {
         for (pair, prober) in &self.0 {
-            prober.wait_answered_again(PATIENCE).unwrap_or_else(|error| panic!("{pair}: {error:#}"));
+            prober.wait_answered_again(MAX_WAIT).unwrap_or_else(|error| panic!("{pair}: {error:#}"));
         }
     }
 
@@ -142,7 +142,7 @@ fn every_node_changes_its_key_under_traffic() {
     let modes = "stat -c '%a %U' /etc/sfha/wireguard/next.key /etc/sfha/wireguard/wg-sfha.conf";
     assert_eq!(cluster.node(1).sh(modes).unwrap(), "600 root\n600 root\n");
     let conf = || cluster.node(0).read_file("/etc/sfha/wireguard/wg-sfha.conf").unwrap();
-    wait_until("wg-sfha.conf to show the next key", PATIENCE, || conf().contains("# node2 (next key)"))
+    wait_until("wg-sfha.conf to show the next key", MAX_WAIT, || conf().contains("# node2 (next key)"))
         .unwrap();
     assert!(!conf().contains("PrivateKey"), "{}", conf());
     let rotating = cluster.mesh(0).unwrap().rotating;
@@ -161,7 +161,7 @@ fn every_node_changes_its_key_under_traffic() {
     pairs.wait_all_reachable();
     let done = rotate(cluster, 1, &["--cleanup"]);
     changed(1, &done);
-    wait_until("the change to be over", PATIENCE, || cluster.mesh(0).unwrap().rotating.is_empty()).unwrap();
+    wait_until("the change to be over", MAX_WAIT, || cluster.mesh(0).unwrap().rotating.is_empty()).unwrap();
     let tokens: serde_json::Value = cluster.ask(0, &["mesh", "tokens"]).unwrap();
     assert!(!tokens.to_string().contains(&token.id), "its key is gone: {tokens}");
     // The key file is lost while the key is in use.
@@ -212,8 +212,8 @@ fn a_rotation_that_was_interrupted_anywhere_is_finished_by_the_same_command() {
     ];
     for (what, mark) in marks {
         interrupted(&cluster, what, || {
-            let started = wait_until("the rotation to begin", PATIENCE, || has_next(&cluster));
-            started.and_then(|_| wait_until(what, PATIENCE, || mark(&cluster))).unwrap();
+            let started = wait_until("the rotation to begin", MAX_WAIT, || has_next(&cluster));
+            started.and_then(|_| wait_until(what, MAX_WAIT, || mark(&cluster))).unwrap();
         });
         pairs.wait_all_reachable();
         seen.push(key(&cluster, 2));
@@ -243,8 +243,8 @@ fn state(cluster: &Cluster) -> String {
 /// Kills the daemon of a node and waits until it is back.
 fn kill(cluster: &Cluster, node: usize) {
     cluster.signal(node, "sfha.service", UnixSignal::SIGKILL).unwrap();
-    wait_until("the daemon to be gone", PATIENCE, || cluster.look(node).is_none()).unwrap();
-    cluster.wait_in_step(&cluster.all(), PATIENCE).unwrap();
+    wait_until("the daemon to be gone", MAX_WAIT, || cluster.look(node).is_none()).unwrap();
+    cluster.wait_in_step(&cluster.all(), MAX_WAIT).unwrap();
 }
 
 /// Starts a rotation of the third node, kills its daemon at the given stage, and completes it with the same command.
@@ -263,7 +263,7 @@ fn interrupted(cluster: &Cluster, what: &str, moment: impl FnOnce()) {
     // The unit's start limit would not allow so many restarts.
     node.exec_ok(&["systemctl", "reset-failed", "sfha.service"]).unwrap();
     println!("{what}: exit status {} after {:?}", broken.code, broken.elapsed);
-    cluster.wait_in_step(&cluster.all(), PATIENCE).unwrap();
+    cluster.wait_in_step(&cluster.all(), MAX_WAIT).unwrap();
     if state(cluster).contains("_key\": \"") || key(cluster, 2) == old {
         rotate(cluster, 2, &[]);
     }
@@ -277,16 +277,16 @@ fn a_node_that_was_away_finds_the_others_with_the_keys_they_have_changed_to() {
     rotate(&cluster, 0, &["--prepare"]);
     rotate(&cluster, 1, &["--prepare"]);
     cluster.node(2).cut().unwrap();
-    cluster.wait_in_step(&[0, 1], PATIENCE).unwrap();
+    cluster.wait_in_step(&[0, 1], MAX_WAIT).unwrap();
     for node in [0, 1] {
         rotate(&cluster, node, &["--commit"]);
         rotate(&cluster, node, &["--cleanup"]);
         // The absent node would not learn the next key.
         refused(&cluster, node, &[], "nodes-away");
     }
-    let back = cluster.boot_operational(2, PATIENCE).unwrap();
+    let back = cluster.boot_operational(2, MAX_WAIT).unwrap();
     println!("operational {back:?} after power-on");
-    cluster.wait_in_step(&cluster.all(), PATIENCE).unwrap();
+    cluster.wait_in_step(&cluster.all(), MAX_WAIT).unwrap();
     let new: Vec<String> = cluster.all().into_iter().map(|node| key(&cluster, node)).collect();
     assert!(new[0] != old[0] && new[1] != old[1] && new[2] == old[2]);
     Pairs::start(&cluster).wait_all_reachable();
@@ -295,9 +295,9 @@ fn a_node_that_was_away_finds_the_others_with_the_keys_they_have_changed_to() {
     rotate(&cluster, 2, &["--prepare"]);
     rotate(&cluster, 2, &["--commit"]);
     cluster.node(2).cut().unwrap();
-    cluster.wait_in_step(&[0, 1], PATIENCE).unwrap();
-    cluster.boot_operational(2, PATIENCE).unwrap();
-    cluster.wait_in_step(&cluster.all(), PATIENCE).unwrap();
+    cluster.wait_in_step(&[0, 1], MAX_WAIT).unwrap();
+    cluster.boot_operational(2, MAX_WAIT).unwrap();
+    cluster.wait_in_step(&cluster.all(), MAX_WAIT).unwrap();
     rotate(&cluster, 2, &[]);
     assert_ne!(key(&cluster, 2), old[2]);
     Pairs::start(&cluster).wait_all_reachable();

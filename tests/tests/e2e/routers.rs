@@ -6,7 +6,7 @@
 use std::io::{Read as _, Write as _};
 use std::net::{TcpListener, TcpStream};
 
-use sfha_tests::cluster::{Cluster, PATIENCE, VIP};
+use sfha_tests::cluster::{Cluster, MAX_WAIT, VIP};
 use sfha_tests::lab::{Node, wait_until};
 
 use crate::common::configure;
@@ -42,7 +42,7 @@ fn make_router(node: &Node, other: &Node) {
 fn connect(cluster: &Cluster) -> [TcpStream; 2] {
     let connect = || {
         let listener = TcpListener::bind("198.51.100.250:7000")?;
-        let near = TcpStream::connect_timeout(&"192.0.2.15:7000".parse()?, PATIENCE)?;
+        let near = TcpStream::connect_timeout(&"192.0.2.15:7000".parse()?, MAX_WAIT)?;
         Ok([near, listener.accept()?.0])
     };
     cluster.lab().client().within_network(connect).unwrap()
@@ -54,7 +54,7 @@ fn carries_data(ends: &[TcpStream; 2]) {
         end.write_all(b"x").unwrap();
     }
     for mut end in ends {
-        end.set_read_timeout(Some(PATIENCE)).unwrap();
+        end.set_read_timeout(Some(MAX_WAIT)).unwrap();
         end.read_exact(&mut [0]).unwrap();
     }
 }
@@ -62,7 +62,7 @@ fn carries_data(ends: &[TcpStream; 2]) {
 fn wait_copied(node: &Node, [near, _]: &[TcpStream; 2]) {
     let port = near.local_addr().unwrap().port();
     let is_copied = || node.sh(&format!("conntrackd -e | grep 'ESTABLISHED.*sport={port} '")).is_ok();
-    wait_until("the connection on the other router", PATIENCE, is_copied).unwrap();
+    wait_until("the connection on the other router", MAX_WAIT, is_copied).unwrap();
 }
 
 #[test]
@@ -75,14 +75,14 @@ fn a_connection_through_two_routers_outlives_a_move_and_a_power_cut() {
     }
     follow(&cluster, "Deux routeurs qui gardent leurs connexions");
     let holders = || ["gateway", "outside"].map(|vip| cluster.active_on(vip, &cluster.all()));
-    let first = cluster.wait_active("gateway", &cluster.all(), PATIENCE).unwrap();
+    let first = cluster.wait_active("gateway", &cluster.all(), MAX_WAIT).unwrap();
     let second = 1 - first;
-    wait_until("both VIPs on one router", PATIENCE, || holders() == [Some(first); 2]).unwrap();
+    wait_until("both VIPs on one router", MAX_WAIT, || holders() == [Some(first); 2]).unwrap();
 
     let old = connect(&cluster);
     wait_copied(cluster.node(second), &old);
     let _: serde_json::Value = cluster.ask(0, &["failover", "gateway"]).unwrap();
-    wait_until("both VIPs on the other router", PATIENCE, || holders() == [Some(second); 2]).unwrap();
+    wait_until("both VIPs on the other router", MAX_WAIT, || holders() == [Some(second); 2]).unwrap();
     carries_data(&old);
 
     // The first router's kernel still has the old connection, with outdated sequence numbers. The second router sends
@@ -105,11 +105,11 @@ fn a_route_moves_with_its_vip_and_every_node_may_bind_to_it() {
         let routes = cluster.node(node).sh("ip route").unwrap();
         routes.lines().any(|line| line.starts_with(route) && line.contains(&format!("src {VIP}")))
     };
-    let first = cluster.wait_active("web", &cluster.all(), PATIENCE).unwrap();
+    let first = cluster.wait_active("web", &cluster.all(), MAX_WAIT).unwrap();
     let second = 1 - first;
-    wait_until("the route on the holder", PATIENCE, || has_route(first) && !has_route(second)).unwrap();
+    wait_until("the route on the holder", MAX_WAIT, || has_route(first) && !has_route(second)).unwrap();
     let binds = || cluster.node(second).within_network(|| Ok(TcpListener::bind((VIP, 80))?)).is_ok();
-    wait_until("a socket on the other node", PATIENCE, binds).unwrap();
+    wait_until("a socket on the other node", MAX_WAIT, binds).unwrap();
     let _: serde_json::Value = cluster.ask(0, &["failover", "web"]).unwrap();
-    wait_until("the route on the next holder", PATIENCE, || has_route(second) && !has_route(first)).unwrap();
+    wait_until("the route on the next holder", MAX_WAIT, || has_route(second) && !has_route(first)).unwrap();
 }

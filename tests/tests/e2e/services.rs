@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use sfha_proto::message::FailoverDone;
 use sfha_proto::status::{ServiceState, ServiceStatus};
-use sfha_tests::cluster::{Cluster, NOTED_UNIT, PATIENCE, Run, UnixSignal, VIP, at_once, now};
+use sfha_tests::cluster::{Cluster, MAX_WAIT, NOTED_UNIT, Run, UnixSignal, VIP, at_once, now};
 use sfha_tests::lab::{wait_for, wait_until};
 
 use crate::common::{WEB, configure, stays, vip};
@@ -34,7 +34,7 @@ fn status_on(cluster: &Cluster, node: usize) -> Option<ServiceStatus> {
 
 /// Waits until all of these nodes report it as active on one of them, and its unit runs there.
 fn active_on(cluster: &Cluster, nodes: &[usize]) -> usize {
-    let holder = wait_for("the service to be active", PATIENCE, || {
+    let holder = wait_for("the service to be active", MAX_WAIT, || {
         let mut seen = nodes.iter().map(|node| status_on(cluster, *node));
         let first = seen.next()??;
         let holder = first.holder.clone().filter(|_| first.state == ServiceState::Active)?;
@@ -69,16 +69,16 @@ fn a_service_with_its_address_survives_a_power_cut_and_is_never_twice() {
     );
     configure(&cluster, 1, &what);
     let first = active_on(&cluster, &cluster.all());
-    assert_eq!(cluster.wait_active(WEB, &cluster.all(), PATIENCE).unwrap(), first);
+    assert_eq!(cluster.wait_active(WEB, &cluster.all(), MAX_WAIT).unwrap(), first);
 
     cluster.node(first).cut().unwrap();
     let cut = (first, now());
     let rest = others(&cluster, first);
     let second = active_on(&cluster, &rest);
     println!("power cut: {:?} without the service", Duration::from_nanos((now() - cut.1) as u64));
-    assert_eq!(cluster.wait_active(WEB, &rest, PATIENCE).unwrap(), second);
-    cluster.boot_operational(first, PATIENCE).unwrap();
-    cluster.wait_in_step(&cluster.all(), PATIENCE).unwrap();
+    assert_eq!(cluster.wait_active(WEB, &rest, MAX_WAIT).unwrap(), second);
+    cluster.boot_operational(first, MAX_WAIT).unwrap();
+    cluster.wait_in_step(&cluster.all(), MAX_WAIT).unwrap();
     stays("the service", Duration::from_secs(2), || unit_state(&cluster, second) == "active");
     never_twice(&cluster, Some(cut));
 
@@ -88,7 +88,7 @@ fn a_service_with_its_address_survives_a_power_cut_and_is_never_twice() {
     done.moved.sort();
     assert_eq!((done.moved, done.to), (vec![APP.to_owned(), WEB.to_owned()], to));
     assert_eq!(active_on(&cluster, &cluster.all()), first);
-    assert_eq!(cluster.wait_active(WEB, &cluster.all(), PATIENCE).unwrap(), first);
+    assert_eq!(cluster.wait_active(WEB, &cluster.all(), MAX_WAIT).unwrap(), first);
     assert_ne!(unit_state(&cluster, second), "active");
 
     // A clean stop hands both over, too.
@@ -97,7 +97,7 @@ fn a_service_with_its_address_survives_a_power_cut_and_is_never_twice() {
     let third = active_on(&cluster, &others(&cluster, first));
     assert!(cluster.node(third).has_address(vip()).unwrap());
     cluster.node(first).exec_ok(&["systemctl", "start", "sfha.service"]).unwrap();
-    cluster.wait_in_step(&cluster.all(), PATIENCE).unwrap();
+    cluster.wait_in_step(&cluster.all(), MAX_WAIT).unwrap();
 
     // The daemon dies and is not restarted: systemd stops its service before another node starts it.
     let drop_in = "/etc/systemd/system/sfha.service.d/test.conf";
@@ -129,7 +129,7 @@ fn a_service_that_fails_is_restarted_then_moved_and_runs_nowhere_else() {
     // The unit is started by hand on another node.
     let other = others(&cluster, first)[0];
     cluster.node(other).exec_ok(&["systemctl", "start", UNIT]).unwrap();
-    wait_until("the stray to be stopped", PATIENCE, || unit_state(&cluster, other) == "inactive").unwrap();
+    wait_until("the stray to be stopped", MAX_WAIT, || unit_state(&cluster, other) == "inactive").unwrap();
     assert_eq!(active_on(&cluster, &cluster.all()), first);
     for node in cluster.lab().nodes() {
         node.sh("rm -f /root/app.log").unwrap();
@@ -139,7 +139,7 @@ fn a_service_that_fails_is_restarted_then_moved_and_runs_nowhere_else() {
     // Killed once, it is restarted where it is; killed twice, it moves.
     let pid = cluster.unit_pid(first, UNIT).unwrap();
     cluster.signal(first, UNIT, UnixSignal::SIGKILL).unwrap();
-    wait_until("the restart", PATIENCE, || {
+    wait_until("the restart", MAX_WAIT, || {
         cluster.unit_pid(first, UNIT).is_ok_and(|now| now != pid)
             && status_on(&cluster, other)
                 .is_some_and(|seen| seen.state == ServiceState::Active && seen.failures == 1)
@@ -147,7 +147,7 @@ fn a_service_that_fails_is_restarted_then_moved_and_runs_nowhere_else() {
     .unwrap_or_else(|error| panic!("{error:#}\n{:#?}", status_on(&cluster, other)));
     assert_eq!(active_on(&cluster, &cluster.all()), first);
     cluster.signal(first, UNIT, UnixSignal::SIGKILL).unwrap();
-    let second = wait_for("the service to move", PATIENCE, || {
+    let second = wait_for("the service to move", MAX_WAIT, || {
         let seen = status_on(&cluster, other)?;
         let holder = cluster.lab().find_node(seen.holder.as_deref()?).ok()?.index();
         (seen.state == ServiceState::Active && holder != first).then_some(holder)
@@ -157,13 +157,13 @@ fn a_service_that_fails_is_restarted_then_moved_and_runs_nowhere_else() {
     never_twice(&cluster, None);
 
     // Its check fails: it is restarted once, then moved to the only node on which it has not failed.
-    wait_until("a healthy service", PATIENCE, || {
+    wait_until("a healthy service", MAX_WAIT, || {
         status_on(&cluster, first).is_some_and(|s| s.healthy == Some(true))
     })
     .unwrap();
     cluster.node(second).exec_ok(&["rm", "/root/well"]).unwrap();
     let third = others(&cluster, first).into_iter().find(|node| *node != second).unwrap();
-    wait_until("the service to move", PATIENCE, || {
+    wait_until("the service to move", MAX_WAIT, || {
         status_on(&cluster, first).is_some_and(|seen| {
             seen.state == ServiceState::Active && seen.holder == Some(cluster.node(third).name())
         })

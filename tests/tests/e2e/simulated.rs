@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use sfha_proto::simulate::{Simulation, Step};
 use sfha_proto::status::ServiceState;
-use sfha_tests::cluster::{NOTED_UNIT, PATIENCE};
+use sfha_tests::cluster::{MAX_WAIT, NOTED_UNIT};
 use sfha_tests::lab::wait_until;
 
 use crate::common::{WEB, Watched, configure, stays};
@@ -44,7 +44,7 @@ fn reported_holders(step: &Step) -> Holders {
 /// Simulates an event on a node, causes it, and compares.
 fn simulated(watched: &Watched, on: usize, event: &str, eyes: &[usize], happen: impl FnOnce()) -> Step {
     let cluster = &watched.cluster;
-    wait_until("all to be served", PATIENCE, || actual_holders(watched, on).is_some()).unwrap();
+    wait_until("all to be served", MAX_WAIT, || actual_holders(watched, on).is_some()).unwrap();
     let before = actual_holders(watched, on);
     let mut simulation: Simulation = cluster.ask(on, &["simulate", event]).unwrap();
     let step = simulation.steps.remove(0);
@@ -52,7 +52,7 @@ fn simulated(watched: &Watched, on: usize, event: &str, eyes: &[usize], happen: 
     assert_eq!(actual_holders(watched, on), before, "nothing has happened yet");
     happen();
     for eye in eyes {
-        wait_until(&format!("{event} to end as predicted"), PATIENCE, || {
+        wait_until(&format!("{event} to end as predicted"), MAX_WAIT, || {
             actual_holders(watched, *eye).as_ref() == Some(&wanted)
         })
         .unwrap_or_else(|error| panic!("{error:#}\n{step:#?}\n{:#?}", actual_holders(watched, *eye)));
@@ -70,7 +70,7 @@ fn the_predictions_of_simulate_come_true() {
     let cluster = &watched.cluster;
     cluster.install_noted().unwrap();
     cluster.vip_add(0, "other", OTHER).unwrap();
-    cluster.wait_active("other", &cluster.all(), PATIENCE).unwrap();
+    cluster.wait_active("other", &cluster.all(), MAX_WAIT).unwrap();
     let what = format!(
         "services:\n  - {{name: app, unit: {NOTED_UNIT}, stop_timeout: 2s}}\n\
          constraints:\n  - {{type: colocation, resource: app, with: {WEB}}}\n  \
@@ -80,8 +80,8 @@ fn the_predictions_of_simulate_come_true() {
     let settled = |node: usize| {
         actual_holders(&watched, node).is_some_and(|all| all.len() == 3 && all.values().all(Option::is_some))
     };
-    wait_until("all resources to run", PATIENCE, || cluster.all().into_iter().all(settled)).unwrap();
-    wait_until("the service to run", PATIENCE, || {
+    wait_until("all resources to run", MAX_WAIT, || cluster.all().into_iter().all(settled)).unwrap();
+    wait_until("the service to run", MAX_WAIT, || {
         cluster.look(0).is_some_and(|status| status.services[0].state == ServiceState::Active)
     })
     .unwrap();
@@ -98,7 +98,7 @@ fn the_predictions_of_simulate_come_true() {
         simulated(&watched, rest[1], &format!("node-lost:{}", cluster.node(first).name()), &rest, || {
             cluster.node(first).cut().unwrap();
         });
-    watched.prober.wait_answered_again(PATIENCE).unwrap();
+    watched.prober.wait_answered_again(MAX_WAIT).unwrap();
     let change = step.changes.iter().find(|change| change.name == WEB).unwrap();
     let gap = watched.gap_since(before);
     println!("{gap:?} without an answer, at most {} ms were predicted", change.within_ms);
@@ -107,8 +107,8 @@ fn the_predictions_of_simulate_come_true() {
 
     let name = cluster.node(first).name();
     simulated(&watched, rest[0], &format!("node-back:{name}"), &cluster.all(), || {
-        cluster.boot_operational(first, PATIENCE).unwrap();
-        cluster.wait_in_step(&cluster.all(), PATIENCE).unwrap();
+        cluster.boot_operational(first, MAX_WAIT).unwrap();
+        cluster.wait_in_step(&cluster.all(), MAX_WAIT).unwrap();
     });
 
     let holder = watched.holder();
@@ -128,7 +128,7 @@ fn the_predictions_of_simulate_come_true() {
         assert!(cluster.sfha(holder, &["failover", "--to", &to]).unwrap().success());
     });
     let change = step.changes.iter().find(|change| change.name == WEB).unwrap();
-    watched.prober.wait_answered_again(PATIENCE).unwrap();
+    watched.prober.wait_answered_again(MAX_WAIT).unwrap();
     let gap = watched.gap_since(before);
     println!("{gap:?} without an answer, at most {} ms were predicted", change.within_ms);
     assert!(gap <= Duration::from_millis(change.within_ms) + TIME_MARGIN, "{gap:?}: {change:#?}");

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use sfha_tests::cluster::{Cluster, PATIENCE};
+use sfha_tests::cluster::{Cluster, MAX_WAIT};
 use sfha_tests::lab::LabOptions;
 
 use crate::common::{WEB, Watched};
@@ -39,7 +39,7 @@ fn a_cluster_of_distant_sites_moves_rotates_and_survives_a_loss() {
 
     cluster.node(0).cut().unwrap();
     let next = watched.served_by_one_of(&[1, 2]);
-    cluster.boot_operational(0, PATIENCE).unwrap();
+    cluster.boot_operational(0, MAX_WAIT).unwrap();
     watched.settled_on(next);
     watched.finish().0.down().unwrap();
 }

@@ -10,7 +10,7 @@ use nix::unistd::Pid;
 use sfha_proto::message::FailoverDone;
 use sfha_proto::status::ServiceState;
 use sfha_providers::proxmox::FaultKind;
-use sfha_tests::cluster::{Cluster, NOTED_UNIT, PATIENCE, UnixSignal};
+use sfha_tests::cluster::{Cluster, MAX_WAIT, NOTED_UNIT, UnixSignal};
 use sfha_tests::lab::wait_until;
 
 use crate::common::{WEB, Watched, configure, stays};
@@ -112,7 +112,7 @@ fn a_hanging_dependency_delays_nothing_else() {
         assert!(cluster.sfha(node, &["reload"]).unwrap().success());
     }
     configure(cluster, 0, &format!("services:\n  - {{name: app, unit: {NOTED_UNIT}, stop_timeout: 2s}}\n"));
-    wait_until("the service", PATIENCE, || {
+    wait_until("the service", MAX_WAIT, || {
         cluster
             .look(0)
             .is_some_and(|status| status.services.iter().any(|service| service.state == ServiceState::Active))
@@ -144,13 +144,13 @@ fn a_hanging_dependency_delays_nothing_else() {
         println!("a planned move: {:?} without an answer", watched.gap_since(from));
     }
     cluster.vip_add(1, "more", "10.77.0.102").unwrap();
-    cluster.wait_active("more", &cluster.all(), PATIENCE).unwrap();
-    cluster.wait_in_step(&cluster.all(), PATIENCE).unwrap();
+    cluster.wait_active("more", &cluster.all(), MAX_WAIT).unwrap();
+    cluster.wait_in_step(&cluster.all(), MAX_WAIT).unwrap();
     // If systemd does not read its socket, a sender blocks after about ten messages.
     stays("the address, served where it is", FREEZE_DURATION.saturating_sub(since.elapsed()), || {
         watched.watcher.holders().len() == 1
     });
-    watched.prober.wait_answered_again(PATIENCE).unwrap();
+    watched.prober.wait_answered_again(MAX_WAIT).unwrap();
     for node in cluster.all() {
         let times = LoopTimes::read(cluster, node).since(&before[node]);
         assert!(times.all("turn") > 0 && times.all("late") > 0, "{times:#?}");
@@ -165,7 +165,7 @@ fn a_hanging_dependency_delays_nothing_else() {
     let other = cluster.all().into_iter().find(|node| cluster.node(*node).name() != holder).unwrap();
     let name = cluster.node(other).name();
     let _: FailoverDone = cluster.ask(0, &["failover", "app", "--to", &name]).unwrap();
-    wait_until("the service to have moved", PATIENCE, || {
+    wait_until("the service to have moved", MAX_WAIT, || {
         cluster.look(0).is_some_and(|status| status.services[0].holder.as_deref() == Some(name.as_str()))
     })
     .unwrap();

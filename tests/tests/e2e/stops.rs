@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use serde_json::Value;
 use sfha_proto::status::ServiceStatus;
-use sfha_tests::cluster::{Cluster, PATIENCE, UnixSignal};
+use sfha_tests::cluster::{Cluster, MAX_WAIT, UnixSignal};
 use sfha_tests::lab::wait_until;
 
 use crate::common::configure;
@@ -67,7 +67,7 @@ fn wait_seen(cluster: &Cluster, node: usize, expected: &[(&str, &str)]) {
         let seen = seen();
         expected.iter().all(|(name, line)| seen.get(*name).is_some_and(|seen| seen == line))
     };
-    wait_until("the services", PATIENCE, fits)
+    wait_until("the services", MAX_WAIT, fits)
         .unwrap_or_else(|error| panic!("{error:#}\nexpected {expected:?}\nseen {:#?}", seen()));
 }
 
@@ -94,7 +94,7 @@ fn a_service_whose_stop_is_not_proven_starts_nowhere_else_until_it_is() {
     }
     configure(&cluster, 0, &config);
     wait_seen(&cluster, 1, &all.map(|name| (name, "active node1")));
-    wait_until("their work", PATIENCE, || at_work(&cluster, 0) == all).unwrap();
+    wait_until("their work", MAX_WAIT, || at_work(&cluster, 0) == all).unwrap();
 
     // A service that fails by itself and leaves nothing behind moves.
     wait_seen(&cluster, 1, &[("quits", "active node1")]);
@@ -126,13 +126,13 @@ fn a_service_whose_stop_is_not_proven_starts_nowhere_else_until_it_is() {
     first.sh("systemctl reset-failed").unwrap();
     let daemon = cluster.unit_pid(0, "sfha.service").unwrap();
     cluster.signal(0, "sfha.service", UnixSignal::SIGKILL).unwrap();
-    wait_until("another daemon", PATIENCE, || {
+    wait_until("another daemon", MAX_WAIT, || {
         cluster.unit_pid(0, "sfha.service").is_ok_and(|now| now != 0 && now != daemon)
     })
     .unwrap();
     wait_seen(&cluster, 0, &stuck);
     let _: Value = cluster.ask(1, &["service", "cleanup", "project"]).unwrap();
-    wait_until("the workers", PATIENCE, || at_work(&cluster, 1) == ["workers"]).unwrap();
+    wait_until("the workers", MAX_WAIT, || at_work(&cluster, 1) == ["workers"]).unwrap();
 
     // If sfha can verify the stop, the service moves by itself. The others need an operator's confirmation.
     first.sh("touch /root/ended; pkill -x in-session; systemctl stop busy client-work; umount /mnt").unwrap();
@@ -193,7 +193,7 @@ fn a_node_that_shuts_down_stops_its_services_in_order_and_hands_them_over() {
     };
     assert!(!reported("noauto"));
     let _: Value = cluster.ask(1, &["service", "add", "more", "mnt.mount"]).unwrap();
-    wait_until("the report", PATIENCE, || reported("defaults")).unwrap();
+    wait_until("the report", MAX_WAIT, || reported("defaults")).unwrap();
     assert!(!reported("noauto"));
     cluster.down().unwrap();
 }

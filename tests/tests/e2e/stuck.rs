@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use sfha_proto::status::{ResourceProblem, ServiceState, ServiceStatus};
-use sfha_tests::cluster::{Cluster, PATIENCE};
+use sfha_tests::cluster::{Cluster, MAX_WAIT};
 use sfha_tests::lab::wait_until;
 
 use crate::common::{configure, stays};
@@ -33,7 +33,7 @@ fn a_service_that_survives_being_killed_is_reported_and_its_node_fenced_if_possi
     }
     let what = format!("services:\n  - {{name: {APP}, unit: {UNIT}, critical: true, stop_timeout: 1s}}\n");
     configure(&cluster, 1, &what);
-    wait_until("the service", PATIENCE, || {
+    wait_until("the service", MAX_WAIT, || {
         cluster
             .all()
             .into_iter()
@@ -55,7 +55,7 @@ fn a_service_that_survives_being_killed_is_reported_and_its_node_fenced_if_possi
                 && seen.holder == Some(holder.clone())
         })
     };
-    wait_until("the failure to be reported", PATIENCE, || cluster.all().into_iter().all(stuck))
+    wait_until("the failure to be reported", MAX_WAIT, || cluster.all().into_iter().all(stuck))
         .unwrap_or_else(|error| panic!("{error:#}\n{:#?}", status_on(&cluster, others[0])));
     let journal = cluster.node(first).journal(&["-u", "sfha.service", "-o", "cat"]).unwrap();
     for line in ["its processes are killed", "the unit runs in spite of being killed"] {
@@ -70,11 +70,11 @@ fn a_service_that_survives_being_killed_is_reported_and_its_node_fenced_if_possi
     // With fencing: the node is powered off, and only then does the service start elsewhere.
     let plant = Plant::build(&cluster);
     plant.configure(&cluster, quick());
-    wait_until("its node to be powered off", PATIENCE, || !cluster.node(first).is_running())
+    wait_until("its node to be powered off", MAX_WAIT, || !cluster.node(first).is_running())
         .unwrap_or_else(|error| panic!("{error:#}\n{}", cluster.describe()));
     assert_eq!(plant.cuts().len(), 1);
     assert_eq!(plant.cuts()[0].node, first);
-    wait_until("the service to run elsewhere", PATIENCE, || {
+    wait_until("the service to run elsewhere", MAX_WAIT, || {
         let on: Vec<usize> = others.iter().copied().filter(|node| runs(&cluster, *node)).collect();
         on.len() == 1
             && others.iter().all(|node| {

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use serde_json::Value;
 use sfha_proto::mesh::TokenMade;
-use sfha_tests::cluster::{CLUSTER, Cluster, MESH_IP, PATIENCE};
+use sfha_tests::cluster::{CLUSTER, Cluster, MAX_WAIT, MESH_IP};
 use sfha_tests::lab::{LabOptions, Node, wait_until};
 
 use crate::common::WEB;
@@ -33,7 +33,7 @@ fn nodes_that_have_only_ipv6_form_a_mesh_whose_packets_fit() {
         }
         cluster.join(node, &token.token).unwrap();
     }
-    cluster.wait_in_step(&cluster.all(), PATIENCE).unwrap();
+    cluster.wait_in_step(&cluster.all(), MAX_WAIT).unwrap();
 
     for node in cluster.all() {
         let mesh = cluster.mesh(node).unwrap();
@@ -55,8 +55,8 @@ fn nodes_that_have_only_ipv6_form_a_mesh_whose_packets_fit() {
     let watcher = cluster.lab().watch_address(ip).unwrap();
     let prober = cluster.lab().client().probe(ip).unwrap();
     let _: Value = cluster.ask(2, &["vip", "add", WEB, "fd77::100/64"]).unwrap();
-    prober.wait_answered(PATIENCE).unwrap();
-    let holder = watcher.wait_one_holder(PATIENCE).unwrap();
+    prober.wait_answered(MAX_WAIT).unwrap();
+    let holder = watcher.wait_one_holder(MAX_WAIT).unwrap();
     // A state that is sent as one message of many packets.
     for number in 1..=40 {
         let _: Value =
@@ -64,14 +64,14 @@ fn nodes_that_have_only_ipv6_form_a_mesh_whose_packets_fit() {
     }
     cluster.node(holder).cut().unwrap();
     let others: Vec<usize> = cluster.all().into_iter().filter(|node| *node != holder).collect();
-    let next = cluster.wait_active(WEB, &others, PATIENCE).unwrap();
-    watcher.wait_holders(&[next], PATIENCE).unwrap();
-    prober.wait_answered_again(PATIENCE).unwrap();
+    let next = cluster.wait_active(WEB, &others, MAX_WAIT).unwrap();
+    watcher.wait_holders(&[next], MAX_WAIT).unwrap();
+    prober.wait_answered_again(MAX_WAIT).unwrap();
     let gap = prober.report().silences.iter().map(|silence| silence.length).max().unwrap_or_default();
     println!("power cut over IPv6: interrupted for {gap:?}");
     assert!(gap < Duration::from_millis(2500), "{gap:?}");
-    cluster.boot_operational(holder, PATIENCE).unwrap();
-    cluster.wait_in_step(&cluster.all(), PATIENCE).unwrap();
+    cluster.boot_operational(holder, MAX_WAIT).unwrap();
+    cluster.wait_in_step(&cluster.all(), MAX_WAIT).unwrap();
 
     wait_until("no fragmented packet", Duration::ZERO, || {
         cluster.all().into_iter().all(|node| fragments(cluster.node(node)) == 0)

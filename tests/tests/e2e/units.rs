@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use serde_json::Value;
 use sfha_proto::status::{ResourceProblem, ServiceState, ServiceStatus};
-use sfha_tests::cluster::{Cluster, PATIENCE, UnixSignal};
+use sfha_tests::cluster::{Cluster, MAX_WAIT, UnixSignal};
 use sfha_tests::lab::wait_until;
 
 use crate::common::{configure, stays};
@@ -52,7 +52,7 @@ fn wait_on(cluster: &Cluster, name: &str, unit: &str, on: usize) {
                 && runs(cluster, node, unit) == (node == on)
         })
     };
-    wait_until(&format!("{name} on {holder:?}"), PATIENCE, so)
+    wait_until(&format!("{name} on {holder:?}"), MAX_WAIT, so)
         .unwrap_or_else(|error| panic!("{error:#}\n{:#?}", status_on(cluster, on, name)));
 }
 
@@ -71,7 +71,7 @@ fn misbehaving_units_are_killed_reported_or_left_alone_as_configured() {
     wait_on(&cluster, "tolerated", "lab-tolerated", 0);
 
     // A service that does not start in time fails, is reported, and does not run.
-    wait_until("the start to time out", PATIENCE, || {
+    wait_until("the start to time out", MAX_WAIT, || {
         status_on(&cluster, 2, "slow").is_some_and(|seen| {
             seen.state == ServiceState::Failed
                 && seen.problem.as_ref() == Some(&ResourceProblem::StartTimedOut)
@@ -79,7 +79,7 @@ fn misbehaving_units_are_killed_reported_or_left_alone_as_configured() {
     })
     .unwrap_or_else(|error| panic!("{error:#}\n{:#?}", status_on(&cluster, 2, "slow")));
     let idle = ["systemctl", "show", "-P", "ActiveState", "lab-slow"];
-    wait_until("its processes to be gone", PATIENCE, || {
+    wait_until("its processes to be gone", MAX_WAIT, || {
         cluster.all().into_iter().all(|node| {
             let state = cluster.node(node).exec(&idle).unwrap().stdout;
             ["inactive", "failed"].contains(&state.trim())
@@ -103,15 +103,15 @@ fn misbehaving_units_are_killed_reported_or_left_alone_as_configured() {
             .into_iter()
             .all(|node| status_on(&cluster, node, "tolerated").is_some_and(|seen| seen.elsewhere == nodes))
     };
-    wait_until("the stray unit to be reported", PATIENCE, || elsewhere(&["node3"])).unwrap();
+    wait_until("the stray unit to be reported", MAX_WAIT, || elsewhere(&["node3"])).unwrap();
     stays("the stray", Duration::from_secs(1), || runs(&cluster, 2, "lab-tolerated"));
     cluster.node(2).exec_ok(&["systemctl", "stop", "lab-tolerated"]).unwrap();
-    wait_until("the stray to be forgotten", PATIENCE, || elsewhere(&[])).unwrap();
+    wait_until("the stray to be forgotten", MAX_WAIT, || elsewhere(&[])).unwrap();
 
     // A check that fails has its unit restarted, once.
     cluster.node(1).exec_ok(&["rm", "/root/well"]).unwrap();
     let helped = |node: usize| cluster.node(node).read_file("/root/helped").unwrap_or_default();
-    wait_until("the unit to be restarted", PATIENCE, || helped(1) == "once\n").unwrap();
+    wait_until("the unit to be restarted", MAX_WAIT, || helped(1) == "once\n").unwrap();
     stays("once", Duration::from_secs(1), || helped(1) == "once\n" && helped(0).is_empty());
 
     // systemd and D-Bus are restarted: nothing stops, and later changes are detected.
@@ -125,7 +125,7 @@ fn misbehaving_units_are_killed_reported_or_left_alone_as_configured() {
         let failures = || status_on(&cluster, 2, "tolerated").map_or(0, |seen| seen.failures);
         let count = failures();
         cluster.signal(0, "lab-tolerated", UnixSignal::SIGKILL).unwrap();
-        wait_until("the crash to be detected", PATIENCE, || failures() > count).unwrap_or_else(|error| {
+        wait_until("the crash to be detected", MAX_WAIT, || failures() > count).unwrap_or_else(|error| {
             panic!("after {command:?}: {error:#}\n{:#?}", status_on(&cluster, 2, "tolerated"));
         });
         // An operator has repaired it.
@@ -170,14 +170,14 @@ fn services_added_by_command_survive_crashes_and_can_be_cleaned_up() {
     let told = cluster.sfha(0, &["--lang", "en", "service", "add", "web", "lab-web"]).unwrap().stdout;
     assert!(told.contains("running on node1") && told.contains("at boot"), "{told}");
     wait_on(&cluster, "web", "lab-web", 0);
-    wait_until("the missing unit to be reported", PATIENCE, || {
+    wait_until("the missing unit to be reported", MAX_WAIT, || {
         status_on(&cluster, 1, "web").is_some_and(|seen| seen.without_unit == ["node3"])
     })
     .unwrap_or_else(|error| panic!("{error:#}\n{:#?}", status_on(&cluster, 1, "web")));
     let at_boot = |node: usize| {
         cluster.node(node).exec(&["systemctl", "is-enabled", "lab-web"]).unwrap().stdout.trim().to_owned()
     };
-    wait_until("the unit to be disabled", PATIENCE, || {
+    wait_until("the unit to be disabled", MAX_WAIT, || {
         [0, 1].iter().all(|node| at_boot(*node) == "disabled")
     })
     .unwrap();
@@ -188,7 +188,7 @@ fn services_added_by_command_survive_crashes_and_can_be_cleaned_up() {
     // It is restarted after a crash. Broken everywhere, it fails on both nodes that have it.
     let pid = cluster.unit_pid(0, "lab-web").unwrap();
     cluster.signal(0, "lab-web", UnixSignal::SIGKILL).unwrap();
-    wait_until("the restart", PATIENCE, || {
+    wait_until("the restart", MAX_WAIT, || {
         cluster.unit_pid(0, "lab-web").is_ok_and(|now| now != 0 && now != pid)
             && status_on(&cluster, 1, "web")
                 .is_some_and(|seen| seen.state == ServiceState::Active && seen.failures == 1)
@@ -198,7 +198,7 @@ fn services_added_by_command_survive_crashes_and_can_be_cleaned_up() {
         node.write_file("/root/broken", "").unwrap();
     }
     cluster.signal(0, "lab-web", UnixSignal::SIGKILL).unwrap();
-    wait_until("the service to fail", PATIENCE, || {
+    wait_until("the service to fail", MAX_WAIT, || {
         status_on(&cluster, 2, "web").is_some_and(|seen| {
             seen.state == ServiceState::Failed && seen.holder.is_none() && seen.failures >= 6
         })
@@ -222,7 +222,7 @@ fn services_added_by_command_survive_crashes_and_can_be_cleaned_up() {
     wait_on(&cluster, "fork", "lab-fork", 0);
     wait_on(&cluster, "each", "lab-each@one", 0);
     cluster.signal(0, "lab-fork", UnixSignal::SIGKILL).unwrap();
-    wait_until("the forking unit to fail", PATIENCE, || {
+    wait_until("the forking unit to fail", MAX_WAIT, || {
         status_on(&cluster, 2, "fork").is_some_and(|seen| seen.state == ServiceState::Failed)
     })
     .unwrap();
@@ -240,8 +240,8 @@ fn a_oneshot_unit_runs_once_at_each_start(cluster: &Cluster) {
         runs == "once\n"
             && seen.is_some_and(|seen| seen.state == ServiceState::Active && seen.holder == holder)
     };
-    wait_until("the oneshot unit", PATIENCE, || once(0)).unwrap();
+    wait_until("the oneshot unit", MAX_WAIT, || once(0)).unwrap();
     stays("once", Duration::from_secs(1), || once(0));
     let _: Value = cluster.ask(1, &["failover", "once", "--to", "node2"]).unwrap();
-    wait_until("the oneshot unit to move", PATIENCE, || once(1)).unwrap();
+    wait_until("the oneshot unit to move", MAX_WAIT, || once(1)).unwrap();
 }

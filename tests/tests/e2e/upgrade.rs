@@ -8,7 +8,7 @@ use std::process::Command;
 use std::time::Duration;
 
 use serde_json::Value;
-use sfha_tests::cluster::{Cluster, PATIENCE, VIP, package};
+use sfha_tests::cluster::{Cluster, MAX_WAIT, VIP, package};
 use sfha_tests::lab::{Lab, LabOptions, ProbeReport, Silence, wait_until};
 
 use crate::common::{WEB, vip};
@@ -79,7 +79,7 @@ fn an_upgrade_node_by_node_loses_no_packet_but_while_an_address_is_handed_over()
     let cluster = Cluster::on(Lab::up(&options).unwrap());
     cluster.form().unwrap();
     cluster.vip_add(0, WEB, VIP).unwrap();
-    let first = cluster.wait_active(WEB, &cluster.all(), PATIENCE).unwrap();
+    let first = cluster.wait_active(WEB, &cluster.all(), MAX_WAIT).unwrap();
     let from = cluster.look(0).unwrap().version;
     let knows_roles = from != "0.1.0";
     if knows_roles {
@@ -94,8 +94,8 @@ fn an_upgrade_node_by_node_loses_no_packet_but_while_an_address_is_handed_over()
             cluster.node(node).probe_mesh(ip, Duration::from_millis(5)).unwrap()
         })
         .collect();
-    prober.wait_answered_by(first, PATIENCE).unwrap();
-    mesh.iter().for_each(|prober| prober.wait_answered(PATIENCE).unwrap());
+    prober.wait_answered_by(first, MAX_WAIT).unwrap();
+    mesh.iter().for_each(|prober| prober.wait_answered(MAX_WAIT).unwrap());
 
     for node in cluster.all() {
         let server = cluster.node(node);
@@ -109,9 +109,9 @@ fn an_upgrade_node_by_node_loses_no_packet_but_while_an_address_is_handed_over()
         assert_eq!(pids(), before, "an upgrade restarts nothing");
 
         server.exec_ok(&["systemctl", "try-restart", "sfha"]).unwrap();
-        cluster.wait_in_step(&cluster.all(), PATIENCE).unwrap();
-        cluster.wait_active(WEB, &cluster.all(), PATIENCE).unwrap();
-        prober.wait_answered_again(PATIENCE).unwrap();
+        cluster.wait_in_step(&cluster.all(), MAX_WAIT).unwrap();
+        cluster.wait_active(WEB, &cluster.all(), MAX_WAIT).unwrap();
+        prober.wait_answered_again(MAX_WAIT).unwrap();
         let after = pids();
         assert_ne!(after[0], before[0], "the daemon is a new one");
         assert_eq!(after[1..], before[1..], "mesh and Corosync go on");
@@ -126,7 +126,7 @@ fn an_upgrade_node_by_node_loses_no_packet_but_while_an_address_is_handed_over()
     if !knows_roles {
         add_two_roles(&cluster);
     }
-    wait_until("all disks to know where the service runs", PATIENCE, || {
+    wait_until("all disks to know where the service runs", MAX_WAIT, || {
         let holder = cluster.look(0).and_then(|status| status.services[0].holder.clone());
         cluster.all().into_iter().map(|node| stored_state(&cluster, node)).all(|state| {
             let recorded = &state["nodes"][state["last_runs"]["app"]["node"].to_string()]["name"];
@@ -137,7 +137,7 @@ fn an_upgrade_node_by_node_loses_no_packet_but_while_an_address_is_handed_over()
 
     for node in cluster.all() {
         let old = || cluster.node(node).read_file("/var/lib/sfha/old-nodes.json").unwrap();
-        wait_until("no node to be taken for an old one", PATIENCE, || old() == "[]").unwrap();
+        wait_until("no node to be taken for an old one", MAX_WAIT, || old() == "[]").unwrap();
     }
     for prober in mesh {
         let report = prober.finish().unwrap();
@@ -160,21 +160,21 @@ fn nodes_of_both_versions_catch_up_from_each_other() {
     let new = cluster.node(0);
     fs::copy(package().unwrap(), new.disk().join("root/new.deb")).unwrap();
     new.sh("dpkg --force-unsafe-io --install /root/new.deb; systemctl try-restart sfha").unwrap();
-    cluster.wait_in_step(&cluster.all(), PATIENCE).unwrap();
+    cluster.wait_in_step(&cluster.all(), MAX_WAIT).unwrap();
     for (away, name, ip) in [(2, "one", "10.77.0.101"), (0, "two", "10.77.0.102")] {
         // The second node is stopped below: it must not be the relay between the other two.
-        cluster.wait_path(0, 2, "direct", PATIENCE).unwrap();
+        cluster.wait_path(0, 2, "direct", MAX_WAIT).unwrap();
         cluster.node(away).cut().unwrap();
         let rest = if away == 2 { [0, 1] } else { [1, 2] };
-        cluster.wait_in_step(&rest, PATIENCE).unwrap();
+        cluster.wait_in_step(&rest, MAX_WAIT).unwrap();
         cluster.vip_add(rest[0], name, ip).unwrap();
-        cluster.wait_in_step(&rest, PATIENCE).unwrap();
+        cluster.wait_in_step(&rest, MAX_WAIT).unwrap();
         cluster.node(1).exec_ok(&["systemctl", "stop", "sfha"]).unwrap();
         cluster.node(away).boot().unwrap();
         let log = || cluster.node(away).journal(&["-b", "-u", "sfha", "-o", "cat"]).unwrap();
-        wait_until("the node to catch up", PATIENCE, || log().contains("a peer has a newer state")).unwrap();
+        wait_until("the node to catch up", MAX_WAIT, || log().contains("a peer has a newer state")).unwrap();
         cluster.node(1).exec_ok(&["systemctl", "start", "sfha"]).unwrap();
-        cluster.wait_in_step(&cluster.all(), PATIENCE).unwrap();
+        cluster.wait_in_step(&cluster.all(), MAX_WAIT).unwrap();
     }
     cluster.down().unwrap();
 }

@@ -6,7 +6,7 @@ use std::time::{Duration, Instant};
 use serde_json::Value;
 use sfha_proto::fencing::{FencingHappened, FencingHistory, FencingProof};
 use sfha_providers::proxmox::{Condition, Fake, Kind, TOKEN_ID, TOKEN_SECRET};
-use sfha_tests::cluster::{CLUSTER, Cluster, NOTED_UNIT, PATIENCE, VIP, now};
+use sfha_tests::cluster::{CLUSTER, Cluster, MAX_WAIT, NOTED_UNIT, VIP, now};
 use sfha_tests::lab::{Lab, LabOptions, wait_until};
 
 use crate::watchdog::{DEVICE, attribute, host, timeout};
@@ -43,7 +43,7 @@ impl Site {
             let token = made["token"].as_str().unwrap();
             cluster.join(node, token).unwrap();
         }
-        cluster.wait_in_step(&cluster.all(), PATIENCE).unwrap();
+        cluster.wait_in_step(&cluster.all(), MAX_WAIT).unwrap();
 
         let ip = cluster.lab().client().ip();
         let start = move || {
@@ -96,13 +96,13 @@ impl Site {
         // A container only has the devices that are passed to it.
         let devices = format!("/proc/{}/root/dev", cluster.node(VICTIM).pid().unwrap());
         host(&["cp", "--archive", DEVICE, &devices]);
-        wait_until("a watchdog that the others know", PATIENCE, || {
+        wait_until("a watchdog that the others know", MAX_WAIT, || {
             let nodes = cluster.look(1).map(|status| status.fencing.nodes).unwrap_or_default();
             nodes.iter().any(|node| node.name == "node1" && node.watchdog_timeout_ms.is_some())
         })
         .unwrap_or_else(|error| panic!("{error:#}\n{}", cluster.describe()));
         assert_eq!(attribute("state"), "active");
-        if cluster.wait_active(WEB, &cluster.all(), PATIENCE).unwrap() != VICTIM {
+        if cluster.wait_active(WEB, &cluster.all(), MAX_WAIT).unwrap() != VICTIM {
             let _: Value = cluster.ask(1, &["failover", "--to", "node1"]).unwrap();
         }
         self.served_by(&[VICTIM], &cluster.all());
@@ -113,7 +113,7 @@ impl Site {
         let cluster = &self.cluster;
         let runs =
             |node: &usize| cluster.node(*node).exec_ok(&["systemctl", "is-active", NOTED_UNIT]).is_ok();
-        wait_until("the VIP and the service", PATIENCE, || {
+        wait_until("the VIP and the service", MAX_WAIT, || {
             cluster.active_on(WEB, up).is_some_and(|holder| nodes.contains(&holder) && runs(&holder))
         })
         .unwrap_or_else(|error| panic!("{error:#}\n{}", cluster.describe()));
@@ -123,7 +123,7 @@ impl Site {
         let (cluster, rest) = (&self.cluster, [1, 2]);
         self.victim_holds_all();
         let watcher = cluster.lab().watch_address(VIP.parse().unwrap()).unwrap();
-        assert_eq!(watcher.wait_one_holder(PATIENCE).unwrap(), VICTIM);
+        assert_eq!(watcher.wait_one_holder(MAX_WAIT).unwrap(), VICTIM);
         self.fake.set_host("pve1", Condition::Dead);
         let (cut, cut_at) = (watcher.started().elapsed(), now());
         cluster.node(VICTIM).cut().unwrap();
@@ -140,8 +140,8 @@ impl Site {
         ));
 
         self.fake.set_host("pve1", Condition::Up);
-        cluster.boot_operational(VICTIM, PATIENCE).unwrap();
-        cluster.wait_in_step(&cluster.all(), PATIENCE).unwrap();
+        cluster.boot_operational(VICTIM, MAX_WAIT).unwrap();
+        cluster.wait_in_step(&cluster.all(), MAX_WAIT).unwrap();
     }
 }
 

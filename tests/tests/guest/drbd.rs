@@ -8,7 +8,7 @@ use serde_json::Value;
 use sfha_proto::mesh::TokenMade;
 use sfha_proto::status::ServiceState;
 use sfha_providers::proxmox::Fake;
-use sfha_tests::cluster::{CLUSTER, Cluster, PATIENCE};
+use sfha_tests::cluster::{CLUSTER, Cluster, MAX_WAIT};
 use sfha_tests::lab::{Lab, LabOptions, Node, wait_for, wait_until};
 use sfha_tests::recipe::{follow, on_each};
 
@@ -56,7 +56,7 @@ impl Pair {
         let init = ["init", "--cluster", CLUSTER, "--profile", "wan"];
         let made: TokenMade = cluster.ask(0, &init).unwrap();
         cluster.join(1, &made.token).unwrap();
-        cluster.wait_in_step(&cluster.all(), PATIENCE).unwrap();
+        cluster.wait_in_step(&cluster.all(), MAX_WAIT).unwrap();
         let fencing = cluster.fence_by_stand_in("{fence_delay_on_node_left: 1s, head_start: 1s}").unwrap();
         cluster.lab().client().exec_ok(&["ip", "addr", "add", "192.0.2.250/24", "dev", "eth0"]).unwrap();
         on_each(cluster.lab().nodes(), |node| node.sh(PACKAGES).map(drop)).unwrap();
@@ -79,7 +79,7 @@ impl Pair {
             let holder = self.cluster.lab().find_node(&service.holder?).ok()?.index();
             nodes.contains(&holder).then_some(holder)
         };
-        wait_for(name, PATIENCE, holder).unwrap_or_else(|error| panic!("{error:#}\n{:#?}", services()))
+        wait_for(name, MAX_WAIT, holder).unwrap_or_else(|error| panic!("{error:#}\n{:#?}", services()))
     }
 
     /// Has a client write 1, then 2 after a move, and 3 after a power cut.
@@ -116,7 +116,7 @@ pub fn postgresql_keeps_its_rows() {
         ])
     };
     pair.write_through_faults("postgresql", |number| {
-        wait_until("the end of the recovery", PATIENCE, || ask("select").is_ok()).unwrap();
+        wait_until("the end of the recovery", MAX_WAIT, || ask("select").is_ok()).unwrap();
         ask(&format!("create table if not exists kept (n int); insert into kept values ({number})")).unwrap();
     });
     assert_eq!(ask("select n from kept order by n").unwrap(), "1\n2\n3\n");

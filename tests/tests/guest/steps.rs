@@ -6,7 +6,7 @@ use std::time::Instant;
 
 use serde_json::Value;
 use sfha_proto::mesh::{Backend, PeerState};
-use sfha_tests::cluster::{Cluster, MESH_IP, PATIENCE};
+use sfha_tests::cluster::{Cluster, MAX_WAIT, MESH_IP};
 use sfha_tests::lab::{Endpoint, Lab, LabOptions, wait_for, wait_until};
 
 /// The node whose daemon is configured not to use kernel WireGuard.
@@ -81,7 +81,7 @@ impl MixedCluster {
     }
 
     fn in_step(&self, nodes: &[usize]) {
-        self.cluster.wait_in_step(nodes, PATIENCE).unwrap();
+        self.cluster.wait_in_step(nodes, MAX_WAIT).unwrap();
     }
 
     fn rows(&self, node: usize) -> Vec<Row> {
@@ -132,7 +132,7 @@ impl MixedCluster {
 
     pub fn all_connected(&self) {
         for node in self.cluster.all() {
-            wait_until("all peers to be connected", PATIENCE, || {
+            wait_until("all peers to be connected", MAX_WAIT, || {
                 let mesh = self.cluster.mesh(node).unwrap();
                 mesh.peers.len() == 2 && mesh.peers.iter().all(|peer| peer.state == PeerState::Connected)
             })
@@ -189,7 +189,7 @@ impl MixedCluster {
             let daemon = self.cluster.unit_pid(node, "sfha.service").unwrap();
             self.cluster.node(node).sh(end).unwrap();
             let anew = || self.cluster.unit_pid(node, "sfha.service").is_ok_and(|pid| pid != daemon);
-            wait_until("another daemon", PATIENCE, anew).unwrap();
+            wait_until("another daemon", MAX_WAIT, anew).unwrap();
             self.in_step(&[0, 1, 2]);
             assert_eq!(self.link(node), link, "{name}: another interface after {end}");
             assert_eq!(self.cluster.unit_pid(node, "corosync.service").unwrap(), corosync);
@@ -209,11 +209,11 @@ impl MixedCluster {
         let (index, kind) = self.link(node).unwrap();
         let key = fs::read_to_string(self.cluster.node(node).disk().join("etc/sfha/wireguard/public.key"));
         self.cluster.node(node).exec_ok(&["ip", "link", "del", "wg-sfha"]).unwrap();
-        let back = wait_for("the interface to be back", PATIENCE, || {
+        let back = wait_for("the interface to be back", MAX_WAIT, || {
             self.link(node).filter(|(number, _)| *number != index)
         });
         assert_eq!(back.unwrap().1, kind);
-        wait_until("new handshakes", PATIENCE, || self.all_have_handshakes(node)).unwrap();
+        wait_until("new handshakes", MAX_WAIT, || self.all_have_handshakes(node)).unwrap();
         self.in_step(&[0, 1, 2]);
         assert_eq!(self.cluster.mesh(node).unwrap().public_key, key.unwrap().trim());
         self.ping(node, 0, &[]);
@@ -231,7 +231,7 @@ impl MixedCluster {
         let new: Vec<_> = keys().collect();
         assert!(new.iter().all(|key| !old.contains(key)), "{old:?} {new:?}");
         for node in cluster.all() {
-            wait_until("handshakes with the new keys", PATIENCE, || {
+            wait_until("handshakes with the new keys", MAX_WAIT, || {
                 self.all_have_handshakes(node)
                     && self.rows(node).iter().all(|row| new.contains(&row.public_key))
             })
@@ -249,8 +249,8 @@ impl MixedCluster {
         let daemon = "systemctl daemon-reload; systemctl restart sfha.service";
         let changed = |backends: &[Backend]| {
             let wanted = || self.cluster.mesh(1).is_ok_and(|mesh| mesh.backend == backends[1] && mesh.up);
-            wait_until("the other backend", PATIENCE, wanted).unwrap();
-            wait_until("new handshakes", PATIENCE, || self.all_have_handshakes(1)).unwrap();
+            wait_until("the other backend", MAX_WAIT, wanted).unwrap();
+            wait_until("new handshakes", MAX_WAIT, || self.all_have_handshakes(1)).unwrap();
             self.in_step(&[0, 1, 2]);
             self.backends_are(backends);
             self.ping(1, 0, &[]);
@@ -272,13 +272,13 @@ impl MixedCluster {
         let cluster = &self.cluster;
         let _: Value = cluster.ask(0, &["vip", "add", DB, &format!("{DB_IP}/24")]).unwrap();
         for holder in [USERSPACE, 0] {
-            let (name, now) = (cluster.node(holder).name(), cluster.wait_active(DB, &[0, 1, 2], PATIENCE));
+            let (name, now) = (cluster.node(holder).name(), cluster.wait_active(DB, &[0, 1, 2], MAX_WAIT));
             if now.unwrap() != holder {
                 let _: Value = cluster.ask(0, &["failover", "--to", &name]).unwrap();
             }
-            assert_eq!(cluster.wait_active(DB, &[0, 1, 2], PATIENCE).unwrap(), holder);
+            assert_eq!(cluster.wait_active(DB, &[0, 1, 2], MAX_WAIT).unwrap(), holder);
             for from in cluster.all() {
-                wait_until("the address to answer", PATIENCE, || self.answers(from, DB_IP)).unwrap();
+                wait_until("the address to answer", MAX_WAIT, || self.answers(from, DB_IP)).unwrap();
             }
             self.reached(&format!("{name} has an address of the mesh"));
         }
@@ -295,11 +295,11 @@ impl MixedCluster {
     pub fn a_broken_path_is_relayed_and_healed(&self) {
         let (cluster, relay) = (&self.cluster, self.cluster.node(USERSPACE).name());
         cluster.lab().block(Endpoint::Node(0), Endpoint::Node(1)).unwrap();
-        cluster.wait_path(0, 1, &relay, PATIENCE).unwrap();
+        cluster.wait_path(0, 1, &relay, MAX_WAIT).unwrap();
         self.ping(0, 1, &[]);
         self.reached("a broken path is relayed");
         cluster.lab().heal().unwrap();
-        cluster.wait_path(0, 1, "direct", PATIENCE).unwrap();
+        cluster.wait_path(0, 1, "direct", MAX_WAIT).unwrap();
         self.ping(1, 0, &[]);
         self.in_step(&[0, 1, 2]);
         self.reached("it is direct again");

@@ -9,7 +9,7 @@ use std::time::{Duration, Instant};
 
 use serde_json::Value;
 use sfha_core::fencing::FencingSettings;
-use sfha_tests::cluster::{CLUSTER, Cluster, PATIENCE, UnixSignal, VIP};
+use sfha_tests::cluster::{CLUSTER, Cluster, MAX_WAIT, UnixSignal, VIP};
 use sfha_tests::lab::{Lab, LabOptions, wait_for, wait_until};
 
 /// Printed when only the watchdog can end the test.
@@ -72,13 +72,13 @@ impl Watched {
 
     /// Checks that the VIP is active and its daemon has opened the watchdog. Returns the daemon's process id.
     fn serves(&self) -> u32 {
-        let daemon = wait_for("a daemon that has the watchdog", PATIENCE, || {
+        let daemon = wait_for("a daemon that has the watchdog", MAX_WAIT, || {
             let daemon = self.daemon()?;
             let files = fs::read_dir(format!("/proc/{daemon}/fd")).ok()?.flatten();
             let mut targets = files.filter_map(|file| fs::read_link(file.path()).ok());
             targets.any(|target| target == Path::new(DEVICE)).then_some(daemon)
         });
-        assert_eq!(self.cluster.wait_active(WEB, &[0], PATIENCE).unwrap(), 0);
+        assert_eq!(self.cluster.wait_active(WEB, &[0], MAX_WAIT).unwrap(), 0);
         assert!(self.has_address());
         assert_eq!(attribute("state"), "active");
         daemon.unwrap()
@@ -96,7 +96,7 @@ impl Watched {
     pub fn systemd_replaces_a_daemon_that_hangs(&self) {
         let hung = self.serves();
         self.cluster.signal(0, UNIT, UnixSignal::SIGSTOP).unwrap();
-        wait_until("another daemon", PATIENCE, || self.daemon().is_some_and(|pid| pid != hung)).unwrap();
+        wait_until("another daemon", MAX_WAIT, || self.daemon().is_some_and(|pid| pid != hung)).unwrap();
         assert!(
             host(&["dmesg"]).contains(NOT_DISABLED_MESSAGE),
             "killing the daemon has disabled the watchdog"

@@ -1,6 +1,6 @@
 //! `sfhad install`: a node whose programs come from `cargo install`, in a cluster with one that has the package.
 
-use sfha_tests::cluster::{Cluster, NOTED_UNIT, PATIENCE, VIP};
+use sfha_tests::cluster::{Cluster, MAX_WAIT, NOTED_UNIT, VIP};
 use sfha_tests::lab::{LabOptions, Node, wait_until};
 
 use crate::repository::{Publisher, page_block};
@@ -31,7 +31,7 @@ fn a_node_without_the_package_joins_serves_and_changes_to_the_package() {
     assert_eq!(local_files(node), "");
     refused(node, "systemctl is-active sfha sfha-wg sfha-guard", "inactive");
     node.sh("apt install sfha; systemctl start sfha").unwrap();
-    cluster.wait_in_step(&cluster.all(), PATIENCE).unwrap();
+    cluster.wait_in_step(&cluster.all(), MAX_WAIT).unwrap();
     cluster.down().unwrap();
 }
 
@@ -92,8 +92,8 @@ fn serves(cluster: &Cluster) {
     cluster.node(0).sh("sfha standby --yes").unwrap();
     cluster.vip_add(0, "web", VIP).unwrap();
     cluster.node(0).sh(&format!("sfha service add app {NOTED_UNIT}")).unwrap();
-    assert_eq!(cluster.wait_active("web", &cluster.all(), PATIENCE).unwrap(), NODE);
-    let holds = |script: &str| wait_until(script, PATIENCE, || node.sh(script).is_ok()).unwrap();
+    assert_eq!(cluster.wait_active("web", &cluster.all(), MAX_WAIT).unwrap(), NODE);
+    let holds = |script: &str| wait_until(script, MAX_WAIT, || node.sh(script).is_ok()).unwrap();
     holds("grep -q web /run/sfha/noted");
     holds("sfha --json doctor | grep -q '\"service-guard\"'");
     node.sh("systemctl is-active sfha-wg").unwrap();

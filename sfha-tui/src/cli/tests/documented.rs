@@ -8,7 +8,7 @@ use clap::Command;
 use clap::error::{ContextKind, ErrorKind};
 
 use super::command;
-use crate::pages::{self, Told, root};
+use crate::pages::{self, PageCommand, root};
 use crate::text::i18n::{self, Lang};
 
 /// Pages for both languages.
@@ -25,11 +25,11 @@ fn pages_of(folders: &[&str], readme: &str) -> Vec<PathBuf> {
 }
 
 /// All `sfha …` commands on a page: those to type, and those in running text.
-fn commands_on(page: &Path) -> Vec<Told> {
+fn commands_on(page: &Path) -> Vec<PageCommand> {
     let mut found = Vec::new();
-    for line in pages::told(page) {
+    for line in pages::page_commands(page) {
         let texts = sfha_commands(&line.text).into_iter().map(str::to_owned);
-        found.extend(texts.map(|text| Told { text, ..line.clone() }));
+        found.extend(texts.map(|text| PageCommand { text, ..line.clone() }));
     }
     found
 }
@@ -47,7 +47,7 @@ fn words(text: &str) -> Vec<&str> {
 }
 
 /// Why the parser refuses the command.
-fn fault(found: &Told) -> Option<String> {
+fn fault(found: &PageCommand) -> Option<String> {
     let words = words(&found.text);
     // `…` means "and so on".
     let whole = words.iter().position(|word| *word == "…").map_or(words.as_slice(), |at| &words[..at]);
@@ -72,7 +72,7 @@ fn every_command_of_the_documentation_can_be_typed() {
     i18n::set(Lang::English);
     let mut all = pages_of(&["docs/en", "docs/fr", "docs", "docs/decisions"], "README.md");
     all.push(root().join("README.en.md"));
-    let found: Vec<Told> = all.iter().flat_map(|page| commands_on(page)).collect();
+    let found: Vec<PageCommand> = all.iter().flat_map(|page| commands_on(page)).collect();
     let in_blocks = found.iter().filter(|command| command.block.is_some()).count();
     assert!(in_blocks > 50 && found.len() > 200, "{in_blocks} of {}", found.len());
     assert_eq!(found.iter().filter_map(fault).collect::<Vec<_>>(), Vec::<String>::new());
@@ -98,7 +98,8 @@ fn every_command_is_in_the_documentation_of_both_languages() {
     assert!(all.len() > 40, "{all:?}");
     for (folder, readme) in [("docs/en", "README.en.md"), ("docs/fr", "README.md")] {
         let folders: Vec<&str> = FOR_BOTH_LANGUAGES.iter().copied().chain([folder]).collect();
-        let found: Vec<Told> = pages_of(&folders, readme).iter().flat_map(|page| commands_on(page)).collect();
+        let found: Vec<PageCommand> =
+            pages_of(&folders, readme).iter().flat_map(|page| commands_on(page)).collect();
         let missing: Vec<&String> = all
             .iter()
             .filter(|name| !UNDOCUMENTED.contains(&name.as_str()))
