@@ -92,8 +92,9 @@ bench: ## measure what users get (the release package), against keepalived and P
 	@SFHA_DEB="$${SFHA_DEB:-$$(realpath $(TARGET)/debian/sfha_*_$(NATIVE).deb)}" cargo run -q --profile lab -p sfha-tests --no-default-features --features tools --bin sfha-bench -- --write docs/benchmarks.md $(ARGS)
 
 .PHONY: reference
-reference: ## keys, types and defaults of config.yml: docs/*/reference.md
+reference: ## generated pages: docs/*/reference.md (keys of config.yml) and the schemas in docs/json/
 	@SFHA_RENEW=1 cargo nextest run --cargo-quiet -p sfha-config --test reference -E 'test(/^every_key/)'
+	@SFHA_RENEW=1 cargo nextest run --cargo-quiet -p sfha-proto --test schemas
 
 .PHONY: pictures
 pictures: ## the dashboard as pictures: target/pictures/ (docs/pictures/: those in pages)

@@ -4,11 +4,13 @@ use std::collections::BTreeMap;
 use std::fmt::{self, Display, Formatter};
 use std::str::FromStr;
 
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use crate::{ErrorCode, Failure, Secret};
 
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+/// What carries the address of a VIP to its node.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
 pub enum Via {
     #[default]
@@ -127,7 +129,7 @@ pub enum Progress {
 }
 
 /// A call to a provider that failed.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct CarrierError {
     pub kind: CarrierErrorKind,
     /// The provider's status and message, or the setting concerned. Contains no secret.
@@ -159,8 +161,9 @@ impl CarrierError {
     }
 }
 
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
+#[schemars(transform = crate::code::allow_others)]
 pub enum CarrierErrorKind {
     /// A setting is missing or unusable; `detail` is its key.
     Setting,
@@ -196,7 +199,7 @@ impl CarrierErrorKind {
 }
 
 /// Where the carrier has the address, as seen from the node that holds the VIP.
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
 pub enum CarrierState {
     Here,
@@ -207,7 +210,7 @@ pub enum CarrierState {
 }
 
 /// What a node has learned from the provider of a VIP.
-#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct CarrierReport {
     /// The node's id at the provider.
@@ -251,9 +254,10 @@ pub struct VipAddViaParams {
 }
 
 /// Result of `vip.test`, and the document of `sfha vip test --json`.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct VipTested {
-    /// [`crate::SCHEMA`].
+    /// Version of the document.
+    #[schemars(extend("const" = crate::SCHEMA))]
     pub schema: u32,
     pub name: String,
     pub via: Via,

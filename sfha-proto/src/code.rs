@@ -1,5 +1,7 @@
 //! Enums for codes that a newer version may add to.
 
+use schemars::{Schema, json_schema};
+
 /// Declares an enum of codes. An unknown code is kept in the variant `Other`, so it is written as it was read.
 macro_rules! codes {
     ($(#[doc = $about:literal])* $name:ident { $($(#[doc = $doc:literal])* $variant:ident = $code:literal,)* }) => {
@@ -50,6 +52,16 @@ macro_rules! codes {
             }
         }
 
+        impl schemars::JsonSchema for $name {
+            fn schema_name() -> std::borrow::Cow<'static, str> {
+                stringify!($name).into()
+            }
+
+            fn json_schema(_: &mut schemars::SchemaGenerator) -> schemars::Schema {
+                $crate::code::schema(concat!($($about),*), &[$(($code, concat!($($doc),*))),*])
+            }
+        }
+
         /// Logs show the code as in JSON.
         impl std::fmt::Debug for $name {
             fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
@@ -59,6 +71,25 @@ macro_rules! codes {
     };
 }
 pub(crate) use codes;
+
+/// The schema of a text that is one of these codes, each with its description, or any other.
+pub(crate) fn schema(about: &str, codes: &[(&str, &str)]) -> Schema {
+    let known = codes.iter().map(|(code, doc)| json_schema!({"const": code, "description": doc}));
+    let mut schema = json_schema!({"description": about, "oneOf": known.collect::<Vec<_>>()});
+    allow_others(&mut schema);
+    schema
+}
+
+/// Lets the schema of an enum accept the codes that a newer version adds.
+pub(crate) fn allow_others(schema: &mut Schema) {
+    let mut variants = match schema.remove("oneOf") {
+        Some(serde_json::Value::Array(variants)) => variants,
+        _ => vec![json_schema!({"enum": schema.remove("enum")}).into()],
+    };
+    variants.push(json_schema!({"description": "New codes may be added."}).into());
+    schema.insert("type".to_owned(), "string".into());
+    schema.insert("anyOf".to_owned(), variants.into());
+}
 
 #[cfg(test)]
 mod tests {

@@ -1,12 +1,13 @@
 //! Findings in `config.yml`, the result of a reload, and the configuration versions of the nodes.
 
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value};
 
 use crate::code::codes;
 use crate::status::StateVersion;
 
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
 pub enum Severity {
     /// The file cannot be used.
@@ -179,9 +180,11 @@ pub enum FindingCode {
 }
 
 /// A finding in `config.yml`.
-#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct Finding {
     pub severity: Severity,
+    /// Stable; new codes may be added.
+    #[schemars(with = "String")]
     pub code: FindingCode,
     /// Path of the setting, such as `vips[1].ip`; empty for the whole file.
     pub key: String,
@@ -205,9 +208,10 @@ pub struct ReloadParams {
 }
 
 /// Result of `reload`, and the document of `sfha reload --json`.
-#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct Reloaded {
-    /// [`crate::SCHEMA`].
+    /// Version of the document.
+    #[schemars(extend("const" = crate::SCHEMA))]
     pub schema: u32,
     /// The changes were only reported.
     pub dry_run: bool,
@@ -217,7 +221,7 @@ pub struct Reloaded {
 }
 
 /// A difference between two configurations.
-#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct Change {
     pub kind: EntryKind,
     /// Name of the entry, or description of the constraint.
@@ -248,8 +252,9 @@ codes! {
 }
 
 /// State of a node's `config.yml` in relation to the shared configuration.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
+#[schemars(transform = crate::code::allow_others)]
 pub enum FileState {
     /// Both are equal.
     InStep,
@@ -263,9 +268,10 @@ pub enum FileState {
 }
 
 /// Result of `propagate`, and the document of `sfha propagate --json`.
-#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct Propagated {
-    /// [`crate::SCHEMA`].
+    /// Version of the document.
+    #[schemars(extend("const" = crate::SCHEMA))]
     pub schema: u32,
     /// All online nodes have the same configuration.
     pub in_step: bool,
@@ -276,7 +282,7 @@ pub struct Propagated {
 }
 
 /// Configuration version of a node.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct NodeVersion {
     pub name: String,
     pub id: u32,

@@ -1,6 +1,7 @@
 //! Results of `sfha doctor` as codes and values: `sfhad doctor` prints a [`Diagnosis`], and `sfha` turns it into
 //! sentences.
 
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value};
 
@@ -42,7 +43,7 @@ impl Observation {
 }
 
 /// Severity of a result.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
 pub enum Level {
     Ok,

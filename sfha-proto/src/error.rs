@@ -1,5 +1,6 @@
 //! Error codes. The daemon sends codes, never sentences.
 
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value};
 
@@ -279,9 +280,11 @@ impl ErrorCode {
 }
 
 /// An error code with its details.
-#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, thiserror::Error)]
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema, thiserror::Error)]
 #[error("{} {}", code.as_str(), loggable(details))]
 pub struct Failure {
+    /// Stable; new codes may be added.
+    #[schemars(with = "String")]
     pub code: ErrorCode,
     /// The details listed for the code.
     #[serde(default, skip_serializing_if = "Map::is_empty")]

@@ -5,14 +5,15 @@
 use std::collections::BTreeMap;
 use std::fmt;
 
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
 use crate::error::{ErrorCode, Failure};
 use crate::secret::{self, Secret};
 
-/// Fencing status as part of `sfha status --json`. The documented fields come first.
-#[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
+/// State and settings of fencing.
+#[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct FencingSummary {
     pub enabled: bool,
     /// Name of the first level: `proxmox`, `webhook`, `watchdog`, or the name of an agent.
@@ -34,6 +35,7 @@ pub struct FencingSummary {
     pub nodes: Vec<NodeFencing>,
     /// What happens if the fencing of a node fails, for every node and each failure that concerns it.
     #[serde(default)]
+    #[schemars(extend("since" = "0.2.0"))]
     pub outlook: Vec<FencingOutlook>,
     /// Failures of the last tests.
     #[serde(default)]
@@ -44,7 +46,7 @@ pub struct FencingSummary {
 }
 
 /// Rate limit of automatic fencings.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct FencingStorm {
     /// Number of fencings started in the last five minutes.
     pub begun: u32,
@@ -58,7 +60,7 @@ pub struct FencingStorm {
 }
 
 /// Fencing status of a node.
-#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct NodeFencing {
     pub name: String,
     /// `null` if it is not being fenced.
@@ -113,8 +115,9 @@ pub struct NodeFencing {
 }
 
 /// Progress of a node's fencing.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
+#[schemars(transform = crate::code::allow_others)]
 pub enum FencingPhase {
     /// Lost; the fencing has not started.
     Suspected,
@@ -134,8 +137,9 @@ pub enum FencingPhase {
 }
 
 /// Why the fencing of a suspected node is on hold.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
+#[schemars(transform = crate::code::allow_others)]
 pub enum FencingHeld {
     /// Too many fencings in five minutes.
     Storm,
@@ -150,8 +154,9 @@ pub enum FencingHeld {
 }
 
 /// Why a node counts as fenced.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
+#[schemars(transform = crate::code::allow_others)]
 pub enum FencingProof {
     /// The driver reports its status as off.
     Off,
@@ -167,8 +172,9 @@ pub enum FencingProof {
 }
 
 /// Why a node is to be fenced.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
+#[schemars(transform = crate::code::allow_others)]
 pub enum FencingCause {
     /// It was a member and disappeared without leaving.
     Lost,
@@ -184,7 +190,7 @@ pub enum FencingCause {
 }
 
 /// What happens to the resources of a lost node if something fails that its fencing depends on.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct FencingOutlook {
     /// Name of the node.
     pub node: String,
@@ -198,8 +204,9 @@ pub struct FencingOutlook {
 }
 
 /// A failure at the same time as the loss of a node.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
+#[schemars(transform = crate::code::allow_others)]
 pub enum FencingFailure {
     /// The machine has no power, or its virtualisation host has failed.
     Host,
@@ -213,7 +220,7 @@ pub enum FencingFailure {
 }
 
 /// A fencing level that failed its test, and so would fail when the node is lost.
-#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct FencingAlert {
     /// Name of the node that could not be fenced.
     pub node: String,
@@ -226,7 +233,7 @@ pub struct FencingAlert {
 }
 
 /// Watchdog of the node that answers.
-#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct WatchdogStatus {
     pub device: String,
     /// Effective timeout, in milliseconds; `null` if it is not running.
@@ -240,9 +247,10 @@ pub struct WatchdogStatus {
 }
 
 /// Result of `stonith.status`, and the document of `sfha stonith status --json`.
-#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct FencingStatus {
-    /// [`crate::SCHEMA`].
+    /// Version of the document.
+    #[schemars(extend("const" = crate::SCHEMA))]
     pub schema: u32,
     /// Name of the node that answers.
     pub node: String,
@@ -261,9 +269,10 @@ pub struct FenceParams {
 
 /// Result of `stonith.fence`, and the document of `sfha stonith fence --json`. It is sent once all members know of
 /// the request; the node is switched off later, which `status` shows.
-#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct FencingPlan {
-    /// [`crate::SCHEMA`].
+    /// Version of the document.
+    #[schemars(extend("const" = crate::SCHEMA))]
     pub schema: u32,
     pub node: String,
     /// The plan was only reported.
@@ -302,16 +311,17 @@ pub struct FencingHistoryParams {
 }
 
 /// Result of `stonith.history`, and the document of `sfha stonith history --json`.
-#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct FencingHistory {
-    /// [`crate::SCHEMA`].
+    /// Version of the document.
+    #[schemars(extend("const" = crate::SCHEMA))]
     pub schema: u32,
     /// Oldest first.
     pub entries: Vec<FencingEntry>,
 }
 
 /// An entry of the fencing history.
-#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct FencingEntry {
     /// Seconds since 1970, by the clock of the node that recorded it.
     pub at: i64,
@@ -334,6 +344,7 @@ pub struct FencingEntry {
     pub level: Option<String>,
     /// Attempt number with this level, from 1.
     #[serde(default)]
+    #[schemars(range(min = 1))]
     pub attempt: Option<u32>,
     #[serde(default)]
     pub held: Option<FencingHeld>,
@@ -344,8 +355,9 @@ pub struct FencingEntry {
 }
 
 /// Types of history entries.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
+#[schemars(transform = crate::code::allow_others)]
 pub enum FencingHappened {
     /// The node is to be fenced.
     Suspected,
@@ -381,9 +393,10 @@ pub struct FencingTestParams {
 
 /// Result of `stonith.test` and `stonith.check`, and the document of `sfha stonith test --json`. A test switches
 /// nothing.
-#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct FencingTested {
-    /// [`crate::SCHEMA`].
+    /// Version of the document.
+    #[schemars(extend("const" = crate::SCHEMA))]
     pub schema: u32,
     /// Name of the node that ran the test.
     pub by: String,
@@ -392,7 +405,7 @@ pub struct FencingTested {
 }
 
 /// Test result of one fencing level of one node.
-#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct FencingTest {
     pub node: String,
     pub level: String,
@@ -422,7 +435,7 @@ impl FencingTest {
 }
 
 /// Power state of a node.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
 pub enum FencingPower {
     On,

@@ -1,16 +1,20 @@
 //! Events: the documents of `sfha history --json` and `sfha events --json`.
 
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use crate::config::EntryKind;
 
 /// An event as recorded by one node.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct HistoryEvent {
     /// Number in the history of this node; increases, also across restarts of the daemon.
     pub id: u64,
     /// RFC 3339 with milliseconds.
+    #[schemars(extend("format" = "date-time"))]
     pub time: String,
+    /// The kinds are listed in docs/en/observability.md; new ones may be added.
+    #[schemars(with = "String")]
     pub kind: EventKind,
     pub level: Level,
     /// Name of the node that saw it.
@@ -39,7 +43,7 @@ pub struct HistoryEvent {
     pub cause: Option<u64>,
     /// Number of the first event of the causal chain; its own number if it has no cause.
     pub chain: u64,
-    /// The operator who asked for it.
+    /// The operator who asked for it; absent if there is none, or none is known.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub by: Option<Author>,
     /// What has changed in the configuration.
@@ -47,6 +51,7 @@ pub struct HistoryEvent {
     pub changes: Vec<Difference>,
     /// Number of further differences, which are not listed.
     #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(range(min = 1))]
     pub more_changes: Option<usize>,
     /// The nodes that could not see it. They fetch it when they return.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -88,7 +93,7 @@ impl HistoryEvent {
 }
 
 /// The operator who sent a request, according to the kernel of the node that received it.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Author {
     /// Name of the user, or its id if the name is not in `/etc/passwd`.
     pub user: String,
@@ -100,14 +105,14 @@ pub struct Author {
 }
 
 /// One difference between two states of the cluster.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Difference {
     pub kind: EntryKind,
     /// Name of the entry, if there can be several of its kind.
     #[serde(default)]
     pub name: Option<String>,
     pub action: Edit,
-    /// The setting that has changed; dots separate its levels.
+    /// The setting that has changed, as named in `state.json`; dots separate its levels.
     #[serde(default)]
     pub field: Option<String>,
     /// Old value; `null` if there was none, or if it could be a secret.
@@ -119,7 +124,7 @@ pub struct Difference {
 }
 
 /// What was done to an entry.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
 pub enum Edit {
     Added,
@@ -129,7 +134,7 @@ pub enum Edit {
 }
 
 /// Who was away when a node with quorum saw an event.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Missed {
     /// Names of the nodes.
     pub nodes: Vec<String>,
@@ -138,7 +143,7 @@ pub struct Missed {
 }
 
 /// Severity of an event.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
 pub enum Level {
     /// Normal or intended.
@@ -366,9 +371,10 @@ impl HistoryParams {
 }
 
 /// Document of `sfha history --json`.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct History {
-    /// [`crate::SCHEMA`].
+    /// Version of the document.
+    #[schemars(extend("const" = crate::SCHEMA))]
     pub schema: u32,
     /// In the order of their numbers: oldest first, except for those that were fetched.
     pub events: Vec<HistoryEvent>,

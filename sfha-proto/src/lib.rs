@@ -17,6 +17,7 @@ pub mod codec;
 pub mod config;
 pub mod credit;
 pub mod doctor;
+pub mod documents;
 pub mod error;
 pub mod fencing;
 pub mod history;

@@ -1,14 +1,15 @@
 //! Status of the mesh, and join tokens.
 
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use crate::code::codes;
-use crate::message::RotateStep;
 
-/// Document of `sfha mesh status --json`.
-#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+/// The mesh as seen by one node.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct MeshStatus {
-    /// [`crate::SCHEMA`].
+    /// Version of the document.
+    #[schemars(extend("const" = crate::SCHEMA))]
     pub schema: u32,
     pub interface: String,
     /// This node's address in the mesh, with the prefix length of the network.
@@ -40,7 +41,7 @@ pub struct MeshStatus {
 }
 
 /// A node's report about its path to another one.
-#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct PairStatus {
     /// Name of the reporting node.
     pub from: String,
@@ -53,7 +54,7 @@ pub struct PairStatus {
 }
 
 /// A link of Corosync.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct LinkStatus {
     /// `mesh` or `lan`.
     pub name: String,
@@ -68,15 +69,27 @@ pub struct LinkStatus {
 }
 
 /// A node with a key rotation in progress.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Rotating {
     pub node: String,
     /// The next step.
     pub next: RotateStep,
 }
 
+/// Steps of a key rotation.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "kebab-case")]
+pub enum RotateStep {
+    /// Generate a new key and distribute its public key.
+    Prepare,
+    /// Switch to the new key.
+    Commit,
+    /// Remove the old key.
+    Cleanup,
+}
+
 /// Implementation of the WireGuard device.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "lowercase")]
 pub enum Backend {
     /// The kernel's.
@@ -86,7 +99,7 @@ pub enum Backend {
 }
 
 /// A WireGuard peer.
-#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct PeerStatus {
     pub name: String,
     /// Address in the mesh.
@@ -99,6 +112,7 @@ pub struct PeerStatus {
     /// `direct`, or the name of the relay.
     pub path: String,
     /// RFC 3339; `null` if there was none.
+    #[schemars(extend("format" = "date-time"))]
     pub latest_handshake: Option<String>,
     /// Since the interface came up.
     pub rx_bytes: u64,
@@ -108,6 +122,7 @@ pub struct PeerStatus {
     pub rtt_ms: Option<f64>,
     /// Share of unanswered probes among the last sixty, from 0 to 1; `null` before the first answer.
     #[serde(default)]
+    #[schemars(range(min = 0, max = 1))]
     pub loss: Option<f64>,
     /// Why there is no direct path; `null` if there is one.
     #[serde(default)]
@@ -127,8 +142,9 @@ fn yes() -> bool {
 }
 
 /// Why there is no direct path to a peer.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
+#[schemars(transform = crate::code::allow_others)]
 pub enum EndpointProblem {
     /// Its endpoint's host name cannot be resolved.
     Unresolved,
@@ -139,7 +155,7 @@ pub enum EndpointProblem {
 }
 
 /// Whether a peer answers probes.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "lowercase")]
 pub enum PeerState {
     Connected,
@@ -150,9 +166,10 @@ pub enum PeerState {
 }
 
 /// A new join token: `sfha mesh token --json`, and part of `sfha init --json`.
-#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct TokenMade {
-    /// [`crate::SCHEMA`].
+    /// Version of the document.
+    #[schemars(extend("const" = crate::SCHEMA))]
     pub schema: u32,
     /// The token, `sfha-join://…`. A secret: anyone who has it can join until it expires.
     pub token: String,
@@ -161,16 +178,18 @@ pub struct TokenMade {
     /// Address reserved for the new node; `null` on a LAN, where the node has one already.
     pub ip: Option<String>,
     /// Expiry, RFC 3339.
+    #[schemars(extend("format" = "date-time"))]
     pub expires: String,
 }
 
 /// Entry of `sfha mesh tokens --json`. The token itself is not stored.
-#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct TokenListed {
     pub id: String,
     /// Reserved address, if any.
     pub ip: Option<String>,
     /// Expiry, RFC 3339.
+    #[schemars(extend("format" = "date-time"))]
     pub expires: String,
     /// Name of the node that created the token and admits the new node.
     pub initiator: String,
@@ -189,9 +208,10 @@ codes! {
 }
 
 /// Document of `sfha join --json`.
-#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct Joined {
-    /// [`crate::SCHEMA`].
+    /// Version of the document.
+    #[schemars(extend("const" = crate::SCHEMA))]
     pub schema: u32,
     pub cluster: String,
     pub node: String,

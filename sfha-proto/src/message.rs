@@ -5,10 +5,12 @@ mod request;
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use crate::code::codes;
 
+pub use crate::mesh::RotateStep;
 pub use line::{Greeting, Notification, NotificationKind, Outcome, Response, Right, ServerLine};
 pub use request::{Params, Request, RequestLine, method};
 
@@ -195,18 +197,6 @@ pub struct TokenParams {
     pub ip: Option<String>,
 }
 
-/// Steps of a key rotation.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(rename_all = "kebab-case")]
-pub enum RotateStep {
-    /// Generate a new key and distribute its public key.
-    Prepare,
-    /// Switch to the new key.
-    Commit,
-    /// Remove the old key.
-    Cleanup,
-}
-
 /// Parameters of `mesh.rotate-keys`.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
@@ -220,16 +210,17 @@ pub struct RotateParams {
 }
 
 /// Result of `mesh.rotate-keys`.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct RotateDone {
-    /// [`crate::SCHEMA`].
+    /// Version of the document.
+    #[schemars(extend("const" = crate::SCHEMA))]
     pub schema: u32,
     /// The nodes in the order of their rotation.
     pub nodes: Vec<RotatedNode>,
 }
 
 /// One node of [`RotateDone`].
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct RotatedNode {
     /// Its name.
     pub node: String,
@@ -297,9 +288,10 @@ pub struct VipAnnounceParams {
 }
 
 /// Result of `vip.announce`.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct VipsAnnounced {
-    /// [`crate::SCHEMA`].
+    /// Version of the document.
+    #[schemars(extend("const" = crate::SCHEMA))]
     pub schema: u32,
     /// Names of the announced VIPs.
     pub announced: Vec<String>,
@@ -413,9 +405,10 @@ impl FailoverParams {
 }
 
 /// Result of `failover`.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct FailoverDone {
-    /// [`crate::SCHEMA`].
+    /// Version of the document.
+    #[schemars(extend("const" = crate::SCHEMA))]
     pub schema: u32,
     /// Names of the moved VIPs and services.
     pub moved: Vec<String>,
@@ -423,13 +416,14 @@ pub struct FailoverDone {
     pub to: String,
     /// Duration, in milliseconds.
     pub elapsed_ms: u64,
-    /// The way of each resource; empty from a daemon of 0.1.0.
+    /// The move of each resource; empty from a daemon of 0.1.0.
     #[serde(default)]
+    #[schemars(extend("since" = "0.2.0"))]
     pub moves: Vec<Moved>,
 }
 
 /// A resource that was moved.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Moved {
     /// Its name.
     pub name: String,

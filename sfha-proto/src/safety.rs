@@ -1,12 +1,13 @@
 //! What a cluster still survives.
 
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use crate::code::codes;
 use crate::status::{ClusterStatus, MissingVote, Phase};
 
 /// How safe a cluster is now, even if nothing is wrong.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Safety {
     /// How many more nodes may fail, one after the other, before everything stops; `null` if unknown.
     pub failures_survived: Option<u32>,

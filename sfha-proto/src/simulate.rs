@@ -1,6 +1,7 @@
 //! `sfha simulate`: predicts the effect of events on the cluster in its current state, with the same decision code as
 //! in production. It changes nothing.
 
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use crate::Failure;
@@ -20,9 +21,10 @@ pub struct SimulateParams {
 }
 
 /// The prediction.
-#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct Simulation {
-    /// [`crate::SCHEMA`].
+    /// Version of the document.
+    #[schemars(extend("const" = crate::SCHEMA))]
     pub schema: u32,
     /// Name of the node whose view of the cluster is the starting point.
     pub node: String,
@@ -33,7 +35,7 @@ pub struct Simulation {
 }
 
 /// State of the cluster.
-#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct Standing {
     /// Names of the nodes with quorum.
     pub quorate: Vec<String>,
@@ -42,7 +44,7 @@ pub struct Standing {
 }
 
 /// Location of a resource.
-#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct Place {
     pub name: String,
     pub kind: ResourceKind,
@@ -52,7 +54,7 @@ pub struct Place {
 }
 
 /// Effects of one event.
-#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct Step {
     /// The event as in the parameters.
     pub event: String,
@@ -71,7 +73,7 @@ pub struct Step {
 }
 
 /// Effect on one resource.
-#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct Change {
     pub name: String,
     pub kind: ResourceKind,
@@ -92,7 +94,7 @@ pub struct Change {
 }
 
 /// A part of a duration.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Wait {
     pub reason: WaitReason,
     /// Maximum, in milliseconds.

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use crate::carrier::{CarrierReport, CarrierState, Via};
@@ -17,10 +18,11 @@ pub use codes::{
     StandbyUnitState, WaitCause,
 };
 
-/// Document of `sfha status --json` and of `subscribe`. The documented fields come first.
-#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+/// The cluster as seen by one node.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct ClusterStatus {
-    /// [`crate::SCHEMA`].
+    /// Version of the document.
+    #[schemars(extend("const" = crate::SCHEMA))]
     pub schema: u32,
     pub cluster: String,
     /// Name of the node that answers.
@@ -100,7 +102,7 @@ impl ClusterStatus {
 }
 
 /// The daemon's relation to the group.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
 pub enum Phase {
     /// This node has no cluster.
@@ -118,7 +120,7 @@ pub enum Phase {
     Leaving,
 }
 
-#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct QuorumStatus {
     /// Whether votequorum reports quorum and the group's membership confirms it.
     pub quorate: bool,
@@ -133,7 +135,7 @@ pub struct QuorumStatus {
     pub device: Option<QuorumDevice>,
 }
 
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct QuorumDevice {
     pub host: String,
     /// Whether it votes for this node's side; `null` if it is unreachable or has not decided yet.
@@ -146,7 +148,7 @@ pub struct QuorumDevice {
     pub without: Vec<String>,
 }
 
-#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct NodeStatus {
     pub name: String,
     /// Corosync's node id, never reused.
@@ -168,14 +170,17 @@ pub struct NodeStatus {
     pub state: Option<StateVersion>,
 }
 
-#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct VipStatus {
     pub name: String,
-    /// With the configured prefix length; for `dns`, the name of the record.
+    /// `ADDRESS/PREFIX`; for `dns`, the name of the record.
     pub address: String,
     #[serde(default)]
+    #[schemars(extend("since" = "0.2.0"))]
     pub via: Via,
+    /// Whether the address is routed to the holder.
     #[serde(default)]
+    #[schemars(extend("since" = "0.2.0"))]
     pub carrier_state: CarrierState,
     /// What the nodes have learned from its provider, by node.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
@@ -206,7 +211,7 @@ pub struct VipStatus {
     /// What it waits for before it starts.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub waits_for: Option<WaitsFor>,
-    /// Until when, as Unix time in milliseconds; `null` if that does not depend on time.
+    /// Until when, as Unix time in milliseconds; absent if that does not depend on time.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub waits_until: Option<i64>,
 }
@@ -220,7 +225,7 @@ impl VipStatus {
 }
 
 /// What a resource waits for before it starts.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct WaitsFor {
     pub code: WaitCause,
     /// The node or the resource; `null` if unknown.
@@ -231,7 +236,7 @@ pub struct WaitsFor {
 }
 
 /// What a node lacks to serve a VIP.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Lacking {
     pub node: String,
     pub code: LackCode,
@@ -239,7 +244,7 @@ pub struct Lacking {
     pub name: Option<String>,
 }
 
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
 pub enum VipState {
     /// Active on its holder.
@@ -260,7 +265,7 @@ pub enum VipState {
     Unknown,
 }
 
-#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct ServiceStatus {
     pub name: String,
     /// Systemd unit.
@@ -305,13 +310,13 @@ pub struct ServiceStatus {
     /// What it waits for before it starts.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub waits_for: Option<WaitsFor>,
-    /// Until when, as Unix time in milliseconds; `null` if that does not depend on time.
+    /// Until when, as Unix time in milliseconds; absent if that does not depend on time.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub waits_until: Option<i64>,
 }
 
 /// What may still run of a service after a failed stop.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Remains {
     /// The service's unit, or one that has to stop with it.
     pub unit: String,
@@ -322,8 +327,9 @@ pub struct Remains {
 }
 
 /// Why a stop does not count.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
+#[schemars(transform = crate::code::allow_others)]
 pub enum RemainsReason {
     /// The unit is still active, or processes of it are left.
     Running,
@@ -341,7 +347,7 @@ pub enum RemainsReason {
 }
 
 /// A process on a node.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Process {
     pub pid: u32,
     /// Its name, without arguments.
@@ -349,7 +355,7 @@ pub struct Process {
 }
 
 /// The standby unit of a service on one node.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct StandbyUnitStatus {
     pub state: StandbyUnitState,
     pub problem: Option<ResourceProblem>,
@@ -357,7 +363,7 @@ pub struct StandbyUnitStatus {
 
 /// A rule for the placement or the start order of resources. What a service goes with, and groups, are reported as rules
 /// for two resources each.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case", tag = "type")]
 pub enum ConstraintStatus {
     /// `resource` runs only on the node of `with`.
@@ -372,7 +378,7 @@ pub enum ConstraintStatus {
 }
 
 /// Resource usage of a daemon.
-#[derive(Debug, Clone, Copy, PartialEq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Copy, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct Load {
     /// CPU time as a share of one core during the last seconds; `null` before the first measurement.
     pub cpu: Option<f64>,
@@ -382,7 +388,7 @@ pub struct Load {
     pub uptime_s: u64,
 }
 
-#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct HealthStatus {
     pub name: String,
     #[serde(rename = "type")]
@@ -402,7 +408,7 @@ pub struct HealthStatus {
     pub nodes: BTreeMap<String, Option<bool>>,
 }
 
-#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct MeshSummary {
     /// Whether the cluster has a mesh.
     pub enabled: bool,
@@ -413,7 +419,7 @@ pub struct MeshSummary {
 }
 
 /// Time that Corosync needs to detect the loss of a node.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Detection {
     /// `metal`, `fast`, `lan` or `wan`.
     pub profile: String,
@@ -428,7 +434,7 @@ pub struct Detection {
 }
 
 /// Version of a node's replicated state.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct StateVersion {
     /// Incremented when a quorate group has agreed on its state.
     pub epoch: u64,

@@ -218,7 +218,7 @@ fn every_document_matches_its_schema() {
 
 #[test]
 fn a_schema_rejects_missing_undescribed_and_invalid_fields() {
-    let mut document = fixture("healthy");
+    let mut document = document(daemon("healthy").socket(), "status");
     document.as_object_mut().unwrap().remove("leader");
     document["nodes"][0]["novelty"] = json!(1);
     document["vips"][0]["state"] = json!("somewhere");

@@ -7,10 +7,11 @@ use jiff::Timestamp;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
+use sfha_proto::documents::{self, Health, Nodes, Resources, Version, versioned};
 use sfha_proto::history::HistoryParams;
 use sfha_proto::message::{FailoverParams, MaintenanceParams, NodeParams, method};
 use sfha_proto::status::ClusterStatus;
-use sfha_proto::{ErrorCode, Failure, SCHEMA};
+use sfha_proto::{ErrorCode, Failure};
 
 use crate::cli::{EventFilter, ForeignProgram, Global, NodeTask, ServiceTask, Switch, Task, VipTask};
 use crate::client::Connection;
@@ -136,23 +137,20 @@ async fn run_task(global: &Global, task: Option<Task>) -> Result<(), Problem> {
         Task::Dashboard(_) => dashboard(global).await,
         Task::Nodes => {
             let status = status(global).await?;
-            show(global, &json!({"schema": SCHEMA, "nodes": status.nodes}), |_, paint| {
-                show::nodes(&status, paint)
-            })
+            show(global, &versioned(Nodes { nodes: &status.nodes }), |_, paint| show::nodes(&status, paint))
         }
         Task::Resources => {
             let status = status(global).await?;
-            let document = json!({
-                "schema": SCHEMA,
-                "vips": status.vips,
-                "services": status.services,
-                "constraints": status.constraints,
+            let document = versioned(Resources {
+                vips: &status.vips,
+                services: &status.services,
+                constraints: &status.constraints,
             });
             show(global, &document, |_, paint| show::resources(&status, paint))
         }
         Task::Health => {
             let status = status(global).await?;
-            show(global, &json!({"schema": SCHEMA, "health": status.health}), |_, paint| {
+            show(global, &versioned(Health { health: &status.health }), |_, paint| {
                 show::health(&status, paint)
             })
         }
@@ -272,7 +270,7 @@ async fn change<P: Serialize>(
     done: String,
 ) -> Result<(), Problem> {
     let _: Value = call(global, method, params, CHANGE_TIMEOUT).await?;
-    show(global, &json!({"schema": SCHEMA, "done": true}), |_, _| format!("{done}\n"))
+    show(global, &documents::done(), |_, _| format!("{done}\n"))
 }
 
 /// Prints the document as JSON, or as the text that `text` makes of it.
@@ -294,7 +292,7 @@ fn show<T: Serialize>(
 
 fn version(global: &Global) -> Result<(), Problem> {
     let version = env!("CARGO_PKG_VERSION");
-    let document = json!({"schema": SCHEMA, "version": version, "protocol": sfha_proto::PROTOCOL});
+    let document = versioned(Version { version, protocol: sfha_proto::PROTOCOL });
     show(global, &document, |_, _| format!("sfha {version}\n"))
 }
 

@@ -2,6 +2,7 @@
 
 use serde_json::Value;
 use sfha_proto::config::{Finding, Severity};
+use sfha_proto::documents::ExplainedFinding;
 use unicode_width::UnicodeWidthStr;
 
 use crate::text::arguments::{ABSENT, arguments, text};
@@ -53,12 +54,7 @@ pub fn block(finding: &Finding, path: &str) -> String {
 }
 
 /// A finding for scripts, with its sentences.
-pub fn document(finding: &Finding) -> Value {
+pub fn explained(finding: &Finding) -> ExplainedFinding<'_> {
     let (message, next) = sentences(finding);
-    let mut document = serde_json::to_value(finding).unwrap_or_default();
-    if let Some(map) = document.as_object_mut() {
-        map.insert("message".to_owned(), message.into());
-        map.insert("next".to_owned(), next.into());
-    }
-    document
+    ExplainedFinding { finding, message, next }
 }

@@ -1,8 +1,8 @@
 //! Errors as people see them: a sentence, a next step, a code and an exit status.
 
-use serde::Serialize;
 use serde_json::{Map, Value};
 use sfha_proto::config::{Finding, Severity};
+use sfha_proto::documents::{ErrorReport, Failed, sorted};
 use sfha_proto::{ErrorCode, Failure};
 
 use crate::text::arguments::{ABSENT, arguments, text};
@@ -32,20 +32,6 @@ pub struct Problem {
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Complaint(pub String);
 
-#[derive(Serialize)]
-struct Envelope<'a> {
-    #[serde(flatten)]
-    beside: &'a Map<String, Value>,
-    error: Document<'a>,
-}
-
-#[derive(Serialize)]
-struct Document<'a> {
-    code: &'a str,
-    message: &'a str,
-    details: &'a Map<String, Value>,
-}
-
 impl Problem {
     /// An error that only this program makes.
     pub fn local(code: &str, exit: u8, message: String, next: Option<String>) -> Self {
@@ -60,8 +46,8 @@ impl Problem {
 
     /// The document of `--json`.
     pub fn json(&self) -> String {
-        let error = Document { code: &self.code, message: &self.message, details: &self.details };
-        serde_json::to_string(&Envelope { beside: &self.beside, error }).unwrap_or_default()
+        let error = ErrorReport { code: &self.code, message: &self.message, details: &self.details };
+        serde_json::to_string(&Failed { results: &self.beside, error }).unwrap_or_default()
     }
 
     /// The connection ended before the answer.
@@ -139,5 +125,5 @@ fn findings(found: &Value, details: &Map<String, Value>) -> (Option<String>, Val
     let errors = found.iter().filter(|finding| finding.severity == Severity::Error).count();
     let blocks: String = found.iter().map(|finding| format!("\n{}", finding::block(finding, path))).collect();
     let text = format!("{}\n{blocks}", t!("config-invalid", path = path, count = errors));
-    (Some(text), found.iter().map(finding::document).collect())
+    (Some(text), found.iter().map(finding::explained).map(sorted).collect())
 }

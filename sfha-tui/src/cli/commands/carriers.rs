@@ -2,12 +2,13 @@
 
 use std::time::Duration;
 
-use serde_json::{Value, json};
+use serde_json::Value;
 use sfha_core::config::provider::needs_secret;
 use sfha_proto::carrier::{CarrierErrorKind, CarrierState, Via, VipAddViaParams, VipTested};
+use sfha_proto::documents::{self, sorted};
 use sfha_proto::message::{NameParams, method};
 use sfha_proto::status::{VipState, VipStatus};
-use sfha_proto::{ErrorCode, Failure, SCHEMA, Secret};
+use sfha_proto::{ErrorCode, Failure, Secret};
 use tokio::time::{Instant, sleep};
 
 use super::{CHANGE_TIMEOUT, ask, call, show, status};
@@ -53,7 +54,7 @@ pub async fn add(
                 .collect::<String>(),
         );
     }
-    show(global, &json!({"schema": SCHEMA, "done": true}), |_, _| String::new())
+    show(global, &documents::done(), |_, _| String::new())
 }
 
 /// Asks for each part of the credentials; `None` if the file on the node is to be used.
@@ -117,7 +118,7 @@ pub async fn test(global: &Global, name: String) -> Result<(), Problem> {
     if problem.is_none() || !global.json {
         show(global, &tested, results)?;
     }
-    problem.map_or(Ok(()), |problem| Err(problem.beside(json!(tested))))
+    problem.map_or(Ok(()), |problem| Err(problem.beside(sorted(&tested))))
 }
 
 fn results(tested: &VipTested, paint: Paint) -> String {

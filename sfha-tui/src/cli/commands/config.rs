@@ -6,8 +6,9 @@ use std::path::Path;
 use serde_json::{Value, json};
 use sfha_config::{Checked, Context, EXAMPLE, MAX_TEXT, check};
 use sfha_proto::config::{Change, FileState, Finding, Propagated, ReloadParams, Reloaded};
+use sfha_proto::documents::{ConfigChecked, ConfigExample, versioned};
 use sfha_proto::message::method;
-use sfha_proto::{ErrorCode, Failure, SCHEMA};
+use sfha_proto::{ErrorCode, Failure};
 
 use super::{CHANGE_TIMEOUT, READ_TIMEOUT, call, show};
 use crate::cli::Global;
@@ -22,7 +23,7 @@ use crate::text::words::{self, Tone};
 
 /// `sfha config-example`
 pub fn example(global: &Global) -> Result<(), Problem> {
-    show(global, &json!({"schema": SCHEMA, "yaml": EXAMPLE}), |_, _| EXAMPLE.to_owned())
+    show(global, &versioned(ConfigExample { yaml: EXAMPLE }), |_, _| EXAMPLE.to_owned())
 }
 
 /// `sfha reload`
@@ -47,8 +48,8 @@ pub fn check_file(global: &Global, path: Option<&Path>) -> Result<(), Problem> {
     if let Some(failure) = checked.failure(&shown) {
         return Err(failure.into());
     }
-    let warnings: Vec<Value> = checked.findings.iter().map(finding::document).collect();
-    let document = json!({"schema": SCHEMA, "file": shown, "valid": true, "warnings": warnings});
+    let warnings = checked.findings.iter().map(finding::explained).collect();
+    let document = versioned(ConfigChecked { file: &shown, valid: true, warnings });
     show(global, &document, |_, paint| {
         let well = t!("config-valid", path = shown.as_str(), warnings = checked.findings.len());
         let tone = if checked.findings.is_empty() { Tone::Good } else { Tone::Warn };

@@ -2,9 +2,10 @@
 
 use std::process::{Command, Stdio};
 
-use serde_json::{Value, json};
+use serde_json::Value;
 use sfha_proto::Failure;
 use sfha_proto::doctor::{Diagnosis, Level, Observation};
+use sfha_proto::documents::{Doctor, ExplainedObservation, sorted};
 
 use super::programs::DAEMON;
 use super::show;
@@ -74,17 +75,24 @@ fn sentences(found: &Observation) -> Sentences {
 }
 
 fn document(diagnosis: &Diagnosis) -> Value {
-    let findings: Vec<Value> = diagnosis
-        .findings
-        .iter()
-        .map(|found| {
-            let Sentences { message, why, next } = sentences(found);
-            json!({"level": found.level, "code": found.code, "message": message, "why": why, "next": next,
-                   "details": found.details})
-        })
-        .collect();
-    json!({"schema": diagnosis.schema, "version": diagnosis.version, "node": diagnosis.node,
-           "worst": worst(diagnosis), "findings": findings})
+    let findings = diagnosis.findings.iter().map(|found| {
+        let Sentences { message, why, next } = sentences(found);
+        ExplainedObservation {
+            level: found.level,
+            code: found.code,
+            message,
+            why,
+            next,
+            details: &found.details,
+        }
+    });
+    sorted(Doctor {
+        schema: diagnosis.schema,
+        version: &diagnosis.version,
+        node: diagnosis.node.as_deref(),
+        worst: worst(diagnosis),
+        findings: findings.collect(),
+    })
 }
 
 fn render(diagnosis: &Diagnosis, paint: Paint) -> String {

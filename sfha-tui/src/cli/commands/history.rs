@@ -4,10 +4,10 @@ use std::collections::BTreeSet;
 use std::io::BufRead as _;
 use std::time::Duration;
 
-use serde_json::json;
+use sfha_proto::documents::{Description, versioned};
 use sfha_proto::history::{History, HistoryEvent, HistoryParams};
 use sfha_proto::message::{NotificationKind, Outcome, ServerLine, SubscribeParams, Topic, method};
-use sfha_proto::{ErrorCode, Failure, SCHEMA};
+use sfha_proto::{ErrorCode, Failure};
 
 use super::{READ_TIMEOUT, call, show};
 use crate::cli::Global;
@@ -69,7 +69,7 @@ pub fn describe(global: &Global) -> Result<(), Problem> {
             serde_json::from_str(&line).map_err(|error| unreadable(&error.to_string()))?;
         let sentence = happened::sentence(&event);
         let lasted = happened::lasted(&event).map(|text| format!(" ({text})")).unwrap_or_default();
-        show(global, &json!({"schema": SCHEMA, "text": format!("{sentence}{lasted}")}), |_, _| {
+        show(global, &versioned(Description { text: &format!("{sentence}{lasted}") }), |_, _| {
             format!("{sentence}{lasted}\n")
         })?;
     }

@@ -6,10 +6,11 @@ use std::fs;
 use std::os::unix::fs::PermissionsExt as _;
 use std::path::Path;
 
-use serde_json::{Map, Value, json};
+use serde_json::{Map, Value};
 use sfha_config::keepalived::{Cost, Imported, LeftOut, Server, TooLarge, import};
 use sfha_config::{Context, MAX_TEXT, check};
-use sfha_proto::{ErrorCode, Failure, SCHEMA};
+use sfha_proto::documents::{Import, NotImported, versioned};
+use sfha_proto::{ErrorCode, Failure};
 
 use super::{input, show};
 use crate::cli::Global;
@@ -88,25 +89,34 @@ fn find(program: &str) -> Option<String> {
     paths.find(runs).filter(|_| program.starts_with('/') || !program.contains('/'))
 }
 
-fn sentence(left: &LeftOut) -> String {
-    let code = match serde_json::to_value(left.reason) {
+/// The code of a reason or a cost, as in JSON.
+fn code(value: impl serde::Serialize) -> String {
+    match serde_json::to_value(value) {
         Ok(Value::String(code)) => code,
         _ => "unknown".to_owned(),
-    };
+    }
+}
+
+fn sentence(left: &LeftOut) -> String {
+    let code = code(left.reason);
     text(loader(), &format!("import-{code}"), None, &arguments(&Map::new(), &code))
 }
 
 fn document(imported: &Imported, path: &str) -> Value {
-    let left: Vec<Value> = imported
-        .left_out
-        .iter()
-        .map(|left| {
-            json!({"file": left.file.as_deref().unwrap_or(path), "line": left.line, "what": left.what,
-                   "reason": left.reason, "cost": left.reason.cost(), "message": sentence(left)})
-        })
-        .collect();
-    json!({"schema": SCHEMA, "yaml": imported.yaml, "vips": imported.vips, "checks": imported.checks,
-           "left_out": left})
+    let left_out = imported.left_out.iter().map(|left| NotImported {
+        file: left.file.as_deref().unwrap_or(path),
+        line: left.line,
+        what: &left.what,
+        reason: code(left.reason),
+        cost: code(left.reason.cost()),
+        message: sentence(left),
+    });
+    versioned(Import {
+        yaml: &imported.yaml,
+        vips: imported.vips,
+        checks: imported.checks,
+        left_out: left_out.collect(),
+    })
 }
 
 /// The losses, the worst first; then what costs nothing, in one line; then the result.

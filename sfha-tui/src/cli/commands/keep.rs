@@ -7,8 +7,9 @@ use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 
 use jiff::Zoned;
-use serde_json::{Value, json};
-use sfha_proto::{ErrorCode, Failure, SCHEMA};
+use serde_json::Value;
+use sfha_proto::documents::{Backup, Report, Restore, versioned};
+use sfha_proto::{ErrorCode, Failure};
 
 use super::programs::DAEMON;
 use super::{ask, show};
@@ -24,9 +25,11 @@ pub fn report(global: &Global, file: Option<PathBuf>) -> Result<(), Problem> {
     let mut command = Command::new(&*DAEMON);
     let written = answer(command.arg("report").arg(&file).stdin(Stdio::null()))?;
     let path = text(&written, "path");
-    show(global, &json!({"schema": SCHEMA, "path": path, "parts": written["parts"]}), |_, _| {
-        format!("{}\n", t!("done-report", path = path.as_str()))
-    })
+    show(
+        global,
+        &versioned(Report { path: &path, parts: written["parts"].as_u64().unwrap_or_default() }),
+        |_, _| format!("{}\n", t!("done-report", path = path.as_str())),
+    )
 }
 
 pub fn backup(global: &Global, file: &Path) -> Result<(), Problem> {
@@ -38,10 +41,8 @@ pub fn backup(global: &Global, file: &Path) -> Result<(), Problem> {
     };
     write().map_err(|error| file_problem(ErrorCode::FileWrite, file, "cause", &error))?;
     let (cluster, node, path) = (text(&made, "cluster"), text(&made, "node"), file.display().to_string());
-    let left_out: Vec<&str> =
-        made["left_out"].as_array().into_iter().flatten().filter_map(Value::as_str).collect();
-    let document =
-        json!({"schema": SCHEMA, "path": path, "cluster": cluster, "node": node, "left_out": left_out});
+    let left_out = texts(&made, "left_out");
+    let document = versioned(Backup { path: &path, cluster: &cluster, node: &node, left_out: &left_out });
     show(global, &document, |_, _| {
         let done = t!("done-backup", path = path.as_str(), cluster = cluster.as_str(), node = node.as_str());
         let mut text = format!("{done}\n{}\n", t!("done-backup-secret"));
@@ -70,7 +71,7 @@ pub async fn restore(global: &Global, file: &Path, alone: bool) -> Result<(), Pr
     Systemd.start().await?;
     Systemd.enable().await;
     let (cluster, node) = (text(&restored, "cluster"), text(&restored, "node"));
-    let document = json!({"schema": SCHEMA, "cluster": cluster, "node": node, "nodes": restored["nodes"]});
+    let document = versioned(Restore { cluster: &cluster, node: &node, nodes: &texts(&restored, "nodes") });
     show(global, &document, |_, _| {
         let done = t!("done-restored", cluster = cluster.as_str(), node = node.as_str());
         let next = if alone { t!("done-restored-alone") } else { t!("done-restored-next") };
@@ -80,6 +81,10 @@ pub async fn restore(global: &Global, file: &Path, alone: bool) -> Result<(), Pr
 
 fn text(document: &Value, name: &str) -> String {
     document[name].as_str().unwrap_or_default().to_owned()
+}
+
+fn texts<'a>(document: &'a Value, name: &str) -> Vec<&'a str> {
+    document[name].as_array().into_iter().flatten().filter_map(Value::as_str).collect()
 }
 
 fn file_problem(code: ErrorCode, file: &Path, detail: &str, error: &io::Error) -> Problem {

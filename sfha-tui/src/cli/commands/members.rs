@@ -3,9 +3,10 @@
 use std::path::Path;
 use std::time::Duration;
 
-use serde_json::{Value, json};
+use serde_json::Value;
+use sfha_proto::SOCKET_PATH;
+use sfha_proto::documents;
 use sfha_proto::message::{ForceParams, NameParams, method};
-use sfha_proto::{SCHEMA, SOCKET_PATH};
 
 use super::{ask, call, change, show};
 use crate::cli::Global;
@@ -30,5 +31,5 @@ pub async fn leave(global: &Global, force: bool) -> Result<(), Problem> {
         paint::err(&t!("not-disabled"));
     }
     let done = t!("done-left");
-    show(global, &json!({"schema": SCHEMA, "done": true}), |_, _| format!("{done}\n"))
+    show(global, &documents::done(), |_, _| format!("{done}\n"))
 }

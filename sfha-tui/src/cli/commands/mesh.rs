@@ -1,7 +1,7 @@
 //! `sfha mesh`
 
 use serde_json::json;
-use sfha_proto::SCHEMA;
+use sfha_proto::documents::{Tokens, versioned};
 use sfha_proto::mesh::{TokenListed, TokenMade};
 use sfha_proto::message::{
     AutoRemoveParams, ForceParams, NameParams, RotateParams, RotateStep, TokenParams, method,
@@ -26,9 +26,7 @@ pub async fn run(global: &Global, task: MeshTask) -> Result<(), Problem> {
         MeshTask::Tokens => {
             let tokens: Vec<TokenListed> =
                 call(global, method::MESH_TOKENS, &json!({}), READ_TIMEOUT).await?;
-            show(global, &json!({"schema": SCHEMA, "tokens": tokens}), |_, paint| {
-                show::tokens(&tokens, paint)
-            })
+            show(global, &versioned(Tokens { tokens: &tokens }), |_, paint| show::tokens(&tokens, paint))
         }
         MeshTask::Revoke { id } => {
             let done = t!("done-revoked", id = id.as_str());

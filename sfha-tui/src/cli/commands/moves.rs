@@ -2,11 +2,12 @@
 
 use std::time::Duration;
 
-use serde_json::{Value, json};
+use serde_json::Value;
 use sfha_core::state::FIRST_PROGRAM;
+use sfha_proto::ErrorCode;
+use sfha_proto::documents;
 use sfha_proto::message::{FailoverDone, FailoverParams, NodeParams, method};
 use sfha_proto::status::{ClusterStatus, Phase, ResourceProblem};
-use sfha_proto::{ErrorCode, SCHEMA};
 use tokio::time::Instant;
 
 use super::start::PROGRESS_DELAY;
@@ -100,7 +101,7 @@ async fn confirm(global: &Global, params: &FailoverParams) -> Result<(), Problem
 pub async fn standby(global: &Global, node: Option<String>) -> Result<(), Problem> {
     let _: Value = call(global, method::STANDBY, &NodeParams { node: node.clone() }, CHANGE_TIMEOUT).await?;
     let text = explained(global, emptied(global, node.as_deref())).await;
-    show(global, &json!({"schema": SCHEMA, "done": true}), |_, _| format!("{text}\n"))
+    show(global, &documents::done(), |_, _| format!("{text}\n"))
 }
 
 /// Waits until the resources of a node in standby have left it, and reports what became of them.

@@ -3,7 +3,7 @@
 use std::io::IsTerminal as _;
 
 use serde_json::{Value, json};
-use sfha_proto::SCHEMA;
+use sfha_proto::documents::{PeerAdded, versioned};
 use sfha_proto::mesh::MeshStatus;
 use sfha_proto::message::{PeerAddParams, method};
 
@@ -38,7 +38,7 @@ pub async fn add(
     let _: Value = call(global, method::MESH_ADD_PEER, &params, CHANGE_TIMEOUT).await?;
     let config = peer_config::text(&mesh, &params.ip, keys.as_ref(), host::own_address());
     let config = config.reveal();
-    let document = json!({"schema": SCHEMA, "done": true, "ip": params.ip, "config": config});
+    let document = versioned(PeerAdded { done: true, ip: &params.ip, config });
     show(global, &document, |_, _| config.clone())?;
     if global.json {
         return Ok(());

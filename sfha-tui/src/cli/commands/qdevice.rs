@@ -7,9 +7,10 @@ use std::process::{Command, Stdio};
 use std::time::Duration;
 
 use serde_json::json;
+use sfha_proto::Failure;
+use sfha_proto::documents::{DeviceSetup, DeviceStatus, versioned};
 use sfha_proto::message::{QdeviceParams, QdeviceRequest, method};
 use sfha_proto::status::{ClusterStatus, DeviceProblem, QuorumDevice};
-use sfha_proto::{Failure, SCHEMA};
 use tokio::time::{Instant, sleep};
 
 use super::{CHANGE_TIMEOUT, ask, call, change, show, status};
@@ -29,7 +30,8 @@ pub async fn run(global: &Global, task: QdeviceTask) -> Result<(), Problem> {
     match task {
         QdeviceTask::Status => {
             let status = status(global).await?;
-            let document = json!({"schema": SCHEMA, "node": status.node, "device": status.quorum.device});
+            let document =
+                versioned(DeviceStatus { node: &status.node, device: status.quorum.device.as_ref() });
             show(global, &document, |_, paint| text(&status, paint))
         }
         QdeviceTask::Setup(args) => set_up(global, &args).await,
@@ -61,7 +63,7 @@ async fn set_up(global: &Global, args: &QdeviceArgs) -> Result<(), Problem> {
                 call(global, method::QDEVICE_REQUEST, &json!({}), CHANGE_TIMEOUT).await?;
             let script = signing_script(&asked);
             let Some(host) = host else {
-                let document = json!({"schema": SCHEMA, "script": script, "device": null});
+                let document = versioned(DeviceSetup { script: Some(&script), device: None });
                 return show(global, &document, |_, _| script.clone());
             };
             sign(args, host, &script)?
@@ -71,7 +73,7 @@ async fn set_up(global: &Global, args: &QdeviceArgs) -> Result<(), Problem> {
     let params = QdeviceParams { host: host.clone(), port: args.port, certificates };
     let _: serde_json::Value = call(global, method::QDEVICE_SET, &params, CHANGE_TIMEOUT).await?;
     let status = wait_for_vote(global, &host).await?;
-    let document = json!({"schema": SCHEMA, "script": null, "device": status.quorum.device});
+    let document = versioned(DeviceSetup { script: None, device: status.quorum.device.as_ref() });
     show(global, &document, |_, _| {
         let done = t!("done-qdevice", host = host.as_str());
         let odd = (status.nodes.len() % 2 == 1).then(|| format!("{}\n", t!("done-qdevice-odd")));

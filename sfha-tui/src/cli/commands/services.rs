@@ -2,9 +2,9 @@
 
 use std::time::Duration;
 
-use serde_json::{Value, json};
+use serde_json::Value;
 use sfha_core::state::FIRST_PROGRAM;
-use sfha_proto::SCHEMA;
+use sfha_proto::documents::{self, Services, versioned};
 use sfha_proto::message::{NameParams, ServiceAddParams, method};
 use sfha_proto::status::ServiceStatus;
 
@@ -20,7 +20,7 @@ pub async fn run(global: &Global, task: ServiceTask) -> Result<(), Problem> {
     match task {
         ServiceTask::List => {
             let status = status(global).await?;
-            show(global, &json!({"schema": SCHEMA, "services": status.services}), |_, paint| {
+            show(global, &versioned(Services { services: &status.services }), |_, paint| {
                 show::services(&status, paint)
             })
         }
@@ -61,7 +61,7 @@ pub async fn run(global: &Global, task: ServiceTask) -> Result<(), Problem> {
             let _: Value = call(global, method::SERVICE_ADD, &params, CHANGE_TIMEOUT).await?;
             let (status, first) = start::wait(global, &params.name).await?;
             let service = status.iter().flat_map(|it| &it.services).find(|it| it.name == params.name);
-            show(global, &json!({"schema": SCHEMA, "done": true}), |_, paint| {
+            show(global, &documents::done(), |_, paint| {
                 let done = t!("done-service-added", name = params.name.as_str(), unit = params.unit.as_str());
                 format!("{done}\n{first}{}", service.map(|it| notes(it, paint)).unwrap_or_default())
             })

@@ -7,12 +7,12 @@ use std::time::Duration;
 
 use serde::Serialize;
 use serde::de::DeserializeOwned;
-use serde_json::json;
+use sfha_proto::documents::{NoToken, versioned};
 use sfha_proto::mesh::Joined;
 use sfha_proto::message::{
     InitMesh, InitParams, Initialised, JoinParams, NotificationKind, Progress, method,
 };
-use sfha_proto::{ErrorCode, Failure, SCHEMA, SOCKET_PATH};
+use sfha_proto::{ErrorCode, Failure, SOCKET_PATH};
 use tokio::time::{Instant, sleep};
 
 use super::{ask, show};
@@ -51,7 +51,14 @@ pub async fn init(global: &Global, args: InitArgs) -> Result<(), Problem> {
     match &done.token {
         Some(token) => super::show(global, token, |_, _| String::new()),
         None => {
-            let document = json!({"schema": SCHEMA, "token": null, "id": null, "ip": null, "expires": null, "cluster": done.cluster, "node": done.node});
+            let document = versioned(NoToken {
+                token: (),
+                id: (),
+                ip: (),
+                expires: (),
+                cluster: &done.cluster,
+                node: &done.node,
+            });
             super::show(global, &document, |_, _| String::new())
         }
     }

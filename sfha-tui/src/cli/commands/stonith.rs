@@ -4,13 +4,14 @@ use std::io::IsTerminal;
 use std::time::{Duration, Instant};
 
 use serde_json::{Value, json};
+use sfha_proto::documents::{self, Fenced, sorted};
 use sfha_proto::fencing::{
     ConfirmParams, FenceParams, FencedNodeParams, FencingEntry, FencingHappened, FencingHistory,
     FencingHistoryParams, FencingPhase, FencingPlan, FencingStatus, FencingTestParams, FencingTested,
     NodeFencing,
 };
 use sfha_proto::message::method;
-use sfha_proto::{ErrorCode, Failure, SCHEMA};
+use sfha_proto::{ErrorCode, Failure};
 
 use super::{CHANGE_TIMEOUT, READ_TIMEOUT, ask, call, change, show};
 use crate::cli::{Global, StonithTask};
@@ -72,7 +73,7 @@ fn judge(tested: &FencingTested, next: String) -> Result<(), Problem> {
         return Ok(());
     }
     let problem = Problem::local("test-failed", 1, t!("stonith-test-failed", count = failed), Some(next));
-    Err(problem.beside(serde_json::to_value(tested).unwrap_or_default()))
+    Err(problem.beside(sorted(tested)))
 }
 
 async fn fence(global: &Global, node: String, dry_run: bool) -> Result<(), Problem> {
@@ -85,11 +86,7 @@ async fn fence(global: &Global, node: String, dry_run: bool) -> Result<(), Probl
         return show(global, &plan, text::plan);
     }
     let fenced = follow(global, &node).await?;
-    let mut document = serde_json::to_value(&plan).unwrap_or_default();
-    if let Some(map) = document.as_object_mut() {
-        map.insert("phase".to_owned(), json!(fenced.phase));
-        map.insert("proof".to_owned(), json!(fenced.proof));
-    }
+    let document = sorted(Fenced { plan: &plan, phase: fenced.phase, proof: fenced.proof });
     let how = match fenced.phase {
         Some(_) => fencing::details(&fenced, 0),
         None => t!("happened-returned"),
@@ -155,5 +152,5 @@ async fn unfence(global: &Global, node: String) -> Result<(), Problem> {
             _ => break t!("done-unfence", node = node.as_str()),
         }
     };
-    show(global, &json!({"schema": SCHEMA, "done": true}), |_, _| format!("{done}\n"))
+    show(global, &documents::done(), |_, _| format!("{done}\n"))
 }

@@ -1,8 +1,8 @@
 //! `sfha vip`
 
-use serde_json::{Value, json};
-use sfha_proto::SCHEMA;
+use serde_json::Value;
 use sfha_proto::carrier::Via;
+use sfha_proto::documents::{self, Vips, versioned};
 use sfha_proto::message::{NameParams, VipAddParams, VipAnnounceParams, VipsAnnounced, method};
 
 use super::{CHANGE_TIMEOUT, ask, call, carriers, change, show, start, status};
@@ -15,9 +15,7 @@ pub async fn run(global: &Global, task: VipTask) -> Result<(), Problem> {
     match task {
         VipTask::List => {
             let status = status(global).await?;
-            show(global, &json!({"schema": SCHEMA, "vips": status.vips}), |_, paint| {
-                show::vips(&status, paint)
-            })
+            show(global, &versioned(Vips { vips: &status.vips }), |_, paint| show::vips(&status, paint))
         }
         VipTask::Add { name, address, interface, carrier }
             if !matches!(carrier.via, None | Some(Via::Lan | Via::Mesh)) =>
@@ -41,7 +39,7 @@ pub async fn run(global: &Global, task: VipTask) -> Result<(), Problem> {
             let params = VipAddParams { name, address, interface };
             let _: Value = call(global, method::VIP_ADD, &params, CHANGE_TIMEOUT).await?;
             let (_, first) = start::wait(global, &params.name).await?;
-            show(global, &json!({"schema": SCHEMA, "done": true}), |_, _| format!("{done}\n{first}"))
+            show(global, &documents::done(), |_, _| format!("{done}\n{first}"))
         }
         VipTask::Remove { name } => {
             ask::confirm(global, &t!("ask-vip-remove", name = name.as_str()))?;

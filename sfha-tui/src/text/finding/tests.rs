@@ -92,7 +92,7 @@ fn a_finding_is_shown_with_its_line_and_a_caret() {
         "{}",
         block(&found[0], "/x.yml")
     );
-    let document = document(&found[1]);
+    let document = sfha_proto::documents::sorted(explained(&found[1]));
     assert_eq!(document["message"], "Unknown key here: “intreface”.");
     assert_eq!(document["next"], "Did you mean “interface”?");
     assert_eq!(document["code"], "unknown-key");

@@ -2,6 +2,8 @@ use std::collections::BTreeSet;
 
 use serde_json::Map;
 
+use serde_json::json;
+
 use super::*;
 use crate::text::i18n::tests::{DOCTOR, shapes};
 use crate::text::i18n::{self, ENGLISH, FRENCH, Lang};

@@ -5,6 +5,8 @@ use std::rc::Rc;
 
 use serde_json::Value;
 
+use serde_json::json;
+
 use super::*;
 use crate::fake::{self, Fake};
 

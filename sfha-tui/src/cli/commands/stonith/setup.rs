@@ -4,10 +4,10 @@ use std::collections::BTreeMap;
 use std::io::IsTerminal;
 use std::path::Path;
 
-use serde_json::{Value, json};
+use serde_json::Value;
 use sfha_config::stonith::settings::FencingSettings;
-use sfha_proto::SCHEMA;
 use sfha_proto::Secret;
+use sfha_proto::documents::{FencingSetup, versioned};
 use sfha_proto::fencing::{FencingSettingsParams, FencingTest, FencingTested};
 use sfha_proto::message::method;
 
@@ -118,7 +118,7 @@ pub async fn run(global: &Global, task: SetupOptions) -> Result<(), Problem> {
         }
         let _: Value = call(global, method::STONITH_CONFIGURE, &tested.params(), CHANGE_TIMEOUT).await?;
     }
-    let done = json!({"schema": SCHEMA, "done": !dry_run, "tested": tested.results});
+    let done = versioned(FencingSetup { done: !dry_run, tested: &tested.results });
     show(global, &done, |_, _| {
         if dry_run {
             return format!("{}\n", t!("setup-tested"));

@@ -1,0 +1,165 @@
+//! `docs/json/` is generated from the types. `SFHA_RENEW=1` (`make reference`) rewrites it.
+
+#![allow(clippy::unwrap_used, reason = "these are tests, their helpers included")]
+
+use std::collections::BTreeMap;
+use std::fs;
+use std::path::Path;
+
+use schemars::generate::SchemaSettings;
+use schemars::transform::RecursiveTransform;
+use schemars::{JsonSchema, Schema};
+use serde_json::Value;
+use sfha_proto::carrier::VipTested;
+use sfha_proto::config::{Propagated, Reloaded};
+use sfha_proto::documents::*;
+use sfha_proto::fencing::{FencingHistory, FencingPlan, FencingStatus, FencingTested};
+use sfha_proto::history::{History, HistoryEvent};
+use sfha_proto::mesh::{Joined, MeshStatus, TokenMade};
+use sfha_proto::message::{FailoverDone, RotateDone, VipsAnnounced};
+use sfha_proto::simulate::Simulation;
+use sfha_proto::status::ClusterStatus;
+
+#[derive(JsonSchema)]
+#[schemars(untagged)]
+#[allow(dead_code, reason = "only its schema is used")]
+enum Either<A, B> {
+    First(A),
+    Second(B),
+}
+
+#[derive(JsonSchema)]
+struct NoResults {}
+
+/// The text of each schema, by name.
+fn schemas() -> BTreeMap<&'static str, String> {
+    BTreeMap::from([
+        ("backup", schema::<Versioned<Backup<'_>>>("sfha backup FILE --json")),
+        (
+            "config-check",
+            schema::<Versioned<ConfigChecked<'_>>>(
+                "sfha config-check --json; a file with an error is a failure",
+            ),
+        ),
+        ("config-example", schema::<Versioned<ConfigExample<'_>>>("sfha config-example --json")),
+        ("doctor", schema::<Doctor<'_>>("sfha doctor --json")),
+        ("done", schema::<Versioned<Done>>("every change that has no result, with --json")),
+        ("error", schema::<Failed<'_, NoResults>>("every command that fails, with --json")),
+        ("event", schema::<HistoryEvent>("one line of sfha events --json, and what hooks receive")),
+        ("failover", schema::<FailoverDone>("sfha failover --json")),
+        ("health", schema::<Versioned<Health<'_>>>("sfha health --json")),
+        ("history", schema::<History>("sfha history --json")),
+        ("import", schema::<Versioned<Import<'_>>>("sfha import PROGRAM FILE --json")),
+        ("init", schema::<Either<TokenMade, Versioned<NoToken<'_>>>>("sfha init --json")),
+        ("join", schema::<Joined>("sfha join --json")),
+        ("mesh-add-peer", schema::<Versioned<PeerAdded<'_>>>("sfha mesh add-peer --json")),
+        ("mesh-rotate-keys", schema::<RotateDone>("sfha mesh rotate-keys --json")),
+        ("mesh-status", schema::<MeshStatus>("sfha mesh status --json")),
+        ("mesh-token", schema::<TokenMade>("sfha mesh token --json")),
+        ("mesh-tokens", schema::<Versioned<Tokens<'_>>>("sfha mesh tokens --json")),
+        ("nodes", schema::<Versioned<Nodes<'_>>>("sfha nodes --json")),
+        ("propagate", schema::<Propagated>("sfha propagate --json")),
+        ("qdevice-setup", schema::<Versioned<DeviceSetup<'_>>>("sfha qdevice setup --json")),
+        ("qdevice-status", schema::<Versioned<DeviceStatus<'_>>>("sfha qdevice status --json")),
+        ("reload", schema::<Reloaded>("sfha reload --json")),
+        ("report", schema::<Versioned<Report<'_>>>("sfha report --json")),
+        ("resources", schema::<Versioned<Resources<'_>>>("sfha resources --json")),
+        ("restore", schema::<Versioned<Restore<'_>>>("sfha restore FILE --json")),
+        ("service-list", schema::<Versioned<Services<'_>>>("sfha service list --json")),
+        ("simulate", schema::<Simulation>("sfha simulate EVENT... --json")),
+        ("status", schema::<ClusterStatus>("sfha status --json")),
+        (
+            "stonith-fence",
+            schema::<Either<FencingPlan, Fenced<'_>>>(
+                "sfha stonith fence NODE --json; phase and proof are absent with --dry-run",
+            ),
+        ),
+        ("stonith-history", schema::<FencingHistory>("sfha stonith history --json")),
+        ("stonith-setup", schema::<Versioned<FencingSetup<'_>>>("sfha stonith setup --json")),
+        ("stonith-status", schema::<FencingStatus>("sfha stonith status --json")),
+        (
+            "stonith-test",
+            schema::<Either<FencingTested, Failed<'_, FencingTested>>>("sfha stonith test --json"),
+        ),
+        ("version", schema::<Versioned<Version<'_>>>("sfha version --json")),
+        ("vip-announce", schema::<VipsAnnounced>("sfha vip announce --json")),
+        ("vip-list", schema::<Versioned<Vips<'_>>>("sfha vip list --json")),
+        ("vip-test", schema::<Either<VipTested, Failed<'_, VipTested>>>("sfha vip test --json")),
+    ])
+}
+
+fn schema<T: JsonSchema>(title: &str) -> String {
+    let settings = SchemaSettings::draft2020_12()
+        .for_serialize()
+        .with_transform(RecursiveTransform(make_later_fields_optional))
+        .with_transform(RecursiveTransform(forbid_null_in_omitted_fields))
+        .with_transform(RecursiveTransform(tidy));
+    let mut schema = settings.into_generator().into_root_schema_for::<T>();
+    schema.insert("title".to_owned(), title.into());
+    serde_json::to_string_pretty(&schema).unwrap() + "\n"
+}
+
+/// A field that is marked with `since` is missing in the documents of older versions, which stay valid.
+fn make_later_fields_optional(schema: &mut Schema) {
+    let mut later = Vec::new();
+    for (name, field) in fields(schema) {
+        if let Some(Value::String(version)) = field.as_object_mut().and_then(|field| field.remove("since")) {
+            let text = field["description"].as_str().unwrap_or_default();
+            field["description"] = format!("{text} Always present since {version}.").into();
+            later.push(Value::from(name.as_str()));
+        }
+    }
+    if let Some(Value::Array(required)) = schema.get_mut("required") {
+        required.retain(|name| !later.contains(name));
+    }
+}
+
+fn fields(schema: &mut Schema) -> impl Iterator<Item = (&String, &mut Value)> {
+    schema.get_mut("properties").and_then(Value::as_object_mut).into_iter().flatten()
+}
+
+/// A field that is left out when it has no value is never `null`.
+fn forbid_null_in_omitted_fields(schema: &mut Schema) {
+    let required = schema.get("required").and_then(Value::as_array).cloned().unwrap_or_default();
+    for (_, field) in fields(schema).filter(|(name, _)| !required.contains(&name.as_str().into())) {
+        if let Some(Value::Array(types)) = field.get("type") {
+            field["type"] = types[0].clone();
+        } else if let Some(options) = field.as_object_mut().and_then(|field| field.remove("anyOf")) {
+            field["$ref"] = options[0]["$ref"].clone();
+        }
+    }
+}
+
+/// Removes what only concerns Rust: formats such as `uint32`, defaults for reading, links and line breaks.
+fn tidy(schema: &mut Schema) {
+    schema.remove("default");
+    if schema.get("format").is_some_and(|format| format != "date-time") {
+        schema.remove("format");
+    }
+    if let Some(Value::String(text)) = schema.remove("description").filter(|text| text != "") {
+        let text = text.replace("[`", "`").replace("`]", "`");
+        schema.insert("description".to_owned(), text.split_whitespace().collect::<Vec<_>>().join(" ").into());
+    }
+}
+
+#[test]
+fn the_schemas_are_up_to_date() {
+    let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("../docs/json");
+    let schemas = schemas();
+    let mut outdated = Vec::new();
+    for (name, text) in &schemas {
+        let path = folder.join(format!("{name}.schema.json"));
+        if std::env::var_os("SFHA_RENEW").is_some() {
+            fs::write(&path, text).unwrap();
+        }
+        if fs::read_to_string(&path).ok().as_ref() != Some(text) {
+            outdated.push(name);
+        }
+    }
+    assert!(outdated.is_empty(), "run `make reference` to rewrite {outdated:?}");
+    for entry in fs::read_dir(folder).unwrap() {
+        let file = entry.unwrap().file_name().into_string().unwrap();
+        let name = file.strip_suffix(".schema.json");
+        assert!(name.is_none_or(|name| schemas.contains_key(name)), "{file} is not generated from a type");
+    }
+}
