@@ -1,6 +1,7 @@
 //! Checks that the folders of the daemon, the core and the console import in one direction: from folders earlier in
-//! these lists only.
+//! these lists only. In all other crates, imports must not lead from one folder to another and back.
 
+use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 use std::path::{Path, PathBuf};
 
@@ -46,6 +47,9 @@ const CORE: &[&str] = &[
 /// Modules of `sfha-tui/src`, lowest first.
 const CONSOLE: &[&str] = &["text", "client", "demo", "model", "console", "cli"];
 
+/// For each module at the top of a crate, the modules from which it imports.
+type Imports = BTreeMap<String, BTreeSet<String>>;
+
 #[test]
 fn the_daemon_imports_from_lower_folders_only() {
     let errors = wrong_imports(&source("src"), DAEMON);
@@ -62,6 +66,29 @@ fn the_core_imports_from_lower_folders_only() {
 fn the_console_imports_from_lower_folders_only() {
     let errors = wrong_imports(&source("../sfha-tui/src"), CONSOLE);
     assert!(errors.is_empty(), "{}", errors.join("\n"));
+}
+
+#[test]
+fn no_crate_has_a_circle_between_folders() {
+    let manifest = fs::read_to_string(source("../Cargo.toml")).expect("the manifest of the workspace");
+    let members = manifest.split_once("\nmembers = [").and_then(|(_, rest)| rest.split(']').next());
+    let mut errors = Vec::new();
+    for member in members.expect("a list of members").split('"').skip(1).step_by(2) {
+        let root = source("..").join(member).join("src");
+        if root.exists() {
+            let is_folder = |name: &str| root.join(name).is_dir() && !files(&root.join(name)).is_empty();
+            let found = circles(&imports_by_module(&root), is_folder);
+            errors.extend(found.iter().map(|(a, b)| format!("{member}: {a} and {b} import from each other")));
+        }
+    }
+    assert!(errors.is_empty(), "{}", errors.join("\n"));
+}
+
+#[test]
+fn a_circle_is_found_through_a_third_module() {
+    let arrows = [("a", "file"), ("file", "b"), ("b", "a"), ("c", "a")];
+    let imports = arrows.map(|(from, to)| (from.to_owned(), [to.to_owned()].into())).into();
+    assert_eq!(circles(&imports, |name| name != "file"), [("a".to_owned(), "b".to_owned())]);
 }
 
 #[test]
@@ -107,6 +134,33 @@ fn wrong_imports(root: &Path, order: &[&str]) -> Vec<String> {
 
 fn top_module(path: &Path) -> &str {
     path.iter().next().and_then(|first| first.to_str()).unwrap_or_default().trim_end_matches(".rs")
+}
+
+fn imports_by_module(root: &Path) -> Imports {
+    let mut all = Imports::new();
+    for file in files(root) {
+        let name = top_module(file.strip_prefix(root).expect("a file in the folder"));
+        let text = fs::read_to_string(&file).expect("a source file");
+        all.entry(name.to_owned()).or_default().extend(imports(&text).map(str::to_owned));
+    }
+    all
+}
+
+/// The pairs of folders that import from each other, directly or through other modules.
+fn circles(imports: &Imports, is_folder: impl Fn(&str) -> bool) -> Vec<(String, String)> {
+    let reaches = |from: &String, to: &String| {
+        let (mut seen, mut open) = (BTreeSet::new(), vec![from]);
+        while let Some(module) = open.pop() {
+            open.extend(imports.get(module).into_iter().flatten().filter(|next| seen.insert(*next)));
+        }
+        seen.contains(to)
+    };
+    let folders: Vec<&String> = imports.keys().filter(|name| is_folder(name)).collect();
+    let pairs = folders.iter().flat_map(|a| folders.iter().map(move |b| (*a, *b)));
+    pairs
+        .filter(|(a, b)| a < b && reaches(a, b) && reaches(b, a))
+        .map(|(a, b)| (a.clone(), b.clone()))
+        .collect()
 }
 
 /// The modules named after `crate::` in a file, without comments and tests.
