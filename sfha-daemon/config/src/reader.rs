@@ -8,7 +8,6 @@ use sfha_proto::config::FindingCode;
 
 use crate::findings::Findings;
 use crate::places::Places;
-use crate::stonith::LocalSecrets;
 use crate::text::trim;
 use crate::values::{self, duration_text};
 use crate::yaml::{Mark, Node, Value};
@@ -38,6 +37,10 @@ impl<'n> Fields<'n> {
         self.pairs.get(name).map(|(_, value)| *value).filter(|value| !value.is_null())
     }
 }
+
+/// Secrets from `config.yml` by the path of the file in which they belong.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct LocalSecrets(pub BTreeMap<String, sfha_proto::Secret<String>>);
 
 /// Reads values, and collects what belongs to the file as a whole.
 pub struct Reader<'t> {

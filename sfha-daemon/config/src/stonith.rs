@@ -1,13 +1,11 @@
 //! `stonith:`. The shared part is [`FencingSettings`]; secrets written in `config.yml` belong to this node alone, and
 //! the drivers read them from separate files.
 
-use std::collections::BTreeMap;
-
 use sfha_core::config::fencing_settings::{FencingSettings, Level};
-use sfha_proto::Secret;
 
 pub use sfha_core::config::fencing_settings as settings;
 
+pub use crate::reader::LocalSecrets;
 use crate::shared::Entry;
 use crate::{Context, check, render, schema};
 
@@ -33,10 +31,6 @@ pub fn is_agent(text: &str) -> bool {
         !rest.is_empty() && rest.chars().all(|c| c.is_ascii_alphanumeric() || c == '_' || c == '-')
     })
 }
-
-/// Secrets from `config.yml` by the path of the file in which they belong.
-#[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub struct LocalSecrets(pub BTreeMap<String, Secret<String>>);
 
 #[must_use]
 pub fn level(name: &str) -> Level {

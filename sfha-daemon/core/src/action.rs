@@ -13,7 +13,7 @@ use crate::carrier;
 use crate::config::fencing_settings::Level;
 use crate::config::provider::Target;
 use crate::config::resources::{Service, Vip};
-use crate::fencing::{Call, RunId};
+use crate::fencing::{PowerCall, RunId};
 use crate::ids::{ActionId, NodeId};
 use crate::probing::notice::{Handover, Presence, RingNotice};
 use crate::probing::silence::Lost;
@@ -60,7 +60,7 @@ pub enum Action {
     /// Answered by `ActionFinished`.
     Release { id: ActionId, name: String, vip: Vip },
     /// Call the provider of a VIP, instead of any call for it that is still running. Answered by `CarrierAnswered`.
-    CallCarrier { id: ActionId, name: String, target: Box<Target>, call: carrier::Call },
+    CallCarrier { id: ActionId, name: String, target: Box<Target>, call: carrier::ProviderCall },
     /// Break off the call for this VIP: it must send no further request.
     CancelCarrier { name: String },
     /// Start a service's unit. Succeeds once the unit is active, at once if it was already; fails with `start-failed`,
@@ -95,14 +95,14 @@ pub enum Action {
     /// The result of an operator's request.
     Answer { request: u64, result: Result<Answered, Failure> },
     /// Tell the history what an operator has done, on whichever node.
-    Record(Deed),
+    Record(OperatorAction),
     /// Call a fencing driver. This must not block anything else. Answered by `FenceFinished`.
     Fence {
         id: RunId,
         node: NodeId,
         name: String,
         level: Level,
-        call: Call,
+        call: PowerCall,
         /// Timeout of the call, in milliseconds.
         deadline_ms: u64,
     },
@@ -117,7 +117,7 @@ pub enum Action {
 /// What an operator has done.
 #[derive(Debug, Clone, PartialEq, Serialize)]
 #[serde(rename_all = "kebab-case")]
-pub enum Deed {
+pub enum OperatorAction {
     /// A command was applied. Recordings leave the states out: they follow from the events.
     Changed {
         by: Author,

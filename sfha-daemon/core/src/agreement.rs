@@ -1,7 +1,7 @@
 //! Which node holds which resource, and how the members agree on it.
 
 pub mod copies;
-pub mod lacks;
+pub mod impairments;
 pub mod leases;
 pub mod ledger;
 pub mod message;

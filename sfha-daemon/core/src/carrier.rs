@@ -27,7 +27,7 @@ use crate::time::Time;
 const READ_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// How long a node that cannot reach the provider tries before another one may.
-const UNREACHABLE_PATIENCE: Duration = Duration::from_secs(3);
+const UNREACHABLE_TIMEOUT: Duration = Duration::from_secs(3);
 
 /// Time from a move to the next check. A late call of the previous holder is most likely then.
 const FIRST_RECHECK: Duration = Duration::from_secs(5);
@@ -42,7 +42,7 @@ const LASTING_PAUSES: (u32, u32) = (8, 64);
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "kebab-case")]
-pub enum Call {
+pub enum ProviderCall {
     /// Where is the address?
     Look,
     /// The same, and does the provider know this server?
@@ -55,7 +55,7 @@ pub enum Call {
     },
 }
 
-impl Call {
+impl ProviderCall {
     #[must_use]
     pub fn timeout(&self, target: &Target) -> Duration {
         if matches!(self, Self::Assign { .. }) { target.timeout } else { READ_TIMEOUT }
@@ -65,7 +65,7 @@ impl Call {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Answer {
-    /// To [`Call::Look`] and [`Call::Test`]; `server` is this node.
+    /// To [`ProviderCall::Look`] and [`ProviderCall::Test`]; `server` is this node.
     Seen {
         server: String,
         routed: Routed,
@@ -79,7 +79,7 @@ pub type Outcome = Result<Answer, CarrierError>;
 pub struct Carrier {
     target: Target,
     report: CarrierReport,
-    next: (Time, Call),
+    next: (Time, ProviderCall),
     running: Option<Running>,
     /// Set while the VIP is given to this node.
     claim: Option<Claim>,
@@ -97,7 +97,7 @@ pub struct Carrier {
 #[derive(Debug, Clone)]
 struct Running {
     id: ActionId,
-    call: Call,
+    call: ProviderCall,
     deadline: Time,
     test: u32,
 }
@@ -132,7 +132,7 @@ impl Claim {
 impl Carrier {
     #[must_use]
     pub fn new(target: Target, now: Time) -> Self {
-        let (report, next) = (CarrierReport::default(), (now, Call::Test));
+        let (report, next) = (CarrierReport::default(), (now, ProviderCall::Test));
         Self {
             target,
             report,
@@ -149,7 +149,7 @@ impl Carrier {
     /// Other settings for the same address: it is still where it was.
     pub fn change_target(&mut self, target: Target, now: Time) {
         (self.target, self.running) = (target, None);
-        self.succeeded(now, Call::Test);
+        self.succeeded(now, ProviderCall::Test);
     }
 
     #[must_use]
@@ -203,7 +203,7 @@ impl Carrier {
         self.report.state = Some(CarrierState::Unknown);
         // A test that is running may show where the address was before its last holder moved it.
         self.running = None;
-        self.next = (self.quiet_until.max(now), Call::Look);
+        self.next = (self.quiet_until.max(now), ProviderCall::Look);
     }
 
     /// The VIP is not this node's any more. The caller breaks off a call that is running.
@@ -211,7 +211,7 @@ impl Carrier {
         (self.claim, self.running) = (None, None);
         (self.report.state, self.report.moved_in_ms) = (None, None);
         let is_well = self.report.error.is_none() && self.report.server.is_some();
-        self.next = (if is_well { now + TEST_INTERVAL } else { self.next.0 }, Call::Test);
+        self.next = (if is_well { now + TEST_INTERVAL } else { self.next.0 }, ProviderCall::Test);
     }
 
     /// The same because of an obstacle.
@@ -230,7 +230,7 @@ impl Carrier {
         let (claim, kind) = (self.claim.as_ref()?, self.report.error.as_ref()?.kind);
         let patience = match kind {
             CarrierErrorKind::Locked | CarrierErrorKind::NotDone => self.target.timeout,
-            CarrierErrorKind::Unreachable | CarrierErrorKind::RateLimited => UNREACHABLE_PATIENCE,
+            CarrierErrorKind::Unreachable | CarrierErrorKind::RateLimited => UNREACHABLE_TIMEOUT,
             _ => Duration::ZERO,
         };
         (!self.report.routed_here && self.running.is_none()).then(|| (claim.since + patience, kind))
@@ -249,22 +249,22 @@ impl Carrier {
         may_move: bool,
         id: impl FnOnce() -> ActionId,
         now: Time,
-    ) -> Option<(ActionId, Call)> {
+    ) -> Option<(ActionId, ProviderCall)> {
         if let Some(late) = self.running.as_ref().filter(|running| running.deadline <= now) {
             self.answered(late.id, Err(CarrierError::new(CarrierErrorKind::Unreachable, "timeout")), now);
         }
-        let is_moving = matches!(self.next.1, Call::Assign { .. } | Call::Poll { .. });
+        let is_moving = matches!(self.next.1, ProviderCall::Assign { .. } | ProviderCall::Poll { .. });
         if self.running.is_none() && self.wanted_test > self.report.test && !is_moving {
-            (self.next, self.is_refused) = ((now, Call::Test), false);
+            (self.next, self.is_refused) = ((now, ProviderCall::Test), false);
         }
         if self.running.is_some() || now < self.next.0 {
             return None;
         }
-        if let (Call::Assign { .. }, Some(claim)) = (&self.next.1, &mut self.claim) {
+        if let (ProviderCall::Assign { .. }, Some(claim)) = (&self.next.1, &mut self.claim) {
             if !may_move {
                 // What was seen is too old by the time that this node may act on it.
                 let waited = (now - claim.since).clamp(self.target.pace(), self.target.recheck);
-                self.next = (now + waited, Call::Look);
+                self.next = (now + waited, ProviderCall::Look);
                 return None;
             }
             if claim.attempts == 0 {
@@ -285,7 +285,7 @@ impl Carrier {
         let Some(Running { call, test, .. }) = self.running.take_if(|running| running.id == id) else {
             return;
         };
-        if call == Call::Test {
+        if call == ProviderCall::Test {
             self.report.test = test;
         }
         match outcome {
@@ -303,14 +303,14 @@ impl Carrier {
         let Some(claim) = &mut self.claim else {
             if self.is_refused {
                 self.is_refused = self.report.error.as_ref().is_some_and(|error| !error.kind.is_temporary());
-                self.next = (now + TEST_INTERVAL, Call::Test);
+                self.next = (now + TEST_INTERVAL, ProviderCall::Test);
             } else {
-                self.succeeded(now + TEST_INTERVAL, Call::Test);
+                self.succeeded(now + TEST_INTERVAL, ProviderCall::Test);
             }
             return;
         };
         if routed == Routed::Busy {
-            return self.failed(&Call::Look, CarrierError::new(CarrierErrorKind::Locked, ""), now);
+            return self.failed(&ProviderCall::Look, CarrierError::new(CarrierErrorKind::Locked, ""), now);
         }
         if self.report.routed_here {
             if !claim.has_arrived {
@@ -321,7 +321,7 @@ impl Carrier {
             claim.may_serve = true;
             self.report.state = Some(CarrierState::Here);
             let pause = (now - claim.since).max(FIRST_RECHECK).max(self.target.pace());
-            return self.succeeded(now + pause.min(self.target.recheck), Call::Look);
+            return self.succeeded(now + pause.min(self.target.recheck), ProviderCall::Look);
         }
         self.report.state = Some(CarrierState::Elsewhere);
         if claim.has_arrived {
@@ -331,39 +331,41 @@ impl Carrier {
                 if let Routed::To(other) = &routed { Some(other.clone()) } else { None };
         }
         if std::mem::take(&mut claim.is_done) {
-            return self.failed(&Call::Look, CarrierError::new(CarrierErrorKind::NotDone, ""), now);
+            return self.failed(&ProviderCall::Look, CarrierError::new(CarrierErrorKind::NotDone, ""), now);
         }
-        self.next = (now, Call::Assign { seen: routed });
+        self.next = (now, ProviderCall::Assign { seen: routed });
     }
 
     fn progressed(&mut self, progress: Progress, now: Time) {
         let Some(claim) = &mut self.claim else { return };
         (claim.may_serve, self.report.routed_here) = (true, true);
         match progress {
-            Progress::Done => (claim.is_done, self.next) = (true, (now, Call::Look)),
+            Progress::Done => (claim.is_done, self.next) = (true, (now, ProviderCall::Look)),
             Progress::Running(_) if now >= claim.asked + self.target.timeout => {
-                (claim.is_done, self.next) = (true, (now + self.target.pace(), Call::Look));
+                (claim.is_done, self.next) = (true, (now + self.target.pace(), ProviderCall::Look));
             }
-            Progress::Running(ticket) => self.next = (now + self.target.pace(), Call::Poll { ticket }),
+            Progress::Running(ticket) => {
+                self.next = (now + self.target.pace(), ProviderCall::Poll { ticket })
+            }
         }
     }
 
-    fn succeeded(&mut self, at: Time, next: Call) {
+    fn succeeded(&mut self, at: Time, next: ProviderCall) {
         (self.failures, self.is_refused, self.report.error, self.next) = (0, false, None, (at, next));
         self.quiet_until = Time::default();
     }
 
     /// The call may have worked all the same, so the next one only looks.
-    fn failed(&mut self, call: &Call, error: CarrierError, now: Time) {
+    fn failed(&mut self, call: &ProviderCall, error: CarrierError, now: Time) {
         let is_refusal = match call {
-            Call::Assign { .. } => !error.kind.is_temporary(),
-            Call::Poll { .. } => error.kind == CarrierErrorKind::Refused,
-            Call::Look | Call::Test => false,
+            ProviderCall::Assign { .. } => !error.kind.is_temporary(),
+            ProviderCall::Poll { .. } => error.kind == CarrierErrorKind::Refused,
+            ProviderCall::Look | ProviderCall::Test => false,
         };
         self.report.routed_here &= !is_refusal;
         let asked = Duration::from_millis(error.retry_after_ms.unwrap_or_default()).min(TEST_INTERVAL);
         let at = now + self.pause(error.kind.is_temporary() && self.is_claimed()).max(asked);
-        self.next = (at, if self.is_claimed() { Call::Look } else { Call::Test });
+        self.next = (at, if self.is_claimed() { ProviderCall::Look } else { ProviderCall::Test });
         let is_local = matches!(error.kind, CarrierErrorKind::Setting | CarrierErrorKind::Credentials);
         self.quiet_until = if is_local || error.kind.is_temporary() { now + asked } else { at };
         self.failures += 1;

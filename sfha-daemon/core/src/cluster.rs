@@ -14,13 +14,14 @@
 //! | `ledger` | who may hold which resource |
 //! | `dirty` | resources that have to be checked again |
 //! | `takeovers` | lost nodes, and when their resources may be taken |
-//! | `held`, `expected`, `carriers`, `lacks`, `leases`, `handovers`, `services`, `standby_units`, `runs` | resources on this node |
+//! | `held`, `expected`, `carriers`, `impairments`, `leases`, `handovers`, `services`, `standby_units`, `runs` | resources on this node |
 //! | `requests`, `moves`, `announcements`, `disk` | requests and commands in progress |
 //! | `duties`, `removal`, `fencing`, `leaving` | work for the whole cluster, and this node's own end |
 
 mod agreed;
 mod announcing;
 mod apart;
+mod as_member;
 mod authors;
 mod carriers;
 mod cleaning;
@@ -35,7 +36,7 @@ mod group;
 mod handover;
 mod heartbeat;
 mod holding;
-mod lacks;
+mod impairments;
 mod leases;
 mod leaving;
 mod moves;
@@ -53,7 +54,6 @@ mod services;
 mod settle;
 mod status;
 mod takeover;
-mod twin;
 mod waiting;
 
 use std::collections::BTreeSet;
@@ -63,7 +63,7 @@ use std::time::Duration;
 use serde::{Deserialize, Serialize};
 
 use crate::action::Action;
-use crate::agreement::ledger::Verdict;
+use crate::agreement::ledger::CheckVerdict;
 use crate::agreement::message::{Asked, GroupMessage};
 use crate::event::{Event, UnitState};
 use crate::ids::{Member, NodeId};
@@ -85,7 +85,7 @@ use group::{GroupView, QuorumView, Votes};
 use handover::Handovers;
 use heartbeat::Heartbeat;
 use holding::Held;
-use lacks::OwnLacks;
+use impairments::OwnImpairments;
 use leases::OwnLeases;
 use leaving::Leaving;
 use moves::{Moves, Wanted};
@@ -147,7 +147,7 @@ pub struct Cluster {
     held: Held,
     expected: Expected,
     carriers: Carriers,
-    lacks: OwnLacks,
+    impairments: OwnImpairments,
     leases: OwnLeases,
     handovers: Handovers,
     services: LocalServices,
@@ -183,7 +183,7 @@ impl Cluster {
             held: Held::default(),
             expected: Expected::default(),
             carriers: Carriers::default(),
-            lacks: OwnLacks::default(),
+            impairments: OwnImpairments::default(),
             leases: OwnLeases::default(),
             handovers: Handovers::default(),
             services: LocalServices::default(),
@@ -235,7 +235,7 @@ impl Cluster {
             Event::StoodStill => self.stood_still(now),
             Event::Heartbeat => self.send_heartbeat(now),
             Event::Vanished { name } => self.vanished(&name, now),
-            Event::Lacks { name, lack } => self.lacks.changed(name, lack, now),
+            Event::Impaired { name, impairment } => self.impairments.changed(name, impairment, now),
             Event::Guarded { name, lease_ms } => self.guarded(&name, lease_ms),
             Event::UnitChanged { name, state: UnitState::Died } => self.unit_died(&name, now),
             Event::UnitChanged { name, state } => self.unit_changed(&name, state),
@@ -243,7 +243,7 @@ impl Cluster {
             Event::StopFailed { name, remains } => self.services.findings.set_remains(name, remains),
             Event::LeftBehind { name, service } => self.held.left_behind(name, *service, now),
             Event::CheckChanged { name, healthy, error } => {
-                self.check_changed(&name, Verdict { healthy, error });
+                self.check_changed(&name, CheckVerdict { healthy, error });
             }
             Event::Conflict { name, by } => self.send(GroupMessage::Conflict { name, by }),
             Event::Clock { wall } => self.fencing.set_clock(wall, &self.state, now),

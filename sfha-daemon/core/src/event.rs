@@ -6,7 +6,7 @@ use serde::{Deserialize, Serialize};
 use sfha_proto::history::Author;
 use sfha_proto::status::Remains;
 
-use crate::agreement::lacks::Lack;
+use crate::agreement::impairments::Impairment;
 use crate::agreement::message::GroupMessage;
 use crate::carrier;
 use crate::config::resources::Service;
@@ -151,7 +151,12 @@ pub enum Event {
     /// kernel because the daemon was suspended for too long. The VIP must not be put back.
     Vanished { name: String },
     /// This node lacks something else than before to serve a VIP, whether it holds it or not.
-    Lacks { name: String, lack: Option<Lack> },
+    #[serde(rename = "lacks")]
+    Impaired {
+        name: String,
+        #[serde(rename = "lack")]
+        impairment: Option<Impairment>,
+    },
     /// The guard of this node ends a service this long after its last renewal; `None`: it cannot, or no longer does.
     Guarded { name: String, lease_ms: Option<u64> },
     /// The unit of a configured service has changed state, for whatever reason. Sent on every node, and in order with

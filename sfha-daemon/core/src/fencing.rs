@@ -37,7 +37,7 @@ use crate::time::Time;
 pub use crate::config::fencing_settings::{FencingSettings, Level};
 pub use crate::state::fencing_command::FencingCommand;
 pub use crate::state::fencing_state::{Cause, FencingState, Held, Phase, Problem, Proof, Record, Try};
-pub use event::{Call, FencingAction, FencingEvent, Outcome, Power, RunId};
+pub use event::{FencingAction, FencingEvent, Outcome, Power, PowerCall, RunId};
 pub use status::{FencingStatus, NodeFencing, Plan};
 
 use progress::Run;
@@ -312,7 +312,7 @@ impl Fencing {
             self.entered.insert(node, now);
             self.asked.remove(&node);
             // A call of the last phase is of no use in the next one.
-            self.runs.retain(|of, run| *of != node || run.call == Call::On);
+            self.runs.retain(|of, run| *of != node || run.call == PowerCall::On);
             self.status_problems.remove(&node);
         }
         match after {

@@ -17,7 +17,7 @@
 
 use std::time::Duration;
 
-use crate::agreement::ledger::Verdict;
+use crate::agreement::ledger::CheckVerdict;
 use crate::config::resources::HealthCheck;
 use crate::time::Time;
 
@@ -37,7 +37,7 @@ pub struct Judge {
     seed: u64,
     asked: u64,
     due: Time,
-    verdict: Verdict,
+    verdict: CheckVerdict,
     streak: Streak,
 }
 
@@ -61,7 +61,7 @@ impl Judge {
             seed,
             asked: 0,
             due: now,
-            verdict: Verdict::default(),
+            verdict: CheckVerdict::default(),
             streak: Streak::Failures(0),
         };
         judge.due = now + judge.random_up_to(MAX_FIRST_DELAY.min(interval));
@@ -75,7 +75,7 @@ impl Judge {
     }
 
     #[must_use]
-    pub fn verdict(&self) -> &Verdict {
+    pub fn verdict(&self) -> &CheckVerdict {
         &self.verdict
     }
 
@@ -97,7 +97,7 @@ impl Judge {
                 };
                 self.streak = Streak::Successes(successes);
                 if successes >= self.rise {
-                    self.verdict = Verdict { healthy: Some(true), error: None };
+                    self.verdict = CheckVerdict { healthy: Some(true), error: None };
                 }
             }
             Err(code) => {

@@ -26,10 +26,10 @@ use crate::time::Time;
 
 pub mod absence;
 mod carriers;
-mod deeds;
 mod differences;
 mod fencings;
 mod network;
+mod operator_actions;
 mod resources;
 #[cfg(test)]
 mod tests;
@@ -164,7 +164,7 @@ pub struct Tracker {
     /// The state of the last status, and that of `resources`.
     state: Option<Arc<ClusterState>>,
     compared_state: Option<Arc<ClusterState>>,
-    unreported: Vec<deeds::Unreported>,
+    unreported: Vec<operator_actions::Unreported>,
     absence: absence::Absence,
     conditions: BTreeMap<(Condition, String), Start>,
     recent: VecDeque<Recent>,

@@ -15,7 +15,7 @@ use std::time::Duration;
 use sfha_proto::simulate::{Simulation, Step};
 use sfha_proto::{ErrorCode, Failure};
 
-use crate::agreement::lacks::Lack;
+use crate::agreement::impairments::Impairment;
 use crate::cluster::Cluster;
 use crate::config::resources::Gateway;
 use crate::event::{Event, UnitState};
@@ -88,7 +88,7 @@ impl Group {
             seen.members().iter().map(|member| (member.node, *member)).collect();
         for node in online {
             match members.get(node) {
-                Some(member) => group.running(seen.twin(*member, now), ring, online, member.pid),
+                Some(member) => group.running(seen.as_member(*member, now), ring, online, member.pid),
                 None => group.without_daemon(*node, ring, online),
             }
         }
@@ -216,12 +216,14 @@ fn fail_check(group: &mut Group, name: &str, known: &ClusterState) {
 fn lose_link(group: &mut Group, node: NodeId, interface: Option<&String>, known: &ClusterState) {
     for (name, vip) in known.vips.iter().filter(|(_, vip)| !is_mesh_vip(known, vip)) {
         let own = interface.is_none() || vip.interface.as_ref() == interface;
-        let lack = match interface {
-            Some(interface) if !own && vip.track.contains(interface) => Lack::Tracked(interface.clone()),
-            _ if own => Lack::Link(vip.interface.clone().unwrap_or_default()),
+        let impairment = match interface {
+            Some(interface) if !own && vip.track.contains(interface) => {
+                Impairment::Tracked(interface.clone())
+            }
+            _ if own => Impairment::Link(vip.interface.clone().unwrap_or_default()),
             _ => continue,
         };
-        group.push(node, Event::Lacks { name: name.clone(), lack: Some(lack) });
+        group.push(node, Event::Impaired { name: name.clone(), impairment: Some(impairment) });
     }
 }
 
@@ -231,7 +233,10 @@ fn lose_gateways(group: &mut Group, node: NodeId, known: &ClusterState) {
             Gateway::Address(address) => address,
             Gateway::Auto => Ipv4Addr::UNSPECIFIED.into(),
         };
-        group.push(node, Event::Lacks { name: name.clone(), lack: Some(Lack::Gateway(address)) });
+        group.push(
+            node,
+            Event::Impaired { name: name.clone(), impairment: Some(Impairment::Gateway(address)) },
+        );
     }
 }
 

@@ -8,7 +8,7 @@ use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use sfha_carriers::{Carrier, Setup};
-use sfha_core::carrier::{Answer, Call, Outcome};
+use sfha_core::carrier::{Answer, Outcome, ProviderCall};
 use sfha_core::config::provider::{Server, TOKEN_FILE, Target, default_urls, needs_secret};
 use sfha_core::{ActionId, Event};
 use sfha_proto::Secret;
@@ -46,7 +46,7 @@ impl Carriers {
         *lock(&self.permitted_until) = since_boot() + time;
     }
 
-    pub fn call(&mut self, id: ActionId, name: String, target: Target, call: Call) {
+    pub fn call(&mut self, id: ActionId, name: String, target: Target, call: ProviderCall) {
         let (paths, events, until) =
             (self.paths.clone(), self.events.clone(), Arc::clone(&self.permitted_until));
         let vip = name.clone();
@@ -62,7 +62,7 @@ impl Carriers {
                 (Err(CarrierError { kind, detail, .. }), _) => {
                     warn!(vip = name, via, ?call, kind = kind.code(), detail, "call to the provider failed");
                 }
-                (Ok(_), Call::Assign { seen }) => {
+                (Ok(_), ProviderCall::Assign { seen }) => {
                     info!(vip = name, via, was = ?seen, "provider accepted the move")
                 }
                 (Ok(answer), _) => debug!(vip = name, via, ?answer, "provider answered"),
@@ -84,7 +84,7 @@ impl Carriers {
 /// What is wrong with them.
 pub async fn test(paths: &Paths, name: &str, target: &Target, secret: Option<Secret<String>>) -> Outcome {
     let secret = if secret.is_some() { secret } else { credentials(paths, target).await? };
-    run(name, target, secret, &Call::Test, Arc::new(|| false)).await
+    run(name, target, secret, &ProviderCall::Test, Arc::new(|| false)).await
 }
 
 /// The file with the credentials for a provider.
@@ -105,7 +105,7 @@ async fn run(
     name: &str,
     target: &Target,
     secret: Option<Secret<String>>,
-    call: &Call,
+    call: &ProviderCall,
     may_change: Permit,
 ) -> Outcome {
     let mut options = with_urls(target.via, &target.options, std::env::var_os(NO_PUBLIC_URLS).is_none());
@@ -129,19 +129,21 @@ async fn run(
     answer.unwrap_or_else(|_| Err(CarrierError::new(CarrierErrorKind::Unreachable, "timeout")))
 }
 
-async fn ask(carrier: &dyn Carrier, server: &Server, call: &Call) -> Outcome {
+async fn ask(carrier: &dyn Carrier, server: &Server, call: &ProviderCall) -> Outcome {
     let server = match server {
         Server::Known(id) => id.clone(),
         Server::Metadata => carrier.own_server().await?,
         Server::Missing => return Err(CarrierError::new(CarrierErrorKind::Setting, "servers")),
     };
-    if *call == Call::Test {
+    if *call == ProviderCall::Test {
         carrier.check_server(&server).await?;
     }
     match call {
-        Call::Look | Call::Test => Ok(Answer::Seen { routed: carrier.routed().await?, server }),
-        Call::Assign { seen } => carrier.assign(&server, seen).await.map(Answer::Moving),
-        Call::Poll { ticket } => carrier.poll(ticket).await.map(Answer::Moving),
+        ProviderCall::Look | ProviderCall::Test => {
+            Ok(Answer::Seen { routed: carrier.routed().await?, server })
+        }
+        ProviderCall::Assign { seen } => carrier.assign(&server, seen).await.map(Answer::Moving),
+        ProviderCall::Poll { ticket } => carrier.poll(ticket).await.map(Answer::Moving),
     }
 }
 

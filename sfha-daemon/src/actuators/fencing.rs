@@ -19,7 +19,7 @@ use std::pin::Pin;
 use std::time::Duration;
 
 use sfha_core::config::fencing_settings::{FencingSettings, Level};
-use sfha_core::fencing::{Call, Power};
+use sfha_core::fencing::{Power, PowerCall};
 use sfha_proto::{ErrorCode, Failure};
 use tokio::time::Instant;
 
@@ -32,11 +32,11 @@ pub type Limit<'a> = Pin<Box<dyn Future<Output = Duration> + Send + 'a>>;
 /// Switches nodes in one way.
 pub trait Driver: Send + Sync {
     /// Switches the node of that name, or queries its power. Dropping the future cancels the call.
-    fn call<'a>(&'a self, node: &'a str, call: Call) -> Answer<'a>;
+    fn call<'a>(&'a self, node: &'a str, call: PowerCall) -> Answer<'a>;
 
     /// Checks credentials, connection, and whether the device knows the node, without switching it.
     fn test<'a>(&'a self, node: &'a str) -> Answer<'a> {
-        self.call(node, Call::Status)
+        self.call(node, PowerCall::Status)
     }
 
     /// How long it may take to switch a node: `usual`, unless the device needs more.
@@ -87,12 +87,17 @@ pub fn driver(settings: &FencingSettings, level: &Level) -> Result<Option<Box<dy
 ///
 /// # Errors
 /// The driver's; `timed-out`.
-pub async fn call(driver: &dyn Driver, node: &str, call: Call, deadline: Duration) -> Result<Power, Failure> {
+pub async fn call(
+    driver: &dyn Driver,
+    node: &str,
+    call: PowerCall,
+    deadline: Duration,
+) -> Result<Power, Failure> {
     let began = Instant::now();
     let late = async {
         let deadline = match call {
-            Call::Off | Call::On => driver.limit(node, deadline).await,
-            Call::Status => deadline,
+            PowerCall::Off | PowerCall::On => driver.limit(node, deadline).await,
+            PowerCall::Status => deadline,
         };
         tokio::time::sleep_until(began + deadline).await;
         late(deadline)

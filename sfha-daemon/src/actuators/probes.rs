@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use sfha_carriers::resolver;
-use sfha_core::agreement::ledger::Verdict;
+use sfha_core::agreement::ledger::CheckVerdict;
 use sfha_core::config::resources::{HealthCheck, Probe};
 use sfha_core::health::{Judge, seed};
 use sfha_core::{Event, NodeId, Time};
@@ -118,7 +118,7 @@ impl Runner {
                 if verdict.healthy != before {
                     info!(check = name, healthy = verdict.healthy, error = verdict.error, "health");
                 }
-                let Verdict { healthy, error } = verdict;
+                let CheckVerdict { healthy, error } = verdict;
                 // Fails once the event loop has ended.
                 let _ = self.events.send(Event::CheckChanged { name: name.clone(), healthy, error });
             }

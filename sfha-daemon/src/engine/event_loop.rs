@@ -373,7 +373,7 @@ impl EventLoop {
                 }
             }
             Action::Answer { request, result } => self.requests.answer(request, result),
-            Action::Record(deed) => self.publisher.history.record(deed),
+            Action::Record(operator_action) => self.publisher.history.record(operator_action),
             Action::ReloadCorosync { id } => {
                 tokio::spawn(reload_corosync(Arc::clone(&self.corosync), id, self.events_tx.clone()));
             }

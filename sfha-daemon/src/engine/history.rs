@@ -13,7 +13,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex};
 
 use jiff::Timestamp;
-use sfha_core::action::Deed;
+use sfha_core::action::OperatorAction;
 use sfha_core::history::absence::{MAX_FETCHED, fetched_epoch, is_missed};
 use sfha_core::history::{Moment, Tracker};
 use sfha_core::{ClusterState, Time};
@@ -58,7 +58,7 @@ pub const MESSAGE_ID: &str = "8d1c5a0e6f7b4c33a2f94e0b7d615f2a";
 enum Seen {
     /// A published status, the state it was made from, and the nodes whose daemon is about to stop.
     Status(Arc<ClusterStatus>, Arc<ClusterState>, BTreeSet<String>),
-    Deed(Deed),
+    OperatorAction(OperatorAction),
 }
 
 /// For each node that was asked, the events that this node has missed.
@@ -78,8 +78,8 @@ impl Observer {
     }
 
     /// Queues what an operator has done, likewise.
-    pub fn record(&self, deed: Deed) {
-        self.send(Seen::Deed(deed));
+    pub fn record(&self, operator_action: OperatorAction) {
+        self.send(Seen::OperatorAction(operator_action));
     }
 
     fn send(&self, seen: Seen) {
@@ -304,7 +304,7 @@ impl Follower {
                         Seen::Status(status, state, stopping) => {
                             self.tracker.observe(&status, &state, stopping, now)
                         }
-                        Seen::Deed(deed) => self.tracker.deed(deed, now),
+                        Seen::OperatorAction(operator_action) => self.tracker.operator_action(operator_action, now),
                     };
                     self.keep(events);
                 }

@@ -8,7 +8,7 @@ use sfha_core::probing::notice::Handover;
 use sfha_core::probing::silence::Lost;
 use sfha_core::{Action, ActionId, ClusterState, Event, Member, NodeId};
 
-use super::corosync::What;
+use super::corosync::Item;
 use super::machine::Address;
 use super::provider::Request;
 use super::world::{MS, Scheduled, World};
@@ -70,7 +70,7 @@ impl World {
             Action::Multicast(message) => {
                 if self.daemon(node).is_some_and(|daemon| daemon.connected) && self.net.is_up(node) {
                     let message = self.as_sent_by(node, message);
-                    self.send(Member { node, pid }, What::Say(Box::new(message)));
+                    self.send(Member { node, pid }, Item::Say(Box::new(message)));
                 }
             }
             Action::Persist { id, state } => self.persist(node, pid, id, state),
@@ -131,7 +131,7 @@ impl World {
             }
             Action::Leave => {
                 if self.daemon(node).is_some_and(|daemon| daemon.connected) && self.net.is_up(node) {
-                    self.send(Member { node, pid }, What::Leave);
+                    self.send(Member { node, pid }, Item::Leave);
                     self.after(1000 * MS, Scheduled::LeaveDeadline(node, pid));
                 } else {
                     self.over(node);

@@ -20,7 +20,7 @@ const MS: u64 = 1000;
 
 mod order;
 
-pub use order::{Out, What};
+pub use order::{Item, Out};
 
 use order::{Pending, announce, interleave};
 

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use sfha_core::{Command, Event, Member, NodeId};
 
-use super::corosync::What;
+use super::corosync::Item;
 use super::machine::{Machine, STOPS};
 use super::profile::Fault;
 use super::world::{MS, Scheduled, World};
@@ -282,7 +282,7 @@ impl World {
         let joins = self.rng.chance(600);
         let text = if joins { "joins" } else { "leaves" };
         self.log(|| format!("-- a foreign process on node {node}, {pid}, {text}"));
-        self.send(Member { node, pid }, if joins { What::Join } else { What::Dead });
+        self.send(Member { node, pid }, if joins { Item::Join } else { Item::Dead });
     }
 
     /// An operator's command on some node.

@@ -2,7 +2,7 @@
 //! node is off, and real power cuts.
 
 use sfha_core::fencing::{
-    Call, FencingCommand, FencingSettings, FencingState, Level, Phase, Power, Problem, RunId,
+    FencingCommand, FencingSettings, FencingState, Level, Phase, Power, PowerCall, Problem, RunId,
 };
 use sfha_core::state::fencing_state::{Entry, Happened};
 use sfha_core::{Command, Event, NodeId};
@@ -68,7 +68,7 @@ pub(super) struct FenceCall {
     pub pid: u32,
     pub id: RunId,
     pub target: NodeId,
-    pub call: Call,
+    pub call: PowerCall,
     pub result: CallResult,
 }
 
@@ -105,9 +105,9 @@ fn knows(state: &FencingState, (node, episode): &(NodeId, u64)) -> bool {
 }
 
 impl World {
-    pub(super) fn call_driver(&mut self, by: NodeId, pid: u32, id: RunId, target: NodeId, call: Call) {
+    pub(super) fn call_driver(&mut self, by: NodeId, pid: u32, id: RunId, target: NodeId, call: PowerCall) {
         let drivers = self.profile.fencing.map(|fencing| fencing.drivers).filter(|_| !self.settling);
-        if call == Call::Off {
+        if call == PowerCall::Off {
             self.check_storm(by, target);
         }
         let bad = drivers == Some(Drivers::Bad);
@@ -136,17 +136,17 @@ impl World {
         let FenceCall { by, pid, id, target, call, result } = call;
         let does = matches!(result, CallResult::Done | CallResult::DoneAndFails);
         match call {
-            Call::Off if does => self.fenced(target),
-            Call::On if does => self.boot(target),
+            PowerCall::Off if does => self.fenced(target),
+            PowerCall::On if does => self.boot(target),
             _ => {}
         }
         let powered = self.machines.get(&target).is_some_and(|machine| machine.powered);
         let power = match (call, result) {
-            (Call::Status, CallResult::WrongSuccess) => Power::Unknown,
-            (Call::Off, _) => Power::Off,
-            (Call::On, _) => Power::On,
-            (Call::Status, _) if powered => Power::On,
-            (Call::Status, _) => Power::Off,
+            (PowerCall::Status, CallResult::WrongSuccess) => Power::Unknown,
+            (PowerCall::Off, _) => Power::Off,
+            (PowerCall::On, _) => Power::On,
+            (PowerCall::Status, _) if powered => Power::On,
+            (PowerCall::Status, _) => Power::Off,
         };
         let failed = matches!(result, CallResult::Fails | CallResult::DoneAndFails);
         let problem = Problem { code: ErrorCode::FenceUnreachable, details: Default::default() };
@@ -154,7 +154,7 @@ impl World {
         if self.process(by, pid).is_none() {
             return;
         }
-        if (call, &outcome) == (Call::Status, &Ok(Power::Off))
+        if (call, &outcome) == (PowerCall::Status, &Ok(Power::Off))
             && let Some(machine) = self.machines.get_mut(&target)
         {
             machine.had.clear();

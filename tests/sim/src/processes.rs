@@ -6,7 +6,7 @@ use std::time::Duration;
 use sfha_core::record::{FORMAT, Log, Start};
 use sfha_core::{Cluster, Event, Member, NodeId, Settings};
 
-use super::corosync::What;
+use super::corosync::Item;
 use super::machine::Daemon;
 use super::profile::LEASE_LEFT;
 use super::world::{MS, Scheduled, World};
@@ -72,7 +72,7 @@ impl World {
         if let Some(daemon) = self.daemon_mut(node) {
             daemon.newest[1] = now + 20;
         }
-        self.send(member, What::Join);
+        self.send(member, Item::Join);
         self.push_first_device_vote(node);
         self.push_first_quorum(node);
     }
@@ -137,7 +137,7 @@ impl World {
             machine.left_over = true;
         }
         if connected && self.net.is_up(node) {
-            self.send(Member { node, pid }, What::Dead);
+            self.send(Member { node, pid }, Item::Dead);
         }
         let wait = self.rng.millis(20, 80);
         self.after(wait, Scheduled::ReleaseAfterDeath(node));

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::net::IpAddr;
 
-use sfha_core::carrier::{Answer, Call};
+use sfha_core::carrier::{Answer, ProviderCall};
 use sfha_core::config::provider::Provider;
 use sfha_core::{ActionId, ClusterState, Event, NodeId};
 use sfha_proto::carrier::{CarrierError, CarrierErrorKind, CarrierState, Progress, Routed, Via};
@@ -29,7 +29,7 @@ pub(super) struct Request {
     pub id: ActionId,
     pub name: String,
     pub address: IpAddr,
-    pub call: Call,
+    pub call: ProviderCall,
 }
 
 pub(super) fn configure(state: &mut ClusterState) {
@@ -42,7 +42,9 @@ pub(super) fn configure(state: &mut ClusterState) {
 impl World {
     pub(super) fn call_provider(&mut self, request: Request) {
         let holders = self.daemon(request.node).and_then(|daemon| daemon.core.holders()).unwrap_or_default();
-        if matches!(request.call, Call::Assign { .. }) && holders.get(&request.name) != Some(&request.node) {
+        if matches!(request.call, ProviderCall::Assign { .. })
+            && holders.get(&request.name) != Some(&request.node)
+        {
             self.violate(|| format!("a node without quorum or without the VIP calls: {request:?}"));
         }
         let is_slow = !self.settling && self.rng.chance(100);
@@ -57,16 +59,16 @@ impl World {
             self.routes.remove(&address);
         }
         let answer = match call {
-            Call::Look | Call::Test => {
+            ProviderCall::Look | ProviderCall::Test => {
                 let routed =
                     self.routes.get(&address).map_or(Routed::Nowhere, |to| Routed::To(to.to_string()));
                 Answer::Seen { server: node.to_string(), routed }
             }
-            Call::Assign { .. } => {
+            ProviderCall::Assign { .. } => {
                 self.routes.extend((!is_ignored).then_some((address, node)));
                 Answer::Moving(Progress::Running(String::new()))
             }
-            Call::Poll { .. } => Answer::Moving(Progress::Done),
+            ProviderCall::Poll { .. } => Answer::Moving(Progress::Done),
         };
         let error = CarrierError::new(ERRORS[self.rng.below(4) as usize], "");
         if self.process(node, pid).is_some() {

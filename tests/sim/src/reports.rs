@@ -3,7 +3,7 @@
 use sfha_core::ids::Ring;
 use sfha_core::{Event, Member, NodeId};
 
-use super::corosync::{Out, What};
+use super::corosync::{Item, Out};
 use super::machine::Daemon;
 use super::world::{Scheduled, World};
 
@@ -30,7 +30,7 @@ impl World {
         }
     }
 
-    pub(super) fn send(&mut self, from: Member, what: What) {
+    pub(super) fn send(&mut self, from: Member, what: Item) {
         if let Some(ring) = self.net.send(from, what, self.now) {
             self.order_soon(ring);
         }

@@ -19,7 +19,7 @@ use super::world::{MS, Scheduled, World};
 const UNNOTICED: u64 = 10_000 * MS;
 
 /// A unit that does not stop is killed this long after its stop timeout, and then reported as stuck.
-const KILL_PATIENCE: u64 = 5000 * MS;
+const KILL_TIMEOUT: u64 = 5000 * MS;
 
 /// A service with one of a few names and units.
 #[must_use]
@@ -151,7 +151,7 @@ impl World {
         {
             machine.stuck.insert(service.unit.clone());
         }
-        let given_up = longest * MS + KILL_PATIENCE;
+        let given_up = longest * MS + KILL_TIMEOUT;
         let (wait, fails) = if hangs > given_up { (given_up, true) } else { (wait.max(hangs), fails) };
         // A start in progress is cancelled.
         let starts = self

@@ -170,7 +170,7 @@ fn kind(event: &Event) -> &'static str {
         Event::CleanUp { .. } => "clean-up",
         Event::ActionFinished { .. } => "action finished",
         Event::Vanished { .. } => "vanished",
-        Event::Lacks { .. } => "lacks",
+        Event::Impaired { .. } => "lacks",
         Event::Guarded { .. } => "guarded",
         Event::UnitChanged { .. } => "unit changed",
         Event::StandbyUnitChanged { .. } => "standby unit changed",

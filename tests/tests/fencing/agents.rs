@@ -6,7 +6,7 @@ use std::path::Path;
 use std::time::{Duration, Instant};
 
 use sfha_core::config::fencing_settings::{Agent, FencingSettings, Level};
-use sfha_core::fencing::{Call, Power};
+use sfha_core::fencing::{Power, PowerCall};
 use sfha_daemon::actuators::fencing::agent::{AgentDriver, NodeParameters};
 use sfha_daemon::actuators::fencing::{Driver as _, call, driver};
 use sfha_proto::ErrorCode;
@@ -95,13 +95,13 @@ async fn an_agent_is_driven_through_its_standard_input() {
     assert!(!format!("{driver:?}").contains(PASSWORD));
     driver.validate("n1").await.unwrap();
     assert_eq!(driver.test("n2").await.unwrap(), Power::On);
-    call(&driver, "n2", Call::Off, CALL_TIMEOUT).await.unwrap();
+    call(&driver, "n2", PowerCall::Off, CALL_TIMEOUT).await.unwrap();
     assert_eq!((fake.runs(101), fake.runs(102)), (Some(true), Some(false)));
-    assert_eq!(call(&driver, "n2", Call::Status, CALL_TIMEOUT).await.unwrap(), Power::Off);
-    call(&driver, "n2", Call::On, CALL_TIMEOUT).await.unwrap();
+    assert_eq!(call(&driver, "n2", PowerCall::Status, CALL_TIMEOUT).await.unwrap(), Power::Off);
+    call(&driver, "n2", PowerCall::On, CALL_TIMEOUT).await.unwrap();
     assert_eq!(fake.runs(102), Some(true));
     fake.fault("/access/ticket", FaultKind::Status(401), None);
-    let failure = call(&driver, "n2", Call::Off, CALL_TIMEOUT).await.unwrap_err();
+    let failure = call(&driver, "n2", PowerCall::Off, CALL_TIMEOUT).await.unwrap_err();
     assert_eq!(failure.code, ErrorCode::FenceFailed);
     assert!(!failure.to_string().contains(PASSWORD));
 }
@@ -151,9 +151,9 @@ async fn fence_dummy_is_switched_in_its_file() {
     let file = folder.path().join("{{node}}");
     let driver = dummy(&[("status_file", file.to_str().unwrap())]);
     driver.validate("n1").await.unwrap();
-    for (switch, expected) in [(Call::Off, Power::Off), (Call::On, Power::On)] {
+    for (switch, expected) in [(PowerCall::Off, Power::Off), (PowerCall::On, Power::On)] {
         call(&driver, "n1", switch, CALL_TIMEOUT).await.unwrap();
-        assert_eq!(call(&driver, "n1", Call::Status, CALL_TIMEOUT).await.unwrap(), expected);
+        assert_eq!(call(&driver, "n1", PowerCall::Status, CALL_TIMEOUT).await.unwrap(), expected);
     }
     assert!(folder.path().join("n1").exists(), "the node's name was filled in");
 }
@@ -192,7 +192,7 @@ async fn an_exit_status_of_2_means_off_only_from_an_agent_that_can_tell() {
     ];
     for (name, body, expected) in cases {
         let driver = script(folder.path(), &format!("fence_{name}"), &body);
-        assert_eq!(call(&driver, "n1", Call::Status, CALL_TIMEOUT).await.unwrap(), expected, "{name}");
+        assert_eq!(call(&driver, "n1", PowerCall::Status, CALL_TIMEOUT).await.unwrap(), expected, "{name}");
         let tested = driver.test("n1").await;
         match expected {
             Power::Unknown => assert_eq!(tested.unwrap_err().code, ErrorCode::FenceUnproven, "{name}"),
@@ -216,9 +216,9 @@ async fn an_agent_has_the_time_that_its_metadata_names() {
     let short = Duration::from_secs(2);
     let slow = |seconds| format!("{}\nsleep 4", metadata("status", seconds));
     let patient = script(folder.path(), "fence_patient", &slow(60));
-    call(&patient, "n1", Call::Off, short).await.unwrap();
+    call(&patient, "n1", PowerCall::Off, short).await.unwrap();
     let hasty = script(folder.path(), "fence_hasty", &slow(0));
-    assert_eq!(call(&hasty, "n1", Call::Off, short).await.unwrap_err().code, ErrorCode::TimedOut);
+    assert_eq!(call(&hasty, "n1", PowerCall::Off, short).await.unwrap_err().code, ErrorCode::TimedOut);
 }
 
 #[tokio::test]
@@ -235,12 +235,12 @@ async fn a_node_with_two_supplies_is_off_once_both_outlets_are() {
     let settings = FencingSettings { agents: [outlet("a"), outlet("b")].into(), ..FencingSettings::off() };
     let one = driver(&settings, &Level::Agent("a".into())).unwrap().unwrap();
     let group = driver(&settings, &both).unwrap().unwrap();
-    call(&*group, "n1", Call::On, CALL_TIMEOUT).await.unwrap();
-    call(&*one, "n1", Call::Off, CALL_TIMEOUT).await.unwrap();
-    assert_eq!(call(&*one, "n1", Call::Status, CALL_TIMEOUT).await.unwrap(), Power::Off);
-    assert_eq!(call(&*group, "n1", Call::Status, CALL_TIMEOUT).await.unwrap(), Power::On);
-    call(&*group, "n1", Call::Off, CALL_TIMEOUT).await.unwrap();
-    assert_eq!(call(&*group, "n1", Call::Status, CALL_TIMEOUT).await.unwrap(), Power::Off);
+    call(&*group, "n1", PowerCall::On, CALL_TIMEOUT).await.unwrap();
+    call(&*one, "n1", PowerCall::Off, CALL_TIMEOUT).await.unwrap();
+    assert_eq!(call(&*one, "n1", PowerCall::Status, CALL_TIMEOUT).await.unwrap(), Power::Off);
+    assert_eq!(call(&*group, "n1", PowerCall::Status, CALL_TIMEOUT).await.unwrap(), Power::On);
+    call(&*group, "n1", PowerCall::Off, CALL_TIMEOUT).await.unwrap();
+    assert_eq!(call(&*group, "n1", PowerCall::Status, CALL_TIMEOUT).await.unwrap(), Power::Off);
 }
 
 /// The agent and its child processes.
@@ -261,7 +261,7 @@ async fn an_agent_ends_with_its_deadline_and_so_does_what_it_started() {
     std::fs::set_permissions(&program, mode).unwrap();
     let agent = Agent { program: "fence_hangs".into(), parameters: BTreeMap::new(), secrets_file: None };
     let driver = AgentDriver::new_in(folder.path(), &agent, BTreeMap::new()).unwrap();
-    let failure = call(&driver, "n1", Call::Off, Duration::from_millis(500)).await.unwrap_err();
+    let failure = call(&driver, "n1", PowerCall::Off, Duration::from_millis(500)).await.unwrap_err();
     assert_eq!(failure.code, ErrorCode::TimedOut);
     let end = Instant::now() + Duration::from_secs(10);
     while left_over(&marker) > 0 {

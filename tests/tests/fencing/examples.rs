@@ -9,7 +9,7 @@ use std::time::Duration;
 
 use sfha_config::Context;
 use sfha_core::config::fencing_settings::{FencingSettings, Level};
-use sfha_core::fencing::{Call, Power};
+use sfha_core::fencing::{Power, PowerCall};
 use sfha_daemon::actuators::fencing::{call, driver};
 use sfha_proto::Secret;
 use sfha_tests::pages::root;
@@ -56,9 +56,15 @@ async fn drive(example: &str, address: SocketAddr) {
     let driver = driver(&settings, &Level::Webhook).unwrap().unwrap();
     assert_eq!(driver.test("node1").await.unwrap(), Power::On, "{example}");
     // A node that is off already can be switched off, too.
-    for (switch, expected) in [(Call::Off, Power::Off), (Call::Off, Power::Off), (Call::On, Power::On)] {
+    for (switch, expected) in
+        [(PowerCall::Off, Power::Off), (PowerCall::Off, Power::Off), (PowerCall::On, Power::On)]
+    {
         call(&*driver, "node1", switch, CALL_TIMEOUT).await.unwrap();
-        assert_eq!(call(&*driver, "node1", Call::Status, CALL_TIMEOUT).await.unwrap(), expected, "{example}");
+        assert_eq!(
+            call(&*driver, "node1", PowerCall::Status, CALL_TIMEOUT).await.unwrap(),
+            expected,
+            "{example}"
+        );
     }
 }
 

@@ -4,7 +4,7 @@ use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use sfha_core::config::fencing_settings::{Proxmox, Trust};
-use sfha_core::fencing::{Call, Power};
+use sfha_core::fencing::{Power, PowerCall};
 use sfha_daemon::actuators::fencing::https::certificate_end;
 use sfha_daemon::actuators::fencing::proxmox::ProxmoxDriver;
 use sfha_daemon::actuators::fencing::{Driver as _, call};
@@ -49,7 +49,7 @@ impl Site {
 }
 
 /// A driver's errors must not contain the token.
-async fn refused(driver: &ProxmoxDriver, node: &str, what: Call) -> Failure {
+async fn refused(driver: &ProxmoxDriver, node: &str, what: PowerCall) -> Failure {
     let failure = call(driver, node, what, CALL_TIMEOUT).await.unwrap_err();
     assert!(!failure.to_string().contains(TOKEN_SECRET), "{failure}");
     failure
@@ -60,14 +60,14 @@ async fn guests_of_both_kinds_are_switched_off_and_on() {
     let site = Site::new();
     let driver = site.driver();
     for (node, vmid) in [("n1", 101), ("n2", 102)] {
-        assert_eq!(call(&driver, node, Call::Status, CALL_TIMEOUT).await.unwrap(), Power::On);
-        call(&driver, node, Call::Off, CALL_TIMEOUT).await.unwrap();
+        assert_eq!(call(&driver, node, PowerCall::Status, CALL_TIMEOUT).await.unwrap(), Power::On);
+        call(&driver, node, PowerCall::Off, CALL_TIMEOUT).await.unwrap();
         assert_eq!(site.fake.runs(vmid), Some(false));
-        assert_eq!(call(&driver, node, Call::Status, CALL_TIMEOUT).await.unwrap(), Power::Off);
+        assert_eq!(call(&driver, node, PowerCall::Status, CALL_TIMEOUT).await.unwrap(), Power::Off);
         let before = site.posts();
-        call(&driver, node, Call::Off, CALL_TIMEOUT).await.unwrap();
+        call(&driver, node, PowerCall::Off, CALL_TIMEOUT).await.unwrap();
         assert_eq!(site.posts(), before, "a guest that is off is not stopped again");
-        call(&driver, node, Call::On, CALL_TIMEOUT).await.unwrap();
+        call(&driver, node, PowerCall::On, CALL_TIMEOUT).await.unwrap();
         assert_eq!(site.fake.runs(vmid), Some(true));
     }
     assert!(!format!("{driver:?}").contains(TOKEN_SECRET));
@@ -83,7 +83,7 @@ async fn off_waits_for_the_task_and_the_power_is_really_cut() {
         seen.lock().unwrap().push(on);
         Ok(())
     });
-    call(&site.driver(), "n1", Call::Off, CALL_TIMEOUT).await.unwrap();
+    call(&site.driver(), "n1", PowerCall::Off, CALL_TIMEOUT).await.unwrap();
     assert_eq!(*cut.lock().unwrap(), [false]);
     assert_eq!(site.fake.runs(101), Some(false));
 }
@@ -92,9 +92,9 @@ async fn off_waits_for_the_task_and_the_power_is_really_cut() {
 async fn a_guest_is_found_on_the_host_that_it_was_moved_to() {
     let site = Site::new();
     let driver = site.driver();
-    assert_eq!(call(&driver, "n1", Call::Status, CALL_TIMEOUT).await.unwrap(), Power::On);
+    assert_eq!(call(&driver, "n1", PowerCall::Status, CALL_TIMEOUT).await.unwrap(), Power::On);
     site.fake.migrate(101, "pve2");
-    call(&driver, "n1", Call::Off, CALL_TIMEOUT).await.unwrap();
+    call(&driver, "n1", PowerCall::Off, CALL_TIMEOUT).await.unwrap();
     assert_eq!(site.fake.runs(101), Some(false));
     assert!(site.fake.requests().contains(&"POST /api2/json/nodes/pve2/qemu/101/status/stop".to_owned()));
 }
@@ -117,21 +117,21 @@ async fn every_fault_has_its_code_and_none_is_taken_for_success() {
     for (path, kind, code) in faults {
         site.fake.heal();
         site.fake.fault(path, kind.clone(), None);
-        let failure = refused(&driver, "n1", Call::Off).await;
+        let failure = refused(&driver, "n1", PowerCall::Off).await;
         assert_eq!(failure.code, code, "{kind:?} at {path}: {failure}");
         if let FaultKind::TaskFails(why) = kind {
             assert_eq!(failure.details["cause"], why);
         }
     }
     site.fake.heal();
-    call(&driver, "n1", Call::Off, CALL_TIMEOUT).await.unwrap();
+    call(&driver, "n1", PowerCall::Off, CALL_TIMEOUT).await.unwrap();
 }
 
 #[tokio::test]
 async fn a_slow_answer_ends_with_the_deadline() {
     let site = Site::new();
     site.fake.fault("/status/current", FaultKind::Slow(Duration::from_secs(60)), None);
-    let failure = call(&site.driver(), "n1", Call::Off, Duration::from_millis(500)).await.unwrap_err();
+    let failure = call(&site.driver(), "n1", PowerCall::Off, Duration::from_millis(500)).await.unwrap_err();
     assert_eq!(failure.code, ErrorCode::TimedOut);
     assert_eq!(site.posts(), 0);
 }
@@ -140,20 +140,20 @@ async fn a_slow_answer_ends_with_the_deadline() {
 async fn missing_privileges_a_wrong_token_and_an_unknown_guest_are_different_errors() {
     let site = Site::new();
     let driver = site.driver();
-    let failure = refused(&driver, "n3", Call::Status).await;
+    let failure = refused(&driver, "n3", PowerCall::Status).await;
     assert_eq!((failure.code, &failure.details["name"]), (ErrorCode::FenceTarget, &"n3".into()));
     site.fake.revoke("VM.PowerMgmt");
-    let failure = refused(&driver, "n1", Call::Off).await;
+    let failure = refused(&driver, "n1", PowerCall::Off).await;
     assert_eq!((failure.code, &failure.details["status"]), (ErrorCode::FenceDenied, &403.into()));
-    assert_eq!(call(&driver, "n1", Call::Status, CALL_TIMEOUT).await.unwrap(), Power::On);
+    assert_eq!(call(&driver, "n1", PowerCall::Status, CALL_TIMEOUT).await.unwrap(), Power::On);
     site.fake.revoke("VM.Audit");
-    let failure = refused(&driver, "n1", Call::Status).await;
+    let failure = refused(&driver, "n1", PowerCall::Status).await;
     assert_eq!((failure.code, &failure.details["value"]), (ErrorCode::FenceTarget, &"qemu/101".into()));
 
     let mut wrong = site.settings();
     wrong.token_secret_file = secret_file(site.folder.path(), "wrong", "00000000");
     let driver = ProxmoxDriver::new(&wrong, &nodes()).unwrap();
-    let failure = refused(&driver, "n1", Call::Status).await;
+    let failure = refused(&driver, "n1", PowerCall::Status).await;
     assert_eq!((failure.code, &failure.details["status"]), (ErrorCode::FenceDenied, &401.into()));
 }
 
@@ -163,7 +163,7 @@ async fn a_guest_of_the_other_kind_is_not_the_guest() {
     let mut nodes = nodes();
     nodes.get_mut("n1").unwrap().vmid = Some(102);
     let driver = ProxmoxDriver::new(&site.settings(), &nodes).unwrap();
-    assert_eq!(refused(&driver, "n1", Call::Off).await.code, ErrorCode::FenceTarget);
+    assert_eq!(refused(&driver, "n1", PowerCall::Off).await.code, ErrorCode::FenceTarget);
     assert_eq!(site.fake.runs(102), Some(true));
 }
 
@@ -189,7 +189,7 @@ async fn a_certificate_is_trusted_only_by_fingerprint_or_authority() {
         let before = site.fake.requests().len();
         let driver =
             ProxmoxDriver::new(&Proxmox { trust: trust.clone(), ..site.settings() }, &nodes()).unwrap();
-        let outcome = call(&driver, "n1", Call::Status, CALL_TIMEOUT).await;
+        let outcome = call(&driver, "n1", PowerCall::Status, CALL_TIMEOUT).await;
         let code = outcome.as_ref().err().map(|failure| failure.code);
         assert_eq!(code, expected, "{trust:?}: {outcome:?}");
         if let Some(code) = code {
@@ -230,11 +230,11 @@ async fn containers_meet_the_same_faults() {
     ] {
         site.fake.heal();
         site.fake.fault(path, kind.clone(), None);
-        assert_eq!(refused(&driver, "n2", Call::Off).await.code, code, "{kind:?}");
+        assert_eq!(refused(&driver, "n2", PowerCall::Off).await.code, code, "{kind:?}");
     }
     site.fake.heal();
     site.fake.migrate(102, "pve1");
-    call(&driver, "n2", Call::Off, CALL_TIMEOUT).await.unwrap();
+    call(&driver, "n2", PowerCall::Off, CALL_TIMEOUT).await.unwrap();
     assert_eq!(site.fake.runs(102), Some(false));
 }
 
@@ -244,7 +244,7 @@ async fn another_host_is_asked_if_one_does_not_answer() {
     let closed = std::net::TcpListener::bind("127.0.0.1:0").unwrap().local_addr().unwrap();
     let urls = vec![format!("https://{closed}"), site.fake.url()];
     let driver = ProxmoxDriver::new(&Proxmox { api_urls: urls, ..site.settings() }, &nodes()).unwrap();
-    call(&driver, "n1", Call::Off, CALL_TIMEOUT).await.unwrap();
+    call(&driver, "n1", PowerCall::Off, CALL_TIMEOUT).await.unwrap();
     assert_eq!(site.fake.runs(101), Some(false));
 }
 

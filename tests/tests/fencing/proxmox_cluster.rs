@@ -4,7 +4,7 @@
 use std::time::Duration;
 
 use sfha_core::config::fencing_settings::{FencingSettings, Level, Proxmox, Trust};
-use sfha_core::fencing::{Call, Power};
+use sfha_core::fencing::{Power, PowerCall};
 use sfha_daemon::actuators::fencing::proxmox::ProxmoxDriver;
 use sfha_daemon::actuators::fencing::{call, calls};
 use sfha_proto::ErrorCode;
@@ -72,7 +72,7 @@ async fn the_second_host_is_asked_if_the_first_is_dead_or_hangs() {
         let site = Site::new();
         site.fake.migrate(101, "pve2");
         site.fake.set_host("pve1", condition);
-        let off = call(&site.driver(), "n1", Call::Off, CALL_TIMEOUT).await;
+        let off = call(&site.driver(), "n1", PowerCall::Off, CALL_TIMEOUT).await;
         assert!(off.is_ok(), "{condition:?}: {off:?}");
         assert_eq!(site.fake.runs(101), Some(false), "{condition:?}");
     }
@@ -84,7 +84,7 @@ async fn a_guest_whose_host_is_dead_or_hangs_is_never_reported_off() {
     for condition in [Condition::Dead, Condition::Hangs] {
         let site = Site::new();
         site.fake.set_host("pve2", condition);
-        let failure = call(&site.driver(), "n2", Call::Off, CALL_TIMEOUT).await.unwrap_err();
+        let failure = call(&site.driver(), "n2", PowerCall::Off, CALL_TIMEOUT).await.unwrap_err();
         assert_eq!(failure.code, ErrorCode::FenceUnreachable, "{condition:?}: {failure}");
         if condition == Condition::Dead {
             assert_eq!(failure.details["endpoint"], "pve2", "it is named");
@@ -115,7 +115,7 @@ async fn each_host_has_its_own_certificate() {
         }
     }
     let driver = ProxmoxDriver::new(&site.settings(second_only), &nodes()).unwrap();
-    call(&driver, "n1", Call::Off, CALL_TIMEOUT).await.unwrap();
+    call(&driver, "n1", PowerCall::Off, CALL_TIMEOUT).await.unwrap();
     assert_eq!(site.fake.runs(101), Some(false), "the host with the known certificate has done it");
 }
 
@@ -126,16 +126,16 @@ async fn a_locked_guest_is_not_waited_for_and_the_operation_is_named() {
         [("n1", 101, "backup", "VM is locked (backup)"), ("n2", 102, "migrate", "CT is locked (migrate)")]
     {
         site.fake.lock(vmid, Some(by));
-        let failure = call(&site.driver(), node, Call::Off, CALL_TIMEOUT).await.unwrap_err();
+        let failure = call(&site.driver(), node, PowerCall::Off, CALL_TIMEOUT).await.unwrap_err();
         assert_eq!((failure.code, &failure.details["cause"]), (ErrorCode::FenceFailed, &cause.into()));
         assert!(
             !site.fake.requests().iter().any(|request| request.starts_with("POST")),
             "nothing was started"
         );
-        assert_eq!(call(&site.driver(), node, Call::Status, CALL_TIMEOUT).await.unwrap(), Power::On);
+        assert_eq!(call(&site.driver(), node, PowerCall::Status, CALL_TIMEOUT).await.unwrap(), Power::On);
     }
     site.fake.lock(101, None);
-    call(&site.driver(), "n1", Call::Off, CALL_TIMEOUT).await.unwrap();
+    call(&site.driver(), "n1", PowerCall::Off, CALL_TIMEOUT).await.unwrap();
     assert_eq!(site.fake.runs(101), Some(false));
 }
 
@@ -147,6 +147,6 @@ async fn a_guest_of_the_ha_manager_is_off_only_when_that_has_acted() {
     for result in &results {
         assert_eq!((result.power, result.ha_name.as_deref()), (Some(FencingPower::On), Some("vm:101")));
     }
-    assert_eq!(call(&site.driver(), "n1", Call::Off, CALL_TIMEOUT).await.unwrap(), Power::Off);
+    assert_eq!(call(&site.driver(), "n1", PowerCall::Off, CALL_TIMEOUT).await.unwrap(), Power::Off);
     assert_eq!(site.fake.runs(101), Some(false));
 }

@@ -8,7 +8,7 @@ use std::thread;
 use std::time::Duration;
 
 use sfha_core::config::fencing_settings::{StatusAnswer, Trust, Webhook};
-use sfha_core::fencing::{Call, Power};
+use sfha_core::fencing::{Power, PowerCall};
 use sfha_daemon::actuators::fencing::webhook::WebhookDriver;
 use sfha_daemon::actuators::fencing::{Driver as _, call};
 use sfha_proto::{ErrorCode, Failure};
@@ -83,7 +83,7 @@ fn settings(address: SocketAddr) -> Webhook {
 
 async fn refused(settings: &Webhook) -> Failure {
     let driver = WebhookDriver::new(settings, &BTreeMap::new()).unwrap();
-    let failure = call(&driver, "n1", Call::Off, CALL_TIMEOUT).await.unwrap_err();
+    let failure = call(&driver, "n1", PowerCall::Off, CALL_TIMEOUT).await.unwrap_err();
     assert!(!failure.to_string().contains("hush"), "{failure}");
     assert!(!format!("{driver:?} {settings:?}").contains("hush"), "{driver:?} {settings:?}");
     failure
@@ -106,9 +106,9 @@ async fn urls_body_and_headers_are_sent_as_they_are_configured() {
         ..settings(address)
     };
     let driver = WebhookDriver::new(&with, &BTreeMap::new()).unwrap();
-    assert_eq!(call(&driver, "n1", Call::Off, CALL_TIMEOUT).await.unwrap(), Power::Unknown);
-    call(&driver, "n 2", Call::On, CALL_TIMEOUT).await.unwrap();
-    assert_eq!(call(&driver, "n1", Call::Status, CALL_TIMEOUT).await.unwrap(), Power::Off);
+    assert_eq!(call(&driver, "n1", PowerCall::Off, CALL_TIMEOUT).await.unwrap(), Power::Unknown);
+    call(&driver, "n 2", PowerCall::On, CALL_TIMEOUT).await.unwrap();
+    assert_eq!(call(&driver, "n1", PowerCall::Status, CALL_TIMEOUT).await.unwrap(), Power::Off);
     let seen = seen.lock().unwrap();
     let firsts: Vec<&str> = seen.iter().map(|(first, _, _)| first.as_str()).collect();
     assert_eq!(
@@ -160,8 +160,8 @@ async fn settings_are_checked_before_anything_is_sent() {
         assert_eq!(failure.code, ErrorCode::InvalidParameter, "{settings:?}");
     }
     let driver = WebhookDriver::new(&settings(address), &BTreeMap::new()).unwrap();
-    assert_eq!(call(&driver, "n1", Call::Status, CALL_TIMEOUT).await.unwrap(), Power::Unknown);
-    let failure = call(&driver, "n1", Call::On, CALL_TIMEOUT).await.unwrap_err();
+    assert_eq!(call(&driver, "n1", PowerCall::Status, CALL_TIMEOUT).await.unwrap(), Power::Unknown);
+    let failure = call(&driver, "n1", PowerCall::On, CALL_TIMEOUT).await.unwrap_err();
     assert_eq!(failure.code, ErrorCode::InvalidParameter);
 }
 

@@ -20,13 +20,15 @@ use std::net::IpAddr;
 
 use serde::{Deserialize, Serialize};
 
-use crate::agreement::lacks::Lacks;
+use crate::agreement::impairments::Impairments;
 use crate::agreement::leases::Leases;
 use crate::agreement::message::{Failures, Outcome, StandbyUnit};
-use crate::agreement::placement::{Order, Plan};
-use crate::config::resources::{HealthCheck, Vip};
+use crate::agreement::placement::{Constraints, Plan};
+use crate::config::resources::HealthCheck;
 use crate::ids::{Member, NodeId};
 use crate::state::ClusterState;
+
+pub use given::{Given, ResourceKey};
 
 /// Which node may hold which resource, and what the members have reported about them.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -68,7 +70,7 @@ pub struct Ledger {
     pub failures: BTreeMap<String, BTreeMap<NodeId, Failures>>,
     /// Verdicts of health checks, by check and node.
     #[serde(default)]
-    pub verdicts: BTreeMap<String, BTreeMap<NodeId, Verdict>>,
+    pub verdicts: BTreeMap<String, BTreeMap<NodeId, CheckVerdict>>,
     /// Services, and nodes on which their unit runs and should not.
     #[serde(default)]
     pub strays: BTreeSet<(String, NodeId)>,
@@ -81,7 +83,7 @@ pub struct Ledger {
     /// What nodes lack to serve VIPs. `None` while a member runs a version that does not report it: all members have to
     /// place resources alike. Not part of a report, since every member reports what it lacks itself.
     #[serde(skip)]
-    pub lacks: Option<Lacks>,
+    pub impairments: Option<Impairments>,
     /// Services whose holder's guard ends them soon after the node is cut off. `None` while a member runs a version that
     /// does not report it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -95,61 +97,9 @@ pub struct Ledger {
     pub followers: Option<BTreeMap<String, BTreeSet<NodeId>>>,
 }
 
-/// What must not be on two nodes, under any name.
-#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
-#[serde(rename_all = "kebab-case")]
-pub enum Thing {
-    /// An address.
-    Address(IpAddr),
-    /// A systemd unit.
-    Unit(String),
-    /// A DNS record.
-    Record(String),
-}
-
-impl Thing {
-    #[must_use]
-    pub fn of_vip(vip: &Vip) -> Self {
-        vip.record().cloned().map_or(Self::Address(vip.address.addr()), Self::Record)
-    }
-
-    /// The address or unit of a configured resource.
-    #[must_use]
-    pub fn of(state: &ClusterState, name: &str) -> Option<Self> {
-        let vip = state.vips.get(name).map(Self::of_vip);
-        vip.or_else(|| state.services.get(name).map(|service| Self::Unit(service.unit.clone())))
-    }
-}
-
-/// What a slot was given out for. It does not change while a node may have it.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Given {
-    /// The address or unit.
-    pub thing: Thing,
-    /// Stop timeout in milliseconds: after it, the unit is killed.
-    pub stop_ms: u64,
-    /// Longest time in milliseconds that it runs on a node that has lost quorum.
-    pub gone_ms: u64,
-}
-
-impl Given {
-    /// As a resource is configured now.
-    #[must_use]
-    pub fn of(state: &ClusterState, order: &Order, name: &str) -> Option<Self> {
-        let stop_ms = state.services.get(name).map_or(0, |service| service.stop_timeout_ms);
-        let thing = Thing::of(state, name)?;
-        Some(Self { thing, stop_ms, gone_ms: order.stops_within_ms(name) })
-    }
-
-    /// Known only from the report of its holder, which knows the times.
-    fn unknown(thing: Thing) -> Self {
-        Self { thing, stop_ms: u64::MAX, gone_ms: 0 }
-    }
-}
-
 /// Verdict of a health check on one node.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Verdict {
+pub struct CheckVerdict {
     /// `None` until enough probes agree.
     pub healthy: Option<bool>,
     /// Code of the last failure; `None` while healthy.
@@ -292,7 +242,7 @@ impl Ledger {
     }
 
     /// Gives every free resource to the node on which it belongs. Returns those that it gave out.
-    pub fn assign(&mut self, state: &ClusterState, order: &Order, plan: &Plan) -> Vec<String> {
+    pub fn assign(&mut self, state: &ClusterState, order: &Constraints, plan: &Plan) -> Vec<String> {
         self.leader = plan.leader;
         if state.maintenance {
             return Vec::new();
@@ -303,17 +253,17 @@ impl Ledger {
         let wanted = vips.into_iter().chain(services);
         let wanted: Vec<(String, Given)> =
             wanted.filter_map(|name| Some((name.clone(), Given::of(state, order, name)?))).collect();
-        let mut elsewhere = self.given_out(wanted.iter().map(|(_, given)| &given.thing).collect());
+        let mut elsewhere = self.given_out(wanted.iter().map(|(_, given)| &given.key).collect());
         let mut assigned = Vec::new();
         for (name, given) in &wanted {
-            let is_out = elsewhere.contains(&given.thing) && !self.is_only_on_other_links(state, name);
+            let is_out = elsewhere.contains(&given.key) && !self.is_only_on_other_links(state, name);
             if self.is_stale(name) || is_out {
                 continue;
             }
             let target = plan.targets.get(name).copied();
             if target.is_some() {
                 self.goals.remove(name);
-                elsewhere.insert(&given.thing);
+                elsewhere.insert(&given.key);
                 assigned.push(name.clone());
             }
             self.slots.insert(name.clone(), target.map_or(Slot::Free, Slot::held));
@@ -322,20 +272,20 @@ impl Ledger {
         assigned
     }
 
-    /// Those of the things that a node may have, under any name.
-    fn given_out<'a>(&self, things: BTreeSet<&'a Thing>) -> BTreeSet<&'a Thing> {
+    /// Those of the addresses and units that a node may have, under any name.
+    fn given_out<'a>(&self, keys: BTreeSet<&'a ResourceKey>) -> BTreeSet<&'a ResourceKey> {
         let out = |name: &String| self.slots.get(name).is_some_and(|slot| *slot != Slot::Free);
-        let same = self.given.iter().filter_map(|(name, given)| Some((name, *things.get(&given.thing)?)));
-        same.filter(|(name, _)| out(name)).map(|(_, thing)| thing).collect()
+        let same = self.given.iter().filter_map(|(name, given)| Some((name, *keys.get(&given.key)?)));
+        same.filter(|(name, _)| out(name)).map(|(_, key)| key).collect()
     }
 
     /// Whether the address of that VIP is link-local, and only given out for VIPs that have it on other links.
     fn is_only_on_other_links(&self, state: &ClusterState, name: &str) -> bool {
         let Some(vip) = state.vips.get(name).filter(|vip| vip.link().is_some()) else { return false };
-        let thing = Thing::of_vip(vip);
+        let key = ResourceKey::of_vip(vip);
         let is_out = |name: &String| self.slots.get(name).is_some_and(|slot| *slot != Slot::Free);
-        let mut others = self.given.iter().filter(|(other, given)| given.thing == thing && is_out(other));
-        others.all(|(other, _)| state.vips.get(other).is_some_and(|other| Thing::of_vip(other) == thing))
+        let mut others = self.given.iter().filter(|(other, given)| given.key == key && is_out(other));
+        others.all(|(other, _)| state.vips.get(other).is_some_and(|other| ResourceKey::of_vip(other) == key))
     }
 
     /// A node that is not entitled to the resource has not released it.
@@ -388,7 +338,7 @@ impl Ledger {
     }
 
     /// A node takes a lost resource after its wait.
-    pub fn taken(&mut self, name: &str, by: NodeId, state: &ClusterState, order: &Order) {
+    pub fn taken(&mut self, name: &str, by: NodeId, state: &ClusterState, order: &Constraints) {
         if self.is_stale(name) || !matches!(self.slots.get(name), Some(Slot::Lost { .. })) {
             return;
         }
@@ -400,7 +350,7 @@ impl Ledger {
         // name waits.
         self.slots.insert(name.to_owned(), Slot::Free);
         if let Some(given) = Given::of(state, order, name)
-            && self.given_out(BTreeSet::from([&given.thing])).is_empty()
+            && self.given_out(BTreeSet::from([&given.key])).is_empty()
         {
             self.given.insert(name.to_owned(), given);
             self.slots.insert(name.to_owned(), Slot::held(by));
@@ -423,7 +373,7 @@ impl Ledger {
             return;
         }
         *active = *outcome == Outcome::Active;
-        if let (true, Some(Given { thing: Thing::Address(ip), .. })) = (*active, self.given.get(name)) {
+        if let (true, Some(Given { key: ResourceKey::Address(ip), .. })) = (*active, self.given.get(name)) {
             self.served.insert(name.to_owned(), *ip);
             self.conflicts.remove(name);
         }
@@ -522,7 +472,7 @@ impl Ledger {
 
     /// The members have agreed on a state: every resource gets a slot. A missing node may have a resource that no
     /// member knows. If all nodes are here, it is free.
-    pub fn complete(&mut self, state: &ClusterState, order: &Order, present: &BTreeSet<NodeId>) {
+    pub fn complete(&mut self, state: &ClusterState, order: &Constraints, present: &BTreeSet<NodeId>) {
         for name in state.vips.keys().chain(state.services.keys()) {
             if !self.slots.contains_key(name) {
                 self.slots.insert(name.clone(), Slot::Lost { node: None });
@@ -540,6 +490,7 @@ impl Ledger {
     }
 }
 
+mod given;
 mod merge;
 #[cfg(test)]
 mod tests;

@@ -7,8 +7,8 @@ use sfha_proto::carrier::CarrierReport;
 use sfha_proto::history::Author;
 use sfha_proto::status::Remains;
 
-use crate::agreement::lacks::Lack;
-use crate::agreement::ledger::{Ledger, Thing, Verdict};
+use crate::agreement::impairments::Impairment;
+use crate::agreement::ledger::{CheckVerdict, Ledger, ResourceKey};
 use crate::ids::{Member, NodeId, Ring, Round};
 use crate::state::command::Command;
 use crate::state::{Age, ClusterState, format};
@@ -117,7 +117,7 @@ pub enum GroupMessage {
         /// Name of the check.
         name: String,
         /// The verdict; `None`: the check no longer runs there.
-        verdict: Option<Verdict>,
+        verdict: Option<CheckVerdict>,
     },
     /// The failures of a service that the sender counts for its own node.
     Failures {
@@ -144,11 +144,13 @@ pub enum GroupMessage {
         by: Option<String>,
     },
     /// What the sender's node lacks to serve a VIP. Sent only if all members know this message.
-    Lacks {
+    #[serde(rename = "lacks")]
+    Impaired {
         /// Name of the VIP.
         name: String,
         /// `None`: nothing.
-        lack: Option<Lack>,
+        #[serde(rename = "lack")]
+        impairment: Option<Impairment>,
     },
     /// The guard of the sender's node covers a service that runs there. Sent only if all members know this message.
     Guarded {
@@ -269,7 +271,7 @@ pub struct Hello {
     /// Hash of its state.
     pub hash: String,
     /// Resources that it has or may have, and services that are given to it and not started yet.
-    pub holds: BTreeMap<String, Thing>,
+    pub holds: BTreeMap<String, ResourceKey>,
     /// Those of them that are active.
     pub active: BTreeSet<String>,
     /// The ledger it last agreed on; `None` for a daemon that has just started.
@@ -297,7 +299,7 @@ pub struct Hello {
     pub failures: BTreeMap<String, Failures>,
     /// Verdicts of health checks on its node.
     #[serde(default)]
-    pub verdicts: BTreeMap<String, Verdict>,
+    pub verdicts: BTreeMap<String, CheckVerdict>,
     /// Services whose unit runs on its node and should not.
     #[serde(default)]
     pub strays: BTreeSet<String>,
@@ -308,7 +310,8 @@ pub struct Hello {
     pub hands_over: bool,
     /// What its node lacks to serve VIPs; `None` for a version that does not report it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub lacks: Option<BTreeMap<String, Lack>>,
+    #[serde(rename = "lacks")]
+    pub impairments: Option<BTreeMap<String, Impairment>>,
     /// Services that the guard of its node covers, with their leases in milliseconds; `None` for a version that does not
     /// report them.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -346,11 +349,11 @@ impl Hello {
             },
             GroupMessage::Stray { name, runs: true, .. } => drop(self.strays.insert(name.clone())),
             GroupMessage::Stray { name, runs: false, .. } => drop(self.strays.remove(name)),
-            GroupMessage::Lacks { name, lack } => {
-                let lacks = self.lacks.get_or_insert_default();
-                match lack {
-                    Some(lack) => drop(lacks.insert(name.clone(), lack.clone())),
-                    None => drop(lacks.remove(name)),
+            GroupMessage::Impaired { name, impairment } => {
+                let impairments = self.impairments.get_or_insert_default();
+                match impairment {
+                    Some(impairment) => drop(impairments.insert(name.clone(), impairment.clone())),
+                    None => drop(impairments.remove(name)),
                 }
             }
             GroupMessage::Guarded { name, lease_ms } => {

@@ -42,7 +42,7 @@ pub struct Plan {
 
 /// The configured constraints, indexed by resource. Valid until the configuration changes.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub struct Order {
+pub struct Constraints {
     /// What must be active before a resource starts.
     firsts: BTreeMap<String, Vec<String>>,
     /// What must be gone before it is released.
@@ -65,7 +65,7 @@ pub struct Order {
     vip_checks: BTreeMap<String, Vec<String>>,
 }
 
-impl Order {
+impl Constraints {
     /// The constraints of a state.
     #[must_use]
     pub fn of(state: &ClusterState) -> Self {
@@ -214,7 +214,7 @@ impl Ranks {
 impl Plan {
     /// Decides where each resource belongs.
     #[must_use]
-    pub fn of(state: &ClusterState, order: &Order, ledger: &Ledger, ranks: &Ranks) -> Self {
+    pub fn of(state: &ClusterState, order: &Constraints, ledger: &Ledger, ranks: &Ranks) -> Self {
         let mut plan = Self { leader: ranks.leader, targets: BTreeMap::new() };
         for area in &order.areas {
             let targets = apart::place(area, state, order, ledger, ranks);
@@ -229,7 +229,7 @@ impl Plan {
         &mut self,
         names: &BTreeSet<String>,
         state: &ClusterState,
-        order: &Order,
+        order: &Constraints,
         ledger: &Ledger,
         ranks: &Ranks,
     ) -> Vec<String> {
@@ -265,7 +265,7 @@ fn index<'a>(lists: impl Iterator<Item: IntoIterator<Item = &'a String>>) -> BTr
 pub fn best_of(
     nodes: impl Iterator<Item = NodeId>,
     state: &ClusterState,
-    order: &Order,
+    order: &Constraints,
     ledger: &Ledger,
     ranks: &Ranks,
     group: &[String],
@@ -319,7 +319,7 @@ type Targets<'a> = BTreeMap<&'a String, NodeId>;
 /// A group to be placed.
 struct Placing<'a, 'p> {
     state: &'a ClusterState,
-    order: &'a Order,
+    order: &'a Constraints,
     ledger: &'a Ledger,
     ranks: &'a Ranks,
     group: &'a [String],

@@ -159,9 +159,9 @@ impl AgreedLedger {
                 }
             }
             GroupMessage::Conflict { name, by } => self.ledger.claimed(&name, by),
-            GroupMessage::Lacks { name, lack } => {
-                if let Some(lacks) = &mut self.ledger.lacks {
-                    lacks.set(&name, from, lack);
+            GroupMessage::Impaired { name, impairment } => {
+                if let Some(impairments) = &mut self.ledger.impairments {
+                    impairments.set(&name, from, impairment);
                 }
             }
             GroupMessage::Guarded { name, lease_ms } => {
@@ -202,8 +202,8 @@ impl AgreedLedger {
 
     /// An operator moves a resource. What failed on that node before no longer counts.
     fn move_to(&mut self, name: String, to: NodeId) {
-        if let Some(lacks) = &mut self.ledger.lacks {
-            lacks.recovered(&name, to);
+        if let Some(impairments) = &mut self.ledger.impairments {
+            impairments.recovered(&name, to);
         }
         self.ledger.failed(&name, to, Failures::default());
         match self.ledger.slots.get_mut(&name) {

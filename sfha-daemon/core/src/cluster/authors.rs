@@ -9,7 +9,7 @@ use std::collections::{BTreeSet, VecDeque};
 use sfha_proto::history::Author;
 
 use super::Cluster;
-use crate::action::{Action, Deed};
+use crate::action::{Action, OperatorAction};
 use crate::agreement::message::{Asked, GroupMessage, Note};
 use crate::event::Event;
 use crate::ids::Member;
@@ -63,7 +63,7 @@ impl Cluster {
 
     pub(super) fn note_received(&mut self, from: Member, note: Note) {
         let Asked::Command { seq } = note.asked else {
-            return self.outbox.push(Action::Record(Deed::Asked(note)));
+            return self.outbox.push(Action::Record(OperatorAction::Asked(note)));
         };
         let commands = &mut self.requests.authors.commands;
         commands.push_back((from, seq, note.by));

@@ -10,7 +10,7 @@ use sfha_proto::status::ResourceProblem;
 
 use super::Cluster;
 use crate::action::Action;
-use crate::agreement::ledger::Thing;
+use crate::agreement::ledger::ResourceKey;
 use crate::agreement::message::{Failures, GroupMessage};
 use crate::carrier::{Carrier, Outcome};
 use crate::ids::{ActionId, NodeId};
@@ -26,7 +26,7 @@ pub(super) struct Carriers {
 
 #[derive(Debug, Clone)]
 struct Carried {
-    thing: Thing,
+    key: ResourceKey,
     own: Carrier,
     /// What the group was told since the last round.
     sent: Option<CarrierReport>,
@@ -81,11 +81,11 @@ impl Cluster {
         let mut old = std::mem::take(&mut self.carriers.vips);
         for (name, vip) in &self.state.vips {
             let Some(target) = self.state.target(vip, self.settings.me) else { continue };
-            let thing = Thing::of_vip(vip);
-            let same = old.remove(name).filter(|old| old.thing == thing && old.own.target().via == vip.via);
+            let key = ResourceKey::of_vip(vip);
+            let same = old.remove(name).filter(|old| old.key == key && old.own.target().via == vip.via);
             let mut carried = same.unwrap_or_else(|| {
                 let own = Carrier::new(target.clone(), now);
-                Carried { thing, own, sent: None, reports: BTreeMap::new() }
+                Carried { key, own, sent: None, reports: BTreeMap::new() }
             });
             if *carried.own.target() != target {
                 carried.own.change_target(target, now);

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use super::Cluster;
 use super::fencing::Before;
 use super::removal::removed_node;
-use crate::action::{Action, Deed};
+use crate::action::{Action, OperatorAction};
 use crate::agreement::message::{GroupMessage, Outcome};
 use crate::ids::Member;
 use crate::state::command::Command;
@@ -58,7 +58,7 @@ impl Cluster {
             | GroupMessage::Failures { .. }
             | GroupMessage::Stray { .. }
             | GroupMessage::Conflict { .. }
-            | GroupMessage::Lacks { .. }
+            | GroupMessage::Impaired { .. }
             | GroupMessage::Guarded { .. }
             | GroupMessage::StandbyUnit { .. }
             | GroupMessage::Followers { .. }
@@ -121,7 +121,7 @@ impl Cluster {
                 self.persist(vec![(of, seq)]);
                 if let Some((by, before)) = authored {
                     let after = Arc::clone(self.state.shared());
-                    self.outbox.push(Action::Record(Deed::Changed { by, before, after }));
+                    self.outbox.push(Action::Record(OperatorAction::Changed { by, before, after }));
                 }
             }
         }
@@ -139,7 +139,7 @@ impl Cluster {
             && confirmed
             && *to == self.settings.me
         {
-            names.iter().for_each(|name| self.lacks.recovered(name));
+            names.iter().for_each(|name| self.impairments.recovered(name));
         }
         self.follow_findings(from.node, &message, confirmed);
         let forgotten = match &message {

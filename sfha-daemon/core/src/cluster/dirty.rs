@@ -93,7 +93,7 @@ impl Cluster {
             | GroupMessage::Released { name, .. }
             | GroupMessage::Take { name }
             | GroupMessage::Failures { name, .. }
-            | GroupMessage::Lacks { name, .. }
+            | GroupMessage::Impaired { name, .. }
                 if known && self.state.has_resource(name) =>
             {
                 self.mark_misplaced(name);

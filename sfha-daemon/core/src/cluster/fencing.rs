@@ -72,7 +72,7 @@ impl ClusterFencing {
     }
 
     /// The same on another node, as far as it has reported. `now` is the time at which it starts.
-    pub(super) fn twin(&self, me: NodeId, state: &ClusterState, now: Time) -> Self {
+    pub(super) fn as_member(&self, me: NodeId, state: &ClusterState, now: Time) -> Self {
         let mut coordinator = Fencing::new(me, state.stonith.clone());
         coordinator.handle(FencingEvent::Restored, &state.fencing, now);
         let watchdog = Some(state.fencing.watchdogs.get(&me).copied());

@@ -7,36 +7,29 @@
 //!
 //! The ledger gives this node a resource; the node still needs quorum to take it and to keep it.
 
+mod outcomes;
+
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use super::Cluster;
 use crate::action::Action;
-use crate::agreement::ledger::Thing;
+use crate::agreement::ledger::ResourceKey;
 use crate::agreement::message::{GroupMessage, Outcome};
 use crate::config::resources::{Service, Vip};
 use crate::ids::{ActionId, NodeId};
 use crate::time::Time;
 
-/// Time between two attempts to release an address.
-const VIP_RELEASE_RETRY: Duration = Duration::from_millis(200);
-
-/// Time between the first two attempts to stop a service. It doubles each time.
-const STOP_RETRY: Duration = Duration::from_secs(1);
-
-/// Longest time between two attempts to stop a service.
-const MAX_STOP_RETRY: Duration = Duration::from_secs(60);
-
 /// A resource that this node has, or may have.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) struct Hold {
-    pub(super) what: What,
+    pub(super) what: Resource,
     pub(super) phase: Phase,
 }
 
 /// A resource as it was configured when this node took it.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(super) enum What {
+pub(super) enum Resource {
     Vip(Vip),
     Service {
         /// With the stop time that it was given out with: the other nodes rely on it.
@@ -82,18 +75,18 @@ pub(super) enum Next {
     Rest,
 }
 
-impl What {
-    pub(super) fn thing(&self) -> Thing {
+impl Resource {
+    pub(super) fn key(&self) -> ResourceKey {
         match self {
-            Self::Vip(vip) => Thing::of_vip(vip),
-            Self::Service { service, .. } => Thing::Unit(service.unit.clone()),
+            Self::Vip(vip) => ResourceKey::of_vip(vip),
+            Self::Service { service, .. } => ResourceKey::Unit(service.unit.clone()),
         }
     }
 }
 
 impl Hold {
     pub(super) fn is_vip(&self) -> bool {
-        matches!(self.what, What::Vip(_))
+        matches!(self.what, Resource::Vip(_))
     }
 
     pub(super) fn is_active(&self) -> bool {
@@ -176,7 +169,7 @@ impl Held {
 
     /// A service may still run from before this daemon's start. This node has it until it has stopped.
     pub(super) fn left_behind(&mut self, name: String, service: Service, now: Time) {
-        let what = What::Service { gone_within: Duration::from_millis(service.stop_timeout_ms), service };
+        let what = Resource::Service { gone_within: Duration::from_millis(service.stop_timeout_ms), service };
         let phase =
             Phase::Releasing { id: None, certain: None, acquiring: None, retry: now, tries: 0, fault: None };
         self.resources.insert(name, Hold { what, phase });
@@ -202,20 +195,20 @@ impl Held {
 
 impl Cluster {
     /// The ledger gives that resource to this node, as it is configured now.
-    fn is_entitled(&self, name: &str, what: &What) -> bool {
+    fn is_entitled(&self, name: &str, what: &Resource) -> bool {
         if !self.is_quorate_throughout() || self.leaving.is_announced() || self.held.is_given_back(name) {
             return false;
         }
         let configured = match what {
-            What::Vip(vip) => self.state.vips.get(name).is_some_and(|wanted| {
+            Resource::Vip(vip) => self.state.vips.get(name).is_some_and(|wanted| {
                 (wanted.address, &wanted.interface, wanted.via, wanted.record())
                     == (vip.address, &vip.interface, vip.via, vip.record())
             }),
-            What::Service { service, .. } => self.state.services.get(name).is_some_and(|wanted| {
+            Resource::Service { service, .. } => self.state.services.get(name).is_some_and(|wanted| {
                 (&wanted.unit, &wanted.parameters) == (&service.unit, &service.parameters)
             }),
         };
-        let given = self.ledger.given.get(name).is_some_and(|given| given.thing == what.thing());
+        let given = self.ledger.given.get(name).is_some_and(|given| given.key == what.key());
         configured && given && (self.handovers.is_early(name) || self.is_given_to(name, self.settings.me))
     }
 
@@ -227,7 +220,7 @@ impl Cluster {
     }
 
     /// This node is entitled to it, and everything it depends on is active.
-    fn may_keep(&self, name: &str, what: &What) -> bool {
+    fn may_keep(&self, name: &str, what: &Resource) -> bool {
         self.is_entitled(name, what) && self.dependencies_are_active(name)
     }
 
@@ -307,7 +300,7 @@ impl Cluster {
         };
         let new: Vec<&String> = names.iter().filter(|name| is_new(name)).collect();
         let vips =
-            new.iter().filter_map(|name| Some((*name, What::Vip(self.state.vips.get(*name)?.clone()))));
+            new.iter().filter_map(|name| Some((*name, Resource::Vip(self.state.vips.get(*name)?.clone()))));
         // Another node that took a service over may still have to stop it.
         let may_start = |name: &&&String| {
             let is_alone = !self.ledger.is_stale(name) && self.runs_nowhere_else(name);
@@ -335,21 +328,21 @@ impl Cluster {
             self.held.resources.insert(name.clone(), hold);
             self.leases.begin(&name);
             self.outbox.push(match what {
-                What::Vip(vip) => {
+                Resource::Vip(vip) => {
                     // An address that a member has just released is free. Asking the network would delay the move.
                     let probe = self.ledger.served.get(&name) != Some(&vip.address.addr());
                     Action::Acquire { id, name, vip, probe, lost }
                 }
-                What::Service { service, .. } => Action::StartService { id, name, service },
+                Resource::Service { service, .. } => Action::StartService { id, name, service },
             });
         }
     }
 
-    fn service_to_start(&self, name: &str) -> Option<What> {
+    fn service_to_start(&self, name: &str) -> Option<Resource> {
         let given = self.ledger.given.get(name)?;
         let mut service = self.state.services.get(name)?.clone();
         service.stop_timeout_ms = service.stop_timeout_ms.min(given.stop_ms);
-        Some(What::Service { service, gone_within: Duration::from_millis(given.gone_ms) })
+        Some(Resource::Service { service, gone_within: Duration::from_millis(given.gone_ms) })
     }
 
     fn release(&mut self, name: &str, fault: Option<Fault>, now: Time) {
@@ -368,8 +361,8 @@ impl Cluster {
         hold.phase = Phase::Releasing { id: Some(id), certain, acquiring, retry: now, tries, fault };
         let name = name.to_owned();
         self.outbox.push(match hold.what.clone() {
-            What::Vip(vip) => Action::Release { id, name, vip },
-            What::Service { service, .. } => Action::StopService { id, name, service },
+            Resource::Vip(vip) => Action::Release { id, name, vip },
+            Resource::Service { service, .. } => Action::StopService { id, name, service },
         });
     }
 
@@ -377,7 +370,7 @@ impl Cluster {
         self.mark_dirty(name);
         let id = self.outbox.new_id();
         let Some(hold) = self.held.resources.get_mut(name) else { return };
-        let What::Service { service, .. } = hold.what.clone() else { return };
+        let Resource::Service { service, .. } = hold.what.clone() else { return };
         hold.phase = Phase::Acquiring(id);
         self.leases.begin(name);
         self.outbox.push(Action::RestartService { id, name: name.to_owned(), service });
@@ -398,7 +391,7 @@ impl Cluster {
             return;
         }
         let name = name.to_owned();
-        let is_vip = matches!(hold.what, What::Vip(_));
+        let is_vip = matches!(hold.what, Resource::Vip(_));
         let stays = self.is_entitled(&name, &hold.what);
         match fault {
             Some(Fault { code, next: Next::GiveBack }) => {
@@ -442,7 +435,7 @@ impl Cluster {
 
     /// This node is entitled to it as it is configured now.
     pub(super) fn may_be_taken(&self, name: &str) -> bool {
-        let vip = self.state.vips.get(name).map(|vip| What::Vip(vip.clone()));
+        let vip = self.state.vips.get(name).map(|vip| Resource::Vip(vip.clone()));
         vip.or_else(|| self.service_to_start(name)).is_some_and(|what| self.is_entitled(name, &what))
     }
 
@@ -481,97 +474,19 @@ impl Cluster {
 
     /// What this node has or may have, and services that are given to it and not started yet: no other node can have
     /// those.
-    pub(super) fn held_things(&self) -> BTreeMap<String, Thing> {
+    pub(super) fn held_keys(&self) -> BTreeMap<String, ResourceKey> {
         let held = self.held.iter();
-        let mut things: BTreeMap<String, Thing> =
-            held.map(|(name, hold)| (name.clone(), hold.what.thing())).collect();
+        let mut keys: BTreeMap<String, ResourceKey> =
+            held.map(|(name, hold)| (name.clone(), hold.what.key())).collect();
         if self.is_quorate_throughout() {
             for name in self.state.services.keys().filter(|name| !self.held.is_given_back(name)) {
                 if let Some(given) = self.ledger.given.get(name)
                     && self.ledger.is_held_by(name, self.settings.me)
                 {
-                    things.entry(name.clone()).or_insert_with(|| given.thing.clone());
+                    keys.entry(name.clone()).or_insert_with(|| given.key.clone());
                 }
             }
         }
-        things
-    }
-
-    /// Handles the end of an action on a held resource. Returns false if it was another action.
-    pub(super) fn holding_finished(&mut self, id: ActionId, outcome: &Result<(), String>, now: Time) -> bool {
-        let lease = self.settings.daemon_lost_delay;
-        for (name, hold) in &mut self.held.resources {
-            let is_vip = hold.is_vip();
-            if let Phase::Releasing { certain, acquiring, .. } = &mut hold.phase
-                && *acquiring == Some(id)
-            {
-                (*certain, *acquiring) = (is_vip.then(|| now + lease), None);
-                let name = name.clone();
-                self.mark_dirty(&name);
-                return true;
-            }
-        }
-        let found = self.held.iter().find_map(|(name, hold)| match &hold.phase {
-            Phase::Acquiring(own) if *own == id => Some((name.clone(), true)),
-            Phase::Releasing { id: Some(own), .. } if *own == id => Some((name.clone(), false)),
-            _ => None,
-        });
-        let Some((name, acquiring)) = found else {
-            return self.stray_stopped(id, outcome.is_ok(), now)
-                || self.probe_finished(id, outcome.is_ok(), now);
-        };
-        self.mark_dirty(&name);
-        match (acquiring, outcome) {
-            (true, Ok(())) => {
-                if let Some(hold) = self.held.resources.get_mut(&name) {
-                    hold.phase = Phase::Active;
-                }
-                self.unit_runs(&name, true);
-                self.report_active(name);
-            }
-            (true, Err(code)) => {
-                let next = self.count_failure(&name, Some(now));
-                if self.held.get(&name).is_some_and(|hold| !hold.is_vip()) {
-                    self.report_failed(&name, code);
-                }
-                self.release(&name, Some(Fault { code: code.clone(), next }), now);
-            }
-            (false, Ok(())) => {
-                self.unit_runs(&name, false);
-                self.released(&name);
-            }
-            (false, Err(code)) => self.release_failed(&name, code, now),
-        }
-        true
-    }
-
-    fn release_failed(&mut self, name: &str, code: &str, now: Time) {
-        let Some(hold) = self.held.resources.get_mut(name) else { return };
-        let is_vip = hold.is_vip();
-        let Phase::Releasing { id, retry, tries, .. } = &mut hold.phase else { return };
-        let wait = if is_vip {
-            VIP_RELEASE_RETRY
-        } else {
-            STOP_RETRY.saturating_mul(1 << (*tries).min(6)).min(MAX_STOP_RETRY)
-        };
-        (*id, *retry, *tries) = (None, now + wait, tries.saturating_add(1));
-        if !is_vip {
-            let outcome = Outcome::Stuck(code.to_owned());
-            self.send(GroupMessage::Report { name: name.to_owned(), outcome });
-        }
-    }
-
-    pub(super) fn holding_deadlines(&self) -> impl Iterator<Item = (Time, &'static str)> + '_ {
-        let acquire = self.held.next_acquire.map(|at| (at, "strayed"));
-        let held = self.held.iter().filter_map(|(name, hold)| match &hold.phase {
-            Phase::Releasing { id: None, retry, certain, .. } => {
-                Some((certain.map_or(*retry, |certain| certain.min(*retry)), "release-retry"))
-            }
-            Phase::Releasing { certain, .. } => certain.map(|certain| (certain, "lease-over")),
-            Phase::Acquiring(_) | Phase::Active | Phase::Failed(_) => {
-                self.must_release_at(name).map(|at| (at, "stop"))
-            }
-        });
-        held.chain(acquire)
+        keys
     }
 }

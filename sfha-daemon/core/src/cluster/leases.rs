@@ -16,7 +16,7 @@ use std::time::Duration;
 use super::Cluster;
 use super::holding::{Held, Hold, Phase};
 use crate::action::Action;
-use crate::agreement::ledger::{Ledger, Slot, Thing};
+use crate::agreement::ledger::{Ledger, ResourceKey, Slot};
 use crate::agreement::message::GroupMessage;
 use crate::ids::NodeId;
 use crate::time::Time;
@@ -146,7 +146,7 @@ impl Cluster {
 
     /// The lost node that had a service.
     fn lost_holder(&self, name: &str) -> Option<NodeId> {
-        let is_unit = matches!(self.ledger.given.get(name)?.thing, Thing::Unit(_));
+        let is_unit = matches!(self.ledger.given.get(name)?.key, ResourceKey::Unit(_));
         match self.ledger.slots.get(name)? {
             Slot::Lost { node } if is_unit => *node,
             _ => None,

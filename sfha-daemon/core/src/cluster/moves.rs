@@ -123,9 +123,9 @@ impl Cluster {
         }
         let order = self.state.order();
         let mut ledger = (*self.ledger).clone();
-        if let (Some(lacks), Some(to)) = (&mut ledger.lacks, *to) {
+        if let (Some(impairments), Some(to)) = (&mut ledger.impairments, *to) {
             // An operator need not wait until a link that is back has proven stable.
-            self.state.vips.keys().for_each(|name| lacks.recovered(name, to));
+            self.state.vips.keys().for_each(|name| impairments.recovered(name, to));
         }
         let no_candidate = |name: String| Failure::new(ErrorCode::NoCandidate).with("name", name);
         if let Some(to) = to.filter(|to| !candidates.contains(to)) {

@@ -10,8 +10,8 @@
 use std::time::Duration;
 
 use super::Cluster;
-use super::holding::{Hold, What};
-use crate::agreement::ledger::{Slot, Thing};
+use super::holding::{Hold, Resource};
+use crate::agreement::ledger::{ResourceKey, Slot};
 use crate::time::Time;
 
 impl Cluster {
@@ -31,9 +31,9 @@ impl Cluster {
         if *node == self.settings.me && (!self.held.is_active(name) || self.leases.is_over(name)) {
             return false;
         }
-        let given = self.ledger.given.get(name).map(|given| &given.thing);
+        let given = self.ledger.given.get(name).map(|given| &given.key);
         let mut firsts = self.state.order().firsts(name).iter();
-        given == Thing::of(&self.state, name).as_ref()
+        given == ResourceKey::of(&self.state, name).as_ref()
             && self.is_given_to(name, *node)
             && firsts.all(|first| self.is_active_with_dependencies(first, depth + 1))
     }
@@ -58,8 +58,8 @@ impl Cluster {
     pub(super) fn must_release_at(&self, name: &str) -> Option<Time> {
         let since = self.held.without_quorum_since()?;
         match &self.held.get(name)?.what {
-            What::Vip(_) => None,
-            What::Service { service, gone_within } => {
+            Resource::Vip(_) => None,
+            Resource::Service { service, gone_within } => {
                 let stop = Duration::from_millis(service.stop_timeout_ms);
                 let wait = gone_within.saturating_sub(stop);
                 // The guard ends it at the end of its lease. It has half of that time to stop in order.

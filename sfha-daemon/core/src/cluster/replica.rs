@@ -8,7 +8,7 @@ use std::sync::{Arc, OnceLock};
 
 use sfha_proto::Failure;
 
-use crate::agreement::placement::Order;
+use crate::agreement::placement::Constraints;
 use crate::state::ClusterState;
 use crate::state::command::Command;
 
@@ -16,14 +16,14 @@ use crate::state::command::Command;
 pub(super) struct Replica {
     /// Shared with a write to disk in progress: a change then copies it.
     state: Arc<ClusterState>,
-    order: Order,
+    order: Constraints,
     /// Hash of the state, once it was needed.
     hash: OnceLock<String>,
 }
 
 impl Replica {
     pub(super) fn new(state: ClusterState) -> Self {
-        Self { order: Order::of(&state), state: Arc::new(state), hash: OnceLock::new() }
+        Self { order: Constraints::of(&state), state: Arc::new(state), hash: OnceLock::new() }
     }
 
     pub(super) fn shared(&self) -> &Arc<ClusterState> {
@@ -31,7 +31,7 @@ impl Replica {
     }
 
     /// In which order resources start and stop.
-    pub(super) fn order(&self) -> &Order {
+    pub(super) fn order(&self) -> &Constraints {
         &self.order
     }
 
@@ -51,7 +51,7 @@ impl Replica {
         self.hash.take();
         let configured = self.state.revision != revision;
         if configured {
-            self.order = Order::of(&self.state);
+            self.order = Constraints::of(&self.state);
         }
         Ok(configured)
     }

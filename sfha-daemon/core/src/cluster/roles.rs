@@ -301,7 +301,7 @@ impl Cluster {
                 None => drop(self.standby_units.reported.remove(name)),
             }
             // Members that know of lacks know this message, too.
-            if self.ledger.lacks.is_some() {
+            if self.ledger.impairments.is_some() {
                 self.send(GroupMessage::StandbyUnit { name: name.clone(), state: shown });
             }
         }

@@ -291,11 +291,11 @@ impl Cluster {
             format: Some(NEWEST_STATE_FORMAT),
             age: self.state.age(),
             hash: self.state.hash(),
-            holds: self.held_things(),
+            holds: self.held_keys(),
             active: self.active(),
             // Each member reports what its own node lacks.
             ledger: self.ledger.is_agreed().then(|| Ledger {
-                lacks: None,
+                impairments: None,
                 followers: None,
                 ..(*self.ledger).clone()
             }),
@@ -311,7 +311,7 @@ impl Cluster {
             strays: self.services.strays().clone(),
             leaving: self.leaving.has_begun(),
             hands_over: true,
-            lacks: Some(self.lacks.reported()),
+            impairments: Some(self.impairments.reported()),
             guarded: Some(guarded),
             standby_units: self.standby_units.reported().clone(),
             mute: self.rounds.mute.clone(),

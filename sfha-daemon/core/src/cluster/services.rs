@@ -20,9 +20,9 @@ use sfha_proto::status::ResourceProblem;
 
 use super::Cluster;
 use super::findings::Findings;
-use super::holding::{Fault, Hold, Next, What};
+use super::holding::{Fault, Hold, Next, Resource};
 use crate::action::Action;
-use crate::agreement::ledger::Verdict;
+use crate::agreement::ledger::CheckVerdict;
 use crate::agreement::message::{Failures, GroupMessage, Outcome};
 use crate::config::resources::{Elsewhere, Service};
 use crate::event::UnitState;
@@ -57,7 +57,7 @@ struct StrayStop {
 pub(super) struct LocalServices {
     /// State of each service's unit in systemd.
     units: BTreeMap<String, UnitState>,
-    verdicts: BTreeMap<String, Verdict>,
+    verdicts: BTreeMap<String, CheckVerdict>,
     failures: BTreeMap<String, Record>,
     /// Services whose unit this node does not have, or has masked. Another node takes them.
     without_unit: BTreeSet<String>,
@@ -81,7 +81,7 @@ impl LocalServices {
     pub(super) fn reported(
         running: BTreeSet<String>,
         strays: BTreeSet<String>,
-        verdicts: BTreeMap<String, Verdict>,
+        verdicts: BTreeMap<String, CheckVerdict>,
         failures: BTreeMap<String, Record>,
         resting: BTreeSet<String>,
     ) -> Self {
@@ -142,7 +142,7 @@ impl LocalServices {
             && !self.findings.is_found(name)
     }
 
-    pub(super) fn verdicts(&self) -> &BTreeMap<String, Verdict> {
+    pub(super) fn verdicts(&self) -> &BTreeMap<String, CheckVerdict> {
         &self.verdicts
     }
 
@@ -225,7 +225,7 @@ impl Cluster {
         }
     }
 
-    pub(super) fn check_changed(&mut self, name: &str, verdict: Verdict) {
+    pub(super) fn check_changed(&mut self, name: &str, verdict: CheckVerdict) {
         let Some(check) = self.state.checks.get(name) else { return };
         if check.service.as_ref().is_some_and(|service| !self.runs_here(service)) {
             return;
@@ -333,7 +333,7 @@ impl Cluster {
 
     /// Counts a `new` failure, if there is one, and returns what follows. A VIP that fails is given back.
     pub(super) fn count_failure(&mut self, name: &str, new: Option<Time>) -> Next {
-        let Some(Hold { what: What::Service { service: held, .. }, .. }) = self.held.get(name) else {
+        let Some(Hold { what: Resource::Service { service: held, .. }, .. }) = self.held.get(name) else {
             return Next::GiveBack;
         };
         let Service { restarts, critical, .. } = self.state.services.get(name).unwrap_or(held);

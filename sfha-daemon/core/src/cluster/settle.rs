@@ -42,7 +42,7 @@ impl Cluster {
         self.reconcile(now);
         self.follow_roles(now);
         self.follow_runs(now);
-        self.report_lacks(now);
+        self.report_impairments(now);
         self.report_leases();
         self.repeat_announcements();
         self.coordinate(now);
@@ -86,7 +86,7 @@ impl Cluster {
             .into_iter()
             .flatten()
             .chain(self.holding_deadlines())
-            .chain(self.lack_deadlines())
+            .chain(self.impairment_deadlines())
             .chain(self.service_deadlines())
             .chain(self.standby_unit_deadlines())
             .chain(self.run_deadlines())

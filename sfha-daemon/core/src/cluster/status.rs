@@ -9,8 +9,8 @@ use sfha_proto::status::{
 };
 
 use super::Cluster;
-use crate::agreement::lacks::Lack;
-use crate::agreement::ledger::{Slot, Thing};
+use crate::agreement::impairments::Impairment;
+use crate::agreement::ledger::{ResourceKey, Slot};
 use crate::config::resources::{Constraint, Vip};
 use crate::ids::NodeId;
 use crate::state::mesh_vips::{Holders, is_mesh_vip};
@@ -87,8 +87,8 @@ impl Cluster {
         }
         let holder = |(name, vip): (&String, &Vip)| {
             // A VIP may have been removed and added again with another address.
-            let thing = Thing::of_vip(vip);
-            let current = self.ledger.given.get(name).is_some_and(|given| given.thing == thing);
+            let key = ResourceKey::of_vip(vip);
+            let current = self.ledger.given.get(name).is_some_and(|given| given.key == key);
             Some((name.clone(), self.ledger.holder(name).filter(|_| current)?))
         };
         Some(self.state.vips.iter().filter_map(holder).collect())
@@ -120,9 +120,9 @@ impl Cluster {
     fn lacking(&self, name: &str) -> Vec<Lacking> {
         let members = self.daemons().into_iter().filter(|_| self.is_quorate());
         let members = members.filter(|node| self.state.nodes.contains_key(node));
-        let lacks =
-            members.filter_map(|node| Some((node, self.ledger.lack(self.state.order(), name, node)?)));
-        lacks.map(|(node, lack)| lacking_of(self.state.node_name(node), &lack)).collect()
+        let impairments =
+            members.filter_map(|node| Some((node, self.ledger.impairment(self.state.order(), name, node)?)));
+        impairments.map(|(node, impairment)| lacking_of(self.state.node_name(node), &impairment)).collect()
     }
 
     /// No node has that VIP because none passes its check.
@@ -185,8 +185,8 @@ impl Cluster {
     }
 }
 
-fn lacking_of(node: String, lack: &Lack) -> Lacking {
-    let (code, name) = lack.shown();
+fn lacking_of(node: String, impairment: &Impairment) -> Lacking {
+    let (code, name) = impairment.shown();
     Lacking { node, code, name }
 }
 

@@ -8,7 +8,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use super::Cluster;
-use crate::agreement::ledger::{Slot, Thing};
+use crate::agreement::ledger::{ResourceKey, Slot};
 use crate::agreement::message::{GroupMessage, Hello};
 use crate::ids::NodeId;
 use crate::probing::silence::Lost;
@@ -174,7 +174,7 @@ impl Cluster {
     /// How much longer than an address a service may run on a lost node.
     pub(super) fn unit_delay(&self, name: &str) -> Duration {
         match self.ledger.given.get(name) {
-            Some(given) if matches!(given.thing, Thing::Unit(_)) => {
+            Some(given) if matches!(given.key, ResourceKey::Unit(_)) => {
                 Duration::from_millis(given.gone_ms) + self.settings.unit_margin
             }
             _ => Duration::ZERO,

@@ -3,7 +3,7 @@
 use sfha_proto::status::{ClusterStatus, LongerWait, WaitCause, WaitsFor};
 
 use super::Cluster;
-use crate::agreement::ledger::{Slot, Thing};
+use crate::agreement::ledger::{ResourceKey, Slot};
 use crate::ids::NodeId;
 use crate::time::Time;
 
@@ -37,7 +37,7 @@ impl Cluster {
 
     /// Why the others wait until a service must have been stopped, instead of the end of its lease.
     fn why_longer(&self, name: &str, holder: Option<NodeId>) -> Option<LongerWait> {
-        let is_unit = matches!(self.ledger.given.get(name)?.thing, Thing::Unit(_));
+        let is_unit = matches!(self.ledger.given.get(name)?.key, ResourceKey::Unit(_));
         let Some(leases) = self.ledger.leases.as_ref().filter(|_| is_unit) else {
             return is_unit.then_some(LongerWait::OldVersion);
         };

@@ -16,7 +16,7 @@ pub struct RunId(pub u64);
 /// What a fence driver is asked to do.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
-pub enum Call {
+pub enum PowerCall {
     /// Switch the node off; a node that is off already is a success.
     Off,
     /// Switch the node on.
@@ -135,7 +135,7 @@ pub enum FencingAction {
         /// The driver.
         level: Level,
         /// What the driver is asked to do.
-        call: Call,
+        call: PowerCall,
         /// Time limit in milliseconds.
         deadline_ms: u64,
     },

@@ -5,7 +5,7 @@ use std::time::Duration;
 use sfha_proto::ErrorCode;
 
 use super::{
-    CALL_GRACE, Call, Fencing, FencingAction, LISTENING_TIME, Outcome, Power, RunId, STORM_WINDOW,
+    CALL_GRACE, Fencing, FencingAction, LISTENING_TIME, Outcome, Power, PowerCall, RunId, STORM_WINDOW,
     UNSTABLE_TIME, no_driver,
 };
 use crate::config::fencing_settings::Level;
@@ -18,7 +18,7 @@ use crate::time::Time;
 #[derive(Debug, Clone)]
 pub(super) struct Run {
     pub(super) id: RunId,
-    pub(super) call: Call,
+    pub(super) call: PowerCall,
     /// When it is given up without an answer.
     until: Time,
 }
@@ -211,7 +211,7 @@ impl Fencing {
                 if now < at {
                     self.wake_at(Some(at), "a fencing is tried again");
                 } else if !self.runs.contains_key(&node) && !self.group.unheard.contains(&node) {
-                    self.call(node, tried.level.clone(), Call::Off, now);
+                    self.call(node, tried.level.clone(), PowerCall::Off, now);
                 }
             }
             Phase::Verifying(tried) => self.verify(node, record, tried, entered, now),
@@ -261,7 +261,7 @@ impl Fencing {
             Some(next) if now < next => self.wake_at(Some(next.min(over)), "a node's status is asked for"),
             _ => {
                 self.asked.insert(node, now);
-                self.call(node, tried.level.clone(), Call::Status, now);
+                self.call(node, tried.level.clone(), PowerCall::Status, now);
             }
         }
     }
@@ -277,7 +277,7 @@ impl Fencing {
         self.step(node, record, to, Some(problem), now);
     }
 
-    fn call(&mut self, node: NodeId, level: Level, call: Call, now: Time) {
+    fn call(&mut self, node: NodeId, level: Level, call: PowerCall, now: Time) {
         self.next_run += 1;
         let id = RunId(self.next_run);
         let deadline_ms = self.settings.safety.call_ms;
@@ -305,7 +305,7 @@ impl Fencing {
         if !self.acts_on(node) || self.proposed.contains_key(&node) {
             return;
         }
-        if run.call == Call::On {
+        if run.call == PowerCall::On {
             let error = outcome.err();
             self.propose(FencingCommand::SwitchedOn { node, error, at: self.wall(now) });
             return;
@@ -316,7 +316,7 @@ impl Fencing {
             return;
         }
         match (&record.phase, run.call, outcome) {
-            (Phase::Fencing(tried), Call::Off, Ok(_)) => {
+            (Phase::Fencing(tried), PowerCall::Off, Ok(_)) => {
                 let gone = !self.group.members.contains(&node);
                 let to = if gone && self.settings.answer_is_proof(&tried.level) {
                     Phase::Fenced(Proof::Answer(tried.level.clone()))
@@ -326,16 +326,16 @@ impl Fencing {
                 self.step(node, &record, to, None, now);
             }
             // Off but still a member: the group has not noticed yet, or the driver switched off another machine.
-            (Phase::Verifying(tried), Call::Status, Ok(Power::Off))
+            (Phase::Verifying(tried), PowerCall::Status, Ok(Power::Off))
                 if !self.group.members.contains(&node) =>
             {
                 self.step(node, &record, Phase::Fenced(Proof::Off(tried.level.clone())), None, now);
             }
-            (Phase::Fencing(tried), Call::Off, Err(problem)) => {
+            (Phase::Fencing(tried), PowerCall::Off, Err(problem)) => {
                 self.try_failed(node, &record, tried, problem, now);
             }
             // Not off yet, or the call failed: asked again until the time limit.
-            (Phase::Verifying(_), Call::Status, outcome) => {
+            (Phase::Verifying(_), PowerCall::Status, outcome) => {
                 match outcome {
                     Ok(_) => self.status_problems.remove(&node),
                     Err(problem) => self.status_problems.insert(node, problem),
@@ -362,7 +362,7 @@ impl Fencing {
         }
         let level = self.drivers(node).next().map(|(_, level)| level.clone());
         match level {
-            Some(level) => self.call(node, level, Call::On, now),
+            Some(level) => self.call(node, level, PowerCall::On, now),
             None => {
                 let name = self.name(node);
                 let error = Some(no_driver(&name).into());

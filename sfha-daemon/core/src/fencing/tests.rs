@@ -24,10 +24,10 @@ fn a_lost_node_without_a_sign_of_life_is_fenced_at_once_and_harmless_once_it_is_
     group.pass(LISTENING_TIME / 2);
     assert!(group.calls().is_empty());
     group.pass(LISTENING_TIME / 2);
-    assert_eq!(group.calls(), [(1, 3, Call::Off)], "the leader alone acts");
+    assert_eq!(group.calls(), [(1, 3, PowerCall::Off)], "the leader alone acts");
     group.answer(3, Ok(Power::Unknown));
     assert!(!group.harmless(3), "switched off is not seen off");
-    assert_eq!(group.calls(), [(1, 3, Call::Status)]);
+    assert_eq!(group.calls(), [(1, 3, PowerCall::Status)]);
     group.answer(3, Ok(Power::On));
     assert!(!group.harmless(3) && group.calls().is_empty());
     group.pass(SECOND / 10);
@@ -93,7 +93,7 @@ fn a_node_that_may_return_has_time_to_do_so() {
         group.pass(Duration::from_millis(left - 1));
         assert!(group.calls().is_empty(), "{name}");
         group.pass(Duration::from_millis(1));
-        assert_eq!(group.calls(), [(1, 3, Call::Off)], "{name}");
+        assert_eq!(group.calls(), [(1, 3, PowerCall::Off)], "{name}");
     }
 }
 
@@ -115,7 +115,7 @@ fn a_return_long_ago_and_an_orderly_one_delay_nothing() {
         returns(&mut group);
         group.lose(3);
         group.pass(LISTENING_TIME);
-        assert_eq!(group.calls(), [(1, 3, Call::Off)]);
+        assert_eq!(group.calls(), [(1, 3, PowerCall::Off)]);
     }
 }
 
@@ -144,7 +144,7 @@ fn a_node_that_returns_during_its_fencing_is_fenced_again_if_it_is_lost_again() 
     assert!(matches!(group.phase(3), Some(Phase::Suspected { held: Some(Held::TooSoon) })));
     group.pass(Duration::from_secs(61));
     group.pass(Duration::from_secs(10));
-    assert_eq!(group.calls(), [(1, 3, Call::Off)]);
+    assert_eq!(group.calls(), [(1, 3, PowerCall::Off)]);
 }
 
 #[test]
@@ -212,11 +212,11 @@ fn a_new_leader_continues_a_fencing() {
     group.pass(Duration::from_secs(10));
     group.answer(5, Ok(Power::Unknown));
     group.lose(1);
-    assert_eq!(group.calls().last(), Some(&(2, 5, Call::Status)));
+    assert_eq!(group.calls().last(), Some(&(2, 5, PowerCall::Status)));
     group.answer(5, Ok(Power::Off));
     assert!(group.harmless(5) && !group.harmless(1));
     group.pass(Duration::from_secs(10));
-    assert_eq!(group.calls(), [(2, 1, Call::Off)], "and fences the one before");
+    assert_eq!(group.calls(), [(2, 1, PowerCall::Off)], "and fences the one before");
 }
 
 /// The history of a node: what happened, level, attempt and actor.
@@ -235,7 +235,7 @@ fn every_attempt_and_every_hand_over_is_in_the_history() {
     group.pass(Duration::from_secs(10));
     group.lose(1);
     group.answer(5, Err(problem(ErrorCode::FenceDenied)));
-    assert_eq!(group.calls(), [(2, 5, Call::Off)], "the next level, by the next leader");
+    assert_eq!(group.calls(), [(2, 5, PowerCall::Off)], "the next level, by the next leader");
     // Nobody is told twice who acts.
     group.answer(5, Ok(Power::Unknown));
     group.answer(5, Ok(Power::Off));
@@ -271,7 +271,7 @@ fn a_storm_stops_at_the_limit_and_an_operator_may_still_fence() {
     assert!(status.storm && status.begun == 2 && status.limit == 2);
     assert_eq!(group.status(1, 7).next_ms, Some(300_000));
     group.request(7);
-    assert!(group.calls().contains(&(1, 7, Call::Off)));
+    assert!(group.calls().contains(&(1, 7, PowerCall::Off)));
     group.pass(Duration::from_secs(10));
     for node in [5, 6] {
         group.come_back(node);
@@ -313,9 +313,9 @@ fn of_two_nodes_the_one_with_more_resources_fences_first() {
         group.split();
         group.pass(Duration::from_secs(10));
         let other = 3 - first;
-        assert_eq!(group.calls(), [(first, other, Call::Off)], "{holding:?}");
+        assert_eq!(group.calls(), [(first, other, PowerCall::Off)], "{holding:?}");
         group.pass(Duration::from_secs(10));
-        assert!(group.calls().contains(&(other, first, Call::Off)), "should it still live: {holding:?}");
+        assert!(group.calls().contains(&(other, first, PowerCall::Off)), "should it still live: {holding:?}");
     }
 }
 
@@ -401,7 +401,7 @@ fn maintenance_holds_back_automatic_fencings() {
     assert_eq!(group.phase(3), Some(Phase::Suspected { held: Some(Held::Maintenance) }));
     group.maintenance(false);
     group.pass(Duration::from_secs(10));
-    assert_eq!(group.calls(), [(1, 3, Call::Off)]);
+    assert_eq!(group.calls(), [(1, 3, PowerCall::Off)]);
 }
 
 #[test]
@@ -427,7 +427,7 @@ fn an_operator_can_confirm_that_a_lost_node_is_off_but_not_a_member() {
 fn a_member_fenced_on_request_is_harmless_once_it_has_left_the_group() {
     let mut group = Group::new(3, &settings(&[Level::Proxmox]));
     group.request(1);
-    assert_eq!(group.calls(), [(2, 1, Call::Off)], "the leader is fenced by another one");
+    assert_eq!(group.calls(), [(2, 1, PowerCall::Off)], "the leader is fenced by another one");
     group.answer(1, Ok(Power::Unknown));
     group.answer(1, Ok(Power::Off));
     assert!(!group.harmless(1), "off, and still a member: perhaps another machine was switched off");
@@ -446,7 +446,7 @@ fn a_node_is_switched_on_by_request_or_by_configuration() {
     group.pass(Duration::from_secs(10));
     group.answer(3, Ok(Power::Unknown));
     group.answer(3, Ok(Power::Off));
-    assert_eq!(group.calls(), [(1, 3, Call::On)]);
+    assert_eq!(group.calls(), [(1, 3, PowerCall::On)]);
     group.answer(3, Err(problem(ErrorCode::FenceDenied)));
     assert!(group.harmless(3) && group.calls().is_empty(), "once is enough");
     assert_eq!(group.history(3).last(), Some(&Happened::SwitchOnFailed));

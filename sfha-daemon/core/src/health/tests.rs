@@ -83,12 +83,12 @@ fn only_changes_of_the_verdict_are_reported() {
     assert!(judge.answer(failed("timed-out"), at(15_000)), "another reason");
     assert!(!judge.answer(Ok(()), at(20_000)));
     assert!(judge.answer(Ok(()), at(25_000)), "healthy");
-    assert_eq!(*judge.verdict(), Verdict { healthy: Some(true), error: None });
+    assert_eq!(*judge.verdict(), CheckVerdict { healthy: Some(true), error: None });
     assert!(
         !judge.answer(failed("refused"), at(30_000)),
         "a single failure does not change a healthy verdict"
     );
-    assert_eq!(*judge.verdict(), Verdict { healthy: Some(true), error: None });
+    assert_eq!(*judge.verdict(), CheckVerdict { healthy: Some(true), error: None });
 }
 
 #[test]

@@ -188,8 +188,8 @@ impl Tracker {
     /// have moved because of it by the time that this node sees both.
     fn degraded(&mut self, was: &VipStatus, vip: &VipStatus) -> Option<u64> {
         let (name, holder) = (vip.name.as_str(), served_by(was)?);
-        let lack = |vip: &VipStatus| vip.lacking.iter().find(|lacking| lacking.node == holder).cloned();
-        match (lack(was), lack(vip)) {
+        let impairment = |vip: &VipStatus| vip.lacking.iter().find(|lacking| lacking.node == holder).cloned();
+        match (impairment(was), impairment(vip)) {
             (None, Some(lacking)) => {
                 let detail =
                     [Some(lacking.code.into()), lacking.name].into_iter().flatten().collect::<Vec<_>>();

@@ -8,7 +8,7 @@ use crate::state::fencing_command::FencingCommand;
 use crate::state::fencing_state::{Cause, Held, Phase as FencingPhase, Record, Try};
 
 mod absence;
-mod deeds;
+mod operator_actions;
 
 /// The statuses of node `n1` in a cluster of three nodes with a VIP, a service and its check.
 struct Scene {
@@ -68,16 +68,17 @@ fn kinds(events: &[HistoryEvent]) -> Vec<EventKind> {
 /// The move may be over before this node sees anything of it.
 #[test]
 fn a_lost_link_is_the_cause_of_a_move_and_its_return_is_reported_only_by_a_vip_that_stayed() {
-    let lacks = json!([{"node": "n2", "code": "no-link", "name": "eth0"}]);
+    let impairments = json!([{"node": "n2", "code": "no-link", "name": "eth0"}]);
     let mut scene = Scene::new();
-    let events = scene.after(100, &[("/vips/0/lacking", lacks.clone()), ("/vips/0/holder", json!("n3"))]);
+    let events =
+        scene.after(100, &[("/vips/0/lacking", impairments.clone()), ("/vips/0/holder", json!("n3"))]);
     assert_eq!(kinds(&events), [EventKind::VipDegraded, EventKind::VipMoved]);
     assert_eq!((events[0].node.as_deref(), events[0].detail.as_deref()), (Some("n2"), Some("no-link:eth0")));
     assert_eq!(events[1].cause, Some(events[0].id));
     assert_eq!(scene.after(60_000, &[("/vips/0/lacking", json!([]))]), []);
 
     let mut scene = Scene::new();
-    assert_eq!(kinds(&scene.after(100, &[("/vips/0/lacking", lacks)])), [EventKind::VipDegraded]);
+    assert_eq!(kinds(&scene.after(100, &[("/vips/0/lacking", impairments)])), [EventKind::VipDegraded]);
     let back = scene.after(5000, &[("/vips/0/lacking", json!([]))]);
     assert_eq!((kinds(&back), back[0].duration_ms), (vec![EventKind::VipRecovered], Some(5000)));
 }

@@ -30,7 +30,7 @@ use crate::state::{ClusterState, Node};
 use crate::time::Time;
 
 /// Time after a commit during which a peer checks often for a handshake with the new key.
-pub const SWITCH_PATIENCE: Duration = Duration::from_secs(5);
+pub const SWITCH_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// Time after a commit before a peer starts a handshake with the new key itself. Normally the node that switches its
 /// key does, and if both start at once, both wait for 5 s (`REKEY_TIMEOUT` in the WireGuard paper, § 6.1). The node
@@ -230,14 +230,14 @@ impl HandshakeWatch {
     /// Whether a handshake with a new key may be imminent.
     #[must_use]
     pub fn expects(&self, now: Time) -> bool {
-        self.awaited.values().any(|awaited| now.since(awaited.since) < SWITCH_PATIENCE)
+        self.awaited.values().any(|awaited| now.since(awaited.since) < SWITCH_TIMEOUT)
     }
 
     /// Keys whose handshake has to be restarted now. WireGuard itself would wait for 5 s between two attempts, and
-    /// Corosync would declare the node lost before that. After [`SWITCH_PATIENCE`] this is left to WireGuard.
+    /// Corosync would declare the node lost before that. After [`SWITCH_TIMEOUT`] this is left to WireGuard.
     pub fn unanswered(&mut self, now: Time) -> Vec<String> {
         let due =
-            |awaited: &Awaited| (awaited.retry_after..SWITCH_PATIENCE).contains(&now.since(awaited.since));
+            |awaited: &Awaited| (awaited.retry_after..SWITCH_TIMEOUT).contains(&now.since(awaited.since));
         let mut keys = Vec::new();
         for (key, awaited) in self.awaited.iter_mut().filter(|(_, awaited)| due(awaited)) {
             awaited.retry_after = now.since(awaited.since) * 2;

@@ -13,7 +13,7 @@ use std::process::{ExitStatus, Stdio};
 use std::time::Duration;
 
 use sfha_core::config::fencing_settings::{Agent, LONGEST_AGENT_CALL_MS};
-use sfha_core::fencing::{Call, Power};
+use sfha_core::fencing::{Power, PowerCall};
 use sfha_proto::{ErrorCode, Failure, Secret};
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use zeroize::Zeroizing;
@@ -212,12 +212,12 @@ fn prints_off(output: &[u8]) -> bool {
 }
 
 impl Driver for AgentDriver {
-    fn call<'a>(&'a self, node: &'a str, call: Call) -> Answer<'a> {
+    fn call<'a>(&'a self, node: &'a str, call: PowerCall) -> Answer<'a> {
         Box::pin(async move {
             let action = match call {
-                Call::Off => "off",
-                Call::On => "on",
-                Call::Status => return self.status(node).await,
+                PowerCall::Off => "off",
+                PowerCall::On => "on",
+                PowerCall::Status => return self.status(node).await,
             };
             let (status, _) = self.run(&self.input(node, action), &[]).await?;
             if status.success() { Ok(Power::Unknown) } else { Err(self.exit(status)) }

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use sfha_core::Event;
 use sfha_core::config::fencing_settings::{FencingSettings, Level};
-use sfha_core::fencing::{Call, Power, RunId};
+use sfha_core::fencing::{Power, PowerCall, RunId};
 use sfha_proto::fencing::{FencingAlert, FencingPower, FencingTest};
 use sfha_proto::{ErrorCode, Failure};
 use tokio::sync::mpsc;
@@ -27,7 +27,7 @@ pub struct DriverCall {
     /// The driver.
     pub level: Level,
     /// The operation.
-    pub call: Call,
+    pub call: PowerCall,
     /// The time it may take.
     pub deadline: Duration,
     /// The last test showed that a device reports this node as off while it runs: it is not believed.
@@ -42,7 +42,7 @@ pub fn start(request: DriverCall, settings: &FencingSettings, events: mpsc::Unbo
         info!(node = name, level = level.name(), ?call, "fencing");
         let outcome = if settings.dry_run {
             info!(node = name, "dry run: nothing is switched");
-            Ok(if call == Call::On { Power::On } else { Power::Off })
+            Ok(if call == PowerCall::On { Power::On } else { Power::Off })
         } else {
             switch(&settings, &name, &level, call, deadline).await
         };
@@ -63,7 +63,7 @@ async fn switch(
     settings: &FencingSettings,
     node: &str,
     level: &Level,
-    call: Call,
+    call: PowerCall,
     deadline: Duration,
 ) -> Result<Power, Failure> {
     match driver(settings, level)? {

@@ -1,7 +1,7 @@
 //! Several devices that must all switch a node off, such as the outlets of its two power supplies.
 
 use futures_util::future::join_all;
-use sfha_core::fencing::{Call, Power};
+use sfha_core::fencing::{Power, PowerCall};
 use sfha_proto::Failure;
 
 use super::{Answer, Driver, Limit};
@@ -29,11 +29,11 @@ fn combined(states: &[Power]) -> Power {
 }
 
 impl Driver for GroupDriver {
-    fn call<'a>(&'a self, node: &'a str, call: Call) -> Answer<'a> {
+    fn call<'a>(&'a self, node: &'a str, call: PowerCall) -> Answer<'a> {
         Box::pin(async move {
             let calls = self.0.iter().map(async |member| {
                 // The status is only asked for once every device has succeeded to switch the node off.
-                if call == Call::Status && member.answer_is_proof {
+                if call == PowerCall::Status && member.answer_is_proof {
                     return Ok(Power::Off);
                 }
                 member.driver.call(node, call).await

@@ -21,7 +21,7 @@ use reqwest::Method;
 use reqwest::header::HeaderValue;
 use serde::Deserialize;
 use sfha_core::config::fencing_settings::{FencingSettings, GuestType, Level, Proxmox, Target};
-use sfha_core::fencing::{Call, Power};
+use sfha_core::fencing::{Power, PowerCall};
 use sfha_proto::{ErrorCode, Failure, Secret};
 use zeroize::Zeroizing;
 
@@ -267,13 +267,13 @@ fn escape(upid: &str) -> String {
 }
 
 impl Driver for ProxmoxDriver {
-    fn call<'a>(&'a self, node: &'a str, call: Call) -> Answer<'a> {
+    fn call<'a>(&'a self, node: &'a str, call: PowerCall) -> Answer<'a> {
         Box::pin(async move {
             let place = self.find(node).await?;
             match call {
-                Call::Status => Ok(self.current(&place).await?.power()),
-                Call::Off => self.switch(&place, Power::Off, "stop").await,
-                Call::On => self.switch(&place, Power::On, "start").await,
+                PowerCall::Status => Ok(self.current(&place).await?.power()),
+                PowerCall::Off => self.switch(&place, Power::Off, "stop").await,
+                PowerCall::On => self.switch(&place, Power::On, "start").await,
             }
         })
     }

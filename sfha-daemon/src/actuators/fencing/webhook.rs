@@ -10,7 +10,7 @@ use reqwest::{Method, Url};
 use serde_json::Value;
 use sfha_core::config::fencing_settings::{Target, Webhook};
 use sfha_core::config::placeholders;
-use sfha_core::fencing::{Call, Power};
+use sfha_core::fencing::{Power, PowerCall};
 use sfha_proto::{ErrorCode, Failure, Secret};
 
 use super::https::Https;
@@ -201,17 +201,19 @@ fn headers(
 }
 
 impl Driver for WebhookDriver {
-    fn call<'a>(&'a self, node: &'a str, call: Call) -> Answer<'a> {
+    fn call<'a>(&'a self, node: &'a str, call: PowerCall) -> Answer<'a> {
         Box::pin(async move {
             match (call, &self.unfence, &self.status) {
-                (Call::Off, ..) => self.switch(&self.fence, self.purpose(node, "fence")).await,
-                (Call::On, Some(unfence), _) => self.switch(unfence, self.purpose(node, "unfence")).await,
-                (Call::On, None, _) => Err(invalid("unfence_url", "missing")),
-                (Call::Status, _, Some(status)) => {
+                (PowerCall::Off, ..) => self.switch(&self.fence, self.purpose(node, "fence")).await,
+                (PowerCall::On, Some(unfence), _) => {
+                    self.switch(unfence, self.purpose(node, "unfence")).await
+                }
+                (PowerCall::On, None, _) => Err(invalid("unfence_url", "missing")),
+                (PowerCall::Status, _, Some(status)) => {
                     let url = status.url(self.purpose(node, "status"))?;
                     self.ask(Method::GET, url, None).await.map(|answer| self.answers.power(&answer))
                 }
-                (Call::Status, _, None) => Ok(Power::Unknown),
+                (PowerCall::Status, _, None) => Ok(Power::Unknown),
             }
         })
     }
@@ -220,7 +222,7 @@ impl Driver for WebhookDriver {
         Box::pin(async move {
             // Wrong placeholders of the other texts show only now.
             self.fence.url(self.purpose(node, "fence"))?;
-            match (self.call(node, Call::Status).await?, &self.status) {
+            match (self.call(node, PowerCall::Status).await?, &self.status) {
                 (Power::Unknown, Some(_)) => Err(unproven(DRIVER, "answer")),
                 (Power::Unknown, None) if !self.answer_is_proof => Err(unproven(DRIVER, "status-url")),
                 (power, _) => Ok(power),

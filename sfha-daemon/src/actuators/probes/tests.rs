@@ -6,7 +6,7 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Arc, Barrier};
 
 use rcgen::{BasicConstraints, CertificateParams, CertifiedIssuer, IsCa, KeyPair};
-use sfha_core::agreement::ledger::Verdict;
+use sfha_core::agreement::ledger::CheckVerdict;
 use sfha_core::config::resources::{default_fall, default_interval_ms, default_rise, default_timeout_ms};
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::net::TcpListener;
@@ -45,9 +45,9 @@ async fn probe(probe: Probe) -> Result<(), String> {
 }
 
 /// The next verdict that is reported.
-async fn next(events: &mut mpsc::UnboundedReceiver<Event>) -> (String, Verdict) {
+async fn next(events: &mut mpsc::UnboundedReceiver<Event>) -> (String, CheckVerdict) {
     match tokio::time::timeout(TEST_DEADLINE, events.recv()).await.expect("nothing is reported") {
-        Some(Event::CheckChanged { name, healthy, error }) => (name, Verdict { healthy, error }),
+        Some(Event::CheckChanged { name, healthy, error }) => (name, CheckVerdict { healthy, error }),
         other => panic!("{other:?}"),
     }
 }
@@ -343,8 +343,8 @@ async fn a_deadline_is_a_failure() {
     let check = HealthCheck { interval_ms: 20, timeout_ms: 20, fall: 3, ..check(probe) };
     probes.set(BTreeMap::from([("web".to_owned(), Wanted { check, starts: 0 })]));
     let timed_out = Some("timed-out".to_owned());
-    assert_eq!(next(&mut events).await.1, Verdict { healthy: None, error: timed_out.clone() });
-    assert_eq!(next(&mut events).await.1, Verdict { healthy: Some(false), error: timed_out });
+    assert_eq!(next(&mut events).await.1, CheckVerdict { healthy: None, error: timed_out.clone() });
+    assert_eq!(next(&mut events).await.1, CheckVerdict { healthy: Some(false), error: timed_out });
 }
 
 #[tokio::test]

@@ -2,7 +2,7 @@ use std::net::IpAddr;
 use std::time::Duration;
 
 use sfha_core::ActionId;
-use sfha_core::agreement::lacks::Lack;
+use sfha_core::agreement::impairments::Impairment;
 use sfha_core::config::resources::{Gateway, Vip};
 use tokio::sync::mpsc;
 use tokio::time::{sleep, timeout};
@@ -135,22 +135,22 @@ fn what_a_node_lacks_is_reported_for_every_configured_vip() {
             }
         });
         let mut next = async || timeout(Duration::from_secs(9), events.recv()).await.ok().flatten().unwrap();
-        let lacks = |name: &str, lack| Event::Lacks { name: name.into(), lack };
+        let impairments = |name: &str, impairment| Event::Impaired { name: name.into(), impairment };
         let tracks = Vip { track: vec!["v2".into()], ..vip(2) };
         let nowhere = Vip { interface: Some("v9".into()), ..vip(3) };
         let all = [("nowhere", nowhere.clone()), ("tracks", tracks), ("web", vip(1))];
         vips.watch(&all.map(|(name, vip)| (name.to_owned(), vip)).into());
-        assert_eq!(next().await, lacks("nowhere", Some(Lack::Interface)));
+        assert_eq!(next().await, impairments("nowhere", Some(Impairment::Interface)));
         vips.acquire(ActionId(1), "nowhere".into(), nowhere, NOT_ASKED);
         assert_eq!(next().await, finished(1, Err("no-interface".to_owned())));
 
         vips.acquire(ActionId(2), "web".into(), vip(1), NOT_ASKED);
         assert_eq!(next().await, finished(2, Ok(())));
         ip("link set v3 down");
-        assert_eq!(next().await, lacks("tracks", Some(Lack::Tracked("v2".into()))));
+        assert_eq!(next().await, impairments("tracks", Some(Impairment::Tracked("v2".into()))));
         ip("link set v1 down");
-        assert_eq!(next().await, lacks("tracks", Some(Lack::Link("v0".into()))));
-        assert_eq!(next().await, lacks("web", Some(Lack::Link("v0".into()))));
+        assert_eq!(next().await, impairments("tracks", Some(Impairment::Link("v0".into()))));
+        assert_eq!(next().await, impairments("web", Some(Impairment::Link("v0".into()))));
         // No node may have a link: the address stays, and can be taken.
         assert_eq!(addresses("v0").len(), 1);
         vips.release(ActionId(3), "web".into(), vip(1));
@@ -158,14 +158,14 @@ fn what_a_node_lacks_is_reported_for_every_configured_vip() {
         vips.acquire(ActionId(4), "web".into(), vip(1), NOT_ASKED);
         assert_eq!(next().await, finished(4, Ok(())));
         ip("link set v1 up");
-        assert_eq!(next().await, lacks("tracks", Some(Lack::Tracked("v2".into()))));
-        assert_eq!(next().await, lacks("web", None));
+        assert_eq!(next().await, impairments("tracks", Some(Impairment::Tracked("v2".into()))));
+        assert_eq!(next().await, impairments("web", None));
 
         // A VIP that is removed lacks nothing any more.
         vips.watch(&BTreeMap::new());
         let mut last = [next().await, next().await];
         last.sort_by_key(|event| format!("{event:?}"));
-        assert_eq!(last, [lacks("nowhere", None), lacks("tracks", None)]);
+        assert_eq!(last, [impairments("nowhere", None), impairments("tracks", None)]);
     });
 }
 
@@ -188,10 +188,10 @@ fn a_gateway_that_stops_answering_is_reported_and_so_is_its_return() {
         vips.watch(&[("web".to_owned(), web)].into());
         assert_eq!(next().await, None, "it answers");
         router.run(|| ip("addr del 192.0.2.254/24 dev v1"));
-        let lost = Event::Lacks { name: "web".into(), lack: Some(Lack::Gateway(gateway)) };
+        let lost = Event::Impaired { name: "web".into(), impairment: Some(Impairment::Gateway(gateway)) };
         assert_eq!(next().await, Some(lost));
         router.run(|| ip("addr add 192.0.2.254/24 dev v1"));
-        assert_eq!(next().await, Some(Event::Lacks { name: "web".into(), lack: None }));
+        assert_eq!(next().await, Some(Event::Impaired { name: "web".into(), impairment: None }));
     });
 }
 

@@ -14,7 +14,7 @@ use crate::rng::Rng;
 
 /// An entry in a ring's order.
 #[derive(Debug, Clone)]
-pub enum What {
+pub enum Item {
     /// A message.
     Say(Box<GroupMessage>),
     /// The process joins the group.
@@ -39,7 +39,7 @@ pub enum Out {
 #[derive(Debug, Clone)]
 pub(super) struct Pending {
     from: Member,
-    what: What,
+    what: Item,
     /// It was requested after the token was lost.
     pub(super) late: bool,
     /// When it was requested.
@@ -97,7 +97,7 @@ impl Net {
     ///
     /// If a process joins and ends while the ring is stalled, its end is ordered before its join, and it stays a member
     /// for good: what is requested during synchronisation is sent first (`new_message_queue_trans` in totemsrp.c).
-    pub fn send(&mut self, from: Member, what: What, now: u64) -> Option<Ring> {
+    pub fn send(&mut self, from: Member, what: Item, now: u64) -> Option<Ring> {
         let process = self.up.get_mut(&from.node)?;
         let Some(ring) = process.ring else {
             process.unsent.push(Pending { from, what, late: false, asked: now });
@@ -106,8 +106,8 @@ impl Net {
         let state = self.rings.get_mut(&ring)?;
         let late = state.stalled.is_some();
         let joins =
-            |pending: &Pending| pending.from == from && pending.late && matches!(pending.what, What::Join);
-        let before = state.pending.iter().position(joins).filter(|_| matches!(what, What::Dead));
+            |pending: &Pending| pending.from == from && pending.late && matches!(pending.what, Item::Join);
+        let before = state.pending.iter().position(joins).filter(|_| matches!(what, Item::Dead));
         let index = before.unwrap_or(state.pending.len());
         state.pending.insert(index, Pending { from, what, late, asked: now });
         Some(ring)
@@ -159,7 +159,7 @@ fn deliver(
         }
     };
     match &pending.what {
-        What::Say(message) => {
+        Item::Say(message) => {
             if !view.contains(&from) {
                 return;
             }
@@ -167,7 +167,7 @@ fn deliver(
                 out.push(Out::Group(*to, Event::Delivered { from, message: (**message).clone() }));
             }
         }
-        What::Join => {
+        Item::Join => {
             if view.insert(from) {
                 membership(view, Vec::new(), out);
             }
@@ -176,7 +176,7 @@ fn deliver(
                 out.push(Out::Group(from, Event::Ring { ring, members: nodes.clone() }));
             }
         }
-        What::Leave => {
+        Item::Leave => {
             if view.remove(&from) {
                 membership(view, vec![(from, LeaveReason::Leave)], out);
             }
@@ -184,7 +184,7 @@ fn deliver(
                 out.push(Out::Left(from));
             }
         }
-        What::Dead => {
+        Item::Dead => {
             if view.remove(&from) {
                 membership(view, vec![(from, LeaveReason::ProcessDown)], out);
             }

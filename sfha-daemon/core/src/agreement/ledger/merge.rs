@@ -2,8 +2,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::{Given, Ledger, Slot, Thing};
-use crate::agreement::lacks::Lacks;
+use super::{Given, Ledger, ResourceKey, Slot};
+use crate::agreement::impairments::Impairments;
 use crate::agreement::leases::Leases;
 use crate::agreement::message::Hello;
 use crate::ids::{Member, NodeId};
@@ -158,16 +158,17 @@ impl Ledger {
     /// Takes over what every member reports about its own node.
     fn add_hellos(&mut self, hellos: &BTreeMap<Member, Hello>) {
         for hello in hellos.values() {
-            for (name, thing) in &hello.holds {
+            for (name, key) in &hello.holds {
                 let given = self.given.entry(name.clone());
                 given
-                    .and_modify(|given| given.thing.clone_from(thing))
-                    .or_insert_with(|| Given::unknown(thing.clone()));
+                    .and_modify(|given| given.key.clone_from(key))
+                    .or_insert_with(|| Given::unknown(key.clone()));
             }
         }
         // Each node counts its own failures of services: other reports are void.
         let given = &self.given;
-        self.unable.retain(|name, _| !matches!(given.get(name), Some(Given { thing: Thing::Unit(_), .. })));
+        self.unable
+            .retain(|name, _| !matches!(given.get(name), Some(Given { key: ResourceKey::Unit(_), .. })));
         for (member, hello) in hellos {
             for (name, failures) in &hello.failures {
                 self.failed(name, member.node, *failures);
@@ -182,11 +183,12 @@ impl Ledger {
             self.strays.extend(hello.strays.iter().map(|name| (name.clone(), member.node)));
         }
         self.followers = hellos.values().all(|hello| hello.reads() >= LAST_RUN_FORMAT).then(BTreeMap::new);
-        self.lacks = hellos.values().all(|hello| hello.lacks.is_some()).then(Lacks::default);
-        if let Some(lacks) = &mut self.lacks {
+        self.impairments =
+            hellos.values().all(|hello| hello.impairments.is_some()).then(Impairments::default);
+        if let Some(impairments) = &mut self.impairments {
             for (member, hello) in hellos {
-                for (name, lack) in hello.lacks.iter().flatten() {
-                    lacks.set(name, member.node, Some(lack.clone()));
+                for (name, impairment) in hello.impairments.iter().flatten() {
+                    impairments.set(name, member.node, Some(impairment.clone()));
                 }
             }
         }
@@ -198,9 +200,9 @@ type Rank = (bool, Age);
 
 /// How much longer than a VIP a resource may be on a lost node, in milliseconds, by the longest time in any ledger.
 fn longest(ledgers: &[(Rank, &Ledger)], name: &str, unit_margin_ms: u64) -> i64 {
-    let wait = |given: &Given| match given.thing {
-        Thing::Address(_) | Thing::Record(_) => 0,
-        Thing::Unit(_) => given.gone_ms.saturating_add(unit_margin_ms),
+    let wait = |given: &Given| match given.key {
+        ResourceKey::Address(_) | ResourceKey::Record(_) => 0,
+        ResourceKey::Unit(_) => given.gone_ms.saturating_add(unit_margin_ms),
     };
     let longest = ledgers.iter().filter_map(|(_, ledger)| ledger.given.get(name)).map(wait).max();
     i64::try_from(longest.unwrap_or_default()).unwrap_or(i64::MAX)

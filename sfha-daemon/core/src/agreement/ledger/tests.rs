@@ -10,14 +10,14 @@ fn member(node: NodeId) -> Member {
 fn hello(version: u64, holds: &[&str], slot: Option<Slot>) -> Hello {
     let ledger =
         slot.map(|slot| Ledger { slots: BTreeMap::from([("v".to_owned(), slot)]), ..Ledger::default() });
-    let thing = Thing::Address([10, 0, 0, 1].into());
+    let key = ResourceKey::Address([10, 0, 0, 1].into());
     Hello {
         round: Round { by: member(1), count: 1 },
         program: String::new(),
         format: None,
         age: Age { epoch: 1, commands: version, begun: 1, version },
         hash: String::new(),
-        holds: holds.iter().map(|name| ((*name).to_owned(), thing.clone())).collect(),
+        holds: holds.iter().map(|name| ((*name).to_owned(), key.clone())).collect(),
         active: BTreeSet::new(),
         unbroken: ledger.is_some(),
         broken: false,
@@ -31,7 +31,7 @@ fn hello(version: u64, holds: &[&str], slot: Option<Slot>) -> Hello {
         strays: BTreeSet::new(),
         leaving: false,
         hands_over: true,
-        lacks: Some(BTreeMap::new()),
+        impairments: Some(BTreeMap::new()),
         guarded: Some(BTreeMap::new()),
         standby_units: BTreeMap::new(),
         mute: BTreeSet::new(),
@@ -143,8 +143,8 @@ fn if_all_nodes_are_present_and_hold_nothing_everything_is_free() {
     let mut state = ClusterState::new("c", "lan", None, crate::state::Node::new("n", [10, 0, 0, 1].into()));
     let address = "10.0.0.9/24".parse().unwrap();
     state.apply(&crate::Command::AddVip { name: "v".into(), address, interface: None }).unwrap();
-    ledger.complete(&state, &Order::of(&state), &BTreeSet::new());
+    ledger.complete(&state, &Constraints::of(&state), &BTreeSet::new());
     assert_eq!(ledger.slots["v"], Slot::Lost { node: None });
-    ledger.complete(&state, &Order::of(&state), &BTreeSet::from([1]));
+    ledger.complete(&state, &Constraints::of(&state), &BTreeSet::from([1]));
     assert_eq!(ledger.slots["v"], Slot::Free);
 }

@@ -4,12 +4,12 @@
 //! A group that runs keeps its node: the others go elsewhere, or wait. A node counts as taken until its resource has
 //! left it, so two of them are never on one node, not even while they move.
 
-use super::{Order, Placing, Ranks, Targets, index};
+use super::{Constraints, Placing, Ranks, Targets, index};
 use crate::agreement::ledger::Ledger;
 use crate::ids::NodeId;
 use crate::state::ClusterState;
 
-impl Order {
+impl Constraints {
     pub(super) fn keep_apart(&mut self, resources: &[String], strict: bool) {
         for one in resources {
             let others = self.aparts.entry(one.clone()).or_default();
@@ -54,7 +54,7 @@ impl Order {
 pub(super) fn place<'a>(
     area: &'a [Vec<String>],
     state: &'a ClusterState,
-    order: &'a Order,
+    order: &'a Constraints,
     ledger: &'a Ledger,
     ranks: &'a Ranks,
 ) -> Targets<'a> {

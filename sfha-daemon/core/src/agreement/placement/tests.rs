@@ -1,5 +1,5 @@
 use super::*;
-use crate::agreement::ledger::{Slot, Verdict};
+use crate::agreement::ledger::{CheckVerdict, Slot};
 use crate::config::resources::{HealthCheck, Policy, Vip};
 use crate::state::Node;
 
@@ -41,7 +41,7 @@ fn unable(ledger: &mut Ledger, name: &str, nodes: &[NodeId]) {
 fn fails(state: &mut ClusterState, ledger: &mut Ledger, nodes: &[NodeId]) {
     let check = serde_json::json!({ "probe": { "type": "tcp", "target": "h:1" }, "critical": true });
     state.checks.insert("disk".into(), serde_json::from_value::<HealthCheck>(check).unwrap());
-    let verdict = Verdict { healthy: Some(false), error: None };
+    let verdict = CheckVerdict { healthy: Some(false), error: None };
     ledger.verdicts.insert("disk".into(), nodes.iter().map(|node| (*node, verdict.clone())).collect());
 }
 
@@ -176,7 +176,7 @@ fn check(cases: &[Case<'_>]) {
         let (mut state, mut ledger) = (cluster(), Ledger::default());
         setup(&mut state, &mut ledger);
         let ranks = Ranks::of(&state, &ledger, &candidates.iter().copied().collect());
-        let plan = Plan::of(&state, &Order::of(&state), &ledger, &ranks);
+        let plan = Plan::of(&state, &Constraints::of(&state), &ledger, &ranks);
         let at = |name: &str| plan.targets.get(name).copied().unwrap_or_default();
         assert_eq!(
             (plan.leader.unwrap_or_default(), ["v", "w", "s", "t"].map(at)),
@@ -194,7 +194,7 @@ fn stopping_takes_as_long_as_the_longest_way_down() {
     }
     let order = |first: &str, then: &str| Constraint::Order { first: first.into(), then: then.into() };
     state.constraints = vec![order("s", "t"), order("t", "v"), order("s", "v")];
-    let order = Order::of(&state);
+    let order = Constraints::of(&state);
     assert_eq!((order.stops_within_ms("s"), order.stops_within_ms("t")), (1500, 500));
     assert_eq!((order.stops_within_ms("v"), order.firsts("v").len()), (0, 2));
 }

@@ -23,7 +23,7 @@ fn hello(epoch: u64, commands: u64, hash: &str) -> Hello {
         strays: BTreeSet::new(),
         leaving: false,
         hands_over: true,
-        lacks: Some(BTreeMap::new()),
+        impairments: Some(BTreeMap::new()),
         guarded: Some(BTreeMap::new()),
         standby_units: BTreeMap::new(),
         mute: BTreeSet::new(),

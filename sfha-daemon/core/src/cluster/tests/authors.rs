@@ -6,7 +6,7 @@ use serde::Deserialize;
 use sfha_proto::history::Author;
 
 use super::harness::{Lab, add_vip};
-use crate::action::Deed;
+use crate::action::OperatorAction;
 use crate::agreement::message::{Asked, Note};
 use crate::cluster::authors::note;
 use crate::event::Event;
@@ -20,14 +20,18 @@ fn by(user: &str, request: Event) -> Event {
     Event::By { author: author(user), request: Box::new(request) }
 }
 
-fn deeds(lab: &Lab, node: NodeId) -> Vec<String> {
-    let text = |deed: &Deed| match deed {
-        Deed::Changed { by, before, after } => {
+fn operator_actions(lab: &Lab, node: NodeId) -> Vec<String> {
+    let text = |operator_action: &OperatorAction| match operator_action {
+        OperatorAction::Changed { by, before, after } => {
             format!("{}: {} to {} VIPs", by.user, before.vips.len(), after.vips.len())
         }
-        Deed::Asked(Note { by, asked }) => format!("{}: {asked:?}", by.user),
+        OperatorAction::Asked(Note { by, asked }) => format!("{}: {asked:?}", by.user),
     };
-    lab.deeds.iter().filter(|(id, _)| *id == node).map(|(_, deed)| text(deed)).collect()
+    lab.operator_actions
+        .iter()
+        .filter(|(id, _)| *id == node)
+        .map(|(_, operator_action)| text(operator_action))
+        .collect()
 }
 
 #[test]
@@ -53,7 +57,7 @@ fn all_members_record_what_was_done_with_its_author_and_nothing_that_was_refused
         }
         lab.settle();
         for node in 1..=3 {
-            assert_eq!(deeds(&lab, node), wanted, "node {node}");
+            assert_eq!(operator_actions(&lab, node), wanted, "node {node}");
         }
     }
 }

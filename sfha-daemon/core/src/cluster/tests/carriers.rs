@@ -8,7 +8,7 @@ use sfha_proto::carrier::{CarrierError, CarrierState, Progress, Routed, Via};
 use sfha_proto::status::{VipState, VipStatus};
 
 use super::harness::Lab;
-use crate::carrier::{Answer, Call};
+use crate::carrier::{Answer, ProviderCall};
 use crate::config::resources::Vip;
 use crate::{ActionId, Command, Event, NodeId};
 
@@ -29,8 +29,8 @@ pub(super) struct Provider {
 }
 
 impl Provider {
-    pub(super) fn call(&mut self, node: NodeId, id: ActionId, name: String, call: &Call) {
-        let is_move = matches!(call, Call::Assign { .. });
+    pub(super) fn call(&mut self, node: NodeId, id: ActionId, name: String, call: &ProviderCall) {
+        let is_move = matches!(call, ProviderCall::Assign { .. });
         self.calls += 1;
         self.moves.extend(is_move.then_some(node));
         let outcome = match (self.fails.get(&node).or(self.refuses.get(&node).filter(|_| is_move)), call) {
@@ -38,12 +38,12 @@ impl Provider {
                 retry_after_ms: (*kind == RateLimited).then_some(RETRY_AFTER),
                 ..CarrierError::new(*kind, "")
             }),
-            (None, Call::Assign { .. }) => Ok(Answer::Moving(Progress::Running(String::new()))),
-            (None, Call::Poll { .. }) => {
+            (None, ProviderCall::Assign { .. }) => Ok(Answer::Moving(Progress::Running(String::new()))),
+            (None, ProviderCall::Poll { .. }) => {
                 self.routed = if self.is_lazy { self.routed } else { Some(node) };
                 Ok(Answer::Moving(Progress::Done))
             }
-            (None, Call::Look | Call::Test) => {
+            (None, ProviderCall::Look | ProviderCall::Test) => {
                 let routed = self.routed.map_or(Routed::Nowhere, |to| Routed::To(to.to_string()));
                 Ok(Answer::Seen { server: node.to_string(), routed })
             }

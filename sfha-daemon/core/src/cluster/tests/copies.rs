@@ -5,7 +5,7 @@ use sfha_proto::status::ResourceProblem;
 
 use super::harness::{Lab, Slow};
 use super::roles::{lab, pass_quickly, report_units, service, since};
-use crate::agreement::lacks::Lack;
+use crate::agreement::impairments::Impairment;
 use crate::config::fencing_settings::{FencingSettings, Level};
 use crate::config::resources::Configured;
 use crate::ids::NodeId;
@@ -178,7 +178,7 @@ fn what_the_last_node_lacks_moves_the_service_only_once_it_has_run_there() {
     let mut lab = lab();
     configure(&mut lab, |configured| configured.services.get_mut("app").unwrap().with = vec!["a".into()]);
     lose_all_links(&mut lab);
-    lab.tell(1, Event::Lacks { name: "a".into(), lack: Some(Lack::Tracked("eth1".into())) });
+    lab.tell(1, Event::Impaired { name: "a".into(), impairment: Some(Impairment::Tracked("eth1".into())) });
     lab.pass(1000);
     let from = lab.done.len();
     lab.form(&[1, 2, 3]);

@@ -3,7 +3,7 @@
 use super::harness::{DAEMON_LOST, Lab, NODE_LOST, Slow, UNIT_MARGIN};
 use crate::config::fencing_settings::{FencingSettings, Level, OnStopFailure, Safety};
 use crate::config::resources::Service;
-use crate::fencing::{Call, Outcome, Power};
+use crate::fencing::{Outcome, Power, PowerCall};
 use crate::probing::notice::Presence;
 use crate::state::fencing_command::FencingCommand;
 use crate::state::fencing_state::{Cause, Phase, Proof};
@@ -40,12 +40,12 @@ fn cut_off(lab: &mut Lab, node: NodeId, rest: &[NodeId]) {
     lab.form(&[node]);
 }
 
-fn calls(lab: &Lab) -> Vec<(NodeId, NodeId, Call)> {
+fn calls(lab: &Lab) -> Vec<(NodeId, NodeId, PowerCall)> {
     lab.calls.iter().map(|(by, _, node, call)| (*by, *node, *call)).collect()
 }
 
 /// Whatever is called answers so, until `ms` are over.
-fn answer(lab: &mut Lab, ms: u64, with: impl Fn(Call) -> Outcome) {
+fn answer(lab: &mut Lab, ms: u64, with: impl Fn(PowerCall) -> Outcome) {
     for _ in 0..ms {
         for (by, id, _, call) in std::mem::take(&mut lab.calls) {
             lab.tell(by, Event::FenceFinished { id, outcome: with(call) });
@@ -55,11 +55,11 @@ fn answer(lab: &mut Lab, ms: u64, with: impl Fn(Call) -> Outcome) {
     }
 }
 
-fn off(_: Call) -> Outcome {
+fn off(_: PowerCall) -> Outcome {
     Ok(Power::Off)
 }
 
-fn denied(_: Call) -> Outcome {
+fn denied(_: PowerCall) -> Outcome {
     Err(sfha_proto::Failure::new(ErrorCode::FenceDenied).into())
 }
 
@@ -83,7 +83,7 @@ fn what_a_lost_node_had_moves_when_it_is_off_and_then_at_once() {
     lab.pass(DELAY - 1);
     assert_eq!((calls(&lab), lab.holders("a")), (vec![], vec![]), "it let go, but who could know");
     lab.pass(2);
-    assert_eq!(calls(&lab), [(2, 1, Call::Off)], "the leader of those who are left");
+    assert_eq!(calls(&lab), [(2, 1, PowerCall::Off)], "the leader of those who are left");
     lab.pass(20_000);
     assert_eq!((lab.holders("a"), lab.holders("db")), (vec![], vec![]));
     answer(&mut lab, 3, off);
@@ -102,7 +102,7 @@ fn a_node_is_not_switched_off_before_enough_others_know_of_it() {
     assert!(matches!(phase(&lab, 2, 1), Some(Phase::Fencing(_))));
     assert_eq!(calls(&lab), []);
     lab.finish(Slow::Persist, Err("no-space".into()));
-    assert_eq!(calls(&lab), [(2, 1, Call::Off)], "it has heard of it, whatever its disk says");
+    assert_eq!(calls(&lab), [(2, 1, PowerCall::Off)], "it has heard of it, whatever its disk says");
 }
 
 /// What it knows to be under way may be over (seed 132939 of the simulated storms).
@@ -111,7 +111,7 @@ fn a_daemon_that_most_others_do_not_agree_with_goes_on_with_no_fencing() {
     let mut lab = lab(3);
     cut_off(&mut lab, 1, &[2, 3]);
     lab.pass(DELAY + 1);
-    assert_eq!(calls(&lab), [(2, 1, Call::Off)]);
+    assert_eq!(calls(&lab), [(2, 1, PowerCall::Off)]);
     lab.calls.clear();
     // All lose power; the nodes are back, and one daemon is.
     lab.nodes.clear();
@@ -122,7 +122,7 @@ fn a_daemon_that_most_others_do_not_agree_with_goes_on_with_no_fencing() {
     assert_eq!(calls(&lab), []);
     lab.start(3);
     lab.pass(1);
-    assert_eq!(calls(&lab), [(2, 1, Call::Off)]);
+    assert_eq!(calls(&lab), [(2, 1, PowerCall::Off)]);
 }
 
 #[test]
@@ -196,7 +196,7 @@ fn an_answer_to_another_ring_delays_nothing() {
     ring.seq -= 4;
     lab.tell(2, Event::Present { presence: Presence { ring, node: 1 } });
     lab.pass(DELAY);
-    assert_eq!(calls(&lab), [(2, 1, Call::Off)]);
+    assert_eq!(calls(&lab), [(2, 1, PowerCall::Off)]);
 }
 
 #[test]
@@ -219,10 +219,10 @@ fn the_next_leader_goes_on_and_nobody_without_quorum_fences() {
     let mut lab = lab(5);
     cut_off(&mut lab, 1, &[2, 3, 4, 5]);
     lab.pass(DELAY + 1);
-    assert_eq!(calls(&lab), [(2, 1, Call::Off)]);
+    assert_eq!(calls(&lab), [(2, 1, PowerCall::Off)]);
     cut_off(&mut lab, 2, &[3, 4, 5]);
     lab.pass(1);
-    assert_eq!(calls(&lab), [(2, 1, Call::Off), (3, 1, Call::Off)]);
+    assert_eq!(calls(&lab), [(2, 1, PowerCall::Off), (3, 1, PowerCall::Off)]);
     answer(&mut lab, 10, off);
     assert!(matches!(phase(&lab, 3, 1), Some(Phase::Fenced(_))));
     assert_eq!(lab.holders("a"), Vec::<NodeId>::new(), "2 may have taken it with its last message");
@@ -254,9 +254,9 @@ fn of_two_nodes_the_one_that_has_more_shoots_first() {
     lab.pass(delay_ms - 1);
     assert_eq!(calls(&lab), [], "both sides have quorum: the other may return");
     lab.pass(head_start_ms);
-    assert_eq!(calls(&lab), [(1, 2, Call::Off)]);
+    assert_eq!(calls(&lab), [(1, 2, PowerCall::Off)]);
     lab.pass(2);
-    assert_eq!(calls(&lab), [(1, 2, Call::Off), (2, 1, Call::Off)], "nobody was off in time");
+    assert_eq!(calls(&lab), [(1, 2, PowerCall::Off), (2, 1, PowerCall::Off)], "nobody was off in time");
     assert_eq!(lab.holders("a"), [1], "two nodes: both have quorum, and the other has it not");
 }
 
@@ -295,7 +295,7 @@ fn a_node_that_cannot_stop_a_critical_service_is_fenced_and_others_take_over() {
             assert_eq!(phase(&lab, 2, 1), None);
             continue;
         }
-        assert_eq!(calls(&lab), [(2, 1, Call::Off)], "{policy:?}");
+        assert_eq!(calls(&lab), [(2, 1, PowerCall::Off)], "{policy:?}");
         let cause = lab.nodes[&3].state().fencing.records[&1].cause.clone();
         assert_eq!(cause, Cause::StopFailed { resource: "db".into() });
         answer(&mut lab, 5, off);
@@ -328,7 +328,7 @@ fn one_that_stops_after_all_is_left_alone() {
     lab.propose(2, 1, Command::SetMaintenance { on: false, until: None });
     lab.propose(2, 2, Command::SetStandby { node: 1, standby: true });
     lab.finish(Slow::Stop, Err("stop-failed".into()));
-    assert_eq!(calls(&lab), [(2, 1, Call::Off)]);
+    assert_eq!(calls(&lab), [(2, 1, PowerCall::Off)]);
     answer(&mut lab, 2000, denied);
     assert_eq!((phase(&lab, 2, 1), lab.holders("db")), (None, vec![2]));
 }

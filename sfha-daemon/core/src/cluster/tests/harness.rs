@@ -7,8 +7,8 @@ use std::time::Duration;
 
 use sfha_proto::{ErrorCode, Failure};
 
-use crate::action::{Answered, Deed};
-use crate::fencing::{Call, RunId};
+use crate::action::{Answered, OperatorAction};
+use crate::fencing::{PowerCall, RunId};
 use crate::ids::Ring;
 use crate::probing::notice::{Handover, Presence, RingNotice};
 use crate::probing::silence::Lost;
@@ -85,11 +85,11 @@ pub(super) struct Lab {
     pub(super) leases_ended: Vec<(u64, NodeId)>,
     pub(super) answers: BTreeMap<u64, Result<Answered, Failure>>,
     /// What each node has told its history.
-    pub(super) deeds: Vec<(NodeId, Deed)>,
+    pub(super) operator_actions: Vec<(NodeId, OperatorAction)>,
     pub(super) left: BTreeSet<NodeId>,
     pub(super) disks: BTreeMap<NodeId, ClusterState>,
     /// Calls of drivers that were not answered: who called, for which node, and what for.
-    pub(super) calls: Vec<(NodeId, RunId, NodeId, Call)>,
+    pub(super) calls: Vec<(NodeId, RunId, NodeId, PowerCall)>,
     pub(super) direct: DirectMessages,
     /// Nodes that run sfha 0.1.0 from their next start on.
     pub(super) old: BTreeSet<NodeId>,
@@ -161,7 +161,7 @@ impl Lab {
             vips: VipPrecautions::default(),
             leases_ended: Vec::new(),
             answers: BTreeMap::new(),
-            deeds: Vec::new(),
+            operator_actions: Vec::new(),
             left: BTreeSet::new(),
             disks,
             calls: Vec::new(),
@@ -338,7 +338,7 @@ impl Lab {
                 if let GroupMessage::Hello(hello) = &mut message
                     && self.old.contains(&id)
                 {
-                    (hello.hands_over, hello.lacks, hello.guarded) = (false, None, None);
+                    (hello.hands_over, hello.impairments, hello.guarded) = (false, None, None);
                     hello.format = None;
                 }
                 if let GroupMessage::Hello(hello) = &mut message
@@ -441,7 +441,7 @@ impl Lab {
                 return;
             }
             Action::Fence { id: run, node, call, .. } => return self.calls.push((id, run, node, call)),
-            Action::Record(deed) => return self.deeds.push((id, deed)),
+            Action::Record(operator_action) => return self.operator_actions.push((id, operator_action)),
             Action::LeaveRing { seconds } => {
                 return self.done.push(format!("{id} leave the ring for {seconds} s"));
             }

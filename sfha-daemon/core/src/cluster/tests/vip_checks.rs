@@ -3,7 +3,7 @@
 use sfha_proto::status::ResourceProblem;
 
 use super::harness::Lab;
-use crate::agreement::lacks::Lack;
+use crate::agreement::impairments::Impairment;
 use crate::config::resources::WhenUnhealthy;
 use crate::state::EXTENDED_STATE_FORMAT;
 use crate::{Command, Event, NodeId};
@@ -98,7 +98,7 @@ fn a_vip_leaves_a_dead_link_although_the_check_fails_on_all_nodes() {
         judge(&mut lab, id, false);
     }
     let link = |lab: &mut Lab, id: NodeId| {
-        lab.tell(id, Event::Lacks { name: "a".into(), lack: Some(Lack::Link("eth0".into())) });
+        lab.tell(id, Event::Impaired { name: "a".into(), impairment: Some(Impairment::Link("eth0".into())) });
         lab.settle();
         lab.pass(1000);
     };

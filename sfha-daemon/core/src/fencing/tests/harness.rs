@@ -72,7 +72,7 @@ pub struct Pending {
     pub by: NodeId,
     pub node: NodeId,
     pub id: RunId,
-    pub call: Call,
+    pub call: PowerCall,
     pub at: Time,
     /// Episode of its fencing, and whether an operator requested it.
     pub episode: Option<(u64, bool)>,
@@ -291,7 +291,7 @@ impl Group {
     }
 
     /// Calls without an answer: caller, node, call.
-    pub fn calls(&self) -> Vec<(NodeId, NodeId, Call)> {
+    pub fn calls(&self) -> Vec<(NodeId, NodeId, PowerCall)> {
         self.pending.iter().map(|pending| (pending.by, pending.node, pending.call)).collect()
     }
 

@@ -131,13 +131,13 @@ impl World {
         };
         let outcome = match (works, call.call) {
             (false, _) => Err(problem(ErrorCode::FenceUnreachable)),
-            (true, Call::Off) => {
+            (true, PowerCall::Off) => {
                 self.powered.insert(node, false);
                 Ok(Power::Unknown)
             }
-            (true, Call::On) => Ok(Power::On),
-            (true, Call::Status) if self.powered[&node] => Ok(Power::On),
-            (true, Call::Status) => {
+            (true, PowerCall::On) => Ok(Power::On),
+            (true, PowerCall::Status) if self.powered[&node] => Ok(Power::On),
+            (true, PowerCall::Status) => {
                 if !self.is_member(node) {
                     self.proven.insert(node, "seen off");
                 }
@@ -169,7 +169,7 @@ impl World {
 
     fn check_calls(&mut self) {
         let now = self.group.now;
-        for call in self.group.pending().iter().filter(|call| call.call == Call::Off) {
+        for call in self.group.pending().iter().filter(|call| call.call == PowerCall::Off) {
             if let Some((episode, false)) = call.episode {
                 self.begun.entry((call.node, episode)).or_insert(call.at);
             }
@@ -213,7 +213,7 @@ proptest! {
             world.apply(op);
             world.check();
             for call in world.group.pending() {
-                let new = !calls_before.contains(&call.id) && call.call == Call::Off;
+                let new = !calls_before.contains(&call.id) && call.call == PowerCall::Off;
                 let member = was_member.contains(&call.node) && world.is_member(call.node);
                 prop_assert!(!new || !member || world.requested.contains_key(&call.node), "{:?} fences a member", op);
             }

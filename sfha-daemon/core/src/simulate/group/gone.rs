@@ -5,7 +5,7 @@ use std::time::Duration;
 use super::{Group, Scheduled};
 use crate::cluster::may_stop_first;
 use crate::event::Event;
-use crate::fencing::{Call, Power, RunId};
+use crate::fencing::{Power, PowerCall, RunId};
 use crate::ids::{Member, NodeId, Ring};
 
 /// How long a removed node keeps its Corosync running if the others need its vote until they have reloaded their
@@ -44,20 +44,20 @@ impl Group {
     }
 
     /// A driver call succeeds.
-    pub(super) fn fenced(&mut self, by: Member, id: RunId, node: NodeId, call: Call) {
+    pub(super) fn fenced(&mut self, by: Member, id: RunId, node: NodeId, call: PowerCall) {
         if self.member(by.node) != Some(by) {
             return;
         }
         let runs = |group: &Self| group.machines.get(&node).is_some_and(|machine| machine.powered);
         let power = match call {
-            Call::Off => {
+            PowerCall::Off => {
                 if runs(self) {
                     self.switched_off = Some(self.now);
                     self.cut_power(node);
                 }
                 Power::Off
             }
-            Call::On => {
+            PowerCall::On => {
                 let newest = self.core(by.node).map(|core| core.state().clone());
                 if let Some(disk) = newest.filter(|_| !runs(self)) {
                     self.boot(node, disk);
@@ -65,8 +65,8 @@ impl Group {
                 Power::On
             }
             // A lost node counts as off, although it may only be unreachable: this gives the longest duration.
-            Call::Status if runs(self) => Power::On,
-            Call::Status => Power::Off,
+            PowerCall::Status if runs(self) => Power::On,
+            PowerCall::Status => Power::Off,
         };
         self.queue.push_back((by.node, Event::FenceFinished { id, outcome: Ok(power) }));
     }

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use sfha_core::Event;
-use sfha_core::agreement::lacks::Lack;
+use sfha_core::agreement::impairments::Impairment;
 use sfha_core::config::resources::{Gateway, Vip};
 use tokio::time::Instant;
 use tracing::{info, warn};
@@ -16,7 +16,7 @@ use crate::io::netlink::Route;
 #[derive(Debug)]
 pub(super) struct Needs {
     vip: Vip,
-    lack: Option<Lack>,
+    impairment: Option<Impairment>,
 }
 
 /// What one check of all VIPs finds out once.
@@ -32,15 +32,15 @@ impl Task {
     pub(super) async fn watch(&mut self, vips: BTreeMap<String, Vip>) {
         nonlocal::allow(vips.values());
         for (name, gone) in self.needs.extract_if(.., |name, _| !vips.contains_key(name)) {
-            if gone.lack.is_some() {
-                self.pending_events.push(Event::Lacks { name, lack: None });
+            if gone.impairment.is_some() {
+                self.pending_events.push(Event::Impaired { name, impairment: None });
             }
         }
         for (name, vip) in vips {
             self.follow_routes(&name, &vip).await;
             match self.needs.get_mut(&name) {
                 Some(needs) => needs.vip = vip,
-                None => drop(self.needs.insert(name, Needs { vip, lack: None })),
+                None => drop(self.needs.insert(name, Needs { vip, impairment: None })),
             }
         }
         self.check_needs().await;
@@ -50,12 +50,12 @@ impl Task {
     pub(super) async fn check_needs(&mut self) {
         self.checked = Instant::now();
         let mut found = Found::default();
-        for (name, Needs { vip, lack: before }) in std::mem::take(&mut self.needs) {
-            let lack = self.lack_of(&name, &vip, &mut found).await;
-            if lack != before {
-                match &lack {
-                    Some(lack) => {
-                        let (problem, at) = lack.shown();
+        for (name, Needs { vip, impairment: before }) in std::mem::take(&mut self.needs) {
+            let impairment = self.impairment_of(&name, &vip, &mut found).await;
+            if impairment != before {
+                match &impairment {
+                    Some(impairment) => {
+                        let (problem, at) = impairment.shown();
                         warn!(
                             vip = name,
                             problem = problem.as_str(),
@@ -65,9 +65,10 @@ impl Task {
                     }
                     None => info!(vip = name, "this node can serve the vip again"),
                 }
-                self.pending_events.push(Event::Lacks { name: name.clone(), lack: lack.clone() });
+                self.pending_events
+                    .push(Event::Impaired { name: name.clone(), impairment: impairment.clone() });
             }
-            self.needs.insert(name, Needs { vip, lack });
+            self.needs.insert(name, Needs { vip, impairment });
         }
         self.gateways.watch(found.routers, &self.netlink);
     }
@@ -84,29 +85,31 @@ impl Task {
         self.check_needs().await;
     }
 
-    async fn lack_of(&mut self, name: &str, vip: &Vip, found: &mut Found) -> Option<Lack> {
+    async fn impairment_of(&mut self, name: &str, vip: &Vip, found: &mut Found) -> Option<Impairment> {
         // A VIP that is held stays on its interface, even if another one suits it by now.
         let interface = match self.held.get(name).map(|held| held.interface.clone()) {
             Some(interface) => interface,
             None => match self.interface_of(name, vip).await {
                 Ok(Some(interface)) => interface,
-                Ok(None) => return Some(Lack::Interface),
+                Ok(None) => return Some(Impairment::Interface),
                 Err(_) => return None,
             },
         };
         let router = self.router_of(vip, &interface, found).await;
         found.routers.extend(router.clone());
         match self.has_link(&interface).await {
-            None => return Some(Lack::Interface),
-            Some(false) => return Some(Lack::Link(interface)),
+            None => return Some(Impairment::Interface),
+            Some(false) => return Some(Impairment::Link(interface)),
             Some(true) => {}
         }
         for tracked in &vip.track {
             if self.has_link(tracked).await != Some(true) {
-                return Some(Lack::Tracked(tracked.clone()));
+                return Some(Impairment::Tracked(tracked.clone()));
             }
         }
-        router.filter(|router| !self.gateways.answers(router)).map(|(address, _)| Lack::Gateway(address))
+        router
+            .filter(|router| !self.gateways.answers(router))
+            .map(|(address, _)| Impairment::Gateway(address))
     }
 
     /// Whether an interface is up and has a carrier; `None` if it does not exist. True if that cannot be found out.

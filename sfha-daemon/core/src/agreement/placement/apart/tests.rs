@@ -35,7 +35,7 @@ fn apart(resources: &[&str]) -> Constraint {
 }
 
 fn plan(state: &ClusterState, ledger: &Ledger, nodes: &BTreeSet<NodeId>) -> Plan {
-    Plan::of(state, &Order::of(state), ledger, &Ranks::of(state, ledger, nodes))
+    Plan::of(state, &Constraints::of(state), ledger, &Ranks::of(state, ledger, nodes))
 }
 
 type Setup = fn(&mut ClusterState, &mut Ledger);
@@ -150,9 +150,9 @@ fn a_late_takeover_of_what_now_belongs_elsewhere_is_ignored() {
     state.constraints = vec![apart(&["a", "b"])];
     ledger.slots.insert("a".into(), Slot::Lost { node: Some(3) });
     ledger.slots.insert("b".into(), Slot::held(1));
-    ledger.taken("a", 1, &state, &Order::of(&state));
+    ledger.taken("a", 1, &state, &Constraints::of(&state));
     assert_eq!(ledger.slots["a"], Slot::Lost { node: Some(3) });
-    ledger.taken("a", 2, &state, &Order::of(&state));
+    ledger.taken("a", 2, &state, &Constraints::of(&state));
     assert!(ledger.is_held_by("a", 2));
 }
 
@@ -214,7 +214,7 @@ fn configured() -> impl Strategy<Value = ClusterState> {
 /// A cluster whose holders release what belongs elsewhere, and take what is given to them.
 struct Model {
     state: ClusterState,
-    order: Order,
+    order: Constraints,
     ledger: Ledger,
     nodes: BTreeSet<NodeId>,
 }
@@ -223,7 +223,7 @@ impl Model {
     fn new(state: ClusterState) -> Self {
         let mut ledger = Ledger::default();
         ledger.slots.extend(NAMES.iter().map(|name| ((*name).to_owned(), Slot::Free)));
-        Self { order: Order::of(&state), state, ledger, nodes: (1..=4).collect() }
+        Self { order: Constraints::of(&state), state, ledger, nodes: (1..=4).collect() }
     }
 
     fn happen(&mut self, step: &Step) {

@@ -1,7 +1,7 @@
 //! The core of another member, as far as this node knows it: for `sfha simulate`.
 //!
 //! What all members agree on is copied. What a node alone knows (its resources, units and failures) is what it has
-//! reported. Nothing is in progress on the twin: it starts again what it has to do.
+//! reported. Nothing is in progress on that core: it starts again what it has to do.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::time::Duration;
@@ -10,8 +10,8 @@ use sfha_proto::simulate::Unserved;
 use sfha_proto::status::ResourceProblem;
 
 use super::heartbeat::Heartbeat;
-use super::holding::{Held, Hold, Phase, What};
-use super::lacks::OwnLacks;
+use super::holding::{Held, Hold, Phase, Resource};
+use super::impairments::OwnImpairments;
 use super::leases::OwnLeases;
 use super::leaving::Leaving;
 use super::roles::StandbyUnits;
@@ -43,13 +43,13 @@ impl Cluster {
     }
 
     /// That member's core.
-    pub(crate) fn twin(&self, member: Member, now: Time) -> Self {
+    pub(crate) fn as_member(&self, member: Member, now: Time) -> Self {
         let me = member.node;
         let names = self.state.vips.keys().chain(self.state.services.keys());
         let held: BTreeMap<String, Hold> =
             names.filter_map(|name| Some((name.clone(), self.hold_of(me, name, now)?))).collect();
         let leaving = self.ledger.leaving.contains(&me);
-        let mut twin = Self {
+        let mut other = Self {
             settings: Settings { me, ..self.settings.clone() },
             group: self.group.seen_by(member),
             excluded: Default::default(),
@@ -59,22 +59,22 @@ impl Cluster {
             held: Held::new(held),
             standby_units: StandbyUnits::of(me, &self.ledger, &self.state),
             runs: Runs::of(me, &self.ledger, &self.state),
-            lacks: OwnLacks::of(me, &self.ledger, now),
+            impairments: OwnImpairments::of(me, &self.ledger, now),
             leases: OwnLeases::of(me, &self.ledger),
             carriers: Default::default(),
             handovers: Default::default(),
             moves: Default::default(),
             disk: Default::default(),
-            fencing: self.fencing.twin(me, &self.state, now),
+            fencing: self.fencing.as_member(me, &self.state, now),
             leaving: Leaving::announced_at(leaving.then_some(now)),
             ..self.clone()
         };
-        twin.outbox.reset();
-        twin.requests.reset();
-        twin.rounds.send_again();
-        twin.takeovers.new_view();
-        twin.duties.reset();
-        twin
+        other.outbox.reset();
+        other.requests.reset();
+        other.rounds.send_again();
+        other.takeovers.new_view();
+        other.duties.reset();
+        other
     }
 
     fn services_of(&self, me: NodeId, held: &BTreeMap<String, Hold>, now: Time) -> LocalServices {
@@ -109,8 +109,8 @@ impl Cluster {
         let has = self.ledger.is_held_by(name, me) && self.ledger.is_active(name);
         let given = self.ledger.given.get(name).filter(|_| has || stuck)?;
         let what = match self.state.vips.get(name) {
-            Some(vip) => What::Vip(vip.clone()),
-            None => What::Service {
+            Some(vip) => Resource::Vip(vip.clone()),
+            None => Resource::Service {
                 service: self.state.services.get(name)?.clone(),
                 gone_within: Duration::from_millis(given.gone_ms),
             },

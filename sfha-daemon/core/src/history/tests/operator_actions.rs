@@ -3,7 +3,7 @@
 use sfha_proto::history::Difference;
 
 use super::*;
-use crate::action::Deed;
+use crate::action::OperatorAction;
 use crate::agreement::message::{Asked, Note};
 use crate::config::resources::Vip;
 use crate::history::differences::differences;
@@ -40,9 +40,10 @@ fn told(events: &[HistoryEvent]) -> Vec<String> {
 
 impl Scene {
     fn command(&mut self, user: &str, changes: &[(&str, Value)]) {
-        let deed = Deed::Changed { by: author(user), before: state(&[]), after: state(changes) };
+        let operator_action =
+            OperatorAction::Changed { by: author(user), before: state(&[]), after: state(changes) };
         let now = self.now(1);
-        assert_eq!(self.tracker.deed(deed, now), [], "it waits for the status");
+        assert_eq!(self.tracker.operator_action(operator_action, now), [], "it waits for the status");
     }
 }
 
@@ -143,7 +144,8 @@ fn a_failover_is_the_cause_of_one_move_but_not_its_interruption() {
     let mut scene = Scene::new();
     let asked = Asked::Move { names: ["web".to_owned()].into(), to: "n3".into() };
     let now = scene.now(1);
-    let requested = scene.tracker.deed(Deed::Asked(Note { by: author("alice"), asked }), now);
+    let requested =
+        scene.tracker.operator_action(OperatorAction::Asked(Note { by: author("alice"), asked }), now);
     assert_eq!(told(&requested), ["failover-requested by alice: "]);
     scene.after(900, &[("/vips/0/state", json!("releasing"))]);
     let moved = scene.after(4, &[("/vips/0/state", json!("active")), ("/vips/0/holder", json!("n3"))]);

@@ -8,7 +8,7 @@ use sfha_proto::history::{Author, Difference, Edit, EventKind, HistoryEvent};
 
 use super::differences::{differences, short};
 use super::{Draft, Moment, Recent, Tracker};
-use crate::action::Deed;
+use crate::action::OperatorAction;
 use crate::agreement::message::{Asked, Note};
 
 /// Most differences that an event lists.
@@ -27,10 +27,10 @@ pub(super) struct Unreported {
 
 impl Tracker {
     /// Reports what an operator has asked for. A change of the state is reported with the next status.
-    pub fn deed(&mut self, deed: Deed, now: Moment) -> Vec<HistoryEvent> {
+    pub fn operator_action(&mut self, operator_action: OperatorAction, now: Moment) -> Vec<HistoryEvent> {
         self.now = now;
-        match deed {
-            Deed::Changed { by, before, after } => {
+        match operator_action {
+            OperatorAction::Changed { by, before, after } => {
                 let step = after.fencing.history.iter().last().filter(|_| before.fencing != after.fencing);
                 self.unreported.push(Unreported {
                     by: bounded(&by),
@@ -39,7 +39,7 @@ impl Tracker {
                     fenced: step.map(|step| after.node_name(step.node)),
                 });
             }
-            Deed::Asked(Note { by, asked }) => {
+            OperatorAction::Asked(Note { by, asked }) => {
                 for draft in requests(asked, &by) {
                     self.emit(draft);
                 }

@@ -18,7 +18,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use super::Cluster;
-use crate::agreement::lacks::{Lack, severity};
+use crate::agreement::impairments::{Impairment, severity};
 use crate::agreement::ledger::Ledger;
 use crate::agreement::message::{Failures, GroupMessage};
 use crate::ids::NodeId;
@@ -33,100 +33,104 @@ const STABLE_TIME: Duration = Duration::from_secs(45);
 
 /// How long the holder of a VIP waits before it reports a loss. A shorter one moves nothing, since a move ends the
 /// connections to the VIP. Nodes ask a gateway at different times, so they notice its loss one after the other.
-fn patience(lack: &Lack) -> Duration {
-    match lack {
-        Lack::Interface | Lack::Link(_) | Lack::Tracked(_) => Duration::from_millis(300),
-        Lack::Gateway(_) => Duration::from_secs(1),
-        Lack::Recovering(_) | Lack::Check(_) | Lack::Unchecked(_) => Duration::ZERO,
+fn patience(impairment: &Impairment) -> Duration {
+    match impairment {
+        Impairment::Interface | Impairment::Link(_) | Impairment::Tracked(_) => Duration::from_millis(300),
+        Impairment::Gateway(_) => Duration::from_secs(1),
+        Impairment::Recovering(_) | Impairment::Check(_) | Impairment::Unchecked(_) => Duration::ZERO,
     }
 }
 
 /// What this node lacks, by VIP.
 #[derive(Debug, Clone, Default)]
-pub(super) struct OwnLacks(BTreeMap<String, Own>);
+pub(super) struct OwnImpairments(BTreeMap<String, Own>);
 
 #[derive(Debug, Clone)]
 struct Own {
-    lack: Option<Lack>,
+    impairment: Option<Impairment>,
     since: Time,
-    reported: Option<Lack>,
+    reported: Option<Impairment>,
 }
 
-impl OwnLacks {
+impl OwnImpairments {
     /// What that node has reported.
     pub(super) fn of(node: NodeId, ledger: &Ledger, now: Time) -> Self {
-        let lacks = ledger.lacks.iter().flat_map(|lacks| lacks.of_node(node));
-        let own = |lack: &Lack| Own { lack: Some(lack.clone()), since: now, reported: Some(lack.clone()) };
-        Self(lacks.map(|(name, lack)| (name.clone(), own(lack))).collect())
+        let impairments = ledger.impairments.iter().flat_map(|impairments| impairments.of_node(node));
+        let own = |impairment: &Impairment| Own {
+            impairment: Some(impairment.clone()),
+            since: now,
+            reported: Some(impairment.clone()),
+        };
+        Self(impairments.map(|(name, impairment)| (name.clone(), own(impairment))).collect())
     }
 
-    pub(super) fn changed(&mut self, name: String, lack: Option<Lack>, now: Time) {
-        let own = self.0.entry(name).or_insert(Own { lack: None, since: now, reported: None });
-        if own.lack != lack {
-            (own.lack, own.since) = (lack, now);
+    pub(super) fn changed(&mut self, name: String, impairment: Option<Impairment>, now: Time) {
+        let own = self.0.entry(name).or_insert(Own { impairment: None, since: now, reported: None });
+        if own.impairment != impairment {
+            (own.impairment, own.since) = (impairment, now);
         }
     }
 
     /// An operator moves a VIP to this node: it need not be stable for longer.
     pub(super) fn recovered(&mut self, name: &str) {
         if let Some(own) = self.0.get_mut(name)
-            && let (None, Some(Lack::Recovering(_))) = (&own.lack, &own.reported)
+            && let (None, Some(Impairment::Recovering(_))) = (&own.impairment, &own.reported)
         {
             own.reported = None;
         }
     }
 
-    pub(super) fn reported(&self) -> BTreeMap<String, Lack> {
+    pub(super) fn reported(&self) -> BTreeMap<String, Impairment> {
         self.0.iter().filter_map(|(name, own)| Some((name.clone(), own.reported.clone()?))).collect()
     }
 }
 
 impl Cluster {
     /// Reports what is due. Must follow everything in a turn that changes what this node holds.
-    pub(super) fn report_lacks(&mut self, now: Time) {
+    pub(super) fn report_impairments(&mut self, now: Time) {
         let due = |(name, own): (&String, &Own)| {
-            let (at, lack) = self.next_report(name, own)?;
-            (at <= now).then(|| (name.clone(), lack))
+            let (at, impairment) = self.next_report(name, own)?;
+            (at <= now).then(|| (name.clone(), impairment))
         };
-        for (name, lack) in self.lacks.0.iter().filter_map(due).collect::<Vec<_>>() {
-            if let Some(own) = self.lacks.0.get_mut(&name) {
-                own.reported.clone_from(&lack);
+        for (name, impairment) in self.impairments.0.iter().filter_map(due).collect::<Vec<_>>() {
+            if let Some(own) = self.impairments.0.get_mut(&name) {
+                own.reported.clone_from(&impairment);
             }
-            if lack != Some(Lack::Interface) && self.ledger.is_unable(&name, self.settings.me) {
+            if impairment != Some(Impairment::Interface) && self.ledger.is_unable(&name, self.settings.me) {
                 self.send(GroupMessage::Failures { name: name.clone(), failures: Failures::default() });
             }
-            if self.ledger.lacks.is_some() {
-                self.send(GroupMessage::Lacks { name, lack });
+            if self.ledger.impairments.is_some() {
+                self.send(GroupMessage::Impaired { name, impairment });
             }
         }
-        self.lacks.0.retain(|_, own| own.lack.is_some() || own.reported.is_some());
+        self.impairments.0.retain(|_, own| own.impairment.is_some() || own.reported.is_some());
     }
 
     /// What this node reports next about a VIP, and when.
-    fn next_report(&self, name: &str, own: &Own) -> Option<(Time, Option<Lack>)> {
-        if own.lack == own.reported {
+    fn next_report(&self, name: &str, own: &Own) -> Option<(Time, Option<Impairment>)> {
+        if own.impairment == own.reported {
             return None;
         }
         let me = self.settings.me;
         let holder = self.ledger.holder(name);
         let is_mine = self.held.contains(name) || holder == Some(me);
-        let (is, was) = (severity(own.lack.as_ref()), severity(own.reported.as_ref()));
-        let wait = match (is.cmp(&was), &own.lack, holder) {
-            (Ordering::Greater, Some(lack), _) if is_mine => patience(lack),
+        let (is, was) = (severity(own.impairment.as_ref()), severity(own.reported.as_ref()));
+        let wait = match (is.cmp(&was), &own.impairment, holder) {
+            (Ordering::Greater, Some(impairment), _) if is_mine => patience(impairment),
             (Ordering::Less, _, Some(holder)) if !is_mine => {
-                let there = severity(self.ledger.lack(self.state.order(), name, holder).as_ref());
+                let there = severity(self.ledger.impairment(self.state.order(), name, holder).as_ref());
                 if there > is { HOLDER_FIRST } else { STABLE_TIME }
             }
             _ => Duration::ZERO,
         };
-        let recovering = Some(Lack::Recovering(was));
-        if own.lack.is_none() && !wait.is_zero() && own.reported != recovering {
+        let recovering = Some(Impairment::Recovering(was));
+        if own.impairment.is_none() && !wait.is_zero() && own.reported != recovering {
             return Some((own.since, recovering));
         }
-        Some((own.since + wait, own.lack.clone()))
+        Some((own.since + wait, own.impairment.clone()))
     }
 
-    pub(super) fn lack_deadlines(&self) -> impl Iterator<Item = (Time, &'static str)> + '_ {
-        self.lacks.0.iter().filter_map(|(name, own)| Some((self.next_report(name, own)?.0, "lack")))
+    pub(super) fn impairment_deadlines(&self) -> impl Iterator<Item = (Time, &'static str)> + '_ {
+        self.impairments.0.iter().filter_map(|(name, own)| Some((self.next_report(name, own)?.0, "lack")))
     }
 }

@@ -5,20 +5,20 @@ use proptest::prelude::*;
 use sfha_proto::status::ResourceProblem;
 
 use super::harness::{Lab, Slow, add_vip};
-use crate::agreement::lacks::{Lack, severity};
+use crate::agreement::impairments::{Impairment, severity};
 use crate::{Command, Event, NodeId};
 
-fn lacks(lab: &mut Lab, id: NodeId, lack: Option<Lack>) {
-    lab.tell(id, Event::Lacks { name: "a".into(), lack });
+fn impairments(lab: &mut Lab, id: NodeId, impairment: Option<Impairment>) {
+    lab.tell(id, Event::Impaired { name: "a".into(), impairment });
     lab.settle();
 }
 
 fn link(lab: &mut Lab, id: NodeId, up: bool) {
-    lacks(lab, id, (!up).then(|| Lack::Link("eth0".into())));
+    impairments(lab, id, (!up).then(|| Impairment::Link("eth0".into())));
 }
 
 fn gateway(lab: &mut Lab, id: NodeId, answers: bool) {
-    lacks(lab, id, (!answers).then(|| Lack::Gateway([10, 0, 0, 1].into())));
+    impairments(lab, id, (!answers).then(|| Impairment::Gateway([10, 0, 0, 1].into())));
 }
 
 /// How often the VIP was taken.
@@ -161,11 +161,11 @@ fn a_vip_that_no_node_could_add_is_taken_as_soon_as_there_is_an_interface() {
     let mut lab = Lab::new(1);
     lab.slow.insert((1, Slow::Acquire));
     lab.propose(1, 1, add_vip("c", 102));
-    let tell = |lab: &mut Lab, lack| {
-        lab.tell(1, Event::Lacks { name: "c".into(), lack });
+    let tell = |lab: &mut Lab, impairment| {
+        lab.tell(1, Event::Impaired { name: "c".into(), impairment });
         lab.settle();
     };
-    tell(&mut lab, Some(Lack::Interface));
+    tell(&mut lab, Some(Impairment::Interface));
     lab.on.clear();
     lab.finish(Slow::Acquire, Err("no-interface".into()));
     assert_eq!(lab.holders("c"), [] as [NodeId; 0]);
@@ -202,12 +202,12 @@ fn links_count_once_all_members_report_them() {
     assert_eq!(lab.holders("a"), [2]);
 }
 
-fn any_lack() -> impl Strategy<Value = Option<Lack>> {
+fn any_lack() -> impl Strategy<Value = Option<Impairment>> {
     prop_oneof![
         3 => Just(None),
-        2 => Just(Some(Lack::Link("eth0".into()))),
-        1 => Just(Some(Lack::Tracked("eth1".into()))),
-        1 => Just(Some(Lack::Gateway([10, 0, 0, 1].into()))),
+        2 => Just(Some(Impairment::Link("eth0".into()))),
+        1 => Just(Some(Impairment::Tracked("eth1".into()))),
+        1 => Just(Some(Impairment::Gateway([10, 0, 0, 1].into()))),
     ]
 }
 
@@ -223,10 +223,10 @@ proptest! {
         let mut now = [0; 3];
         let mut holder = 1;
         let rest = std::iter::once((0, None, 50_000));
-        for (id, lack, pause) in changes.into_iter().chain(rest) {
+        for (id, impairment, pause) in changes.into_iter().chain(rest) {
             if id > 0 {
-                now[id as usize - 1] = severity(lack.as_ref());
-                lacks(&mut lab, id, lack);
+                now[id as usize - 1] = severity(impairment.as_ref());
+                impairments(&mut lab, id, impairment);
             }
             for pause in [0, pause] {
                 lab.pass(pause);
