@@ -47,7 +47,7 @@ for name in $names; do
 		continue
 	fi
 	# First the seed that detected it last.
-	known=$(sed -n "s/^$name \([0-9]*\) \([a-z_]*\)$/\1 \2/p" "$patch")
+	known=$(sed -n "s/^$name \([0-9]*\) \([a-z_:]*\)$/\1 \2/p" "$patch")
 	if [ -n "$known" ]; then
 		SFHA_MUTATION=$name SFHA_SIM_SEED=${known% *} simulate -E "test(=${known#* })" >"$log" 2>&1 || caught=1
 	fi

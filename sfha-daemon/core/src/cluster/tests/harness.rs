@@ -1,5 +1,8 @@
 //! Clusters whose messages are delivered one after the other and whose actions succeed at once, unless
 //! a test holds them back.
+//!
+//! Not built on [`crate::simulate`]'s group, which ships with the product and lets every action succeed in its time.
+//! These tests stop single actions and messages, and report what Corosync should not.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::Arc;
