@@ -12,7 +12,10 @@ struct Console(Terminal);
 
 impl Console {
     fn open(cluster: &Cluster, node: usize) -> Self {
-        let command = cluster.node(node).command(&["sfha", "--lang", "fr"]).unwrap();
+        // It is noon in this zone. A time on another day is shown with its date, which changes the layout.
+        let hour = sfha_tests::cluster::now() / 3_600_000_000_000 % 24;
+        let zone = format!("TZ=NOON{}", i128::try_from(hour).unwrap() - 12);
+        let command = cluster.node(node).command(&["env", &zone, "sfha", "--lang", "fr"]).unwrap();
         Self(Terminal::start(command, 80, 24).unwrap())
     }
 
