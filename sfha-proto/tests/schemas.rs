@@ -2,7 +2,7 @@
 
 #![allow(clippy::unwrap_used, reason = "these are tests, their helpers included")]
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 use std::path::Path;
 
@@ -162,4 +162,52 @@ fn the_schemas_are_up_to_date() {
         let name = file.strip_suffix(".schema.json");
         assert!(name.is_none_or(|name| schemas.contains_key(name)), "{file} is not generated from a type");
     }
+}
+
+/// Collects what a schema says about each field, in the words of `released.txt`.
+fn collect(schema: &Value, root: &Value, path: &str, fields: &mut BTreeMap<String, BTreeSet<String>>) {
+    let list = |key: &str| match schema.get(key) {
+        Some(Value::Array(values)) => values.iter().collect(),
+        other => Vec::from_iter(other),
+    };
+    let texts =
+        |key: &str| list(key).into_iter().filter_map(Value::as_str).map(str::to_owned).collect::<Vec<_>>();
+    let codes = texts("enum").into_iter().chain(texts("const")).map(|code| format!("={code}"));
+    fields.entry(path.to_owned()).or_default().extend(texts("type").into_iter().chain(codes));
+    let referenced = texts("$ref").into_iter().map(|to| root.pointer(&to[1..]).unwrap());
+    for part in referenced.chain(["anyOf", "oneOf", "allOf"].into_iter().flat_map(list)) {
+        collect(part, root, path, fields);
+    }
+    for (key, suffix) in [("items", "[]"), ("additionalProperties", ".*")] {
+        if let Some(part) = schema.get(key) {
+            collect(part, root, &format!("{path}{suffix}"), fields);
+        }
+    }
+    for (name, field) in schema["properties"].as_object().into_iter().flatten() {
+        collect(field, root, &format!("{path}.{name}"), fields);
+    }
+    for name in texts("required") {
+        fields.entry(format!("{path}.{name}")).or_default().insert("required".to_owned());
+    }
+}
+
+#[test]
+fn no_field_or_code_of_a_release_is_renamed_or_removed() {
+    let mut fields = BTreeMap::new();
+    for (name, text) in schemas() {
+        let schema: Value = serde_json::from_str(&text).unwrap();
+        collect(&schema, &schema, name, &mut fields);
+    }
+    let mut missing = Vec::new();
+    for line in include_str!("released.txt").lines().filter(|line| !line.starts_with('#')) {
+        let mut words = line.split(' ');
+        let path = words.next().unwrap();
+        match fields.get(path) {
+            Some(now) => {
+                missing.extend(words.filter(|word| !now.contains(*word)).map(|word| format!("{path} {word}")))
+            }
+            None => missing.push(path.to_owned()),
+        }
+    }
+    assert!(missing.is_empty(), "programs rely on these: {missing:#?}");
 }
