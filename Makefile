@@ -133,6 +133,13 @@ soak-services: ## a service on a node that is cut off, hangs and is busy: make s
 	@$(WITH_DEB) SFHA_ISOLATION_ROUNDS=$(ROUNDS) \
 		cargo nextest run --profile soak --no-capture --test e2e -E 'test(guard::a_service_on_a_node_that_is_cut_off)'
 
+.PHONY: soak-degraded
+soak-degraded: ## broken paths and bad disks that last a minute each: make soak-degraded SECONDS=60
+	@$(SETUP) build lab
+	@./assets/dev/deb.sh lab
+	@$(WITH_DEB) SFHA_FAULT_SECONDS=$(SECONDS) \
+		cargo nextest run --profile soak --success-output final --test e2e -E 'test(half_broken::)'
+
 .PHONY: soak-providers
 soak-providers: ## a public address at three sites, through fifty failures
 	@$(SETUP) build lab

@@ -62,10 +62,10 @@ for what in "$@"; do
 	lab)
 		packages="$packages corosync-qdevice vde-switch vde-wirefilter tcpdump busybox-static curl lintian
 			libpam-systemd resource-agents nginx haproxy postgresql patroni python3-pysyncobj
-			conntrack conntrackd bird2 frr"
+			conntrack conntrackd bird2 frr e2fsprogs"
 		;;
 	all)
-		packages="$packages qemu-system-x86 linux-image-amd64 kmod drbd-utils e2fsprogs nfs-kernel-server libfaketime"
+		packages="$packages qemu-system-x86 linux-image-amd64 kmod drbd-utils nfs-kernel-server libfaketime"
 		;;
 	check)
 		packages="$packages shellcheck jq prometheus"

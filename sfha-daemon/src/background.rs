@@ -5,6 +5,7 @@ pub mod config_sync;
 pub mod corosync;
 pub mod expiry;
 pub mod fencing_test;
+pub mod holder;
 pub mod links;
 pub mod members;
 pub mod qdevice;

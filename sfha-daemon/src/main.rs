@@ -228,12 +228,14 @@ async fn release() -> anyhow::Result<()> {
         .context("the kernel does not answer; the VIPs will expire")
         .flatten();
     let paths = Paths::system();
+    // Without a daemon, this node must not win a split.
+    let unmarked = sfha_daemon::storage::files::remove(&paths.holder());
     let kept = Kept::load(&paths.services());
     let left = services::stop_left_behind(&kept, &Systemd::default(), &paths).await;
     if !left.is_empty() {
         bail!("these services may still run: {}", left.join(", "));
     }
-    released
+    released.and(unmarked.map_err(Into::into))
 }
 
 async fn release_vips() -> anyhow::Result<()> {

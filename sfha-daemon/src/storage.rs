@@ -8,5 +8,7 @@ pub mod leaving;
 pub mod mesh_file;
 pub mod node_files;
 pub mod paths;
+pub mod reserve;
+pub mod ring_number;
 pub mod store;
 pub mod wg_conf;

@@ -195,6 +195,15 @@ event_kinds! {
     /// A node's daemon has left the group, but its Corosync is still a member.
     DaemonLost: Critical,
     DaemonBack: Info,
+    /// A node stays out of the ring. `detail`: the nodes to which its paths are broken.
+    NodeSteppedOut: Critical,
+    /// Two machines run as this node.
+    NodeCloned: Critical,
+    /// This node's state is from before other nodes joined, and these have quorum.
+    NodeOutdated: Critical,
+    /// A node cannot store the cluster's state. `detail`: `write-failed` or `stalled`.
+    DiskFailed: Warning,
+    DiskRecovered: Info,
     StandbyOn: Warning,
     StandbyOff: Info,
     /// This node has lost its connection to Corosync.

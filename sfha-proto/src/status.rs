@@ -14,7 +14,7 @@ use crate::safety::Safety;
 mod codes;
 
 pub use codes::{
-    CheckError, CheckKind, DeviceProblem, LackCode, LongerWait, ResourceProblem, ServiceState,
+    CheckError, CheckKind, DeviceProblem, DiskFault, LackCode, LongerWait, ResourceProblem, ServiceState,
     StandbyUnitState, WaitCause,
 };
 
@@ -54,6 +54,9 @@ pub struct ClusterStatus {
     /// This node has left Corosync's ring because its messages were not delivered, and is not back yet.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub left_ring: bool,
+    /// Nodes that this one does not know have quorum: its state is from before they joined.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub outdated: bool,
     /// Corosync's timeouts.
     #[serde(default)]
     pub detection: Option<Detection>,
@@ -168,6 +171,15 @@ pub struct NodeStatus {
     /// `null` if unknown.
     #[serde(default)]
     pub state: Option<StateVersion>,
+    /// It stays out of the ring because its paths to these nodes are broken.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub stepped_out: Vec<String>,
+    /// Why its last write of the cluster's state did not succeed.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub disk: Option<DiskFault>,
+    /// Two machines have run as this node in the last minute.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub cloned: bool,
 }
 
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]

@@ -47,6 +47,8 @@ mod forged_probes;
 mod forming;
 #[path = "e2e/guard.rs"]
 mod guard;
+#[path = "e2e/half_broken.rs"]
+mod half_broken;
 #[path = "e2e/host_names.rs"]
 mod host_names;
 #[path = "e2e/hostile.rs"]

@@ -17,6 +17,7 @@ use crate::fencing::{PowerCall, RunId};
 use crate::ids::{ActionId, NodeId};
 use crate::probing::notice::{Handover, Presence, RingNotice};
 use crate::probing::silence::Lost;
+use crate::probing::survey::Report;
 use crate::state::ClusterState;
 
 fn serialize_inner<S: Serializer>(state: &Arc<ClusterState>, serializer: S) -> Result<S::Ok, S::Error> {
@@ -108,8 +109,12 @@ pub enum Action {
     },
     /// A node was removed: make Corosync reload `corosync.conf` on all nodes. Answered by `ActionFinished`.
     ReloadCorosync { id: ActionId },
-    /// The group delivers nothing to this node: stop Corosync, and start it again after this time.
-    LeaveRing { seconds: u64 },
+    /// Send all these `nodes` a datagram of full size, and the `unconfirmed` ones a small one as well.
+    Survey { report: Box<Report>, nodes: BTreeSet<NodeId>, unconfirmed: BTreeSet<NodeId> },
+    /// This node harms the group: end Corosync, and do not start it.
+    LeaveRing,
+    /// Start Corosync again.
+    ReturnToRing,
     /// All resources are released: leave the group and exit.
     Leave,
 }
@@ -134,7 +139,7 @@ pub enum OperatorAction {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Answered {
-    /// All members have written the command to disk. The value is the state's version.
+    /// Most nodes have written the command to disk. The value is the state's version.
     Applied(u64),
     /// The holders of these VIPs were asked to announce them.
     Announced { vips: Vec<String> },

@@ -10,6 +10,7 @@
 //! | `state` | the replicated state |
 //! | `group`, `excluded` | what Corosync and nodes of other rings report |
 //! | `heartbeat` | whether the group still delivers to this node |
+//! | `stepping_out` | which paths are broken, and whether this node stays out of the ring |
 //! | `rounds` | how far the members have agreed |
 //! | `ledger` | who may hold which resource |
 //! | `dirty` | resources that have to be checked again |
@@ -18,6 +19,7 @@
 //! | `requests`, `moves`, `announcements`, `disk` | requests and commands in progress |
 //! | `duties`, `removal`, `fencing`, `leaving` | work for the whole cluster, and this node's own end |
 
+mod absent;
 mod agreed;
 mod announcing;
 mod apart;
@@ -42,6 +44,7 @@ mod leaving;
 mod moves;
 mod order;
 mod outbox;
+mod provisional;
 mod removal;
 mod replica;
 mod requests;
@@ -53,6 +56,7 @@ mod service_status;
 mod services;
 mod settle;
 mod status;
+mod stepping_out;
 mod takeover;
 mod waiting;
 
@@ -98,6 +102,7 @@ use rounds::Rounds;
 use runs::Runs;
 use services::LocalServices;
 use settle::Duties;
+use stepping_out::SteppingOut;
 use takeover::Takeovers;
 
 /// This node's identity, and the delays that the cluster's timeouts require.
@@ -140,6 +145,7 @@ pub struct Cluster {
     group: GroupView,
     excluded: Excluded,
     heartbeat: Heartbeat,
+    stepping_out: SteppingOut,
     rounds: Rounds,
     ledger: AgreedLedger,
     dirty: Dirty,
@@ -176,6 +182,7 @@ impl Cluster {
             group: GroupView::default(),
             excluded: Excluded::default(),
             heartbeat: Heartbeat::default(),
+            stepping_out: SteppingOut::default(),
             rounds: Rounds::default(),
             ledger: AgreedLedger::default(),
             dirty: Dirty::default(),
@@ -207,6 +214,8 @@ impl Cluster {
                 self.heartbeat.come_back();
             }
             Event::Disconnected => self.disconnected(now),
+            Event::Fetched { state } => self.state_fetched(*state, now),
+            Event::Surveyed { datagram } => self.survey_received(*datagram, now),
             Event::Quorum { quorate, ring, members } => {
                 self.quorum_changed(QuorumView { quorate, ring, members }, now);
             }
@@ -275,7 +284,7 @@ impl Cluster {
         &self.state
     }
 
-    /// The same, for a caller that keeps it.
+    /// The same without provisional changes, for a caller that keeps it.
     #[must_use]
     pub fn shared_state(&self) -> &Arc<ClusterState> {
         self.state.shared()
@@ -287,10 +296,11 @@ impl Cluster {
         self.settings.me
     }
 
-    /// The quorum service reports quorum, no ring without this node has it, and the group delivers to this node.
+    /// The quorum service reports quorum, no ring without this node has it, and this node has not stepped out.
     #[must_use]
     pub fn is_quorate(&self) -> bool {
-        self.group.has_quorum() && !self.excluded.is_excluded() && !self.heartbeat.is_out()
+        let is_out = self.heartbeat.is_out() || self.stepping_out.is_evicted();
+        self.group.has_quorum() && !self.excluded.is_excluded() && !is_out
     }
 
     /// This side has quorum and has had it without interruption since the members agreed.
@@ -344,6 +354,13 @@ impl Cluster {
     #[must_use]
     pub fn active(&self) -> BTreeSet<String> {
         self.held.iter().filter(|(_, hold)| hold.is_active()).map(|(name, _)| name.clone()).collect()
+    }
+
+    /// Whether the quorum device should prefer this node's side of a split: it has resources, or had them until the split.
+    #[must_use]
+    pub fn is_holder(&self) -> bool {
+        let is_own = |name: &String| self.ledger.is_held_by(name, self.settings.me);
+        (self.is_quorate_throughout() || self.group.may_keep_quorum()) && self.ledger.slots.keys().any(is_own)
     }
 
     fn candidates(&self) -> BTreeSet<NodeId> {

@@ -13,6 +13,8 @@ use crate::config::resources::Service;
 use crate::fencing::{Outcome as FencingOutcome, RunId};
 use crate::ids::{ActionId, Member, NodeId, Ring};
 use crate::probing::notice::{Handover, Presence, RingNotice};
+use crate::probing::survey::Datagram;
+use crate::state::ClusterState;
 use crate::state::command::Command;
 use crate::time::Timing;
 
@@ -52,6 +54,10 @@ pub enum Event {
     Connected { member: Member },
     /// The connection to Corosync is lost.
     Disconnected,
+    /// The state of another node, fetched while Corosync does not run.
+    Fetched { state: Box<ClusterState> },
+    /// A datagram of the survey of paths.
+    Surveyed { datagram: Box<Datagram> },
     /// Report of Corosync's quorum service.
     Quorum {
         /// Whether this node's partition has quorum.

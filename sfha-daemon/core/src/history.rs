@@ -28,6 +28,7 @@ pub mod absence;
 mod carriers;
 mod differences;
 mod fencings;
+mod machines;
 mod network;
 mod operator_actions;
 mod resources;
@@ -54,6 +55,10 @@ pub struct Moment {
 enum Condition {
     NodeAway,
     DaemonAway,
+    SteppedOut,
+    Cloned,
+    Outdated,
+    DiskBad,
     Standby,
     CorosyncAway,
     NoQuorum,
@@ -233,6 +238,7 @@ impl Tracker {
         self.now = now;
         self.detection_ms = status.detection.as_ref().map_or(0, |detection| detection.detection_ms.into());
         self.follow_absence(status);
+        self.machines(status);
         match status.phase {
             Phase::Unconfigured | Phase::Leaving => {}
             Phase::Disconnected => self.disconnected(),

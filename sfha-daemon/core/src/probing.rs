@@ -1,7 +1,9 @@
 //! Paths between nodes, and messages that daemons send each other outside the group.
 
+pub mod clones;
 pub mod gateway;
 pub mod notice;
 pub mod packet;
 pub mod path;
 pub mod silence;
+pub mod survey;

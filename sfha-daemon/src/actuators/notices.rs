@@ -1,16 +1,18 @@
 //! Datagrams between daemons, outside of Corosync's group: they notify nodes without quorum of the ring that has it,
-//! and the next holder of a VIP of its release. UDP port 7777: in a mesh the socket of the probes receives them,
-//! on a LAN a socket of its own. The core evaluates them.
+//! and the next holder of a VIP of its release, and test the paths when the group is in trouble. UDP port 7777: in a mesh
+//! the socket of the probes receives them, on a LAN a socket of its own. The core evaluates them.
 
 use std::collections::BTreeMap;
 use std::net::{IpAddr, SocketAddr, UdpSocket};
-use std::sync::{Arc, Mutex};
+use std::sync::{Arc, LazyLock, Mutex};
 use std::time::{Duration, Instant};
 
 use sfha_core::Event;
 use sfha_core::ids::Ring;
 use sfha_core::probing::notice::{Handover, Presence, RingNotice};
+use sfha_core::probing::packet::MAX_UDP_PAYLOAD;
 use sfha_core::probing::path::wire::MAX_DATAGRAM;
+use sfha_core::probing::survey::{Datagram, Report};
 use sfha_proto::Secret;
 use socket2::Type;
 use tokio::sync::mpsc;
@@ -28,6 +30,12 @@ const REPEAT_INTERVAL: Duration = Duration::from_millis(20);
 
 /// How long a ring or a released VIP is remembered after its last notice.
 const NOTICE_RETENTION: Duration = Duration::from_mins(1);
+
+/// By how many bytes the header of IPv4 is shorter than that of IPv6.
+const IPV4_SAVES: u16 = 20;
+
+/// Tells this daemon from that of a clone.
+static INSTANCE: LazyLock<u32> = LazyLock::new(|| getrandom::u32().unwrap_or_default());
 
 /// Sends and receives notices.
 pub struct Notices {
@@ -70,6 +78,15 @@ impl Notices {
         self.send(vec![node], &handover.encode(self.secret()));
     }
 
+    /// Sends a report of the survey: in full size to `nodes`, and as it is to the `unconfirmed` ones. Does not block.
+    pub fn survey(&self, nodes: Vec<IpAddr>, unconfirmed: Vec<IpAddr>, report: &Report) {
+        let mut bytes = report.encode(*INSTANCE, self.secret());
+        self.send(unconfirmed, &bytes);
+        let size = if self.address.is_ipv4() { MAX_UDP_PAYLOAD + IPV4_SAVES } else { MAX_UDP_PAYLOAD };
+        bytes.resize(bytes.len().max(size.into()), b' ');
+        self.send(nodes, &bytes);
+    }
+
     fn send(&self, nodes: Vec<IpAddr>, bytes: &[u8]) {
         let mut socket = lock(&self.socket);
         for node in nodes {
@@ -99,6 +116,10 @@ impl Notices {
                 // Fails once the event loop has ended.
                 let _ = self.events.send(Event::HandedOver { handover });
             }
+            return true;
+        }
+        if let Some(datagram) = Datagram::parse(bytes, self.secret()) {
+            let _ = self.events.send(Event::Surveyed { datagram: Box::new(datagram) });
             return true;
         }
         if let Some(presence) = Presence::parse(bytes, self.secret()) {

@@ -6,7 +6,6 @@ use std::time::Duration;
 use sfha_core::probing::packet::MAX_PACKET;
 use sfha_core::{ClusterState, NodeId};
 use sfha_proto::status::Phase;
-use tokio::time::Instant;
 use tracing::{info, warn};
 
 use crate::clock;
@@ -22,44 +21,77 @@ const VERSION_CHECK_INTERVAL: Duration = Duration::from_secs(10);
 /// Time for all members to write a new `corosync.conf`.
 const WRITE_TIME: Duration = Duration::from_millis(500);
 
-/// Time for Corosync to leave its ring in order, after which it is killed.
-const STOP_TIMEOUT: Duration = Duration::from_millis(300);
-
 /// Starts Corosync again after it has ended, and keeps it stopped while this node stays out of the ring.
-pub async fn keep_running(systemd: Systemd, core: CoreHandle) {
+///
+/// A node without quorum may have missed a change of the node list: its Corosync then exits, or hangs the others' ring.
+/// So it asks `newer_state` what the others have.
+pub async fn keep_running<F: Future<Output = Option<ClusterState>>>(
+    systemd: Systemd,
+    core: CoreHandle,
+    newer_state: impl Fn() -> F,
+) {
     let mut out_of_ring = core.watch_out_of_ring();
+    let phase = || core.watch_status().borrow().phase;
+    let lacks_quorum = || !core.watch_status().borrow().quorum.quorate && phase() != Phase::Leaving;
     loop {
-        tokio::select! {
-            () = clock::pause(UNIT_CHECK_INTERVAL) => {}
-            Ok(()) = out_of_ring.changed() => {}
+        let check = async {
+            clock::pause(UNIT_CHECK_INTERVAL).await;
+            if lacks_quorum() { newer_state().await } else { None }
+        };
+        // A node that returns may be needed for quorum at once, and has its `corosync.conf` up to date.
+        let newer = tokio::select! {
+            newer = check => newer,
+            Ok(()) = out_of_ring.changed() => None,
+        };
+        if let Some(state) = newer.filter(|_| lacks_quorum()) {
+            adopt(state, &systemd, &core).await;
         }
-        let stays_out = Instant::now() < *out_of_ring.borrow();
-        if !stays_out && core.watch_status().borrow().phase != Phase::Disconnected {
+        let stays_out = *out_of_ring.borrow_and_update();
+        if !stays_out && phase() != Phase::Disconnected {
             continue;
         }
         let is_stopped =
             systemd.active_state(COROSYNC).await.map(|state| state == "inactive" || state == "failed");
         match (is_stopped, stays_out) {
-            (Ok(true), false) => {
-                warn!("corosync is not running; starting it");
-                if let Err(error) = remove_leftovers() {
-                    warn!(%error, "cannot remove the shared memory of an earlier corosync");
-                }
-                if let Err(error) = systemd.start(COROSYNC).await {
-                    warn!(error = describe(&error), "cannot start corosync");
-                }
-            }
-            (Ok(false), true) => stop(&systemd).await,
+            (Ok(true), false) => start(&systemd).await,
+            (Ok(false), true) => kill(&systemd).await,
             (Ok(_), _) => {}
             (Err(error), _) => warn!(error = describe(&error), "cannot query the state of corosync"),
         }
     }
 }
 
-async fn stop(systemd: &Systemd) {
-    if systemd.stop_within(COROSYNC, STOP_TIMEOUT).await.is_err()
-        && let Err(error) = systemd.kill(COROSYNC).await
-    {
+/// Takes a state with another `corosync.conf`, for which Corosync has to end. The group brings all other changes.
+async fn adopt(state: ClusterState, systemd: &Systemd, core: &CoreHandle) {
+    if state.corosync.config_version <= core.state().corosync.config_version {
+        return;
+    }
+    info!(version = state.corosync.config_version, "other nodes have a newer corosync.conf; taking it");
+    let mut status = core.watch_status();
+    if status.borrow().phase != Phase::Disconnected {
+        kill(systemd).await;
+        let ended = status.wait_for(|status| status.phase == Phase::Disconnected);
+        // If it lives on, the core ignores the state, and the next check tries again.
+        let _ = tokio::time::timeout(UNIT_CHECK_INTERVAL, ended).await;
+    }
+    core.state_fetched(state).await;
+    clock::pause(WRITE_TIME).await;
+}
+
+async fn start(systemd: &Systemd) {
+    warn!("corosync is not running; starting it");
+    if let Err(error) = remove_leftovers() {
+        warn!(%error, "cannot remove the shared memory of an earlier corosync");
+    }
+    if let Err(error) = systemd.start(COROSYNC).await {
+        warn!(error = describe(&error), "cannot start corosync");
+    }
+}
+
+/// A Corosync that stops in order makes the others form a ring at once. They could then take over from a third node
+/// that has just been cut off, before that node notices.
+async fn kill(systemd: &Systemd) {
+    if let Err(error) = systemd.kill(COROSYNC).await {
         warn!(error = describe(&error), "cannot stop corosync");
     }
 }

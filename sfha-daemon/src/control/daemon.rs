@@ -245,6 +245,7 @@ fn blank_status(phase: Phase) -> ClusterStatus {
         constraints: Vec::new(),
         load: None,
         left_ring: false,
+        outdated: false,
         mesh_detail: None,
     }
 }

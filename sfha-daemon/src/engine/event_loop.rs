@@ -305,17 +305,22 @@ impl EventLoop {
         }
     }
 
-    /// Whether the event is a heartbeat, and nothing else is due.
+    /// Whether the event is a heartbeat or a datagram of the survey, and nothing else is due.
     fn is_routine(&self, event: &Event, now: Time) -> bool {
-        let is_heartbeat = match event {
-            Event::Heartbeat => true,
-            Event::Delivered { message, .. } => is_heartbeat(message),
+        let is_frequent = match event {
+            Event::Heartbeat => self.core.is_operational(),
+            Event::Delivered { message, .. } => is_heartbeat(message) && self.core.is_operational(),
+            // The next round of the survey publishes what it has changed.
+            Event::Surveyed { .. } => true,
             _ => false,
         };
-        is_heartbeat && self.core.is_operational() && self.core.poll_timeout().is_none_or(|(at, _)| at > now)
+        is_frequent && self.core.poll_timeout().is_none_or(|(at, _)| at > now)
     }
 
     fn carry_out(&mut self, action: Action) {
+        if matches!(action, Action::Expect { .. } | Action::Acquire { .. } | Action::Release { .. }) {
+            self.publisher.postpone_status();
+        }
         let Actuators { disk, vips, services, notices, lan_notices, .. } = &self.actuators;
         match action {
             Action::Multicast(message) => self.multicast(&message),
@@ -383,13 +388,23 @@ impl EventLoop {
                 let request = DriverCall { id, name, level, call, deadline, is_doubted };
                 calls::start(request, &self.core.state().stonith, self.events_tx.clone());
             }
-            Action::LeaveRing { seconds } => {
+            Action::Survey { report, nodes, unconfirmed } => {
+                let (mesh, lan) = addresses(self.core.state(), &nodes);
+                let (mesh_unconfirmed, lan_unconfirmed) = addresses(self.core.state(), &unconfirmed);
+                notices.survey(mesh, mesh_unconfirmed, &report);
+                if let Some(notices) = lan_notices {
+                    notices.survey(lan, lan_unconfirmed, &report);
+                }
+            }
+            Action::LeaveRing => {
                 warn!(
-                    seconds,
-                    "corosync does not deliver this node's own messages; releasing everything and leaving the \
-                     ring. Check whether large packets are lost between the nodes"
+                    "packets between this node and others are lost; releasing everything and leaving the ring"
                 );
-                self.publisher.out_of_ring.send_replace(Instant::now() + Duration::from_secs(seconds));
+                self.publisher.out_of_ring.send_replace(true);
+            }
+            Action::ReturnToRing => {
+                info!("returning to the ring");
+                self.publisher.out_of_ring.send_replace(false);
             }
             Action::Leave => self.left = true,
         }

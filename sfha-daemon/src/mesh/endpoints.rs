@@ -183,9 +183,9 @@ impl Endpoints {
         (inner.saved, inner.saved_at) = (inner.good.clone(), Some(Instant::now()));
         let file = EndpointFile { version: FORMAT, good: inner.good.clone() };
         let path = self.paths.endpoints();
-        tokio::task::spawn_blocking(move || {
+        tokio::spawn(async move {
             let text = serde_json::to_vec_pretty(&file).unwrap_or_default();
-            if let Err(failure) = files::write_atomic(&path, &text, 0o644) {
+            if let Err(failure) = files::off_loop(move || files::write_atomic(&path, &text, 0o644)).await {
                 warn!(%failure, "cannot save the endpoints");
             }
         });

@@ -87,7 +87,8 @@ pub async fn follow(core: CoreHandle, paths: Paths, me: NodeId, known: watch::Se
         update(&mut old, &status.borrow_and_update().nodes);
         if saved.as_ref() != Some(&old) {
             known.send_replace(old.clone());
-            match save(&paths, &old) {
+            let (paths, list) = (paths.clone(), old.clone());
+            match files::off_loop(move || save(&paths, &list)).await {
                 Ok(()) => saved = Some(old.clone()),
                 Err(failure) => warn!(%failure, "cannot save the list of old nodes"),
             }
@@ -125,6 +126,9 @@ mod tests {
             address: String::new(),
             program: program.map(str::to_owned),
             state: None,
+            stepped_out: Vec::new(),
+            disk: None,
+            cloned: false,
         }
     }
 

@@ -18,6 +18,9 @@
 //! - `knet_mtu` is the size of the largest IP packet: knet subtracts the headers of IP, UDP and its own, and its encryption.
 //! - `config_version` must increase with every change: a node that first meets others after its start with a version
 //!   below the highest is terminated by its own Corosync.
+//! - `state_dir` is in `/run`: see [`super::ring_number`].
+//! - The quorum device's heuristics pass on nodes that have resources, so their half wins a split. Not with `lms`, where
+//!   they would also let one holder outvote a larger side.
 //! - The `name` of the local node is that of the host (`uname -n`). Those of the others begin with `@`, which no host
 //!   name does: see [`node_name`].
 //!
@@ -30,6 +33,8 @@ use std::net::IpAddr;
 use serde::{Deserialize, Serialize};
 use sfha_core::config::qdevice::{Algorithm, Qdevice, Tls};
 use sfha_core::state::FEW_NODES;
+
+use crate::storage::paths::Paths;
 
 mod parse;
 #[cfg(test)]
@@ -158,6 +163,15 @@ fn usual_consensus_ms(token_ms: u32) -> u32 {
 /// after which nodes that have sent none are left out.
 fn join_ms(nodes: usize, consensus_ms: u32) -> u32 {
     if nodes > FEW_NODES { 200.min(consensus_ms / 3 * 2) } else { 50 }
+}
+
+/// Time without an answer after which knet gives a link up, in milliseconds.
+///
+/// Links come up again at different times, which breaks a ring whose consensus timeout is shorter than that difference
+/// (docs/decisions/0016). Such a profile keeps a single link through short absences.
+fn ping_timeout_ms(profile: Profile, has_two_links: bool) -> u32 {
+    let usual = profile.token_ms() * 2;
+    if has_two_links || profile.consensus_ms(1) > PING_INTERVAL_MS { usual } else { usual.max(30_000) }
 }
 
 /// One node of the node list.
@@ -350,7 +364,7 @@ fn write_sections(out: &mut String, conf: &CorosyncConf) -> std::fmt::Result {
         writeln!(out, "    interface {{")?;
         writeln!(out, "        linknumber: {link}")?;
         writeln!(out, "        knet_ping_interval: {PING_INTERVAL_MS}")?;
-        writeln!(out, "        knet_ping_timeout: {}", conf.profile.token_ms() * 2)?;
+        writeln!(out, "        knet_ping_timeout: {}", ping_timeout_ms(conf.profile, two_links))?;
         writeln!(out, "    }}")?;
     }
     writeln!(out, "}}\n\nquorum {{")?;
@@ -372,6 +386,8 @@ fn write_sections(out: &mut String, conf: &CorosyncConf) -> std::fmt::Result {
         }
         writeln!(out, "    }}")?;
     }
+    writeln!(out, "}}\n\nsystem {{")?;
+    writeln!(out, "    state_dir: {}", Paths::system().corosync_state().display())?;
     writeln!(out, "}}\n\nlogging {{")?;
     writeln!(out, "    to_stderr: no")?;
     writeln!(out, "    to_logfile: no")?;
@@ -400,6 +416,12 @@ fn write_device(out: &mut String, device: &ConfDevice, nodes: usize) -> std::fmt
     writeln!(out, "            algorithm: {algorithm}")?;
     writeln!(out, "            tls: {tls}")?;
     writeln!(out, "        }}")?;
+    if qdevice.algorithm == Algorithm::Ffsplit {
+        writeln!(out, "        heuristics {{")?;
+        writeln!(out, "            mode: sync")?;
+        writeln!(out, "            exec_holder: /usr/bin/test -e {}", Paths::system().holder().display())?;
+        writeln!(out, "        }}")?;
+    }
     writeln!(out, "    }}")
 }
 

@@ -10,6 +10,7 @@ use nix::fcntl::{AT_FDCWD, RenameFlags, renameat2};
 use sfha_config::text::{self, NotUtf8};
 use sfha_proto::{ErrorCode, Failure};
 use tempfile::NamedTempFile;
+use tokio::sync::Semaphore;
 use zeroize::Zeroizing;
 
 use crate::error::internal;
@@ -253,6 +254,13 @@ pub fn parse_yaml<T: serde::de::DeserializeOwned>(path: &Path, text: &str) -> Re
 pub async fn off_loop<T: Send + 'static>(
     work: impl FnOnce() -> Result<T, Failure> + Send + 'static,
 ) -> Result<T, Failure> {
+    // Of the runtime's four threads, one writes the state, and one must stay free while the disk hangs.
+    static THREADS: Semaphore = Semaphore::const_new(2);
+    let permit = THREADS.acquire().await.map_err(|error| internal("disk", &error))?;
+    let work = move || {
+        let _permit = permit;
+        work()
+    };
     tokio::task::spawn_blocking(work).await.map_err(|error| internal("disk", &error))?
 }
 

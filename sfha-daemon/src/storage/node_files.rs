@@ -58,6 +58,7 @@ pub fn node_files(paths: &Paths) -> Vec<NodeFile> {
         (paths.public_key(),       0o644,  NO,   Never,   YES,  NO,   YES),
         (paths.wg_conf(),          0o600,  NO,   Never,   NO,   NO,   YES),
         (paths.state(),            0o600,  NO,   Always,  YES,  YES,  YES),
+        (paths.state_reserve(),    0o600,  NO,   Never,   NO,   NO,   YES),
         (paths.config_base(),      0o600,  NO,   Never,   YES,  NO,   YES),
         (paths.endpoints(),        0o644,  NO,   Never,   YES,  NO,   YES),
         (paths.old_nodes(),        0o600,  NO,   Never,   NO,   NO,   YES),

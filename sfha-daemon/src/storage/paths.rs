@@ -78,6 +78,8 @@ impl Paths {
         wg_conf: etc / "wireguard/wg-sfha.conf",
         /// The replicated state.
         state: lib / "state.json",
+        /// Room for the state on a full disk.
+        state_reserve: lib / "state.reserve",
         /// The shared settings when `config.yml` and the state were last compared.
         config_base: lib / "config-base.json",
         /// The last good version of some files.
@@ -108,6 +110,10 @@ impl Paths {
         services: run / "services.json",
         /// The leases of these services, for sfha-guard.
         leases: run / "leases",
+        /// Exists while this node has resources, for the quorum device.
+        holder: run / "holder",
+        /// Corosync's working folder.
+        corosync_state: run / "corosync",
         /// Corosync's configuration.
         corosync_conf: corosync / "corosync.conf",
         /// The key that encrypts Corosync's messages.

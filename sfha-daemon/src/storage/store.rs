@@ -172,7 +172,7 @@ pub fn persist(paths: &Paths, state: &ClusterState, me: NodeId) -> Result<(), Fa
     }
     let text = serde_json::to_vec_pretty(state)
         .map_err(|error| files::invalid(&paths.state(), &error.to_string()))?;
-    files::write_atomic(&paths.state(), &text, 0o600)
+    super::reserve::write(&paths.state(), &paths.state_reserve(), &text, 0o600)
 }
 
 /// The host name (`uname -n`); empty if it is not UTF-8.

@@ -19,7 +19,7 @@ pub fn writer(path: PathBuf) -> watch::Sender<String> {
         while texts.changed().await.is_ok() {
             let (path, text) = (path.clone(), texts.borrow_and_update().clone());
             let write = move || files::write_if_changed(&path, text.as_bytes(), 0o600);
-            if let Ok(Err(failure)) = tokio::task::spawn_blocking(write).await {
+            if let Err(failure) = files::off_loop(write).await {
                 warn!(%failure, "wg-sfha.conf not written");
             }
         }

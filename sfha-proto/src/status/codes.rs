@@ -74,6 +74,16 @@ codes! {
 }
 
 codes! {
+    /// Why a node cannot store the cluster's state.
+    DiskFault {
+        /// The disk is full, read-only or broken.
+        WriteFailed = "write-failed",
+        /// The disk has not answered for a second.
+        Stalled = "stalled",
+    }
+}
+
+codes! {
     /// What a resource waits for.
     WaitCause {
         /// A lost node, which is not fenced.

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use jiff::Timestamp;
 use sfha_proto::config::FileState;
 use sfha_proto::fencing::{FencingPhase, FencingSummary};
-use sfha_proto::status::{ClusterStatus, MissingVote, Phase, ServiceState, VipState};
+use sfha_proto::status::{ClusterStatus, DiskFault, MissingVote, Phase, ServiceState, VipState};
 
 use crate::text::words::{self, Tone};
 use crate::text::{format, t};
@@ -90,6 +90,18 @@ fn push(found: &mut Vec<Concern>, about: &About, tone: Tone, text: String) {
 
 fn group(status: &ClusterStatus, found: &mut Vec<Concern>) {
     let quorum = &status.quorum;
+    // The cause comes before its effects.
+    if status.outdated {
+        push(found, &About::Cluster, Tone::Bad, t!("concern-outdated"));
+    }
+    for node in status.nodes.iter().filter(|node| node.cloned) {
+        let text = t!("concern-cloned", node = node.name.as_str());
+        push(found, &About::Node(node.name.clone()), Tone::Bad, text);
+    }
+    for node in status.nodes.iter().filter(|node| !node.stepped_out.is_empty()) {
+        let text = t!("concern-stepped-out", node = node.name.as_str(), names = node.stepped_out.join(", "));
+        push(found, &About::Node(node.name.clone()), Tone::Bad, text);
+    }
     match status.phase {
         Phase::Operational => {}
         _ if status.left_ring => push(found, &About::Cluster, Tone::Bad, t!("concern-left-ring")),
@@ -153,6 +165,10 @@ fn nodes(status: &ClusterStatus, found: &mut Vec<Concern>) {
         false => t!("concern-offline", count = count, names = names),
     });
     report(named(&|n| n.online && !n.daemon), Tone::Bad, &|_, names| t!("concern-no-daemon", names = names));
+    let failed = named(&|n| n.disk.as_ref().is_some_and(|disk| *disk != DiskFault::Stalled));
+    report(failed, Tone::Warn, &|_, names| t!("concern-disk-failed", names = names));
+    let stalled = named(&|n| n.disk == Some(DiskFault::Stalled));
+    report(stalled, Tone::Warn, &|_, names| t!("concern-disk-stalled", names = names));
     let standby = named(&|n| n.online && n.daemon && n.standby);
     report(standby, Tone::Warn, &|_, names| t!("concern-standby", names = names));
 }
@@ -177,6 +193,9 @@ fn vips(status: &ClusterStatus, found: &mut Vec<Concern>) {
                 Tone::Bad,
                 t!("concern-vip-conflict", name = name, address = address, by = by, holder = holder),
             );
+            if status.nodes.len() == 1 && vip.holder.is_none() {
+                push(found, &about, Tone::Bad, t!("concern-alone-in-conflict"));
+            }
             continue;
         }
         match words::vip_problem(vip) {

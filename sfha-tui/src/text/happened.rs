@@ -85,6 +85,12 @@ fn fact(event: &HistoryEvent) -> String {
         // The node was not lost before.
         EventKind::NodeBack if event.duration_ms.is_none() => t!("event-node-online", node = node),
         EventKind::NodeBack => t!("event-node-back", node = node),
+        EventKind::NodeSteppedOut => t!("event-node-stepped-out", node = node, names = detail),
+        EventKind::NodeCloned => t!("event-node-cloned", node = node),
+        EventKind::NodeOutdated => t!("event-node-outdated", node = node),
+        EventKind::DiskFailed if detail == "stalled" => t!("event-disk-stalled", node = node),
+        EventKind::DiskFailed => t!("event-disk-failed", node = node),
+        EventKind::DiskRecovered => t!("event-disk-recovered", node = node),
         EventKind::DaemonLost => t!("event-daemon-lost", node = node),
         EventKind::DaemonBack => t!("event-daemon-back", node = node),
         EventKind::StandbyOn => t!("event-standby", node = node),

@@ -8,10 +8,12 @@ use sfha_core::Time;
 use sfha_core::probing::notice::{Handover, RingNotice};
 use sfha_core::probing::path::wire::Datagram;
 use sfha_core::probing::path::{Member, Paths};
+use sfha_core::probing::survey;
 
 fuzz_target!(|bytes: &[u8]| {
     assert_eq!(RingNotice::parse(bytes, b"an unknown secret"), None);
     assert_eq!(Handover::parse(bytes, b"an unknown secret"), None);
+    assert_eq!(survey::Datagram::parse(bytes, b"an unknown secret"), None);
     let Ok(datagram) = Datagram::parse(bytes) else { return };
     assert!(Datagram::parse(&datagram.encode()).is_ok());
     let member = |id: u32| Member { address: [10, 100, 0, id as u8].into(), endpoints: Vec::new() };

@@ -1,11 +1,13 @@
 //! Carries out the actions of a core: messages, the disk, and addresses with a lifetime.
 
+use std::collections::BTreeSet;
 use std::net::IpAddr;
 use std::sync::Arc;
 
 use sfha_core::config::resources::Vip;
 use sfha_core::probing::notice::Handover;
 use sfha_core::probing::silence::Lost;
+use sfha_core::probing::survey::{Datagram, Report};
 use sfha_core::{Action, ActionId, ClusterState, Event, Member, NodeId};
 
 use super::corosync::Item;
@@ -123,12 +125,9 @@ impl World {
             }
             Action::Fence { id, node: target, call, .. } => self.call_driver(node, pid, id, target, call),
             Action::Record(_) => {}
-            Action::LeaveRing { seconds } => {
-                self.observer.rings_left += 1;
-                let wait = self.rng.millis(5, 600);
-                self.after(wait, Scheduled::CorosyncStop(node));
-                self.after(seconds * 1000 * MS, Scheduled::CorosyncStart(node));
-            }
+            Action::Survey { report, nodes, unconfirmed } => self.survey(node, &report, &nodes, &unconfirmed),
+            Action::LeaveRing => self.set_stays_out(node, true),
+            Action::ReturnToRing => self.set_stays_out(node, false),
             Action::Leave => {
                 if self.daemon(node).is_some_and(|daemon| daemon.connected) && self.net.is_up(node) {
                     self.send(Member { node, pid }, Item::Leave);
@@ -136,6 +135,27 @@ impl World {
                 } else {
                     self.over(node);
                 }
+            }
+        }
+    }
+
+    fn survey(
+        &mut self,
+        node: NodeId,
+        report: &Report,
+        nodes: &BTreeSet<NodeId>,
+        unconfirmed: &BTreeSet<NodeId>,
+    ) {
+        if self.machines.get(&node).is_some_and(|machine| machine.is_old) {
+            return;
+        }
+        for to in nodes {
+            let is_full = self.net.narrow.is_none_or(|narrow| narrow != node && narrow != *to);
+            let is_new = self.machines.get(to).is_some_and(|machine| !machine.is_old);
+            if is_new && self.net.reach(node, *to) && (is_full || unconfirmed.contains(to)) {
+                let lag = self.rng.range(100, 5 * MS);
+                let datagram = Box::new(Datagram { report: report.clone(), instance: 0, is_full });
+                self.push(*to, 3, lag, Event::Surveyed { datagram });
             }
         }
     }
@@ -352,7 +372,6 @@ impl World {
                 failed = fails;
                 if !fails && let Some(machine) = self.machines.get_mut(&node) {
                     machine.addresses.remove(&vip.address.addr());
-                    self.observer.removed(vip.address.addr(), node, now);
                     // An earlier action says nothing about an address added after it.
                     if let Some(daemon) = &mut machine.daemon
                         && daemon.bad_release.get(&name) == Some(&id)

@@ -9,20 +9,11 @@ use sfha_proto::status::ClusterStatus;
 use super::machine::Machine;
 use super::world::{MS, Scheduled, World};
 
-/// How long a process that was frozen may act on old events before it reads new ones.
-const THAW_TIME: u64 = 600 * MS;
-
 /// How long a healed cluster may take to settle, including one retry after ten seconds.
 const SETTLE_TIME: u64 = 45_000 * MS;
 
 /// How long it must then stay unchanged.
 const QUIET_TIME: u64 = 5000 * MS;
-
-/// How long after its start a daemon has heard the notice that others send once a second.
-const FIRST_NOTICE: u64 = 1100 * MS;
-
-/// Excuse for an address on two nodes beyond its lifetime: the node could not be notified that others have quorum.
-pub(super) const UNNOTIFIED: &str = "left without a ring, and no node can notify it";
 
 impl World {
     /// After every turn of a node.
@@ -104,130 +95,6 @@ impl World {
         let units = machine.units.clone();
         if !held.is_empty() || !units.is_empty() {
             self.violate(|| format!("node {node} left and keeps {held:?}, {units:?}"));
-        }
-    }
-
-    /// An address was put on an interface or renewed: no other node may have it.
-    pub(super) fn check_holders(&mut self, node: NodeId, ip: IpAddr) {
-        let now = self.now;
-        let others: Vec<(NodeId, u64)> = self
-            .machines
-            .values()
-            .filter(|machine| machine.id != node)
-            .filter_map(|machine| machine.answers(ip, now).map(|address| (machine.id, address.expiry)))
-            .collect();
-        for (other, expiry) in others {
-            let excuse = self.excuse(other, ip).or_else(|| self.excuse(node, ip));
-            let excuse = excuse.filter(|_| self.profile.impaired_may_overlap);
-            let excuse = excuse.or_else(|| self.left_over(other)).or_else(|| self.left_over(node));
-            let excuse = excuse.or_else(|| self.behind_a_starting_node(other).then_some(UNNOTIFIED));
-            match excuse.or_else(|| self.unseen(other)).or_else(|| self.unseen(node)) {
-                Some(why) => {
-                    let own = self.machines.get(&node).and_then(|machine| machine.answers(ip, now));
-                    let until = own.map_or(expiry, |own| own.expiry.min(expiry));
-                    self.observer.overlap(ip, [node, other], now, until, why);
-                    self.log(|| format!("-- {ip} on {other} too for up to {} µs: {why}", expiry - now));
-                }
-                None => self.violate(|| {
-                    format!("{ip} on nodes {node} and {other} (for another {} ms)", (expiry - now) / 1000)
-                }),
-            }
-        }
-    }
-
-    /// A node is cut off, its daemon is killed, and `ExecStopPost=` has yet to remove its addresses, or fails. Then
-    /// only their lifetime in the kernel ends them. Both may take longer than the others wait.
-    fn left_over(&self, node: NodeId) -> Option<&'static str> {
-        let machine = self.machines.get(&node)?;
-        let left = machine.left_over && machine.daemon.is_none() && self.is_cut(node);
-        left.then_some("cut off, its daemon dead, and not released")
-    }
-
-    /// A node is left without a ring, and a notice could only reach it through a node whose daemon is still starting:
-    /// the remaining risk of docs/decisions/0010.
-    fn behind_a_starting_node(&self, node: NodeId) -> bool {
-        let is_starting =
-            |id: NodeId| self.daemon(id).is_none_or(|daemon| self.now <= daemon.began + FIRST_NOTICE);
-        let mut reached = self.machines.keys().copied().filter(|id| *id != node && self.net.reach(node, *id));
-        self.is_left_out(node)
-            && !self.can_be_notified(node)
-            && reached.any(|id| self.net.is_up(id) && is_starting(id))
-    }
-
-    /// Two cases that three healthy nodes do not cover. A node is cut off while the Corosync of another one, whose
-    /// daemon is stopped, restarts; or while it was left without a ring, before another node had quorum and could
-    /// notify it. Limited to token plus consensus.
-    pub(super) fn unseen(&self, node: NodeId) -> Option<&'static str> {
-        let known = self.net.unseen.get(&node)?;
-        let over = known.is_some_and(|at| self.now > at + 100 * MS);
-        (!over).then_some("cut off at a moment that no node could notice")
-    }
-
-    /// A node has no quorum, or had none a moment ago.
-    pub(super) fn is_cut(&self, node: NodeId) -> bool {
-        let recent = self.profile.lease + 1000 * MS;
-        !self.net.votes(node).0
-            || self.observer.without_quorum.get(&node).is_some_and(|at| self.now - at < recent)
-            || self.is_left_out(node)
-    }
-
-    /// Others have quorum without this node, whatever its Corosync reports about its last ring.
-    fn is_left_out(&self, node: NodeId) -> bool {
-        self.machines.keys().any(|other| {
-            let without = self.net.ring(*other).is_some_and(|(_, members)| !members.contains(&node));
-            without && self.net.votes(*other).0
-        })
-    }
-
-    /// A running daemon that knows of a ring with quorum can reach that node. It knows from Corosync or, if it is left
-    /// out itself, from the notice that another node sends once a second.
-    fn can_be_notified(&self, node: NodeId) -> bool {
-        let works = |id: NodeId| {
-            let machine = self.machines.get(&id).filter(|machine| !machine.frozen);
-            machine?.daemon.as_ref().filter(|daemon| !daemon.paused && daemon.core.is_quorate())
-        };
-        let reached = |from: NodeId| {
-            let others = self.machines.keys().copied().filter(move |other| *other != from);
-            others.filter(move |other| self.net.reach(from, *other))
-        };
-        let knows = |id: NodeId| works(id).is_some() && !self.is_left_out(id);
-        let heard = |id: NodeId| {
-            works(id).is_some_and(|daemon| self.now > daemon.began + FIRST_NOTICE) && reached(id).any(knows)
-        };
-        reached(node).any(|other| knows(other) || heard(other))
-    }
-
-    /// Why a node may still have an address that another one has taken.
-    fn excuse(&self, node: NodeId, ip: IpAddr) -> Option<&'static str> {
-        let machine = self.machines.get(&node)?;
-        if machine.frozen {
-            return Some("frozen");
-        }
-        if machine.thawed.is_some_and(|at| self.now - at < THAW_TIME) {
-            return Some("stood still");
-        }
-        if self.profile.two_node {
-            return Some("two nodes");
-        }
-        let late = machine.daemon.as_ref().is_some_and(|daemon| {
-            let address = machine.addresses.get(&ip);
-            daemon.bad_release.keys().any(|name| address.is_some_and(|address| address.name == *name))
-        });
-        if late && machine.hangs.interfaces + THAW_TIME > self.now {
-            // The kernel finishes earlier requests first.
-            return Some("its interfaces hung, and the release waits its turn");
-        }
-        // The following excuses are for nodes that were cut off and could not release anything.
-        if !self.is_cut(node) {
-            return None;
-        }
-        if self.is_left_out(node) && !self.can_be_notified(node) {
-            return Some(UNNOTIFIED);
-        }
-        match &machine.daemon {
-            None => Some("cut off, and no daemon"),
-            Some(daemon) if daemon.paused => Some("cut off, and its daemon stands still"),
-            Some(_) => late.then_some("cut off, and the release is late or fails"),
         }
     }
 

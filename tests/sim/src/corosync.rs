@@ -74,6 +74,8 @@ pub struct Net {
     sides: BTreeMap<NodeId, u64>,
     /// Pairs on one side that do not reach each other, the lower id first.
     cuts: BTreeSet<(NodeId, NodeId)>,
+    /// A node whose large packets are lost: rings with it form, and deliver nothing.
+    pub narrow: Option<NodeId>,
     /// When it was planned last.
     shape: Shape,
     /// The nodes that find the others first, if not all nodes fit in one ring.
@@ -112,6 +114,7 @@ impl Net {
     pub fn heal(&mut self) {
         self.sides.clear();
         self.cuts.clear();
+        self.narrow = None;
         self.first.clear();
     }
 
@@ -186,6 +189,12 @@ impl Net {
     #[must_use]
     pub fn share_ring(&self, a: NodeId, b: NodeId) -> bool {
         self.ring(a).is_some() && self.ring(a) == self.ring(b)
+    }
+
+    /// Two nodes are in the same ring, and that has its token.
+    #[must_use]
+    pub fn orders(&self, a: NodeId, b: NodeId) -> bool {
+        self.share_ring(a, b) && self.ring(a).is_some_and(|(ring, _)| self.is_whole(ring))
     }
 
     /// What votequorum reports on a node: quorate, votes, votes needed.

@@ -176,7 +176,9 @@ impl World {
         }
         if self.settling || self.rng.chance(850) {
             let wait = self.rng.millis(500, 5000);
-            self.after(wait, Scheduled::Boot(target));
+            // On a path that is still broken, its return is another fault.
+            let lasts = if self.profile.lasting.is_empty() { 0 } else { self.profile.duration };
+            self.after(wait + lasts, Scheduled::Boot(target));
         }
     }
 

@@ -37,7 +37,7 @@ impl Machine {
 impl World {
     /// Some nodes run a version without a guard.
     pub(super) fn draw_versions(&mut self) {
-        if !self.profile.guarded || !self.rng.chance(200) {
+        if !self.profile.guarded || !self.profile.lasting.is_empty() || !self.rng.chance(200) {
             return;
         }
         for machine in self.machines.values_mut() {
@@ -50,7 +50,7 @@ impl World {
         if let GroupMessage::Hello(hello) = &mut message
             && self.machines.get(&node).is_some_and(|machine| machine.is_old)
         {
-            (hello.guarded, hello.format) = (None, None);
+            (hello.guarded, hello.format, hello.watched_ms) = (None, None, None);
             if let Some(ledger) = &mut hello.ledger {
                 ledger.leases = None;
             }

@@ -9,6 +9,7 @@
 //!                        processes  daemons that start, connect and end
 //!                        actions    carries out a core's actions: slow, failing, in order
 //!                        faults     faults, and what operators do
+//!                        lasting    faults that stay, and what must be served meanwhile
 //!                        services   units that run, die, or are started outside sfha
 //!                        guard      leases of units, and what ends them
 //!                        fencing    drivers, and power cuts
@@ -17,6 +18,7 @@
 //!                        keys       key rotation, in and out of order
 //!                        removal    removed nodes
 //!                        observer   requests, their answers, and what must not be lost
+//!                        overlaps   the cases of two holders, and how long each may last
 //!                        checks     what must hold after every step, and at the end
 //! ```
 //!
@@ -33,8 +35,10 @@ mod fencing;
 mod guard;
 mod initial_state;
 mod keys;
+mod lasting;
 mod machine;
 mod observer;
+mod overlaps;
 mod power;
 mod processes;
 mod profile;
@@ -51,6 +55,8 @@ use std::fmt::Write as _;
 use std::path::PathBuf;
 
 pub use fencing::{Drivers, Fencing};
+pub use lasting::Lasting;
+pub use overlaps::Excuse;
 pub use profile::{Fault, Profile};
 pub use rng::Rng;
 pub use world::World;
@@ -67,7 +73,7 @@ pub struct Summary {
     /// Runs.
     pub seeds: u64,
     /// Longest overlaps in microseconds, by their excuse.
-    pub overlaps: BTreeMap<&'static str, u64>,
+    pub overlaps: BTreeMap<Excuse, u64>,
     /// Answers by their code.
     pub answers: BTreeMap<String, u64>,
     /// Units that the guard of their node ended.
@@ -80,7 +86,7 @@ pub struct Summary {
     pub confirmed: u64,
     /// Nodes that were reset by their watchdog.
     pub watchdog_resets: u64,
-    /// Times that a node left its ring because it was delivered nothing.
+    /// Times that a node stepped out of its ring.
     pub rings_left: u64,
     /// Runs in which the limit delayed fencings and the status of a node reported it.
     pub storms: u64,
@@ -162,18 +168,8 @@ pub fn check(test: &str, first: u64, count: u64, profile: &Profile) -> Summary {
 }
 
 impl Summary {
-    /// With any excuse, except that a node could not be notified that others have quorum: that has no limit.
-    ///
     /// # Panics
-    /// When an address was on two nodes for longer.
-    pub fn no_overlap_longer_than(&self, longest: std::time::Duration) {
-        let longest = u64::try_from(longest.as_micros()).unwrap_or(u64::MAX);
-        let mut known = self.overlaps.iter().filter(|(why, _)| **why != checks::UNNOTIFIED);
-        assert!(known.all(|(_, overlap)| *overlap <= longest), "{:?}", self.overlaps);
-    }
-
-    /// # Panics
-    /// When an address was on two nodes, whatever the excuse.
+    /// When a resource was on two nodes, whatever the excuse.
     pub fn no_overlap(&self) -> &Self {
         assert!(self.overlaps.is_empty(), "{:?}", self.overlaps);
         self

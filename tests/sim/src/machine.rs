@@ -94,6 +94,8 @@ pub struct Machine {
     pub starting: bool,
     /// Not started again before the end of the run.
     pub stays_down: bool,
+    /// Its daemon keeps Corosync stopped.
+    pub stays_out: bool,
     /// Until when nothing can be written.
     pub disk_full: u64,
     /// Until when its parts do not answer.
@@ -194,6 +196,7 @@ impl Machine {
             left_over: false,
             starting: false,
             stays_down: false,
+            stays_out: false,
             disk_full: 0,
             hangs: Hangs::default(),
         }

@@ -1,7 +1,6 @@
 //! What operators have asked for and seen: requests, their answers, and what must not be lost.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::net::IpAddr;
 
 use sfha_core::action::Answered;
 use sfha_core::{Command, NodeId};
@@ -43,10 +42,6 @@ pub struct Observer {
     pub(super) states: BTreeMap<(u64, u64), sfha_core::ClusterState>,
     /// When the run is over.
     pub(super) end: u64,
-    /// Longest time that an address was on two nodes, by the excuse for it.
-    pub(super) overlaps: BTreeMap<&'static str, u64>,
-    /// Present overlaps: address and the two nodes; start, latest end and excuse.
-    open: BTreeMap<(IpAddr, NodeId, NodeId), (u64, u64, &'static str)>,
     /// When each node last had no quorum.
     pub(super) without_quorum: BTreeMap<NodeId, u64>,
     /// Nodes whose removal was answered as done, and when.
@@ -61,7 +56,7 @@ pub struct Observer {
     pub(super) confirmed: u64,
     /// Nodes that were reset by their watchdog.
     pub(super) watchdog_resets: u64,
-    /// Times that a node left its ring because it was delivered nothing.
+    /// Times that a node stepped out of its ring.
     pub(super) rings_left: u64,
     /// Fencings that started automatically: node and episode.
     pub(super) begun: BTreeSet<(NodeId, u64)>,
@@ -157,49 +152,6 @@ impl Observer {
             Some(write) => write.over.is_some_and(|over| over < written),
         };
         if stale { Err(format!("{kept:?} was applied, and the state says {value:?}")) } else { Ok(()) }
-    }
-
-    /// An address is on two nodes at once, with an excuse.
-    pub(super) fn overlap(
-        &mut self,
-        ip: IpAddr,
-        nodes: [NodeId; 2],
-        now: u64,
-        until: u64,
-        why: &'static str,
-    ) {
-        let key = (ip, nodes[0].min(nodes[1]), nodes[0].max(nodes[1]));
-        let entry = self.open.entry(key).or_insert((now, until, why));
-        if entry.1 < now {
-            // The last overlap had ended.
-            let (since, end, why) = std::mem::replace(entry, (now, until, why));
-            self.close(since, end, why);
-        } else {
-            entry.1 = until;
-        }
-    }
-
-    /// A node no longer has an address.
-    pub(super) fn removed(&mut self, ip: IpAddr, node: NodeId, now: u64) {
-        let over = |key: &(IpAddr, NodeId, NodeId)| key.0 == ip && (key.1 == node || key.2 == node);
-        let keys: Vec<_> = self.open.keys().filter(|key| over(key)).copied().collect();
-        for key in keys {
-            if let Some((since, until, why)) = self.open.remove(&key) {
-                self.close(since, until.min(now), why);
-            }
-        }
-    }
-
-    /// Ends all overlaps at their latest time.
-    pub(super) fn close_all(&mut self) {
-        for (since, until, why) in std::mem::take(&mut self.open).into_values() {
-            self.close(since, until, why);
-        }
-    }
-
-    fn close(&mut self, since: u64, until: u64, why: &'static str) {
-        let longest = self.overlaps.entry(why).or_default();
-        *longest = (*longest).max(until - since);
     }
 
     pub(super) fn process_ended(&mut self, node: NodeId, pid: u32) {

@@ -27,7 +27,6 @@ impl World {
             if address.expiry > self.now {
                 machine.held_at_power_loss.insert(ip.to_string());
             }
-            self.observer.removed(ip, node, self.now);
         }
         machine.foreign.clear();
         machine.watchdog.fed = None;
@@ -45,12 +44,32 @@ impl World {
         }
         machine.powered = true;
         machine.thawed = None;
+        machine.stays_out = false;
         machine.had.clear();
         machine.hangs = Hangs::default();
         self.log(|| format!("-- node {node} boots"));
         let wait = self.rng.millis(10, 300);
         self.after(wait, Scheduled::CorosyncStart(node));
         self.start_again(node, 10, 1500);
+    }
+
+    /// A daemon has asked for its Corosync to be killed, or to be started again.
+    pub(super) fn set_stays_out(&mut self, node: NodeId, stays_out: bool) {
+        let Some(machine) = self.machines.get_mut(&node) else { return };
+        if std::mem::replace(&mut machine.stays_out, stays_out) != stays_out {
+            self.observer.rings_left += u64::from(stays_out);
+            let wait = self.rng.millis(5, if stays_out { 100 } else { 600 });
+            self.after(
+                wait,
+                if stays_out { Scheduled::CorosyncStop(node) } else { Scheduled::CorosyncStart(node) },
+            );
+        }
+    }
+
+    pub(super) fn leave_ring(&mut self, node: NodeId) {
+        if self.machines.get(&node).is_some_and(|machine| machine.stays_out) {
+            self.corosync_crash(node);
+        }
     }
 
     pub(super) fn corosync_crash(&mut self, node: NodeId) {
@@ -83,7 +102,10 @@ impl World {
     }
 
     pub(super) fn corosync_start(&mut self, node: NodeId) {
-        let ready = self.machines.get(&node).is_some_and(|machine| machine.powered && !machine.frozen);
+        let ready = self
+            .machines
+            .get(&node)
+            .is_some_and(|machine| machine.powered && !machine.frozen && !machine.stays_out);
         if self.net.is_up(node) || !ready {
             return;
         }

@@ -49,6 +49,7 @@ impl World {
         });
         machine.daemon = Some(Daemon::new(pid, self.now, Cluster::new(settings, machine.disk.clone()), log));
         self.log(|| format!("node {node} starts its daemon, {pid}"));
+        self.set_stays_out(node, false);
         let wait = self.rng.millis(5, 50);
         self.after(wait, Scheduled::Connect(node, pid));
         let renewal = self.profile.renewal;
@@ -170,9 +171,7 @@ impl World {
         }
         machine.left_over = fails;
         if !fails {
-            for (ip, _) in std::mem::take(&mut machine.addresses) {
-                self.observer.removed(ip, node, self.now);
-            }
+            machine.addresses.clear();
         }
         let units = self.stop_leftovers(node) / MS;
         let slow = self.rng.chance(300);

@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use super::corosync::LAN_DETECTION;
 use super::fencing::Fencing;
+use super::lasting::Lasting;
 
 const MS: u64 = 1000;
 
@@ -89,6 +90,8 @@ pub struct Profile {
     pub device: bool,
     /// Faults, and how often each is picked.
     pub faults: &'static [(Fault, u64)],
+    /// If there are any: instead of these, one of them stays for the whole duration.
+    pub lasting: &'static [Lasting],
     /// Shortest and longest pause between two faults. Sometimes several happen at once, if the profile allows it.
     pub pause: (u64, u64),
     /// How long faults continue.
@@ -136,6 +139,7 @@ impl Profile {
             two_node: false,
             device: false,
             faults,
+            lasting: &[],
             pause: (0, 3000 * MS),
             duration: 20_000 * MS,
             bad_interfaces: false,

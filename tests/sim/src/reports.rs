@@ -10,6 +10,7 @@ use super::world::{Scheduled, World};
 impl World {
     /// After every change of running nodes and of the network.
     pub(super) fn replan(&mut self) {
+        self.note_partition();
         for (at, nodes) in self.net.plan(self.now, &mut self.rng) {
             let wait = at.saturating_sub(self.now);
             self.after(wait, Scheduled::Form(nodes));

@@ -12,7 +12,6 @@ use sfha_core::{ActionId, Command, Event, NodeId};
 use sfha_proto::status::ServiceState;
 
 use super::actions::Work;
-use super::machine::STOPS;
 use super::world::{MS, Scheduled, World};
 
 /// A node that was frozen for less than this has not noticed that a unit died.
@@ -323,33 +322,6 @@ impl World {
     }
 
     // --- what must hold ---
-
-    /// No other node runs a unit that this node is about to start or to keep.
-    pub(super) fn check_runs_once(&mut self, node: NodeId, unit: &str, what: &str) {
-        let others: Vec<NodeId> = self
-            .machines
-            .values()
-            .filter(|machine| machine.id != node && machine.runs_unit(unit, self.now))
-            .map(|machine| machine.id)
-            .collect();
-        for other in others {
-            let excuse = self.profile.two_node.then_some("two nodes");
-            // The others cannot know of it: only fencing helps there.
-            let stuck = self.machines.get(&other).is_some_and(|machine| machine.stuck.contains(unit));
-            let excuse =
-                excuse.or_else(|| (stuck && self.is_cut(other)).then_some("cut off, and it does not stop"));
-            // Without fencing, the other nodes wait for one frozen node, not for two in a row.
-            let again = self.profile.fencing.is_none()
-                && self.machines.get(&other).is_some_and(|machine| {
-                    let soon = machine.thawed.is_some_and(|at| self.now - at < STOPS);
-                    machine.froze_again && (machine.frozen || soon)
-                });
-            let excuse = excuse.or(again.then_some("froze again before it could stop it"));
-            if excuse.or_else(|| self.unseen(other)).or_else(|| self.unseen(node)).is_none() {
-                self.violate(|| format!("node {node} {what} {unit}, which runs on node {other}"));
-            }
-        }
-    }
 
     /// A node is about to start a unit: it runs on no other node, and its dependencies are active.
     fn check_start(&mut self, node: NodeId, name: &str, unit: &str) {

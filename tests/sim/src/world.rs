@@ -14,8 +14,10 @@ use super::corosync::Net;
 use super::device::{Device, Step};
 use super::fencing::FenceCall;
 use super::keys::Keys;
+use super::lasting::{self, Availability};
 use super::machine::{Daemon, Machine};
 use super::observer::Observer;
+use super::overlaps::Overlaps;
 use super::profile::Profile;
 use super::provider;
 use super::rng::Rng;
@@ -33,6 +35,7 @@ const SHOWN_LINES: usize = 60;
 #[derive(Debug)]
 pub(super) enum Scheduled {
     Fault,
+    Lasting(lasting::Step),
     Wake(NodeId, u32),
     /// A datagram reaches the daemon that runs then.
     HandedOver(NodeId, Handover),
@@ -95,6 +98,8 @@ pub struct World {
     pub(super) net: Net,
     pub(super) machines: BTreeMap<NodeId, Machine>,
     pub(super) observer: Observer,
+    pub(super) availability: Availability,
+    pub(super) overlaps: Overlaps,
     pub(super) keys: Keys,
     pub(super) routes: provider::Routes,
     pub(super) device: Option<Device>,
@@ -122,6 +127,13 @@ impl World {
         if profile.guarded {
             state.services.values_mut().for_each(|service| service.stop_timeout_ms += 3000);
         }
+        let lasting = if profile.lasting.is_empty() { None } else { rng.pick(profile.lasting) };
+        if lasting.is_some() {
+            // One node holds everything, and any other can take it.
+            state.constraints.clear();
+            state.vips.values_mut().for_each(|vip| vip.prefer.clear());
+            state.services.values_mut().for_each(|service| service.prefer.clear());
+        }
         if profile.provider {
             provider::configure(&mut state);
         }
@@ -143,6 +155,8 @@ impl World {
             net,
             machines,
             observer: Observer::default(),
+            availability: Availability::default(),
+            overlaps: Overlaps::default(),
             keys: Keys::default(),
             routes: provider::Routes::new(),
             device: profile_device,
@@ -160,8 +174,12 @@ impl World {
             world.after(wait, Scheduled::Boot(*id));
         }
         let end = world.profile.duration;
-        world.after(3000 * MS, Scheduled::Fault);
-        world.after(3000 * MS + end, Scheduled::Settle);
+        let (begin, first) = match lasting {
+            Some(fault) => (lasting::FAULT_BEGINS, Scheduled::Lasting(lasting::Step::Begin(fault))),
+            None => (3000 * MS, Scheduled::Fault),
+        };
+        world.after(begin, first);
+        world.after(begin + end, Scheduled::Settle);
         world
     }
 
@@ -174,6 +192,7 @@ impl World {
         while let Some(Reverse(Entry(at, _, scheduled))) = self.scheduled.pop() {
             self.now = at;
             self.happen(scheduled);
+            self.check_overlaps();
             if let Some(violation) = self.violation.take() {
                 return Err(violation);
             }
@@ -231,10 +250,9 @@ impl World {
     }
 
     pub(super) fn summary(&mut self) -> super::Summary {
-        self.observer.close_all();
         super::Summary {
             seeds: 1,
-            overlaps: self.observer.overlaps.clone(),
+            overlaps: self.overlaps.longest.clone(),
             answers: self.observer.outcomes.clone(),
             guarded: self.observer.guarded,
             quickest_takeover: self.observer.quickest_takeover,
@@ -249,6 +267,7 @@ impl World {
     fn happen(&mut self, scheduled: Scheduled) {
         match scheduled {
             Scheduled::Fault => self.next_fault(),
+            Scheduled::Lasting(step) => self.lasting_step(step),
             Scheduled::FindEachOther => self.find_each_other(),
             Scheduled::Settle => self.settle(),
             Scheduled::Fence(call) => self.driver_answers(call),
@@ -294,7 +313,7 @@ impl World {
             }
             Scheduled::Boot(node) => self.boot(node),
             Scheduled::CorosyncStart(node) => self.corosync_start(node),
-            Scheduled::CorosyncStop(node) => self.corosync_crash(node),
+            Scheduled::CorosyncStop(node) => self.leave_ring(node),
             Scheduled::ReleaseAfterDeath(node) => self.release_after_death(node),
             Scheduled::DaemonStart(node) => self.daemon_start(node),
             Scheduled::Connect(node, pid) => self.connect(node, pid),

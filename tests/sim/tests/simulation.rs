@@ -4,18 +4,19 @@
 mod device;
 #[path = "simulation/failed.rs"]
 mod failed;
+#[path = "simulation/fencing.rs"]
+mod fencing;
+#[path = "simulation/lasting.rs"]
+mod lasting;
 
 use std::time::Duration;
 
 use sfha_core::record::{Log, replay};
-use sfha_sim::{Drivers, Fault, Fencing, Profile, World, check, run};
+use sfha_sim::{Drivers, Excuse, Fault, Fencing, Profile, World, check, run};
 
 /// The C library's allocator took a third of the time.
 #[global_allocator]
 static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
-
-/// A node that is frozen or dead loses its addresses after this time.
-const LEASE: Duration = Duration::from_millis(1060);
 
 const CUTS: &[(Fault, u64)] =
     &[(Fault::Partition, 4), (Fault::Isolate, 3), (Fault::Heal, 5), (Fault::PowerCut, 3), (Fault::Move, 2)];
@@ -61,10 +62,12 @@ const EVERYTHING: &[(Fault, u64)] = &[
     (Fault::Heal, 4),
 ];
 
-/// Without any excuse.
+/// One excuse: a node is cut off while the others form a ring for another reason.
 #[test]
 fn no_address_is_on_two_nodes_whatever_is_cut() {
-    check("no_address_is_on_two_nodes_whatever_is_cut", 0, 2000, &Profile::strict((3, 3), CUTS));
+    let summary =
+        check("no_address_is_on_two_nodes_whatever_is_cut", 0, 2000, &Profile::strict((3, 3), CUTS));
+    assert!(summary.overlaps.keys().all(|excuse| *excuse == Excuse::Unnoticed), "{summary:?}");
 }
 
 /// Two excuses. A node is cut off while the Corosync of another one, whose daemon is stopped, restarts: the others then
@@ -72,8 +75,7 @@ fn no_address_is_on_two_nodes_whatever_is_cut() {
 /// of its addresses ends them.
 #[test]
 fn no_address_is_on_two_nodes_whatever_dies() {
-    check("no_address_is_on_two_nodes_whatever_dies", 10_000, 2500, &Profile::strict((3, 3), DEATHS))
-        .no_overlap_longer_than(LEASE);
+    check("no_address_is_on_two_nodes_whatever_dies", 10_000, 2500, &Profile::strict((3, 3), DEATHS));
 }
 
 #[test]
@@ -87,23 +89,23 @@ fn what_was_applied_is_never_lost() {
 fn bad_interfaces_end_in_one_holder() {
     let profile =
         Profile { bad_interfaces: true, impaired_may_overlap: true, ..Profile::strict((3, 3), DEATHS) };
-    check("bad_interfaces_end_in_one_holder", 30_000, 1000, &profile).no_overlap_longer_than(LEASE);
+    check("bad_interfaces_end_in_one_holder", 30_000, 1000, &profile);
 }
 
 #[test]
 fn three_nodes_survive_everything() {
-    check("three_nodes_survive_everything", 40_000, 1000, &everything((3, 3))).no_overlap_longer_than(LEASE);
+    check("three_nodes_survive_everything", 40_000, 1000, &everything((3, 3)));
 }
 
 #[test]
 fn many_nodes_survive_everything() {
-    check("many_nodes_survive_everything", 50_000, 1000, &everything((4, 7))).no_overlap_longer_than(LEASE);
+    check("many_nodes_survive_everything", 50_000, 1000, &everything((4, 7)));
 }
 
 #[test]
 fn a_provider_ends_up_routing_to_the_holder() {
     let profile = Profile { provider: true, ..everything((3, 5)) };
-    check("a_provider_ends_up_routing_to_the_holder", 900_000, 1000, &profile).no_overlap_longer_than(LEASE);
+    check("a_provider_ends_up_routing_to_the_holder", 900_000, 1000, &profile);
 }
 
 fn everything(nodes: (u64, u64)) -> Profile {
@@ -152,8 +154,7 @@ const STRANGERS: &[(Fault, u64)] = &[
 #[test]
 fn foreign_processes_in_the_group_change_nothing() {
     let profile = Profile { bad_disks: true, ..Profile::strict((3, 5), STRANGERS) };
-    check("foreign_processes_in_the_group_change_nothing", 190_000, 800, &profile)
-        .no_overlap_longer_than(LEASE);
+    check("foreign_processes_in_the_group_change_nothing", 190_000, 800, &profile);
 }
 
 const REMOVALS: &[(Fault, u64)] = &[
@@ -176,8 +177,7 @@ const REMOVALS: &[(Fault, u64)] = &[
 /// kept, removed nodes never return, and the rest keeps serving.
 #[test]
 fn removed_nodes_leave_in_order_and_never_return() {
-    check("removed_nodes_leave_in_order_and_never_return", 90_000, 1500, &removals())
-        .no_overlap_longer_than(LEASE);
+    check("removed_nodes_leave_in_order_and_never_return", 90_000, 1500, &removals());
 }
 
 fn removals() -> Profile {
@@ -240,7 +240,7 @@ const WORSE: &[(Fault, u64)] = &[
 /// Nodes that reach only some others, full disks, changed clocks; clusters of one to sixteen nodes.
 #[test]
 fn any_number_of_nodes_survives_worse() {
-    check("any_number_of_nodes_survives_worse", 200_000, 400, &worse()).no_overlap_longer_than(LEASE);
+    check("any_number_of_nodes_survives_worse", 200_000, 400, &worse());
 }
 
 fn worse() -> Profile {
@@ -265,14 +265,25 @@ const PARTS: &[(Fault, u64)] = &[
 /// with quorum notify them in time. One excuse: the node was cut off by then and cannot be notified.
 #[test]
 fn a_node_without_a_ring_releases_before_others_take_over() {
-    let summary = check(
+    check(
         "a_node_without_a_ring_releases_before_others_take_over",
         220_000,
         1000,
         &Profile::strict((3, 7), PARTS),
     );
-    summary.no_overlap_longer_than(LEASE);
 }
+
+const HALF_BROKEN: &[(Fault, u64)] = &[
+    (Fault::Partial, 3),
+    (Fault::DiskFull, 8),
+    (Fault::Heal, 4),
+    (Fault::Isolate, 2),
+    (Fault::PowerCut, 2),
+    (Fault::Kill, 2),
+    (Fault::Shutdown, 1),
+    (Fault::Command, 2),
+    (Fault::Move, 2),
+];
 
 const STANDSTILLS: &[(Fault, u64)] = &[
     (Fault::Pause, 6),
@@ -350,107 +361,6 @@ fn guarded() -> Profile {
     }
 }
 
-const LOSSES: &[(Fault, u64)] = &[
-    (Fault::Partition, 4),
-    (Fault::Isolate, 4),
-    (Fault::Heal, 5),
-    (Fault::PowerCut, 2),
-    (Fault::PowerCutAll, 1),
-    (Fault::Kill, 3),
-    (Fault::Pause, 2),
-    (Fault::Freeze, 2),
-    (Fault::Shutdown, 3),
-    (Fault::CorosyncCrash, 2),
-    (Fault::KillUnit, 2),
-    (Fault::Move, 3),
-    (Fault::Maintenance, 1),
-];
-
-/// With fencing on, no resource of a lost node is taken before that node is off, however its drivers behave. At the end
-/// all nodes are back and everything runs.
-#[test]
-fn nothing_of_a_lost_node_is_taken_before_it_is_off() {
-    let profile = Profile {
-        services: (0, 2),
-        bad_units: true,
-        bad_disks: true,
-        fencing: Some(Fencing::with(Drivers::Bad)),
-        ..Profile::strict((3, 5), LOSSES)
-    };
-    let summary = check("nothing_of_a_lost_node_is_taken_before_it_is_off", 110_000, 1500, &profile);
-    summary.no_overlap().includes(|runs| runs.fenced > 0);
-}
-
-/// A node without a sign of life is fenced at once, one whose daemon or Corosync restarts is not.
-#[test]
-fn nothing_is_taken_too_early_when_fencing_waits_only_for_nodes_that_may_return() {
-    let profile = Profile {
-        services: (0, 2),
-        fencing: Some(Fencing { delay_ms: None, ..Fencing::with(Drivers::Good) }),
-        ..Profile::strict((3, 5), LOSSES)
-    };
-    let test = "nothing_is_taken_too_early_when_fencing_waits_only_for_nodes_that_may_return";
-    let summary = check(test, 190_000, 500, &profile);
-    summary.no_overlap().includes(|runs| runs.fenced > 0);
-}
-
-/// However the network flaps, no more fencings start automatically than allowed, and the status reports what delays the
-/// others.
-#[test]
-fn a_storm_of_fencings_stops_at_the_limit_and_is_reported() {
-    let summary = check("a_storm_of_fencings_stops_at_the_limit_and_is_reported", 130_000, 500, &storms());
-    summary.no_overlap().includes(|runs| runs.fenced > 0 && runs.storms > 0);
-}
-
-fn storms() -> Profile {
-    Profile {
-        services: (0, 1),
-        fencing: Some(Fencing { limit: 2, ..Fencing::with(Drivers::Good) }),
-        ..Profile::strict((3, 5), LOSSES)
-    }
-}
-
-/// Without drivers: a node that may not keep its resources, or whose daemon hangs, resets itself. The others wait as
-/// long as that may take.
-#[test]
-fn a_watchdog_resets_a_node_before_others_take_over() {
-    let profile = Profile {
-        services: (0, 2),
-        bad_units: true,
-        fencing: Some(Fencing { watchdog: Some(3_000_000), ..Fencing::with(Drivers::None) }),
-        ..Profile::strict((3, 5), LOSSES)
-    };
-    let summary = check("a_watchdog_resets_a_node_before_others_take_over", 140_000, 700, &profile);
-    summary.no_overlap().includes(|runs| runs.watchdog_resets > 0);
-    assert_eq!(summary.fenced, 0);
-}
-
-const SILENCE: &[(Fault, u64)] = &[
-    (Fault::Confirm, 5),
-    (Fault::Isolate, 4),
-    (Fault::Partition, 2),
-    (Fault::Heal, 3),
-    (Fault::PowerCut, 3),
-    (Fault::Kill, 2),
-    (Fault::Shutdown, 2),
-    (Fault::Pause, 1),
-    (Fault::CorosyncCrash, 1),
-    (Fault::Move, 2),
-];
-
-/// Drivers that never answer: the resources of a lost node are taken once an operator has confirmed that it is off.
-#[test]
-fn without_a_driver_takeover_waits_for_an_operator() {
-    let profile = Profile {
-        services: (0, 2),
-        fencing: Some(Fencing::with(Drivers::Silent)),
-        ..Profile::strict((3, 5), SILENCE)
-    };
-    let test = "without_a_driver_takeover_waits_for_an_operator";
-    let summary = check(test, 150_000, 500, &profile);
-    summary.no_overlap().includes(|runs| runs.confirmed > 0);
-}
-
 const HANGS: &[(Fault, u64)] = &[
     (Fault::Hang, 8),
     (Fault::Command, 3),
@@ -478,24 +388,7 @@ fn a_cluster_recovers_from_hung_interfaces_units_and_disks() {
         impaired_may_overlap: true,
         ..Profile::strict((3, 4), HANGS)
     };
-    check("a_cluster_recovers_from_hung_interfaces_units_and_disks", 170_000, 700, &profile)
-        .no_overlap_longer_than(LEASE);
-}
-
-const CABLE: &[(Fault, u64)] = &[(Fault::Isolate, 1), (Fault::Move, 2)];
-
-/// Two nodes with quorum on both sides of a cut cable: exactly one survives, and serves.
-#[test]
-fn of_two_nodes_one_fences_the_other() {
-    let profile = Profile {
-        two_node: true,
-        fencing: Some(Fencing::with(Drivers::Good)),
-        pause: (6_000_000, 9_000_000),
-        duration: 40_000_000,
-        ..Profile::strict((2, 2), CABLE)
-    };
-    let summary = check("of_two_nodes_one_fences_the_other", 120_000, 1000, &profile);
-    summary.no_overlap().includes(|runs| runs.fenced > 0);
+    check("a_cluster_recovers_from_hung_interfaces_units_and_disks", 170_000, 700, &profile);
 }
 
 const FREEZES: &[(Fault, u64)] = &[(Fault::Freeze, 1)];
@@ -528,6 +421,29 @@ fn a_recording_replays_to_the_same_actions() {
             if let Err(error) = replay(&read) {
                 panic!("seed {seed}, node {node}: {error:#}");
             }
+        }
+    }
+}
+
+/// Each row of the table begins with the name of its case, and ends with its limit.
+#[test]
+fn the_manual_lists_exactly_the_cases_of_two_holders_and_their_limits() {
+    let pages = [
+        (include_str!("../../../docs/en/security.md"), "."),
+        (include_str!("../../../docs/fr/securite.md"), ","),
+    ];
+    for (page, point) in pages {
+        let table = page.lines().skip_while(|line| !line.starts_with("| `two-nodes`"));
+        let rows: Vec<&str> = table.take_while(|line| line.starts_with('|')).collect();
+        assert_eq!(rows.len(), Excuse::ALL.len(), "{rows:#?}");
+        for (row, excuse) in rows.into_iter().zip(Excuse::ALL) {
+            let limit =
+                format!("{} s", Duration::from_micros(excuse.limit()).as_secs_f64()).replace('.', point);
+            let cells: Vec<String> = row.split('|').map(|cell| cell.trim().replace('\u{a0}', " ")).collect();
+            assert!(
+                cells[1] == format!("`{}`", excuse.name()) && cells[3].starts_with(&limit),
+                "{row}: {limit}"
+            );
         }
     }
 }

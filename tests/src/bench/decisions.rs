@@ -159,6 +159,8 @@ fn kind(event: &Event) -> &'static str {
         Event::Votes { .. } => "votes",
         Event::Ring { .. } => "ring",
         Event::Notice { .. } => "notice",
+        Event::Fetched { .. } => "fetched",
+        Event::Surveyed { .. } => "surveyed",
         Event::Present { .. } => "present",
         Event::HandedOver { .. } => "handed over",
         Event::Membership { .. } => "membership",

@@ -73,6 +73,7 @@ const PAGES: &[(&str, &str)] = &[
     ("contribuer", "contributing"),
     ("depannage", "troubleshooting"),
     ("deux-serveurs", "two-servers"),
+    ("pannes-partielles", "degraded"),
     ("exploitation", "operations"),
     ("fencing", "fencing"),
     ("hebergeurs", "providers"),

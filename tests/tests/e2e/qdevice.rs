@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use sfha_proto::config::Reloaded;
 use sfha_proto::status::{DeviceProblem, Phase, QuorumDevice, QuorumStatus};
-use sfha_tests::cluster::{CLUSTER, Cluster, MAX_WAIT, VIP};
+use sfha_tests::cluster::{CLUSTER, Cluster, MAX_WAIT, NOTED_UNIT, VIP, now};
 use sfha_tests::lab::{Endpoint, LabOptions, wait_until};
 
 use crate::common::{WEB, Watched, stays, vip};
@@ -306,4 +306,40 @@ fn with_two_nodes_and_a_device_shutting_down_the_idle_one_interrupts_nothing() {
     wait_until("no device", MAX_WAIT, || votes(&cluster, 1).is_some_and(|quorum| quorum.device.is_none()))
         .unwrap();
     cluster.check_journals(&[0, 1]).unwrap();
+}
+
+/// The stop timeout is longer than this test may take: no node waits for it.
+#[test]
+fn of_two_nodes_with_a_device_the_holder_wins_a_split_and_does_not_wait_for_the_idle_one() {
+    let cluster = two_nodes("holder-wins", &[WITNESS]);
+    set_device(&cluster, &format!("host: {}, tls: off", cluster.node(WITNESS).ip()));
+    wait_voted(&cluster, &[0, 1]);
+    cluster.install_noted().unwrap();
+    let _: serde_json::Value =
+        cluster.ask(0, &["service", "add", "app", NOTED_UNIT, "--stop-timeout", "10m"]).unwrap();
+    // Of two equal sides the device prefers the lower id.
+    let _: serde_json::Value = cluster.ask(0, &["failover", "--to", &cluster.node(1).name()]).unwrap();
+    let restarts_on_holder = |what: &str, fault: &dyn Fn()| {
+        let began = now();
+        fault();
+        let last_run = || {
+            let log = cluster.node(1).read_file("/root/app.log").unwrap();
+            log.lines().last()?.strip_prefix("up ")?.split(' ').next()?.parse::<u128>().ok()
+        };
+        wait_until("the service", MAX_WAIT, || last_run() > Some(began))
+            .unwrap_or_else(|error| panic!("{what}: {error:#}\n{}", cluster.describe()));
+        println!("{what}: the service is back after {} ms", (last_run().unwrap() - began) / 1_000_000);
+        wait_voted(&cluster, &[1]);
+    };
+    restarts_on_holder("split", &|| cluster.lab().block(Endpoint::Node(0), Endpoint::Node(1)).unwrap());
+    cluster.wait_phase(0, Phase::Inquorate, MAX_WAIT).unwrap();
+
+    cluster.lab().heal().unwrap();
+    cluster.wait_in_step(&[0, 1], MAX_WAIT).unwrap();
+    wait_voted(&cluster, &[0, 1]);
+    let _: serde_json::Value = cluster.ask(0, &["standby", &cluster.node(0).name()]).unwrap();
+    let is_on_second =
+        |status: sfha_proto::status::ClusterStatus| status.services[0].holder == Some(cluster.node(1).name());
+    wait_until("the second node", MAX_WAIT, || cluster.look(1).is_some_and(is_on_second)).unwrap();
+    restarts_on_holder("power cut", &|| cluster.node(0).cut().unwrap());
 }

@@ -138,7 +138,8 @@ fn a_holder_that_loses_large_packets_holds_nothing_beside_another_node() {
         let next = watched.served_by_one_of(&watched.others(holder));
         runs_on(next);
         watched.never_two_holders();
-        assert!(cluster.status(holder).unwrap().left_ring);
+        let status = cluster.status(holder).unwrap();
+        assert!(status.left_ring || !status.nodes[holder].stepped_out.is_empty());
         if !both_ways {
             cluster.lab().heal().unwrap();
             cluster.wait_in_step(&all, MAX_WAIT).unwrap();

@@ -68,6 +68,9 @@ pub enum GroupMessage {
         seq: u64,
         /// Whether it could be written.
         written: bool,
+        /// Why not, unless the write failed.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        reason: Option<Unwritten>,
     },
     /// The sender has released a resource.
     Released {
@@ -256,6 +259,16 @@ impl Failures {
     pub const NO_UNIT: Self = Self { count: 0, unable: true };
 }
 
+/// Why a member has not written a command that it has applied.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum Unwritten {
+    /// Its disk does not answer. Another `Ack` follows when it does.
+    Stalled,
+    /// It was applied to the provisional state, which no member writes.
+    Provisional,
+}
+
 /// What a member reports in a round.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Hello {
@@ -287,6 +300,9 @@ pub struct Hello {
     /// Milliseconds for which a node that the ring lost may have VIPs that no member knows of; as [`Hello::waits`].
     #[serde(default)]
     pub strayed: Option<i64>,
+    /// Milliseconds for which it has seen every change of its node's group; `None` before 0.3.0.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub watched_ms: Option<i64>,
     /// With fencing on: nodes that were lost since it agreed on that ledger and are not known to be harmless. They may
     /// have taken with their last messages what the ledger calls free.
     #[serde(default)]

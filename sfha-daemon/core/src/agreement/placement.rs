@@ -204,7 +204,11 @@ impl Ranks {
             ranked.sort_by_key(|id| *id != leader);
         }
         // A node that was fenced takes nothing before all members have recorded its return.
-        let may = |id: &NodeId| !(state.stonith.gates() && state.fencing.is_known_harmless(*id));
+        let may = |id: &NodeId| match state.stonith.gates() {
+            true => !state.fencing.is_known_harmless(*id),
+            // Members before 0.3.0 place without this rule.
+            false => ledger.followers.is_none() || !state.fencing.excused.contains(id),
+        };
         ranked.retain(may);
         sound.retain(may);
         Self { leader, ranked, sound }

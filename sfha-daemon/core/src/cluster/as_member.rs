@@ -54,6 +54,7 @@ impl Cluster {
             group: self.group.seen_by(member),
             excluded: Default::default(),
             heartbeat: Heartbeat::proven_at(now),
+            stepping_out: Default::default(),
             dirty: Default::default(),
             services: self.services_of(me, &held, now),
             held: Held::new(held),

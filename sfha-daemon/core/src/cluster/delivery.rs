@@ -7,7 +7,7 @@ use super::Cluster;
 use super::fencing::Before;
 use super::removal::removed_node;
 use crate::action::{Action, OperatorAction};
-use crate::agreement::message::{GroupMessage, Outcome};
+use crate::agreement::message::{GroupMessage, Outcome, Unwritten};
 use crate::ids::Member;
 use crate::state::command::Command;
 use crate::time::Time;
@@ -43,7 +43,9 @@ impl Cluster {
             GroupMessage::Snapshot { round, state } => self.snapshot_received(from, round, *state, now),
             GroupMessage::Command { seq, command } => self.command_received(from, seq, command),
             GroupMessage::Apply { of, seq, command } => self.apply_command(from, of, seq, &command, now),
-            GroupMessage::Ack { of, seq, written } => self.acknowledged(from, of, seq, written),
+            GroupMessage::Ack { of, seq, written, reason } => {
+                self.acknowledged(from, (of, seq), if written { Ok(()) } else { Err(reason) }, now);
+            }
             GroupMessage::Announce { note: Some(note), .. } => self.note_received(from, *note),
             GroupMessage::Announce { names, note: None } => self.announcement_received(from, &names),
             GroupMessage::Carrier { name, report } => self.carrier_reported(from.node, &name, *report),
@@ -71,7 +73,7 @@ impl Cluster {
 
     /// The coordinator puts commands in order.
     fn command_received(&mut self, from: Member, seq: u64, command: Command) {
-        if self.rounds.is_established() {
+        if self.applies(&command) && !matches!(command, Command::BeginEpoch { .. }) {
             if self.is_coordinator() {
                 self.outbox.multicast(GroupMessage::Apply { of: from, seq, command });
             }
@@ -86,7 +88,7 @@ impl Cluster {
         let begins = self.rounds.is_confirmed() && matches!(command, Command::BeginEpoch { .. });
         let mine = self.is_from_me(of);
         let in_order = self.rounds.is_in_step() && self.rounds.first() == Some(from);
-        if !in_order || !(self.rounds.is_established() || begins) {
+        if !in_order || !self.applies(command) {
             if mine {
                 self.requests.rejected(seq);
             }
@@ -118,7 +120,11 @@ impl Cluster {
                     self.rounds.begin_epoch((of, seq));
                 }
                 self.follow_removal(of, seq, command, now);
-                self.persist(vec![(of, seq)]);
+                if self.state.is_provisional() {
+                    self.acknowledge((of, seq), Err(Some(Unwritten::Provisional)));
+                } else {
+                    self.persist(vec![(of, seq)], now);
+                }
                 if let Some((by, before)) = authored {
                     let after = Arc::clone(self.state.shared());
                     self.outbox.push(Action::Record(OperatorAction::Changed { by, before, after }));

@@ -1,17 +1,25 @@
-//! Writes of the state to disk, and the commands that they acknowledge.
+//! Writes of the state to disk, the commands that they acknowledge, and whose disk does not work.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
+use sfha_proto::status::DiskFault;
+
 use super::Cluster;
 use crate::action::Action;
-use crate::agreement::message::GroupMessage;
-use crate::ids::{ActionId, Member};
+use crate::agreement::message::{GroupMessage, Unwritten};
+use crate::ids::{ActionId, Member, NodeId};
 use crate::time::Time;
 
 /// Time before a failed write is repeated.
 const WRITE_RETRY: Duration = Duration::from_secs(1);
+
+/// The other members do not wait longer for a write.
+const STALLED_AFTER: Duration = Duration::from_secs(1);
+
+/// Most commands that are acknowledged once the disk works again, besides the begin of the epoch.
+const MAX_OWED: usize = 64;
 
 /// A command: the member that proposed it, and its number.
 type CommandId = (Member, u64);
@@ -19,49 +27,97 @@ type CommandId = (Member, u64);
 #[derive(Debug, Clone, Default)]
 pub(super) struct Disk {
     /// Writes in progress.
-    writing: BTreeMap<ActionId, Vec<CommandId>>,
-    /// Commands whose result could not be written, and when that is tried again.
-    unwritten: Option<(Time, Vec<CommandId>)>,
+    writing: BTreeMap<ActionId, Write>,
+    /// Commands whose result could not be written.
+    owed: Vec<CommandId>,
+    /// When that is tried again.
+    retry: Option<Time>,
+    /// What this node knows of its own disk, and what the other members have reported.
+    faults: BTreeMap<NodeId, DiskFault>,
+}
+
+#[derive(Debug, Clone)]
+struct Write {
+    commands: Vec<CommandId>,
+    /// `None` once it has been reported as stalled.
+    stalls_at: Option<Time>,
 }
 
 impl Disk {
     /// Corosync is gone: no command is acknowledged any more. The writes continue.
     pub(super) fn reset(&mut self) {
-        self.writing.values_mut().for_each(Vec::clear);
-        if let Some((_, commands)) = &mut self.unwritten {
-            commands.clear();
+        self.writing.values_mut().for_each(|write| write.commands.clear());
+        self.owed.clear();
+    }
+
+    pub(super) fn fault(&self, node: NodeId) -> Option<DiskFault> {
+        self.faults.get(&node).cloned()
+    }
+
+    pub(super) fn set_fault(&mut self, node: NodeId, fault: Option<DiskFault>) {
+        match fault {
+            Some(fault) => drop(self.faults.insert(node, fault)),
+            None => drop(self.faults.remove(&node)),
         }
+    }
+
+    pub(super) fn keep_faults_of(&mut self, is_kept: impl Fn(NodeId) -> bool) {
+        self.faults.retain(|node, _| is_kept(*node));
     }
 }
 
 impl Cluster {
     /// Writes the state, and everything that an earlier write could not.
-    pub(super) fn persist(&mut self, commands: Vec<CommandId>) {
-        let (_, mut all) = self.disk.unwritten.take().unwrap_or_default();
-        all.extend(commands);
+    pub(super) fn persist(&mut self, commands: Vec<CommandId>, now: Time) {
+        self.disk.retry = None;
         let id = self.outbox.new_id();
-        self.disk.writing.insert(id, all);
+        self.disk.writing.insert(id, Write { commands, stalls_at: Some(now + STALLED_AFTER) });
         self.outbox.push(Action::Persist { id, state: Arc::clone(self.state.shared()) });
     }
 
-    pub(super) fn retry_write(&mut self, now: Time) {
-        if self.disk.unwritten.as_ref().is_some_and(|(at, _)| *at <= now) {
-            self.persist(Vec::new());
+    pub(super) fn check_writes(&mut self, now: Time) {
+        if self.disk.retry.is_some_and(|at| at <= now) {
+            self.persist(Vec::new(), now);
+        }
+        let mut stalled = Vec::new();
+        for write in self.disk.writing.values_mut() {
+            if write.stalls_at.take_if(|at| *at <= now).is_some() {
+                self.disk.faults.insert(self.settings.me, DiskFault::Stalled);
+                stalled.extend(&write.commands);
+            }
+        }
+        for command in stalled {
+            self.acknowledge(command, Err(Some(Unwritten::Stalled)));
         }
     }
 
     pub(super) fn write_finished(&mut self, id: ActionId, written: bool, now: Time) {
-        let Some(commands) = self.disk.writing.remove(&id) else { return };
-        for (of, seq) in &commands {
-            self.send(GroupMessage::Ack { of: *of, seq: *seq, written });
+        let Some(Write { commands, .. }) = self.disk.writing.remove(&id) else { return };
+        self.disk.set_fault(self.settings.me, (!written).then_some(DiskFault::WriteFailed));
+        if written {
+            // Writes end in their order, so this state includes what earlier ones could not write.
+            self.disk.retry = None;
+            for command in std::mem::take(&mut self.disk.owed).into_iter().chain(commands) {
+                self.acknowledge(command, Ok(()));
+            }
+            return;
         }
-        if !written {
-            let retry = || (now + WRITE_RETRY, Vec::new());
-            self.disk.unwritten.get_or_insert_with(retry).1.extend(commands);
+        for command in &commands {
+            self.acknowledge(*command, Err(None));
         }
+        self.disk.retry.get_or_insert(now + WRITE_RETRY);
+        self.disk.owed.extend(commands);
+        let old = self.disk.owed.len().saturating_sub(MAX_OWED);
+        self.disk.owed.extract_if(..old, |command| !self.rounds.is_begin(*command)).for_each(drop);
     }
 
-    pub(super) fn write_deadline(&self) -> Option<(Time, &'static str)> {
-        self.disk.unwritten.as_ref().map(|(at, _)| (*at, "write-again"))
+    /// Reports to the group whether a command is on disk. An error without a reason is a write that failed.
+    pub(super) fn acknowledge(&mut self, (of, seq): CommandId, result: Result<(), Option<Unwritten>>) {
+        self.send(GroupMessage::Ack { of, seq, written: result.is_ok(), reason: result.err().flatten() });
+    }
+
+    pub(super) fn write_deadlines(&self) -> impl Iterator<Item = (Time, &'static str)> + '_ {
+        let stalls = self.disk.writing.values().find_map(|write| write.stalls_at);
+        stalls.map(|at| (at, "write-stalls")).into_iter().chain(self.disk.retry.map(|at| (at, "write-again")))
     }
 }

@@ -48,6 +48,11 @@ impl Excluded {
     pub(super) fn is_excluded(&self) -> bool {
         self.here
     }
+
+    /// Another node has just reported a ring without this one.
+    pub(super) fn is_left_out(&self) -> bool {
+        self.by.is_some()
+    }
 }
 
 impl Cluster {
@@ -55,7 +60,8 @@ impl Cluster {
     pub(super) fn notice_received(&mut self, notice: RingNotice, now: Time) {
         let known = self.excluded.by.as_ref().map(|(known, _)| known.ring.seq);
         let old = known.is_some_and(|seq| notice.ring.seq < seq);
-        if old || !self.has_one_quorum() || notice.members.contains(&self.settings.me) {
+        let counts = self.has_one_quorum() || self.names_later_nodes(&notice);
+        if old || !counts || notice.members.contains(&self.settings.me) {
             return;
         }
         if known != Some(notice.ring.seq) {
@@ -66,11 +72,26 @@ impl Cluster {
         if now.since(since) < NEW_RING_TIME && again <= now {
             self.excluded.passing.1 = now + NEW_RING_INTERVAL;
             self.notify_others(notice.clone());
-            let presence = Presence { ring: notice.ring, node: self.settings.me };
-            self.outbox.push(Action::ReportPresence { nodes: notice.members.clone(), presence });
+            if !self.stepping_out.is_awaited_in_vain() {
+                let presence = Presence { ring: notice.ring, node: self.settings.me };
+                self.outbox.push(Action::ReportPresence { nodes: notice.members.clone(), presence });
+            }
         }
         self.excluded.by = Some((notice, now + NOTICE_LIFETIME));
         self.judge_excluded(now);
+    }
+
+    /// The ring has nodes that joined after this node's state was written.
+    fn names_later_nodes(&self, notice: &RingNotice) -> bool {
+        notice
+            .members
+            .iter()
+            .any(|node| *node >= self.state.next_node_id && !self.state.nodes.contains_key(node))
+    }
+
+    /// This node has missed a join, or was put back to a snapshot from before one.
+    pub(super) fn is_outdated(&self) -> bool {
+        self.excluded.by.as_ref().is_some_and(|(notice, _)| self.names_later_nodes(notice))
     }
 
     /// Compares the reported ring with this node's own.
@@ -78,7 +99,7 @@ impl Cluster {
         self.excluded.by = self.excluded.by.take().filter(|(_, until)| *until > now);
         let own = self.group.quorum_ring();
         let here = match (&self.excluded.by, own) {
-            (Some((notice, _)), Some(own)) => notice.ring.seq > own.seq,
+            (Some((notice, _)), Some(own)) => notice.ring.seq > own.seq || self.names_later_nodes(notice),
             _ => false,
         };
         if here && !std::mem::replace(&mut self.excluded.here, here) {

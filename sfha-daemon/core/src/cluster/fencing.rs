@@ -206,8 +206,9 @@ impl Cluster {
         let (members, quorate) = (self.daemons(), self.is_quorate_throughout());
         // If no node may take resources, one must fence all the same. Not if its state may be old: a fencing that is in
         // progress there may be over.
+        let may_fence = self.is_established() || (self.is_operational() && self.state.is_provisional());
         let first = || self.rounds.first().map(|member| member.node);
-        let leader = self.leader().or_else(first).filter(|_| self.is_established());
+        let leader = self.leader().or_else(first).filter(|_| may_fence);
         let two_node = self.state.nodes.len() == 2 && self.state.corosync.qdevice.is_none();
         let down = self.group.down();
         let is_without_daemon =

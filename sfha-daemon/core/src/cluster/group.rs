@@ -120,6 +120,11 @@ impl GroupView {
         self.interrupted
     }
 
+    /// The quorum device has yet to decide. If it votes for this side, no other side has had quorum.
+    pub(super) fn may_keep_quorum(&self) -> bool {
+        self.awaits_device == Some(true)
+    }
+
     pub(super) fn is_online(&self, node: NodeId) -> bool {
         self.quorum.as_ref().is_some_and(|quorum| quorum.members.contains(&node))
     }
@@ -144,7 +149,7 @@ impl GroupView {
     pub(super) fn ring_keeps_quorum(&self) -> bool {
         let (Some(quorum), Some(votes)) = (&self.quorum, self.votes) else { return false };
         let enough = u32::try_from(self.ring_members.len()).is_ok_and(|nodes| nodes >= votes.needed);
-        !self.ring_pending && enough && self.device.is_none() && self.ring_members.is_subset(&quorum.members)
+        !self.ring_pending && enough && self.ring_members.is_subset(&quorum.members)
     }
 
     /// After the loss of nodes Corosync keeps reporting the old quorum until the quorum device decides. This side has
@@ -168,6 +173,7 @@ impl GroupView {
 
 impl Cluster {
     pub(super) fn disconnected(&mut self, now: Time) {
+        self.discard_provisional(now);
         self.group = GroupView::default();
         self.excluded = Default::default();
         self.heartbeat.reset();
@@ -177,6 +183,7 @@ impl Cluster {
         self.held.reset();
         self.leases.reset();
         self.disk.reset();
+        self.disk.keep_faults_of(|node| node == self.settings.me);
         self.duties.reset();
         self.fencing.reset();
         self.removal = None;
@@ -213,6 +220,9 @@ impl Cluster {
         self.judge_excluded(now);
         if !self.is_quorate() {
             self.drop_fencing_proposals(ErrorCode::NoQuorum, now);
+        }
+        if awaited == Some(true) && self.rounds.is_waiting() && self.is_coordinator() {
+            self.ask_round();
         }
     }
 
@@ -300,6 +310,8 @@ impl Cluster {
             }
         }
         self.takeovers.returned(has_daemon);
+        self.takeovers.watch_from(now);
+        self.disk.keep_faults_of(|node| has_daemon(&node));
         self.group.processes.clone_from(&members);
         self.rounds.set_members(members);
         self.new_view(now);
@@ -315,7 +327,7 @@ impl Cluster {
             self.announcements.repeat();
         }
         // A node has one daemon: another process of this node with a lower id is none.
-        if self.rounds.first().is_some_and(|first| first.node == me.node) {
+        if self.rounds.first().is_some_and(|first| first.node == me.node) && !self.group.may_keep_quorum() {
             let round = self.rounds.next_round(me);
             self.outbox.multicast(GroupMessage::SyncStart { round });
         }

@@ -14,10 +14,7 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use sfha_proto::ErrorCode;
-
 use super::Cluster;
-use crate::action::Action;
 use crate::agreement::message::GroupMessage;
 use crate::config::qdevice::Qdevice;
 use crate::ids::{Member, Round};
@@ -181,10 +178,14 @@ impl Cluster {
         many + corosync.qdevice.as_ref().map_or(Duration::ZERO, |_| Qdevice::skew(&corosync.profile))
     }
 
+    pub(super) fn proof_lifetime(&self) -> Duration {
+        if self.state.corosync.profile == "wan" { WAN_PROOF_LIFETIME } else { PROOF_LIFETIME }
+    }
+
     /// When this node stops waiting for its heartbeat.
     pub(super) fn heartbeat_deadline(&self) -> Option<(Time, &'static str)> {
         let sent = self.heartbeat.sent?;
-        let usual = if self.state.corosync.profile == "wan" { WAN_PROOF_LIFETIME } else { PROOF_LIFETIME };
+        let usual = self.proof_lifetime();
         let at = match self.heartbeat.standing {
             Standing::Out(_) => return None,
             // It may keep the others from agreeing, and has to go before their holders run out of proof.
@@ -211,8 +212,7 @@ impl Cluster {
             Standing::Out(last) | Standing::Returning(last) => (last * 2).min(MAX_ABSENCE),
         };
         self.heartbeat.standing = Standing::Out(absence);
-        self.give_up_quorum(now);
-        self.fail_requests(ErrorCode::NoQuorum, now);
-        self.outbox.push(Action::LeaveRing { seconds: absence.as_secs() });
+        self.stepping_out.stay_out_until(now + absence);
+        self.step_out(now);
     }
 }

@@ -320,7 +320,8 @@ impl Cluster {
         let lost = self.may_linger(now);
         for (name, what) in wanted {
             self.mark_dirty(&name);
-            if !self.has_fresh_proof(now) || !self.is_start_recorded(&name, now) {
+            let is_doubted = matches!(what, Resource::Service { .. }) && self.doubted_vip(&name).is_some();
+            if is_doubted || !self.has_fresh_proof(now) || !self.is_start_recorded(&name, now) {
                 continue;
             }
             let id = self.outbox.new_id();
@@ -392,7 +393,10 @@ impl Cluster {
         }
         let name = name.to_owned();
         let is_vip = matches!(hold.what, Resource::Vip(_));
-        let stays = self.is_entitled(&name, &hold.what);
+        // Once it is given back, the group cannot tell whether the lost node has taken it.
+        let awaits_vote =
+            !is_vip && self.group.may_keep_quorum() && self.ledger.is_held_by(&name, self.settings.me);
+        let stays = awaits_vote || self.is_entitled(&name, &hold.what);
         match fault {
             Some(Fault { code, next: Next::GiveBack }) => {
                 self.held.given_back.insert(name.clone());
@@ -478,7 +482,7 @@ impl Cluster {
         let held = self.held.iter();
         let mut keys: BTreeMap<String, ResourceKey> =
             held.map(|(name, hold)| (name.clone(), hold.what.key())).collect();
-        if self.is_quorate_throughout() {
+        if self.is_quorate_throughout() || self.group.may_keep_quorum() {
             for name in self.state.services.keys().filter(|name| !self.held.is_given_back(name)) {
                 if let Some(given) = self.ledger.given.get(name)
                     && self.ledger.is_held_by(name, self.settings.me)

@@ -9,9 +9,12 @@
 
 use std::time::Duration;
 
+use sfha_proto::carrier::Via;
+
 use super::Cluster;
 use super::holding::{Hold, Resource};
 use crate::agreement::ledger::{ResourceKey, Slot};
+use crate::config::resources::Vip;
 use crate::time::Time;
 
 impl Cluster {
@@ -19,6 +22,24 @@ impl Cluster {
     pub(super) fn dependencies_are_active(&self, name: &str) -> bool {
         let firsts = self.state.order().firsts(name);
         self.state.maintenance || firsts.iter().all(|first| self.is_active_with_dependencies(first, 0))
+    }
+
+    /// A VIP beside this service that another machine has, or may have: that machine may run the service, too. In a
+    /// cluster of one, which may be an old snapshot of a member, all VIPs count.
+    pub(super) fn doubted_vip(&self, service: &str) -> Option<&String> {
+        let order = self.state.order();
+        let group = order.groups().find(|group| group.iter().any(|name| name == service));
+        let is_beside =
+            |vip: &String| self.state.nodes.len() == 1 || group.is_some_and(|it| it.contains(vip));
+        let is_to_be_probed = |name: &String, vip: &Vip| {
+            let is_new = !self.ledger.served.contains_key(name) && !self.ledger.problems.contains_key(name);
+            let is_next = self.ledger.target(name) == Some(self.me()) && order.firsts(name).is_empty();
+            vip.via == Via::Lan && is_new && is_next
+        };
+        let mut vips = self.state.vips.iter().filter(|(name, _)| is_beside(name));
+        let is_refused =
+            |name: &String| self.ledger.conflicts.contains_key(name) && !self.ledger.is_active(name);
+        vips.find(|(name, vip)| is_refused(name) || is_to_be_probed(name, vip)).map(|(name, _)| name)
     }
 
     fn is_active_with_dependencies(&self, name: &str, depth: usize) -> bool {

@@ -16,6 +16,8 @@ use crate::state::command::Command;
 pub(super) struct Replica {
     /// Shared with a write to disk in progress: a change then copies it.
     state: Arc<ClusterState>,
+    /// While the state is [provisional](super::provisional): the one to write and to return to.
+    lasting: Option<Arc<ClusterState>>,
     order: Constraints,
     /// Hash of the state, once it was needed.
     hash: OnceLock<String>,
@@ -23,11 +25,27 @@ pub(super) struct Replica {
 
 impl Replica {
     pub(super) fn new(state: ClusterState) -> Self {
-        Self { order: Constraints::of(&state), state: Arc::new(state), hash: OnceLock::new() }
+        Self { order: Constraints::of(&state), state: Arc::new(state), lasting: None, hash: OnceLock::new() }
     }
 
+    /// The state without provisional changes.
     pub(super) fn shared(&self) -> &Arc<ClusterState> {
-        &self.state
+        self.lasting.as_ref().unwrap_or(&self.state)
+    }
+
+    pub(super) fn is_provisional(&self) -> bool {
+        self.lasting.is_some()
+    }
+
+    pub(super) fn begin_provisional(&mut self) {
+        self.lasting.get_or_insert_with(|| Arc::clone(&self.state));
+    }
+
+    /// Returns the provisional state, if there was one.
+    pub(super) fn discard_provisional(&mut self) -> Option<Arc<ClusterState>> {
+        let lasting = self.lasting.take()?;
+        self.hash.take();
+        Some(std::mem::replace(&mut self.state, lasting))
     }
 
     /// In which order resources start and stop.
@@ -56,13 +74,13 @@ impl Replica {
         Ok(configured)
     }
 
-    /// The begin of the epoch is on most disks. Returns whether that changed the state.
+    /// The begin of the epoch is on most disks. Returns whether there is a new state to write.
     pub(super) fn keep_epoch(&mut self) -> bool {
         let changed = Arc::make_mut(&mut self.state).keep_epoch();
         if changed {
             self.hash.take();
         }
-        changed
+        self.lasting.take().is_some() || changed
     }
 }
 

@@ -5,6 +5,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use sfha_proto::history::Author;
+use sfha_proto::status::DiskFault;
 use sfha_proto::{ErrorCode, Failure};
 
 use super::authors::{Authors, note};
@@ -12,7 +13,7 @@ use super::cleaning::Cleanings;
 use super::removal::removed_node;
 use super::{Cluster, REQUEST_TIMEOUT};
 use crate::action::Answered;
-use crate::agreement::message::{Asked, GroupMessage};
+use crate::agreement::message::{Asked, GroupMessage, Unwritten};
 use crate::ids::{ActionId, Member, NodeId};
 use crate::state::command::Command;
 use crate::time::Time;
@@ -50,6 +51,8 @@ struct Applied {
     written: BTreeSet<NodeId>,
     /// How many of these are needed.
     needed: usize,
+    /// Nodes that may still write it.
+    stalled: BTreeSet<NodeId>,
     failed: Option<NodeId>,
 }
 
@@ -109,14 +112,15 @@ impl Requests {
         }
     }
 
-    fn acknowledged(&mut self, by: Member, seq: u64, written: bool) {
+    fn acknowledged(&mut self, by: Member, seq: u64, result: Result<(), Option<Unwritten>>) {
         if let Some(Proposal { applied: Some(applied), .. }) = self.proposals.get_mut(&seq) {
             applied.waiting.remove(&by);
             applied.heard.insert(by.node);
-            if written {
-                applied.written.insert(by.node);
-            } else {
-                applied.failed = Some(by.node);
+            applied.stalled.remove(&by.node);
+            match result {
+                Ok(()) | Err(Some(Unwritten::Provisional)) => drop(applied.written.insert(by.node)),
+                Err(Some(Unwritten::Stalled)) => drop(applied.stalled.insert(by.node)),
+                Err(None) => applied.failed = Some(by.node),
             }
         }
     }
@@ -179,10 +183,11 @@ impl Cluster {
     pub(super) fn send_proposals(&mut self) {
         let Some(me) = self.group.member().filter(|_| self.rounds.is_in_step()) else { return };
         let coordinates = self.is_coordinator();
-        let (confirmed, established) = (self.rounds.is_confirmed(), self.rounds.is_established());
+        let unsent =
+            self.requests.proposals.iter().filter(|(_, own)| !own.sent && self.applies(&own.command));
+        let due: Vec<u64> = unsent.map(|(seq, _)| *seq).collect();
         for (seq, proposal) in &mut self.requests.proposals {
-            let begins = matches!(proposal.command, Command::BeginEpoch { .. });
-            if !proposal.sent && (established || (begins && confirmed)) {
+            if due.contains(seq) {
                 if let Some(by) = proposal.by.clone() {
                     self.outbox.multicast(note(by, Asked::Command { seq: *seq }));
                 }
@@ -232,29 +237,47 @@ impl Cluster {
         if let Some(proposal) = self.requests.proposals.get_mut(&seq) {
             // A node that does not know the next key could be locked out when it takes effect.
             let needed = if matches!(proposal.command, Command::PrepareKey { .. }) { all } else { needed };
-            let (heard, written) = (BTreeSet::new(), BTreeSet::new());
-            proposal.applied = Some(Applied { version, waiting, heard, written, needed, failed: None });
+            let (heard, written, stalled) = Default::default();
+            proposal.applied =
+                Some(Applied { version, waiting, heard, written, needed, stalled, failed: None });
             proposal.deadline = now + REQUEST_TIMEOUT;
         }
     }
 
     /// A member reports whether it has written a command's result.
-    pub(super) fn acknowledged(&mut self, from: Member, of: Member, seq: u64, written: bool) {
+    pub(super) fn acknowledged(
+        &mut self,
+        from: Member,
+        (of, seq): (Member, u64),
+        result: Result<(), Option<Unwritten>>,
+        now: Time,
+    ) {
         // A node that was just removed may still be in the group. Its disk does not count.
         if !self.state.nodes.contains_key(&from.node) {
             return;
         }
-        if written {
+        if !self.is_from_me(from) {
+            match result {
+                Ok(()) => self.disk.set_fault(from.node, None),
+                Err(None) => self.disk.set_fault(from.node, Some(DiskFault::WriteFailed)),
+                Err(Some(Unwritten::Stalled)) => self.disk.set_fault(from.node, Some(DiskFault::Stalled)),
+                Err(Some(Unwritten::Provisional)) => {}
+            }
+        }
+        let needed = self.disks_needed();
+        let establishes = self.rounds.acknowledged(from, (of, seq), result.is_ok(), needed);
+        if self.rounds.lacks_disks(needed) {
+            self.begin_provisional();
+        }
+        if result.is_ok() {
             self.removal_written(from.node, (of, seq));
-            let needed = self.disks_needed();
-            let establishes = self.rounds.written(from, (of, seq), needed);
             self.fencing.written(from.node, (of, seq), needed, establishes);
             if establishes && self.state.keep_epoch() {
-                self.persist(Vec::new());
+                self.persist(Vec::new(), now);
             }
         }
         if self.is_from_me(of) {
-            self.requests.acknowledged(from, seq, written);
+            self.requests.acknowledged(from, seq, result);
         }
     }
 
@@ -317,6 +340,9 @@ impl Cluster {
         let failure = |needed: usize| {
             Some(Failure::new(ErrorCode::NoQuorum).with("votes", here).with("needed", needed))
         };
+        if let Some(node) = self.failed_disk().filter(|_| !self.applies(command)) {
+            return Some(not_written(self.state.node_name(node)));
+        }
         if self.is_operational() && !self.rounds.is_established() && !self.may_begin() {
             return failure(nodes / 2 + 1);
         }
@@ -340,6 +366,14 @@ impl Cluster {
             }
         }
         None
+    }
+
+    /// A member whose disk keeps the epoch from being established.
+    fn failed_disk(&self) -> Option<NodeId> {
+        let (failed, working): (Vec<NodeId>, Vec<NodeId>) =
+            self.daemons().into_iter().partition(|node| self.disk.fault(*node).is_some());
+        let needed = self.disks_needed();
+        failed.first().copied().filter(|_| self.rounds.lacks_disks(needed) && working.len() < needed)
     }
 
     fn nodes_away(&self) -> Option<Failure> {
@@ -377,11 +411,17 @@ impl Cluster {
                 applied.written.len() >= if alone && !prepares { 1 } else { applied.needed }
             };
             let result = match &proposal.applied {
-                Some(Applied { waiting, failed: Some(node), .. }) if waiting.is_empty() => {
-                    Err(Failure::new(ErrorCode::FileWrite).with("node", self.state.node_name(*node)))
-                }
                 Some(applied) if applied.waiting.is_empty() && enough(applied) => {
                     Ok(Answered::Applied(applied.version))
+                }
+                Some(Applied { stalled, .. }) if let Some(node) = stalled.first() => {
+                    if now < proposal.deadline {
+                        return true;
+                    }
+                    Err(not_written(self.state.node_name(*node)))
+                }
+                Some(Applied { waiting, failed: Some(node), .. }) if waiting.is_empty() => {
+                    Err(not_written(self.state.node_name(*node)))
                 }
                 Some(Applied { waiting, .. }) if waiting.is_empty() && prepares => {
                     Err(away.clone().unwrap_or_else(|| timed_out("command")))
@@ -408,6 +448,10 @@ impl Cluster {
     pub(super) fn request_deadlines(&self) -> impl Iterator<Item = (Time, &'static str)> + '_ {
         self.requests.proposals.values().map(|proposal| (proposal.deadline, "request"))
     }
+}
+
+fn not_written(node: String) -> Failure {
+    Failure::new(ErrorCode::FileWrite).with("node", node)
 }
 
 pub(super) fn timed_out(what: &str) -> Failure {

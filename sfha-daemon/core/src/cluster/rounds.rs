@@ -44,8 +44,8 @@ enum Epoch {
     Unconfirmed,
     /// The lowest member has confirmed quorum: resources are given out.
     Confirmed,
-    /// The command that begins the epoch is applied, and on these members' disks.
-    Beginning { command: (Member, u64), written: BTreeSet<Member> },
+    /// The command that begins the epoch is applied. These members have reported whether it is on their disks.
+    Beginning { command: (Member, u64), written: BTreeMap<Member, bool> },
     /// It is on most disks: commands are applied.
     Established { command: (Member, u64) },
 }
@@ -94,6 +94,10 @@ impl Rounds {
 
     pub(super) fn first(&self) -> Option<Member> {
         self.members.first().copied()
+    }
+
+    pub(super) fn is_waiting(&self) -> bool {
+        self.sync == Sync::Waiting
     }
 
     pub(super) fn is_in_step(&self) -> bool {
@@ -174,22 +178,33 @@ impl Rounds {
     }
 
     pub(super) fn begin_epoch(&mut self, command: (Member, u64)) {
-        self.epoch = Epoch::Beginning { command, written: BTreeSet::new() };
+        self.epoch = Epoch::Beginning { command, written: BTreeMap::new() };
     }
 
-    /// A member has written a command. Returns true if that establishes the epoch.
-    pub(super) fn written(&mut self, by: Member, command: (Member, u64), needed: usize) -> bool {
+    /// A member reports whether it has written a command. Returns true if that establishes the epoch.
+    pub(super) fn acknowledged(
+        &mut self,
+        by: Member,
+        command: (Member, u64),
+        is_written: bool,
+        needed: usize,
+    ) -> bool {
         let Epoch::Beginning { command: begin, written } = &mut self.epoch else { return false };
         if *begin != command {
             return false;
         }
-        written.insert(by);
-        if written.len() < needed {
+        written.insert(by, is_written);
+        if written.values().filter(|is_written| **is_written).count() < needed {
             return false;
         }
         self.epoch = Epoch::Established { command };
         self.was_established = true;
         true
+    }
+
+    /// Enough members have received the begin of the epoch, and too few have written it.
+    pub(super) fn lacks_disks(&self, needed: usize) -> bool {
+        matches!(&self.epoch, Epoch::Beginning { written, .. } if written.len() >= needed)
     }
 
     /// While `Hello` messages are collected, later messages amend them: the ledger is about to be merged from them.
@@ -228,6 +243,7 @@ impl Cluster {
 
     /// The members must agree again before anything is given out.
     pub(super) fn new_view(&mut self, now: Time) {
+        self.discard_provisional(now);
         self.rounds.sync = Sync::Waiting;
         (self.rounds.silent_since, self.rounds.waits_since) = (None, Some(now));
         self.rounds.withdraw();
@@ -253,8 +269,10 @@ impl Cluster {
         }
     }
 
+    /// No round starts while the quorum device may still prove that this side has had quorum all the time. Its members
+    /// would have to report that they lost it.
     pub(super) fn ask_round(&mut self) {
-        if let (false, Some(me)) = (self.rounds.asked, self.group.member()) {
+        if let (false, Some(me)) = (self.rounds.asked || self.group.may_keep_quorum(), self.group.member()) {
             self.rounds.asked = true;
             let round = self.rounds.next_round(me);
             self.outbox.multicast(GroupMessage::SyncStart { round });
@@ -277,6 +295,7 @@ impl Cluster {
     }
 
     pub(super) fn say_hello(&mut self, round: Round, now: Time) {
+        self.discard_provisional(now);
         self.rounds.sync = Sync::Collecting { round, hellos: BTreeMap::new() };
         self.rounds.waits_since = Some(now);
         self.rounds.withdraw();
@@ -304,6 +323,7 @@ impl Cluster {
             broken: self.group.was_interrupted(),
             waits: self.takeovers.waits(now),
             strayed: self.takeovers.strayed_until().map(|until| until.ms_from(now)),
+            watched_ms: self.takeovers.watched_since().map(|since| now.ms_from(since)),
             gone: self.takeovers.unannounced().intersection(&unfenced).copied().collect(),
             unfenced,
             failures: self.services.failures(),
@@ -382,6 +402,7 @@ impl Cluster {
         for hello in hellos.values() {
             self.takeovers.add_waits(hello, is_here, now);
         }
+        self.takeovers.add_watches(hellos.values(), now);
         let hands_over = hellos.values().all(|hello| hello.hands_over);
         self.handovers.new_ledger(round, hands_over);
         let begun = hellos.values().map(|hello| hello.age.begun).max().unwrap_or_default();
@@ -403,11 +424,24 @@ impl Cluster {
             return;
         }
         if *self.state != state {
-            self.state = Replica::new(state);
-            self.fencing.state_replaced(&self.state, now);
-            self.persist(Vec::new());
+            self.replace_state(state, now);
         }
         self.in_step(now);
+    }
+
+    /// A node that has missed a change of the node list cannot join the group before it has the new `corosync.conf`.
+    pub(super) fn state_fetched(&mut self, mut state: ClusterState, now: Time) {
+        if self.group.member().is_none() && state.age() > self.state.age() {
+            state.raise_epoch(self.state.epoch);
+            self.replace_state(state, now);
+            self.mark_all_dirty();
+        }
+    }
+
+    fn replace_state(&mut self, state: ClusterState, now: Time) {
+        self.state = Replica::new(state);
+        self.fencing.state_replaced(&self.state, now);
+        self.persist(Vec::new(), now);
     }
 
     fn in_step(&mut self, now: Time) {
@@ -457,7 +491,8 @@ impl Cluster {
     }
 
     pub(super) fn round_deadlines(&self) -> impl Iterator<Item = (Time, &'static str)> + '_ {
-        let start = self.rounds.start_timeout().map(|at| (at, "silent-ring"));
+        let start = self.rounds.start_timeout().filter(|_| !self.group.may_keep_quorum());
+        let start = start.map(|at| (at, "silent-ring"));
         let hello = self.hello_timeout().map(|at| (at, "silent-member"));
         start.into_iter().chain(hello)
     }

@@ -30,6 +30,7 @@ impl Duties {
 impl Cluster {
     pub(super) fn settle(&mut self, now: Time) {
         self.judge_excluded(now);
+        self.end_eviction(now);
         self.follow_own_removal(now);
         self.check_leaving_timeout(now);
         self.end_ring_check();
@@ -50,10 +51,12 @@ impl Cluster {
         self.notify_excluded(now);
         self.fence(now);
         self.take_lost(now);
+        self.excuse_missing_nodes(now);
         self.send_proposals();
-        self.retry_write(now);
+        self.check_writes(now);
         self.answer_requests(now);
         self.leave_when_done(now);
+        self.follow_survey(now);
     }
 
     /// When to send [`crate::Event::Tick`] if no other event comes before, and why.
@@ -75,8 +78,8 @@ impl Cluster {
     pub(crate) fn deadlines(&self) -> impl Iterator<Item = (Time, &'static str)> + '_ {
         let single = [
             self.takeover_deadline(),
+            self.excuse_deadline(),
             self.heartbeat_deadline(),
-            self.write_deadline(),
             self.removal_deadline(),
             self.fencing.deadline(),
             self.carriers.deadline(),
@@ -85,6 +88,8 @@ impl Cluster {
         single
             .into_iter()
             .flatten()
+            .chain(self.write_deadlines())
+            .chain(self.survey_deadlines())
             .chain(self.holding_deadlines())
             .chain(self.impairment_deadlines())
             .chain(self.service_deadlines())

@@ -35,6 +35,9 @@ impl Cluster {
             leader: leader == Some(*id),
             address: node.address.to_string(),
             program: reported(id).map(|own| own.program.clone()),
+            stepped_out: self.avoided_by(*id).into_iter().map(|other| state.node_name(other)).collect(),
+            disk: self.disk.fault(*id),
+            cloned: self.is_cloned(*id),
             // A member that agrees has applied the same commands as this node.
             state: reported(id).map(|own| if agree { version.clone() } else { own.state.clone() }),
         };
@@ -67,6 +70,7 @@ impl Cluster {
             fencing: self.fencing().summary(None),
             phase: self.phase(),
             left_ring: self.heartbeat.has_left(),
+            outdated: self.is_outdated(),
             detection: None,
             state: Some(version.clone()),
             config_file: None,

@@ -28,10 +28,16 @@ pub(super) struct Takeovers {
     strayed_until: Option<Time>,
     /// Nodes that left without releasing everything since this node last agreed on a ledger.
     unannounced: BTreeSet<NodeId>,
+    /// Since when this daemon has seen every change of its node's group.
+    watched_since: Option<Time>,
+    /// The same for all members; `None` if one does not report it.
+    all_watched_since: Option<Time>,
     /// Resources for which this node has sent `Take` in this view.
     requested: BTreeSet<String>,
     /// When this node may take the next resource.
     next: Option<Time>,
+    /// When this node may [record](super::absent) that a missing one holds nothing.
+    pub(super) next_excuse: Option<Time>,
 }
 
 impl Takeovers {
@@ -87,6 +93,19 @@ impl Takeovers {
         for (node, wait) in hello.waits.iter().filter(|(node, _)| !is_here(**node)) {
             self.lost(*node, now.offset_ms(*wait));
         }
+    }
+
+    pub(super) fn watch_from(&mut self, now: Time) {
+        self.watched_since.get_or_insert(now);
+    }
+
+    pub(super) fn watched_since(&self) -> Option<Time> {
+        self.watched_since
+    }
+
+    pub(super) fn add_watches<'a>(&mut self, hellos: impl Iterator<Item = &'a Hello>, now: Time) {
+        let shortest = hellos.map(|hello| hello.watched_ms).min().flatten();
+        self.all_watched_since = shortest.map(|ms| now.offset_ms(ms.saturating_neg()));
     }
 
     pub(super) fn losses(&self) -> impl Iterator<Item = (NodeId, Time)> + '_ {
@@ -155,11 +174,30 @@ impl Cluster {
             let at = last_loss + unit_delay;
             return Some(self.guarded_takeover_at(name).map_or(at, |guarded| guarded.min(at)));
         }
+        if self.are_missing_nodes_excused() {
+            // A node that was removed has no record.
+            let removed = self.takeovers.losses().filter(|(node, _)| !self.state.nodes.contains_key(node));
+            return removed.map(|(_, lost)| lost + unit_delay).chain([self.ledger.agreed_at()]).max();
+        }
         // No member saw the holder go. It may have had quorum until a moment ago, with members that have left it
         // behind; or its daemon died a moment ago.
         let unseen =
             self.ledger.agreed_at() + self.settings.node_lost_delay + self.settings.daemon_lost_delay;
+        let unseen = self.nothing_runs_elsewhere_from().map_or(unseen, |from| from.min(unseen));
         Some(last_loss.max(unseen) + unit_delay)
+    }
+
+    /// From when no missing node can have a VIP. If most nodes are here, it needed one of them for quorum, which then saw
+    /// it go. If its Corosync did not notice, it gave up when its heartbeat did not come back.
+    pub(super) fn nothing_runs_elsewhere_from(&self) -> Option<Time> {
+        let here = self.state.nodes.keys().filter(|node| self.daemons().contains(node)).count();
+        let needs_a_member = here > self.state.nodes.len() / 2
+            && self.state.corosync.qdevice.is_none()
+            && self.state.removing.is_empty();
+        let watched_since = self.takeovers.all_watched_since.filter(|_| needs_a_member)?;
+        let last_seen = self.takeovers.lost.values().copied().fold(watched_since, Time::max);
+        let gave_up = last_seen + self.proof_lifetime() + self.slow_ring_time();
+        Some(gave_up + self.settings.node_lost_delay + self.settings.daemon_lost_delay)
     }
 
     /// With fencing: neither the lost holder has the resource, nor a node lost with or after it, which may have taken

@@ -28,7 +28,8 @@ impl Cluster {
             }
             Slot::Held { active: false, .. } => {
                 let mut firsts = self.state.order().firsts(name).iter();
-                let first = firsts.find(|first| !self.ledger.is_active(first))?;
+                let doubted = || self.doubted_vip(name).filter(|_| self.state.services.contains_key(name));
+                let first = firsts.find(|first| !self.ledger.is_active(first)).or_else(doubted)?;
                 waits(WaitCause::Dependency, Some(first.clone()), None)
             }
             Slot::Held { .. } | Slot::Free => None,

@@ -66,7 +66,8 @@ pub struct CoreHandle {
     pub(super) coordinator: watch::Receiver<bool>,
     pub(super) holders: watch::Receiver<Option<Holders>>,
     pub(super) fencing: watch::Receiver<FencingSeen>,
-    pub(super) out_of_ring: watch::Receiver<Instant>,
+    pub(super) out_of_ring: watch::Receiver<bool>,
+    pub(super) is_holder: watch::Receiver<bool>,
     /// How long the event loop takes for each event.
     pub turns: Arc<Turns>,
     /// How late it renews the VIPs.
@@ -192,6 +193,11 @@ impl CoreHandle {
         self.send(Event::TestCarrier { name, number }).await;
     }
 
+    /// Passes on the state of another node, fetched while Corosync does not run.
+    pub async fn state_fetched(&self, state: ClusterState) {
+        self.send(Event::Fetched { state: Box::new(state) }).await;
+    }
+
     async fn send(&self, event: Event) {
         // Fails if the event loop has ended: nothing is left to do.
         let _ = self.messages.send(LoopMessage::Event(Box::new(event))).await;
@@ -217,9 +223,14 @@ impl CoreHandle {
         self.status.clone()
     }
 
-    /// Subscribes to the time until which this node stays out of the ring.
-    pub fn watch_out_of_ring(&self) -> watch::Receiver<Instant> {
+    /// Subscribes to whether this node stays out of the ring.
+    pub fn watch_out_of_ring(&self) -> watch::Receiver<bool> {
         self.out_of_ring.clone()
+    }
+
+    /// Subscribes to whether the quorum device should prefer this node's side.
+    pub fn watch_is_holder(&self) -> watch::Receiver<bool> {
+        self.is_holder.clone()
     }
 
     /// Whether this node is the one that does what a single node has to do for the cluster.

@@ -39,8 +39,9 @@ pub(super) struct Publisher {
     status: watch::Sender<Arc<ClusterStatus>>,
     coordinator: watch::Sender<bool>,
     fencing: watch::Sender<FencingSeen>,
-    /// Until when Corosync must not run.
-    pub out_of_ring: watch::Sender<Instant>,
+    /// Corosync must not run.
+    pub out_of_ring: watch::Sender<bool>,
+    is_holder: watch::Sender<bool>,
     alerts: watch::Receiver<Vec<FencingAlert>>,
     pub device: watch::Receiver<DeviceSeen>,
     decorate: fn(ClusterStatus, &ClusterState) -> ClusterStatus,
@@ -70,7 +71,8 @@ impl Publisher {
             status: watch::Sender::new(Arc::new(decorate(core.status(), core.state()))),
             coordinator: watch::Sender::new(false),
             fencing: watch::Sender::new((Instant::now(), FencingSummary::default())),
-            out_of_ring: watch::Sender::new(Instant::now()),
+            out_of_ring: watch::Sender::new(false),
+            is_holder: watch::Sender::new(false),
             alerts,
             device,
             decorate,
@@ -88,6 +90,7 @@ impl Publisher {
             holders: publisher.holders.subscribe(),
             fencing: publisher.fencing.subscribe(),
             out_of_ring: publisher.out_of_ring.subscribe(),
+            is_holder: publisher.is_holder.subscribe(),
             turns: Arc::default(),
             late: Arc::default(),
         };
@@ -106,6 +109,11 @@ impl Publisher {
         if *self.state.borrow() != *core.shared_state() {
             self.state.send_replace(Arc::clone(core.shared_state()));
         }
+    }
+
+    /// A VIP is moving. The status and its subscribers would run between two of its requests to the kernel.
+    pub fn postpone_status(&mut self) {
+        self.next_status = Instant::now() + STATUS_INTERVAL;
     }
 
     /// Publishes the state, the status, and whether this node is the coordinator.
@@ -131,6 +139,8 @@ impl Publisher {
             self.history.observe(Arc::clone(old), state, core.stopping());
             true
         });
+        let is_holder = core.state().corosync.qdevice.is_some() && core.is_holder();
+        self.is_holder.send_if_modified(|old| std::mem::replace(old, is_holder) != is_holder);
         let coordinator = core.is_coordinator() && core.is_operational();
         self.coordinator.send_if_modified(|old| std::mem::replace(old, coordinator) != coordinator);
     }

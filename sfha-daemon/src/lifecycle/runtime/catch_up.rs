@@ -1,16 +1,20 @@
-//! A node that starts asks the others for a newer state before it starts Corosync: one that starts with an older
-//! `corosync.conf` than the others have can hang their group (corosync pull request 828).
+//! A node asks the others for a newer state before it starts Corosync. With an older `corosync.conf` than theirs,
+//! Corosync exits, and can hang their group (corosync pull request 828).
 
 use std::time::Duration;
 
-use sfha_core::ClusterState;
+use sfha_core::{ClusterState, NodeId};
 use sfha_proto::Failure;
+use sfha_proto::status::Phase;
 use tokio::task::JoinSet;
 use tokio::time::Instant;
-use tracing::{info, warn};
+use tracing::{debug, info, warn};
 
+use crate::io::wireguard::PrivateKey;
+use crate::peers::api::Api;
 use crate::peers::client::{NotOpened, Server};
 use crate::peers::old_nodes;
+use crate::peers::server::Service as _;
 use crate::storage::store::Node;
 
 /// Time for all nodes to answer.
@@ -27,14 +31,37 @@ struct Answer {
 /// Asks all other nodes for their state and adopts the newest.
 pub async fn catch_up(node: &mut Node) {
     let Some(own) = node.mesh.as_ref().map(|(_, key)| key).or(node.lan_key.as_ref()) else { return };
+    if let Some(state) = newer_state(node, &node.state, own, |_| true).await {
+        info!(epoch = state.epoch, version = state.version, "a peer has a newer state");
+        let epoch = node.state.epoch;
+        node.state = state;
+        node.state.raise_epoch(epoch);
+    }
+}
+
+/// For a node that runs: the newest state of the nodes outside its group, if it is newer than its own.
+pub async fn newer_outside_group(api: Api) -> Option<ClusterState> {
+    let status = api.core.watch_status().borrow().clone();
+    let is_outside = |id| {
+        !status.nodes.iter().any(|node| node.id == id && node.daemon && status.phase == Phase::Inquorate)
+    };
+    newer_state(&api.node, &api.core.state(), &api.key()?, is_outside).await
+}
+
+async fn newer_state(
+    node: &Node,
+    state: &ClusterState,
+    own: &PrivateKey,
+    is_asked: impl Fn(NodeId) -> bool,
+) -> Option<ClusterState> {
     let deadline = Instant::now() + ANSWER_DEADLINE;
     // On a LAN, 0.1.0 authenticates itself as well.
     let old = match &node.mesh {
-        Some(_) => old_nodes::load(&node.paths, &node.state, node.me),
+        Some(_) => old_nodes::load(&node.paths, state, node.me),
         None => Default::default(),
     };
     let mut requests = JoinSet::new();
-    for (id, peer) in node.state.nodes.iter().filter(|(id, _)| **id != node.me) {
+    for (id, peer) in state.nodes.iter().filter(|(id, _)| **id != node.me && is_asked(**id)) {
         let (server, own, name) = (Server::node(*id, peer, &old), own.clone(), peer.name.clone());
         requests.spawn(async move {
             let connection = match server.open(&own, deadline).await {
@@ -57,26 +84,21 @@ pub async fn catch_up(node: &mut Node) {
     while let Some(done) = requests.join_next().await {
         match done {
             Ok(Ok(answer)) => answers.extend(answer),
-            Ok(Err(failure)) => info!(%failure, "no state from another node"),
+            Ok(Err(failure)) => debug!(%failure, "no state from another node"),
             Err(error) => warn!(%error, "cannot ask another node for its state"),
         }
     }
-    if let Some(state) = newest(node, answers) {
-        info!(epoch = state.epoch, version = state.version, "a peer has a newer state");
-        let epoch = node.state.epoch;
-        node.state = state;
-        node.state.raise_epoch(epoch);
-    }
+    newest(state, node.me, answers)
 }
 
 /// The newest state in the answers, if it is newer than this node's. Answers without authentication count only if
 /// there are no others.
-fn newest(node: &Node, answers: Vec<Answer>) -> Option<ClusterState> {
-    let accepted = answers.into_iter().filter(|answer| {
-        answer.state.cluster == node.state.cluster && answer.state.nodes.contains_key(&node.me)
-    });
+fn newest(own: &ClusterState, me: NodeId, answers: Vec<Answer>) -> Option<ClusterState> {
+    let accepted = answers
+        .into_iter()
+        .filter(|answer| answer.state.cluster == own.cluster && answer.state.nodes.contains_key(&me));
     let newest = accepted.max_by_key(|answer| (answer.authenticated, answer.state.age()))?.state;
-    (newest.age() > node.state.age()).then_some(newest)
+    (newest.age() > own.age()).then_some(newest)
 }
 
 #[cfg(test)]
@@ -84,30 +106,19 @@ mod tests {
     use sfha_core::state::Node as StateNode;
 
     use super::*;
-    use crate::storage::config_file::ConfigFile;
-    use crate::storage::paths::Paths;
 
     #[test]
     fn the_newest_state_of_an_authenticated_daemon_is_adopted() {
         let state = ClusterState::new("prod", "lan", None, StateNode::new("node1", [10, 0, 0, 1].into()));
-        let node = Node {
-            paths: Paths::system(),
-            me: 1,
-            config: ConfigFile::new("prod", "node1", false),
-            mesh: None,
-            lan_key: None,
-            secret: sfha_proto::Secret::default(),
-            state,
-        };
         let answer = |version, authenticated| Answer {
-            state: ClusterState { version, ..node.state.clone() },
+            state: ClusterState { version, ..state.clone() },
             authenticated,
         };
-        let version = |answers| newest(&node, answers).map(|state| state.version);
+        let version = |answers| newest(&state, 1, answers).map(|state| state.version);
         assert_eq!(version(vec![answer(80, true), answer(90, true)]), Some(90));
         assert_eq!(version(vec![answer(90, false)]), Some(90), "only 0.1.0 answers");
         assert_eq!(version(vec![answer(90, false), answer(80, true)]), Some(80));
-        assert_eq!(version(vec![answer(node.state.version, true)]), None, "not newer");
+        assert_eq!(version(vec![answer(state.version, true)]), None, "not newer");
         let mut foreign = answer(90, true);
         foreign.state.cluster = "other".to_owned();
         let mut without_this_node = answer(90, true);

@@ -17,7 +17,7 @@ use tokio::time::Instant;
 use tracing::{info, warn};
 
 use super::Runtime;
-use super::catch_up::catch_up;
+use super::catch_up::{catch_up, newer_outside_group};
 use crate::actuators::carriers::Carriers;
 use crate::actuators::disk::Disk;
 use crate::actuators::notices::Notices;
@@ -27,7 +27,10 @@ use crate::actuators::services::{Kept, Leases, Services};
 use crate::actuators::vips::{LEASE_BESIDE_OTHERS, Vips};
 use crate::background::config_sync::ConfigSync;
 use crate::background::links::watch_links;
-use crate::background::{boot, corosync as corosync_tasks, expiry, fencing_test, members, qdevice, shutdown};
+use crate::background::{
+    boot, corosync as corosync_tasks, expiry, fencing_test, holder, members, qdevice, shutdown,
+};
+use crate::clock::unix_now;
 use crate::engine::event_loop::{Actuators, CoreHandle, DeviceSeen, EventLoop, Parts};
 use crate::engine::history::{Follower, History};
 use crate::engine::recorder::Recorder;
@@ -44,9 +47,9 @@ use crate::peers::api::Api;
 use crate::peers::rotation::Rotator;
 use crate::peers::{missed, old_nodes, server};
 use crate::progress::Progress;
-use crate::storage::config_file;
 use crate::storage::paths::MESH_API_PORT;
 use crate::storage::store::{self, Node};
+use crate::storage::{config_file, ring_number};
 
 /// CPG group of the daemons.
 const GROUP: &str = "sfha";
@@ -131,7 +134,12 @@ async fn start_corosync(
     if let Some(progress) = progress {
         progress.step(Step::Corosync);
     }
-    store::persist(&node.paths, &node.state, node.me)?;
+    match store::persist(&node.paths, &node.state, node.me) {
+        // A bad disk costs no vote. The core writes again, and reports it.
+        Err(failure) if failure.code == ErrorCode::FileWrite => warn!(%failure, "state not written"),
+        outcome => outcome?,
+    }
+    ring_number::prepare(&node.paths, node.me, unix_now())?;
     if running {
         return Ok(());
     }
@@ -314,7 +322,11 @@ fn start_background(
     let (core, corosync, me) = (|| api.core.clone(), || Arc::clone(&api.corosync), api.node.me);
     let (seen, links) = watch::channel(Links::default());
     tasks.spawn(watch_links(corosync(), core(), me, seen));
-    tasks.spawn(corosync_tasks::keep_running(systemd.clone(), core()));
+    let peers = api.clone();
+    tasks.spawn(corosync_tasks::keep_running(systemd.clone(), core(), move || {
+        newer_outside_group(peers.clone())
+    }));
+    tasks.spawn(holder::mark(api.node.paths.holder(), api.core.watch_is_holder()));
     tasks.spawn(corosync_tasks::keep_versions(corosync(), core()));
     tasks.spawn(qdevice::keep(Arc::clone(&api.node), systemd.clone(), core(), corosync(), device_seen));
     tasks.spawn(expiry::expire_invites_and_maintenance(core()));

@@ -84,6 +84,10 @@ fn the_whole_file_for_two_nodes() {
         }
     }
 
+    system {
+        state_dir: /run/sfha/corosync
+    }
+
     logging {
         to_stderr: no
         to_logfile: no
@@ -268,5 +272,18 @@ proptest! {
     #[test]
     fn reading_never_panics(text in "[a-z_:{}# 0-9\\n]{0,200}") {
         let _ = parse(&text);
+    }
+}
+
+#[test]
+fn only_a_short_consensus_timeout_keeps_a_single_link_through_an_absence() {
+    let cases = [
+        (Profile::Metal, false, 30_000),
+        (Profile::Fast, false, 30_000),
+        (Profile::Metal, true, 400),
+        (Profile::Lan, false, 1700),
+    ];
+    for (profile, has_two_links, timeout) in cases {
+        assert_eq!(ping_timeout_ms(profile, has_two_links), timeout, "{profile:?}");
     }
 }

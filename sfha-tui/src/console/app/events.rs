@@ -51,6 +51,11 @@ impl Topic {
             | E::NodeRemoved
             | E::NodeLost
             | E::NodeBack
+            | E::NodeSteppedOut
+            | E::NodeCloned
+            | E::NodeOutdated
+            | E::DiskFailed
+            | E::DiskRecovered
             | E::DaemonLost
             | E::DaemonBack
             | E::MeshDownRequested

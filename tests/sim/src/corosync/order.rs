@@ -117,7 +117,7 @@ impl Net {
     #[must_use]
     pub fn busy_rings(&self) -> Vec<Ring> {
         let busy = |(ring, state): (&Ring, &RingState)| {
-            (!state.pending.is_empty() && self.is_whole(*ring)).then_some(*ring)
+            (!state.pending.is_empty() && self.delivers(*ring)).then_some(*ring)
         };
         self.rings.iter().filter_map(busy).collect()
     }
@@ -125,7 +125,7 @@ impl Net {
     /// The token comes round: orders up to `most` waiting entries, and delivers them to all members.
     pub fn order(&mut self, ring: Ring, most: usize) -> Vec<Out> {
         let mut out = Vec::new();
-        if !self.is_whole(ring) {
+        if !self.delivers(ring) {
             return out;
         }
         let Some(state) = self.rings.get_mut(&ring) else { return out };
@@ -139,7 +139,14 @@ impl Net {
     /// Whether more entries wait.
     #[must_use]
     pub fn has_more(&self, ring: Ring) -> bool {
-        self.rings.get(&ring).is_some_and(|state| !state.pending.is_empty()) && self.is_whole(ring)
+        self.rings.get(&ring).is_some_and(|state| !state.pending.is_empty()) && self.delivers(ring)
+    }
+
+    fn delivers(&self, ring: Ring) -> bool {
+        let has_narrow_path = |state: &RingState| {
+            state.members.len() > 1 && self.narrow.is_some_and(|node| state.members.contains(&node))
+        };
+        self.is_whole(ring) && !self.rings.get(&ring).is_some_and(has_narrow_path)
     }
 }
 

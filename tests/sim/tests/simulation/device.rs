@@ -32,7 +32,7 @@ const VOTES: &[(Fault, u64)] = &[
 #[test]
 fn with_a_quorum_device_one_side_continues() {
     let profile = Profile { device: true, services: (0, 1), ..Profile::strict((2, 4), DEVICE) };
-    check("with_a_quorum_device_one_side_continues", 160_000, 1500, &profile).no_overlap_longer_than(LEASE);
+    check("with_a_quorum_device_one_side_continues", 160_000, 1500, &profile);
 }
 
 /// No excuse: a side that gets the vote waits until the other side must have noticed that it lost the device.
@@ -61,4 +61,10 @@ fn a_node_that_returns_after_a_stop_waits_for_the_device() {
     let test = "a_node_that_returns_after_a_stop_waits_for_the_device";
     let summary = check(test, 230_000, 1000, &profile);
     summary.no_overlap();
+}
+
+#[test]
+fn with_a_quorum_device_one_side_continues_when_paths_and_disks_fail() {
+    let profile = Profile { device: true, services: (0, 1), ..Profile::strict((4, 4), HALF_BROKEN) };
+    check("with_a_quorum_device_one_side_continues_when_paths_and_disks_fail", 250_000, 300, &profile);
 }

@@ -1,5 +1,6 @@
 //! Schedules that failed before.
 
+use super::fencing::storms;
 use super::*;
 
 /// Their profiles at that time.

@@ -24,6 +24,7 @@ fn hello(version: u64, holds: &[&str], slot: Option<Slot>) -> Hello {
         ledger,
         waits: BTreeMap::new(),
         strayed: None,
+        watched_ms: None,
         gone: BTreeSet::new(),
         unfenced: BTreeSet::new(),
         failures: BTreeMap::new(),

@@ -16,6 +16,7 @@ fn hello(epoch: u64, commands: u64, hash: &str) -> Hello {
         broken: false,
         waits: BTreeMap::new(),
         strayed: None,
+        watched_ms: None,
         gone: BTreeSet::new(),
         unfenced: BTreeSet::new(),
         failures: BTreeMap::new(),

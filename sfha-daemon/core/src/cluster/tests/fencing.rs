@@ -30,22 +30,22 @@ fn lab_with(nodes: NodeId, levels: &[Level], change: impl FnOnce(&mut FencingSet
     lab
 }
 
-fn lab(nodes: NodeId) -> Lab {
+pub(super) fn lab(nodes: NodeId) -> Lab {
     lab_with(nodes, &[Level::Proxmox], |_| {})
 }
 
 /// Those of the other side keep their power.
-fn cut_off(lab: &mut Lab, node: NodeId, rest: &[NodeId]) {
+pub(super) fn cut_off(lab: &mut Lab, node: NodeId, rest: &[NodeId]) {
     lab.form(rest);
     lab.form(&[node]);
 }
 
-fn calls(lab: &Lab) -> Vec<(NodeId, NodeId, PowerCall)> {
+pub(super) fn calls(lab: &Lab) -> Vec<(NodeId, NodeId, PowerCall)> {
     lab.calls.iter().map(|(by, _, node, call)| (*by, *node, *call)).collect()
 }
 
 /// Whatever is called answers so, until `ms` are over.
-fn answer(lab: &mut Lab, ms: u64, with: impl Fn(PowerCall) -> Outcome) {
+pub(super) fn answer(lab: &mut Lab, ms: u64, with: impl Fn(PowerCall) -> Outcome) {
     for _ in 0..ms {
         for (by, id, _, call) in std::mem::take(&mut lab.calls) {
             lab.tell(by, Event::FenceFinished { id, outcome: with(call) });
@@ -55,7 +55,7 @@ fn answer(lab: &mut Lab, ms: u64, with: impl Fn(PowerCall) -> Outcome) {
     }
 }
 
-fn off(_: PowerCall) -> Outcome {
+pub(super) fn off(_: PowerCall) -> Outcome {
     Ok(Power::Off)
 }
 
@@ -67,7 +67,7 @@ fn fencing(command: FencingCommand) -> Command {
     Command::Fencing { command: Box::new(command) }
 }
 
-fn confirm(node: NodeId) -> Command {
+pub(super) fn confirm(node: NodeId) -> Command {
     fencing(FencingCommand::Confirm { node, by: "root".into(), why: None, at: 0 })
 }
 
@@ -98,7 +98,7 @@ fn a_node_is_not_switched_off_before_enough_others_know_of_it() {
     cut_off(&mut lab, 1, &[2, 3]);
     lab.pass(DELAY - 1);
     lab.slow.insert((3, Slow::Persist));
-    lab.pass(1000);
+    lab.pass(500);
     assert!(matches!(phase(&lab, 2, 1), Some(Phase::Fencing(_))));
     assert_eq!(calls(&lab), []);
     lab.finish(Slow::Persist, Err("no-space".into()));

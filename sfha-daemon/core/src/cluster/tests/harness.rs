@@ -4,6 +4,8 @@
 //! Not built on [`crate::simulate`]'s group, which ships with the product and lets every action succeed in its time.
 //! These tests stop single actions and messages, and report what Corosync should not.
 
+mod actions;
+
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::Arc;
 use std::time::Duration;
@@ -15,6 +17,7 @@ use crate::fencing::{PowerCall, RunId};
 use crate::ids::Ring;
 use crate::probing::notice::{Handover, Presence, RingNotice};
 use crate::probing::silence::Lost;
+use crate::probing::survey::Datagram;
 use crate::state::{FIRST_PROGRAM, Node};
 use crate::{
     Action, ActionId, Cluster, ClusterState, Command, Event, GroupMessage, LeaveReason, Member, NodeId,
@@ -103,6 +106,9 @@ pub(super) struct Lab {
     pub(super) hold_messages: bool,
     /// Nodes that stay in their ring and are delivered nothing, and the events that wait for them.
     pub(super) deaf: BTreeMap<NodeId, Vec<Event>>,
+    /// Pairs of nodes, the lower id first, between which the datagrams of the survey pass.
+    pub(super) paths: Option<BTreeSet<(NodeId, NodeId)>>,
+    datagrams: VecDeque<(NodeId, Event)>,
     /// Holders send heartbeats while time passes.
     pub(super) heartbeats: bool,
     /// Nodes whose daemon is in the group, as far as the others are told, whether there is one or not.
@@ -174,6 +180,8 @@ impl Lab {
             provider: Default::default(),
             hold_messages: false,
             deaf: BTreeMap::new(),
+            paths: None,
+            datagrams: VecDeque::new(),
             heartbeats: false,
             ghosts: BTreeSet::new(),
         }
@@ -335,127 +343,6 @@ impl Lab {
         assert!(deadline.is_none_or(|(at, _)| at > now), "node {id}: {deadline:?}");
     }
 
-    fn act(&mut self, id: NodeId, action: Action) {
-        let (slow, action_id) = match action {
-            Action::Multicast(mut message) => {
-                if let GroupMessage::Hello(hello) = &mut message
-                    && self.old.contains(&id)
-                {
-                    (hello.hands_over, hello.impairments, hello.guarded) = (false, None, None);
-                    hello.format = None;
-                }
-                if let GroupMessage::Hello(hello) = &mut message
-                    && self.previous.contains(&id)
-                {
-                    (hello.program, hello.format) = ("0.2.0".to_owned(), None);
-                }
-                return self.sent.push_back((Self::member(id), message));
-            }
-            Action::Persist { id: action, state } => {
-                if !self.slow.contains(&(id, Slow::Persist)) {
-                    self.disks.insert(id, Arc::unwrap_or_clone(state));
-                }
-                (Slow::Persist, action)
-            }
-            Action::Expect { name, lost, .. } => {
-                return self.vips.expected.push((id, name, lost.is_some()));
-            }
-            Action::Acquire { id: action, name, probe, lost, .. } => {
-                self.vips.probed.extend(probe.then(|| name.clone()));
-                let now = self.clock(id);
-                let left = |lost: Lost| u64::try_from(lost.until.ms_from(now)).unwrap();
-                self.vips.lingering.extend(lost.map(|lost| (name.clone(), left(lost))));
-                self.done.push(format!("{id} acquire {name}"));
-                self.on.entry(id).or_default().insert(name);
-                (Slow::Acquire, action)
-            }
-            Action::Release { id: action, name, .. } => {
-                self.done.push(format!("{id} release {name}"));
-                if !self.slow.contains(&(id, Slow::Release)) {
-                    self.on.entry(id).or_default().remove(&name);
-                }
-                (Slow::Release, action)
-            }
-            Action::StartService { id: action, name, service } => {
-                if service.standby_unit.is_some() && self.old.is_empty() && self.previous.is_empty() {
-                    let names_it =
-                        |disk: &&ClusterState| disk.last_runs.get(&name).is_some_and(|run| run.node == id);
-                    let disks = self.disks.values().filter(names_it).count();
-                    assert!(
-                        disks * 2 > self.disks.len(),
-                        "node {id} starts {name}, and {disks} disks know it"
-                    );
-                }
-                self.unit_starts(id, &service.unit, &name);
-                self.done.push(format!("{id} start {name}"));
-                if !self.slow.contains(&(id, Slow::Start)) {
-                    self.on.entry(id).or_default().insert(name);
-                }
-                (Slow::Start, action)
-            }
-            Action::RestartService { id: action, name, service } => {
-                self.unit_starts(id, &service.unit, &name);
-                self.done.push(format!("{id} restart {name}"));
-                self.on.entry(id).or_default().insert(name);
-                (Slow::Start, action)
-            }
-            Action::StopService { id: action, name, service } => {
-                self.stops.insert((id, action), service.unit);
-                self.done.push(format!("{id} stop {name}"));
-                if !self.slow.contains(&(id, Slow::Stop)) {
-                    self.on.entry(id).or_default().remove(&name);
-                }
-                (Slow::Stop, action)
-            }
-            Action::StartStandbyUnit { id: action, name, service } => {
-                self.done.push(format!("{id} start standby of {name}"));
-                self.unit_starts(id, &service.unit, &name);
-                (Slow::Start, action)
-            }
-            Action::StopStandbyUnit { id: action, name, service } => {
-                self.done.push(format!("{id} stop standby of {name}"));
-                self.stops.insert((id, action), service.unit);
-                (Slow::StopStandby, action)
-            }
-            Action::ProbeService { id: action, name, .. } => {
-                self.done.push(format!("{id} probe {name}"));
-                (Slow::Probe, action)
-            }
-            Action::ConfirmStopped { name } => return self.done.push(format!("{id} confirm {name}")),
-            Action::Notify { nodes, notice } => {
-                return self.direct.notices.push((self.now_ms, id, nodes, notice));
-            }
-            Action::CallCarrier { id: action, name, call, .. } => {
-                return self.provider.call(id, action, name, &call);
-            }
-            Action::CancelCarrier { name } => return self.done.push(format!("{id} cancel {name}")),
-            Action::EndLeases => return self.leases_ended.push((self.now_ms, id)),
-            Action::ReportPresence { nodes, presence } => {
-                return self.direct.presences.push((nodes, presence));
-            }
-            Action::HandOver { to, handover } => return self.direct.handovers.push((to, handover)),
-            Action::Announce { name } => return self.done.push(format!("{id} announce {name}")),
-            Action::ReloadCorosync { id: action } => {
-                self.done.push(format!("{id} reload"));
-                (Slow::Reload, action)
-            }
-            Action::Answer { request, result } => {
-                assert!(self.answers.insert(request, result).is_none(), "answered twice");
-                return;
-            }
-            Action::Fence { id: run, node, call, .. } => return self.calls.push((id, run, node, call)),
-            Action::Record(operator_action) => return self.operator_actions.push((id, operator_action)),
-            Action::LeaveRing { seconds } => {
-                return self.done.push(format!("{id} leave the ring for {seconds} s"));
-            }
-            Action::Leave => {
-                self.left.insert(id);
-                return;
-            }
-        };
-        self.waiting.push((id, slow, action_id));
-    }
-
     /// Delivers and finishes until nothing more happens at this time.
     pub(super) fn settle(&mut self) {
         for _ in 0..10_000 {
@@ -464,7 +351,9 @@ impl Lab {
             {
                 let (id, _, action) = self.waiting.remove(index);
                 self.end(id, action, Ok(()));
-            } else if let Some((id, answer)) = self.provider.answers.pop_front() {
+            } else if let Some((id, answer)) =
+                self.provider.answers.pop_front().or_else(|| self.datagrams.pop_front())
+            {
                 self.tell(id, answer);
             } else if self.hold_messages || !self.deliver_next() {
                 return;

@@ -41,7 +41,7 @@ fn a_holder_releases_and_leaves_before_the_others_continue_without_it() {
         lab.pass(lifetime - 1);
         assert_eq!(lab.done, [] as [&str; 0], "{profile}");
         lab.pass(1);
-        let expected = ["1 leave the ring for 10 s", "1 release a", "1 release b", "1 stop db"];
+        let expected = ["1 release a", "1 release b", "1 stop db", "1 leave the ring"];
         assert_eq!(lab.done, expected, "{profile}");
         assert_eq!(lab.leases_ended, [(lab.now_ms, 1)]);
         assert!(lab.nodes[&1].status().left_ring && !lab.nodes[&2].status().left_ring);
@@ -120,13 +120,22 @@ fn a_node_that_returns_deaf_leaves_sooner_and_for_longer_until_it_has_agreed() {
     lab.deaf.insert(1, Vec::new());
     lab.pass(5000);
     let member = lab.nodes[&1].group.member().unwrap();
-    for _ in 0..3 {
-        leave_ring(&mut lab, 1, &[2, 3]);
+    let stays_out_for = |lab: &mut Lab, seconds: u64| {
+        leave_ring(lab, 1, &[2, 3]);
+        // It has left in the last second.
+        lab.pass(seconds * 1000 - 1001);
+        assert_eq!(departures(lab), ["1 leave the ring"], "{seconds} s");
+        lab.pass(1001);
+        assert_eq!(departures(lab), ["1 leave the ring", "1 return to the ring"], "{seconds} s");
+        lab.done.clear();
+    };
+    for seconds in [10, 20, 40] {
+        stays_out_for(&mut lab, seconds);
         lab.deaf.insert(1, Vec::new());
         lab.tell(1, Event::Connected { member });
         lab.pass(1251);
     }
-    leave_ring(&mut lab, 1, &[2, 3]);
+    stays_out_for(&mut lab, 40);
     lab.tell(1, Event::Connected { member });
     lab.form(&[1, 2, 3]);
     lab.pass(2000);
@@ -134,6 +143,5 @@ fn a_node_that_returns_deaf_leaves_sooner_and_for_longer_until_it_has_agreed() {
     lab.pass(1000);
     lab.deaf.insert(1, Vec::new());
     lab.pass(5000);
-    let expected = [10, 20, 40, 40, 10].map(|seconds| format!("1 leave the ring for {seconds} s"));
-    assert_eq!(departures(&lab), expected);
+    stays_out_for(&mut lab, 10);
 }

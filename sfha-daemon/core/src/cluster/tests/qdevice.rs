@@ -215,3 +215,28 @@ fn another_device_needs_all_nodes() {
     lab.propose(1, 3, configure(&lab, None));
     assert!(lab.applied(3), "it can be removed without them");
 }
+
+#[test]
+fn a_holder_that_keeps_the_vote_starts_its_service_again_at_once() {
+    let mut lab = with_device(2, 2);
+    let service = Box::new(Service::new("db.service"));
+    lab.propose(1, 1, Command::AddService { name: "db".into(), service, check: None });
+    lab.pass(5000);
+    assert_eq!(lab.holders("db"), [1]);
+    assert!(lab.nodes[&1].is_holder() && !lab.nodes[&2].is_holder());
+    lab.nodes.remove(&2);
+    lose(&mut lab, 1, 2, &[1]);
+    lab.pass(3000);
+    assert!(lab.holders("db").is_empty() && lab.nodes[&1].is_holder());
+    quorum(&mut lab, 1, true, &[1]);
+    lab.settle();
+    assert_eq!(lab.holders("db"), [1]);
+}
+
+#[test]
+fn a_holder_that_is_refused_the_vote_no_longer_asks_to_be_preferred() {
+    let mut lab = with_device(2, 2);
+    lose(&mut lab, 1, 2, &[1]);
+    quorum(&mut lab, 1, false, &[1]);
+    assert!(!lab.nodes[&1].is_holder());
+}

@@ -21,18 +21,6 @@ fn a_command_is_answered_once_every_member_has_written_it() {
 }
 
 #[test]
-fn a_disk_that_fails_is_said_and_written_again() {
-    let mut lab = Lab::new(3);
-    lab.slow.insert((3, Slow::Persist));
-    lab.propose(2, 1, add_vip("c", 102));
-    lab.finish(Slow::Persist, Err("no-space".into()));
-    assert_eq!(lab.code(1), Some(ErrorCode::FileWrite));
-    assert!(!lab.disks[&3].vips.contains_key("c"));
-    lab.pass(1000);
-    assert!(lab.disks[&3].vips.contains_key("c"));
-}
-
-#[test]
 fn a_command_that_most_disks_do_not_have_is_never_said_to_be_applied() {
     let mut lab = Lab::new(3);
     lab.slow.extend([(2, Slow::Persist), (3, Slow::Persist)]);

@@ -67,7 +67,9 @@ impl Group {
             }
             Action::Announce { .. }
             | Action::CancelCarrier { .. }
-            | Action::LeaveRing { .. }
+            | Action::LeaveRing
+            | Action::ReturnToRing
+            | Action::Survey { .. }
             | Action::Notify { .. }
             | Action::ReportPresence { .. }
             | Action::HandOver { .. } => {}

@@ -1,0 +1,63 @@
+//! Without fencing: records that a missing node holds nothing, once every wait for it is over.
+//!
+//! The record is the one that fencing keeps for a node that stopped in order. It outlasts a restart of all other nodes,
+//! which then need not wait again. A node that returns takes nothing until most disks have dropped the record.
+
+use std::collections::BTreeSet;
+
+use super::Cluster;
+use crate::agreement::ledger::Slot;
+use crate::ids::NodeId;
+use crate::state::command::Command;
+use crate::state::fencing_command::FencingCommand;
+use crate::time::Time;
+
+impl Cluster {
+    fn missing_nodes(&self) -> BTreeSet<NodeId> {
+        let here = self.daemons();
+        self.state.nodes.keys().copied().filter(|node| !here.contains(node)).collect()
+    }
+
+    /// Nodes are missing, and the state says of each that it holds nothing.
+    pub(super) fn are_missing_nodes_excused(&self) -> bool {
+        let is_excused =
+            |node: &NodeId| self.state.fencing.excused.contains(node) && self.fencing().is_harmless(*node);
+        let missing = self.missing_nodes();
+        !missing.is_empty() && missing.iter().all(is_excused)
+    }
+
+    /// The next node to record, and when. VIPs alone wait too briefly to need it.
+    fn next_excuse(&self) -> Option<(NodeId, Time)> {
+        if self.rounds.members().len() >= self.state.nodes.len() || self.state.stonith.enabled {
+            return None;
+        }
+        let is_fencing = |command: &Command| matches!(command, Command::Fencing { .. });
+        let may_propose =
+            self.is_established() && self.is_coordinator() && !self.requests.has_own(is_fencing);
+        // Older versions would give resources to such a node as soon as it is back.
+        if !may_propose || self.ledger.followers.is_none() {
+            return None;
+        }
+        let fencing = &self.state.fencing;
+        let is_unrecorded =
+            |node: &NodeId| !fencing.excused.contains(node) && !fencing.records.contains_key(node);
+        let node = self.missing_nodes().into_iter().find(is_unrecorded)?;
+        if self.ledger.slots.values().any(|slot| matches!(slot, Slot::Lost { .. })) {
+            return None;
+        }
+        let longest = self.state.services.keys().map(|name| self.unit_delay(name)).max()?;
+        Some((node, self.nothing_runs_elsewhere_from()? + longest))
+    }
+
+    pub(super) fn excuse_missing_nodes(&mut self, now: Time) {
+        let next = self.next_excuse();
+        self.takeovers.next_excuse = next.map(|(_, at)| at).filter(|at| now < *at);
+        if let Some((node, _)) = next.filter(|(_, at)| *at <= now) {
+            self.propose(None, Command::Fencing { command: Box::new(FencingCommand::Excuse { node }) }, now);
+        }
+    }
+
+    pub(super) fn excuse_deadline(&self) -> Option<(Time, &'static str)> {
+        self.takeovers.next_excuse.map(|at| (at, "long-absent"))
+    }
+}

@@ -1,0 +1,43 @@
+//! Fencing while too few disks work to establish an epoch.
+//!
+//! With one of three nodes lost and one disk read-only, no command can be stored on a majority. Fencing still has to
+//! happen. Its commands are then applied to a provisional copy of the state, which no disk and no other node gets. What
+//! they record holds as long as the members stay the same, since no other side can have quorum meanwhile. The next
+//! round discards the copy, and a node that is still missing is fenced again. If the disks recover first, it is stored.
+
+use super::Cluster;
+use crate::ids::NodeId;
+use crate::state::LAST_RUN_FORMAT;
+use crate::state::command::Command;
+use crate::time::Time;
+
+impl Cluster {
+    /// Whether the group applies such a command now. The same on all members at the same point of the order.
+    pub(super) fn applies(&self, command: &Command) -> bool {
+        self.rounds.is_established()
+            || match command {
+                Command::BeginEpoch { .. } => self.rounds.is_confirmed() && !self.state.is_provisional(),
+                Command::Fencing { .. } => self.state.is_provisional(),
+                _ => false,
+            }
+    }
+
+    /// Most nodes have received the begin of the epoch, and too few have written it.
+    pub(super) fn begin_provisional(&mut self) {
+        // Older versions would not apply the commands.
+        let knows_it =
+            |node: &NodeId| self.rounds.version(*node).is_some_and(|it| it.format >= LAST_RUN_FORMAT);
+        if self.state.stonith.enabled && self.daemons().iter().all(knows_it) {
+            self.state.begin_provisional();
+        }
+    }
+
+    pub(super) fn discard_provisional(&mut self, now: Time) {
+        let Some(discarded) = self.state.discard_provisional() else { return };
+        // A node that has left in order must not be fenced for it, as it would be at once with the other state.
+        for node in discarded.fencing.excused.difference(&self.state.fencing.excused) {
+            self.fencing.node_left(*node, &discarded, now);
+        }
+        self.fencing.state_replaced(&self.state, now);
+    }
+}

@@ -1,0 +1,238 @@
+//! A node that harms the group stays out of the ring: it releases everything, and its Corosync is stopped.
+//!
+//! There are two reasons: the [survey](crate::probing::survey) evicts it, or the group delivers nothing to it
+//! ([`super::heartbeat`]).
+//!
+//! ```text
+//!   In ──the group is late──▶ surveying ──evicted──▶ Out ──no verdict for a while, or the others lack quorum──▶ In
+//! ```
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
+
+use sfha_proto::ErrorCode;
+
+use super::Cluster;
+use crate::action::Action;
+use crate::ids::NodeId;
+use crate::probing::clones::Clones;
+use crate::probing::survey::{Datagram, Pace, Report, Row, Survey};
+use crate::time::{LONG_TICK, Time};
+
+/// A heartbeat or an agreement that takes this long starts the survey.
+const LATE_AFTER: Duration = Duration::from_millis(150);
+
+/// The survey goes on for this long after the last trouble: between two rings, the group works for a moment.
+const TROUBLE_LINGERS: Duration = Duration::from_secs(2);
+
+/// The time between two rounds grows by this much with each node, since each sends to all others.
+const INTERVAL_PER_NODE: Duration = Duration::from_millis(20);
+
+/// On a slow network, this many rounds fit in the time that Corosync needs to detect a loss.
+const ROUNDS_PER_DETECTION: u32 = 16;
+
+/// How long its paths have to work before an evicted node returns. Doubles if it is evicted again.
+const FIRST_PROBATION: Duration = Duration::from_secs(2);
+const MAX_PROBATION: Duration = Duration::from_secs(64);
+
+/// After this time in the ring, the next probation is the first one again.
+const BACKOFF_RESET: Duration = Duration::from_mins(5);
+
+#[derive(Debug, Clone, Default)]
+pub(super) struct SteppingOut {
+    survey: Survey,
+    clones: Clones,
+    /// The clones that each other node has reported in this survey.
+    reported_clones: BTreeMap<NodeId, BTreeSet<NodeId>>,
+    /// Since when this node waits for the group.
+    waits_since: Option<Time>,
+    /// Until when this node asks the others to take part in the survey.
+    troubled_until: Time,
+    /// While the survey runs: when it began, and its next round.
+    surveying: Option<(Time, Time)>,
+    eviction: Option<Eviction>,
+    /// The last probation, and when it ended.
+    probation: Option<(Duration, Time)>,
+    /// This node was delivered nothing, and stays out until then.
+    absent_until: Option<Time>,
+    is_corosync_stopped: bool,
+    /// It had resources when it stepped out.
+    was_holder: bool,
+}
+
+#[derive(Debug, Clone)]
+struct Eviction {
+    /// The nodes that this one does not reach.
+    avoids: BTreeSet<NodeId>,
+    /// When the verdict arrived last.
+    confirmed: Time,
+    probation: Duration,
+}
+
+impl SteppingOut {
+    pub(super) fn is_evicted(&self) -> bool {
+        self.eviction.is_some()
+    }
+
+    /// The others wait for resources of this node, and it is not about to return.
+    pub(super) fn is_awaited_in_vain(&self) -> bool {
+        self.is_corosync_stopped && self.was_holder
+    }
+
+    pub(super) fn stay_out_until(&mut self, until: Time) {
+        self.absent_until = Some(until);
+    }
+}
+
+impl Cluster {
+    fn pace(&self, now: Time) -> Pace {
+        let nodes = u32::try_from(self.state.nodes.len()).unwrap_or(u32::MAX);
+        Pace {
+            interval: (INTERVAL_PER_NODE * nodes).max(self.settings.detection / ROUNDS_PER_DETECTION),
+            now,
+        }
+    }
+
+    /// Of two nodes, neither can tell whose path is at fault.
+    fn can_survey(&self) -> bool {
+        self.state.nodes.len() > 2 && !self.leaving.has_left() && !self.is_removed()
+    }
+
+    pub(super) fn survey_received(&mut self, datagram: Datagram, now: Time) {
+        let Datagram { mut report, instance, is_full } = datagram;
+        let (me, pace) = (self.settings.me, self.pace(now));
+        if !self.can_survey() || report.own.node == me || !self.state.nodes.contains_key(&report.own.node) {
+            return;
+        }
+        self.stepping_out.clones.heard(report.own.node, instance, now);
+        report.heard.retain(|row| self.state.nodes.contains_key(&row.node));
+        if report.heard.iter().chain([&report.own]).any(|row| row.is_troubled) {
+            let (_, next) = self.stepping_out.surveying.get_or_insert((now, now));
+            *next = (*next).min(now + pace.interval);
+        }
+        if self.stepping_out.surveying.is_none() {
+            return;
+        }
+        self.stepping_out.reported_clones.insert(report.own.node, report.clones.clone());
+        if !self.stepping_out.survey.receive(me, report, is_full, pace) {
+            return;
+        }
+        let avoids = self.stepping_out.survey.unreachable(me);
+        if avoids.is_empty() {
+            return;
+        }
+        let probation = match (&self.stepping_out.eviction, self.stepping_out.probation) {
+            (Some(eviction), _) => eviction.probation,
+            (None, Some((last, ended))) if now < ended + BACKOFF_RESET => (last * 2).min(MAX_PROBATION),
+            (None, _) => FIRST_PROBATION,
+        };
+        if self.stepping_out.eviction.replace(Eviction { avoids, confirmed: now, probation }).is_none() {
+            self.step_out(now);
+        }
+    }
+
+    /// Acts as if quorum were lost.
+    pub(super) fn step_out(&mut self, now: Time) {
+        self.stepping_out.was_holder =
+            self.ledger.slots.keys().any(|name| self.ledger.is_held_by(name, self.me()));
+        self.give_up_quorum(now);
+        self.fail_requests(ErrorCode::NoQuorum, now);
+    }
+
+    /// Runs the survey while any node is in trouble, and keeps Corosync stopped while this one has to stay out.
+    pub(super) fn follow_survey(&mut self, now: Time) {
+        self.note_trouble(now);
+        if self.stepping_out.surveying.is_some_and(|(_, next)| next <= now) {
+            self.survey_round(now);
+        }
+        let own = &mut self.stepping_out;
+        own.clones.expire(now);
+        own.absent_until.take_if(|until| *until <= now);
+        let stays_out = own.eviction.is_some() || own.absent_until.is_some();
+        if std::mem::replace(&mut own.is_corosync_stopped, stays_out) != stays_out {
+            self.outbox.push(if stays_out { Action::LeaveRing } else { Action::ReturnToRing });
+        }
+    }
+
+    fn note_trouble(&mut self, now: Time) {
+        let can_survey = self.can_survey();
+        let waits =
+            self.heartbeat.is_under_way() || (self.group.member().is_some() && !self.is_operational());
+        let own = &mut self.stepping_out;
+        own.waits_since = (waits && can_survey).then(|| own.waits_since.unwrap_or(now));
+        let is_late = own.waits_since.is_some_and(|since| since + LATE_AFTER <= now);
+        let is_out = own.eviction.is_some() || own.absent_until.is_some() || self.excluded.is_left_out();
+        if can_survey && (is_late || is_out) {
+            own.troubled_until = now + TROUBLE_LINGERS;
+            own.surveying.get_or_insert((now, now));
+        }
+    }
+
+    /// The probation only protects a cluster that serves.
+    pub(super) fn end_eviction(&mut self, now: Time) {
+        let pace = self.pace(now);
+        let own = &mut self.stepping_out;
+        let is_needed = !own.survey.has_quorate_node(pace);
+        let is_over = |eviction: &mut Eviction| {
+            eviction.confirmed + if is_needed { pace.time_to_judge() } else { eviction.probation } <= now
+        };
+        if let Some(eviction) = own.eviction.take_if(is_over) {
+            own.probation = Some((eviction.probation, now));
+        }
+    }
+
+    fn survey_round(&mut self, now: Time) {
+        let (me, pace) = (self.settings.me, self.pace(now));
+        let is_troubled = now < self.stepping_out.troubled_until;
+        if !self.can_survey() || !(is_troubled || self.stepping_out.survey.rows().any(|row| row.is_troubled))
+        {
+            let own = &mut self.stepping_out;
+            (own.survey, own.surveying, own.eviction, own.reported_clones) = Default::default();
+            return;
+        }
+        let row = Row {
+            node: me,
+            sent: now,
+            ring: self.group.quorum_ring().filter(|_| self.is_quorate()).map(|ring| ring.seq),
+            holds: self.held.iter().count(),
+            is_troubled,
+            avoids: self.avoided_by(me),
+            ..Row::default()
+        };
+        let SteppingOut { survey, surveying, clones, reported_clones, .. } = &mut self.stepping_out;
+        let report =
+            Box::new(Report { clones: clones.nodes(), ..survey.round(row, self.state.nodes.len(), pace) });
+        reported_clones.retain(|node, _| survey.row(*node).is_some());
+        if let Some((since, next)) = surveying {
+            let is_alone = survey.rows().next().is_none() && *since + TROUBLE_LINGERS <= now;
+            *next = now + if is_alone { LONG_TICK } else { pace.interval };
+        }
+        let nodes: BTreeSet<NodeId> = self.state.nodes.keys().copied().filter(|node| *node != me).collect();
+        let hears_me = |node: &NodeId| survey.row(*node).is_some_and(|row| row.hears.contains(&me));
+        let unconfirmed = nodes.iter().copied().filter(|node| !hears_me(node)).collect();
+        self.outbox.push(Action::Survey { report, nodes, unconfirmed });
+    }
+
+    /// The nodes because of which that node stays out of the ring.
+    pub(super) fn avoided_by(&self, node: NodeId) -> BTreeSet<NodeId> {
+        let avoids = match &self.stepping_out.eviction {
+            Some(eviction) if node == self.settings.me => Some(&eviction.avoids),
+            _ => self.stepping_out.survey.row(node).map(|row| &row.avoids),
+        };
+        avoids.cloned().unwrap_or_default()
+    }
+
+    /// Two machines run as that node. They learn it from the others.
+    pub(super) fn is_cloned(&self, node: NodeId) -> bool {
+        let own = &self.stepping_out;
+        own.clones.nodes().contains(&node) || own.reported_clones.values().any(|nodes| nodes.contains(&node))
+    }
+
+    pub(super) fn survey_deadlines(&self) -> impl Iterator<Item = (Time, &'static str)> + '_ {
+        let own = &self.stepping_out;
+        let round = own.surveying.map(|(_, next)| next).or(own.waits_since.map(|since| since + LATE_AFTER));
+        let deadlines =
+            [(round, "survey"), (own.absent_until, "return-to-ring"), (own.clones.next_expiry(), "clone")];
+        deadlines.into_iter().filter_map(|(at, why)| Some((at?, why)))
+    }
+}

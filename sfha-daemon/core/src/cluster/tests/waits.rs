@@ -1,0 +1,96 @@
+//! No wait for a node that cannot have the resource.
+
+use super::harness::{DAEMON_LOST, Lab, NODE_LOST, Slow, UNIT_MARGIN};
+use crate::config::resources::Service;
+use crate::{Command, NodeId};
+
+const STOP_TIMEOUT: u64 = 20_000;
+
+/// The longest that a service may run on a node that no member has seen go.
+const WAIT: u64 = NODE_LOST + DAEMON_LOST + STOP_TIMEOUT + UNIT_MARGIN;
+
+/// Node 1 has the service `db`, and node 3 has been off for that long.
+fn third_node_off_for(ms: u64) -> Lab {
+    let mut lab = Lab::new(3);
+    let service = Box::new(Service { stop_timeout_ms: STOP_TIMEOUT, ..Service::new("db.service") });
+    lab.propose(1, 900, Command::AddService { name: "db".into(), service, check: None });
+    lab.form(&[1, 2]);
+    lab.nodes.remove(&3);
+    lab.pass(ms);
+    lab
+}
+
+fn lose_each_other(lab: &mut Lab) {
+    lab.form(&[1]);
+    lab.form(&[2]);
+    lab.pass(500);
+    assert_eq!(lab.holders("db"), [] as [NodeId; 0]);
+    lab.form(&[1, 2]);
+}
+
+fn assert_starts_after(lab: &mut Lab, ms: u64) {
+    lab.pass(ms - 10);
+    assert_eq!(lab.holders("db"), [] as [NodeId; 0]);
+    lab.pass(20);
+    assert_eq!(lab.holders("db"), [1]);
+}
+
+#[test]
+fn a_node_that_is_long_dead_is_not_waited_for() {
+    let mut lab = third_node_off_for(60_000);
+    lose_each_other(&mut lab);
+    assert_eq!(lab.holders("db"), [1]);
+}
+
+/// It may have kept a ring that Corosync had given up, until its heartbeat did not come back.
+#[test]
+fn the_wait_counts_from_the_loss_and_not_from_the_last_agreement() {
+    let mut lab = third_node_off_for(10_000);
+    lose_each_other(&mut lab);
+    assert_starts_after(&mut lab, NODE_LOST + 5000 + WAIT - 10_500);
+}
+
+/// Nodes 1 and 2 start again at the same time.
+fn cold_start(lab: &mut Lab) {
+    lab.form(&[1]);
+    lab.form(&[2]);
+    for node in [1, 2] {
+        lab.kill(node);
+        lab.start(node);
+    }
+    lab.form(&[1, 2]);
+}
+
+#[test]
+fn a_cold_start_waits_for_a_node_that_may_have_run_until_then() {
+    let mut lab = third_node_off_for(10_000);
+    cold_start(&mut lab);
+    assert_starts_after(&mut lab, WAIT);
+}
+
+#[test]
+fn a_cold_start_does_not_wait_for_a_node_that_was_dead_before() {
+    let mut lab = third_node_off_for(60_000);
+    cold_start(&mut lab);
+    assert_eq!(lab.holders("db"), [1]);
+}
+
+#[test]
+fn a_node_that_was_long_dead_gets_nothing_before_most_disks_know_of_its_return() {
+    let mut lab = third_node_off_for(60_000);
+    let mut service = lab.disks[&1].services["db"].clone();
+    service.prefer = vec!["n3".into()];
+    lab.propose(1, 901, Command::RemoveService { name: "db".into() });
+    lab.propose(1, 902, Command::AddService { name: "db".into(), service: Box::new(service), check: None });
+    lab.slow.extend([(2, Slow::Persist), (3, Slow::Persist)]);
+    lab.form(&[3]);
+    lab.start(3);
+    lab.form(&[1, 2, 3]);
+    lab.form(&[2, 3]);
+    lab.form(&[1]);
+    lab.pass(WAIT);
+    assert_eq!(lab.holders("db"), [2]);
+    lab.finish(Slow::Persist, Ok(()));
+    lab.pass(10);
+    assert!([2, 3].iter().all(|node| !lab.disks[node].fencing.excused.contains(&3)));
+}

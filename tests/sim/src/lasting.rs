@@ -1,0 +1,192 @@
+//! One fault that stays until the end of the run, and what must be served meanwhile: a majority can still reach each
+//! other, so every resource has to be active again soon, and to stay where it is.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use sfha_core::NodeId;
+
+use super::machine::STOPS;
+use super::profile::UNIT_MARGIN;
+use super::world::{MS, Scheduled, World};
+
+/// Everything is active by then, if need be after the wait of a cold start.
+pub(super) const FAULT_BEGINS: u64 = 20_000 * MS;
+
+/// How long after a fault a VIP may be inactive.
+const VIP_RECOVERY: u64 = 5000 * MS;
+
+/// A service may take its start timeout longer.
+const SERVICE_START: u64 = 1000 * MS;
+
+/// The longest stop of a service, and the margin after it.
+const UNGUARDED_WAIT: u64 = STOPS + UNIT_MARGIN.as_secs() * 1000 * MS;
+
+/// The simulated device takes up to 4 s to give up a dead node; a real one is measured in the lab.
+const DEVICE_DECISION: u64 = 1000 * MS;
+
+const SAMPLE_INTERVAL: u64 = 50 * MS;
+
+const GLITCH: u64 = 1600 * MS;
+const GLITCH_INTERVAL: u64 = 12_000 * MS;
+
+/// By then a dead node cannot run a service any more, whatever the others know of it.
+const LONG_DEAD: u64 = 25_000 * MS;
+
+/// A fault that stays.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Lasting {
+    /// Two nodes do not reach each other, and both reach all others.
+    BrokenPair,
+    /// Three nodes do not reach each other.
+    BrokenTriple,
+    /// A node's large packets are lost. Its rings form, and deliver nothing.
+    LargePacketsLost,
+    /// No write succeeds on an idle node, and a holder loses power.
+    ReadOnlyDisk,
+    /// No write ends on an idle node, and a holder loses power.
+    StalledDisk,
+    /// An idle node loses power.
+    IdleNodeOff,
+    /// One of three nodes is off, and the others lose each other for a moment, again and again.
+    Glitches,
+}
+
+/// A step of the fault.
+#[derive(Debug)]
+pub(super) enum Step {
+    Begin(Lasting),
+    Sample,
+    GlitchBegins,
+    GlitchEnds,
+}
+
+/// What was served since the fault began.
+#[derive(Debug, Default)]
+pub(super) struct Availability {
+    /// The last change of the fault; `None` if it must not interrupt anything.
+    disturbed_at: Option<u64>,
+    /// The last node on which each address or unit was active.
+    places: BTreeMap<String, NodeId>,
+    moved: BTreeSet<String>,
+}
+
+impl World {
+    pub(super) fn lasting_step(&mut self, step: Step) {
+        if self.settling {
+            return;
+        }
+        match step {
+            Step::Begin(fault) => {
+                self.availability.places = self.active_places();
+                self.availability.disturbed_at = Some(self.now);
+                self.log(|| format!("-- from now on: {fault:?}"));
+                self.begin_lasting(fault);
+                self.sample();
+            }
+            Step::Sample => self.sample(),
+            Step::GlitchBegins => {
+                self.net.partition(self.machines.keys().map(|node| (*node, u64::from(*node))).collect());
+                self.change_glitch(GLITCH, Step::GlitchEnds);
+            }
+            Step::GlitchEnds => {
+                self.net.heal();
+                self.change_glitch(GLITCH_INTERVAL, Step::GlitchBegins);
+            }
+        }
+    }
+
+    fn change_glitch(&mut self, wait: u64, next: Step) {
+        self.log(|| format!("-- next: {next:?}"));
+        self.availability.disturbed_at = Some(self.now);
+        self.availability.moved.clear();
+        self.replan();
+        self.after(wait, Scheduled::Lasting(next));
+    }
+
+    fn begin_lasting(&mut self, fault: Lasting) {
+        let mut nodes: Vec<NodeId> = self.machines.keys().copied().collect();
+        for index in (1..nodes.len()).rev() {
+            nodes.swap(index, usize::try_from(self.rng.below(index as u64 + 1)).unwrap_or(0));
+        }
+        let holds = |node: &&NodeId| self.availability.places.values().any(|place| place == *node);
+        let (holders, idle): (Vec<NodeId>, Vec<NodeId>) = nodes.iter().partition(holds);
+        let pair = |a: usize, b: usize| (nodes[a].min(nodes[b]), nodes[a].max(nodes[b]));
+        match fault {
+            Lasting::BrokenPair => self.break_paths(vec![pair(0, 1)]),
+            Lasting::BrokenTriple => self.break_paths(vec![pair(0, 1), pair(0, 2), pair(1, 2)]),
+            Lasting::LargePacketsLost => {
+                self.net.narrow = Some(nodes[0]);
+                self.availability.disturbed_at.take_if(|_| idle.contains(&nodes[0]));
+            }
+            Lasting::ReadOnlyDisk | Lasting::StalledDisk => {
+                let end = self.now + self.profile.duration;
+                if let Some(machine) = self.machines.get_mut(&idle[0]) {
+                    *match fault {
+                        Lasting::ReadOnlyDisk => &mut machine.disk_full,
+                        _ => &mut machine.hangs.disk,
+                    } = end;
+                }
+                self.power_cut(holders[0]);
+            }
+            Lasting::IdleNodeOff => {
+                // One of two nodes stops its resources until the device has decided.
+                self.availability.disturbed_at.take_if(|_| !self.profile.device || nodes.len() > 2);
+                self.power_cut(idle[0]);
+            }
+            Lasting::Glitches => {
+                self.power_cut(nodes[0]);
+                self.after(LONG_DEAD, Scheduled::Lasting(Step::GlitchBegins));
+            }
+        }
+    }
+
+    fn break_paths(&mut self, pairs: Vec<(NodeId, NodeId)>) {
+        self.log(|| format!("-- do not reach each other: {pairs:?}"));
+        self.net.cut(pairs);
+        self.find_each_other();
+    }
+
+    /// The node on which each address and unit is active.
+    fn active_places(&self) -> BTreeMap<String, NodeId> {
+        let mut places = BTreeMap::new();
+        for machine in self.machines.values() {
+            let addresses = machine.addresses.keys().filter(|ip| machine.answers(**ip, self.now).is_some());
+            let units =
+                machine.units.difference(&machine.unserved).filter(|unit| machine.runs_unit(unit, self.now));
+            places.extend(
+                addresses.map(ToString::to_string).chain(units.cloned()).map(|name| (name, machine.id)),
+            );
+        }
+        places
+    }
+
+    fn sample(&mut self) {
+        let (now, active) = (self.now, self.active_places());
+        let Availability { disturbed_at, places, moved } = &mut self.availability;
+        let mut violation = None;
+        // Of two nodes that go at once, the idle one may have taken a service that its guard does not cover.
+        let two_go = self.profile.lasting.contains(&Lasting::BrokenTriple);
+        let service_time = SERVICE_START + if two_go { UNGUARDED_WAIT } else { 0 };
+        for (name, last) in places {
+            let limit = VIP_RECOVERY
+                + if name.ends_with(".service") { service_time } else { 0 }
+                + if self.profile.device { DEVICE_DECISION } else { 0 };
+            let may_change = disturbed_at.is_some_and(|at| now <= at + limit);
+            let place = active.get(name);
+            if place != Some(last) && !may_change {
+                violation =
+                    Some(format!("{name} was on node {last} and is on {place:?}, although a majority lives"));
+            }
+            if let Some(place) = place
+                && std::mem::replace(last, *place) != *place
+                && !moved.insert(name.clone())
+            {
+                violation = Some(format!("{name} moves a second time, to node {place}"));
+            }
+        }
+        if let Some(violation) = violation {
+            self.violate(|| violation);
+        }
+        self.after(SAMPLE_INTERVAL, Scheduled::Lasting(Step::Sample));
+    }
+}
