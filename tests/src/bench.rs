@@ -9,6 +9,7 @@ mod console;
 mod decisions;
 mod holding;
 mod keepalived;
+mod lasting;
 mod pacemaker;
 mod page;
 mod peers;

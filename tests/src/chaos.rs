@@ -6,10 +6,12 @@
 //!  faults     how it is brought about and ended in the lab
 //!  changes    what operators did meanwhile, and what is to be left of it
 //!  holders    whether something was on two nodes
+//!  availability  whether a majority served during one fault that lasted
 //! ```
 //!
 //! A round is repeated, on a new cluster, with its own seed: what the cluster was by then is not.
 
+mod availability;
 mod changes;
 mod faults;
 mod holders;
@@ -72,6 +74,10 @@ pub struct Summary {
     pub missed: usize,
     /// The longest time to be well again.
     pub slowest: Duration,
+    /// Rounds in which a majority had to serve.
+    pub survivable: u64,
+    /// The longest interruption of a VIP in these.
+    pub longest_interruption: Duration,
 }
 
 /// Runs rounds until the time is over.
@@ -109,14 +115,13 @@ fn run_rounds(
             break;
         }
         let story = Story::default();
-        let result = chaos.round(&schedule, &mut changes, &story);
-        let (healed, missed) = result.with_context(|| {
+        let result = chaos.round(&schedule, &mut changes, &story, &mut summary);
+        let healed = result.with_context(|| {
             let (cluster, journals) = (chaos.cluster.describe(), chaos.journals(story.start.elapsed()));
             format!("round with the {name}:\n{schedule}\n{}\n{cluster}\n{journals}", story.text())
         })?;
         summary.rounds += 1;
         summary.faults += schedule.steps.len();
-        summary.missed += missed;
         summary.slowest = summary.slowest.max(healed);
         summary.acknowledged = changes.acknowledged();
         eprintln!("round {}, {name}: well again after {healed:.1?}", summary.rounds);
@@ -246,10 +251,16 @@ impl Chaos {
         Ok(())
     }
 
-    /// The time to be well again, and how many faults found nothing to do it to.
-    fn round(&self, schedule: &Schedule, changes: &mut Changes, story: &Story) -> Result<(Duration, usize)> {
+    /// Returns the time to be well again.
+    fn round(
+        &self,
+        schedule: &Schedule,
+        changes: &mut Changes,
+        story: &Story,
+        summary: &mut Summary,
+    ) -> Result<Duration> {
         let start = Instant::now();
-        let outcomes = thread::scope(|scope| {
+        let (served, outcomes) = thread::scope(|scope| {
             let steps: Vec<_> = schedule
                 .steps
                 .iter()
@@ -260,21 +271,26 @@ impl Chaos {
                     })
                 })
                 .collect();
-            steps.into_iter().map(|step| step.join()).collect::<Vec<_>>()
+            let end = schedule.steps.iter().map(|step| start + step.at + step.lasts).max();
+            let served = end.filter(|_| schedule.is_survivable).map(|end| self.watch_availability(end));
+            (served, steps.into_iter().map(|step| step.join()).collect::<Vec<_>>())
         });
         // Whatever a fault could not end by itself.
         self.cluster.lab().heal()?;
-        let mut missed = 0;
+        if let Some(interruption) = served.transpose()? {
+            summary.survivable += 1;
+            summary.longest_interruption = summary.longest_interruption.max(interruption);
+        }
         for (step, outcome) in schedule.steps.iter().zip(outcomes) {
             let Ok(outcome) = outcome else { bail!("{step} panicked") };
             let outcome = outcome.with_context(|| step.to_string())?;
-            missed += usize::from(outcome == faults::Outcome::Missed);
+            summary.missed += usize::from(outcome == faults::Outcome::Missed);
             changes.note(&step.fault, outcome);
         }
         let healed = self.healed(story)?;
         self.check(changes)?;
         changes.clear(&self.cluster)?;
-        Ok((healed, missed))
+        Ok(healed)
     }
 
     /// Waits until every node is in step and everything is served.

@@ -63,7 +63,8 @@ fn rounds_that_failed_once_pass() {
         ("partial cut", not_heard),
         ("frozen and cut off", still_and_cut_off),
     ];
-    let rounds = rounds.map(|(name, steps)| (name.to_owned(), Schedule { steps })).into();
+    let rounds =
+        rounds.map(|(name, steps)| (name.to_owned(), Schedule { steps, is_survivable: false })).into();
     let summary = replay(3, rounds).unwrap_or_else(|error| panic!("{error:#}"));
     assert!(summary.acknowledged > 0, "{summary:?}");
 }

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use anyhow::{Context, Result, ensure};
 
-use super::{Observation, Plan, Report, progress, resting};
+use super::{Observation, Plan, Report, lasting, progress, resting};
 use crate::cluster::{Cluster, MAX_WAIT};
 use crate::lab::{Lab, Task};
 
@@ -132,6 +132,14 @@ pub(super) fn faults(cluster: &Cluster, settings: &Settings, plan: Plan, report:
         let seen = observation.finish()?;
         report.add_ms(settings.name, "isolation_two_holders", seen.watch.two_holders);
     }
+    group.settle(settings)?;
+    lasting::faults(lab, (settings.name, address), plan, report, |booted| {
+        if let Some(node) = booted {
+            lab.node(node).exec_ok(&["systemctl", "stop", "sfha.service"])?;
+            group.start_on(node)?;
+        }
+        group.settle(settings)
+    })?;
     // Killed, they leave their address behind.
     drop(group);
     for node in lab.nodes() {

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use anyhow::{Context, Result};
 
-use super::{Observation, Plan, Report, progress, resting, unit_processes};
+use super::{Observation, Plan, Report, lasting, progress, resting, unit_processes};
 use crate::cluster::{Cluster, MAX_WAIT};
 use crate::lab::{Node, wait_until};
 
@@ -138,6 +138,15 @@ pub(super) fn faults(cluster: &Cluster, plan: Plan, report: &mut Report) -> Resu
         settle(cluster)?;
         Observation::on(lab, address)?.0.watcher.wait_one_holder(MAX_WAIT)?;
     }
+    // It does not always recover from these by itself.
+    lasting::faults(lab, (SYSTEM, address), plan, report, |_| {
+        for node in lab.nodes() {
+            node.cut()?;
+            node.boot()?;
+        }
+        lab.nodes().iter().try_for_each(start)?;
+        settle(cluster)
+    })?;
     for node in lab.nodes() {
         node.exec_ok(&["systemctl", "stop", "pacemaker.service", "corosync.service"])?;
     }

@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use anyhow::{Context, Result};
 
+use super::sfha::detection;
 use super::{Observation, Plan, Report, pacemaker, progress};
 use crate::cluster::{Cluster, MAX_WAIT, MESH_IP, NOTED_UNIT, VIP, now};
 use crate::lab::{LabOptions, wait_for, wait_until};
@@ -66,7 +67,11 @@ fn power_cut(cluster: &Cluster, address: IpAddr, system: &str, report: &mut Repo
     let cut = now();
     cluster.node(holder).cut()?;
     let next = observation.wait_moved(holder)?;
-    let gap = observation.finish()?.gap()?;
+    let seen = observation.finish()?;
+    let gap = seen.gap()?;
+    if system == "services-metal" {
+        report.add_ms(system, "corosync_detection", detection(cluster.node(next), seen.end_of(holder)?)?);
+    }
     let started = || cluster.noted_runs(&[]).ok()?.into_iter().find(|run| run.node == next && run.from > cut);
     let run =
         wait_for("the service on another node", MAX_WAIT, started).with_context(|| system.to_owned())?;

@@ -10,7 +10,7 @@ use serde_json::Value;
 use sfha_proto::mesh::TokenMade;
 use sfha_proto::message::FailoverDone;
 
-use super::{Observation, Plan, Report, Seen, holding, progress, resting, unit_processes};
+use super::{Observation, Plan, Report, Seen, holding, lasting, progress, resting, unit_processes};
 use crate::cluster::{CLUSTER, Cluster, MAX_WAIT, VIP};
 use crate::lab::{LabOptions, Node, wait_for};
 
@@ -87,7 +87,10 @@ pub(super) fn faults(cluster: &Cluster, system: &str, plan: Plan, report: &mut R
         planned(cluster, system, report).context("failover")?;
         holding::isolate(cluster, system, report).context("isolation")?;
     }
-    Ok(())
+    lasting::faults(cluster.lab(), (system, ip()?), plan, report, |_| {
+        in_step(cluster)?;
+        cluster.wait_active("web", &cluster.all(), MAX_WAIT).map(drop)
+    })
 }
 
 fn ip() -> Result<IpAddr> {

@@ -71,6 +71,15 @@ impl Chaos {
                 let cut = lab.block_one_way(Endpoint::Node(*from), Endpoint::Node(*to));
                 apart(&[*from], &[*to], cut)?;
             }
+            Fault::BrokenPair(one, other) => {
+                apart(&[*one], &[*other], lab.block(Endpoint::Node(*one), Endpoint::Node(*other)))?;
+            }
+            Fault::LargePacketsLost(node) => {
+                let others = self.cluster.all().into_iter().filter(|other| other != node);
+                lab.lose_larger_than(700, &others.map(|other| (*node, other)).collect::<Vec<_>>())?;
+                last();
+                lab.heal()?;
+            }
             Fault::Loss(percent) => {
                 let all = self.cluster.all();
                 apart(&all, &all, lab.lose(*percent))?;

@@ -33,6 +33,10 @@ pub enum Fault {
     Partition(Vec<usize>, Vec<usize>),
     /// Nothing of the first node's reaches the second; the way back stays open.
     OneWay(usize, usize),
+    /// Two nodes do not reach each other; both reach all others.
+    BrokenPair(usize, usize),
+    /// The large packets of a node are lost.
+    LargePacketsLost(usize),
     /// So many frames of a hundred are lost between nodes.
     Loss(u8),
     /// So many frames of a hundred arrive twice.
@@ -92,12 +96,17 @@ pub struct Step {
 pub struct Schedule {
     /// By their beginnings.
     pub steps: Vec<Step>,
+    /// A majority reaches each other throughout, and has to serve.
+    pub is_survivable: bool,
 }
 
 impl Schedule {
     /// A round's schedule. `round` keeps the names of what it adds apart from those of other rounds.
     pub fn new(rng: &mut Rng, nodes: usize, round: u64) -> Self {
         let mut plan = Plan { rng, nodes, steps: Vec::new(), added: Vec::new(), next: round * 100 };
+        if nodes > 2 && plan.rng.chance(330) {
+            return Self { steps: plan.lasting(), is_survivable: true };
+        }
         for _ in 0..plan.rng.range(4, 10) {
             plan.step();
         }
@@ -106,7 +115,7 @@ impl Schedule {
         }
         let mut steps = plan.steps;
         steps.sort_by_key(|step| step.at);
-        Self { steps }
+        Self { steps, is_survivable: false }
     }
 }
 
@@ -128,6 +137,22 @@ impl Plan<'_> {
         });
         let at = Duration::from_millis(self.rng.below(ROUND_MS));
         self.add(Step { at, lasts, fault });
+    }
+
+    /// One fault that stays. A bad disk only shows when another node fails, lost packets when something large is sent.
+    fn lasting(&mut self) -> Vec<Step> {
+        let node = self.node();
+        let other = (node + 1 + usize::from(self.rng.chance(500))) % self.nodes;
+        let (fault, then) = match self.rng.below(5) {
+            0 => (Fault::BrokenPair(node, other), None),
+            1 => (Fault::OneWay(node, other), None),
+            2 => (Fault::LargePacketsLost(node), Some(Fault::Add(node, self.next + 1))),
+            3 => (Fault::ReadOnly(node), Some(Fault::PowerCut(other))),
+            _ => (Fault::DiskFull(node), Some(Fault::PowerCut(other))),
+        };
+        let (lasts, later) = (Duration::from_millis(ROUND_MS), Duration::from_secs(1));
+        let then = then.map(|fault| Step { at: later, lasts: lasts - later, fault });
+        [Step { at: Duration::ZERO, lasts, fault }].into_iter().chain(then).collect()
     }
 
     /// An operator acts in the very moment in which something breaks, or is mended.
@@ -154,7 +179,7 @@ impl Plan<'_> {
     fn fault(&mut self) -> Fault {
         let node = self.node();
         let unit = UNITS[usize::try_from(self.rng.below(3)).unwrap_or(0)];
-        match self.rng.below(28) {
+        match self.rng.below(30) {
             0 | 1 => Fault::PowerCut(node),
             2 | 3 => Fault::Unplug(node),
             4 | 5 => self.partition(),
@@ -179,6 +204,8 @@ impl Plan<'_> {
                 Fault::Clock(node, if self.rng.chance(500) { seconds } else { -seconds })
             }
             22 => Fault::Memory(node, u8::try_from(self.rng.range(2, 12)).unwrap_or(2)),
+            23 => Fault::BrokenPair(node, (node + 1) % self.nodes),
+            24 => Fault::LargePacketsLost(node),
             _ => self.operator(),
         }
     }
@@ -224,7 +251,15 @@ impl Plan<'_> {
 
 fn clash(one: &Fault, other: &Fault) -> bool {
     let network = |fault: &Fault| {
-        matches!(fault, Fault::Partition(..) | Fault::OneWay(..) | Fault::Loss(_) | Fault::Twice(_))
+        matches!(
+            fault,
+            Fault::Partition(..)
+                | Fault::OneWay(..)
+                | Fault::Loss(_)
+                | Fault::Twice(_)
+                | Fault::BrokenPair(..)
+                | Fault::LargePacketsLost(_)
+        )
     };
     let whole = |fault: &Fault| match fault {
         Fault::PowerCut(node) | Fault::Pause(node) | Fault::Unplug(node) | Fault::Torn(node, ..) => {
@@ -293,6 +328,6 @@ mod tests {
                 }
             }
         }
-        assert_eq!(kinds.len(), 24, "{kinds:?}");
+        assert_eq!(kinds.len(), 26, "{kinds:?}");
     }
 }

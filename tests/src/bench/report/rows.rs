@@ -18,6 +18,9 @@ pub(super) const LIMITS: &[Promise] = &[
     ("sfha", "stop_gap", "clean stop: VIP unavailable, ms", 100.0, true),
     ("sfha", "two_holders", "VIP on two nodes in any of the faults, ms", 0.0, true),
     ("sfha-lan", "two_holders", "VIP on two nodes in any of the faults, without a mesh, ms", 0.0, true),
+    ("sfha", "pair_gap", "broken path: VIP unavailable, ms", 5000.0, true),
+    ("sfha-lan", "pair_gap", "broken path, without a mesh: VIP unavailable, ms", 5000.0, true),
+    ("sfha", "read_only_gap", "power cut beside a read-only disk: VIP unavailable, ms", 5000.0, true),
     ("sfha", "kill_address_left", "daemon killed: the address stays, ms", 1000.0, true),
     ("beside-pacemaker", "stop", "clean stop, without a mesh: unavailable, sfha : Pacemaker", 0.02, false),
     ("beside-pacemaker", "move", "planned move, without a mesh: unavailable, sfha : Pacemaker", 0.02, false),
@@ -106,6 +109,9 @@ pub(super) const COMPARED: &[(&str, &str)] = &[
     ("failover_gap", "planned move: VIP unavailable"),
     ("two_holders", "daemon killed: VIP on two nodes"),
     ("isolation_two_holders", "holder cut from the other nodes: VIP on two nodes"),
+    ("pair_gap", "holder and one node lose each other for 10 s: VIP unavailable"),
+    ("pair_two_holders", "the same: VIP on two nodes"),
+    ("read_only_gap", "power cut beside a read-only disk: VIP unavailable, of 10 s"),
 ];
 
 /// Clusters that lose the node with a VIP and a service.
@@ -140,6 +146,7 @@ pub(super) const ALARMS: [(&str, &str); 4] = [
 /// Series of sfha alone that stand in the page, too.
 pub(super) const HEADLINES: &[Row] = &[
     ("sfha", "corosync_detection", "power cut to Corosync's callback, ms"),
+    ("services-metal", "corosync_detection", "the same with `metal`, ms"),
     ("sfha", "kill_gap", "daemon killed: VIP unavailable, ms"),
     ("sfha", "failover_command", "planned failover: the command, ms"),
     ("sfha", "init", "init, ms"),
