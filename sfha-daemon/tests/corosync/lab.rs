@@ -88,6 +88,7 @@ impl Lab {
             let space = Namespace::with_empty_folders(PRIVATE_FOLDERS);
             switch.connect(id, &space, &format!("{}/24", address(id)));
             fs::write(space.path("/etc/corosync/authkey"), key).unwrap();
+            fs::create_dir_all(space.path("/run/sfha/corosync")).unwrap();
             Node { id, agent: None, corosync: None, space }
         };
         let nodes = (1..=count).map(node).collect();

@@ -104,18 +104,18 @@ fn with_a_quorum_device_one_of_two_nodes_goes_on_and_only_one() {
     cluster.wait_in_step(&[0, 1], MAX_WAIT).unwrap();
     wait_voted(cluster, &[0, 1]);
 
-    // They are cut off from each other only: the device decides.
+    // They are cut off from each other only: the device votes for the holder.
     let failover = ["failover", "--to", "node2"];
     if cluster.wait_active(WEB, &[0, 1], MAX_WAIT).unwrap() != 1 {
         let _: serde_json::Value = cluster.ask(0, &failover).unwrap();
     }
     watched.served_by_one_of(&[1]);
     lab.block(Endpoint::Node(0), Endpoint::Node(1)).unwrap();
-    watched.served_by_one_of(&[0]);
-    cluster.wait_phase(1, Phase::Inquorate, MAX_WAIT).unwrap();
-    // The holder loses the device too, and the VIP with it; only then does the other node get both.
-    lab.block(Endpoint::Node(0), Endpoint::Node(WITNESS)).unwrap();
+    cluster.wait_phase(0, Phase::Inquorate, MAX_WAIT).unwrap();
     watched.served_by_one_of(&[1]);
+    // The holder loses the device too, and the VIP with it; only then does the other node get both.
+    lab.block(Endpoint::Node(1), Endpoint::Node(WITNESS)).unwrap();
+    watched.served_by_one_of(&[0]);
     lab.heal().unwrap();
     cluster.wait_in_step(&[0, 1], MAX_WAIT).unwrap();
     wait_voted(cluster, &[0, 1]);

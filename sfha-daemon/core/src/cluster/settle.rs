@@ -72,10 +72,15 @@ impl Cluster {
         self.held.is_empty()
             && !self.state.stonith.enabled
             && !self.heartbeat.has_left()
-            && self.poll_timeout().is_none()
+            && self.waits().next().is_none()
     }
 
     pub(crate) fn deadlines(&self) -> impl Iterator<Item = (Time, &'static str)> + '_ {
+        self.waits().chain(self.survey_deadlines())
+    }
+
+    /// All deadlines but those of the survey, which gives no node a right to anything.
+    fn waits(&self) -> impl Iterator<Item = (Time, &'static str)> + '_ {
         let single = [
             self.takeover_deadline(),
             self.excuse_deadline(),
@@ -89,7 +94,6 @@ impl Cluster {
             .into_iter()
             .flatten()
             .chain(self.write_deadlines())
-            .chain(self.survey_deadlines())
             .chain(self.holding_deadlines())
             .chain(self.impairment_deadlines())
             .chain(self.service_deadlines())

@@ -58,7 +58,7 @@ fn it_returns_after_a_probation_that_doubles_and_the_survey_ends() {
     lab.form(&[1, 2, 3]);
     lab.start(2);
     lab.pass(5000);
-    assert!(lab.nodes[&2].is_idle() && lab.nodes[&3].is_idle());
+    assert_eq!([2, 3].map(|node| lab.nodes[&node].poll_timeout()), [None; 2]);
 }
 
 #[test]
