@@ -193,12 +193,17 @@ impl Task {
         Ok(self.dump.insert(dump))
     }
 
-    /// Adds or renews an address, given a dump that is not older than `age`.
-    async fn put(&mut self, vip: &mut Placement, age: Duration) -> Result<VipPut, NetlinkError> {
+    /// Adds or renews an address, given a dump that is not older than `age`. `None`: the system has configured it.
+    async fn put(&mut self, vip: &mut Placement, age: Duration) -> Result<Option<VipPut>, NetlinkError> {
         let netlink = self.netlink.clone();
         let dump = self.dump(age).await?;
         let renewed = since_boot();
-        let put = netlink.vip_put(dump, &vip.interface, vip.address, vip.label.as_deref(), LEASE_S).await?;
+        let put =
+            match netlink.vip_put(dump, &vip.interface, vip.address, vip.label.as_deref(), LEASE_S).await {
+                // The provider decides who gets the traffic, so any node may have the address. Many images add it.
+                Err(NetlinkError::AddressTaken { .. }) if vip.via.has_provider() => None,
+                put => Some(put?),
+            };
         vip.lease.renew(renewed);
         Ok(put)
     }
@@ -222,9 +227,10 @@ impl Task {
             }
             (Ok(_), None) if matches!(vip.via, Via::Bgp | Via::Dns) => Ok(Some(LOOPBACK.to_owned())),
             // Packets arrive where the route to the address leads. The kernel accepts them on any interface.
-            (Ok(_), None) if vip.via.has_provider() => {
+            (Ok(dump), None) if vip.via.has_provider() => {
+                let own = dump.interface_with(vip.address.addr());
                 let route = netlink.next_hop(vip.address.addr()).await;
-                route.map(|route| Some(route.map_or_else(|| LOOPBACK.to_owned(), |route| route.interface)))
+                route.map(|route| own.or(route.map(|it| it.interface)).or_else(|| Some(LOOPBACK.to_owned())))
             }
             (Ok(dump), None) => netlink.interface_for(dump, vip.address.addr()).await,
             (Err(error), _) => Err(error),
@@ -335,8 +341,9 @@ impl Task {
         let interface = held.interface.clone();
         self.held.insert(name.to_owned(), held);
         match put {
-            Ok(VipPut::Renewed) if !removed => {}
-            Ok(_) => {
+            Ok(None) => {}
+            Ok(Some(VipPut::Renewed)) if !removed => {}
+            Ok(Some(_)) => {
                 warn!(vip = name, interface, "another program removed the address; it is back");
                 self.add_routes(name).await;
                 self.announce(name);

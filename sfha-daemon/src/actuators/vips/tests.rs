@@ -4,6 +4,7 @@ use std::time::Duration;
 use sfha_core::ActionId;
 use sfha_core::agreement::impairments::Impairment;
 use sfha_core::config::resources::{Gateway, Vip};
+use sfha_proto::carrier::Via;
 use tokio::sync::mpsc;
 use tokio::time::{sleep, timeout};
 
@@ -55,6 +56,37 @@ fn each_address_has_a_lease_of_its_own_and_one_that_lapsed_is_given_up() {
         assert_eq!(next().await, None);
         let there: Vec<_> = addresses("v0").iter().map(|seen| seen["local"].clone()).collect();
         assert_eq!(there, ["192.0.2.2"]);
+    });
+}
+
+#[test]
+fn an_address_that_the_system_has_configured_serves_a_vip_of_a_provider_and_is_left_alone() {
+    in_namespace(async || {
+        veth("v0", "v1");
+        ip("addr add 192.0.2.1/32 dev v0");
+        let before = addresses("v0");
+        let (_directory, vips, mut events) = start().await;
+        let routed = Vip { via: Via::Scaleway, interface: None, ..vip(1) };
+
+        vips.acquire(ActionId(1), "web".into(), vip(1), NOT_ASKED);
+        assert_eq!(events.recv().await, Some(finished(1, Err("own-address".into()))));
+        vips.acquire(ActionId(2), "web".into(), routed.clone(), NOT_ASKED);
+        assert_eq!(events.recv().await, Some(finished(2, Ok(()))));
+        vips.renew(Some(since_boot()));
+        vips.release(ActionId(3), "web".into(), routed.clone());
+        assert_eq!(events.recv().await, Some(finished(3, Ok(()))));
+        assert_eq!(addresses("v0"), before);
+
+        // If the system takes its copy away, sfha adds its own.
+        vips.acquire(ActionId(4), "web".into(), routed, NOT_ASKED);
+        assert_eq!(events.recv().await, Some(finished(4, Ok(()))));
+        ip("addr del 192.0.2.1/32 dev v0");
+        let is_back = async {
+            while addresses("v0").is_empty() {
+                sleep(Duration::from_millis(5)).await;
+            }
+        };
+        timeout(LONGER_THAN_LEASE, is_back).await.unwrap();
     });
 }
 

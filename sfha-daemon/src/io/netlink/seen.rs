@@ -33,6 +33,13 @@ impl Seen {
         self.at
     }
 
+    /// The interface that has this address.
+    #[must_use]
+    pub fn interface_with(&self, address: IpAddr) -> Option<String> {
+        let found = self.addresses.iter().find(|there| there.address.addr() == address);
+        found.map(|there| there.interface.clone())
+    }
+
     /// The interfaces whose subnet contains `address`, those with the longest prefix. VIPs have no subnet.
     fn interfaces_for(&self, address: IpAddr) -> BTreeSet<&str> {
         let candidates =
