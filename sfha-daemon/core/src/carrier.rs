@@ -11,14 +11,17 @@
 //! * The VIP is acquired once the provider has accepted the move, so that a refusal starts no service.
 //! * A node that knows the address to be routed to it keeps the VIP, whatever errors follow.
 //! * All other nodes test their access now and then.
+//! * Calls wait for the [`budget`].
+
+pub mod budget;
 
 use std::time::Duration;
 
+use ipnet::IpNet;
 use serde::{Deserialize, Serialize};
-use sfha_proto::carrier::{
-    CarrierError, CarrierErrorKind, CarrierReport, CarrierState, Progress, Routed, Via,
-};
+use sfha_proto::carrier::{CarrierError, CarrierErrorKind, CarrierReport, CarrierState, Progress, Routed};
 
+use self::budget::Budgets;
 use crate::config::provider::Target;
 use crate::ids::ActionId;
 use crate::time::Time;
@@ -28,6 +31,9 @@ const READ_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// How long a node that cannot reach the provider tries before another one may.
 const UNREACHABLE_TIMEOUT: Duration = Duration::from_secs(3);
+
+/// How long a node waits for a rate limit before the VIP may return to where it is routed. Hetzner asks for 5 s.
+const RATE_LIMIT_TIMEOUT: Duration = Duration::from_secs(8);
 
 /// Time from a move to the next check. A late call of the previous holder is most likely then.
 const FIRST_RECHECK: Duration = Duration::from_secs(5);
@@ -69,6 +75,12 @@ pub enum Answer {
     Seen {
         server: String,
         routed: Routed,
+    },
+    /// The same from a list of all addresses, in which the networks `here` are routed to this node.
+    Listed {
+        server: String,
+        routed: Routed,
+        here: Vec<IpNet>,
     },
     Moving(Progress),
 }
@@ -113,19 +125,21 @@ struct Claim {
     attempts: u32,
     /// The provider has said that the last one is done, and was not asked where the address is since.
     is_done: bool,
+    /// The last one got no usable answer, and the provider was not asked where the address is since.
+    is_open: bool,
     may_serve: bool,
+    /// Requests since the VIP was given to this node.
+    spent: u32,
 }
 
 impl Claim {
+    fn new(may_serve: bool, now: Time) -> Self {
+        let (has_arrived, is_done, is_open) = (false, false, false);
+        Self { since: now, asked: now, has_arrived, attempts: 0, is_done, is_open, may_serve, spent: 0 }
+    }
+
     fn restart(&mut self, has_arrived: bool, now: Time) {
-        *self = Self {
-            since: now,
-            asked: now,
-            has_arrived,
-            attempts: 0,
-            is_done: false,
-            may_serve: self.may_serve,
-        };
+        *self = Self { has_arrived, spent: self.spent, ..Self::new(self.may_serve, now) };
     }
 }
 
@@ -148,8 +162,13 @@ impl Carrier {
 
     /// Other settings for the same address: it is still where it was.
     pub fn change_target(&mut self, target: Target, now: Time) {
-        (self.target, self.running) = (target, None);
-        self.succeeded(now, ProviderCall::Test);
+        let old = std::mem::replace(&mut self.target, target);
+        if (&old.options, &old.server) != (&self.target.options, &self.target.server) {
+            self.running = None;
+            self.succeeded(now, ProviderCall::Test);
+        } else if self.is_settled() {
+            self.next.0 = self.next.0.min(now + self.target.recheck);
+        }
     }
 
     #[must_use]
@@ -165,6 +184,12 @@ impl Carrier {
     #[must_use]
     pub fn is_claimed(&self) -> bool {
         self.claim.is_some()
+    }
+
+    /// The address is known to be here, and the next call only checks that.
+    fn is_settled(&self) -> bool {
+        let has_arrived = self.claim.as_ref().is_some_and(|claim| claim.has_arrived);
+        has_arrived && self.running.is_none() && self.next.1 == ProviderCall::Look
     }
 
     /// The VIP may be acquired.
@@ -191,15 +216,7 @@ impl Carrier {
 
     /// The VIP is given to this node.
     pub fn claim(&mut self, now: Time) {
-        let may_serve = self.report.routed_here;
-        self.claim = Some(Claim {
-            since: now,
-            asked: now,
-            has_arrived: false,
-            attempts: 0,
-            is_done: false,
-            may_serve,
-        });
+        self.claim = Some(Claim::new(self.report.routed_here, now));
         self.report.state = Some(CarrierState::Unknown);
         // A test that is running may show where the address was before its last holder moved it.
         self.running = None;
@@ -230,16 +247,43 @@ impl Carrier {
         let (claim, kind) = (self.claim.as_ref()?, self.report.error.as_ref()?.kind);
         let patience = match kind {
             CarrierErrorKind::Locked | CarrierErrorKind::NotDone => self.target.timeout,
-            CarrierErrorKind::Unreachable | CarrierErrorKind::RateLimited => UNREACHABLE_TIMEOUT,
+            CarrierErrorKind::Unreachable => UNREACHABLE_TIMEOUT,
+            CarrierErrorKind::RateLimited => RATE_LIMIT_TIMEOUT,
             _ => Duration::ZERO,
         };
-        (!self.report.routed_here && self.running.is_none()).then(|| (claim.since + patience, kind))
+        let is_elsewhere = !self.report.routed_here && !claim.is_open;
+        (is_elsewhere && self.running.is_none()).then(|| (claim.since + patience, kind))
+    }
+
+    /// Whether the next call waits for the quota. A move never does, nor a test that an operator has asked for.
+    fn is_routine(&self, budgets: &Budgets) -> bool {
+        match (&self.next.1, &self.claim) {
+            (ProviderCall::Assign { .. }, _) => false,
+            (ProviderCall::Test, _) if self.wanted_test > self.report.test => false,
+            (call, Some(claim)) if !claim.has_arrived => {
+                !budgets.has_reserve(&self.target, call, claim.spent)
+            }
+            _ => true,
+        }
+    }
+
+    /// When the next call may be made.
+    fn due(&self, budgets: &Budgets) -> Time {
+        self.next.0.max(budgets.opens(self.target.via, self.is_routine(budgets)))
+    }
+
+    /// The order in which VIPs get to use the budget: moves, what leads to them, then the longest wait.
+    #[must_use]
+    pub fn rank(&self) -> (bool, bool, Time) {
+        let is_wanted =
+            self.claim.as_ref().is_some_and(|claim| !claim.has_arrived && !self.report.routed_here);
+        (!matches!(self.next.1, ProviderCall::Assign { .. }), !is_wanted, self.next.0)
     }
 
     /// When there is something to do, after `now`.
     #[must_use]
-    pub fn deadline(&self, now: Time) -> Time {
-        let call = self.running.as_ref().map_or(self.next.0, |running| running.deadline);
+    pub fn deadline(&self, budgets: &Budgets, now: Time) -> Time {
+        let call = self.running.as_ref().map_or_else(|| self.due(budgets), |running| running.deadline);
         self.gives_up().map(|(at, _)| at).filter(|at| *at > now).map_or(call, |at| at.min(call))
     }
 
@@ -247,6 +291,7 @@ impl Carrier {
     pub fn call(
         &mut self,
         may_move: bool,
+        budgets: &mut Budgets,
         id: impl FnOnce() -> ActionId,
         now: Time,
     ) -> Option<(ActionId, ProviderCall)> {
@@ -257,7 +302,7 @@ impl Carrier {
         if self.running.is_none() && self.wanted_test > self.report.test && !is_moving {
             (self.next, self.is_refused) = ((now, ProviderCall::Test), false);
         }
-        if self.running.is_some() || now < self.next.0 {
+        if self.running.is_some() || now < self.due(budgets) {
             return None;
         }
         if let (ProviderCall::Assign { .. }, Some(claim)) = (&self.next.1, &mut self.claim) {
@@ -271,11 +316,14 @@ impl Carrier {
                 claim.since = now;
             }
             (claim.attempts, claim.asked) = (claim.attempts + 1, now);
-            // Its answer comes only when the address is routed.
-            claim.may_serve |= self.target.via == Via::HetznerRobot;
+            claim.may_serve |= self.target.answers_when_routed();
             self.report.state = Some(CarrierState::Moving);
         }
         let (id, call) = (id(), self.next.1.clone());
+        let requests = budgets.spend(&self.target, &call, self.is_routine(budgets), now);
+        if let Some(claim) = &mut self.claim {
+            claim.spent = claim.spent.saturating_add(requests);
+        }
         let deadline = now + call.timeout(&self.target);
         self.running = Some(Running { id, call: call.clone(), deadline, test: self.wanted_test });
         Some((id, call))
@@ -289,10 +337,33 @@ impl Carrier {
             self.report.test = test;
         }
         match outcome {
-            Ok(Answer::Seen { server, routed }) => self.seen(server, routed, now),
+            Ok(Answer::Seen { server, routed } | Answer::Listed { server, routed, .. }) => {
+                self.seen(server, routed, now);
+            }
             Ok(Answer::Moving(progress)) => self.progressed(progress, now),
             Err(error) => self.failed(&call, error, now),
         }
+    }
+
+    /// The call for another VIP has shown that these networks are routed to this node. That saves a check.
+    pub fn listed(&mut self, server: &str, here: &[IpNet], now: Time) {
+        let is_here = here.iter().any(|network| network.contains(&self.target.address));
+        if is_here && self.is_settled() && self.report.server.as_deref() == Some(server) {
+            self.arrived(now);
+        }
+    }
+
+    fn arrived(&mut self, now: Time) {
+        let Some(claim) = &mut self.claim else { return };
+        if !claim.has_arrived {
+            let took = now.ms_from(claim.since).unsigned_abs();
+            self.report.moved_in_ms = (claim.attempts > 0).then_some(took);
+            claim.restart(true, now);
+        }
+        claim.may_serve = true;
+        self.report.state = Some(CarrierState::Here);
+        let pause = (now - claim.since).max(FIRST_RECHECK).max(self.target.pace());
+        self.succeeded(now + pause.min(self.target.recheck), ProviderCall::Look);
     }
 
     fn seen(&mut self, server: String, routed: Routed, now: Time) {
@@ -313,15 +384,7 @@ impl Carrier {
             return self.failed(&ProviderCall::Look, CarrierError::new(CarrierErrorKind::Locked, ""), now);
         }
         if self.report.routed_here {
-            if !claim.has_arrived {
-                let took = now.ms_from(claim.since).unsigned_abs();
-                self.report.moved_in_ms = (claim.attempts > 0).then_some(took);
-                claim.restart(true, now);
-            }
-            claim.may_serve = true;
-            self.report.state = Some(CarrierState::Here);
-            let pause = (now - claim.since).max(FIRST_RECHECK).max(self.target.pace());
-            return self.succeeded(now + pause.min(self.target.recheck), ProviderCall::Look);
+            return self.arrived(now);
         }
         self.report.state = Some(CarrierState::Elsewhere);
         if claim.has_arrived {
@@ -333,13 +396,20 @@ impl Carrier {
         if std::mem::take(&mut claim.is_done) {
             return self.failed(&ProviderCall::Look, CarrierError::new(CarrierErrorKind::NotDone, ""), now);
         }
-        self.next = (now, ProviderCall::Assign { seen: routed });
+        // The move has not worked. Another node may try before this one does again.
+        let is_late = std::mem::take(&mut claim.is_open) && now >= claim.since + UNREACHABLE_TIMEOUT;
+        self.next = if is_late {
+            (now + self.target.pace(), ProviderCall::Look)
+        } else {
+            (now, ProviderCall::Assign { seen: routed })
+        };
     }
 
     fn progressed(&mut self, progress: Progress, now: Time) {
         let Some(claim) = &mut self.claim else { return };
         (claim.may_serve, self.report.routed_here) = (true, true);
         match progress {
+            Progress::Done if self.target.answers_when_routed() => self.arrived(now),
             Progress::Done => (claim.is_done, self.next) = (true, (now, ProviderCall::Look)),
             Progress::Running(_) if now >= claim.asked + self.target.timeout => {
                 (claim.is_done, self.next) = (true, (now + self.target.pace(), ProviderCall::Look));
@@ -357,6 +427,16 @@ impl Carrier {
 
     /// The call may have worked all the same, so the next one only looks.
     fn failed(&mut self, call: &ProviderCall, error: CarrierError, now: Time) {
+        let is_move = matches!(call, ProviderCall::Assign { .. });
+        let lacks_reads =
+            error.kind == CarrierErrorKind::RateLimited && !is_move && self.target.moves_without_reads();
+        if let Some(claim) = &mut self.claim {
+            claim.is_open = is_move && error.kind == CarrierErrorKind::Unreachable;
+            if lacks_reads && *call == ProviderCall::Look && !claim.has_arrived {
+                self.next = (now, ProviderCall::Assign { seen: Routed::Nowhere });
+                return;
+            }
+        }
         let is_refusal = match call {
             ProviderCall::Assign { .. } => !error.kind.is_temporary(),
             ProviderCall::Poll { .. } => error.kind == CarrierErrorKind::Refused,
@@ -367,7 +447,9 @@ impl Carrier {
         let at = now + self.pause(error.kind.is_temporary() && self.is_claimed()).max(asked);
         self.next = (at, if self.is_claimed() { ProviderCall::Look } else { ProviderCall::Test });
         let is_local = matches!(error.kind, CarrierErrorKind::Setting | CarrierErrorKind::Credentials);
-        self.quiet_until = if is_local || error.kind.is_temporary() { now + asked } else { at };
+        if !lacks_reads {
+            self.quiet_until = if is_local || error.kind.is_temporary() { now + asked } else { at };
+        }
         self.failures += 1;
         self.report.state = self.claim.as_ref().map(|_| match error.kind {
             CarrierErrorKind::Locked => CarrierState::Moving,

@@ -5,14 +5,15 @@
 
 use std::collections::BTreeMap;
 
-use sfha_proto::carrier::{CarrierReport, CarrierState};
+use sfha_proto::carrier::{CarrierErrorKind, CarrierReport, CarrierState};
 use sfha_proto::status::ResourceProblem;
 
 use super::Cluster;
 use crate::action::Action;
 use crate::agreement::ledger::ResourceKey;
 use crate::agreement::message::{Failures, GroupMessage};
-use crate::carrier::{Carrier, Outcome};
+use crate::carrier::budget::Budgets;
+use crate::carrier::{Answer, Carrier, Outcome};
 use crate::ids::{ActionId, NodeId};
 use crate::time::Time;
 
@@ -21,6 +22,7 @@ pub(super) struct Carriers {
     /// The configuration that `vips` follows.
     revision: Option<u64>,
     vips: BTreeMap<String, Carried>,
+    budgets: Budgets,
     deadline: Option<Time>,
 }
 
@@ -47,6 +49,9 @@ impl Carriers {
     }
 
     pub(super) fn answered(&mut self, name: &str, id: ActionId, outcome: Outcome, now: Time) {
+        if let Ok(Answer::Listed { server, here, .. }) = &outcome {
+            self.vips.values_mut().for_each(|vip| vip.own.listed(server, here, now));
+        }
         if let Some(vip) = self.vips.get_mut(name) {
             vip.own.answered(id, outcome, now);
         }
@@ -70,10 +75,16 @@ impl Cluster {
         }
         let mut vips = std::mem::take(&mut self.carriers.vips);
         for (name, vip) in &mut vips {
+            self.follow_claim(name, vip, now);
+        }
+        self.carriers.budgets.share(vips.values().map(|vip| &vip.own), self.state.nodes.len(), now);
+        let mut in_turn: Vec<_> = vips.iter_mut().collect();
+        in_turn.sort_by_key(|(_, vip)| vip.own.rank());
+        for (name, vip) in in_turn {
             self.follow_carrier(name, vip, now);
             self.report_carrier(name, vip);
         }
-        self.carriers.deadline = vips.values().map(|vip| vip.own.deadline(now)).min();
+        self.carriers.deadline = vips.values().map(|vip| vip.own.deadline(&self.carriers.budgets, now)).min();
         self.carriers.vips = vips;
     }
 
@@ -95,7 +106,7 @@ impl Cluster {
         old.into_keys().for_each(|name| self.outbox.push(Action::CancelCarrier { name }));
     }
 
-    fn follow_carrier(&mut self, name: &str, vip: &mut Carried, now: Time) {
+    fn follow_claim(&mut self, name: &str, vip: &mut Carried, now: Time) {
         let is_mine = self.is_to_serve(name);
         if is_mine && !vip.own.is_claimed() {
             vip.own.claim(now);
@@ -103,14 +114,21 @@ impl Cluster {
             vip.own.let_go(now);
             self.outbox.push(Action::CancelCarrier { name: name.to_owned() });
         }
+    }
+
+    fn follow_carrier(&mut self, name: &str, vip: &mut Carried, now: Time) {
         let may_move = self.may_acquire() && !self.state.maintenance;
-        if let Some((id, call)) = vip.own.call(may_move, || self.outbox.new_id(), now) {
+        if let Some((id, call)) =
+            vip.own.call(may_move, &mut self.carriers.budgets, || self.outbox.new_id(), now)
+        {
             let target = Box::new(vip.own.target().clone());
             self.outbox.push(Action::CallCarrier { id, name: name.to_owned(), target, call });
         }
         let is_acquiring = self.held.contains(name) && !self.held.is_active(name);
         match vip.own.obstacle(now).filter(|_| may_move && !is_acquiring) {
-            Some(kind) if kind.is_temporary() && !self.has_better_node(name, vip) => vip.own.serve_anyway(),
+            Some(kind) if kind.is_temporary() && !self.has_better_node(name, vip, kind) => {
+                vip.own.serve_anyway()
+            }
             Some(_) => {
                 vip.own.give_up(now);
                 self.give_up(name, ResourceProblem::CarrierFailed.as_str());
@@ -122,8 +140,9 @@ impl Cluster {
         }
     }
 
-    /// Another node that could take the VIP has the address, or reached the provider when it tried last.
-    fn has_better_node(&self, name: &str, vip: &Carried) -> bool {
+    /// Another node that could take the VIP has the address, or reached the provider when it tried last. A rate
+    /// limit is the same for all nodes.
+    fn has_better_node(&self, name: &str, vip: &Carried, kind: CarrierErrorKind) -> bool {
         let can_take = |node: &NodeId| {
             *node != self.settings.me
                 && !self.ledger.is_unable(name, *node)
@@ -131,7 +150,9 @@ impl Cluster {
         };
         let mut reports =
             self.candidates().into_iter().filter(can_take).filter_map(|node| vip.reports.get(&node));
-        reports.any(|report| report.routed_here || report.error.is_none())
+        reports.any(|report| {
+            report.routed_here || (report.error.is_none() && kind != CarrierErrorKind::RateLimited)
+        })
     }
 
     fn report_carrier(&mut self, name: &str, vip: &mut Carried) {

@@ -176,9 +176,7 @@ impl Target {
             None if matches!(via, Via::Webhook | Via::Program) => Server::Known(node.to_owned()),
             None => Server::Metadata,
         };
-        // Hetzner Robot answers 100 questions an hour.
-        let seconds_for_each = if via == Via::HetznerRobot { 60 } else { 5 };
-        let recheck = Duration::from_secs((seconds_for_each * vips as u64).max(60));
+        let recheck = Duration::from_secs((5 * vips as u64).max(60));
         let timeout = Duration::from_secs(match via {
             Via::Ovh | Via::OvhCloud => 300,
             Via::HetznerRobot => 180,
@@ -193,6 +191,18 @@ impl Target {
             recheck: provider.recheck_ms.map_or(recheck, Duration::from_millis),
             timeout: provider.timeout_ms.map_or(timeout, Duration::from_millis),
         }
+    }
+
+    /// Whether the answer to a move comes only when the address is routed.
+    #[must_use]
+    pub fn answers_when_routed(&self) -> bool {
+        self.via == Via::HetznerRobot
+    }
+
+    /// Whether moves have a quota apart from that of reads, and one to the present holder does no harm.
+    #[must_use]
+    pub fn moves_without_reads(&self) -> bool {
+        self.via == Via::HetznerRobot
     }
 
     /// Shortest time between two questions about a move.

@@ -22,6 +22,12 @@ pub(super) struct Provider {
     fails: BTreeMap<NodeId, CarrierErrorKind>,
     /// Nodes whose moves fail.
     refuses: BTreeMap<NodeId, CarrierErrorKind>,
+    /// All calls but moves fail.
+    hides: Option<CarrierErrorKind>,
+    /// Moves are carried out before they are answered, even if the answer is an error.
+    is_prompt: bool,
+    /// How long it asks to be left alone, if not [`RETRY_AFTER`].
+    retry_after: Option<u64>,
     /// It accepts moves and does nothing.
     is_lazy: bool,
     calls: usize,
@@ -33,11 +39,16 @@ impl Provider {
         let is_move = matches!(call, ProviderCall::Assign { .. });
         self.calls += 1;
         self.moves.extend(is_move.then_some(node));
-        let outcome = match (self.fails.get(&node).or(self.refuses.get(&node).filter(|_| is_move)), call) {
+        if is_move && self.is_prompt {
+            self.routed = Some(node);
+        }
+        let refusal = if is_move { self.refuses.get(&node) } else { self.hides.as_ref() };
+        let outcome = match (self.fails.get(&node).or(refusal), call) {
             (Some(kind), _) => Err(CarrierError {
-                retry_after_ms: (*kind == RateLimited).then_some(RETRY_AFTER),
+                retry_after_ms: (*kind == RateLimited).then_some(self.retry_after.unwrap_or(RETRY_AFTER)),
                 ..CarrierError::new(*kind, "")
             }),
+            (None, ProviderCall::Assign { .. }) if self.is_prompt => Ok(Answer::Moving(Progress::Done)),
             (None, ProviderCall::Assign { .. }) => Ok(Answer::Moving(Progress::Running(String::new()))),
             (None, ProviderCall::Poll { .. }) => {
                 self.routed = if self.is_lazy { self.routed } else { Some(node) };
@@ -58,15 +69,15 @@ fn all(kind: CarrierErrorKind) -> BTreeMap<NodeId, CarrierErrorKind> {
 
 /// Three nodes, a second after the VIP `web` was added.
 fn with(provider: Provider) -> Lab {
+    with_via(Via::HetznerCloud, provider)
+}
+
+fn with_via(via: Via, provider: Provider) -> Lab {
     let mut lab = Lab::new(3);
     lab.provider = provider;
     let state = lab.nodes[&1].state();
     let mut configured = Box::new(state.configured());
-    let vip = Vip {
-        via: Via::HetznerCloud,
-        prefer: vec!["n1".into()],
-        ..Vip::new("203.0.113.7/32".parse().unwrap())
-    };
+    let vip = Vip { via, prefer: vec!["n1".into()], ..Vip::new("203.0.113.7/32".parse().unwrap()) };
     configured.vips = [("web".to_owned(), vip)].into();
     lab.propose(1, 1, Command::Configure { revision: state.revision, configured });
     lab.pass(1000);
@@ -217,6 +228,77 @@ fn a_provider_is_left_alone_for_as_long_as_it_asks() {
     assert_eq!(lab.provider.calls, calls);
     lab.pass(2000);
     assert_on(&lab, 1, CarrierState::Here);
+}
+
+#[test]
+fn a_rate_limit_hands_the_vip_to_no_other_node_since_all_share_it() {
+    for pause in [5000, RETRY_AFTER] {
+        let mut lab = with(Provider { retry_after: Some(pause), ..Provider::default() });
+        lab.provider.fails.insert(2, RateLimited);
+        cut_off_the_first(&mut lab);
+        lab.pass(1000);
+        lab.provider.fails.clear();
+        lab.pass(pause + 2000);
+        assert_on(&lab, 2, CarrierState::Here);
+        assert_eq!(lab.provider.moves, [1, 2]);
+    }
+}
+
+#[test]
+fn a_move_by_an_operator_outlasts_a_short_rate_limit_and_returns_after_a_long_one() {
+    for (pause, node) in [(5000, 2), (RETRY_AFTER, 1)] {
+        let mut lab = with(Provider { retry_after: Some(pause), ..Provider::default() });
+        lab.provider.fails.insert(2, RateLimited);
+        lab.tell(1, Event::Move { request: 2, to: Some(2), names: ["web".to_owned()].into() });
+        lab.pass(1000);
+        lab.provider.fails.clear();
+        lab.pass(9000);
+        assert_on(&lab, node, CarrierState::Here);
+    }
+}
+
+#[test]
+fn a_move_without_an_answer_is_given_up_only_after_a_look_at_the_holder() {
+    for (is_prompt, node) in [(true, 2), (false, 3)] {
+        let mut lab = with(Provider { retry_after: Some(0), ..Provider::default() });
+        (lab.provider.is_prompt, lab.provider.hides) = (is_prompt, Some(RateLimited));
+        lab.provider.refuses.insert(2, Unreachable);
+        // Two failures make the pause after the move longer than the node's patience.
+        cut_off_the_first(&mut lab);
+        lab.pass(2000);
+        lab.provider.hides = None;
+        lab.pass(9000);
+        assert_on(&lab, node, CarrierState::Here);
+    }
+}
+
+#[test]
+fn hetzner_robot_moves_an_address_with_no_reads_left() {
+    let mut lab = with_via(Via::HetznerRobot, Provider { is_prompt: true, ..Provider::default() });
+    lab.provider.hides = Some(RateLimited);
+    lab.tell(3, Event::TestCarrier { name: "web".into(), number: 1 });
+    cut_off_the_first(&mut lab);
+    lab.pass(500);
+    assert_on(&lab, 2, CarrierState::Here);
+    assert_eq!(lab.provider.moves, [1, 2]);
+}
+
+#[test]
+fn new_vips_cause_no_test_of_the_others_and_their_calls_share_one_budget() {
+    let mut lab = with_via(Via::HetznerRobot, Provider { is_prompt: true, ..Provider::default() });
+    let state = lab.nodes[&1].state();
+    let (mut configured, revision) = (Box::new(state.configured()), state.revision);
+    for host in 10..30 {
+        let vip =
+            Vip { address: format!("203.0.113.{host}/32").parse().unwrap(), ..state.vips["web"].clone() };
+        configured.vips.insert(format!("web{host}"), vip);
+    }
+    let calls = lab.provider.calls;
+    lab.propose(1, 2, Command::Configure { revision, configured });
+    lab.pass(1000);
+    assert_eq!(lab.provider.calls - calls, 20, "the holder looks once; the others have spent their share");
+    lab.pass(120_000);
+    assert!(lab.provider.calls - calls < 30, "{}", lab.provider.calls - calls);
 }
 
 #[test]
