@@ -1,19 +1,22 @@
 //! AWS EC2: an Elastic IP, a secondary address, or a route. A server's id is that of its network interface.
 
+pub mod account;
+
 use ipnet::IpNet;
 use reqwest::Method;
-use sfha_proto::Secret;
-use tokio::sync::OnceCell;
 
+use self::account::Account;
 use crate::context::{Context, plain_id, setting, unexpected};
-use crate::credentials::{Profile, expected};
 use crate::http::{FORM, Request, encode};
-use crate::sigv4::{Keys, Scheme};
 use crate::xml::Element;
 use crate::{Answer, Carrier, Kind, Progress, Result, Routed};
 
-const SCHEME: Scheme = Scheme { prefix: "AWS4", date_header: "x-amz-date", service: "ec2" };
 const INTERFACE: &str = "NetworkInterfaceId";
+
+/// With this parameter, a change only checks the right to make it.
+const DRY_RUN: (&str, &str) = ("DryRun", "true");
+
+type Parameters<'a> = [(&'a str, &'a str)];
 
 enum Mode {
     Elastic,
@@ -21,20 +24,11 @@ enum Mode {
     Route(Vec<String>),
 }
 
-struct Login {
-    keys: Keys,
-    session: Option<Secret<String>>,
-}
-
 pub struct Aws {
-    cx: Context,
+    account: Account,
     url: String,
-    region: String,
     address: String,
     mode: Mode,
-    /// From the file, or else from the instance's role on first use.
-    login: OnceCell<Login>,
-    metadata_token: OnceCell<Secret<String>>,
 }
 
 fn mode(cx: &Context) -> Result<Mode> {
@@ -48,13 +42,6 @@ fn mode(cx: &Context) -> Result<Mode> {
         }
         Some(_) => Err(setting("kind")),
     }
-}
-
-fn login_from_file(cx: &Context) -> Result<Login> {
-    let profile = Profile::with(cx, "aws_access_key_id")?;
-    let keys =
-        Keys { access: profile.get("aws_access_key_id")?, secret: profile.get("aws_secret_access_key")? };
-    Ok(Login { keys, session: profile.get("aws_session_token").ok() })
 }
 
 fn error_kind(code: &str) -> Option<Kind> {
@@ -79,91 +66,51 @@ fn holder(element: &Element) -> Result<Routed> {
 
 impl Aws {
     pub fn new(cx: Context) -> Result<Self> {
-        Ok(Self {
-            region: cx.word("region")?,
-            url: cx.base_url("api_url")? + "/",
-            address: cx.setup.address.to_string(),
-            mode: mode(&cx)?,
-            login: OnceCell::new_with(cx.setup.secret.as_ref().map(|_| login_from_file(&cx)).transpose()?),
-            metadata_token: OnceCell::new(),
-            cx,
-        })
+        let (region, url) = (cx.word("region")?, cx.base_url("api_url")? + "/");
+        let (address, mode) = (cx.setup.address.to_string(), mode(&cx)?);
+        Ok(Self { account: Account::new(cx, "ec2", region)?, url, address, mode })
     }
 
-    async fn read_metadata_token(&self) -> Result<Secret<String>> {
-        let request = self.cx.metadata_request(Method::PUT, "/latest/api/token")?;
-        let reply =
-            self.cx.send_metadata(request.header("x-aws-ec2-metadata-token-ttl-seconds", "600")).await?;
-        Ok(self.cx.hide(&plain_id(&reply.text)?))
-    }
-
-    async fn metadata_request(&self, path: &str) -> Result<Request> {
-        let token = self.metadata_token.get_or_try_init(|| self.read_metadata_token()).await?;
-        let request = self.cx.metadata_request(Method::GET, &format!("/latest/meta-data/{path}"))?;
-        Ok(request.header("x-aws-ec2-metadata-token", token.reveal()))
-    }
-
-    /// A property of this instance's first interface.
-    async fn own(&self, property: &str) -> Result<String> {
-        let mac = plain_id(&self.cx.send_metadata(self.metadata_request("mac").await?).await?.text)?;
-        let request = self.metadata_request(&format!("network/interfaces/macs/{mac}/{property}")).await?;
-        plain_id(&self.cx.send_metadata(request).await?.text)
-    }
-
-    async fn login_from_role(&self) -> Result<Login> {
-        let roles = self.cx.send(self.metadata_request("iam/security-credentials/").await?).await?;
-        let path = match roles.status {
-            200 => format!("iam/security-credentials/{}", plain_id(&roles.text)?),
-            404 => return Err(expected("token_file, or a role for the instance")),
-            _ => return Err(unexpected()),
-        };
-        let answer = self.cx.send_metadata(self.metadata_request(&path).await?).await?.json;
-        let get = |key: &str| answer[key].as_str().map(|value| self.cx.hide(value)).ok_or_else(unexpected);
-        let keys = Keys { access: get("AccessKeyId")?, secret: get("SecretAccessKey")? };
-        Ok(Login { keys, session: Some(get("Token")?) })
-    }
-
-    async fn call(&self, action: &str, parameters: &[(&str, &str)]) -> Result<Element> {
-        let login = self.login.get_or_try_init(|| Box::pin(self.login_from_role())).await?;
+    async fn call(&self, action: &str, parameters: &Parameters<'_>) -> Result<Element> {
         let mut body = format!("Action={action}&Version=2016-11-15");
         body.extend(parameters.iter().map(|(key, value)| format!("&{key}={}", encode(value))));
-        let mut request = Request::new(Method::POST, self.url.clone())
-            .body(FORM, body)
-            .changes(!action.starts_with("Describe"));
-        if let Some(session) = &login.session {
-            request = request.header("x-amz-security-token", session.reveal());
-        }
-        let reply = self.cx.send(SCHEME.sign(&self.cx, request, &login.keys, &self.region)?).await?;
+        let is_dry_run = parameters.contains(&DRY_RUN);
+        let request = Request::new(Method::POST, self.url.clone()).body(FORM, body);
+        let reply =
+            self.account.send(request.changes(!action.starts_with("Describe") && !is_dry_run)).await?;
         let root = Element::parse(&reply.text).unwrap_or_default();
         if reply.is_success() {
             return if root.name().starts_with(action) { Ok(root) } else { Err(unexpected()) };
         }
         let code = root.text("Errors/Error/Code");
+        if is_dry_run && code == "DryRunOperation" {
+            return Ok(root);
+        }
         let kind = error_kind(code).unwrap_or(reply.kind(Kind::Unreachable));
-        Err(self.cx.failure(&reply, kind, code, root.text("Errors/Error/Message")))
+        Err(self.account.cx.failure(&reply, kind, code, root.text("Errors/Error/Message")))
     }
 
     fn by_family(&self, v4: &'static str, v6: &'static str) -> &'static str {
-        if self.cx.setup.address.is_ipv4() { v4 } else { v6 }
+        if self.account.cx.setup.address.is_ipv4() { v4 } else { v6 }
     }
 
     async fn interface(&self, server: &str) -> Result<Element> {
         let answer = self.call("DescribeNetworkInterfaces", &[("NetworkInterfaceId.1", server)]).await?;
         let found =
             answer.items("networkInterfaceSet")?.iter().find(|it| it.text("networkInterfaceId") == server);
-        found.cloned().ok_or_else(|| self.cx.no_such_server(server))
+        found.cloned().ok_or_else(|| self.account.cx.no_such_server(server))
     }
 
     async fn elastic_ip(&self) -> Result<Element> {
         let answer = self.call("DescribeAddresses", &[("PublicIp.1", &self.address)]).await?;
-        answer.items("addressesSet")?.first().cloned().ok_or_else(|| self.cx.no_such_address())
+        answer.items("addressesSet")?.first().cloned().ok_or_else(|| self.account.cx.no_such_address())
     }
 
-    async fn assign_elastic(&self, server: &str) -> Result<()> {
+    async fn assign_elastic(&self, server: &str, more: &Parameters<'_>) -> Result<()> {
         let ip = self.elastic_ip().await?;
         let parameters =
             [("AllocationId", ip.text("allocationId")), (INTERFACE, server), ("AllowReassociation", "true")];
-        self.call("AssociateAddress", &parameters).await.map(drop)
+        self.call("AssociateAddress", &[&parameters, more].concat()).await.map(drop)
     }
 
     async fn interfaces_with_vip(&self) -> Result<Vec<Element>> {
@@ -176,7 +123,7 @@ impl Aws {
         let mut found = self.interfaces_with_vip().await?;
         // Other VPCs of the account may use the same private address.
         if found.windows(2).any(|pair| pair[0].text("vpcId") != pair[1].text("vpcId")) {
-            let own = self.own("vpc-id").await?;
+            let own = self.account.own("vpc-id").await?;
             found.retain(|interface| interface.text("vpcId") == own);
         }
         match found.as_slice() {
@@ -188,7 +135,7 @@ impl Aws {
 
     async fn assign_secondary(&self, server: &str) -> Result<()> {
         let address = self.address.as_str();
-        if self.cx.setup.address.is_ipv4() {
+        if self.account.cx.setup.address.is_ipv4() {
             let parameters =
                 [(INTERFACE, server), ("PrivateIpAddress.1", address), ("AllowReassignment", "true")];
             return self.call("AssignPrivateIpAddresses", &parameters).await.map(drop);
@@ -208,14 +155,15 @@ impl Aws {
 
     async fn routed_in(&self, tables: &[String]) -> Result<Routed> {
         let key = self.by_family("destinationCidrBlock", "destinationIpv6CidrBlock");
-        let destination = IpNet::from(self.cx.setup.address);
+        let destination = IpNet::from(self.account.cx.setup.address);
         let mut targets = Vec::new();
         for table in tables {
             let answer = self.call("DescribeRouteTables", &[("RouteTableId.1", table)]).await?;
             let routes = answer.items("routeTableSet/item/routeSet")?;
             let route = routes.iter().find(|route| route.text(key).parse() == Ok(destination));
-            let missing =
-                || self.cx.error(Kind::NoSuchAddress, &format!("no route to {destination} in {table}"));
+            let missing = || {
+                self.account.cx.error(Kind::NoSuchAddress, &format!("no route to {destination} in {table}"))
+            };
             targets.push(holder(route.ok_or_else(missing)?)?);
         }
         targets.dedup();
@@ -223,12 +171,12 @@ impl Aws {
         Ok(if targets.len() == 1 { targets.remove(0) } else { Routed::Nowhere })
     }
 
-    async fn replace_routes(&self, tables: &[String], server: &str) -> Result<()> {
+    async fn replace_routes(&self, tables: &[String], server: &str, more: &Parameters<'_>) -> Result<()> {
         let key = self.by_family("DestinationCidrBlock", "DestinationIpv6CidrBlock");
-        let destination = IpNet::from(self.cx.setup.address).to_string();
+        let destination = IpNet::from(self.account.cx.setup.address).to_string();
         for table in tables {
-            self.call("ReplaceRoute", &[("RouteTableId", table), (key, &destination), (INTERFACE, server)])
-                .await?;
+            let parameters = [("RouteTableId", table.as_str()), (key, &destination), (INTERFACE, server)];
+            self.call("ReplaceRoute", &[&parameters, more].concat()).await?;
         }
         Ok(())
     }
@@ -236,19 +184,23 @@ impl Aws {
 
 impl Carrier for Aws {
     fn own_server(&self) -> Answer<'_, String> {
-        Box::pin(self.own("interface-id"))
+        Box::pin(self.account.own("interface-id"))
     }
 
     fn check_server<'a>(&'a self, server: &'a str) -> Answer<'a, ()> {
         Box::pin(async move {
             let interface = self.interface(server).await?;
-            // AWS would accept the route and drop its traffic.
-            if matches!(self.mode, Mode::Route(_)) && interface.text("sourceDestCheck") == "true" {
-                return Err(self
+            match &self.mode {
+                Mode::Elastic => self.assign_elastic(server, &[DRY_RUN]).await,
+                // These actions have no dry run.
+                Mode::Secondary => Ok(()),
+                // AWS would accept the route and drop its traffic.
+                Mode::Route(_) if interface.text("sourceDestCheck") == "true" => Err(self
+                    .account
                     .cx
-                    .error(Kind::Refused, &format!("source/destination check is on for {server}")));
+                    .error(Kind::Refused, &format!("source/destination check is on for {server}"))),
+                Mode::Route(tables) => self.replace_routes(tables, server, &[DRY_RUN]).await,
             }
-            Ok(())
         })
     }
 
@@ -263,9 +215,9 @@ impl Carrier for Aws {
     fn assign<'a>(&'a self, server: &'a str, _seen: &'a Routed) -> Answer<'a, Progress> {
         Box::pin(async move {
             match &self.mode {
-                Mode::Elastic => self.assign_elastic(server).await?,
+                Mode::Elastic => self.assign_elastic(server, &[]).await?,
                 Mode::Secondary => self.assign_secondary(server).await?,
-                Mode::Route(tables) => self.replace_routes(tables, server).await?,
+                Mode::Route(tables) => self.replace_routes(tables, server, &[]).await?,
             }
             Ok(Progress::Done)
         })

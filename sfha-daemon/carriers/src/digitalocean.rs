@@ -1,10 +1,10 @@
-//! DigitalOcean: a reserved IPv4 address. The ticket is the action's id.
+//! DigitalOcean: a reserved IPv4 address. The ticket is `ACTION:SERVER`.
 
 use jiff::Timestamp;
 use serde_json::{Value, json};
 use sfha_proto::Secret;
 
-use crate::context::{Context, plain_id, unexpected};
+use crate::context::{Context, unexpected};
 use crate::http::{Request, encode, retry_after_ms};
 use crate::json::{field, holder_in, id, text};
 use crate::{Answer, Carrier, Kind, Progress, Result, Routed, credentials, is_at};
@@ -41,10 +41,10 @@ impl DigitalOcean {
         Err(error)
     }
 
-    fn progress(&self, answer: &Value) -> Result<Progress> {
+    fn progress(&self, answer: &Value, server: &str) -> Result<Progress> {
         let action = id(&answer["action"]["id"])?;
         match text(&answer["action"]["status"]) {
-            "in-progress" => Ok(Progress::Running(action)),
+            "in-progress" => Ok(Progress::Running(format!("{action}:{server}"))),
             "completed" => Ok(Progress::Done),
             "errored" => Err(self.cx.error(Kind::Refused, &format!("action {action} errored"))),
             _ => Err(unexpected()),
@@ -54,7 +54,7 @@ impl DigitalOcean {
 
 impl Carrier for DigitalOcean {
     fn own_server(&self) -> Answer<'_, String> {
-        Box::pin(async { plain_id(&self.cx.metadata("/metadata/v1/id").await?.text) })
+        Box::pin(self.cx.metadata_id("/metadata/v1/id", None))
     }
 
     fn check_server<'a>(&'a self, server: &'a str) -> Answer<'a, ()> {
@@ -80,14 +80,22 @@ impl Carrier for DigitalOcean {
             }
             self.progress(
                 &self.call(&format!("{}/actions", self.path), Some(body), Kind::NoSuchServer).await?,
+                server,
             )
         })
     }
 
     fn poll<'a>(&'a self, ticket: &'a str) -> Answer<'a, Progress> {
         Box::pin(async move {
-            let path = format!("{}/actions/{}", self.path, encode(ticket));
-            self.progress(&self.call(&path, None, Kind::Unreachable).await?)
+            let (action, server) = ticket.split_once(':').ok_or_else(unexpected)?;
+            match self.call(&format!("{}/actions/{}", self.path, encode(action)), None, Kind::NotDone).await {
+                // A fresh action may not be found yet.
+                Err(error) if error.kind == Kind::NotDone => {
+                    let is_done = is_at(&self.routed().await?, server);
+                    Ok(if is_done { Progress::Done } else { Progress::Running(ticket.to_owned()) })
+                }
+                answer => self.progress(&answer?, server),
+            }
         })
     }
 }

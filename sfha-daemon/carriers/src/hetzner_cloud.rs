@@ -6,7 +6,7 @@ use serde_json::{Value, json};
 use sfha_proto::Secret;
 use tokio::sync::Mutex;
 
-use crate::context::{Context, plain_id, setting, unexpected};
+use crate::context::{Context, setting, unexpected};
 use crate::http::{MAX_PAGES, Reply, Request, encode};
 use crate::json::{covers, field, holder, id, list, text};
 use crate::{Answer, Carrier, Kind, Progress, Result, Routed, credentials};
@@ -157,13 +157,22 @@ fn then_assign(answer: &Value, server: &str) -> Result<Progress> {
 
 impl Carrier for HetznerCloud {
     fn own_server(&self) -> Answer<'_, String> {
-        Box::pin(async { plain_id(&self.cx.metadata("/hetzner/v1/metadata/instance-id").await?.text) })
+        Box::pin(self.cx.metadata_id("/hetzner/v1/metadata/instance-id", None))
     }
 
     fn check_server<'a>(&'a self, server: &'a str) -> Answer<'a, ()> {
         Box::pin(async move {
             let server = self.server(server).await?;
-            if self.network.is_some() { self.aliases(&server).map(drop) } else { Ok(()) }
+            if self.network.is_some() {
+                return self.aliases(&server).map(drop);
+            }
+            let family = if self.cx.setup.address.is_ipv4() { "ipv4" } else { "ipv6" };
+            if field(&server["public_net"], family)?.is_null() {
+                return Err(self
+                    .cx
+                    .error(Kind::Refused, &format!("{} has no primary {family} address", server["id"])));
+            }
+            Ok(())
         })
     }
 
@@ -184,7 +193,11 @@ impl Carrier for HetznerCloud {
     fn poll<'a>(&'a self, ticket: &'a str) -> Answer<'a, Progress> {
         Box::pin(async move {
             let (action, server) = ticket.split_once(':').unwrap_or((ticket, ""));
-            let answer = self.call(&format!("/actions/{}", encode(action)), None, Kind::Unreachable).await?;
+            let answer = match self.call(&format!("/actions/{}", encode(action)), None, Kind::NotDone).await {
+                // A fresh action may not be found yet.
+                Err(error) if error.kind == Kind::NotDone => return Ok(Progress::Running(ticket.to_owned())),
+                answer => answer?,
+            };
             match self.progress(&answer)? {
                 Progress::Running(_) => Ok(Progress::Running(ticket.to_owned())),
                 Progress::Done if server.is_empty() => Ok(Progress::Done),

@@ -10,9 +10,9 @@ use sfha_proto::Secret;
 use tokio::sync::OnceCell;
 
 use crate::client::{http_client, read_body};
-use crate::context::{Context, unexpected};
+use crate::context::{Context, plain_id, unexpected};
 use crate::credentials::expected;
-use crate::{Answer, CarrierError, Kind, Result};
+use crate::{Answer, CarrierError, Kind, Result, json};
 
 /// A page of fifty servers has a few hundred kilobytes.
 const MAX_ANSWER_BYTES: usize = 2 * 1024 * 1024;
@@ -179,6 +179,9 @@ impl Context {
 
     /// The error for an answer, with the provider's own code and message.
     pub fn failure(&self, reply: &Reply, kind: Kind, code: &str, message: &str) -> CarrierError {
+        if kind == Kind::Denied {
+            self.forget_credentials();
+        }
         let colon = if message.is_empty() || code.is_empty() { "" } else { ":" };
         let error = self.error(kind, &format!("HTTP {} {code}{colon} {message}", reply.status));
         CarrierError { retry_after_ms: reply.header_number("retry-after").map(retry_after_ms), ..error }
@@ -196,8 +199,13 @@ impl Context {
         Err(self.failure(&reply, Kind::Unreachable, "", "from the metadata service"))
     }
 
-    pub async fn metadata(&self, path: &str) -> Result<Reply> {
-        self.send_metadata(self.metadata_request(Method::GET, path)?).await
+    /// This server's id: the text at that path, or a field of the JSON there.
+    pub async fn metadata_id(&self, path: &str, field: Option<&str>) -> Result<String> {
+        let read = async {
+            let reply = self.send_metadata(self.metadata_request(Method::GET, path)?).await?;
+            field.map_or_else(|| plain_id(&reply.text), |field| json::id(&reply.json[field]))
+        };
+        self.remembered(path, read).await
     }
 }
 

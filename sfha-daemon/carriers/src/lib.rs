@@ -1,7 +1,7 @@
 //! Drivers that move an address through a provider's API, a webhook or DNS.
 //!
-//! A driver has no default URL, does not retry and keeps no state between calls. Deadlines, retries and re-checks are
-//! decided in the core. A move in several steps carries its next step in the ticket.
+//! A driver has no default URL, does not retry, and keeps nothing between calls but what is in the [`Memory`]. Deadlines,
+//! retries and re-checks are decided in the core. A move in several steps carries its next step in the ticket.
 
 mod aws;
 pub mod client;
@@ -15,6 +15,7 @@ mod hetzner_cloud;
 mod hetzner_robot;
 mod http;
 mod json;
+mod memory;
 mod outscale;
 mod ovh;
 mod ovh_cloud;
@@ -29,10 +30,12 @@ use std::net::IpAddr;
 use std::sync::Arc;
 
 use futures_util::future::BoxFuture;
+use ipnet::IpNet;
 use sfha_proto::Secret;
 use sfha_proto::carrier::{CarrierError, CarrierErrorKind as Kind, Options, Progress, Routed, Via};
 
 use crate::context::{Context, setting};
+pub use crate::memory::Memory;
 
 type Result<T, E = CarrierError> = std::result::Result<T, E>;
 
@@ -48,6 +51,8 @@ pub struct Setup {
     pub options: Options,
     /// The text of `token_file`.
     pub secret: Option<Secret<String>>,
+    /// What earlier calls have learned.
+    pub memory: Memory,
     /// Asked right before every request that changes something. If false, the call fails with `Locked`.
     pub may_change: Arc<dyn Fn() -> bool + Send + Sync>,
 }
@@ -62,11 +67,16 @@ pub trait Carrier: Send + Sync {
         Box::pin(async { Err(setting("servers")) })
     }
 
-    /// Checks that the provider knows this server. Changes nothing.
+    /// Checks that the address could move to this server, as far as that is possible without changing anything.
     fn check_server<'a>(&'a self, server: &'a str) -> Answer<'a, ()>;
 
     /// Where the address is now.
     fn routed(&self) -> Answer<'_, Routed>;
+
+    /// The networks routed to this server, if [`Self::routed`] has read them all in one list.
+    fn listed(&self, _server: &str) -> Vec<IpNet> {
+        Vec::new()
+    }
 
     /// Starts a move. DNS refuses it if the record no longer is as `seen`; the other providers cannot compare.
     fn assign<'a>(&'a self, server: &'a str, seen: &'a Routed) -> Answer<'a, Progress>;

@@ -2,7 +2,7 @@
 
 use serde_json::{Value, json};
 
-use crate::context::{Context, plain_id};
+use crate::context::Context;
 use crate::credentials::Profile;
 use crate::http::Request;
 use crate::json::{covers, field, holder, list, text};
@@ -27,8 +27,8 @@ impl Outscale {
     }
 
     async fn call(&self, action: &str, body: Value) -> Result<Value> {
-        let request =
-            Request::json(format!("{}/{action}", self.url), Some(body)).changes(!action.starts_with("Read"));
+        let changes = !action.starts_with("Read") && body["DryRun"] != true;
+        let request = Request::json(format!("{}/{action}", self.url), Some(body)).changes(changes);
         let reply = self.cx.send(SCHEME.sign(&self.cx, request, &self.keys, &self.region)?).await?;
         if reply.is_success() {
             return reply.into_json();
@@ -49,18 +49,24 @@ impl Outscale {
             text(&error["Details"]),
         ))
     }
+
+    async fn link(&self, server: &str, is_dry_run: bool) -> Result<()> {
+        let address = self.cx.setup.address;
+        let body = json!({"PublicIp": address, "VmId": server, "AllowRelink": true, "DryRun": is_dry_run});
+        field(&self.call("LinkPublicIp", body).await?, "ResponseContext").map(drop)
+    }
 }
 
 impl Carrier for Outscale {
     fn own_server(&self) -> Answer<'_, String> {
-        Box::pin(async { plain_id(&self.cx.metadata("/latest/meta-data/instance-id").await?.text) })
+        Box::pin(self.cx.metadata_id("/latest/meta-data/instance-id", None))
     }
 
     fn check_server<'a>(&'a self, server: &'a str) -> Answer<'a, ()> {
         Box::pin(async move {
             let answer = self.call("ReadVms", json!({"Filters": {"VmIds": [server]}})).await?;
             let known = list(&answer["Vms"])?.iter().any(|vm| vm["VmId"] == server);
-            if known { Ok(()) } else { Err(self.cx.no_such_server(server)) }
+            if known { self.link(server, true).await } else { Err(self.cx.no_such_server(server)) }
         })
     }
 
@@ -74,9 +80,6 @@ impl Carrier for Outscale {
     }
 
     fn assign<'a>(&'a self, server: &'a str, _seen: &'a Routed) -> Answer<'a, Progress> {
-        Box::pin(async move {
-            let body = json!({"PublicIp": self.cx.setup.address, "VmId": server, "AllowRelink": true});
-            field(&self.call("LinkPublicIp", body).await?, "ResponseContext").map(|_| Progress::Done)
-        })
+        Box::pin(async move { self.link(server, false).await.map(|()| Progress::Done) })
     }
 }

@@ -10,7 +10,7 @@ use tokio::sync::OnceCell;
 use crate::context::{Context, setting, unexpected};
 use crate::credentials::Profile;
 use crate::http::{Reply, Request, encode, hex};
-use crate::json::{field, holder_in, id, text};
+use crate::json::{field, holder_in, id, list, text};
 use crate::{Answer, Carrier, CarrierError, Kind, Progress, Result, Routed, is_at};
 
 pub struct Api {
@@ -86,6 +86,20 @@ impl Ovh {
         Ok(Self { api: Api::new(cx)?, path: format!("/ip/{}", encode(&block)) })
     }
 
+    async fn holder(&self) -> Result<Routed> {
+        let answer = self.api.call(&self.path, None, Kind::NoSuchAddress).await?;
+        holder_in(field(&answer, "routedTo")?, "serviceName")
+    }
+
+    /// The address names its old holder until a move is done.
+    async fn is_moving(&self) -> Result<bool> {
+        let path = format!("{}/task?function=genericMoveFloatingIp", self.path);
+        let tasks = self.api.call(&path, None, Kind::NoSuchAddress).await?;
+        let Some(last) = list(&tasks)?.iter().filter_map(Value::as_u64).max() else { return Ok(false) };
+        let task = self.api.call(&format!("{}/task/{last}", self.path), None, Kind::Unreachable).await?;
+        Ok(matches!(text(&task["status"]), "init" | "todo" | "doing"))
+    }
+
     fn progress(&self, task: &Value) -> Result<Progress> {
         match text(&task["status"]) {
             "done" => Ok(Progress::Done),
@@ -104,23 +118,22 @@ impl Carrier for Ovh {
             let answer = self.api.call(&format!("{}/move", self.path), None, Kind::NoSuchAddress).await?;
             let products = answer.as_object().ok_or_else(unexpected)?.values();
             let listed = products.filter_map(Value::as_array).flatten().any(|to| to["service"] == server);
-            let known = listed || is_at(&self.routed().await?, server);
+            let known = listed || is_at(&self.holder().await?, server);
             if known { Ok(()) } else { Err(self.api.cx.no_such_server(server)) }
         })
     }
 
     fn routed(&self) -> Answer<'_, Routed> {
-        Box::pin(async {
-            let answer = self.api.call(&self.path, None, Kind::NoSuchAddress).await?;
-            holder_in(field(&answer, "routedTo")?, "serviceName")
-        })
+        Box::pin(async { if self.is_moving().await? { Ok(Routed::Busy) } else { self.holder().await } })
     }
 
     fn assign<'a>(&'a self, server: &'a str, _seen: &'a Routed) -> Answer<'a, Progress> {
         Box::pin(async move {
             // Another VIP of the same block may have moved it.
-            if is_at(&self.routed().await?, server) {
-                return Ok(Progress::Done);
+            match self.routed().await? {
+                Routed::Busy => return Err(CarrierError::new(Kind::Locked, "another move is running")),
+                routed if is_at(&routed, server) => return Ok(Progress::Done),
+                _ => {}
             }
             let path = format!("{}/move", self.path);
             self.progress(&self.api.call(&path, Some(json!({"to": server})), Kind::NoSuchServer).await?)

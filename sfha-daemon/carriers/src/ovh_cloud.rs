@@ -6,7 +6,7 @@ use crate::context::Context;
 use crate::http::encode;
 use crate::json::{covers, field, holder, id, list};
 use crate::ovh::Api;
-use crate::{Answer, Carrier, Kind, Progress, Result, Routed, is_at, until_at, while_busy};
+use crate::{Answer, Carrier, CarrierError, Kind, Progress, Result, Routed, is_at, until_at, while_busy};
 
 pub struct OvhCloud {
     api: Api,
@@ -31,7 +31,7 @@ fn routed(ip: &Value) -> Result<Routed> {
 
 impl Carrier for OvhCloud {
     fn own_server(&self) -> Answer<'_, String> {
-        Box::pin(async { id(&self.api.cx.metadata("/openstack/latest/meta_data.json").await?.json["uuid"]) })
+        Box::pin(self.api.cx.metadata_id("/openstack/latest/meta_data.json", Some("uuid")))
     }
 
     fn check_server<'a>(&'a self, server: &'a str) -> Answer<'a, ()> {
@@ -53,7 +53,13 @@ impl Carrier for OvhCloud {
                 return Ok(Progress::Done);
             }
             let path = format!("{}/ip/failover/{}/attach", self.path, encode(&id(&ip["id"])?));
-            Ok(until_at(&routed(&self.api.call(&path, Some(body), Kind::NoSuchServer).await?)?, server))
+            match self.api.call(&path, Some(body), Kind::NoSuchServer).await {
+                // An instance that is not ready yet has no code of its own.
+                Err(error) if error.detail.starts_with("HTTP 400") => {
+                    Err(CarrierError { kind: Kind::Locked, ..error })
+                }
+                ip => Ok(until_at(&routed(&ip?)?, server)),
+            }
         })
     }
 

@@ -88,7 +88,7 @@ fn routed(ip: &Value) -> Result<Routed> {
 
 impl Carrier for Instances {
     fn own_server(&self) -> Answer<'_, String> {
-        Box::pin(async { id(&self.0.cx.metadata("/conf?format=json").await?.json["id"]) })
+        Box::pin(self.0.cx.metadata_id("/conf?format=json", Some("id")))
     }
 
     fn check_server<'a>(&'a self, server: &'a str) -> Answer<'a, ()> {

@@ -7,7 +7,7 @@ use std::path::PathBuf;
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
-use sfha_carriers::{Carrier, Setup};
+use sfha_carriers::{Carrier, Memory, Setup};
 use sfha_core::carrier::{Answer, Outcome, ProviderCall};
 use sfha_core::config::provider::{Server, TOKEN_FILE, Target, default_urls, needs_secret};
 use sfha_core::{ActionId, Event};
@@ -32,13 +32,20 @@ pub(crate) struct Carriers {
     paths: Paths,
     events: mpsc::UnboundedSender<Event>,
     calls: BTreeMap<String, AbortOnDropHandle<()>>,
+    memory: Memory,
     /// Time since the boot. A call that wakes up after a standstill must not act on the quorum of before.
     permitted_until: Arc<Mutex<Duration>>,
 }
 
 impl Carriers {
     pub fn new(paths: Paths, events: mpsc::UnboundedSender<Event>) -> Self {
-        Self { paths, events, calls: BTreeMap::new(), permitted_until: Arc::default() }
+        Self {
+            paths,
+            events,
+            calls: BTreeMap::new(),
+            memory: Memory::default(),
+            permitted_until: Arc::default(),
+        }
     }
 
     /// This node is known to be in its ring: calls may change things for so long.
@@ -50,10 +57,12 @@ impl Carriers {
         let (paths, events, until) =
             (self.paths.clone(), self.events.clone(), Arc::clone(&self.permitted_until));
         let vip = name.clone();
+        let memory = if call == ProviderCall::Test { self.memory.afresh() } else { self.memory.clone() };
         let task = async move {
             let outcome = match credentials(&paths, &target).await {
                 Ok(secret) => {
-                    run(&name, &target, secret, &call, Arc::new(move || since_boot() < *lock(&until))).await
+                    run(&name, &target, secret, memory, &call, Arc::new(move || since_boot() < *lock(&until)))
+                        .await
                 }
                 Err(error) => Err(error),
             };
@@ -84,7 +93,7 @@ impl Carriers {
 /// What is wrong with them.
 pub async fn test(paths: &Paths, name: &str, target: &Target, secret: Option<Secret<String>>) -> Outcome {
     let secret = if secret.is_some() { secret } else { credentials(paths, target).await? };
-    run(name, target, secret, &ProviderCall::Test, Arc::new(|| false)).await
+    run(name, target, secret, Memory::default(), &ProviderCall::Test, Arc::new(|| false)).await
 }
 
 /// The file with the credentials for a provider.
@@ -105,6 +114,7 @@ async fn run(
     name: &str,
     target: &Target,
     secret: Option<Secret<String>>,
+    memory: Memory,
     call: &ProviderCall,
     may_change: Permit,
 ) -> Outcome {
@@ -119,6 +129,7 @@ async fn run(
         address: target.address,
         options,
         secret,
+        memory,
         may_change,
     };
     let carrier = match target.via {
@@ -140,7 +151,12 @@ async fn ask(carrier: &dyn Carrier, server: &Server, call: &ProviderCall) -> Out
     }
     match call {
         ProviderCall::Look | ProviderCall::Test => {
-            Ok(Answer::Seen { routed: carrier.routed().await?, server })
+            let (routed, here) = (carrier.routed().await?, carrier.listed(&server));
+            Ok(if here.is_empty() {
+                Answer::Seen { server, routed }
+            } else {
+                Answer::Listed { server, routed, here }
+            })
         }
         ProviderCall::Assign { seen } => carrier.assign(&server, seen).await.map(Answer::Moving),
         ProviderCall::Poll { ticket } => carrier.poll(ticket).await.map(Answer::Moving),

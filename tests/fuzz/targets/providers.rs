@@ -9,7 +9,7 @@ use std::sync::Arc;
 use futures_util::FutureExt as _;
 use libfuzzer_sys::fuzz_target;
 use sfha_carriers::fuzzing::open_scripted;
-use sfha_carriers::{Answer, Setup};
+use sfha_carriers::{Answer, Memory, Setup};
 use sfha_proto::carrier::{Options, Progress, Routed, Via};
 
 const SECRET: &str = "5ec2e7";
@@ -55,7 +55,15 @@ fn setup<'a>(via: Via, variants: impl Iterator<Item = &'a str>) -> Setup {
             kind => set("kind", kind),
         }
     }
-    Setup { via, name: "web".to_owned(), address, options, secret, may_change: Arc::new(|| true) }
+    Setup {
+        via,
+        name: "web".to_owned(),
+        address,
+        options,
+        secret,
+        memory: Memory::default(),
+        may_change: Arc::new(|| true),
+    }
 }
 
 fn parse_answer(line: &[u8]) -> (u16, Vec<u8>) {

@@ -192,6 +192,10 @@ impl Provider for Aws {
         !request.form("Action").starts_with("Describe")
     }
 
+    fn is_dry_run(&self, request: &Request) -> bool {
+        request.form("DryRun") == "true"
+    }
+
     fn refuse(&self, refusal: Refusal) -> Response {
         match refusal {
             Refusal::Unauthorized => error(401, "AuthFailure"),
@@ -207,6 +211,14 @@ impl Provider for Aws {
         let action = request.form("Action");
         let content = match action.strip_prefix("Describe") {
             Some(what) => describe(request, world, what)?,
+            None if self.is_dry_run(request) => {
+                let has_one = matches!(action.as_str(), "AssociateAddress" | "ReplaceRoute");
+                return Err(if has_one {
+                    error(412, "DryRunOperation")
+                } else {
+                    error(400, "UnknownParameter")
+                });
+            }
             None => change(request, world, &action).map(|()| tag("return", true))?,
         };
         let namespace = "http://ec2.amazonaws.com/doc/2016-11-15/";

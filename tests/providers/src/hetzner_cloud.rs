@@ -40,7 +40,10 @@ fn floating_ip(address: &Address) -> Value {
 fn server(world: &World, id: &str) -> Value {
     let aliases: Vec<_> = world.addresses.iter().filter(|it| it.is_at(id)).map(|it| it.ip).collect();
     let net = |network: u64, aliases: &[_]| json!({"network": network, "ip": "10.0.0.2", "alias_ips": aliases, "mac_address": "02:00:00:00:00:01"});
-    json!({"id": number(id), "private_net": [net(NETWORK - 1, &aliases[..0]), net(NETWORK, &aliases)]})
+    let primary =
+        |ip: &str| world.is_ready().then(|| json!({"id": 1, "ip": ip, "blocked": false, "dns_ptr": []}));
+    let public = json!({"ipv4": primary("192.0.2.1"), "ipv6": primary("2001:db8::/64"), "floating_ips": [], "firewalls": []});
+    json!({"id": number(id), "public_net": public, "private_net": [net(NETWORK - 1, &aliases[..0]), net(NETWORK, &aliases)]})
 }
 
 fn list(request: &Request, name: &str, all: impl Iterator<Item = Value>) -> Response {

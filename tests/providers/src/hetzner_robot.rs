@@ -21,9 +21,12 @@ fn as_target(server: &str, address: &Address) -> String {
     if address.ip.is_ipv4() { server.to_owned() } else { ipv6_network(server) }
 }
 
-fn failover(address: &Address) -> Value {
+fn failover(world: &World, address: &Address) -> Value {
     let (network, active) = (address.network(), address.server.as_ref().map(|id| as_target(id, address)));
-    json!({"failover": {"ip": network.addr(), "netmask": network.netmask(), "active_server_ip": active}})
+    let status = if world.is_busy(address) { "processing" } else { "ready" };
+    json!({"failover": {
+        "ip": network.addr(), "netmask": network.netmask(), "active_server_ip": active, "status": status,
+    }})
 }
 
 fn server((number, id): (usize, &String)) -> Value {
@@ -69,7 +72,7 @@ impl Provider for Robot {
     fn answer(&self, request: &Request, world: &mut World) -> Result<Response, Response> {
         Ok(Response::ok(match request.route()[..] {
             ["GET", "failover"] if !world.addresses.is_empty() => {
-                world.addresses.iter().map(failover).collect()
+                world.addresses.iter().map(|address| failover(world, address)).collect()
             }
             ["GET", "server"] => world.servers.iter().enumerate().map(server).collect(),
             ["POST", "failover", ip] => {
@@ -82,7 +85,7 @@ impl Provider for Robot {
                     return Err(error(409, "FAILOVER_ALREADY_ROUTED"));
                 }
                 world.accept(address.ip, Some(&server));
-                failover(&Address { server: Some(server), ..address })
+                failover(world, &Address { server: Some(server), ..address })
             }
             _ => return Err(error(404, "NOT_FOUND")),
         }))

@@ -40,7 +40,7 @@ pub const SECRET: &str = "5ec2e700-0000-4000-8000-00000000c0de";
 /// The user or access key that goes with it.
 const ACCESS_KEY: &str = "STANDINACCESSKEY";
 
-/// What goes wrong with the API. The metadata service is not affected.
+/// What goes wrong. Only the last one affects the metadata service.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Fault {
     /// The credentials are refused.
@@ -57,6 +57,16 @@ pub enum Fault {
     NotDone,
     /// Connections are closed without an answer.
     Away,
+    /// Requests that only read are over the limit.
+    NoReads,
+    /// The credentials have no right to change anything.
+    ReadOnly,
+    /// The task of a move is not found yet.
+    LateTask,
+    /// The servers cannot have an address: they are still starting at OVHcloud, and have no primary IP at Hetzner Cloud.
+    NotReady,
+    /// The metadata service closes connections without an answer.
+    NoMetadata,
 }
 
 /// The refusals, for which each provider has its own format.
@@ -89,6 +99,11 @@ trait Provider: Sync {
 
     fn is_change(&self, request: &Request) -> bool {
         request.method != "GET"
+    }
+
+    /// Whether a change is only tried.
+    fn is_dry_run(&self, _request: &Request) -> bool {
+        false
     }
 
     fn refuse(&self, refusal: Refusal) -> Response;
@@ -200,6 +215,12 @@ impl StandIn {
         lock(&self.world).tasks.iter().filter_map(|task| task.server.clone()).collect()
     }
 
+    /// How many requests the API has received.
+    #[must_use]
+    pub fn requests(&self) -> usize {
+        lock(&self.world).requests
+    }
+
     /// How many requests have asked for a change, accepted or not.
     #[must_use]
     pub fn change_requests(&self) -> usize {
@@ -219,10 +240,15 @@ impl Drop for StandIn {
 fn serve(provider: &dyn Provider, world: &Mutex<World>, stream: &TcpStream) {
     let (Ok(peer), Some(request)) = (stream.peer_addr(), Request::read(stream)) else { return };
     let caller = lock(world).callers.get(&peer.ip()).cloned();
+    let (fault, writes) = (lock(world).fault, provider.is_change(&request));
     if let Some(response) = provider.public(&request, caller.as_deref()) {
-        return response.write(stream, false);
+        if fault != Some(Fault::NoMetadata) || request.target == ovh::TIME {
+            response.write(stream, false);
+        }
+        return;
     }
-    let (fault, change) = (lock(world).fault, provider.is_change(&request));
+    let change = writes && !provider.is_dry_run(&request);
+    lock(world).requests += 1;
     lock(world).change_requests += usize::from(change);
     if let Some(Fault::Slow(delay)) = fault {
         thread::sleep(delay);
@@ -232,6 +258,8 @@ fn serve(provider: &dyn Provider, world: &Mutex<World>, stream: &TcpStream) {
         Some(Fault::Unauthorized) => provider.refuse(Refusal::Unauthorized),
         _ if !provider.is_authentic(&request) => provider.refuse(Refusal::Unauthorized),
         Some(Fault::RateLimited) => provider.refuse(Refusal::RateLimited),
+        Some(Fault::NoReads) if !writes => provider.refuse(Refusal::RateLimited),
+        Some(Fault::ReadOnly) if writes => provider.refuse(Refusal::Unauthorized),
         Some(Fault::Locked) if change => provider.refuse(Refusal::Locked),
         _ => provider.answer(&request, &mut lock(world)).unwrap_or_else(|refusal| refusal),
     };

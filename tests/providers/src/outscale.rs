@@ -53,6 +53,10 @@ impl Provider for Outscale {
         !request.target.starts_with("/api/v1/Read")
     }
 
+    fn is_dry_run(&self, request: &Request) -> bool {
+        request.json()["DryRun"] == true
+    }
+
     fn refuse(&self, refusal: Refusal) -> Response {
         match refusal {
             Refusal::Unauthorized => error(401, "AccessDenied", "1"),
@@ -63,6 +67,7 @@ impl Provider for Outscale {
 
     fn answer(&self, request: &Request, world: &mut World) -> Result<Response, Response> {
         Ok(match request.route()[..] {
+            _ if self.is_dry_run(request) => Response::ok(json!({"ResponseContext": {"RequestId": "1"}})),
             ["POST", "api", "v1", "ReadVms"] => {
                 let found = world.server(&request.text("/Filters/VmIds/0"));
                 respond(200, "Vms", found.iter().map(|id| json!({"VmId": id})).collect())

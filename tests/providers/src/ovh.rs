@@ -8,6 +8,7 @@ use crate::http::{Request, Response, hex};
 use crate::world::{Address, Status, World};
 use crate::{ACCESS_KEY, Provider, Refusal, SECRET, uuid};
 
+pub const TIME: &str = "/1.0/auth/time";
 const CONSUMER_KEY: &str = "standinconsumerkey";
 const PROJECT: &str = "0123456789abcdef0123456789abcdef";
 
@@ -45,6 +46,9 @@ fn dedicated(request: &Request, world: &mut World, block: &str, rest: &[&str]) -
     let address = world.find(inside).ok_or_else(not_found)?;
     Ok(match (request.method.as_str(), rest) {
         ("GET", []) => json!({"ip": block, "routedTo": {"serviceName": address.server}}),
+        ("GET", ["task"]) if request.query() == "function=genericMoveFloatingIp" => {
+            world.tasks_of(&address).into_iter().rev().collect()
+        }
         ("GET", ["task", id]) => task(world.task(id).ok_or_else(not_found)?),
         ("GET", ["move"]) => {
             let others = world.servers.iter().filter(|id| !address.is_at(id));
@@ -111,7 +115,7 @@ impl Provider for Ovh {
 
     fn public(&self, request: &Request, caller: Option<&str>) -> Option<Response> {
         match request.target.as_str() {
-            "/1.0/auth/time" => Some(Response::ok(now().into())),
+            TIME => Some(Response::ok(now().into())),
             "/openstack/latest/meta_data.json" => Some(Response::found(caller.map(|id| json!({"uuid": id})))),
             _ => None,
         }
@@ -144,6 +148,7 @@ impl Provider for Ovh {
     fn answer(&self, request: &Request, world: &mut World) -> Result<Response, Response> {
         match (self, &request.route()[1..]) {
             (Self::Dedicated, ["1.0", "ip", block, rest @ ..]) => dedicated(request, world, block, rest),
+            (Self::Cloud, [.., "attach"]) if !world.is_ready() => Err(error(400, "the instance has no IP")),
             (Self::Cloud, ["1.0", "cloud", "project", PROJECT, rest @ ..]) => {
                 cloud(request, world, rest).ok_or_else(not_found)
             }

@@ -51,6 +51,7 @@ pub struct World {
     pub hooks: Vec<Hook>,
     pub fault: Option<Fault>,
     pub require_detach: bool,
+    pub requests: usize,
     pub change_requests: usize,
 }
 
@@ -98,8 +99,18 @@ impl World {
     }
 
     pub fn task(&self, id: &str) -> Option<(usize, Status)> {
-        let id: usize = id.parse().ok()?;
+        let id: usize = id.parse().ok().filter(|_| self.fault != Some(Fault::LateTask))?;
         Some((id, self.tasks.get(id.checked_sub(1)?)?.status))
+    }
+
+    /// The ids of all tasks for an address.
+    pub fn tasks_of(&self, address: &Address) -> Vec<usize> {
+        let tasks = (1..).zip(&self.tasks).filter(|(_, task)| task.ip == address.ip);
+        tasks.map(|(id, _)| id).collect()
+    }
+
+    pub fn is_ready(&self) -> bool {
+        self.fault != Some(Fault::NotReady)
     }
 
     pub fn is_busy(&self, address: &Address) -> bool {

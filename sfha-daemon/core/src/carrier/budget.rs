@@ -50,6 +50,12 @@ fn rate(via: Via) -> Option<Limit> {
     }
 }
 
+/// Whether the provider documents a limit.
+#[must_use]
+pub fn has_limit(via: Via) -> bool {
+    quota(via).or(rate(via)).is_some()
+}
+
 /// The most requests that a driver sends for a call, in an account with so many VIPs.
 #[must_use]
 pub fn requests(target: &Target, call: &ProviderCall, vips: u32) -> u32 {

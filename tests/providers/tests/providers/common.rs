@@ -1,7 +1,7 @@
 use std::net::{IpAddr, TcpListener};
 use std::sync::Arc;
 
-use sfha_carriers::{Carrier, Setup, open};
+use sfha_carriers::{Carrier, Memory, Setup, open};
 pub use sfha_proto::carrier::{CarrierError, CarrierErrorKind as Kind, Options, Progress, Routed, Via};
 use sfha_providers::{NETWORK, ROUTE_TABLES, StandIn};
 
@@ -38,10 +38,16 @@ pub struct Vip {
     pub address: IpAddr,
     pub options: Options,
     pub secret: Option<String>,
+    pub memory: Memory,
     pub may_change: Arc<dyn Fn() -> bool + Send + Sync>,
 }
 
 impl Vip {
+    pub fn new(via: Via, secret: Option<String>) -> Self {
+        let (address, options) = ([0; 4].into(), Options::new());
+        Self { via, address, options, secret, memory: Memory::default(), may_change: Arc::new(|| true) }
+    }
+
     pub fn with(&self, key: &str, value: &str) -> Self {
         let mut vip = self.clone();
         vip.options.insert(key.into(), value.into());
@@ -53,8 +59,9 @@ impl Vip {
     }
 
     pub fn try_open(&self) -> Result<Box<dyn Carrier>, CarrierError> {
-        let Self { via, address, options, secret, may_change } = self.clone();
-        open(Setup { via, name: "web".into(), address, options, secret: secret.map(Into::into), may_change })
+        let Self { via, address, options, secret, memory, may_change } = self.clone();
+        let secret = secret.map(Into::into);
+        open(Setup { via, name: "web".into(), address, options, secret, memory, may_change })
     }
 
     pub fn open(&self) -> Box<dyn Carrier> {
@@ -63,6 +70,17 @@ impl Vip {
 
     pub async fn routed(&self) -> Result<Routed, Kind> {
         kind(self.open().routed().await)
+    }
+
+    /// Without what earlier calls have left in the memory.
+    pub fn afresh(&self) -> Self {
+        Self { memory: self.memory.afresh(), ..self.clone() }
+    }
+
+    pub async fn test(&self, server: &str) -> Result<Routed, Kind> {
+        let driver = self.afresh().open();
+        kind(driver.check_server(server).await)?;
+        kind(driver.routed().await)
     }
 
     /// Assigns and polls a few times. Like the daemon, it opens a driver for each call.
@@ -105,7 +123,7 @@ impl Account {
         let via = words.next().unwrap().parse().unwrap();
         let api = StandIn::start(via, listener());
         let (address, options, secret) = ([10, 1, 0, 5].into(), api.options(), Some(api.secret()));
-        let mut vip = Vip { via, address, options, secret, may_change: Arc::new(|| true) };
+        let mut vip = Vip { address, options, ..Vip::new(via, secret) };
         for word in words {
             match word {
                 "v6" => vip.address = "2001:db8:f::5".parse().unwrap(),

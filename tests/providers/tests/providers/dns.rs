@@ -66,8 +66,7 @@ impl Bind {
         fs::write(folder.path().join("zone"), ZONE).unwrap();
         let mut command = Command::new("/usr/sbin/named");
         command.args(["-g", "-n", "1", "-c", "named.conf"]).current_dir(&folder).stderr(Stdio::piped());
-        let (address, options) = ([0; 4].into(), Options::new());
-        let vip = Vip { via: Via::Dns, address, options, secret: Some(key), may_change: Arc::new(|| true) }
+        let vip = Vip::new(Via::Dns, Some(key))
             .with("server", &format!("127.0.0.1:{port}"))
             .with("zone", "example.test")
             .with("record", "VIP.example.test.");

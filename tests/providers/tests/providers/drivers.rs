@@ -137,8 +137,9 @@ async fn a_move_that_is_accepted_and_not_done_never_looks_done() {
         api.set_fault(Some(Fault::NotDone));
         let progress = vip.move_to(&new).await.unwrap();
         assert_eq!(api.moves(), [&*new]);
-        let busy = matches!(vip.via, Via::OvhCloud | Via::Digitalocean) || case.contains("metal");
-        let polled = busy || matches!(vip.via, Via::HetznerCloud | Via::Ovh | Via::Webhook);
+        let busy = matches!(vip.via, Via::HetznerRobot | Via::Ovh | Via::OvhCloud | Via::Digitalocean)
+            || case.contains("metal");
+        let polled = busy || matches!(vip.via, Via::HetznerCloud | Via::Webhook);
         assert_eq!(vip.routed().await, Ok(if busy { Routed::Busy } else { Routed::Nowhere }));
         assert_eq!(progress != Progress::Done, polled);
         api.set_fault(None);

@@ -6,4 +6,5 @@ mod clients;
 mod common;
 mod dns;
 mod drivers;
+mod quirks;
 mod settings;
