@@ -154,6 +154,10 @@ pub enum FindingCode {
     NoRemedy,
     /// A critical node check asks a VIP: it has the same result on all nodes, and moves nothing. Details: `value`.
     AsksVip,
+    /// The provider moves these VIPs together, and no constraint says so. Details: `names`, `kind`.
+    NeedsGroup,
+    /// The provider routes only one of these VIPs to a server, and no constraint says so. Details: `names`, `kind`.
+    NeedsApart,
     /// `ip` and `cidr` have different prefix lengths. Details: `value` (that of `cidr`, which counts), `other`.
     TwoPrefixes,
     /// The network of a VIP is larger than any real one. Details: `network`, `suggestion`.

@@ -4,6 +4,7 @@ pub mod account;
 
 use ipnet::IpNet;
 use reqwest::Method;
+use sfha_core::config::provider::PRIVATE_IPS;
 
 use self::account::Account;
 use crate::context::{Context, plain_id, setting, unexpected};
@@ -106,10 +107,41 @@ impl Aws {
         answer.items("addressesSet")?.first().cloned().ok_or_else(|| self.account.cx.no_such_address())
     }
 
+    /// The private address of an interface that the Elastic IP goes to.
+    fn place<'a>(&self, interface: &'a Element) -> Result<&'a Element> {
+        let wanted = self.account.cx.optional(PRIVATE_IPS);
+        let is_it = |own: &&Element| match wanted {
+            Some(list) => list.split(',').any(|address| address.trim() == own.text("privateIpAddress")),
+            None => own.text("primary") == "true",
+        };
+        interface.items("privateIpAddressesSet")?.iter().find(is_it).ok_or_else(|| setting(PRIVATE_IPS))
+    }
+
+    /// AWS would replace an Elastic IP without a word, and nothing would bring one back that is no VIP.
+    fn check_place(&self, interface: &Element) -> Result<()> {
+        let (cx, place) = (&self.account.cx, self.place(interface)?);
+        // An address that AWS has assigned by itself has no allocation.
+        let is_elastic = !place.text("association/allocationId").is_empty();
+        match place.text("association/publicIp").parse() {
+            Ok(other) if is_elastic && other != cx.setup.address && !cx.setup.rivals.contains(&other) => {
+                Err(cx.error(
+                    Kind::Refused,
+                    &format!("it would replace the Elastic IP {other}: set {PRIVATE_IPS}"),
+                ))
+            }
+            _ => Ok(()),
+        }
+    }
+
     async fn assign_elastic(&self, server: &str, more: &Parameters<'_>) -> Result<()> {
-        let ip = self.elastic_ip().await?;
-        let parameters =
-            [("AllocationId", ip.text("allocationId")), (INTERFACE, server), ("AllowReassociation", "true")];
+        let (ip, interface) = (self.elastic_ip().await?, self.interface(server).await?);
+        self.check_place(&interface)?;
+        let parameters = [
+            ("AllocationId", ip.text("allocationId")),
+            (INTERFACE, server),
+            ("PrivateIpAddress", self.place(&interface)?.text("privateIpAddress")),
+            ("AllowReassociation", "true"),
+        ];
         self.call("AssociateAddress", &[&parameters, more].concat()).await.map(drop)
     }
 
@@ -189,18 +221,18 @@ impl Carrier for Aws {
 
     fn check_server<'a>(&'a self, server: &'a str) -> Answer<'a, ()> {
         Box::pin(async move {
-            let interface = self.interface(server).await?;
-            match &self.mode {
-                Mode::Elastic => self.assign_elastic(server, &[DRY_RUN]).await,
+            let tables = match &self.mode {
+                Mode::Elastic => return self.assign_elastic(server, &[DRY_RUN]).await,
                 // These actions have no dry run.
-                Mode::Secondary => Ok(()),
-                // AWS would accept the route and drop its traffic.
-                Mode::Route(_) if interface.text("sourceDestCheck") == "true" => Err(self
-                    .account
-                    .cx
-                    .error(Kind::Refused, &format!("source/destination check is on for {server}"))),
-                Mode::Route(tables) => self.replace_routes(tables, server, &[DRY_RUN]).await,
+                Mode::Secondary => return self.interface(server).await.map(drop),
+                Mode::Route(tables) => tables,
+            };
+            // AWS would accept the route and drop its traffic.
+            if self.interface(server).await?.text("sourceDestCheck") == "true" {
+                let why = format!("source/destination check is on for {server}");
+                return Err(self.account.cx.error(Kind::Refused, &why));
             }
+            self.replace_routes(tables, server, &[DRY_RUN]).await
         })
     }
 

@@ -2,7 +2,9 @@
 
 use std::sync::{Mutex, PoisonError};
 
+use ipnet::IpNet;
 use reqwest::Url;
+use sfha_core::config::provider::BLOCK;
 use sfha_proto::Secret;
 
 use crate::http::{Clients, Script, encode};
@@ -61,6 +63,15 @@ impl Context {
             .filter(|url| url.query().is_none() && url.fragment().is_none() && !url.authority().contains('@'))
             .map(|url| url.as_str().trim_end_matches('/').to_owned())
             .ok_or_else(|| setting(key))
+    }
+
+    /// The network that moves as a whole, if the settings name one.
+    pub fn block(&self) -> Result<Option<IpNet>> {
+        match self.optional(BLOCK).map(str::parse::<IpNet>) {
+            None => Ok(None),
+            Some(Ok(block)) if block.contains(&self.setup.address) => Ok(Some(block.trunc())),
+            Some(_) => Err(setting(BLOCK)),
+        }
     }
 
     pub fn require_ipv4(&self) -> Result<()> {

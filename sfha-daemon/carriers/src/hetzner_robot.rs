@@ -30,6 +30,7 @@ pub struct Robot {
 
 impl Robot {
     pub fn new(cx: Context) -> Result<Self> {
+        cx.block()?;
         let profile = Profile::with(&cx, "user")?;
         let login = format!("{}:{}", profile.get("user")?.reveal(), profile.get("password")?.reveal());
         let login = cx.hide(&BASE64_STANDARD.encode(login));
@@ -136,7 +137,8 @@ impl Carrier for Robot {
 
     fn assign<'a>(&'a self, server: &'a str, _seen: &'a Routed) -> Answer<'a, Progress> {
         Box::pin(async move {
-            let known = self.cx.recall(&self.subnet_key());
+            let block = self.cx.block()?.map(|block| block.addr().to_string());
+            let known = self.cx.recall(&self.subnet_key()).or(block);
             let (address, target) = match self.cx.setup.address {
                 IpAddr::V4(address) => (known.unwrap_or_else(|| address.to_string()), server.to_owned()),
                 IpAddr::V6(_) => {

@@ -47,6 +47,8 @@ pub struct Setup {
     pub name: String,
     /// Unspecified for DNS.
     pub address: IpAddr,
+    /// The addresses of the VIPs that this one may replace on a server.
+    pub rivals: Vec<IpAddr>,
     /// With `api_url` and `metadata_url` filled in.
     pub options: Options,
     /// The text of `token_file`.

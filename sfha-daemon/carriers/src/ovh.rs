@@ -1,13 +1,12 @@
 //! OVHcloud: signed requests, and Additional IPs of dedicated servers and VPS. The ticket is the task's id.
 
-use ipnet::IpNet;
 use jiff::Timestamp;
 use ring::digest::{SHA1_FOR_LEGACY_USE_ONLY, digest};
 use serde_json::{Value, json};
 use sfha_proto::Secret;
 use tokio::sync::OnceCell;
 
-use crate::context::{Context, setting, unexpected};
+use crate::context::{Context, unexpected};
 use crate::credentials::Profile;
 use crate::http::{Reply, Request, encode, hex};
 use crate::json::{field, holder_in, id, list, text};
@@ -77,12 +76,7 @@ pub struct Ovh {
 
 impl Ovh {
     pub fn new(cx: Context) -> Result<Self> {
-        let address = cx.setup.address;
-        let block = match cx.optional("block").map(str::parse::<IpNet>) {
-            None => address.to_string(),
-            Some(Ok(block)) if block.contains(&address) => block.trunc().to_string(),
-            Some(_) => return Err(setting("block")),
-        };
+        let block = cx.block()?.map_or_else(|| cx.setup.address.to_string(), |block| block.to_string());
         Ok(Self { api: Api::new(cx)?, path: format!("/ip/{}", encode(&block)) })
     }
 

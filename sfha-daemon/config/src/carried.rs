@@ -12,9 +12,10 @@ use sfha_proto::{ErrorCode, Failure};
 use crate::render::{self, Written};
 use crate::schema::providers::no_address;
 use crate::shared::Entry;
-use crate::{Context, check, schema};
+use crate::{Context, check, schema, ties};
 
 /// The first VIP of a provider brings its settings. Later ones change none: they keep what differs for themselves.
+/// A VIP that the provider ties to others gets its constraint.
 ///
 /// # Errors
 /// `already-exists`, `invalid-parameter`; `file-invalid` with the findings in the lines that would be written.
@@ -49,6 +50,7 @@ pub fn add(mut configured: Configured, params: &VipAddViaParams) -> Result<Confi
     let read = checked.config.map(|config| config.shared).unwrap_or_default();
     configured.vips.extend(read.vips);
     configured.providers.extend(read.providers);
+    ties::provide_for(&mut configured, name);
     Ok(configured)
 }
 

@@ -37,6 +37,7 @@ mod stray;
 mod table;
 pub mod template;
 pub mod text;
+mod ties;
 pub mod values;
 mod yaml;
 

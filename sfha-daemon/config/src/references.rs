@@ -12,7 +12,7 @@ use crate::findings::{Findings, MAX_FINDINGS};
 use crate::places::{Placed, Places};
 use crate::reader::closest;
 use crate::yaml::Mark;
-use crate::{Config, Context, Shared};
+use crate::{Config, Context, Shared, ties};
 
 pub fn check(config: &Config, places: &Places, context: &Context<'_>, findings: &mut Findings<'_>) {
     names(places, findings);
@@ -81,7 +81,7 @@ pub fn check(config: &Config, places: &Places, context: &Context<'_>, findings: 
     }
 }
 
-/// The provider of each VIP has the settings that it needs.
+/// The provider of each VIP has the settings and the constraints that it needs.
 fn providers(shared: &Shared, places: &Places, findings: &mut Findings<'_>) {
     for (name, at) in &places.vips {
         let Some(vip) = shared.vips.get(name) else { continue };
@@ -91,6 +91,18 @@ fn providers(shared: &Shared, places: &Places, findings: &mut Findings<'_>) {
                 .error(FindingCode::ProviderNeeds, "vips", *at)
                 .with("name", key)
                 .with("kind", vip.via.as_str());
+        }
+    }
+    if shared.vips.values().all(|vip| !vip.via.has_provider()) {
+        return;
+    }
+    for tie in ties::unmet(&shared.into()) {
+        let code = if tie.is_together { FindingCode::NeedsGroup } else { FindingCode::NeedsApart };
+        if let Some((_, at)) = places.vips.iter().rfind(|(name, _)| tie.names.contains(name)) {
+            findings
+                .warning(code, "vips", *at)
+                .with("names", tie.names.join(", "))
+                .with("kind", tie.via.as_str());
         }
     }
 }

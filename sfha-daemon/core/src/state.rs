@@ -19,7 +19,7 @@ use serde::{Deserialize, Serialize};
 use sha2::{Digest, Sha256};
 
 use crate::config::fencing_settings::FencingSettings;
-use crate::config::provider::{Providers, Target};
+use crate::config::provider::{Providers, Target, evicts};
 use crate::config::qdevice::{DeviceCertificate, Qdevice};
 use crate::config::resources::{Configured, Constraint, DEFAULT_PRIORITY, HealthCheck, Policy, Service, Vip};
 use crate::ids::NodeId;
@@ -314,8 +314,14 @@ impl ClusterState {
     pub fn target(&self, vip: &Vip, node: NodeId) -> Option<Target> {
         vip.via.has_provider().then(|| {
             let provider = self.providers.get(&vip.via).cloned().unwrap_or_default();
-            let vips = self.vips.values().filter(|other| other.via == vip.via).count();
-            Target::new(vip.via, vip.address.addr(), &vip.via_options, &provider, &self.node_name(node), vips)
+            let vips = self.vips.values().filter(|other| other.via == vip.via);
+            let (address, node) = (vip.address.addr(), self.node_name(node));
+            let mut target =
+                Target::new(vip.via, address, &vip.via_options, &provider, &node, vips.clone().count());
+            if evicts(vip.via, &target.options) {
+                target.rivals = vips.map(|other| other.address.addr()).collect();
+            }
+            target
         })
     }
 

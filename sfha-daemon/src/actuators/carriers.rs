@@ -127,6 +127,7 @@ async fn run(
         via: target.via,
         name: name.to_owned(),
         address: target.address,
+        rivals: target.rivals.clone(),
         options,
         secret,
         memory,

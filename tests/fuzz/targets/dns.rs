@@ -18,6 +18,7 @@ fuzz_target!(|bytes: &[u8]| {
         address: [0; 4].into(),
         options: OPTIONS.into_iter().map(|(key, value)| (key.to_owned(), value.to_owned())).collect(),
         secret: Some("hmac-sha256:sfha:c2ZoYSBmdXp6aW5n".into()),
+        rivals: Vec::new(),
         memory: Default::default(),
         may_change: Arc::new(|| true),
     };

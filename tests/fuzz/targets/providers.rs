@@ -61,6 +61,7 @@ fn setup<'a>(via: Via, variants: impl Iterator<Item = &'a str>) -> Setup {
         address,
         options,
         secret,
+        rivals: Vec::new(),
         memory: Memory::default(),
         may_change: Arc::new(|| true),
     }

@@ -53,6 +53,31 @@ fn interface(world: &World, id: &str) -> Result<String, Response> {
     world.server(id).ok_or_else(|| error(400, "InvalidNetworkInterfaceID.NotFound"))
 }
 
+fn private_ip(interface: &str, is_second: bool) -> String {
+    format!(
+        "10.9.{}.{}",
+        interface.trim_start_matches("eni-").trim_start_matches('0'),
+        1 + u8::from(is_second)
+    )
+}
+
+fn elastic_ip_at(world: &World, interface: &str, is_second: bool) -> Option<Address> {
+    world.find(|address| address.is_at(interface) && address.is_on_second == is_second)
+}
+
+fn private_ips(world: &World, interface: &str) -> String {
+    let item = |is_second: bool| {
+        let association = match elastic_ip_at(world, interface, is_second) {
+            Some(address) => tag("publicIp", address.ip) + &tag("allocationId", allocation(&address)),
+            None => tag("publicIp", "192.0.2.200") + &tag("ipOwnerId", "amazon"),
+        };
+        tag("privateIpAddress", private_ip(interface, is_second))
+            + &tag("primary", !is_second)
+            + &tag("association", association)
+    };
+    set("privateIpAddressesSet", [true, false].map(item))
+}
+
 fn is_first_table(id: &str) -> Result<bool, Response> {
     if ROUTE_TABLES.contains(&id) {
         Ok(id == ROUTE_TABLES[0])
@@ -84,7 +109,10 @@ fn describe(request: &Request, world: &World, what: &str) -> Result<String, Resp
             };
             let rest =
                 tag("vpcId", VPC) + &tag("subnetId", "subnet-00000001") + &tag("sourceDestCheck", false);
-            set("networkInterfaceSet", found.map(|id| tag("networkInterfaceId", id) + &rest))
+            set(
+                "networkInterfaceSet",
+                found.map(|id| tag("networkInterfaceId", &id) + &rest + &private_ips(world, &id)),
+            )
         }
         "RouteTables" => {
             let table = request.form("RouteTableId.1");
@@ -110,6 +138,15 @@ fn change(request: &Request, world: &mut World, action: &str) -> Result<(), Resp
         "AssociateAddress" => {
             let address = world.find(|address| allocation(address) == request.form("AllocationId"));
             let address = address.ok_or_else(|| error(400, "InvalidAllocationID.NotFound"))?;
+            let is_second = match request.form("PrivateIpAddress") {
+                own if own == private_ip(&server, true) => true,
+                own if own.is_empty() || own == private_ip(&server, false) => false,
+                _ => return Err(invalid()),
+            };
+            if let Some(other) = elastic_ip_at(world, &server, is_second).filter(|it| it.ip != address.ip) {
+                world.route(other.ip, None);
+            }
+            world.entry(address.ip).is_on_second = is_second;
             (address, request.form("AllowReassociation") == "true")
         }
         "AssignPrivateIpAddresses" => {

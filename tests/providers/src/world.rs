@@ -16,6 +16,8 @@ pub struct Address {
     pub server: Option<String>,
     /// The target in the second route table of AWS.
     pub second_route: Option<String>,
+    /// As an Elastic IP, it goes to the second private address of its server.
+    pub is_on_second: bool,
 }
 
 impl Address {
@@ -59,7 +61,7 @@ impl World {
     pub fn add_address(&mut self, ip: IpAddr) {
         if self.find(|address| address.ip == ip).is_none() {
             let id = 9001 + self.addresses.len();
-            self.addresses.push(Address { id, ip, server: None, second_route: None });
+            self.addresses.push(Address { id, ip, server: None, second_route: None, is_on_second: false });
         }
     }
 

@@ -1,3 +1,4 @@
+use sfha_core::config::resources::Constraint;
 use sfha_proto::config::FindingCode;
 
 use super::*;
@@ -60,4 +61,53 @@ fn wrong_settings_of_providers_are_named() {
         assert_eq!(found.iter().map(|it| it.code).collect::<Vec<_>>(), Vec::from_iter(expected), "{text}");
         assert!(!format!("{found:?}").contains("hush"), "{found:?}");
     }
+}
+
+#[test]
+fn vips_that_a_provider_ties_get_one_constraint_and_a_file_without_it_gets_a_warning() {
+    use FindingCode::{NeedsApart, NeedsGroup};
+    let (v4, region) = (["203.0.113.1", "203.0.113.2", "203.0.113.3"], ("region", "eu"));
+    let (v6, block) = (["2001:db8::1", "2001:db8::2", "2001:db8::3"], ("block", "203.0.113.0/29"));
+    for (via, addresses, options, expected) in [
+        (Via::Aws, v4, &[region][..], Some(NeedsApart)),
+        (Via::Aws, v4, &[region, ("private_ips", "10.0.0.5")], Some(NeedsApart)),
+        (Via::Aws, v4, &[region, ("kind", "secondary")], None),
+        (Via::Outscale, v4, &[region], Some(NeedsApart)),
+        (Via::Digitalocean, v4, &[], Some(NeedsApart)),
+        (Via::Ovh, v4, &[block], Some(NeedsGroup)),
+        (Via::Ovh, v4, &[], None),
+        (Via::HetznerRobot, v4, &[block], Some(NeedsGroup)),
+        (Via::HetznerRobot, v6, &[], Some(NeedsGroup)),
+        (Via::HetznerCloud, v6, &[], Some(NeedsGroup)),
+        (Via::HetznerCloud, ["2001:db8:1::1", "2001:db8:2::1", "203.0.113.1"], &[], None),
+        (Via::Scaleway, v6, &[("zone", "fr-par-1")], Some(NeedsGroup)),
+    ] {
+        let names = ["c", "a", "b"];
+        let mut configured = Configured::default();
+        for (name, address) in names.into_iter().zip(addresses) {
+            let mut step = params(name, address, via, options);
+            step.servers.insert("n".into(), "192.0.2.1".into());
+            configured = add(configured, &step).unwrap();
+        }
+        let wanted = expected.map(|code| match (code, names.map(str::to_owned).to_vec()) {
+            (NeedsGroup, resources) => Constraint::Group { resources, ordered: false },
+            (_, resources) => Constraint::Apart { resources, strict: true },
+        });
+        assert_eq!(configured.constraints, Vec::from_iter(wanted), "{via} {options:?}");
+        let findings = |configured: &Configured| {
+            let text = crate::edit::edit(HEAD, &Shared::default().changes_to(&configured.into())).unwrap();
+            check(&text, &Context::default()).findings.iter().map(|it| it.code).collect::<Vec<_>>()
+        };
+        assert_eq!(findings(&configured), []);
+        configured.constraints.clear();
+        assert_eq!(findings(&configured), Vec::from_iter(expected), "{via} {options:?}");
+    }
+}
+
+#[test]
+fn elastic_ips_on_different_private_addresses_may_share_a_node() {
+    let step =
+        |name, address, own| params(name, address, Via::Aws, &[("region", "eu"), ("private_ips", own)]);
+    let first = add(Configured::default(), &step("a", "203.0.113.1", "10.0.0.5")).unwrap();
+    assert_eq!(add(first, &step("b", "203.0.113.2", "10.0.0.6")).unwrap().constraints, []);
 }

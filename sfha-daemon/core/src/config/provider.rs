@@ -12,6 +12,12 @@ pub type Providers = BTreeMap<Via, Provider>;
 /// The option that names a DNS record.
 pub const RECORD: &str = "record";
 
+/// The option that names the network which the provider moves as a whole.
+pub const BLOCK: &str = "block";
+
+/// The option that names, for each node, the private address that an Elastic IP goes to.
+pub const PRIVATE_IPS: &str = "private_ips";
+
 pub const TOKEN_FILE: &str = "token_file";
 
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -57,15 +63,16 @@ pub fn settings(via: Via) -> Vec<Setting> {
     let own = match via {
         Via::Lan | Via::Mesh | Via::Bgp => return Vec::new(),
         Via::Program => return vec![must("program", Path), on_interface],
-        Via::HetznerRobot | Via::Digitalocean => Vec::new(),
+        Via::Digitalocean => Vec::new(),
         Via::HetznerCloud => vec![may("network", Number)],
-        Via::Ovh => vec![may("block", Text)],
+        Via::HetznerRobot | Via::Ovh => vec![may(BLOCK, Text)],
         Via::OvhCloud => vec![must("project", Name)],
         Via::Scaleway => vec![must("zone", Name), may("kind", Word(&["instance", "metal"]))],
         Via::Aws => vec![
             must("region", Name),
             may("kind", Word(&["elastic", "secondary", "route"])),
             may("route_tables", Text),
+            may(PRIVATE_IPS, Text),
         ],
         Via::Outscale => vec![must("region", Name)],
         Via::Dns => vec![must("server", Text), must("zone", Domain), may("ttl", Number)],
@@ -143,6 +150,8 @@ pub struct Target {
     pub address: IpAddr,
     pub options: Options,
     pub server: Server,
+    /// The addresses of the VIPs that this one may replace on a server.
+    pub rivals: Vec<IpAddr>,
     pub recheck: Duration,
     pub timeout: Duration,
 }
@@ -188,6 +197,7 @@ impl Target {
             address,
             options,
             server,
+            rivals: Vec::new(),
             recheck: provider.recheck_ms.map_or(recheck, Duration::from_millis),
             timeout: provider.timeout_ms.map_or(timeout, Duration::from_millis),
         }
@@ -227,10 +237,16 @@ pub fn is_on_interface(via: Via, options: &Options) -> bool {
     }
 }
 
+/// Whether a server has one place for such an address, so that a second one replaces the first or is refused.
+#[must_use]
+pub fn evicts(via: Via, options: &Options) -> bool {
+    matches!(via, Via::Aws | Via::Outscale | Via::Digitalocean) && !is_on_interface(via, options)
+}
+
 /// Whether an option describes one address rather than the account.
 #[must_use]
 pub fn is_of_address(option: &str) -> bool {
-    ["network", "block", "kind", "route_tables"].contains(&option)
+    ["network", BLOCK, "kind", "route_tables", PRIVATE_IPS].contains(&option)
 }
 
 /// A DNS name in lower case and without its last dot; `None` if it is none.

@@ -5,10 +5,13 @@
 //!
 //! The types are taken apart without `..` here, so that a new field does not compile before it has a format.
 
+use sfha_proto::carrier::{Options, Via};
+
 use super::ClusterState;
 use super::command::Command;
 use crate::config::fencing_settings::Trust;
 use crate::config::ocf;
+use crate::config::provider::{BLOCK, PRIVATE_IPS};
 use crate::config::resources::{Constraint, HealthCheck, Probe, Service, Vip, default_cut_off_timeout_ms};
 
 /// The version of sfha that only reads [`STATE_FORMAT`].
@@ -25,6 +28,9 @@ pub const EXTENDED_STATE_FORMAT: u32 = 2;
 
 /// The format of a state that records where a service last ran, from 0.3.0.
 pub const LAST_RUN_FORMAT: u32 = 3;
+
+/// The format of a state with providers or their options that came with 0.3.0.
+const NEW_PROVIDERS_FORMAT: u32 = 3;
 
 /// The newest format that this version reads.
 pub const NEWEST_STATE_FORMAT: u32 = LAST_RUN_FORMAT;
@@ -56,6 +62,11 @@ impl ClusterState {
     }
 
     fn format_of_settings(&self) -> u32 {
+        if self.vips.values().any(|vip| is_new_provider(vip.via, &vip.via_options))
+            || self.providers.iter().any(|(via, provider)| is_new_provider(*via, &provider.options))
+        {
+            return NEW_PROVIDERS_FORMAT;
+        }
         let is_extended = self.vips.values().any(|vip| is_extended_vip(vip) || self.is_on_several_links(vip))
             || self.services.values().any(is_extended_service)
             || self.checks.values().any(is_extended_check)
@@ -69,6 +80,14 @@ impl ClusterState {
             || self.stonith.trusts().any(|trust| matches!(trust, Trust::Fingerprints(_)))
             || self.stonith.safety.always_delay;
         if is_extended { EXTENDED_STATE_FORMAT } else { STATE_FORMAT }
+    }
+}
+
+fn is_new_provider(via: Via, options: &Options) -> bool {
+    match via {
+        Via::Aws => options.contains_key(PRIVATE_IPS),
+        Via::HetznerRobot => options.contains_key(BLOCK),
+        _ => false,
     }
 }
 

@@ -138,7 +138,7 @@ async fn a_webhook_escapes_values_and_needs_permission_with_any_method() {
 
 #[tokio::test]
 async fn the_robot_moves_the_subnet_of_an_address() {
-    let (vip, _) = scripted(&Account::new("hetzner-robot").vip, |request| {
+    let (vip, requests) = scripted(&Account::new("hetzner-robot").vip, |request| {
         let subnet = json!({"failover": {"ip": "10.1.0.0", "netmask": "255.255.255.248"}});
         match request.split(" HTTP").next().unwrap() {
             "GET /failover" => (200, json!([subnet]).to_string()),
@@ -146,6 +146,8 @@ async fn the_robot_moves_the_subnet_of_an_address() {
             _ => (404, json!({"error": {"code": "NOT_FOUND"}}).to_string()),
         }
     });
+    assert_eq!(vip.with("block", "10.1.0.0/29").move_to("198.51.100.1").await, Ok(Progress::Done));
+    assert_eq!(requests.try_iter().count(), 1);
     assert_eq!(vip.move_to("198.51.100.1").await, Ok(Progress::Done));
 }
 

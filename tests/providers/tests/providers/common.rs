@@ -36,6 +36,7 @@ pub const CASES: [&str; 22] = [
 pub struct Vip {
     pub via: Via,
     pub address: IpAddr,
+    pub rivals: Vec<IpAddr>,
     pub options: Options,
     pub secret: Option<String>,
     pub memory: Memory,
@@ -45,7 +46,15 @@ pub struct Vip {
 impl Vip {
     pub fn new(via: Via, secret: Option<String>) -> Self {
         let (address, options) = ([0; 4].into(), Options::new());
-        Self { via, address, options, secret, memory: Memory::default(), may_change: Arc::new(|| true) }
+        Self {
+            via,
+            address,
+            rivals: Vec::new(),
+            options,
+            secret,
+            memory: Memory::default(),
+            may_change: Arc::new(|| true),
+        }
     }
 
     pub fn with(&self, key: &str, value: &str) -> Self {
@@ -59,9 +68,9 @@ impl Vip {
     }
 
     pub fn try_open(&self) -> Result<Box<dyn Carrier>, CarrierError> {
-        let Self { via, address, options, secret, memory, may_change } = self.clone();
+        let Self { via, address, rivals, options, secret, memory, may_change } = self.clone();
         let secret = secret.map(Into::into);
-        open(Setup { via, name: "web".into(), address, options, secret, memory, may_change })
+        open(Setup { via, name: "web".into(), address, rivals, options, secret, memory, may_change })
     }
 
     pub fn open(&self) -> Box<dyn Carrier> {

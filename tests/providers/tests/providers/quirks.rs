@@ -130,3 +130,19 @@ async fn the_budget_counts_at_least_the_requests_that_a_driver_sends() {
         }
     }
 }
+
+#[tokio::test]
+async fn an_elastic_ip_replaces_none_that_is_no_vip() {
+    let Account { api, vip, new, .. } = Account::held("aws");
+    let own = [10, 2, 0, 1].into();
+    api.route(own, Some(&new));
+    assert_eq!(vip.test(&new).await, Err(Kind::Refused));
+    assert_eq!(vip.move_to(&new).await, Err(Kind::Refused));
+    assert_eq!(vip.with("private_ips", "10.9.101.2").test(&new).await, Err(Kind::Setting));
+    assert_eq!(vip.with("private_ips", "10.9.101.2, 10.9.102.2").move_to(&new).await, Ok(Progress::Done));
+    assert_eq!((vip.routed().await, api.routed(own)), (at(&new), Some(new.clone())));
+
+    // Another VIP may not have left yet.
+    assert_eq!(Vip { rivals: vec![own], ..vip }.move_to(&new).await, Ok(Progress::Done));
+    assert_eq!(api.routed(own), None);
+}

@@ -23,6 +23,7 @@ fn an_unusable_option_is_named() {
         ("hetzner-cloud", "api_url", "http://127.0.0.1/v1?token=1"),
         ("hetzner-cloud", "api_url", "http://me:pass@127.0.0.1/v1"),
         ("hetzner-cloud", "network", "backend"),
+        ("hetzner-robot", "block", "10.1.0.8/29"),
         ("ovh", "block", "10.1.0.8/29"),
         ("ovh-cloud", "project", "my project"),
         ("scaleway", "kind", "dedibox"),
