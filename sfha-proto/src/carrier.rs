@@ -24,14 +24,17 @@ pub enum Via {
     Aws,
     Outscale,
     Digitalocean,
+    Openstack,
     Dns,
+    Cloudflare,
+    Route53,
     Bgp,
     Webhook,
     Program,
 }
 
 impl Via {
-    pub const ALL: [Self; 14] = [
+    pub const ALL: [Self; 17] = [
         Self::Lan,
         Self::Mesh,
         Self::HetznerCloud,
@@ -42,7 +45,10 @@ impl Via {
         Self::Aws,
         Self::Outscale,
         Self::Digitalocean,
+        Self::Openstack,
         Self::Dns,
+        Self::Cloudflare,
+        Self::Route53,
         Self::Bgp,
         Self::Webhook,
         Self::Program,
@@ -72,7 +78,10 @@ impl Via {
             Self::Aws => ("aws", "AWS"),
             Self::Outscale => ("outscale", "Outscale"),
             Self::Digitalocean => ("digitalocean", "DigitalOcean"),
+            Self::Openstack => ("openstack", "OpenStack"),
             Self::Dns => ("dns", "DNS"),
+            Self::Cloudflare => ("cloudflare", "Cloudflare"),
+            Self::Route53 => ("route53", "Route 53"),
             Self::Bgp => ("bgp", "BGP"),
             Self::Webhook => ("webhook", "webhook"),
             Self::Program => ("program", "program"),
@@ -83,6 +92,12 @@ impl Via {
     #[must_use]
     pub fn has_provider(self) -> bool {
         !matches!(self, Self::Lan | Self::Mesh | Self::Bgp)
+    }
+
+    /// Whether the VIP is a DNS record instead of an address.
+    #[must_use]
+    pub fn is_record(self) -> bool {
+        matches!(self, Self::Dns | Self::Cloudflare | Self::Route53)
     }
 
     #[must_use]
@@ -235,7 +250,7 @@ pub struct CarrierReport {
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
 pub struct VipAddViaParams {
     pub name: String,
-    /// An IP address, or for `dns` the name of the record.
+    /// An IP address, or the name of a DNS record.
     pub address: String,
     pub via: Via,
     #[serde(default)]

@@ -185,7 +185,7 @@ pub struct NodeStatus {
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct VipStatus {
     pub name: String,
-    /// `ADDRESS/PREFIX`; for `dns`, the name of the record.
+    /// `ADDRESS/PREFIX`; or the name of a DNS record.
     pub address: String,
     #[serde(default)]
     #[schemars(extend("since" = "0.2.0"))]

@@ -1,7 +1,4 @@
 //! DNS: dynamic updates (RFC 2136) over TCP. Queries, updates and their answers are signed.
-//!
-//! The VIP owns the A and AAAA records of its name, and a server's id is its address. A name with several addresses
-//! is routed to their list, which is no server's id and is therefore replaced.
 
 mod tsig;
 pub mod wire;
@@ -16,6 +13,7 @@ use tokio::net::TcpStream;
 use self::tsig::Key;
 use self::wire::{A, AAAA, ANY, CNAME, IN, NONE, Name, Response, record};
 use crate::context::{Context, setting, unexpected};
+use crate::record::{is_an_alias, routed};
 use crate::{Answer, Carrier, CarrierError, Kind, Progress, Result, Routed, resolver};
 
 const DEFAULT_PORT: u16 = 53;
@@ -86,18 +84,8 @@ impl Dns {
         let zone = Name::parse(cx.required("zone")?).ok_or_else(|| setting("zone"))?;
         let name = Name::parse(cx.required("record")?).filter(|name| name.is_in(&zone));
         let name = name.ok_or_else(|| setting("record"))?;
-        let ttl = cx.optional("ttl").map_or(Ok(DEFAULT_TTL_SECONDS), str::parse).ok();
-        let ttl = ttl.filter(|ttl| i32::try_from(*ttl).is_ok()).ok_or_else(|| setting("ttl"))?;
+        let ttl = cx.ttl(DEFAULT_TTL_SECONDS)?;
         Ok(Self { key: Key::read(&cx)?, cx, host, port, zone, name, ttl })
-    }
-
-    /// Refuses other spellings than the one that `routed` reports.
-    fn address(&self, server: &str) -> Result<IpAddr> {
-        match server.parse::<IpAddr>() {
-            Ok(address) if address.to_string() == server => Ok(address),
-            Ok(address) => Err(self.cx.error(Kind::NoSuchServer, &format!("write {server} as {address}"))),
-            Err(_) => Err(self.cx.no_such_server(server)),
-        }
     }
 
     async fn connect(&self) -> io::Result<TcpStream> {
@@ -146,7 +134,7 @@ impl Dns {
         }
         // The server would accept an address next to an alias, and ignore it.
         if response.answers.iter().any(|answer| answer.kind == CNAME) {
-            return Err(CarrierError::new(Kind::Refused, "the name is a CNAME"));
+            return Err(is_an_alias());
         }
         Ok(response.answers.iter().filter_map(wire::Record::address).collect())
     }
@@ -174,7 +162,7 @@ impl Carrier for Dns {
     fn check_server<'a>(&'a self, server: &'a str) -> Answer<'a, ()> {
         Box::pin(async move {
             // Deleting an address that no host can have proves the right to update, and changes nothing.
-            let (kind, mut data) = type_and_data(self.address(server)?);
+            let (kind, mut data) = type_and_data(self.cx.server_address(server)?);
             data.fill(0xff);
             let update = wire::update(&self.zone, &[], &[record(&self.name, kind, NONE, 0, &data)]);
             self.exchange(update, false).await.map(drop)
@@ -184,17 +172,16 @@ impl Carrier for Dns {
     fn routed(&self) -> Answer<'_, Routed> {
         Box::pin(async {
             let both = [self.addresses(A).await?, self.addresses(AAAA).await?];
-            let mut all: Vec<String> = both.iter().flatten().map(IpAddr::to_string).collect();
-            all.sort();
-            Ok(if all.is_empty() { Routed::Nowhere } else { Routed::To(all.join(",")) })
+            Ok(routed(both.concat()))
         })
     }
 
     fn assign<'a>(&'a self, server: &'a str, seen: &'a Routed) -> Answer<'a, Progress> {
         Box::pin(async move {
-            let new = self.address(server)?;
+            let new = self.cx.server_address(server)?;
             let Routed::To(seen) = seen else { return self.swap(&[], new).await };
-            let old: Vec<IpAddr> = seen.split(',').map(|old| self.address(old)).collect::<Result<_>>()?;
+            let old: Vec<IpAddr> =
+                seen.split(',').map(|old| self.cx.server_address(old)).collect::<Result<_>>()?;
             match self.swap(&old, new).await {
                 // A wildcard answers queries for a name without records. Creating the first one overwrites nothing.
                 Err(error) if error.kind == Kind::Locked => self.swap(&[], new).await,

@@ -4,7 +4,7 @@ use std::collections::VecDeque;
 use std::net::IpAddr;
 use std::sync::Mutex;
 
-use reqwest::header::HeaderMap;
+use reqwest::header::{HeaderMap, HeaderName, HeaderValue};
 
 use crate::context::{Context, setting};
 use crate::dns::Dns;
@@ -22,7 +22,9 @@ pub fn open_scripted(setup: Setup, answers: VecDeque<(u16, Vec<u8>)>) -> Result<
     let mut cx = Context::new(setup);
     cx.script = Some(Box::new(move || {
         let (status, body) = answers.lock().ok()?.pop_front()?;
-        Some(Reply::new(status, HeaderMap::new(), &body))
+        // Keystone's token comes in a header.
+        let token = (HeaderName::from_static("x-subject-token"), HeaderValue::from_static("0f0f0f"));
+        Some(Reply::new(status, HeaderMap::from_iter([token]), &body))
     }));
     driver(cx)
 }

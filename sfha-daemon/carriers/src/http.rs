@@ -105,8 +105,12 @@ impl Reply {
         if self.json.is_object() || self.json.is_array() { Ok(self.json) } else { Err(unexpected()) }
     }
 
+    pub fn header(&self, name: &str) -> Option<&str> {
+        self.headers.get(name)?.to_str().ok()
+    }
+
     pub fn header_number(&self, name: &str) -> Option<u64> {
-        self.headers.get(name)?.to_str().ok()?.parse().ok()
+        self.header(name)?.parse().ok()
     }
 
     /// The usual meaning of a status; `missing` is that of 404.

@@ -5,6 +5,7 @@
 
 mod aws;
 pub mod client;
+mod cloudflare;
 mod context;
 mod credentials;
 mod digitalocean;
@@ -16,10 +17,13 @@ mod hetzner_robot;
 mod http;
 mod json;
 mod memory;
+mod openstack;
 mod outscale;
 mod ovh;
 mod ovh_cloud;
+mod record;
 pub mod resolver;
+mod route53;
 mod scaleway;
 mod scaleway_metal;
 mod sigv4;
@@ -80,7 +84,7 @@ pub trait Carrier: Send + Sync {
         Vec::new()
     }
 
-    /// Starts a move. DNS refuses it if the record no longer is as `seen`; the other providers cannot compare.
+    /// Starts a move. The drivers for DNS and OpenStack refuse it if the address no longer is as `seen`.
     fn assign<'a>(&'a self, server: &'a str, seen: &'a Routed) -> Answer<'a, Progress>;
 
     /// Follows a move. May start its next step, and then returns a new ticket.
@@ -112,6 +116,9 @@ fn driver(cx: Context) -> Result<Box<dyn Carrier>> {
         Via::Aws => Box::new(aws::Aws::new(cx)?),
         Via::Outscale => Box::new(outscale::Outscale::new(cx)?),
         Via::Digitalocean => Box::new(digitalocean::DigitalOcean::new(cx)?),
+        Via::Openstack => Box::new(openstack::OpenStack::new(cx)?),
+        Via::Cloudflare => Box::new(cloudflare::Cloudflare::new(cx)?),
+        Via::Route53 => Box::new(route53::Route53::new(cx)?),
         Via::Dns => Box::new(dns::Dns::new(cx)?),
         Via::Webhook => Box::new(webhook::Webhook::new(cx)?),
         Via::Lan | Via::Mesh | Via::Bgp | Via::Program => return Err(setting("via")),

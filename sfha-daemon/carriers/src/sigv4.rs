@@ -1,4 +1,4 @@
-//! Signature Version 4, for requests without a query. AWS and Outscale only differ in names.
+//! Signature Version 4. AWS and Outscale only differ in names.
 
 use jiff::Timestamp;
 use ring::{digest, hmac};
@@ -24,7 +24,7 @@ fn sha256(text: &str) -> String {
 }
 
 impl Scheme {
-    /// Signs the body and all headers.
+    /// Signs the body and all headers. The parameters of a query must be sorted and escaped.
     pub fn sign(&self, cx: &Context, request: Request, keys: &Keys, region: &str) -> Result<Request> {
         let url = web_url(&request.url).ok_or_else(|| setting("api_url"))?;
         let time = format!("{:.0}", Timestamp::now()).replace(['-', ':'], "");
@@ -32,8 +32,9 @@ impl Scheme {
         let names = request.headers.iter().map(|(name, _)| name.as_str()).collect::<Vec<_>>().join(";");
         let headers: String =
             request.headers.iter().map(|(name, value)| format!("{name}:{}\n", value.reveal())).collect();
+        let (path, query) = (url.path(), url.query().unwrap_or_default());
         let canonical =
-            format!("{}\n{}\n\n{headers}\n{names}\n{}", request.method, url.path(), sha256(&request.body));
+            format!("{}\n{path}\n{query}\n{headers}\n{names}\n{}", request.method, sha256(&request.body));
 
         let algorithm = format!("{}-HMAC-SHA256", self.prefix);
         let scope =

@@ -55,7 +55,7 @@ pub fn add(mut configured: Configured, params: &VipAddViaParams) -> Result<Confi
 }
 
 fn vip_at(address: &str, via: Via) -> Result<Vip, Failure> {
-    if via == Via::Dns {
+    if via.is_record() {
         let record = domain(address).ok_or_else(|| invalid("address", address, "record"))?;
         return Ok(Vip { via_options: [(RECORD.to_owned(), record)].into(), ..Vip::new(no_address()) });
     }

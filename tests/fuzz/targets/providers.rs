@@ -15,7 +15,7 @@ use sfha_proto::carrier::{Options, Progress, Routed, Via};
 const SECRET: &str = "5ec2e7";
 
 /// The options that the drivers require. Each ignores those of the others.
-const OPTIONS: [(&str, &str); 8] = [
+const OPTIONS: [(&str, &str); 11] = [
     ("api_url", "http://api.invalid"),
     ("metadata_url", "http://metadata.invalid"),
     ("assign_url", "http://api.invalid/{{ip}}/{{server}}"),
@@ -23,6 +23,9 @@ const OPTIONS: [(&str, &str); 8] = [
     ("region", "eu-west-2"),
     ("zone", "fr-par-1"),
     ("project", "1"),
+    ("auth_url", "http://auth.invalid"),
+    ("record", "www.fr-par-1"),
+    ("zone_id", "Z1"),
     ("route_tables", "rtb-0000000a, rtb-0000000b"),
 ];
 
@@ -33,7 +36,8 @@ fn token_file(via: Via) -> String {
     let keys: &[&str] = match via {
         Via::HetznerRobot => &["user", "password"],
         Via::Ovh | Via::OvhCloud => &["application_key", "application_secret", "consumer_key"],
-        Via::Aws => &["aws_access_key_id", "aws_secret_access_key"],
+        Via::Openstack => &["application_credential_id", "application_credential_secret"],
+        Via::Aws | Via::Route53 => &["aws_access_key_id", "aws_secret_access_key"],
         Via::Outscale => &["access_key", "secret_key"],
         Via::Webhook => return format!("Authorization: Bearer {SECRET}"),
         _ => return SECRET.to_owned(),

@@ -16,9 +16,11 @@ from urllib.parse import quote, urlsplit
 
 import botocore.config
 import botocore.session
+import cloudflare
 import digitalocean
 import hcloud
 import hetzner.robot
+import openstack.connection
 import osc_sdk_python.call
 import osc_sdk_python.credentials
 import ovh
@@ -146,7 +148,7 @@ def scaleway_ip(job: Job) -> Holder:
     return read().server_id
 
 
-def aws_client(job: Job) -> Any:
+def aws_client(job: Job, service: str, region: str) -> Any:
     keys = job.credentials()
     if not keys:
         config = {"ec2_metadata_service_endpoint": job.options["metadata_url"]}
@@ -157,7 +159,7 @@ def aws_client(job: Job) -> Any:
             "aws_session_token": role["token"],
         }
     once = botocore.config.Config(retries={"total_max_attempts": 1})
-    return AWS_SESSION.create_client("ec2", job.options["region"], endpoint_url=job.url, config=once, **keys)
+    return AWS_SESSION.create_client(service, region, endpoint_url=job.url, config=once, **keys)
 
 
 def aws_secondary(job: Job, ec2: Any) -> Holder:
@@ -195,7 +197,7 @@ def aws_elastic(job: Job, ec2: Any) -> Holder:
 
 
 def aws(job: Job) -> Holder:
-    ec2 = aws_client(job)
+    ec2 = aws_client(job, "ec2", job.options["region"])
     [target] = ec2.describe_network_interfaces(NetworkInterfaceIds=[job.server])["NetworkInterfaces"]
     assert target["VpcId"] and target["SubnetId"] and not target["SourceDestCheck"]
     kinds = {"elastic": aws_elastic, "secondary": aws_secondary, "route": aws_route}
@@ -224,6 +226,51 @@ def digital_ocean(job: Job) -> Holder:
     return holder["id"] if holder else None
 
 
+def openstack_ip(job: Job) -> Holder:
+    network = openstack.connection.Connection(
+        auth_type="v3applicationcredential",
+        auth={"auth_url": job.options["auth_url"], **job.credentials()},
+        region_name=job.options["region"],
+    ).network
+    [port] = network.ports(device_id=network.get_port(job.server).device_id)
+    [ip] = network.ips(floating_ip_address=job.ip)
+    network.update_ip(ip.id, if_revision=ip.revision_number, port_id=port.id)
+    [ip] = network.ips(floating_ip_address=job.ip)
+    return ip.port_id
+
+
+def cloudflare_record(job: Job) -> Holder:
+    client = cloudflare.Cloudflare(api_token=job.secret, base_url=job.url, max_retries=0)
+    [zone] = client.zones.list(name=job.options["zone"])
+    name, records = job.options["record"], client.dns.records
+
+    def read() -> Any:
+        return next(iter(records.list(zone_id=zone.id, name={"exact": name}, per_page=1000)), None)
+
+    fields: dict[str, Any] = {"zone_id": zone.id, "type": "A", "name": name, "content": job.server, "ttl": 60}
+    if old := read():
+        records.edit(old.id, proxied=old.proxied, **fields)
+    else:
+        records.create(proxied=False, **fields)
+    return new.content if (new := read()) else None
+
+
+def route53(job: Job) -> Holder:
+    client = aws_client(job, "route53", "us-east-1")
+    zone, name = job.options["zone_id"], job.options["record"] + "."
+
+    def read() -> list[Any]:
+        answer = client.list_resource_record_sets(HostedZoneId=zone, StartRecordName=name, MaxItems="20")
+        return [found for found in answer["ResourceRecordSets"] if found["Name"] == name]
+
+    new = {"Name": name, "Type": "A", "TTL": 30, "ResourceRecords": [{"Value": job.server}]}
+    changes = [{"Action": "DELETE", "ResourceRecordSet": old} for old in read()]
+    changes.append({"Action": "CREATE", "ResourceRecordSet": new})
+    change = client.change_resource_record_sets(HostedZoneId=zone, ChangeBatch={"Changes": changes})
+    client.get_change(Id=change["ChangeInfo"]["Id"])
+    return next((found["ResourceRecords"][0]["Value"] for found in read()), None)
+
+
 CLIENTS: dict[str, Callable[[Job], Holder]] = {
     "hetzner-cloud": hetzner_cloud,
     "hetzner-robot": hetzner_robot,
@@ -233,6 +280,9 @@ CLIENTS: dict[str, Callable[[Job], Holder]] = {
     "aws": aws,
     "outscale": outscale,
     "digitalocean": digital_ocean,
+    "openstack": openstack_ip,
+    "cloudflare": cloudflare_record,
+    "route53": route53,
 }
 
 

@@ -19,7 +19,7 @@ const VPC: &str = "vpc-00000001";
 
 pub struct Aws;
 
-fn tag(name: &str, content: impl std::fmt::Display) -> String {
+pub fn tag(name: &str, content: impl std::fmt::Display) -> String {
     format!("<{name}>{content}</{name}>\n")
 }
 
@@ -28,7 +28,7 @@ fn set(name: &str, items: impl IntoIterator<Item = String>) -> String {
     if items.is_empty() { format!("<{name}/>") } else { tag(name, items) }
 }
 
-fn xml(status: u16, root: &str) -> Response {
+pub fn xml(status: u16, root: &str) -> Response {
     Response::new(status, "text/xml", format!("<?xml version=\"1.0\" encoding=\"UTF-8\"?>\n{root}"))
 }
 
@@ -194,6 +194,14 @@ fn metadata(path: &[&str], caller: Option<&str>) -> Option<String> {
     })
 }
 
+/// With the keys of the file or those of the role.
+pub fn is_signed(verifier: &Verifier, request: &Request) -> bool {
+    matches!(
+        (verifier.signer(request, request.header("host")), request.header("x-amz-security-token")),
+        (Some(ACCESS_KEY), "") | (Some(ROLE_KEY), SESSION_TOKEN)
+    )
+}
+
 impl Provider for Aws {
     fn options(&self, origin: &str) -> Vec<(&'static str, String)> {
         vec![("api_url", format!("{origin}/")), ("metadata_url", origin.into()), ("region", REGION.into())]
@@ -219,10 +227,7 @@ impl Provider for Aws {
     }
 
     fn is_authentic(&self, request: &Request) -> bool {
-        matches!(
-            (VERIFIER.signer(request, request.header("host")), request.header("x-amz-security-token")),
-            (Some(ACCESS_KEY), "") | (Some(ROLE_KEY), SESSION_TOKEN)
-        )
+        is_signed(&VERIFIER, request)
     }
 
     fn is_change(&self, request: &Request) -> bool {

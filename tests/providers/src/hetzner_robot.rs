@@ -5,7 +5,7 @@ use serde_json::{Value, json};
 
 use crate::http::{Request, Response};
 use crate::world::{Address, World};
-use crate::{ACCESS_KEY, Provider, Refusal, SECRET};
+use crate::{ACCESS_KEY, Provider, Refusal, SECRET, site};
 
 pub struct Robot;
 
@@ -47,7 +47,7 @@ impl Provider for Robot {
     }
 
     fn server_id(&self, index: usize) -> String {
-        format!("198.51.100.{}", 101 + index)
+        site(index)
     }
 
     fn is_authentic(&self, request: &Request) -> bool {

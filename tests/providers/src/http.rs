@@ -88,6 +88,11 @@ impl Request {
         parameter(self.body_of_type("application/x-www-form-urlencoded"), key).unwrap_or_default()
     }
 
+    /// A value in the query; empty if there is none.
+    pub fn parameter(&self, key: &str) -> String {
+        parameter(self.query(), key).unwrap_or_default()
+    }
+
     pub fn query_number(&self, key: &str) -> Option<usize> {
         parameter(self.query(), key)?.parse().ok().filter(|number| *number > 0)
     }

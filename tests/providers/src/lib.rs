@@ -4,13 +4,16 @@
 //! address as each kind that the provider has. They share no code with the drivers.
 
 mod aws;
+mod cloudflare;
 mod digitalocean;
 mod hetzner_cloud;
 mod hetzner_robot;
 mod http;
+mod openstack;
 mod outscale;
 mod ovh;
 pub mod proxmox;
+mod route53;
 mod scaleway;
 mod server;
 mod sigv4;
@@ -33,6 +36,9 @@ pub const NETWORK: u64 = 4711;
 
 /// The option `route_tables` at AWS. Traffic follows the first.
 pub const ROUTE_TABLES: [&str; 2] = ["rtb-0000000a", "rtb-0000000b"];
+
+/// The zone at Cloudflare and Route 53.
+const ZONE: &str = "example.org";
 
 /// The token, password or secret key of every stand-in. Scaleway's client requires a UUID.
 pub const SECRET: &str = "5ec2e700-0000-4000-8000-00000000c0de";
@@ -115,6 +121,17 @@ fn uuid(number: usize) -> String {
     format!("abcdef00-0000-4000-8000-{number:012}")
 }
 
+/// The public address of a server, which is its id for DNS.
+fn site(index: usize) -> String {
+    format!("198.51.100.{}", 101 + index)
+}
+
+/// The name that stands for an address at a stand-in for DNS.
+#[must_use]
+pub fn record_of(address: IpAddr) -> String {
+    format!("vip-{}.{ZONE}", address.to_string().replace(['.', ':'], "-"))
+}
+
 /// A running stand-in. It stops when dropped.
 pub struct StandIn {
     provider: &'static dyn Provider,
@@ -142,6 +159,9 @@ impl StandIn {
             Via::Aws => &aws::Aws,
             Via::Outscale => &outscale::Outscale,
             Via::Digitalocean => &digitalocean::DigitalOcean,
+            Via::Openstack => &openstack::OpenStack,
+            Via::Cloudflare => &cloudflare::Cloudflare,
+            Via::Route53 => &route53::Route53,
             Via::Webhook => &webhook::Webhook,
             _ => panic!("no stand-in for {via}"),
         };

@@ -28,7 +28,9 @@ impl Verifier {
         let names: Vec<&str> = field("SignedHeaders=")?.split(';').collect();
         let time = request.header(self.date_header);
 
-        let mut lines = vec![request.method.clone(), request.target.clone(), String::new()];
+        let mut parameters: Vec<&str> = request.query().split('&').collect();
+        parameters.sort_unstable();
+        let mut lines = vec![request.method.clone(), request.path().to_owned(), parameters.join("&")];
         for &name in &names {
             lines.push(format!("{name}:{}", if name == "host" { host } else { request.header(name) }));
         }

@@ -6,7 +6,7 @@ use std::time::Duration;
 use serde_json::Value;
 use sfha_proto::carrier::{CarrierState, Via, VipTested};
 use sfha_proto::status::VipStatus;
-use sfha_providers::{Fault, StandIn};
+use sfha_providers::{Fault, StandIn, record_of};
 use sfha_tests::cluster::{Cluster, MAX_WAIT};
 use sfha_tests::lab::{wait_for, wait_until};
 use sfha_tests::pages::{blocks, root};
@@ -163,8 +163,18 @@ fn each_provider_is_set_up_by_one_command_that_names_what_is_wrong() {
         let options = provider.options().into_iter().map(|(name, value)| format!("--option={name}={value}"));
         let ids = (1..).zip(&servers).map(|(number, id)| format!("--server=node{number}={id}"));
         let words: Vec<String> = options.chain(ids).collect();
-        let mut add =
-            vec!["--json", "vip", "add", "web", VIP, "--via", via.as_str(), "--secret-file", "/root/secret"];
+        let address = if via.is_record() { record_of(ip()) } else { VIP.to_owned() };
+        let mut add = vec![
+            "--json",
+            "vip",
+            "add",
+            "web",
+            &address,
+            "--via",
+            via.as_str(),
+            "--secret-file",
+            "/root/secret",
+        ];
         add.extend(words.iter().map(String::as_str));
         cluster.node(0).write_file("/root/secret", &provider.secret()).unwrap();
 
@@ -178,7 +188,8 @@ fn each_provider_is_set_up_by_one_command_that_names_what_is_wrong() {
         provider.set_fault(None);
         let _: Value = cluster.ask(0, &add[1..]).unwrap();
         assert_eq!(provider.routed(ip()).as_ref(), Some(&servers[0]), "{via}");
-        let is_translated = matches!(via, Via::Aws | Via::Outscale | Via::Digitalocean);
+        let is_translated =
+            via.is_record() || matches!(via, Via::Aws | Via::Outscale | Via::Digitalocean | Via::Openstack);
         assert_eq!(cluster.node(0).has_address(ip()).unwrap(), !is_translated, "{via}");
         if via == Via::HetznerCloud {
             for command in [&["vip", "test", "web"][..], &["doctor"], &["status"]] {

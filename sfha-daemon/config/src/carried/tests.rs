@@ -49,6 +49,14 @@ fn wrong_settings_of_providers_are_named() {
         ("vips: [{name: a, ip: 203.0.113.7, via: aws}]", Some(ProviderNeeds)),
         ("vips: [{name: a, ip: 203.0.113.7, via: ovh}]", Some(ProviderNeeds)),
         ("vips: [{name: a, ip: 203.0.113.7, record: a.example.org}]", Some(NotForType)),
+        (
+            "vips: [{name: a, record: a.b, via: cloudflare}]\nproviders: {cloudflare: {zone: b, servers: {n: 192.0.2.1}}}",
+            None,
+        ),
+        (
+            "vips: [{name: a, record: a.b, via: route53}]\nproviders: {route53: {zone_id: Z1}}",
+            Some(ProviderNeeds),
+        ),
         ("providers: {hetzner: {}}", Some(UnknownKey)),
         ("providers: {hetzner-cloud: {token: hush-hush}}", Some(UnknownKey)),
         ("providers: {hetzner-cloud: {api_url: api.example.org}}", Some(BadUrl)),
@@ -74,6 +82,7 @@ fn vips_that_a_provider_ties_get_one_constraint_and_a_file_without_it_gets_a_war
         (Via::Aws, v4, &[region, ("kind", "secondary")], None),
         (Via::Outscale, v4, &[region], Some(NeedsApart)),
         (Via::Digitalocean, v4, &[], Some(NeedsApart)),
+        (Via::Openstack, v4, &[("auth_url", "https://keystone.example")], Some(NeedsApart)),
         (Via::Ovh, v4, &[block], Some(NeedsGroup)),
         (Via::Ovh, v4, &[], None),
         (Via::HetznerRobot, v4, &[block], Some(NeedsGroup)),

@@ -33,7 +33,7 @@ fn keys(via: Via) -> Table<Provider> {
         };
         Row::custom(name, kind(form)).needed(need)
     };
-    let ids = if matches!(via, Via::Dns | Via::HetznerRobot) {
+    let ids = if via.is_record() || via == Via::HetznerRobot {
         texts_by_name(addresses)
     } else {
         texts_by_name(read_texts)
@@ -166,7 +166,7 @@ pub fn via(vip: &Fields<'_>, reader: &mut Reader<'_>) -> (Via, Options) {
     let via = reader.choice(vip, "via", &Via::ALL.map(|via| (via.as_str(), via)));
     let via = via.filter(|via| *via != Via::Mesh).unwrap_or_default();
     let foreign: &[&str] = match via {
-        Via::Dns => &["ip", "cidr", "label", "routes"],
+        _ if via.is_record() => &["ip", "cidr", "label", "routes"],
         _ if via.has_provider() => &[RECORD],
         _ => &[RECORD, "via_options"],
     };
@@ -177,7 +177,7 @@ pub fn via(vip: &Fields<'_>, reader: &mut Reader<'_>) -> (Via, Options) {
     let own = vip.get("via_options").filter(|_| via.has_provider());
     let own = own.and_then(|node| reader.fields(node, &vip.path_of("via_options"), &keys));
     let mut own = own.map(|own| options(&own, via, reader)).unwrap_or_default();
-    if via == Via::Dns && reader.required(vip, RECORD).is_some() {
+    if via.is_record() && reader.required(vip, RECORD).is_some() {
         let record = reader.parsed(vip, RECORD, FindingCode::BadHost, domain);
         own.extend(record.map(|record| (RECORD.to_owned(), record)));
     }

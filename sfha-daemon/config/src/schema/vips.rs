@@ -44,6 +44,8 @@ const WHEN_UNHEALTHY: &[(&str, WhenUnhealthy)] =
 /// The keys that say where the VIP is; they are written before the others.
 const LEADING: [&str; 6] = ["name", "ip", RECORD, "cidr", "via", "via_options"];
 
+const BY_RECORD: &[&str] = &["via: dns", "via: cloudflare", "via: route53"];
+
 type Row = Key<Item>;
 
 pub static KEYS: LazyLock<Table<Item>> = LazyLock::new(|| {
@@ -51,7 +53,7 @@ pub static KEYS: LazyLock<Table<Item>> = LazyLock::new(|| {
     let keys = [
         Row::field("name", name().optional(), |it| &mut it.name).required(),
         Row::custom("ip", Kind::Address)
-            .needed(Need::Without(&["via: dns"]))
+            .needed(Need::Without(BY_RECORD))
             .reads(|it, fields, reader| it.address = address(fields, it.vip.via, reader))
             .writes(|it| it.vip.record().is_none().then(|| Written::text(&it.vip.address.addr()))),
         Row::custom("cidr", Kind::Number(0..=32)).default("24").writes(|it| {
@@ -93,7 +95,7 @@ pub static KEYS: LazyLock<Table<Item>> = LazyLock::new(|| {
             Written::Named(providers::write_options(it.vip.via, &it.vip.via_options)).non_empty()
         }),
         Row::custom(RECORD, Kind::Host)
-            .needed(Need::With(&["via: dns"]))
+            .needed(Need::With(BY_RECORD))
             .writes(|it| it.vip.record().map(Written::text)),
     ];
     let blank = Item { name: None, address: None, vip: Vip::new(providers::no_address()), check: None };
@@ -119,7 +121,7 @@ pub fn fields(name: &str, vip: &Vip, check: Option<&HealthCheck>) -> Vec<Field> 
 
 /// Reads `ip`, with the prefix length after a slash or in `cidr`.
 fn address(fields: &Fields<'_>, via: Via, reader: &mut Reader<'_>) -> Option<IpNet> {
-    if via == Via::Dns {
+    if via.is_record() {
         return Some(providers::no_address());
     }
     reader.required(fields, "ip")?;

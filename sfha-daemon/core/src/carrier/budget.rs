@@ -38,6 +38,7 @@ fn quota(via: Via) -> Option<Limit> {
         Via::HetznerCloud => Some((3600, 3600)),
         Via::HetznerRobot => Some((100, 3600)),
         Via::Digitalocean => Some((5000, 3600)),
+        Via::Cloudflare => Some((1200, 300)),
         _ => None,
     }
 }
@@ -46,6 +47,7 @@ fn rate(via: Via) -> Option<Limit> {
     match via {
         Via::Digitalocean => Some((250, 60)),
         Via::Aws => Some((100, 5)),
+        Via::Route53 => Some((50, 5)),
         _ => None,
     }
 }

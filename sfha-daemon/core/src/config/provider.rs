@@ -76,6 +76,9 @@ pub fn settings(via: Via) -> Vec<Setting> {
         ],
         Via::Outscale => vec![must("region", Name)],
         Via::Dns => vec![must("server", Text), must("zone", Domain), may("ttl", Number)],
+        Via::Cloudflare => vec![must("zone", Domain), may("ttl", Number)],
+        Via::Route53 => vec![must("zone_id", Name), may("ttl", Number), may("region", Name)],
+        Via::Openstack => vec![must("auth_url", Url), may("region", Text), may("api_url", Url)],
         Via::Webhook => vec![
             must("assign_url", Url),
             must("holder_url", Url),
@@ -102,6 +105,9 @@ pub fn default_urls(via: Via, options: &Options) -> Vec<(&'static str, String)> 
         Via::Aws => ("https://ec2.REGION.amazonaws.com/", METADATA),
         Via::Outscale => ("https://api.REGION.outscale.com/api/v1", METADATA),
         Via::Digitalocean => ("https://api.digitalocean.com/v2", METADATA),
+        Via::Cloudflare => ("https://api.cloudflare.com/client/v4", None),
+        Via::Route53 => ("https://route53.amazonaws.com", METADATA),
+        Via::Openstack => return Vec::from_iter(METADATA.map(|url| ("metadata_url", url.to_owned()))),
         Via::Lan | Via::Mesh | Via::Dns | Via::Bgp | Via::Webhook | Via::Program => return Vec::new(),
     };
     let api = ("api_url", api.replace("REGION", options.get("region").map_or("", String::as_str)));
@@ -111,13 +117,13 @@ pub fn default_urls(via: Via, options: &Options) -> Vec<(&'static str, String)> 
 /// Whether there is no metadata service that tells a node its id, and its name does not do.
 #[must_use]
 pub fn needs_servers(via: Via, options: &Options) -> bool {
-    matches!(via, Via::HetznerRobot | Via::Ovh | Via::Dns) || is_kind(options, "metal")
+    matches!(via, Via::HetznerRobot | Via::Ovh) || via.is_record() || is_kind(options, "metal")
 }
 
 /// Whether a provider cannot be called without a file of credentials.
 #[must_use]
 pub fn needs_secret(via: Via) -> bool {
-    via.has_provider() && !matches!(via, Via::Aws | Via::Webhook | Via::Program)
+    via.has_provider() && !matches!(via, Via::Aws | Via::Route53 | Via::Webhook | Via::Program)
 }
 
 fn is_kind(options: &Options, kind: &str) -> bool {
@@ -188,7 +194,7 @@ impl Target {
         let recheck = Duration::from_secs((5 * vips as u64).max(60));
         let timeout = Duration::from_secs(match via {
             Via::Ovh | Via::OvhCloud => 300,
-            Via::HetznerRobot => 180,
+            Via::HetznerRobot | Via::Route53 => 180,
             _ if is_kind(&options, "route") => 180,
             _ => 60,
         });
@@ -220,7 +226,7 @@ impl Target {
     pub fn pace(&self) -> Duration {
         let seconds = match self.via {
             Via::HetznerRobot => 15,
-            Via::Ovh | Via::OvhCloud => 3,
+            Via::Ovh | Via::OvhCloud | Via::Route53 => 3,
             _ => 1,
         };
         Duration::from_secs(seconds).min(self.recheck)
@@ -231,7 +237,8 @@ impl Target {
 #[must_use]
 pub fn is_on_interface(via: Via, options: &Options) -> bool {
     match via {
-        Via::Dns | Via::Digitalocean | Via::Outscale => false,
+        _ if via.is_record() => false,
+        Via::Digitalocean | Via::Outscale | Via::Openstack => false,
         Via::Aws => is_kind(options, "secondary") || is_kind(options, "route"),
         _ => options.get("on_interface").is_none_or(|is| is != "false"),
     }
@@ -240,7 +247,8 @@ pub fn is_on_interface(via: Via, options: &Options) -> bool {
 /// Whether a server has one place for such an address, so that a second one replaces the first or is refused.
 #[must_use]
 pub fn evicts(via: Via, options: &Options) -> bool {
-    matches!(via, Via::Aws | Via::Outscale | Via::Digitalocean) && !is_on_interface(via, options)
+    matches!(via, Via::Aws | Via::Outscale | Via::Digitalocean | Via::Openstack)
+        && !is_on_interface(via, options)
 }
 
 /// Whether an option describes one address rather than the account.

@@ -85,6 +85,7 @@ impl ClusterState {
 
 fn is_new_provider(via: Via, options: &Options) -> bool {
     match via {
+        Via::Openstack | Via::Cloudflare | Via::Route53 => true,
         Via::Aws => options.contains_key(PRIVATE_IPS),
         Via::HetznerRobot => options.contains_key(BLOCK),
         _ => false,

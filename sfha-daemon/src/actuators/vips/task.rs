@@ -225,7 +225,7 @@ impl Task {
                 let link = netlink.link_seen(dump, interface).await;
                 link.map(|link| link.map(|_| interface.clone()))
             }
-            (Ok(_), None) if matches!(vip.via, Via::Bgp | Via::Dns) => Ok(Some(LOOPBACK.to_owned())),
+            (Ok(_), None) if vip.via == Via::Bgp || vip.via.is_record() => Ok(Some(LOOPBACK.to_owned())),
             // Packets arrive where the route to the address leads. The kernel accepts them on any interface.
             (Ok(dump), None) if vip.via.has_provider() => {
                 let own = dump.interface_with(vip.address.addr());

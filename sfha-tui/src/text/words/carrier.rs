@@ -68,11 +68,12 @@ pub fn problems(vip: &VipStatus) -> Vec<String> {
 /// The parts of a provider's credentials, by their names in its file.
 pub fn secret_parts(via: Via) -> &'static [&'static str] {
     match via {
-        Via::HetznerCloud | Via::Digitalocean => &["token"],
+        Via::HetznerCloud | Via::Digitalocean | Via::Cloudflare => &["token"],
         Via::Scaleway => &["secret_key"],
         Via::HetznerRobot => &["user", "password"],
         Via::Ovh | Via::OvhCloud => &["application_key", "application_secret", "consumer_key"],
-        Via::Aws => &["aws_access_key_id", "aws_secret_access_key"],
+        Via::Openstack => &["application_credential_id", "application_credential_secret"],
+        Via::Aws | Via::Route53 => &["aws_access_key_id", "aws_secret_access_key"],
         Via::Outscale => &["access_key", "secret_key"],
         Via::Dns => &["algorithm:name:secret"],
         Via::Lan | Via::Mesh | Via::Bgp | Via::Webhook | Via::Program => &[],

@@ -1,6 +1,7 @@
 //! Answers that the stand-ins do not give.
 
 use std::io::{BufRead as _, BufReader, Read as _, Write as _};
+use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Arc, mpsc};
 use std::thread;
 
@@ -63,9 +64,15 @@ async fn errors_are_short_and_have_no_secret_query_or_control_character() {
                     format!("<Response><Errors><Error><Message>{text}</Message></Error></Errors></Response>"),
                 );
             }
+            if request.contains("/hostedzone/") {
+                return (
+                    400,
+                    format!("<ErrorResponse><Error><Message>{text}</Message></Error></ErrorResponse>"),
+                );
+            }
             (
                 400,
-                json!({"message": text, "error": {"message": text}, "Errors": [{"Details": text}]})
+                json!({"message": text, "errors": [{"message": text}], "error": {"message": text}, "Errors": [{"Details": text}]})
                     .to_string(),
             )
         });
@@ -174,4 +181,46 @@ async fn aws_ignores_other_vpcs_and_reports_the_source_check() {
     let secondary = vip.with("kind", "secondary");
     assert_eq!(secondary.open().check_server("eni-1").await, Ok(()));
     assert_eq!(secondary.routed().await, at("eni-1"));
+}
+
+#[tokio::test]
+async fn cloudflare_keeps_one_record_and_its_proxy_and_refuses_an_alias() {
+    let with = |records: &[(&str, &str, bool)]| {
+        let record = |(id, (kind, content, proxied))| json!({"id": id, "name": "example.org", "type": kind, "content": content, "proxied": proxied});
+        let records: Vec<_> = (1..).zip(records.iter().copied()).map(record).collect();
+        scripted(&Account::new("cloudflare").vip.with("record", "example.org"), move |request| {
+            let zones = json!([{"id": "z", "name": "example.org"}]);
+            let result = if request.starts_with("GET /zones?") { zones } else { json!(records) };
+            (200, json!({"success": true, "result": result}).to_string())
+        })
+    };
+    assert_eq!(with(&[("CNAME", "example.net", false)]).0.routed().await, Err(Kind::Refused));
+    let (one, two, six) =
+        (("A", "192.0.2.1", false), ("A", "192.0.2.2", false), ("AAAA", "2001:db8::6", true));
+    for (records, expected, body) in [
+        (&[one, two, ("MX", "mail", false)][..], ["PATCH /1", "DELETE /2"], r#""proxied":false,"ttl":60"#),
+        (&[six], ["POST ", "DELETE /1"], r#""proxied":true,"ttl":1"#),
+    ] {
+        let (vip, requests) = with(records);
+        assert_eq!(vip.move_to("192.0.2.1").await, Ok(Progress::Done));
+        let changes: Vec<String> =
+            requests.try_iter().filter(|request| !request.starts_with("GET")).collect();
+        let target =
+            |request: &String| request.split(" HTTP").next().unwrap().replace("/zones/z/dns_records", "");
+        assert_eq!(changes.iter().map(target).collect::<Vec<_>>(), expected);
+        assert!(body.split(',').all(|field| changes[0].contains(field)), "{changes:?}");
+    }
+}
+
+#[tokio::test]
+async fn openstack_logs_in_once_and_again_if_its_token_is_revoked() {
+    let Account { api, vip, .. } = Account::new("openstack");
+    let calls = AtomicUsize::new(0);
+    let (vip, _) = scripted(&vip, move |_| {
+        let status = if calls.fetch_add(1, Ordering::Relaxed) == 2 { 401 } else { 200 };
+        (status, json!({"floatingips": [{"floating_ip_address": "10.1.0.5", "port_id": "p"}]}).to_string())
+    });
+    for logins in [1, 1, 2] {
+        assert_eq!((vip.routed().await, api.requests()), (at("p"), logins));
+    }
 }

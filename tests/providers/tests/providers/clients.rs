@@ -58,7 +58,7 @@ impl Drop for Python {
 }
 
 /// Cases, and the text of their client's exception for wrong credentials, a rate limit and a lock.
-const CLIENTS: [(&[&str], [&str; 3]); 7] = [
+const CLIENTS: [(&[&str], [&str; 3]); 10] = [
     (&["hetzner-cloud", "hetzner-cloud alias"], ["(unauthorized)", "(rate_limit_exceeded)", "(locked)"]),
     (&["hetzner-robot"], ["RobotError: 401", "RobotError: 403", "RobotError: 409"]),
     (
@@ -72,6 +72,9 @@ const CLIENTS: [(&[&str], [&str; 3]); 7] = [
     ),
     (&["outscale"], ["status = 401", "status = 429", "status = 409"]),
     (&["digitalocean"], ["DataReadError: invalid token", "DataReadError: too many", "pending event"]),
+    (&["openstack"], ["Unauthorized", "429", "ConflictException"]),
+    (&["cloudflare"], ["PermissionDeniedError", "RateLimitError", "ConflictError"]),
+    (&["route53", "route53 role"], ["(SignatureDoesNotMatch)", "(Throttling)", "(PriorRequestNotComplete)"]),
 ];
 
 #[test]
@@ -80,6 +83,12 @@ fn public_clients_move_addresses_and_recognise_each_fault() {
     let mut client = Python::start();
     for (cases, [denied, limited, locked]) in CLIENTS {
         for Account { api, vip, old, new, .. } in cases.iter().copied().map(Account::held) {
+            // Cloudflare's client has another library for HTTP.
+            let [away, cut_off] = if vip.via == Via::Cloudflare {
+                ["disconnected", "complete message"]
+            } else {
+                ["closed", "IncompleteRead"]
+            };
             client.fails(
                 &vip.with_secret(&api.secret().replace(SECRET, &SECRET.replace('5', "6"))),
                 &new,
@@ -89,7 +98,7 @@ fn public_clients_move_addresses_and_recognise_each_fault() {
                 (Fault::Unauthorized, denied),
                 (Fault::RateLimited, limited),
                 (Fault::Locked, locked),
-                (Fault::Away, "closed"),
+                (Fault::Away, away),
             ] {
                 api.set_fault(Some(fault));
                 client.fails(&vip, &new, expected);
@@ -106,7 +115,7 @@ fn public_clients_move_addresses_and_recognise_each_fault() {
             api.set_fault(Some(Fault::NotDone));
             assert_eq!(client.move_to(&vip, &old), Ok(Value::Null));
             api.set_fault(Some(Fault::CutOff));
-            client.fails(&vip, &new, "IncompleteRead");
+            client.fails(&vip, &new, cut_off);
             assert_eq!(api.moves(), [&*new, &new, &old, &new]);
             assert_eq!(api.routed(vip.address), Some(new));
         }

@@ -3,10 +3,10 @@ use std::sync::Arc;
 
 use sfha_carriers::{Carrier, Memory, Setup, open};
 pub use sfha_proto::carrier::{CarrierError, CarrierErrorKind as Kind, Options, Progress, Routed, Via};
-use sfha_providers::{NETWORK, ROUTE_TABLES, StandIn};
+use sfha_providers::{NETWORK, ROUTE_TABLES, StandIn, record_of};
 
 /// Every way to move an address: the carrier, then words for its variant.
-pub const CASES: [&str; 22] = [
+pub const CASES: [&str; 26] = [
     "hetzner-cloud",
     "hetzner-cloud v6",
     "hetzner-cloud detach",
@@ -28,6 +28,10 @@ pub const CASES: [&str; 22] = [
     "aws route v6",
     "outscale",
     "digitalocean",
+    "openstack",
+    "cloudflare",
+    "route53",
+    "route53 role",
     "webhook",
 ];
 
@@ -94,7 +98,9 @@ impl Vip {
 
     /// Assigns and polls a few times. Like the daemon, it opens a driver for each call.
     pub async fn move_to(&self, server: &str) -> Result<Progress, Kind> {
-        let mut progress = kind(self.open().assign(server, &Routed::Nowhere).await)?;
+        let compares = matches!(self.via, Via::Openstack | Via::Cloudflare | Via::Route53);
+        let seen = if compares { self.routed().await? } else { Routed::Nowhere };
+        let mut progress = kind(self.open().assign(server, &seen).await)?;
         for _ in 0..4 {
             let Progress::Running(ticket) = progress else { break };
             progress = kind(self.open().poll(&ticket).await)?;
@@ -144,10 +150,20 @@ impl Account {
                 _ => vip = vip.with("kind", word),
             }
         }
+        if via.is_record() {
+            vip = vip.with("record", &record_of(vip.address));
+        }
         // The VIP is not on the first page of any list.
         (0..100).for_each(|host| api.add_address([10, 2, 0, host].into()));
         api.add_address(vip.address);
         Self { case, old: api.add_server(0), new: api.add_server(1), api, vip }
+    }
+
+    /// Whether a server can ask the metadata service for its id.
+    pub fn has_metadata(&self) -> bool {
+        self.vip.options.contains_key("metadata_url")
+            && !self.case.contains("metal")
+            && !self.vip.via.is_record()
     }
 
     /// With the address on the old server.

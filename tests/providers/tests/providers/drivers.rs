@@ -35,18 +35,19 @@ async fn a_move_to_the_holder_succeeds_without_an_interruption() {
 
 #[tokio::test]
 async fn a_server_learns_its_id_and_checks_change_nothing() {
-    for Account { case, api, vip, old, new } in CASES.into_iter().map(Account::held) {
+    for account in CASES.into_iter().map(Account::held) {
+        let Account { api, vip, old, new, .. } = &account;
         let driver = Vip { may_change: Arc::new(|| false), ..vip.clone() }.open();
-        if vip.options.contains_key("metadata_url") && !case.contains("metal") {
+        if account.has_metadata() {
             assert_eq!(kind(driver.own_server().await), Err(Kind::Unreachable));
-            api.add_caller([127, 0, 0, 1].into(), &new);
+            api.add_caller([127, 0, 0, 1].into(), new);
             assert_eq!(driver.own_server().await, Ok(new.clone()));
         } else {
             assert_eq!(driver.own_server().await, Err(CarrierError::new(Kind::Setting, "servers")));
         }
-        assert_eq!(driver.check_server(&old).await, Ok(()));
-        assert_eq!(driver.check_server(&new).await, Ok(()));
-        assert_eq!(kind(driver.routed().await), at(&old));
+        assert_eq!(driver.check_server(old).await, Ok(()));
+        assert_eq!(driver.check_server(new).await, Ok(()));
+        assert_eq!(kind(driver.routed().await), at(old));
         assert_eq!(api.change_requests(), 0);
     }
 }
@@ -54,7 +55,12 @@ async fn a_server_learns_its_id_and_checks_change_nothing() {
 #[tokio::test]
 async fn an_unknown_server_is_reported_and_the_holder_keeps_the_address() {
     for Account { api, vip, old, new, .. } in CASES.into_iter().map(Account::held) {
-        for unknown in [new.replace("102", "199"), format!("0{new}"), "my server/1".into()] {
+        // DNS takes any address.
+        for unknown in [
+            new.replace("102", if vip.via.is_record() { "999" } else { "199" }),
+            format!("0{new}"),
+            "my server/1".into(),
+        ] {
             if vip.via == Via::Webhook {
                 assert_eq!(vip.move_to(&unknown).await, Err(Kind::Refused));
             } else {
@@ -68,7 +74,7 @@ async fn an_unknown_server_is_reported_and_the_holder_keeps_the_address() {
 
 #[tokio::test]
 async fn an_unknown_address_is_reported() {
-    for account in CASES.into_iter().map(Account::held) {
+    for account in CASES.into_iter().map(Account::held).filter(|it| !it.vip.via.is_record()) {
         let address = if account.vip.address.is_ipv4() { "192.0.2.9" } else { "2001:db8:e::9" };
         let vip = Vip { address: address.parse().unwrap(), ..account.vip.with("block", "") };
         // A secondary address only exists while it is assigned.
@@ -101,9 +107,13 @@ async fn refusals_are_told_apart_and_not_retried() {
 
 #[tokio::test]
 async fn a_rate_limit_says_how_long_to_wait() {
-    for (case, ms) in
-        [("hetzner-cloud", 5000), ("hetzner-robot", 36_000), ("digitalocean", 2000), ("webhook", 2000)]
-    {
+    for (case, ms) in [
+        ("hetzner-cloud", 5000),
+        ("hetzner-robot", 36_000),
+        ("digitalocean", 2000),
+        ("cloudflare", 300_000),
+        ("webhook", 2000),
+    ] {
         let Account { api, vip, .. } = Account::new(case);
         api.set_fault(Some(Fault::RateLimited));
         assert_eq!(vip.open().routed().await.unwrap_err().retry_after_ms, Some(ms));
@@ -139,12 +149,12 @@ async fn a_move_that_is_accepted_and_not_done_never_looks_done() {
         assert_eq!(api.moves(), [&*new]);
         let busy = matches!(vip.via, Via::HetznerRobot | Via::Ovh | Via::OvhCloud | Via::Digitalocean)
             || case.contains("metal");
-        let polled = busy || matches!(vip.via, Via::HetznerCloud | Via::Webhook);
+        let polled = busy || matches!(vip.via, Via::HetznerCloud | Via::Route53 | Via::Webhook);
         assert_eq!(vip.routed().await, Ok(if busy { Routed::Busy } else { Routed::Nowhere }));
         assert_eq!(progress != Progress::Done, polled);
         api.set_fault(None);
         if let Progress::Running(ticket) = progress
-            && vip.via != Via::Webhook
+            && !matches!(vip.via, Via::Route53 | Via::Webhook)
         {
             assert!(matches!(kind(vip.open().poll(&ticket).await), Err(Kind::Refused | Kind::Locked)));
         }

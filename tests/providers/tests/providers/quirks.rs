@@ -42,7 +42,7 @@ async fn an_instance_that_is_still_starting_is_tried_again() {
 
 #[tokio::test]
 async fn a_test_finds_a_missing_right_where_a_move_can_be_tried() {
-    for case in ["aws", "aws role", "aws route", "aws route v6", "outscale"] {
+    for case in ["aws", "aws role", "aws route", "aws route v6", "outscale", "route53"] {
         let Account { api, vip, new, .. } = Account::held(case);
         api.set_fault(Some(Fault::ReadOnly));
         assert_eq!(kind(vip.open().check_server(&new).await), Err(Kind::Denied));
@@ -63,9 +63,7 @@ async fn a_test_finds_a_server_without_the_primary_ip_that_a_floating_ip_needs()
 
 #[tokio::test]
 async fn a_move_needs_no_metadata_service_after_a_test() {
-    let has_metadata =
-        |it: &Account| it.vip.options.contains_key("metadata_url") && !it.case.contains("metal");
-    for Account { api, vip, new, .. } in CASES.into_iter().map(Account::held).filter(has_metadata) {
+    for Account { api, vip, new, .. } in CASES.into_iter().map(Account::held).filter(Account::has_metadata) {
         api.add_caller([127, 0, 0, 1].into(), &new);
         vip.test(&vip.open().own_server().await.unwrap()).await.unwrap();
         api.set_fault(Some(Fault::NoMetadata));
@@ -145,4 +143,26 @@ async fn an_elastic_ip_replaces_none_that_is_no_vip() {
     // Another VIP may not have left yet.
     assert_eq!(Vip { rivals: vec![own], ..vip }.move_to(&new).await, Ok(Progress::Done));
     assert_eq!(api.routed(own), None);
+}
+
+#[tokio::test]
+async fn a_move_that_was_decided_on_an_old_look_is_refused_where_that_can_be_seen() {
+    for Account { api, vip, old, new, .. } in ["openstack", "cloudflare", "route53"].map(Account::held) {
+        assert_eq!(kind(vip.open().assign(&new, &Routed::Nowhere).await), Err(Kind::Locked));
+        assert_eq!(api.routed(vip.address), Some(old));
+    }
+}
+
+#[tokio::test]
+async fn a_wrong_zone_or_region_is_reported() {
+    for (case, key, value, expected) in [
+        ("cloudflare", "zone", "org", Kind::NoSuchAddress),
+        ("route53", "zone_id", "Z2", Kind::NoSuchAddress),
+        ("route53", "record", "www.example.net", Kind::NoSuchAddress),
+        ("openstack", "region", "", Kind::Setting),
+        ("openstack", "region", "RegionThree", Kind::Setting),
+    ] {
+        let Account { api: _api, vip, new, .. } = Account::held(case);
+        assert_eq!(vip.with(key, value).test(&new).await, Err(expected), "{value}");
+    }
 }

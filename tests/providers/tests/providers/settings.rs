@@ -7,9 +7,19 @@ use crate::common::*;
 #[test]
 fn a_missing_option_is_named() {
     for account in CASES.into_iter().map(Account::new) {
-        for key in ["api_url", "project", "zone", "region", "route_tables", "assign_url", "holder_url"] {
+        for key in [
+            "api_url",
+            "auth_url",
+            "project",
+            "zone",
+            "zone_id",
+            "region",
+            "route_tables",
+            "assign_url",
+            "holder_url",
+        ] {
             let mut vip = account.vip.clone();
-            if vip.options.remove(key).is_some() {
+            if vip.options.remove(key).is_some() && (vip.via, key) != (Via::Openstack, "region") {
                 assert_eq!(vip.try_open().err(), Some(CarrierError::new(Kind::Setting, key)));
             }
         }
@@ -29,6 +39,9 @@ fn an_unusable_option_is_named() {
         ("scaleway", "kind", "dedibox"),
         ("aws", "kind", "alias"),
         ("aws route", "route_tables", " , "),
+        ("cloudflare", "record", "www.myexample.org"),
+        ("cloudflare", "ttl", "5"),
+        ("route53", "zone_id", "/hostedzone/Z1"),
         ("webhook", "method", "SEND"),
         ("webhook", "assign_url", "http://127.0.0.1/{{node}}"),
         ("webhook", "holder_url", "http://127.0.0.1/{{server}}"),
@@ -37,7 +50,7 @@ fn an_unusable_option_is_named() {
         let error = Account::new(case).vip.with(key, value).try_open().err();
         assert_eq!(error, Some(CarrierError::new(Kind::Setting, key)), "{value}");
     }
-    for case in ["ovh v6", "ovh-cloud v6", "aws v6", "outscale v6", "digitalocean v6"] {
+    for case in ["ovh v6", "ovh-cloud v6", "aws v6", "outscale v6", "digitalocean v6", "openstack v6"] {
         assert_eq!(kind(Account::new(case).vip.try_open()).err(), Some(Kind::NoSuchAddress));
     }
 }
@@ -67,7 +80,7 @@ fn unusable_credentials_are_refused_and_not_quoted() {
         let error = vip.with_secret(&format!("my token is {SECRET}")).try_open().err().unwrap();
         assert_eq!(error.kind, Kind::Credentials);
         assert!(!error.detail.contains(SECRET));
-        let optional = matches!(vip.via, Via::Aws | Via::Webhook);
+        let optional = matches!(vip.via, Via::Aws | Via::Route53 | Via::Webhook);
         assert_eq!(Vip { secret: None, ..vip }.try_open().is_ok(), optional);
     }
 }

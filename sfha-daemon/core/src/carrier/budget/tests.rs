@@ -12,12 +12,14 @@ use crate::ids::ActionId;
 const NODES: usize = 3;
 
 /// As the providers document them: requests, and the seconds over which they are counted.
-const LIMITS: [(Via, u32, u64); 5] = [
+const LIMITS: [(Via, u32, u64); 7] = [
     (Via::HetznerCloud, 3600, 3600),
     (Via::HetznerRobot, 100, 3600),
     (Via::Digitalocean, 5000, 3600),
     (Via::Digitalocean, 250, 60),
     (Via::Aws, 100, 5),
+    (Via::Cloudflare, 1200, 300),
+    (Via::Route53, 50, 5),
 ];
 
 /// How long the provider takes for a move.
@@ -72,7 +74,7 @@ impl Account {
                 Answer::Seen { server: node.to_string(), routed: Routed::To(holder.to_string()) }
             }
             ProviderCall::Assign { .. } => {
-                let is_done = target.via == Via::HetznerRobot;
+                let is_done = matches!(target.via, Via::HetznerRobot | Via::Cloudflare);
                 (self.routes[vip], self.moves) = ((node, self.now + MOVE), self.moves + 1);
                 Answer::Moving(if is_done { Progress::Done } else { Progress::Running(String::new()) })
             }

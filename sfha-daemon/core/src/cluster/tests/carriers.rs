@@ -310,6 +310,9 @@ fn what_came_with_this_version_needs_the_third_format() {
         (Via::HetznerRobot, "block", 3),
         (Via::Aws, "region", 2),
         (Via::Aws, "private_ips", 3),
+        (Via::Openstack, "region", 3),
+        (Via::Cloudflare, "zone", 3),
+        (Via::Route53, "zone_id", 3),
     ] {
         let (mut of_vip, mut of_provider) = (state.configured(), state.configured());
         let vip = Vip::new("203.0.113.7/32".parse().unwrap());

@@ -47,7 +47,7 @@ fn fields(app: &App, via: Via) -> Vec<Field> {
         Field::choice(Name::Provider, t!("pair-carrier"), t!("hint-choice"), choices, Some(via.as_str())),
         Field::text(Name::New, t!("field-name"), t!("hint-vip-name")),
         match via {
-            Via::Dns => Field::text(Name::Record, t!("field-record"), t!("hint-record")),
+            _ if via.is_record() => Field::text(Name::Record, t!("field-record"), t!("hint-record")),
             _ => Field::text(Name::PublicIp, t!("pair-address"), t!("hint-public-ip")),
         },
     ];
