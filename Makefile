@@ -26,7 +26,7 @@ help: ## this list
 .PHONY: setup
 setup: ## install what builds, all tests and demo need (root; Debian 12)
 	@$(SETUP) build all
-	@./assets/dev/clients.sh
+	@./assets/dev/clients.sh all
 
 .PHONY: demo
 demo: ## three nodes on this machine: init, join, VIP, failover
@@ -37,14 +37,14 @@ demo: ## three nodes on this machine: init, join, VIP, failover
 .PHONY: test
 test: ## tests without the lab, and the main job in it; any one: make test ARGS='-E "test(name)"'
 	@$(SETUP) build test $(WITH_ARGS)
-	@./assets/dev/clients.sh
+	@./assets/dev/clients.sh $(WITH_ARGS)
 	@./assets/dev/deb.sh lab
 	@$(WITH_DEB) ./assets/dev/test.sh quick $(ARGS)
 
 .PHONY: test-lab
 test-lab: ## all other tests on whole nodes
 	@$(SETUP) build lab $(WITH_ARGS)
-	@$(if $(ARGS),./assets/dev/clients.sh)
+	@$(if $(ARGS),./assets/dev/clients.sh all)
 	@./assets/dev/deb.sh lab
 	@$(WITH_DEB) ./assets/dev/test.sh lab $(ARGS)
 

@@ -57,7 +57,7 @@ for what in "$@"; do
 		;;
 	test)
 		packages="$packages wireguard-tools fence-agents corosync-qnetd keepalived mmdebstrap
-			python3 python3-venv bind9 bind9-utils bind9-dnsutils zsh fish"
+			python3 python3-venv bind9 bind9-utils bind9-dnsutils knot zsh fish"
 		;;
 	lab)
 		packages="$packages corosync-qdevice vde-switch vde-wirefilter tcpdump busybox-static curl lintian

@@ -2,13 +2,13 @@
 # test.sh TIER [ARGUMENT...]: runs one tier of the tests, then lists the slowest ones.
 #   quick  all tests that need no lab, and the lab's tests of the main job
 #   lab    all other tests on whole nodes
-#   slow   emulated guests, and random faults
+#   slow   emulated guests, random faults, and moto
 # Arguments go to cargo-nextest, and select among the tests of all tiers.
 set -eu
 # shellcheck source-path=SCRIPTDIR
 . "$(dirname -- "$0")/common.sh"
 
-slow='binary_id(/^sfha-tests::(guest|chaos)$/)'
+slow='binary_id(/^sfha-tests::(guest|chaos)$/) or test(/^clients::moto_/)'
 on_nodes='binary_id(/^(sfha-tests::(lab|e2e|package)|sfha-daemon::corosync|sfha-wg::mesh)$/)'
 main_job='test(/^(forming|config)::/)
 	or test(/^failover::an_address_survives_the_power_cut/)
@@ -22,7 +22,7 @@ without_nodes='test(/^(contract|repository)::|^documented::(the_|every_command_o
 lab=$(echo "$on_nodes and not ($main_job or $without_nodes)" | tr '\n\t' '  ')
 
 case "${1:?quick, lab or slow}" in
-quick) filter="not ($lab) and not $slow" ;;
+quick) filter="not ($lab) and not ($slow)" ;;
 lab) filter=$lab ;;
 slow) filter=$slow ;;
 *) die "test.sh: no such tier: $1" ;;

@@ -31,6 +31,8 @@ from scaleway.baremetal.v1 import BaremetalV1API
 from scaleway.flexibleip.v1alpha1 import FlexibleipV1Alpha1API
 from scaleway.instance.v1 import InstanceV1API
 
+from loopback import only_loopback
+
 Holder = str | int | None
 
 # Shared, because it takes a second to load the description of EC2.
@@ -52,18 +54,6 @@ class Job:
     def credentials(self) -> dict[str, str]:
         pairs = (line.split("=", 1) for line in (self.secret or "").splitlines() if "=" in line)
         return {key.strip(): value.strip() for key, value in pairs}
-
-
-def only_loopback(event: str, arguments: tuple[Any, ...]) -> None:
-    """Stops a client that falls back to its real API or metadata service."""
-    if event in ("socket.getaddrinfo", "socket.gethostbyname"):
-        host = arguments[0]
-    elif event in ("socket.connect", "socket.sendto"):
-        host = arguments[1][0]
-    else:
-        return
-    if host != "127.0.0.1":
-        sys.exit(f"a client tried to reach {host}")
 
 
 def hetzner_cloud(job: Job) -> Holder:

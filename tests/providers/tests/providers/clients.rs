@@ -1,4 +1,5 @@
 //! Each stand-in, driven by a public Python client of its provider: a mistake that driver and stand-in share shows here.
+//! The drivers for AWS also run against moto, a fake by other authors.
 
 use std::io::{BufRead as _, BufReader, Write as _};
 use std::path::Path;
@@ -10,7 +11,7 @@ use sfha_providers::{Fault, SECRET};
 
 use crate::common::*;
 
-/// `clients/drive.py`, which answers each line of JSON with another.
+/// A program in `clients/`, which prints lines of JSON.
 struct Python {
     process: Child,
     answers: BufReader<ChildStdout>,
@@ -18,14 +19,15 @@ struct Python {
 }
 
 impl Python {
-    fn start() -> Self {
+    fn start(program: &str) -> Self {
         // The clients must not find the developer's own credentials, endpoints or proxy.
         let home = tempfile::tempdir().unwrap();
         let mut process =
             Command::new(Path::new(env!("CARGO_TARGET_TMPDIR")).with_file_name("clients/bin/python"))
-                .arg(concat!(env!("CARGO_MANIFEST_DIR"), "/clients/drive.py"))
+                .arg(Path::new(env!("CARGO_MANIFEST_DIR")).join("clients").join(program))
                 .env_clear()
                 .env("HOME", home.path())
+                .env("PYTHONPYCACHEPREFIX", Path::new(env!("CARGO_TARGET_TMPDIR")).join("pycache"))
                 .current_dir(&home)
                 .stdin(Stdio::piped())
                 .stdout(Stdio::piped())
@@ -34,13 +36,17 @@ impl Python {
         Self { answers: BufReader::new(process.stdout.take().unwrap()), process, _home: home }
     }
 
+    fn read(&mut self) -> Value {
+        let mut line = String::new();
+        self.answers.read_line(&mut line).unwrap();
+        serde_json::from_str(&line).unwrap()
+    }
+
     /// The holder that the client reads after the move, or its exception.
     fn move_to(&mut self, vip: &Vip, server: &str) -> Result<Value, String> {
         let job = json!({"via": vip.via, "ip": vip.address, "options": vip.options, "secret": vip.secret, "server": server});
         writeln!(self.process.stdin.as_ref().unwrap(), "{job}").unwrap();
-        let mut line = String::new();
-        self.answers.read_line(&mut line).unwrap();
-        let answer: Value = serde_json::from_str(&line).unwrap();
+        let answer = self.read();
         answer.get("holder").cloned().ok_or_else(|| answer["error"].to_string())
     }
 
@@ -80,7 +86,7 @@ const CLIENTS: [(&[&str], [&str; 3]); 10] = [
 #[test]
 #[ignore = "needs assets/dev/clients.sh"]
 fn public_clients_move_addresses_and_recognise_each_fault() {
-    let mut client = Python::start();
+    let mut client = Python::start("drive.py");
     for (cases, [denied, limited, locked]) in CLIENTS {
         for Account { api, vip, old, new, .. } in cases.iter().copied().map(Account::held) {
             // Cloudflare's client has another library for HTTP.
@@ -119,5 +125,35 @@ fn public_clients_move_addresses_and_recognise_each_fault() {
             assert_eq!(api.moves(), [&*new, &new, &old, &new]);
             assert_eq!(api.routed(vip.address), Some(new));
         }
+    }
+}
+
+#[tokio::test]
+#[ignore = "needs assets/dev/clients.sh all"]
+async fn moto_accepts_the_requests_for_aws_with_the_documented_rights() {
+    let mut moto = Python::start("fake_aws.py");
+    let account = moto.read();
+    let text = |pointer: &str| account.pointer(pointer).unwrap().as_str().unwrap();
+    let vip = |via| Vip::new(via, Some(text("/writer").into())).with("api_url", text("/url"));
+    let ec2 = |address| {
+        Vip { address: text(address).parse().unwrap(), ..vip(Via::Aws) }.with("region", text("/region"))
+    };
+    let (elastic, interfaces) = (ec2("/elastic"), ["/servers/0", "/servers/1", "/servers/0"].map(text));
+    let route = ec2("/routed").with("kind", "route").with("route_tables", text("/table"));
+    let record = vip(Via::Route53).with("zone_id", text("/zone")).with("record", "www.example.org");
+
+    // moto ignores the dry run of a route, and cannot move a secondary address.
+    assert_eq!(elastic.test(interfaces[0]).await, Ok(Routed::Nowhere));
+    assert_eq!(record.test("192.0.2.1").await, at("192.0.2.8,192.0.2.9,2001:db8::9"));
+    // Nor does it create a record that it has had before.
+    let sites = ["2001:db8::1", "192.0.2.2", "192.0.2.3"];
+    for (vip, servers) in [(elastic, interfaces), (route, interfaces), (record, sites)] {
+        println!("{} {:?}", vip.via, vip.options);
+        for server in servers {
+            assert_eq!(vip.move_to(server).await, Ok(Progress::Done));
+            assert_eq!(vip.routed().await, at(server));
+        }
+        assert_eq!(vip.with_secret(&format!("{}x", text("/writer"))).routed().await, Err(Kind::Denied));
+        assert_eq!(vip.with_secret(text("/reader")).move_to(servers[1]).await, Err(Kind::Denied));
     }
 }

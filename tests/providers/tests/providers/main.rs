@@ -1,4 +1,4 @@
-//! The drivers against the stand-ins and BIND, and the stand-ins against public clients. All on the loopback interface.
+//! The drivers against the stand-ins, name servers and moto, and the stand-ins against public clients. All on loopback.
 #![allow(clippy::unwrap_used, reason = "helpers of tests")]
 
 mod answers;
