@@ -192,11 +192,17 @@ fn each_provider_is_set_up_by_one_command_that_names_what_is_wrong() {
             via.is_record() || matches!(via, Via::Aws | Via::Outscale | Via::Digitalocean | Via::Openstack);
         assert_eq!(cluster.node(0).has_address(ip()).unwrap(), !is_translated, "{via}");
         if via == Via::HetznerCloud {
-            for command in [&["vip", "test", "web"][..], &["doctor"], &["status"]] {
+            for command in [
+                &["vip", "test", "web"][..],
+                &["doctor"],
+                &["status"],
+                &["--json", "failover", "web", "--to", "node2"],
+            ] {
                 let said = cluster.sfha(0, command).unwrap();
                 println!("{}{}", said.stdout, said.stderr);
                 assert!(said.stdout.contains("/etc/sfha/hetzner-cloud.token"), "the others lack it");
             }
+            assert_eq!(served(&cluster, &cluster.all()), 0);
         }
         [1, 2].into_iter().for_each(|node| give_secret(&cluster, node, via, &provider.secret()));
         let tested: VipTested = cluster.ask(2, &["vip", "test", "web"]).unwrap();

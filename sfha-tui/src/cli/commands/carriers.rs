@@ -1,26 +1,31 @@
 //! `sfha vip add --via` and `sfha vip test`.
 
+use std::collections::BTreeSet;
 use std::time::Duration;
 
 use serde_json::Value;
 use sfha_core::config::provider::needs_secret;
-use sfha_proto::carrier::{CarrierErrorKind, CarrierState, Via, VipAddViaParams, VipTested};
+use sfha_proto::carrier::{CarrierError, CarrierErrorKind, CarrierState, Via, VipAddViaParams, VipTested};
 use sfha_proto::documents::{self, sorted};
 use sfha_proto::message::{NameParams, method};
-use sfha_proto::status::{VipState, VipStatus};
+use sfha_proto::status::{ResourceProblem, VipState, VipStatus};
 use sfha_proto::{ErrorCode, Failure, Secret};
 use tokio::time::{Instant, sleep};
 
+use super::start::RETRY_TIMEOUT;
 use super::{CHANGE_TIMEOUT, ask, call, show, status};
 use crate::cli::table::Table;
 use crate::cli::{CarrierArgs, Global};
 use crate::text::paint::{self, Paint};
 use crate::text::problem::Problem;
 use crate::text::t;
-use crate::text::words::{Tone, carrier};
+use crate::text::words::{Tone, carrier, vip_problem};
 
 /// The slowest provider takes five minutes.
 const ROUTING_TIMEOUT: Duration = Duration::from_secs(310);
+
+/// How long a VIP is waited for that has had a problem all the time.
+const TROUBLE_TIMEOUT: Duration = Duration::from_secs(30);
 
 const STATUS_INTERVAL: Duration = Duration::from_millis(200);
 
@@ -73,6 +78,7 @@ fn typed_secret(via: Via) -> Result<Option<String>, Problem> {
 /// Waits until the providers have routed those of these VIPs that have one, and returns them.
 pub async fn routed(global: &Global, names: &[&str]) -> Result<Vec<VipStatus>, Problem> {
     let (started, mut is_reported) = (Instant::now(), global.json);
+    let mut was_well = started;
     loop {
         // The change is made, whatever happens to this connection.
         let Ok(status) = status(global).await else { return Ok(Vec::new()) };
@@ -86,17 +92,80 @@ pub async fn routed(global: &Global, names: &[&str]) -> Result<Vec<VipStatus>, P
             }
             return Ok(vips);
         };
-        if let Some(failure) = failure(late) {
-            return Err(failure.into());
+        if !has_trouble(late) {
+            was_well = Instant::now();
         }
-        if started.elapsed() > ROUTING_TIMEOUT {
-            let failure = Failure::new(ErrorCode::TimedOut).with("what", late.via.title());
-            return Err(failure.with("seconds", ROUTING_TIMEOUT.as_secs()).into());
+        if let Some(problem) = reason_to_stop(late, started.elapsed(), was_well.elapsed()) {
+            return Err(problem);
         }
         if !std::mem::replace(&mut is_reported, true) {
             paint::err(&t!("carrier-waiting", driver = late.via.title()));
         }
         sleep(STATUS_INTERVAL).await;
+    }
+}
+
+/// The node that has the VIP or is to have it, if its last call has failed.
+fn failed_call(vip: &VipStatus) -> Option<(&str, &CarrierError)> {
+    let node = vip.holder.as_ref().or(vip.target.as_ref())?;
+    Some((node, vip.carrier.get(node)?.error.as_ref()?))
+}
+
+/// A lock is part of an ordinary move.
+fn has_trouble(vip: &VipStatus) -> bool {
+    vip.problem.is_some() || failed_call(vip).is_some_and(|(_, error)| error.kind != CarrierErrorKind::Locked)
+}
+
+/// Why a VIP is no longer waited for. `troubled`: for how long it has had a problem.
+fn reason_to_stop(vip: &VipStatus, waited: Duration, troubled: Duration) -> Option<Problem> {
+    let is_own = vip.problem.as_ref().is_some_and(|problem| *problem != ResourceProblem::CarrierFailed);
+    if let Some(why) = vip_problem(vip).filter(|_| is_own) {
+        if troubled > if vip.state == VipState::Failed { RETRY_TIMEOUT } else { TROUBLE_TIMEOUT } {
+            let (name, code) =
+                (vip.name.as_str(), vip.problem.as_ref().map_or("none", ResourceProblem::as_str));
+            let remedy = t!("start-remedy-vip", name = name, problem = code);
+            return Some(Problem::local(
+                "not-started",
+                1,
+                t!("start-failed", name = name, why = why),
+                Some(remedy),
+            ));
+        }
+    } else if let Some(failure) = failure(vip) {
+        return Some(failure.into());
+    }
+    if waited <= ROUTING_TIMEOUT && troubled <= TROUBLE_TIMEOUT {
+        return None;
+    }
+    let failure = Failure::new(ErrorCode::TimedOut).with("what", vip.via.title());
+    let problem = Problem::from(failure.with("seconds", waited.as_secs()));
+    Some(match failed_call(vip) {
+        Some((node, error)) => because_of(problem, vip, node, error),
+        None => problem,
+    })
+}
+
+/// Adds what the provider has said.
+fn because_of(mut problem: Problem, vip: &VipStatus, node: &str, error: &CarrierError) -> Problem {
+    let reason = Problem::from(error.failure(vip.via, node));
+    problem.details.insert("carrier_error".to_owned(), error.to_text().into());
+    Problem { message: format!("{} {}", problem.message, reason.message), next: reason.next, ..problem }
+}
+
+/// Explains a move that has found no node or has taken too long, if a provider is the cause.
+pub async fn explain(global: &Global, problem: Problem, names: &BTreeSet<String>) -> Problem {
+    let vips = status(global).await.map(|status| status.vips).unwrap_or_default();
+    let wanted = problem.details.get("name").and_then(Value::as_str).map(str::to_owned);
+    let found = vips.iter().filter(|vip| names.is_empty() || names.contains(&vip.name)).find_map(|vip| {
+        let call = match wanted.as_deref() {
+            Some(node) => (node, vip.carrier.get(node)?.error.as_ref()?),
+            None => failed_call(vip).filter(|_| vip.state == VipState::Acquiring)?,
+        };
+        Some((vip, call))
+    });
+    match found {
+        Some((vip, (node, error))) => because_of(problem, vip, node, error),
+        None => problem,
     }
 }
 
@@ -142,4 +211,38 @@ fn results(tested: &VipTested, paint: Paint) -> String {
         ]);
     }
     table.render(paint)
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    #[test]
+    fn a_wait_ends_with_its_reason() {
+        for (state, problem, error, seconds, expected) in [
+            ("acquiring", None, None, 300, None),
+            ("acquiring", None, None, 311, Some(("timed-out", false))),
+            ("acquiring", None, Some("locked"), 300, None),
+            ("acquiring", None, Some("locked"), 311, Some(("timed-out", true))),
+            ("acquiring", None, Some("unreachable"), 29, None),
+            ("acquiring", None, Some("unreachable"), 31, Some(("timed-out", true))),
+            ("acquiring", Some("address-refused"), None, 3, None),
+            ("acquiring", Some("address-refused"), None, 31, Some(("not-started", false))),
+            ("failed", Some("address-refused"), Some("denied"), 1, None),
+            ("failed", Some("address-refused"), Some("denied"), 3, Some(("not-started", false))),
+            ("failed", Some("carrier-failed"), Some("denied"), 0, Some(("carrier-failed", true))),
+        ] {
+            let report = json!({"error": error.map(|kind| json!({"kind": kind, "detail": "HTTP 599"}))});
+            let vip = json!({
+                "name": "web", "address": "203.0.113.7/32", "via": "ovh", "state": state, "target": "node2",
+                "problem": problem, "carrier": {"node2": report},
+            });
+            let (vip, waited) = (serde_json::from_value(vip).unwrap(), Duration::from_secs(seconds));
+            let end = reason_to_stop(&vip, waited, if has_trouble(&vip) { waited } else { Duration::ZERO });
+            let end = end.as_ref().map(|end| (end.code.as_str(), end.message.contains("HTTP 599")));
+            assert_eq!(end, expected, "{state} {problem:?} {error:?} {seconds}");
+        }
+    }
 }

@@ -38,6 +38,9 @@ pub async fn failover(global: &Global, params: FailoverParams) -> Result<(), Pro
             Err(problem) if problem.is(ErrorCode::StopFailed) => {
                 return Err(with_remains(global, problem).await);
             }
+            Err(problem) if problem.is(ErrorCode::NoCandidate) || problem.is(ErrorCode::TimedOut) => {
+                return Err(super::carriers::explain(global, problem, &params.names).await);
+            }
             Err(problem) => return Err(for_a_node(global, problem, &params).await),
         };
     let accepted = Instant::now();

@@ -15,7 +15,7 @@ use crate::text::words::start::Start;
 
 const STATUS_INTERVAL: Duration = Duration::from_millis(50);
 /// After a failure, the cluster tries again or tries the next node within this time.
-const RETRY_TIMEOUT: Duration = Duration::from_secs(2);
+pub const RETRY_TIMEOUT: Duration = Duration::from_secs(2);
 /// How long a resource is watched that no node tries to start.
 const IDLE_TIMEOUT: Duration = Duration::from_secs(3);
 /// The longest start timeout of a service, and a margin.
