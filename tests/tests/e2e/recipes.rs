@@ -135,6 +135,17 @@ fn servers_containers_and_jobs_run_on_one_node_by_what_the_page_says() {
     assert!(page_at(&cluster, "192.0.2.10").contains("nginx"));
     remove(&cluster, "service", "nginx");
 
+    follow(&cluster, "Derrière le répartiteur de charge d’Azure ou de Google Cloud");
+    let node = moved(&cluster, "nginx", &["nginx"]);
+    assert_eq!(holder(&cluster, "probe", &["probe"]), node);
+    let answers = |node: usize| {
+        let connect = format!("exec 3<>/dev/tcp/{}/61000", cluster.node(node).ip());
+        cluster.lab().client().exec(&["timeout", "5", "bash", "-c", &connect]).unwrap().success()
+    };
+    wait_until("the probe's port", MAX_WAIT, || answers(node)).unwrap();
+    assert!(answers(node) && !answers(1 - node));
+    ["probe", "nginx"].into_iter().for_each(|name| remove(&cluster, "service", name));
+
     follow(&cluster, "HAProxy sur une adresse flottante");
     let node = moved(&cluster, "haproxy", &["haproxy"]);
     assert_eq!(cluster.wait_active("front", &cluster.all(), MAX_WAIT).unwrap(), node);
