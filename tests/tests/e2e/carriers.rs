@@ -4,7 +4,7 @@ use std::net::IpAddr;
 use std::time::Duration;
 
 use serde_json::Value;
-use sfha_proto::carrier::{CarrierState, Via, VipTested};
+use sfha_proto::carrier::{CarrierErrorKind, CarrierState, Via, VipTested};
 use sfha_proto::status::VipStatus;
 use sfha_providers::{Fault, StandIn, record_of};
 use sfha_tests::cluster::{Cluster, MAX_WAIT};
@@ -103,6 +103,68 @@ fn set_up_by_the_page() -> (Cluster, StandIn, Vec<String>) {
     (cluster, provider, servers)
 }
 
+/// Adds a VIP on the first node, by the command line. Without `secret`, the nodes ask the metadata service for everything.
+fn add_vip(cluster: &Cluster, via: Via, address: &str, secret: bool) -> StandIn {
+    let (provider, servers) = internet::provider(cluster, via, address.parse().unwrap());
+    let options = provider.options().into_iter().map(|(name, value)| format!(" --option={name}={value}"));
+    let mut line = format!("sfha vip add {via} {address} --via {via}{}", options.collect::<String>());
+    for (node, server) in servers.iter().enumerate() {
+        if secret {
+            give_secret(cluster, node, via, &provider.secret());
+            line += &format!(" --server=node{}={server}", node + 1);
+        } else {
+            provider.add_caller(internet::address(node).parse().unwrap(), server);
+        }
+    }
+    enter(cluster, 0, &[line, format!("sfha vip test {via}")], "");
+    provider
+}
+
+/// One node is lost with three VIPs. Their providers answer 429, have no metadata service, and have no reads left; the
+/// last one's address is configured on every node.
+fn one_failure_is_one_move_at_each_provider(cluster: &Cluster, cloud: &StandIn) {
+    const BOUND: &str = "203.0.113.9";
+    let all = cluster.all();
+    for node in cluster.lab().nodes() {
+        node.sh(&format!("ip addr add {BOUND}/32 dev eth0")).unwrap();
+    }
+    let aws = add_vip(cluster, Via::Aws, "203.0.113.8", false);
+    let robot = add_vip(cluster, Via::HetznerRobot, BOUND, true);
+    let names = ["web", "aws", "hetzner-robot"];
+    let lost = served(cluster, &all);
+    for name in
+        names.into_iter().filter(|name| settled(cluster, name, &all, CarrierState::Here, |_| true) != lost)
+    {
+        let _: Value = cluster.ask(0, &["failover", name, "--to", &cluster.node(lost).name()]).unwrap();
+    }
+    let providers = [(cloud, Fault::RateLimited), (&aws, Fault::NoMetadata), (&robot, Fault::NoReads)];
+    let before = providers.map(|(provider, _)| provider.moves().len());
+    providers.iter().for_each(|(provider, fault)| provider.set_fault(Some(*fault)));
+
+    internet::cut_off(cluster, lost);
+    let rest: Vec<usize> = all.iter().copied().filter(|node| *node != lost).collect();
+    let limited = wait_for("a 429 at the takeover", MAX_WAIT, || {
+        let mut reports = status_on(cluster, rest[0], "web")?.carrier.into_iter();
+        let (node, _) = reports
+            .find(|(_, it)| it.error.as_ref().is_some_and(|it| it.kind == CarrierErrorKind::RateLimited))?;
+        Some(cluster.lab().find_node(&node).ok()?.index()).filter(|node| *node != lost)
+    });
+    cloud.set_fault(None);
+    for name in ["aws", "hetzner-robot"] {
+        // A check without reads leaves the state unknown.
+        wait_until(name, MAX_WAIT, || {
+            let vip =
+                status_on(cluster, rest[0], name).filter(|vip| vip.holder != Some(cluster.node(lost).name()));
+            vip.is_some_and(|vip| vip.holder_report().is_some_and(|report| report.moved_in_ms.is_some()))
+        })
+        .unwrap();
+    }
+    assert_eq!(served(cluster, &rest), limited.unwrap(), "the VIP was not handed on");
+    assert!(reached(cluster, BOUND).is_some_and(|node| rest.contains(&node)));
+    assert_eq!(providers.map(|(provider, _)| provider.moves().len()), before.map(|moves| moves + 1));
+    assert!(cluster.lab().nodes().iter().all(|node| node.has_address(BOUND.parse().unwrap()).unwrap()));
+}
+
 /// Fifty rounds in `make soak-providers`.
 #[test]
 fn a_public_address_ends_on_the_side_with_quorum() {
@@ -150,6 +212,7 @@ fn a_public_address_ends_on_the_side_with_quorum() {
     }
     let everything = "journalctl -o cat; sfha status --json; cat /etc/sfha/config.yml /var/lib/sfha/*.json*";
     assert!(!cluster.node(0).sh(everything).unwrap().contains(provider.secret().trim()));
+    one_failure_is_one_move_at_each_provider(cluster, &provider);
 }
 
 #[test]
