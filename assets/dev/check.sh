@@ -10,6 +10,9 @@ cargo fmt --all --check
 say "scripts"
 shellcheck -x .ci/run assets/dev/*.sh assets/debian/pre* assets/debian/post* assets/completion/*.bash tests/src/guest/*.sh
 
+say "Python"
+./assets/dev/python.sh
+
 say "alert rules and dashboard"
 rules=assets/prometheus/sfha.rules.yml
 # What each alert rings for is in a test; one without is found here.

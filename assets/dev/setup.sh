@@ -68,7 +68,7 @@ for what in "$@"; do
 		packages="$packages qemu-system-x86 linux-image-amd64 kmod drbd-utils nfs-kernel-server libfaketime"
 		;;
 	check)
-		packages="$packages shellcheck jq prometheus"
+		packages="$packages shellcheck jq prometheus python3-venv"
 		tools="$tools cargo-deny:$deny cargo-machete:$machete"
 		;;
 	old)
