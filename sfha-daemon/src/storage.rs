@@ -4,6 +4,7 @@ pub mod backup;
 pub mod config_file;
 pub mod corosync_conf;
 pub mod files;
+pub mod last_leases;
 pub mod leaving;
 pub mod mesh_file;
 pub mod node_files;

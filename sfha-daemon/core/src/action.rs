@@ -8,6 +8,7 @@ use sfha_proto::Failure;
 use sfha_proto::history::Author;
 use sfha_proto::message::Moved;
 
+use crate::agreement::leases::UnitLeases;
 use crate::agreement::message::{GroupMessage, Note};
 use crate::carrier;
 use crate::config::fencing_settings::Level;
@@ -85,6 +86,8 @@ pub enum Action {
     StopStandbyUnit { id: ActionId, name: String, service: Service },
     /// This node has lost quorum: renew no lease of a service any more. Services started later get new ones.
     EndLeases,
+    /// Write to disk which units the guard covered when they last ran. Nothing waits for it.
+    StoreLeases { leases: UnitLeases },
     /// Send these nodes a datagram: a quorate ring exists without them.
     Notify { nodes: BTreeSet<NodeId>, notice: RingNotice },
     /// Send the members of a quorate ring a datagram: this node, which is not in it, is alive.

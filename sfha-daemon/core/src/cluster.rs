@@ -14,7 +14,7 @@
 //! | `rounds` | how far the members have agreed |
 //! | `ledger` | who may hold which resource |
 //! | `dirty` | resources that have to be checked again |
-//! | `takeovers` | lost nodes, and when their resources may be taken |
+//! | `takeovers`, `last_leases` | lost nodes, and when their resources may be taken |
 //! | `held`, `expected`, `carriers`, `impairments`, `leases`, `handovers`, `services`, `standby_units`, `runs` | resources on this node |
 //! | `requests`, `moves`, `announcements`, `disk` | requests and commands in progress |
 //! | `duties`, `removal`, `fencing`, `leaving` | work for the whole cluster, and this node's own end |
@@ -39,6 +39,7 @@ mod handover;
 mod heartbeat;
 mod holding;
 mod impairments;
+mod last_leases;
 mod leases;
 mod leaving;
 mod moves;
@@ -90,6 +91,7 @@ use handover::Handovers;
 use heartbeat::Heartbeat;
 use holding::Held;
 use impairments::OwnImpairments;
+use last_leases::LastLeases;
 use leases::OwnLeases;
 use leaving::Leaving;
 use moves::{Moves, Wanted};
@@ -150,6 +152,7 @@ pub struct Cluster {
     ledger: AgreedLedger,
     dirty: Dirty,
     takeovers: Takeovers,
+    last_leases: LastLeases,
     held: Held,
     expected: Expected,
     carriers: Carriers,
@@ -187,6 +190,7 @@ impl Cluster {
             ledger: AgreedLedger::default(),
             dirty: Dirty::default(),
             takeovers: Takeovers::default(),
+            last_leases: LastLeases::default(),
             held: Held::default(),
             expected: Expected::default(),
             carriers: Carriers::default(),
@@ -251,6 +255,7 @@ impl Cluster {
             Event::StandbyUnitChanged { name, state } => self.standby_unit_changed(&name, state, now),
             Event::StopFailed { name, remains } => self.services.findings.set_remains(name, remains),
             Event::LeftBehind { name, service } => self.held.left_behind(name, *service, now),
+            Event::LastLeases { leases } => self.last_leases.read(leases),
             Event::CheckChanged { name, healthy, error } => {
                 self.check_changed(&name, CheckVerdict { healthy, error });
             }

@@ -7,6 +7,7 @@ use sfha_proto::history::Author;
 use sfha_proto::status::Remains;
 
 use crate::agreement::impairments::Impairment;
+use crate::agreement::leases::UnitLeases;
 use crate::agreement::message::GroupMessage;
 use crate::carrier;
 use crate::config::resources::Service;
@@ -172,8 +173,10 @@ pub enum Event {
     StandbyUnitChanged { name: String, state: UnitState },
     /// Why the stop of a service fails. Sent before the outcome of the action.
     StopFailed { name: String, remains: Remains },
-    /// An earlier daemon could not stop this service. Sent before any other event.
+    /// An earlier daemon could not stop this service. Sent before `Connected`.
     LeftBehind { name: String, service: Box<Service> },
+    /// What the last [`StoreLeases`](crate::Action::StoreLeases) has written. Sent before `Connected`.
+    LastLeases { leases: UnitLeases },
     /// The result of a health check on this node has changed.
     CheckChanged {
         name: String,

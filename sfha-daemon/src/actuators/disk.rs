@@ -1,23 +1,27 @@
-//! Writes the replicated state, in order, off the event loop.
+//! Writes the replicated state and the last leases, in order, off the event loop.
 
 use std::sync::Arc;
 
+use sfha_core::agreement::leases::UnitLeases;
 use sfha_core::{ActionId, ClusterState, Event, NodeId};
-use tokio::sync::mpsc;
-use tracing::error;
+use tokio::sync::{mpsc, watch};
+use tracing::{error, warn};
 
 use crate::storage::paths::Paths;
-use crate::storage::store;
+use crate::storage::{last_leases, store};
 
 /// Queues states for the task.
 #[derive(Debug, Clone)]
 pub struct Disk {
     queue: mpsc::UnboundedSender<(ActionId, Arc<ClusterState>)>,
+    leases: watch::Sender<UnitLeases>,
 }
 
 impl Disk {
     /// Starts the task. If several states wait, it writes only the newest, which contains the changes of all.
     pub fn start(paths: Paths, me: NodeId, events: mpsc::UnboundedSender<Event>) -> Self {
+        let (leases, changes) = watch::channel(last_leases::load(&paths));
+        tokio::spawn(write_leases(paths.clone(), changes));
         let (queue, mut orders) = mpsc::unbounded_channel::<(ActionId, Arc<ClusterState>)>();
         tokio::spawn(async move {
             let mut batch = Vec::new();
@@ -47,13 +51,35 @@ impl Disk {
                 }
             }
         });
-        Self { queue }
+        Self { queue, leases }
+    }
+
+    /// What was read at the start, or stored since.
+    #[must_use]
+    pub fn last_leases(&self) -> UnitLeases {
+        self.leases.borrow().clone()
+    }
+
+    /// Has them written. Nothing tells when.
+    pub fn store_leases(&self, leases: UnitLeases) {
+        self.leases.send_replace(leases);
     }
 
     /// Queues a state. The action finishes when it, or a newer one, is on disk.
     pub fn persist(&self, id: ActionId, state: Arc<ClusterState>) {
         if self.queue.send((id, state)).is_err() {
             error!("the task that writes the state has ended");
+        }
+    }
+}
+
+async fn write_leases(paths: Paths, mut changes: watch::Receiver<UnitLeases>) {
+    while changes.changed().await.is_ok() {
+        let (paths, leases) = (paths.clone(), changes.borrow_and_update().clone());
+        if let Ok(Err(failure)) =
+            tokio::task::spawn_blocking(move || last_leases::save(&paths, &leases)).await
+        {
+            warn!(%failure, "last leases not written");
         }
     }
 }

@@ -151,6 +151,7 @@ impl EventLoop {
             (clock::every(RENEWAL_INTERVAL), clock::every(WALL_CLOCK_INTERVAL));
         // The first tick was due before the loop began, and would count as late.
         renewal.tick().await;
+        self.handle(Event::LastLeases { leases: self.actuators.disk.last_leases() });
         for event in self.actuators.services.left_behind() {
             self.handle(event);
         }
@@ -353,6 +354,7 @@ impl EventLoop {
             Action::ProbeService { id, name, service } => services.probe(id, name, service),
             Action::ConfirmStopped { name } => services.confirm_stopped(&name),
             Action::EndLeases => services.end_leases(),
+            Action::StoreLeases { leases } => self.actuators.disk.store_leases(leases),
             Action::StartStandbyUnit { id, name, service } => {
                 services.start(id, kept::standby(&name), service)
             }

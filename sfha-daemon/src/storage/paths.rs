@@ -90,6 +90,8 @@ impl Paths {
         endpoints: lib / "endpoints.json",
         /// The nodes that run sfha 0.1.0.
         old_nodes: lib / "old-nodes.json",
+        /// The units that the guard covered when they last ran.
+        last_leases: lib / "last-leases.json",
         /// Past events.
         history: lib / "history.jsonl",
         /// Recordings of the core, if `logging.record` is set.

@@ -3,6 +3,7 @@
 //! Leases and guard outlive the daemon. The daemon writes a lease before it starts a unit, and renews it with its VIPs.
 //! After its death, `ExecStopPost=` renews leases while it stops the units, as long as Corosync reports quorum.
 
+use sfha_core::agreement::leases::UnitLeases;
 use sfha_core::config::resources::Service;
 use sfha_core::event::UnitState;
 use sfha_core::{Event, GroupMessage, NodeId};
@@ -51,6 +52,7 @@ impl World {
             && self.machines.get(&node).is_some_and(|machine| machine.is_old)
         {
             (hello.guarded, hello.format, hello.watched_ms) = (None, None, None);
+            hello.last_leases.clear();
             if let Some(ledger) = &mut hello.ledger {
                 ledger.leases = None;
             }
@@ -86,6 +88,15 @@ impl World {
             let lease_ms = lease.map(|lease| lease.length / MS);
             let lag = self.rng.range(100, 50 * MS);
             self.push(node, 2, lag, Event::Guarded { name: name.to_owned(), lease_ms });
+        }
+    }
+
+    /// A disk that is full or hangs keeps what it has.
+    pub(super) fn store_leases(&mut self, node: NodeId, leases: UnitLeases) {
+        let now = self.now;
+        let writes = |machine: &&mut Machine| now >= machine.disk_full.max(machine.hangs.disk);
+        if let Some(machine) = self.machines.get_mut(&node).filter(writes) {
+            machine.last_leases = leases;
         }
     }
 

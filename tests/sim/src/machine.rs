@@ -5,6 +5,7 @@ use std::net::IpAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
+use sfha_core::agreement::leases::UnitLeases;
 use sfha_core::config::resources::Vip;
 use sfha_core::record::Log;
 use sfha_core::{ActionId, Cluster, ClusterState, Event, NodeId, Time};
@@ -59,6 +60,8 @@ pub struct Machine {
     pub froze_again: bool,
     /// The state that a fresh process reads.
     pub disk: ClusterState,
+    /// What else it reads.
+    pub last_leases: UnitLeases,
     /// Addresses that answer as long as there is power.
     pub addresses: BTreeMap<IpAddr, Address>,
     /// Units that a daemon started and that were not stopped.
@@ -188,6 +191,7 @@ impl Machine {
             watchdog: Watchdog::default(),
             held_at_power_loss: BTreeSet::new(),
             guard: Guard::default(),
+            last_leases: UnitLeases::new(),
             is_old: false,
             lost_power: 0,
             died: BTreeMap::new(),

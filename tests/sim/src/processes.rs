@@ -48,6 +48,10 @@ impl World {
             Log { start, turns: Vec::new(), cut: false }
         });
         machine.daemon = Some(Daemon::new(pid, self.now, Cluster::new(settings, machine.disk.clone()), log));
+        let leases = machine.last_leases.clone();
+        if !leases.is_empty() {
+            self.push(node, 0, 0, Event::LastLeases { leases });
+        }
         self.log(|| format!("node {node} starts its daemon, {pid}"));
         self.set_stays_out(node, false);
         let wait = self.rng.millis(5, 50);

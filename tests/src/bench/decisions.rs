@@ -178,6 +178,7 @@ fn kind(event: &Event) -> &'static str {
         Event::StandbyUnitChanged { .. } => "standby unit changed",
         Event::StopFailed { .. } => "stop failed",
         Event::LeftBehind { .. } => "left behind",
+        Event::LastLeases { .. } => "last leases",
         Event::CheckChanged { .. } => "check changed",
         Event::Conflict { .. } => "conflict",
         Event::Device { .. } => "device",

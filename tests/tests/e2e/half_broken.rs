@@ -3,7 +3,7 @@
 //! Faults last `SFHA_FAULT_SECONDS`. The tests print how long the client was without an answer.
 
 use std::process::{Command, Stdio};
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use serde_json::{Value, json};
 use sfha_proto::mesh::TokenMade;
@@ -167,6 +167,25 @@ fn on_a_lan_one_end_of_a_broken_path_steps_out_and_the_others_serve() {
         vec![middle, out.unwrap()]
     });
     watched.finish();
+}
+
+/// The default wait for a service that the guard does not cover would outlast this test.
+#[test]
+fn two_of_three_nodes_start_a_guarded_service_soon_after_a_power_failure() {
+    let cluster = Cluster::formed("cold-start", 3).unwrap();
+    cluster.install_noted().unwrap();
+    let _: Value = cluster.ask(0, &["service", "add", "app", NOTED_UNIT, "--stop-timeout", "5m"]).unwrap();
+    for node in cluster.lab().nodes() {
+        let stored = || node.read_file(&format!("{STATE_FOLDER}/last-leases.json")).unwrap_or_default();
+        wait_until("the lease on disk", MAX_WAIT, || stored().contains(NOTED_UNIT)).unwrap();
+    }
+    cluster.lab().nodes().iter().for_each(|node| node.cut().unwrap());
+    let began = Instant::now();
+    for node in [1, 2] {
+        cluster.node(node).boot().unwrap();
+    }
+    wait_running(&cluster, 1);
+    println!("cold start: the service runs after {:?}", began.elapsed());
 }
 
 #[test]

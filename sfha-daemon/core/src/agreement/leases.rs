@@ -9,6 +9,9 @@ use serde::{Deserialize, Serialize};
 
 use crate::ids::NodeId;
 
+/// Lengths of leases in milliseconds, by unit.
+pub type UnitLeases = BTreeMap<String, u64>;
+
 /// What the holders of services have reported, by service.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Leases(BTreeMap<String, Lease>);

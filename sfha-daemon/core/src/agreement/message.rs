@@ -8,6 +8,7 @@ use sfha_proto::history::Author;
 use sfha_proto::status::Remains;
 
 use crate::agreement::impairments::Impairment;
+use crate::agreement::leases::UnitLeases;
 use crate::agreement::ledger::{CheckVerdict, Ledger, ResourceKey};
 use crate::ids::{Member, NodeId, Ring, Round};
 use crate::state::command::Command;
@@ -303,6 +304,9 @@ pub struct Hello {
     /// Milliseconds for which it has seen every change of its node's group; `None` before 0.3.0.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub watched_ms: Option<i64>,
+    /// The units that the guard covered when it last saw them run; none before 0.3.0.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub last_leases: UnitLeases,
     /// With fencing on: nodes that were lost since it agreed on that ledger and are not known to be harmless. They may
     /// have taken with their last messages what the ledger calls free.
     #[serde(default)]

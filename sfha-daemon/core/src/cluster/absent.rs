@@ -13,7 +13,7 @@ use crate::state::fencing_command::FencingCommand;
 use crate::time::Time;
 
 impl Cluster {
-    fn missing_nodes(&self) -> BTreeSet<NodeId> {
+    pub(super) fn missing_nodes(&self) -> BTreeSet<NodeId> {
         let here = self.daemons();
         self.state.nodes.keys().copied().filter(|node| !here.contains(node)).collect()
     }

@@ -23,7 +23,7 @@ use crate::time::Time;
 
 /// How much longer than its lease a service may run on a lost node: the two sides notice the loss up to 60 ms later than
 /// VIPs allow for, and a large process needs up to 177 ms to end.
-const GUARD_MARGIN: Duration = Duration::from_millis(250);
+pub(super) const GUARD_MARGIN: Duration = Duration::from_millis(250);
 
 /// What this node's guard covers.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]

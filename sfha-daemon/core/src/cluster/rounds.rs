@@ -324,6 +324,7 @@ impl Cluster {
             waits: self.takeovers.waits(now),
             strayed: self.takeovers.strayed_until().map(|until| until.ms_from(now)),
             watched_ms: self.takeovers.watched_since().map(|since| now.ms_from(since)),
+            last_leases: self.last_leases.report(),
             gone: self.takeovers.unannounced().intersection(&unfenced).copied().collect(),
             unfenced,
             failures: self.services.failures(),
@@ -403,6 +404,7 @@ impl Cluster {
             self.takeovers.add_waits(hello, is_here, now);
         }
         self.takeovers.add_watches(hellos.values(), now);
+        self.last_leases.merge(hellos.values());
         let hands_over = hellos.values().all(|hello| hello.hands_over);
         self.handovers.new_ledger(round, hands_over);
         let begun = hellos.values().map(|hello| hello.age.begun).max().unwrap_or_default();

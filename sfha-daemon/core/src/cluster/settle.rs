@@ -45,6 +45,7 @@ impl Cluster {
         self.follow_runs(now);
         self.report_impairments(now);
         self.report_leases();
+        self.remember_leases(now);
         self.repeat_announcements();
         self.coordinate(now);
         self.reload_corosync(now);
@@ -84,6 +85,7 @@ impl Cluster {
         let single = [
             self.takeover_deadline(),
             self.excuse_deadline(),
+            self.last_lease_deadline(),
             self.heartbeat_deadline(),
             self.removal_deadline(),
             self.fencing.deadline(),

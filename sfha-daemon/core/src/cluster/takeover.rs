@@ -184,7 +184,8 @@ impl Cluster {
         let unseen =
             self.ledger.agreed_at() + self.settings.node_lost_delay + self.settings.daemon_lost_delay;
         let unseen = self.nothing_runs_elsewhere_from().map_or(unseen, |from| from.min(unseen));
-        Some(last_loss.max(unseen) + unit_delay)
+        let remembered = self.remembered_delay(name).filter(|_| holder.is_none());
+        Some(last_loss.max(unseen) + remembered.map_or(unit_delay, |delay| delay.min(unit_delay)))
     }
 
     /// From when no missing node can have a VIP. If most nodes are here, it needed one of them for quorum, which then saw

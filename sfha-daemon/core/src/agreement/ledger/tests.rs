@@ -25,6 +25,7 @@ fn hello(version: u64, holds: &[&str], slot: Option<Slot>) -> Hello {
         waits: BTreeMap::new(),
         strayed: None,
         watched_ms: None,
+        last_leases: BTreeMap::new(),
         gone: BTreeSet::new(),
         unfenced: BTreeSet::new(),
         failures: BTreeMap::new(),

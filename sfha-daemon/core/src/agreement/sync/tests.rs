@@ -17,6 +17,7 @@ fn hello(epoch: u64, commands: u64, hash: &str) -> Hello {
         waits: BTreeMap::new(),
         strayed: None,
         watched_ms: None,
+        last_leases: BTreeMap::new(),
         gone: BTreeSet::new(),
         unfenced: BTreeSet::new(),
         failures: BTreeMap::new(),

@@ -13,6 +13,7 @@ use std::time::Duration;
 use sfha_proto::{ErrorCode, Failure};
 
 use crate::action::{Answered, OperatorAction};
+use crate::agreement::leases::UnitLeases;
 use crate::fencing::{PowerCall, RunId};
 use crate::ids::Ring;
 use crate::probing::notice::{Handover, Presence, RingNotice};
@@ -94,6 +95,7 @@ pub(super) struct Lab {
     pub(super) operator_actions: Vec<(NodeId, OperatorAction)>,
     pub(super) left: BTreeSet<NodeId>,
     pub(super) disks: BTreeMap<NodeId, ClusterState>,
+    pub(super) last_leases: BTreeMap<NodeId, UnitLeases>,
     /// Calls of drivers that were not answered: who called, for which node, and what for.
     pub(super) calls: Vec<(NodeId, RunId, NodeId, PowerCall)>,
     pub(super) direct: DirectMessages,
@@ -169,6 +171,7 @@ impl Lab {
             done: Vec::new(),
             vips: VipPrecautions::default(),
             leases_ended: Vec::new(),
+            last_leases: BTreeMap::new(),
             answers: BTreeMap::new(),
             operator_actions: Vec::new(),
             left: BTreeSet::new(),
@@ -235,6 +238,7 @@ impl Lab {
         self.on.insert(id, BTreeSet::new());
         self.units.remove(&id);
         self.stops.retain(|(node, _), _| *node != id);
+        self.tell(id, Event::LastLeases { leases: self.last_leases.get(&id).cloned().unwrap_or_default() });
         self.tell(id, Event::Connected { member: Self::member(id) });
         self.tell_quorum(id);
     }

@@ -2,7 +2,7 @@
 
 use super::harness::{DAEMON_LOST, Lab, NODE_LOST, Slow, UNIT_MARGIN};
 use crate::config::resources::Service;
-use crate::{Command, NodeId};
+use crate::{Command, Event, NodeId};
 
 const STOP_TIMEOUT: u64 = 20_000;
 
@@ -66,6 +66,69 @@ fn a_cold_start_waits_for_a_node_that_may_have_run_until_then() {
     let mut lab = third_node_off_for(10_000);
     cold_start(&mut lab);
     assert_starts_after(&mut lab, WAIT);
+}
+
+/// The same for a service that the guard covers: its lease and the margin.
+const GUARDED_WAIT: u64 = NODE_LOST + DAEMON_LOST + 1500 + 250;
+
+fn guard(lab: &mut Lab, lease_ms: Option<u64>, for_ms: u64) {
+    lab.tell(1, Event::Guarded { name: "db".into(), lease_ms });
+    lab.settle();
+    lab.pass(for_ms);
+}
+
+#[test]
+fn a_cold_start_waits_only_for_the_lease_if_the_guard_covered_the_last_run() {
+    for (unguarded_ms, wait) in [(990, GUARDED_WAIT), (1010, WAIT)] {
+        let mut lab = third_node_off_for(5000);
+        guard(&mut lab, Some(1500), 5000);
+        guard(&mut lab, None, unguarded_ms);
+        cold_start(&mut lab);
+        assert_starts_after(&mut lab, wait);
+    }
+}
+
+#[test]
+fn the_last_run_counts_only_if_all_members_remember_it_and_the_missing_node_is_out_of_the_ring() {
+    let remembered = || {
+        let mut lab = third_node_off_for(5000);
+        guard(&mut lab, Some(1500), 5000);
+        lab
+    };
+    let mut lab = remembered();
+    lab.last_leases.remove(&2);
+    cold_start(&mut lab);
+    assert_starts_after(&mut lab, WAIT);
+
+    let mut lab = remembered();
+    cold_start(&mut lab);
+    lab.form(&[1, 2, 3]);
+    lab.pass(GUARDED_WAIT + 1000);
+    assert_eq!(lab.holders("db"), [] as [NodeId; 0]);
+}
+
+#[test]
+fn a_member_that_has_just_seen_the_service_without_a_lease_does_not_vouch_for_it() {
+    for (lease_ms, wait) in [(Some(1500), GUARDED_WAIT), (None, WAIT)] {
+        let mut lab = third_node_off_for(0);
+        guard(&mut lab, Some(1500), 0);
+        guard(&mut lab, lease_ms, 0);
+        lab.form(&[1]);
+        lab.form(&[2]);
+        lab.kill(1);
+        lab.start(1);
+        lab.form(&[1, 2]);
+        assert_starts_after(&mut lab, wait);
+    }
+}
+
+#[test]
+fn a_unit_is_forgotten_with_its_service() {
+    let mut lab = third_node_off_for(5000);
+    guard(&mut lab, Some(1500), 10);
+    assert_eq!(lab.last_leases[&2], [("db.service".to_owned(), 1500)].into());
+    lab.propose(1, 901, Command::RemoveService { name: "db".into() });
+    assert_eq!(lab.last_leases[&2], [].into());
 }
 
 #[test]

@@ -1,0 +1,118 @@
+//! The units that the guard covered when they last ran.
+//!
+//! After a cold start or a loss of quorum, no member knows who had a service. If all of them remember that the guard
+//! covered it, it has ended on a missing node at the end of its lease. Each node keeps this on its own disk: it is not
+//! part of the state, so it needs no majority of disks and no newer format.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use super::Cluster;
+use super::leases::GUARD_MARGIN;
+use crate::action::Action;
+use crate::agreement::leases::UnitLeases;
+use crate::agreement::ledger::Slot;
+use crate::agreement::message::Hello;
+use crate::time::Time;
+
+/// A unit is forgotten once a node has had its service this long without a lease. Every start and stop has a shorter gap.
+const LONGEST_GAP: Duration = Duration::from_secs(1);
+
+#[derive(Debug, Clone, Default)]
+pub(super) struct LastLeases {
+    /// What this node remembers.
+    own: UnitLeases,
+    /// What all members remembered when they agreed.
+    common: UnitLeases,
+    /// When a unit is forgotten, unless it has a lease or no holder by then.
+    doubted: BTreeMap<String, Time>,
+}
+
+impl LastLeases {
+    pub(super) fn read(&mut self, stored: UnitLeases) {
+        self.own = stored;
+    }
+
+    /// For [`Hello::last_leases`].
+    pub(super) fn report(&self) -> UnitLeases {
+        let mut certain = self.own.clone();
+        certain.retain(|unit, _| !self.doubted.contains_key(unit));
+        certain
+    }
+
+    /// A member that was away remembers an older run. Another one has seen the last.
+    pub(super) fn merge<'a>(&mut self, hellos: impl Iterator<Item = &'a Hello>) {
+        let in_both = |mut common: UnitLeases, other: UnitLeases| {
+            common.retain(|unit, ms| other.get(unit).inspect(|other| *ms = (*ms).max(**other)).is_some());
+            common
+        };
+        self.common = hellos.map(|hello| hello.last_leases.clone()).reduce(in_both).unwrap_or_default();
+    }
+
+    /// A service is given to a node, which has reported this lease. Returns whether that is news.
+    fn given(&mut self, unit: &String, lease_ms: Option<u64>, now: Time) -> bool {
+        let Some(ms) = lease_ms else {
+            if self.own.contains_key(unit) && !self.doubted.contains_key(unit) {
+                self.doubted.insert(unit.clone(), now + LONGEST_GAP);
+            }
+            return false;
+        };
+        self.doubted.remove(unit);
+        let is_news = self.own.get(unit) != Some(&ms);
+        if is_news {
+            self.own.insert(unit.clone(), ms);
+        }
+        is_news
+    }
+}
+
+impl Cluster {
+    /// Follows the ledger, and has what changes written.
+    pub(super) fn remember_leases(&mut self, now: Time) {
+        let is_operational = self.is_operational();
+        let Self { last_leases: last, ledger, state, .. } = self;
+        let mut has_changed = false;
+        for (name, service) in state.services.iter().filter(|_| is_operational) {
+            match ledger.slots.get(name) {
+                Some(Slot::Held { node, .. } | Slot::Lost { node: Some(node) }) => {
+                    let lease_ms = ledger.leases.as_ref().and_then(|leases| leases.get(name, *node));
+                    has_changed |= last.given(&service.unit, lease_ms, now);
+                }
+                Some(Slot::Free) => drop(last.doubted.remove(&service.unit)),
+                Some(Slot::Lost { node: None }) | None => {}
+            }
+        }
+        let remembered = last.own.len();
+        for (unit, _) in last.doubted.extract_if(.., |_, at| *at <= now) {
+            last.own.remove(&unit);
+        }
+        // A member without a guard may get any service.
+        if is_operational && (ledger.leases.is_none() || last.own.len() > state.services.len()) {
+            let is_used = |unit: &String| state.services.values().any(|service| service.unit == *unit);
+            last.own.retain(|unit, _| ledger.leases.is_some() && is_used(unit));
+        }
+        if has_changed || last.own.len() != remembered {
+            self.outbox.push(Action::StoreLeases { leases: self.last_leases.own.clone() });
+        }
+    }
+
+    /// How much longer than an address a service may run on a missing node, if the guard covered its whole chain.
+    pub(super) fn remembered_delay(&self, name: &str) -> Option<Duration> {
+        // Only a majority includes a member that has seen the last run.
+        self.nothing_runs_elsewhere_from()?;
+        // What stops the services of a dead daemon renews their leases while its node is in the ring.
+        if self.missing_nodes().iter().any(|node| self.group.is_online(*node)) {
+            return None;
+        }
+        let chain = self.state.order().chain(name).iter().map(String::as_str).chain([name]);
+        let mut services = chain.filter_map(|name| self.state.services.get(name));
+        let longest = services.try_fold(0, |longest, service| {
+            Some(service.cut_off_timeout_ms.max(longest).max(*self.last_leases.common.get(&service.unit)?))
+        })?;
+        Some(Duration::from_millis(longest) + GUARD_MARGIN)
+    }
+
+    pub(super) fn last_lease_deadline(&self) -> Option<(Time, &'static str)> {
+        self.last_leases.doubted.values().min().map(|at| (*at, "unguarded"))
+    }
+}
