@@ -36,6 +36,8 @@ pub(super) fn faults(
         report.add_ms(system, "pair_two_holders", seen.watch.two_holders);
         lab.heal()?;
         recover(None)?;
+        // keepalived leaves the client with the second holder, which no longer has the address.
+        lab.client().forget_neighbours()?;
 
         let (observation, holder) = Observation::on(lab, address)?;
         let each = |command| format!("for it in {STATE_FOLDERS}; do [ ! -d $it ] || {command} $it; done");

@@ -367,6 +367,8 @@ fn in_a_mesh_a_clone_is_named_and_an_old_snapshot_starts_no_service() {
         wait_event(&cluster, node, "node-cloned");
     }
     cluster.node(3).cut().unwrap();
+    // The clone has taken over tunnels. Until they are back, the first node may be a relay.
+    cluster.wait_path(1, 2, "direct", MAX_WAIT).unwrap();
     cluster.wait_in_step(&[0, 1, 2], MAX_WAIT).unwrap();
 
     let _: Value = cluster.ask(0, &["standby", "node1"]).unwrap();
