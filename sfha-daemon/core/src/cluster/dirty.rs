@@ -224,7 +224,9 @@ impl Cluster {
         let held = |cluster: &Self| -> Vec<(String, Hold)> {
             cluster.held.iter().map(|(name, hold)| (name.clone(), hold.clone())).collect()
         };
-        (whole.outbox != quick.outbox || held(&whole) != held(&quick))
+        (whole.outbox != quick.outbox
+            || held(&whole) != held(&quick)
+            || whole.last_leases != quick.last_leases)
             .then(|| format!("checked again: {:?}; before: {:?}", whole.outbox, quick.outbox))
     }
 }

@@ -253,6 +253,7 @@ impl Cluster {
         self.give_back(&names);
         self.expect_moved(&names);
         self.acquire(&names, now);
+        self.remember_leases(&names, now);
     }
 
     fn release_or_repair(&mut self, name: &str, now: Time) {

@@ -4,7 +4,7 @@
 //! covered it, it has ended on a missing node at the end of its lease. Each node keeps this on its own disk: it is not
 //! part of the state, so it needs no majority of disks and no newer format.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use super::Cluster;
@@ -18,7 +18,7 @@ use crate::time::Time;
 /// A unit is forgotten once a node has had its service this long without a lease. Every start and stop has a shorter gap.
 const LONGEST_GAP: Duration = Duration::from_secs(1);
 
-#[derive(Debug, Clone, Default)]
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub(super) struct LastLeases {
     /// What this node remembers.
     own: UnitLeases,
@@ -67,12 +67,13 @@ impl LastLeases {
 }
 
 impl Cluster {
-    /// Follows the ledger, and has what changes written.
-    pub(super) fn remember_leases(&mut self, now: Time) {
+    /// Follows these resources in the ledger, and has what changes written.
+    pub(super) fn remember_leases(&mut self, names: &BTreeSet<String>, now: Time) {
         let is_operational = self.is_operational();
         let Self { last_leases: last, ledger, state, .. } = self;
         let mut has_changed = false;
-        for (name, service) in state.services.iter().filter(|_| is_operational) {
+        let services = names.iter().filter_map(|name| state.services.get_key_value(name));
+        for (name, service) in services.filter(|_| is_operational) {
             match ledger.slots.get(name) {
                 Some(Slot::Held { node, .. } | Slot::Lost { node: Some(node) }) => {
                     let lease_ms = ledger.leases.as_ref().and_then(|leases| leases.get(name, *node));

@@ -45,7 +45,6 @@ impl Cluster {
         self.follow_runs(now);
         self.report_impairments(now);
         self.report_leases();
-        self.remember_leases(now);
         self.repeat_announcements();
         self.coordinate(now);
         self.reload_corosync(now);
