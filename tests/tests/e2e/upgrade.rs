@@ -162,14 +162,19 @@ fn nodes_of_both_versions_catch_up_from_each_other() {
     new.sh("dpkg --force-unsafe-io --install /root/new.deb; systemctl try-restart sfha").unwrap();
     cluster.wait_in_step(&cluster.all(), MAX_WAIT).unwrap();
     for (away, name, ip) in [(2, "one", "10.77.0.101"), (0, "two", "10.77.0.102")] {
-        // The second node is stopped below: it must not be the relay between the other two.
-        cluster.wait_path(0, 2, "direct", MAX_WAIT).unwrap();
         cluster.node(away).cut().unwrap();
         let rest = if away == 2 { [0, 1] } else { [1, 2] };
         cluster.wait_in_step(&rest, MAX_WAIT).unwrap();
         cluster.vip_add(rest[0], name, ip).unwrap();
         cluster.wait_in_step(&rest, MAX_WAIT).unwrap();
         cluster.node(1).exec_ok(&["systemctl", "stop", "sfha"]).unwrap();
+        // While the second node is tried as a relay to the missing one, that one's request would get no answer.
+        wait_until("the second node to be no relay", MAX_WAIT, || {
+            let mesh: Value = cluster.ask(2 - away, &["mesh", "status"]).unwrap();
+            let mut peers = mesh["peers"].as_array().unwrap().iter();
+            peers.all(|peer| peer["state"] != "connected" && peer["path"] == "direct")
+        })
+        .unwrap();
         cluster.node(away).boot().unwrap();
         let log = || cluster.node(away).journal(&["-b", "-u", "sfha", "-o", "cat"]).unwrap();
         wait_until("the node to catch up", MAX_WAIT, || log().contains("a peer has a newer state")).unwrap();
