@@ -15,7 +15,7 @@ use crate::agreement::ledger::Slot;
 use crate::agreement::message::Hello;
 use crate::time::Time;
 
-/// A unit is forgotten once a node has had its service this long without a lease. Every start and stop has a shorter gap.
+/// A unit is forgotten once a node has had its service this long without a lease. A slow start also has that effect.
 const LONGEST_GAP: Duration = Duration::from_secs(1);
 
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
