@@ -37,6 +37,11 @@ fn take_snapshot(cluster: &Cluster, node: usize) -> String {
 
 fn boot_from(cluster: &Cluster, node: usize, snapshot: &str) {
     cluster.node(node).cut().unwrap();
+    restore(cluster, node, snapshot);
+}
+
+/// Boots a node that is off.
+fn restore(cluster: &Cluster, node: usize, snapshot: &str) {
     on_disk(cluster, node, &format!("rm -rf {FOLDERS}; tar -xf {snapshot}"));
     cluster.node(node).boot().unwrap();
 }
@@ -348,14 +353,12 @@ fn a_node_that_missed_a_join_returns_and_one_from_before_all_joins_gives_up_its_
     wait_event(&cluster, 0, "node-outdated");
 }
 
+/// A cluster of its own: a clone takes over the tunnels of its original, which stay down for up to 15 s after it.
 #[test]
-fn in_a_mesh_a_clone_is_named_and_an_old_snapshot_starts_no_service() {
+fn in_a_mesh_a_clone_is_named() {
     let cluster = Cluster::fresh(LabOptions::unique("clone").nodes(4)).unwrap();
-    cluster.install_noted().unwrap();
     cluster.init(0).unwrap();
     cluster.vip_add(0, WEB, VIP).unwrap();
-    let _: Value = cluster.ask(0, &["service", "add", "app", NOTED_UNIT, "--stop-timeout", "2s"]).unwrap();
-    let alone = take_snapshot(&cluster, 0);
     for node in [1, 2] {
         cluster.join(node, &cluster.token(0).unwrap().token).unwrap();
     }
@@ -366,19 +369,31 @@ fn in_a_mesh_a_clone_is_named_and_an_old_snapshot_starts_no_service() {
         wait_said(&cluster, node, "Two machines are running as node3");
         wait_event(&cluster, node, "node-cloned");
     }
-    cluster.node(3).cut().unwrap();
-    // The clone has taken over tunnels. Until they are back, the first node may be a relay.
-    cluster.wait_path(1, 2, "direct", MAX_WAIT).unwrap();
+}
+
+#[test]
+fn in_a_mesh_an_old_snapshot_starts_no_service() {
+    let cluster = Cluster::fresh(LabOptions::unique("snapshot")).unwrap();
+    cluster.install_noted().unwrap();
+    cluster.init(0).unwrap();
+    cluster.vip_add(0, WEB, VIP).unwrap();
+    let _: Value = cluster.ask(0, &["service", "add", "app", NOTED_UNIT, "--stop-timeout", "2s"]).unwrap();
+    let alone = take_snapshot(&cluster, 0);
+    for node in [1, 2] {
+        cluster.join(node, &cluster.token(0).unwrap().token).unwrap();
+    }
     cluster.wait_in_step(&[0, 1, 2], MAX_WAIT).unwrap();
+    for (node, other) in [(1, 2), (2, 1)] {
+        cluster.wait_path(node, other, "direct", MAX_WAIT).unwrap();
+    }
 
     let _: Value = cluster.ask(0, &["standby", "node1"]).unwrap();
-    wait_until("the VIP to move", MAX_WAIT, || {
-        cluster.active_on(WEB, &[0, 1, 2]).is_some_and(|node| node != 0)
-    })
-    .unwrap();
     let runs = || cluster.node(0).exec(&["systemctl", "is-active", NOTED_UNIT]).unwrap().success();
     wait_until("the service to stop", MAX_WAIT, || !runs()).unwrap();
-    boot_from(&cluster, 0, &alone);
+    cluster.node(0).cut().unwrap();
+    cluster.wait_in_step(&[1, 2], MAX_WAIT).unwrap();
+    cluster.wait_active(WEB, &[1, 2], MAX_WAIT).unwrap();
+    restore(&cluster, 0, &alone);
     wait_said(&cluster, 0, "restored from a snapshot");
     assert_eq!(cluster.status(0).unwrap().vips[0].state, VipState::Conflict);
     stays("the stopped service", fault_time(), || !runs());
