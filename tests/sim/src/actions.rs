@@ -220,7 +220,7 @@ impl World {
         if let (Some(lost), Some(daemon)) = (lost, self.daemon_mut(node)) {
             let silent = daemon.expected.remove(&name).unwrap_or(now);
             asks = daemon.when(lost.free_at(Some(daemon.clock(silent)))).saturating_sub(now);
-            asks_until = daemon.when(lost.answered().until);
+            asks_until = daemon.when(lost.answers_until());
         }
         let wait = self.in_turn(node, id, &name, asks + takes);
         let heard = now + wait - takes;

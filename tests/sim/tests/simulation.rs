@@ -104,8 +104,11 @@ fn many_nodes_survive_everything() {
 
 #[test]
 fn a_provider_ends_up_routing_to_the_holder() {
-    let profile = Profile { provider: true, ..everything((3, 5)) };
-    check("a_provider_ends_up_routing_to_the_holder", 900_000, 1000, &profile);
+    check("a_provider_ends_up_routing_to_the_holder", 900_000, 1000, &with_provider());
+}
+
+fn with_provider() -> Profile {
+    Profile { provider: true, ..everything((3, 5)) }
 }
 
 fn everything(nodes: (u64, u64)) -> Profile {

@@ -104,6 +104,10 @@ impl GroupView {
         self.member.is_some() && self.quorum.as_ref().is_some_and(|quorum| quorum.quorate)
     }
 
+    pub(super) fn is_alone_without_quorum(&self) -> bool {
+        self.quorum.as_ref().is_some_and(|quorum| !quorum.quorate && quorum.members.len() == 1)
+    }
+
     pub(super) fn quorum_ring(&self) -> Option<Ring> {
         self.quorum.as_ref().map(|quorum| quorum.ring)
     }

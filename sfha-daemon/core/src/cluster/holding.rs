@@ -13,6 +13,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use super::Cluster;
+use super::leases::GUARD_MARGIN;
 use crate::action::Action;
 use crate::agreement::ledger::ResourceKey;
 use crate::agreement::message::{GroupMessage, Outcome};
@@ -109,6 +110,8 @@ pub(super) struct Held {
     releases_in_flight: u32,
     /// Since when this node releases everything because it may have lost quorum.
     without_quorum_since: Option<Time>,
+    /// Services that have stopped since, while this node was alone in its ring: no other node has heard of it.
+    stopped_alone: BTreeMap<String, ResourceKey>,
     /// When a resource can be taken that a lost node may still have.
     next_acquire: Option<Time>,
 }
@@ -228,6 +231,7 @@ impl Cluster {
     pub(super) fn reconcile(&mut self, now: Time) {
         if self.is_quorate_throughout() {
             self.held.without_quorum_since = None;
+            self.held.stopped_alone.clear();
         } else if self.held.without_quorum_since.is_none() {
             self.held.without_quorum_since = Some(now);
             self.end_leases();
@@ -394,6 +398,9 @@ impl Cluster {
         }
         let name = name.to_owned();
         let is_vip = matches!(hold.what, Resource::Vip(_));
+        if !is_vip && self.group.is_alone_without_quorum() {
+            self.held.stopped_alone.insert(name.clone(), hold.what.key());
+        }
         // Once it is given back, the group cannot tell whether the lost node has taken it.
         let awaits_vote =
             !is_vip && self.group.may_keep_quorum() && self.ledger.is_held_by(&name, self.settings.me);
@@ -479,10 +486,15 @@ impl Cluster {
 
     /// What this node has or may have, and services that are given to it and not started yet: no other node can have
     /// those.
-    pub(super) fn held_keys(&self) -> BTreeMap<String, ResourceKey> {
+    pub(super) fn held_keys(&self, now: Time) -> BTreeMap<String, ResourceKey> {
         let held = self.held.iter();
         let mut keys: BTreeMap<String, ResourceKey> =
             held.map(|(name, hold)| (name.clone(), hold.what.key())).collect();
+        // Back so soon, it claims them as if they were still stopping. Otherwise the others would wait for any node that
+        // they lost at the same moment, which cannot have them.
+        if self.held.without_quorum_since.is_some_and(|since| now < since + GUARD_MARGIN) {
+            keys.extend(self.held.stopped_alone.clone());
+        }
         if self.is_quorate_throughout() || self.group.may_keep_quorum() {
             for name in self.state.services.keys().filter(|name| !self.held.is_given_back(name)) {
                 if let Some(given) = self.ledger.given.get(name)

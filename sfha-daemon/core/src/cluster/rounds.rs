@@ -310,7 +310,7 @@ impl Cluster {
             format: Some(NEWEST_STATE_FORMAT),
             age: self.state.age(),
             hash: self.state.hash(),
-            holds: self.held_keys(),
+            holds: self.held_keys(now),
             active: self.active(),
             // Each member reports what its own node lacks.
             ledger: self.ledger.is_agreed().then(|| Ledger {

@@ -199,9 +199,12 @@ impl Cluster {
             avoids: self.avoided_by(me),
             ..Row::default()
         };
+        let ring = self.group.quorum().map(|quorum| quorum.members.clone()).unwrap_or_default();
         let SteppingOut { survey, surveying, clones, reported_clones, .. } = &mut self.stepping_out;
-        let report =
-            Box::new(Report { clones: clones.nodes(), ..survey.round(row, self.state.nodes.len(), pace) });
+        let report = Box::new(Report {
+            clones: clones.nodes(),
+            ..survey.round(row, &ring, self.state.nodes.len(), pace)
+        });
         reported_clones.retain(|node, _| survey.row(*node).is_some());
         if let Some((since, next)) = surveying {
             let is_alone = survey.rows().next().is_none() && *since + TROUBLE_LINGERS <= now;

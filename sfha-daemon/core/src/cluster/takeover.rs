@@ -242,7 +242,8 @@ impl Cluster {
     /// others waited for it.
     pub(super) fn may_linger(&self, now: Time) -> Option<Lost> {
         let since = self.strayed_until()?;
-        Some(Lost { since, until: since + self.settings.lease_left }).filter(|lost| lost.until > now)
+        Some(Lost { since, until: since + self.settings.lease_left })
+            .filter(|lost| lost.answers_until() > now)
     }
 
     pub(super) fn takeover_deadline(&self) -> Option<(Time, &'static str)> {

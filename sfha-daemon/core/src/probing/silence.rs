@@ -35,7 +35,8 @@ const MAX_PROBE_PAUSE: Duration = Duration::from_millis(30);
 pub struct Lost<T = Time> {
     /// Silence counts from this time on: before, the node may not have noticed the loss.
     pub since: T,
-    /// At this time the node's kernel has removed the address, even if all its processes are suspended.
+    /// Without neighbours to ask: at this time the kernel has removed the address, if the node's processes were suspended
+    /// when it fell silent.
     pub until: T,
 }
 
@@ -44,14 +45,14 @@ impl<T: Copy + Ord + Add<Duration, Output = T>> Lost<T> {
     /// to ask.
     #[must_use]
     pub fn free_at(&self, silent: Option<T>) -> T {
-        silent.map_or(self.until, |silent| (silent.max(self.since) + SILENCE).min(self.until))
+        silent.map_or(self.until, |silent| (silent.max(self.since) + SILENCE).min(self.answers_until()))
     }
 
-    /// The deadlines if a neighbour has answered since the loss. A node that was cut off renews its addresses until
-    /// it notices; if its processes are suspended at that moment, its kernel answers for another [`LEASE`].
+    /// Until when an answer may come from the lost node. It may have renewed its addresses until the loss: it was cut
+    /// off and had not noticed, or the ring was being formed for another reason.
     #[must_use]
-    pub fn answered(self) -> Self {
-        Self { until: self.until.max(self.since + SILENCE + LEASE), ..self }
+    pub fn answers_until(&self) -> T {
+        self.until.max(self.since + SILENCE + LEASE)
     }
 
     /// Converts the times to those of another clock.
@@ -121,19 +122,13 @@ mod tests {
             "the node may not have noticed the loss before"
         );
         assert_eq!(lost.free_at(Some(at(50))), at(50) + SILENCE);
-        assert_eq!(lost.free_at(Some(at(230))), at(240));
         assert_eq!(lost.free_at(None), at(240));
-        let answered = lost.answered();
         assert_eq!(
-            answered.free_at(Some(at(230))),
-            at(230) + SILENCE,
-            "its processes were suspended after the loss"
+            lost.free_at(Some(at(500))),
+            at(500) + SILENCE,
+            "its processes may have been suspended just before the loss"
         );
-        assert_eq!(
-            answered.free_at(Some(at(5000))),
-            at(0) + SILENCE + LEASE,
-            "the kernel must have removed it"
-        );
+        assert_eq!(lost.free_at(Some(at(5000))), at(0) + SILENCE + LEASE, "the kernel must have removed it");
     }
 
     #[test]

@@ -130,8 +130,9 @@ impl Survey {
         evicts
     }
 
-    /// Judges the paths, and returns what to send. Fills in `hears` and `evicts` of this node's row.
-    pub fn round(&mut self, mut own: Row, nodes: usize, pace: Pace) -> Report {
+    /// Judges the paths, and returns what to send. Fills in `hears` and `evicts` of this node's row. `ring` has the
+    /// members of this node's ring.
+    pub fn round(&mut self, mut own: Row, ring: &BTreeSet<NodeId>, nodes: usize, pace: Pace) -> Report {
         self.rows.retain(|_, (_, at)| pace.is_within(KEPT_ROUNDS, *at));
         self.heard.retain(|_, at| pace.is_within(VALID_ROUNDS, *at));
         self.heard_full.retain(|_, at| pace.is_within(VALID_ROUNDS, *at));
@@ -147,16 +148,22 @@ impl Survey {
             .collect();
         // The paths of one node are not found broken in the same round.
         if !self.failing.values().any(|rounds| (BROKEN_ROUNDS - 2..BROKEN_ROUNDS).contains(rounds)) {
-            self.evicts = self.verdict(own.node, &rows, nodes);
+            self.evicts = self.verdict(&own, ring, &rows, nodes);
         }
         own.evicts.clone_from(&self.evicts);
         let heard = self.heard.keys().filter_map(|node| Some(self.rows.get(node)?.0.clone())).collect();
         Report { own, heard, clones: BTreeSet::new() }
     }
 
-    /// The nodes to evict, if `me` is the arbiter: the node with the fewest broken paths. One node decides for all, since
+    /// The nodes to evict, if this node is the arbiter: the node with the fewest broken paths. One node decides for all, since
     /// the ends of a path may each take the other for the one that has to go.
-    fn verdict(&self, me: NodeId, rows: &BTreeMap<NodeId, &Row>, nodes: usize) -> BTreeSet<NodeId> {
+    fn verdict(
+        &self,
+        own: &Row,
+        ring: &BTreeSet<NodeId>,
+        rows: &BTreeMap<NodeId, &Row>,
+        nodes: usize,
+    ) -> BTreeSet<NodeId> {
         let broken: Vec<Pair> = self
             .failing
             .iter()
@@ -164,15 +171,22 @@ impl Survey {
             .map(|(pair, _)| *pair)
             .collect();
         let broken_paths = |node: NodeId| broken.iter().filter(|(a, b)| node == *a || node == *b).count();
-        if rows.keys().min_by_key(|node| broken_paths(**node)) != Some(&me) {
+        if rows.keys().min_by_key(|node| broken_paths(**node)) != Some(&own.node) {
             return BTreeSet::new();
         }
         let newest_ring = rows.values().filter_map(|row| row.ring).max();
+        // Other rows may be older than this node's ring. A ring with both ends of a broken path is about to end.
+        let is_sound = !broken.iter().any(|(a, b)| ring.contains(a) && ring.contains(b));
+        let is_in_ring = |row: &Row| match newest_ring {
+            Some(_) if own.ring == newest_ring && is_sound => ring.contains(&row.node),
+            Some(_) => row.ring == newest_ring,
+            None => false,
+        };
         // The largest group. Of equal ones, that which changes least and moves least.
         let rank = |group: &BTreeSet<NodeId>| {
             let members = || group.iter().filter_map(|node| rows.get(node));
             let staying = members().filter(|row| row.avoids.is_empty() && !self.evicts.contains(&row.node));
-            let in_ring = members().filter(|row| row.ring.is_some() && row.ring == newest_ring);
+            let in_ring = members().filter(|row| is_in_ring(row));
             let holds: usize = members().map(|row| row.holds).sum();
             (group.len(), staying.count(), in_ring.count(), holds, Reverse(group.clone()))
         };

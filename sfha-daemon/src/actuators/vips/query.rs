@@ -99,14 +99,11 @@ async fn ask_for_lost(
         let silence = questions.as_ref().map(Questions::silence);
         let now = Instant::now();
         let answered = |address: &IpAddr| silence.is_some_and(|silence| silence.is_broken(*address));
-        let known = |(_, _, address): &Candidate, lost: &Lost<Instant>| {
-            if answered(address) { lost.answered() } else { *lost }
-        };
         let free_at = |(candidate, lost): &(Candidate, Lost<Instant>)| {
-            known(candidate, lost).free_at(silence.map(|silence| silence.since(candidate.2, now)))
+            lost.free_at(silence.map(|silence| silence.since(candidate.2, now)))
         };
         let free: Vec<_> = candidates.extract_if(.., |candidate| free_at(candidate) <= now).collect();
-        for ((_, vip, address), _) in free.iter().filter(|(vip, lost)| known(vip, lost).until <= now) {
+        for ((_, vip, address), _) in free.iter().filter(|(_, lost)| lost.answers_until() <= now) {
             if answered(address) {
                 warn!(vip, "another host answers for the address, and it cannot be the lost node");
             }

@@ -1,6 +1,9 @@
 //! Schedules that failed before.
 
+use sfha_sim::Lasting;
+
 use super::fencing::storms;
+use super::lasting::{PATHS, profile};
 use super::*;
 
 /// Their profiles at that time.
@@ -54,9 +57,24 @@ fn seeds_that_have_failed_pass() {
         ("removed_nodes_leave_in_order_and_never_return", removals(), 241_142),
         // An error of the simulation: the lease of a unit that had died outlived its daemon.
         ("guarded_services_run_once_and_are_back_soon", guarded(), 512_291),
+        // The holder froze while a ring was formed for another reason, and the next one did not ask its neighbours.
+        ("a_provider_ends_up_routing_to_the_holder", with_provider(), 900_757),
+        // The holder was alone for 60 ms, just as the other end of the broken path stepped out.
+        ("a_majority_serves_while_paths_are_broken", profile((3, 5), PATHS), 1_100_435),
+        // The arbiter evicted a member of its own new ring, by a report from before that ring.
+        (
+            "a_majority_serves_while_three_nodes_do_not_reach_each_other",
+            profile((5, 6), &[Lasting::BrokenTriple]),
+            1_200_187,
+        ),
+        (
+            "with_a_quorum_device_a_majority_serves_whatever_lasts",
+            Profile { device: true, ..profile((4, 4), PATHS) },
+            1_700_166,
+        ),
     ];
-    for (test, profile, seed) in failed {
-        if let Err(report) = run(test, seed, &profile) {
+    for (test, faults, seed) in failed {
+        if let Err(report) = run(test, seed, &faults) {
             panic!("{report}");
         }
     }

@@ -4,11 +4,11 @@ use sfha_sim::Lasting;
 
 use super::*;
 
-fn profile(nodes: (u64, u64), faults: &'static [Lasting]) -> Profile {
+pub(super) fn profile(nodes: (u64, u64), faults: &'static [Lasting]) -> Profile {
     Profile { lasting: faults, services: (0, 1), guarded: true, ..Profile::strict(nodes, &[]) }
 }
 
-const PATHS: &[Lasting] = &[Lasting::BrokenPair, Lasting::LargePacketsLost];
+pub(super) const PATHS: &[Lasting] = &[Lasting::BrokenPair, Lasting::LargePacketsLost];
 const MACHINES: &[Lasting] = &[Lasting::ReadOnlyDisk, Lasting::StalledDisk, Lasting::IdleNodeOff];
 
 #[test]

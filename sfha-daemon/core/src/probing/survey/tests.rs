@@ -39,8 +39,11 @@ impl Net {
             self.now = self.now + INTERVAL;
             let pace = Pace { interval: INTERVAL, now: self.now };
             for from in self.nodes.keys().copied().collect::<Vec<_>>() {
+                let own_ring = self.nodes[&from].1.ring;
+                let members = self.nodes.values().filter(|(_, row)| row.ring == own_ring);
+                let ring = members.map(|(_, row)| row.node).collect();
                 let (survey, row) = self.nodes.get_mut(&from).unwrap();
-                let report = survey.round(Row { sent: self.now, ..row.clone() }, self.size, pace);
+                let report = survey.round(Row { sent: self.now, ..row.clone() }, &ring, self.size, pace);
                 for (to, (survey, _)) in self.nodes.iter_mut().filter(|(to, _)| **to != from) {
                     let is_full = !self.narrow.contains(&(from, *to));
                     if !self.cut.contains(&(from, *to)) && survey.receive(*to, report.clone(), is_full, pace)

@@ -31,7 +31,7 @@ impl Lab {
             Action::Acquire { id: action, name, probe, lost, .. } => {
                 self.vips.probed.extend(probe.then(|| name.clone()));
                 let now = self.clock(id);
-                let left = |lost: Lost| u64::try_from(lost.until.ms_from(now)).unwrap();
+                let left = |lost: Lost| u64::try_from(lost.until.ms_from(now)).unwrap_or(0);
                 self.vips.lingering.extend(lost.map(|lost| (name.clone(), left(lost))));
                 self.done.push(format!("{id} acquire {name}"));
                 self.on.entry(id).or_default().insert(name);
