@@ -242,8 +242,10 @@ impl Cluster {
     /// others waited for it.
     pub(super) fn may_linger(&self, now: Time) -> Option<Lost> {
         let since = self.strayed_until()?;
-        Some(Lost { since, until: since + self.settings.lease_left })
-            .filter(|lost| lost.answers_until() > now)
+        let lost = Lost { since, until: since + self.settings.lease_left };
+        // A node that was fenced is off.
+        let until = if self.state.stonith.gates() { lost.until } else { lost.answers_until() };
+        (now < until).then_some(lost)
     }
 
     pub(super) fn takeover_deadline(&self) -> Option<(Time, &'static str)> {
