@@ -339,6 +339,8 @@ logging:
 access:
   # May see the status. Default: members of the group sfha.
   read: [alice, "@monitoring"]
+  # May also fail over, switch standby and maintenance, and clean up services.
+  operate: ["@on-call"]
   # May also change the cluster. This amounts to root on every node: these users
   # can have any program run there. Default: root only.
   # write: ["@operators"]

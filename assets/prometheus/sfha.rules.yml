@@ -40,6 +40,12 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "Cluster {{ $labels.cluster }} loses quorum if one more node fails"
+      - alert: SfhaSinglePoint
+        expr: group by (cluster, node, cause) (sfha_single_point)
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "Cluster {{ $labels.cluster }} would not survive the failure of {{ $labels.node }}"
       - alert: SfhaNodeOffline
         expr: max by (cluster, node) (sfha_node_online) == 0
         for: 1m

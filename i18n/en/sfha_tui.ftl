@@ -150,6 +150,11 @@ concern-cloned = Two machines are running as { $node }. Switch the clone off.
 concern-outdated = Nodes unknown to this one have quorum. If it was restored from a snapshot, it must join again.
 concern-alone-in-conflict = No service will start. If this server was restored from a snapshot, its cluster may still be running.
 concern-disk-failed = Cannot write the cluster state on { $names }: disk full or read-only.
+concern-disk-full = Disk full on { $names }.
+concern-only-node = If { $node } fails, no other node can run { $names }.
+concern-only-relay = If { $node } fails, { $names } lose their only relay.
+concern-narrow = Large packets from { $node } to { $other } are lost. Run: sfha mesh set-mtu { $mtu }
+concern-too-narrow = Packets over { $mtu } bytes from { $node } to { $other } are lost: repair the path.
 concern-disk-stalled = The disk of { $names } is not responding.
 concern-cut-off = This node serves nothing. The resources may be active on the others.
 concern-no-daemon = The sfhad daemon is not responding on { $names }.
@@ -240,6 +245,11 @@ survives = Tolerates { $count ->
         [one] { $count } node failure
        *[other] { $count } node failures
     }
+survives-more = Tolerates { $count ->
+        [0] no further node failure
+        [one] { $count } more node failure
+       *[other] { $count } more node failures
+    }
 safety-no-fencing = without fencing
 safety-dry-run = fencing in dry run
 safety-levels = { $count ->
@@ -326,7 +336,6 @@ remains-end = End these processes; sfha then starts { $name } again.
 remains-wait = sfha starts { $name } again once that command has succeeded.
 remains-confirm = Stop it there by hand, then confirm: sfha service cleanup { $name }
 remains-journal = Fix the cause that the journal of { $node } shows; sfha keeps trying.
-service-without-unit = { $name } cannot run on { $nodes }: { $unit } is missing or masked there.
 standby-unit-runs = { $unit } is running on { $nodes }.
 standby-unit-behind = Behind, and chosen last for { $name }: { $nodes }.
 standby-unit-failed = { $unit }, the standby unit of { $name }, on { $node }: { $why }.
@@ -397,6 +406,7 @@ peer-no-qr = No QR code: the terminal has no UTF-8, or the configuration is too 
 peer-qr-size = The QR code needs a terminal of { $columns } columns and { $lines } lines.
 done-removed = { $name } removed from the mesh.
 done-peer-removed = Peer { $name } removed from all nodes.
+done-mtu = Mesh MTU set to { $mtu }.
 done-auto-remove = Nodes offline for { $time } will be removed from the cluster automatically.
 done-auto-remove-off = Automatic removal of offline nodes disabled.
 done-mesh-up = Mesh restored on this node.
@@ -573,6 +583,7 @@ error-already-so = { $what ->
         }
         [member] This node is already a cluster member.
         [auto-remove] This removal delay is already set.
+        [mtu] The mesh already has this MTU.
         [mesh-up] The mesh is not down on this node.
         [mesh-down] The mesh is already down on this node.
         [expired] This token has already expired.
@@ -887,6 +898,7 @@ cmd-mesh-rotate-keys = Change WireGuard keys, without interruption
 cmd-mesh-revoke = Revoke a token
 cmd-mesh-add-peer = Add a peer that is not a cluster node
 cmd-mesh-remove-peer = Remove a peer or a node
+cmd-mesh-set-mtu = Change the MTU of the mesh on all nodes
 cmd-mesh-auto-remove = Remove offline nodes automatically
 cmd-mesh-up = Restore the mesh on this node
 cmd-mesh-down = Take down the mesh and Corosync on this node
@@ -983,6 +995,7 @@ arg-peer-name = Peer name
 arg-peer-ip = Address in the mesh [default: a free one]
 arg-peer-key = Public key of the peer [default: create its keys]
 arg-peer-endpoint = Peer endpoint [default: it initiates the connection]
+arg-set-mtu = New MTU, from 1280 to 9000
 arg-auto-remove = Time offline, such as 7d, or off
 arg-vip = VIP name
 arg-vip-address = Address; with --via dns, a DNS name
@@ -1065,6 +1078,7 @@ outlook-cut-off = This node is cut off: look at the cluster on another node.
 outlook-act = You have to act. Out of service: { $names }.
 outlook-wait = Recovering automatically: { $names }.
 outlook-check = All resources are active, but a health check fails.
+outlook-single-point = Everything is running, but not every node could be replaced.
 outlook-last = Everything is served, but one more failure would stop it all.
 outlook-later = Everything is served: the repair can wait.
 incident-title = Incident
@@ -1090,6 +1104,7 @@ incident-counts = { $vips ->
         [one] { $nodes } node
        *[other] { $nodes } nodes
     }
+section-readiness = Could run on
 section-placement = Active resources, by node
 more-concerns = { $count ->
         [one] + { $count } more
@@ -1102,6 +1117,29 @@ section-mesh = Mesh { $connected }/{ $count }
 section-logs = Daemon log
 col-name = NAME
 problem-no-interface = no usable interface
+not-ready = { $nodes } cannot take over { $names }: { $why }.
+not-ready-remedy = { $reason ->
+        [no-interface] Add the interface, or change “interface” in config.yml.
+        [no-link] Check the cable and the switch port.
+        [no-gateway] Check the network between the node and its gateway.
+        [check-failed] Details: sfha health
+        [provider] Details: sfha doctor
+        [no-unit] Install or unmask it there.
+        [standby-unit] Read its log there: journalctl -u { $name }
+        [disk] Free some space, or repair the disk.
+        [no-guard] Start it there: systemctl restart sfha-guard
+       *[other] { $name ->
+            [no-value] Read the log there: sfha logs
+           *[other] Fix the cause, then run: sfha service cleanup { $name }
+        }
+    }
+lacks-interface = no interface { $name }
+lacks-provider = calls to the provider fail
+lacks-unit = { $name } missing or masked
+lacks-standby-unit = standby unit { $name } failed
+lacks-success = it has failed there
+lacks-disk = disk full or faulty
+lacks-guard = sfha-guard not running
 lacks-link = no link on { $name }
 lacks-gateway = gateway { $name } not responding
 lacks-check = check { $name } failing
@@ -1541,6 +1579,8 @@ event-node-outdated = The state of { $node } predates other nodes, which have qu
 event-disk-failed = { $node } cannot write the cluster state.
 event-disk-stalled = The disk of { $node } is not responding.
 event-disk-recovered = { $node } can write the cluster state again.
+event-only-relay = If { $node } fails, other nodes lose their only relay.
+event-single-point-over = The cluster would survive the failure of { $node } again.
 event-daemon-lost = The daemon on { $node } is not responding.
 event-daemon-back = The daemon on { $node } is back.
 event-standby = { $node } was put in standby.
@@ -1893,6 +1933,7 @@ phase-commit = in use
 phase-cleanup = old one removed
 notice-not-now = Nothing to do for now.
 notice-read-only = Read-only: to change the cluster, run sfha as root.
+notice-operate-only = Not possible now, or not with your permissions.
 notice-no-undo = Nothing to undo.
 notice-arrived = { $node } joined the cluster with its token.
 notice-copied = Sent to the terminal’s clipboard.
@@ -2175,7 +2216,21 @@ doctor-firewall-unread = The firewall is not checked: nft is missing or fails.
 doctor-mtu = Mesh packets ({ $mtu } bytes) pass without fragmentation (lowest path MTU: { $least }).
 doctor-mtu-tight = Path MTU to { $node }: { $path_mtu } bytes, too low for a mesh MTU of { $mtu }.
     .why = Large packets are fragmented or lost: Corosync has trouble synchronising, transfers hang.
-    .next = On all nodes, set mtu to { $fitting } in /etc/sfha/mesh.yml, then: systemctl restart sfha
+    .next = Run: sfha mesh set-mtu { $fitting }
+doctor-mtu-loses = Packets of { $mtu } bytes to { $node } are lost in the mesh; { $fitting } bytes pass.
+    .why = The cluster works, but large transfers through the mesh hang.
+    .next = Repair the path, or lower the MTU (to 1280 at the least): sfha mesh set-mtu { $fitting }
+doctor-survives = All resources would survive { $count ->
+        [one] { $count } node failure.
+       *[other] { $count } node failures.
+    }
+doctor-only-node = If { $node } fails, no other node can run { $names }.
+    .next = Prepare a second node. This shows what each one lacks: sfha resources
+doctor-only-relay = If { $node } fails, { $names } lose their only relay.
+    .why = Too few nodes would reach each other to keep quorum.
+    .next = Forward the mesh's UDP port to one of them, so that they connect directly.
+doctor-not-ready = { $node } cannot take over { $names }: { $obstacle }.
+    .next = { $remedy }
 doctor-endpoint-own = Endpoint of this node: { $endpoint }, one of its own addresses.
 doctor-endpoint-nat = Endpoint of this node: { $endpoint }, a router's address (NAT). It must forward UDP port { $port } to this node.
 doctor-endpoint-none = This node has no endpoint: it initiates its connections itself.

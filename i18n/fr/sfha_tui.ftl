@@ -152,6 +152,11 @@ concern-cloned = Deux machines se présentent comme { $node }. Éteignez le clon
 concern-outdated = Des nœuds inconnus de celui-ci ont le quorum. S’il vient d’un snapshot, il doit rejoindre à nouveau le cluster.
 concern-alone-in-conflict = Aucun service ne démarrera. Si ce serveur vient d’un snapshot, son cluster tourne peut-être encore.
 concern-disk-failed = État du cluster non enregistré sur { $names } : disque plein ou en lecture seule.
+concern-disk-full = Disque plein sur { $names }.
+concern-only-node = Si { $node } tombe en panne, aucun autre nœud ne peut reprendre { $names }.
+concern-only-relay = Si { $node } tombe en panne, { $names } perdent leur seul relais.
+concern-narrow = Gros paquets perdus de { $node } à { $other }. Lancez : sfha mesh set-mtu { $mtu }
+concern-too-narrow = Paquets de plus de { $mtu } octets perdus de { $node } à { $other } : réparez le chemin.
 concern-disk-stalled = Le disque de { $names } ne répond plus.
 concern-cut-off = Ce nœud ne sert rien. Les ressources sont peut-être actives sur les autres.
 concern-no-daemon = Le démon sfhad ne répond pas sur { $names }.
@@ -244,6 +249,11 @@ survives = Tolérance : { $count ->
         [0] aucune panne de nœud
         [one] { $count } panne de nœud
        *[other] { $count } pannes de nœud
+    }
+survives-more = Tolérance : { $count ->
+        [0] aucune autre panne de nœud
+        [one] { $count } autre panne de nœud
+       *[other] { $count } autres pannes de nœud
     }
 safety-no-fencing = sans fencing
 safety-dry-run = fencing simulé
@@ -342,7 +352,6 @@ remains-end = Arrêtez ces processus ; sfha redémarrera ensuite { $name }.
 remains-wait = sfha redémarrera { $name } dès que cette commande aura réussi.
 remains-confirm = Terminez l’arrêt à la main, puis confirmez : sfha service cleanup { $name }
 remains-journal = Corrigez la cause indiquée dans le journal de { $node } ; sfha réessaie.
-service-without-unit = { $name } ne peut pas tourner sur { $nodes } : { $unit } y est absente ou masquée.
 standby-unit-runs = { $unit } est active sur { $nodes }.
 standby-unit-behind = En retard, donc en dernier recours pour { $name } : { $nodes }.
 standby-unit-failed = { $unit }, l’unité secondaire de { $name }, sur { $node } : { $why }.
@@ -413,6 +422,7 @@ peer-no-qr = Pas de code QR : terminal sans UTF-8, ou configuration trop longue
 peer-qr-size = Le code QR demande un terminal de { $columns } colonnes sur { $lines } lignes.
 done-removed = { $name } a été retiré du maillage.
 done-peer-removed = Pair { $name } retiré de tous les nœuds.
+done-mtu = MTU du maillage fixée à { $mtu }.
 done-auto-remove = Un nœud absent depuis { $time } sera retiré automatiquement du cluster.
 done-auto-remove-off = Retrait automatique des nœuds absents désactivé.
 done-mesh-up = Maillage rétabli sur ce nœud.
@@ -589,6 +599,7 @@ error-already-so = { $what ->
         }
         [member] Ce nœud est déjà membre du cluster.
         [auto-remove] Ce délai de retrait est déjà en vigueur.
+        [mtu] Le maillage a déjà cette MTU.
         [mesh-up] Le maillage de ce nœud n’est pas coupé.
         [mesh-down] Le maillage de ce nœud est déjà coupé.
         [expired] Ce jeton a déjà expiré.
@@ -903,6 +914,7 @@ cmd-mesh-revoke = Révoquer un jeton
 cmd-mesh-rotate-keys = Changer les clés WireGuard, sans coupure
 cmd-mesh-add-peer = Ajouter un pair hors cluster
 cmd-mesh-remove-peer = Retirer un pair ou un nœud
+cmd-mesh-set-mtu = Changer la MTU du maillage sur tous les nœuds
 cmd-mesh-auto-remove = Retirer automatiquement les nœuds absents
 cmd-mesh-up = Rétablir le maillage de ce nœud
 cmd-mesh-down = Couper le maillage et Corosync sur ce nœud
@@ -999,6 +1011,7 @@ arg-peer-name = Nom du pair
 arg-peer-ip = Adresse dans le maillage [défaut : une adresse libre]
 arg-peer-key = Clé publique du pair [défaut : créer ses clés]
 arg-peer-endpoint = Endpoint du pair [défaut : connexion initiée par lui]
+arg-set-mtu = Nouvelle MTU, de 1280 à 9000
 arg-auto-remove = Durée d’absence, comme 7d, ou off
 arg-vip = Nom de la VIP
 arg-vip-address = Adresse ; avec --via dns, un nom DNS
@@ -1081,6 +1094,7 @@ outlook-cut-off = Ce nœud est isolé : regardez l’état du cluster sur un au
 outlook-act = Intervention requise. Hors service : { $names }.
 outlook-wait = Reprise automatique en cours : { $names }.
 outlook-check = Toutes les ressources sont actives, mais un contrôle de santé échoue.
+outlook-single-point = Tout est en service, mais certains nœuds sont sans remplaçant.
 outlook-last = Tout est en service, mais une panne de plus arrêterait tout.
 outlook-later = Tout est en service : la réparation peut attendre.
 incident-title = Incident
@@ -1103,6 +1117,7 @@ incident-counts = { $vips } VIP et { $services ->
         [one] { $nodes } nœud
        *[other] { $nodes } nœuds
     }
+section-readiness = Nœuds prêts
 section-placement = Ressources actives, par nœud
 more-concerns = { $count ->
         [one] + { $count } autre
@@ -1115,6 +1130,29 @@ section-mesh = Maillage { $connected }/{ $count }
 section-logs = Journal du démon
 col-name = NOM
 problem-no-interface = aucune interface utilisable
+not-ready = Reprise de { $names } impossible sur { $nodes } : { $why }.
+not-ready-remedy = { $reason ->
+        [no-interface] Ajoutez l’interface, ou modifiez « interface » dans config.yml.
+        [no-link] Vérifiez le câble et le port du commutateur.
+        [no-gateway] Vérifiez le réseau entre le nœud et sa passerelle.
+        [check-failed] Détails : sfha health
+        [provider] Détails : sfha doctor
+        [no-unit] Installez-la ou démasquez-la.
+        [standby-unit] Lisez son journal sur place : journalctl -u { $name }
+        [disk] Libérez de la place, ou réparez le disque.
+        [no-guard] Démarrez-le sur place : systemctl restart sfha-guard
+       *[other] { $name ->
+            [no-value] Lisez le journal sur place : sfha logs
+           *[other] Corrigez la cause, puis lancez : sfha service cleanup { $name }
+        }
+    }
+lacks-interface = pas d’interface { $name }
+lacks-provider = appels à l’hébergeur en échec
+lacks-unit = unité { $name } absente ou masquée
+lacks-standby-unit = unité secondaire { $name } en échec
+lacks-success = échec récent
+lacks-disk = disque plein ou défaillant
+lacks-guard = sfha-guard arrêté
 lacks-link = pas de lien sur { $name }
 lacks-gateway = passerelle { $name } sans réponse
 lacks-check = contrôle { $name } en échec
@@ -1555,6 +1593,8 @@ event-node-outdated = L’état de { $node } date d’avant l’arrivée d’aut
 event-disk-failed = { $node } ne peut pas enregistrer l’état du cluster.
 event-disk-stalled = Le disque de { $node } ne répond plus.
 event-disk-recovered = { $node } peut de nouveau enregistrer l’état du cluster.
+event-only-relay = Si { $node } tombe en panne, d’autres nœuds perdent leur seul relais.
+event-single-point-over = Le cluster tolère de nouveau la panne de { $node }.
 event-daemon-lost = Le démon de { $node } ne répond plus.
 event-daemon-back = Le démon de { $node } est de retour.
 event-standby = { $node } a été mis en veille.
@@ -1907,6 +1947,7 @@ phase-commit = en service
 phase-cleanup = ancienne supprimée
 notice-not-now = Rien à faire pour l’instant.
 notice-read-only = Lecture seule : pour modifier le cluster, lancez sfha en root.
+notice-operate-only = Impossible pour l’instant, ou avec vos droits.
 notice-no-undo = Aucune action à annuler.
 notice-arrived = { $node } a rejoint le cluster avec son jeton.
 notice-copied = Envoyé au presse-papiers du terminal.
@@ -2189,7 +2230,21 @@ doctor-firewall-unread = Pare-feu non vérifié : nft est absent ou échoue.
 doctor-mtu = Les paquets du maillage ({ $mtu } octets) passent sans fragmentation (minimum des chemins : { $least }).
 doctor-mtu-tight = MTU du chemin vers { $node } : { $path_mtu } octets, trop peu pour un maillage à { $mtu }.
     .why = Les gros paquets sont fragmentés ou perdus : Corosync se resynchronise mal, les transferts se bloquent.
-    .next = Sur tous les nœuds, mettez mtu à { $fitting } dans /etc/sfha/mesh.yml, puis : systemctl restart sfha
+    .next = Lancez : sfha mesh set-mtu { $fitting }
+doctor-mtu-loses = Paquets de { $mtu } octets vers { $node } perdus dans le maillage ; { $fitting } octets passent.
+    .why = Le cluster fonctionne, mais les gros transferts par le maillage se bloquent.
+    .next = Réparez le chemin, ou baissez la MTU (1280 au minimum) : sfha mesh set-mtu { $fitting }
+doctor-survives = Toutes les ressources tolèrent { $count ->
+        [one] { $count } panne de nœud.
+       *[other] { $count } pannes de nœud.
+    }
+doctor-only-node = Si { $node } tombe en panne, aucun autre nœud ne peut reprendre { $names }.
+    .next = Préparez un second nœud. Pour voir ce qui manque à chacun : sfha resources
+doctor-only-relay = Si { $node } tombe en panne, { $names } perdent leur seul relais.
+    .why = Trop peu de nœuds communiqueraient encore pour garder le quorum.
+    .next = Redirigez le port UDP du maillage vers l’un d’eux, pour qu’ils se joignent directement.
+doctor-not-ready = Reprise de { $names } impossible sur { $node } : { $obstacle }.
+    .next = { $remedy }
 doctor-endpoint-own = Endpoint de ce nœud : { $endpoint }, une de ses adresses.
 doctor-endpoint-nat = Endpoint de ce nœud : { $endpoint }, adresse d’un routeur (NAT). Il doit rediriger le port UDP { $port } vers ce nœud.
 doctor-endpoint-none = Ce nœud n’a pas d’endpoint : c’est lui qui initie les connexions.

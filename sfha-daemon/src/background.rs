@@ -1,6 +1,7 @@
 //! Background tasks that follow the replicated state.
 
 pub mod boot;
+pub mod condition;
 pub mod config_sync;
 pub mod corosync;
 pub mod expiry;

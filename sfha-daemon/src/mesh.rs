@@ -11,7 +11,8 @@ use sfha_core::state::mesh::{host, relayed, relays_of, wanted_peers};
 use sfha_core::state::mesh_vips::{Holders, is_mesh_vip};
 use sfha_core::state::rotation::{self, HandshakeWatch, keys_of};
 use sfha_core::{ClusterState, NodeId, Time};
-use sfha_proto::mesh::MeshStatus;
+use sfha_proto::mesh::{MeshStatus, PeerState};
+use sfha_proto::status::ClusterStatus;
 use sfha_proto::{ErrorCode, Failure};
 use tokio::sync::watch;
 use tokio::time::Instant;
@@ -164,6 +165,8 @@ pub struct Followed {
     pub notices: Arc<Notices>,
     /// Nodes that run sfha 0.1.0, whose probes prove nothing.
     pub old_nodes: watch::Receiver<BTreeSet<NodeId>>,
+    /// Has the versions of the other nodes.
+    pub status: watch::Receiver<Arc<ClusterStatus>>,
 }
 
 /// This node's own mesh configuration.
@@ -250,6 +253,7 @@ impl MeshTask {
             self.change_key(&state).await;
             match self.device.status().await {
                 Ok(status) if status.public_key == Some(self.key.public()) => {
+                    self.keep_link(&state).await;
                     let holders = holders.unwrap_or_else(|| holders_on_device(&state, &status));
                     self.apply(&state, &holders, &status).await
                 }
@@ -292,7 +296,7 @@ impl MeshTask {
                 status.clone(),
             )
         });
-        prober.observe(status.clone());
+        prober.observe(status.clone(), self.file.mtu);
         let routes = prober.routes();
         self.forwarding.set(routes.relaying, self.file.address.addr());
         let wanted = wanted_peers(state, self.me, &current, holders, unix);
@@ -331,7 +335,7 @@ impl MeshTask {
             }
         }
         let paths = self.prober.as_ref().map(PathHandle::views).unwrap_or_default();
-        let probing = || paths.is_empty() || paths.values().any(|(path, _)| path.health == Health::Unknown);
+        let probing = || paths.is_empty() || paths.values().any(|path| path.view.health == Health::Unknown);
         if !self.view.borrow().up && !state.nodes.keys().all(|id| *id == self.me) && probing() {
             // The first published status must contain probe results. The first result wakes up this task.
             return;
@@ -367,6 +371,30 @@ impl MeshTask {
                     self.key_failure = Some(failure);
                 }
             }
+        }
+    }
+
+    /// Applies a new MTU. While a node does not answer, also checks that the interface is up and has its address.
+    async fn keep_link(&mut self, state: &ClusterState) {
+        let mtu = state.mesh_mtu.map_or(self.file.mtu, |mtu| underlay::supported(&self.device, mtu));
+        if mtu != self.file.mtu {
+            match self.netlink.link_up(INTERFACE, Some(mtu)).await {
+                Ok(()) => {
+                    info!(mtu, "mtu of the mesh changed");
+                    (self.file.mtu, self.applied) = (mtu, None);
+                }
+                Err(error) => warn!(mtu, error = describe(&error), "cannot change the mtu of the mesh"),
+            }
+        }
+        if self.view.borrow().peers.iter().all(|peer| !peer.member || peer.state == PeerState::Connected) {
+            return;
+        }
+        let is_down = matches!(self.netlink.link_info(INTERFACE).await, Ok(Some(link)) if !link.up);
+        let lacks_address = self.netlink.local_addresses().await.is_ok_and(|all| {
+            !all.iter().any(|there| there.interface == INTERFACE && there.address == self.file.address)
+        });
+        if is_down || lacks_address {
+            self.restore(if is_down { "it is down" } else { "its address is missing" }).await;
         }
     }
 

@@ -150,6 +150,14 @@ pub enum Symptom {
     Carrier,
     /// A node cannot. Details: `name`, `driver`, `node`, `carrier_error`.
     CarrierFailed,
+    /// The failure of any node would be survived. Details: `count` (of failures).
+    Survives,
+    /// No other node could run these resources. Details: `node`, `names` (separated by commas).
+    OnlyNode,
+    /// These nodes have no other path to each other. Details: `node`, `names` (separated by commas).
+    OnlyRelay,
+    /// A node could not take resources over. Details: `node`, `names` (separated by commas), `obstacle`.
+    NotReady,
     /// Another manager of addresses or clusters is running. Details: `unit`.
     ForeignManager,
     /// systemd-networkd keeps addresses that it did not configure. Details: `path`.
@@ -203,6 +211,8 @@ pub enum Symptom {
     Mtu,
     /// The mesh's MTU is too large for a path. Details: `node`, `mtu`, `path_mtu`, `fitting`.
     MtuTight,
+    /// Probes as large as the mesh's MTU do not arrive. Details: `node`, `mtu`, `fitting`.
+    MtuLoses,
 
     // --- mesh ---
     /// This node's endpoint is one of its own addresses. Details: `endpoint`.

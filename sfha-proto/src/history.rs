@@ -201,9 +201,13 @@ event_kinds! {
     NodeCloned: Critical,
     /// This node's state is from before other nodes joined, and these have quorum.
     NodeOutdated: Critical,
-    /// A node cannot store the cluster's state. `detail`: `write-failed` or `stalled`.
+    /// A node's disk is bad. `detail`: `write-failed`, `stalled`, `full` or `read-only`.
     DiskFailed: Warning,
     DiskRecovered: Info,
+    /// The failure of `node` would not be survived. `detail`: `resource` or `relay`; `resource`: the first one concerned.
+    SinglePoint: Warning,
+    /// It would be survived again.
+    SinglePointOver: Info,
     StandbyOn: Warning,
     StandbyOff: Info,
     /// This node has lost its connection to Corosync.

@@ -23,10 +23,12 @@ pub mod fencing;
 pub mod history;
 pub mod mesh;
 pub mod message;
+pub mod readiness;
 pub mod safety;
 pub mod secret;
 pub mod simulate;
 pub mod status;
+mod tolerance;
 
 pub use error::{ErrorCode, Failure};
 pub use secret::Secret;

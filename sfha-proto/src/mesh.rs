@@ -124,6 +124,9 @@ pub struct PeerStatus {
     #[serde(default)]
     #[schemars(range(min = 0, max = 1))]
     pub loss: Option<f64>,
+    /// Largest packet that is known to reach it through the tunnel, in bytes, up to the mesh's MTU.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub path_mtu: Option<u32>,
     /// Why there is no direct path; `null` if there is one.
     #[serde(default)]
     pub endpoint_problem: Option<EndpointProblem>,

@@ -267,6 +267,13 @@ pub struct AutoRemoveParams {
     pub after_s: Option<u64>,
 }
 
+/// Parameters of `mesh.set-mtu`.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub struct MtuParams {
+    /// In bytes.
+    pub mtu: u32,
+}
+
 /// Parameters of `vip.add`.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct VipAddParams {

@@ -5,12 +5,16 @@ use serde::{Deserialize, Serialize};
 
 use crate::code::codes;
 use crate::status::{ClusterStatus, MissingVote, Phase};
+use crate::tolerance;
 
 /// How safe a cluster is now, even if nothing is wrong.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Safety {
-    /// How many more nodes may fail, one after the other, before everything stops; `null` if unknown.
+    /// How many more nodes may fail, one after the other, before a resource stops; `null` if unknown.
     pub failures_survived: Option<u32>,
+    /// The nodes whose failure would not be survived although enough votes would be left.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub single_points: Vec<SinglePoint>,
     /// Whether nodes that cannot be trusted are switched off.
     pub fencing: bool,
     /// Whether one side has a majority if the network splits the nodes into two halves.
@@ -19,13 +23,32 @@ pub struct Safety {
     pub warnings: Vec<SafetyWarning>,
 }
 
+/// A single point of failure.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct SinglePoint {
+    pub node: String,
+    pub cause: SinglePointCause,
+    /// The resources that no other node could run, or the nodes that need it as their relay.
+    pub names: Vec<String>,
+}
+
+codes! {
+    /// Why the failure of a node would not be survived.
+    SinglePointCause {
+        /// No other node could run some resources.
+        Resource = "resource",
+        /// Other nodes reach each other only through it.
+        Relay = "relay",
+    }
+}
+
 codes! {
     /// What a single further failure could bring about.
     SafetyWarning {
         TwoHoldersPossible = "two-holders-possible",
         /// Everything stops.
         StandstillPossible = "standstill-possible",
-        /// Those of a node that cannot be fenced stay stopped.
+        /// Some stay stopped: no other node could run them, or their node cannot be fenced.
         StoppedResourcesPossible = "stopped-resources-possible",
     }
 }
@@ -34,28 +57,31 @@ impl ClusterStatus {
     /// What the cluster still survives. It follows from the rest of the status.
     #[must_use]
     pub fn assess_safety(&self) -> Safety {
-        let failures_survived = self.failures_survived();
+        let spare = self.spare_nodes();
+        let (by_paths, relays) = tolerance::of_paths(self, spare.unwrap_or_default());
+        let (by_resources, holders) = tolerance::of_resources(self, spare.unwrap_or_default());
         let missing = self.missing_vote();
-        let stands_still = missing == Some(MissingVote::Neither) || failures_survived == Some(0);
+        let stands_still = missing == Some(MissingVote::Neither) || (spare.is_some() && by_paths == 0);
+        let stay_stopped = (by_resources == 0 && spare > Some(0))
+            || self.fencing.outlook.iter().any(|one| one.freed_by.is_none());
         let warnings = [
             (missing == Some(MissingVote::Both), SafetyWarning::TwoHoldersPossible),
             (stands_still, SafetyWarning::StandstillPossible),
-            (
-                self.fencing.outlook.iter().any(|one| one.freed_by.is_none()),
-                SafetyWarning::StoppedResourcesPossible,
-            ),
+            (stay_stopped, SafetyWarning::StoppedResourcesPossible),
         ];
         let device = self.quorum.device.as_ref();
         Safety {
-            failures_survived,
+            failures_survived: spare.map(|_| by_paths.min(by_resources)),
+            single_points: [relays, holders].concat(),
             fencing: self.fencing.enabled && !self.fencing.dry_run,
             third_voice: device.map_or(self.nodes.len() % 2 == 1, |device| device.votes == Some(true)),
             warnings: warnings.into_iter().filter(|(is, _)| *is).map(|(_, code)| code).collect(),
         }
     }
 
-    /// Quorum has to remain, and a node that may run resources.
-    fn failures_survived(&self) -> Option<u32> {
+    /// How many nodes may fail so that quorum remains, and a node that is not on standby.
+    #[must_use]
+    pub fn spare_nodes(&self) -> Option<u32> {
         let (votes, needed) = (self.quorum.votes?, self.quorum.needed?);
         if self.phase != Phase::Operational {
             return Some(0);
@@ -67,13 +93,13 @@ impl ClusterStatus {
 }
 
 #[cfg(test)]
-mod tests {
+pub(crate) mod tests {
     use serde_json::json;
 
     use super::*;
 
     /// That many nodes, of which some are offline.
-    fn cluster(nodes: u32, offline: u32, needed: u32) -> ClusterStatus {
+    pub(crate) fn cluster(nodes: u32, offline: u32, needed: u32) -> ClusterStatus {
         let node = |id: u32| {
             json!({"name": format!("node{id}"), "id": id, "online": id > offline, "daemon": id > offline,
                    "standby": false, "leader": false, "address": "10.0.0.1"})

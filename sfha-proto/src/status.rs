@@ -9,6 +9,7 @@ use crate::carrier::{CarrierReport, CarrierState, Via};
 use crate::config::FileState;
 use crate::fencing::FencingSummary;
 use crate::mesh::{LinkStatus, MeshStatus};
+use crate::readiness::NotReady;
 use crate::safety::Safety;
 
 mod codes;
@@ -174,12 +175,18 @@ pub struct NodeStatus {
     /// It stays out of the ring because its paths to these nodes are broken.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub stepped_out: Vec<String>,
-    /// Why its last write of the cluster's state did not succeed.
+    /// What is wrong with the disk that has its copy of the cluster's state.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub disk: Option<DiskFault>,
     /// Two machines have run as this node in the last minute.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub cloned: bool,
+    /// The nodes that it only reaches through another one, and that relay.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub relayed: BTreeMap<String, String>,
+    /// The nodes to which packets as large as the mesh's MTU are lost, and the largest that arrive, in bytes.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub narrow_paths: BTreeMap<String, u32>,
 }
 
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
@@ -217,6 +224,14 @@ pub struct VipStatus {
     /// What nodes lack to serve it. It is on one of these only if no node is better.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub lacking: Vec<Lacking>,
+    /// The nodes that could run it now; empty without quorum.
+    #[serde(default)]
+    #[schemars(extend("since" = "0.3.0"))]
+    pub ready_on: Vec<String>,
+    /// The other nodes, each with its reason; empty without quorum.
+    #[serde(default)]
+    #[schemars(extend("since" = "0.3.0"))]
+    pub not_ready: Vec<NotReady>,
     /// It has no node because these resources, from which it is kept apart, have all that it could use.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub apart_from: Vec<String>,
@@ -304,6 +319,14 @@ pub struct ServiceStatus {
     /// Nodes that do not have its unit, or have it masked. It never runs there.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub without_unit: Vec<String>,
+    /// The nodes that could run it now; empty without quorum.
+    #[serde(default)]
+    #[schemars(extend("since" = "0.3.0"))]
+    pub ready_on: Vec<String>,
+    /// The other nodes, each with its reason; empty without quorum.
+    #[serde(default)]
+    #[schemars(extend("since" = "0.3.0"))]
+    pub not_ready: Vec<NotReady>,
     /// Preferred nodes, best first.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub prefer: Vec<String>,

@@ -29,6 +29,16 @@ tests:
             exp_annotations: {summary: "No node of cluster prod responds"}
   - interval: 10s
     input_series:
+      - {series: 'sfha_single_point{cluster="prod",instance="b",node="a",cause="relay"}', values: "_x5 1x60"}
+    alert_rule_test:
+      - {alertname: SfhaSinglePoint, eval_time: 5m, exp_alerts: []}
+      - alertname: SfhaSinglePoint
+        eval_time: 9m
+        exp_alerts:
+          - exp_labels: {severity: warning, cluster: prod, node: a, cause: relay}
+            exp_annotations: {summary: "Cluster prod would not survive the failure of a"}
+  - interval: 10s
+    input_series:
       - {series: 'sfha_quorate{cluster="prod",instance="a"}', values: "1x5 0x30"}
     alert_rule_test:
       - {alertname: SfhaNoQuorum, eval_time: 50s, exp_alerts: []}

@@ -77,6 +77,8 @@ mod ocf;
 mod qdevice;
 #[path = "e2e/quick_start.rs"]
 mod quick_start;
+#[path = "e2e/readiness.rs"]
+mod readiness;
 #[path = "e2e/recipes.rs"]
 mod recipes;
 #[path = "e2e/recordings.rs"]

@@ -28,6 +28,8 @@ pub struct Logging {
 pub struct Access {
     /// Read access; `None`: all users who can open the socket.
     pub read: Option<Vec<Principal>>,
+    /// Read access, failover, standby, maintenance and cleanup.
+    pub operate: Vec<Principal>,
     /// Read and write access.
     pub write: Vec<Principal>,
 }

@@ -248,7 +248,7 @@ fn settings_of_this_node_alone_are_read() {
     let checked = check(&format!("{HEAD}{text}"), &Context::default());
     let local = &checked.valid().unwrap_or_else(|| panic!("{:?}", format_findings(&checked.findings))).local;
     let who = vec![local::Principal::User("alice".into()), local::Principal::Group("ops".into())];
-    assert_eq!(local.access, local::Access { read: Some(who), write: Vec::new() });
+    assert_eq!(local.access, local::Access { read: Some(who), ..local::Access::default() });
     assert_eq!(local.metrics, Some(local::Listen::Address("[::1]:9777".parse().unwrap())));
     let (program, webhook) = (&local.hooks[0], &local.hooks[1]);
     assert_eq!(

@@ -1,5 +1,6 @@
 //! Which node holds which resource, and how the members agree on it.
 
+pub mod condition;
 pub mod copies;
 pub mod impairments;
 pub mod leases;

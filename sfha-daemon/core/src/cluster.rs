@@ -11,6 +11,7 @@
 //! | `group`, `excluded` | what Corosync and nodes of other rings report |
 //! | `heartbeat` | whether the group still delivers to this node |
 //! | `stepping_out` | which paths are broken, and whether this node stays out of the ring |
+//! | `conditions` | what the members have found out about their own nodes |
 //! | `rounds` | how far the members have agreed |
 //! | `ledger` | who may hold which resource |
 //! | `dirty` | resources that have to be checked again |
@@ -46,6 +47,7 @@ mod moves;
 mod order;
 mod outbox;
 mod provisional;
+mod readiness;
 mod removal;
 mod replica;
 mod requests;
@@ -96,6 +98,7 @@ use leases::OwnLeases;
 use leaving::Leaving;
 use moves::{Moves, Wanted};
 use outbox::Outbox;
+use readiness::Conditions;
 use removal::Removal;
 use replica::Replica;
 use requests::Requests;
@@ -148,6 +151,7 @@ pub struct Cluster {
     excluded: Excluded,
     heartbeat: Heartbeat,
     stepping_out: SteppingOut,
+    conditions: Conditions,
     rounds: Rounds,
     ledger: AgreedLedger,
     dirty: Dirty,
@@ -186,6 +190,7 @@ impl Cluster {
             excluded: Excluded::default(),
             heartbeat: Heartbeat::default(),
             stepping_out: SteppingOut::default(),
+            conditions: Conditions::default(),
             rounds: Rounds::default(),
             ledger: AgreedLedger::default(),
             dirty: Dirty::default(),
@@ -249,6 +254,7 @@ impl Cluster {
             Event::Heartbeat => self.send_heartbeat(now),
             Event::Vanished { name } => self.vanished(&name, now),
             Event::Impaired { name, impairment } => self.impairments.changed(name, impairment, now),
+            Event::Condition { condition } => self.conditions.set_own(*condition),
             Event::Guarded { name, lease_ms } => self.guarded(&name, lease_ms),
             Event::UnitChanged { name, state: UnitState::Died } => self.unit_died(&name, now),
             Event::UnitChanged { name, state } => self.unit_changed(&name, state),

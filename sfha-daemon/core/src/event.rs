@@ -6,6 +6,7 @@ use serde::{Deserialize, Serialize};
 use sfha_proto::history::Author;
 use sfha_proto::status::Remains;
 
+use crate::agreement::condition::Condition;
 use crate::agreement::impairments::Impairment;
 use crate::agreement::leases::UnitLeases;
 use crate::agreement::message::GroupMessage;
@@ -164,6 +165,8 @@ pub enum Event {
         #[serde(rename = "lack")]
         impairment: Option<Impairment>,
     },
+    /// The condition of this node has changed.
+    Condition { condition: Box<Condition> },
     /// The guard of this node ends a service this long after its last renewal; `None`: it cannot, or no longer does.
     Guarded { name: String, lease_ms: Option<u64> },
     /// The unit of a configured service has changed state, for whatever reason. Sent on every node, and in order with

@@ -59,6 +59,7 @@ enum Condition {
     Cloned,
     Outdated,
     DiskBad,
+    SinglePoint,
     Standby,
     CorosyncAway,
     NoQuorum,
@@ -291,6 +292,7 @@ impl Tracker {
                 Some(before) => self.compare_resources(&before, status),
                 None => self.first_resources(status),
             }
+            self.single_points(status);
             self.resources = Some(Arc::clone(status));
             self.compared_state.clone_from(&self.state);
             self.group = Some(Arc::clone(status));

@@ -6,4 +6,5 @@ pub mod notice;
 pub mod packet;
 pub mod path;
 pub mod silence;
+pub mod size;
 pub mod survey;

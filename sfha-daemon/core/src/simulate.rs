@@ -12,7 +12,9 @@ use std::collections::BTreeMap;
 use std::net::Ipv4Addr;
 use std::time::Duration;
 
+use sfha_proto::readiness::Obstacle;
 use sfha_proto::simulate::{Simulation, Step};
+use sfha_proto::status::{ClusterStatus, ResourceProblem};
 use sfha_proto::{ErrorCode, Failure};
 
 use crate::agreement::impairments::Impairment;
@@ -94,6 +96,7 @@ impl Group {
         }
         group.guarded = seen.leases().map(|(name, lease)| (name.clone(), lease)).collect();
         group.stuck = seen.stuck().map(|(node, name)| (node, name.clone())).collect();
+        group.add_obstacles(&seen.status());
         if !seen.is_operational() {
             group.begin_round();
         }
@@ -101,6 +104,25 @@ impl Group {
             group.push(node, Event::Tick);
         }
         group
+    }
+
+    /// What the cores would only find out by trying.
+    fn add_obstacles(&mut self, status: &ClusterStatus) {
+        let id = |name: &String| status.nodes.iter().find(|node| node.name == *name).map(|node| node.id);
+        for vip in &status.vips {
+            for not_ready in &vip.not_ready {
+                let problem = match not_ready.reason {
+                    Obstacle::NoInterface => ResourceProblem::NoInterface,
+                    Obstacle::Provider => ResourceProblem::CarrierFailed,
+                    _ => continue,
+                };
+                self.refused.extend(id(&not_ready.node).map(|node| ((node, vip.name.clone()), problem)));
+            }
+        }
+        for node in &status.nodes {
+            let others = node.relayed.keys().filter_map(id);
+            self.relayed.extend(others.flat_map(|other| [(node.id, other), (other, node.id)]));
+        }
     }
 
     /// Sends an operator's request to a member that can carry it out, if there is one. `goes`: a node that is to be

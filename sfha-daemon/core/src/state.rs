@@ -113,6 +113,9 @@ pub struct ClusterState {
     /// Seconds after which an absent node is removed; `None`: never.
     #[serde(default)]
     pub auto_remove_after_s: Option<u64>,
+    /// The MTU that an operator has set for all nodes. Until then, each has the one in its `mesh.yml`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub mesh_mtu: Option<u32>,
     /// Absent nodes, and since when (seconds since 1970); maintained only while automatic removal is on.
     #[serde(default)]
     pub away: BTreeMap<NodeId, i64>,
@@ -278,6 +281,7 @@ impl ClusterState {
             maintenance_until: None,
             peers: BTreeMap::new(),
             auto_remove_after_s: None,
+            mesh_mtu: None,
             away: BTreeMap::new(),
             removing: BTreeSet::new(),
             policy: Policy::default(),

@@ -30,13 +30,13 @@ pub fn required_right(request: &Request) -> Right {
         }
         Init(_) | Join(_) | Leave(_) | NodeRemove(_) | Reload(_) | Propagate => Right::Write,
         MeshToken(_) | MeshTokens | MeshRevoke(_) | MeshRotateKeys(_) | MeshAddPeer(_) => Right::Write,
-        MeshRemovePeer(_) | MeshAutoRemove(_) | MeshUp | MeshDown(_) => Right::Write,
+        MeshRemovePeer(_) | MeshAutoRemove(_) | MeshSetMtu(_) | MeshUp | MeshDown(_) => Right::Write,
         QdeviceRequest | QdeviceSet(_) | QdeviceRemove => Right::Write,
         VipAdd(_) | VipRemove(_) | VipAnnounce(_) | VipTest(_) | Profile(_) => Right::Write,
         // Its options say where a token is sent, and which program runs as root.
         VipAddVia(_) => Right::Root,
-        ServiceAdd(_) | ServiceRemove(_) | ServiceCleanup(_) => Right::Write,
-        Standby(_) | Unstandby(_) | Maintenance(_) | Failover(_) => Right::Write,
+        ServiceAdd(_) | ServiceRemove(_) => Right::Write,
+        Standby(_) | Unstandby(_) | Maintenance(_) | Failover(_) | ServiceCleanup(_) => Right::Operate,
         StonithFence(_) | StonithUnfence(_) | StonithConfirm(_) | StonithTest(_) => Right::Write,
         StonithCheck(_) | StonithConfigure(_) | Unknown(_) => Right::Write,
     }
@@ -47,6 +47,7 @@ pub fn required_right(request: &Request) -> Right {
 pub struct Rules {
     /// `None`: every user who can open the socket.
     read: Option<Ids>,
+    operate: Ids,
     write: Ids,
 }
 
@@ -85,12 +86,16 @@ impl Ids {
 impl Rules {
     /// Only root has access.
     pub fn closed() -> Self {
-        Self { read: Some(Ids::default()), write: Ids::default() }
+        Self { read: Some(Ids::default()), operate: Ids::default(), write: Ids::default() }
     }
 
     /// Resolves the names, which can block for long.
     pub fn resolve(access: &Access) -> Self {
-        Self { read: access.read.as_deref().map(Ids::resolve), write: Ids::resolve(&access.write) }
+        Self {
+            read: access.read.as_deref().map(Ids::resolve),
+            operate: Ids::resolve(&access.operate),
+            write: Ids::resolve(&access.write),
+        }
     }
 
     /// What the caller may do, if anything.
@@ -100,6 +105,9 @@ impl Rules {
         }
         if self.write.contains(caller) {
             return Some(Right::Write);
+        }
+        if self.operate.contains(caller) {
+            return Some(Right::Operate);
         }
         self.read.as_ref().is_none_or(|read| read.contains(caller)).then_some(Right::Read)
     }
@@ -202,7 +210,7 @@ mod tests {
 
     #[test]
     fn rules_apply_to_users_and_groups_and_write_includes_read() {
-        let rules = Rules { read: Some(ids(&[1000], &[50])), write: ids(&[1001], &[60]) };
+        let rules = Rules { read: Some(ids(&[1000], &[50])), write: ids(&[1001], &[60]), ..Rules::closed() };
         assert_eq!(may(&rules, &caller(1000, &[1])), (true, false));
         assert_eq!(may(&rules, &caller(7, &[1, 50])), (true, false));
         assert_eq!(may(&rules, &caller(1001, &[1])), (true, true));
@@ -220,8 +228,22 @@ mod tests {
     }
 
     #[test]
+    fn people_on_call_may_move_resources_and_configure_nothing() {
+        let rules = Rules { operate: ids(&[], &[70]), ..Rules::closed() };
+        let may = |method| rules.check(&caller(1000, &[70]), &Request::new(method, Box::default())).is_ok();
+        for method in ["status", "failover", "standby", "unstandby", "maintenance", "service.cleanup"] {
+            assert!(may(method), "{method}");
+        }
+        for method in
+            ["reload", "service.add", "vip.add", "mesh.token", "stonith.test", "stonith.confirm", "leave"]
+        {
+            assert!(!may(method), "{method}");
+        }
+    }
+
+    #[test]
     fn only_root_may_set_up_a_provider() {
-        let rules = Rules { read: None, write: ids(&[1001], &[]) };
+        let rules = Rules { read: None, write: ids(&[1001], &[]), ..Rules::closed() };
         let request = Request::new("vip.add-via", Box::default());
         assert_eq!([0, 1001].map(|uid| rules.check(&caller(uid, &[]), &request).is_ok()), [true, false]);
     }
@@ -230,9 +252,13 @@ mod tests {
     fn names_are_resolved_and_unknown_names_grant_nothing() {
         let access = Access {
             read: Some(vec![Principal::Group("root".into()), Principal::User("no-such-user".into())]),
+            operate: Vec::new(),
             write: vec![Principal::User("root".into())],
         };
-        assert_eq!(Rules::resolve(&access), Rules { read: Some(ids(&[], &[0])), write: ids(&[0], &[]) });
+        assert_eq!(
+            Rules::resolve(&access),
+            Rules { read: Some(ids(&[], &[0])), write: ids(&[0], &[]), ..Rules::closed() }
+        );
         assert_eq!(user_name(0), "root");
     }
 

@@ -8,8 +8,8 @@ use sfha_core::state::command::bare_interface;
 use sfha_core::{Command, NodeId};
 use sfha_proto::mesh::MeshStatus;
 use sfha_proto::message::{
-    AutoRemoveParams, FailoverDone, FailoverParams, NodeParams, PeerAddParams, RotateDone, RotateParams,
-    VipAddParams, VipAnnounceParams, VipsAnnounced,
+    AutoRemoveParams, FailoverDone, FailoverParams, MtuParams, NodeParams, PeerAddParams, RotateDone,
+    RotateParams, VipAddParams, VipAnnounceParams, VipsAnnounced,
 };
 use sfha_proto::status::ClusterStatus;
 use sfha_proto::{ErrorCode, Failure, SCHEMA};
@@ -40,6 +40,10 @@ pub async fn rotate_keys(
 
 pub async fn add_peer(runtime: &Runtime, params: PeerAddParams) -> Result<(), Failure> {
     members::add_peer(&runtime.core, params).await
+}
+
+pub async fn set_mtu(runtime: &Runtime, params: MtuParams) -> Result<(), Failure> {
+    runtime.core.propose(Command::SetMtu { mtu: params.mtu }).await
 }
 
 pub async fn set_auto_remove(runtime: &Runtime, params: AutoRemoveParams) -> Result<(), Failure> {

@@ -6,6 +6,7 @@ use std::path::{Path, PathBuf};
 use ipnet::IpNet;
 use sfha_core::refusal::invalid;
 use sfha_core::state::command::check_name;
+use sfha_core::state::mesh::MTU;
 use sfha_proto::{ErrorCode, Failure};
 use tracing::warn;
 
@@ -13,7 +14,6 @@ use crate::error::{describe, internal};
 use crate::io::netlink::Netlink;
 use crate::io::systemd::{COROSYNC, Systemd};
 use crate::mesh::take_down;
-use crate::storage::mesh_file::MTU;
 use crate::storage::node_files::{node_files, put_back, replaced};
 use crate::storage::paths::{INTERFACE, Paths};
 use crate::storage::{backup, corosync_conf, files, store};

@@ -63,7 +63,7 @@ pub async fn make(runtime: &Runtime, params: &TokenParams) -> Result<TokenMade, 
         network: file.address.trunc(),
         assigned_ip,
         port: file.port,
-        mtu: file.mtu,
+        mtu: state.mesh_mtu.unwrap_or(file.mtu),
     });
     let claims = Claims {
         cluster: state.cluster.clone(),

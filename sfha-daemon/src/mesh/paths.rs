@@ -15,9 +15,11 @@ use std::time::{Duration, SystemTime};
 use sfha_core::probing::path::proof::Ends;
 use sfha_core::probing::path::wire::{Datagram, MAX_DATAGRAM, Malformed};
 use sfha_core::probing::path::{Action, Health, Member, Observation, Paths, ReportedPath, Route, View};
+use sfha_core::probing::size::{self, Sizes};
 use sfha_core::state::rotation::keys_of;
 use sfha_core::{ClusterState, NodeId, Time};
 use sfha_proto::mesh::EndpointProblem;
+use sfha_proto::status::ClusterStatus;
 use socket2::{Domain, Protocol, SockRef, Socket, Type};
 use tokio::net::UdpSocket;
 use tokio::sync::watch;
@@ -38,6 +40,10 @@ const REBIND_DELAY: Duration = Duration::from_secs(1);
 /// How long a node keeps forwarding enabled after it was last used as a relay.
 const RELAY_GRACE: Duration = Duration::from_secs(60);
 
+/// Bytes of the headers of IP and UDP.
+const IPV4_HEADERS: u32 = 28;
+const IPV6_HEADERS: u32 = 48;
+
 /// The results that the mesh task applies and shows immediately.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub struct Routes {
@@ -49,20 +55,30 @@ pub struct Routes {
     pub relaying: bool,
 }
 
-/// Each node's path, and the problem with its endpoint, if any.
-pub type Views = BTreeMap<NodeId, (View, Option<EndpointProblem>)>;
+/// The path to a node.
+#[derive(Debug, Clone)]
+pub struct PathSeen {
+    pub view: View,
+    pub problem: Option<EndpointProblem>,
+    /// The largest packet that is known to arrive.
+    pub largest: Option<u32>,
+}
+
+pub type Views = BTreeMap<NodeId, PathSeen>;
 
 /// Access to the task.
 pub struct PathHandle {
     observed: watch::Sender<Arc<DeviceStatus>>,
+    mtu: watch::Sender<Option<u32>>,
     routes: watch::Receiver<Routes>,
     views: watch::Receiver<Views>,
     reported_paths: watch::Receiver<Vec<ReportedPath>>,
 }
 
 impl PathHandle {
-    /// Passes on a new device status.
-    pub fn observe(&self, status: DeviceStatus) {
+    /// Passes on a new device status, and the MTU of the interface.
+    pub fn observe(&self, status: DeviceStatus, mtu: u32) {
+        self.mtu.send_replace(Some(mtu));
         self.observed.send_replace(Arc::new(status));
     }
 
@@ -93,6 +109,9 @@ impl PathHandle {
 pub struct PathTask {
     me: NodeId,
     core: Paths,
+    sizes: Sizes,
+    mtu: watch::Receiver<Option<u32>>,
+    status: watch::Receiver<Arc<ClusterStatus>>,
     started: Instant,
     device: Arc<Device>,
     address: IpAddr,
@@ -130,9 +149,13 @@ impl PathTask {
         let (routes, routes_rx) = watch::channel(Routes { relays: adopted.clone(), ..Routes::default() });
         let (views, views_rx) = watch::channel(Views::new());
         let (reported_paths, reported_rx) = watch::channel(Vec::new());
+        let (mtu_tx, mtu) = watch::channel(None);
         let mut task = Self {
             me,
             core: Paths::new(me, unix_now()),
+            sizes: Sizes::default(),
+            mtu,
+            status: follow.status.clone(),
             started: clock::last_long_tick(),
             device,
             address,
@@ -158,7 +181,13 @@ impl PathTask {
         }
         task.observed.mark_changed();
         tokio::spawn(task.run());
-        PathHandle { observed: observed_tx, routes: routes_rx, views: views_rx, reported_paths: reported_rx }
+        PathHandle {
+            observed: observed_tx,
+            mtu: mtu_tx,
+            routes: routes_rx,
+            views: views_rx,
+            reported_paths: reported_rx,
+        }
     }
 
     fn now(&self) -> Time {
@@ -190,6 +219,7 @@ impl PathTask {
                         return;
                     }
                     self.observe();
+                    self.probe_sizes();
                 }
                 () = self.endpoints.changed() => self.set_members(),
                 () = sleep_until(due) => self.core.handle_timeout(self.now()),
@@ -230,6 +260,11 @@ impl PathTask {
             debug!(%from, "ignoring a probe from an unknown address");
             return;
         };
+        match size::Datagram::parse(bytes) {
+            Some(size::Datagram::Probe(size)) => return self.send_size(*id, size::Datagram::Answer(size)),
+            Some(size::Datagram::Answer(size)) => return self.sizes.answered(*id, size, self.now()),
+            None => {}
+        }
         let (ends, old) = (Ends { from: *id, to: self.me }, self.old_nodes.borrow().contains(id));
         match ends.open(bytes, old, self.notices.secret()) {
             Ok((datagram, proven)) => self.core.receive(*id, &datagram, proven, self.now()),
@@ -296,14 +331,34 @@ impl PathTask {
         }
     }
 
-    fn send(&mut self, node: NodeId, datagram: &Datagram) {
+    fn probe_sizes(&mut self) {
+        let Some(mtu) = *self.mtu.borrow() else { return };
+        let (status, health) = (self.status.borrow().clone(), self.routes.borrow().health.clone());
+        let answering = status.nodes.iter().filter(|node| {
+            node.program.as_deref().is_some_and(size::is_answered_by)
+                && health.get(&node.id) == Some(&Health::Connected)
+        });
+        for (node, size) in self.sizes.due(&answering.map(|node| node.id).collect(), mtu, self.now()) {
+            self.send_size(node, size::Datagram::Probe(size));
+        }
+    }
+
+    fn send_size(&self, node: NodeId, datagram: size::Datagram) {
+        let headers = if self.address.is_ipv4() { IPV4_HEADERS } else { IPV6_HEADERS };
+        self.send_bytes(node, &datagram.encode(headers));
+    }
+
+    fn send(&self, node: NodeId, datagram: &Datagram) {
+        self.send_bytes(node, &Ends { from: self.me, to: node }.seal(datagram, self.notices.secret()));
+    }
+
+    fn send_bytes(&self, node: NodeId, bytes: &[u8]) {
         let Some(address) = self.state.borrow().nodes.get(&node).map(|node| node.address) else { return };
         let Some(socket) = &self.socket else { return };
         let to = SocketAddr::new(address, MESH_API_PORT);
         // `UdpSocket::try_send_to` would fail on a new socket, which tokio does not consider ready yet. A daemon that
         // has just started waits for the results of these first probes.
-        let bytes = Ends { from: self.me, to: node }.seal(datagram, self.notices.secret());
-        match SockRef::from(socket).send_to(&bytes, &to.into()) {
+        match SockRef::from(socket).send_to(bytes, &to.into()) {
             Ok(_) => {}
             Err(error) => debug!(node, %error, "cannot send a probe"),
         }
@@ -357,7 +412,7 @@ impl PathTask {
                 _ if lost => Some(EndpointProblem::Unknown),
                 _ => None,
             };
-            shown.insert(id, (view, problem));
+            shown.insert(id, PathSeen { view, problem, largest: self.sizes.largest(id) });
         }
         self.views.send_replace(shown);
         self.reported_paths.send_replace(self.core.reported(now));

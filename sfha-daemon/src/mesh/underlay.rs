@@ -39,6 +39,15 @@ pub fn check_backend(device: &Device, mtu: u32) -> Result<(), Failure> {
     }
 }
 
+/// As much of that MTU as the device can have.
+#[must_use]
+pub fn supported(device: &Device, mtu: u32) -> u32 {
+    match device.backend() {
+        Backend::Userspace => mtu.min(MAX_USERSPACE_MTU),
+        Backend::Kernel => mtu,
+    }
+}
+
 /// The mesh MTU for an underlay with this MTU.
 #[must_use]
 pub fn fitting(underlay: u32) -> u32 {

@@ -8,7 +8,7 @@ use sfha_core::state::rotation::keys_of;
 use sfha_core::{ClusterState, NodeId};
 use sfha_proto::mesh::{Backend, MeshStatus, PairStatus, PeerState, PeerStatus};
 
-use super::paths::Views;
+use super::paths::{PathSeen, Views};
 use crate::io::wireguard::{self, Device, DeviceStatus, PrivateKey, PublicKey};
 use crate::storage::mesh_file::MeshFile;
 
@@ -32,7 +32,7 @@ pub(super) fn fill(
         let keys: Vec<&str> = keys_of(node).collect();
         let seen = seen(&on_device, &keys);
         let mut peer = peer(&node.name, node.address, public_key, &node.endpoint, seen);
-        if let Some((path, problem)) = paths.get(id) {
+        if let Some(PathSeen { view: path, problem, largest }) = paths.get(id) {
             peer.state = match path.health {
                 Health::Connected => PeerState::Connected,
                 Health::Stale => PeerState::Stale,
@@ -44,7 +44,7 @@ pub(super) fn fill(
             }
             peer.rtt_ms = path.rtt.map(milliseconds);
             peer.loss = path.loss_permille.map(|loss| f64::from(loss) / 1000.0);
-            peer.endpoint_problem = *problem;
+            (peer.endpoint_problem, peer.path_mtu) = (*problem, *largest);
             peer.heard_at = path.heard_at.map(|at| at.to_string());
         }
         view.peers.push(peer);
@@ -114,6 +114,7 @@ fn peer(
         tx_bytes: seen.map_or(0, |seen| seen.tx_bytes),
         rtt_ms: None,
         loss: None,
+        path_mtu: None,
         endpoint_problem: None,
         heard_at: None,
         keepalive: seen.and_then(|seen| seen.keepalive),

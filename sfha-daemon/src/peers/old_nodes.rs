@@ -129,6 +129,8 @@ mod tests {
             stepped_out: Vec::new(),
             disk: None,
             cloned: false,
+            relayed: Default::default(),
+            narrow_paths: Default::default(),
         }
     }
 

@@ -1,10 +1,10 @@
 //! `/etc/sfha/mesh.yml`: the settings of this node in the mesh, and the last known endpoint of every peer.
 
 use std::net::IpAddr;
-use std::ops::RangeInclusive;
 
 use ipnet::IpNet;
 use serde::{Deserialize, Serialize};
+use sfha_core::state::mesh::MTU;
 use sfha_core::{ClusterState, NodeId};
 use sfha_proto::Failure;
 
@@ -13,9 +13,6 @@ use crate::storage::paths::Paths;
 
 /// Version of the format.
 const FORMAT: u32 = 1;
-
-/// MTUs that a mesh may have, in bytes. IPv6 needs 1280 (RFC 8200 § 5); links have 9000 at most.
-pub const MTU: RangeInclusive<u32> = 1280..=9000;
 
 /// The file.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -29,7 +26,7 @@ pub struct MeshFile {
     pub address: IpNet,
     /// UDP port.
     pub port: u16,
-    /// MTU, in bytes.
+    /// MTU, in bytes, until `sfha mesh set-mtu` has put one into the state.
     pub mtu: u32,
     /// The endpoint at which other nodes reach this one, `HOST:PORT`.
     #[serde(default)]

@@ -21,6 +21,7 @@ mod judge;
 mod nat;
 mod network;
 mod nftables;
+mod readiness;
 mod services;
 
 /// Runs all checks; takes a few seconds.

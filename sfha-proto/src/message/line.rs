@@ -26,6 +26,8 @@ pub struct Greeting {
 pub enum Right {
     /// See the cluster.
     Read,
+    /// Move resources, and switch standby and maintenance.
+    Operate,
     /// Change it.
     Write,
     /// Also choose programs that run as root, and where credentials are sent.

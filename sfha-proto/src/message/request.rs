@@ -8,9 +8,9 @@ use serde_json::Value;
 use serde_json::value::RawValue;
 
 use super::{
-    AutoRemoveParams, FailoverParams, ForceParams, InitParams, JoinParams, MaintenanceParams, NameParams,
-    NodeParams, PeerAddParams, QdeviceParams, RotateParams, ServiceAddParams, SubscribeParams, TokenParams,
-    VipAddParams, VipAnnounceParams,
+    AutoRemoveParams, FailoverParams, ForceParams, InitParams, JoinParams, MaintenanceParams, MtuParams,
+    NameParams, NodeParams, PeerAddParams, QdeviceParams, RotateParams, ServiceAddParams, SubscribeParams,
+    TokenParams, VipAddParams, VipAnnounceParams,
 };
 use crate::carrier::VipAddViaParams;
 use crate::config::ReloadParams;
@@ -121,6 +121,7 @@ requests! {
     /// With the name of a node the same as `node.remove`.
     MESH_REMOVE_PEER "mesh.remove-peer" MeshRemovePeer(NameParams) -> "{}"
     MESH_AUTO_REMOVE "mesh.auto-remove" MeshAutoRemove(AutoRemoveParams) -> "{}"
+    MESH_SET_MTU "mesh.set-mtu" MeshSetMtu(MtuParams) -> "{}"
     MESH_UP "mesh.up" MeshUp -> "{}"
     /// `force`: even if this node loses quorum.
     MESH_DOWN "mesh.down" MeshDown(ForceParams) -> "{}"
@@ -169,7 +170,7 @@ mod tests {
 
     #[test]
     fn every_method_keeps_its_wire_form() {
-        // One request for each method, as sent by version 0.2.0 of the console.
+        // One request for each method, as sent by version 0.2.0 of the console, or the first that has it.
         let lines = include_str!("requests.jsonl").lines();
         let mut untested: Vec<&str> = METHODS.iter().map(|(name, _)| *name).collect();
         for expected in lines {

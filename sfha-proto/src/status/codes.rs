@@ -74,12 +74,15 @@ codes! {
 }
 
 codes! {
-    /// Why a node cannot store the cluster's state.
+    /// What is wrong with the disk of a node.
     DiskFault {
-        /// The disk is full, read-only or broken.
+        /// A write of the state has failed.
         WriteFailed = "write-failed",
         /// The disk has not answered for a second.
         Stalled = "stalled",
+        /// The state still fits into its reserve.
+        Full = "full",
+        ReadOnly = "read-only",
     }
 }
 

@@ -261,6 +261,10 @@ pub enum MeshTask {
         #[arg(value_name = t!("value-name"), help = t!("arg-peer-name"))]
         name: String,
     },
+    SetMtu {
+        #[arg(value_name = t!("value-bytes"), value_parser = values::mtu, help = t!("arg-set-mtu"))]
+        mtu: u32,
+    },
     AutoRemove {
         #[arg(value_name = format!("{}|off", t!("value-duration")), value_parser = values::auto_remove,
               help = t!("arg-auto-remove"))]

@@ -36,6 +36,7 @@ mod overview;
 mod peer_config;
 mod placement;
 mod popup;
+mod readiness;
 mod resources;
 mod sections;
 mod theme;

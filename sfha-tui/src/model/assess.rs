@@ -3,8 +3,11 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use jiff::Timestamp;
+use sfha_core::state::mesh::MTU;
 use sfha_proto::config::FileState;
 use sfha_proto::fencing::{FencingPhase, FencingSummary};
+use sfha_proto::readiness::Obstacle;
+use sfha_proto::safety::SinglePointCause;
 use sfha_proto::status::{ClusterStatus, DiskFault, MissingVote, Phase, ServiceState, VipState};
 
 use crate::text::words::{self, Tone};
@@ -40,6 +43,7 @@ pub fn concerns(status: &ClusterStatus) -> Vec<Concern> {
     nodes(status, &mut found);
     vips(status, &mut found);
     others(status, &mut found);
+    next_failure(status, &mut found);
     found.sort_by_key(|concern| std::cmp::Reverse(concern.tone));
     found
 }
@@ -52,7 +56,7 @@ pub fn risks(status: &ClusterStatus) -> Vec<String> {
     let last = match status.nodes.len() {
         0 => None,
         1 => Some(t!("advice-one-node")),
-        _ => (status.assess_safety().failures_survived == Some(0)).then(|| t!("advice-last-node")),
+        _ => (status.spare_nodes() == Some(0)).then(|| t!("advice-last-node")),
     };
     [last, advice(status), fencing_gap(status)].into_iter().flatten().collect()
 }
@@ -165,7 +169,9 @@ fn nodes(status: &ClusterStatus, found: &mut Vec<Concern>) {
         false => t!("concern-offline", count = count, names = names),
     });
     report(named(&|n| n.online && !n.daemon), Tone::Bad, &|_, names| t!("concern-no-daemon", names = names));
-    let failed = named(&|n| n.disk.as_ref().is_some_and(|disk| *disk != DiskFault::Stalled));
+    let full = named(&|n| n.disk == Some(DiskFault::Full));
+    report(full, Tone::Warn, &|_, names| t!("concern-disk-full", names = names));
+    let failed = named(&|n| !matches!(n.disk, None | Some(DiskFault::Stalled | DiskFault::Full)));
     report(failed, Tone::Warn, &|_, names| t!("concern-disk-failed", names = names));
     let stalled = named(&|n| n.disk == Some(DiskFault::Stalled));
     report(stalled, Tone::Warn, &|_, names| t!("concern-disk-stalled", names = names));
@@ -295,6 +301,37 @@ fn others(status: &ClusterStatus, found: &mut Vec<Concern>) {
     fencing(&status.fencing, found);
 }
 
+/// What serves now, and would not survive a failure.
+fn next_failure(status: &ClusterStatus, found: &mut Vec<Concern>) {
+    let points = status.assess_safety().single_points;
+    for point in &points {
+        push(found, &About::Node(point.node.clone()), Tone::Warn, words::readiness::single_point(point));
+    }
+    let of_resources = points.iter().filter(|point| point.cause == SinglePointCause::Resource);
+    let at_risk: BTreeSet<&str> = of_resources.flat_map(|point| &point.names).map(String::as_str).collect();
+    for hindered in words::readiness::hindered(status.readiness()) {
+        let counts = match hindered.reason {
+            Obstacle::NoLink | Obstacle::NoGateway | Obstacle::NoGuard => true,
+            // These have concerns of their own.
+            Obstacle::CheckFailed | Obstacle::Provider | Obstacle::StandbyUnit | Obstacle::Disk => false,
+            // A node that only votes lacks units and interfaces on purpose.
+            _ => hindered.resources.iter().any(|name| at_risk.contains(name)),
+        };
+        if let (true, Some(node)) = (counts, hindered.nodes.first()) {
+            push(found, &About::Node((*node).to_owned()), Tone::Warn, hindered.text());
+        }
+    }
+    let paths = status.nodes.iter().flat_map(|node| node.narrow_paths.iter().map(move |path| (node, path)));
+    if let Some((node, (other, mtu))) = paths.min_by_key(|(_, (_, mtu))| **mtu) {
+        let (node, other) = (node.name.as_str(), other.as_str());
+        let text = match MTU.contains(mtu) {
+            true => t!("concern-narrow", node = node, other = other, mtu = mtu.to_string()),
+            false => t!("concern-too-narrow", node = node, other = other, mtu = mtu.to_string()),
+        };
+        push(found, &About::Mesh, Tone::Warn, text);
+    }
+}
+
 fn has_failed(fencing: &FencingSummary, name: &str) -> bool {
     let node = fencing.nodes.iter().find(|node| node.name == name);
     node.is_some_and(|node| node.phase == Some(FencingPhase::Failed))
@@ -376,6 +413,34 @@ mod tests {
         let found = concerns(&status);
         assert_eq!((found.len(), found[0].tone), (1, Tone::Bad));
         assert!(found[0].text.contains("eth7") && found[0].text.contains(&holder), "{found:?}");
+    }
+
+    #[test]
+    fn a_node_that_could_not_take_over_is_a_concern_if_it_is_broken_or_no_other_one_could() {
+        crate::text::i18n::set(crate::text::i18n::Lang::English);
+        let said = |not_ready: &[(&str, &str)]| -> Vec<String> {
+            let mut status: ClusterStatus = crate::fixtures::fixture("healthy");
+            let (vip, all) = (&mut status.vips[0], ["node1", "node2", "node3"]);
+            (vip.name, vip.holder) = ("ip".to_owned(), Some("node1".to_owned()));
+            let is_ready = |node: &&str| not_ready.iter().all(|(other, _)| other != node);
+            vip.ready_on = all.into_iter().filter(is_ready).map(str::to_owned).collect();
+            let one = |(node, reason): &(&str, &str)| sfha_proto::readiness::NotReady {
+                node: (*node).to_owned(),
+                reason: (*reason).into(),
+                name: Some("eth7".to_owned()),
+            };
+            vip.not_ready = not_ready.iter().map(one).collect();
+            concerns(&status).into_iter().map(|concern| concern.text).collect()
+        };
+        assert_eq!(said(&[("node3", "no-interface")]), [""; 0]);
+        assert_eq!(said(&[("node3", "no-link")]), ["node3 cannot take over ip: no link on eth7."]);
+        assert_eq!(
+            said(&[("node2", "no-interface"), ("node3", "no-interface")]),
+            [
+                "If node1 fails, no other node can run ip.",
+                "node2, node3 cannot take over ip: no interface eth7."
+            ]
+        );
     }
 
     #[test]

@@ -11,7 +11,7 @@ use serde_json::{Map, Value};
 use crate::text::escape::visible;
 use crate::text::format::{self, moment};
 use crate::text::t;
-use crate::text::words::carrier;
+use crate::text::words::{carrier, readiness};
 
 /// The value of a detail that was not sent. Sentences have variants for it; one that would show it is replaced by its
 /// attribute `bare`.
@@ -38,6 +38,11 @@ pub fn arguments(details: &Map<String, Value>, code: &str) -> Arguments {
             Value::String(text) if name == "carrier_error" => {
                 args.insert(Cow::Borrowed("remedy"), FluentValue::from(carrier::remedy(text)));
                 FluentValue::from(carrier::error(text))
+            }
+            Value::String(text) if name == "obstacle" => {
+                let (reason, about) = readiness::parse(text);
+                args.insert(Cow::Borrowed("remedy"), FluentValue::from(readiness::remedy(&reason, about)));
+                FluentValue::from(readiness::why(&reason, about))
             }
             Value::String(text) if name == "expired" => {
                 let expired = text.parse().map(|at| moment(at, Timestamp::now(), &format::zone()));

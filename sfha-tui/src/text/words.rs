@@ -14,6 +14,7 @@ use crate::text::{format, t};
 
 pub mod carrier;
 mod problems;
+pub mod readiness;
 pub mod remains;
 pub mod safety;
 pub mod start;
@@ -170,17 +171,13 @@ pub fn standby_units(service: &ServiceStatus) -> Vec<(Tone, String)> {
     runs.into_iter().chain(failed).chain(behind).collect()
 }
 
-/// What an operator can do for a service: clean it up after a failure, or install its unit where it is missing.
+/// What an operator can do for a service that has failed.
 pub fn service_advice(service: &ServiceStatus) -> Vec<(Tone, String)> {
     let name = service.name.as_str();
     let remains = remains::sentences(service);
     let failed = service.state == ServiceState::Failed && remains.is_empty();
     let failed = failed.then(|| t!("service-cleanup", name = name));
-    let missing = (!service.without_unit.is_empty()).then(|| {
-        let nodes = service.without_unit.join(", ");
-        (Tone::Warn, t!("service-without-unit", name = name, unit = service.unit.as_str(), nodes = nodes))
-    });
-    remains.into_iter().chain(failed).map(|text| (Tone::Bad, text)).chain(missing).collect()
+    remains.into_iter().chain(failed).map(|text| (Tone::Bad, text)).collect()
 }
 
 /// The nodes on which a health check fails; if there is none, the nodes that run it.

@@ -162,6 +162,7 @@ fn kind(event: &Event) -> &'static str {
         Event::Fetched { .. } => "fetched",
         Event::Surveyed { .. } => "surveyed",
         Event::Present { .. } => "present",
+        Event::Condition { .. } => "condition",
         Event::HandedOver { .. } => "handed over",
         Event::Membership { .. } => "membership",
         Event::Propose { .. } => "propose",

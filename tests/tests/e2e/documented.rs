@@ -52,7 +52,6 @@ const NOT_TYPED_HERE: &[(&str, &str)] = &[
 /// Placeholders that differ between the French and English pages.
 const TRANSLATIONS: &[(&str, &str)] = &[
     ("CLÉ", "KEY"),
-    ("AUTRE_NŒUD", "OTHER_NODE"),
     ("NŒUD", "NODE"),
     ("FICHIER", "FILE"),
     ("NOUVEAU", "NEW"),
@@ -74,6 +73,7 @@ const PAGES: &[(&str, &str)] = &[
     ("depannage", "troubleshooting"),
     ("deux-serveurs", "two-servers"),
     ("pannes-partielles", "degraded"),
+    ("tolerance", "readiness"),
     ("exploitation", "operations"),
     ("fencing", "fencing"),
     ("hebergeurs", "providers"),
@@ -275,7 +275,6 @@ impl Stage {
             ("JETON", self.token.clone()),
             ("token-file FICHIER", "token-file /root/token".to_owned()),
             ("192.168.1.12", second.ip().to_string()),
-            ("AUTRE_NŒUD", second.name()),
             ("[NŒUD]", second.name()),
             ("NŒUD", second.name()),
             ("CLÉ", "V3DQl2JtCJhTZN0pAjLEpvyrdL1ptpZsMHdsB8xi7jM=".to_owned()),

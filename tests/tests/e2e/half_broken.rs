@@ -272,6 +272,7 @@ fn a_node_with_a_full_or_read_only_disk_starts_votes_fences_and_holds() {
     assert!(refused["error"]["message"].as_str().unwrap().contains(&cluster.node(bad).name()), "{refused}");
 
     remount("rw");
+    cluster.node(bad).exec_ok(&["rm", &format!("{STATE_FOLDER}/filling")]).unwrap();
     wait_reported(cluster, good, bad, |node| node.disk.is_none());
     cluster.vip_add(good, "on-one-disk", "10.77.0.121").unwrap();
     assert_eq!(plant.cuts().len(), 1);

@@ -250,7 +250,7 @@ fn every_node_reports_who_changed_what_even_after_an_absence() {
 fn users_have_only_their_permissions_and_are_refused_clearly() {
     let cluster = Cluster::formed("access", 1).unwrap();
     let node = cluster.node(0);
-    node.sh("groupadd ops; for user in alice bob carol; do useradd -G sfha $user; done; usermod -aG ops carol; useradd mallory")
+    node.sh("groupadd ops; for user in alice bob carol dave; do useradd -G sfha $user; done; usermod -aG ops carol; useradd mallory")
         .unwrap();
     let may = |user: &str, command: &[&str]| {
         let whole = [&["runuser", "-u", user, "--", "sfha"], command].concat();
@@ -264,9 +264,11 @@ fn users_have_only_their_permissions_and_are_refused_clearly() {
         assert_eq!((may(user, &["standby"]), may(user, &["mesh", "tokens"])), (5, 5), "{user}");
     }
     assert_eq!(may("mallory", &["status"]), 5);
-    configure(&cluster, 0, "access: {read: [alice], write: ['@ops']}\n");
+    configure(&cluster, 0, "access: {read: [alice], operate: [dave], write: ['@ops']}\n");
     assert_eq!((may("alice", &["status"]), may("alice", &["maintenance", "on"])), (0, 5));
     assert_eq!((may("carol", &["status"]), may("carol", &["maintenance", "on"])), (0, 0));
     assert_eq!((may("bob", &["status"]), may("bob", &["events"])), (5, 5));
+    assert_eq!((may("dave", &["maintenance", "off"]), may("dave", &["maintenance", "on"])), (0, 0));
+    assert_eq!((may("dave", &["reload"]), may("dave", &["mesh", "token"])), (5, 5));
     assert_eq!(cluster.sfha(0, &["maintenance", "off"]).unwrap().code, 0, "root has full access");
 }

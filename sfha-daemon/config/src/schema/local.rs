@@ -28,6 +28,7 @@ pub static ACCESS: LazyLock<Table<Access>> = LazyLock::new(|| {
         || Value::read_only(Kind::List, |fields, key, reader| Some(users_and_groups(fields, key, reader)));
     let keys = [
         Row::field("read", principals().optional(), |it| &mut it.read),
+        Row::field("operate", principals(), |it| &mut it.operate).default("[]"),
         Row::field("write", principals(), |it| &mut it.write)
             .default("[]")
             .reads(|it, fields, reader| warn_about_writers(&it.write, fields, reader)),

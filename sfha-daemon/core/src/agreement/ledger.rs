@@ -189,14 +189,15 @@ impl Ledger {
         }
     }
 
-    /// A critical check of the node itself fails there.
+    /// A critical check of the node itself that fails there.
     #[must_use]
-    pub fn fails_a_check(&self, state: &ClusterState, node: NodeId) -> bool {
-        self.verdicts.iter().any(|(name, verdicts)| {
+    pub fn failing_check(&self, state: &ClusterState, node: NodeId) -> Option<&String> {
+        let failing = self.verdicts.iter().find(|(name, verdicts)| {
             let critical = |check: &HealthCheck| check.critical && check.is_of_nodes();
             verdicts.get(&node).is_some_and(|verdict| verdict.healthy == Some(false))
-                && state.checks.get(name).is_some_and(critical)
-        })
+                && state.checks.get(*name).is_some_and(critical)
+        });
+        failing.map(|(name, _)| name)
     }
 
     /// Removes what no longer applies: slots of removed resources and moves to missing nodes. When a node returns, also

@@ -7,6 +7,7 @@ use sfha_proto::carrier::CarrierReport;
 use sfha_proto::history::Author;
 use sfha_proto::status::Remains;
 
+use crate::agreement::condition::Condition;
 use crate::agreement::impairments::Impairment;
 use crate::agreement::leases::UnitLeases;
 use crate::agreement::ledger::{CheckVerdict, Ledger, ResourceKey};
@@ -190,6 +191,8 @@ pub enum GroupMessage {
         /// Comes back as [`CarrierReport::test`].
         number: u32,
     },
+    /// The condition of the sender's node. Sent again after each round, only if all members know this message.
+    Condition(Box<Condition>),
     /// The sender is about to stop: it takes nothing and releases everything.
     Leaving,
 }
@@ -390,6 +393,7 @@ impl Hello {
             GroupMessage::SyncStart { .. }
             | GroupMessage::Hello(_)
             | GroupMessage::Mute { .. }
+            | GroupMessage::Condition(_)
             | GroupMessage::Quorate { .. }
             | GroupMessage::Snapshot { .. }
             | GroupMessage::Command { .. }

@@ -196,7 +196,7 @@ impl Ranks {
         let mut ranked: Vec<NodeId> = candidates.iter().copied().collect();
         ranked.sort_by_key(|id| (Reverse(state.nodes.get(id).map_or(0, |node| node.priority)), *id));
         let mut sound: Vec<NodeId> =
-            ranked.iter().copied().filter(|id| !ledger.fails_a_check(state, *id)).collect();
+            ranked.iter().copied().filter(|id| ledger.failing_check(state, *id).is_none()).collect();
         let pool = if sound.is_empty() { &ranked } else { &sound };
         let stays = |id: &NodeId| !state.policy.failback && pool.contains(id);
         let leader = ledger.leader.filter(stays).or(pool.first().copied());

@@ -195,6 +195,7 @@ impl AgreedLedger {
             | GroupMessage::Ack { .. }
             | GroupMessage::CleanUp { .. }
             | GroupMessage::Carrier { .. }
+            | GroupMessage::Condition(_)
             | GroupMessage::TestCarrier { .. }
             | GroupMessage::Announce { .. } => {}
         }

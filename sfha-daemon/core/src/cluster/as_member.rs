@@ -55,6 +55,7 @@ impl Cluster {
             excluded: Default::default(),
             heartbeat: Heartbeat::proven_at(now),
             stepping_out: Default::default(),
+            conditions: Default::default(),
             dirty: Default::default(),
             services: self.services_of(me, &held, now),
             held: Held::new(held),

@@ -28,6 +28,7 @@ impl Cluster {
                 | GroupMessage::Command { .. }
                 | GroupMessage::Announce { .. }
                 | GroupMessage::Carrier { .. }
+                | GroupMessage::Condition(_)
                 | GroupMessage::TestCarrier { .. }
         );
         match message {
@@ -49,6 +50,7 @@ impl Cluster {
             GroupMessage::Announce { note: Some(note), .. } => self.note_received(from, *note),
             GroupMessage::Announce { names, note: None } => self.announcement_received(from, &names),
             GroupMessage::Carrier { name, report } => self.carrier_reported(from.node, &name, *report),
+            GroupMessage::Condition(condition) => self.conditions.received(from, *condition),
             GroupMessage::TestCarrier { name, number } => self.carriers.test(&name, number),
             GroupMessage::Released { .. }
             | GroupMessage::Take { .. }

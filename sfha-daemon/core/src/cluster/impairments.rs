@@ -119,7 +119,12 @@ impl Cluster {
             (Ordering::Greater, Some(impairment), _) if is_mine => patience(impairment),
             (Ordering::Less, _, Some(holder)) if !is_mine => {
                 let there = severity(self.ledger.impairment(self.state.order(), name, holder).as_ref());
-                if there > is { HOLDER_FIRST } else { STABLE_TIME }
+                match (&own.impairment, &own.reported) {
+                    _ if there > is => HOLDER_FIRST,
+                    // A node that is recovering counts as ready.
+                    (Some(_), Some(Impairment::Recovering(_))) => Duration::ZERO,
+                    _ => STABLE_TIME,
+                }
             }
             _ => Duration::ZERO,
         };

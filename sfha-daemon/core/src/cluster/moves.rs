@@ -117,7 +117,7 @@ impl Cluster {
         let Wanted { from, to, names } = wanted;
         let from = from.or_else(|| self.node_to_empty(*to).filter(|_| names.is_empty()));
         let mut candidates = self.candidates();
-        let is_sound = |id: &NodeId| !self.ledger.fails_a_check(&self.state, *id);
+        let is_sound = |id: &NodeId| self.ledger.failing_check(&self.state, *id).is_none();
         if candidates.iter().any(is_sound) {
             candidates.retain(is_sound);
         }

@@ -452,6 +452,7 @@ impl Cluster {
         self.takeovers.agreed();
         self.ledger.agreed(&self.state, &self.daemons(), now);
         self.carriers.new_round();
+        self.conditions.new_round(&self.rounds.members);
         self.runs.new_round();
         self.services.findings.new_round();
         self.requests.send_again();

@@ -67,6 +67,8 @@ impl Cluster {
             elsewhere: strays.map(|(_, id)| named(*id)).collect(),
             remains: remains.map(|(id, remains)| (named(id), remains.clone())).collect(),
             without_unit: without_unit.into_iter().map(named).collect(),
+            ready_on: Vec::new(),
+            not_ready: Vec::new(),
             prefer: service.prefer.clone(),
             apart_from: self.apart_from(name),
             standby_unit: service.standby_unit.clone(),

@@ -45,6 +45,7 @@ impl Cluster {
         self.follow_runs(now);
         self.report_impairments(now);
         self.report_leases();
+        self.report_condition();
         self.repeat_announcements();
         self.coordinate(now);
         self.reload_corosync(now);

@@ -36,13 +36,15 @@ impl Cluster {
             address: node.address.to_string(),
             program: reported(id).map(|own| own.program.clone()),
             stepped_out: self.avoided_by(*id).into_iter().map(|other| state.node_name(other)).collect(),
-            disk: self.disk.fault(*id),
+            disk: self.disk.fault(*id).or_else(|| self.condition_of(*id)?.disk.clone()),
+            relayed: self.condition_of(*id).map(|it| it.relayed.clone()).unwrap_or_default(),
+            narrow_paths: self.condition_of(*id).map(|it| it.narrow_paths.clone()).unwrap_or_default(),
             cloned: self.is_cloned(*id),
             // A member that agrees has applied the same commands as this node.
             state: reported(id).map(|own| if agree { version.clone() } else { own.state.clone() }),
         };
         let votes = self.votes();
-        ClusterStatus {
+        let mut status = ClusterStatus {
             schema: sfha_proto::SCHEMA,
             cluster: state.cluster.clone(),
             node: state.node_name(self.me()),
@@ -79,7 +81,9 @@ impl Cluster {
             constraints: state.rules().into_iter().filter_map(rule).collect(),
             load: None,
             mesh_detail: None,
-        }
+        };
+        self.add_readiness(&mut status);
+        status
     }
 
     /// The holder of each VIP; `None` while the members do not agree. Nothing is given out then, and the last holders
@@ -182,6 +186,8 @@ impl Cluster {
             conflict_with,
             prefer: vip.prefer.clone(),
             lacking: self.lacking(name),
+            ready_on: Vec::new(),
+            not_ready: Vec::new(),
             apart_from: self.apart_from(name),
             waits_for: self.waits_for(name),
             waits_until: None,

@@ -17,6 +17,7 @@ mod impairments;
 mod keys;
 mod leases;
 mod qdevice;
+mod readiness;
 mod removal;
 mod requests;
 mod ring_check;

@@ -71,6 +71,7 @@ fn general(state: &ClusterState) -> Value {
         "profile": state.corosync.profile,
         "failback": state.policy.failback,
         "auto_remove_after_s": state.auto_remove_after_s,
+        "mtu": state.mesh_mtu.or(state.mesh.as_ref().map(|mesh| mesh.mtu)),
     })
 }
 

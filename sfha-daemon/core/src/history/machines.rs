@@ -1,6 +1,8 @@
-//! Events about nodes that run and are impaired: a broken path, a bad disk, a clone, an old state.
+//! Events about nodes that run and are impaired: a broken path, a bad disk, a clone, an old state, no other node to
+//! replace them.
 
 use sfha_proto::history::EventKind;
+use sfha_proto::safety::SinglePointCause;
 use sfha_proto::status::ClusterStatus;
 
 use super::{Condition, Draft, Tracker};
@@ -30,6 +32,22 @@ impl Tracker {
         }
         let outdated = Draft::new(EventKind::NodeOutdated);
         self.report_once(Condition::Outdated, &status.node, status.outdated, outdated);
+    }
+
+    pub(super) fn single_points(&mut self, status: &ClusterStatus) {
+        let safety = status.assess_safety();
+        for point in &safety.single_points {
+            let found = Draft::new(EventKind::SinglePoint).detail(point.cause.as_str());
+            let resource = point.names.first().filter(|_| point.cause == SinglePointCause::Resource).cloned();
+            self.report_once(Condition::SinglePoint, &point.node, true, Draft { resource, ..found });
+        }
+        // A cluster that survives no failure at all names no node.
+        for node in status.nodes.iter().filter(|_| safety.failures_survived > Some(0)) {
+            if let Some(begin) = self.end(Condition::SinglePoint, &node.name) {
+                let over = Draft::new(EventKind::SinglePointOver).node(&node.name);
+                self.emit(over.ending(Some(&begin), self.now.at));
+            }
+        }
     }
 
     /// Emits the event when the condition begins.

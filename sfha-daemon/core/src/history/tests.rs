@@ -66,6 +66,20 @@ fn kinds(events: &[HistoryEvent]) -> Vec<EventKind> {
     events.iter().map(|event| event.kind).collect()
 }
 
+#[test]
+fn a_single_point_of_failure_is_reported_once_and_ends_when_a_failure_is_survived_again() {
+    let mut scene = Scene::new();
+    scene.status["vips"][0]["ready_on"] = json!([]);
+    let found = scene.after(10, &[("/vips/0/ready_on", json!(["n2"]))]);
+    assert_eq!(kinds(&found), [EventKind::SinglePoint]);
+    let values = [&found[0].node, &found[0].resource, &found[0].detail].map(Option::as_deref);
+    assert_eq!(values, [Some("n2"), Some("web"), Some("resource")]);
+    assert_eq!(kinds(&scene.after(10, &[("/quorum/votes", json!(2))])), [], "it has only become worse");
+    assert_eq!(kinds(&scene.after(10, &[("/quorum/votes", json!(3))])), []);
+    let over = scene.after(10, &[("/vips/0/ready_on", json!(["n2", "n3"]))]);
+    assert_eq!((kinds(&over), over[0].duration_ms), (vec![EventKind::SinglePointOver], Some(30)));
+}
+
 /// The move may be over before this node sees anything of it.
 #[test]
 fn a_lost_link_is_the_cause_of_a_move_and_its_return_is_reported_only_by_a_vip_that_stayed() {

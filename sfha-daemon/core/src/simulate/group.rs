@@ -1,4 +1,5 @@
-//! A simulated group of cores with one agreed message order. All actions succeed and take as long as they may.
+//! A simulated group of cores with one agreed message order. Actions take as long as they may, and succeed
+//! unless they are known to fail.
 //!
 //! ```text
 //!   advance() ──a node and an event──▶ the node's core ──actions──▶ carry_out() ──▶ further events, by their time
@@ -13,6 +14,8 @@ mod gone;
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::time::Duration;
+
+use sfha_proto::status::ResourceProblem;
 
 use crate::action::{Action, Answered};
 use crate::agreement::message::GroupMessage;
@@ -145,6 +148,10 @@ pub struct Group {
     pub(super) guarded: BTreeMap<String, Duration>,
     /// Services that cannot be stopped.
     pub(super) stuck: BTreeSet<(NodeId, String)>,
+    /// VIPs that a node would fail to acquire, and why.
+    pub(super) refused: BTreeMap<(NodeId, String), ResourceProblem>,
+    /// Nodes without a direct path to each other, in both orders.
+    pub(super) relayed: BTreeSet<(NodeId, NodeId)>,
     /// Time of the last simulated event, and of the first detected loss since.
     pub(super) begin: Time,
     pub(super) noticed: Option<Time>,
@@ -173,6 +180,8 @@ impl Group {
             expected: BTreeMap::new(),
             guarded: BTreeMap::new(),
             stuck: BTreeSet::new(),
+            refused: BTreeMap::new(),
+            relayed: BTreeSet::new(),
             begin: now,
             noticed: None,
             switched_off: None,

@@ -88,6 +88,38 @@ fn ends(change: &Change) -> (Option<&str>, Option<&str>) {
     (change.from.as_deref(), change.to.as_deref())
 }
 
+/// Three nodes that have settled after these events.
+fn seen_after(events: Vec<(NodeId, Event)>) -> (Cluster, Time) {
+    let state = state(3);
+    let mut group = Group::off(&state, &settings(), Times::default(), Time::BEGIN + Duration::from_secs(1));
+    (1..=3).for_each(|id| group.boot(id, state.clone()));
+    assert!(settle(&mut group, &|| true).unwrap());
+    events.into_iter().for_each(|(id, event)| group.push(id, event));
+    assert!(settle(&mut group, &|| true).unwrap());
+    (group.core(1).unwrap().clone(), group.now())
+}
+
+#[test]
+fn no_takeover_is_promised_by_a_node_without_the_interface_or_after_the_loss_of_the_only_relay() {
+    let lacks = |id| (id, Event::Impaired { name: "v".into(), impairment: Some(Impairment::Interface) });
+    let condition = crate::agreement::condition::Condition {
+        relayed: [("n3".to_owned(), "n1".to_owned())].into(),
+        ..Default::default()
+    };
+    let relayed = (2, Event::Condition { condition: Box::new(condition) });
+    for (events, next, why) in [
+        (vec![lacks(2)], Some("n3"), None),
+        (vec![lacks(2), lacks(3)], None, Some("no-interface")),
+        (vec![relayed], None, Some("no-quorum")),
+    ] {
+        let seen = seen_after(events);
+        let result = predict(&seen, &["node-lost:n1"]);
+        let change = of(&result.steps[0], "v");
+        assert_eq!((change.to.as_deref(), change.why.as_ref().map(Unserved::as_str)), (next, why));
+        assert_eq!(seen.0.status().assess_safety().failures_survived, Some(next.is_some().into()));
+    }
+}
+
 #[test]
 fn resources_of_a_lost_node_move_after_detection_and_a_delay() {
     let result = predict(&seen(3, &[1, 2, 3]), &["node-lost:n1"]);

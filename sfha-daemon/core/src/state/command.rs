@@ -152,6 +152,10 @@ pub enum Command {
     RemovePeer {
         name: String,
     },
+    /// Sets the MTU of the mesh on all nodes.
+    SetMtu {
+        mtu: u32,
+    },
     /// Sets when absent nodes are removed automatically.
     SetAutoRemove {
         /// Seconds of absence; `None`: never.
@@ -245,6 +249,7 @@ impl ClusterState {
             Command::RemovePeer { name } => {
                 self.peers.remove(name).ok_or_else(|| not_found("peer", name))?;
             }
+            Command::SetMtu { mtu } => self.set_mtu(*mtu)?,
             Command::SetAutoRemove { after_s } => self.set_auto_remove(*after_s)?,
             Command::MarkAway { node, since } => self.mark_away(*node, *since)?,
             Command::LeaveOldDevice { node, config_version } => {
@@ -263,6 +268,14 @@ impl ClusterState {
         self.format = self.needed_format();
         self.version += 1;
         Ok(())
+    }
+
+    fn set_mtu(&mut self, mtu: u32) -> Result<(), Failure> {
+        self.mesh.as_ref().ok_or_else(|| not_found("mesh", "mesh"))?;
+        if !super::mesh::MTU.contains(&mtu) {
+            return Err(invalid("mtu", &mtu.to_string(), "mtu"));
+        }
+        change(&mut self.mesh_mtu, &Some(mtu), "mtu")
     }
 
     fn begin_epoch(&mut self, after: u64) -> Result<(), Failure> {

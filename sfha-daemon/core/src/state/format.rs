@@ -32,6 +32,9 @@ pub const LAST_RUN_FORMAT: u32 = 3;
 /// The format of a state with providers or their options that came with 0.3.0.
 const NEW_PROVIDERS_FORMAT: u32 = 3;
 
+/// The format of a state with an MTU for all nodes.
+const MESH_MTU_FORMAT: u32 = 3;
+
 /// The newest format that this version reads.
 pub const NEWEST_STATE_FORMAT: u32 = LAST_RUN_FORMAT;
 
@@ -45,7 +48,8 @@ impl ClusterState {
     /// The oldest format that holds this state.
     pub(super) fn needed_format(&self) -> u32 {
         let records = if self.last_runs.is_empty() { STATE_FORMAT } else { LAST_RUN_FORMAT };
-        self.format_of_settings().max(records)
+        let mtu = if self.mesh_mtu.is_none() { STATE_FORMAT } else { MESH_MTU_FORMAT };
+        self.format_of_settings().max(records).max(mtu)
     }
 
     /// The format that a node has to read in order to apply this command like all others. Earlier records do not
@@ -55,6 +59,7 @@ impl ClusterState {
         let own = match command {
             Command::SetProfile { .. } => EXTENDED_STATE_FORMAT,
             Command::RecordRun { .. } => LAST_RUN_FORMAT,
+            Command::SetMtu { .. } => MESH_MTU_FORMAT,
             _ => STATE_FORMAT,
         };
         let mut next = self.clone();

@@ -75,6 +75,12 @@ impl Leases {
         }
     }
 
+    /// The guard was started, and gives no sign of life.
+    pub fn lacks_guard(&self) -> bool {
+        let is_wanted = self.0.guard_wanted.load(Ordering::Acquire);
+        is_wanted && self.0.table.as_ref().is_some_and(|table| !table.is_guarded(since_boot()))
+    }
+
     /// Tells whether this is the only node of its cluster.
     pub fn set_alone(&self, alone: bool) {
         self.0.alone.store(alone, Ordering::Release);

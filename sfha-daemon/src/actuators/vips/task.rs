@@ -55,6 +55,14 @@ struct Placement {
     lease: Lease,
     label: Option<String>,
     routes: Vec<Route>,
+    /// The route to the VIP's own network, if this node needs one.
+    network: Option<Route>,
+}
+
+impl Placement {
+    fn all_routes(&self) -> impl Iterator<Item = &Route> {
+        self.network.iter().chain(&self.routes)
+    }
 }
 
 pub(super) struct Task {
@@ -67,6 +75,8 @@ pub(super) struct Task {
     needs: BTreeMap<String, Needs>,
     /// When their needs were checked last.
     checked: Instant,
+    /// When routes and settings of the kernel are set again.
+    restore_at: Instant,
     gateways: Gateways,
     gateways_heard: mpsc::Receiver<gateways::Heard>,
     /// Announcements in progress. They end with the release: a later one would send clients to the wrong node.
@@ -101,6 +111,7 @@ impl Task {
             held: BTreeMap::new(),
             needs: BTreeMap::new(),
             checked: Instant::now(),
+            restore_at: Instant::now(),
             gateways,
             gateways_heard,
             announcing: BTreeMap::new(),
@@ -161,6 +172,7 @@ impl Task {
                 self.renew_all().await;
                 self.end_conflicts();
                 self.check_needs_now_and_then().await;
+                self.restore_now_and_then().await;
             }
         }
     }
@@ -244,7 +256,7 @@ impl Task {
     /// The kernel also removes routes when their interface goes down.
     async fn add_routes(&self, name: &str) {
         let Some(held) = self.held.get(name) else { return };
-        for route in &held.routes {
+        for route in held.all_routes() {
             if let Err(error) = self.netlink.route_add(&held.interface, held.address, route).await {
                 warn!(vip = name, %route, error = describe(&error), "cannot add the route");
             }
@@ -260,11 +272,15 @@ impl Task {
         self.add_routes(name).await;
     }
 
-    async fn remove_routes(&self, held: &Placement) {
-        for route in &held.routes {
+    async fn remove_routes(&mut self, held: &Placement) {
+        for route in held.all_routes() {
             if let Err(error) = self.netlink.route_remove(&held.interface, held.address, route).await {
                 warn!(address = %held.address, %route, error = describe(&error), "cannot remove the route");
             }
+        }
+        // Another VIP may need the same route.
+        if held.all_routes().next().is_some() {
+            self.restore_at = Instant::now();
         }
     }
 
@@ -274,7 +290,30 @@ impl Task {
         // The gateway of a provider may answer for any address, and ignores announcements.
         let ethernet = self.ethernet(&interface).await.filter(|_| vip.via == Via::Lan);
         let (address, label, routes) = (vip.address.addr(), vip.label.clone(), vip.routes.clone());
-        Ok(Placement { interface, address, via: vip.via, ethernet, lease: Lease::new(), label, routes })
+        let network = self.network_route(vip, &interface).await.filter(|_| ethernet.is_some());
+        Ok(Placement {
+            interface,
+            address,
+            via: vip.via,
+            ethernet,
+            lease: Lease::new(),
+            label,
+            routes,
+            network,
+        })
+    }
+
+    /// The route to a VIP's network, unless this node has an address in it, or reaches it through a gateway on that
+    /// interface. Without it, neighbours get no answer.
+    async fn network_route(&mut self, vip: &Vip, interface: &str) -> Option<Route> {
+        let address = vip.address.addr();
+        let has_network = vip.interface.is_some() && vip.address.prefix_len() < vip.address.max_prefix_len();
+        if !has_network || self.dump(DUMP_AGE).await.ok()?.has_network_of(address) {
+            return None;
+        }
+        let next = self.netlink.next_hop(address).await.ok().flatten();
+        let is_routed = next.is_some_and(|next| next.interface == interface && !next.on_link);
+        (!is_routed).then(|| Route { to: Some(vip.address.trunc()), via: None, table: None, metric: None })
     }
 
     /// `None` if the interface has no Ethernet address, like that of the mesh: it has no neighbours.

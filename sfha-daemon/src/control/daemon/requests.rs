@@ -74,6 +74,7 @@ impl Daemon {
                 self.propose(params, |_, it| Ok(Command::RevokeInvite { id: it.name })).await
             }
             Request::MeshAddPeer(params) => self.on_cluster(params, cluster::add_peer).await,
+            Request::MeshSetMtu(params) => self.on_cluster(params, cluster::set_mtu).await,
             Request::MeshAutoRemove(params) => self.on_cluster(params, cluster::set_auto_remove).await,
             Request::QdeviceRequest => answer(device::request(&*self.running().await?).await),
             Request::QdeviceSet(params) => self.on_cluster(params, device::set).await,

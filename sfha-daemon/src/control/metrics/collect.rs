@@ -72,6 +72,7 @@ fn put_status(text: &mut Text, status: &ClusterStatus) {
     nodes("sfha_node_daemon", "Whether a node's daemon is in the group.", |node| node.daemon);
     nodes("sfha_node_standby", "Whether a node is on standby.", |node| node.standby);
     put_resources(text, status);
+    put_safety(text, status);
     text.one("sfha_fencing_enabled", "Whether fencing is on.", flag(status.fencing.enabled));
     let pending = status.fencing.pending.len() as f64;
     text.one("sfha_fencing_pending", "Nodes whose fencing is in progress.", pending);
@@ -87,6 +88,21 @@ fn put_status(text: &mut Text, status: &ClusterStatus) {
     text.family("sfha_config_in_step", "Whether config.yml matches the configuration of the cluster.", file);
     let down = status.links.iter().map(|link| (label([("link", &link.name)]), link.down.len() as f64));
     text.family("sfha_link_nodes_down", "Online nodes that a Corosync link does not reach.", down);
+}
+
+fn put_safety(text: &mut Text, status: &ClusterStatus) {
+    let safety = status.assess_safety();
+    let survived = safety.failures_survived.map(|count| ([], f64::from(count)));
+    text.family("sfha_failures_survived", "Failures of nodes that all resources would survive.", survived);
+    let points = safety.single_points.iter();
+    let points = points.map(|it| (label([("node", &it.node), ("cause", it.cause.as_str())]), 1.0));
+    text.family("sfha_single_point", "A node whose failure would not be survived.", points);
+    let not_ready = status.readiness().flat_map(|resource| {
+        resource.not_ready.iter().map(move |it| {
+            (label([("resource", resource.name), ("node", &it.node), ("reason", it.reason.as_str())]), 1.0)
+        })
+    });
+    text.family("sfha_not_ready", "A node that could not take a resource now.", not_ready);
 }
 
 fn put_carriers(text: &mut Text, status: &ClusterStatus) {

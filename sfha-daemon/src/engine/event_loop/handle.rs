@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use sfha_core::action::Answered;
+use sfha_core::agreement::condition::Condition;
 use sfha_core::state::mesh_vips::Holders;
 use sfha_core::{Cluster, ClusterState, Command, Event, NodeId, Time};
 use sfha_proto::fencing::FencingSummary;
@@ -191,6 +192,11 @@ impl CoreHandle {
     /// Has all members test their access to the provider of a VIP.
     pub async fn test_carrier(&self, name: String, number: u32) {
         self.send(Event::TestCarrier { name, number }).await;
+    }
+
+    /// Passes on the condition of this node.
+    pub async fn condition_changed(&self, condition: Condition) {
+        self.send(Event::Condition { condition: Box::new(condition) }).await;
     }
 
     /// Passes on the state of another node, fetched while Corosync does not run.

@@ -40,6 +40,12 @@ impl Seen {
         found.map(|there| there.interface.clone())
     }
 
+    /// Whether the subnet of any interface contains this address.
+    #[must_use]
+    pub fn has_network_of(&self, address: IpAddr) -> bool {
+        !self.interfaces_for(address).is_empty()
+    }
+
     /// The interfaces whose subnet contains `address`, those with the longest prefix. VIPs have no subnet.
     fn interfaces_for(&self, address: IpAddr) -> BTreeSet<&str> {
         let candidates =

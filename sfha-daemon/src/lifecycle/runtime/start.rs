@@ -28,7 +28,7 @@ use crate::actuators::vips::{LEASE_BESIDE_OTHERS, Vips};
 use crate::background::config_sync::ConfigSync;
 use crate::background::links::watch_links;
 use crate::background::{
-    boot, corosync as corosync_tasks, expiry, fencing_test, holder, members, qdevice, shutdown,
+    boot, condition, corosync as corosync_tasks, expiry, fencing_test, holder, members, qdevice, shutdown,
 };
 use crate::clock::unix_now;
 use crate::engine::event_loop::{Actuators, CoreHandle, DeviceSeen, EventLoop, Parts};
@@ -78,8 +78,18 @@ impl Runtime {
         let (corosync, corosync_events) = join_group(&node)?;
 
         let engine = Engine::new(&node, &systemd, &netlink, net_events, &corosync, corosync_events);
-        let Engine { event_loop, core, history, follower, kept, notices, alerts, device_seen, mut tasks } =
-            engine;
+        let Engine {
+            event_loop,
+            core,
+            history,
+            follower,
+            kept,
+            leases,
+            notices,
+            alerts,
+            device_seen,
+            mut tasks,
+        } = engine;
         let node = Arc::new(node);
         let api =
             Api { node: Arc::clone(&node), core: core.clone(), mesh: None, corosync, rotator: None, history };
@@ -96,8 +106,10 @@ impl Runtime {
         tasks.spawn(Arc::clone(&config).follow());
         let links = start_background(&api, &systemd, alerts, device_seen, &mut tasks);
         tasks.spawn(boot::disable_new_units(systemd.clone(), core.clone(), progress.is_some()));
+        let mesh = api.mesh.as_ref().map(MeshHandle::watch);
+        tasks.spawn(condition::report(core.clone(), leases, node.paths.lib().to_owned(), mesh.clone()));
         // Not one of the tasks that a shutdown aborts: it ends after the event loop's last event.
-        tokio::spawn(follower.run(api.mesh.as_ref().map(MeshHandle::watch), links.clone()));
+        tokio::spawn(follower.run(mesh, links.clone()));
         info!(cluster = node.state.cluster, node = node.config.node.name, id = node.me, "running");
         Ok(Self {
             node,
@@ -167,6 +179,7 @@ struct Engine {
     history: History,
     follower: Follower,
     kept: Kept,
+    leases: Leases,
     notices: Arc<Notices>,
     alerts: watch::Sender<Vec<FencingAlert>>,
     device_seen: watch::Sender<DeviceSeen>,
@@ -205,7 +218,13 @@ impl Engine {
             disk: Disk::start(node.paths.clone(), node.me, events_tx.clone()),
             vips: Vips::start(netlink.clone(), net_events, events_tx.clone()),
             carriers: Carriers::new(node.paths.clone(), events_tx.clone()),
-            services: Services::new(systemd.clone(), kept.clone(), leases, ordered_rx, events_tx.clone()),
+            services: Services::new(
+                systemd.clone(),
+                kept.clone(),
+                leases.clone(),
+                ordered_rx,
+                events_tx.clone(),
+            ),
             probes: Probes::start(node.me, systemd.clone(), events_tx.clone()),
             notices: Arc::clone(&notices),
             lan_notices: lan,
@@ -240,7 +259,7 @@ impl Engine {
         });
         let (event_loop, core) = EventLoop::new(parts);
         tasks.spawn(shutdown::order_units(systemd.clone(), core.clone(), ordered));
-        Self { event_loop, core, history, follower, kept, notices, alerts, device_seen, tasks }
+        Self { event_loop, core, history, follower, kept, leases, notices, alerts, device_seen, tasks }
     }
 }
 
@@ -303,7 +322,7 @@ fn start_mesh(
     let own = Own { me: node.me, paths: node.paths.clone(), file, key };
     let (old, old_nodes) = watch::channel(old_nodes::load(&node.paths, &node.state, node.me));
     let (state, holders) = (core.watch_state(), core.watch_holders());
-    let follow = Followed { state, holders, endpoints, notices, old_nodes };
+    let follow = Followed { state, holders, endpoints, notices, old_nodes, status: core.watch_status() };
     let mesh = MeshTask::start(own, device, netlink, systemd.clone(), follow);
     api.rotator = Some(Rotator::new(Arc::clone(&node), core.clone(), mesh.clone()));
     api.mesh = Some(mesh);

@@ -88,6 +88,9 @@ async fn lan_rtts(facts: &Facts) -> Vec<(String, f64)> {
 /// Adds the facts that need a running mesh.
 async fn gather_peers(facts: &mut Facts) {
     let Some(mesh) = facts.daemon.as_ref().and_then(|daemon| daemon.mesh.clone()) else { return };
+    if let Some(own) = &mut facts.mesh {
+        own.mtu = mesh.mtu;
+    }
     for peer in mesh.peers.iter().filter(|peer| peer.member) {
         let endpoint = peer.endpoint.as_ref().and_then(|endpoint| endpoint.parse().ok());
         // Relayed packets take another path.

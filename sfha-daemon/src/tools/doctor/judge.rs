@@ -8,7 +8,7 @@ use sfha_proto::mesh::{MeshStatus, PeerState, PeerStatus};
 use sfha_proto::status::{ClusterStatus, MissingVote};
 
 use super::facts::{Disk, Facts, Mesh, OwnFile, Ports, Taken, Unit};
-use super::{firewall, nat};
+use super::{firewall, nat, readiness};
 use crate::io::systemd::{COROSYNC, GUARD, WG_DEVICE};
 use crate::mesh::underlay::{WIREGUARD_OVERHEAD_BYTES, fitting};
 use crate::storage::paths::MESH_API_PORT;
@@ -69,6 +69,7 @@ pub fn judge(facts: &Facts) -> Vec<Observation> {
         super::fencing::judge(fencing, &mut all);
     }
     carriers(facts, &mut all);
+    all.extend(status(facts).into_iter().flat_map(readiness::judge));
     clock(facts, &mut all);
     all
 }
@@ -335,6 +336,18 @@ pub fn lan_address(facts: &Facts) -> Option<IpAddr> {
 }
 
 fn mtu(facts: &Facts, all: &mut Vec<Observation>) {
+    if let Some(mesh) = mesh(facts) {
+        let measured = mesh.peers.iter().filter_map(|peer| Some((peer.name.as_str(), peer.path_mtu?)));
+        let narrow: Vec<_> = measured.filter(|(_, largest)| *largest < mesh.mtu).collect();
+        for (node, largest) in &narrow {
+            let found = warning(Symptom::MtuLoses).with("node", *node);
+            all.push(found.with("mtu", mesh.mtu).with("fitting", *largest));
+        }
+        // What the kernel believes about the paths says less.
+        if !narrow.is_empty() {
+            return;
+        }
+    }
     let Some(mesh) = &facts.mesh else { return };
     let too_small: Vec<_> = facts
         .path_mtus

@@ -4,7 +4,7 @@ use serde_json::json;
 use sfha_proto::documents::{Tokens, versioned};
 use sfha_proto::mesh::{TokenListed, TokenMade};
 use sfha_proto::message::{
-    AutoRemoveParams, ForceParams, NameParams, RotateParams, RotateStep, TokenParams, method,
+    AutoRemoveParams, ForceParams, MtuParams, NameParams, RotateParams, RotateStep, TokenParams, method,
 };
 
 use super::{CHANGE_TIMEOUT, READ_TIMEOUT, ask, call, change, peer, rotate, show};
@@ -58,6 +58,10 @@ pub async fn run(global: &Global, task: MeshTask) -> Result<(), Problem> {
                 None => t!("done-auto-remove-off"),
             };
             change(global, method::MESH_AUTO_REMOVE, &AutoRemoveParams { after_s }, done).await
+        }
+        MeshTask::SetMtu { mtu } => {
+            change(global, method::MESH_SET_MTU, &MtuParams { mtu }, t!("done-mtu", mtu = mtu.to_string()))
+                .await
         }
         MeshTask::Up => change(global, method::MESH_UP, &json!({}), t!("done-mesh-up")).await,
         MeshTask::Down => {

@@ -3,6 +3,7 @@
 use jiff::Timestamp;
 use sfha_proto::mesh::{Joined, MeshStatus, TokenListed, TokenMade};
 use sfha_proto::message::{Initialised, VipsAnnounced};
+use sfha_proto::readiness::Readiness;
 use sfha_proto::status::{ClusterStatus, Phase, VipState};
 
 use crate::cli::table::Table;
@@ -175,7 +176,8 @@ pub fn vips(status: &ClusterStatus, paint: Paint) -> String {
         ]);
     }
     let waits = status.vips.iter().filter_map(|vip| words::waiting::vip(vip, Timestamp::now()));
-    or(table, paint, t!("no-vips")) + &warnings(waits, paint)
+    let not_ready = not_ready(status.readiness().take(status.vips.len()));
+    or(table, paint, t!("no-vips")) + &warnings(waits.chain(not_ready), paint)
 }
 
 /// `sfha service list`
@@ -208,7 +210,12 @@ pub fn services(status: &ClusterStatus, paint: Paint) -> String {
         text.push_str(&format!("{} {line}\n", paint.mark(tone)));
     }
     let services = status.services.iter();
-    text + &warnings(services.filter_map(|it| words::waiting::service(it, Timestamp::now())), paint)
+    let waits = services.filter_map(|it| words::waiting::service(it, Timestamp::now()));
+    text + &warnings(waits.chain(not_ready(status.readiness().skip(status.vips.len()))), paint)
+}
+
+fn not_ready<'a>(resources: impl Iterator<Item = Readiness<'a>>) -> Vec<String> {
+    words::readiness::hindered(resources).iter().map(|hindered| hindered.advice().1).collect()
 }
 
 fn warnings(texts: impl Iterator<Item = String>, paint: Paint) -> String {

@@ -28,6 +28,7 @@ fn example(arg: &Arg) -> String {
         (_, Some(value)) => value.get_name().to_owned(),
         ("address", _) => "10.0.0.9/24".to_owned(),
         ("ip", _) => "10.0.0.9".to_owned(),
+        ("mtu", _) => "1328".to_owned(),
         ("after", _) => "7d".to_owned(),
         (id, _) => format!("some-{id}"),
     }

@@ -56,6 +56,8 @@ impl Topic {
             | E::NodeOutdated
             | E::DiskFailed
             | E::DiskRecovered
+            | E::SinglePoint
+            | E::SinglePointOver
             | E::DaemonLost
             | E::DaemonBack
             | E::MeshDownRequested

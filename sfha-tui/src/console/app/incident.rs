@@ -184,7 +184,8 @@ fn outlook(status: &ClusterStatus) -> (Tone, String) {
         _ if status.health.iter().any(|check| check.healthy == Some(false)) => {
             (Tone::Warn, t!("outlook-check"))
         }
-        Some(0) => (Tone::Warn, t!("outlook-last")),
+        Some(0) if status.spare_nodes() == Some(0) => (Tone::Warn, t!("outlook-last")),
+        Some(0) => (Tone::Warn, t!("outlook-single-point")),
         _ => (Tone::Good, t!("outlook-later")),
     }
 }

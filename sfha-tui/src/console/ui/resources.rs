@@ -5,7 +5,7 @@ use ratatui::layout::{Constraint, Layout, Rect};
 use ratatui::text::Line;
 
 use super::sections::{self, Section, height, stack};
-use super::{Spots, details, events};
+use super::{Spots, details, events, readiness};
 use crate::console::app::{App, Topic, View};
 
 pub fn draw(app: &App, frame: &mut Frame<'_>, area: Rect, spots: &mut Spots) {
@@ -22,7 +22,8 @@ pub fn draw(app: &App, frame: &mut Frame<'_>, area: Rect, spots: &mut Spots) {
     let width = if area.width >= super::WIDE_COLUMNS { area.width * 2 / 5 - 2 } else { area.width };
     let detail = detail(app, usize::from(width));
     let kinds = [Topic::Vip, Topic::Service, Topic::Check];
-    split(app, frame, area, sections, detail, &kinds, spots);
+    let rest = split(app, frame, area, sections, detail, &kinds, spots);
+    readiness::draw(app, frame, rest);
 }
 
 /// Draws lists, with details beside or below them, and events in the space that is left under the lists. Returns the

@@ -1,7 +1,5 @@
 //! Why a resource is where it is, as far as this node knows.
 
-use std::collections::BTreeMap;
-
 use sfha_proto::status::{ClusterStatus, ConstraintStatus, NodeStatus, Phase, ResourceProblem, VipState};
 
 use crate::console::app::{App, Item, Topic};
@@ -37,7 +35,7 @@ pub fn reasons(app: &App, item: &Item) -> Vec<(Tone, String)> {
                 reasons.push((Tone::Bad, t!("why-lacking", node = holder, why = why.as_str())));
             }
             placed(status, name, vip.holder.as_deref(), &vip.prefer, &mut reasons);
-            others(status, vip.holder.as_deref(), &lacking, &mut reasons);
+            others(status, name, vip.holder.as_deref(), &mut reasons);
             latest(app, Topic::Vip, name, &mut reasons);
         }
         Item::Service(name) => {
@@ -63,7 +61,7 @@ pub fn reasons(app: &App, item: &Item) -> Vec<(Tone, String)> {
                 reasons.push((Tone::Good, t!("why-runs", node = holder)));
             }
             placed(status, name, service.holder.as_deref(), &service.prefer, &mut reasons);
-            others(status, service.holder.as_deref(), &BTreeMap::new(), &mut reasons);
+            others(status, name, service.holder.as_deref(), &mut reasons);
             latest(app, Topic::Service, name, &mut reasons);
         }
         Item::Check(name) => latest(app, Topic::Check, name, &mut reasons),
@@ -140,12 +138,7 @@ fn placed(
 }
 
 /// The nodes that could not have it, and why.
-fn others(
-    status: &ClusterStatus,
-    holder: Option<&str>,
-    lacking: &BTreeMap<&str, String>,
-    reasons: &mut Vec<(Tone, String)>,
-) {
+fn others(status: &ClusterStatus, name: &str, holder: Option<&str>, reasons: &mut Vec<(Tone, String)>) {
     let mut out: Vec<String> = Vec::new();
     let known = status.nodes.iter().filter(|_| !words::is_cut_off(status));
     for node in known.filter(|node| Some(node.name.as_str()) != holder) {
@@ -153,16 +146,15 @@ fn others(
             NodeStatus { online: false, .. } => t!("node-offline"),
             NodeStatus { daemon: false, .. } => t!("node-no-daemon"),
             NodeStatus { standby: true, .. } => t!("node-standby"),
-            NodeStatus { name, .. } => match lacking.get(name.as_str()) {
-                Some(why) => why.clone(),
-                None => continue,
-            },
+            NodeStatus { .. } => continue,
         };
         out.push(t!("why-node", node = node.name.as_str(), why = why));
     }
     if !out.is_empty() {
         reasons.push((Tone::Dim, t!("why-not", nodes = out.join(", "))));
     }
+    let hindered = words::readiness::hindered(status.readiness().filter(|it| it.name == name));
+    reasons.extend(hindered.iter().map(words::readiness::Hindered::advice));
     if status.maintenance {
         reasons.push((Tone::Warn, t!("why-maintenance")));
     }

@@ -18,12 +18,18 @@ pub fn line(status: &ClusterStatus) -> Option<(Tone, String)> {
         (0 | 1, _) => None,
         // The vote is configured, but would not save the cluster from the next failure.
         (_, true) if count == 0 => None,
+        // An odd number of nodes needs none.
+        (_, true) if status.quorum.device.is_none() => None,
         (2 | 3, true) => Some(t!("safety-third-vote")),
         (2 | 3, false) => Some(t!("safety-no-third-vote")),
         (_, true) => Some(t!("safety-casting-vote")),
         (_, false) => Some(t!("safety-no-casting-vote")),
     };
-    let parts: Vec<String> = [t!("survives", count = count), fencing].into_iter().chain(vote).collect();
+    let survives = match status.nodes.iter().all(|node| node.online) {
+        true => t!("survives", count = count),
+        false => t!("survives-more", count = count),
+    };
+    let parts: Vec<String> = [survives, fencing].into_iter().chain(vote).collect();
     let tone = if safety.warnings.is_empty() { Tone::Good } else { Tone::Warn };
     Some((tone, parts.join(", ")))
 }
@@ -39,13 +45,10 @@ mod tests {
         i18n::set(Lang::English);
         let shown = |status: &ClusterStatus| line(status).unwrap();
         let mut status = fixture("healthy");
-        assert_eq!(
-            shown(&status),
-            (Tone::Good, "Tolerates 1 node failure, without fencing, with a third vote".into())
-        );
+        assert_eq!(shown(&status), (Tone::Good, "Tolerates 1 node failure, without fencing".into()));
         status.nodes[2].online = false;
         status.quorum.votes = Some(2);
-        assert_eq!(shown(&status), (Tone::Warn, format!("{}, without fencing", t!("survives", count = 0))));
+        assert_eq!(shown(&status), (Tone::Warn, "Tolerates no further node failure, without fencing".into()));
         status.nodes.pop();
         (status.quorum.votes, status.quorum.needed) = (Some(2), Some(1));
         assert_eq!(

@@ -1,4 +1,4 @@
-//! Carries out a core's actions: each succeeds, and takes as long as it may.
+//! Carries out a core's actions: each takes as long as it may, and succeeds unless it is known to fail.
 
 use std::time::Duration;
 
@@ -22,6 +22,9 @@ impl Group {
                 self.expected.extend(lost.map(|_| ((node, name), self.now)));
             }
             Action::Acquire { id, name, probe, lost, .. } => {
+                if let Some(problem) = self.refused.get(&(node, name.clone())).map(ToString::to_string) {
+                    return self.after(address, Scheduled::Ended(member, id, None, Err(problem)));
+                }
                 let expected = self.expected.remove(&(node, name.clone())).unwrap_or(self.now);
                 let asked = |lost: Lost| lost.free_at(Some(expected)).since(self.now);
                 let takes = address

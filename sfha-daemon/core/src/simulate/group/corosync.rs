@@ -40,10 +40,26 @@ impl Group {
         }
     }
 
+    /// One end of every path whose last possible relay is off.
+    fn without_relay(&self) -> BTreeSet<NodeId> {
+        let is_on = |node: &NodeId| self.machines.get(node).is_some_and(|machine| machine.powered);
+        let mut out = BTreeSet::new();
+        for (a, b) in self.relayed.iter().filter(|(a, b)| a < b && is_on(a) && is_on(b)) {
+            let reaches =
+                |relay: &NodeId, end: &NodeId| relay != end && !self.relayed.contains(&(*relay, *end));
+            let mut relays = self.machines.keys().filter(|relay| reaches(relay, a) && reaches(relay, b));
+            if !relays.any(is_on) && !out.contains(a) {
+                out.insert(*b);
+            }
+        }
+        out
+    }
+
     pub(super) fn form_rings(&mut self) {
-        let mut sides: BTreeMap<usize, BTreeSet<NodeId>> = BTreeMap::new();
+        let out = self.without_relay();
+        let mut sides: BTreeMap<(usize, Option<NodeId>), BTreeSet<NodeId>> = BTreeMap::new();
         for (id, machine) in self.machines.iter().filter(|(_, machine)| machine.powered) {
-            sides.entry(machine.side).or_default().insert(*id);
+            sides.entry((machine.side, out.get(id).copied())).or_default().insert(*id);
         }
         for nodes in sides.into_values() {
             let same = |id: &NodeId| self.machines.get(id).is_some_and(|machine| machine.ring.1 == nodes);

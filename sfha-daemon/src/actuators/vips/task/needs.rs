@@ -80,6 +80,18 @@ impl Task {
         }
     }
 
+    /// Other programs remove routes and reset settings of the kernel.
+    pub(super) async fn restore_now_and_then(&mut self) {
+        if Instant::now() < self.restore_at {
+            return;
+        }
+        self.restore_at = Instant::now() + CHECK_INTERVAL;
+        for name in self.held.keys() {
+            self.add_routes(name).await;
+        }
+        nonlocal::allow(self.needs.values().map(|needs| &needs.vip));
+    }
+
     pub(super) async fn gateway_heard(&mut self, heard: Heard) {
         self.gateways.heard(heard);
         self.check_needs().await;

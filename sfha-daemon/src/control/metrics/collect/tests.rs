@@ -13,6 +13,13 @@ fn all_metrics() -> String {
     status.vips[0].via = sfha_proto::carrier::Via::Dns;
     status.vips[0].carrier.insert("node1".into(), Default::default());
     let mut text = Text::of_cluster(&status.cluster);
+    // Only the first node could run the first VIP.
+    status.quorum.votes = Some(3);
+    status.nodes.iter_mut().for_each(|node| (node.online, node.daemon, node.standby) = (true, true, false));
+    status.phase = Phase::Operational;
+    (status.vips[0].holder, status.vips[0].ready_on) = (Some("node1".into()), vec!["node1".into()]);
+    let not_ready = serde_json::json!([{"node": "node2", "reason": "no-link"}]);
+    status.vips[0].not_ready = serde_json::from_value(not_ready).unwrap();
     put_status(&mut text, &status);
     let mut mesh = status.mesh_detail.clone().expect("the fixture has a mesh");
     mesh.peers[0].loss = Some(0.25);

@@ -12,7 +12,7 @@ use crate::text::words::Tone;
 impl App {
     /// Whether the node of the selection is on standby; `None` if that cannot be changed now.
     pub fn selected_standby(&self) -> Option<bool> {
-        self.feed.cluster().filter(|_| self.feed.right >= Right::Write)?;
+        self.feed.cluster().filter(|_| self.feed.right >= Right::Operate)?;
         self.feed.standby(&self.node_of(&self.subject()?)?)
     }
 
@@ -76,6 +76,7 @@ impl App {
     pub(in crate::console::app) fn refuse(&mut self) {
         let text = match self.feed.link {
             Link::Up if self.feed.right == Right::Read => t!("notice-read-only"),
+            Link::Up if self.feed.right == Right::Operate => t!("notice-operate-only"),
             Link::Up => t!("notice-not-now"),
             Link::Connecting | Link::Lost { .. } => t!("notice-no-link"),
         };

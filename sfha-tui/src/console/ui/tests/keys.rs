@@ -149,6 +149,9 @@ fn a_user_is_offered_only_what_the_daemon_would_permit() {
     let mut stage = demo("");
     stage.receive(LinkEvent::Connected { right: Right::Write });
     assert!(stage.app.offers(Kind::VipAdd) && !stage.app.offers(Kind::VipAddVia));
+    stage.receive(LinkEvent::Connected { right: Right::Operate });
+    assert!([Kind::Failover, Kind::Standby, Kind::Maintenance].iter().all(|kind| stage.app.offers(*kind)));
+    assert!(!stage.app.offers(Kind::VipAdd));
     stage.receive(LinkEvent::Connected { right: Right::Read });
     assert_shows(&stage, "lecture seule");
     assert!(!stage.screen(120, 40).contains("veille"));

@@ -10,6 +10,7 @@ use crate::text::words;
 pub static OPERATION: Operation = Operation {
     title: |_| t!("wizard-failover"),
     about: |_| t!("about-failover"),
+    right: Right::Operate,
     offered: |app| app.feed.cluster().is_some_and(|status| status.nodes.len() > 1),
     fields: |app, target| {
         let mut choices = vec![Choice { value: None, label: t!("choice-best") }];

@@ -31,6 +31,7 @@ pub static OPERATION: Operation = Operation {
         vec![if begins(wizard) { t!("done-maintenance-on") } else { t!("done-maintenance-off") }]
     },
     undo: |wizard, _| Some((Kind::Maintenance, if begins(wizard) { Vec::new() } else { form() })),
+    right: Right::Operate,
     ..Operation::DEFAULT
 };
 

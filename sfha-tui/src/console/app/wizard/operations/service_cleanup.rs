@@ -13,6 +13,7 @@ pub static OPERATION: Operation = Operation {
     title: |_| t!("wizard-service-cleanup"),
     about: |_| t!("about-service-cleanup"),
     closes_when_done: true,
+    right: Right::Operate,
     offered: |app| failed(app).next().is_some(),
     target: |app, selected| match selected {
         Some(Item::Service(name)) => {

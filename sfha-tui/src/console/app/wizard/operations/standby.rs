@@ -6,6 +6,7 @@ pub static OPERATION: Operation = Operation {
     title: |_| t!("wizard-standby"),
     about: |_| t!("about-standby"),
     closes_when_done: true,
+    right: Right::Operate,
     offered: |app| any_node(app, |_, node| !node.standby),
     target: |app, selected| match node_and_standby(app, selected) {
         Some((node, true)) => Err(Complaint(t!("notice-already-standby", node = node))),

@@ -6,6 +6,7 @@ pub static OPERATION: Operation = Operation {
     title: |_| t!("wizard-unstandby"),
     about: |_| t!("about-unstandby"),
     closes_when_done: true,
+    right: Right::Operate,
     offered: |app| any_node(app, |_, node| node.standby),
     target: |app, selected| match node_and_standby(app, selected) {
         Some((node, false)) => Err(Complaint(t!("notice-not-standby", node = node))),

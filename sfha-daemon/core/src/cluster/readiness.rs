@@ -1,0 +1,128 @@
+//! Which nodes could take each resource now, from all that the members report about themselves.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use sfha_proto::readiness::{NotReady, Obstacle};
+use sfha_proto::status::ClusterStatus;
+
+use super::Cluster;
+use crate::agreement::condition::Condition;
+use crate::agreement::impairments::Impairment;
+use crate::agreement::message::{GroupMessage, StandbyUnit};
+use crate::ids::{Member, NodeId};
+
+/// A reason, and what it is about.
+type Found = Option<(Obstacle, Option<String>)>;
+
+/// The conditions of this node and of the other members.
+#[derive(Debug, Clone, Default)]
+pub(super) struct Conditions {
+    own: Condition,
+    /// Something was wrong since this daemon started. Until then it reports nothing.
+    was_impaired: bool,
+    is_unreported: bool,
+    reported: BTreeMap<Member, Condition>,
+}
+
+impl Conditions {
+    pub(super) fn set_own(&mut self, condition: Condition) {
+        self.own = condition;
+        (self.was_impaired, self.is_unreported) = (true, true);
+    }
+
+    pub(super) fn received(&mut self, from: Member, condition: Condition) {
+        self.reported.insert(from, condition);
+    }
+
+    /// New members know no reports, and one may have been lost.
+    pub(super) fn new_round(&mut self, members: &BTreeSet<Member>) {
+        self.reported.retain(|member, _| members.contains(member));
+        self.is_unreported = self.was_impaired;
+    }
+}
+
+impl Cluster {
+    pub(super) fn report_condition(&mut self) {
+        // Only members from 0.3.0 on have followers, and know this message.
+        if self.conditions.is_unreported && self.rounds.is_in_step() && self.ledger.followers.is_some() {
+            self.conditions.is_unreported = false;
+            self.send(GroupMessage::Condition(Box::new(self.conditions.own.clone())));
+        }
+    }
+
+    pub(super) fn condition_of(&self, node: NodeId) -> Option<&Condition> {
+        if node == self.settings.me {
+            return Some(&self.conditions.own);
+        }
+        let member = self.rounds.members().iter().find(|member| member.node == node)?;
+        self.conditions.reported.get(member)
+    }
+
+    /// Fills in `ready_on` and `not_ready`. Without an agreed ledger nothing is known.
+    pub(super) fn add_readiness(&self, status: &mut ClusterStatus) {
+        if !self.is_operational() {
+            return;
+        }
+        let ClusterStatus { nodes, vips, services, .. } = status;
+        for node in nodes.iter() {
+            let general = match (node.online, node.daemon, node.standby) {
+                (false, ..) => Some((Obstacle::Offline, None)),
+                (_, false, _) => Some((Obstacle::NoDaemon, None)),
+                (.., true) => Some((Obstacle::Standby, None)),
+                _ => self.failing_check(node.id),
+            };
+            let of_services = match self.condition_of(node.id) {
+                _ if node.disk.is_some() => Some((Obstacle::Disk, None)),
+                Some(condition) if condition.is_guard_down => Some((Obstacle::NoGuard, None)),
+                _ => None,
+            };
+            let note = |found: Found, ready_on: &mut Vec<String>, not_ready: &mut Vec<NotReady>| match found {
+                Some((reason, name)) => not_ready.push(NotReady { node: node.name.clone(), reason, name }),
+                None => ready_on.push(node.name.clone()),
+            };
+            for vip in vips.iter_mut() {
+                let is_refused = vip.carrier.get(&node.name).is_some_and(|report| report.error.is_some());
+                let found = general.clone().or_else(|| self.vip_obstacle(&vip.name, node.id, is_refused));
+                note(found, &mut vip.ready_on, &mut vip.not_ready);
+            }
+            for service in services.iter_mut() {
+                let found = general.clone().or_else(|| self.service_obstacle(&service.name, node.id));
+                note(found.or_else(|| of_services.clone()), &mut service.ready_on, &mut service.not_ready);
+            }
+        }
+    }
+
+    fn failing_check(&self, node: NodeId) -> Found {
+        let check = self.ledger.failing_check(&self.state, node)?;
+        Some((Obstacle::CheckFailed, Some(check.clone())))
+    }
+
+    /// `is_refused`: the node's last call to the provider has failed.
+    fn vip_obstacle(&self, vip: &str, node: NodeId, is_refused: bool) -> Found {
+        match self.ledger.impairment(self.state.order(), vip, node) {
+            Some(Impairment::Interface) => {
+                Some((Obstacle::NoInterface, self.state.vips.get(vip).and_then(|vip| vip.interface.clone())))
+            }
+            Some(Impairment::Link(name) | Impairment::Tracked(name)) => Some((Obstacle::NoLink, Some(name))),
+            Some(Impairment::Gateway(address)) => Some((Obstacle::NoGateway, Some(address.to_string()))),
+            Some(Impairment::Check(name)) => Some((Obstacle::CheckFailed, Some(name))),
+            _ if is_refused => Some((Obstacle::Provider, None)),
+            // It would get the VIP if the holder failed.
+            Some(Impairment::Unchecked(_) | Impairment::Recovering(_)) | None => {
+                self.ledger.is_unable(vip, node).then_some((Obstacle::Failed, None))
+            }
+        }
+    }
+
+    fn service_obstacle(&self, name: &str, node: NodeId) -> Found {
+        let service = self.state.services.get(name)?;
+        let standby_unit = self.ledger.standby_units.get(name).and_then(|nodes| nodes.get(&node));
+        if self.ledger.lacks_unit(name, node) {
+            Some((Obstacle::NoUnit, Some(service.unit.clone())))
+        } else if matches!(standby_unit, Some(StandbyUnit::Failed(_))) {
+            Some((Obstacle::StandbyUnit, service.standby_unit.clone()))
+        } else {
+            self.ledger.is_unable(name, node).then(|| (Obstacle::Failed, Some(name.to_owned())))
+        }
+    }
+}

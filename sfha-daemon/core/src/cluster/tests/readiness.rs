@@ -1,0 +1,97 @@
+//! Which nodes could take a resource over, as every member reports it.
+
+use sfha_proto::status::DiskFault;
+
+use super::harness::Lab;
+use crate::agreement::condition::Condition;
+use crate::agreement::impairments::Impairment;
+use crate::config::resources::Service;
+use crate::{Command, Event, NodeId, UnitState};
+
+fn add_service(lab: &mut Lab) {
+    let service = Box::new(Service::new("s.service"));
+    lab.propose(1, 1, Command::AddService { name: "s".into(), service, check: None });
+}
+
+fn obstacles(lab: &Lab, viewer: NodeId) -> String {
+    let status = lab.nodes[&viewer].status();
+    let mut all = Vec::new();
+    for resource in status.readiness() {
+        assert_eq!(resource.ready_on.len() + resource.not_ready.len(), status.nodes.len());
+        all.extend(
+            resource.not_ready.iter().map(|it| format!("{} {} {}", resource.name, it.node, it.to_text())),
+        );
+    }
+    all.join(", ")
+}
+
+fn condition(condition: Condition) -> Event {
+    Event::Condition { condition: Box::new(condition) }
+}
+
+fn guard_down() -> Event {
+    condition(Condition { is_guard_down: true, ..Condition::default() })
+}
+
+#[test]
+fn all_members_name_what_an_idle_node_lacks_until_it_is_repaired() {
+    let lacks = |impairment| Event::Impaired { name: "a".into(), impairment };
+    let unit = |state| Event::UnitChanged { name: "s".into(), state };
+    let full = Condition { disk: Some(DiskFault::Full), ..Condition::default() };
+    for (fault, repair, expected) in [
+        (lacks(Some(Impairment::Interface)), lacks(None), "a n3 no-interface"),
+        (lacks(Some(Impairment::Link("eth1".into()))), lacks(None), "a n3 no-link:eth1"),
+        (lacks(Some(Impairment::Gateway([10, 0, 0, 1].into()))), lacks(None), "a n3 no-gateway:10.0.0.1"),
+        (unit(UnitState::Missing), unit(UnitState::Inactive), "s n3 no-unit:s.service"),
+        (guard_down(), condition(Condition::default()), "s n3 no-guard"),
+        (condition(full), condition(Condition::default()), "s n3 disk"),
+    ] {
+        let mut lab = Lab::new(3);
+        add_service(&mut lab);
+        for (event, expected) in [(fault, expected), (repair, "")] {
+            lab.tell(3, event);
+            lab.settle();
+            assert_eq!([1, 2, 3].map(|viewer| obstacles(&lab, viewer)), [expected; 3]);
+        }
+    }
+}
+
+#[test]
+fn a_node_that_is_recovering_reports_a_lesser_fault_at_once() {
+    let mut lab = Lab::new(3);
+    for impairment in [Some(Impairment::Interface), None, Some(Impairment::Link("eth1".into()))] {
+        lab.tell(3, Event::Impaired { name: "a".into(), impairment });
+        lab.settle();
+    }
+    assert_eq!(obstacles(&lab, 1), "a n3 no-link:eth1");
+}
+
+#[test]
+fn a_new_member_learns_the_conditions_and_that_of_a_lost_one_is_forgotten() {
+    let mut lab = Lab::new(3);
+    add_service(&mut lab);
+    lab.tell(3, guard_down());
+    lab.kill(2);
+    assert_eq!(obstacles(&lab, 1), "a n2 no-daemon, b n2 no-daemon, s n2 no-daemon, s n3 no-guard");
+    lab.start(2);
+    assert_eq!(obstacles(&lab, 2), "s n3 no-guard");
+    lab.kill(3);
+    lab.start(3);
+    assert_eq!(obstacles(&lab, 1), "");
+}
+
+#[test]
+fn no_condition_is_sent_to_a_version_that_does_not_know_the_message() {
+    let mut lab = Lab::new(3);
+    add_service(&mut lab);
+    lab.kill(2);
+    lab.previous.insert(2);
+    lab.start(2);
+    lab.tell(3, guard_down());
+    lab.settle();
+    assert_eq!([1, 3].map(|viewer| obstacles(&lab, viewer)), ["", "s n3 no-guard"]);
+    lab.kill(2);
+    lab.previous.clear();
+    lab.start(2);
+    assert_eq!(obstacles(&lab, 1), "s n3 no-guard");
+}

@@ -1,0 +1,78 @@
+//! Keeps the core informed of this node's condition: its guard, its disk and its paths.
+
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+use std::time::Duration;
+
+use nix::sys::statvfs::{FsFlags, statvfs};
+use sfha_core::agreement::condition::Condition;
+use sfha_proto::mesh::{MeshStatus, PeerState};
+use sfha_proto::status::DiskFault;
+use tokio::sync::watch;
+use tracing::info;
+
+use crate::actuators::services::Leases;
+use crate::clock;
+use crate::engine::event_loop::CoreHandle;
+
+const INTERVAL: Duration = Duration::from_secs(1);
+
+/// The disk is only looked at in one of this many rounds.
+const DISK_ROUNDS: u32 = 5;
+
+/// The guard is down if it is missing in this many rounds in a row. It takes a moment to start.
+const GUARD_ROUNDS: u32 = 4;
+
+/// A disk is full with less than this, or than a hundredth of its size.
+const FULL_BYTES: u64 = 16 << 20;
+
+/// `folder` has the state.
+pub async fn report(
+    core: CoreHandle,
+    leases: Leases,
+    folder: PathBuf,
+    mesh: Option<watch::Receiver<Arc<MeshStatus>>>,
+) {
+    let (mut reported, mut without_guard) = (Condition::default(), 0_u32);
+    for round in (0..DISK_ROUNDS).cycle() {
+        clock::pause(INTERVAL).await;
+        let mut found = Condition { disk: reported.disk.clone(), ..Condition::default() };
+        if round == 0 {
+            let folder = folder.clone();
+            found.disk = tokio::task::spawn_blocking(move || disk_fault(&folder)).await.unwrap_or_default();
+        }
+        without_guard = if leases.lacks_guard() { without_guard.saturating_add(1) } else { 0 };
+        found.is_guard_down = without_guard >= GUARD_ROUNDS;
+        if let Some(mesh) = &mesh {
+            add_paths(&mut found, &mesh.borrow());
+        }
+        if found != reported {
+            info!(?found, "condition of this node");
+            reported.clone_from(&found);
+            core.condition_changed(found).await;
+        }
+    }
+}
+
+fn add_paths(condition: &mut Condition, mesh: &MeshStatus) {
+    for peer in mesh.peers.iter().filter(|peer| peer.member && peer.state == PeerState::Connected) {
+        if peer.path != "direct" {
+            condition.relayed.insert(peer.name.clone(), peer.path.clone());
+        }
+        if let Some(largest) = peer.path_mtu.filter(|largest| *largest < mesh.mtu) {
+            condition.narrow_paths.insert(peer.name.clone(), largest);
+        }
+    }
+}
+
+fn disk_fault(folder: &Path) -> Option<DiskFault> {
+    let disk = statvfs(folder).ok()?;
+    if disk.flags().contains(FsFlags::ST_RDONLY) {
+        return Some(DiskFault::ReadOnly);
+    }
+    let [size, free] =
+        [disk.blocks(), disk.blocks_available()].map(|blocks| blocks.saturating_mul(disk.fragment_size()));
+    // Some file systems have no fixed number of files.
+    let is_out_of_files = disk.files() > 0 && disk.files_available() == 0;
+    (free < FULL_BYTES.min(size / 100) || is_out_of_files).then_some(DiskFault::Full)
+}

@@ -1,0 +1,89 @@
+//! Which nodes could take a resource over now.
+
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
+use crate::code::codes;
+use crate::status::ClusterStatus;
+
+/// A node that could not take a resource now.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct NotReady {
+    pub node: String,
+    pub reason: Obstacle,
+    /// The interface, gateway, check, unit or resource that the reason is about.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub name: Option<String>,
+}
+
+codes! {
+    /// Why a node could not take a resource now.
+    Obstacle {
+        Offline = "offline",
+        NoDaemon = "no-daemon",
+        Standby = "standby",
+        /// No interface fits the VIP.
+        NoInterface = "no-interface",
+        NoLink = "no-link",
+        NoGateway = "no-gateway",
+        /// A check of the VIP, or a critical check of the node, fails there.
+        CheckFailed = "check-failed",
+        /// Its last call to the provider of the VIP has failed.
+        Provider = "provider",
+        /// The unit or the agent of the service is missing or masked.
+        NoUnit = "no-unit",
+        /// The standby unit of the service has failed there.
+        StandbyUnit = "standby-unit",
+        /// The resource has failed there, and is not tried again yet.
+        Failed = "failed",
+        /// Its disk is full, read-only or stalled.
+        Disk = "disk",
+        /// `sfha-guard` does not run.
+        NoGuard = "no-guard",
+    }
+}
+
+impl NotReady {
+    /// `REASON` or `REASON:NAME`, as in the details of doctor.
+    #[must_use]
+    pub fn to_text(&self) -> String {
+        self.name.as_ref().map_or_else(|| self.reason.to_string(), |name| format!("{}:{name}", self.reason))
+    }
+}
+
+/// The readiness of a VIP or a service.
+#[derive(Debug, Clone, Copy)]
+pub struct Readiness<'a> {
+    pub name: &'a str,
+    pub holder: Option<&'a str>,
+    pub ready_on: &'a [String],
+    pub not_ready: &'a [NotReady],
+}
+
+impl Readiness<'_> {
+    /// False without quorum, and in the status of a version before 0.3.0.
+    #[must_use]
+    pub fn is_known(&self) -> bool {
+        !self.ready_on.is_empty() || !self.not_ready.is_empty()
+    }
+
+    /// The node has the resource or could take it.
+    #[must_use]
+    pub fn can_be_on(&self, node: &str) -> bool {
+        self.holder == Some(node) || self.ready_on.iter().any(|ready| ready == node)
+    }
+}
+
+impl ClusterStatus {
+    /// The readiness of all VIPs, then of all services.
+    pub fn readiness(&self) -> impl Iterator<Item = Readiness<'_>> {
+        let vips = self.vips.iter().map(|it| (&it.name, &it.holder, &it.ready_on, &it.not_ready));
+        let services = self.services.iter().map(|it| (&it.name, &it.holder, &it.ready_on, &it.not_ready));
+        vips.chain(services).map(|(name, holder, ready_on, not_ready)| Readiness {
+            name,
+            holder: holder.as_deref(),
+            ready_on,
+            not_ready,
+        })
+    }
+}

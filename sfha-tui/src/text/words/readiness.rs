@@ -1,0 +1,99 @@
+//! Why a node could not take a resource over, and what to do about it.
+
+use std::collections::BTreeMap;
+
+use sfha_proto::readiness::{Obstacle, Readiness};
+use sfha_proto::safety::{SinglePoint, SinglePointCause};
+
+use super::{Tone, some_of};
+use crate::text::t;
+
+/// Most names in one sentence.
+const MAX_NAMES: usize = 4;
+
+/// `name` is what the reason is about. Unknown codes are shown as they are.
+pub fn why(reason: &Obstacle, name: Option<&str>) -> String {
+    let subject = name.unwrap_or_default();
+    match reason {
+        Obstacle::Offline => t!("node-offline"),
+        Obstacle::NoDaemon => t!("node-no-daemon"),
+        Obstacle::Standby => t!("node-standby"),
+        Obstacle::NoInterface if name.is_none() => t!("problem-no-interface"),
+        Obstacle::NoInterface => t!("lacks-interface", name = subject),
+        Obstacle::NoLink => t!("lacks-link", name = subject),
+        Obstacle::NoGateway => t!("lacks-gateway", name = subject),
+        Obstacle::CheckFailed => t!("lacks-check", name = subject),
+        Obstacle::Provider => t!("lacks-provider"),
+        Obstacle::NoUnit => t!("lacks-unit", name = subject),
+        Obstacle::StandbyUnit => t!("lacks-standby-unit", name = subject),
+        Obstacle::Failed => t!("lacks-success"),
+        Obstacle::Disk => t!("lacks-disk"),
+        Obstacle::NoGuard => t!("lacks-guard"),
+        Obstacle::Other(code) => code.clone(),
+    }
+}
+
+pub fn remedy(reason: &Obstacle, name: Option<&str>) -> String {
+    t!("not-ready-remedy", reason = reason.as_str(), name = name.unwrap_or("no-value"))
+}
+
+/// The reason and the name in `REASON` or `REASON:NAME`.
+pub fn parse(text: &str) -> (Obstacle, Option<&str>) {
+    text.split_once(':').map_or((text.into(), None), |(reason, name)| (reason.into(), Some(name)))
+}
+
+/// One obstacle that keeps the same resources from several nodes.
+pub struct Hindered<'a> {
+    pub reason: &'a Obstacle,
+    name: Option<&'a str>,
+    pub nodes: Vec<&'a str>,
+    pub resources: Vec<&'a str>,
+}
+
+impl Hindered<'_> {
+    pub fn text(&self) -> String {
+        let [nodes, names] = [&self.nodes, &self.resources]
+            .map(|all| some_of(all.iter().map(|name| (*name).to_owned()).collect(), MAX_NAMES));
+        t!("not-ready", nodes = nodes, names = names, why = why(self.reason, self.name))
+    }
+
+    /// With the remedy.
+    pub fn advice(&self) -> (Tone, String) {
+        (Tone::Warn, format!("{} {}", self.text(), remedy(self.reason, self.name)))
+    }
+}
+
+/// What keeps nodes that are in service from taking these resources over.
+pub fn hindered<'a>(resources: impl Iterator<Item = Readiness<'a>>) -> Vec<Hindered<'a>> {
+    let mut by_node = BTreeMap::<_, Hindered<'a>>::new();
+    for resource in resources {
+        for found in resource.not_ready.iter().filter(|it| resource.holder != Some(it.node.as_str())) {
+            let (reason, name, node) = (&found.reason, found.name.as_deref(), found.node.as_str());
+            if !matches!(reason, Obstacle::Offline | Obstacle::NoDaemon | Obstacle::Standby) {
+                let new = || Hindered { reason, name, nodes: vec![node], resources: Vec::new() };
+                by_node
+                    .entry((reason.as_str(), name, node))
+                    .or_insert_with(new)
+                    .resources
+                    .push(resource.name);
+            }
+        }
+    }
+    let mut all: Vec<Hindered<'a>> = by_node.into_values().collect();
+    all.dedup_by(|next, kept| {
+        let is_same = (next.reason, next.name, &next.resources) == (kept.reason, kept.name, &kept.resources);
+        if is_same {
+            kept.nodes.append(&mut next.nodes);
+        }
+        is_same
+    });
+    all
+}
+
+pub fn single_point(point: &SinglePoint) -> String {
+    let (node, names) = (point.node.as_str(), some_of(point.names.clone(), MAX_NAMES));
+    match point.cause {
+        SinglePointCause::Relay => t!("concern-only-relay", node = node, names = names),
+        _ => t!("concern-only-node", node = node, names = names),
+    }
+}
