@@ -399,9 +399,16 @@ impl World {
         let (core, state) = (&daemon.core, daemon.core.state());
         let things = state.vips.len() + core.held().len() + 3 * state.services.len() + state.checks.len();
         let many = 12 + 4 * things;
-        // After a disk that hung, many commands are written at once, and each is acknowledged.
-        let acknowledges = |action: &&Action| matches!(action, Action::Multicast(GroupMessage::Ack { .. }));
-        let count = actions.iter().filter(|action| !acknowledges(action)).count();
+        // Commands that have waited for a disk or an agreement go on together, with one message each.
+        let is_for_a_command = |action: &&Action| {
+            matches!(
+                action,
+                Action::Multicast(
+                    GroupMessage::Command { .. } | GroupMessage::Apply { .. } | GroupMessage::Ack { .. }
+                )
+            )
+        };
+        let count = actions.iter().filter(|action| !is_for_a_command(action)).count();
         if count > many {
             self.violate(|| format!("node {node} requests {count} actions in one turn"));
         }
