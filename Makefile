@@ -75,6 +75,11 @@ debs: ## the packages for all processors; for one: make debs ARCHITECTURES=NAME
 	@$(SETUP) build $(addprefix for=,$(ARCHITECTURES))
 	@for architecture in $(ARCHITECTURES); do ./assets/dev/deb.sh release "$$architecture" || exit; done
 
+.PHONY: rpm
+rpm: deb ## the package for Rocky and Alma 9: target/rpm/
+	@$(SETUP) rpm
+	@./assets/dev/rpm.sh $(TARGET)/debian/sfha_*_$(NATIVE).deb $(TARGET)/rpm
+
 .PHONY: apt-repository
 apt-repository: ## the packages of target/debian/, signed, in target/apt/: make apt-repository KEY=FINGERPRINT
 	@$(SETUP) apt

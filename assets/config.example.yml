@@ -37,6 +37,9 @@ mesh:
   # An encrypted WireGuard mesh between the nodes (interface wg-sfha). Its
   # settings are in /etc/sfha/mesh.yml.
   enabled: true
+  # Mesh addresses and VIPs in the mesh can only be reached through it, and
+  # its peers reach nothing else on this node. Needs the package nftables.
+  isolated: true
 
 # Quorum device: an extra vote for a cluster with an even number of nodes, from a
 # machine outside the cluster with corosync-qnetd. `sfha qdevice setup HOST`
@@ -64,6 +67,8 @@ vips:
     interface: eth0
     # Preferred nodes, best first. The others follow by priority.
     prefer: [node1, node2]
+    # The VIP never goes to another node.
+    # only: [node1, node2]
     # The VIP leaves a node where its interface or one of these has no link,
     # track: [eth1]
     # or where this gateway does not answer; auto: that of the default route.
@@ -93,11 +98,13 @@ vips:
 # systemd units. Each runs on one node at a time.
 services:
   - name: nginx
-    # systemd, or ocf for an agent of the package resource-agents
+    # systemd, compose, or ocf for an agent of the package resource-agents
     type: systemd
     # Only for ocf, instead of unit.
     # agent: heartbeat:Filesystem
     # parameters: {device: /dev/vg/data, directory: /srv, fstype: ext4}
+    # Only for compose, instead of unit.
+    # folder: /srv/wiki
     # Default: the name of the service. ".service" can be omitted.
     unit: nginx.service
     # A unit that runs on all other nodes. Not for the replica of a database:

@@ -10,8 +10,15 @@ cargo fmt --all --check
 say "scripts"
 shellcheck -x .ci/run assets/dev/*.sh assets/debian/pre* assets/debian/post* assets/completion/*.bash tests/src/guest/*.sh
 
+# needrestart reads it with a variable of its own.
+perl -e 'our %nrconf; local $/; eval(<>) or die $@' assets/host/needrestart.conf
+
 say "Python"
 ./assets/dev/python.sh
+
+say "Ansible"
+# Ansible refuses other encodings, and streams that do not block.
+said=$(LC_ALL=C.UTF-8 ansible-lint --offline -q assets/ansible/sfha </dev/null 2>&1) || die "$said"
 
 say "alert rules and dashboard"
 rules=assets/prometheus/sfha.rules.yml

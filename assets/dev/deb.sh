@@ -129,6 +129,7 @@ sed -e "s/@VERSION@/$version/" -e "s/@ARCHITECTURE@/$architecture/" -e "s/@LIBRA
 	-e "s/@MAINTAINER@/$(publisher authors)/" -e "s/@HOMEPAGE@/$(publisher homepage)/" -e '/^Homepage: $/d' \
 	-e "s/@SIZE@/$(du -sk --apparent-size "$root/usr" | cut -f 1)/" assets/debian/control >"$root/DEBIAN/control"
 install -m 755 assets/debian/preinst assets/debian/postinst assets/debian/prerm assets/debian/postrm "$root/DEBIAN/"
+(cd "$root" && find etc -type f -printf '/%p\n') >"$root/DEBIAN/conffiles"
 (cd "$root" && find usr -type f -exec md5sum {} + | LC_ALL=C sort -k 2) >"$root/DEBIAN/md5sums"
 
 SOURCE_DATE_EPOCH=$(changed CHANGELOG.md)
@@ -149,7 +150,7 @@ if [ "$kind" = release ]; then
 		rm "$deb"
 		ar rcD "$deb" debian-binary control.tar.xz data.tar.xz
 	)
-	limit=$((8 * 1024 * 1024))
+	limit=$((9 * 1024 * 1024))
 	[ "$(stat -c %s "$deb")" -lt $limit ] ||
 		die "the package has $(stat -c %s "$deb") bytes, the limit is $limit: see docs/dependencies.md"
 else

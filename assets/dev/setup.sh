@@ -3,6 +3,7 @@
 #   build  the compiler's companions and what makes the package
 #   for=A  the same for the Debian architecture A: compiler, emulator, Rust's library
 #   apt    what writes and signs a repository
+#   rpm    what makes the package for Rocky and Alma
 #   runner what runs tests
 #   demo   whole nodes on this machine: namespaces and nspawn
 #   test   `make test`: demo, runner, apt, and the programs that its tests run
@@ -26,7 +27,7 @@ machete=0.9.1
 
 # Each tier of the tests includes the one before it.
 case " $* " in *" all "*) set -- "$@" lab ;; esac
-case " $* " in *" lab "*) set -- "$@" test ;; esac
+case " $* " in *" lab "*) set -- "$@" test rpm ;; esac
 case " $* " in *" test "*) set -- "$@" demo runner apt ;; esac
 
 packages=
@@ -62,14 +63,17 @@ for what in "$@"; do
 	lab)
 		packages="$packages corosync-qdevice vde-switch vde-wirefilter tcpdump busybox-static curl lintian
 			libpam-systemd resource-agents nginx haproxy postgresql patroni python3-pysyncobj
-			conntrack conntrackd bird2 frr e2fsprogs"
+			conntrack conntrackd bird2 frr e2fsprogs kmod ansible-core python3-apt"
 		;;
 	all)
-		packages="$packages qemu-system-x86 linux-image-amd64 kmod drbd-utils nfs-kernel-server libfaketime"
+		packages="$packages qemu-system-x86 linux-image-amd64 drbd-utils nfs-kernel-server libfaketime"
 		;;
 	check)
-		packages="$packages shellcheck jq prometheus python3-venv"
+		packages="$packages shellcheck jq prometheus python3-venv ansible-lint"
 		tools="$tools cargo-deny:$deny cargo-machete:$machete"
+		;;
+	rpm)
+		packages="$packages rpm"
 		;;
 	old)
 		tools="$tools cargo-deb:$deb"

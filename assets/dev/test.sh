@@ -2,13 +2,13 @@
 # test.sh TIER [ARGUMENT...]: runs one tier of the tests, then lists the slowest ones.
 #   quick  all tests that need no lab, and the lab's tests of the main job
 #   lab    all other tests on whole nodes
-#   slow   emulated guests, random faults, and moto
+#   slow   emulated guests, random faults, moto, Debian 13, Ansible and cloud-init
 # Arguments go to cargo-nextest, and select among the tests of all tiers.
 set -eu
 # shellcheck source-path=SCRIPTDIR
 . "$(dirname -- "$0")/common.sh"
 
-slow='binary_id(/^sfha-tests::(guest|chaos)$/) or test(/^clients::moto_/)'
+slow='binary_id(/^sfha-tests::(guest|chaos)$/) or test(/^clients::moto_|_debian_13$|^automation::(ansible|cloud_init)/)'
 on_nodes='binary_id(/^(sfha-tests::(lab|e2e|package)|sfha-daemon::corosync|sfha-wg::mesh)$/)'
 main_job='test(/^(forming|config)::/)
 	or test(/^failover::an_address_survives_the_power_cut/)
@@ -23,7 +23,7 @@ lab=$(echo "$on_nodes and not ($main_job or $without_nodes)" | tr '\n\t' '  ')
 
 case "${1:?quick, lab or slow}" in
 quick) filter="not ($lab) and not ($slow)" ;;
-lab) filter=$lab ;;
+lab) filter="$lab and not ($slow)" ;;
 slow) filter=$slow ;;
 *) die "test.sh: no such tier: $1" ;;
 esac

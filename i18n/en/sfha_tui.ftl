@@ -59,9 +59,11 @@ service-active = active
 service-starting = starting
 service-stopping = stopping
 service-stopped = stopped
+service-stopped-by-operator = kept stopped
 service-failed = failed
 service-unknown = unknown
 service-elsewhere = also running on { $names }
+service-exit-reason = “{ $reason }” on { $node }
 health-good = OK
 health-bad = failing
 health-none = pending
@@ -138,6 +140,8 @@ concern-no-quorum = No quorum: { $votes ->
 concern-no-leader = No leader.
 concern-maintenance = Maintenance: failovers, starts and stops are suspended.
 concern-maintenance-until = Maintenance (ends { $at }): failovers, starts and stops are suspended.
+concern-maintained = In maintenance, without failover: { $names }.
+concern-stopped = { $name } was stopped by an operator. To start it: sfha service start { $name }
 concern-versions = Nodes run different versions of sfha: { $nodes }.
 concern-offline = { $count ->
         [one] { $count } node offline: { $names }.
@@ -168,7 +172,7 @@ advice-even-votes = { $count } nodes: if the network splits them into two halves
     To prevent it: sfha qdevice setup HOST
 advice-fencing-gap = One failure can leave the resources of { $names } stopped.
     Details: sfha stonith status
-device-no-program = corosync-qdevice is not installed here (apt install corosync-qdevice)
+device-no-program = corosync-qdevice is not installed here ({ PACKAGE_MANAGER() } install corosync-qdevice)
 device-no-certificate = this node has no certificate for it (sfha qdevice setup HOST)
 device-certificate = it refuses the certificate (sfha qdevice setup HOST)
 device-refused = it refuses the connection without encryption (sfha qdevice setup HOST)
@@ -374,6 +378,14 @@ done-unstandby-here = This node is back in service.
 done-maintenance-until = Maintenance enabled (ends { $at }).
 done-maintenance-on = Maintenance enabled: failovers, starts and stops are suspended.
 done-maintenance-off = Maintenance disabled.
+done-maintained-on = { $name } is in maintenance: sfha does not start, stop or move it.
+done-maintained-off = { $name } is no longer in maintenance.
+done-service-stopped = { $name } is stopped.
+done-service-stopping = { $name } is being stopped.
+done-service-starting = { $name } is being started.
+ask-service-stop = Stop { $name }, and all that needs it?
+service-not-stopped = { $name } may still be running.
+service-not-stopped-next = Details: sfha status
 done-failover = { $count ->
         [0] No resources to move to { $to }.
         [one] { $count } resource moved to { $to } in { $time }: { $names }.
@@ -406,7 +418,29 @@ peer-no-qr = No QR code: the terminal has no UTF-8, or the configuration is too 
 peer-qr-size = The QR code needs a terminal of { $columns } columns and { $lines } lines.
 done-removed = { $name } removed from the mesh.
 done-peer-removed = Peer { $name } removed from all nodes.
+done-endpoint = The other nodes and new tokens now use { $endpoint }.
+done-bootstrap = { $node } is now a member of cluster { $cluster }.
+done-bootstrap-unchanged = { $node } is already a member of cluster { $cluster }.
+bootstrap-waiting = Looking for the other hosts…
+not-all-ok = The cluster is still not OK after { $time }:
+backup-other-file = { $path } exists, and is not a backup of this node.
+backup-other-file-next = Choose another name, or move that file.
+done-hosts-on = Nodes, VIPs and peers resolve as NAME.CLUSTER.internal here. The other nodes follow, or log why they cannot.
+done-hosts-off = The cluster's names are removed from /etc/hosts.
+done-secrets = The cluster's secret and Corosync's key are renewed. Earlier tokens are no longer valid.
+secrets-away = Offline: { $nodes }. A member gets the new secrets when it is back: remove it if you do not trust it.
+secrets-left-fencing = Change the credentials of your fencing devices yourself.
+secrets-left-providers = Change your providers' tokens and keys yourself.
+secrets-left-qdevice = The qdevice still accepts the old certificate. Give it a new authority, then run: sfha qdevice setup
+node-removed-secrets = If it was stolen or broken into, renew what it knew: sfha rotate-secrets
+rotate-cuts-off = These peers lose their tunnel until they get a new configuration (sfha mesh peer-config NAME): { $names }.
+ask-rotate = Change the keys?
+concern-secrets = { $count ->
+        [0] The secrets are being renewed
+       *[other] The renewal of the secrets waits for { $names }
+    }
 done-mtu = Mesh MTU set to { $mtu }.
+done-join-narrow = Packets over { $mtu } bytes are lost in the mesh. Repair the path, or run: sfha mesh set-mtu { $mtu }
 done-auto-remove = Nodes offline for { $time } will be removed from the cluster automatically.
 done-auto-remove-off = Automatic removal of offline nodes disabled.
 done-mesh-up = Mesh restored on this node.
@@ -494,7 +528,8 @@ error-invalid-parameter = Invalid value for “{ $parameter }”{ $value ->
         [unit] not a systemd unit name.
         [same-unit] the unit and its standby unit must differ.
         [unit-of-the-cluster] the cluster itself depends on this unit.
-        [promotable] this agent has two roles, and sfha cannot tell which copy is current: it could promote an old one. Let a tool such as Patroni choose the primary, and the VIP follow it.
+        [project-path] give the absolute path of the project's folder, such as compose:/srv/wiki.
+        [project] Compose is missing on this node, or cannot read the project. In that folder, run: docker compose config
         [without-agent] only OCF agents have parameters, such as ocf:heartbeat:Filesystem.
         [agent-parameter] no agent can have this parameter, or its value is too long.
         [unknown-resource] no VIP or service has this name.
@@ -560,17 +595,30 @@ error-no-quorum = No quorum: { $votes ->
        *[other] { $votes } votes
     } present (minimum { $needed }).
     .bare = No quorum.
-    .next = Start the missing nodes (“sfha nodes” lists them).
+    .next = { $kind ->
+        [join] A new node counts before it runs, and { $nodes } is away. Start it, or remove it first: sfha node remove NODE
+        [joining] { $nodes } has not finished joining. Repeat its join, or remove it: sfha node remove NODE
+       *[other] Start the missing nodes (“sfha nodes” lists them). If they are lost for good: sfha backup F, then sfha restore F --alone
+    }
 error-synchronising = The cluster is synchronising.
     .next = Try again in a few seconds.
-error-maintenance = The cluster is in maintenance: failovers are suspended.
-    .next = To disable it: sfha maintenance off
+error-maintenance = { $name ->
+        [no-value] The cluster is in maintenance: failovers are suspended.
+       *[other] { $name } is in maintenance.
+    }
+    .next = { $name ->
+        [no-value] To disable it: sfha maintenance off
+       *[other] To disable it: sfha maintenance off { $name }
+    }
 error-config-changed = The configuration has changed in the meantime{ $revision ->
         [no-value] {""}
        *[other] {" "}(revision { $revision })
     }.
     .next = Review it, then try again.
 error-already-so = { $what ->
+        [stopped] This service was already stopped.
+        [started] No operator has stopped this service. After a failure, use: sfha service cleanup
+        [not-running] This service is not running. To see why: sfha status
         [maintenance] Maintenance is already in that state.
         [standby] This node is already in that state.
         [failover] { $name ->
@@ -635,11 +683,21 @@ error-already-exists = { $kind ->
 error-still-needed = Services go with { $name }: { $by }.
     .bare = Services go with it.
     .next = Remove them first, or their key “with” from config.yml: sfha reload
-error-no-candidate = { $name ->
-        [no-value] No other node is available to take over.
-       *[other] No other node is available to take over { $name }.
+error-no-candidate = { $resource ->
+        [no-value] { $name ->
+            [no-value] No other node is available to take over.
+           *[other] { $what ->
+                [fencing] No other node can fence { $name }.
+               *[other] { $name } cannot take over.
+            }
+        }
+       *[other] { $what ->
+            [only] { $resource } may not move there: see its setting “only”.
+           *[other] { $resource } failed to start on { $name }.
+        }
     }
-    .next = Another node must be online, with its daemon running, and not in standby: sfha nodes
+    .bare = No other node is available to take over.
+    .next = To see what each node lacks: sfha status
 error-stop-failed = { $name } failed to stop on { $node }, so it starts on no other node.
     .bare = A service failed to stop, so it starts on no other node.
     .next = To see what still runs and what to do: sfha status
@@ -675,7 +733,7 @@ error-mesh-down = The mesh was taken down on this node by “sfha mesh down”.
     .next = To restore it: sfha mesh up
 error-corosync-missing = Corosync is not installed ({ $program } not found).
     .bare = Corosync is not installed.
-    .next = apt install corosync
+    .next = { PACKAGE_MANAGER() } install corosync
 error-corosync-failed = Corosync failed to start, or stopped: { $cause }.
     .bare = Corosync failed to start, or stopped.
     .next = Check “journalctl -u corosync”, then try again.
@@ -687,7 +745,7 @@ error-proxmox-host = This machine is a Proxmox VE host: { $path } exists, and it
     .next = Run sfha in virtual machines or containers on it.
 error-device-program-missing = corosync-qdevice is not installed on this node ({ $program } not found).
     .bare = corosync-qdevice is not installed on this node.
-    .next = On every node: apt install corosync-qdevice
+    .next = On every node: { PACKAGE_MANAGER() } install corosync-qdevice
 error-device-certificate = { $reason ->
         [authority] The certificate was not signed by the qdevice whose authority is in the same file.
         [request] The certificate does not match this node's request.
@@ -706,7 +764,10 @@ error-port-busy = UDP port { $port } is already in use{ $by ->
     .next = Free it, or choose another one with --port.
 error-network-overlap = The mesh network { $network } overlaps { $with } on { $interface }.
     .bare = The mesh network overlaps one of this node's networks.
-    .next = Choose another private network with --ip.
+    .next = { $kind ->
+        [join] The cluster already uses this network: give that interface another one, or remove the route.
+       *[other] Choose another private network with --ip.
+    }
 error-no-wireguard = Cannot create a WireGuard interface, in the kernel or in userspace: { $cause }.
     .bare = Cannot create a WireGuard interface, in the kernel or in userspace.
     .next = Load the wireguard module, or provide /dev/net/tun with CAP_NET_ADMIN. In a container, this is set on the host.
@@ -720,6 +781,28 @@ error-token-damaged = Invalid token: { $reason ->
     }
     .bare = Invalid token.
     .next = Copy all of it, on a single line. To create another one: sfha mesh token
+error-secret-damaged = This is not a whole secret for sfha bootstrap.
+    .next = Copy it again, or make another one for all hosts: sfha secret new
+error-secret-expired = This secret has expired ({ $expired }).
+    .bare = This secret has expired.
+    .next = Check this host's clock, or make another secret for all hosts: sfha secret new
+error-hosts-missing = { $kind ->
+        [member] These hosts have not joined: { $names }.
+        [unlisted] No message has arrived for this host: it is not listed, or its port is blocked.
+        [not-admitted] All hosts have answered, but { $names } has not created the cluster.
+       *[other] No answer from: { $names }.
+    }{ $other ->
+        [no-value] {""}
+       *[other] {" "}The secret or the options differ on: { $other }.
+    }
+    .bare = Not all hosts have answered.
+    .next = Run the same command on every host in --hosts, members included, with UDP port { $port } open. If this machine was rebuilt, first remove its old node on a member: sfha node remove NODE
+error-secrets-pending = The renewal of the secrets waits for { $nodes }.
+    .bare = The renewal of the secrets has not ended yet.
+    .next = It goes on by itself. To see why a node is late, run there: sfha logs
+error-known-host = The cluster already has a node with this address or name: { $name }.
+    .bare = The cluster already has a node with this address or name.
+    .next = If this machine was rebuilt, restore its backup, or run on a member: sfha node remove { $name }, then repeat this command there and here. Otherwise choose another --name.
 error-token-expired = This token has expired ({ $expired }).
     .bare = This token has expired.
     .next = Check the clocks of both machines, or create another token on a cluster node: sfha mesh token
@@ -733,14 +816,6 @@ error-token-unknown = The cluster does not recognise this token: it was revoked,
 error-token-foreign = This token was signed by another cluster.
     .next = Check where it came from, or create another one with “sfha mesh token”.
 # Commands that allow sfha's ports in the tunnel. The quick start has the same.
--allow-ufw =
-    ufw allow in on wg-sfha to any port 7777
-    ufw allow in on wg-sfha to any port 5405 proto udp
--allow-firewalld =
-    firewall-cmd --permanent --new-zone=sfha
-    firewall-cmd --permanent --zone=sfha --add-interface=wg-sfha
-    firewall-cmd --permanent --zone=sfha --add-port=7777/tcp --add-port=7777/udp --add-port=5405/udp
-    firewall-cmd --reload
 error-unreachable = { $kind ->
         [in-tunnel] The tunnel to { $name } works, but its port { $port } (TCP) does not respond.
         [other-program] Another program uses port { $port } (TCP) of { $name }.
@@ -749,15 +824,7 @@ error-unreachable = { $kind ->
     }
     .bare = No response from the other node.
     .next = { $kind ->
-        [in-tunnel] On { $name }, check that sfha is running. On every node, allow its ports on wg-sfha.
-            With ufw:
-            { -allow-ufw }
-            With firewalld:
-            { -allow-firewalld }
-            With nftables (also add the rules to /etc/nftables.conf):
-            nft insert rule inet filter input iifname wg-sfha tcp dport 7777 accept
-            nft insert rule inet filter input iifname wg-sfha udp dport 7777 accept
-            nft insert rule inet filter input iifname wg-sfha udp dport 5405 accept
+        [in-tunnel] On { $name }, check that sfha is running, and open its ports: sfha firewall open
         [other-program] Stop that program. To find it, on { $name }: sfha doctor
         [lan] Check that the other node is running and that this TCP port is open (firewall).
        *[other] Check that the other node is running and that this UDP port is open (firewall, NAT forwarding).
@@ -765,6 +832,9 @@ error-unreachable = { $kind ->
 error-no-address-left = No free addresses in { $network }.
     .bare = No free addresses in the mesh network.
     .next = Revoke an unused token to free its address. To list them: sfha mesh tokens
+error-firewall-failed = “{ $program }” failed: { $cause }
+    .bare = A command of the firewall failed.
+    .next = To see what is still blocked: sfha firewall
 error-no-lan-address = This cluster has a Corosync link on the LAN, where this node has no address.
     .next = Specify it with --lan-ip.
 error-too-many-nodes = { $open ->
@@ -816,7 +886,7 @@ error-fence-failed = { $driver } failed: { $cause }.
     .bare = The fencing device failed.
 error-agent-missing = { $program } is not installed.
     .bare = This agent is not installed.
-    .next = apt install { $package ->
+    .next = { PACKAGE_MANAGER() } install { $package ->
         [no-value] fence-agents
        *[other] { $package }
     }
@@ -894,7 +964,7 @@ cmd-mesh = Manage the WireGuard mesh and its tokens
 cmd-mesh-status = Show the interface and the peers
 cmd-mesh-token = Create a token to add a node
 cmd-mesh-tokens = List the tokens
-cmd-mesh-rotate-keys = Change WireGuard keys, without interruption
+cmd-mesh-rotate-keys = Change WireGuard keys; the cluster keeps running
 cmd-mesh-revoke = Revoke a token
 cmd-mesh-add-peer = Add a peer that is not a cluster node
 cmd-mesh-remove-peer = Remove a peer or a node
@@ -905,6 +975,14 @@ cmd-mesh-down = Take down the mesh and Corosync on this node
 cmd-node = Manage the cluster nodes
 cmd-node-remove = Permanently remove a node from the cluster
 cmd-leave = Permanently leave the cluster
+cmd-secret = Secrets for sfha bootstrap
+cmd-secret-new = Print a new secret
+cmd-bootstrap = Form or join a cluster, with the same command on every host
+cmd-apply = Make the cluster's configuration that of a file
+cmd-rotate-secrets = Renew the cluster's secret and Corosync's key
+cmd-mesh-hosts = Keep the names of nodes and VIPs in /etc/hosts
+cmd-mesh-peer-config = Print a peer's WireGuard configuration again
+cmd-mesh-set-endpoint = Change the address at which other nodes reach this one
 cmd-reload = Apply this node's config.yml to the cluster
 cmd-vip = Manage floating addresses (VIPs)
 cmd-vip-list = List the VIPs
@@ -937,6 +1015,9 @@ cmd-service = Manage the cluster's systemd services
 cmd-service-list = List services
 cmd-service-add = Add a service to the cluster
 cmd-service-remove = Remove a service from the cluster
+cmd-service-stop = Stop a service until it is started again
+cmd-service-start = Start a service that was stopped
+cmd-service-restart = Restart a service on its node
 cmd-service-cleanup = Forget a service's failures and start it again
 cmd-standby = Put a node in standby: its resources move away
 cmd-unstandby = Return a node to service
@@ -964,6 +1045,7 @@ arg-announce-names = VIPs to announce [default: all active VIPs]
 arg-failover-names = VIPs and services to move, with their dependencies [default: all]
 arg-maintenance-until = End automatically at { $time }, or in { $duration }
 arg-maintenance-for = End automatically after this time, such as { $example }
+arg-maintenance-resource = Only for this VIP or service
 arg-from = Node whose resources move [default: the leader]
 arg-to = Node that takes over [default: the best candidate]
 arg-name = Name of this node [default: the host name]
@@ -1001,9 +1083,10 @@ arg-vip = VIP name
 arg-vip-address = Address; with --via dns, a DNS name
 arg-vip-interface = Interface [default: based on the address's network]
 arg-service = Service name
-arg-service-unit = systemd unit or OCF agent (ocf:heartbeat:…)
+arg-service-unit = systemd unit, compose:FOLDER or ocf:heartbeat:…
 arg-service-standby-unit = Unit for all other nodes, such as a replica
 arg-service-prefer = Preferred nodes, in order of preference
+arg-only = The only nodes that may have it
 arg-service-with = Run it where these are, after them
 arg-service-critical = Move it to another node if it fails [default: yes]
 arg-service-restarts = Restarts in place before moving [default: 2]
@@ -1011,6 +1094,17 @@ arg-service-start-timeout = Start timeout [default: 30s]
 arg-service-stop-timeout = Stop timeout, before SIGKILL [default: 20s]
 arg-service-parameter = Parameter of the OCF agent, not secret
 arg-service-cut-off-timeout = Time before SIGKILL on a node cut off [default: 1500ms]
+arg-wait = Wait at most this long until all is OK
+arg-mixed-versions = During an upgrade: nodes may run different versions
+arg-apply-file = File with the shared sections; - for standard input
+arg-mesh-hosts = On all nodes
+arg-peer-config = Name of the peer
+arg-set-endpoint = Address or name, and UDP port if it is not that of the mesh
+arg-secret-expires = Validity period, or expiry time [default: 24h]
+arg-secret-file = File from sfha secret new; - for standard input
+arg-hosts = Addresses or names of all hosts, including this one
+arg-bootstrap-mesh = Network of the mesh [default: 10.100.0.0/24]
+arg-bootstrap-timeout = Time to wait for the other hosts [default: 5m]
 arg-exit-code = For monitoring: exit 0 OK, 1 warning, 2 critical, 3 unknown
 arg-history-limit = Maximum number of events [default: { $count }]
 arg-since = Start: a time or a duration, such as { $example }
@@ -1119,6 +1213,10 @@ col-name = NAME
 problem-no-interface = no usable interface
 not-ready = { $nodes } cannot take over { $names }: { $why }.
 not-ready-remedy = { $reason ->
+        [no-docker] Install Docker there, or start it: systemctl restart docker
+        [no-project] In that folder, run: docker compose config
+        [no-image] Fetch it there: docker pull { $name }
+        [check-pending] Details: sfha health
         [no-interface] Add the interface, or change “interface” in config.yml.
         [no-link] Check the cable and the switch port.
         [no-gateway] Check the network between the node and its gateway.
@@ -1140,10 +1238,14 @@ lacks-standby-unit = standby unit { $name } failed
 lacks-success = it has failed there
 lacks-disk = disk full or faulty
 lacks-guard = sfha-guard not running
+lacks-permission = not in “only”
+lacks-docker = Docker not responding
+lacks-project = no valid Compose project in { $name }
+lacks-image = image { $name } missing
 lacks-link = no link on { $name }
 lacks-gateway = gateway { $name } not responding
 lacks-check = check { $name } failing
-lacks-result = no result from check { $name } yet
+lacks-result = check { $name } has no result yet
 lacks-recovering = link or gateway back, not stable yet
 problem-address-refused = address rejected
 problem-own-address = already one of the node's own addresses
@@ -1221,6 +1323,7 @@ pair-key = Key
 notice-no-link = Not connected to the daemon.
 notice-already-standby = { $node } is already in standby.
 notice-not-standby = { $node } is not in standby.
+notice-rotate-away = Keys can only change with all nodes. Missing: { $nodes }.
 help-keys = KEYS
 help-marks = SYMBOLS
 help-good = normal
@@ -1269,7 +1372,7 @@ config-invalid = { $path }: { $count ->
     }
 finding-head-error = error: { $message }
 finding-head-warning = warning: { $message }
-reload-nothing = Nothing to change: the cluster already matches this config.yml.
+reload-nothing = Nothing to change: the cluster already matches this file.
 reload-would = Dry run: { $count ->
         [one] { $count } entry would change.
        *[other] { $count } entries would change.
@@ -1427,6 +1530,10 @@ finding-too-few = Expected the names of at least two VIPs or services.
 finding-too-many = Too many entries in { $what }: the limit is { $limit }.
 finding-other-cluster = This file is for cluster “{ $value }”, but this node is in “{ $wanted }”.
     .next = A cluster cannot be renamed: restore “{ $wanted }”.
+finding-local-section = “{ $name }” belongs to one node, and this file is for all of them.
+    .next = Move this section to the node's /etc/sfha/config.yml.
+finding-no-section = This file is empty.
+    .next = To remove all resources, give “vips” an empty list.
 finding-other-node = This file is for node “{ $value }”, but this node is “{ $wanted }”.
     .next = A node cannot be renamed: restore “{ $wanted }”.
 finding-ignored = “{ $name }” no longer has any effect.
@@ -1440,6 +1547,8 @@ finding-nothing-proves-off = This webhook cannot prove that a node is off: its r
 finding-no-remedy = { $name } is neither restarted nor moved after a failure.
     .next = Add “critical: true” and “restarts: 2”, or “critical: false” if that is intended.
 finding-asks-vip = This check asks the VIP { $value }: it fails on all nodes at once and moves nothing.
+    .next = Ask the service on the node itself, for example at 127.0.0.1.
+finding-asks-node = This check names a node's address, { $value }: all nodes test that one, and nothing moves.
     .next = Ask the service on the node itself, for example at 127.0.0.1.
 finding-watchdog-short = Watchdog timeout too short ({ $seconds } s): a mere daemon crash would reboot the machine.
     .next = Set at least { $least } s: systemd restarts the daemon within 5 s.
@@ -1497,6 +1606,7 @@ details-constraint = Constraint
 pair-bound = Resource
 pair-rule = Rule
 pair-prefers = Preferences
+pair-only = Only on
 pair-load = Daemon load
 constraint-with = on the same node as { $name }
 constraint-after = after { $name }
@@ -1570,7 +1680,11 @@ event-link-lost = Connection to the daemon lost.
 event-link-back = Connection to the daemon restored.
 event-node-added = { $node } joined the cluster.
 event-node-removed = { $node } was removed from the cluster.
-event-node-lost = { $node } is not responding.
+event-node-lost = { $how ->
+        [stopped] { $node } went offline after its daemon was stopped.
+        [unnoticed] { $node } was cut off for a while.
+       *[other] { $node } is not responding.
+    }
 event-node-online = { $node } is online.
 event-node-back = { $node } is back.
 event-node-stepped-out = { $node } left the ring: its path to { $names } loses packets.
@@ -1581,7 +1695,10 @@ event-disk-stalled = The disk of { $node } is not responding.
 event-disk-recovered = { $node } can write the cluster state again.
 event-only-relay = If { $node } fails, other nodes lose their only relay.
 event-single-point-over = The cluster would survive the failure of { $node } again.
-event-daemon-lost = The daemon on { $node } is not responding.
+event-daemon-lost = { $how ->
+        [stopped] The daemon on { $node } was stopped.
+       *[other] The daemon on { $node } is not responding.
+    }
 event-daemon-back = The daemon on { $node } is back.
 event-standby = { $node } was put in standby.
 event-unstandby = { $node } was returned to service.
@@ -1607,6 +1724,7 @@ event-fencing-storm = Too many fencings in five minutes: fencing of { $node } is
 event-fencing-confirmed = { $node } confirmed to be off by { $by }.
 event-fencing-handed-over = { $to } is continuing the fencing of { $node }.
 event-fencing-over = Fencing of { $node } completed.
+event-fencing-needless = { $node } no longer needs to be fenced.
 event-unfence-begun = { $by } asked to power on { $node }.
 event-unfence-done = { $node } was powered on.
 event-unfence-failed = Failed to power on { $node }: { $why }.
@@ -1663,6 +1781,7 @@ event-difference-more = { $count ->
     }
 event-failover-requested = Failover of { $name } to { $node } requested.
 event-cleanup-requested = Failures of service { $name } cleared.
+event-restart-requested = Restart of { $name } requested.
 event-mesh-down-requested = Shutdown of the mesh on { $node } requested.
 event-by = By { $user } on { $node }.
 event-by-login = By { $login } (as { $user }) on { $node }.
@@ -1680,6 +1799,7 @@ event-service-stopped = { $node ->
         [no-value] Service { $name } stopped.
        *[other] Service { $name } stopped on { $node }.
     }
+event-service-lost = Service { $name } was lost with { $node }.
 event-service-failed-why = { $node ->
         [no-value] Service { $name } failed: { $why }.
        *[other] Service { $name } failed on { $node }: { $why }.
@@ -1768,6 +1888,10 @@ wizard-vip-add = Add a VIP
 wizard-service-add = Add a service
 wizard-service-remove = Remove a service
 wizard-service-cleanup = Clean up a failed service
+wizard-service-stop = Stop a service
+wizard-service-start = Start a service
+wizard-service-restart = Restart a service
+wizard-maintained = Maintenance of a resource
 wizard-vip-remove = Remove a VIP
 about-start = This node belongs to a cluster, but cannot take part in it without its daemon.
 about-init = This node becomes the first of a new cluster. Others join it with a token.
@@ -1784,6 +1908,10 @@ about-maintenance-off = sfha manages the cluster's resources again.
 about-vip-add = The cluster keeps this address active on one node at a time.
 about-service-add = The cluster keeps this systemd unit active on one node at a time.
 about-service-cleanup = The cluster forgets the service's failures and starts it where it belongs.
+about-service-stop = It stays stopped on all nodes until you start it.
+about-service-start = Starts a service that an operator has stopped.
+about-service-restart = It stops and starts again on the same node.
+about-maintained = sfha leaves one VIP or service alone. The others still fail over.
 about-service-remove = The unit is stopped and no longer managed by the cluster.
 about-vip-remove = The address is removed from the cluster.
 plan-start = The daemon starts (sfha.service) and the node rejoins its cluster.
@@ -1800,6 +1928,13 @@ plan-service-add = { $unit } starts on one node and stops on the others.
 plan-service-with = { $unit } starts after { $name }, on the same node, and stops on the others.
 plan-service-unit = { $unit } must be installed on every node. It will no longer start at boot.
 plan-service-cleanup = { $name } is started again where it belongs.
+plan-service-stop = { $name } will stop, after the services that need it.
+plan-service-start = { $name } will start.
+plan-service-restart = { $name } will restart, along with the services that need it.
+plan-maintained-on = If its node fails, { $name } will not be taken over.
+plan-maintained-off = sfha will manage { $name } again.
+choice-maintained-on = { $name }: enable
+choice-maintained-off = { $name }: disable
 plan-service-remove = { $name } is stopped and will not start on any node.
 plan-vip-remove = { $address } stops responding, on all nodes.
 need-unit = { $unit } is not installed on this node.
@@ -1927,6 +2062,7 @@ token-not-yet = not a member yet
 token-joiner = { $node }: { $state }
 token-path = Path in the mesh: { $state }
 token-has-expired = Expired without being used.
+token-deleted = No longer valid. Create another one.
 token-waiting = Waiting for the new node… You can leave this screen.
 phase-prepare = announced
 phase-commit = in use
@@ -1989,6 +2125,21 @@ value-theme = THEME
 ## sfha doctor
 
 cmd-doctor = Diagnose this node, even without a daemon
+cmd-firewall = Show which of sfha's ports the firewall blocks, or open them
+arg-firewall = Open the blocked ports with ufw or firewalld, or remove these rules again
+arg-open-firewall = First open sfha's ports with ufw or firewalld
+ask-open-firewall = { $tool } blocks { $ports }. Open sfha's ports?
+firewall-tunnel = { $port } on wg-sfha
+firewall-relay = relaying for other nodes
+firewall-passes = { $what }: allowed
+firewall-blocks = { $what }: blocked
+firewall-unknown = { $what }: unknown, nft cannot read the rules
+firewall-changed = The rules of { $tool } were updated.
+firewall-unchanged = No rule was changed.
+firewall-still-blocked = The firewall blocks { $ports }.
+firewall-run-open = “sfha firewall open” would run:
+firewall-add-rules = Run these commands, and add the rules to /etc/nftables.conf:
+firewall-no-command = Before this node has a cluster, use --open-firewall with init or join. Otherwise, look for a rule that denies them.
 doctor-head = { $node ->
         [no-value] This node has no cluster
        *[other] { $node }
@@ -2048,7 +2199,7 @@ doctor-not-root = Without root privileges, the keys, state and firewall are not 
 doctor-corosync = Corosync { $version }.
 doctor-corosync-missing = Corosync is not installed ({ $program }).
     .why = Corosync detects which nodes are present and calculates quorum.
-    .next = apt install corosync
+    .next = { PACKAGE_MANAGER() } install corosync
 doctor-corosync-old = Corosync { $version } is older than { $wanted }, the version tested with sfha.
     .why = Bugs in knet links and in removing nodes at run time have been fixed since.
     .next = Update the system.
@@ -2182,37 +2333,40 @@ doctor-firewall-mentions = The firewall ({ $chain }) allows port { $port } ({ $p
 doctor-firewall-drops = The firewall ({ $chain }) blocks port { $port } ({ $protocol }).
     .why = The other nodes cannot reach this one.
     .next = { $tool ->
-        [ufw] Open the port:
-            ufw allow { $port }/{ $protocol ->
-                [TCP] tcp
-               *[other] udp
-            }
-        [firewalld] Open the port:
-            firewall-cmd --permanent --add-port={ $port }/{ $protocol ->
-                [TCP] tcp
-               *[other] udp
-            }
-            firewall-cmd --reload
-       *[other] Open the port, and add the rule to /etc/nftables.conf:
-            nft insert rule { $chain } { $protocol ->
-                [TCP] tcp
-               *[other] udp
-            } dport { $port } accept
+        [nftables] To see the rules to add: sfha firewall
+       *[other] Run: sfha firewall open
     }
 doctor-firewall-drops-tunnel = The firewall ({ $chain }) blocks these ports on wg-sfha: { $ports }.
     .why = The nodes need them in the tunnel. Without TCP 7777, no node can join this one.
     .next = { $tool ->
-        [ufw] Allow them:
-            { -allow-ufw }
-        [firewalld] Allow them:
-            { -allow-firewalld }
-       *[other] Allow them, and add the rules to /etc/nftables.conf:
-            nft insert rule { $chain } iifname wg-sfha tcp dport 7777 accept
-            nft insert rule { $chain } iifname wg-sfha udp dport 7777 accept
-            nft insert rule { $chain } iifname wg-sfha udp dport 5405 accept
+        [nftables] To see the rules to add: sfha firewall
+       *[other] Run: sfha firewall open
     }
+doctor-firewall-drops-relay = The firewall ({ $chain }) blocks the packets that this node would relay.
+    .why = Other nodes have no direct path to each other.
+    .next = To see the rule to add: sfha firewall
+doctor-ports-answer = Packets reach all ports of { $count ->
+        [one] { $count } other node.
+       *[other] { $count } other nodes.
+    }
+doctor-port-silent = { $node } is running, but does not answer on port { $port } ({ $protocol }).
+    .why = A firewall may drop these packets, there or on the way.
+    .next = On { $node }: sfha doctor
+doctor-address-gone = This node no longer has the address { $value }.
+    .why = The other nodes only reach it there.
+    .next = Restore the address, or remove the node from the cluster and join again.
+doctor-mesh-isolated = Mesh addresses can only be reached through the mesh.
+doctor-mesh-exposed = Machines on the LAN can reach this node's mesh addresses.
+    .why = Linux accepts packets for any of its addresses on any interface.
+    .next = Under “mesh” in config.yml, set “isolated: true” (or “false” if you need this), then: sfha reload
+doctor-mesh-isolation-fails = The mesh should be isolated, but its rules are missing.
+    .why = Machines on the LAN can reach this node's mesh addresses.
+    .next = Install the package nftables. If it is there: sfha logs
+doctor-old-nodes = Requests without authentication are accepted from { $names }.
+    .why = They run 0.1.0, or were not seen since this node's upgrade.
+    .next = Upgrade them, or remove them: sfha node remove NODE
 doctor-firewall-unread = The firewall is not checked: nft is missing or fails.
-    .next = apt install nftables
+    .next = { PACKAGE_MANAGER() } install nftables
 doctor-mtu = Mesh packets ({ $mtu } bytes) pass without fragmentation (lowest path MTU: { $least }).
 doctor-mtu-tight = Path MTU to { $node }: { $path_mtu } bytes, too low for a mesh MTU of { $mtu }.
     .why = Large packets are fragmented or lost: Corosync has trouble synchronising, transfers hang.
@@ -2266,7 +2420,7 @@ doctor-loss = { $percent }% of packets to { $node } are lost.
 doctor-clock = The clock is synchronised.
 doctor-clock-alone = The clock is not synchronised.
     .why = WireGuard rejects a node whose clock goes backwards. Tokens, maintenance and logs also depend on the time.
-    .next = apt install chrony, or timedatectl set-ntp true
+    .next = { PACKAGE_MANAGER() } install chrony, or timedatectl set-ntp true
 doctor-clocks-agree = { $count ->
         [one] { $count } other node has the same time.
        *[other] { $count } other nodes have the same time.
@@ -2574,6 +2728,7 @@ import-script-path = Program not found: the check is left out. Install it, or gi
 import-sudo = Checks cannot use sudo: this one is left out. Replace sudo with “user”.
 import-unknown-script = Script or process not defined in this file.
 import-tracking = sfha cannot track this. Write a program for it, as the VIP's “check”.
+import-server-address = All nodes share this check, so all would test that one server. Use 127.0.0.1 instead.
 import-script-missing = Converted, but the program is not on this machine. Install it on all nodes.
 import-shell = Converted, but it runs without a shell. For pipes and redirections, use /bin/sh -c.
 import-hook = No longer run. Use a service that runs with the VIP, or a hook on “role-changed”.
@@ -2607,7 +2762,8 @@ simulate-events =
       standby:NODE, unstandby:NODE
       failover[:NODE]       the leader's resources move
       failover:from=NODE,to=NODE,name=NAME
-      maintenance:on|off
+      maintenance:on|off[:NAME]
+      service-stop:NAME, service-start:NAME
       service-failed:NAME   the service's unit fails
       check-failed:NAME     the check fails; without a service, on the leader
       link-lost:NODE[:IFACE]  its VIPs lose this link; by default, all links
@@ -2634,6 +2790,7 @@ simulate-two-holders = { $name }: active on two nodes at once, for lack of fenci
 simulate-why-removed = removed.
 simulate-why-no-quorum = no quorum.
 simulate-why-maintenance = failovers suspended by maintenance.
+simulate-why-stopped = stopped by an operator.
 simulate-why-no-candidate = no node available.
 simulate-why-stuck = its node cannot stop it.
 simulate-why-not-harmless = its node is lost, but not fenced.

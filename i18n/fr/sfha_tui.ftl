@@ -61,9 +61,11 @@ service-active = actif
 service-starting = démarre
 service-stopping = s’arrête
 service-stopped = arrêté
+service-stopped-by-operator = arrêt demandé
 service-failed = en échec
 service-unknown = inconnu
 service-elsewhere = actif aussi sur { $names }
+service-exit-reason = « { $reason } » sur { $node }
 health-good = OK
 health-bad = en échec
 health-none = en attente
@@ -140,6 +142,8 @@ concern-no-quorum = Pas de quorum : { $votes ->
 concern-no-leader = Pas de leader.
 concern-maintenance = Maintenance : bascules, démarrages et arrêts suspendus.
 concern-maintenance-until = Maintenance (fin : { $at }) : bascules, démarrages et arrêts suspendus.
+concern-maintained = En maintenance, sans bascule : { $names }.
+concern-stopped = { $name } a été arrêté par un opérateur. Pour le démarrer : sfha service start { $name }
 concern-versions = Versions de sfha différentes : { $nodes }.
 concern-offline = { $count ->
         [one] { $count } nœud hors ligne : { $names }.
@@ -170,7 +174,7 @@ advice-even-votes = { $count } nœuds : si le réseau les coupe en deux moitié
     Pour l’éviter : sfha qdevice setup HÔTE
 advice-fencing-gap = Une panne peut laisser arrêtées les ressources de { $names }.
     Détails : sfha stonith status
-device-no-program = corosync-qdevice n’est pas installé ici (apt install corosync-qdevice)
+device-no-program = corosync-qdevice n’est pas installé ici ({ PACKAGE_MANAGER() } install corosync-qdevice)
 device-no-certificate = ce nœud n’a pas de certificat pour lui (sfha qdevice setup HÔTE)
 device-certificate = il refuse le certificat (sfha qdevice setup HÔTE)
 device-refused = il refuse la connexion sans chiffrement (sfha qdevice setup HÔTE)
@@ -390,6 +394,14 @@ done-unstandby-here = Ce nœud est de nouveau en service.
 done-maintenance-until = Maintenance activée (fin : { $at }).
 done-maintenance-on = Maintenance activée : bascules, démarrages et arrêts suspendus.
 done-maintenance-off = Maintenance désactivée.
+done-maintained-on = { $name } est en maintenance : ni démarrage, ni arrêt, ni bascule.
+done-maintained-off = { $name } n’est plus en maintenance.
+done-service-stopped = { $name } est arrêté.
+done-service-stopping = Arrêt de { $name } en cours.
+done-service-starting = Démarrage de { $name } en cours.
+ask-service-stop = Arrêter { $name } et tout ce qui en dépend ?
+service-not-stopped = { $name } tourne peut-être encore.
+service-not-stopped-next = Détails : sfha status
 done-failover = { $count ->
         [0] Aucune ressource à basculer vers { $to }.
         [one] { $count } ressource basculée vers { $to } en { $time } : { $names }.
@@ -422,7 +434,29 @@ peer-no-qr = Pas de code QR : terminal sans UTF-8, ou configuration trop longue
 peer-qr-size = Le code QR demande un terminal de { $columns } colonnes sur { $lines } lignes.
 done-removed = { $name } a été retiré du maillage.
 done-peer-removed = Pair { $name } retiré de tous les nœuds.
+done-endpoint = Les autres nœuds et les nouveaux jetons utilisent désormais { $endpoint }.
+done-bootstrap = { $node } fait maintenant partie du cluster { $cluster }.
+done-bootstrap-unchanged = { $node } fait déjà partie du cluster { $cluster }.
+bootstrap-waiting = Recherche des autres hôtes…
+not-all-ok = Après { $time }, le cluster signale encore :
+backup-other-file = { $path } existe déjà, et n’est pas une sauvegarde de ce nœud.
+backup-other-file-next = Choisissez un autre nom, ou déplacez ce fichier.
+done-hosts-on = Nœuds, VIP et pairs répondent ici au nom NOM.CLUSTER.internal. Les autres nœuds suivent, et un échec est consigné dans leur journal.
+done-hosts-off = Les noms du cluster sont retirés de /etc/hosts.
+done-secrets = Le secret du cluster et la clé de Corosync sont renouvelés. Les anciens jetons ne sont plus valables.
+secrets-away = Hors ligne : { $nodes }. Un membre reçoit les nouveaux secrets à son retour : retirez-le s’il n’est plus sûr.
+secrets-left-fencing = Changez vous-même les identifiants de vos dispositifs de fencing.
+secrets-left-providers = Changez vous-même les jetons et les clés de vos hébergeurs.
+secrets-left-qdevice = Le qdevice accepte encore l’ancien certificat. Recréez son autorité, puis lancez : sfha qdevice setup
+node-removed-secrets = S’il a été volé ou compromis, renouvelez ce qu’il connaissait : sfha rotate-secrets
+rotate-cuts-off = Ces pairs perdent leur tunnel jusqu’à la mise à jour de leur configuration (sfha mesh peer-config NOM) : { $names }.
+ask-rotate = Changer les clés ?
+concern-secrets = { $count ->
+        [0] Renouvellement des secrets en cours
+       *[other] Le renouvellement des secrets attend { $names }
+    }
 done-mtu = MTU du maillage fixée à { $mtu }.
+done-join-narrow = Les paquets de plus de { $mtu } octets se perdent dans le maillage. Réparez le chemin, ou lancez : sfha mesh set-mtu { $mtu }
 done-auto-remove = Un nœud absent depuis { $time } sera retiré automatiquement du cluster.
 done-auto-remove-off = Retrait automatique des nœuds absents désactivé.
 done-mesh-up = Maillage rétabli sur ce nœud.
@@ -510,7 +544,8 @@ error-invalid-parameter = Valeur refusée pour « { $parameter } »{ $value ->
         [unit] ce n’est pas le nom d’une unité systemd.
         [same-unit] l’unité et l’unité secondaire doivent être différentes.
         [unit-of-the-cluster] le cluster lui-même dépend de cette unité.
-        [promotable] cet agent a deux rôles, et sfha ignore quelle copie est à jour : il pourrait promouvoir une copie périmée. Laissez un outil tel que Patroni choisir le primaire, et la VIP le suivre.
+        [project-path] indiquez le chemin absolu du dossier du projet, par exemple compose:/srv/wiki.
+        [project] Compose est absent de ce nœud, ou ne peut pas lire le projet. Dans ce dossier, lancez : docker compose config
         [without-agent] seuls les agents OCF ont des paramètres, comme ocf:heartbeat:Filesystem.
         [agent-parameter] aucun agent ne peut avoir ce paramètre, ou sa valeur est trop longue.
         [unknown-resource] aucune VIP ni aucun service ne porte ce nom.
@@ -576,17 +611,30 @@ error-no-quorum = Pas de quorum : { $votes ->
        *[other] { $votes } votes présents
     } (minimum { $needed }).
     .bare = Pas de quorum.
-    .next = Démarrez les nœuds absents (« sfha nodes » les liste).
+    .next = { $kind ->
+        [join] Un nouveau nœud compte avant de démarrer, et il manque { $nodes }. Démarrez-le, ou retirez-le d’abord : sfha node remove NŒUD
+        [joining] { $nodes } n’a pas fini de rejoindre le cluster. Relancez son sfha join, ou retirez-le : sfha node remove NŒUD
+       *[other] Démarrez les nœuds absents (« sfha nodes » les liste). S’ils sont perdus pour de bon : sfha backup F, puis sfha restore F --alone
+    }
 error-synchronising = Synchronisation du cluster en cours.
     .next = Recommencez dans quelques secondes.
-error-maintenance = Cluster en maintenance : bascules suspendues.
-    .next = Pour la désactiver : sfha maintenance off
+error-maintenance = { $name ->
+        [no-value] Cluster en maintenance : bascules suspendues.
+       *[other] { $name } est en maintenance.
+    }
+    .next = { $name ->
+        [no-value] Pour la désactiver : sfha maintenance off
+       *[other] Pour la désactiver : sfha maintenance off { $name }
+    }
 error-config-changed = La configuration a changé entre-temps{ $revision ->
         [no-value] {""}
        *[other] {" "}(révision { $revision })
     }.
     .next = Relisez-la, puis recommencez.
 error-already-so = { $what ->
+        [stopped] L’arrêt de ce service est déjà demandé.
+        [started] Aucun opérateur n’a arrêté ce service. Après un échec, utilisez : sfha service cleanup
+        [not-running] Ce service ne tourne pas. Pour en voir la raison : sfha status
         [maintenance] La maintenance est déjà dans cet état.
         [standby] Ce nœud est déjà dans cet état.
         [failover] { $name ->
@@ -651,11 +699,21 @@ error-already-exists = { $kind ->
 error-still-needed = Des services accompagnent { $name } : { $by }.
     .bare = Des services l’accompagnent.
     .next = Retirez-les d’abord, ou supprimez leur clé « with » dans config.yml : sfha reload
-error-no-candidate = { $name ->
-        [no-value] Aucun nœud de reprise disponible.
-       *[other] Aucun nœud de reprise disponible pour { $name }.
+error-no-candidate = { $resource ->
+        [no-value] { $name ->
+            [no-value] Aucun nœud de reprise disponible.
+           *[other] { $what ->
+                [fencing] Aucun autre nœud ne peut assurer le fencing de { $name }.
+               *[other] { $name } ne peut pas prendre le relais.
+            }
+        }
+       *[other] { $what ->
+            [only] Le réglage « only » de { $resource } interdit cette bascule.
+           *[other] Échec du démarrage de { $resource } sur { $name }.
+        }
     }
-    .next = Il faut un autre nœud en ligne, avec son démon et hors veille : sfha nodes
+    .bare = Aucun nœud de reprise disponible.
+    .next = Pour voir ce qui manque à chaque nœud : sfha status
 error-stop-failed = Échec de l’arrêt de { $name } sur { $node } : il ne démarre sur aucun autre nœud.
     .bare = Échec de l’arrêt d’un service : il ne démarre sur aucun autre nœud.
     .next = Pour voir ce qui tourne encore et le remède : sfha status
@@ -691,7 +749,7 @@ error-mesh-down = Le maillage de ce nœud a été coupé par « sfha mesh down�
     .next = Pour le rétablir : sfha mesh up
 error-corosync-missing = Corosync n’est pas installé ({ $program } est introuvable).
     .bare = Corosync n’est pas installé.
-    .next = apt install corosync
+    .next = { PACKAGE_MANAGER() } install corosync
 error-corosync-failed = Corosync n’a pas démarré ou s’est arrêté : { $cause }.
     .bare = Corosync n’a pas démarré ou s’est arrêté.
     .next = Consultez « journalctl -u corosync », puis recommencez.
@@ -703,7 +761,7 @@ error-proxmox-host = Cette machine est un hôte Proxmox VE : { $path } existe, 
     .next = Utilisez sfha dans ses machines virtuelles ou ses conteneurs.
 error-device-program-missing = corosync-qdevice n’est pas installé sur ce nœud ({ $program } est introuvable).
     .bare = corosync-qdevice n’est pas installé sur ce nœud.
-    .next = Sur chaque nœud : apt install corosync-qdevice
+    .next = Sur chaque nœud : { PACKAGE_MANAGER() } install corosync-qdevice
 error-device-certificate = { $reason ->
         [authority] Le certificat n’est pas signé par le qdevice dont l’autorité est dans le même fichier.
         [request] Le certificat ne correspond pas à la demande de ce nœud.
@@ -722,7 +780,10 @@ error-port-busy = Le port UDP { $port } est déjà utilisé{ $by ->
     .next = Libérez-le, ou choisissez-en un autre avec --port.
 error-network-overlap = Le réseau { $network } du maillage recouvre { $with }, présent sur { $interface }.
     .bare = Le réseau du maillage recouvre un réseau de ce nœud.
-    .next = Choisissez un autre réseau privé avec --ip.
+    .next = { $kind ->
+        [join] Le cluster utilise déjà ce réseau : donnez-en un autre à cette interface, ou supprimez la route.
+       *[other] Choisissez un autre réseau privé avec --ip.
+    }
 error-no-wireguard = Création de l’interface WireGuard impossible, même en espace utilisateur : { $cause }.
     .bare = Création de l’interface WireGuard impossible, même en espace utilisateur.
     .next = Chargez le module wireguard, ou donnez accès à /dev/net/tun avec CAP_NET_ADMIN. Dans un conteneur, cela se règle sur l’hôte.
@@ -736,6 +797,28 @@ error-token-damaged = Jeton illisible : { $reason ->
     }
     .bare = Jeton illisible.
     .next = Recopiez-le en entier, sur une seule ligne. Pour en créer un autre : sfha mesh token
+error-secret-damaged = Ce n’est pas un secret complet pour sfha bootstrap.
+    .next = Recopiez-le, ou créez-en un autre pour tous les hôtes : sfha secret new
+error-secret-expired = Ce secret a expiré ({ $expired }).
+    .bare = Ce secret a expiré.
+    .next = Vérifiez l’heure de cet hôte, ou créez un autre secret pour tous les hôtes : sfha secret new
+error-hosts-missing = { $kind ->
+        [member] Ces hôtes n’ont pas rejoint le cluster : { $names }.
+        [unlisted] Aucun message n’est arrivé pour cet hôte : il manque à la liste, ou son port est bloqué.
+        [not-admitted] Tous les hôtes ont répondu, mais { $names } n’a pas créé le cluster.
+       *[other] Pas de réponse de : { $names }.
+    }{ $other ->
+        [no-value] {""}
+       *[other] {" "}Le secret ou les options diffèrent sur : { $other }.
+    }
+    .bare = Certains hôtes n’ont pas répondu.
+    .next = Lancez la même commande sur chaque hôte de --hosts, membres compris, avec le port UDP { $port } ouvert. Si cette machine a été réinstallée, retirez d’abord son ancien nœud depuis un membre : sfha node remove NŒUD
+error-secrets-pending = Le renouvellement des secrets attend { $nodes }.
+    .bare = Le renouvellement des secrets n’est pas terminé.
+    .next = Il se poursuit de lui-même. Pour savoir ce qui retarde un nœud, lancez-y : sfha logs
+error-known-host = Le cluster a déjà un nœud de même adresse ou de même nom : { $name }.
+    .bare = Le cluster a déjà un nœud de même adresse ou de même nom.
+    .next = Si cette machine a été réinstallée, restaurez sa sauvegarde, ou lancez sur un membre : sfha node remove { $name }, puis relancez cette commande sur ce membre et ici. Sinon, choisissez un autre --name.
 error-token-expired = Ce jeton a expiré ({ $expired }).
     .bare = Ce jeton a expiré.
     .next = Vérifiez l’heure des deux machines, ou créez un autre jeton sur un nœud du cluster : sfha mesh token
@@ -749,14 +832,6 @@ error-token-unknown = Jeton inconnu du cluster : révoqué, ou trop ancien.
 error-token-foreign = Ce jeton a été signé par un autre cluster.
     .next = Vérifiez son origine, ou créez-en un autre avec « sfha mesh token ».
 # Commands that allow sfha's ports in the tunnel. The quick start has the same.
--allow-ufw =
-    ufw allow in on wg-sfha to any port 7777
-    ufw allow in on wg-sfha to any port 5405 proto udp
--allow-firewalld =
-    firewall-cmd --permanent --new-zone=sfha
-    firewall-cmd --permanent --zone=sfha --add-interface=wg-sfha
-    firewall-cmd --permanent --zone=sfha --add-port=7777/tcp --add-port=7777/udp --add-port=5405/udp
-    firewall-cmd --reload
 error-unreachable = { $kind ->
         [in-tunnel] Le tunnel vers { $name } fonctionne, mais son port { $port } (TCP) ne répond pas.
         [other-program] Un autre programme utilise le port { $port } (TCP) de { $name }.
@@ -765,15 +840,7 @@ error-unreachable = { $kind ->
     }
     .bare = Pas de réponse de l’autre nœud.
     .next = { $kind ->
-        [in-tunnel] Sur { $name }, vérifiez que sfha tourne. Sur chaque nœud, autorisez ses ports sur wg-sfha.
-            Avec ufw :
-            { -allow-ufw }
-            Avec firewalld :
-            { -allow-firewalld }
-            Avec nftables (ajoutez aussi les règles à /etc/nftables.conf) :
-            nft insert rule inet filter input iifname wg-sfha tcp dport 7777 accept
-            nft insert rule inet filter input iifname wg-sfha udp dport 7777 accept
-            nft insert rule inet filter input iifname wg-sfha udp dport 5405 accept
+        [in-tunnel] Sur { $name }, vérifiez que sfha tourne, et ouvrez ses ports : sfha firewall open
         [other-program] Arrêtez ce programme. Pour le trouver, sur { $name } : sfha doctor
         [lan] Vérifiez que l’autre nœud est en marche et que ce port TCP est ouvert (pare-feu).
        *[other] Vérifiez que l’autre nœud est en marche et que ce port UDP est ouvert (pare-feu, redirection NAT).
@@ -781,6 +848,9 @@ error-unreachable = { $kind ->
 error-no-address-left = Aucune adresse libre dans { $network }.
     .bare = Aucune adresse libre dans le réseau du maillage.
     .next = Révoquez un jeton inutilisé pour libérer son adresse. Pour les lister : sfha mesh tokens
+error-firewall-failed = Échec de « { $program } » : { $cause }
+    .bare = Une commande du pare-feu a échoué.
+    .next = Pour voir ce qui reste bloqué : sfha firewall
 error-no-lan-address = Ce cluster a un lien Corosync sur le réseau local, où ce nœud n’a pas d’adresse.
     .next = Indiquez-la avec --lan-ip.
 error-too-many-nodes = { $open ->
@@ -832,7 +902,7 @@ error-fence-failed = Échec de { $driver } : { $cause }.
     .bare = Échec du dispositif de fencing.
 error-agent-missing = { $program } n’est pas installé.
     .bare = Cet agent n’est pas installé.
-    .next = apt install { $package ->
+    .next = { PACKAGE_MANAGER() } install { $package ->
         [no-value] fence-agents
        *[other] { $package }
     }
@@ -911,7 +981,7 @@ cmd-mesh-status = Afficher l’interface et les pairs
 cmd-mesh-token = Créer un jeton pour ajouter un nœud
 cmd-mesh-tokens = Lister les jetons
 cmd-mesh-revoke = Révoquer un jeton
-cmd-mesh-rotate-keys = Changer les clés WireGuard, sans coupure
+cmd-mesh-rotate-keys = Changer les clés WireGuard, sans arrêter le cluster
 cmd-mesh-add-peer = Ajouter un pair hors cluster
 cmd-mesh-remove-peer = Retirer un pair ou un nœud
 cmd-mesh-set-mtu = Changer la MTU du maillage sur tous les nœuds
@@ -921,6 +991,14 @@ cmd-mesh-down = Couper le maillage et Corosync sur ce nœud
 cmd-node = Gérer les nœuds du cluster
 cmd-node-remove = Retirer définitivement un nœud du cluster
 cmd-leave = Quitter définitivement le cluster
+cmd-secret = Secrets pour sfha bootstrap
+cmd-secret-new = Afficher un nouveau secret
+cmd-bootstrap = Former ou rejoindre un cluster, même commande sur chaque hôte
+cmd-apply = Aligner la configuration du cluster sur un fichier
+cmd-rotate-secrets = Renouveler le secret du cluster et la clé de Corosync
+cmd-mesh-hosts = Inscrire les noms des nœuds et des VIP dans /etc/hosts
+cmd-mesh-peer-config = Réafficher la configuration WireGuard d’un pair
+cmd-mesh-set-endpoint = Changer l’adresse où les autres nœuds joignent celui-ci
 cmd-reload = Appliquer au cluster le config.yml de ce nœud
 cmd-vip = Gérer les adresses flottantes (VIP)
 cmd-vip-list = Lister les VIP
@@ -953,6 +1031,9 @@ cmd-service = Gérer les services systemd du cluster
 cmd-service-list = Lister les services
 cmd-service-add = Ajouter un service au cluster
 cmd-service-remove = Retirer un service du cluster
+cmd-service-stop = Arrêter un service jusqu’à nouvel ordre
+cmd-service-start = Démarrer un service arrêté
+cmd-service-restart = Redémarrer un service sur son nœud
 cmd-service-cleanup = Oublier les échecs d’un service et le redémarrer
 cmd-standby = Mettre un nœud en veille : ses ressources basculent
 cmd-unstandby = Remettre un nœud en service
@@ -980,6 +1061,7 @@ arg-announce-names = VIP à annoncer [défaut : toutes les VIP actives]
 arg-failover-names = VIP et services, avec leurs dépendances [défaut : tous]
 arg-maintenance-until = Fin automatique : à { $time }, ou dans { $duration }
 arg-maintenance-for = Fin automatique après cette durée, comme { $example }
+arg-maintenance-resource = Seulement pour cette VIP ou ce service
 arg-from = Nœud à vider [défaut : le leader]
 arg-to = Nœud de reprise [défaut : le mieux placé]
 arg-name = Nom de ce nœud [défaut : le nom d’hôte]
@@ -1017,9 +1099,10 @@ arg-vip = Nom de la VIP
 arg-vip-address = Adresse ; avec --via dns, un nom DNS
 arg-vip-interface = Interface [défaut : selon le réseau de l’adresse]
 arg-service = Nom du service
-arg-service-unit = Unité systemd ou agent OCF (ocf:heartbeat:…)
+arg-service-unit = Unité systemd, compose:DOSSIER ou ocf:heartbeat:…
 arg-service-standby-unit = Unité des autres nœuds, par exemple un réplica
 arg-service-prefer = Nœuds préférés, par ordre de préférence
+arg-only = Seuls nœuds autorisés
 arg-service-with = Le démarrer après ceux-ci, sur leur nœud
 arg-service-critical = Le basculer s’il échoue [défaut : yes]
 arg-service-restarts = Redémarrages sur place avant la bascule [défaut : 2]
@@ -1027,6 +1110,17 @@ arg-service-start-timeout = Délai maximal de démarrage [défaut : 30s]
 arg-service-stop-timeout = Délai maximal d’arrêt, avant SIGKILL [défaut : 20s]
 arg-service-parameter = Paramètre de l’agent OCF, non secret
 arg-service-cut-off-timeout = Délai avant SIGKILL sur un nœud isolé [défaut : 1500ms]
+arg-wait = Attendre au plus cette durée que tout aille bien
+arg-mixed-versions = Pendant une mise à jour : les versions peuvent différer
+arg-apply-file = Fichier des sections partagées ; - pour l’entrée standard
+arg-mesh-hosts = Sur tous les nœuds
+arg-peer-config = Nom du pair
+arg-set-endpoint = Adresse ou nom, et port UDP s’il diffère de celui du maillage
+arg-secret-expires = Durée de validité, ou heure de fin [défaut : 24h]
+arg-secret-file = Fichier issu de sfha secret new ; - pour l’entrée standard
+arg-hosts = Adresses ou noms de tous les hôtes, celui-ci compris
+arg-bootstrap-mesh = Réseau du maillage [défaut : 10.100.0.0/24]
+arg-bootstrap-timeout = Durée d’attente des autres hôtes [défaut : 5m]
 arg-exit-code = Superviser : code 0 OK, 1 alerte, 2 critique, 3 inconnu
 arg-history-limit = Nombre maximal d’événements [défaut : { $count }]
 arg-since = Début : moment ou durée, par exemple { $example }
@@ -1132,6 +1226,10 @@ col-name = NOM
 problem-no-interface = aucune interface utilisable
 not-ready = Reprise de { $names } impossible sur { $nodes } : { $why }.
 not-ready-remedy = { $reason ->
+        [no-docker] Installez-y Docker, ou démarrez-le : systemctl restart docker
+        [no-project] Dans ce dossier, lancez : docker compose config
+        [no-image] Téléchargez-la sur ce nœud : docker pull { $name }
+        [check-pending] Détails : sfha health
         [no-interface] Ajoutez l’interface, ou modifiez « interface » dans config.yml.
         [no-link] Vérifiez le câble et le port du commutateur.
         [no-gateway] Vérifiez le réseau entre le nœud et sa passerelle.
@@ -1153,10 +1251,14 @@ lacks-standby-unit = unité secondaire { $name } en échec
 lacks-success = échec récent
 lacks-disk = disque plein ou défaillant
 lacks-guard = sfha-guard arrêté
+lacks-permission = absent de « only »
+lacks-docker = Docker sans réponse
+lacks-project = pas de projet Compose valide dans { $name }
+lacks-image = image { $name } absente
 lacks-link = pas de lien sur { $name }
 lacks-gateway = passerelle { $name } sans réponse
 lacks-check = contrôle { $name } en échec
-lacks-result = contrôle { $name } en attente
+lacks-result = contrôle { $name } encore sans résultat
 lacks-recovering = lien ou passerelle de retour, pas encore stable
 problem-address-refused = adresse refusée
 problem-own-address = déjà une adresse fixe du nœud
@@ -1234,6 +1336,7 @@ pair-key = Clé
 notice-no-link = Pas de connexion au démon.
 notice-already-standby = { $node } est déjà en veille.
 notice-not-standby = { $node } n’est pas en veille.
+notice-rotate-away = Changer les clés exige tous les nœuds. Absents : { $nodes }.
 help-keys = TOUCHES
 help-marks = SYMBOLES
 help-good = normal
@@ -1282,7 +1385,7 @@ config-invalid = { $path } : { $count ->
     }
 finding-head-error = erreur : { $message }
 finding-head-warning = avertissement : { $message }
-reload-nothing = Rien à changer : le cluster applique déjà ce config.yml.
+reload-nothing = Rien à changer : le cluster applique déjà ce fichier.
 reload-would = Simulation : { $count ->
         [one] { $count } entrée changerait.
        *[other] { $count } entrées changeraient.
@@ -1440,6 +1543,10 @@ finding-too-few = Les noms d’au moins deux VIP ou services sont attendus.
 finding-too-many = Trop d’entrées dans { $what } : { $limit } au plus.
 finding-other-cluster = Ce fichier est celui du cluster « { $value } », ce nœud appartient à « { $wanted } ».
     .next = Un cluster ne change pas de nom : remettez « { $wanted } ».
+finding-local-section = « { $name } » est propre à un nœud, or ce fichier vaut pour tous.
+    .next = Déplacez cette section dans le /etc/sfha/config.yml du nœud.
+finding-no-section = Ce fichier est vide.
+    .next = Pour retirer toutes les ressources, donnez à « vips » une liste vide.
 finding-other-node = Ce fichier est celui du nœud « { $value } », celui-ci s’appelle « { $wanted } ».
     .next = Un nœud ne change pas de nom : remettez « { $wanted } ».
 finding-ignored = « { $name } » n’a plus d’effet.
@@ -1453,6 +1560,8 @@ finding-nothing-proves-off = Ce webhook ne peut pas prouver qu’un nœud est é
 finding-no-remedy = { $name } n’est ni relancé ni basculé après un échec.
     .next = Mettez « critical » à true et « restarts » à 2, ou « critical » à false si c’est voulu.
 finding-asks-vip = Ce contrôle interroge la VIP { $value } : il échoue sur tous les nœuds à la fois et ne bascule rien.
+    .next = Interrogez le service sur le nœud lui-même, par exemple à l’adresse 127.0.0.1.
+finding-asks-node = Ce contrôle vise l’adresse d’un nœud, { $value } : tous testent ce nœud, et rien ne bascule.
     .next = Interrogez le service sur le nœud lui-même, par exemple à l’adresse 127.0.0.1.
 finding-watchdog-short = Délai du watchdog trop court ({ $seconds } s) : un simple plantage du démon redémarrerait la machine.
     .next = Mettez au moins { $least } s : systemd relance le démon en 5 s au plus.
@@ -1507,6 +1616,7 @@ details-constraint = Contrainte
 pair-bound = Ressource
 pair-rule = Règle
 pair-prefers = Préférences
+pair-only = Nœuds permis
 pair-load = Charge du démon
 constraint-with = sur le nœud de { $name }
 constraint-after = après { $name }
@@ -1584,7 +1694,11 @@ event-link-lost = Connexion au démon perdue.
 event-link-back = Connexion au démon rétablie.
 event-node-added = { $node } a rejoint le cluster.
 event-node-removed = { $node } a été retiré du cluster.
-event-node-lost = { $node } ne répond plus.
+event-node-lost = { $how ->
+        [stopped] { $node } est passé hors ligne après l’arrêt de son démon.
+        [unnoticed] { $node } a été isolé un moment.
+       *[other] { $node } ne répond plus.
+    }
 event-node-online = { $node } est en ligne.
 event-node-back = { $node } est de retour.
 event-node-stepped-out = { $node } a quitté l’anneau : paquets perdus avec { $names }.
@@ -1595,7 +1709,10 @@ event-disk-stalled = Le disque de { $node } ne répond plus.
 event-disk-recovered = { $node } peut de nouveau enregistrer l’état du cluster.
 event-only-relay = Si { $node } tombe en panne, d’autres nœuds perdent leur seul relais.
 event-single-point-over = Le cluster tolère de nouveau la panne de { $node }.
-event-daemon-lost = Le démon de { $node } ne répond plus.
+event-daemon-lost = { $how ->
+        [stopped] Le démon de { $node } a été arrêté.
+       *[other] Le démon de { $node } ne répond plus.
+    }
 event-daemon-back = Le démon de { $node } est de retour.
 event-standby = { $node } a été mis en veille.
 event-unstandby = { $node } a été remis en service.
@@ -1621,6 +1738,7 @@ event-fencing-storm = Trop de fencings en cinq minutes : celui de { $node } est
 event-fencing-confirmed = Extinction de { $node } confirmée par { $by }.
 event-fencing-handed-over = Fencing de { $node } poursuivi par { $to }.
 event-fencing-over = Fencing de { $node } terminé.
+event-fencing-needless = Le fencing de { $node } n’est plus nécessaire.
 event-unfence-begun = Allumage de { $node } demandé par { $by }.
 event-unfence-done = { $node } a été allumé.
 event-unfence-failed = Échec de l’allumage de { $node } : { $why }.
@@ -1677,6 +1795,7 @@ event-difference-more = { $count ->
     }
 event-failover-requested = Bascule de { $name } vers { $node } demandée.
 event-cleanup-requested = Échecs du service { $name } effacés.
+event-restart-requested = Redémarrage de { $name } demandé.
 event-mesh-down-requested = Arrêt du maillage de { $node } demandé.
 event-by = Par { $user } sur { $node }.
 event-by-login = Par { $login } (en tant que { $user }) sur { $node }.
@@ -1694,6 +1813,7 @@ event-service-stopped = { $node ->
         [no-value] Service { $name } arrêté.
        *[other] Service { $name } arrêté sur { $node }.
     }
+event-service-lost = Service { $name } perdu avec { $node }.
 event-service-failed-why = { $node ->
         [no-value] Service { $name } en échec : { $why }.
        *[other] Service { $name } en échec sur { $node } : { $why }.
@@ -1782,6 +1902,10 @@ wizard-vip-add = Ajouter une VIP
 wizard-service-add = Ajouter un service
 wizard-service-remove = Retirer un service
 wizard-service-cleanup = Relancer un service en échec
+wizard-service-stop = Arrêter un service
+wizard-service-start = Démarrer un service
+wizard-service-restart = Redémarrer un service
+wizard-maintained = Maintenance d’une ressource
 wizard-vip-remove = Supprimer une VIP
 about-start = Ce nœud appartient à un cluster, mais n’y participe pas sans son démon.
 about-init = Ce nœud devient le premier d’un nouveau cluster. Les autres le rejoignent avec un jeton.
@@ -1798,6 +1922,10 @@ about-maintenance-off = sfha gère de nouveau les ressources du cluster.
 about-vip-add = Le cluster garde cette adresse active sur un seul nœud à la fois.
 about-service-add = Le cluster garde cette unité systemd active sur un seul nœud à la fois.
 about-service-cleanup = Le cluster oublie les échecs du service et le démarre là où est sa place.
+about-service-stop = Il reste arrêté sur tous les nœuds jusqu’à ce que vous le démarriez.
+about-service-start = Démarre un service arrêté par un opérateur.
+about-service-restart = Il s’arrête puis redémarre sur le même nœud.
+about-maintained = sfha ne gère plus une VIP ou un service. Les autres basculent toujours.
 about-service-remove = L’unité est arrêtée et n’est plus gérée par le cluster.
 about-vip-remove = L’adresse est retirée du cluster.
 plan-start = Le démon démarre (sfha.service) et le nœud rejoint son cluster.
@@ -1814,6 +1942,13 @@ plan-service-add = { $unit } démarre sur un nœud et s’arrête sur les autres
 plan-service-with = { $unit } démarre après { $name }, sur le même nœud, et s’arrête sur les autres.
 plan-service-unit = { $unit } doit être installée sur chaque nœud. Elle ne démarrera plus avec la machine.
 plan-service-cleanup = { $name } redémarre là où est sa place.
+plan-service-stop = { $name } sera arrêté, après les services qui en dépendent.
+plan-service-start = { $name } sera démarré.
+plan-service-restart = { $name } sera redémarré, avec les services qui en dépendent.
+plan-maintained-on = Si son nœud tombe en panne, { $name } ne basculera pas.
+plan-maintained-off = sfha gérera de nouveau { $name }.
+choice-maintained-on = { $name } : activer
+choice-maintained-off = { $name } : désactiver
 plan-service-remove = { $name } est arrêté et ne redémarre sur aucun nœud.
 plan-vip-remove = { $address } ne répond plus, sur aucun nœud.
 need-unit = { $unit } n’est pas installée sur ce nœud.
@@ -1941,6 +2076,7 @@ token-not-yet = pas encore membre
 token-joiner = { $node } : { $state }
 token-path = Chemin dans le maillage : { $state }
 token-has-expired = Expiré sans avoir été utilisé.
+token-deleted = Ce jeton n’est plus valable. Créez-en un autre.
 token-waiting = En attente du nouveau nœud… Vous pouvez quitter cet écran.
 phase-prepare = annoncée
 phase-commit = en service
@@ -2003,6 +2139,21 @@ value-theme = THÈME
 ## sfha doctor
 
 cmd-doctor = Diagnostiquer ce nœud, même sans démon
+cmd-firewall = Afficher les ports de sfha que le pare-feu bloque, ou les ouvrir
+arg-firewall = Ouvrir les ports bloqués avec ufw ou firewalld, ou retirer ces règles
+arg-open-firewall = Ouvrir d’abord les ports de sfha avec ufw ou firewalld
+ask-open-firewall = { $tool } bloque { $ports }. Ouvrir les ports de sfha ?
+firewall-tunnel = { $port } sur wg-sfha
+firewall-relay = relais pour les autres nœuds
+firewall-passes = { $what } : autorisé
+firewall-blocks = { $what } : bloqué
+firewall-unknown = { $what } : inconnu, nft ne peut pas lire les règles
+firewall-changed = Règles de { $tool } mises à jour.
+firewall-unchanged = Aucune règle n’a été modifiée.
+firewall-still-blocked = Le pare-feu bloque { $ports }.
+firewall-run-open = « sfha firewall open » lancerait :
+firewall-add-rules = Lancez ces commandes, et ajoutez les règles à /etc/nftables.conf :
+firewall-no-command = Tant que ce nœud n’a pas de cluster, passez --open-firewall à init ou join. Sinon, cherchez une règle qui les refuse.
 doctor-head = { $node ->
         [no-value] Ce nœud n’a pas de cluster
        *[other] { $node }
@@ -2062,7 +2213,7 @@ doctor-not-root = Sans les droits de root, ni les clés, ni l’état, ni le par
 doctor-corosync = Corosync { $version }.
 doctor-corosync-missing = Corosync n’est pas installé ({ $program }).
     .why = Corosync détecte les nœuds présents et calcule le quorum.
-    .next = apt install corosync
+    .next = { PACKAGE_MANAGER() } install corosync
 doctor-corosync-old = Corosync { $version } est plus ancien que { $wanted }, la version testée avec sfha.
     .why = Des défauts des liens knet et du retrait de nœuds à chaud ont été corrigés depuis.
     .next = Mettez le système à jour.
@@ -2196,37 +2347,40 @@ doctor-firewall-mentions = Le pare-feu ({ $chain }) autorise le port { $port } (
 doctor-firewall-drops = Le pare-feu ({ $chain }) bloque le port { $port } ({ $protocol }).
     .why = Les autres nœuds ne peuvent pas joindre celui-ci.
     .next = { $tool ->
-        [ufw] Ouvrez le port :
-            ufw allow { $port }/{ $protocol ->
-                [TCP] tcp
-               *[other] udp
-            }
-        [firewalld] Ouvrez le port :
-            firewall-cmd --permanent --add-port={ $port }/{ $protocol ->
-                [TCP] tcp
-               *[other] udp
-            }
-            firewall-cmd --reload
-       *[other] Ouvrez le port, et ajoutez la règle à /etc/nftables.conf :
-            nft insert rule { $chain } { $protocol ->
-                [TCP] tcp
-               *[other] udp
-            } dport { $port } accept
+        [nftables] Pour voir les règles à ajouter : sfha firewall
+       *[other] Lancez : sfha firewall open
     }
 doctor-firewall-drops-tunnel = Le pare-feu ({ $chain }) bloque ces ports sur wg-sfha : { $ports }.
     .why = Les nœuds en ont besoin dans le tunnel. Sans TCP 7777, aucun nœud ne peut rejoindre celui-ci.
     .next = { $tool ->
-        [ufw] Autorisez-les :
-            { -allow-ufw }
-        [firewalld] Autorisez-les :
-            { -allow-firewalld }
-       *[other] Autorisez-les, et ajoutez les règles à /etc/nftables.conf :
-            nft insert rule { $chain } iifname wg-sfha tcp dport 7777 accept
-            nft insert rule { $chain } iifname wg-sfha udp dport 7777 accept
-            nft insert rule { $chain } iifname wg-sfha udp dport 5405 accept
+        [nftables] Pour voir les règles à ajouter : sfha firewall
+       *[other] Lancez : sfha firewall open
     }
+doctor-firewall-drops-relay = Le pare-feu ({ $chain }) bloque les paquets que ce nœud devrait relayer.
+    .why = D’autres nœuds n’ont pas de chemin direct entre eux.
+    .next = Pour voir la règle à ajouter : sfha firewall
+doctor-ports-answer = Les paquets atteignent tous les ports de { $count ->
+        [one] { $count } autre nœud.
+       *[other] { $count } autres nœuds.
+    }
+doctor-port-silent = { $node } est en marche, mais ne répond pas sur le port { $port } ({ $protocol }).
+    .why = Un pare-feu bloque peut-être ces paquets, sur ce nœud ou en chemin.
+    .next = Sur { $node } : sfha doctor
+doctor-address-gone = Ce nœud n’a plus l’adresse { $value }.
+    .why = Les autres nœuds ne le joignent qu’à cette adresse.
+    .next = Rétablissez l’adresse, ou retirez le nœud du cluster et ajoutez-le à nouveau.
+doctor-mesh-isolated = Les adresses du maillage ne sont joignables que par le maillage.
+doctor-mesh-exposed = Les machines du réseau local peuvent joindre les adresses de maillage de ce nœud.
+    .why = Linux accepte les paquets pour toutes ses adresses, sur toutes ses interfaces.
+    .next = Sous « mesh » dans config.yml, mettez « isolated » à true (ou à false si c’est voulu), puis : sfha reload
+doctor-mesh-isolation-fails = Le maillage devrait être isolé, mais ses règles sont absentes.
+    .why = Les machines du réseau local peuvent joindre les adresses de maillage de ce nœud.
+    .next = Installez le paquet nftables. S’il est déjà là : sfha logs
+doctor-old-nodes = Des requêtes non authentifiées sont acceptées de { $names }.
+    .why = Ces nœuds sont en 0.1.0, ou n’ont pas été vus depuis la mise à jour de celui-ci.
+    .next = Mettez-les à jour, ou retirez-les : sfha node remove NŒUD
 doctor-firewall-unread = Pare-feu non vérifié : nft est absent ou échoue.
-    .next = apt install nftables
+    .next = { PACKAGE_MANAGER() } install nftables
 doctor-mtu = Les paquets du maillage ({ $mtu } octets) passent sans fragmentation (minimum des chemins : { $least }).
 doctor-mtu-tight = MTU du chemin vers { $node } : { $path_mtu } octets, trop peu pour un maillage à { $mtu }.
     .why = Les gros paquets sont fragmentés ou perdus : Corosync se resynchronise mal, les transferts se bloquent.
@@ -2280,7 +2434,7 @@ doctor-loss = { $percent } % des paquets vers { $node } sont perdus.
 doctor-clock = L’horloge est synchronisée.
 doctor-clock-alone = L’horloge n’est pas synchronisée.
     .why = WireGuard refuse un nœud dont l’horloge recule. Jetons, maintenances et journaux dépendent aussi de l’heure.
-    .next = apt install chrony, ou timedatectl set-ntp true
+    .next = { PACKAGE_MANAGER() } install chrony, ou timedatectl set-ntp true
 doctor-clocks-agree = { $count ->
         [one] { $count } autre nœud a la même heure.
        *[other] { $count } autres nœuds ont la même heure.
@@ -2589,6 +2743,7 @@ import-script-path = Programme introuvable : contrôle ignoré. Installez-le, o
 import-sudo = sudo est impossible dans un contrôle : celui-ci est ignoré. Utilisez « user ».
 import-unknown-script = Script ou processus non défini dans ce fichier.
 import-tracking = sfha ne sait pas suivre cet état. Testez-le par un programme, dans « check » de la VIP.
+import-server-address = Ce contrôle est commun aux nœuds : tous testeraient ce seul serveur. Utilisez plutôt 127.0.0.1.
 import-script-missing = Converti, mais le programme manque sur cette machine. Installez-le sur tous les nœuds.
 import-shell = Converti, mais lancé sans shell. Pour les tubes et redirections, utilisez /bin/sh -c.
 import-hook = N’est plus lancé. Utilisez un service lié à la VIP, ou un hook sur « role-changed ».
@@ -2622,7 +2777,8 @@ simulate-events =
       standby:NŒUD, unstandby:NŒUD
       failover[:NŒUD]       les ressources du leader basculent
       failover:from=NŒUD,to=NŒUD,name=NOM
-      maintenance:on|off
+      maintenance:on|off[:NOM]
+      service-stop:NOM, service-start:NOM
       service-failed:NOM    l’unité du service tombe en échec
       check-failed:NOM      le contrôle échoue ; sans service, sur le leader
       link-lost:NŒUD[:IFACE]  ses VIP perdent ce lien ; par défaut, tous
@@ -2649,6 +2805,7 @@ simulate-two-holders = { $name } : actif sur deux nœuds à la fois, faute de f
 simulate-why-removed = retrait.
 simulate-why-no-quorum = pas de quorum.
 simulate-why-maintenance = bascules suspendues par la maintenance.
+simulate-why-stopped = arrêté par un opérateur.
 simulate-why-no-candidate = aucun nœud disponible.
 simulate-why-stuck = son nœud n’arrive pas à l’arrêter.
 simulate-why-not-harmless = son nœud est perdu, mais pas neutralisé.

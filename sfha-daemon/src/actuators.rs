@@ -2,9 +2,11 @@
 
 pub mod carriers;
 pub mod child;
+pub mod compose;
 pub mod disk;
 pub mod fencing;
 pub mod metadata;
+pub mod nonlocal;
 pub mod notices;
 pub mod ocf;
 pub mod probes;

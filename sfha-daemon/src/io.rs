@@ -1,8 +1,10 @@
 //! Access to the kernel, systemd, Corosync and WireGuard.
 
 pub mod announce;
+pub(crate) mod cgroups;
 pub mod conflict;
 pub mod corosync;
+pub(crate) mod docker;
 mod filter;
 pub(crate) mod freebind;
 pub mod gateway;
@@ -10,6 +12,7 @@ pub mod journal;
 pub mod mute;
 pub mod netlink;
 mod packet;
+pub(crate) mod program;
 pub mod sockets;
 pub mod systemd;
 pub mod wireguard;

@@ -10,19 +10,22 @@ use anyhow::{Context as _, bail};
 use clap::{Parser, Subcommand};
 use sd_notify::NotifyState;
 use serde::Serialize;
+use sfha_daemon::actuators::compose;
 use sfha_daemon::actuators::services::{self, Kept};
 use sfha_daemon::clock;
 use sfha_daemon::control::control_socket;
 use sfha_daemon::control::daemon::Daemon;
 use sfha_daemon::control::hooks::{self, Tally};
 use sfha_daemon::control::log_feed::LogFeed;
-use sfha_daemon::control::metrics;
+use sfha_daemon::control::{isolation, metrics};
 use sfha_daemon::io::journal::Journal;
 use sfha_daemon::io::netlink::Netlink;
 use sfha_daemon::io::systemd::Systemd;
-use sfha_daemon::storage::config_file;
+use sfha_daemon::lifecycle::init::DEFAULT_PORT;
 use sfha_daemon::storage::paths::Paths;
-use sfha_daemon::tools::{archive, install, replay};
+use sfha_daemon::storage::{config_file, hosts_file};
+use sfha_daemon::tools::firewall::{self, Layout};
+use sfha_daemon::tools::{archive, bootstrap, hand_over, install, replay};
 use sfha_proto::Failure;
 use tokio::signal::unix::{SignalKind, signal};
 use tracing::{info, warn};
@@ -45,6 +48,27 @@ enum Action {
     Release,
     /// Check this node and print the findings as JSON, for `sfha doctor`.
     Doctor,
+    /// Print what the firewall blocks as JSON, after a change if one is given, for `sfha firewall`.
+    Firewall {
+        change: Option<firewall::Change>,
+        /// On a node without a cluster: it will have no mesh.
+        #[arg(long)]
+        lan: bool,
+        /// On a node without a cluster: the port of its mesh.
+        #[arg(long, default_value_t = DEFAULT_PORT)]
+        port: u16,
+        /// On a node without a cluster: the network of its mesh.
+        #[arg(long)]
+        network: Option<ipnet::IpNet>,
+    },
+    /// Find the other hosts that standard input names, and print the next step as JSON, for `sfha bootstrap`.
+    Bootstrap,
+    /// Move this node's resources to other nodes (the ExecStop of sfha-handover.service).
+    HandOver,
+    /// Write the cluster's names to /etc/hosts (the command of sfha-hosts.service).
+    Hosts,
+    /// Run or end the containers of a Compose project (the commands of sfha-compose@.service).
+    Compose { step: compose::Step, unit: String },
     /// Print all files of this node as JSON, keys included, for `sfha backup`.
     Backup,
     /// Restore a backup from standard input. Stops this node's daemon and Corosync.
@@ -87,6 +111,22 @@ fn main() -> ExitCode {
     let outcome = match args.command {
         Some(Action::Release) => run(release()),
         Some(Action::Doctor) => run(print_diagnosis()),
+        Some(Action::Firewall { change, lan, port, network }) => {
+            let network = network.map(|network| network.trunc());
+            let mesh = Layout::Mesh { port, network, is_ipv6: false, has_lan_link: false };
+            let expected = if lan { Layout::Lan { is_ipv6: false } } else { mesh };
+            run(async { print(&firewall::run(&Paths::system(), change, expected).await) })
+        }
+        Some(Action::Bootstrap) => run(async {
+            let params = serde_json::from_reader(std::io::stdin().lock()).context("standard input")?;
+            print(&bootstrap::run(&Paths::system(), &params).await)
+        }),
+        Some(Action::HandOver) => run(async {
+            hand_over::run(&Paths::system()).await;
+            Ok(())
+        }),
+        Some(Action::Hosts) => hosts_file::update(&Paths::system()).map_err(Into::into),
+        Some(Action::Compose { step, unit }) => run(compose::execute(step, &unit)),
         Some(Action::Backup) => run(async { print(&archive::make(&Paths::system())) }),
         Some(Action::Restore { name, alone }) => run(restore(name, alone)),
         Some(Action::Report { file }) => {
@@ -261,7 +301,9 @@ async fn daemon(logs: LogFeed) -> anyhow::Result<()> {
     let mut interrupt = signal(SignalKind::interrupt())?;
     let mut hangup = signal(SignalKind::hangup())?;
 
-    let daemon = Daemon::new(paths, Systemd::default());
+    let daemon = Daemon::new(paths.clone(), Systemd::default());
+    tokio::spawn(sfha_daemon::control::hosts::keep(std::sync::Arc::clone(&daemon), paths.clone()));
+    tokio::spawn(isolation::keep(std::sync::Arc::clone(&daemon), paths));
     let serving = tokio::spawn(control_socket::serve(listener, std::sync::Arc::clone(&daemon), logs));
     let tally = Tally::default();
     let (stop_hooks, hooks_stop) = tokio::sync::oneshot::channel::<()>();

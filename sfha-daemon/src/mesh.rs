@@ -3,12 +3,12 @@
 use std::collections::BTreeSet;
 use std::net::{IpAddr, SocketAddr};
 use std::sync::Arc;
-use std::time::Duration;
+use std::time::{Duration, SystemTime};
 
 use sfha_carriers::resolver::lookup_endpoint;
 use sfha_core::probing::path::Health;
 use sfha_core::state::mesh::{host, relayed, relays_of, wanted_peers};
-use sfha_core::state::mesh_vips::{Holders, is_mesh_vip};
+use sfha_core::state::mesh_vips::{Holders, is_mesh_vip, leads_peers_to_vips};
 use sfha_core::state::rotation::{self, HandshakeWatch, keys_of};
 use sfha_core::{ClusterState, NodeId, Time};
 use sfha_proto::mesh::{MeshStatus, PeerState};
@@ -140,6 +140,13 @@ impl MeshHandle {
         let _ = tokio::time::timeout_at(deadline, view.wait_for(|view| view.up)).await;
     }
 
+    /// Waits until the interface has this MTU, or the largest that it supports.
+    pub async fn has_mtu(&self, mtu: u32) {
+        let mtu = underlay::supported(&self.device, mtu);
+        // Fails if the mesh is taken down.
+        let _ = self.view.clone().wait_for(|view| view.mtu == mtu).await;
+    }
+
     /// A receiver for status changes.
     #[must_use]
     pub fn watch(&self) -> watch::Receiver<Arc<MeshStatus>> {
@@ -190,6 +197,8 @@ pub struct MeshTask {
     me: NodeId,
     paths: Paths,
     started: Instant,
+    /// When the key was last changed. Earlier sessions are over.
+    key_changed: SystemTime,
     handshakes: HandshakeWatch,
     /// The last logged reason why the key cannot be changed.
     key_failure: Option<Failure>,
@@ -230,6 +239,7 @@ impl MeshTask {
             me,
             paths,
             started: Instant::now(),
+            key_changed: SystemTime::UNIX_EPOCH,
             handshakes: HandshakeWatch::default(),
             key_failure: None,
             conf,
@@ -263,7 +273,8 @@ impl MeshTask {
             let interval = if self.handshakes.expects(self.now()) {
                 Some(KEY_SWITCH_OBSERVE_INTERVAL)
             } else {
-                awaits_joiner(&state, self.me).then_some(JOIN_OBSERVE_INTERVAL)
+                awaits_joiner(&state, self.applied.as_deref().unwrap_or_default())
+                    .then_some(JOIN_OBSERVE_INTERVAL)
             };
             let pause = async {
                 match interval {
@@ -298,7 +309,7 @@ impl MeshTask {
         });
         prober.observe(status.clone(), self.file.mtu);
         let routes = prober.routes();
-        self.forwarding.set(routes.relaying, self.file.address.addr());
+        self.forwarding.set(routes.relaying || leads_peers_to_vips(state), self.file.address.addr());
         let wanted = wanted_peers(state, self.me, &current, holders, unix);
         let mut wanted = relayed(wanted, state, &routes.relays);
         let unix = u64::try_from(unix).unwrap_or_default();
@@ -341,7 +352,7 @@ impl MeshTask {
             return;
         }
         let mut view = view::empty(&self.file, &self.key, &self.device);
-        view::fill(&mut view, state, self.me, status, &paths);
+        view::fill(&mut view, state, self.me, status, &paths, self.key_changed);
         let reported_paths = self.prober.as_ref().map(PathHandle::reported_paths).unwrap_or_default();
         view.pairs = view::pairs(state, &reported_paths);
         self.view.send_if_modified(|old| {
@@ -363,7 +374,7 @@ impl MeshTask {
             Ok(Some(key)) => {
                 self.key_failure = None;
                 self.published_key.send_replace(key.clone());
-                self.key = key;
+                (self.key, self.key_changed) = (key, SystemTime::now());
             }
             Err(failure) => {
                 if self.key_failure.as_ref() != Some(&failure) {
@@ -441,7 +452,8 @@ fn owner(status: &DeviceStatus, address: IpAddr) -> Option<String> {
     status.peers.iter().find(|peer| peer.allowed_ips.contains(&net)).map(|peer| peer.public_key.to_string())
 }
 
-/// Whether a node was admitted with an invite of this node and has not switched to its own key yet.
-fn awaits_joiner(state: &ClusterState, me: NodeId) -> bool {
-    state.invites.values().any(|invite| invite.initiator == me && invite.redeemed.is_some() && !invite.closed)
+/// Whether a node was admitted through this one and has not switched to its own key yet.
+fn awaits_joiner(state: &ClusterState, peers: &[Peer]) -> bool {
+    let mut used = state.invites.values().filter(|invite| invite.redeemed.is_some() && !invite.closed);
+    used.any(|invite| peers.iter().any(|peer| peer.public_key.to_string() == invite.public_key))
 }

@@ -3,8 +3,11 @@
 pub mod api;
 pub mod channel;
 pub mod client;
+pub mod echo;
+pub mod join_turn;
 mod limits;
 pub mod missed;
 pub mod old_nodes;
 pub mod rotation;
+pub mod secrets;
 pub mod server;

@@ -4,6 +4,8 @@ pub mod backup;
 pub mod config_file;
 pub mod corosync_conf;
 pub mod files;
+pub mod hosts_file;
+pub mod keyring;
 pub mod last_leases;
 pub mod leaving;
 pub mod mesh_file;

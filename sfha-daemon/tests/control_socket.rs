@@ -151,6 +151,8 @@ async fn a_damaged_file_is_reported_with_its_line() {
     let paths = Paths::under(root.path());
     std::fs::create_dir_all(paths.etc()).unwrap();
     std::fs::write(paths.config(), "cluster:\n  name: prod\nnode: [\n").unwrap();
+    // Without a state, the file would only be prepared for a later `init`.
+    sfha_daemon::storage::files::write_atomic(&paths.state(), b"{}", 0o600).unwrap();
     let listener = listen(&paths.socket()).unwrap();
     let daemon = Daemon::new(paths.clone(), Systemd::default());
     let _server = tokio::spawn(serve(listener, Arc::clone(&daemon), LogFeed::default()));

@@ -263,6 +263,9 @@ pub struct VipAddViaParams {
     /// Written to the provider's file on this node.
     #[serde(default, serialize_with = "crate::secret::reveal")]
     pub secret: Option<Secret<String>>,
+    /// Names of the only nodes that may have it.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub only: Vec<String>,
     /// Without a test.
     #[serde(default)]
     pub force: bool,

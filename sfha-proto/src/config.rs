@@ -53,6 +53,10 @@ pub enum FindingCode {
     MissingKey,
     /// Two keys for the same setting. Details: `name`, `other`.
     ConflictingKeys,
+    /// A section of one node, in a file for all nodes. Details: `name`.
+    LocalSection,
+    /// A file for all nodes has no section.
+    NoSection,
     /// The key is not valid for this `type`. Details: `name`, `kind`.
     NotForType,
     /// Wrong type. Details: `wanted`, `found` (each `map`, `list`, `text`, `number`, `bool`).
@@ -154,6 +158,8 @@ pub enum FindingCode {
     NoRemedy,
     /// A critical node check asks a VIP: it has the same result on all nodes, and moves nothing. Details: `value`.
     AsksVip,
+    /// A check that should move a VIP names the address of one node. Details: `value`.
+    AsksNode,
     /// The provider moves these VIPs together, and no constraint says so. Details: `names`, `kind`.
     NeedsGroup,
     /// The provider routes only one of these VIPs to a server, and no constraint says so. Details: `names`, `kind`.
@@ -222,6 +228,28 @@ pub struct Reloaded {
     /// Empty if there was nothing to do.
     pub changes: Vec<Change>,
     pub warnings: Vec<Finding>,
+}
+
+/// Parameters of `apply`.
+#[derive(Clone, Serialize, Deserialize)]
+pub struct ApplyParams {
+    /// Name of the file, for errors.
+    pub path: String,
+    /// Its content, which may have passwords.
+    #[serde(serialize_with = "crate::secret::reveal")]
+    pub text: crate::Secret<String>,
+    /// Only report the changes.
+    #[serde(default)]
+    pub dry_run: bool,
+}
+
+/// Result of `apply`, and the document of `sfha apply --json`.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
+pub struct Applied {
+    /// This command has changed the cluster; with `--dry-run`, it would.
+    pub changed: bool,
+    #[serde(flatten)]
+    pub done: Reloaded,
 }
 
 /// A difference between two configurations.

@@ -205,6 +205,14 @@ pub enum Symptom {
     /// The firewall drops packets for sfha's ports on the mesh interface. Details: `chain`, `ports` (separated by
     /// commas), `tool`.
     FirewallDropsTunnel,
+    /// The firewall drops the packets that this node would relay, and other nodes need a relay. Details: `chain`.
+    FirewallDropsRelay,
+    /// Packets reach all ports of other nodes. Details: `count`.
+    PortsAnswer,
+    /// A node runs, and does not answer on a port. Details: `node`, `port`, `protocol`.
+    PortSilent,
+    /// Without a mesh: this node no longer has the address at which the others expect it. Details: `value`.
+    AddressGone,
     /// The firewall's rules cannot be read: nft is missing or fails.
     FirewallUnread,
     /// The mesh's MTU fits the paths to all other nodes. Details: `mtu`, `least` (path MTU).
@@ -215,6 +223,14 @@ pub enum Symptom {
     MtuLoses,
 
     // --- mesh ---
+    /// The addresses of the mesh can only be reached through it.
+    MeshIsolated,
+    /// They can be reached from the LAN, and `config.yml` does not say whether that is intended.
+    MeshExposed,
+    /// They should be isolated, and the rules for that are missing.
+    MeshIsolationFails,
+    /// Requests without authentication are accepted from these nodes, which may run 0.1.0. Details: `names`.
+    OldNodes,
     /// This node's endpoint is one of its own addresses. Details: `endpoint`.
     EndpointOwn,
     /// This node's endpoint is the address of a router. Details: `endpoint`, `port`.

@@ -42,7 +42,8 @@ pub enum ErrorCode {
     Leaving,
     /// This node has a cluster already. Details: `cluster`, `node`.
     AlreadyConfigured,
-    /// Details: `votes`, `needed`.
+    /// Details: `votes`, `needed`, `kind` (`join`: a new node would cost quorum while the nodes in the detail of that
+    /// name are away; `joining`: these have not finished joining).
     NoQuorum,
     /// The members are agreeing on the state after a membership change; try again.
     Synchronising,
@@ -60,7 +61,8 @@ pub enum ErrorCode {
     AlreadyExists,
     /// Services go with the resource. Details: `name`, `by` (names, separated by commas).
     StillNeeded,
-    /// No other node can run the resource. Details: `name`.
+    /// No other node can run the resource. Details: `name` (of the node that was to get it, or to be fenced),
+    /// `resource` (if it has failed there), `what` (`fencing`, or `only` if that rules the nodes out for `resource`).
     NoCandidate,
     /// The node runs a resource from which this one is kept apart. Details: `name`, `by`, `node`.
     KeptApart,
@@ -99,7 +101,8 @@ pub enum ErrorCode {
     ForeignInterface,
     /// Another program uses the UDP port. Details: `port`, `by` (name of the program, if known).
     PortBusy,
-    /// The mesh network overlaps with an existing network of this node. Details: `network`, `with`, `interface`.
+    /// The mesh network overlaps with an existing network of this node. Details: `network`, `with`, `interface`,
+    /// `kind` (`join` if the cluster has chosen the network).
     NetworkOverlap,
     /// Neither the kernel nor the userspace device can create a WireGuard interface. Details: `cause`.
     NoWireguard,
@@ -114,6 +117,18 @@ pub enum ErrorCode {
     TokenUnknown,
     /// The token was signed by another cluster.
     TokenForeign,
+    /// The text is not a whole secret of `sfha secret new`.
+    SecretDamaged,
+    /// Details: `expired` (RFC 3339).
+    SecretExpired,
+    /// `bootstrap` has run out of time. Details: `names` (of the hosts that it waited for), `port`, `other` (addresses
+    /// whose messages have another secret or other options), `kind` (`unlisted`: no message was for this host;
+    /// `member`: this host is a member, those are not; `not-admitted`: all have answered).
+    HostsMissing,
+    /// The renewal of the secrets has not ended yet, and goes on. Details: `nodes` (that it waits for).
+    SecretsPending,
+    /// The cluster already has a node with this host's address or name. Details: `name`.
+    KnownHost,
     /// The other node does not answer. Details: `endpoint`, `seconds`, `kind` (`lan`; `in-tunnel` if the tunnel works but
     /// its daemon is not reached; otherwise absent in a mesh).
     Unreachable,
@@ -124,6 +139,9 @@ pub enum ErrorCode {
     /// The cluster has the maximum number of nodes, including nodes that can still join. Details: `limit`, `nodes`
     /// (current number), `open` (number of unused tokens), `invites` (their ids, separated by commas).
     TooManyNodes,
+
+    /// A command of the firewall has failed. Details: `program`, `cause`.
+    FirewallFailed,
 
     // --- quorum device ---
     /// A program that a node needs for the quorum device is not installed. Details: `program`.
@@ -233,9 +251,10 @@ impl ErrorCode {
             | Self::NodeOnline
             | Self::NotFenced
             | Self::SimulatorBusy
+            | Self::KnownHost
             | Self::TooManyNodes => 4,
             Self::NotPermitted => 5,
-            Self::TimedOut => 6,
+            Self::TimedOut | Self::HostsMissing | Self::SecretsPending => 6,
             Self::Malformed
             | Self::TooLong
             | Self::TooManyConnections
@@ -256,8 +275,11 @@ impl ErrorCode {
             | Self::TokenUsed
             | Self::TokenUnknown
             | Self::TokenForeign
+            | Self::SecretDamaged
+            | Self::SecretExpired
             | Self::Unreachable
             | Self::NoAddressLeft
+            | Self::FirewallFailed
             | Self::DeviceProgramMissing
             | Self::DeviceCertificate
             | Self::FenceUnconfirmed

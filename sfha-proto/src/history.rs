@@ -230,6 +230,8 @@ event_kinds! {
     FailoverRequested: Info,
     /// An operator has the failures of the service `resource` forgotten.
     CleanupRequested: Info,
+    /// An operator has asked to restart the service `resource`.
+    RestartRequested: Info,
     /// An operator takes the mesh of `node` down.
     MeshDownRequested: Warning,
     VipAdded: Info,

@@ -11,6 +11,7 @@
 
 #![allow(missing_docs, reason = "a comment that only repeats a name costs more than it gives")]
 
+pub mod bootstrap;
 pub mod carrier;
 mod code;
 pub mod codec;
@@ -20,6 +21,7 @@ pub mod doctor;
 pub mod documents;
 pub mod error;
 pub mod fencing;
+pub mod firewall;
 pub mod history;
 pub mod mesh;
 pub mod message;
@@ -50,4 +52,11 @@ pub fn program_path(name: &str) -> String {
     let (packaged, local) = (format!("/usr/bin/{name}"), format!("/usr/local/bin/{name}"));
     let exists = |path: &str| std::path::Path::new(path).exists();
     if !exists(&packaged) && exists(&local) { local } else { packaged }
+}
+
+/// The command that installs packages on this machine.
+#[must_use]
+pub fn package_manager() -> &'static str {
+    let has = |program: &str| std::path::Path::new("/usr/bin").join(program).exists();
+    if has("dnf") && !has("apt") { "dnf" } else { "apt" }
 }

@@ -223,4 +223,7 @@ pub struct Joined {
     pub ip: String,
     /// Time from the command until this node was a member with quorum, in milliseconds.
     pub elapsed_ms: u64,
+    /// The largest packet that reached the cluster, in bytes. Absent unless it is less than the MTU of the mesh.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub path_mtu: Option<u32>,
 }

@@ -267,6 +267,39 @@ pub struct AutoRemoveParams {
     pub after_s: Option<u64>,
 }
 
+/// Parameters of `mesh.set-endpoint`.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct EndpointParams {
+    /// `HOST[:PORT]`
+    pub endpoint: String,
+}
+
+/// Parameters of `mesh.hosts`.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub struct HostsParams {
+    pub on: bool,
+}
+
+/// Result of `rotate-secrets`.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct SecretsRotated {
+    /// Version of the document.
+    #[schemars(extend("const" = crate::SCHEMA))]
+    pub schema: u32,
+    /// Nodes that are offline. They get the new secrets when they are back.
+    pub away: Vec<String>,
+    /// Credentials that a node has, and that only their issuer can renew.
+    pub not_renewed: Vec<Credentials>,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "kebab-case")]
+pub enum Credentials {
+    Fencing,
+    Providers,
+    Qdevice,
+}
+
 /// Parameters of `mesh.set-mtu`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct MtuParams {
@@ -284,6 +317,9 @@ pub struct VipAddParams {
     /// Interface; default: the one whose network contains the address.
     #[serde(default)]
     pub interface: Option<String>,
+    /// Names of the only nodes that may have it.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub only: Vec<String>,
 }
 
 /// Parameters of `vip.announce`.
@@ -335,6 +371,9 @@ pub struct ServiceAddParams {
     /// Names of preferred nodes, the best first.
     #[serde(default)]
     pub prefer: Vec<String>,
+    /// Names of the only nodes that may have it.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub only: Vec<String>,
     /// Names of VIPs and services that it goes with.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub with: Vec<String>,
@@ -379,6 +418,15 @@ pub struct MaintenanceParams {
     /// Time at which maintenance ends automatically, in seconds since 1970.
     #[serde(default)]
     pub until: Option<i64>,
+}
+
+/// Parameters of `resource.maintenance`.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct ResourceMaintenanceParams {
+    /// Name of the VIP or service.
+    pub name: String,
+    /// On or off.
+    pub on: bool,
 }
 
 /// Parameters of `failover`.

@@ -22,16 +22,26 @@ codes! {
         Offline = "offline",
         NoDaemon = "no-daemon",
         Standby = "standby",
+        /// `only` of the resource does not name it.
+        Excluded = "excluded",
         /// No interface fits the VIP.
         NoInterface = "no-interface",
         NoLink = "no-link",
         NoGateway = "no-gateway",
         /// A check of the VIP, or a critical check of the node, fails there.
         CheckFailed = "check-failed",
+        /// A check of a VIP with `when_unhealthy: nowhere` has no result there yet.
+        CheckPending = "check-pending",
         /// Its last call to the provider of the VIP has failed.
         Provider = "provider",
         /// The unit or the agent of the service is missing or masked.
         NoUnit = "no-unit",
+        /// Docker does not answer.
+        NoDocker = "no-docker",
+        /// Compose is missing, or cannot read the project in that folder.
+        NoProject = "no-project",
+        /// An image of the project has not been pulled.
+        NoImage = "no-image",
         /// The standby unit of the service has failed there.
         StandbyUnit = "standby-unit",
         /// The resource has failed there, and is not tried again yet.
@@ -40,6 +50,14 @@ codes! {
         Disk = "disk",
         /// `sfha-guard` does not run.
         NoGuard = "no-guard",
+    }
+}
+
+impl Obstacle {
+    /// The node is out of service, or is not meant to have the resource: there is nothing to repair for it.
+    #[must_use]
+    pub fn is_expected(&self) -> bool {
+        matches!(self, Self::Offline | Self::NoDaemon | Self::Standby | Self::Excluded)
     }
 }
 
@@ -75,6 +93,18 @@ impl Readiness<'_> {
 }
 
 impl ClusterStatus {
+    /// The resources that are in a maintenance of their own.
+    pub fn maintained(&self) -> impl Iterator<Item = &str> {
+        let vips = self.vips.iter().filter(|it| it.maintenance).map(|it| it.name.as_str());
+        vips.chain(self.services.iter().filter(|it| it.maintenance).map(|it| it.name.as_str()))
+    }
+
+    /// Whether the cluster is in maintenance, or that resource.
+    #[must_use]
+    pub fn is_maintained(&self, name: &str) -> bool {
+        self.maintenance || self.maintained().any(|other| other == name)
+    }
+
     /// The readiness of all VIPs, then of all services.
     pub fn readiness(&self) -> impl Iterator<Item = Readiness<'_>> {
         let vips = self.vips.iter().map(|it| (&it.name, &it.holder, &it.ready_on, &it.not_ready));

@@ -70,8 +70,9 @@ impl ClusterStatus {
             (stay_stopped, SafetyWarning::StoppedResourcesPossible),
         ];
         let device = self.quorum.device.as_ref();
+        let is_suspended = self.maintenance || self.maintained().next().is_some();
         Safety {
-            failures_survived: spare.map(|_| by_paths.min(by_resources)),
+            failures_survived: spare.map(|_| if is_suspended { 0 } else { by_paths.min(by_resources) }),
             single_points: [relays, holders].concat(),
             fencing: self.fencing.enabled && !self.fencing.dry_run,
             third_voice: device.map_or(self.nodes.len() % 2 == 1, |device| device.votes == Some(true)),

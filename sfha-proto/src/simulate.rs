@@ -13,7 +13,8 @@ pub struct SimulateParams {
     /// Events, each of which happens once the cluster has settled after the previous one: `node-lost:NAME`,
     /// `node-back:NAME`, `daemon-dead:NAME`, `quorum-lost`, `standby:NAME`, `unstandby:NAME`, `failover[:NODE]`,
     /// `failover:from=NODE,to=NODE,name=NAME` (each part is optional, and `name` can be repeated),
-    /// `maintenance:on|off`, `service-failed:NAME`, `check-failed:NAME`, `link-lost:NODE[:INTERFACE]`,
+    /// `maintenance:on|off[:NAME]`, `service-stop:NAME`, `service-start:NAME`,
+    /// `service-failed:NAME`, `check-failed:NAME`, `link-lost:NODE[:INTERFACE]`,
     /// `gateway-lost:NODE`, `partition:NODE,…/NODE,…`,
     /// `vip-add:NAME=ADDRESS/PREFIX`, `vip-remove:NAME`, `service-add:NAME=UNIT[,with=NAME]`, `service-remove:NAME`,
     /// `node-remove:NAME`, `fence:NAME`, `unfence:NAME`, `confirm:NAME`.
@@ -115,6 +116,8 @@ codes! {
         Removed = "removed",
         NoQuorum = "no-quorum",
         Maintenance = "maintenance",
+        /// An operator has stopped it.
+        Stopped = "stopped",
         NoCandidate = "no-candidate",
         /// Its holder cannot stop it.
         Stuck = "stuck",

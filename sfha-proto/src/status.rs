@@ -58,6 +58,9 @@ pub struct ClusterStatus {
     /// Nodes that this one does not know have quorum: its state is from before they joined.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub outdated: bool,
+    /// The secrets are being renewed: the nodes that the present step waits for.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub rotating_secrets: Option<Vec<String>>,
     /// Corosync's timeouts.
     #[serde(default)]
     pub detection: Option<Detection>,
@@ -221,6 +224,12 @@ pub struct VipStatus {
     /// Preferred nodes, best first.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub prefer: Vec<String>,
+    /// The only nodes that may have it; all if empty.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub only: Vec<String>,
+    /// It is in a maintenance of its own, or is a service that such a resource needs.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub maintenance: bool,
     /// What nodes lack to serve it. It is on one of these only if no node is better.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub lacking: Vec<Lacking>,
@@ -316,6 +325,12 @@ pub struct ServiceStatus {
     /// What a failed stop has left, by node.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub remains: BTreeMap<String, Remains>,
+    /// An operator has stopped it.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub stopped: bool,
+    /// Why its OCF agent could not start it, in the agent's words, by node.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub exit_reasons: BTreeMap<String, String>,
     /// Nodes that do not have its unit, or have it masked. It never runs there.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub without_unit: Vec<String>,
@@ -330,6 +345,12 @@ pub struct ServiceStatus {
     /// Preferred nodes, best first.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub prefer: Vec<String>,
+    /// The only nodes that may have it; all if empty.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub only: Vec<String>,
+    /// It is in a maintenance of its own, or is a service that such a resource needs.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub maintenance: bool,
     /// It has no node because these resources, from which it is kept apart, have all that it could use.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub apart_from: Vec<String>,

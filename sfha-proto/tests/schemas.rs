@@ -10,10 +10,12 @@ use schemars::generate::SchemaSettings;
 use schemars::transform::RecursiveTransform;
 use schemars::{JsonSchema, Schema};
 use serde_json::Value;
+use sfha_proto::bootstrap::{Bootstrapped, SecretMade};
 use sfha_proto::carrier::VipTested;
-use sfha_proto::config::{Propagated, Reloaded};
+use sfha_proto::config::{Applied, Propagated, Reloaded};
 use sfha_proto::documents::*;
 use sfha_proto::fencing::{FencingHistory, FencingPlan, FencingStatus, FencingTested};
+use sfha_proto::firewall::Firewall;
 use sfha_proto::history::{History, HistoryEvent};
 use sfha_proto::mesh::{Joined, MeshStatus, TokenMade};
 use sfha_proto::message::{FailoverDone, RotateDone, VipsAnnounced};
@@ -34,6 +36,9 @@ struct NoResults {}
 /// The text of each schema, by name.
 fn schemas() -> BTreeMap<&'static str, String> {
     BTreeMap::from([
+        ("apply", schema::<Applied>("sfha apply FILE --json")),
+        ("bootstrap", schema::<Versioned<Bootstrapped<'_>>>("sfha bootstrap --json")),
+        ("secret-new", schema::<Versioned<SecretMade<'_>>>("sfha secret new --json")),
         ("backup", schema::<Versioned<Backup<'_>>>("sfha backup FILE --json")),
         (
             "config-check",
@@ -47,12 +52,15 @@ fn schemas() -> BTreeMap<&'static str, String> {
         ("error", schema::<Failed<'_, NoResults>>("every command that fails, with --json")),
         ("event", schema::<HistoryEvent>("one line of sfha events --json, and what hooks receive")),
         ("failover", schema::<FailoverDone>("sfha failover --json")),
+        ("firewall", schema::<Firewall>("sfha firewall [open|close] --json")),
         ("health", schema::<Versioned<Health<'_>>>("sfha health --json")),
         ("history", schema::<History>("sfha history --json")),
         ("import", schema::<Versioned<Import<'_>>>("sfha import PROGRAM FILE --json")),
         ("init", schema::<Either<TokenMade, Versioned<NoToken<'_>>>>("sfha init --json")),
         ("join", schema::<Joined>("sfha join --json")),
         ("mesh-add-peer", schema::<Versioned<PeerAdded<'_>>>("sfha mesh add-peer --json")),
+        ("mesh-peer-config", schema::<Versioned<PeerAdded<'_>>>("sfha mesh peer-config NAME --json")),
+        ("rotate-secrets", schema::<sfha_proto::message::SecretsRotated>("sfha rotate-secrets --json")),
         ("mesh-rotate-keys", schema::<RotateDone>("sfha mesh rotate-keys --json")),
         ("mesh-status", schema::<MeshStatus>("sfha mesh status --json")),
         ("mesh-token", schema::<TokenMade>("sfha mesh token --json")),

@@ -71,6 +71,7 @@ pub struct DashboardArgs {
 }
 
 /// A command line that was read.
+#[expect(clippy::large_enum_variant, reason = "there is only one")]
 pub enum Parsed {
     /// Carry out the task; without one, show the dashboard or the status.
     Run(Global, Option<Task>),

@@ -16,7 +16,18 @@ use common::{Fake, error, result};
 use documents::{faults, folder, schema_of};
 
 /// Commands that need a real daemon. Other tests check their output.
-const NEED_REAL_DAEMON: &[&str] = &["doctor", "report", "backup", "restore"];
+const NEED_REAL_DAEMON: &[&str] = &[
+    "doctor",
+    "firewall",
+    "report",
+    "backup",
+    "restore",
+    "bootstrap",
+    "apply",
+    "secret-new",
+    "rotate-secrets",
+    "mesh-peer-config",
+];
 
 fn fixture(name: &str) -> Value {
     let path = format!("{}/tests/fixtures/{name}.json", env!("CARGO_MANIFEST_DIR"));

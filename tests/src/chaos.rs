@@ -7,6 +7,7 @@
 //!  changes    what operators did meanwhile, and what is to be left of it
 //!  holders    whether something was on two nodes
 //!  availability  whether a majority served during one fault that lasted
+//!  promise    whether a failure is survived as soon as a status says so
 //! ```
 //!
 //! A round is repeated, on a new cluster, with its own seed: what the cluster was by then is not.
@@ -15,6 +16,7 @@ mod availability;
 mod changes;
 mod faults;
 mod holders;
+mod promise;
 mod schedule;
 
 use std::fmt::Write as _;
@@ -89,7 +91,7 @@ pub fn run(options: Options) -> Result<Summary> {
     let rounds = seeds.map(|(seed, round)| {
         (format!("seed {seed}"), Schedule::new(&mut Rng::new(seed), options.nodes, round))
     });
-    run_rounds(options.nodes, options.time, rounds)
+    run_rounds(options.nodes, options.time, rounds, true)
 }
 
 /// Runs these rounds, each named.
@@ -97,16 +99,17 @@ pub fn run(options: Options) -> Result<Summary> {
 /// # Errors
 /// As [`run`].
 pub fn replay(nodes: usize, rounds: Vec<(String, Schedule)>) -> Result<Summary> {
-    run_rounds(nodes, Duration::MAX, rounds.into_iter())
+    run_rounds(nodes, Duration::MAX, rounds.into_iter(), false)
 }
 
 fn run_rounds(
     nodes: usize,
     time: Duration,
     rounds: impl Iterator<Item = (String, Schedule)>,
+    tests_promise: bool,
 ) -> Result<Summary> {
     let cluster = Cluster::formed_in(LabOptions::unique("chaos").nodes(nodes).disk(faults::STATE, DISK))?;
-    let chaos = Chaos::new(cluster)?;
+    let chaos = Chaos { tests_promise, ..Chaos::new(cluster)? };
     let start = Instant::now();
     let mut summary = Summary::default();
     let mut changes = Changes::default();
@@ -192,6 +195,8 @@ struct Chaos {
     /// A fault that powers a node off holds its lock until it has booted, which may take longer than scheduled on a
     /// busy machine.
     power: Vec<Mutex<()>>,
+    /// Each round ends with one more power cut.
+    tests_promise: bool,
 }
 
 impl Chaos {
@@ -218,7 +223,7 @@ impl Chaos {
              END\n\
              sfha reload --yes")?;
         let power = cluster.all().iter().map(|_| Mutex::default()).collect();
-        let chaos = Self { cluster, watched, ends: Ends::default(), power };
+        let chaos = Self { cluster, watched, ends: Ends::default(), power, tests_promise: false };
         chaos.clocks_can_be_set()?;
         chaos.healed(&Story::default())?;
         Ok(chaos)
@@ -286,6 +291,9 @@ impl Chaos {
             let outcome = outcome.with_context(|| step.to_string())?;
             summary.missed += usize::from(outcome == faults::Outcome::Missed);
             changes.note(&step.fault, outcome);
+        }
+        if self.tests_promise {
+            self.test_promise(story)?;
         }
         let healed = self.healed(story)?;
         self.check(changes)?;

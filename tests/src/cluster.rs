@@ -24,7 +24,7 @@ use crate::lab::{Lab, LabOptions, Node, Output, wait_for, wait_until};
 pub use host::{Usage, usage};
 pub use nix::sys::signal::Signal as UnixSignal;
 pub use noted::{NOTED_UNIT, Run, Span, at_once, killed_at, lapsed_at, now};
-pub use package::{node_packages, package};
+pub use package::{install_in, package};
 
 /// Name of the clusters made here.
 pub const CLUSTER: &str = "prod";

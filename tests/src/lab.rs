@@ -262,6 +262,11 @@ impl Lab {
         &self.client
     }
 
+    /// Moves a node behind the router of another one, until its next boot.
+    pub fn share_router(&self, node: usize, of: usize) -> Result<()> {
+        Router::new(&self.place, of).add_neighbour(&self.node(node).netns())
+    }
+
     fn switch(&self) -> Switch {
         Switch::of(&self.place)
     }

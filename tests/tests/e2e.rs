@@ -9,6 +9,8 @@ mod absence;
 mod addresses;
 #[path = "e2e/announce.rs"]
 mod announce;
+#[path = "e2e/automation.rs"]
+mod automation;
 #[path = "e2e/bgp.rs"]
 mod bgp;
 #[path = "e2e/cable.rs"]
@@ -25,6 +27,8 @@ mod config;
 mod conflict;
 #[path = "e2e/console.rs"]
 mod console;
+#[path = "e2e/containers.rs"]
+mod containers;
 #[path = "e2e/contract.rs"]
 mod contract;
 #[path = "e2e/crash_loop.rs"]
@@ -49,6 +53,8 @@ mod forming;
 mod guard;
 #[path = "e2e/half_broken.rs"]
 mod half_broken;
+#[path = "e2e/host.rs"]
+mod host;
 #[path = "e2e/host_names.rs"]
 mod host_names;
 #[path = "e2e/hostile.rs"]
@@ -73,6 +79,8 @@ mod network;
 mod observability;
 #[path = "e2e/ocf.rs"]
 mod ocf;
+#[path = "e2e/one_resource.rs"]
+mod one_resource;
 #[path = "e2e/qdevice.rs"]
 mod qdevice;
 #[path = "e2e/quick_start.rs"]
@@ -95,6 +103,8 @@ mod roles;
 mod rotation;
 #[path = "e2e/routers.rs"]
 mod routers;
+#[path = "e2e/second_year.rs"]
+mod second_year;
 #[path = "e2e/secrets.rs"]
 mod secrets;
 #[path = "e2e/services.rs"]

@@ -25,7 +25,12 @@ pub fn add(mut configured: Configured, params: &VipAddViaParams) -> Result<Confi
         let failure = Failure::new(ErrorCode::AlreadyExists).with("kind", "vip");
         return Err(failure.with("name", name.as_str()).with("by", name.as_str()));
     }
-    let mut vip = Vip { via: *via, interface: params.interface.clone(), ..vip_at(&params.address, *via)? };
+    let mut vip = Vip {
+        via: *via,
+        interface: params.interface.clone(),
+        only: params.only.clone(),
+        ..vip_at(&params.address, *via)?
+    };
     let mut provider = configured.providers.remove(via).unwrap_or_default();
     let is_in_use = configured.vips.values().any(|other| other.via == *via);
     for (option, value) in params.options.clone() {

@@ -7,8 +7,10 @@
 //! Every statement is either converted or listed with its reason. Addresses that keepalived moves together form a
 //! group; a script that an instance tracks becomes a check of its first address.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
+use std::net::IpAddr;
 
+use ipnet::IpNet;
 use serde::Serialize;
 use sfha_core::config::resources::{Constraint, MAX_TRACKED};
 use sfha_core::state::command::check_name;
@@ -38,6 +40,8 @@ pub struct Server<'a> {
     pub path: &'a str,
     /// The user that runs scripts unless the file names one.
     pub script_user: &'a str,
+    /// The addresses of its interfaces.
+    pub addresses: &'a [(String, IpNet)],
     /// The absolute path of a program, if it is installed.
     pub find: &'a dyn Fn(&str) -> Option<String>,
     /// The names in a folder.
@@ -55,6 +59,7 @@ impl<'a> Server<'a> {
             config_id: name,
             path: "/etc/keepalived/keepalived.conf",
             script_user: "root",
+            addresses: &[],
             find: &|program| program.starts_with('/').then(|| program.to_owned()),
             list: &|_| Vec::new(),
             read: &|_| None,
@@ -91,6 +96,7 @@ pub fn import(text: &str, server: &Server<'_>) -> Result<Imported, TooLarge> {
         shared: Shared::default(),
         scripts: BTreeMap::new(),
         instances: BTreeMap::new(),
+        servers: BTreeSet::new(),
     };
     // A block can refer to one that is defined below it.
     let mut sorted: Vec<&Statement> = all.iter().collect();
@@ -117,6 +123,8 @@ struct Reader<'a> {
     /// By name and keyword: a script and a process can have the same name.
     scripts: BTreeMap<(&'a str, &'a str), checks::Script<'a>>,
     instances: BTreeMap<&'a str, Instance<'a>>,
+    /// The addresses of this server and its peers that the file names.
+    servers: BTreeSet<IpAddr>,
 }
 
 impl<'a> Reader<'a> {
@@ -168,6 +176,10 @@ impl<'a> Reader<'a> {
         let prefers = is_main && check_name("node", self.server.node).is_ok();
         let returns = is_main || statement.part("nopreempt").is_none();
         for part in &statement.body {
+            if ["unicast_src_ip", "mcast_src_ip", "unicast_peer"].contains(&part.keyword()) {
+                let words = part.body.iter().map(Statement::keyword).chain([part.argument()]);
+                self.servers.extend(words.filter_map(values::ip));
+            }
             match part.keyword() {
                 "interface" | "virtual_ipaddress" | "virtual_ipaddress_excluded" => {}
                 "state" | "priority" if prefers => {}
@@ -293,7 +305,9 @@ impl<'a> Reader<'a> {
     fn free_name(&self, name: &str) -> String {
         let plain = |c: char| if c.is_ascii_alphanumeric() || "-_.".contains(c) { c } else { '-' };
         let mut stem: String = name.chars().map(plain).take(50).collect();
-        if check_name("name", &stem).is_err() {
+        if stem.is_empty() {
+            stem.push_str("vip");
+        } else if check_name("name", &stem).is_err() {
             stem.insert(0, 'k');
         }
         let mut names = [stem.clone()].into_iter().chain((2..).map(|number| format!("{stem}-{number}")));
@@ -306,6 +320,12 @@ impl<'a> Reader<'a> {
         for instance in std::mem::take(&mut self.instances).into_values() {
             self.keep_together(instance.vips);
         }
+        let is_own = |(_, own): &&(String, IpNet)| {
+            !own.addr().is_loopback() && self.shared.vips.values().all(|vip| vip.address.addr() != own.addr())
+        };
+        let own: Vec<_> = self.server.addresses.iter().filter(is_own).collect();
+        self.servers.extend(own.iter().map(|(_, address)| address.addr()));
+        self.drop_needless_interfaces(&own);
         self.add_checks();
         self.left_out.sort();
         self.left_out.dedup();

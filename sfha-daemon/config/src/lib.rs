@@ -41,7 +41,7 @@ mod ties;
 pub mod values;
 mod yaml;
 
-pub use render::new_file;
+pub use render::{new_file, new_isolated_file};
 pub use shared::Shared;
 pub use yaml::MAX_TEXT;
 
@@ -75,6 +75,8 @@ pub struct Context<'a> {
     pub cluster: Option<&'a str>,
     pub node: Option<&'a str>,
     pub nodes: Option<&'a [String]>,
+    /// Addresses of nodes.
+    pub addresses: &'a [std::net::IpAddr],
 }
 
 /// Result of [`check`].
@@ -89,13 +91,37 @@ pub struct Checked {
 /// Parses and checks a file.
 #[must_use]
 pub fn check(text: &str, context: &Context<'_>) -> Checked {
+    check_with(text, context, schema::read)
+}
+
+/// Parses and checks a file that has only the shared sections. If it has no `stonith` or no `corosync`, that section
+/// stays as it is in `current`: commands set these up, with secrets and certificates.
+#[must_use]
+pub fn check_shared(text: &str, context: &Context<'_>, current: &Shared) -> Checked {
+    check_with(text, context, |root, reader| {
+        let mut config = schema::read_shared(root, reader);
+        if root.get("stonith").is_none() {
+            config.shared.stonith.clone_from(&current.stonith);
+        }
+        if root.get("corosync").is_none() {
+            config.shared.qdevice.clone_from(&current.qdevice);
+        }
+        config
+    })
+}
+
+fn check_with(
+    text: &str,
+    context: &Context<'_>,
+    read: impl FnOnce(&yaml::Node, &mut reader::Reader<'_>) -> Config,
+) -> Checked {
     // The mark counts towards the size: callers cut a file off just after the limit.
     let text = if text.len() > MAX_TEXT { text } else { text.trim_start_matches(text::BOM) };
     let mut reader = reader::Reader::new(text);
     let Some(root) = yaml::parse(text, &mut reader.findings) else {
         return Checked { config: None, findings: reader.findings.into_vec() };
     };
-    let config = schema::read(&root, &mut reader);
+    let config = read(&root, &mut reader);
     // Entries beyond a limit are not read, so each reference to them would be one more error.
     if !reader.findings.keep_only_long_sections() {
         references::check(&config, &reader.places, context, &mut reader.findings);

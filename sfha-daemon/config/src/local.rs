@@ -1,4 +1,4 @@
-//! Settings of this node alone: access to the socket, metrics, and hooks.
+//! Settings of this node alone: access to the socket and to the mesh, metrics, and hooks.
 
 use std::collections::BTreeSet;
 use std::net::SocketAddr;
@@ -12,6 +12,8 @@ pub struct Local {
     pub access: Access,
     pub metrics: Option<Listen>,
     pub hooks: Vec<Hook>,
+    /// `mesh.isolated`: the addresses of the mesh can only be reached through it.
+    pub isolated: Option<bool>,
 }
 
 /// `logging:`; read when the daemon starts.

@@ -53,7 +53,7 @@ pub fn check(config: &Config, places: &Places, context: &Context<'_>, findings: 
             .with("name", name.as_str())
             .with_some("suggestion", closest(name, vips.iter().copied()));
     }
-    asking_vips(&config.shared, places, findings);
+    asking_others(&config.shared, places, context.addresses, findings);
     providers(&config.shared, places, findings);
     if let Some(nodes) = context.nodes {
         let unknown = places.nodes.iter().filter(|(_, name, _)| nodes.iter().all(|node| node != name));
@@ -107,8 +107,8 @@ fn providers(shared: &Shared, places: &Places, findings: &mut Findings<'_>) {
     }
 }
 
-/// Warns of checks that should move a VIP and ask one: they have the same result on all nodes.
-fn asking_vips(shared: &Shared, places: &Places, findings: &mut Findings<'_>) {
+/// Warns of checks that should move a VIP and ask a VIP or one node: they have the same result on all nodes.
+fn asking_others(shared: &Shared, places: &Places, of_nodes: &[IpAddr], findings: &mut Findings<'_>) {
     let own = places.vip_checks.iter().map(|(name, at)| ("vips", shared.vip_checks.get(name), at));
     let others = places.checks.iter().map(|(name, at)| ("health_checks", shared.checks.get(name), at));
     for (list, check, at) in own.chain(others) {
@@ -119,7 +119,31 @@ fn asking_vips(shared: &Shared, places: &Places, findings: &mut Findings<'_>) {
             let address = vip.address.addr().to_string();
             findings.warning(FindingCode::AsksVip, list, *at).with("value", address);
         }
+        // The holder has the VIPs among its addresses.
+        let is_node = |ip: &IpAddr| {
+            of_nodes.contains(ip)
+                && !ip.is_loopback()
+                && shared.vips.values().all(|vip| vip.address.addr() != *ip)
+        };
+        if let Some(address) =
+            check.filter(moves).and_then(|check| named_addresses(&check.probe).find(is_node))
+        {
+            findings.warning(FindingCode::AsksNode, list, *at).with("value", address.to_string());
+        }
     }
+}
+
+/// The addresses that a check connects to, or has among its arguments.
+pub fn named_addresses(probe: &Probe) -> impl Iterator<Item = IpAddr> {
+    let arguments = match probe {
+        Probe::Program { command, .. } => command.as_slice(),
+        _ => &[],
+    };
+    let is_text = |c: char| c.is_ascii_alphanumeric() || c == '.';
+    let words = arguments.iter().flat_map(move |argument| {
+        argument.split(move |c| !is_text(c)).chain(argument.split(move |c| !is_text(c) && c != ':'))
+    });
+    asked_address(probe).into_iter().chain(words.filter_map(|word| word.parse().ok()))
 }
 
 /// The address that a check connects to; `None` if it is given by name, or not in the file.

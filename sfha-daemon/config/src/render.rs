@@ -143,6 +143,12 @@ pub fn new_file(cluster: &str, node: &str, mesh: bool) -> String {
     )
 }
 
+/// The same for a node whose mesh is isolated.
+#[must_use]
+pub fn new_isolated_file(cluster: &str, node: &str) -> String {
+    new_file(cluster, node, true) + "  isolated: true\n"
+}
+
 /// Writes a text in YAML: plain if every YAML parser reads it as a text, otherwise in double quotes.
 fn quoted(text: &str) -> String {
     if is_plain(text) {

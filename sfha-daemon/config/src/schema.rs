@@ -13,7 +13,7 @@ use crate::render::{Field, Written};
 use crate::shared::{Entry, Shared};
 use crate::table::value::{flag, number, section};
 use crate::table::{Key, Table};
-use crate::yaml::Node;
+use crate::yaml::{Mark, Node, Value};
 
 mod checks;
 mod common;
@@ -32,11 +32,32 @@ const MAX_PRIORITY: u64 = 1_000_000;
 
 type Row = Key<Config>;
 
+/// The sections that differ from node to node.
+const LOCAL_SECTIONS: [&str; 6] = ["node", "mesh", "logging", "access", "metrics", "hooks"];
+
 static FILE: LazyLock<Table<Config>> = LazyLock::new(|| {
-    let keys = [
+    let head = [
         Row::section("cluster", &CLUSTER).required(),
         Row::section("node", &NODE).required(),
         Row::section("mesh", &MESH),
+    ];
+    let tail = [
+        Row::field("logging", section(&local::LOGGING), |it| &mut it.logging),
+        Row::field("access", section(&local::ACCESS), |it| &mut it.local.access),
+        Row::field("metrics", section(&local::METRICS), |it| &mut it.local.metrics),
+        Row::field("hooks", hooks::all(), |it| &mut it.local.hooks),
+    ];
+    Table::new(Config::default(), head.into_iter().chain(shared_sections()).chain(tail))
+});
+
+/// The file of `sfha apply`.
+static SHARED_FILE: LazyLock<Table<Config>> = LazyLock::new(|| {
+    let cluster = Row::section("cluster", &SHARED_CLUSTER);
+    Table::new(Config::default(), std::iter::once(cluster).chain(shared_sections()))
+});
+
+fn shared_sections() -> Vec<Row> {
+    vec![
         Row::section("corosync", &COROSYNC),
         Row::custom("vips", Kind::ListOfSections(vips::KEYS.describe())).reads(|config, file, reader| {
             read_list(file, "vips", MAX_VIPS, &vips::KEYS, vips::read, config, reader);
@@ -67,17 +88,16 @@ static FILE: LazyLock<Table<Config>> = LazyLock::new(|| {
         ),
         Row::custom("stonith", Kind::Section(stonith::KEYS.describe()))
             .reads(|config, file, reader| stonith::read(file, &mut config.shared, reader)),
-        Row::field("logging", section(&local::LOGGING), |it| &mut it.logging),
-        Row::field("access", section(&local::ACCESS), |it| &mut it.local.access),
-        Row::field("metrics", section(&local::METRICS), |it| &mut it.local.metrics),
-        Row::field("hooks", hooks::all(), |it| &mut it.local.hooks),
-    ];
-    Table::new(Config::default(), keys)
-});
+    ]
+}
 
-static CLUSTER: LazyLock<Table<Config>> = LazyLock::new(|| {
+static CLUSTER: LazyLock<Table<Config>> = LazyLock::new(|| cluster(Row::required));
+
+static SHARED_CLUSTER: LazyLock<Table<Config>> = LazyLock::new(|| cluster(|name| name));
+
+fn cluster(need_name: fn(Row) -> Row) -> Table<Config> {
     let keys = [
-        Row::field("name", name(), |it| &mut it.cluster).required().reads(|config, fields, reader| {
+        need_name(Row::field("name", name(), |it| &mut it.cluster)).reads(|config, fields, reader| {
             reader.places.cluster = (!config.cluster.is_empty()).then(|| fields.place("name"));
         }),
         Row::field("failback", flag(), |it| &mut it.shared.failback),
@@ -90,7 +110,7 @@ static CLUSTER: LazyLock<Table<Config>> = LazyLock::new(|| {
             .reads(|_, fields, reader| ignore_number(fields, "poll_interval_ms", reader)),
     ];
     Table::new(Config::default(), keys)
-});
+}
 
 static NODE: LazyLock<Table<Config>> = LazyLock::new(|| {
     let keys = [
@@ -104,7 +124,8 @@ static NODE: LazyLock<Table<Config>> = LazyLock::new(|| {
 
 static MESH: LazyLock<Table<Config>> = LazyLock::new(|| {
     let enabled = Row::field("enabled", flag().optional(), |it| &mut it.mesh);
-    Table::new(Config::default(), [enabled])
+    let isolated = Row::field("isolated", flag().optional(), |it| &mut it.local.isolated);
+    Table::new(Config::default(), [enabled, isolated])
 });
 
 static COROSYNC: LazyLock<Table<Config>> = LazyLock::new(|| {
@@ -115,9 +136,30 @@ static COROSYNC: LazyLock<Table<Config>> = LazyLock::new(|| {
 
 /// Reads the valid part of the tree.
 pub fn read(root: &Node, reader: &mut Reader<'_>) -> Config {
-    let mut config = FILE.blank();
-    if let Some(fields) = FILE.fields(root, "", reader) {
-        FILE.read_into(&mut config, &fields, reader);
+    read_with(&FILE, root, reader)
+}
+
+/// The same for a file that is for all nodes.
+pub fn read_shared(root: &Node, reader: &mut Reader<'_>) -> Config {
+    let mut root = root.clone();
+    if root.is_null() || matches!(&root.value, Value::Map(pairs) if pairs.is_empty()) {
+        // A template that has failed would otherwise remove all resources.
+        reader.findings.error(FindingCode::NoSection, "", Mark::START);
+    }
+    if let Value::Map(pairs) = &mut root.value {
+        pairs.retain(|(key, _)| {
+            let Some(name) = key.text().filter(|name| LOCAL_SECTIONS.contains(name)) else { return true };
+            reader.findings.error(FindingCode::LocalSection, name, key.at).with("name", name);
+            false
+        });
+    }
+    read_with(&SHARED_FILE, &root, reader)
+}
+
+fn read_with(file: &Table<Config>, root: &Node, reader: &mut Reader<'_>) -> Config {
+    let mut config = file.blank();
+    if let Some(fields) = file.fields(root, "", reader) {
+        file.read_into(&mut config, &fields, reader);
     }
     Config { secrets: std::mem::take(&mut reader.secrets), ..config }
 }

@@ -8,6 +8,7 @@ use super::*;
 use crate::stonith::PROXMOX_SECRET;
 
 mod errors;
+mod for_all_nodes;
 mod forms;
 mod limits;
 

@@ -150,6 +150,7 @@ fn base(map: &str, key: &str) -> Value {
         "services[]" if ["agent", "parameters"].contains(&key) => {
             json!({"name": "app", "type": "ocf", "agent": "heartbeat:Dummy"})
         }
+        "services[]" if key == "folder" => json!({"name": "app", "type": "compose", "folder": "/srv/app"}),
         "services[]" => json!({"name": "app"}),
         "vips[].check" | "services[].healthcheck" => probe,
         "health_checks[]" => {

@@ -146,8 +146,8 @@ pub enum Answered {
     Applied(u64),
     /// The holders of these VIPs were asked to announce them.
     Announced { vips: Vec<String> },
-    /// All members have forgotten the failures of a service.
-    Cleaned,
+    /// All members have received a cleanup or a restart.
+    Delivered,
     /// The resources are active on their new nodes.
     Moved { moves: Vec<Moved> },
 }

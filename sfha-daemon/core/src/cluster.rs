@@ -27,7 +27,6 @@ mod apart;
 mod as_member;
 mod authors;
 mod carriers;
-mod cleaning;
 mod delivery;
 mod dirty;
 mod disk;
@@ -55,6 +54,7 @@ mod ring_check;
 mod roles;
 mod rounds;
 mod runs;
+mod service_requests;
 mod service_status;
 mod services;
 mod settle;
@@ -77,6 +77,7 @@ use crate::ids::{Member, NodeId};
 use crate::state::ClusterState;
 use crate::time::{Time, Timing};
 
+pub use group::Departures;
 pub use heartbeat::is_heartbeat;
 pub use removal::may_stop_first;
 
@@ -246,6 +247,7 @@ impl Cluster {
                 self.begin_move(request, &Wanted { from: Some(from), to, names }, now);
             }
             Event::CleanUp { request, name } => self.begin_cleaning(request, name),
+            Event::Restart { request, name } => self.begin_restart(request, name),
             Event::Announce { request, names } => self.begin_announcement(request, &names),
             Event::By { author, request } => return self.handle_request_by(author, *request, now),
             Event::MeshDown { by } => self.send(authors::note(by, Asked::MeshDown)),
@@ -254,6 +256,7 @@ impl Cluster {
             Event::Heartbeat => self.send_heartbeat(now),
             Event::Vanished { name } => self.vanished(&name, now),
             Event::Impaired { name, impairment } => self.impairments.changed(name, impairment, now),
+            Event::ExitReason { name, reason } => self.conditions.set_exit_reason(name, reason),
             Event::Condition { condition } => self.conditions.set_own(*condition),
             Event::Guarded { name, lease_ms } => self.guarded(&name, lease_ms),
             Event::UnitChanged { name, state: UnitState::Died } => self.unit_died(&name, now),
@@ -347,12 +350,6 @@ impl Cluster {
     #[must_use]
     pub fn daemons(&self) -> BTreeSet<NodeId> {
         self.rounds.members().iter().map(|member| member.node).collect()
-    }
-
-    /// Names of the nodes whose daemon is about to stop.
-    #[must_use]
-    pub fn stopping(&self) -> BTreeSet<String> {
-        self.ledger.leaving.iter().map(|id| self.state.node_name(*id)).collect()
     }
 
     /// Names of the resources that this node has, or may have.

@@ -1,5 +1,6 @@
 //! The configuration, as set by operators.
 
+pub mod compose;
 pub mod fencing_settings;
 pub mod ocf;
 pub mod placeholders;
@@ -7,3 +8,9 @@ pub mod provider;
 pub mod qdevice;
 pub mod resources;
 pub mod route;
+
+/// Whether a service can run while its unit does not, so that every node has to look for it.
+#[must_use]
+pub fn is_probed(unit: &str) -> bool {
+    ocf::agent_of(unit).is_some() || compose::folder_of(unit).is_some()
+}

@@ -124,6 +124,8 @@ pub enum Event {
         /// Name of the service.
         name: String,
     },
+    /// An operator has a service restarted on its node. The answer comes when that has begun.
+    Restart { request: u64, name: String },
     /// An operator's request to move what one node holds.
     MoveFrom {
         /// Matches the request of `Answer`.
@@ -167,6 +169,8 @@ pub enum Event {
     },
     /// The condition of this node has changed.
     Condition { condition: Box<Condition> },
+    /// An OCF agent has said why it could not start a service.
+    ExitReason { name: String, reason: String },
     /// The guard of this node ends a service this long after its last renewal; `None`: it cannot, or no longer does.
     Guarded { name: String, lease_ms: Option<u64> },
     /// The unit of a configured service has changed state, for whatever reason. Sent on every node, and in order with

@@ -438,7 +438,9 @@ impl<'a> FencingView<'a> {
             }
             FencingCommand::Suspect { .. } | FencingCommand::SwitchOn { .. } => {
                 if self.own.actor(node).is_none() {
-                    return Err(Failure::new(ErrorCode::NoCandidate).with("name", name.clone()));
+                    return Err(Failure::new(ErrorCode::NoCandidate)
+                        .with("name", name.clone())
+                        .with("what", "fencing"));
                 }
                 if self.own.drivers(node).next().is_none() {
                     return Err(no_driver(name));

@@ -11,7 +11,7 @@
 //! Not reported: changes that this node sees only because it has just started or joined, and unknown states of short
 //! duration (no connection to Corosync, members agreeing on the state).
 
-use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -26,6 +26,7 @@ use crate::time::Time;
 
 pub mod absence;
 mod carriers;
+mod departures;
 mod differences;
 mod fencings;
 mod machines;
@@ -34,6 +35,8 @@ mod operator_actions;
 mod resources;
 #[cfg(test)]
 mod tests;
+
+pub use crate::cluster::Departures;
 
 /// An event can be the cause of events up to this much later.
 const MAX_CAUSE_AGE: Duration = Duration::from_secs(60);
@@ -172,6 +175,9 @@ pub struct Tracker {
     compared_state: Option<Arc<ClusterState>>,
     unreported: Vec<operator_actions::Unreported>,
     absence: absence::Absence,
+    departures: Departures,
+    /// The last loss of each node that no status showed, and when it was reported.
+    unnoticed_losses: BTreeMap<String, (u64, Time)>,
     conditions: BTreeMap<(Condition, String), Start>,
     recent: VecDeque<Recent>,
     events: Vec<HistoryEvent>,
@@ -198,6 +204,8 @@ impl Tracker {
             compared_state: None,
             unreported: Vec::new(),
             absence: absence::Absence::default(),
+            departures: Departures::default(),
+            unnoticed_losses: BTreeMap::new(),
             conditions: BTreeMap::new(),
             recent: VecDeque::new(),
             events: Vec::new(),
@@ -220,17 +228,17 @@ impl Tracker {
         events.map(|event| HistoryEvent { by: by.cloned(), ..event }).collect()
     }
 
-    /// Reports what has changed in the status, in fencing and in the state of the same moment. `stopping`: the nodes
-    /// whose daemon is about to stop, and no longer records anything.
+    /// Reports what has changed in the status, in fencing and in the state of the same moment.
     pub fn observe(
         &mut self,
         status: &Arc<ClusterStatus>,
         state: &Arc<ClusterState>,
-        stopping: BTreeSet<String>,
+        departures: Departures,
         now: Moment,
     ) -> Vec<HistoryEvent> {
-        (self.state, self.absence.stopping) = (Some(Arc::clone(state)), stopping);
+        self.state = Some(Arc::clone(state));
         self.events = self.fencings(&state.fencing, status.phase, |node| state.node_name(node), now);
+        self.follow_departures(departures);
         self.status(status, now)
     }
 
@@ -353,7 +361,10 @@ impl Tracker {
     }
 
     fn lost(&mut self, kind: EventKind, condition: Condition, node: &str) {
-        let id = self.emit(Draft::new(kind).node(node));
+        let id = match condition {
+            Condition::Standby => self.emit(Draft::new(kind).node(node)),
+            _ => self.departed(kind, node),
+        };
         self.begin(condition, node, Some(id), None, None);
     }
 
@@ -433,7 +444,7 @@ impl Tracker {
         let lasting = losses.iter().filter_map(|(loss, ends)| {
             self.lasting_event(|event| is(event, &[*loss]), |event| is(event, ends))
         });
-        lasting.max()
+        lasting.chain(self.unnoticed_loss(node)).max()
     }
 
     fn recent_quorum_event(&self) -> Option<u64> {
@@ -445,9 +456,9 @@ impl Tracker {
     /// holder releases them.
     fn interruption(&self, id: u64) -> Option<Time> {
         let event = self.recent.iter().find(|event| event.id == id)?;
-        use EventKind::{CheckFailed, FailoverRequested, ServiceFailed, StandbyOn};
-        let orderly = [StandbyOn, FailoverRequested, CheckFailed, ServiceFailed];
-        (!orderly.contains(&event.kind)).then_some(event.at)
+        use EventKind::{CheckFailed, FailoverRequested, RestartRequested, ServiceFailed, StandbyOn};
+        let orderly = [StandbyOn, FailoverRequested, RestartRequested, CheckFailed, ServiceFailed];
+        (!orderly.contains(&event.kind) && !self.is_unnoticed_loss(id)).then_some(event.at)
     }
 
     fn has_begun(&self, what: Condition, name: &str) -> bool {
@@ -472,7 +483,8 @@ impl Tracker {
                 | Condition::PeerAway
                 | Condition::LinkAway
         );
-        let is_timed = is_own || !self.absence.is_late;
+        let began_unseen = self.absence.is_late || cause.is_some_and(|cause| self.is_unnoticed_loss(cause));
+        let is_timed = is_own || !began_unseen;
         let begin = Start { at, is_timed, event, from: from.map(str::to_owned), cause };
         self.conditions.insert((what, name.to_owned()), begin);
     }

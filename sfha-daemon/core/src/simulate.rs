@@ -176,6 +176,12 @@ fn happen(group: &mut Group, sim_event: &SimEvent, request: u64, known: &Cluster
         SimEvent::Maintenance(on) => {
             group.propose(request, Command::SetMaintenance { on: *on, until: None });
         }
+        SimEvent::Maintained(name, on) => {
+            group.propose(request, Command::SetMaintained { name: name.clone(), on: *on });
+        }
+        SimEvent::Stopped(name, stopped) => {
+            group.propose(request, Command::SetStopped { name: name.clone(), stopped: *stopped });
+        }
         SimEvent::VipAdded(name, address) => {
             let (name, address, interface) = (name.clone(), *address, None);
             group.propose(request, Command::AddVip { name, address, interface });

@@ -26,8 +26,10 @@ use crate::ids::NodeId;
 use crate::state::fencing_state::FencingState;
 use crate::state::last_run::LastRun;
 use crate::state::rotation::Rotation;
+use crate::state::secrets::Secrets;
 
 pub mod absence;
+pub mod bootstrap_secret;
 pub mod command;
 pub mod device;
 pub mod fencing_command;
@@ -37,10 +39,16 @@ pub mod last_run;
 pub mod links;
 pub mod mesh;
 pub mod mesh_vips;
+pub mod names;
+pub mod own_endpoint;
 pub mod rotation;
+pub mod secrets;
 pub mod token;
 
-pub use format::{EXTENDED_STATE_FORMAT, FIRST_PROGRAM, LAST_RUN_FORMAT, NEWEST_STATE_FORMAT, STATE_FORMAT};
+pub use format::{
+    EXTENDED_STATE_FORMAT, FIRST_PROGRAM, LAST_RUN_FORMAT, NEWEST_STATE_FORMAT, ONE_RESOURCE_FORMAT,
+    STATE_FORMAT, is_before_third,
+};
 
 /// Profiles of failure detection, fastest first.
 pub const PROFILES: [&str; 4] = ["metal", "fast", "lan", "wan"];
@@ -107,6 +115,12 @@ pub struct ClusterState {
     /// When maintenance ends automatically, in seconds since 1970.
     #[serde(default)]
     pub maintenance_until: Option<i64>,
+    /// Resources that are in maintenance on their own.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub maintained: BTreeSet<String>,
+    /// Services that an operator has stopped.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub stopped: BTreeSet<String>,
     /// WireGuard peers that are not nodes, by name.
     #[serde(default)]
     pub peers: BTreeMap<String, ExtraPeer>,
@@ -142,6 +156,11 @@ pub struct ClusterState {
     /// By service.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub last_runs: BTreeMap<String, LastRun>,
+    #[serde(default, skip_serializing_if = "Secrets::is_default")]
+    pub secrets: Secrets,
+    /// Nodes keep the cluster's [`names`] in `/etc/hosts`.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub hosts: bool,
 }
 
 /// A WireGuard peer that is not a node: an administrator's laptop, a monitoring host.
@@ -214,6 +233,12 @@ pub struct Node {
 }
 
 impl Node {
+    /// All addresses that the cluster knows it by.
+    pub fn addresses(&self) -> impl Iterator<Item = IpAddr> + use<> {
+        let endpoint = self.endpoint.as_ref().and_then(|it| it.parse::<std::net::SocketAddr>().ok());
+        [Some(self.address), self.lan_address, endpoint.map(|it| it.ip())].into_iter().flatten()
+    }
+
     /// A node with default settings, without key and endpoint.
     pub fn new(name: impl Into<String>, address: IpAddr) -> Self {
         Self {
@@ -245,7 +270,7 @@ pub struct Invite {
     pub ip: Option<IpAddr>,
     /// Expiry, in seconds since 1970.
     pub expires: i64,
-    /// The node that accepts the one-time key.
+    /// The node that has made the token. Before 0.3.0, no other accepts the one-time key.
     pub initiator: NodeId,
     pub redeemed: Option<Redeemed>,
     /// The new node has become a member: the one-time key is no longer accepted.
@@ -279,6 +304,8 @@ impl ClusterState {
             invites: BTreeMap::new(),
             maintenance: false,
             maintenance_until: None,
+            maintained: BTreeSet::new(),
+            stopped: BTreeSet::new(),
             peers: BTreeMap::new(),
             auto_remove_after_s: None,
             mesh_mtu: None,
@@ -293,6 +320,8 @@ impl ClusterState {
             fencing: FencingState::default(),
             providers: Providers::new(),
             last_runs: BTreeMap::new(),
+            secrets: Secrets::default(),
+            hosts: false,
         };
         state.format = state.needed_format();
         state
@@ -386,6 +415,14 @@ impl ClusterState {
     #[must_use]
     pub fn node_name(&self, id: NodeId) -> String {
         self.nodes.get(&id).map_or_else(|| id.to_string(), |node| node.name.clone())
+    }
+
+    /// Whether a notice from that address on the LAN counts. A node that has missed a join needs those of nodes that it
+    /// does not know. But a removed node still has the cluster's secret.
+    #[must_use]
+    pub fn may_notify(&self, ip: IpAddr) -> bool {
+        let is_none_removed = (1..self.next_node_id).all(|id| self.nodes.contains_key(&id));
+        is_none_removed || self.nodes.values().any(|node| node.address == ip || node.lan_address == Some(ip))
     }
 
     /// The lowest free address of the mesh network.

@@ -4,7 +4,14 @@
 const SUFFIXES: [&str; 6] = [".service", ".socket", ".target", ".timer", ".mount", ".path"];
 
 /// Units that the cluster itself needs.
-const OWN: [&str; 4] = ["sfha.service", "sfha-wg.service", "sfha-guard.service", "corosync.service"];
+const OWN: [&str; 6] = [
+    "sfha.service",
+    "sfha-wg.service",
+    "sfha-guard.service",
+    "sfha-handover.service",
+    "sfha-hosts.service",
+    "corosync.service",
+];
 
 /// The full name of a unit, `.service` being the default type; `None` if the name is invalid.
 #[must_use]

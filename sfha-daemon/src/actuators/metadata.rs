@@ -15,7 +15,7 @@ struct Parameter {
     /// The deprecated name of the same parameter.
     obsoletes: Option<String>,
     kind: String,
-    /// The values that a `select` allows.
+    /// The values that a `select` allows, or that the description of a `boolean` quotes: some have a third one.
     options: Vec<String>,
     /// Its command-line option: the same for both names of a parameter.
     option: String,
@@ -93,6 +93,12 @@ impl Metadata {
                     }
                     _ => {}
                 },
+                Event::Text(text) => {
+                    if let Some((_, parameter)) = &mut current {
+                        let text = String::from_utf8_lossy(&text);
+                        parameter.options.extend(text.split('"').skip(1).step_by(2).map(str::to_owned));
+                    }
+                }
                 Event::End(tag) if tag.name().as_ref() == b"parameter" => {
                     parameters.extend(current.take());
                 }
@@ -161,11 +167,15 @@ impl Metadata {
 
 impl Parameter {
     fn takes(&self, value: &str) -> bool {
+        let is_option = self.options.iter().any(|option| option == value);
         match self.kind.as_str() {
             "integer" | "second" => value.parse::<i64>().is_ok(),
-            "boolean" => ["0", "1", "true", "false", "yes", "no", "on", "off"]
-                .contains(&value.to_ascii_lowercase().as_str()),
-            "select" => self.options.iter().any(|option| option == value),
+            "boolean" => {
+                is_option
+                    || ["0", "1", "true", "false", "yes", "no", "on", "off"]
+                        .contains(&value.to_ascii_lowercase().as_str())
+            }
+            "select" => is_option,
             _ => true,
         }
     }
@@ -184,6 +194,7 @@ mod tests {
 <parameter name="ipaddr" required="1" deprecated="1"><getopt mixed="-a"/><content type="string"/></parameter>
 <parameter name="ipport" required="0"><content type="integer" default="623"/></parameter>
 <parameter name="ssl" required="1"><content type="boolean" default="1"/></parameter>
+<parameter name="force"><longdesc>"true": all; "safe": with care</longdesc><content type="boolean"/></parameter>
 <parameter name="power_timeout"><content type="second" default="150"/></parameter>
 <parameter name="shell_timeout"><content type="second" default="3"/></parameter>
 <parameter name="auth"><content type="select"><option value="md5"/><option value="none"/></content></parameter>
@@ -204,6 +215,8 @@ mod tests {
         assert_eq!(check(&[("ip", "x"), ("ipprt", "1")]), wrong("ipprt", "unknown"));
         assert_eq!(check(&[("ip", "x"), ("ipport", "6x23")]), wrong("ipport", "value"));
         assert_eq!(check(&[("ip", "x"), ("ssl", "perhaps")]), wrong("ssl", "value"));
+        assert_eq!(check(&[("ip", "x"), ("force", "safe")]), Ok(()), "its description names it");
+        assert_eq!(check(&[("ip", "x"), ("force", "care")]), wrong("force", "value"));
         assert_eq!(check(&[("ip", "x"), ("auth", "md4")]), wrong("auth", "value"));
         assert_eq!(check(&[("ip", "x"), ("auth", "md5"), ("ssl", "1"), ("ipport", "1")]), Ok(()));
     }

@@ -7,19 +7,20 @@ use std::net::{IpAddr, SocketAddr, UdpSocket};
 use std::sync::{Arc, LazyLock, Mutex};
 use std::time::{Duration, Instant};
 
-use sfha_core::Event;
 use sfha_core::ids::Ring;
 use sfha_core::probing::notice::{Handover, Presence, RingNotice};
 use sfha_core::probing::packet::MAX_UDP_PAYLOAD;
 use sfha_core::probing::path::wire::MAX_DATAGRAM;
+use sfha_core::probing::size;
 use sfha_core::probing::survey::{Datagram, Report};
-use sfha_proto::Secret;
+use sfha_core::{ClusterState, Event};
 use socket2::Type;
-use tokio::sync::mpsc;
+use tokio::sync::{mpsc, watch};
 use tracing::{debug, warn};
 
 use crate::io::freebind;
 use crate::lock::lock;
+use crate::storage::keyring::Keyring;
 use crate::storage::paths::MESH_API_PORT;
 
 /// Time between two attempts to open the socket.
@@ -41,7 +42,7 @@ static INSTANCE: LazyLock<u32> = LazyLock::new(|| getrandom::u32().unwrap_or_def
 pub struct Notices {
     /// This node's address, in the mesh or on the LAN.
     address: IpAddr,
-    secret: Secret<Vec<u8>>,
+    secret: Keyring,
     events: mpsc::UnboundedSender<Event>,
     /// For sending; opened when it is first needed.
     socket: Mutex<Option<UdpSocket>>,
@@ -53,34 +54,34 @@ pub struct Notices {
 
 impl Notices {
     /// Received notices are sent to `events`.
-    pub fn new(address: IpAddr, secret: Secret<Vec<u8>>, events: mpsc::UnboundedSender<Event>) -> Arc<Self> {
+    pub fn new(address: IpAddr, secret: Keyring, events: mpsc::UnboundedSender<Event>) -> Arc<Self> {
         let (socket, rings, handovers) = Default::default();
         Arc::new(Self { address, secret, events, socket, rings, handovers })
     }
 
     /// The cluster's secret, which also proves probes.
-    pub fn secret(&self) -> &[u8] {
-        self.secret.reveal()
+    pub fn secret(&self) -> &Keyring {
+        &self.secret
     }
 
     /// Notifies these nodes of a ring. Does not block; the core repeats notices.
     pub fn notify(&self, nodes: Vec<IpAddr>, notice: &RingNotice) {
-        self.send(nodes, &notice.encode(self.secret()));
+        self.send(nodes, &notice.encode(self.secret.own().reveal()));
     }
 
     /// Reports to the members of a ring that this node is alive. Does not block.
     pub fn report_presence(&self, nodes: Vec<IpAddr>, presence: &Presence) {
-        self.send(nodes, &presence.encode(self.secret()));
+        self.send(nodes, &presence.encode(self.secret.own().reveal()));
     }
 
     /// Notifies a node that it may take a VIP. Does not block. The group carries the same message, later.
     pub fn hand_over(&self, node: IpAddr, handover: &Handover) {
-        self.send(vec![node], &handover.encode(self.secret()));
+        self.send(vec![node], &handover.encode(self.secret.own().reveal()));
     }
 
     /// Sends a report of the survey: in full size to `nodes`, and as it is to the `unconfirmed` ones. Does not block.
     pub fn survey(&self, nodes: Vec<IpAddr>, unconfirmed: Vec<IpAddr>, report: &Report) {
-        let mut bytes = report.encode(*INSTANCE, self.secret());
+        let mut bytes = report.encode(*INSTANCE, self.secret.own().reveal());
         self.send(unconfirmed, &bytes);
         let size = if self.address.is_ipv4() { MAX_UDP_PAYLOAD + IPV4_SAVES } else { MAX_UDP_PAYLOAD };
         bytes.resize(bytes.len().max(size.into()), b' ');
@@ -109,7 +110,7 @@ impl Notices {
 
     /// Handles a datagram; `false` if it is not a notice of this cluster.
     pub fn receive(&self, bytes: &[u8]) -> bool {
-        if let Some(handover) = Handover::parse(bytes, self.secret()) {
+        if let Some(handover) = self.secret.open(|secret| Handover::parse(bytes, secret)) {
             let (now, mut known) = (Instant::now(), lock(&self.handovers));
             known.retain(|_, at| now.duration_since(*at) < NOTICE_RETENTION);
             if known.insert(handover.clone(), now).is_none() {
@@ -118,15 +119,15 @@ impl Notices {
             }
             return true;
         }
-        if let Some(datagram) = Datagram::parse(bytes, self.secret()) {
+        if let Some(datagram) = self.secret.open(|secret| Datagram::parse(bytes, secret)) {
             let _ = self.events.send(Event::Surveyed { datagram: Box::new(datagram) });
             return true;
         }
-        if let Some(presence) = Presence::parse(bytes, self.secret()) {
+        if let Some(presence) = self.secret.open(|secret| Presence::parse(bytes, secret)) {
             let _ = self.events.send(Event::Present { presence });
             return true;
         }
-        let Some(notice) = RingNotice::parse(bytes, self.secret()) else { return false };
+        let Some(notice) = self.secret.open(|secret| RingNotice::parse(bytes, secret)) else { return false };
         let (now, mut rings) = (Instant::now(), lock(&self.rings));
         rings.retain(|_, at| now.duration_since(*at) < NOTICE_RETENTION);
         match rings.get(&notice.ring) {
@@ -142,7 +143,7 @@ impl Notices {
     }
 
     /// Receives notices on a LAN.
-    pub async fn listen(self: Arc<Self>) {
+    pub async fn listen(self: Arc<Self>, state: watch::Receiver<Arc<ClusterState>>) {
         let mut buffer = [0; MAX_DATAGRAM + 1];
         let mut logged = false;
         loop {
@@ -152,8 +153,12 @@ impl Notices {
                 Ok(socket) => {
                     logged = false;
                     while let Ok((length, from)) = socket.recv_from(&mut buffer).await {
-                        if !self.receive(&buffer[..length]) {
-                            debug!(%from, "datagram is not a notice");
+                        let (bytes, may_notify) = (&buffer[..length], state.borrow().may_notify(from.ip()));
+                        if let Some(answer) = size::Datagram::answer(bytes) {
+                            // It counts as lost.
+                            let _ = socket.try_send_to(&answer, from);
+                        } else if !may_notify || !self.receive(bytes) {
+                            debug!(%from, "datagram is not a notice of a member");
                         }
                     }
                 }
@@ -179,14 +184,20 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn notices_are_received_and_those_with_another_secret_are_not() {
+    async fn notices_are_received_and_those_with_another_secret_or_of_a_removed_node_are_not() {
         let notice = |seq| RingNotice { ring: Ring { node: 2, seq }, members: [2, 3].into() };
         let (one, mut events) = notices(b"secret", "127.7.7.1");
-        let task = tokio::spawn(Arc::clone(&one).listen());
+        let mut state =
+            ClusterState::new("prod", "lan", None, sfha_core::state::Node::new("n1", one.address));
+        state.nodes.insert(2, sfha_core::state::Node::new("n2", [127, 7, 7, 2].into()));
+        state.next_node_id = 4;
+        let task = tokio::spawn(Arc::clone(&one).listen(watch::channel(Arc::new(state)).1));
+        let (removed, _) = notices(b"secret", "127.7.7.6");
         let (other, _) = notices(b"secret", "127.7.7.2");
-        let (stranger, _) = notices(b"another", "127.7.7.3");
+        let (stranger, _) = notices(b"another", "127.7.7.2");
         let received = loop {
             stranger.notify(vec![one.address], &notice(12));
+            removed.notify(vec![one.address], &notice(16));
             other.notify(vec![one.address], &notice(8));
             // Until the socket is open, they are lost.
             match tokio::time::timeout(Duration::from_millis(50), events.recv()).await {

@@ -31,8 +31,10 @@ use crate::io::systemd::Systemd;
 use crate::storage::files;
 
 mod described;
+mod exit_reason;
 
 pub use described::{Described, check_changed};
+pub use exit_reason::exit_reason;
 
 /// Where agents are installed (OCF resource agent API, "The OCF_ROOT").
 const ROOT: &str = "/usr/lib/ocf";
@@ -47,6 +49,8 @@ const AGENT_SCAN_INTERVAL: Duration = Duration::from_secs(30);
 const INVALID_HERE: i32 = 2;
 const NOT_INSTALLED: i32 = 5;
 const NOT_RUNNING: i32 = 7;
+/// It runs, and may fail in future.
+const DEGRADED: i32 = 190;
 
 /// Held while templates are written and linked.
 static TURN: Mutex<()> = Mutex::const_new(());
@@ -228,7 +232,7 @@ fn escaped(value: &str) -> String {
 /// The code of a failed health check.
 pub async fn monitor(systemd: &Systemd, unit: &str) -> Result<(), CheckError> {
     match systemd.run(&ocf::monitor_unit(unit), Duration::from_millis(MAX_SERVICE_TIMEOUT_MS)).await {
-        Ok(0) => Ok(()),
+        Ok(0 | DEGRADED) => Ok(()),
         Ok(NOT_RUNNING) => Err(CheckError::from("unit-inactive")),
         Ok(status) => Err(CheckError::Other(format!("exit-{status}"))),
         Err(error) => {

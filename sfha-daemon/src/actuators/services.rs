@@ -16,8 +16,9 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::convert::Infallible;
 use std::sync::Mutex;
-use std::time::Duration;
+use std::time::{Duration, SystemTime};
 
+use sfha_core::config::is_probed;
 use sfha_core::config::ocf::agent_of;
 use sfha_core::config::resources::Service;
 use sfha_core::{ActionId, ClusterState, Event};
@@ -25,6 +26,7 @@ use sfha_proto::status::ResourceProblem;
 use tokio::sync::{mpsc, watch};
 use tracing::{info, warn};
 
+use crate::actuators::compose::Project;
 use crate::actuators::ocf;
 use crate::clock;
 use crate::error::describe;
@@ -149,7 +151,7 @@ impl Services {
         self.send(name, id, Job::Restart, service);
     }
 
-    /// Asks the agent of a service whether it runs. The action succeeds if it does not.
+    /// Asks the agent of a service, or Docker, whether it runs. The action succeeds if it does not.
     pub fn probe(&self, id: ActionId, name: String, service: Service) {
         self.send(name, id, Job::Probe, service);
     }
@@ -276,9 +278,25 @@ impl Task {
             _ => self.leases.clear(name, &service.unit),
         }
         let limit = Duration::from_millis(service.start_timeout_ms);
-        unit::start(&self.systemd, &service.unit, limit).await?;
+        let began = SystemTime::now();
+        unit::start(&self.systemd, &service.unit, limit)
+            .await
+            .inspect_err(|_| self.explain(service, began))?;
         info!(service = name, unit = service.unit, "service started");
         Ok(())
+    }
+
+    /// Tells the core why an agent's start has failed. No decision waits for that.
+    fn explain(&self, service: &Service, began: SystemTime) {
+        if agent_of(&service.unit).is_some() {
+            let (name, service, events) = (self.name.clone(), service.clone(), self.events.clone());
+            tokio::spawn(async move {
+                if let Some(reason) = ocf::exit_reason(&service, began).await {
+                    // Fails once the event loop has ended.
+                    let _ = events.send(Event::ExitReason { name, reason });
+                }
+            });
+        }
     }
 
     async fn stop(&self, service: &Service) -> Result<(), ResourceProblem> {
@@ -303,7 +321,10 @@ impl Task {
             warn!(service = name, %failure, "cannot probe the service");
             return Err(MAY_RUN.into());
         }
-        let may_run = ocf::probe(&self.systemd, &folder, &service.unit).await;
+        let may_run = match Project::of(&service.unit) {
+            Some(project) => project.probe().await,
+            None => ocf::probe(&self.systemd, &folder, &service.unit).await,
+        };
         match (may_run, is_listed) {
             (true, true) => {}
             (false, true) => self.kept.remove(name),
@@ -320,7 +341,7 @@ impl Task {
             let found = match self.systemd.parts(&service.unit).await {
                 Ok(parts) => {
                     // After a crash, it is too late to see where its processes were.
-                    if agent_of(&service.unit).is_none() {
+                    if !is_probed(&service.unit) {
                         self.kept.note(&self.name, |evidence| stop::observe(evidence, &parts));
                     }
                     killable::running_groups(&parts)

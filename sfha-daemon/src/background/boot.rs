@@ -15,17 +15,26 @@ use crate::engine::event_loop::CoreHandle;
 use crate::error::describe;
 use crate::io::systemd::Systemd;
 
+/// What `systemctl disable` runs for an init script.
+const SYSV_INSTALL: &str = "/lib/systemd/systemd-sysv-install";
+
 /// Runs until the event loop has ended. `joined`: this node has just become a member.
 pub async fn disable_new_units(systemd: Systemd, core: CoreHandle, joined: bool) {
     let mut states = core.watch_state();
     let mut known = BTreeSet::new();
     if !joined {
         known = units(&states.borrow_and_update());
+        for unit in &known {
+            if systemd.file_state(unit).await.is_ok_and(|state| state.as_deref() == Some("disabled")) {
+                disable_init_script(&systemd, unit).await;
+            }
+        }
     }
     loop {
         let now = units(&states.borrow_and_update());
         for unit in now.difference(&known) {
             disable(&systemd, unit).await;
+            disable_init_script(&systemd, unit).await;
         }
         known = now;
         if states.changed().await.is_err() {
@@ -67,6 +76,24 @@ pub async fn at_boot(systemd: &Systemd, unit: &str) -> Option<AtBoot> {
             wanted_by.iter().any(|by| BOOT_TARGETS.contains(&by.as_str())).then_some(AtBoot::Generated)
         }
         _ => None,
+    }
+}
+
+/// Debian's packages start a service at each upgrade if a runlevel has a link to its init script (invoke-rc.d(8)).
+/// `systemctl disable` changes these links, and systemd itself does not.
+async fn disable_init_script(systemd: &Systemd, unit: &str) {
+    let Some(script) = unit.strip_suffix(".service") else { return };
+    let links = ["S", "2", "3", "4", "5"]
+        .iter()
+        .filter_map(|level| std::fs::read_dir(format!("/etc/rc{level}.d")).ok());
+    let starts = |name: &str| name.starts_with('S') && name.get(3..) == Some(script);
+    if !links.flatten().flatten().any(|link| starts(&link.file_name().to_string_lossy())) {
+        return;
+    }
+    let command = [SYSV_INSTALL, "disable", script].map(str::to_owned).into();
+    match systemd.spawn(&format!("sfha-disable-{unit}"), command).await {
+        Ok(()) => info!(unit, "disabling its init script, so that an upgrade does not start it"),
+        Err(error) => warn!(unit, error = describe(&error), "cannot disable the init script of a service"),
     }
 }
 

@@ -18,7 +18,9 @@ use sfha_config::edit::{Stuck, edit};
 use sfha_config::stonith::LocalSecrets;
 use sfha_config::{Checked, Context, Shared};
 use sfha_core::{ClusterState, Command};
-use sfha_proto::config::{Change, EntryKind, FileState, NodeVersion, Propagated, Reloaded};
+use sfha_proto::config::{
+    Applied, ApplyParams, Change, EntryKind, FileState, NodeVersion, Propagated, Reloaded,
+};
 use sfha_proto::status::Phase;
 use sfha_proto::{ErrorCode, Failure};
 use tokio::sync::{Mutex, watch};
@@ -123,10 +125,24 @@ impl ConfigSync {
     /// # Errors
     /// `file-invalid` with all findings, or why the cluster refuses the change.
     pub async fn reload(&self, dry_run: bool) -> Result<Reloaded, Failure> {
+        self.send(None, dry_run).await
+    }
+
+    /// Makes the shared settings those of another file. `config.yml` follows as after any change.
+    ///
+    /// # Errors
+    /// As [`Self::reload`].
+    pub async fn apply(&self, file: ApplyParams) -> Result<Applied, Failure> {
+        let dry_run = file.dry_run;
+        let done = self.send(Some(Arc::new(file)), dry_run).await?;
+        Ok(Applied { changed: !done.changes.is_empty(), done })
+    }
+
+    async fn send(&self, other: Option<Arc<ApplyParams>>, dry_run: bool) -> Result<Reloaded, Failure> {
         let _turn = self.turn.lock().await;
         for _ in 0..MAX_RELOAD_ATTEMPTS {
             let state = self.core.state();
-            let plan = self.plan(&state).await?;
+            let plan = self.plan(&state, other.clone()).await?;
             if let Some(wanted) = &plan.wanted {
                 let services = wanted.services.iter().map(|(name, managed)| (name, &managed.service));
                 ocf::check_changed(&state.services, services).await?;
@@ -145,10 +161,14 @@ impl ConfigSync {
         Err(Failure::new(ErrorCode::ConfigChanged).with("revision", self.core.state().revision))
     }
 
-    async fn plan(&self, state: &Arc<ClusterState>) -> Result<Plan, Failure> {
+    async fn plan(
+        &self,
+        state: &Arc<ClusterState>,
+        other: Option<Arc<ApplyParams>>,
+    ) -> Result<Plan, Failure> {
         let (paths, state) = (self.paths.clone(), Arc::clone(state));
         let (cluster, node) = (self.cluster.clone(), self.node.clone());
-        files::off_loop(move || Plan::make(&paths, &state, &cluster, &node)).await
+        files::off_loop(move || Plan::make(&paths, &state, &cluster, &node, other.as_deref())).await
     }
 
     async fn carry_out(&self, plan: &Plan, state: &ClusterState) -> Result<(), Failure> {
@@ -211,20 +231,34 @@ struct Plan {
 }
 
 impl Plan {
-    fn make(paths: &Paths, state: &ClusterState, cluster: &str, node: &str) -> Result<Self, Failure> {
-        let names: Vec<String> = state.nodes.values().map(|node| node.name.clone()).collect();
-        let context = Context { cluster: Some(cluster), node: Some(node), nodes: Some(&names) };
-        let missing = || files::invalid(&paths.config(), "missing");
-        let (_, checked) = read(paths, &context)?.ok_or_else(missing)?;
-        let checked = checked.strict();
-        let Some(config) = checked.valid() else {
-            return Err(backup::mention(paths, failure(paths, &checked)));
-        };
+    fn make(
+        paths: &Paths,
+        state: &ClusterState,
+        cluster: &str,
+        node: &str,
+        other: Option<&ApplyParams>,
+    ) -> Result<Self, Failure> {
+        let names: Vec<String> =
+            state.nodes.values().map(|node| node.name.clone()).chain(state.removed_but_named()).collect();
+        let addresses: Vec<_> = state.nodes.values().flat_map(sfha_core::state::Node::addresses).collect();
+        let context =
+            Context { cluster: Some(cluster), node: Some(node), nodes: Some(&names), addresses: &addresses };
         let shared = Shared::from(&state.configured());
-        // Changes by other nodes that the file does not have yet are no local edits.
+        let missing = || files::invalid(&paths.config(), "missing");
+        let checked = match other {
+            Some(file) => sfha_config::check_shared(file.text.reveal(), &context, &shared).strict(),
+            None => read(paths, &context)?.ok_or_else(missing)?.1.strict(),
+        };
+        let Some(config) = checked.valid() else {
+            let of_other = other.and_then(|file| checked.failure(&file.path));
+            return Err(of_other.unwrap_or_else(|| backup::mention(paths, failure(paths, &checked))));
+        };
         let mut wanted = config.shared.clone();
-        for change in follow(paths, &wanted, &shared) {
-            wanted.apply(&change);
+        if other.is_none() {
+            // Changes by other nodes that the file does not have yet are no local edits.
+            for change in follow(paths, &wanted, &shared) {
+                wanted.apply(&change);
+            }
         }
         let mut changes: Vec<Change> =
             shared.changes_to(&wanted).iter().map(sfha_config::shared::Change::report).collect();

@@ -4,6 +4,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use sfha_core::probing::packet::MAX_PACKET;
+use sfha_core::state::secrets::Stage;
 use sfha_core::{ClusterState, NodeId};
 use sfha_proto::status::Phase;
 use tracing::{info, warn};
@@ -12,7 +13,7 @@ use crate::clock;
 use crate::engine::event_loop::CoreHandle;
 use crate::error::describe;
 use crate::io::corosync::{Corosync, remove_leftovers};
-use crate::io::systemd::{COROSYNC, Systemd};
+use crate::io::systemd::{COROSYNC, HANDOVER, Systemd};
 
 const UNIT_CHECK_INTERVAL: Duration = Duration::from_secs(2);
 
@@ -61,6 +62,20 @@ pub async fn keep_running<F: Future<Output = Option<ClusterState>>>(
     }
 }
 
+/// Starts the unit whose stop moves the resources away, whenever Corosync is back.
+pub async fn hand_over_before_stops(systemd: Systemd, core: CoreHandle) {
+    let mut status = core.watch_status();
+    while status.wait_for(|status| status.phase == Phase::Operational).await.is_ok() {
+        if let Err(error) = systemd.start_beside_jobs(HANDOVER).await {
+            warn!(error = describe(&error), "resources will not move before corosync is stopped");
+        }
+        // If the event loop has ended, so does this loop.
+        if status.wait_for(|status| status.phase == Phase::Disconnected).await.is_err() {
+            return;
+        }
+    }
+}
+
 /// Takes a state with another `corosync.conf`, for which Corosync has to end. The group brings all other changes.
 async fn adopt(state: ClusterState, systemd: &Systemd, core: &CoreHandle) {
     if state.corosync.config_version <= core.state().corosync.config_version {
@@ -90,7 +105,7 @@ async fn start(systemd: &Systemd) {
 
 /// A Corosync that stops in order makes the others form a ring at once. They could then take over from a third node
 /// that has just been cut off, before that node notices.
-async fn kill(systemd: &Systemd) {
+pub async fn kill(systemd: &Systemd) {
     if let Err(error) = systemd.kill(COROSYNC).await {
         warn!(error = describe(&error), "cannot stop corosync");
     }
@@ -134,7 +149,8 @@ pub async fn keep_versions(corosync: Arc<Corosync>, core: CoreHandle) {
         }
         let (state, status) = (core.state(), core.watch_status().borrow().clone());
         let settled = status.phase == Phase::Operational && core.is_coordinator();
-        if !settled || !state.removing.is_empty() {
+        // The renewal of the secret reloads by itself, once all members have the new key.
+        if !settled || !state.removing.is_empty() || state.secrets.stage() == Some(Stage::Writing) {
             behind_before = None;
             continue;
         }

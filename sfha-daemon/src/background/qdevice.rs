@@ -8,6 +8,7 @@ use sfha_carriers::resolver;
 use sfha_core::config::qdevice::Tls;
 use sfha_core::state::CorosyncSettings;
 use sfha_core::state::device::{Program, Step};
+use sfha_core::state::secrets::device_password;
 use sfha_core::{ClusterState, Command, NodeId};
 use sfha_proto::ErrorCode;
 use sfha_proto::status::{ClusterStatus, DeviceProblem, Phase};
@@ -152,8 +153,9 @@ impl Keeper {
 
     async fn start(&mut self, state: &ClusterState) -> Result<(), String> {
         let paths = &self.node.paths;
+        let password = device_password(self.node.secret.own().reveal(), &state.secrets.device_mask);
         let installed = match &state.corosync.certificate {
-            Some(certificate) => certificate::install(paths, self.node.secret.reveal(), certificate).await,
+            Some(certificate) => certificate::install(paths, &password, certificate).await,
             None => certificate::uninstall(paths),
         };
         if let Err(failure) = installed {

@@ -31,12 +31,16 @@ pub fn required_right(request: &Request) -> Right {
         Init(_) | Join(_) | Leave(_) | NodeRemove(_) | Reload(_) | Propagate => Right::Write,
         MeshToken(_) | MeshTokens | MeshRevoke(_) | MeshRotateKeys(_) | MeshAddPeer(_) => Right::Write,
         MeshRemovePeer(_) | MeshAutoRemove(_) | MeshSetMtu(_) | MeshUp | MeshDown(_) => Right::Write,
+        MeshHosts(_) | RotateSecrets => Right::Write,
         QdeviceRequest | QdeviceSet(_) | QdeviceRemove => Right::Write,
         VipAdd(_) | VipRemove(_) | VipAnnounce(_) | VipTest(_) | Profile(_) => Right::Write,
         // Its options say where a token is sent, and which program runs as root.
         VipAddVia(_) => Right::Root,
-        ServiceAdd(_) | ServiceRemove(_) => Right::Write,
+        // The file has the same options, and only root may edit `config.yml`.
+        Apply(_) => Right::Root,
+        MeshSetEndpoint(_) | ServiceAdd(_) | ServiceRemove(_) => Right::Write,
         Standby(_) | Unstandby(_) | Maintenance(_) | Failover(_) | ServiceCleanup(_) => Right::Operate,
+        ServiceStop(_) | ServiceStart(_) | ServiceRestart(_) | ResourceMaintenance(_) => Right::Operate,
         StonithFence(_) | StonithUnfence(_) | StonithConfirm(_) | StonithTest(_) => Right::Write,
         StonithCheck(_) | StonithConfigure(_) | Unknown(_) => Right::Write,
     }

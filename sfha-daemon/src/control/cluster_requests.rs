@@ -1,6 +1,7 @@
 //! Requests that change or show the cluster.
 
 use std::net::IpAddr;
+use std::time::Duration;
 
 use ipnet::IpNet;
 use sfha_core::refusal::invalid;
@@ -8,17 +9,25 @@ use sfha_core::state::command::bare_interface;
 use sfha_core::{Command, NodeId};
 use sfha_proto::mesh::MeshStatus;
 use sfha_proto::message::{
-    AutoRemoveParams, FailoverDone, FailoverParams, MtuParams, NodeParams, PeerAddParams, RotateDone,
-    RotateParams, VipAddParams, VipAnnounceParams, VipsAnnounced,
+    AutoRemoveParams, Credentials, EndpointParams, FailoverDone, FailoverParams, HostsParams, MtuParams,
+    NodeParams, PeerAddParams, RotateDone, RotateParams, SecretsRotated, VipAddParams, VipAnnounceParams,
+    VipsAnnounced,
 };
 use sfha_proto::status::ClusterStatus;
 use sfha_proto::{ErrorCode, Failure, SCHEMA};
 use tokio::time::Instant;
 
 use crate::background::members;
+use crate::control::hosts;
+use crate::io::systemd::Systemd;
 use crate::lifecycle::runtime::Runtime;
+use crate::mesh::own_endpoint;
 use crate::peers::rotation::rotate;
+use crate::peers::secrets;
 use crate::progress::Progress;
+
+/// Time for this node's interface to get a new MTU.
+const MTU_TIMEOUT: Duration = Duration::from_secs(5);
 
 pub async fn status(runtime: &Runtime) -> ClusterStatus {
     runtime.seen().await;
@@ -38,12 +47,46 @@ pub async fn rotate_keys(
     rotate(runtime.rotator.as_ref().ok_or_else(no_mesh)?, &params, progress).await
 }
 
+pub async fn rotate_secrets(runtime: &Runtime) -> Result<SecretsRotated, Failure> {
+    secrets::rotate(&runtime.node, &runtime.core).await?;
+    let (state, status) = (runtime.core.state(), runtime.status());
+    let credentials = [
+        (Credentials::Fencing, status.fencing.enabled),
+        (Credentials::Providers, state.vips.values().any(|vip| vip.via.has_provider())),
+        (Credentials::Qdevice, state.corosync.qdevice.is_some()),
+    ];
+    Ok(SecretsRotated {
+        schema: SCHEMA,
+        away: status.nodes.into_iter().filter(|node| !node.online).map(|node| node.name).collect(),
+        not_renewed: credentials.into_iter().filter_map(|(kind, is_used)| is_used.then_some(kind)).collect(),
+    })
+}
+
+pub async fn set_hosts(runtime: &Runtime, params: HostsParams) -> Result<(), Failure> {
+    match runtime.core.propose(Command::SetHosts { on: params.on }).await {
+        Err(failure) if failure.code != ErrorCode::AlreadySo => Err(failure),
+        _ => {
+            hosts::write(&runtime.node.paths, &Systemd::default(), &runtime.core.state().hosts_block()).await
+        }
+    }
+}
+
 pub async fn add_peer(runtime: &Runtime, params: PeerAddParams) -> Result<(), Failure> {
     members::add_peer(&runtime.core, params).await
 }
 
 pub async fn set_mtu(runtime: &Runtime, params: MtuParams) -> Result<(), Failure> {
-    runtime.core.propose(Command::SetMtu { mtu: params.mtu }).await
+    runtime.core.propose(Command::SetMtu { mtu: params.mtu }).await?;
+    let Some(mesh) = &runtime.mesh else { return Ok(()) };
+    let late =
+        || Failure::new(ErrorCode::TimedOut).with("what", "mtu").with("seconds", MTU_TIMEOUT.as_secs());
+    tokio::time::timeout(MTU_TIMEOUT, mesh.has_mtu(params.mtu)).await.map_err(|_| late())
+}
+
+pub fn set_endpoint(runtime: &Runtime, params: EndpointParams) -> Result<Command, Failure> {
+    let (file, _) = runtime.node.mesh.as_ref().ok_or_else(no_mesh)?;
+    let endpoint = own_endpoint::complete(&params.endpoint, file.port)?;
+    Ok(Command::SetEndpoint { node: runtime.node.me, endpoint: Some(endpoint) })
 }
 
 pub async fn set_auto_remove(runtime: &Runtime, params: AutoRemoveParams) -> Result<(), Failure> {
@@ -51,12 +94,12 @@ pub async fn set_auto_remove(runtime: &Runtime, params: AutoRemoveParams) -> Res
 }
 
 /// An address without a prefix length is its own network.
-pub fn add_vip(params: VipAddParams) -> Result<Command, Failure> {
-    let VipAddParams { name, address, interface } = params;
+pub fn add_vip(runtime: &Runtime, params: VipAddParams) -> Result<Command, Failure> {
+    let VipAddParams { name, address, interface, only } = params;
     let network = address.parse::<IpNet>().or_else(|_| address.parse::<IpAddr>().map(IpNet::from));
     let address = network.map_err(|_| invalid("address", &address, "cidr"))?;
     let interface = interface.map(|interface| bare_interface(&interface).to_owned());
-    Ok(Command::AddVip { name, address, interface })
+    runtime.core.state().with_only(Command::AddVip { name, address, interface }, only)
 }
 
 pub fn set_standby(runtime: &Runtime, params: NodeParams, standby: bool) -> Result<Command, Failure> {

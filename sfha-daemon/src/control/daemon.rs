@@ -246,6 +246,7 @@ fn blank_status(phase: Phase) -> ClusterStatus {
         load: None,
         left_ring: false,
         outdated: false,
+        rotating_secrets: None,
         mesh_detail: None,
     }
 }

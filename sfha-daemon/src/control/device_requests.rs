@@ -7,6 +7,7 @@ use base64::engine::general_purpose::STANDARD;
 use sfha_core::Command;
 use sfha_core::config::qdevice::{Algorithm, DeviceCertificate, QDEVICE_PORT, Qdevice, Tls};
 use sfha_core::config::resources::Configured;
+use sfha_core::state::secrets::device_password;
 use sfha_proto::message::{QdeviceParams, QdeviceRequest};
 use sfha_proto::{ErrorCode, Failure};
 
@@ -35,7 +36,8 @@ pub async fn set(runtime: &Runtime, params: QdeviceParams) -> Result<(), Failure
     };
     device.check()?;
     let node = &runtime.node;
-    let certificate = certificate::accept(&node.paths, node.secret.reveal(), &params.certificates).await?;
+    let password = device_password(node.secret.own().reveal(), &[]);
+    let certificate = certificate::accept(&node.paths, &password, &params.certificates).await?;
     configure(runtime, Some(&device), Some(&certificate)).await?;
     certificate::forget_request(&node.paths)?;
     let mut state = runtime.core.watch_state();

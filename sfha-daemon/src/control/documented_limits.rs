@@ -107,6 +107,8 @@ fn the_pages_have_the_sizes_and_times_of_the_code() {
         wide(&[MAX_DATAGRAM]),
         wide(&[sfha_config::MAX_TEXT]),
         wide(&[token::MAX_LENGTH]),
+        // A folder only imports from those above it, so the tests of `bootstrap` check this one.
+        vec![2048],
         wide(&[https::MAX_RESPONSE_BYTES]),
         vec![agent::MAX_OUTPUT_BYTES],
         wide(&[http::MAX_BODY_BYTES]),

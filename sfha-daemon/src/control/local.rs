@@ -93,10 +93,14 @@ fn read_sections(paths: &Paths) -> Option<Local> {
 
 /// Ignores errors in other sections.
 fn valid_sections(checked: &Checked) -> Option<Local> {
-    let sections = ["access", "metrics", "hooks"];
+    let sections = ["access", "metrics", "hooks", "mesh"];
     let ours = |key: &str| key.split(['.', '[']).next().is_some_and(|section| sections.contains(&section));
     if let Some(fault) = checked.errors().find(|finding| ours(&finding.key)) {
-        warn!(line = fault.line, key = fault.key, "config.yml is invalid; keeping access, metrics and hooks");
+        warn!(
+            line = fault.line,
+            key = fault.key,
+            "config.yml is invalid; keeping access, metrics, hooks and mesh"
+        );
         return None;
     }
     checked.config.as_ref().map(|config| config.local.clone())

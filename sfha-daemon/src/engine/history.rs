@@ -15,7 +15,7 @@ use std::sync::{Arc, Mutex};
 use jiff::Timestamp;
 use sfha_core::action::OperatorAction;
 use sfha_core::history::absence::{MAX_FETCHED, fetched_epoch, is_missed};
-use sfha_core::history::{Moment, Tracker};
+use sfha_core::history::{Departures, Moment, Tracker};
 use sfha_core::{ClusterState, Time};
 use sfha_proto::history::{Author, EventKind, History as Document, HistoryEvent, HistoryParams, Level};
 use sfha_proto::mesh::MeshStatus;
@@ -57,7 +57,7 @@ pub const MESSAGE_ID: &str = "8d1c5a0e6f7b4c33a2f94e0b7d615f2a";
 #[derive(Debug)]
 enum Seen {
     /// A published status, the state it was made from, and the nodes whose daemon is about to stop.
-    Status(Arc<ClusterStatus>, Arc<ClusterState>, BTreeSet<String>),
+    Status(Arc<ClusterStatus>, Arc<ClusterState>, Departures),
     OperatorAction(OperatorAction),
 }
 
@@ -73,8 +73,8 @@ pub struct Observer {
 
 impl Observer {
     /// Queues a status; drops it if the queue is full.
-    pub fn observe(&self, status: Arc<ClusterStatus>, state: Arc<ClusterState>, stopping: BTreeSet<String>) {
-        self.send(Seen::Status(status, state, stopping));
+    pub fn observe(&self, status: Arc<ClusterStatus>, state: Arc<ClusterState>, departures: Departures) {
+        self.send(Seen::Status(status, state, departures));
     }
 
     /// Queues what an operator has done, likewise.
@@ -301,8 +301,8 @@ impl Follower {
                     let Some((at, seen)) = seen else { return };
                     let now = self.moment(at);
                     let events = match seen {
-                        Seen::Status(status, state, stopping) => {
-                            self.tracker.observe(&status, &state, stopping, now)
+                        Seen::Status(status, state, departures) => {
+                            self.tracker.observe(&status, &state, departures, now)
                         }
                         Seen::OperatorAction(operator_action) => self.tracker.operator_action(operator_action, now),
                     };

@@ -29,6 +29,12 @@ pub const WG_DEVICE: &str = "sfha-wg.service";
 /// The unit of the program that ends services whose leases are over.
 pub const GUARD: &str = "sfha-guard.service";
 
+/// The unit that moves the resources away before Corosync stops.
+pub const HANDOVER: &str = "sfha-handover.service";
+
+/// Writes the cluster's names to `/etc/hosts`.
+pub const HOSTS: &str = "sfha-hosts.service";
+
 /// Suffix of service units.
 const SERVICE: &str = ".service";
 
@@ -159,6 +165,11 @@ impl Systemd {
         self.job("start", unit, deadline.saturating_duration_since(Instant::now())).await
     }
 
+    /// As [`Self::start`], but fails instead of cancelling a stop.
+    pub async fn start_beside_jobs(&self, unit: &str) -> Result<(), SystemdError> {
+        self.job_in_mode("start", unit, "fail", JOB_TIMEOUT).await
+    }
+
     /// Stops a unit and waits for its job.
     pub async fn stop(&self, unit: &str) -> Result<(), SystemdError> {
         self.job("stop", unit, JOB_TIMEOUT).await
@@ -264,6 +275,13 @@ impl Systemd {
             Err(error) if error.refusal() == Some("org.freedesktop.systemd1.NoSuchProcess") => Ok(()),
             outcome => outcome,
         }
+    }
+
+    /// Removes what systemd has stored for a unit that is stopped: for a timer, when it last ran.
+    pub async fn clean_state(&self, unit: &str) -> Result<(), SystemdError> {
+        let clean =
+            async { self.manager().await?.clean_unit(unit.to_owned(), vec!["state".to_owned()]).await };
+        with_time_limit("clean", unit, clean).await
     }
 
     /// The units that a timer, socket or path unit starts. They run on when it stops.

@@ -68,6 +68,9 @@ pub async fn clean_up(marker: &Marker, rest: Rest, paths: &Paths, systemd: &Syst
         warn!(error = describe(&error), "the guard of services is not stopped");
     }
     files::remove(&paths.leases())?;
+    if let Err(failure) = files::remove(&paths.sysctl()) {
+        warn!(%failure, "nonlocal_bind stays set at boot");
+    }
     // In a cluster without a mesh, an interface of that name is not ours.
     let had_mesh = paths.mesh().exists() || paths.wg_conf().exists();
     match Netlink::open().await {

@@ -18,7 +18,9 @@ use crate::io::netlink::Netlink;
 use crate::io::systemd::Systemd;
 use crate::io::wireguard::PrivateKey;
 use crate::lifecycle::runtime::{Runtime, ShutdownReason};
-use crate::lifecycle::setup::{Undo, check_corosync, check_mesh, check_numbers, node_name, written_files};
+use crate::lifecycle::setup::{
+    Undo, check_corosync, check_mesh, check_numbers, check_prepared, node_name, written_files,
+};
 use crate::lifecycle::tokens;
 use crate::mesh::{own_endpoint, underlay};
 use crate::peers::old_nodes;
@@ -80,6 +82,7 @@ impl Plan {
             return Err(invalid("profile", &profile, "profile"));
         }
         check_corosync(paths, params.force)?;
+        check_prepared(paths, &params.cluster, &name, params.force)?;
         let (netlink, _) = Netlink::open().await.map_err(|error| internal("netlink", &error))?;
         let detected = own_endpoint::detect(&netlink).await?;
         let Some(mesh) = &params.mesh else {
@@ -160,7 +163,9 @@ impl Plan {
         }
         old_nodes::save(paths, &BTreeSet::new())?;
         store::persist(paths, &state, 1)?;
-        let config = ConfigFile::new(&self.cluster, &self.name, self.mesh.is_some());
+        let isolated = self.mesh.is_some().then_some(true);
+        let config =
+            ConfigFile { isolated, ..ConfigFile::new(&self.cluster, &self.name, self.mesh.is_some()) };
         config.save(paths)?;
 
         if self.mesh.is_some() {

@@ -1,6 +1,6 @@
 //! `sfha join TOKEN`: makes this node a member of the cluster.
 //!
-//! The node generates its own key pair first. With the token's one-time key it makes a tunnel to the initiator and a
+//! The node generates its own key pair first. With the token's one-time key it makes a tunnel to a member and a
 //! [`channel`](crate::peers::channel) inside it, and asks for admission; the answer holds everything that a member
 //! knows. Then it changes to its own key, writes its files and starts Corosync. On a LAN there is no tunnel.
 //!
@@ -8,7 +8,8 @@
 //! invite's id.
 
 use std::collections::BTreeSet;
-use std::net::{IpAddr, SocketAddr};
+use std::net::IpAddr;
+use std::sync::OnceLock;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
@@ -30,15 +31,17 @@ use crate::engine::author;
 use crate::error::internal;
 use crate::io::netlink::Netlink;
 use crate::io::systemd::Systemd;
-use crate::io::wireguard::{Peer, PrivateKey};
+use crate::io::wireguard::PrivateKey;
 use crate::lifecycle::init::stop_stale_corosync;
 use crate::lifecycle::runtime::{Runtime, ShutdownReason};
-use crate::lifecycle::setup::{Undo, check_corosync, check_mesh, check_numbers, node_name, written_files};
+use crate::lifecycle::setup::{
+    Undo, check_corosync, check_mesh, check_numbers, check_prepared, node_name, written_files,
+};
 use crate::mesh;
 use crate::mesh::{own_endpoint, underlay};
 use crate::peers::api::{Admission, JoinRequest};
 use crate::peers::client::{NotOpened, Server};
-use crate::peers::old_nodes;
+use crate::peers::{echo, join_turn, old_nodes};
 use crate::progress::Progress;
 use crate::storage::config_file::ConfigFile;
 use crate::storage::files;
@@ -46,6 +49,7 @@ use crate::storage::mesh_file::MeshFile;
 use crate::storage::paths::{INTERFACE, MESH_API_PORT, Paths};
 use crate::storage::store::{self, Node};
 
+mod contact;
 mod lan;
 
 /// Deadline of a join if the request has none.
@@ -53,6 +57,12 @@ const DEFAULT_DEADLINE: Duration = Duration::from_secs(60);
 
 /// Time for a connection to the initiator through the tunnel, half of it for each key.
 const CONTACT_DEADLINE: Duration = Duration::from_secs(20);
+
+/// Pause between two requests while another node joins.
+const TURN_INTERVAL: Duration = Duration::from_millis(500);
+
+/// No request is repeated this close to the deadline: the refusal says more than a timeout.
+const TURN_MARGIN: Duration = Duration::from_secs(3);
 
 /// The own key of a join in progress.
 #[derive(Serialize, Deserialize)]
@@ -83,6 +93,7 @@ pub async fn join(
     token.check_expiry(unix_now())?;
     let name = node_name(params.name.as_deref())?;
     check_corosync(paths, params.force)?;
+    check_prepared(paths, &token.claims.cluster, &name, params.force)?;
     let (netlink, _) = Netlink::open().await.map_err(|error| internal("netlink", &error))?;
     let mut endpoint = None;
     let lan_address = match &token.claims.mesh {
@@ -91,7 +102,9 @@ pub async fn join(
             if let Some(given) = &params.endpoint {
                 endpoint = Some(own_endpoint::complete(given, mesh.port)?);
             }
-            check_mesh(&netlink, mesh.network, mesh.port).await?;
+            check_mesh(&netlink, mesh.network, mesh.port)
+                .await
+                .map_err(|failure| failure.with("kind", "join"))?;
             underlay::warn_if_tight(&netlink, endpoint.as_deref(), mesh.mtu).await;
             underlay::lan_address(&netlink, params.lan_ip.as_deref()).await?
         }
@@ -112,6 +125,7 @@ pub async fn join(
         timeout,
         deadline: Instant::now() + timeout,
         asked: AtomicBool::new(false),
+        path_mtu: OnceLock::new(),
     };
     let mut undo = Undo::new(paths);
     match attempt.carry_out(paths, &netlink, systemd, progress, &mut undo).await {
@@ -160,6 +174,7 @@ pub async fn finish(
         id: runtime.node.me,
         ip: address_of(&runtime.core.state(), runtime.node.me),
         elapsed_ms: progress.elapsed_ms(),
+        path_mtu: None,
     }))
 }
 
@@ -189,6 +204,8 @@ struct Attempt {
     deadline: Instant,
     /// Whether the cluster was asked for admission. It may have admitted the own key then.
     asked: AtomicBool,
+    /// The largest packet that reaches the initiator, if that is less than the MTU of the mesh.
+    path_mtu: OnceLock<u32>,
 }
 
 impl Attempt {
@@ -231,6 +248,7 @@ impl Attempt {
             id,
             ip: address_of(&node.state, id),
             elapsed_ms: 0,
+            path_mtu: self.path_mtu.get().copied(),
         };
         let runtime = Runtime::start(node, systemd.clone(), Some(progress)).await?;
 
@@ -254,35 +272,25 @@ impl Attempt {
         systemd: &Systemd,
         progress: &Progress,
     ) -> Result<Admission, Failure> {
-        let claims = &self.token.claims;
         let invite_key = self.invite_key()?;
-        let endpoint = mesh::lookup(&claims.initiator.endpoint)
-            .await
-            .ok_or_else(|| self.unreachable(NotOpened::NoResponse, Duration::ZERO))?;
-        let initiator = Peer {
-            public_key: claims.initiator.public_key.parse().map_err(|_| damaged("publicKey"))?,
-            endpoint: Some(endpoint),
-            allowed_ips: vec![sfha_core::state::mesh::host(claims.initiator.ip)],
-            keepalive: Some(sfha_core::state::mesh::KEEPALIVE_S),
-        };
+        let members = contact::members(&self.token).await?;
+        if members.is_empty() {
+            return Err(self.unreachable(NotOpened::NoResponse, Duration::ZERO));
+        }
         let mut failure = self.unreachable(NotOpened::NoResponse, CONTACT_DEADLINE);
         let half = Instant::now() + (self.deadline - Instant::now()) / 2;
         let keys = [(&invite_key, half), (key, self.deadline)];
         for (attempt, (tunnel_key, until)) in keys.into_iter().enumerate() {
             let device = mesh::bring_up(file, tunnel_key, netlink, systemd).await?;
-            device
-                .sync_peers(std::slice::from_ref(&initiator))
-                .await
-                .map_err(|error| mesh::failure(&error))?;
             if attempt == 0 {
                 progress.step(Step::Contacting);
             }
             let contact = (Instant::now() + CONTACT_DEADLINE / 2).min(until);
-            match self.ask(tunnel_key, key, contact, until, progress).await {
+            let Some(member) = contact::reach(&device, &members, contact).await? else { continue };
+            match self.ask(member, tunnel_key, key, contact, until, progress).await {
                 Err(Unanswered::NotOpened(NotOpened::NoResponse)) => {
-                    // Then the endpoint's port is open: a firewall on the interface or a stopped daemon is left.
-                    let handshake = device.wait_for_handshake(initiator.public_key, Duration::ZERO).await;
-                    if handshake.unwrap_or(false) && failure.code == ErrorCode::Unreachable {
+                    // The endpoint's port is open: a firewall on the interface or a stopped daemon is left.
+                    if failure.code == ErrorCode::Unreachable {
                         failure = failure.with("kind", "in-tunnel").with("port", MESH_API_PORT);
                     }
                 }
@@ -295,29 +303,37 @@ impl Attempt {
         Err(failure)
     }
 
-    /// Asks the initiator for admission, as the owner of the key `caller`. If the token is used, this node may have
+    /// Asks a member for admission, as the owner of the key `caller`. If the token is used, this node may have
     /// been admitted by an earlier request whose answer was lost. The answer can be repeated for its own key only.
     async fn ask(
         &self,
+        member: &Server,
         caller: &PrivateKey,
         key: &PrivateKey,
         contact: Instant,
         until: Instant,
         progress: &Progress,
     ) -> Result<Admission, Unanswered> {
-        let Initiator { ip, public_key, .. } = &self.token.claims.initiator;
-        let initiator = Server {
-            address: SocketAddr::new(*ip, MESH_API_PORT),
-            keys: vec![public_key.parse().map_err(|_| Unanswered::Failure(damaged("publicKey")))?],
-            may_be_old: self.token.claims.mesh.is_some() && !self.token.channel,
-        };
         let request = self.request(key);
-        let connection = initiator.open(caller, contact).await.map_err(Unanswered::NotOpened)?;
+        let connection = member.open(caller, contact).await.map_err(Unanswered::NotOpened)?;
+        if let Some(mesh) = &self.token.claims.mesh
+            && let Some(largest) = echo::narrow_path(member.address, mesh.mtu).await
+        {
+            warn!(largest, mtu = mesh.mtu, "large packets to the cluster are lost");
+            self.path_mtu.get_or_init(|| largest);
+        }
         progress.step(Step::Admission);
         self.asked.store(true, Ordering::Relaxed);
-        match connection.join(&request, until).await {
+        let mut answer = connection.join(&request, until).await;
+        while answer.as_ref().is_err_and(join_turn::will_pass) && Instant::now() + TURN_MARGIN < self.deadline
+        {
+            tokio::time::sleep(TURN_INTERVAL).await;
+            let connection = member.open(caller, self.deadline).await.map_err(Unanswered::NotOpened)?;
+            answer = connection.join(&request, self.deadline).await;
+        }
+        match answer {
             Err(used) if used.code == ErrorCode::TokenUsed && caller.public() != key.public() => {
-                let connection = initiator.open(key, until).await.map_err(Unanswered::NotOpened)?;
+                let connection = member.open(key, until).await.map_err(Unanswered::NotOpened)?;
                 connection.join(&request, until).await.map_err(Unanswered::Failure)
             }
             answer => answer.map_err(Unanswered::Failure),
@@ -418,7 +434,8 @@ fn write_files(
     };
     old_nodes::save(paths, &BTreeSet::new())?;
     store::persist(paths, &admission.state, admission.node)?;
-    let config = ConfigFile::new(&admission.state.cluster, name, mesh.is_some());
+    let isolated = (admission.isolated && mesh.is_some()).then_some(true);
+    let config = ConfigFile { isolated, ..ConfigFile::new(&admission.state.cluster, name, mesh.is_some()) };
     config.save(paths)?;
     Ok(Node {
         paths: paths.clone(),
@@ -426,7 +443,7 @@ fn write_files(
         config,
         mesh,
         lan_key,
-        secret,
+        secret: secret.into(),
         state: admission.state.clone(),
     })
 }

@@ -16,7 +16,7 @@ use crate::io::systemd::{COROSYNC, Systemd};
 use crate::mesh::take_down;
 use crate::storage::node_files::{node_files, put_back, replaced};
 use crate::storage::paths::{INTERFACE, Paths};
-use crate::storage::{backup, corosync_conf, files, store};
+use crate::storage::{backup, config_file, corosync_conf, files, store};
 
 /// Corosync's path on Debian.
 const COROSYNC_PROGRAM: &str = "/usr/sbin/corosync";
@@ -28,6 +28,9 @@ const DEBIANS_SETTINGS: &str = "totem{\nversion:2\ncluster_name:debian\ncrypto_c
 
 /// Where Proxmox VE mounts the configuration of its own cluster, `corosync.conf` included.
 const PROXMOX_FOLDER: &str = "etc/pve";
+
+/// A wider route leads to no network of its own: VPN clients cover the default route with `0.0.0.0/1` and `128.0.0.0/1`.
+const MIN_NETWORK_PREFIX: u8 = 8;
 
 /// The name of this node: as given, else the host's, without its domain.
 ///
@@ -58,6 +61,14 @@ pub fn check_corosync(paths: &Paths, force: bool) -> Result<(), Failure> {
         }
         _ => Ok(()),
     }
+}
+
+/// Checks a `config.yml` that the operator has prepared. With `force`, one that does not fit is set aside later.
+///
+/// # Errors
+/// `file-invalid`.
+pub fn check_prepared(paths: &Paths, cluster: &str, node: &str, force: bool) -> Result<(), Failure> {
+    if force { Ok(()) } else { config_file::check_names(paths, cluster, node) }
 }
 
 /// Proxmox VE needs the host's Corosync for its own cluster.
@@ -101,7 +112,8 @@ pub async fn check_mesh(netlink: &Netlink, network: IpNet, port: u16) -> Result<
     let routes = netlink.routes().await.map_err(|error| internal("routes", &error))?;
     let overlap = routes.into_iter().find(|route| {
         let net = route.destination;
-        net.prefix_len() > 0 && (net.contains(&network.network()) || network.contains(&net.network()))
+        net.prefix_len() >= MIN_NETWORK_PREFIX
+            && (net.contains(&network.network()) || network.contains(&net.network()))
     });
     if let Some(route) = overlap {
         return Err(Failure::new(ErrorCode::NetworkOverlap)
@@ -192,8 +204,12 @@ impl Undo {
         }
     }
 
-    /// Corosync's files may belong to another cluster. sfha writes `authkey` after `cluster.key`.
+    /// Corosync's files may belong to another cluster. sfha writes `authkey` after `cluster.key`, and `config.yml`
+    /// last of all.
     fn is_ours(&self, path: &Path) -> bool {
+        if *path == self.paths.config() {
+            return false;
+        }
         if *path == self.paths.corosync_conf() {
             return files::read_text(path)
                 .is_ok_and(|text| text.is_some_and(|text| corosync_conf::is_ours(&text)));
@@ -272,6 +288,18 @@ mod tests {
         for force in [false, true] {
             assert_eq!(check_corosync(&paths, force).unwrap_err().code, ErrorCode::ProxmoxHost);
         }
+    }
+
+    #[test]
+    fn only_the_route_to_a_network_overlaps_the_mesh() {
+        sfha_netns::in_namespace(async || {
+            sfha_netns::veth("v0", "v1");
+            let (netlink, mesh) = (Netlink::open_quiet().unwrap(), "10.100.0.0/24".parse().unwrap());
+            sfha_netns::ip("route add 0.0.0.0/1 dev v0");
+            assert_eq!(check_mesh(&netlink, mesh, 51820).await, Ok(()));
+            sfha_netns::ip("route add 10.0.0.0/8 dev v0");
+            assert_eq!(check_mesh(&netlink, mesh, 51820).await.unwrap_err().code, ErrorCode::NetworkOverlap);
+        });
     }
 
     #[test]

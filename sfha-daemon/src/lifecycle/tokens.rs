@@ -5,7 +5,7 @@ use std::net::{IpAddr, SocketAddr};
 use sfha_core::Command;
 use sfha_core::refusal::invalid;
 use sfha_core::state::command::rfc3339;
-use sfha_core::state::token::{Claims, Initiator, MeshClaims, Token};
+use sfha_core::state::token::{Claims, Initiator, MAX_LENGTH, MeshClaims, OtherMember, Token};
 use sfha_proto::mesh::{TokenListed, TokenMade, TokenState};
 use sfha_proto::message::TokenParams;
 use sfha_proto::{ErrorCode, Failure};
@@ -26,7 +26,7 @@ pub(crate) const MAX_LIFETIME_S: u64 = 30 * 86400;
 /// Length of an invite's id, in bytes.
 const ID_BYTES: usize = 5;
 
-/// Makes a token. Reserves an address for the new node, and makes this node accept the one-time key.
+/// Makes a token. Reserves an address for the new node, and makes the nodes accept the one-time key.
 ///
 /// # Errors
 /// Why the cluster refuses it, or `invalid-parameter`.
@@ -77,7 +77,9 @@ pub async fn make(runtime: &Runtime, params: &TokenParams) -> Result<TokenMade, 
         expires: rfc3339(expires),
         invite: id.clone(),
     };
-    let token = Token::new(claims, key.to_base64().into(), runtime.node.secret.reveal());
+    let token = Token::new(claims, key.to_base64().into(), runtime.node.secret.own().reveal());
+    // A terminal takes a line of 4095 bytes.
+    let token = token.with_others(other_members(runtime), MAX_LENGTH - 2);
     Ok(TokenMade {
         schema: sfha_proto::SCHEMA,
         token: token.encode().to_string(),
@@ -85,6 +87,16 @@ pub async fn make(runtime: &Runtime, params: &TokenParams) -> Result<TokenMade, 
         ip: invite.ip.map(|ip| ip.to_string()),
         expires: rfc3339(expires),
     })
+}
+
+/// The other members of a mesh that run and have an endpoint.
+fn other_members(runtime: &Runtime) -> Vec<OtherMember> {
+    let (state, status) = (runtime.core.state(), runtime.core.watch_status().borrow().clone());
+    let running = status.nodes.iter().filter(|node| node.daemon && node.id != runtime.node.me);
+    let nodes = running.filter_map(|node| state.nodes.get(&node.id));
+    nodes
+        .filter_map(|node| Some(OtherMember(node.address, node.public_key.clone()?, node.endpoint.clone()?)))
+        .collect()
 }
 
 /// All tokens that the state still lists.

@@ -1,4 +1,4 @@
-//! Enables packet forwarding in the kernel while this node is a relay.
+//! Enables packet forwarding in the kernel while this node is a relay, or leads peers to VIPs.
 
 use std::net::IpAddr;
 use std::path::Path;

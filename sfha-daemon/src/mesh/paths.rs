@@ -40,10 +40,6 @@ const REBIND_DELAY: Duration = Duration::from_secs(1);
 /// How long a node keeps forwarding enabled after it was last used as a relay.
 const RELAY_GRACE: Duration = Duration::from_secs(60);
 
-/// Bytes of the headers of IP and UDP.
-const IPV4_HEADERS: u32 = 28;
-const IPV6_HEADERS: u32 = 48;
-
 /// The results that the mesh task applies and shows immediately.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub struct Routes {
@@ -255,18 +251,24 @@ impl PathTask {
     }
 
     fn received(&mut self, bytes: &[u8], from: SocketAddr) {
+        // Also for a node that is about to join.
+        if let (Some(answer), Some(socket)) = (size::Datagram::answer(bytes), &self.socket) {
+            // It counts as lost.
+            let _ = SockRef::from(socket).send_to(&answer, &from.into());
+            return;
+        }
         let state = self.state.borrow().clone();
         let Some((id, node)) = state.nodes.iter().find(|(_, node)| node.address == from.ip()) else {
             debug!(%from, "ignoring a probe from an unknown address");
             return;
         };
-        match size::Datagram::parse(bytes) {
-            Some(size::Datagram::Probe(size)) => return self.send_size(*id, size::Datagram::Answer(size)),
-            Some(size::Datagram::Answer(size)) => return self.sizes.answered(*id, size, self.now()),
-            None => {}
+        if let Some(size::Datagram::Answer(size)) = size::Datagram::parse(bytes) {
+            return self.sizes.answered(*id, size, self.now());
         }
         let (ends, old) = (Ends { from: *id, to: self.me }, self.old_nodes.borrow().contains(id));
-        match ends.open(bytes, old, self.notices.secret()) {
+        let secrets = self.notices.secret();
+        let opened = secrets.open(|secret| ends.open(bytes, false, secret).ok());
+        match opened.map_or_else(|| ends.open(bytes, old, secrets.own().reveal()), Ok) {
             Ok((datagram, proven)) => self.core.receive(*id, &datagram, proven, self.now()),
             Err(_) if self.notices.receive(bytes) => {}
             Err(Malformed::Unproven) if self.unproven.insert(*id) => {
@@ -311,7 +313,10 @@ impl PathTask {
                 },
             ))
         };
-        let observed = state.nodes.iter().filter_map(observe).collect();
+        let observed: BTreeMap<NodeId, Observation> = state.nodes.iter().filter_map(observe).collect();
+        let relay = self.core.relays().values().find_map(|relay| observed.get(relay)?.endpoint);
+        let local = relay.and_then(source_towards).zip(status.port);
+        self.core.set_local(local.map(SocketAddr::from));
         self.core.observe(&observed, now);
     }
 
@@ -339,17 +344,15 @@ impl PathTask {
                 && health.get(&node.id) == Some(&Health::Connected)
         });
         for (node, size) in self.sizes.due(&answering.map(|node| node.id).collect(), mtu, self.now()) {
-            self.send_size(node, size::Datagram::Probe(size));
+            self.send_bytes(node, &size::Datagram::Probe(size).encode(size::headers(self.address)));
         }
     }
 
-    fn send_size(&self, node: NodeId, datagram: size::Datagram) {
-        let headers = if self.address.is_ipv4() { IPV4_HEADERS } else { IPV6_HEADERS };
-        self.send_bytes(node, &datagram.encode(headers));
-    }
-
     fn send(&self, node: NodeId, datagram: &Datagram) {
-        self.send_bytes(node, &Ends { from: self.me, to: node }.seal(datagram, self.notices.secret()));
+        self.send_bytes(
+            node,
+            &Ends { from: self.me, to: node }.seal(datagram, self.notices.secret().own().reveal()),
+        );
     }
 
     fn send_bytes(&self, node: NodeId, bytes: &[u8]) {
@@ -433,8 +436,18 @@ impl PathTask {
             }
             std::mem::replace(old, routes.clone()) != routes
         });
-        self.endpoints.remember(self.core.good_endpoints(now), &state.nodes.keys().copied().collect());
+        // With `routes: [default]`, a holder sends from its VIP.
+        let mut good = self.core.good_endpoints(now);
+        good.retain(|_, endpoint| state.vips.values().all(|vip| vip.address.addr() != endpoint.ip()));
+        self.endpoints.remember(good, &state.nodes.keys().copied().collect());
     }
+}
+
+/// The address that this node sends from. Nothing is sent.
+fn source_towards(to: SocketAddr) -> Option<IpAddr> {
+    let socket = Socket::new(Domain::for_address(to), Type::DGRAM, None).ok()?;
+    socket.connect(&to.into()).ok()?;
+    Some(socket.local_addr().ok()?.as_socket()?.ip())
 }
 
 fn micros(time: Duration) -> u64 {

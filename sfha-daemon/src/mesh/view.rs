@@ -23,6 +23,7 @@ pub(super) fn fill(
     me: NodeId,
     status: &DeviceStatus,
     paths: &Views,
+    key_changed: SystemTime,
 ) {
     view.up = true;
     view.auto_remove_after_s = state.auto_remove_after_s;
@@ -54,7 +55,7 @@ pub(super) fn fill(
         let mut peer = peer(name, other.address, &other.public_key, &other.endpoint, seen);
         peer.member = false;
         // Peers that are not nodes answer no probes.
-        peer.state = by_handshake(seen);
+        peer.state = by_handshake(seen.and_then(|seen| seen.latest_handshake), key_changed);
         view.peers.push(peer);
     }
     view.rotating = super::keys::under_way(state);
@@ -75,11 +76,12 @@ pub(super) fn pairs(state: &ClusterState, reported_paths: &[ReportedPath]) -> Ve
     reported_paths.iter().filter(known).map(pair).collect()
 }
 
-fn by_handshake(seen: Option<&wireguard::PeerStatus>) -> PeerState {
-    let age = seen.and_then(|seen| seen.latest_handshake).map(|at| at.elapsed().unwrap_or_default());
-    match age {
+fn by_handshake(latest: Option<SystemTime>, key_changed: SystemTime) -> PeerState {
+    match latest {
         None => PeerState::Never,
-        Some(age) if age <= SESSION_LIFETIME => PeerState::Connected,
+        Some(at) if at > key_changed && at.elapsed().unwrap_or_default() <= SESSION_LIFETIME => {
+            PeerState::Connected
+        }
         Some(_) => PeerState::Stale,
     }
 }

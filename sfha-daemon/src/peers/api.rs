@@ -1,5 +1,5 @@
 //! The requests between daemons, and who may send them. The client's key decides: that of an invite may join, that of a
-//! node may read the state and the history, and have this node's key rotated.
+//! node may read the state, the history and the secret, and have this node's key rotated.
 
 use std::net::{IpAddr, SocketAddr};
 use std::sync::Arc;
@@ -25,9 +25,10 @@ use crate::error::describe;
 use crate::io::corosync::Corosync;
 use crate::io::wireguard::{PrivateKey, PublicKey};
 use crate::mesh::MeshHandle;
-use crate::peers::old_nodes;
 use crate::peers::rotation::Rotator;
 use crate::peers::server::Service;
+use crate::peers::{join_turn, old_nodes};
+use crate::storage::config_file::ConfigFile;
 use crate::storage::files;
 use crate::storage::store::Node;
 
@@ -46,6 +47,11 @@ pub enum Request {
         /// The operator who asked for it.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         by: Option<Author>,
+    },
+    /// The answer is the cluster's secret with this id, in base64, if the node has it.
+    Secret {
+        /// As the state names it.
+        id: String,
     },
     /// The answer is a list of the events that a node has missed.
     Missed {
@@ -90,6 +96,9 @@ pub struct Admission {
     /// Corosync's key, base64.
     #[serde(serialize_with = "secret::reveal")]
     pub corosync_key: Secret<String>,
+    /// The mesh is isolated on the node that admits it.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub isolated: bool,
 }
 
 /// The dependencies of the API.
@@ -115,7 +124,7 @@ impl Service for Api {
     }
 
     fn authorise(&self, from: &PublicKey, request: &Request) -> Result<(), Failure> {
-        let outcome = authorise(&self.core.state(), self.node.secret.reveal(), from, request);
+        let outcome = authorise(&self.core.state(), self.node.secret.own().reveal(), from, request);
         if let (Request::Join(_), Err(failure)) = (request, &outcome) {
             warn!(%from, %failure, "join refused");
         }
@@ -128,6 +137,11 @@ impl Service for Api {
             Request::State => encode(&Ok(&*self.core.state())),
             Request::RotateKey { step, by } => {
                 encode(&on_behalf_of(by.map(Operator::from), self.rotate_key(step)).await)
+            }
+            Request::Secret { id } => {
+                let text =
+                    self.node.secret.find(&id).map(|secret| Zeroizing::new(STANDARD.encode(secret.reveal())));
+                encode(&Ok(text.as_ref().map(|text| text.as_str())))
             }
             Request::Missed { node, after } => encode(&Ok(self.history.missed_by(&node, after))),
         }
@@ -150,7 +164,7 @@ impl Api {
         // The joiner can only speak for its own users.
         let by = request.by.clone().map(|by| Author { node: request.name.clone(), ..by });
         let outcome = on_behalf_of(by.map(Operator::from), self.add_node(&request)).await;
-        if let Err(failure) = &outcome {
+        if let Some(failure) = outcome.as_ref().err().filter(|failure| !join_turn::will_pass(failure)) {
             warn!(name = request.name, %failure, "join failed");
         }
         outcome
@@ -163,6 +177,10 @@ impl Api {
             Some(mesh) => mesh.endpoint_of(&invite.public_key).await,
             None => None,
         };
+        let turn = match invite.redeemed {
+            Some(_) => None,
+            None => Some(join_turn::take().await?),
+        };
         let add = Command::AddNode {
             invite: request.claims.invite.clone(),
             name: request.name.clone(),
@@ -174,7 +192,10 @@ impl Api {
         match self.core.propose(add).await {
             // The same joiner repeats a request whose answer was lost.
             Err(failure) if failure.code == ErrorCode::AlreadySo => {}
-            other => other?,
+            other => other.map_err(|failure| join_turn::explain(&self.core, failure))?,
+        }
+        if let Some(turn) = turn {
+            turn.keep_until_started(&self.core, request.name.clone());
         }
         // All members have written the new corosync.conf by now; one reload applies it everywhere.
         self.corosync
@@ -190,8 +211,9 @@ impl Api {
         Ok(Admission {
             node,
             state: (*state).clone(),
-            secret: STANDARD.encode(self.node.secret.reveal()).into(),
+            secret: STANDARD.encode(self.node.secret.own().reveal()).into(),
             corosync_key: STANDARD.encode(&*key).into(),
+            isolated: matches!(ConfigFile::load(&self.node.paths), Ok(Some(file)) if file.isolated == Some(true)),
         })
     }
 
@@ -226,7 +248,7 @@ pub(super) fn authorise(
                 None => Err(not_permitted(from)),
             }
         }
-        Request::State | Request::RotateKey { .. } | Request::Missed { .. } => {
+        Request::State | Request::Secret { .. } | Request::RotateKey { .. } | Request::Missed { .. } => {
             state.node_of_key(&from).map(drop).ok_or_else(|| not_permitted(from))
         }
     }

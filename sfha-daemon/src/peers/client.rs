@@ -9,7 +9,7 @@ use sfha_core::state::Node as StateNode;
 use sfha_core::{ClusterState, NodeId};
 use sfha_proto::history::{Author, HistoryEvent};
 use sfha_proto::message::RotateStep;
-use sfha_proto::{ErrorCode, Failure};
+use sfha_proto::{ErrorCode, Failure, Secret};
 use tokio::net::TcpStream;
 use tokio::task::JoinSet;
 use tokio::time::Instant;
@@ -173,6 +173,17 @@ impl Connection {
         match self {
             Self::Channel(channel) => ask(*channel, &Request::Missed { node, after }, deadline).await,
             Self::Http(_) => Ok(Vec::new()),
+        }
+    }
+
+    /// Reads the cluster's secret with this id, in base64; `None` if the node does not have it.
+    ///
+    /// # Errors
+    /// As [`Connection::join`].
+    pub async fn secret(self, id: String, deadline: Instant) -> Result<Option<Secret<String>>, Failure> {
+        match self {
+            Self::Channel(channel) => ask(*channel, &Request::Secret { id }, deadline).await,
+            Self::Http(_) => Ok(None),
         }
     }
 

@@ -178,16 +178,15 @@ impl Rotator {
     /// Waits for unfinished joins: a joining node uses the key in its token until it is a member.
     async fn wait_for_joins(&self) {
         let mut state = self.core.watch_state();
-        let (me, now) = (self.me, unix_now());
+        let now = unix_now();
         let none = state.wait_for(|state| {
-            !state.invites.values().any(|invite| {
-                invite.initiator == me && invite.redeemed.is_some() && !invite.closed && invite.expires > now
-            })
+            !state
+                .invites
+                .values()
+                .any(|invite| invite.redeemed.is_some() && !invite.closed && invite.expires > now)
         });
         if tokio::time::timeout(JOIN_TIMEOUT, none).await.is_err() {
-            warn!(
-                "a join with a token of this node is not complete; the token becomes invalid with the old key"
-            );
+            warn!("a join is not complete; its token names the old key");
         }
     }
 
@@ -298,7 +297,7 @@ async fn rotate_node(
         .map_err(|error| error.failure(&node.name, &node.address.to_string(), REACH_TIMEOUT))?;
     let deadline = Instant::now() + REMOTE_TIMEOUT;
     connection
-        .rotate_key(&node.name, step, rotator.core.author(), rotator.node.secret.reveal(), deadline)
+        .rotate_key(&node.name, step, rotator.core.author(), rotator.node.secret.own().reveal(), deadline)
         .await
 }
 

@@ -20,6 +20,8 @@ pub struct ConfigFile {
     pub node: Named,
     /// Whether the cluster has a mesh.
     pub mesh: bool,
+    /// `mesh.isolated`.
+    pub isolated: Option<bool>,
 }
 
 /// A section of the file, as far as it is needed here.
@@ -32,7 +34,8 @@ pub struct Named {
 impl ConfigFile {
     /// The file of a node that was just set up.
     pub fn new(cluster: &str, node: &str, mesh: bool) -> Self {
-        Self { cluster: Named { name: cluster.to_owned() }, node: Named { name: node.to_owned() }, mesh }
+        let [cluster, node] = [cluster, node].map(|name| Named { name: name.to_owned() });
+        Self { cluster, node, mesh, isolated: None }
     }
 
     /// Reads it; `None` if this node has no cluster.
@@ -43,19 +46,28 @@ impl ConfigFile {
         let Some((_, checked)) = read(paths, &Context::default())? else { return Ok(None) };
         match &checked.config {
             Some(config) if !config.cluster.is_empty() && !config.node.is_empty() => {
-                Ok(Some(Self::new(&config.cluster, &config.node, config.mesh.unwrap_or_default())))
+                let file = Self::new(&config.cluster, &config.node, config.mesh.unwrap_or_default());
+                Ok(Some(Self { isolated: config.local.isolated, ..file }))
             }
             _ => Err(failure(paths, &checked)),
         }
     }
 
-    /// Writes the file of a node that was just set up. Resources are added later, from the state.
+    /// Writes the file of a node that was just set up. Resources are added later, from the state. A file that the
+    /// operator has prepared for this node stays.
     ///
     /// # Errors
     /// `file-write`.
     pub fn save(&self, paths: &Paths) -> Result<(), Failure> {
         save_base(paths, &Shared::default())?;
-        let text = sfha_config::new_file(&self.cluster.name, &self.node.name, self.mesh);
+        let (cluster, node) = (&self.cluster.name, &self.node.name);
+        if paths.config().exists() && check_names(paths, cluster, node).is_ok() {
+            return Ok(());
+        }
+        let text = match self.isolated {
+            Some(true) => sfha_config::new_isolated_file(cluster, node),
+            _ => sfha_config::new_file(cluster, node, self.mesh),
+        };
         files::write_atomic(&paths.config(), text.as_bytes(), 0o600)
     }
 }
@@ -69,6 +81,17 @@ pub fn read(paths: &Paths, context: &Context<'_>) -> Result<Option<(String, Chec
     let text = sfha_config::text::exact(&bytes).map_err(|error| files::not_utf8(&paths.config(), error))?;
     let checked = check(text, context).in_file(files::mode(&paths.config()).unwrap_or_default());
     Ok(Some((text.to_owned(), checked)))
+}
+
+/// Checks that the file, if there is one, is valid for this node of this cluster.
+///
+/// # Errors
+/// `file-invalid` with all findings.
+pub fn check_names(paths: &Paths, cluster: &str, node: &str) -> Result<(), Failure> {
+    match read(paths, &Context { cluster: Some(cluster), node: Some(node), ..Context::default() })? {
+        Some((_, checked)) if checked.valid().is_none() => Err(failure(paths, &checked)),
+        _ => Ok(()),
+    }
 }
 
 /// The section `logging`, or its defaults if the file cannot be read.

@@ -28,7 +28,7 @@ pub struct MeshFile {
     pub port: u16,
     /// MTU, in bytes, until `sfha mesh set-mtu` has put one into the state.
     pub mtu: u32,
-    /// The endpoint at which other nodes reach this one, `HOST:PORT`.
+    /// The endpoint at which other nodes reach this one, `HOST:PORT`. Rewritten by the daemon.
     #[serde(default)]
     pub endpoint: Option<String>,
     /// The other nodes and peers. Rewritten by the daemon.
@@ -98,8 +98,11 @@ impl MeshFile {
         }
     }
 
-    /// Sets the peers of node `me` to those in the state.
+    /// Sets the peers of node `me`, and its own endpoint, to those in the state.
     pub fn set_peers(&mut self, state: &ClusterState, me: NodeId) {
+        if let Some(endpoint) = state.nodes.get(&me).and_then(|node| node.endpoint.clone()) {
+            self.endpoint = Some(endpoint);
+        }
         let peer = |node: &sfha_core::state::Node| {
             let public_key = node.public_key.clone()?;
             Some(MeshFilePeer {

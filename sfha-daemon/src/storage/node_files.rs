@@ -53,6 +53,7 @@ pub fn node_files(paths: &Paths) -> Vec<NodeFile> {
         (paths.config(),           0o600,  NO,   Never,   YES,  YES,  YES),
         (paths.mesh(),             0o644,  NO,   Never,   YES,  YES,  YES),
         (paths.cluster_key(),      0o600,  YES,  Always,  YES,  NO,   YES),
+        (paths.next_cluster_key(), 0o600,  YES,  Never,   YES,  NO,   YES),
         (paths.private_key(),      0o600,  YES,  InMesh,  YES,  NO,   YES),
         (paths.next_key(),         0o600,  YES,  Never,   YES,  NO,   YES),
         (paths.public_key(),       0o644,  NO,   Never,   YES,  NO,   YES),

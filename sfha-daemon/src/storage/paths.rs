@@ -68,6 +68,8 @@ impl Paths {
         mesh: etc / "mesh.yml",
         /// The secret that signs tokens.
         cluster_key: etc / "cluster.key",
+        /// The next one, while it is being renewed.
+        next_cluster_key: etc / "cluster.next.key",
         /// This node's private key.
         private_key: etc / "wireguard/private.key",
         /// The next private key, while the key is being changed.
@@ -114,6 +116,14 @@ impl Paths {
         leases: run / "leases",
         /// Exists while this node has resources, for the quorum device.
         holder: run / "holder",
+        /// The rules of sfha's table in nftables, while it has any.
+        isolation: run / "isolation.nft",
+        /// The lines that `/etc/hosts` should have, for sfha-hosts.service.
+        hosts_block: run / "hosts",
+        /// The system's table of host names.
+        hosts: root / "etc/hosts",
+        /// Settings of the kernel that have to apply before the daemon starts.
+        sysctl: root / "etc/sysctl.d/60-sfha.conf",
         /// Corosync's working folder.
         corosync_state: run / "corosync",
         /// Corosync's configuration.

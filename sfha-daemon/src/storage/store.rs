@@ -1,5 +1,7 @@
 //! Loads a node from its files, and writes its state before a command is acknowledged.
 
+use std::path::Path;
+
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use sfha_core::config::qdevice::Qdevice;
@@ -13,9 +15,10 @@ use zeroize::Zeroizing;
 use crate::error::internal;
 use crate::io::wireguard::PrivateKey;
 use crate::storage::backup;
-use crate::storage::config_file::ConfigFile;
+use crate::storage::config_file::{self, ConfigFile};
 use crate::storage::corosync_conf::{ConfDevice, ConfNode, CorosyncConf, Profile, node_name, render};
 use crate::storage::files;
+use crate::storage::keyring::Keyring;
 use crate::storage::leaving::Marker;
 use crate::storage::mesh_file::MeshFile;
 use crate::storage::paths::Paths;
@@ -39,8 +42,8 @@ pub struct Node {
     pub mesh: Option<(MeshFile, PrivateKey)>,
     /// The key that authenticates this node on the LAN; `None` in a mesh, where the tunnel does.
     pub lan_key: Option<PrivateKey>,
-    /// The secret that signs tokens.
-    pub secret: Secret<Vec<u8>>,
+    /// The secret that signs tokens and datagrams.
+    pub secret: Keyring,
     /// The replicated state.
     pub state: ClusterState,
 }
@@ -59,9 +62,19 @@ impl Node {
     }
 
     fn read(paths: &Paths) -> Result<Option<Self>, Failure> {
+        if !has_cluster(paths) {
+            return Ok(None);
+        }
         let Some(config) = ConfigFile::load(paths)? else { return Ok(None) };
         let missing = |path: std::path::PathBuf| files::invalid(&path, "missing");
         let state = load_state(paths)?.ok_or_else(|| missing(paths.state()))?;
+        // The key tells which node this is, also if another node's file was copied here.
+        if let Some(key) = load_private_key(paths)?
+            && let Some(own) = state.node_of_key(&key.public().to_string())
+            && own.name != config.node.name
+        {
+            config_file::check_names(paths, &state.cluster, &own.name)?;
+        }
         let me = state.node_id(&config.node.name).ok_or_else(|| {
             let text = files::read_text(&paths.config()).ok().flatten().unwrap_or_default();
             files::invalid_at(
@@ -82,9 +95,15 @@ impl Node {
             None => load_private_key(paths)?,
             Some(_) => None,
         };
-        let secret = load_secret(paths)?.ok_or_else(|| missing(paths.cluster_key()))?;
+        let secret = load_secret(paths)?.ok_or_else(|| missing(paths.cluster_key()))?.into();
         Ok(Some(Self { paths: paths.clone(), me, config, mesh, lan_key, secret, state }))
     }
+}
+
+/// A `config.yml` alone makes no member: an operator may write one before `init` or `join`.
+pub fn has_cluster(paths: &Paths) -> bool {
+    let is_set_up = paths.state().exists() || paths.cluster_key().exists() && !paths.joining().exists();
+    paths.config().exists() && is_set_up
 }
 
 #[derive(serde::Deserialize)]
@@ -115,10 +134,13 @@ pub fn load_state(paths: &Paths) -> Result<Option<ClusterState>, Failure> {
 /// # Errors
 /// `file-mode`, `file-invalid`.
 pub fn load_secret(paths: &Paths) -> Result<Option<Secret<Vec<u8>>>, Failure> {
-    let path = paths.cluster_key();
-    let Some(bytes) = files::read_secret(&path)? else { return Ok(None) };
-    let wrong = |reason| files::invalid_at(&path, 1, reason);
-    let text = files::secret_text(&path, &bytes).map_err(|_| wrong("not base64"))?;
+    read_secret(&paths.cluster_key())
+}
+
+pub(super) fn read_secret(path: &Path) -> Result<Option<Secret<Vec<u8>>>, Failure> {
+    let Some(bytes) = files::read_secret(path)? else { return Ok(None) };
+    let wrong = |reason| files::invalid_at(path, 1, reason);
+    let text = files::secret_text(path, &bytes).map_err(|_| wrong("not base64"))?;
     let secret: Secret<_> = STANDARD.decode(text.trim()).map_err(|_| wrong("not base64"))?.into();
     if secret.reveal().len() < SECRET_BYTES {
         return Err(wrong("too short"));
@@ -131,8 +153,12 @@ pub fn load_secret(paths: &Paths) -> Result<Option<Secret<Vec<u8>>>, Failure> {
 /// # Errors
 /// `file-write`.
 pub fn save_secret(paths: &Paths, secret: &[u8]) -> Result<(), Failure> {
+    write_secret(&paths.cluster_key(), secret)
+}
+
+pub(super) fn write_secret(path: &Path, secret: &[u8]) -> Result<(), Failure> {
     let text = Zeroizing::new(format!("{}\n", STANDARD.encode(secret)));
-    files::write_atomic(&paths.cluster_key(), text.as_bytes(), 0o600)
+    files::write_atomic(path, text.as_bytes(), 0o600)
 }
 
 /// Random bytes from the kernel.

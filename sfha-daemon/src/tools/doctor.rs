@@ -20,7 +20,7 @@ mod gather;
 mod judge;
 mod nat;
 mod network;
-mod nftables;
+mod packets;
 mod readiness;
 mod services;
 

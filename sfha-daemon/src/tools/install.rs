@@ -10,6 +10,7 @@ use std::process::{Command, Stdio};
 
 use anyhow::{Context as _, Result, anyhow, bail, ensure};
 use nix::sys::stat::{Mode, umask};
+use sfha_proto::package_manager;
 
 use crate::storage::files;
 
@@ -27,13 +28,24 @@ const PACKAGE_FILES: [&str; 3] =
 
 const COROSYNC: [&str; 2] = ["/usr/sbin/corosync", "/usr/local/sbin/corosync"];
 
-/// Paths below [`PREFIX`], and their contents.
-pub(super) const TEXTS: [(&str, &str); 5] = [
+/// Paths below [`PREFIX`] unless they are absolute, and their contents.
+pub(super) const TEXTS: [(&str, &str); 10] = [
     ("lib/systemd/system/sfha.service", include_str!("../../../assets/systemd/sfha.service")),
     ("lib/systemd/system/sfha-wg.service", include_str!("../../../assets/systemd/sfha-wg.service")),
     ("lib/systemd/system/sfha-guard.service", include_str!("../../../assets/systemd/sfha-guard.service")),
+    (
+        "lib/systemd/system/sfha-handover.service",
+        include_str!("../../../assets/systemd/sfha-handover.service"),
+    ),
+    (
+        "lib/systemd/system/sfha-compose@.service",
+        include_str!("../../../assets/systemd/sfha-compose@.service"),
+    ),
+    ("lib/systemd/system/sfha-hosts.service", include_str!("../../../assets/systemd/sfha-hosts.service")),
     ("lib/sysusers.d/sfha.conf", include_str!("../../../assets/systemd/sfha.sysusers")),
     ("lib/tmpfiles.d/sfha.conf", include_str!("../../../assets/systemd/sfha.tmpfiles")),
+    ("/etc/NetworkManager/conf.d/90-sfha.conf", include_str!("../../../assets/host/network-manager.conf")),
+    ("/etc/needrestart/conf.d/sfha.conf", include_str!("../../../assets/host/needrestart.conf")),
 ];
 
 /// Paths below [`PREFIX`], and the shell that reads them.
@@ -56,10 +68,15 @@ pub fn install() -> Result<String> {
     if let Some(file) = first_existing(&PACKAGE_FILES) {
         bail!(
             "the sfha package is installed ({file}), and has all that this command would write.\n\
-             To use these programs instead, remove it first: apt remove sfha"
+             To use these programs instead, remove it first: {} remove sfha",
+            package_manager()
         );
     }
-    ensure!(first_existing(&COROSYNC).is_some(), "Corosync is missing.\nInstall it: apt install corosync");
+    ensure!(
+        first_existing(&COROSYNC).is_some(),
+        "Corosync is missing.\nInstall it: {} install corosync",
+        package_manager()
+    );
     let this = std::env::current_exe().context("cannot find this program")?;
     let files = contents(this.parent().unwrap_or(&this))?;
     let was_installed = is_installed();
@@ -91,7 +108,8 @@ pub fn uninstall() -> Result<String> {
     check_rights("uninstall")?;
     ensure!(
         is_installed(),
-        "sfhad install has installed nothing in {PREFIX}.\nTo remove the package: apt remove sfha"
+        "sfhad install has installed nothing in {PREFIX}.\nTo remove the package: {} remove sfha",
+        package_manager()
     );
     run_script(PRERM, "remove")?;
     let mut report = Vec::new();
@@ -199,13 +217,16 @@ mod tests {
         let units: String = TEXTS.iter().map(|(_, text)| relocated(text)).collect();
         let commands = units.lines().filter_map(|line| line.strip_prefix("Exec")?.split(['=', ' ']).nth(1));
         let ours: Vec<PathBuf> = commands.filter(|path| path.contains("sfha")).map(PathBuf::from).collect();
-        assert_eq!(ours, ["sfhad", "sfhad", "sfha-wg", "sfha-guard"].map(program));
+        assert_eq!(
+            ours,
+            ["sfhad", "sfhad", "sfha-wg", "sfha-guard", "sfhad", "sfhad", "sfhad", "sfhad"].map(program)
+        );
     }
 
     #[test]
     fn only_documentation_is_in_the_package_alone() {
         let list = include_str!("../../../assets/debian/files").lines().filter(|line| !line.starts_with('#'));
-        let paths = list.filter_map(|line| line.split(' ').nth(1)?.strip_prefix("usr/"));
+        let paths = list.filter_map(|line| Some(line.split(' ').nth(1)?.trim_start_matches("usr/")));
         let is_documentation =
             |path: &str| ["share/doc/", "share/man/", "share/lintian/"].iter().any(|at| path.starts_with(at));
         let name = |path: &'static str| path.rsplit('/').next().unwrap();

@@ -62,6 +62,7 @@ const PROGRAMS: &[(&str, &str, &[&str])] = &[
     ("system/disks.txt", "df", &["-h"]),
     ("system/time.txt", "timedatectl", &["status", "--no-pager"]),
     ("system/packages.txt", "dpkg-query", &["-W", "sfha", "corosync", "libknet1", "libqb100", "systemd"]),
+    ("system/rpms.txt", "rpm", &["-q", "sfha", "corosync", "libknet1", "libqb", "systemd"]),
     // Not `systemctl status`: it lists the arguments of the checks and hooks that are running.
     (
         "system/units.txt",

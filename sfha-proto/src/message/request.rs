@@ -8,12 +8,13 @@ use serde_json::Value;
 use serde_json::value::RawValue;
 
 use super::{
-    AutoRemoveParams, FailoverParams, ForceParams, InitParams, JoinParams, MaintenanceParams, MtuParams,
-    NameParams, NodeParams, PeerAddParams, QdeviceParams, RotateParams, ServiceAddParams, SubscribeParams,
-    TokenParams, VipAddParams, VipAnnounceParams,
+    AutoRemoveParams, EndpointParams, FailoverParams, ForceParams, HostsParams, InitParams, JoinParams,
+    MaintenanceParams, MtuParams, NameParams, NodeParams, PeerAddParams, QdeviceParams,
+    ResourceMaintenanceParams, RotateParams, ServiceAddParams, SubscribeParams, TokenParams, VipAddParams,
+    VipAnnounceParams,
 };
 use crate::carrier::VipAddViaParams;
-use crate::config::ReloadParams;
+use crate::config::{ApplyParams, ReloadParams};
 use crate::fencing::{
     ConfirmParams, FenceParams, FencedNodeParams, FencingHistoryParams, FencingSettingsParams,
     FencingTestParams,
@@ -107,6 +108,7 @@ requests! {
     /// Responds once every member has written it and Corosync has the new list.
     NODE_REMOVE "node.remove" NodeRemove(NameParams) -> "{}"
     RELOAD "reload" Reload(ReloadParams) -> "Reloaded"
+    APPLY "apply" Apply(ApplyParams) -> "Applied"
     PROPAGATE "propagate" Propagate -> "Propagated"
     /// `name` is that of the profile.
     PROFILE "profile" Profile(NameParams) -> "{}"
@@ -122,6 +124,9 @@ requests! {
     MESH_REMOVE_PEER "mesh.remove-peer" MeshRemovePeer(NameParams) -> "{}"
     MESH_AUTO_REMOVE "mesh.auto-remove" MeshAutoRemove(AutoRemoveParams) -> "{}"
     MESH_SET_MTU "mesh.set-mtu" MeshSetMtu(MtuParams) -> "{}"
+    MESH_SET_ENDPOINT "mesh.set-endpoint" MeshSetEndpoint(EndpointParams) -> "{}"
+    MESH_HOSTS "mesh.hosts" MeshHosts(HostsParams) -> "{}"
+    ROTATE_SECRETS "rotate-secrets" RotateSecrets -> "SecretsRotated"
     MESH_UP "mesh.up" MeshUp -> "{}"
     /// `force`: even if this node loses quorum.
     MESH_DOWN "mesh.down" MeshDown(ForceParams) -> "{}"
@@ -141,6 +146,13 @@ requests! {
     SERVICE_REMOVE "service.remove" ServiceRemove(NameParams) -> "{}"
     /// Forgets the failures of a service, which is then tried again.
     SERVICE_CLEANUP "service.cleanup" ServiceCleanup(NameParams) -> "{}"
+    /// Responds once the cluster has stored it. The status shows when the service has stopped.
+    SERVICE_STOP "service.stop" ServiceStop(NameParams) -> "{}"
+    SERVICE_START "service.start" ServiceStart(NameParams) -> "{}"
+    /// Responds once the restart has begun.
+    SERVICE_RESTART "service.restart" ServiceRestart(NameParams) -> "{}"
+    /// A method of its own, because earlier versions would ignore the name and suspend the whole cluster.
+    RESOURCE_MAINTENANCE "resource.maintenance" ResourceMaintenance(ResourceMaintenanceParams) -> "{}"
     STANDBY "standby" Standby(NodeParams) -> "{}"
     UNSTANDBY "unstandby" Unstandby(NodeParams) -> "{}"
     MAINTENANCE "maintenance" Maintenance(MaintenanceParams) -> "{}"

@@ -7,13 +7,16 @@ use jiff::Timestamp;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
+use sfha_core::state::is_before_third;
 use sfha_proto::documents::{self, Health, Nodes, Resources, Version, versioned};
 use sfha_proto::history::HistoryParams;
-use sfha_proto::message::{FailoverParams, MaintenanceParams, NodeParams, method};
+use sfha_proto::message::{FailoverParams, MaintenanceParams, NodeParams, ResourceMaintenanceParams, method};
 use sfha_proto::status::ClusterStatus;
 use sfha_proto::{ErrorCode, Failure};
 
-use crate::cli::{EventFilter, ForeignProgram, Global, NodeTask, ServiceTask, Switch, Task, VipTask};
+use crate::cli::{
+    EventFilter, ForeignProgram, Global, NodeTask, SecretTask, ServiceTask, Switch, Task, VipTask,
+};
 use crate::client::Connection;
 use crate::console::Look;
 use crate::console::{self, End, Source};
@@ -24,11 +27,13 @@ use crate::text::problem::Problem;
 use crate::text::{format, t};
 
 mod ask;
+mod bootstrap;
 mod carriers;
 mod check;
 pub mod complete;
 mod config;
 mod doctor;
+mod firewall;
 mod history;
 mod import;
 mod input;
@@ -47,6 +52,7 @@ mod simulate;
 mod start;
 mod stonith;
 mod vips;
+mod wait;
 
 /// Time limit of a request that changes nothing.
 const READ_TIMEOUT: Duration = Duration::from_secs(10);
@@ -86,6 +92,7 @@ fn has_demo(task: Option<&Task>) -> bool {
             | Task::ConfigCheck { .. }
             | Task::ConfigExample
             | Task::Import { .. }
+            | Task::Secret(_)
             | Task::Describe
             | Task::Completions { .. }
             | Task::Version
@@ -131,8 +138,11 @@ async fn run_task(global: &Global, task: Option<Task>) -> Result<(), Problem> {
         };
     };
     match task {
-        Task::Status { exit_code: true } => check(global).await,
-        Task::Status { exit_code: false } => print_status(global).await,
+        Task::Status { wait: Some(limit), mixed_versions, .. } => {
+            wait::until_all_ok(global, limit, mixed_versions).await
+        }
+        Task::Status { exit_code: true, .. } => check(global).await,
+        Task::Status { exit_code: false, .. } => print_status(global).await,
         Task::Dashboard(_) if global.json => print_status(global).await,
         Task::Dashboard(_) => dashboard(global).await,
         Task::Nodes => {
@@ -164,6 +174,9 @@ async fn run_task(global: &Global, task: Option<Task>) -> Result<(), Problem> {
         Task::Describe => history::describe(global),
         Task::Init(args) => setup::init(global, args).await,
         Task::Join(args) => setup::join(global, args).await,
+        Task::Secret(SecretTask::New { expires }) => bootstrap::new_secret(global, expires),
+        Task::Bootstrap(args) => bootstrap::run(global, args).await,
+        Task::RotateSecrets => rotate::secrets(global).await,
         Task::Leave { force } => members::leave(global, force).await,
         Task::Node(NodeTask::Remove { node }) => members::remove_node(global, node).await,
         Task::Mesh(task) => mesh::run(global, task).await,
@@ -183,15 +196,22 @@ async fn run_task(global: &Global, task: Option<Task>) -> Result<(), Problem> {
             let names = names.into_iter().collect();
             moves::failover(global, FailoverParams { from, to, names }).await
         }
-        Task::Maintenance { state, until, lasts } => {
+        Task::Maintenance { state, resource: Some(name), .. } => {
+            let on = state == Switch::On;
+            let done = crate::text::words::maintained(&name, on);
+            change(global, method::RESOURCE_MAINTENANCE, &ResourceMaintenanceParams { name, on }, done).await
+        }
+        Task::Maintenance { state, resource: None, until, lasts } => {
             maintenance(global, state == Switch::On, until.or(lasts)).await
         }
-        Task::ConfigCheck { file } => config::check_file(global, file.as_deref()),
+        Task::ConfigCheck { file } => config::check_file(global, file.as_deref()).await,
         Task::ConfigExample => config::example(global),
         Task::Reload { dry_run } => config::reload(global, dry_run).await,
+        Task::Apply { file, dry_run } => config::apply(global, &file, dry_run).await,
         Task::Propagate => config::propagate(global).await,
         Task::Profile { name } => config::profile(global, name).await,
         Task::Doctor => doctor::run(global),
+        Task::Firewall { change } => firewall::run(global, change.as_deref()),
         Task::Simulate { events } => simulate::run(global, events).await,
         Task::Report { file } => keep::report(global, file),
         Task::Backup { file } => keep::backup(global, &file),
@@ -243,6 +263,15 @@ async fn maintenance(global: &Global, on: bool, lasts: Option<Duration>) -> Resu
         None => t!("done-maintenance-off"),
     };
     change(global, method::MAINTENANCE, &MaintenanceParams { on, until }, done).await
+}
+
+/// A daemon before 0.3.0 ignores `only`, and would put the resource on any node.
+async fn check_only(global: &Global, only: &[String]) -> Result<(), Problem> {
+    if !only.is_empty() && is_before_third(&Connection::open(&global.socket).await?.greeting.sfha) {
+        let (text, next) = (t!("daemon-outdated", option = "--only"), t!("daemon-restart"));
+        return Err(Problem::local("daemon-outdated", 1, text, Some(next)));
+    }
+    Ok(())
 }
 
 async fn status(global: &Global) -> Result<ClusterStatus, Problem> {

@@ -87,9 +87,12 @@ fn values(command: &str, arg: &Arg) -> Candidates {
     let words =
         |words: Vec<String>| Candidates::Words(words.into_iter().map(|it| (it, String::new())).collect());
     Candidates::Names(match (command, arg.get_id().as_str()) {
-        (_, "node" | "to" | "from" | "prefer") => Names::Nodes,
+        (_, "node" | "to" | "from" | "prefer" | "only") => Names::Nodes,
         ("vip remove" | "vip test", "name") | ("vip announce", "names") => Names::Vips,
-        ("service remove" | "service cleanup", "name") => Names::Services,
+        (
+            "service remove" | "service cleanup" | "service stop" | "service start" | "service restart",
+            "name",
+        ) => Names::Services,
         ("failover", "names") | (_, "with" | "resource") => Names::Resources,
         ("mesh remove-peer", "name") => Names::Peers,
         ("mesh revoke", "id") => Names::Tokens,

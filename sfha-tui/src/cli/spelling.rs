@@ -82,7 +82,11 @@ pub fn vip(name: String, address: String, interface: Option<String>) -> (String,
 
 /// Name and unit of a service, in either order. `nginx.service nginx` means the same in both, and stays.
 pub fn service(name: String, unit: String) -> (String, String) {
-    let is_unit = |text: &str| text.starts_with("ocf:") || UNIT_TYPES.iter().any(|end| text.ends_with(end));
+    let is_unit = |text: &str| {
+        text.starts_with("ocf:")
+            || text.starts_with("compose:")
+            || UNIT_TYPES.iter().any(|end| text.ends_with(end))
+    };
     let is_swapped = is_unit(&name) && !is_unit(&unit) && name.strip_suffix(".service") != Some(&unit);
     if is_swapped { (unit, name) } else { (name, unit) }
 }

@@ -22,6 +22,11 @@ pub enum Task {
     Status {
         #[arg(long, help = t!("arg-exit-code"))]
         exit_code: bool,
+        #[arg(long, value_name = t!("value-duration"), value_parser = values::duration,
+              conflicts_with = "exit_code", help = t!("arg-wait"))]
+        wait: Option<Duration>,
+        #[arg(long, requires = "wait", help = t!("arg-mixed-versions"))]
+        mixed_versions: bool,
     },
     Dashboard(DashboardArgs),
     Nodes,
@@ -41,6 +46,10 @@ pub enum Task {
     Describe,
     Init(InitArgs),
     Join(JoinArgs),
+    #[command(subcommand)]
+    Secret(SecretTask),
+    Bootstrap(BootstrapArgs),
+    RotateSecrets,
     Leave {
         #[arg(long, help = t!("arg-leave-force"))]
         force: bool,
@@ -76,6 +85,9 @@ pub enum Task {
     Maintenance {
         #[arg(value_name = "on|off", help = t!("arg-on-off"))]
         state: Switch,
+        #[arg(value_name = t!("value-name"), conflicts_with_all = ["until", "lasts"],
+              help = t!("arg-maintenance-resource"))]
+        resource: Option<String>,
         #[arg(long, value_name = t!("value-since"), value_parser = values::until,
               help = t!("arg-maintenance-until", time = "18h00", duration = "2h"))]
         until: Option<Duration>,
@@ -92,12 +104,22 @@ pub enum Task {
         #[arg(long, help = t!("arg-reload-dry-run"))]
         dry_run: bool,
     },
+    Apply {
+        #[arg(value_name = t!("value-path"), help = t!("arg-apply-file"))]
+        file: PathBuf,
+        #[arg(long, help = t!("arg-reload-dry-run"))]
+        dry_run: bool,
+    },
     Propagate,
     Profile {
         #[arg(value_name = "metal|fast|lan|wan", value_parser = PROFILES, help = t!("arg-new-profile"))]
         name: String,
     },
     Doctor,
+    Firewall {
+        #[arg(value_name = "open|close", value_parser = ["open", "close"], help = t!("arg-firewall"))]
+        change: Option<String>,
+    },
     #[command(after_help = t!("simulate-events"))]
     Simulate {
         #[arg(value_name = t!("value-event"), required = true, help = t!("arg-events"))]
@@ -187,6 +209,8 @@ pub struct InitArgs {
     pub lan_ip: Option<String>,
     #[arg(long, value_name = "metal|fast|lan|wan", value_parser = PROFILES, help = t!("arg-profile"))]
     pub profile: Option<String>,
+    #[arg(long, help = t!("arg-open-firewall"))]
+    pub open_firewall: bool,
     #[arg(long, help = t!("arg-force"))]
     pub force: bool,
 }
@@ -206,6 +230,44 @@ pub struct JoinArgs {
     #[arg(long, value_name = t!("value-duration"), default_value = "60s", value_parser = values::duration,
           help = t!("arg-timeout"))]
     pub timeout: Duration,
+    #[arg(long, help = t!("arg-open-firewall"))]
+    pub open_firewall: bool,
+    #[arg(long, help = t!("arg-force"))]
+    pub force: bool,
+}
+
+#[derive(Debug, PartialEq, Eq, Subcommand)]
+pub enum SecretTask {
+    New {
+        #[arg(long, value_name = t!("value-duration"), default_value = "24h", value_parser = values::expires,
+              help = t!("arg-secret-expires"))]
+        expires: Duration,
+    },
+}
+
+#[derive(Args)]
+pub struct BootstrapArgs {
+    #[arg(long, value_name = t!("value-name"), help = t!("arg-cluster"))]
+    pub cluster: String,
+    #[arg(long, value_name = t!("value-path"), help = t!("arg-secret-file"))]
+    pub secret_file: PathBuf,
+    #[arg(long, value_name = format!("{},…", t!("value-host")), required = true, value_delimiter = ',',
+          action = ArgAction::Set, help = t!("arg-hosts"))]
+    pub hosts: Vec<String>,
+    #[arg(long, value_name = "IP/CIDR", default_value = "10.100.0.0/24", value_parser = values::cidr,
+          help = t!("arg-bootstrap-mesh"))]
+    pub mesh: String,
+    #[arg(long, value_parser = values::port, help = t!("arg-port"))]
+    pub port: Option<u16>,
+    #[arg(long, value_name = t!("value-node"), help = t!("arg-name"))]
+    pub name: Option<String>,
+    #[arg(long, value_name = "metal|fast|lan|wan", value_parser = PROFILES, help = t!("arg-profile"))]
+    pub profile: Option<String>,
+    #[arg(long, value_name = t!("value-duration"), default_value = "5m", value_parser = values::duration,
+          help = t!("arg-bootstrap-timeout"))]
+    pub timeout: Duration,
+    #[arg(long, help = t!("arg-open-firewall"))]
+    pub open_firewall: bool,
     #[arg(long, help = t!("arg-force"))]
     pub force: bool,
 }
@@ -265,6 +327,18 @@ pub enum MeshTask {
         #[arg(value_name = t!("value-bytes"), value_parser = values::mtu, help = t!("arg-set-mtu"))]
         mtu: u32,
     },
+    Hosts {
+        #[arg(value_name = "on|off", help = t!("arg-mesh-hosts"))]
+        state: Switch,
+    },
+    PeerConfig {
+        #[arg(value_name = t!("value-name"), help = t!("arg-peer-config"))]
+        name: String,
+    },
+    SetEndpoint {
+        #[arg(value_name = t!("value-endpoint"), help = t!("arg-set-endpoint"))]
+        endpoint: String,
+    },
     AutoRemove {
         #[arg(value_name = format!("{}|off", t!("value-duration")), value_parser = values::auto_remove,
               help = t!("arg-auto-remove"))]
@@ -284,6 +358,9 @@ pub enum VipTask {
         address: String,
         #[arg(help = t!("arg-vip-interface"))]
         interface: Option<String>,
+        #[arg(long, value_name = t!("value-nodes"), value_delimiter = ',', action = ArgAction::Set,
+              help = t!("arg-only"))]
+        only: Vec<String>,
         #[command(flatten)]
         carrier: CarrierArgs,
     },
@@ -318,6 +395,7 @@ pub struct CarrierArgs {
 }
 
 #[derive(Debug, PartialEq, Eq, Subcommand)]
+#[expect(clippy::large_enum_variant, reason = "there is only one")]
 pub enum ServiceTask {
     List,
     Add {
@@ -330,6 +408,9 @@ pub enum ServiceTask {
         #[arg(long, value_name = t!("value-nodes"), value_delimiter = ',', action = ArgAction::Set,
               help = t!("arg-service-prefer"))]
         prefer: Vec<String>,
+        #[arg(long, value_name = t!("value-nodes"), value_delimiter = ',', action = ArgAction::Set,
+              help = t!("arg-only"))]
+        only: Vec<String>,
         #[arg(long, value_name = t!("value-names"), value_delimiter = ',', action = ArgAction::Set,
               help = t!("arg-service-with"))]
         with: Vec<String>,
@@ -352,6 +433,18 @@ pub enum ServiceTask {
         parameters: Vec<(String, String)>,
     },
     Remove {
+        #[arg(value_name = t!("value-name"), help = t!("arg-service"))]
+        name: String,
+    },
+    Stop {
+        #[arg(value_name = t!("value-name"), help = t!("arg-service"))]
+        name: String,
+    },
+    Start {
+        #[arg(value_name = t!("value-name"), help = t!("arg-service"))]
+        name: String,
+    },
+    Restart {
         #[arg(value_name = t!("value-name"), help = t!("arg-service"))]
         name: String,
     },

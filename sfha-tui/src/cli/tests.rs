@@ -129,6 +129,7 @@ fn services_are_read_with_their_settings() {
         unit: "postgresql.service".into(),
         standby_unit: Some("replica".into()),
         prefer: vec!["node2".into(), "node3".into()],
+        only: Vec::new(),
         with: vec!["fs".into(), "web".into()],
         critical: Some(true),
         restarts: Some(2),

@@ -92,11 +92,11 @@ impl World {
                 Command::Configure { revision: self.state().revision, configured: Box::new(configured) }
             }
             Asked::VipAdd(params) => {
-                let VipAddParams { name, address, interface } = decode(params)?;
+                let VipAddParams { name, address, interface, only } = decode(params)?;
                 // An address without a prefix length is its own network.
                 let parsed = address.parse().or_else(|_| address.parse::<IpAddr>().map(Into::into));
                 let parsed = parsed.map_err(|_| invalid("address", &address, "cidr"))?;
-                Command::AddVip { name, address: parsed, interface }
+                self.state().with_only(Command::AddVip { name, address: parsed, interface }, only)?
             }
             Asked::VipRemove(params) => Command::RemoveVip { name: decode(params)?.name },
             Asked::ServiceAdd(params) => add_service(decode(params)?)?,
@@ -104,6 +104,16 @@ impl World {
             Asked::ServiceCleanup(params) => {
                 let name = decode(params)?.name;
                 return Ok(Next::Ask(Box::new(|request| Event::CleanUp { request, name }), Answer::Done));
+            }
+            Asked::ServiceStop(params) => Command::SetStopped { name: decode(params)?.name, stopped: true },
+            Asked::ServiceStart(params) => Command::SetStopped { name: decode(params)?.name, stopped: false },
+            Asked::ServiceRestart(params) => {
+                let name = decode(params)?.name;
+                return Ok(Next::Ask(Box::new(|request| Event::Restart { request, name }), Answer::Done));
+            }
+            Asked::ResourceMaintenance(params) => {
+                let params = decode(params)?;
+                Command::SetMaintained { name: params.name, on: params.on }
             }
             Asked::MeshAddPeer(params) => add_peer(decode(params)?)?,
             Asked::MeshRemovePeer(params) | Asked::NodeRemove(params) => {
@@ -170,7 +180,7 @@ impl World {
                 }
             };
             match (answered, result) {
-                (Answered::Applied(_), Answer::Done) | (Answered::Cleaned, _) => {
+                (Answered::Applied(_), Answer::Done) | (Answered::Delivered, _) => {
                     self.answer(tag, Ok(json!({})));
                 }
                 (Answered::Applied(_), Answer::Plan(plan)) => self.answer(tag, Ok(plan)),
@@ -270,6 +280,7 @@ fn add_service(params: ServiceAddParams) -> Result<Command, Failure> {
     let service = Service {
         standby_unit: params.standby_unit.map(standby).transpose()?,
         prefer: params.prefer,
+        only: params.only,
         with: params.with,
         critical: params.critical.unwrap_or(service.critical),
         restarts: params.restarts.unwrap_or(service.restarts),

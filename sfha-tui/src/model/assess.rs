@@ -40,6 +40,7 @@ pub fn concerns(status: &ClusterStatus) -> Vec<Concern> {
     let mut found = Vec::new();
     group(status, &mut found);
     waiting_fencing(&status.fencing, &mut found);
+    maintained(status, &mut found);
     nodes(status, &mut found);
     vips(status, &mut found);
     others(status, &mut found);
@@ -138,6 +139,10 @@ fn group(status: &ClusterStatus, found: &mut Vec<Concern>) {
     if status.phase == Phase::Operational && status.leader.is_none() {
         push(found, &About::Cluster, Tone::Warn, t!("concern-no-leader"));
     }
+    if let Some(names) = &status.rotating_secrets {
+        let text = t!("concern-secrets", count = names.len(), names = names.join(", "));
+        push(found, &About::Cluster, Tone::Warn, text);
+    }
     if status.maintenance {
         let until = status.maintenance_until.and_then(|until| Timestamp::from_second(until).ok());
         let text = match until {
@@ -149,6 +154,13 @@ fn group(status: &ClusterStatus, found: &mut Vec<Concern>) {
             None => t!("concern-maintenance"),
         };
         push(found, &About::Cluster, Tone::Warn, text);
+    }
+}
+
+fn maintained(status: &ClusterStatus, found: &mut Vec<Concern>) {
+    let names: Vec<&str> = status.maintained().collect();
+    if !names.is_empty() {
+        push(found, &About::Cluster, Tone::Warn, t!("concern-maintained", names = names.join(", ")));
     }
 }
 
@@ -248,6 +260,9 @@ fn others(status: &ClusterStatus, found: &mut Vec<Concern>) {
         let (tone, state) = words::service(service, status);
         let (name, about) = (service.name.as_str(), About::Service(service.name.clone()));
         match words::service_problem(service) {
+            _ if service.stopped && service.state == ServiceState::Stopped => {
+                push(found, &about, tone, t!("concern-stopped", name = name));
+            }
             Some(why) => {
                 let tone = if tone == Tone::Good { Tone::Warn } else { tone };
                 push(

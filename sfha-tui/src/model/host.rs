@@ -98,6 +98,11 @@ pub fn own_address() -> Option<IpAddr> {
     })
 }
 
+/// The addresses of this machine's interfaces.
+pub fn addresses() -> Vec<(String, IpNet)> {
+    interfaces().into_iter().flatten().filter_map(|(name, address)| Some((name, address?))).collect()
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -9,6 +9,8 @@ use sfha_proto::Secret;
 use sfha_proto::mesh::MeshStatus;
 use sfha_proto::status::ClusterStatus;
 
+use crate::text::t;
+
 /// Seconds between keepalives: a peer behind NAT has to keep its path open.
 const KEEPALIVE_S: u16 = 25;
 /// Stands for the private key of a peer that has its own keys.
@@ -36,13 +38,14 @@ pub fn free_address(mesh: &MeshStatus, status: &ClusterStatus) -> Option<IpAddr>
     network.hosts().rev().find(|ip| *ip != network.addr() && *ip != network.broadcast() && !used.contains(ip))
 }
 
-/// The configuration, with a tunnel to each node. `here`: an address of this machine, for a node that no other one
-/// has heard yet.
+/// The configuration, with a tunnel to each node. This node's also leads to the rest of the mesh: its VIPs. `here`: an
+/// address of this machine, for a node that no other one has heard yet.
 pub fn text(mesh: &MeshStatus, ip: &str, keys: Option<&Keys>, here: Option<IpAddr>) -> Secret<String> {
     let nodes = || mesh.peers.iter().filter(|peer| peer.member);
     let heard = nodes().find_map(|peer| peer.heard_at.clone());
     let endpoint = heard.or_else(|| Some(SocketAddr::new(here?, mesh.port).to_string()));
-    let own = (&mesh.public_key, mesh.address.split('/').next().unwrap_or_default(), endpoint.as_ref());
+    let network = mesh.address.parse().map(|own: IpNet| own.trunc().to_string()).unwrap_or_default();
+    let own = (&mesh.public_key, network.as_str(), endpoint.as_ref());
     let others = nodes().map(|peer| (&peer.public_key, peer.ip.as_str(), peer.endpoint.as_ref()));
     let key = keys.map_or(KEY_PLACEHOLDER, |keys| keys.private.reveal());
     // Without spaces, the QR code for three nodes fits into 80 columns.
@@ -54,6 +57,13 @@ pub fn text(mesh: &MeshStatus, ip: &str, keys: Option<&Keys>, here: Option<IpAdd
         }
     }
     Secret::new(text)
+}
+
+/// Warns of the peers that lose their tunnel when a node changes its key.
+pub fn cut_off_by_rotation(mesh: &MeshStatus) -> Option<String> {
+    let names: Vec<&str> =
+        mesh.peers.iter().filter(|peer| !peer.member).map(|peer| peer.name.as_str()).collect();
+    (!names.is_empty()).then(|| t!("rotate-cuts-off", names = names.join(", ")))
 }
 
 /// The lines of a QR code for light text on a dark background; `None` if the text is too long for one.
@@ -97,7 +107,7 @@ mod tests {
             config.reveal().lines().filter_map(|it| it.strip_prefix(key)).collect()
         };
         assert_eq!(values("PrivateKey="), [keys.private.reveal()]);
-        assert_eq!(values("AllowedIPs="), ["10.100.0.1", "10.100.0.2"]);
+        assert_eq!(values("AllowedIPs="), ["10.100.0.0/24", "10.100.0.2"]);
         assert_eq!(values("Endpoint="), ["[2001:db8::1]:51820", mesh.peers[0].endpoint.as_deref().unwrap()]);
         assert!(!format!("{keys:?} {config:?}").contains(keys.private.reveal()));
     }

@@ -35,6 +35,7 @@ pub fn arguments(details: &Map<String, Value>, code: &str) -> Arguments {
     for (name, value) in details {
         let value = match value {
             Value::Null => continue,
+            Value::String(text) if text.is_empty() && code == "no-candidate" => continue,
             Value::String(text) if name == "carrier_error" => {
                 args.insert(Cow::Borrowed("remedy"), FluentValue::from(carrier::remedy(text)));
                 FluentValue::from(carrier::error(text))
@@ -117,6 +118,7 @@ pub const DETAILS: &[&str] = &[
     "program",
     "reason",
     "remedy",
+    "resource",
     "revision",
     "seconds",
     "socket",

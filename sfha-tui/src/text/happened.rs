@@ -21,7 +21,10 @@ pub fn tone(event: &HistoryEvent) -> Tone {
         (Level::Info, EventKind::LeaderChanged | EventKind::ConfigChanged | EventKind::PeerKey) => {
             Tone::Plain
         }
-        (Level::Info, EventKind::FailoverRequested | EventKind::CleanupRequested) => Tone::Plain,
+        (
+            Level::Info,
+            EventKind::FailoverRequested | EventKind::CleanupRequested | EventKind::RestartRequested,
+        ) => Tone::Plain,
         (Level::Info, _) => Tone::Good,
     }
 }
@@ -81,7 +84,7 @@ fn fact(event: &HistoryEvent) -> String {
         EventKind::DaemonStarted => t!("event-daemon-started", node = node),
         EventKind::NodeAdded => t!("event-node-added", node = node),
         EventKind::NodeRemoved => t!("event-node-removed", node = node),
-        EventKind::NodeLost => t!("event-node-lost", node = node),
+        EventKind::NodeLost => t!("event-node-lost", node = node, how = detail),
         // The node was not lost before.
         EventKind::NodeBack if event.duration_ms.is_none() => t!("event-node-online", node = node),
         EventKind::NodeBack => t!("event-node-back", node = node),
@@ -95,7 +98,7 @@ fn fact(event: &HistoryEvent) -> String {
         EventKind::SinglePoint if detail == "relay" => t!("event-only-relay", node = node),
         EventKind::SinglePoint => t!("concern-only-node", node = node, names = name),
         EventKind::SinglePointOver => t!("event-single-point-over", node = node),
-        EventKind::DaemonLost => t!("event-daemon-lost", node = node),
+        EventKind::DaemonLost => t!("event-daemon-lost", node = node, how = detail),
         EventKind::DaemonBack => t!("event-daemon-back", node = node),
         EventKind::StandbyOn => t!("event-standby", node = node),
         EventKind::StandbyOff => t!("event-unstandby", node = node),
@@ -115,6 +118,7 @@ fn fact(event: &HistoryEvent) -> String {
         EventKind::ConfigChanged => t!("event-config-changed", version = detail),
         EventKind::FailoverRequested => t!("event-failover-requested", name = name, node = node),
         EventKind::CleanupRequested => t!("event-cleanup-requested", name = name),
+        EventKind::RestartRequested => t!("event-restart-requested", name = name),
         EventKind::MeshDownRequested => t!("event-mesh-down-requested", node = node),
         EventKind::VipAdded => t!("event-vip-added", name = name),
         EventKind::VipRemoved => t!("event-vip-removed", name = name),
@@ -146,6 +150,9 @@ fn fact(event: &HistoryEvent) -> String {
         EventKind::ServiceRemoved => t!("event-service-removed", name = name),
         EventKind::ServiceStarted => t!("event-service-started", name = name, node = node),
         EventKind::ServiceMoved => t!("event-service-moved", name = name, from = from, to = to),
+        EventKind::ServiceStopped if detail == "node-lost" => {
+            t!("event-service-lost", name = name, node = node)
+        }
         EventKind::ServiceStopped => t!("event-service-stopped", name = name, node = node),
         // Otherwise the detail is the number of failures.
         EventKind::ServiceFailed if detail.parse::<u32>().is_err() && event.detail.is_some() => {
@@ -181,6 +188,8 @@ fn fact_of_nodes(event: &HistoryEvent) -> String {
         EventKind::FencingStorm => t!("event-fencing-storm", node = node),
         EventKind::FencingConfirmed => t!("event-fencing-confirmed", node = node, by = detail),
         EventKind::FencingHandedOver => t!("event-fencing-handed-over", node = node, to = to),
+        // Without a proof that it is off.
+        EventKind::FencingOver if event.detail.is_none() => t!("event-fencing-needless", node = node),
         EventKind::FencingOver => t!("event-fencing-over", node = node),
         EventKind::UnfenceBegun => t!("event-unfence-begun", node = node, by = detail),
         EventKind::UnfenceDone => t!("event-unfence-done", node = node),

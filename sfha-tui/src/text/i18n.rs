@@ -57,6 +57,10 @@ fn load(tag: &str) -> FluentLanguageLoader {
     let loader = FluentLanguageLoader::new("sfha_tui", tag.parse().expect("a language tag"));
     loader.load_fallback_language(&Catalogues).expect("the catalogues are compiled in");
     loader.set_use_isolating(false);
+    loader.with_bundles_mut(|bundle| {
+        let added = bundle.add_function("PACKAGE_MANAGER", |_, _| sfha_proto::package_manager().into());
+        added.expect("it is added once");
+    });
     loader
 }
 

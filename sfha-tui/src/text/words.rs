@@ -133,6 +133,11 @@ pub fn service_place(service: &ServiceStatus, utf8: bool) -> String {
     place(service.holder.as_ref(), service.target.as_ref(), utf8)
 }
 
+/// The maintenance of one resource has begun or ended.
+pub fn maintained(name: &str, on: bool) -> String {
+    if on { t!("done-maintained-on", name = name) } else { t!("done-maintained-off", name = name) }
+}
+
 /// The problem of a VIP, if it has one.
 pub fn vip_problem(vip: &VipStatus) -> Option<String> {
     vip.problem.as_ref().map(problem).or_else(|| apart_from(&vip.apart_from))
@@ -148,8 +153,11 @@ pub fn service_problem(service: &ServiceStatus) -> Option<String> {
     let elsewhere = (!service.elsewhere.is_empty())
         .then(|| t!("service-elsewhere", names = service.elsewhere.join(", ")));
     let own = service.problem.as_ref().map(problem);
+    let said = service.exit_reasons.iter().next().filter(|_| own.is_some());
+    let said =
+        said.map(|(node, reason)| t!("service-exit-reason", node = node.as_str(), reason = reason.as_str()));
     let found: Vec<String> =
-        own.into_iter().chain(apart_from(&service.apart_from)).chain(elsewhere).collect();
+        own.into_iter().chain(said).chain(apart_from(&service.apart_from)).chain(elsewhere).collect();
     (!found.is_empty()).then(|| found.join(", "))
 }
 
@@ -232,6 +240,7 @@ pub fn peer(state: PeerState) -> (Tone, String) {
 pub fn service(service: &ServiceStatus, status: &ClusterStatus) -> (Tone, String) {
     match service.state {
         ServiceState::Stopped if is_cut_off(status) => (Tone::Bad, t!("service-unknown")),
+        ServiceState::Stopped if service.stopped => (Tone::Warn, t!("service-stopped-by-operator")),
         ServiceState::Active => (Tone::Good, t!("service-active")),
         ServiceState::Starting => (Tone::Warn, t!("service-starting")),
         ServiceState::Stopping => (Tone::Warn, t!("service-stopping")),
@@ -358,6 +367,7 @@ pub fn why_unserved(change: &Change) -> Option<String> {
     Some(match (change.why.as_ref()?, &change.waits_for) {
         (Unserved::Removed, _) => t!("simulate-why-removed"),
         (Unserved::NoQuorum, _) => t!("simulate-why-no-quorum"),
+        (Unserved::Stopped, _) => t!("simulate-why-stopped"),
         (Unserved::Maintenance, _) => t!("simulate-why-maintenance"),
         (Unserved::NoCandidate, _) => t!("simulate-why-no-candidate"),
         (Unserved::Stuck, _) => t!("simulate-why-stuck"),

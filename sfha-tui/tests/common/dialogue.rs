@@ -5,8 +5,8 @@ use std::process::Child;
 use std::sync::mpsc::{Receiver, RecvTimeoutError, channel};
 use std::time::{Duration, Instant};
 
-/// Time limit of every step.
-const TIMEOUT: Duration = Duration::from_secs(30);
+/// Time limit of every step; longer than the commands wait by themselves, so that a test shows what they say then.
+const TIMEOUT: Duration = Duration::from_secs(90);
 
 pub struct Dialogue<K> {
     child: Child,

@@ -1,7 +1,8 @@
-//! `sfha-join://…` tokens: parsing never panics, and a valid token can be encoded and decoded again.
+//! Join tokens and the secrets of `sfha bootstrap`: parsing never panics, and a valid token can be encoded and decoded again.
 #![no_main]
 
 use libfuzzer_sys::fuzz_target;
+use sfha_core::state::bootstrap_secret::BootstrapSecret;
 use sfha_core::state::token::{MAX_LENGTH, Token, verify};
 
 fuzz_target!(|text: &str| {
@@ -9,6 +10,10 @@ fuzz_target!(|text: &str| {
         assert_eq!(Token::decode(&token.encode()).as_ref(), Ok(&token));
         let _ = token.check_expiry(0);
         assert!(!verify(&token.claims, &token.signature, b"another cluster's secret"));
+    }
+    if let Ok(secret) = BootstrapSecret::decode(text) {
+        let _ = secret.check_expiry(0);
+        assert_eq!(*secret.encode(), text.split_whitespace().collect::<String>());
     }
     // The token's content directly, since random changes rarely have a valid checksum.
     if let Ok(token) = serde_json::from_str::<Token>(text) {

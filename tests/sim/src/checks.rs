@@ -131,6 +131,10 @@ impl World {
             let standby = core.state().nodes.iter().find(|(_, node)| node.standby).map(|(id, _)| *id);
             if core.state().maintenance {
                 Some((machine.id, Command::SetMaintenance { on: false, until: None }))
+            } else if let Some(name) = core.state().maintained.first().cloned() {
+                Some((machine.id, Command::SetMaintained { name, on: false }))
+            } else if let Some(name) = core.state().stopped.first().cloned() {
+                Some((machine.id, Command::SetStopped { name, stopped: false }))
             } else {
                 standby.map(|node| (machine.id, Command::SetStandby { node, standby: false }))
             }

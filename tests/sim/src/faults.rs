@@ -146,6 +146,7 @@ impl World {
                 let on = self.rng.chance(500);
                 self.command(None, Command::SetMaintenance { on, until: None });
             }
+            Fault::OneResource => self.handle_one_resource(),
             Fault::KillUnit => self.kill_unit(),
             Fault::StartByHand => {
                 let Some(node) = self.some_node(runs) else { return };
@@ -174,6 +175,33 @@ impl World {
         let to = if self.rng.chance(500) { self.some_node(|_| true) } else { None };
         let request = self.observer.ask(node, pid, self.now, None);
         self.feed(node, Event::Move { request, to, names: BTreeSet::new() });
+    }
+
+    fn handle_one_resource(&mut self) {
+        let Some(node) = self.some_node(runs) else { return };
+        let Some((pid, state)) = self.daemon(node).map(|it| (it.pid, it.core.state().clone())) else {
+            return;
+        };
+        let names: Vec<String> = state.services.keys().chain(state.vips.keys()).cloned().collect();
+        let Some(name) = self.rng.pick(&names) else { return };
+        let command = match self.rng.below(7) {
+            0 | 1 => Command::SetMaintained { on: !state.maintained.contains(&name), name },
+            2 | 3 => Command::SetStopped { stopped: !state.stopped.contains(&name), name },
+            4 => {
+                let mut configured = Box::new(state.configured());
+                // All resources keep the first two nodes, so that those that belong together have some.
+                configured
+                    .services
+                    .entry(name)
+                    .and_modify(|it| it.only = vec!["node1".into(), "node2".into()]);
+                Command::Configure { revision: state.revision, configured }
+            }
+            _ => {
+                let request = self.observer.ask(node, pid, self.now, None);
+                return self.feed(node, Event::Restart { request, name });
+            }
+        };
+        self.command(Some(node), command);
     }
 
     /// Not node 1, which holds the register. Only with `two_node` may one of two nodes continue alone.

@@ -116,7 +116,7 @@ impl Observer {
             Ok(Answered::Applied(_)) => "applied".to_owned(),
             Ok(Answered::Moved { .. }) => "moved".to_owned(),
             Ok(Answered::Announced { .. }) => "announced".to_owned(),
-            Ok(Answered::Cleaned) => "cleaned".to_owned(),
+            Ok(Answered::Delivered) => "delivered".to_owned(),
             Err(failure) => failure.code.as_str(),
         };
         *self.outcomes.entry(outcome.clone()).or_default() += 1;

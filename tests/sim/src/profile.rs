@@ -51,6 +51,8 @@ pub enum Fault {
     Move,
     /// Maintenance is turned on, and off again.
     Maintenance,
+    /// An operator stops, starts or restarts a service, keeps it off a node, or has one resource left alone.
+    OneResource,
     /// A node's disk is full for a while: writes fail.
     DiskFull,
     /// A node's interfaces, systemd or disk do not answer for seconds.

@@ -339,9 +339,14 @@ impl World {
             }
             _ => None,
         });
-        let (quorate, maintenance) = (daemon.core.is_quorate(), state.maintenance);
+        let (quorate, maintenance) =
+            (daemon.core.is_quorate(), state.maintenance || state.maintained.contains(name));
+        let is_unwanted = state.stopped.contains(name) || !state.allows(name, node);
         if let Some(first) = missing {
             self.violate(|| format!("node {node} starts {name} before {first}"));
+        }
+        if is_unwanted {
+            self.violate(|| format!("node {node} starts {name} against the operator's will"));
         }
         if !quorate || maintenance {
             self.violate(|| {

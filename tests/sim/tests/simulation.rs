@@ -213,6 +213,26 @@ fn services_run_once_and_in_order_whatever_happens() {
     check("services_run_once_and_in_order_whatever_happens", 100_000, 3000, &ordered());
 }
 
+const ONE_RESOURCE: &[(Fault, u64)] = &[
+    (Fault::OneResource, 16),
+    (Fault::KillUnit, 3),
+    (Fault::Configure, 2),
+    (Fault::Command, 2),
+    (Fault::Move, 3),
+    (Fault::PowerCut, 3),
+    (Fault::Kill, 2),
+    (Fault::Shutdown, 2),
+    (Fault::Isolate, 2),
+    (Fault::Heal, 4),
+];
+
+/// The same rules hold, and nothing starts that is stopped, in maintenance or not allowed on its node.
+#[test]
+fn operators_stop_restart_and_maintain_single_resources() {
+    let profile = Profile { services: (1, 3), ..Profile::strict((3, 4), ONE_RESOURCE) };
+    check("operators_stop_restart_and_maintain_single_resources", 420_000, 1000, &profile);
+}
+
 fn ordered() -> Profile {
     Profile {
         services: (1, 3),

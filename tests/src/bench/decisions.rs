@@ -171,6 +171,8 @@ fn kind(event: &Event) -> &'static str {
         Event::By { request, .. } => kind(request),
         Event::MeshDown { .. } => "mesh down",
         Event::CleanUp { .. } => "clean-up",
+        Event::Restart { .. } => "restart",
+        Event::ExitReason { .. } => "exit reason",
         Event::ActionFinished { .. } => "action finished",
         Event::Vanished { .. } => "vanished",
         Event::Impaired { .. } => "lacks",

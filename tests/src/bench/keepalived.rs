@@ -131,6 +131,8 @@ pub(super) fn faults(cluster: &Cluster, settings: &Settings, plan: Plan, report:
         observation.watcher.wait_one_holder(MAX_WAIT)?;
         let seen = observation.finish()?;
         report.add_ms(settings.name, "isolation_two_holders", seen.watch.two_holders);
+        // It may leave the client with the second holder, which no longer has the address.
+        lab.client().forget_neighbours()?;
     }
     group.settle(settings)?;
     lasting::faults(lab, (settings.name, address), plan, report, |booted| {

@@ -32,6 +32,7 @@ const PARTITION_TIME: Duration = Duration::from_secs(5);
 /// Forms the cluster, watches it idle, cuts it in two, and rotates every key.
 pub(super) fn run(plan: Plan, report: &mut Report) -> Result<()> {
     let cluster = formed(plan.nodes, report)?;
+    report.add(SYSTEM, "nodes", plan.nodes as f64);
     let rings = rings(&cluster)?;
     progress(&format!("{} nodes idle for {} s", plan.nodes, plan.idle.as_secs()));
     thread::sleep(plan.idle);

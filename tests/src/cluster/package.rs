@@ -2,9 +2,13 @@
 
 use std::fs;
 use std::path::PathBuf;
-use std::time::SystemTime;
+use std::time::{Duration, SystemTime};
 
 use anyhow::{Context, Result};
+
+use crate::lab::Node;
+
+const INSTALL_TIMEOUT: Duration = Duration::from_secs(300);
 
 /// The package that `make` names in `SFHA_DEB`; without that, the newest that `make lab-deb` has built.
 pub fn package() -> Result<PathBuf> {
@@ -24,12 +28,22 @@ pub fn package() -> Result<PathBuf> {
         .with_context(|| format!("no package in {}: `make lab-deb` builds one", folder.display()))
 }
 
-/// The packages that only single nodes get (ufw), as `make setup` has downloaded them.
-pub fn node_packages() -> Result<Vec<PathBuf>> {
-    let folder = target_folder().join("node-packages");
-    let files = fs::read_dir(&folder).with_context(|| format!("no {}: make setup", folder.display()))?;
-    let paths = files.flatten().map(|entry| entry.path());
-    Ok(paths.filter(|path| path.extension().is_some_and(|extension| extension == "deb")).collect())
+/// Installs one of the packages that `make setup` has downloaded for single nodes. Its services are not started.
+pub fn install_in(node: &Node, package: &str) -> Result<()> {
+    let (from, to) = (target_folder().join("node-packages").join(package), format!("root/{package}"));
+    let files = fs::read_dir(&from).with_context(|| format!("no {}: make setup", from.display()))?;
+    fs::create_dir_all(node.disk().join(&to))?;
+    for file in files.flatten().filter(|file| file.path().extension().is_some_and(|it| it == "deb")) {
+        fs::copy(file.path(), node.disk().join(&to).join(file.file_name()))?;
+    }
+    let script = format!(
+        "echo 'exit 101' | install /dev/stdin /usr/sbin/policy-rc.d
+         DEBIAN_FRONTEND=noninteractive dpkg --force-unsafe-io --no-triggers --install /{to}/*.deb
+         rm /usr/sbin/policy-rc.d; systemctl daemon-reload; systemctl reload dbus"
+    );
+    let output = node.exec_within(INSTALL_TIMEOUT, &["sh", "-ec", &script])?;
+    anyhow::ensure!(output.success(), "cannot install {package}: {output:#?}");
+    Ok(())
 }
 
 fn target_folder() -> PathBuf {

@@ -11,7 +11,7 @@ use nix::fcntl::{Flock, FlockArg};
 const INSTALLED: &str = "systemd-sysv,dbus";
 
 /// In apt's cache: what our package depends on, and what shows its pages and completions.
-const CACHED: &str = "ca-certificates corosync man-db bash-completion";
+const CACHED: &str = "ca-certificates corosync nftables man-db bash-completion";
 
 /// A release that the package is tried on.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

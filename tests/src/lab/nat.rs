@@ -124,6 +124,15 @@ impl Router {
         )
     }
 
+    /// Moves another node behind this router, with the address 192.168.100.2.
+    pub(crate) fn add_neighbour(&self, netns: &str) -> Result<()> {
+        let link = format!("link add lan2 type veth peer name eth1 netns {netns}");
+        netns::ip(&self.netns(), &format!("{link}\naddr add 192.168.100.1/24 dev lan2\nlink set lan2 up"))?;
+        let own =
+            "addr add 192.168.100.2/24 dev eth1\nlink set eth1 up\nroute replace default via 192.168.100.1";
+        netns::ip(netns, &format!("addr flush dev eth0\nlink set eth0 down\n{own}"))
+    }
+
     /// Forgets every mapping, as a router that was restarted does; UDP goes out of this port from now on.
     pub(crate) fn rebind(&self, port: u16) -> Result<()> {
         let netns = self.netns();

@@ -180,7 +180,7 @@ impl Node {
         command.args(["--quiet", "--register=no", "--keep-unit", "--private-users=no", "--settings=no"]);
         command.args(["--resolv-conf=off", "--timezone=off", "--link-journal=no", "--notify-ready=yes"]);
         command.args(["--console=pipe", "--bind=/dev/net/tun", "--rlimit=MEMLOCK=infinity"]);
-        command.arg(format!("--capability={CAPABILITIES}")).arg("--system-call-filter=bpf");
+        command.arg(format!("--capability={CAPABILITIES}")).arg("--system-call-filter=@keyring bpf");
         let host_name = fs::read_to_string(self.disk().join("etc/hostname"))?;
         command.arg(format!("--machine={}", self.netns())).arg(format!("--hostname={}", host_name.trim()));
         command.arg(format!("--network-namespace-path={}", netns::path(&self.netns()).display()));

@@ -26,7 +26,8 @@ fn a_cluster_that_lost_every_node_comes_back_from_the_backup_of_one() {
     assert_eq!((&made["cluster"], &made["node"]), (&"prod".into(), &"node1".into()));
     let node = cluster.node(0);
     assert_eq!(node.sh(&format!("stat -c %a {BACKUP}")).unwrap().trim(), "600");
-    let again = cluster.sfha(0, &["backup", BACKUP, "--json"]).unwrap();
+    let _: Value = cluster.ask(0, &["backup", BACKUP]).unwrap();
+    let again = cluster.sfha(0, &["backup", "/etc/sfha/config.yml", "--json"]).unwrap();
     assert_eq!((again.code, again.json().unwrap()["error"]["code"].as_str()), (1, Some("file-write")));
     // Another node's backup is refused.
     let strange = node.read_file(BACKUP).unwrap();

@@ -65,10 +65,12 @@ const TRANSLATIONS: &[(&str, &str)] = &[
 /// The French pages, with their English names.
 const PAGES: &[(&str, &str)] = &[
     ("acheminement", "carriers"),
+    ("automatisation", "automation"),
     ("bgp", "bgp"),
     ("comparaison", "comparison"),
     ("configuration", "configuration"),
     ("console", "console"),
+    ("conteneurs", "containers"),
     ("contribuer", "contributing"),
     ("depannage", "troubleshooting"),
     ("deux-serveurs", "two-servers"),
@@ -82,6 +84,8 @@ const PAGES: &[(&str, &str)] = &[
     ("migration", "migration"),
     ("observabilite", "observability"),
     ("paquets", "packaging"),
+    ("pare-feu", "firewall"),
+    ("pcs", "pcs"),
     ("prise-en-main", "quick-start"),
     ("recettes", "recipes"),
     ("reference", "reference"),
@@ -170,7 +174,9 @@ fn every_command_of_the_pages_is_typed() {
             && [
                 "prise-en-main",
                 "recettes",
+                "conteneurs",
                 "acheminement",
+                "automatisation",
                 "bgp",
                 "sites",
                 "deux-serveurs",

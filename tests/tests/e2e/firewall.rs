@@ -1,82 +1,118 @@
-//! A cluster behind real firewalls, which are opened with the commands that sfha prints.
+//! A cluster behind real firewalls, and the isolation of its mesh.
 
-use std::fs;
+use std::thread;
 
 use serde_json::Value;
-use sfha_tests::cluster::{Cluster, MAX_WAIT, node_packages};
-use sfha_tests::lab::{LabOptions, Node};
-use sfha_tests::pages::{blocks, root};
+use sfha_proto::firewall::{Firewall, FirewallTool};
+use sfha_tests::cluster::{Cluster, MAX_WAIT, MESH_IP, install_in};
+use sfha_tests::lab::{LabOptions, wait_until};
+use sfha_tests::terminal::Terminal;
+
+use crate::common::{block, unblock};
 
 const UFW: usize = 0;
-const NFTABLES: usize = 1;
+const FIREWALLD: usize = 1;
+const NFTABLES: usize = 2;
 
 /// Debian's `/etc/nftables.conf`, with a policy of drop.
 const RULES: &str = "table inet filter { chain input { type filter hook input priority filter; policy drop;
     ct state established,related accept; iif lo accept; }; }";
 
-fn install_ufw(node: &Node) {
-    for file in node_packages().unwrap() {
-        fs::copy(&file, node.disk().join("root").join(file.file_name().unwrap())).unwrap();
-    }
-    node.sh("DEBIAN_FRONTEND=noninteractive dpkg --force-unsafe-io --no-triggers --install /root/*.deb")
-        .unwrap();
-}
-
-/// The commands of a program in a text that sfha printed.
-fn commands(text: &str, program: &str) -> Vec<String> {
-    let lines = text.lines().map(str::trim).filter(|line| line.starts_with(&format!("{program} ")));
-    lines.map(str::to_owned).collect()
-}
-
-/// The firewall findings of `sfha doctor`: levels with codes, and the remedies.
-fn diagnosis(cluster: &Cluster, node: usize) -> (Vec<String>, String) {
+/// Those of doctor's codes that begin like this.
+fn diagnosis(cluster: &Cluster, node: usize, start: &str) -> Vec<String> {
     let told: Value = cluster.sfha(node, &["doctor", "--json"]).unwrap().json().unwrap();
-    let text = |found: &Value, field: &str| found[field].as_str().unwrap_or_default().to_owned();
-    let all = told["findings"].as_array().unwrap().iter();
-    let found: Vec<&Value> = all.filter(|found| text(found, "code").starts_with("firewall-")).collect();
-    let codes = found.iter().map(|found| format!("{} {}", text(found, "level"), text(found, "code")));
-    (codes.collect(), found.iter().map(|found| text(found, "next") + "\n").collect())
+    let codes = told["findings"].as_array().unwrap().iter().filter_map(|found| found["code"].as_str());
+    codes.filter(|code| code.starts_with(start)).map(str::to_owned).collect()
+}
+
+fn firewall(cluster: &Cluster, node: usize, change: &[&str]) -> Firewall {
+    cluster.ask(node, &[&["firewall"], change].concat()).unwrap()
 }
 
 #[test]
-fn nodes_behind_firewalls_join_after_the_commands_that_sfha_prints() {
-    let cluster = Cluster::fresh(LabOptions::unique("firewall").nodes(2)).unwrap();
-    let page = blocks(&root().join("docs/fr/prise-en-main.md")).concat().join("\n");
-    install_ufw(cluster.node(UFW));
-    cluster.node(UFW).sh("ufw allow 51820/udp; ufw --force enable").unwrap();
+fn nodes_behind_ufw_firewalld_and_nftables_form_a_cluster_and_open_nothing_else() {
+    let cluster = Cluster::fresh(LabOptions::unique("firewall")).unwrap();
+    thread::scope(|scope| {
+        for (node, package, start) in [
+            (UFW, "ufw", "ufw allow 51820/udp; ufw --force enable"),
+            (FIREWALLD, "firewalld", "systemctl start firewalld"),
+        ] {
+            let node = cluster.node(node);
+            scope.spawn(move || install_in(node, package).and_then(|()| node.sh(start)).unwrap());
+        }
+    });
     let token = cluster.init(UFW).unwrap().token;
-
     let refused = cluster.sfha(NFTABLES, &["join", "--timeout", "6s", &token]).unwrap();
-    assert_eq!(refused.code, 1, "{refused:?}");
-    let (codes, remedy) = diagnosis(&cluster, UFW);
-    assert_eq!(codes, ["warning firewall-drops-tunnel"]);
-    for program in ["ufw", "firewall-cmd", "nft"] {
-        let mut documented = commands(&page, program);
-        documented.retain(|line| !line.contains("51820"));
-        assert_eq!(commands(&refused.stderr, program), documented, "{refused:?}");
-    }
-    assert_eq!(commands(&remedy, "ufw"), commands(&refused.stderr, "ufw"));
-    cluster.node(UFW).sh(&commands(&remedy, "ufw").join("\n")).unwrap();
-    assert_eq!(diagnosis(&cluster, UFW).0, ["ok firewall-mentions"]);
+    assert!(refused.code == 1 && refused.stderr.contains("sfha firewall open"), "{refused:?}");
+    assert_eq!(diagnosis(&cluster, UFW, "firewall-"), ["firewall-drops-tunnel"]);
+    assert!(firewall(&cluster, UFW, &["open"]).changed && !firewall(&cluster, UFW, &["open"]).changed);
 
-    // Before it has a cluster.
     cluster.node(NFTABLES).exec_ok(&["nft", RULES]).unwrap();
-    let (codes, remedy) = diagnosis(&cluster, NFTABLES);
-    assert_eq!(codes, ["warning firewall-drops", "warning firewall-drops-tunnel"]);
-    assert_eq!(commands(&remedy, "nft"), commands(&page, "nft"));
-    cluster.node(NFTABLES).sh(&commands(&remedy, "nft").join("\n")).unwrap();
-
+    assert_eq!(cluster.sfha(NFTABLES, &["firewall", "open"]).unwrap().code, 1, "it changes no such rules");
+    cluster.node(NFTABLES).sh(&firewall(&cluster, NFTABLES, &[]).commands.join("\n")).unwrap();
     cluster.join(NFTABLES, &token).unwrap();
+
+    let token = cluster.token(UFW).unwrap().token;
+    let join = cluster.node(FIREWALLD).command(&["sfha", "--lang", "en", "join", &token]).unwrap();
+    let mut terminal = Terminal::start(join, 200, 24).unwrap();
+    terminal.see(&["firewalld blocks 51820/udp", "Open sfha's ports?"], MAX_WAIT).unwrap();
+    terminal.press("y\r").unwrap();
+    assert_eq!(terminal.end(MAX_WAIT).unwrap(), Some(0));
+
     cluster.wait_in_step(&cluster.all(), MAX_WAIT).unwrap();
-    assert_eq!(diagnosis(&cluster, NFTABLES).0, ["ok firewall-mentions"]);
-    for (from, to) in [(UFW, NFTABLES), (NFTABLES, UFW)] {
-        cluster.wait_path(from, to, "direct", MAX_WAIT).unwrap();
-        // The rest of the tunnel stays closed.
-        let script = format!(
-            "! timeout 0.5 bash -c ': </dev/tcp/10.100.0.{}/22'; [ ${{PIPESTATUS[0]}} = 124 ]",
-            to + 1
-        );
-        cluster.node(from).exec_ok(&["bash", "-c", &script]).unwrap();
+    for (node, tool) in
+        [(UFW, FirewallTool::Ufw), (FIREWALLD, FirewallTool::Firewalld), (NFTABLES, FirewallTool::Nftables)]
+    {
+        let (found, from) = (firewall(&cluster, node, &[]), (node + 1) % 3);
+        assert_eq!((found.tool, found.commands), (tool, Vec::new()));
+        cluster.wait_path(from, node, "direct", MAX_WAIT).unwrap();
+        assert_eq!(diagnosis(&cluster, node, "port").last().unwrap(), "ports-answer");
+        // The rest of the tunnel stays closed: no reset comes back.
+        let address = &cluster
+            .status(node)
+            .unwrap()
+            .nodes
+            .into_iter()
+            .find(|it| it.name == cluster.node(node).name())
+            .unwrap()
+            .address;
+        let knock = format!(": </dev/tcp/{address}/23");
+        let knocked =
+            cluster.node(from).exec(&["env", "LC_ALL=C", "timeout", "0.5", "bash", "-c", &knock]).unwrap();
+        assert!(!knocked.success() && !knocked.stderr.contains("refused"), "{knocked:?}");
     }
-    cluster.down().unwrap();
+
+    for node in [UFW, FIREWALLD] {
+        assert!(firewall(&cluster, node, &["close"]).blocked_ports().count() >= 3);
+    }
+    assert!(cluster.node(UFW).sh("ufw show added").unwrap().ends_with("):\nufw allow 51820/udp\n"));
+    cluster.sfha(UFW, &["leave", "--force", "--yes"]).unwrap();
+    let _: Value = cluster
+        .ask(UFW, &["init", "--cluster", "prod", "--mesh", "--ip", MESH_IP, "--open-firewall"])
+        .unwrap();
+    assert_eq!(firewall(&cluster, UFW, &[]).blocked_ports().count(), 0);
+}
+
+#[test]
+fn the_lan_reaches_no_mesh_address_unless_a_node_allows_it_and_a_silent_port_is_found() {
+    let cluster = Cluster::formed("isolated", 2).unwrap();
+    let (client, node) = (cluster.lab().client(), cluster.node(1));
+    client.exec_ok(&["ip", "route", "add", "10.100.0.0/24", "via", &node.ip().to_string()]).unwrap();
+    let is_reached = || client.can_ping("10.100.0.2".parse().unwrap()).unwrap();
+    let wait_isolated = |why| wait_until(why, MAX_WAIT, || !is_reached()).unwrap();
+    wait_isolated("the isolation of a new cluster");
+    node.sh("nft flush ruleset").unwrap();
+    wait_until("the table", MAX_WAIT, || node.sh("nft list table inet sfha").is_ok()).unwrap();
+    assert!(!is_reached() && diagnosis(&cluster, 1, "mesh-").contains(&"mesh-isolated".to_owned()));
+
+    // As after an upgrade.
+    node.sh("sed -i '/isolated:/d' /etc/sfha/config.yml; sfha reload --yes").unwrap();
+    wait_until("the client to reach it", MAX_WAIT, is_reached).unwrap();
+    assert!(diagnosis(&cluster, 1, "mesh-").contains(&"mesh-exposed".to_owned()));
+
+    // The rules of another machine cannot be read.
+    block(node, 7777);
+    assert!(diagnosis(&cluster, 0, "port").contains(&"port-silent".to_owned()));
+    unblock(node);
+    assert!(diagnosis(&cluster, 0, "port").contains(&"ports-answer".to_owned()));
 }

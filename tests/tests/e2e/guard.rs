@@ -74,7 +74,7 @@ fn diagnosis(cluster: &Cluster, node: usize) -> Vec<String> {
 }
 
 /// Waits until the node's guard can end the service.
-fn covered(cluster: &Cluster, node: usize) {
+pub fn covered(cluster: &Cluster, node: usize, service: &str) {
     let found = |code: &str| diagnosis(cluster, node).iter().any(|found| found == code);
     wait_until("the guard", MAX_WAIT, || found("service-guard")).unwrap_or_else(|error| {
         panic!("{error:#}\n{}", guard_journal(cluster, node));
@@ -82,7 +82,8 @@ fn covered(cluster: &Cluster, node: usize) {
     assert!(!found("service-unguarded"));
     wait_until("the daemon to report the guard", MAX_WAIT, || {
         let journal = cluster.node(node).journal(&["-u", "sfha.service", "-o", "cat"]).unwrap();
-        journal.contains("checked whether sfha-guard can end the service service=app gap=none")
+        journal
+            .contains(&format!("checked whether sfha-guard can end the service service={service} gap=none"))
     })
     .unwrap();
 }
@@ -92,7 +93,7 @@ fn guard_journal(cluster: &Cluster, node: usize) -> String {
 }
 
 /// All heartbeats in order: nanoseconds since 1970, and the node.
-fn heartbeats(cluster: &Cluster) -> Vec<(u128, usize)> {
+pub fn heartbeats(cluster: &Cluster) -> Vec<(u128, usize)> {
     let mut beats: Vec<(u128, usize)> = Vec::new();
     for node in cluster.all() {
         let log = cluster.node(node).read_file("/root/beats.log").unwrap_or_default();
@@ -105,7 +106,7 @@ fn heartbeats(cluster: &Cluster) -> Vec<(u128, usize)> {
 }
 
 /// The nodes on which it ran, one after the other. Had it run on two at once, they would alternate.
-fn ran_on(cluster: &Cluster) -> Vec<usize> {
+pub fn ran_on(cluster: &Cluster) -> Vec<usize> {
     let mut nodes: Vec<usize> = heartbeats(cluster).into_iter().map(|(_, node)| node).collect();
     nodes.dedup();
     nodes
@@ -115,7 +116,7 @@ fn ran_on(cluster: &Cluster) -> Vec<usize> {
 fn a_service_runs_elsewhere_after_a_power_cut_and_never_twice() {
     let cluster = formed("guard-power");
     let first = active_on(&cluster, &cluster.all());
-    covered(&cluster, first);
+    covered(&cluster, first, APP);
     cluster.node(first).cut().unwrap();
     let second = active_on(&cluster, &others(&cluster, first));
     cluster.boot_operational(first, MAX_WAIT).unwrap();
@@ -165,7 +166,7 @@ fn a_service_on_a_node_that_is_cut_off_ends_before_it_runs_elsewhere() {
     let worst = std::iter::repeat_n(Hangs::BothWhileBusy, rounds("SFHA_ISOLATION_ROUNDS", 1));
     for (round, hangs) in (1..).zip(worst.chain([Hangs::Nothing, Hangs::Daemon, Hangs::Systemd])) {
         let holder = holders[holders.len() - 1];
-        covered(&cluster, holder);
+        covered(&cluster, holder, APP);
         let next = cut_off(&cluster, holder, hangs);
         holders.push(next);
         let beats = heartbeats(&cluster);
@@ -190,13 +191,13 @@ fn a_daemon_that_dies_or_is_upgraded_does_not_have_its_services_killed() {
     }
     configure(&cluster, 0, &format!("services:\n  - {{name: {APP}, unit: {unit}}}\n"));
     let first = active_on(&cluster, &cluster.all());
-    covered(&cluster, first);
+    covered(&cluster, first, APP);
     cluster.signal(first, "sfha.service", UnixSignal::SIGKILL).unwrap();
     let stopped = |node: usize| cluster.node(node).read_file(note).unwrap_or_default().lines().count();
     wait_until("the service to stop cleanly", MAX_WAIT, || stopped(first) == 1).unwrap();
     cluster.wait_in_step(&cluster.all(), MAX_WAIT).unwrap();
     let second = active_on(&cluster, &cluster.all());
-    covered(&cluster, second);
+    covered(&cluster, second, APP);
     let before = stopped(second);
     cluster.node(second).exec_ok(&["systemctl", "restart", "sfha.service"]).unwrap();
     assert_eq!(stopped(second), before + 1);
@@ -229,7 +230,7 @@ fn the_server_of_debians_postgresql_ends_with_its_lease() {
         servers.success()
     };
     wait_until("the server", MAX_WAIT, || runs(first)).unwrap();
-    covered(&cluster, first);
+    covered(&cluster, first, APP);
     let daemon = Pid::from_raw(i32::try_from(cluster.unit_pid(first, "sfha.service").unwrap()).unwrap());
     cluster.node(first).unplug().unwrap();
     kill(daemon, UnixSignal::SIGSTOP).unwrap();

@@ -157,6 +157,8 @@ impl MeshVip {
         let holder = self.served_by_one_of(&self.cluster.all());
         let router = self.others(holder)[0];
         let node = self.cluster.node(router);
+        node.sh("sed -i 's/isolated: true/isolated: false/' /etc/sfha/config.yml; sfha reload --yes")
+            .unwrap();
         node.sh("echo 1 >/proc/sys/net/ipv4/ip_forward").unwrap();
         node.sh("nft 'add table ip sfhatest; add chain ip sfhatest out { type nat hook postrouting priority 100; }; add rule ip sfhatest out oifname \"wg-sfha\" masquerade'").unwrap();
         let client = self.cluster.lab().client();

@@ -236,3 +236,25 @@ fn a_name_that_does_not_resolve_delays_nothing() {
     cluster.wait_path(1, 2, "direct", MAX_WAIT).unwrap();
     cluster.check_journals(&[0, 1, 2]).unwrap();
 }
+
+#[test]
+fn two_nodes_behind_one_router_use_their_lan_and_their_tokens_work_from_outside() {
+    let cluster = Cluster::fresh(LabOptions::unique("home").nodes(4).behind_nat(1, Nat::Cone)).unwrap();
+    cluster.lab().share_router(2, 1).unwrap();
+    cluster.join(1, &cluster.init(0).unwrap().token).unwrap();
+    cluster.join(2, &cluster.token(0).unwrap().token).unwrap();
+    let peer = || cluster.mesh(1).unwrap().peers.remove(1);
+    wait_until("the path on the LAN", 2 * NAT_RECOVERY_LIMIT, || {
+        peer().endpoint.as_deref() == Some("192.168.100.2:51820")
+            && [cluster.path(1, 2), cluster.path(2, 1)].iter().all(|path| path.as_deref() == Some("direct"))
+    })
+    .unwrap_or_else(|error| panic!("{error:#}: {:?}", peer()));
+    cluster.wait_in_step(&[0, 1, 2], MAX_WAIT).unwrap();
+    cluster.node(0).cut().unwrap();
+    cluster.wait_in_step(&[1, 2], MAX_WAIT).unwrap();
+
+    cluster.node(0).boot().unwrap();
+    cluster.wait_in_step(&[0, 1, 2], 2 * NAT_RECOVERY_LIMIT).unwrap();
+    cluster.join(3, &cluster.token(1).unwrap().token).unwrap();
+    cluster.wait_in_step(&cluster.all(), 2 * NAT_RECOVERY_LIMIT).unwrap();
+}

@@ -12,7 +12,7 @@ use crate::common::stays;
 const AGENT: &str = "/usr/lib/ocf/resource.d/lab/Recorder";
 
 /// Runs while one file exists, and refuses to stop while another does. Like `LVM-activate`, it reports "not running"
-/// only to a probe.
+/// only to a probe. It always runs "degraded", and could promote.
 const PROGRAM: &str = r#"#!/bin/sh
 running=/root/running-$OCF_RESOURCE_INSTANCE
 case "$1" in
@@ -24,13 +24,15 @@ meta-data)
 	<parameter name="count"><content type="integer" default="1"/></parameter>
 	</parameters><actions>
 	<action name="start" timeout="20s"/><action name="stop" timeout="2s"/>
-	<action name="monitor" timeout="10s" interval="1s"/>
+	<action name="monitor" timeout="10s" interval="1s"/><action name="promote" timeout="20s"/>
 	</actions></resource-agent>
 	END
 	;;
-start) if [ -e /root/broken ]; then exit 1; fi; printf %s "$OCF_RESKEY_text" >/root/text && touch "$running" ;;
+start)
+	if [ -e /root/broken ]; then echo "${OCF_EXIT_REASON_PREFIX:-ocf-exit-reason:}no disk" >&2; exit 1; fi
+	printf %s "$OCF_RESKEY_text" >/root/text && touch "$running" ;;
 stop) if [ -e /root/stuck ]; then exit 1; fi; rm -f "$running" ;;
-monitor) if [ -e "$running" ]; then exit 0; fi; [ "$OCF_RESKEY_CRM_meta_interval" = 0 ] && exit 7; exit 1 ;;
+monitor) if [ -e "$running" ]; then exit 190; fi; [ "$OCF_RESKEY_CRM_meta_interval" = 0 ] && exit 7; exit 1 ;;
 *) exit 3 ;;
 esac
 "#;
@@ -86,11 +88,6 @@ fn an_agent_runs_a_service_on_one_node_and_gets_its_parameters_as_they_were_writ
     let wrong = [agent, "--parameter", "text=x", "--parameter", "count=two"];
     assert_eq!(refusal(&cluster, 0, &wrong), ("agent-parameter".into(), "value".into()));
     assert_eq!(refusal(&cluster, 2, &[agent]).0, "agent-missing");
-    // It has two roles.
-    assert_eq!(
-        refusal(&cluster, 0, &["ocf:heartbeat:redis"]),
-        ("invalid-parameter".into(), "promotable".into())
-    );
 
     let text = format!("text={TEXT}");
     // It already runs on the second node, and does not stop there: it does not start on the first.
@@ -127,6 +124,8 @@ fn an_agent_runs_a_service_on_one_node_and_gets_its_parameters_as_they_were_writ
     cluster.node(first).write_file("/root/broken", "").unwrap();
     assert!(!cluster.sfha(2, &["failover", "rec"]).unwrap().success());
     assert_eq!(holder(&cluster), second);
+    let has_reason = || status_on(&cluster, 2).is_some_and(|seen| seen.exit_reasons.values().eq(["no disk"]));
+    wait_until("the agent's reason", MAX_WAIT, has_reason).unwrap();
     cluster.node(first).exec_ok(&["rm", "/root/broken"]).unwrap();
     let _: Value = cluster.ask(2, &["service", "cleanup", "rec"]).unwrap();
 

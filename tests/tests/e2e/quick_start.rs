@@ -74,10 +74,7 @@ fn followed_on(debian: Debian, label: &str) {
     cluster.lab().client().exec_ok(&["ip", "addr", "add", "192.0.2.250/24", "dev", "eth0"]).unwrap();
 
     let blocks = blocks(&root().join(PAGE));
-    // The tests of `firewall` follow the blocks for ufw and nftables.
-    let [install, _ufw, _firewalld, _nftables, init, join, address, moves] = blocks.as_slice() else {
-        panic!("{blocks:#?}")
-    };
+    let [install, init, join, address, moves] = blocks.as_slice() else { panic!("{blocks:#?}") };
     thread::scope(|scope| {
         for node in nodes {
             scope.spawn(move || install.iter().for_each(|line| drop(enter(node, line))));

@@ -141,3 +141,11 @@ fn the_only_relay_is_named_and_no_takeover_is_promised_after_its_loss() {
     assert_eq!(predicted_holder(&cluster), Value::Null);
     assert!(diagnosis(&cluster, 0).contains(&"only-relay".to_owned()));
 }
+
+#[test]
+fn a_node_that_joins_over_a_narrow_path_is_told_so() {
+    let cluster = Cluster::fresh(LabOptions::unique("narrow-join").nodes(2)).unwrap();
+    let token = cluster.init(0).unwrap().token;
+    cluster.lab().lose_larger_than(1400, &[(1, 0)]).unwrap();
+    assert_eq!(cluster.join(1, &token).unwrap().path_mtu, Some(1328));
+}

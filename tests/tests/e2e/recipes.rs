@@ -1,11 +1,11 @@
 //! The recipes of the documentation, followed verbatim: files and commands on every node, `sfha` commands on one.
 //!
-//! The routers are in `routers`. DRBD needs a kernel with its module: `guest/drbd.rs`.
+//! The routers are in `routers`, the containers in `containers`. DRBD needs a kernel with its module: `guest/drbd.rs`.
 
 use std::time::Duration;
 
 use sfha_proto::status::ServiceState;
-use sfha_tests::cluster::{Cluster, MAX_WAIT, UnixSignal};
+use sfha_tests::cluster::{Cluster, MAX_WAIT};
 use sfha_tests::lab::{Node, wait_for, wait_until};
 use sfha_tests::pages::root;
 use sfha_tests::recipe;
@@ -13,35 +13,13 @@ use sfha_tests::recipe;
 /// The disk in the page, and its replacement in the lab.
 const DISK: [(&str, &str); 2] = [("device=/dev/vg/data", "device=tmpfs"), ("fstype=ext4", "fstype=tmpfs")];
 
-/// A stand-in for Docker. A container is not a child of the client that starts it, but stops when that client is asked
-/// to stop. A project with a restart policy fails here: Docker would start it a second time after a power cut.
-const DOCKER: &str = r#"#!/bin/sh
-case "$*" in
-"run --rm --name "*) name=$4 ;;
-"rm --force "*) name=$3 ;;
-"compose "*) name=${PWD##*/} ;;
-esac
-case "$1 $2" in
-"rm --force" | "compose down") systemctl --quiet stop "container-$name"; exit 0 ;;
-"compose create") echo unless-stopped >"/run/restart-$name"; exit 0 ;;
-"compose ps") echo "$name"; exit 0 ;;
-"update --restart") echo "$3" >"/run/restart-$4"; exit 0 ;;
-"compose up") grep -qx no "/run/restart-$name" || exit ;;
-esac
-trap 'systemctl stop "container-$name"' TERM
-systemd-run --quiet --collect --unit "container-$name" sleep infinity || exit
-while systemctl --quiet is-active "container-$name"; do sleep 0.1; done
-exit 0
-"#;
-
-/// A backend for HAProxy, and the files that the recipes with containers and jobs assume.
+/// A backend for HAProxy, and the files that the recipe with a job assumes.
 const SETUP: &str = r"
-mkdir -p /srv/wiki /srv/pages
+mkdir -p /srv/pages
 echo a page >/srv/pages/index.html
 printf '[Service]\nExecStart=/bin/busybox httpd -f -p 8080 -h /srv/pages\n' >/etc/systemd/system/pages.service
-printf '[Service]\nExecStart=/bin/sleep infinity\n' >/etc/systemd/system/docker.service
 printf '#!/bin/sh\nexec sleep infinity\n' >/usr/local/bin/report
-chmod 755 /usr/bin/docker /usr/local/bin/report
+chmod 755 /usr/local/bin/report
 systemctl daemon-reload
 systemctl start pages
 ip addr add 192.0.2.${HOSTNAME#node}/24 dev eth0
@@ -59,7 +37,7 @@ printf '[Socket]\nListenDatagram=7007\n' >kind.socket
 systemctl daemon-reload
 ";
 
-fn on_all(cluster: &Cluster, work: impl Fn(&Node) + Sync) {
+pub fn on_all(cluster: &Cluster, work: impl Fn(&Node) + Sync) {
     let work = |node: &Node| {
         work(node);
         Ok(())
@@ -79,7 +57,7 @@ fn runs(node: &Node, unit: &str) -> bool {
 }
 
 /// The holder of a service according to all nodes. Its units run there and on no other node.
-fn holder(cluster: &Cluster, name: &str, units: &[&str]) -> usize {
+pub fn holder(cluster: &Cluster, name: &str, units: &[&str]) -> usize {
     let held = || {
         let seen = |node| {
             let service = cluster.look(node)?.services.into_iter().find(|service| service.name == name)?;
@@ -97,7 +75,7 @@ fn holder(cluster: &Cluster, name: &str, units: &[&str]) -> usize {
 }
 
 /// Moves a service, and returns where it is then.
-fn moved(cluster: &Cluster, name: &str, units: &[&str]) -> usize {
+pub fn moved(cluster: &Cluster, name: &str, units: &[&str]) -> usize {
     let before = holder(cluster, name, units);
     let _: serde_json::Value = cluster.ask(0, &["failover", name]).unwrap();
     let after = holder(cluster, name, units);
@@ -105,12 +83,12 @@ fn moved(cluster: &Cluster, name: &str, units: &[&str]) -> usize {
     after
 }
 
-fn remove(cluster: &Cluster, kind: &str, name: &str) {
+pub fn remove(cluster: &Cluster, kind: &str, name: &str) {
     let _: serde_json::Value = cluster.ask(0, &[kind, "remove", name, "--yes"]).unwrap();
 }
 
 /// The page that a client on the network gets from this address.
-fn page_at(cluster: &Cluster, address: &str) -> String {
+pub fn page_at(cluster: &Cluster, address: &str) -> String {
     let ask = format!("exec 3<>/dev/tcp/{address}/80; printf 'GET / HTTP/1.0\\r\\n\\r\\n' >&3; cat <&3");
     cluster.lab().client().exec(&["timeout", "5", "bash", "-c", &ask]).unwrap().stdout
 }
@@ -119,14 +97,13 @@ fn prepared(label: &str, nodes: usize) -> Cluster {
     let cluster = Cluster::formed(label, nodes).unwrap();
     cluster.lab().client().exec(&["ip", "addr", "add", "192.0.2.250/24", "dev", "eth0"]).unwrap();
     on_all(&cluster, |node| {
-        node.write_file("/usr/bin/docker", DOCKER).unwrap();
         node.exec_ok(&["bash", "-ec", SETUP]).unwrap();
     });
     cluster
 }
 
 #[test]
-fn servers_containers_and_jobs_run_on_one_node_by_what_the_page_says() {
+fn servers_and_jobs_run_on_one_node_by_what_the_page_says() {
     let cluster = prepared("recipes", 2);
 
     follow(&cluster, "nginx avec son adresse");
@@ -152,21 +129,6 @@ fn servers_containers_and_jobs_run_on_one_node_by_what_the_page_says() {
     wait_until("a page through HAProxy", MAX_WAIT, || page_at(&cluster, "192.0.2.11").contains("a page"))
         .unwrap();
 
-    for (heading, name) in [("Un conteneur sur un seul nœud", "shop"), ("Un projet Compose", "wiki")] {
-        follow(&cluster, heading);
-        let container = format!("container-{name}");
-        let node = moved(&cluster, name, &[name, &container]);
-        // The client dies and its container keeps running: the unit has to remove it before it starts another.
-        let unit = format!("{name}.service");
-        let client = cluster.unit_pid(node, &unit).unwrap();
-        cluster.signal(node, &unit, UnixSignal::SIGKILL).unwrap();
-        wait_until("another client", MAX_WAIT, || {
-            cluster.unit_pid(node, &unit).is_ok_and(|now| now != client)
-        })
-        .unwrap();
-        holder(&cluster, name, &[name, &container]);
-    }
-
     follow(&cluster, "Une tâche planifiée sur un seul nœud");
     let node = holder(&cluster, "report", &["report.timer"]);
     // The job never ends by itself. It is stopped when its timer moves.
@@ -175,6 +137,14 @@ fn servers_containers_and_jobs_run_on_one_node_by_what_the_page_says() {
     wait_until("the job", MAX_WAIT, || job().trim() == "activating").unwrap();
     assert_ne!(moved(&cluster, "report", &["report.timer"]), node);
     assert_ne!(job().trim(), "activating");
+    // A node that last had the timer long ago does not run the job that another node has run since.
+    let stale = "cd /etc/systemd/system; echo Persistent=true >>report.timer; systemctl daemon-reload
+        mkdir -p /var/lib/systemd/timers; touch -d yesterday /var/lib/systemd/timers/stamp-report.timer";
+    cluster.node(node).sh(stale).unwrap();
+    assert_eq!(moved(&cluster, "report", &["report.timer"]), node);
+    let last = cluster.node(node).sh("systemctl show report.timer --value -p LastTriggerUSec").unwrap();
+    let ran_at = |time: &str| cluster.node(node).sh(&format!("date -d '{}' +%M", time.trim())).unwrap();
+    assert!(last.trim().is_empty() || ran_at(&last).trim() == "00", "only on the hour: {last}");
 
     follow(&cluster, "Un système de fichiers, ou toute autre ressource, avec un agent OCF");
     let node = moved(&cluster, "data", &[]);

@@ -139,6 +139,11 @@ fn an_upgrade_node_by_node_loses_no_packet_but_while_an_address_is_handed_over()
         let old = || cluster.node(node).read_file("/var/lib/sfha/old-nodes.json").unwrap();
         wait_until("no node to be taken for an old one", MAX_WAIT, || old() == "[]").unwrap();
     }
+    for node in cluster.all() {
+        let said = cluster.sfha(node, &["status", "--wait", "30s", "--lang", "en"]).unwrap().ok().unwrap();
+        assert!(said.contains("All OK"), "{said}");
+    }
+    let _: Value = cluster.ask(0, &["rotate-secrets"]).unwrap();
     for prober in mesh {
         let report = prober.finish().unwrap();
         assert_eq!(ended(&report).count(), 0, "the mesh lost packets: {:#?}", report.silences);

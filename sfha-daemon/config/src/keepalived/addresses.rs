@@ -68,6 +68,17 @@ impl Reader<'_> {
         Ok(vip)
     }
 
+    /// Other servers may have another name for the interface. The VIP's network finds it on all.
+    pub(super) fn drop_needless_interfaces(&mut self, own: &[&(String, IpNet)]) {
+        for vip in self.shared.vips.values_mut().filter(|vip| vip.link().is_none() && vip.label.is_none()) {
+            let mut found =
+                own.iter().filter(|(_, network)| network.contains(&vip.address.addr())).peekable();
+            if found.peek().is_some() && found.all(|(name, _)| vip.interface.as_ref() == Some(name)) {
+                vip.interface = None;
+            }
+        }
+    }
+
     /// Gives a route to the first of these VIPs that has its interface and source address.
     pub(super) fn route(&mut self, line: &Statement, vips: &[String]) {
         let Some(route) = route(line) else { return self.leave_out(line, Reason::Routes) };

@@ -7,6 +7,7 @@ use sfha_core::config::resources::{HealthCheck, MAX_CHECKS, Probe};
 
 use super::blocks::arguments;
 use super::{Reader, Reason, Statement};
+use crate::references::named_addresses;
 use crate::values;
 
 /// keepalived's default interval, in milliseconds.
@@ -28,6 +29,9 @@ pub struct Script<'a> {
 impl<'a> Reader<'a> {
     pub(super) fn define(&mut self, statement: &'a Statement) {
         let key = (statement.argument(), statement.keyword());
+        if statement.argument().is_empty() {
+            return self.leave_out(statement, Reason::Invalid);
+        }
         if self.scripts.contains_key(&key) {
             return self.leave_out(statement, Reason::Duplicate);
         }
@@ -187,6 +191,9 @@ impl<'a> Reader<'a> {
             let Some(check) = check else { continue };
             if vips.is_empty() {
                 self.add_check(statement, &check, None);
+            } else if let Some(server) = named_addresses(&check.probe).find(|it| self.servers.contains(it)) {
+                let what = format!("{} {} {server}", statement.keyword(), statement.argument());
+                self.left_out.push(statement.place.loss(&what, Reason::ServerAddress));
             }
             vips.into_iter().for_each(|vip| self.add_check(statement, &check, Some(vip)));
         }

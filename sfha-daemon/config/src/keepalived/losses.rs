@@ -69,6 +69,8 @@ pub enum Reason {
     UnknownScript,
     /// Files, BFD, numbers of processes and reversed results cannot be tracked.
     Tracking,
+    /// Converted, but the script names the address of one server: all nodes would test that one.
+    ServerAddress,
     /// Converted, but the program is not on this machine.
     ScriptMissing,
     /// Converted, but the command looks as if it expected a shell.
@@ -125,7 +127,9 @@ impl Reason {
             | Self::Namespace
             | Self::SecondAddress
             | Self::Routes => Cost::Traffic,
-            Self::ScriptPath | Self::Sudo | Self::UnknownScript | Self::Tracking => Cost::Failover,
+            Self::ScriptPath | Self::Sudo | Self::UnknownScript | Self::Tracking | Self::ServerAddress => {
+                Cost::Failover
+            }
             Self::ScriptMissing
             | Self::Shell
             | Self::Hook

@@ -2,10 +2,10 @@
 
 use std::sync::LazyLock;
 
-use sfha_core::config::ocf;
 use sfha_core::config::resources::{
     Elsewhere, HealthCheck, MAX_SERVICE_TIMEOUT_MS, MIN_CUT_OFF_TIMEOUT_MS, Service,
 };
+use sfha_core::config::{compose, ocf};
 use sfha_proto::config::FindingCode;
 
 use super::checks;
@@ -26,7 +26,7 @@ use crate::yaml::Mark;
 #[derive(Clone)]
 pub struct Item {
     name: String,
-    is_agent: bool,
+    runner: Runner,
     /// Its unit is empty if it is invalid.
     service: Service,
     /// Positions of the names in `with`.
@@ -36,8 +36,12 @@ pub struct Item {
 
 impl Item {
     fn new(name: &str, service: Service, check: Option<HealthCheck>) -> Self {
-        let is_agent = ocf::agent_of(&service.unit).is_some();
-        Self { name: name.to_owned(), is_agent, service, with_at: Vec::new(), check }
+        let runner = match (ocf::agent_of(&service.unit), compose::folder_of(&service.unit)) {
+            (Some(_), _) => Runner::Ocf,
+            (_, Some(_)) => Runner::Compose,
+            _ => Runner::Systemd,
+        };
+        Self { name: name.to_owned(), runner, service, with_at: Vec::new(), check }
     }
 
     /// The unit, if it is that of an OCF agent.
@@ -45,6 +49,17 @@ impl Item {
         Some(self.service.unit.as_str()).filter(|unit| ocf::agent_of(unit).is_some())
     }
 }
+
+/// What runs a service.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum Runner {
+    Systemd,
+    Ocf,
+    Compose,
+}
+
+const RUNNERS: &[(&str, Runner)] =
+    &[("systemd", Runner::Systemd), ("ocf", Runner::Ocf), ("compose", Runner::Compose)];
 
 const ELSEWHERE: &[(&str, Elsewhere)] = &[("stop", Elsewhere::Stop), ("report", Elsewhere::Report)];
 
@@ -54,29 +69,36 @@ pub static KEYS: LazyLock<Table<Item>> = LazyLock::new(|| {
     let timeout = |least_ms| duration(least_ms..=MAX_SERVICE_TIMEOUT_MS);
     let keys = [
         Row::custom("name", Kind::Name).required().writes(|it| Some(Written::text(&it.name))),
-        Row::field("type", choice(&[("systemd", false), ("ocf", true)]), |it| &mut it.is_agent)
-            .always_written()
-            .reads(|it, fields, reader| match it.is_agent {
-                true => not_for("ocf", &["unit"], fields, reader),
-                false => not_for("systemd", &["agent", "parameters"], fields, reader),
-            }),
+        Row::field("type", choice(RUNNERS), |it| &mut it.runner).always_written().reads(
+            |it, fields, reader| match it.runner {
+                Runner::Systemd => not_for("systemd", &["agent", "parameters", "folder"], fields, reader),
+                Runner::Ocf => not_for("ocf", &["unit", "folder"], fields, reader),
+                Runner::Compose => not_for("compose", &["unit", "agent", "parameters"], fields, reader),
+            },
+        ),
         Row::custom("unit", Kind::Unit)
-            .read_if(|it| !it.is_agent)
+            .read_if(|it| it.runner == Runner::Systemd)
             .reads(|it, fields, reader| {
                 it.service.unit = systemd_unit(fields, &it.name, reader).unwrap_or_default()
             })
-            .writes(|it| (!it.is_agent).then(|| Written::text(&it.service.unit))),
+            .writes(|it| (it.runner == Runner::Systemd).then(|| Written::text(&it.service.unit))),
         Row::custom("agent", Kind::OcfAgent)
             .needed(Need::With(&["type: ocf"]))
-            .read_if(|it| it.is_agent)
+            .read_if(|it| it.runner == Runner::Ocf)
             .reads(|it, fields, reader| {
                 it.service.unit = agent_unit(fields, &it.name, reader).unwrap_or_default()
             })
             .writes(|it| ocf::agent_of(&it.service.unit).map(Written::text)),
         Row::field("parameters", texts_by_name(parameters), |it| &mut it.service.parameters)
-            .read_if(|it| it.is_agent),
+            .read_if(|it| it.runner == Runner::Ocf),
+        Row::custom("folder", Kind::Path)
+            .needed(Need::With(&["type: compose"]))
+            .read_if(|it| it.runner == Runner::Compose)
+            .reads(|it, fields, reader| it.service.unit = compose_unit(fields, reader).unwrap_or_default())
+            .writes(|it| compose::folder_of(&it.service.unit).map(|folder| Written::text(&folder))),
         Row::field("standby_unit", unit().optional(), |it| &mut it.service.standby_unit),
         Row::field("prefer", nodes(), |it| &mut it.service.prefer),
+        Row::field("only", nodes(), |it| &mut it.service.only),
         // Also written if nothing is done about a failure: an absent key could be an oversight.
         Row::field("critical", flag(), |it| &mut it.service.critical).writes(|it| {
             (it.service.critical || it.service.restarts == 0).then(|| Written::bare(&it.service.critical))
@@ -147,6 +169,11 @@ fn systemd_unit(fields: &Fields<'_>, service: &str, reader: &mut Reader<'_>) -> 
         Some(_) => reader.parsed(fields, "unit", FindingCode::BadUnit, unit_name),
         None => unit_name(service),
     }
+}
+
+fn compose_unit(fields: &Fields<'_>, reader: &mut Reader<'_>) -> Option<String> {
+    reader.required(fields, "folder")?;
+    reader.parsed(fields, "folder", FindingCode::BadPath, compose::unit)
 }
 
 /// Reads the OCF agent of a service.

@@ -65,6 +65,7 @@ pub static KEYS: LazyLock<Table<Item>> = LazyLock::new(|| {
             &mut it.vip.interface
         }),
         Row::field("prefer", nodes(), |it| &mut it.vip.prefer),
+        Row::field("only", nodes(), |it| &mut it.vip.only),
         Row::custom("track", Kind::List)
             .default("[]")
             .reads(|it, fields, reader| it.vip.track = track(fields, it.vip.interface.as_deref(), reader))

@@ -253,7 +253,7 @@ fn a_cycle_of_constraints_is_reported() {
 #[test]
 fn a_file_of_another_cluster_or_node_is_reported() {
     let nodes = ["node1".to_owned(), "node2".to_owned()];
-    let context = Context { cluster: Some("prod"), node: Some("node1"), nodes: Some(&nodes) };
+    let context = Context { cluster: Some("prod"), node: Some("node1"), nodes: Some(&nodes), addresses: &[] };
     let text =
         "cluster: {name: test}\nnode: {name: node7}\nvips: [{name: a, ip: 10.0.0.1, prefer: [nod2]}]\n";
     assert_eq!(

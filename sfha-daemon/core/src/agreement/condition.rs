@@ -1,11 +1,12 @@
 //! What a node finds out about itself without being asked to do anything.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
+use sfha_proto::readiness::Obstacle;
 use sfha_proto::status::DiskFault;
 
-/// It only goes into the status, and places nothing. The default is a node on which all is well.
+/// It goes into the status; only its [`Weakness`] counts in placement. The default is a node on which all is well.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
 pub struct Condition {
@@ -16,4 +17,27 @@ pub struct Condition {
     pub relayed: BTreeMap<String, String>,
     /// The largest packet that reaches a node, where that is less than the mesh's MTU.
     pub narrow_paths: BTreeMap<String, u32>,
+    /// What it lacks for a Compose project, by service: the reason, and what that is about.
+    pub lacks: BTreeMap<String, (Obstacle, Option<String>)>,
+    /// The services that it holds in maintenance, and whose unit is down. The core finds them itself.
+    pub stopped: BTreeSet<String>,
+    /// Why OCF agents could not start their services, in their words. The core keeps them itself.
+    pub exit_reasons: BTreeMap<String, String>,
+}
+
+impl Condition {
+    #[must_use]
+    pub fn weakness(&self) -> Option<Weakness> {
+        let all = self.is_guard_down || self.disk.is_some();
+        Some(Weakness { all, services: self.lacks.keys().cloned().collect() })
+            .filter(|it| *it != Weakness::default())
+    }
+}
+
+/// The services that a node only gets if no other can take them.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct Weakness {
+    pub all: bool,
+    pub services: BTreeSet<String>,
 }

@@ -20,6 +20,7 @@ use std::net::IpAddr;
 
 use serde::{Deserialize, Serialize};
 
+use crate::agreement::condition::Weakness;
 use crate::agreement::impairments::Impairments;
 use crate::agreement::leases::Leases;
 use crate::agreement::message::{Failures, Outcome, StandbyUnit};
@@ -91,6 +92,10 @@ pub struct Ledger {
     /// Standby units of services, by service and node. Every member reports its own.
     #[serde(skip)]
     pub standby_units: BTreeMap<String, BTreeMap<NodeId, StandbyUnit>>,
+    /// What each node should only get if no other can take it. Every member reports its own, and all ignore it while
+    /// [`Self::followers`] is `None`.
+    #[serde(skip)]
+    pub weak: BTreeMap<NodeId, Weakness>,
     /// The services with two roles that have run since the members agreed, and the nodes that they may fail back to.
     /// `None` while a member runs a version that does not place resources by their [`copies`](super::copies).
     #[serde(skip)]
@@ -180,6 +185,12 @@ impl Ledger {
         self.unable.get(name).is_some_and(|nodes| nodes.contains(&node))
     }
 
+    /// Nothing rules that node out for the resource.
+    #[must_use]
+    pub fn can_take(&self, state: &ClusterState, order: &Constraints, name: &str, node: NodeId) -> bool {
+        state.allows(name, node) && !self.is_unable(name, node) && !self.is_barred(state, order, name, node)
+    }
+
     /// The node to which an operator moves a resource.
     #[must_use]
     pub fn goal(&self, name: &str) -> Option<NodeId> {
@@ -198,6 +209,15 @@ impl Ledger {
                 && state.checks.get(*name).is_some_and(critical)
         });
         failing.map(|(name, _)| name)
+    }
+
+    /// That node should not get the services of this group.
+    #[must_use]
+    pub fn is_weak_for(&self, state: &ClusterState, group: &[String], node: NodeId) -> bool {
+        let Some(weak) = self.weak.get(&node).filter(|_| self.followers.is_some()) else { return false };
+        group
+            .iter()
+            .any(|name| weak.services.contains(name) || (weak.all && state.services.contains_key(name)))
     }
 
     /// Removes what no longer applies: slots of removed resources and moves to missing nodes. When a node returns, also
@@ -258,7 +278,7 @@ impl Ledger {
         let mut assigned = Vec::new();
         for (name, given) in &wanted {
             let is_out = elsewhere.contains(&given.key) && !self.is_only_on_other_links(state, name);
-            if self.is_stale(name) || is_out {
+            if self.is_stale(name) || is_out || order.maintained_by(name).is_some() {
                 continue;
             }
             let target = plan.targets.get(name).copied();

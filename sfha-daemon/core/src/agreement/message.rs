@@ -7,7 +7,7 @@ use sfha_proto::carrier::CarrierReport;
 use sfha_proto::history::Author;
 use sfha_proto::status::Remains;
 
-use crate::agreement::condition::Condition;
+use crate::agreement::condition::{Condition, Weakness};
 use crate::agreement::impairments::Impairment;
 use crate::agreement::leases::UnitLeases;
 use crate::agreement::ledger::{CheckVerdict, Ledger, ResourceKey};
@@ -108,6 +108,8 @@ pub enum GroupMessage {
         /// Name of the service.
         name: String,
     },
+    /// An operator has a service restarted on its node.
+    Restart { name: String },
     /// An operator wants VIPs announced again by their holders.
     Announce {
         /// Their names.
@@ -218,6 +220,9 @@ pub enum Asked {
         to: String,
     },
     CleanUp {
+        name: String,
+    },
+    Restart {
         name: String,
     },
     MeshDown,
@@ -342,6 +347,8 @@ pub struct Hello {
     /// Standby units on its node, by service.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub standby_units: BTreeMap<String, StandbyUnit>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub weakness: Option<Weakness>,
     /// Members that a round continued without and that have sent nothing since.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub mute: BTreeSet<Member>,
@@ -390,10 +397,10 @@ impl Hello {
                 Some(state) => drop(self.standby_units.insert(name.clone(), state.clone())),
                 None => drop(self.standby_units.remove(name)),
             },
+            GroupMessage::Condition(condition) => self.weakness = condition.weakness(),
             GroupMessage::SyncStart { .. }
             | GroupMessage::Hello(_)
             | GroupMessage::Mute { .. }
-            | GroupMessage::Condition(_)
             | GroupMessage::Quorate { .. }
             | GroupMessage::Snapshot { .. }
             | GroupMessage::Command { .. }
@@ -403,6 +410,7 @@ impl Hello {
             | GroupMessage::Retry
             | GroupMessage::Move { .. }
             | GroupMessage::CleanUp { .. }
+            | GroupMessage::Restart { .. }
             | GroupMessage::Followers { .. }
             | GroupMessage::Carrier { .. }
             | GroupMessage::TestCarrier { .. }

@@ -13,9 +13,11 @@
 //!     ├─ an operator moves it to one of them ───────────────────────▶ there
 //!     ├─ its service with two roles is down, and last ran on an able node ─▶ there
 //!     ─▶ those with the best copy of such a service
+//!     ─▶ for services, without those with a bad disk or no guard, except the holder, if others are left
 //!     ├─ no other one is preferred to the present holder, or
 //!     │  all of them lack something: a move would gain nothing, or
-//!     │  `failback` is off, or an operator has moved it ────────────▶ it stays
+//!     │  `failback` is off, or an operator has moved it, or
+//!     │  one of its resources is in maintenance ────────────────────▶ it stays
 //!     └─ the best: by `prefer`, then the leader, then priority and id
 //! ```
 //!
@@ -63,6 +65,8 @@ pub struct Constraints {
     checks: BTreeMap<String, Vec<String>>,
     /// The checks of a VIP.
     vip_checks: BTreeMap<String, Vec<String>>,
+    /// Resources in a maintenance of their own, and the services that these need; each with the one that it was set for.
+    maintained: BTreeMap<String, String>,
 }
 
 impl Constraints {
@@ -85,6 +89,7 @@ impl Constraints {
         for name in state.services.keys() {
             order.count_stop(state, name, &mut BTreeSet::new());
         }
+        order.maintained = state.under_maintenance();
         let owned = |group: Vec<&String>| group.into_iter().cloned().collect();
         order.areas = order.areas_of(groups(state, &rules).into_iter().map(owned).collect());
         order.area_of = index(order.areas.iter().map(|area| area.iter().flatten()));
@@ -98,6 +103,12 @@ impl Constraints {
             }
         }
         order
+    }
+
+    /// The resource whose own maintenance covers this one.
+    #[must_use]
+    pub fn maintained_by(&self, name: &str) -> Option<&str> {
+        self.maintained.get(name).map(String::as_str)
     }
 
     fn connected(&self) -> Vec<Vec<String>> {
@@ -282,7 +293,8 @@ pub fn best_of(
     };
     let rank = |id: NodeId| ranks.ranked.iter().position(|ranked| *ranked == id).unwrap_or(usize::MAX);
     nodes.min_by_key(|id| {
-        (failed(*id), ledger.staleness(state, group, *id), place.preference(wishes, *id), rank(*id))
+        let is_weak = ledger.is_weak_for(state, group, *id);
+        (failed(*id), ledger.staleness(state, group, *id), is_weak, place.preference(wishes, *id), rank(*id))
     })
 }
 
@@ -335,7 +347,15 @@ impl<'a> Placing<'a, '_> {
     /// The node of the group for each resource that this node is able to take.
     fn targets(&self) -> impl Iterator<Item = (&'a String, NodeId)> + '_ {
         let able = move |node| {
-            self.group.iter().filter(move |name| self.can_have(name, node)).map(move |name| (name, node))
+            // The others stay where a stopped service can start again.
+            let wanted = self.group.iter().filter(|name| !self.state.stopped.contains(*name));
+            // Only VIPs leave a service in maintenance behind.
+            let is_maintained = |name: &str| self.order.maintained_by(name).is_some();
+            let is_elsewhere = |name: &String| self.ledger.holder(name).is_some_and(|holder| holder != node);
+            let is_split = self.group.iter().any(|name| is_maintained(name) && is_elsewhere(name));
+            let may_go =
+                move |name: &&String| !is_split || is_maintained(name) || self.state.vips.contains_key(*name);
+            wanted.filter(may_go).filter(move |name| self.can_have(name, node)).map(move |name| (name, node))
         };
         self.node().into_iter().flat_map(able)
     }
@@ -346,7 +366,7 @@ impl<'a> Placing<'a, '_> {
     }
 
     fn works(&self, name: &str, node: NodeId) -> bool {
-        !self.ledger.is_unable(name, node) && !self.ledger.is_barred(self.state, self.order, name, node)
+        self.ledger.can_take(self.state, self.order, name, node)
     }
 
     fn node(&self) -> Option<NodeId> {
@@ -365,7 +385,15 @@ impl<'a> Placing<'a, '_> {
         self.ledger.keep_current(self.state, self.group, &mut able);
         let there = self.group.iter().find_map(|name| self.ledger.holder(name));
         let there = there.filter(|there| able.contains(there));
-        let kept = self.group.iter().any(|name| self.ledger.kept.contains(name));
+        let is_fit =
+            |id: &NodeId| there == Some(*id) || !self.ledger.is_weak_for(self.state, self.group, *id);
+        if able.iter().any(is_fit) {
+            able.retain(is_fit);
+        }
+        let kept = self
+            .group
+            .iter()
+            .any(|name| self.ledger.kept.contains(name) || self.order.maintained_by(name).is_some());
         if there.is_some() && (kept || lacking || !self.state.policy.failback) {
             return there;
         }

@@ -137,7 +137,7 @@ impl AgreedLedger {
                 self.ledger.released(&name, from, to, candidates);
             }
             GroupMessage::Take { name } => {
-                if confirmed && candidates.contains(&from) && !state.maintenance {
+                if confirmed && candidates.contains(&from) && !state.is_maintained(&name) {
                     self.ledger.taken(&name, from, state, state.order());
                 }
             }
@@ -149,6 +149,12 @@ impl AgreedLedger {
                 }
             }
             GroupMessage::CleanUp { name } if confirmed => self.ledger.clean_up(&name),
+            GroupMessage::Restart { name } if confirmed && !state.is_maintained(&name) => {
+                // What depends on it stops first, and no status shows it as active before it is again.
+                if let Some(Slot::Held { active, .. }) = self.ledger.slots.get_mut(&name) {
+                    *active = false;
+                }
+            }
             GroupMessage::Leaving => drop(self.ledger.leaving.insert(from)),
             GroupMessage::Failures { name, failures } => self.ledger.failed(&name, from, failures),
             GroupMessage::Checked { name, verdict } => {
@@ -183,6 +189,10 @@ impl AgreedLedger {
                     followers.insert(name, nodes);
                 }
             }
+            GroupMessage::Condition(condition) => match condition.weakness() {
+                Some(weakness) => drop(self.ledger.weak.insert(from, weakness)),
+                None => drop(self.ledger.weak.remove(&from)),
+            },
             GroupMessage::Stray { name, runs: true, .. } => drop(self.ledger.strays.insert((name, from))),
             GroupMessage::Stray { name, runs: false, .. } => drop(self.ledger.strays.remove(&(name, from))),
             GroupMessage::SyncStart { .. }
@@ -194,8 +204,8 @@ impl AgreedLedger {
             | GroupMessage::Apply { .. }
             | GroupMessage::Ack { .. }
             | GroupMessage::CleanUp { .. }
+            | GroupMessage::Restart { .. }
             | GroupMessage::Carrier { .. }
-            | GroupMessage::Condition(_)
             | GroupMessage::TestCarrier { .. }
             | GroupMessage::Announce { .. } => {}
         }

@@ -11,14 +11,13 @@ impl Cluster {
         let order = self.state.order();
         if order.never_with(name).next().is_none()
             || !self.is_operational()
-            || self.state.maintenance
+            || self.state.is_maintained(name)
+            || self.state.stopped.contains(name)
             || self.ledger.target(name).is_some()
         {
             return Vec::new();
         }
-        let works = |node: &NodeId| {
-            !self.ledger.is_unable(name, *node) && !self.ledger.is_barred(&self.state, order, name, *node)
-        };
+        let works = |node: &NodeId| self.ledger.can_take(&self.state, order, name, *node);
         let nodes: Vec<NodeId> = self.candidates().into_iter().filter(works).collect();
         let has_one = |other: &&String| {
             let node = self.ledger.holder(other).or(self.ledger.target(other));

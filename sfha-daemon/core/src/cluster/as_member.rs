@@ -55,7 +55,7 @@ impl Cluster {
             excluded: Default::default(),
             heartbeat: Heartbeat::proven_at(now),
             stepping_out: Default::default(),
-            conditions: Default::default(),
+            conditions: self.conditions.as_member(self.condition_of(me)),
             dirty: Default::default(),
             services: self.services_of(me, &held, now),
             held: Held::new(held),
@@ -134,8 +134,11 @@ impl Cluster {
         if !self.is_operational() {
             return code(Unserved::NoQuorum);
         }
-        if self.state.maintenance {
+        if self.state.is_maintained(name) {
             return code(Unserved::Maintenance);
+        }
+        if self.state.stopped.contains(name) {
+            return code(Unserved::Stopped);
         }
         if self.ledger.stuck.contains_key(name) {
             return code(Unserved::Stuck);

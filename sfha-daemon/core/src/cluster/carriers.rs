@@ -117,7 +117,7 @@ impl Cluster {
     }
 
     fn follow_carrier(&mut self, name: &str, vip: &mut Carried, now: Time) {
-        let may_move = self.may_acquire() && !self.state.maintenance;
+        let may_move = self.may_acquire() && !self.state.is_maintained(name);
         if let Some((id, call)) =
             vip.own.call(may_move, &mut self.carriers.budgets, || self.outbox.new_id(), now)
         {

@@ -28,7 +28,6 @@ impl Cluster {
                 | GroupMessage::Command { .. }
                 | GroupMessage::Announce { .. }
                 | GroupMessage::Carrier { .. }
-                | GroupMessage::Condition(_)
                 | GroupMessage::TestCarrier { .. }
         );
         match message {
@@ -50,7 +49,10 @@ impl Cluster {
             GroupMessage::Announce { note: Some(note), .. } => self.note_received(from, *note),
             GroupMessage::Announce { names, note: None } => self.announcement_received(from, &names),
             GroupMessage::Carrier { name, report } => self.carrier_reported(from.node, &name, *report),
-            GroupMessage::Condition(condition) => self.conditions.received(from, *condition),
+            GroupMessage::Condition(condition) => {
+                self.conditions.received(from, (*condition).clone());
+                self.change_ledger(from, GroupMessage::Condition(condition));
+            }
             GroupMessage::TestCarrier { name, number } => self.carriers.test(&name, number),
             GroupMessage::Released { .. }
             | GroupMessage::Take { .. }
@@ -58,6 +60,7 @@ impl Cluster {
             | GroupMessage::Retry
             | GroupMessage::Move { .. }
             | GroupMessage::CleanUp { .. }
+            | GroupMessage::Restart { .. }
             | GroupMessage::Checked { .. }
             | GroupMessage::Failures { .. }
             | GroupMessage::Stray { .. }
@@ -149,6 +152,11 @@ impl Cluster {
         {
             names.iter().for_each(|name| self.impairments.recovered(name));
         }
+        if let GroupMessage::Restart { name } = &message
+            && confirmed
+        {
+            self.restart_on_request(name);
+        }
         self.follow_findings(from.node, &message, confirmed);
         let forgotten = match &message {
             GroupMessage::Move { names, to } if confirmed && *to == self.settings.me => names.clone(),
@@ -168,7 +176,9 @@ impl Cluster {
             GroupMessage::Report { name, outcome: Outcome::Failed(_) } => self.held.failure_delivered(name),
             GroupMessage::Take { name } => self.takeovers.delivered(name),
             GroupMessage::Move { names, to } if confirmed => self.moves.delivered(names, *to),
-            GroupMessage::CleanUp { name } => self.cleaning_delivered(name, confirmed),
+            GroupMessage::CleanUp { .. } | GroupMessage::Restart { .. } => {
+                self.service_request_delivered(message, confirmed)
+            }
             GroupMessage::Leaving => self.leaving.delivered(),
             _ => {}
         }

@@ -23,7 +23,7 @@ impl Cluster {
         let here = self.daemons();
         let enough = |needed: u32| u32::try_from(here.len()).is_ok_and(|votes| votes >= needed);
         let has_votes = self.group.votes().is_none_or(|votes| enough(votes.needed));
-        if !has_votes || !self.is_quorate() || self.state.maintenance || self.leaving.has_begun() {
+        if !has_votes || !self.is_quorate() || self.leaving.has_begun() {
             return;
         }
         let is_lost = |name: &String| match self.ledger.slots.get(name) {
@@ -34,7 +34,11 @@ impl Cluster {
         let ranks = Ranks::of(&self.state, &self.ledger, &self.candidates());
         let plan = Plan::of(&self.state, self.state.order(), &self.ledger, &ranks);
         let is_mine = |name: &String| plan.targets.get(name) == Some(&self.settings.me);
-        let names = self.state.vips.keys().filter(|name| is_lost(name) && is_mine(name));
+        let names = self
+            .state
+            .vips
+            .keys()
+            .filter(|name| is_lost(name) && is_mine(name) && !self.state.is_maintained(name));
         let names: Vec<String> = names.cloned().collect();
         let lost = self.may_linger(now);
         for name in names {

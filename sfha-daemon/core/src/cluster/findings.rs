@@ -16,17 +16,13 @@ use sfha_proto::status::Remains;
 use super::Cluster;
 use crate::action::Action;
 use crate::agreement::message::GroupMessage;
-use crate::config::ocf::agent_of;
 use crate::config::resources::{Elsewhere, Service};
 use crate::ids::{ActionId, NodeId};
-use crate::state::FIRST_PROGRAM;
+use crate::state::format::is_before_third;
 use crate::time::Time;
 
 /// Time between two probes of a resource that was found where it should not run.
 const PROBE_INTERVAL: Duration = Duration::from_secs(10);
-
-/// Versions that never probe. No member waits for their results.
-const WITHOUT_PROBES: [&str; 2] = [FIRST_PROGRAM, "0.2.0"];
 
 #[derive(Debug, Clone, Default)]
 pub(super) struct Findings {
@@ -115,7 +111,7 @@ impl Cluster {
         if findings.revision.replace(self.state.revision) == Some(self.state.revision) {
             return;
         }
-        let with_agent = services.iter().filter(|(_, service)| agent_of(&service.unit).is_some());
+        let with_agent = services.iter().filter(|(_, service)| crate::config::is_probed(&service.unit));
         let agents = with_agent.map(|(name, service)| (name.clone(), service.clone())).collect();
         let before = std::mem::replace(&mut findings.agents, agents);
         for name in before.keys().chain(findings.agents.keys()) {
@@ -191,7 +187,7 @@ impl Cluster {
         let has_answered = |node: &NodeId| {
             let version = self.rounds.version(*node);
             findings.reports.get(name).is_some_and(|reports| reports.contains_key(node))
-                || version.is_some_and(|version| WITHOUT_PROBES.contains(&version.program.as_str()))
+                || version.is_some_and(|version| is_before_third(&version.program))
         };
         let is_probed = !findings.agents.contains_key(name)
             || (!findings.probing.contains_key(name) && self.daemons().iter().all(has_answered));

@@ -3,7 +3,7 @@
 //! The quorum service and the group report the same change separately, and either may come first. Until both have
 //! reported the same ring, this node takes nothing new ([`GroupView::ring_agrees`]).
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use sfha_proto::ErrorCode;
 
@@ -63,6 +63,20 @@ pub(super) struct GroupView {
     /// what the ledger calls free.
     interrupted: bool,
     pub(super) ring_check: RingCheck,
+    /// For the history: [`Departures::stopped`] and [`Departures::unnoticed`].
+    stopped: BTreeSet<NodeId>,
+    unnoticed: BTreeMap<NodeId, u32>,
+}
+
+/// How nodes have left, by their names.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct Departures {
+    /// Their daemon is about to stop, and no longer records anything.
+    pub stopping: BTreeSet<String>,
+    /// Their last daemon stopped in order.
+    pub stopped: BTreeSet<String>,
+    /// How often they left the ring and were back before a ring without them was reported.
+    pub unnoticed: BTreeMap<String, u32>,
 }
 
 impl GroupView {
@@ -176,6 +190,17 @@ impl GroupView {
 }
 
 impl Cluster {
+    /// How nodes have left, for the history.
+    #[must_use]
+    pub fn departures(&self) -> Departures {
+        let name = |id: &NodeId| self.state.node_name(*id);
+        Departures {
+            stopping: self.ledger.leaving.iter().map(name).collect(),
+            stopped: self.group.stopped.iter().map(name).collect(),
+            unnoticed: self.group.unnoticed.iter().map(|(id, count)| (name(id), *count)).collect(),
+        }
+    }
+
     pub(super) fn disconnected(&mut self, now: Time) {
         self.discard_provisional(now);
         self.group = GroupView::default();
@@ -248,14 +273,18 @@ impl Cluster {
     }
 
     /// This side has quorum by the vote of a device. Another side may have had that vote until a moment ago, and takes
-    /// longer than the device to notice that it lost it.
+    /// longer than the device to notice that it lost it. That only matters if the vote is enough for the missing nodes.
     fn device_vote_received(&mut self, members: &BTreeSet<NodeId>, now: Time) {
-        if self.state.corosync.qdevice.is_none() {
+        let Some(device) = &self.state.corosync.qdevice else { return };
+        let nodes = self.state.nodes.len();
+        let missing: Vec<NodeId> =
+            self.state.nodes.keys().copied().filter(|node| !members.contains(node)).collect();
+        if self.state.removing.is_empty() && !device.gives_quorum(missing.len(), nodes) {
             return;
         }
         let until = now + Qdevice::skew(&self.state.corosync.profile);
-        for node in self.state.nodes.keys().filter(|node| !members.contains(node)) {
-            self.takeovers.lost_with_ring(*node, until);
+        for node in missing {
+            self.takeovers.lost_with_ring(node, until);
         }
     }
 
@@ -307,6 +336,14 @@ impl Cluster {
         let stayed = members.difference(&self.group.gone).filter(|member| self.group.has_process(member));
         let is_minority = 2 * stayed.count() < self.state.nodes.len();
         self.group.interrupted |= is_minority && !self.group.gone.is_disjoint(&members);
+        let is_news =
+            |member: &&Member| left.iter().any(|(it, _)| it == *member) || !self.group.has_process(member);
+        let back = self.group.gone.intersection(&members).filter(is_news);
+        let cut_off: BTreeSet<NodeId> =
+            back.map(|member| if is_minority { me.node } else { member.node }).collect();
+        for node in cut_off {
+            *self.group.unnoticed.entry(node).or_default() += 1;
+        }
         let grew = !members.is_subset(&self.group.processes);
         if self.group.ring_pending && grew {
             for node in gone {
@@ -326,7 +363,7 @@ impl Cluster {
         self.drop_fencing_proposals(ErrorCode::Synchronising, now);
         self.requests.forget_acks(self.rounds.members());
         self.fail_announcements(ErrorCode::Synchronising);
-        self.fail_cleanings(ErrorCode::Synchronising);
+        self.fail_service_requests(ErrorCode::Synchronising);
         if grew {
             self.announcements.repeat();
         }
@@ -341,7 +378,9 @@ impl Cluster {
         if reason == LeaveReason::Leave && self.has_released_all(member.node) {
             self.fencing.node_left(member.node, &self.state, now);
             self.group.departed.insert(member.node);
+            self.group.stopped.insert(member.node);
         } else {
+            self.group.stopped.remove(&member.node);
             self.takeovers.left_without_notice(member.node);
         }
         if reason == LeaveReason::NodeDown {

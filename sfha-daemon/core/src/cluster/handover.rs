@@ -73,7 +73,7 @@ impl Cluster {
         let me = self.settings.me;
         let (ring, round) = (self.rounds.confirmed_ring()?, self.handovers.round?);
         let to = self.ledger.target(name).filter(|to| *to != me)?;
-        let moves = self.is_operational() && !self.state.maintenance;
+        let moves = self.is_operational() && !self.state.is_maintained(name);
         let mine = self.ledger.is_held_by(name, me) && !self.ledger.is_stale(name);
         // Until the message is delivered, the next node can be given something that has to be elsewhere.
         let is_planned = self.state.order().never_with(name).next().is_some();
@@ -91,7 +91,7 @@ impl Cluster {
         let may_take = self.may_acquire()
             && self.rounds.confirmed_ring() == Some(handover.ring)
             && self.candidates().contains(&self.settings.me)
-            && !self.state.maintenance;
+            && !self.state.is_maintained(&handover.name);
         if may_take && !self.held.contains(&handover.name) && self.is_current(&handover) {
             // Its sender is in the same round, so it has not continued without this node.
             self.heartbeat.prove(now);

@@ -218,7 +218,7 @@ impl Cluster {
     /// The node holds that resource and need not release it.
     pub(super) fn is_given_to(&self, name: &str, node: NodeId) -> bool {
         // Nothing moves in maintenance, or while the members do not agree.
-        let stays = self.state.maintenance || !self.is_operational();
+        let stays = self.state.is_maintained(name) || !self.is_operational();
         self.ledger.is_held_by(name, node) && (stays || self.ledger.target(name) == Some(node))
     }
 
@@ -273,7 +273,7 @@ impl Cluster {
                 let (fault, keeps) = (fault.clone(), self.may_keep(name, &hold.what));
                 // The other members must know first that it is not active.
                 let unreported = keeps && self.ledger.is_active(name);
-                if (keeps && self.state.maintenance) || unreported || !self.may_release(name, now) {
+                if (keeps && self.state.is_maintained(name)) || unreported || !self.may_release(name, now) {
                     return;
                 }
                 match fault.next {

@@ -71,6 +71,12 @@ impl Moves {
     }
 }
 
+/// The refusal is about one group of resources, and not about the nodes.
+fn stays_alone(failure: &Failure) -> bool {
+    matches!(failure.code, ErrorCode::KeptApart | ErrorCode::Maintenance)
+        || failure.details.contains_key("resource")
+}
+
 impl Cluster {
     /// Moves what an operator wants. Each new node gets its own message: that is all that 0.1.0 understands.
     pub(super) fn begin_move(&mut self, request: u64, wanted: &Wanted, now: Time) {
@@ -122,11 +128,8 @@ impl Cluster {
             candidates.retain(is_sound);
         }
         let order = self.state.order();
-        let mut ledger = (*self.ledger).clone();
-        if let (Some(impairments), Some(to)) = (&mut ledger.impairments, *to) {
-            // An operator need not wait until a link that is back has proven stable.
-            self.state.vips.keys().for_each(|name| impairments.recovered(name, to));
-        }
+        // An operator need not wait until a link that is back has proven stable.
+        let (ledger, trusting) = (self.ledger_trusting(to.iter()), self.ledger_trusting(candidates.iter()));
         let no_candidate = |name: String| Failure::new(ErrorCode::NoCandidate).with("name", name);
         if let Some(to) = to.filter(|to| !candidates.contains(to)) {
             return Err(no_candidate(self.state.node_name(to)));
@@ -149,9 +152,15 @@ impl Cluster {
                 continue;
             }
             let present = moving.iter().find_map(|(_, node)| *node);
-            let to = match self.destination(group, present, *to, &candidates, &ledger, &legs) {
+            let is_free = group.iter().try_for_each(|name| self.state.check_unmaintained(name));
+            let choose = |ledger| self.destination(group, present, *to, &candidates, ledger, &legs);
+            let is_able = |node: &NodeId| !self.ledger.is_weak_for(&self.state, group, *node);
+            // A link that has just come back is better than a node on which the start is known to fail.
+            let able_instead = || choose(&trusting).ok().filter(is_able);
+            let best = |node| if is_able(&node) { node } else { able_instead().unwrap_or(node) };
+            let to = match is_free.and_then(|()| choose(&ledger)).map(best) {
                 // What else the node has can still move.
-                Err(failure) if failure.code == ErrorCode::KeptApart && names.is_empty() => {
+                Err(failure) if names.is_empty() && stays_alone(&failure) => {
                     stays = Some(failure);
                     continue;
                 }
@@ -165,11 +174,22 @@ impl Cluster {
             // A service that has failed where it is wanted is started again there.
             let moving = moving.into_iter().filter(|(name, node)| {
                 let is_elsewhere = *node != Some(to);
-                !lacks_unit(name) && (is_elsewhere || self.ledger.has_failed(&self.state, name))
+                !lacks_unit(name)
+                    && !self.state.stopped.contains(*name)
+                    && (is_elsewhere || self.ledger.has_failed(&self.state, name))
             });
             legs.extend(moving.map(|(name, from)| (name.clone(), Leg { from, to })));
         }
         stays.filter(|_| legs.is_empty()).map_or(Ok(legs), Err)
+    }
+
+    /// The ledger in which these nodes have recovered.
+    fn ledger_trusting<'a>(&self, nodes: impl Iterator<Item = &'a NodeId>) -> Ledger {
+        let mut ledger = (*self.ledger).clone();
+        if let Some(impairments) = &mut ledger.impairments {
+            nodes.for_each(|node| self.state.vips.keys().for_each(|name| impairments.recovered(name, *node)));
+        }
+        ledger
     }
 
     /// The new node of a group that is on `present`.
@@ -183,11 +203,21 @@ impl Cluster {
         legs: &BTreeMap<String, Leg>,
     ) -> Result<NodeId, Failure> {
         let order = self.state.order();
-        let mut able = candidates.clone();
+        let is_wanted = |id: &NodeId| to.map_or(Some(*id) != present, |to| to == *id);
+        let excludes = |id: &NodeId| group.iter().find(|name| !self.state.allows(name, *id));
+        let excluding: Option<Vec<&String>> =
+            candidates.iter().filter(|id| is_wanted(id)).map(excludes).collect();
+        if let Some(name) = excluding.iter().flatten().next() {
+            return Err(Failure::new(ErrorCode::NoCandidate)
+                .with("resource", name.as_str())
+                .with("what", "only"));
+        }
+        let mut able: BTreeSet<NodeId> =
+            candidates.iter().copied().filter(|id| excludes(id).is_none()).collect();
         let leading = group.first().map_or("", String::as_str);
         able.retain(|id| !ledger.is_barred(&self.state, order, leading, *id));
         ledger.keep_best(order, group, &mut able);
-        able.retain(|id| to.map_or(Some(*id) != present, |to| to == *id));
+        able.retain(is_wanted);
         let check = |id: &NodeId| self.check_apart(group, *id, |name| legs.get(name).map(|leg| leg.to));
         let kept_apart = able.iter().find_map(|id| check(id).err());
         able.retain(|id| check(id).is_ok());
@@ -257,9 +287,13 @@ impl Cluster {
                     to: self.state.node_name(leg.to),
                 };
                 Ok(Answered::Moved { moves: movement.legs.iter().map(moved).collect() })
-            } else if let Some((_, leg)) = left.find(cannot) {
-                let name = self.state.node_name(leg.to);
-                Err(Failure::new(ErrorCode::NoCandidate).with("name", name))
+            } else if let Some((name, leg)) = left.find(cannot) {
+                let failure = Failure::new(ErrorCode::NoCandidate).with("name", self.state.node_name(leg.to));
+                Err(if candidates.contains(&leg.to) {
+                    failure.with("resource", name.as_str())
+                } else {
+                    failure
+                })
             } else if let Some((name, node)) = stuck {
                 let failure = Failure::new(ErrorCode::StopFailed).with("name", name.as_str());
                 Err(failure.with("node", self.state.node_name(node)))

@@ -21,7 +21,8 @@ impl Cluster {
     /// Everything that must be active before this resource is.
     pub(super) fn dependencies_are_active(&self, name: &str) -> bool {
         let firsts = self.state.order().firsts(name);
-        self.state.maintenance || firsts.iter().all(|first| self.is_active_with_dependencies(first, 0))
+        self.state.is_maintained(name)
+            || firsts.iter().all(|first| self.is_active_with_dependencies(first, 0))
     }
 
     /// A VIP beside this service that another machine has, or may have: that machine may run the service, too. In a
@@ -67,6 +68,11 @@ impl Cluster {
             let others_release = self.is_operational() && !self.state.maintenance;
             let is_elsewhere =
                 |name: &str| self.ledger.is_active(name) && !self.ledger.is_held_by(name, self.settings.me);
+            // A VIP does not wait for a service that is left alone.
+            let stays =
+                |then: &str| self.state.order().maintained_by(then).is_some() && !self.leaving.is_announced();
+            let is_vip = self.held.get(name).is_some_and(Hold::is_vip);
+            let mut thens = thens.filter(|then| !(is_vip && stays(then)));
             return !thens.any(|then| self.held.contains(then) || (others_release && is_elsewhere(then)));
         }
         let is_service = |name: &String| self.held.get(name).is_some_and(|hold| !hold.is_vip());

@@ -25,9 +25,34 @@ pub(super) struct Conditions {
 }
 
 impl Conditions {
+    pub(super) fn own(&self) -> &Condition {
+        &self.own
+    }
+
+    /// Takes what the daemon has found.
     pub(super) fn set_own(&mut self, condition: Condition) {
-        self.own = condition;
+        let Condition { stopped, exit_reasons, .. } = std::mem::take(&mut self.own);
+        *self.change_own() = Condition { stopped, exit_reasons, ..condition };
+    }
+
+    pub(super) fn set_exit_reason(&mut self, name: String, reason: String) {
+        self.change_own().exit_reasons.insert(name, reason);
+    }
+
+    pub(super) fn forget_exit_reason(&mut self, name: &str) {
+        if self.own.exit_reasons.contains_key(name) {
+            self.change_own().exit_reasons.remove(name);
+        }
+    }
+
+    fn change_own(&mut self) -> &mut Condition {
         (self.was_impaired, self.is_unreported) = (true, true);
+        &mut self.own
+    }
+
+    /// Those of another member, which has reported `own`.
+    pub(super) fn as_member(&self, own: Option<&Condition>) -> Self {
+        Self { own: own.cloned().unwrap_or_default(), reported: self.reported.clone(), ..Self::default() }
     }
 
     pub(super) fn received(&mut self, from: Member, condition: Condition) {
@@ -43,6 +68,10 @@ impl Conditions {
 
 impl Cluster {
     pub(super) fn report_condition(&mut self) {
+        let stopped = self.stopped_in_maintenance();
+        if stopped != self.conditions.own.stopped {
+            self.conditions.change_own().stopped = stopped;
+        }
         // Only members from 0.3.0 on have followers, and know this message.
         if self.conditions.is_unreported && self.rounds.is_in_step() && self.ledger.followers.is_some() {
             self.conditions.is_unreported = false;
@@ -80,14 +109,17 @@ impl Cluster {
                 Some((reason, name)) => not_ready.push(NotReady { node: node.name.clone(), reason, name }),
                 None => ready_on.push(node.name.clone()),
             };
+            let excluded =
+                |name: &str| (!self.state.allows(name, node.id)).then_some((Obstacle::Excluded, None));
             for vip in vips.iter_mut() {
                 let is_refused = vip.carrier.get(&node.name).is_some_and(|report| report.error.is_some());
                 let found = general.clone().or_else(|| self.vip_obstacle(&vip.name, node.id, is_refused));
-                note(found, &mut vip.ready_on, &mut vip.not_ready);
+                note(excluded(&vip.name).or(found), &mut vip.ready_on, &mut vip.not_ready);
             }
             for service in services.iter_mut() {
                 let found = general.clone().or_else(|| self.service_obstacle(&service.name, node.id));
-                note(found.or_else(|| of_services.clone()), &mut service.ready_on, &mut service.not_ready);
+                let found = excluded(&service.name).or(found).or_else(|| of_services.clone());
+                note(found, &mut service.ready_on, &mut service.not_ready);
             }
         }
     }
@@ -107,6 +139,11 @@ impl Cluster {
             Some(Impairment::Gateway(address)) => Some((Obstacle::NoGateway, Some(address.to_string()))),
             Some(Impairment::Check(name)) => Some((Obstacle::CheckFailed, Some(name))),
             _ if is_refused => Some((Obstacle::Provider, None)),
+            Some(Impairment::Unchecked(name))
+                if self.ledger.is_barred(&self.state, self.state.order(), vip, node) =>
+            {
+                Some((Obstacle::CheckPending, Some(name)))
+            }
             // It would get the VIP if the holder failed.
             Some(Impairment::Unchecked(_) | Impairment::Recovering(_)) | None => {
                 self.ledger.is_unable(vip, node).then_some((Obstacle::Failed, None))
@@ -119,6 +156,8 @@ impl Cluster {
         let standby_unit = self.ledger.standby_units.get(name).and_then(|nodes| nodes.get(&node));
         if self.ledger.lacks_unit(name, node) {
             Some((Obstacle::NoUnit, Some(service.unit.clone())))
+        } else if let Some(lack) = self.condition_of(node).and_then(|it| it.lacks.get(name)) {
+            Some(lack.clone())
         } else if matches!(standby_unit, Some(StandbyUnit::Failed(_))) {
             Some((Obstacle::StandbyUnit, service.standby_unit.clone()))
         } else {

@@ -57,6 +57,11 @@ impl Replica {
         self.state.vips.contains_key(name) || self.state.services.contains_key(name)
     }
 
+    /// Nothing starts, stops or moves that resource, unless its node loses quorum or its daemon stops.
+    pub(super) fn is_maintained(&self, name: &str) -> bool {
+        self.state.maintenance || self.order.maintained_by(name).is_some()
+    }
+
     /// As [`ClusterState::hash`].
     pub(super) fn hash(&self) -> String {
         self.hash.get_or_init(|| self.state.hash()).clone()

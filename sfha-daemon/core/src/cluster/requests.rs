@@ -9,8 +9,8 @@ use sfha_proto::status::DiskFault;
 use sfha_proto::{ErrorCode, Failure};
 
 use super::authors::{Authors, note};
-use super::cleaning::Cleanings;
 use super::removal::removed_node;
+use super::service_requests::ServiceRequests;
 use super::{Cluster, REQUEST_TIMEOUT};
 use crate::action::Answered;
 use crate::agreement::message::{Asked, GroupMessage, Unwritten};
@@ -21,7 +21,7 @@ use crate::time::Time;
 /// Commands of this node that are not answered yet, by their number.
 #[derive(Debug, Clone, Default)]
 pub(super) struct Requests {
-    pub(super) cleanings: Cleanings,
+    pub(super) of_services: ServiceRequests,
     pub(super) authors: Authors,
     last_seq: u64,
     proposals: BTreeMap<u64, Proposal>,
@@ -392,7 +392,7 @@ impl Cluster {
         }
         self.fail_moves(code);
         self.fail_announcements(code);
-        self.fail_cleanings(code);
+        self.fail_service_requests(code);
     }
 
     /// Answers commands that are done, have failed or are too late.

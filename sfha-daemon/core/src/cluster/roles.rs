@@ -12,7 +12,7 @@
 //! | this node has the service | stopped |
 //! | the service comes here from a node that is releasing it, or is lost | stays as it is until it has ended there |
 //! | this node is in standby, leaves, or does not have the unit | stopped |
-//! | maintenance, no quorum, or the members do not agree yet | stays as it is |
+//! | maintenance, a stop by an operator, no quorum, or the members do not agree yet | stays as it is |
 //!
 //! A standby unit that fails moves nothing. If it cannot be stopped, this node cannot take the service.
 
@@ -175,10 +175,11 @@ impl Cluster {
         if self.leaving.has_begun() || own.is_some_and(|own| !is_configured(&self.state, name, own)) {
             return Wanted::Stopped;
         }
-        if self.state.maintenance || !self.may_acquire() {
+        if self.state.is_maintained(name) || self.state.stopped.contains(name) || !self.may_acquire() {
             return Wanted::AsItIs;
         }
-        let is_able = self.candidates().contains(&me) && !self.services.lacks_unit(name);
+        let is_able =
+            self.candidates().contains(&me) && !self.services.lacks_unit(name) && self.state.allows(name, me);
         let holder = self.ledger.holder(name);
         if !is_able || self.held.contains(name) || holder == Some(me) {
             return Wanted::Stopped;

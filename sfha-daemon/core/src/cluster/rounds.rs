@@ -335,6 +335,7 @@ impl Cluster {
             impairments: Some(self.impairments.reported()),
             guarded: Some(guarded),
             standby_units: self.standby_units.reported().clone(),
+            weakness: self.conditions.own().weakness(),
             mute: self.rounds.mute.clone(),
         };
         self.heartbeat.hello_sent(round, now);

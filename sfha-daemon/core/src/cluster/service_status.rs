@@ -22,7 +22,9 @@ impl Cluster {
         let without_unit: Vec<NodeId> =
             self.state.nodes.keys().copied().filter(|id| self.ledger.lacks_unit(name, *id)).collect();
         let mut problem = self.ledger.problems.get(name).cloned().map(ResourceProblem::from);
-        if self.ledger.target(name).is_none() && !without_unit.is_empty() && self.is_operational() {
+        let stopped = self.state.stopped.contains(name);
+        let is_missing = without_unit.iter().any(|id| self.state.allows(name, *id));
+        if self.ledger.target(name).is_none() && is_missing && !stopped && self.is_operational() {
             problem = problem.or(Some(ResourceProblem::NoSuchUnit));
         }
         let stuck = self.ledger.stuck.contains_key(name);
@@ -38,6 +40,9 @@ impl Cluster {
                 holder = (*active || stuck).then_some(*node);
                 match (self.is_given_to(name, *node), active) {
                     _ if stuck => ServiceState::Failed,
+                    (true, true) if self.condition_of(*node).is_some_and(|it| it.stopped.contains(name)) => {
+                        ServiceState::Stopped
+                    }
                     (true, true) => ServiceState::Active,
                     (false, true) => ServiceState::Stopping,
                     (true, false) if problem.is_some() => ServiceState::Failed,
@@ -46,7 +51,7 @@ impl Cluster {
                     (false, false) => ServiceState::Stopped,
                 }
             }
-            Some(Slot::Lost { .. } | Slot::Free) if problem.is_some() => ServiceState::Failed,
+            Some(Slot::Lost { .. } | Slot::Free) if problem.is_some() && !stopped => ServiceState::Failed,
             Some(Slot::Lost { .. } | Slot::Free) => ServiceState::Stopped,
             None => ServiceState::Unknown,
         };
@@ -66,10 +71,14 @@ impl Cluster {
             problem,
             elsewhere: strays.map(|(_, id)| named(*id)).collect(),
             remains: remains.map(|(id, remains)| (named(id), remains.clone())).collect(),
+            exit_reasons: self.exit_reasons(name),
             without_unit: without_unit.into_iter().map(named).collect(),
             ready_on: Vec::new(),
             not_ready: Vec::new(),
             prefer: service.prefer.clone(),
+            only: service.only.clone(),
+            maintenance: self.state.order().maintained_by(name).is_some(),
+            stopped,
             apart_from: self.apart_from(name),
             standby_unit: service.standby_unit.clone(),
             standby: self.standby_unit_statuses(name),
@@ -77,6 +86,13 @@ impl Cluster {
             waits_for: self.waits_for(name),
             waits_until: None,
         }
+    }
+
+    /// Of the nodes whose failures have not expired.
+    fn exit_reasons(&self, service: &str) -> BTreeMap<String, String> {
+        let failed = self.ledger.failures.get(service).into_iter().flat_map(BTreeMap::keys);
+        let reason = |id: NodeId| self.condition_of(id)?.exit_reasons.get(service).cloned();
+        failed.filter_map(|id| Some((self.state.node_name(*id), reason(*id)?))).collect()
     }
 
     fn standby_unit_statuses(&self, service: &str) -> BTreeMap<String, StandbyUnitStatus> {

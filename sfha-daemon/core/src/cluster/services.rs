@@ -135,6 +135,13 @@ impl LocalServices {
         self.stray_stops.get(name).is_some_and(|stop| stop.id.is_some())
     }
 
+    fn is_dead(&self, name: &str) -> bool {
+        match self.units.get(name) {
+            Some(UnitState::Inactive | UnitState::Failed | UnitState::Missing) => true,
+            Some(UnitState::Active | UnitState::Changing | UnitState::Done | UnitState::Died) | None => false,
+        }
+    }
+
     /// The service's unit is certain not to run on this node.
     pub(super) fn is_stopped(&self, name: &str) -> bool {
         let state = self.units.get(name);
@@ -172,6 +179,19 @@ impl Cluster {
 
     fn runs_here(&self, service: &str) -> bool {
         self.held.get(service).is_some_and(|hold| !hold.is_vip() && hold.is_active())
+    }
+
+    /// The services of this node that are down, which nothing judges.
+    pub(super) fn stopped_in_maintenance(&self) -> BTreeSet<String> {
+        if !self.state.maintenance && self.state.maintained.is_empty() {
+            return BTreeSet::new();
+        }
+        let held = self.held.iter().map(|(name, _)| name);
+        held.filter(|name| {
+            self.state.is_maintained(name) && self.runs_here(name) && self.services.is_dead(name)
+        })
+        .cloned()
+        .collect()
     }
 
     /// systemd reports the state of a service's unit.
@@ -220,6 +240,9 @@ impl Cluster {
     /// An action has ended; systemd has yet to report the unit's new state.
     pub(super) fn unit_runs(&mut self, name: &str, runs: bool) {
         self.services.findings.forget(name);
+        if runs {
+            self.conditions.forget_exit_reason(name);
+        }
         if self.state.services.contains_key(name) {
             self.set_unit(name, if runs { UnitState::Active } else { UnitState::Inactive });
         }
@@ -244,20 +267,14 @@ impl Cluster {
         for name in names.iter().filter(|name| !self.state.services.contains_key(*name)) {
             self.services.units.remove(name);
             self.services.without_unit.remove(name);
+            self.conditions.forget_exit_reason(name);
         }
         self.expire_failures(now);
         self.drop_verdicts(names);
-        if self.state.maintenance {
-            return;
-        }
-        let running: Vec<&String> = names.iter().filter(|name| self.runs_here(name)).collect();
+        let is_judged = |name: &&String| self.runs_here(name) && !self.state.is_maintained(name);
+        let running: Vec<&String> = names.iter().filter(is_judged).collect();
         for name in running {
-            let dead = match self.services.units.get(name) {
-                Some(UnitState::Inactive | UnitState::Failed | UnitState::Missing) => true,
-                Some(UnitState::Active | UnitState::Changing | UnitState::Done | UnitState::Died) | None => {
-                    false
-                }
-            };
+            let dead = self.services.is_dead(name);
             let unhealthy = self.is_unhealthy(name);
             if !unhealthy {
                 self.services.tolerated.remove(name);
@@ -296,7 +313,7 @@ impl Cluster {
     /// A unit has died, and systemd restarts it. Each death counts, and with too many of them the service moves. The
     /// first one never moves it.
     pub(super) fn unit_died(&mut self, name: &str, now: Time) {
-        if self.state.maintenance || !self.runs_here(name) {
+        if self.state.is_maintained(name) || !self.runs_here(name) {
             return;
         }
         self.mark_dirty(name);
@@ -399,7 +416,7 @@ impl Cluster {
     /// Nothing on this node prevents the start of that service.
     pub(super) fn may_start(&self, name: &str) -> bool {
         let stopping = self.services.is_stopping_stray(name);
-        !self.state.maintenance && !self.services.resting.contains(name) && !stopping
+        !self.state.is_maintained(name) && !self.services.resting.contains(name) && !stopping
     }
 
     /// Reports units that run here and should not, and stops them if configured.
@@ -417,13 +434,10 @@ impl Cluster {
         }
         self.services.stray_stops.retain(|name, stop| stop.id.is_some() || strays.contains(name));
         self.services.strays.clone_from(&strays);
-        if self.state.maintenance {
-            return;
-        }
         for name in strays {
             let waits = |stop: &StrayStop| stop.id.is_some() || stop.retry > now;
             let Some(service) = self.state.services.get(&name).cloned() else { continue };
-            let stops = service.elsewhere == Elsewhere::Stop;
+            let stops = service.elsewhere == Elsewhere::Stop && !self.state.is_maintained(&name);
             if !stops || self.services.stray_stops.get(&name).is_some_and(waits) {
                 continue;
             }
@@ -463,7 +477,7 @@ impl Cluster {
         };
         let strays = self.services.stray_stops.iter().filter(move |(name, stop)| {
             let waits = stop.id.is_none() && self.services.strays.contains(*name);
-            waits && !self.state.maintenance && is_stopped(name)
+            waits && !self.state.is_maintained(name) && is_stopped(name)
         });
         expiry.chain(strays.map(|(_, stop)| (stop.retry, "stray"))).chain(self.probe_deadlines())
     }

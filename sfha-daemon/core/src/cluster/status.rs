@@ -73,6 +73,8 @@ impl Cluster {
             phase: self.phase(),
             left_ring: self.heartbeat.has_left(),
             outdated: self.is_outdated(),
+            rotating_secrets: (state.secret_waits_for(|id| self.group.is_online(id)))
+                .map(|nodes| nodes.into_iter().map(|id| state.node_name(id)).collect()),
             detection: None,
             state: Some(version.clone()),
             config_file: None,
@@ -185,6 +187,8 @@ impl Cluster {
             problem,
             conflict_with,
             prefer: vip.prefer.clone(),
+            only: vip.only.clone(),
+            maintenance: self.state.order().maintained_by(name).is_some(),
             lacking: self.lacking(name),
             ready_on: Vec::new(),
             not_ready: Vec::new(),

@@ -141,7 +141,7 @@ impl Cluster {
     }
 
     fn own_takeovers(&self) -> impl Iterator<Item = (&String, Time)> + '_ {
-        let may = self.may_acquire() && !self.state.maintenance;
+        let may = self.may_acquire();
         let me = self.settings.me;
         let cleans_up = self.ledger.known.first() == Some(&me);
         self.ledger.slots.iter().filter(move |_| may).filter_map(move |(name, slot)| {
@@ -151,7 +151,11 @@ impl Cluster {
                 true => self.ledger.target(name) == Some(me),
                 false => cleans_up,
             };
-            if !mine || self.takeovers.requested.contains(name) || self.ledger.is_stale(name) {
+            if !mine
+                || self.state.is_maintained(name)
+                || self.takeovers.requested.contains(name)
+                || self.ledger.is_stale(name)
+            {
                 return None;
             }
             let stuck = self.ledger.stuck.get(name).is_some_and(|by| !self.is_fenced(*by));

@@ -16,6 +16,7 @@ mod holding;
 mod impairments;
 mod keys;
 mod leases;
+mod one_resource;
 mod qdevice;
 mod readiness;
 mod removal;

@@ -15,7 +15,7 @@ impl Cluster {
             return None;
         }
         match self.ledger.slots.get(name)? {
-            Slot::Lost { .. } | Slot::Held { active: false, .. } if self.state.maintenance => {
+            Slot::Lost { .. } | Slot::Held { active: false, .. } if self.state.is_maintained(name) => {
                 waits(WaitCause::Maintenance, None, None)
             }
             Slot::Lost { node } => {

@@ -92,6 +92,13 @@ impl Qdevice {
         }
     }
 
+    /// Whether its votes give quorum to `some` of the cluster's `nodes`.
+    #[must_use]
+    pub fn gives_quorum(&self, some: usize, nodes: usize) -> bool {
+        let votes = usize::try_from(self.votes(nodes)).unwrap_or(nodes);
+        2 * (some + votes) > nodes + votes
+    }
+
     /// Whether the values can be written to `corosync.conf`, which has no quoting.
     ///
     /// # Errors
@@ -141,6 +148,23 @@ pub fn is_host(text: &str) -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn its_votes_give_quorum_to_half_of_the_nodes_or_with_lms_to_one() {
+        for (algorithm, nodes, fewest) in [
+            (Algorithm::Ffsplit, 2, 1),
+            (Algorithm::Ffsplit, 3, 2),
+            (Algorithm::Ffsplit, 4, 2),
+            (Algorithm::Lms, 5, 1),
+        ] {
+            let device = Qdevice { host: "q".to_owned(), port: QDEVICE_PORT, algorithm, tls: Tls::Off };
+            assert_eq!(
+                (0..=nodes).find(|some| device.gives_quorum(*some, nodes)),
+                Some(fewest),
+                "{algorithm:?}"
+            );
+        }
+    }
 
     #[test]
     fn a_host_is_an_address_or_a_host_name() {

@@ -51,6 +51,9 @@ pub struct Vip {
     /// Preferred nodes, best first; the others follow by priority and id.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub prefer: Vec<String>,
+    /// The only nodes that may have it; all if empty.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub only: Vec<String>,
     /// Further interfaces that need a link, or the VIP leaves the node.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub track: Vec<String>,
@@ -156,6 +159,7 @@ impl Vip {
             address,
             interface: None,
             prefer: Vec::new(),
+            only: Vec::new(),
             track: Vec::new(),
             gateway: None,
             when_unhealthy: WhenUnhealthy::Move,
@@ -227,6 +231,9 @@ pub struct Service {
     /// Preferred nodes, best first; the others follow by priority and id.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub prefer: Vec<String>,
+    /// The only nodes that may have it; all if empty.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub only: Vec<String>,
     /// After a failure, a critical service moves to another node, together with the resources colocated with it. The
     /// failure of any other service is only reported.
     #[serde(default)]
@@ -295,6 +302,7 @@ impl Service {
             parameters: BTreeMap::new(),
             standby_unit: None,
             prefer: Vec::new(),
+            only: Vec::new(),
             critical: false,
             restarts: 0,
             failure_expiry_s: default_failure_expiry_s(),

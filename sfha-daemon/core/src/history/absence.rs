@@ -28,7 +28,6 @@ const STABLE_TIME: Duration = Duration::from_secs(5);
 pub(super) struct Absence {
     /// The nodes that miss what this one sees now; none without quorum.
     away: Vec<String>,
-    pub(super) stopping: BTreeSet<String>,
     /// Epochs of the status before the last one, and of the last one.
     epochs: (u64, u64),
     /// The status shows what happened while this node had no quorum, at some unknown time.
@@ -53,7 +52,7 @@ impl Tracker {
         let away = status
             .nodes
             .iter()
-            .filter(|node| !node.daemon || !node.online || absence.stopping.contains(&node.name));
+            .filter(|node| !node.daemon || !node.online || self.departures.stopping.contains(&node.name));
         absence.away = away.filter(|_| has_quorum).map(|node| node.name.clone()).collect();
         let epoch = status.state.as_ref().map_or(0, |state| state.epoch);
         absence.epochs = (absence.epochs.1, epoch);

@@ -10,8 +10,8 @@ use serde_json::{Value, json};
 use sfha_proto::config::EntryKind;
 use sfha_proto::history::{Difference, Edit};
 
-use crate::state::ClusterState;
 use crate::state::command::rfc3339;
+use crate::state::{ClusterState, Node};
 
 /// Settings whose texts are never secret.
 const PUBLIC: &[&str] = &[
@@ -26,6 +26,7 @@ const PUBLIC: &[&str] = &[
     "levels",
     "maintenance_until",
     "on_stop_failure",
+    "only",
     "prefer",
     "probe.target",
     "probe.type",
@@ -56,6 +57,17 @@ pub fn differences(before: &ClusterState, after: &ClusterState) -> Vec<Differenc
     found.entries(EntryKind::Token, &tokens(before), &tokens(after));
     found.entries(EntryKind::Vip, &before.vips, &after.vips);
     found.entries(EntryKind::Service, &before.services, &after.services);
+    let suspended =
+        [before, after].into_iter().flat_map(|state| state.stopped.iter().chain(&state.maintained));
+    for name in suspended.collect::<BTreeSet<_>>() {
+        let kind = match (after.vips.contains_key(name), after.services.contains_key(name)) {
+            (true, _) => EntryKind::Vip,
+            (_, true) => EntryKind::Service,
+            _ => continue,
+        };
+        let flags = |it: &ClusterState| json!({"stopped": it.stopped.contains(name), "maintenance": it.maintained.contains(name)});
+        found.entry(kind, Some(name), Some(&flags(before)), Some(&flags(after)));
+    }
     found.entries(EntryKind::HealthCheck, &before.checks, &after.checks);
     found.entries(EntryKind::Constraint, &constraints(before), &constraints(after));
     found.entry(EntryKind::Providers, None, Some(&before.providers), Some(&after.providers));
@@ -72,11 +84,15 @@ fn general(state: &ClusterState) -> Value {
         "failback": state.policy.failback,
         "auto_remove_after_s": state.auto_remove_after_s,
         "mtu": state.mesh_mtu.or(state.mesh.as_ref().map(|mesh| mesh.mtu)),
+        "hosts": state.hosts,
+        "secret": state.secrets.current,
     })
 }
 
-fn nodes(state: &ClusterState) -> BTreeMap<String, &crate::state::Node> {
-    state.nodes.values().map(|node| (node.name.clone(), node)).collect()
+/// Of the steps of a key rotation, only the change of the key is shown.
+fn nodes(state: &ClusterState) -> BTreeMap<String, Node> {
+    let settings = |node: &Node| Node { rotation: Default::default(), ..node.clone() };
+    state.nodes.values().map(|node| (node.name.clone(), settings(node))).collect()
 }
 
 /// Only their ids: users who may only read cannot list tokens.

@@ -79,9 +79,8 @@ impl Tracker {
     pub(super) fn changed_without_author(&mut self, version: u64) {
         let states = self.compared_state.as_ref().zip(self.state.as_ref());
         let found = states.map(|(before, after)| differences(before, after));
-        // Where a service runs is recorded in the state, but is no setting.
-        let has_records = states.is_some_and(|(_, after)| !after.last_runs.is_empty());
-        if !has_records || found.as_ref().is_some_and(|found| !found.is_empty()) {
+        // The state also has what is no setting, such as where a service runs.
+        if found.as_ref().is_none_or(|found| !found.is_empty()) {
             self.config_changed(version, None, found.unwrap_or_default());
         }
     }
@@ -97,12 +96,14 @@ impl Tracker {
 
     /// An operator's recent request to move a resource, unless the resource has become active since.
     pub(super) fn requested_move(&self, name: &str) -> Option<u64> {
-        use EventKind::{FailoverRequested, ServiceMoved, ServiceStarted, VipMoved, VipServed};
+        use EventKind::{
+            FailoverRequested, RestartRequested, ServiceMoved, ServiceStarted, VipMoved, VipServed,
+        };
         let is = |event: &Recent, kinds: &[EventKind]| {
             kinds.contains(&event.kind) && event.resource.as_deref() == Some(name)
         };
         self.lasting_event(
-            |event| is(event, &[FailoverRequested]),
+            |event| is(event, &[FailoverRequested, RestartRequested]),
             |event| is(event, &[VipMoved, VipServed, ServiceMoved, ServiceStarted]),
         )
     }
@@ -120,6 +121,7 @@ fn requests(asked: Asked, by: &Author) -> Vec<Draft> {
             names.iter().map(|name| draft.clone().resource(name)).collect()
         }
         Asked::CleanUp { name } => vec![Draft::new(EventKind::CleanupRequested).resource(&name)],
+        Asked::Restart { name } => vec![Draft::new(EventKind::RestartRequested).resource(&name)],
         Asked::MeshDown => vec![Draft::new(EventKind::MeshDownRequested).node(&by.node)],
         Asked::Command { .. } | Asked::Other => Vec::new(),
     }

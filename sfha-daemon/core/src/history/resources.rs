@@ -304,6 +304,10 @@ impl Tracker {
         {
             let mut stopped = Draft::new(EventKind::ServiceStopped).resource(name).cause(begin.cause);
             stopped.node.clone_from(&begin.from);
+            // Nobody has seen it stop.
+            let is_away =
+                status.nodes.iter().any(|node| !node.online && begin.from.as_ref() == Some(&node.name));
+            stopped.detail = is_away.then(|| "node-lost".to_owned());
             let id = self.emit(stopped);
             if let Some(begin) = self.conditions.get_mut(&(Condition::ServiceAway, name.to_owned())) {
                 begin.event = Some(id);

@@ -453,3 +453,51 @@ fn a_quorum_device_that_does_not_vote_is_reported_once() {
     let back = seen(None);
     assert_eq!((kinds(&back), back[0].duration_ms), (vec![EventKind::DeviceBack], Some(2000)));
 }
+
+impl Scene {
+    fn after_departures(&mut self, departures: Departures, changes: &[(&str, Value)]) -> Vec<HistoryEvent> {
+        self.tracker.follow_departures(departures);
+        self.after(10, changes)
+    }
+}
+
+#[test]
+fn a_shutdown_does_not_read_like_a_crash() {
+    for (stopped, expected) in [
+        (vec!["n3".to_owned()], (Some("stopped"), LevelOfEvent::Warning)),
+        (vec![], (None, LevelOfEvent::Critical)),
+    ] {
+        let mut scene = Scene::new();
+        let departures = Departures { stopped: stopped.into_iter().collect(), ..Departures::default() };
+        for (field, kind) in
+            [("/nodes/2/daemon", EventKind::DaemonLost), ("/nodes/2/online", EventKind::NodeLost)]
+        {
+            let event = &scene.after_departures(departures.clone(), &[(field, json!(false))])[0];
+            assert_eq!((event.kind, (event.detail.as_deref(), event.level)), (kind, expected));
+        }
+    }
+}
+
+#[test]
+fn a_holder_that_was_back_before_it_was_missed_is_the_cause_of_a_move_of_unknown_length() {
+    let mut scene = Scene::new();
+    let departures =
+        Departures { unnoticed: [("n2".into(), 1), ("n3".into(), 1)].into(), ..Departures::default() };
+    let lost = scene.after_departures(departures.clone(), &[]);
+    assert_eq!(kinds(&lost), [EventKind::NodeLost, EventKind::NodeBack], "n3 holds nothing");
+    assert_eq!(scene.after_departures(departures, &[("/vips/0/state", json!("releasing"))]), []);
+    let moved = scene.after(6, &[("/vips/0/state", json!("active")), ("/vips/0/holder", json!("n1"))]);
+    assert_eq!(
+        (moved[0].kind, moved[0].cause, moved[0].duration_ms),
+        (EventKind::VipMoved, Some(lost[0].id), None)
+    );
+}
+
+#[test]
+fn the_service_of_a_lost_node_is_not_said_to_have_stopped() {
+    for (is_online, detail) in [(true, None), (false, Some("node-lost"))] {
+        let changes = [("/nodes/1/online", json!(is_online)), ("/services/0/state", json!("stopped"))];
+        let event = Scene::new().after(10, &changes).pop().unwrap();
+        assert_eq!((event.kind, event.detail.as_deref()), (EventKind::ServiceStopped, detail));
+    }
+}

@@ -150,6 +150,8 @@ pub struct Paths {
     /// Wall-clock time at [`Time`] 0, in seconds since 1970. Versions of claims are based on it, so that they
     /// increase across restarts.
     unix: i64,
+    /// This node's endpoint on its own LAN.
+    local: Option<SocketAddr>,
     peers: BTreeMap<NodeId, Peer>,
     actions: VecDeque<Action>,
 }
@@ -158,7 +160,7 @@ impl Paths {
     /// `unix`: seconds since 1970 at [`Time`] 0.
     #[must_use]
     pub fn new(me: NodeId, unix: i64) -> Self {
-        Self { me, unix, peers: BTreeMap::new(), actions: VecDeque::new() }
+        Self { me, unix, local: None, peers: BTreeMap::new(), actions: VecDeque::new() }
     }
 
     /// Sets the nodes of the cluster.
@@ -173,6 +175,11 @@ impl Paths {
                 }
             }
         }
+    }
+
+    /// Sets this node's endpoint on its own LAN, for nodes behind the same router.
+    pub fn set_local(&mut self, local: Option<SocketAddr>) {
+        self.local = local;
     }
 
     /// Takes over a route that the WireGuard device, which outlives the daemon, already uses.
@@ -203,10 +210,12 @@ impl Paths {
                     stamp: datagram.stamp,
                     answered_at: Some(self.stamp(now)),
                     report: Vec::new(),
+                    local: None,
                 };
                 let Some(peer) = self.peers.get_mut(&from) else { return };
                 self.actions.push_back(Action::Send(from, answer));
                 if !proven || peer.is_new(datagram.stamp) {
+                    peer.local = datagram.local;
                     self.heard_report(from, &datagram.report, now);
                 } else {
                     // Repeated, or the node has started again with an earlier clock: its answer will tell.
@@ -371,7 +380,8 @@ impl Paths {
         let Some(number) = self.peers.get_mut(&node).and_then(|peer| peer.probing.send(now)) else { return };
         let report = self.report_for(node, now);
         let stamp = self.stamp(now);
-        let datagram = Datagram { kind: Kind::Probe, number, stamp, answered_at: None, report };
+        let local = self.local.filter(|_| !self.is_direct(node));
+        let datagram = Datagram { kind: Kind::Probe, number, stamp, answered_at: None, report, local };
         self.actions.push_back(Action::Send(node, datagram));
     }
 

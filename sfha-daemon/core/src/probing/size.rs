@@ -4,11 +4,12 @@
 //! with it. The cluster's own traffic is smaller than all of them, so nothing else would notice.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::net::IpAddr;
 use std::time::Duration;
 
 use super::packet::MAX_PACKET;
 use crate::ids::NodeId;
-use crate::state::FIRST_PROGRAM;
+use crate::state::format::is_before_third;
 use crate::time::{LONG_TICK, Time};
 
 const INTERVAL: Duration = Duration::from_secs(4);
@@ -46,6 +47,13 @@ impl Datagram {
         bytes
     }
 
+    /// The answer to these bytes, if they are a probe. It is never longer.
+    #[must_use]
+    pub fn answer(bytes: &[u8]) -> Option<Vec<u8>> {
+        let Self::Probe(size) = Self::parse(bytes)? else { return None };
+        Some(Self::Answer(size).encode(0))
+    }
+
     /// The first bytes are enough.
     #[must_use]
     pub fn parse(bytes: &[u8]) -> Option<Self> {
@@ -57,7 +65,13 @@ impl Datagram {
 /// Whether that version of sfha answers. Older ones would log the probes as forged.
 #[must_use]
 pub fn is_answered_by(program: &str) -> bool {
-    ![FIRST_PROGRAM, "0.2.0"].contains(&program)
+    !is_before_third(program)
+}
+
+/// Bytes of the headers of IP and UDP in a packet to that address.
+#[must_use]
+pub fn headers(address: IpAddr) -> u32 {
+    if address.is_ipv4() { 28 } else { 48 }
 }
 
 #[derive(Debug, Clone, Default)]
@@ -117,7 +131,8 @@ impl Sizes {
     }
 }
 
-fn smaller(mtu: u32) -> impl Iterator<Item = u32> {
+/// The sizes below `mtu` that are tried, in ascending order.
+pub fn smaller(mtu: u32) -> impl Iterator<Item = u32> {
     let least = u32::from(MAX_PACKET);
     let step = mtu.saturating_sub(least).div_ceil(STEPS).next_multiple_of(PADDING).max(PADDING);
     (0..STEPS).map(move |number| least + number * step).filter(move |size| *size < mtu)

@@ -27,6 +27,10 @@ pub enum SimEvent {
         names: BTreeSet<String>,
     },
     Maintenance(bool),
+    /// That of one resource.
+    Maintained(String, bool),
+    /// An operator stops a service, or starts it again.
+    Stopped(String, bool),
     /// The unit of a service fails on the node where it runs.
     ServiceFailed(String),
     /// A health check fails on the node of its service; a check of the nodes, on the leader.
@@ -57,7 +61,7 @@ const MOVE_FORM: &str = "failover:from=NODE,to=NODE,name=NAME";
 const SERVICE_FORM: &str = "service-add:NAME=UNIT[,with=NAME]";
 
 /// The textual forms.
-pub const FORMS: [&str; 22] = [
+pub const FORMS: [&str; 24] = [
     "node-lost:NODE",
     "node-back:NODE",
     "daemon-dead:NODE",
@@ -66,7 +70,9 @@ pub const FORMS: [&str; 22] = [
     "unstandby:NODE",
     "failover[:NODE]",
     MOVE_FORM,
-    "maintenance:on|off",
+    "maintenance:on|off[:NAME]",
+    "service-stop:SERVICE",
+    "service-start:SERVICE",
     "service-failed:SERVICE",
     "check-failed:CHECK",
     "link-lost:NODE[:INTERFACE]",
@@ -105,9 +111,13 @@ impl SimEvent {
                 let to = to.map(|_| node()).transpose()?;
                 Self::Failover { from: None, to, names: BTreeSet::new() }
             }
-            ("maintenance", Some("on")) => Self::Maintenance(true),
-            ("maintenance", Some("off")) => Self::Maintenance(false),
-            ("maintenance", _) => return Err(parser.refused(name, "on-off", vec!["on", "off"])),
+            ("maintenance", _) => match split(name) {
+                (switch @ ("on" | "off"), None) => Self::Maintenance(switch == "on"),
+                (switch @ ("on" | "off"), Some(name)) => Self::Maintained(name.to_owned(), switch == "on"),
+                _ => return Err(parser.refused(name, "on-off", vec!["on", "off"])),
+            },
+            ("service-stop", _) => Self::Stopped(service()?, true),
+            ("service-start", _) => Self::Stopped(service()?, false),
             ("service-failed", _) => Self::ServiceFailed(service()?),
             ("check-failed", _) => Self::CheckFailed(parser.known(name, "unknown-check", &state.checks)?),
             ("link-lost", Some(place)) => parser.link_lost(place)?,

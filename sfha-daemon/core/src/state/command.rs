@@ -14,6 +14,7 @@ use crate::ids::NodeId;
 use crate::refusal::{already, invalid, not_found};
 use crate::state::fencing_command::FencingCommand;
 use crate::state::last_run::LastRun;
+use crate::state::secrets::SecretCommand;
 use crate::state::{ClusterState, MAX_VIPS, Node, PROFILES};
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -33,7 +34,7 @@ pub enum Command {
         ip: Option<IpAddr>,
         /// Expiry, in seconds since 1970.
         expires: i64,
-        /// The node that accepts the one-time key.
+        /// The node that makes the token.
         initiator: NodeId,
     },
     /// Deletes an unused invite.
@@ -134,6 +135,16 @@ pub enum Command {
         /// The scheduled end; refused if it has been changed in the meantime.
         until: i64,
     },
+    /// Begins or ends the maintenance of one resource.
+    SetMaintained {
+        name: String,
+        on: bool,
+    },
+    /// Stops a service until an operator starts it again, or does that.
+    SetStopped {
+        name: String,
+        stopped: bool,
+    },
     /// Removes a node permanently. Its id is never reused; its name and address can be.
     RemoveNode {
         node: NodeId,
@@ -178,6 +189,13 @@ pub enum Command {
         service: String,
         run: LastRun,
     },
+    /// A step of the renewal of the cluster's secret.
+    Secret {
+        command: SecretCommand,
+    },
+    SetHosts {
+        on: bool,
+    },
     /// A step of a node's fencing.
     Fencing {
         command: Box<FencingCommand>,
@@ -213,6 +231,7 @@ impl ClusterState {
             Command::AddService { name, service, check } => {
                 let mut next = self.clone();
                 next.add_service(name, service)?;
+                next.check_nodes(&service.prefer, &service.only, &[])?;
                 next.add_own_check(name, check.as_deref())?;
                 // A constraint that an old state contains need not pass.
                 if !service.with.is_empty() {
@@ -240,6 +259,8 @@ impl ClusterState {
                 }
                 self.set_maintenance(false, None)?;
             }
+            Command::SetMaintained { name, on } => self.set_maintained(name, *on)?,
+            Command::SetStopped { name, stopped } => self.set_stopped(name, *stopped)?,
             Command::RemoveNode { node } => self.remove_node(*node)?,
             Command::RemovalTold if self.removing.is_empty() => return Err(already("told")),
             Command::RemovalTold => self.removing.clear(),
@@ -256,6 +277,8 @@ impl ClusterState {
                 self.leave_old_device(*node, *config_version)?;
             }
             Command::RecordRun { service, run } => self.record_run(service, run)?,
+            Command::Secret { command } => self.change_secret(command)?,
+            Command::SetHosts { on } => change(&mut self.hosts, on, "hosts")?,
             Command::Fencing { command } => {
                 self.node_mut(command.node())?;
                 self.fencing.apply(command)?;
@@ -265,6 +288,7 @@ impl ClusterState {
             self.keep_epoch();
         }
         self.tidy_last_runs();
+        self.tidy_suspensions();
         self.format = self.needed_format();
         self.version += 1;
         Ok(())
@@ -407,6 +431,7 @@ pub fn rfc3339(seconds: i64) -> String {
 mod admission;
 mod configure;
 mod members;
+mod suspend;
 mod validate;
 
 pub use validate::{contradiction, is_gateway};

@@ -27,6 +27,7 @@ impl ClusterState {
         corosync.qdevice.clone_from(&configured.qdevice);
         if configured.certificate.is_some() || corosync.qdevice.is_none() {
             corosync.certificate.clone_from(&configured.certificate);
+            self.secrets.device_mask.clear();
         }
         corosync.config_version += 1;
         Ok(())

@@ -32,11 +32,23 @@ pub const LAST_RUN_FORMAT: u32 = 3;
 /// The format of a state with providers or their options that came with 0.3.0.
 const NEW_PROVIDERS_FORMAT: u32 = 3;
 
-/// The format of a state with an MTU for all nodes.
-const MESH_MTU_FORMAT: u32 = 3;
+/// The format of a state with an MTU for all nodes, names in `/etc/hosts` or a renewed secret.
+const MESH_SETTINGS_FORMAT: u32 = 3;
+
+/// The format of a state with `only`, a stopped service or the maintenance of one resource.
+pub const ONE_RESOURCE_FORMAT: u32 = 3;
+
+/// The format of a state with a Compose project.
+const COMPOSE_FORMAT: u32 = 3;
 
 /// The newest format that this version reads.
 pub const NEWEST_STATE_FORMAT: u32 = LAST_RUN_FORMAT;
+
+/// Whether that version of sfha is older than 0.3.0.
+#[must_use]
+pub fn is_before_third(program: &str) -> bool {
+    [FIRST_PROGRAM, "0.2.0"].contains(&program)
+}
 
 /// The newest format that a node reads. Versions before 0.3.0 announce none.
 #[must_use]
@@ -48,8 +60,8 @@ impl ClusterState {
     /// The oldest format that holds this state.
     pub(super) fn needed_format(&self) -> u32 {
         let records = if self.last_runs.is_empty() { STATE_FORMAT } else { LAST_RUN_FORMAT };
-        let mtu = if self.mesh_mtu.is_none() { STATE_FORMAT } else { MESH_MTU_FORMAT };
-        self.format_of_settings().max(records).max(mtu)
+        let is_plain = self.mesh_mtu.is_none() && !self.hosts && self.secrets.is_default();
+        self.format_of_settings().max(records).max(if is_plain { STATE_FORMAT } else { MESH_SETTINGS_FORMAT })
     }
 
     /// The format that a node has to read in order to apply this command like all others. Earlier records do not
@@ -59,11 +71,21 @@ impl ClusterState {
         let own = match command {
             Command::SetProfile { .. } => EXTENDED_STATE_FORMAT,
             Command::RecordRun { .. } => LAST_RUN_FORMAT,
-            Command::SetMtu { .. } => MESH_MTU_FORMAT,
+            Command::SetMtu { .. } | Command::SetHosts { .. } | Command::Secret { .. } => {
+                MESH_SETTINGS_FORMAT
+            }
+            Command::SetMaintained { .. } | Command::SetStopped { .. } => ONE_RESOURCE_FORMAT,
             _ => STATE_FORMAT,
         };
         let mut next = self.clone();
-        next.apply(command).map_or(own, |()| own.max(next.format_of_settings()))
+        match (next.apply(command), command) {
+            (Err(_), _) => own,
+            // Earlier versions refuse it.
+            (Ok(()), Command::Configure { .. }) if !next.removed_but_named().is_empty() => {
+                ONE_RESOURCE_FORMAT
+            }
+            (Ok(()), _) => own.max(next.format_of_settings()),
+        }
     }
 
     fn format_of_settings(&self) -> u32 {
@@ -71,6 +93,14 @@ impl ClusterState {
             || self.providers.iter().any(|(via, provider)| is_new_provider(*via, &provider.options))
         {
             return NEW_PROVIDERS_FORMAT;
+        }
+        let mut only =
+            self.vips.values().map(|vip| &vip.only).chain(self.services.values().map(|it| &it.only));
+        if only.any(|nodes| !nodes.is_empty()) || !self.stopped.is_empty() || !self.maintained.is_empty() {
+            return ONE_RESOURCE_FORMAT;
+        }
+        if self.services.values().any(|service| crate::config::compose::folder_of(&service.unit).is_some()) {
+            return COMPOSE_FORMAT;
         }
         let is_extended = self.vips.values().any(|vip| is_extended_vip(vip) || self.is_on_several_links(vip))
             || self.services.values().any(is_extended_service)
@@ -102,6 +132,7 @@ fn is_extended_vip(vip: &Vip) -> bool {
         address: _,
         interface: _,
         prefer: _,
+        only: _,
         track,
         gateway,
         when_unhealthy,
@@ -127,6 +158,7 @@ fn is_extended_service(service: &Service) -> bool {
         parameters,
         standby_unit,
         prefer: _,
+        only: _,
         critical: _,
         restarts: _,
         failure_expiry_s: _,

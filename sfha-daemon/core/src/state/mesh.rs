@@ -30,9 +30,9 @@ pub struct WantedPeer {
 
 /// The peers of node `me`.
 ///
-/// The initiator of an invite accepts the one-time key for the reserved address until the new node's own key appears
-/// in `handshaken`. Until then the new node may need the invite tunnel to receive the answer or to repeat the
-/// request. All other nodes accept only the nodes' own keys.
+/// Every node accepts the one-time key of an unused invite for the reserved address. A node that has had a handshake
+/// with it goes on until the new node's own key appears in `handshaken`: until then the new node may need that tunnel to
+/// receive the answer or to repeat the request.
 ///
 /// During a key rotation, the key in `handshaken` ([`rotation::current`]) gets the node's addresses.
 #[must_use]
@@ -45,9 +45,11 @@ pub fn wanted_peers(
 ) -> Vec<WantedPeer> {
     let mut peers = Vec::new();
     let mut on_invite_key: BTreeSet<NodeId> = BTreeSet::new();
-    for invite in state.invites.values().filter(|invite| invite.initiator == me && !invite.closed) {
-        let switched = invite.redeemed.as_ref().is_some_and(|node| handshaken.contains(&node.public_key));
-        if switched || invite.expires <= now {
+    for invite in state.invites.values().filter(|invite| !invite.closed) {
+        let is_over = invite.redeemed.as_ref().is_some_and(|node| {
+            handshaken.contains(&node.public_key) || !handshaken.contains(&invite.public_key)
+        });
+        if is_over || invite.expires <= now {
             continue;
         }
         on_invite_key.extend(invite.redeemed.as_ref().map(|redeemed| redeemed.node));
@@ -168,20 +170,20 @@ mod tests {
     }
 
     #[test]
-    fn only_the_initiator_accepts_the_invite_key_and_only_until_it_expires() {
+    fn every_node_accepts_the_invite_key_until_it_expires() {
         let state = cluster();
         assert_eq!(allowed(&wanted_peers(&state, 1, &BTreeSet::new(), &Holders::new(), 99), "once"), Some(1));
         assert_eq!(allowed(&wanted_peers(&state, 1, &BTreeSet::new(), &Holders::new(), 100), "once"), None);
-        assert_eq!(allowed(&wanted_peers(&state, 7, &BTreeSet::new(), &Holders::new(), 99), "once"), None);
+        assert_eq!(allowed(&wanted_peers(&state, 7, &BTreeSet::new(), &Holders::new(), 99), "once"), Some(1));
     }
 
     #[test]
     fn the_address_moves_to_the_nodes_own_key_after_its_first_handshake() {
         let mut state = cluster();
         redeem(&mut state);
-        let before = wanted_peers(&state, 1, &BTreeSet::new(), &Holders::new(), 60);
+        let before = wanted_peers(&state, 1, &BTreeSet::from(["once".to_owned()]), &Holders::new(), 60);
         assert_eq!((allowed(&before, "once"), allowed(&before, "key2")), (Some(1), Some(0)));
-        let seen = BTreeSet::from(["key2".to_owned()]);
+        let seen = BTreeSet::from(["once", "key2"].map(str::to_owned));
         let after = wanted_peers(&state, 1, &seen, &Holders::new(), 60);
         assert_eq!((allowed(&after, "once"), allowed(&after, "key2")), (None, Some(1)));
         assert_eq!(allowed(&wanted_peers(&state, 3, &BTreeSet::new(), &Holders::new(), 60), "key2"), Some(1));

@@ -26,6 +26,12 @@ pub fn is_mesh_vip(state: &ClusterState, vip: &Vip) -> bool {
     state.mesh.as_ref().is_some_and(|mesh| mesh.network.contains(&vip.address.addr()))
 }
 
+/// Whether nodes forward packets from peers that are no nodes to VIPs: such a peer does not learn of a move.
+#[must_use]
+pub fn leads_peers_to_vips(state: &ClusterState) -> bool {
+    !state.peers.is_empty() && state.vips.values().any(|vip| is_mesh_vip(state, vip))
+}
+
 /// Allowed IPs of a node's peer: the node's own address and the mesh VIPs that it holds.
 #[must_use]
 pub fn addresses_of(state: &ClusterState, holders: &Holders, id: NodeId) -> Vec<IpNet> {

@@ -77,7 +77,14 @@ pub struct Token {
     /// tokens nevertheless, and computes the checksum without this field.
     #[serde(default)]
     pub channel: bool,
+    /// Members that admit the new node if the initiator cannot be reached. The checksum leaves them out, too.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub others: Vec<OtherMember>,
 }
+
+/// Its address in the mesh, its public key and its endpoint. A list keeps the token short.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct OtherMember(pub IpAddr, pub String, pub String);
 
 impl std::fmt::Debug for Token {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
@@ -103,7 +110,7 @@ fn mac(claims: &Claims, secret: &[u8]) -> Hmac<Sha256> {
     mac_of(b"sfha-join-v1\0", &serde_json::to_vec(claims).unwrap_or_default(), secret)
 }
 
-fn mac_of(purpose: &[u8], text: &[u8], secret: &[u8]) -> Hmac<Sha256> {
+pub(super) fn mac_of(purpose: &[u8], text: &[u8], secret: &[u8]) -> Hmac<Sha256> {
     let mut mac = Hmac::<Sha256>::new_from_slice(secret).expect("HMAC takes keys of any length");
     mac.update(purpose);
     mac.update(text);
@@ -128,9 +135,24 @@ impl Token {
     #[must_use]
     pub fn new(claims: Claims, invite_key: Secret<String>, secret: &[u8]) -> Self {
         let signature = sign(&claims, secret);
-        let mut token = Self { claims, invite_key, signature, checksum: String::new(), channel: true };
+        let mut token = Self {
+            claims,
+            invite_key,
+            signature,
+            checksum: String::new(),
+            channel: true,
+            others: Vec::new(),
+        };
         token.checksum = token.sum();
         token
+    }
+
+    /// Names as many of these members as fit into a text of `length` bytes.
+    #[must_use]
+    pub fn with_others(mut self, others: Vec<OtherMember>, length: usize) -> Self {
+        self.others = others;
+        while self.encode().len() > length && self.others.pop().is_some() {}
+        self
     }
 
     fn sum(&self) -> String {
@@ -187,6 +209,17 @@ impl Token {
 mod tests {
     use super::*;
     use proptest::prelude::*;
+
+    #[test]
+    fn a_token_names_the_members_that_fit_and_keeps_the_checksum_of_older_versions() {
+        let members = |host: &str| {
+            vec![OtherMember([10, 100, 0, 2].into(), "k".repeat(44), format!("{host}:51820")); 15]
+        };
+        let all = token().with_others(members("203.113.123.123"), MAX_LENGTH);
+        assert_eq!((all.others.len(), &all.checksum), (15, &token().checksum));
+        let some = token().with_others(members(&"h".repeat(250)), MAX_LENGTH);
+        assert!((1..15).contains(&Token::decode(&some.encode()).unwrap().others.len()));
+    }
 
     fn token() -> Token {
         let claims = Claims {

@@ -6,7 +6,6 @@ use std::time::Duration;
 
 use sfha_core::config::ocf;
 use sfha_core::config::resources::{HealthCheck, MAX_SERVICE_TIMEOUT_MS, Service};
-use sfha_core::refusal::invalid;
 use sfha_proto::{ErrorCode, Failure};
 use tokio::io::AsyncReadExt as _;
 
@@ -31,7 +30,7 @@ impl Described {
     /// Asks an agent, `PROVIDER:NAME`, for its metadata.
     ///
     /// # Errors
-    /// `agent-missing`, `invalid-parameter` for an agent with two roles, `internal`, `timed-out`.
+    /// `agent-missing`, `internal`, `timed-out`.
     pub async fn new(agent: &str) -> Result<Self, Failure> {
         if !program(agent).is_file() {
             let missing = Failure::new(ErrorCode::AgentMissing).with("program", format!("ocf:{agent}"));
@@ -48,14 +47,11 @@ impl Described {
     /// Reads the metadata that an agent has printed.
     ///
     /// # Errors
-    /// `invalid-parameter` for an agent with two roles, `internal`.
+    /// `internal`.
     pub fn parse(agent: &str, text: &str) -> Result<Self, Failure> {
         let unreadable =
             || Failure::new(ErrorCode::Internal).with("what", agent).with("cause", "unreadable metadata");
         let metadata = Metadata::parse(text).ok_or_else(unreadable)?;
-        if metadata.action("promote").is_some() {
-            return Err(invalid("agent", agent, "promotable"));
-        }
         Ok(Self { agent: agent.to_owned(), metadata })
     }
 

@@ -2,7 +2,9 @@
 
 use std::path::PathBuf;
 
-use super::processes::{self, root};
+use super::processes;
+use crate::actuators::compose::Project;
+use crate::io::cgroups::{folder, root};
 use crate::io::systemd::{Part, Systemd, SystemdError};
 
 /// Why the guard cannot end all of a service.
@@ -61,7 +63,8 @@ pub async fn groups(systemd: &Systemd, unit: &str) -> Result<Result<Vec<PathBuf>
 
 fn folders(parts: &[Part]) -> Result<Vec<PathBuf>, Gap> {
     root().ok_or(Gap::Kernel)?;
-    Ok(judge(parts)?.iter().filter_map(|group| processes::folder(group)).collect())
+    let containers = parts.first().and_then(|part| Project::of(&part.unit)?.group_folder());
+    Ok(judge(parts)?.iter().filter_map(|group| folder(group)).chain(containers).collect())
 }
 
 /// As [`groups`] for a service that runs, if the guard can end all of it now.
@@ -87,8 +90,11 @@ fn check(groups: &[PathBuf]) -> Result<(), Gap> {
 
 /// Whether a unit has a container run elsewhere, by its commands or its processes.
 pub(super) fn is_client(part: &Part) -> bool {
+    // At its start, such a podman is in the unit's own group for a moment.
+    let keeps_inside =
+        part.commands.iter().any(|command| is_split(command)) || Project::of(&part.unit).is_some();
     part.commands.iter().any(|command| runs_container(command))
-        || processes::of_part(part).into_iter().any(is_client_process)
+        || (!keeps_inside && processes::of_part(part).into_iter().any(is_client_process))
 }
 
 pub(super) fn is_client_process(pid: u32) -> bool {
@@ -146,9 +152,12 @@ fn words(command: &[String]) -> impl Iterator<Item = &str> {
 
 fn runs_container(command: &[String]) -> bool {
     let client = words(command).find(|word| CONTAINER_CLIENTS.contains(&name(word)));
-    // Then podman runs the container inside the control group of the unit.
-    let is_inside = command.iter().any(|argument| argument.contains("--cgroups=split"));
-    client.is_some_and(|client| name(client) != "podman" || !is_inside)
+    client.is_some_and(|client| name(client) != "podman" || !is_split(command))
+}
+
+/// Then podman runs the container inside the control group of the unit.
+fn is_split(command: &[String]) -> bool {
+    command.iter().any(|argument| argument.contains("--cgroups=split"))
 }
 
 fn name(program: &str) -> &str {

@@ -6,21 +6,11 @@ use std::path::{Path, PathBuf};
 
 use sfha_proto::status::Process;
 
+use crate::io::cgroups::folder;
 use crate::io::systemd::Part;
 
 /// A message names no more processes than this.
 const MAX_NAMED_PROCESSES: usize = 5;
-
-/// Where version 2 of the control groups is mounted, alone or beside version 1.
-pub fn root() -> Option<&'static Path> {
-    let roots = ["/sys/fs/cgroup", "/sys/fs/cgroup/unified"].map(Path::new);
-    roots.into_iter().find(|root| root.join("cgroup.controllers").exists())
-}
-
-/// The folder of a control group.
-pub fn folder(group: &str) -> Option<PathBuf> {
-    Some(root()?.join(group.trim_start_matches('/')))
-}
 
 /// The processes of a control group, without those of the groups below it.
 pub fn of_group(folder: &Path) -> Vec<u32> {

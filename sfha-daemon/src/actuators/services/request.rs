@@ -1,13 +1,14 @@
 //! Turns the parameters of `service.add` into a command.
 
 use sfha_core::Command;
-use sfha_core::config::ocf;
 use sfha_core::config::resources::Service;
+use sfha_core::config::{compose, ocf};
 use sfha_core::refusal::invalid;
 use sfha_core::unit;
 use sfha_proto::Failure;
 use sfha_proto::message::ServiceAddParams;
 
+use crate::actuators::compose::Project;
 use crate::actuators::ocf::Described;
 
 /// The command of a `service.add` request. An OCF agent of this node checks its parameters, and suggests the timeouts.
@@ -16,9 +17,10 @@ use crate::actuators::ocf::Described;
 /// `invalid-parameter` for an impossible unit name, or as [`Described::new`] and [`Described::check`]. The core checks
 /// the rest.
 pub async fn add(params: ServiceAddParams) -> Result<Command, Failure> {
-    let (unit, described) = match ocf::agent_name(&params.unit) {
-        Some(agent) => (ocf::unit(agent, &params.name), Some(Described::new(agent).await?)),
-        None => (unit::whole_name(&params.unit).ok_or_else(|| invalid("unit", &params.unit, "unit"))?, None),
+    let (unit, described) = match (params.unit.strip_prefix(compose::PREFIX), ocf::agent_name(&params.unit)) {
+        (Some(folder), _) => (project_unit(folder).await?, None),
+        (_, Some(agent)) => (ocf::unit(agent, &params.name), Some(Described::new(agent).await?)),
+        _ => (unit::whole_name(&params.unit).ok_or_else(|| invalid("unit", &params.unit, "unit"))?, None),
     };
     let mut service = Service::restarted_then_moved(&unit);
     let mut check = None;
@@ -33,6 +35,7 @@ pub async fn add(params: ServiceAddParams) -> Result<Command, Failure> {
         |text: String| unit::whole_name(&text).ok_or_else(|| invalid("standby_unit", &text, "unit"));
     service.standby_unit = params.standby_unit.map(standby).transpose()?;
     service.prefer = params.prefer;
+    service.only = params.only;
     service.with = params.with;
     service.critical = params.critical.unwrap_or(service.critical);
     service.restarts = params.restarts.unwrap_or(service.restarts);
@@ -40,6 +43,14 @@ pub async fn add(params: ServiceAddParams) -> Result<Command, Failure> {
     service.stop_timeout_ms = params.stop_timeout_ms.unwrap_or(service.stop_timeout_ms);
     service.cut_off_timeout_ms = params.cut_off_timeout_ms.unwrap_or(service.cut_off_timeout_ms);
     Ok(Command::AddService { name: params.name, service: Box::new(service), check })
+}
+
+async fn project_unit(folder: &str) -> Result<String, Failure> {
+    let unit = compose::unit(folder).ok_or_else(|| invalid("folder", folder, "project-path"))?;
+    match Project::of(&unit) {
+        Some(project) if project.is_valid().await => Ok(unit),
+        _ => Err(invalid("folder", folder, "project")),
+    }
 }
 
 #[cfg(test)]

@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use sfha_core::config::is_probed;
 use sfha_core::config::ocf::agent_of;
 use sfha_proto::status::{Remains, RemainsReason};
 use tokio::time::Instant;
@@ -9,6 +10,7 @@ use tracing::{info, warn};
 
 use super::proof::{Evidence, StopProof};
 use super::{Kept, Started, killable, processes};
+use crate::actuators::compose::Project;
 use crate::actuators::ocf;
 use crate::error::describe;
 use crate::io::systemd::{Activity, DAEMON, Part, Snapshot, Systemd, SystemdError};
@@ -80,12 +82,15 @@ impl Stop<'_> {
         };
         self.pin(&units, false).await;
         let after = after?;
+        let is =
+            |units: &Units, state| units.iter().any(|(unit, it)| unit == self.unit && it.activity == state);
+        let limit = deadline.saturating_duration_since(Instant::now()).max(KILL_DEADLINE);
+        if let Some(project) = Project::of(self.unit) {
+            let is_gone = project.finish_stop(self.systemd, !is(&before, Activity::Inactive), limit).await;
+            return if is_gone { Ok(()) } else { Err(self.remains(RemainsReason::Unknown)) };
+        }
         if agent_of(self.unit).is_some() {
-            let is = |units: &Units, state| {
-                units.iter().any(|(unit, it)| unit == self.unit && it.activity == state)
-            };
             let has_stopped = is(&before, Activity::Active) && is(&after, Activity::Inactive);
-            let limit = deadline.saturating_duration_since(Instant::now()).max(KILL_DEADLINE);
             let is_gone =
                 has_stopped || ocf::stop(self.systemd, &self.kept.ocf_folder(), self.unit, limit).await;
             return if is_gone { Ok(()) } else { Err(self.remains(RemainsReason::Agent)) };
@@ -132,8 +137,8 @@ impl Stop<'_> {
         }
         names.extend(self.systemd.triggered(self.unit).await?);
         let units = self.snapshots(&names).await?;
-        // An agent answers for its service itself.
-        if agent_of(self.unit).is_none() {
+        // An agent answers for its service itself, and a slice for its containers.
+        if !is_probed(self.unit) {
             self.kept.note(self.name, |evidence| {
                 observe(evidence, &parts);
                 for (unit, before) in &units {

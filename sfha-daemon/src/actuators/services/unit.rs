@@ -12,6 +12,10 @@ use crate::io::systemd::{Systemd, SystemdError};
 /// Starts a unit and waits until it is active, or has done its work (`Type=oneshot`).
 pub async fn start(systemd: &Systemd, unit: &str, limit: Duration) -> Result<(), ResourceProblem> {
     let deadline = Instant::now() + limit;
+    if unit.ends_with(".timer") {
+        // With `Persistent=true` it would repeat the jobs that other nodes ran since. Otherwise there is nothing to clean.
+        let _ = systemd.clean_state(unit).await;
+    }
     let started = systemd.start_within(unit, limit).await;
     let code = match started {
         Ok(()) => match systemd.unit(unit).await {

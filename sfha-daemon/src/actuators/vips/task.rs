@@ -3,7 +3,6 @@
 mod acquire;
 mod announce;
 mod needs;
-mod nonlocal;
 
 use std::collections::BTreeMap;
 use std::net::IpAddr;

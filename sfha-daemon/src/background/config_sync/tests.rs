@@ -39,7 +39,7 @@ impl Disk {
     }
 
     fn plan(&self) -> Result<Plan, Failure> {
-        Plan::make(&self.paths, &self.state, "prod", "node1")
+        Plan::make(&self.paths, &self.state, "prod", "node1", None)
     }
 
     fn text(&self) -> String {

@@ -16,7 +16,6 @@ use std::time::Duration;
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use sfha_core::config::qdevice::DeviceCertificate;
-use sfha_core::state::token::prove;
 use sfha_proto::{ErrorCode, Failure};
 use tokio::process::Command;
 use zeroize::Zeroizing;
@@ -29,8 +28,9 @@ use crate::storage::store::random;
 const CERTUTIL: &str = "certutil";
 const PK12UTIL: &str = "pk12util";
 
-/// Time for one of them. Creating a key needs random numbers, and packing it is slow on purpose.
-const PROGRAM_TIMEOUT: Duration = Duration::from_secs(20);
+/// Time for one of them. Packing or unpacking a key is slow on purpose: seconds of a fast processor, and many times
+/// that on a small or busy machine.
+const PROGRAM_TIMEOUT: Duration = Duration::from_secs(120);
 
 /// The names that corosync-qdevice(8) and its tools give to the two certificates.
 const AUTHORITY: &str = "QNet CA";
@@ -71,7 +71,11 @@ pub async fn request(paths: &Paths, cluster: &str) -> Result<Vec<u8>, Failure> {
 ///
 /// # Errors
 /// `device-certificate` with a `reason`, `device-program-missing`, `file-write`.
-pub async fn accept(paths: &Paths, secret: &[u8], certificates: &str) -> Result<DeviceCertificate, Failure> {
+pub async fn accept(
+    paths: &Paths,
+    password: &[u8],
+    certificates: &str,
+) -> Result<DeviceCertificate, Failure> {
     let wrong = |reason: &str| Failure::new(ErrorCode::DeviceCertificate).with("reason", reason);
     let [authority, certificate] = blocks(certificates).try_into().map_err(|_| wrong("format"))?;
     let asked = paths.device_request();
@@ -90,8 +94,9 @@ pub async fn accept(paths: &Paths, secret: &[u8], certificates: &str) -> Result<
     database.add(CERTIFICATE, "u,u,u", &certificate).await.map_err(|_| wrong("format"))?;
     database.certutil(&["-V", "-e", "-u", "C", "-n", CERTIFICATE]).await.map_err(|_| wrong("authority"))?;
     let packed = folder.path().join("packed.p12");
-    // It finds the certificate only if the database has its key.
-    database.pk12util("-o", &packed, secret, &["-n", CERTIFICATE]).await.map_err(|_| wrong("request"))?;
+    // It finds the certificate only if the database has its key. Only the key is encrypted, which halves the time.
+    let options = ["-n", CERTIFICATE, "-C", "NONE"];
+    database.pk12util("-o", &packed, password, &options).await.map_err(|_| wrong("request"))?;
     let packed = files::read_bytes(&packed)?.ok_or_else(|| files::invalid(&packed, "missing"))?;
     Ok(DeviceCertificate { authority, private_key: STANDARD.encode(&*packed) })
 }
@@ -109,7 +114,7 @@ pub fn forget_request(paths: &Paths) -> Result<(), Failure> {
 ///
 /// # Errors
 /// `device-program-missing`, `file-write`, `internal`.
-pub async fn install(paths: &Paths, secret: &[u8], certificate: &DeviceCertificate) -> Result<(), Failure> {
+pub async fn install(paths: &Paths, password: &[u8], certificate: &DeviceCertificate) -> Result<(), Failure> {
     if is_installed(paths, Some(certificate)) {
         return Ok(());
     }
@@ -122,7 +127,7 @@ pub async fn install(paths: &Paths, secret: &[u8], certificate: &DeviceCertifica
     let key = STANDARD.decode(&certificate.private_key).map(Zeroizing::new);
     let key = key.map_err(|error| crate::error::internal("device-certificate", &error))?;
     files::write_atomic(&packed, &key, 0o600)?;
-    database.pk12util("-i", &packed, secret, &[]).await?;
+    database.pk12util("-i", &packed, password, &[]).await?;
     files::remove(&packed)?;
     files::write_atomic(&new.join(INSTALLED_ID), certificate.id().as_bytes(), 0o600)?;
     if installed(paths).is_none() && folder.exists() && !before.exists() {
@@ -207,20 +212,19 @@ impl Database {
         self.run(CERTUTIL, args).await
     }
 
-    /// Packs or unpacks a key. Its password is derived from the cluster's secret.
+    /// Packs or unpacks a key.
     async fn pk12util(
         &self,
         direction: &str,
         file: &Path,
-        secret: &[u8],
+        password: &[u8],
         args: &[&str],
     ) -> Result<(), Failure> {
-        let password = self.folder.join("password");
-        let derived = Zeroizing::new(prove("certificate of the quorum device", secret));
-        files::write_atomic(&password, derived.as_bytes(), 0o600)?;
-        let args = [&[direction, text(file), "-w", text(&password)], args].concat();
+        let password_file = self.folder.join("password");
+        files::write_atomic(&password_file, password, 0o600)?;
+        let args = [&[direction, text(file), "-w", text(&password_file)], args].concat();
         let done = self.run(PK12UTIL, &args).await;
-        files::remove(&password)?;
+        files::remove(&password_file)?;
         done
     }
 

@@ -62,6 +62,9 @@ impl Daemon {
             }
             Request::Status => answer(Ok(cluster::status(&*self.running().await?).await)),
             Request::Propagate => answer(Ok(self.running().await?.config.propagated().await)),
+            Request::Apply(params) => {
+                self.on_cluster(params, async |runtime, file| runtime.config.apply(file).await).await
+            }
             Request::Profile(params) => {
                 self.propose(params, |_, it| Ok(Command::SetProfile { profile: it.name })).await
             }
@@ -75,11 +78,14 @@ impl Daemon {
             }
             Request::MeshAddPeer(params) => self.on_cluster(params, cluster::add_peer).await,
             Request::MeshSetMtu(params) => self.on_cluster(params, cluster::set_mtu).await,
+            Request::MeshSetEndpoint(params) => self.propose(params, cluster::set_endpoint).await,
+            Request::MeshHosts(params) => self.on_cluster(params, cluster::set_hosts).await,
+            Request::RotateSecrets => answer(cluster::rotate_secrets(&*self.running().await?).await),
             Request::MeshAutoRemove(params) => self.on_cluster(params, cluster::set_auto_remove).await,
             Request::QdeviceRequest => answer(device::request(&*self.running().await?).await),
             Request::QdeviceSet(params) => self.on_cluster(params, device::set).await,
             Request::QdeviceRemove => answer(device::remove(&*self.running().await?).await),
-            Request::VipAdd(params) => self.propose(params, |_, params| cluster::add_vip(params)).await,
+            Request::VipAdd(params) => self.propose(params, cluster::add_vip).await,
             Request::VipAddVia(params) => self.on_cluster(params, carrier::add).await,
             Request::VipTest(params) => self.on_cluster(params, carrier::test).await,
             Request::VipRemove(params) => {
@@ -97,6 +103,18 @@ impl Daemon {
             }
             Request::ServiceCleanup(params) => {
                 self.on_cluster(params, async |runtime, it| runtime.core.clean_up(it.name).await).await
+            }
+            Request::ServiceStop(params) => {
+                self.propose(params, |_, it| Ok(Command::SetStopped { name: it.name, stopped: true })).await
+            }
+            Request::ServiceStart(params) => {
+                self.propose(params, |_, it| Ok(Command::SetStopped { name: it.name, stopped: false })).await
+            }
+            Request::ServiceRestart(params) => {
+                self.on_cluster(params, async |runtime, it| runtime.core.restart(it.name).await).await
+            }
+            Request::ResourceMaintenance(params) => {
+                self.propose(params, |_, it| Ok(Command::SetMaintained { name: it.name, on: it.on })).await
             }
             Request::Standby(params) => {
                 self.propose(params, |runtime, it| cluster::set_standby(runtime, it, true)).await
@@ -187,6 +205,7 @@ impl Daemon {
         match work().await {
             Ok((runtime, done)) => {
                 Removed::forget(&self.paths);
+                self.local.load().await;
                 self.set_mode(Mode::Running(Arc::new(runtime)));
                 Ok(done)
             }

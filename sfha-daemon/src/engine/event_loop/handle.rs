@@ -133,7 +133,7 @@ impl CoreHandle {
         };
         match self.request(event).await? {
             Answered::Moved { moves } => Ok(moves),
-            Answered::Applied(_) | Answered::Announced { .. } | Answered::Cleaned => {
+            Answered::Applied(_) | Answered::Announced { .. } | Answered::Delivered => {
                 Err(ErrorCode::Internal.into())
             }
         }
@@ -147,6 +147,14 @@ impl CoreHandle {
         self.request(|request| Event::CleanUp { request, name }).await.map(|_| ())
     }
 
+    /// Has a service restarted on its node.
+    ///
+    /// # Errors
+    /// Why it was refused.
+    pub async fn restart(&self, name: String) -> Result<(), Failure> {
+        self.request(|request| Event::Restart { request, name }).await.map(|_| ())
+    }
+
     /// Makes the holders of VIPs announce them, all VIPs if `names` is empty; returns their names.
     ///
     /// # Errors
@@ -154,7 +162,7 @@ impl CoreHandle {
     pub async fn announce(&self, names: BTreeSet<String>) -> Result<Vec<String>, Failure> {
         match self.request(|request| Event::Announce { request, names }).await? {
             Answered::Announced { vips } => Ok(vips),
-            Answered::Applied(_) | Answered::Moved { .. } | Answered::Cleaned => {
+            Answered::Applied(_) | Answered::Moved { .. } | Answered::Delivered => {
                 Err(ErrorCode::Internal.into())
             }
         }

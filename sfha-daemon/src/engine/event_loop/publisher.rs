@@ -136,7 +136,7 @@ impl Publisher {
             }
             log_changes(old, &status);
             *old = Arc::new(status);
-            self.history.observe(Arc::clone(old), state, core.stopping());
+            self.history.observe(Arc::clone(old), state, core.departures());
             true
         });
         let is_holder = core.state().corosync.qdevice.is_some() && core.is_holder();

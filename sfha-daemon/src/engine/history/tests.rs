@@ -86,7 +86,7 @@ async fn statuses_are_dropped_and_counted_while_the_task_hangs() {
     let text = include_str!("../../../../sfha-tui/tests/fixtures/healthy.json");
     let status: Arc<ClusterStatus> = Arc::new(serde_json::from_str(text).unwrap());
     for _ in 0..STATUS_QUEUE + 7 {
-        observer.observe(Arc::clone(&status), state(), BTreeSet::new());
+        observer.observe(Arc::clone(&status), state(), Departures::default());
     }
     assert_eq!(history.dropped(), 7);
 }
@@ -99,10 +99,10 @@ async fn events_and_their_numbers_survive_a_restart() {
     let status: ClusterStatus = serde_json::from_str(text).unwrap();
     for round in 1..=2_u64 {
         let (history, observer, follower) = History::start(&paths, "n1");
-        observer.observe(Arc::new(status.clone()), state(), BTreeSet::new());
+        observer.observe(Arc::new(status.clone()), state(), Departures::default());
         let mut lost = status.clone();
         lost.nodes[1].online = false;
-        observer.observe(Arc::new(lost), state(), BTreeSet::new());
+        observer.observe(Arc::new(lost), state(), Departures::default());
         drop(observer);
         let (_, links) = watch::channel(Links::default());
         follower.run(None, links).await;

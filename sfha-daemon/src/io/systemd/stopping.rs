@@ -247,4 +247,15 @@ impl Systemd {
             _ => Ok(()),
         }
     }
+
+    /// Has systemd run a command as the unit `name`, outside the daemon's sandbox. Does not wait for it.
+    pub async fn spawn(&self, name: &str, command: Vec<String>) -> Result<(), SystemdError> {
+        let start = async {
+            let command = vec![(command.first().cloned().unwrap_or_default(), command, false)];
+            let properties = vec![("ExecStart".to_owned(), OwnedVariant::try_from(Variant::from(command))?)];
+            let manager = self.manager().await?;
+            manager.start_transient_unit(name.to_owned(), "fail".to_owned(), properties, Vec::new()).await
+        };
+        with_time_limit("start", name, start).await.map(drop)
+    }
 }

@@ -49,14 +49,21 @@ impl Attempt {
     ) -> Result<Admission, Failure> {
         progress.step(Step::Contacting);
         let contact = (Instant::now() + CONTACT_DEADLINE).min(self.deadline);
-        self.ask(&self.invite_key()?, key, contact, self.deadline, progress).await.map_err(
-            |error| match error {
-                Unanswered::NotOpened(NotOpened::NoResponse) => {
-                    self.unreachable(NotOpened::NoResponse, CONTACT_DEADLINE).with("kind", "lan")
-                }
-                Unanswered::NotOpened(other) => self.unreachable(other, CONTACT_DEADLINE),
-                Unanswered::Failure(failure) => failure,
-            },
+        self.ask(
+            &super::contact::initiator(&self.token)?,
+            &self.invite_key()?,
+            key,
+            contact,
+            self.deadline,
+            progress,
         )
+        .await
+        .map_err(|error| match error {
+            Unanswered::NotOpened(NotOpened::NoResponse) => {
+                self.unreachable(NotOpened::NoResponse, CONTACT_DEADLINE).with("kind", "lan")
+            }
+            Unanswered::NotOpened(other) => self.unreachable(other, CONTACT_DEADLINE),
+            Unanswered::Failure(failure) => failure,
+        })
     }
 }

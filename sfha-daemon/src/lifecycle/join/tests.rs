@@ -1,3 +1,5 @@
+use std::net::SocketAddr;
+
 use axum::Router;
 use axum::routing::post;
 use sfha_core::state::token::MeshClaims;
@@ -21,13 +23,18 @@ fn attempt(token: Token) -> Attempt {
         timeout: Duration::from_secs(60),
         deadline: Instant::now() + Duration::from_secs(60),
         asked: AtomicBool::new(false),
+        path_mtu: OnceLock::new(),
     }
 }
 
 /// Asks with the invite's key, as on a LAN. Returns the id of the new node.
 async fn ask(attempt: &Attempt, key: &PrivateKey) -> Result<NodeId, ErrorCode> {
     let (invite, until) = (attempt.invite_key().unwrap(), attempt.deadline);
-    match attempt.ask(&invite, key, until, until, &Progress::new(tokio::sync::mpsc::channel(9).0)).await {
+    let member = contact::initiator(&attempt.token).unwrap();
+    match attempt
+        .ask(&member, &invite, key, until, until, &Progress::new(tokio::sync::mpsc::channel(9).0))
+        .await
+    {
         Ok(admission) => Ok(admission.node),
         Err(Unanswered::Failure(failure)) => Err(failure.code),
         Err(Unanswered::NotOpened(_)) => Err(ErrorCode::Unreachable),
@@ -52,7 +59,13 @@ async fn a_join_whose_answer_was_lost_is_repeated_with_the_nodes_own_key() {
 async fn only_a_token_of_the_old_version_lets_an_unauthenticated_initiator_admit() {
     let (daemon, ip) = (StandIn::new(), initiator_ip());
     let state = lock(&daemon.state).clone();
-    let admission = Admission { node: 7, state, secret: Secret::default(), corosync_key: Secret::default() };
+    let admission = Admission {
+        node: 7,
+        state,
+        secret: Secret::default(),
+        corosync_key: Secret::default(),
+        isolated: false,
+    };
     let answer = serde_json::to_value(&admission).unwrap();
     let router = Router::new().route("/v1/join", post(async move || axum::Json(answer)));
     let listener = tokio::net::TcpListener::bind((ip, MESH_API_PORT)).await.unwrap();

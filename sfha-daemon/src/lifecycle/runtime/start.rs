@@ -19,6 +19,7 @@ use tracing::{info, warn};
 use super::Runtime;
 use super::catch_up::{catch_up, newer_outside_group};
 use crate::actuators::carriers::Carriers;
+use crate::actuators::compose;
 use crate::actuators::disk::Disk;
 use crate::actuators::notices::Notices;
 use crate::actuators::ocf;
@@ -28,7 +29,8 @@ use crate::actuators::vips::{LEASE_BESIDE_OTHERS, Vips};
 use crate::background::config_sync::ConfigSync;
 use crate::background::links::watch_links;
 use crate::background::{
-    boot, condition, corosync as corosync_tasks, expiry, fencing_test, holder, members, qdevice, shutdown,
+    boot, condition, corosync as corosync_tasks, endpoint, expiry, fencing_test, holder, members, qdevice,
+    shutdown, sysctl,
 };
 use crate::clock::unix_now;
 use crate::engine::event_loop::{Actuators, CoreHandle, DeviceSeen, EventLoop, Parts};
@@ -45,7 +47,7 @@ use crate::mesh::endpoints::Endpoints;
 use crate::mesh::{self, Followed, MeshHandle, MeshTask, Own};
 use crate::peers::api::Api;
 use crate::peers::rotation::Rotator;
-use crate::peers::{missed, old_nodes, server};
+use crate::peers::{missed, old_nodes, secrets, server};
 use crate::progress::Progress;
 use crate::storage::paths::MESH_API_PORT;
 use crate::storage::store::{self, Node};
@@ -96,18 +98,27 @@ impl Runtime {
         let api = match device {
             Some(device) => start_mesh(api, device, netlink, &systemd, endpoints, notices, &mut tasks),
             None => {
-                tasks.spawn(notices.listen());
+                tasks.spawn(notices.listen(core.watch_state()));
                 api
             }
         };
         tasks.spawn(server::serve(SocketAddr::new(own_address(&api.node), MESH_API_PORT), api.clone()));
         tasks.spawn(missed::follow(api.clone()));
+        tasks.spawn(secrets::follow(api.clone(), systemd.clone()));
         let config = ConfigSync::new(&node, core.clone());
         tasks.spawn(Arc::clone(&config).follow());
         let links = start_background(&api, &systemd, alerts, device_seen, &mut tasks);
         tasks.spawn(boot::disable_new_units(systemd.clone(), core.clone(), progress.is_some()));
         let mesh = api.mesh.as_ref().map(MeshHandle::watch);
-        tasks.spawn(condition::report(core.clone(), leases, node.paths.lib().to_owned(), mesh.clone()));
+        let (found_lacks, lacks) = watch::channel(compose::Lacks::new());
+        tasks.spawn(compose::watch_lacks(core.watch_state(), found_lacks));
+        tasks.spawn(condition::report(
+            core.clone(),
+            leases,
+            lacks,
+            node.paths.lib().to_owned(),
+            mesh.clone(),
+        ));
         // Not one of the tasks that a shutdown aborts: it ends after the event loop's last event.
         tokio::spawn(follower.run(mesh, links.clone()));
         info!(cluster = node.state.cluster, node = node.config.node.name, id = node.me, "running");
@@ -211,9 +222,6 @@ impl Engine {
         let lan = lan.map(|address| Notices::new(address, node.secret.clone(), events_tx.clone()));
         let leases = Leases::open(&node.paths.leases(), events_tx.clone());
         let mut tasks = JoinSet::new();
-        if let Some(lan) = &lan {
-            tasks.spawn(Arc::clone(lan).listen());
-        }
         let actuators = Actuators {
             disk: Disk::start(node.paths.clone(), node.me, events_tx.clone()),
             vips: Vips::start(netlink.clone(), net_events, events_tx.clone()),
@@ -227,7 +235,7 @@ impl Engine {
             ),
             probes: Probes::start(node.me, systemd.clone(), events_tx.clone()),
             notices: Arc::clone(&notices),
-            lan_notices: lan,
+            lan_notices: lan.clone(),
         };
         let parts = Parts {
             recorder: start_recorder(node, &settings),
@@ -258,6 +266,9 @@ impl Engine {
             watch_units(watcher, watched_standby_units, report).await;
         });
         let (event_loop, core) = EventLoop::new(parts);
+        if let Some(lan) = lan {
+            tasks.spawn(lan.listen(core.watch_state()));
+        }
         tasks.spawn(shutdown::order_units(systemd.clone(), core.clone(), ordered));
         Self { event_loop, core, history, follower, kept, leases, notices, alerts, device_seen, tasks }
     }
@@ -323,7 +334,8 @@ fn start_mesh(
     let (old, old_nodes) = watch::channel(old_nodes::load(&node.paths, &node.state, node.me));
     let (state, holders) = (core.watch_state(), core.watch_holders());
     let follow = Followed { state, holders, endpoints, notices, old_nodes, status: core.watch_status() };
-    let mesh = MeshTask::start(own, device, netlink, systemd.clone(), follow);
+    let mesh = MeshTask::start(own, device, netlink.clone(), systemd.clone(), follow);
+    tasks.spawn(endpoint::follow(node.me, core.clone(), mesh.clone(), netlink));
     api.rotator = Some(Rotator::new(Arc::clone(&node), core.clone(), mesh.clone()));
     api.mesh = Some(mesh);
     tasks.spawn(old_nodes::follow(core, node.paths.clone(), node.me, old));
@@ -345,6 +357,8 @@ fn start_background(
     tasks.spawn(corosync_tasks::keep_running(systemd.clone(), core(), move || {
         newer_outside_group(peers.clone())
     }));
+    tasks.spawn(corosync_tasks::hand_over_before_stops(systemd.clone(), core()));
+    tasks.spawn(sysctl::keep(api.node.paths.clone(), core()));
     tasks.spawn(holder::mark(api.node.paths.holder(), api.core.watch_is_holder()));
     tasks.spawn(corosync_tasks::keep_versions(corosync(), core()));
     tasks.spawn(qdevice::keep(Arc::clone(&api.node), systemd.clone(), core(), corosync(), device_seen));

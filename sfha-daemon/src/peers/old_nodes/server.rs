@@ -52,7 +52,7 @@ async fn respond(api: &Api, from: IpAddr, request: Request<Incoming>) -> Respons
     let outcome = match (request.method(), request.uri().path()) {
         (&Method::GET, "/v1/state") => authorise_state(node, &state, from).and_then(|()| encode(&*state)),
         (&Method::POST, "/v1/join") => match read::<JoinRequest>(request).await {
-            Ok(request) => match authorise_join(&state, node.secret.reveal(), from, &request) {
+            Ok(request) => match authorise_join(&state, node.secret.own().reveal(), from, &request) {
                 Ok(()) => api.admit(request).await.and_then(|admission| encode(&admission)),
                 Err(failure) => {
                     warn!(%from, %failure, "join refused");
@@ -101,7 +101,7 @@ fn authorise_rotation(
     request: &RotateRequest,
 ) -> Result<(), Failure> {
     authorise_state(node, state, from)?;
-    match request.is_for(&node.config.node.name, node.secret.reveal()) {
+    match request.is_for(&node.config.node.name, node.secret.own().reveal()) {
         true => Ok(()),
         false => Err(not_permitted(from.to_string())),
     }

@@ -89,7 +89,13 @@ impl StandIn {
         let redeemed = Redeemed { node: next, public_key: public_key.to_owned() };
         let node = invite.redeemed.get_or_insert(redeemed).node;
         state.next_node_id = next.max(node + 1);
-        Admission { node, state: state.clone(), secret: Secret::default(), corosync_key: Secret::default() }
+        Admission {
+            node,
+            state: state.clone(),
+            secret: Secret::default(),
+            corosync_key: Secret::default(),
+            isolated: false,
+        }
     }
 }
 
@@ -107,6 +113,7 @@ impl Service for StandIn {
         match request {
             Request::Join(join) => encode(&Ok(self.admit(&join.claims.invite, &join.public_key))),
             Request::State => encode(&Ok(&*lock(&self.state))),
+            Request::Secret { .. } => encode(&Ok(())),
             Request::Missed { .. } => encode(&Ok([(); 0])),
             Request::RotateKey { .. } => encode(&Ok(self.own.public())),
         }

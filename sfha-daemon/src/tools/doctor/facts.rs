@@ -9,8 +9,9 @@ use sfha_proto::fencing::FencingTest;
 use sfha_proto::mesh::MeshStatus;
 use sfha_proto::status::ClusterStatus;
 
-use super::nftables::Ruleset;
+use super::packets::Reached;
 use super::services::ServiceUnit;
+use crate::tools::firewall::nftables::Ruleset;
 
 #[derive(Debug, Clone, PartialEq)]
 pub struct Facts {
@@ -45,6 +46,10 @@ pub struct Facts {
     pub ports: Option<Ports>,
     /// `None` if `nft` is missing or fails.
     pub firewall: Option<Ruleset>,
+    /// The ports of the other nodes that answer.
+    pub reached: Vec<Reached>,
+    /// Names of the nodes from which the requests of 0.1.0 are accepted.
+    pub old_nodes: Vec<String>,
     pub mesh: Option<Mesh>,
     /// MTU of the path to each peer's endpoint.
     pub path_mtus: Vec<(String, u32)>,
@@ -163,4 +168,6 @@ pub struct Mesh {
     pub mtu: u32,
     /// `HOST:PORT` at which other nodes reach this node.
     pub endpoint: Option<String>,
+    /// `mesh.isolated` of `config.yml`.
+    pub is_isolated: Option<bool>,
 }

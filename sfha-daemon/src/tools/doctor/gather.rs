@@ -12,21 +12,22 @@ use sfha_core::config::fencing_settings::FencingSettings;
 use sfha_proto::config::FindingCode;
 use sfha_proto::mesh::Backend;
 use sfha_proto::status::NodeStatus;
-use tokio::process::Command;
 
 use super::facts::{Disk, Facts, Kernel, Mesh, OwnFile, Unit};
 use super::judge::{FOREIGN, SFHA};
-use super::nftables::Ruleset;
-use super::{ask, fencing, network, services};
+use super::{ask, fencing, network, packets, services};
 use crate::io::corosync::round_trips;
 use crate::io::netlink::Netlink;
+use crate::io::program;
 use crate::io::systemd::{COROSYNC, GUARD, Systemd, WG_DEVICE};
 use crate::lifecycle::setup::is_debians;
+use crate::peers::old_nodes;
 use crate::storage::config_file::{self, ConfigFile};
 use crate::storage::mesh_file::MeshFile;
 use crate::storage::node_files::{Needed, node_files};
 use crate::storage::paths::{MESH_API_PORT, Paths};
-use crate::storage::{corosync_conf, files};
+use crate::storage::{corosync_conf, files, store};
+use crate::tools::firewall;
 
 const PROGRAM_TIMEOUT: Duration = Duration::from_secs(3);
 
@@ -46,7 +47,7 @@ pub async fn gather(paths: &Paths) -> Facts {
         version: env!("CARGO_PKG_VERSION").to_owned(),
         root: nix::unistd::geteuid().is_root(),
         node: ConfigFile::load(paths).ok().flatten().map(|file| file.node.name),
-        configured: paths.config().exists(),
+        configured: crate::storage::store::has_cluster(paths),
         corosync: corosync().await,
         kernel: kernel(backend),
         files: own_files(paths, settings.as_ref()),
@@ -60,7 +61,9 @@ pub async fn gather(paths: &Paths) -> Facts {
         daemon,
         socket: paths.socket(),
         ports: network::ports(),
-        firewall: output("nft", &["list", "ruleset"]).await.as_deref().map(Ruleset::parse),
+        firewall: firewall::rules().await,
+        reached: Vec::new(),
+        old_nodes: old_nodes(paths).unwrap_or_default(),
         mesh,
         path_mtus: Vec::new(),
         addresses: addresses().await,
@@ -70,6 +73,9 @@ pub async fn gather(paths: &Paths) -> Facts {
         fencing: None,
     };
     facts.fencing = fencing::gather(settings, facts.node.as_deref(), facts.daemon.as_ref()).await;
+    if let Some(status) = facts.daemon.as_ref().and_then(|daemon| daemon.status.as_ref()) {
+        facts.reached = packets::gather(status).await;
+    }
     gather_peers(&mut facts).await;
     facts.lan_rtts = lan_rtts(&facts).await;
     facts
@@ -124,18 +130,9 @@ fn major_minor(release: &str) -> (u32, u32) {
     (numbers.next().unwrap_or(0), numbers.next().unwrap_or(0))
 }
 
-/// Standard output of a program; `None` if it is missing or fails.
-async fn output(program: &str, args: &[&str]) -> Option<String> {
-    let mut command = Command::new(program);
-    // Only system folders: `PATH` may contain folders of users.
-    command.args(args).env_clear().env("PATH", "/usr/sbin:/usr/bin:/sbin:/bin").kill_on_drop(true);
-    let output = tokio::time::timeout(PROGRAM_TIMEOUT, command.output()).await.ok()?.ok()?;
-    output.status.success().then(|| String::from_utf8_lossy(&output.stdout).into_owned())
-}
-
 /// Parses `Corosync Cluster Engine, version '3.1.7'`.
 async fn corosync() -> Option<String> {
-    let text = output("/usr/sbin/corosync", &["-v"]).await?;
+    let text = program::output(&["/usr/sbin/corosync", "-v"], PROGRAM_TIMEOUT).await.ok()?;
     let version = text.split('\'').nth(1).unwrap_or_default();
     Some(version.to_owned())
 }
@@ -195,7 +192,14 @@ fn mesh(paths: &Paths) -> Option<Mesh> {
         port: file.port,
         mtu: file.mtu,
         endpoint: file.endpoint,
+        is_isolated: ConfigFile::load(paths).ok().flatten().and_then(|config| config.isolated),
     })
+}
+
+fn old_nodes(paths: &Paths) -> Option<Vec<String>> {
+    let state = store::load_state(paths).ok()??;
+    let me = state.node_id(&ConfigFile::load(paths).ok()??.node.name).filter(|_| state.mesh.is_some())?;
+    Some(old_nodes::load(paths, &state, me).into_iter().map(|node| state.node_name(node)).collect())
 }
 
 /// The file system of a folder, or of its nearest existing parent.

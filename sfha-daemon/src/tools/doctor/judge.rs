@@ -8,10 +8,12 @@ use sfha_proto::mesh::{MeshStatus, PeerState, PeerStatus};
 use sfha_proto::status::{ClusterStatus, MissingVote};
 
 use super::facts::{Disk, Facts, Mesh, OwnFile, Ports, Taken, Unit};
-use super::{firewall, nat, readiness};
+use super::{firewall, nat, packets, readiness};
 use crate::io::systemd::{COROSYNC, GUARD, WG_DEVICE};
+use crate::lifecycle::init::DEFAULT_PORT;
 use crate::mesh::underlay::{WIREGUARD_OVERHEAD_BYTES, fitting};
 use crate::storage::paths::MESH_API_PORT;
+use crate::tools::firewall::needs::COROSYNC_PORT;
 
 pub const SFHA: &str = "sfha.service";
 
@@ -21,11 +23,6 @@ pub const FOREIGN: &[&str] =
 
 /// Oldest tested version of Corosync (major, minor).
 const MIN_COROSYNC: (u32, u32) = (3, 1);
-
-pub const DEFAULT_MESH_PORT: u16 = 51820;
-
-/// Corosync's default for link 0.
-pub const COROSYNC_PORT: u16 = 5405;
 
 /// Free space below this is an error: a new state is written before the old one is deleted.
 const DISK_ERROR_MIB: u64 = 16;
@@ -56,6 +53,12 @@ pub fn judge(facts: &Facts) -> Vec<Observation> {
     daemon(facts, &mut all);
     ports(facts, &mut all);
     all.extend(firewall::judge(facts));
+    all.extend(packets::judge(&facts.reached));
+    all.extend(firewall::judge_isolation(facts));
+    all.extend(own_address(facts));
+    if !facts.old_nodes.is_empty() {
+        all.push(warning(Symptom::OldNodes).with("names", facts.old_nodes.join(", ")));
+    }
     mtu(facts, &mut all);
     let nat = mesh(facts).and_then(|mesh| nat::judge(mesh, &facts.addresses));
     // What the peers see says more about a router than the configured endpoint.
@@ -309,7 +312,7 @@ fn ports(facts: &Facts, all: &mut Vec<Observation>) {
             }
         }
         None if !facts.configured => {
-            let taken = [DEFAULT_MESH_PORT, COROSYNC_PORT]
+            let taken = [DEFAULT_PORT, COROSYNC_PORT]
                 .into_iter()
                 .filter(|port| ports.udp.iter().any(|s| s.port() == *port));
             all.extend(taken.map(|number| port(Symptom::PortTaken, Level::Warning, number, "UDP")));
@@ -333,6 +336,13 @@ fn taken_ports<'a>(facts: &Facts, ports: &'a Ports) -> Vec<&'a Taken> {
 pub fn lan_address(facts: &Facts) -> Option<IpAddr> {
     let nodes = &status(facts)?.nodes;
     nodes.iter().find(|node| Some(&node.name) == facts.node.as_ref())?.address.parse().ok()
+}
+
+/// Without a mesh, a node keeps the address with which it has joined.
+fn own_address(facts: &Facts) -> Option<Observation> {
+    let address = lan_address(facts).filter(|_| facts.mesh.is_none())?;
+    (!facts.addresses.contains(&address))
+        .then(|| error(Symptom::AddressGone).with("value", address.to_string()))
 }
 
 fn mtu(facts: &Facts, all: &mut Vec<Observation>) {

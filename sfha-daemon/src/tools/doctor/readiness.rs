@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use sfha_proto::doctor::{Level, Observation, Symptom};
-use sfha_proto::readiness::Obstacle;
+use sfha_proto::readiness::{NotReady, Obstacle};
 use sfha_proto::safety::SinglePointCause;
 use sfha_proto::status::ClusterStatus;
 
@@ -24,10 +24,12 @@ pub fn judge(status: &ClusterStatus) -> Vec<Observation> {
     let mut obstacles: BTreeMap<(&str, String), Vec<&str>> = BTreeMap::new();
     for resource in status.readiness() {
         // Other checks report these.
-        let is_reported = |reason: &Obstacle| {
-            matches!(reason, Obstacle::Offline | Obstacle::NoDaemon | Obstacle::Standby | Obstacle::Provider)
+        let is_reported = |NotReady { node, reason, .. }: &NotReady| {
+            reason.is_expected()
+                || *reason == Obstacle::Provider
+                || (*reason == Obstacle::NoUnit && *node == status.node)
         };
-        for found in resource.not_ready.iter().filter(|it| !is_reported(&it.reason)) {
+        for found in resource.not_ready.iter().filter(|it| !is_reported(it)) {
             obstacles.entry((&found.node, found.to_text())).or_default().push(resource.name);
         }
     }

@@ -15,9 +15,9 @@ use super::mask::HIDDEN;
 /// [`PUBLIC_ENDS`] are public, too.
 const PUBLIC: &str = "
     agent algorithm apart attempts backoff backoff_max cidr device elsewhere failure_expiry failures_before_unhealthy
-    fence_delay_on_node_left fingerprint first gateway group head_start host interface interval ip label level levels
+    fence_delay_on_node_left fingerprint first folder gateway group head_start host interface interval ip label level levels
     listen max_fences_per_5min method min_delay_between_fence model name off_values on on_stop_failure on_values
-    operate plug port prefer priority provider pve_node read recheck record resource restart_service restarts retries
+    only operate plug port prefer priority provider pve_node read recheck record resource restart_service restarts retries
     retry_delay routes service standby_unit start_grace startup_grace_period status status_path successes_before_healthy
     test_interval then timeout tls token_id track type unit user verify_interval via vip vmid watchdog_margin
     when_unhealthy with write

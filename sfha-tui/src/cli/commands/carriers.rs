@@ -34,6 +34,7 @@ pub async fn add(
     name: String,
     address: String,
     interface: Option<String>,
+    only: Vec<String>,
     CarrierArgs { via, secret_file, servers, options, force }: CarrierArgs,
 ) -> Result<(), Problem> {
     let via = via.unwrap_or_default();
@@ -45,8 +46,17 @@ pub async fn add(
     let done = t!("done-vip-added", name = name.as_str(), address = address.as_str());
     let (options, servers) = (options.into_iter().collect(), servers.into_iter().collect());
     let secret = secret.map(Secret::new);
-    let params =
-        VipAddViaParams { name: name.clone(), address, via, interface, options, servers, secret, force };
+    let params = VipAddViaParams {
+        name: name.clone(),
+        address,
+        via,
+        interface,
+        options,
+        servers,
+        secret,
+        only,
+        force,
+    };
     let _: Value = call(global, method::VIP_ADD_VIA, &params, CHANGE_TIMEOUT).await?;
     let print = |text: &str| (!global.json).then(|| paint::out(text));
     print(&format!("{done}\n"));

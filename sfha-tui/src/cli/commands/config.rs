@@ -1,11 +1,13 @@
-//! The commands about `config.yml`: `config-check`, `config-example`, `reload`, `propagate`.
+//! The commands about `config.yml`: `config-check`, `config-example`, `reload`, `apply`, `propagate`.
 
 use std::os::unix::fs::PermissionsExt as _;
 use std::path::Path;
 
 use serde_json::{Value, json};
 use sfha_config::{Checked, Context, EXAMPLE, MAX_TEXT, check};
-use sfha_proto::config::{Change, FileState, Finding, Propagated, ReloadParams, Reloaded};
+use sfha_proto::config::{
+    Applied, ApplyParams, Change, FileState, Finding, Propagated, ReloadParams, Reloaded,
+};
 use sfha_proto::documents::{ConfigChecked, ConfigExample, versioned};
 use sfha_proto::message::method;
 use sfha_proto::{ErrorCode, Failure};
@@ -13,7 +15,7 @@ use sfha_proto::{ErrorCode, Failure};
 use super::{CHANGE_TIMEOUT, READ_TIMEOUT, call, show};
 use crate::cli::Global;
 use crate::cli::table::Table;
-use crate::model::host::CONFIG;
+use crate::model::host::{self, CONFIG};
 use crate::text::escape::visible;
 use crate::text::finding;
 use crate::text::paint::Paint;
@@ -32,6 +34,18 @@ pub async fn reload(global: &Global, dry_run: bool) -> Result<(), Problem> {
     show(global, &done, reloaded)
 }
 
+/// `sfha apply`
+pub async fn apply(global: &Global, file: &Path, dry_run: bool) -> Result<(), Problem> {
+    let path = file.display().to_string();
+    let invalid = |error: std::io::Error| {
+        Failure::new(ErrorCode::FileInvalid).with("path", path.as_str()).with("reason", error.to_string())
+    };
+    let text = super::input::text(file).map_err(invalid)?.into();
+    let params = ApplyParams { path: path.clone(), text, dry_run };
+    let applied: Applied = call(global, method::APPLY, &params, CHANGE_TIMEOUT).await?;
+    show(global, &applied, |applied, paint| changes(&applied.done, &path, paint))
+}
+
 /// `sfha propagate`
 pub async fn propagate(global: &Global) -> Result<(), Problem> {
     let versions: Propagated = call(global, method::PROPAGATE, &json!({}), READ_TIMEOUT).await?;
@@ -39,12 +53,23 @@ pub async fn propagate(global: &Global) -> Result<(), Problem> {
 }
 
 /// `sfha config-check`
-pub fn check_file(global: &Global, path: Option<&Path>) -> Result<(), Problem> {
+pub async fn check_file(global: &Global, path: Option<&Path>) -> Result<(), Problem> {
     let path = path.unwrap_or(Path::new(CONFIG));
     let shown = path.display().to_string();
     let text = read(path)?;
     let mode = path.metadata().map_or(0, |meta| meta.permissions().mode());
-    let checked: Checked = check(&text, &Context::default()).in_file(mode).strict();
+    let addresses: Vec<_> = host::addresses().iter().map(|(_, address)| address.addr()).collect();
+    // This node's own file gets the verdict of `reload`. Any other may be for another node.
+    if path == Path::new(CONFIG)
+        && super::status(global).await.is_ok()
+        && let Err(problem) =
+            call::<_, Value>(global, method::RELOAD, &ReloadParams { dry_run: true }, READ_TIMEOUT).await
+        && problem.is(ErrorCode::FileInvalid)
+    {
+        return Err(problem);
+    }
+    let checked: Checked =
+        check(&text, &Context { addresses: &addresses, ..Context::default() }).in_file(mode).strict();
     if let Some(failure) = checked.failure(&shown) {
         return Err(failure.into());
     }
@@ -75,6 +100,10 @@ fn findings(findings: &[Finding], path: &str) -> String {
 }
 
 fn reloaded(done: &Reloaded, paint: Paint) -> String {
+    changes(done, CONFIG, paint)
+}
+
+fn changes(done: &Reloaded, path: &str, paint: Paint) -> String {
     let count = done.changes.len();
     let (tone, head) = match (count, done.dry_run) {
         (0, _) => (Tone::Good, t!("reload-nothing")),
@@ -85,7 +114,7 @@ fn reloaded(done: &Reloaded, paint: Paint) -> String {
     for change in &done.changes {
         text.push_str(&line(change, paint));
     }
-    text + &findings(&done.warnings, CONFIG)
+    text + &findings(&done.warnings, path)
 }
 
 /// One change: an entry that is added, removed or different.

@@ -14,7 +14,7 @@ use sfha_proto::{ErrorCode, Failure};
 
 use super::{input, show};
 use crate::cli::Global;
-use crate::model::host::CONFIG;
+use crate::model::host::{self, CONFIG};
 use crate::text::arguments::{arguments, text};
 use crate::text::i18n::loader;
 use crate::text::paint;
@@ -44,6 +44,7 @@ pub fn keepalived(global: &Global, file: &Path, config_id: Option<&str>) -> Resu
         config_id: config_id.or(host.split('.').next()).unwrap_or_default(),
         path: &std::path::absolute(file).unwrap_or_default().display().to_string(),
         script_user: if has_user { SCRIPT_USER } else { "root" },
+        addresses: &host::addresses(),
         find: &find,
         list: &list,
         // A pipe or a device could block for ever.

@@ -1,7 +1,7 @@
 //! `sfha report`, `sfha backup` and `sfha restore`: runs `sfhad`, and reports what it did.
 
-use std::fs::{File, OpenOptions};
-use std::io::{self, Write as _};
+use std::fs::{self, File, Metadata, OpenOptions};
+use std::io::{self, BufReader, Write as _};
 use std::os::unix::fs::OpenOptionsExt as _;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
@@ -11,7 +11,7 @@ use serde_json::Value;
 use sfha_proto::documents::{Backup, Report, Restore, versioned};
 use sfha_proto::{ErrorCode, Failure};
 
-use super::programs::DAEMON;
+use super::programs::{DAEMON, answer};
 use super::{ask, show};
 use crate::cli::Global;
 use crate::model::units::{Systemd, Units};
@@ -34,12 +34,7 @@ pub fn report(global: &Global, file: Option<PathBuf>) -> Result<(), Problem> {
 
 pub fn backup(global: &Global, file: &Path) -> Result<(), Problem> {
     let made = answer(Command::new(&*DAEMON).arg("backup").stdin(Stdio::null()))?;
-    let write = || -> io::Result<()> {
-        let mut to = OpenOptions::new().write(true).create_new(true).mode(0o600).open(file)?;
-        writeln!(to, "{made}")?;
-        to.sync_all()
-    };
-    write().map_err(|error| file_problem(ErrorCode::FileWrite, file, "cause", &error))?;
+    store(&made, file)?;
     let (cluster, node, path) = (text(&made, "cluster"), text(&made, "node"), file.display().to_string());
     let left_out = texts(&made, "left_out");
     let document = versioned(Backup { path: &path, cluster: &cluster, node: &node, left_out: &left_out });
@@ -51,6 +46,32 @@ pub fn backup(global: &Global, file: &Path) -> Result<(), Problem> {
         }
         text
     })
+}
+
+/// Writes a backup. Only an empty file or an earlier backup of the same node is replaced, in one step.
+fn store(made: &Value, file: &Path) -> Result<(), Problem> {
+    let is_replaceable = |found: Metadata| {
+        let earlier = || serde_json::from_reader::<_, Value>(BufReader::new(File::open(file).ok()?)).ok();
+        let is_same_node = |earlier: Value| {
+            earlier["files"].is_array() && ["cluster", "node"].iter().all(|key| earlier[key] == made[key])
+        };
+        found.is_file() && (found.len() == 0 || earlier().is_some_and(is_same_node))
+    };
+    if file.symlink_metadata().is_ok_and(|found| !is_replaceable(found)) {
+        let path = file.display().to_string();
+        let (text, next) = (t!("backup-other-file", path = path.as_str()), t!("backup-other-file-next"));
+        let mut problem = Problem::local(&ErrorCode::FileWrite.as_str(), 1, text, Some(next));
+        problem.details.insert("path".to_owned(), path.into());
+        return Err(problem);
+    }
+    let draft = file.with_added_extension(format!("{}.new", std::process::id()));
+    let write = || -> io::Result<()> {
+        let mut to = OpenOptions::new().write(true).create_new(true).mode(0o600).open(&draft)?;
+        let written =
+            writeln!(to, "{made}").and_then(|()| to.sync_all()).and_then(|()| fs::rename(&draft, file));
+        written.inspect_err(|_| drop(fs::remove_file(&draft)))
+    };
+    write().map_err(|error| file_problem(ErrorCode::FileWrite, file, "cause", &error))
 }
 
 pub async fn restore(global: &Global, file: &Path, alone: bool) -> Result<(), Problem> {
@@ -91,21 +112,31 @@ fn file_problem(code: ErrorCode, file: &Path, detail: &str, error: &io::Error) -
     Failure::new(code).with("path", file.display().to_string()).with(detail, error.to_string()).into()
 }
 
-/// The document that `sfhad` prints, or its error.
-fn answer(command: &mut Command) -> Result<Value, Problem> {
-    let output =
-        command.stderr(Stdio::piped()).output().map_err(|error| Problem::program(&DAEMON, &error))?;
-    let Ok(mut document) = serde_json::from_slice::<Value>(&output.stdout) else {
-        let stderr = String::from_utf8_lossy(&output.stderr);
-        let cause = stderr.lines().last().unwrap_or("?").trim().to_owned();
-        return Err(Failure::new(ErrorCode::Internal)
-            .with("what", DAEMON.as_str())
-            .with("cause", cause)
-            .into());
-    };
-    let error = document.get_mut("error").map(Value::take);
-    match error.and_then(|error| serde_json::from_value::<Failure>(error).ok()) {
-        Some(failure) => Err(failure.into()),
-        None => Ok(document),
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    #[test]
+    fn a_backup_replaces_only_an_earlier_one_of_the_same_node() {
+        let folder = tempfile::tempdir().unwrap();
+        let file = folder.path().join("backup");
+        let backup =
+            |node: &str, made: u8| json!({"cluster": "prod", "node": node, "made": made, "files": []});
+        let new = backup("node1", 2);
+        for (earlier, is_replaced) in [
+            (String::new(), true),
+            (backup("node1", 1).to_string(), true),
+            (backup("node2", 1).to_string(), false),
+            (json!({"cluster": "prod", "node": "node1"}).to_string(), false),
+            ("notes".to_owned(), false),
+        ] {
+            fs::write(&file, &earlier).unwrap();
+            assert_eq!(store(&new, &file).is_ok(), is_replaced, "{earlier}");
+            let wanted = if is_replaced { format!("{new}\n") } else { earlier };
+            assert_eq!(fs::read_to_string(&file).unwrap(), wanted);
+            assert_eq!(fs::read_dir(folder.path()).unwrap().count(), 1);
+        }
     }
 }

@@ -19,7 +19,7 @@ const LEAVE_TIMEOUT: Duration = Duration::from_secs(90);
 
 pub async fn remove_node(global: &Global, name: String) -> Result<(), Problem> {
     ask::destructive(global, &t!("ask-node-remove", node = name.as_str()))?;
-    let done = t!("done-node-removed", node = name.as_str());
+    let done = format!("{}\n{}", t!("done-node-removed", node = name.as_str()), t!("node-removed-secrets"));
     change(global, method::NODE_REMOVE, &NameParams { name }, done).await
 }
 

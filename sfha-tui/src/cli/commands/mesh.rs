@@ -4,11 +4,12 @@ use serde_json::json;
 use sfha_proto::documents::{Tokens, versioned};
 use sfha_proto::mesh::{TokenListed, TokenMade};
 use sfha_proto::message::{
-    AutoRemoveParams, ForceParams, MtuParams, NameParams, RotateParams, RotateStep, TokenParams, method,
+    AutoRemoveParams, EndpointParams, ForceParams, HostsParams, MtuParams, NameParams, RotateParams,
+    RotateStep, TokenParams, method,
 };
 
 use super::{CHANGE_TIMEOUT, READ_TIMEOUT, ask, call, change, peer, rotate, show};
-use crate::cli::{Global, MeshTask};
+use crate::cli::{Global, MeshTask, Switch};
 use crate::text::problem::Problem;
 use crate::text::{format, t};
 
@@ -62,6 +63,16 @@ pub async fn run(global: &Global, task: MeshTask) -> Result<(), Problem> {
         MeshTask::SetMtu { mtu } => {
             change(global, method::MESH_SET_MTU, &MtuParams { mtu }, t!("done-mtu", mtu = mtu.to_string()))
                 .await
+        }
+        MeshTask::Hosts { state } => {
+            let on = state == Switch::On;
+            let done = if on { t!("done-hosts-on") } else { t!("done-hosts-off") };
+            change(global, method::MESH_HOSTS, &HostsParams { on }, done).await
+        }
+        MeshTask::PeerConfig { name } => peer::config(global, &name).await,
+        MeshTask::SetEndpoint { endpoint } => {
+            let done = t!("done-endpoint", endpoint = endpoint.as_str());
+            change(global, method::MESH_SET_ENDPOINT, &EndpointParams { endpoint }, done).await
         }
         MeshTask::Up => change(global, method::MESH_UP, &json!({}), t!("done-mesh-up")).await,
         MeshTask::Down => {

@@ -122,11 +122,12 @@ async fn emptied(global: &Global, node: Option<&str>) -> String {
         }
         let left = held(&status, node);
         let is_settled = status.phase == Phase::Operational
-            && (status.maintenance
-                || left.iter().all(|(_, problem)| *problem == Some(&ResourceProblem::StopFailed)));
+            && left.iter().all(|(name, problem)| {
+                status.is_maintained(name) || *problem == Some(&ResourceProblem::StopFailed)
+            });
         if is_settled || started.elapsed() > MOVE_TIMEOUT {
             let names = left.iter().map(|(name, _)| *name).collect::<Vec<_>>().join(", ");
-            return match (left.is_empty(), status.maintenance) {
+            return match (left.is_empty(), left.iter().all(|(name, _)| status.is_maintained(name))) {
                 (true, _) => t!("done-standby-empty", node = node),
                 (false, true) => t!("done-standby-maintenance", node = node, names = names),
                 (false, false) => t!("done-standby-left", node = node, names = names),

@@ -1,8 +1,9 @@
-//! `sfha mesh add-peer`
+//! `sfha mesh add-peer` and `sfha mesh peer-config`
 
 use std::io::IsTerminal as _;
 
 use serde_json::{Value, json};
+use sfha_core::refusal::not_found;
 use sfha_proto::documents::{PeerAdded, versioned};
 use sfha_proto::mesh::MeshStatus;
 use sfha_proto::message::{PeerAddParams, method};
@@ -48,6 +49,19 @@ pub async fn add(
     }
     paint::err(&t!("done-peer-added", name = params.name.as_str(), ip = params.ip.as_str()));
     paint::err(&if keys.is_some() { t!("peer-config-secret") } else { t!("peer-config-own-key") });
+    Ok(())
+}
+
+pub async fn config(global: &Global, name: &str) -> Result<(), Problem> {
+    let mesh: MeshStatus = call(global, method::MESH_STATUS, &json!({}), READ_TIMEOUT).await?;
+    let peer = mesh.peers.iter().find(|peer| !peer.member && peer.name == name);
+    let ip = &peer.ok_or_else(|| not_found("peer", name))?.ip;
+    let config = peer_config::text(&mesh, ip, None, host::own_address());
+    let config = config.reveal();
+    show(global, &versioned(PeerAdded { done: true, ip, config }), |_, _| config.clone())?;
+    if !global.json {
+        paint::err(&t!("peer-config-own-key"));
+    }
     Ok(())
 }
 

@@ -128,7 +128,7 @@ fn signing_script(asked: &QdeviceRequest) -> String {
     format!(
         r#"{comment}(
 set -e
-type corosync-qnetd-certutil >/dev/null || {{ echo 'apt install corosync-qnetd' >&2; exit 1; }}
+type corosync-qnetd-certutil >/dev/null || {{ echo "$(type apt >/dev/null 2>&1 && echo apt || echo dnf) install corosync-qnetd" >&2; exit 1; }}
 request=$(mktemp)
 base64 -d >"$request" <<'END'
 {lines}

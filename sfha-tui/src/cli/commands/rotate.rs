@@ -1,14 +1,19 @@
-//! `sfha mesh rotate-keys`: prints each step of each node.
+//! `sfha mesh rotate-keys`, which prints each step of each node, and `sfha rotate-secrets`.
 
 use std::time::Duration;
 
-use sfha_proto::message::{Notification, NotificationKind, Progress, RotateDone, RotateParams, method};
+use serde_json::json;
+use sfha_proto::message::{
+    Credentials, Notification, NotificationKind, Progress, RotateDone, RotateParams, RotateStep,
+    SecretsRotated, method,
+};
 
 use super::setup::steps::Steps;
-use super::show;
+use super::{READ_TIMEOUT, ask, call, show};
 use crate::cli::Global;
 use crate::client::Connection;
-use crate::text::paint::Paint;
+use crate::model::peer_config;
+use crate::text::paint::{self, Paint};
 use crate::text::problem::Problem;
 use crate::text::words::{self, Tone};
 use crate::text::{format, t};
@@ -17,7 +22,18 @@ use crate::text::{format, t};
 const NODE_TIMEOUT: Duration = Duration::from_secs(60);
 const MAX_NODES: u32 = 16;
 
+/// The daemon waits for a renewal that is under way, and then for its own.
+const SECRETS_TIMEOUT: Duration = Duration::from_secs(70);
+
 pub async fn run(global: &Global, params: RotateParams) -> Result<(), Problem> {
+    // If the mesh cannot be read, the rotation says why.
+    if params.step != Some(RotateStep::Cleanup)
+        && let Ok(mesh) = call(global, method::MESH_STATUS, &json!({}), READ_TIMEOUT).await
+        && let Some(warning) = peer_config::cut_off_by_rotation(&mesh)
+    {
+        paint::err(&warning);
+        ask::confirm(global, &t!("ask-rotate"))?;
+    }
     let limit = if params.all { NODE_TIMEOUT * MAX_NODES } else { NODE_TIMEOUT };
     let steps = Steps::stderr();
     let on_progress = |notification: Notification| {
@@ -49,4 +65,19 @@ fn text(done: &RotateDone, params: &RotateParams, paint: Paint) -> String {
         text += &format!("{} {line}\n", paint.mark(Tone::Good));
     }
     text
+}
+
+pub async fn secrets(global: &Global) -> Result<(), Problem> {
+    let done: SecretsRotated = call(global, method::ROTATE_SECRETS, &json!({}), SECRETS_TIMEOUT).await?;
+    show(global, &done, |done, paint| {
+        let away = (!done.away.is_empty()).then(|| t!("secrets-away", nodes = done.away.join(", ")));
+        let left = done.not_renewed.iter().map(|credentials| match credentials {
+            Credentials::Fencing => t!("secrets-left-fencing"),
+            Credentials::Providers => t!("secrets-left-providers"),
+            Credentials::Qdevice => t!("secrets-left-qdevice"),
+        });
+        let notes: String =
+            away.into_iter().chain(left).map(|note| format!("{} {note}\n", paint.mark(Tone::Warn))).collect();
+        format!("{} {}\n{notes}", paint.mark(Tone::Good), t!("done-secrets"))
+    })
 }

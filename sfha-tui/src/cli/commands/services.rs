@@ -3,12 +3,13 @@
 use std::time::Duration;
 
 use serde_json::Value;
+use sfha_core::config::compose;
 use sfha_core::state::FIRST_PROGRAM;
 use sfha_proto::documents::{self, Services, versioned};
 use sfha_proto::message::{NameParams, ServiceAddParams, method};
 use sfha_proto::status::ServiceStatus;
 
-use super::{CHANGE_TIMEOUT, ask, call, change, show, start, status};
+use super::{CHANGE_TIMEOUT, ask, call, change, check_only, show, start, status};
 use crate::cli::{Global, ServiceTask, spelling};
 use crate::client::Connection;
 use crate::text::paint::Paint;
@@ -29,6 +30,7 @@ pub async fn run(global: &Global, task: ServiceTask) -> Result<(), Problem> {
             unit,
             standby_unit,
             prefer,
+            only,
             with,
             critical,
             restarts,
@@ -38,6 +40,7 @@ pub async fn run(global: &Global, task: ServiceTask) -> Result<(), Problem> {
             parameters,
         } => {
             let (name, unit) = spelling::service(name, unit);
+            check_only(global, &only).await?;
             let millis = |time: Duration| u64::try_from(time.as_millis()).unwrap_or(u64::MAX);
             // A daemon of that version ignores `with`, and would run the service anywhere.
             if !with.is_empty() && Connection::open(&global.socket).await?.greeting.sfha == FIRST_PROGRAM {
@@ -49,6 +52,7 @@ pub async fn run(global: &Global, task: ServiceTask) -> Result<(), Problem> {
                 name,
                 unit,
                 prefer,
+                only,
                 with,
                 critical,
                 restarts,
@@ -71,6 +75,17 @@ pub async fn run(global: &Global, task: ServiceTask) -> Result<(), Problem> {
             let done = t!("done-service-removed", name = name.as_str());
             change(global, method::SERVICE_REMOVE, &NameParams { name }, done).await
         }
+        ServiceTask::Stop { name } => {
+            ask::confirm(global, &t!("ask-service-stop", name = name.as_str()))?;
+            let params = NameParams { name };
+            let _: Value = call(global, method::SERVICE_STOP, &params, CHANGE_TIMEOUT).await?;
+            start::wait_stopped(global, &params.name).await?;
+            show(global, &documents::done(), |_, _| {
+                t!("done-service-stopped", name = params.name.as_str()) + "\n"
+            })
+        }
+        ServiceTask::Start { name } => start_by(global, method::SERVICE_START, name).await,
+        ServiceTask::Restart { name } => start_by(global, method::SERVICE_RESTART, name).await,
         ServiceTask::Cleanup { name } => {
             let done = t!("done-service-cleaned", name = name.as_str());
             change(global, method::SERVICE_CLEANUP, &NameParams { name }, done).await
@@ -78,10 +93,17 @@ pub async fn run(global: &Global, task: ServiceTask) -> Result<(), Problem> {
     }
 }
 
-/// What an operator should know about a new service. Units of OCF agents never start at boot.
+async fn start_by(global: &Global, method: &'static str, name: String) -> Result<(), Problem> {
+    let params = NameParams { name };
+    let _: Value = call(global, method, &params, CHANGE_TIMEOUT).await?;
+    let (_, line) = start::wait(global, &params.name).await?;
+    show(global, &documents::done(), |_, _| line.clone())
+}
+
+/// What an operator should know about a new service. Units of OCF agents and of Compose never start at boot.
 fn notes(service: &ServiceStatus, paint: Paint) -> String {
     let (name, mut lines) = (service.name.as_str(), Vec::new());
-    if !service.unit.contains(':') {
+    if !service.unit.contains(':') && compose::folder_of(&service.unit).is_none() {
         lines.push((Tone::Dim, t!("service-at-boot", unit = service.unit.as_str())));
     }
     lines.push((Tone::Dim, t!("service-cut-off", name = name)));

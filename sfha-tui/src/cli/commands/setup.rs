@@ -7,6 +7,7 @@ use std::time::Duration;
 
 use serde::Serialize;
 use serde::de::DeserializeOwned;
+use sfha_core::state::token::Token;
 use sfha_proto::documents::{NoToken, versioned};
 use sfha_proto::mesh::Joined;
 use sfha_proto::message::{
@@ -15,7 +16,7 @@ use sfha_proto::message::{
 use sfha_proto::{ErrorCode, Failure, SOCKET_PATH};
 use tokio::time::{Instant, sleep};
 
-use super::{ask, show};
+use super::{ask, firewall, show};
 use crate::cli::{Global, InitArgs, JoinArgs};
 use crate::client::{ClientError, Connection, user};
 use crate::model::token;
@@ -38,12 +39,28 @@ const JOIN_GRACE: Duration = Duration::from_secs(10);
 
 /// `sfha init`
 pub async fn init(global: &Global, args: InitArgs) -> Result<(), Problem> {
-    let InitArgs { cluster, name, mesh, ip, port, endpoint, mtu, links, lan_ip, profile, force } = args;
+    let InitArgs {
+        cluster,
+        name,
+        mesh,
+        ip,
+        port,
+        endpoint,
+        mtu,
+        links,
+        lan_ip,
+        profile,
+        open_firewall,
+        force,
+    } = args;
     let mesh = ip.filter(|_| mesh).map(|ip| InitMesh { ip, port, endpoint, mtu, links, lan_ip });
+    let expected = mesh.as_ref().map(|mesh| firewall::Mesh { port: mesh.port, network: mesh.ip.clone() });
+    let is_opened = firewall::prepare(global, open_firewall, expected)?;
     let params = InitParams { cluster, name, mesh, profile, force };
-    let interrupted = || Problem::interrupted(t!("interrupted-init"), Some(t!("interrupted-init-next")));
-    let request = LongRequest::new(global, Systemd, interrupted);
-    let done: Initialised = request.run(method::INIT, &params, INIT_TIMEOUT).await?;
+    let done = request_init(global, &params).await?;
+    if is_opened {
+        firewall::complete();
+    }
     if !global.json {
         paint::out(&show::initialised(&done, Paint::stdout()));
         return Ok(());
@@ -71,6 +88,13 @@ pub async fn join(global: &Global, args: JoinArgs) -> Result<(), Problem> {
     if !token.starts_with(token::PREFIX) {
         return Err(Failure::new(ErrorCode::TokenDamaged).with("reason", "prefix").into());
     }
+    // The daemon reports what is wrong with a token.
+    let is_opened = Token::decode(&token).map_or(Ok(false), |token| {
+        let mesh = token.claims.mesh.as_ref();
+        let expected =
+            mesh.map(|mesh| firewall::Mesh { port: Some(mesh.port), network: mesh.network.to_string() });
+        firewall::prepare(global, args.open_firewall, expected)
+    })?;
     let params = JoinParams {
         token,
         name: args.name,
@@ -79,10 +103,22 @@ pub async fn join(global: &Global, args: JoinArgs) -> Result<(), Problem> {
         timeout_ms: Some(u64::try_from(args.timeout.as_millis()).unwrap_or(u64::MAX)),
         force: args.force,
     };
-    let interrupted = || Problem::interrupted(t!("interrupted-join"), Some(t!("interrupted-join-next")));
-    let request = LongRequest::new(global, Systemd, interrupted);
-    let done: Joined = request.run(method::JOIN, &params, args.timeout + JOIN_GRACE).await?;
+    let done = request_join(global, &params).await?;
+    if is_opened {
+        firewall::complete();
+    }
     super::show(global, &done, show::joined)
+}
+
+pub async fn request_init(global: &Global, params: &InitParams) -> Result<Initialised, Problem> {
+    let interrupted = || Problem::interrupted(t!("interrupted-init"), Some(t!("interrupted-init-next")));
+    LongRequest::new(global, Systemd, interrupted).run(method::INIT, params, INIT_TIMEOUT).await
+}
+
+pub async fn request_join(global: &Global, params: &JoinParams) -> Result<Joined, Problem> {
+    let interrupted = || Problem::interrupted(t!("interrupted-join"), Some(t!("interrupted-join-next")));
+    let limit = Duration::from_millis(params.timeout_ms.unwrap_or_default()) + JOIN_GRACE;
+    LongRequest::new(global, Systemd, interrupted).run(method::JOIN, params, limit).await
 }
 
 /// Reads the token from the file if one is given, and from standard input if the argument is absent or `-`.

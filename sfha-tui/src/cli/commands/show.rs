@@ -394,7 +394,10 @@ pub fn joined(done: &Joined, paint: Paint) -> String {
         ip = done.ip.as_str(),
         time = format::millis(done.elapsed_ms)
     );
-    format!("{} {text}\n", paint.mark(Tone::Good))
+    let narrow = done
+        .path_mtu
+        .map(|mtu| format!("{} {}\n", paint.mark(Tone::Warn), t!("done-join-narrow", mtu = mtu.to_string())));
+    format!("{} {text}\n{}", paint.mark(Tone::Good), narrow.unwrap_or_default())
 }
 
 /// `sfha vip announce`

@@ -1,17 +1,18 @@
-//! Waits for a VIP or a service that was just added.
+//! Waits for a VIP or a service that was just added, started or stopped.
 
 use std::time::Duration;
 
 use jiff::Timestamp;
-use sfha_proto::status::ClusterStatus;
+use sfha_proto::status::{ClusterStatus, Phase, ServiceState};
 use tokio::time::{Instant, sleep};
 
 use super::status;
 use crate::cli::Global;
 use crate::text::paint::{self, Paint};
 use crate::text::problem::Problem;
-use crate::text::words::Tone;
+use crate::text::t;
 use crate::text::words::start::Start;
+use crate::text::words::{Tone, remains};
 
 const STATUS_INTERVAL: Duration = Duration::from_millis(50);
 /// After a failure, the cluster tries again or tries the next node within this time.
@@ -60,6 +61,32 @@ pub async fn wait(global: &Global, name: &str) -> Result<(Option<ClusterStatus>,
                 paint::err(&format!("{} {text}", Paint::stderr().mark(Tone::Warn)));
             }
             _ => {}
+        }
+        sleep(STATUS_INTERVAL).await;
+    }
+}
+
+/// Waits until the stop of a service is proven.
+///
+/// # Errors
+/// `not-stopped`: its stop has failed, its node is lost, or another operator has started it.
+pub async fn wait_stopped(global: &Global, name: &str) -> Result<(), Problem> {
+    let begun = Instant::now();
+    loop {
+        let status = status(global).await?;
+        let Some(service) = status.services.iter().find(|service| service.name == name) else {
+            return Ok(());
+        };
+        let is_down = status.phase == Phase::Operational && service.state == ServiceState::Stopped;
+        if is_down && service.stopped && service.waits_for.is_none() {
+            return Ok(());
+        }
+        let left = remains::sentences(service);
+        // The first status may be older than the request.
+        let is_idle = (is_down || !service.stopped) && begun.elapsed() > IDLE_TIMEOUT;
+        if !left.is_empty() || is_idle || begun.elapsed() > START_TIMEOUT {
+            let next = if left.is_empty() { t!("service-not-stopped-next") } else { left.join("\n  ") };
+            return Err(Problem::local("not-stopped", 1, t!("service-not-stopped", name = name), Some(next)));
         }
         sleep(STATUS_INTERVAL).await;
     }

@@ -36,7 +36,7 @@ fn example(arg: &Arg) -> String {
 
 #[test]
 fn with_demo_no_command_reaches_the_daemon() {
-    let shown = ["config-check", "config-example", "import", "describe", "completions", "version"];
+    let shown = ["config-check", "config-example", "import", "describe", "completions", "version", "secret"];
     let invented = ["status", "dashboard", "nodes", "resources", "health", "vip list", "service list"];
     let fake = Fake::start(|request| result(request, json!({})));
     let mut all = Vec::new();

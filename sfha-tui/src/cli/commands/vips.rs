@@ -5,7 +5,7 @@ use sfha_proto::carrier::Via;
 use sfha_proto::documents::{self, Vips, versioned};
 use sfha_proto::message::{NameParams, VipAddParams, VipAnnounceParams, VipsAnnounced, method};
 
-use super::{CHANGE_TIMEOUT, ask, call, carriers, change, show, start, status};
+use super::{CHANGE_TIMEOUT, ask, call, carriers, change, check_only, show, start, status};
 use crate::cli::{Global, VipTask, spelling};
 use crate::model::values;
 use crate::text::problem::Problem;
@@ -17,14 +17,16 @@ pub async fn run(global: &Global, task: VipTask) -> Result<(), Problem> {
             let status = status(global).await?;
             show(global, &versioned(Vips { vips: &status.vips }), |_, paint| show::vips(&status, paint))
         }
-        VipTask::Add { name, address, interface, carrier }
+        VipTask::Add { name, address, interface, only, carrier }
             if !matches!(carrier.via, None | Some(Via::Lan | Via::Mesh)) =>
         {
             let (name, address, interface) = spelling::vip(name, address, interface);
-            carriers::add(global, name, address, interface, carrier).await
+            check_only(global, &only).await?;
+            carriers::add(global, name, address, interface, only, carrier).await
         }
         VipTask::Test { name } => carriers::test(global, name).await,
-        VipTask::Add { name, address, interface, .. } => {
+        VipTask::Add { name, address, interface, only, .. } => {
+            check_only(global, &only).await?;
             let (name, address, interface) = spelling::vip(name, address, interface);
             let wrong = |why: String| {
                 Problem::local(
@@ -36,7 +38,7 @@ pub async fn run(global: &Global, task: VipTask) -> Result<(), Problem> {
             };
             let address = values::ip(&address).or_else(|_| values::cidr(&address)).map_err(wrong)?;
             let done = t!("done-vip-added", name = name.as_str(), address = address.as_str());
-            let params = VipAddParams { name, address, interface };
+            let params = VipAddParams { name, address, interface, only };
             let _: Value = call(global, method::VIP_ADD, &params, CHANGE_TIMEOUT).await?;
             let (_, first) = start::wait(global, &params.name).await?;
             show(global, &documents::done(), |_, _| format!("{done}\n{first}"))

@@ -92,6 +92,7 @@ impl Topic {
             | E::VipConflictOver => Self::Vip,
             E::ServiceAdded
             | E::CleanupRequested
+            | E::RestartRequested
             | E::ServiceRemoved
             | E::ServiceStarted
             | E::ServiceMoved

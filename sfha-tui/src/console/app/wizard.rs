@@ -88,6 +88,8 @@ pub struct Invite {
     pub news: Option<String>,
     /// Its state in the cluster.
     pub listed: Option<TokenListed>,
+    /// The cluster no longer has it: it was revoked, or a key rotation has deleted it.
+    pub is_deleted: bool,
     /// When its state was requested last.
     requested: Timestamp,
     /// Tag of the request for its state, while it is pending.

@@ -119,6 +119,9 @@ fn vip(app: &App, status: &ClusterStatus, vip: &VipStatus) -> Vec<Pair> {
     if let Some((tone, text)) = words::carrier::state(vip) {
         pairs.push((t!("pair-carrier"), text, tone));
     }
+    if !vip.only.is_empty() {
+        pairs.push(plain(t!("pair-only"), vip.only.join(", ")));
+    }
     if !vip.prefer.is_empty() {
         pairs.push(plain(t!("pair-prefers"), vip.prefer.join(", ")));
     }
@@ -143,6 +146,9 @@ fn service(app: &App, status: &ClusterStatus, service: &ServiceStatus) -> Vec<Pa
     ];
     if let Some(unit) = &service.standby_unit {
         pairs.push(plain(t!("pair-standby-unit"), unit.clone()));
+    }
+    if !service.only.is_empty() {
+        pairs.push(plain(t!("pair-only"), service.only.join(", ")));
     }
     if !service.prefer.is_empty() {
         pairs.push(plain(t!("pair-prefers"), service.prefer.join(", ")));

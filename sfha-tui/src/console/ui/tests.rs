@@ -69,7 +69,7 @@ fn no_state_moves_a_column() {
             assert!(!before.is_empty());
             for half in 0..100 {
                 if half == 80 {
-                    stage.press("wjjjjjjj<enter><right><enter><yes><1s>");
+                    stage.press("wjjjjjjjjj<enter><right><enter><yes><1s>");
                     let standby =
                         stage.app.feed.status.iter().flat_map(|s| &s.nodes).any(|node| node.standby);
                     assert!(standby, "{}", stage.screen(width, 45));
@@ -206,17 +206,17 @@ snapshots! {
     vip_remove: demo(2), "3jjdwe", 80 x 24;
     service_remove: demo(2), "wjjjjj<enter><enter>ng", 80 x 24;
     remove_node: demo(2), "4jd", 80 x 24;
-    rotation_runs: demo(2), "wjjjjjjjjj<enter><enter><yes><4s>", 80 x 24;
-    rotation_done: demo(2), "wjjjjjjjjj<enter><enter><yes><8s>", 80 x 24;
-    rotation_refused: demo(26), "wjjjjjjjjj<enter><enter><yes>", 80 x 24;
+    rotation_runs: demo(2), "wjjjjjjjjjjjj<enter><enter><yes><4s>", 80 x 24;
+    rotation_done: demo(2), "wjjjjjjjjjjjj<enter><enter><yes><8s>", 80 x 24;
+    rotation_refused: demo(26), "wjjjjjjjjjjjj<enter><enter><yes>", 80 x 24;
     failover_review: demo(2), "f<right><enter><enter><1s>", 80 x 24;
     failover_done: demo(2), "f<enter><enter><yes><2s>", 80 x 24;
     standby_small: demo(2), "js<1s>", 60 x 20;
     unstandby: demo(2), "js<yes><2s>S<1s>", 80 x 24;
     maintenance: demo(2), "m2h<enter><1s>", 80 x 24;
     maintenance_ends: demo(2), "m<enter><yes><20s>m<1s>", 80 x 24;
-    peer_add: demo(2), "wjjjjjjjjjj<enter>laptop<enter><enter>clef", 80 x 24;
-    peer_configuration: demo(2), "wjjjjjjjjjj<enter>laptop<enter><enter><enter><enter><yes><1s>", 80 x 24;
+    peer_add: demo(2), "wjjjjjjjjjjjjj<enter>laptop<enter><enter>clef", 80 x 24;
+    peer_configuration: demo(2), "wjjjjjjjjjjjjj<enter>laptop<enter><enter><enter><enter><yes><1s>", 80 x 24;
     menu_small: demo(2), "wjjjjj", 60 x 15;
     left_and_running: demo(2), "2n<enter><enter><yes><esc>w", 80 x 24;
     init: state("unconfigured"), "w<enter>prod<enter>", 80 x 24;

@@ -376,6 +376,7 @@ fn token(app: &App, invite: &Invite, lines: &mut Vec<Line<'static>>, width: usiz
             }
         }
         (TokenState::Expired, _) => marked(app, lines, Tone::Bad, &t!("token-has-expired"), width),
+        _ if invite.is_deleted => marked(app, lines, Tone::Bad, &t!("token-deleted"), width),
         (TokenState::Open | TokenState::Other(_), _) => {
             marked(app, lines, Tone::Warn, &t!("token-waiting"), width)
         }

@@ -53,6 +53,7 @@ fn collect_inline(inline: &ast::InlineExpression<&str>, into: &mut BTreeSet<Stri
 fn rendered(catalogue: &str, tag: &str, values: &[FluentValue<'static>]) -> Vec<(String, String)> {
     let mut bundle = FluentBundle::new(vec![tag.parse().unwrap()]);
     bundle.set_use_isolating(false);
+    bundle.add_function("PACKAGE_MANAGER", |_, _| "dnf".into()).unwrap();
     bundle.add_resource(FluentResource::try_new(catalogue.to_owned()).unwrap()).unwrap();
     let mut texts = Vec::new();
     for (id, shape) in shapes(catalogue) {
@@ -129,6 +130,17 @@ fn every_message_formats_whatever_the_count() {
             assert!(!text.trim().is_empty() || id.starts_with("ask-"), "{tag} {id} is empty");
             assert!(!text.contains(['{', '}', '$']), "{tag} {id}: {text}");
         }
+    }
+}
+
+#[test]
+fn no_message_assumes_a_package_manager() {
+    for catalogue in [FRENCH, ENGLISH] {
+        let named: Vec<_> = catalogue
+            .split([' ', '('])
+            .filter(|word| ["apt", "apt-get", "dpkg", "dnf"].contains(word))
+            .collect();
+        assert_eq!(named, Vec::<&str>::new());
     }
 }
 

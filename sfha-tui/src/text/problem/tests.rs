@@ -73,8 +73,11 @@ fn every_code_has_a_sentence_that_uses_its_details() {
             let problem = Problem::from(failure);
             let all = format!("{} {}", problem.message, problem.next.clone().unwrap_or_default());
             for name in &details {
-                let selects = ["kind", "reason", "field"].contains(&name.as_str())
-                    && problem.code != "invalid-parameter";
+                let selects = match code {
+                    ErrorCode::InvalidParameter => false,
+                    ErrorCode::NoCandidate => name == "what",
+                    _ => ["kind", "reason", "field"].contains(&name.as_str()),
+                };
                 assert!(selects || all.contains(&format!("<{name}>")), "{lang:?} {code:?}: {all}");
             }
             assert!(!all.contains(ABSENT), "{lang:?} {code:?}: {all}");

@@ -23,9 +23,14 @@ pub fn why(reason: &Obstacle, name: Option<&str>) -> String {
         Obstacle::NoLink => t!("lacks-link", name = subject),
         Obstacle::NoGateway => t!("lacks-gateway", name = subject),
         Obstacle::CheckFailed => t!("lacks-check", name = subject),
+        Obstacle::CheckPending => t!("lacks-result", name = subject),
         Obstacle::Provider => t!("lacks-provider"),
         Obstacle::NoUnit => t!("lacks-unit", name = subject),
         Obstacle::StandbyUnit => t!("lacks-standby-unit", name = subject),
+        Obstacle::Excluded => t!("lacks-permission"),
+        Obstacle::NoDocker => t!("lacks-docker"),
+        Obstacle::NoProject => t!("lacks-project", name = subject),
+        Obstacle::NoImage => t!("lacks-image", name = subject),
         Obstacle::Failed => t!("lacks-success"),
         Obstacle::Disk => t!("lacks-disk"),
         Obstacle::NoGuard => t!("lacks-guard"),
@@ -69,7 +74,7 @@ pub fn hindered<'a>(resources: impl Iterator<Item = Readiness<'a>>) -> Vec<Hinde
     for resource in resources {
         for found in resource.not_ready.iter().filter(|it| resource.holder != Some(it.node.as_str())) {
             let (reason, name, node) = (&found.reason, found.name.as_deref(), found.node.as_str());
-            if !matches!(reason, Obstacle::Offline | Obstacle::NoDaemon | Obstacle::Standby) {
+            if !reason.is_expected() {
                 let new = || Hindered { reason, name, nodes: vec![node], resources: Vec::new() };
                 by_node
                     .entry((reason.as_str(), name, node))

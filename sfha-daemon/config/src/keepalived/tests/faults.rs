@@ -176,3 +176,48 @@ fn a_file_that_expands_without_end_is_refused() {
         assert_eq!(imported, Err(TooLarge));
     }
 }
+
+#[test]
+fn a_check_of_one_server_is_named_by_the_import_and_by_the_check_of_its_result() {
+    for (script, named) in [
+        ("/usr/bin/curl -fs http://10.7.0.1:8080/", Some("10.7.0.1")),
+        ("/usr/bin/nc -z 10.7.0.2 80", Some("10.7.0.2")),
+        ("</dev/tcp/10.7.0.1/80", Some("10.7.0.1")),
+        ("/usr/bin/curl http://[2001:db8::3]:80/", Some("2001:db8::3")),
+        ("/usr/bin/curl http://127.0.0.1/ http://10.7.0.11/", None),
+    ] {
+        let text = format!(
+            "vrrp_script up {{\nscript \"{script}\"\n}}\nvrrp_instance a {{\nunicast_src_ip 10.7.0.1\n\
+             unicast_peer {{ 10.7.0.2 }}\nvirtual_ipaddress {{ 10.7.0.9/24 }}\ntrack_script {{ up }}\n}}"
+        );
+        let addresses = ["2001:db8::3/64", "127.0.0.1/8"].map(|it| ("eth0".to_owned(), it.parse().unwrap()));
+        let server = Server { addresses: &addresses, ..Server::named("lb1") };
+        let imported = crate::keepalived::import(&text, &server).unwrap();
+        let found = imported.left_out.iter().find(|it| it.reason == Reason::ServerAddress);
+        assert_eq!(found.and_then(|it| it.what.strip_prefix("vrrp_script up ")), named, "{script}");
+
+        let addresses = ["10.7.0.1", "10.7.0.2", "2001:db8::3", "127.0.0.1"].map(|it| it.parse().unwrap());
+        let context = Context { addresses: &addresses, ..Context::default() };
+        let findings = check(&(new_file("prod", "lb1", false) + &imported.yaml), &context).findings;
+        assert_eq!(findings.first().and_then(|it| it.details["value"].as_str()), named, "{script}");
+    }
+}
+
+#[test]
+fn a_vip_keeps_its_interface_only_if_its_network_does_not_find_it() {
+    let text = "vrrp_instance a {\ninterface eth0\nvirtual_ipaddress { 192.0.2.40/24 }\n}";
+    for (interface, address, is_kept) in
+        [("eth0", "192.0.2.1/24", false), ("eth1", "192.0.2.1/24", true), ("eth0", "192.0.2.40/24", true)]
+    {
+        let addresses = [(interface.to_owned(), address.parse().unwrap())];
+        let imported =
+            crate::keepalived::import(text, &Server { addresses: &addresses, ..Server::named("lb1") });
+        assert_eq!(imported.unwrap().yaml.contains("interface: eth0"), is_kept, "{interface} {address}");
+    }
+}
+
+#[test]
+fn a_script_without_a_name_is_left_out() {
+    let imported = import("vrrp_script {\nscript \"/bin/true\"\n}");
+    assert_eq!((imported.checks, imported.left_out[0].reason), (0, Reason::Invalid));
+}

@@ -180,6 +180,7 @@ impl Ledger {
                 let nodes = self.standby_units.entry(name.clone()).or_default();
                 nodes.insert(member.node, standby_unit.clone());
             }
+            self.weak.extend(hello.weakness.clone().map(|weakness| (member.node, weakness)));
             self.strays.extend(hello.strays.iter().map(|name| (name.clone(), member.node)));
         }
         self.followers = hellos.values().all(|hello| hello.reads() >= LAST_RUN_FORMAT).then(BTreeMap::new);

@@ -33,6 +33,7 @@ fn hello(version: u64, holds: &[&str], slot: Option<Slot>) -> Hello {
         strays: BTreeSet::new(),
         leaving: false,
         hands_over: true,
+        weakness: None,
         impairments: Some(BTreeMap::new()),
         guarded: Some(BTreeMap::new()),
         standby_units: BTreeMap::new(),

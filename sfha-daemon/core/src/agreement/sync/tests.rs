@@ -25,6 +25,7 @@ fn hello(epoch: u64, commands: u64, hash: &str) -> Hello {
         strays: BTreeSet::new(),
         leaving: false,
         hands_over: true,
+        weakness: None,
         impairments: Some(BTreeMap::new()),
         guarded: Some(BTreeMap::new()),
         standby_units: BTreeMap::new(),

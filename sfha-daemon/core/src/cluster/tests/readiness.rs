@@ -1,11 +1,11 @@
 //! Which nodes could take a resource over, as every member reports it.
 
-use sfha_proto::status::DiskFault;
+use sfha_proto::status::{DiskFault, ServiceState, ServiceStatus};
 
 use super::harness::Lab;
 use crate::agreement::condition::Condition;
 use crate::agreement::impairments::Impairment;
-use crate::config::resources::Service;
+use crate::config::resources::{Service, WhenUnhealthy};
 use crate::{Command, Event, NodeId, UnitState};
 
 fn add_service(lab: &mut Lab) {
@@ -94,4 +94,64 @@ fn no_condition_is_sent_to_a_version_that_does_not_know_the_message() {
     lab.previous.clear();
     lab.start(2);
     assert_eq!(obstacles(&lab, 1), "s n3 no-guard");
+}
+
+fn service(lab: &Lab, viewer: NodeId) -> ServiceStatus {
+    lab.nodes[&viewer].status().services.remove(0)
+}
+
+#[test]
+fn a_node_without_its_guard_keeps_its_service_and_gets_another_one_last() {
+    for (weak, expected) in [(&[][..], "n2"), (&[2], "n3"), (&[1, 2], "n3"), (&[2, 3], "n2")] {
+        let mut lab = Lab::new(3);
+        add_service(&mut lab);
+        weak.iter().for_each(|node| lab.tell(*node, guard_down()));
+        lab.settle();
+        assert_eq!(service(&lab, 2).holder.unwrap(), "n1");
+        lab.form(&[2, 3]);
+        assert_eq!(service(&lab, 2).target.unwrap(), expected, "{weak:?}");
+        lab.pass(60_000);
+        assert_eq!(service(&lab, 2).holder.unwrap(), expected, "{weak:?}");
+        assert_eq!(lab.holders("a").last(), Some(&2), "a VIP needs neither");
+    }
+}
+
+#[test]
+fn failed_checks_starts_and_standby_units_are_named() {
+    let mut lab = Lab::new(3);
+    let mut configured = lab.nodes[&1].state().configured();
+    configured.vips.get_mut("a").unwrap().when_unhealthy = WhenUnhealthy::Nowhere;
+    let check = serde_json::json!({"probe": {"type": "tcp", "target": "localhost:80"}, "vip": "a"});
+    configured.checks.insert("ask".into(), serde_json::from_value(check).unwrap());
+    let service =
+        Service { standby_unit: Some("r.service".into()), critical: true, ..Service::new("s.service") };
+    configured.services.insert("s".into(), service);
+    let revision = lab.nodes[&1].state().revision;
+    lab.propose(1, 1, Command::Configure { revision, configured: Box::new(configured) });
+    lab.tell(2, Event::CheckChanged { name: "ask".into(), healthy: Some(false), error: None });
+    lab.tell(3, Event::UnitChanged { name: "s".into(), state: UnitState::Inactive });
+    lab.settle();
+    lab.tell(3, Event::StandbyUnitChanged { name: "s".into(), state: UnitState::Failed });
+    lab.settle();
+    assert_eq!(
+        obstacles(&lab, 2),
+        "a n2 check-failed:ask, a n3 check-pending:ask, s n3 standby-unit:r.service"
+    );
+    lab.tell(1, Event::UnitChanged { name: "s".into(), state: UnitState::Failed });
+    lab.settle();
+    assert!(obstacles(&lab, 2).contains("s n1 failed:s"));
+}
+
+#[test]
+fn a_service_that_is_stopped_by_hand_in_maintenance_is_not_shown_as_active() {
+    let mut lab = Lab::new(3);
+    add_service(&mut lab);
+    lab.propose(1, 2, Command::SetMaintenance { on: true, until: None });
+    for (state, shown) in
+        [(UnitState::Inactive, ServiceState::Stopped), (UnitState::Active, ServiceState::Active)]
+    {
+        lab.tell(1, Event::UnitChanged { name: "s".into(), state });
+        lab.settle();
+        assert_eq!([1, 2].map(|viewer| service(&lab, viewer).state), [shown.clone(), shown]);
+    }
 }

@@ -112,7 +112,7 @@ fn each_absence_is_fetched_once_and_only_by_the_node_that_was_away() {
 #[test]
 fn a_node_whose_daemon_is_stopping_misses_the_handover() {
     let mut scene = Scene::new();
-    scene.tracker.absence.stopping = ["n2".to_owned()].into();
+    scene.tracker.departures.stopping = ["n2".to_owned()].into();
     assert_eq!(kinds(&missed(&scene.after(10, &vip(Some("n3"))), "n2", None)), [EventKind::VipMoved]);
 }
 

@@ -129,7 +129,7 @@ fn a_change_without_an_author_has_its_differences_up_to_a_limit() {
     let mut observe = |version: u64, state: Arc<ClusterState>| {
         scene.status["state"]["version"] = json!(version);
         let (status, now) = (Arc::new(serde_json::from_value(scene.status.clone()).unwrap()), scene.now(1));
-        scene.tracker.observe(&status, &state, BTreeSet::new(), now)
+        scene.tracker.observe(&status, &state, Departures::default(), now)
     };
     assert_eq!(observe(7, state(&[])), []);
     assert_eq!(observe(70, state(&[("/last_runs/db", json!({"node": 2}))])), [], "a record is no change");

@@ -87,7 +87,7 @@ impl Paths {
         }
     }
 
-    fn is_direct(&self, node: NodeId) -> bool {
+    pub(super) fn is_direct(&self, node: NodeId) -> bool {
         self.peers.get(&node).is_some_and(|peer| peer.route == Route::Direct)
     }
 
@@ -167,13 +167,18 @@ impl Paths {
         }
     }
 
-    /// Possible endpoints of a node: first those that other nodes currently see, then the known ones.
+    /// Possible endpoints of a node: that on the LAN if it is behind the same router, those that other nodes currently
+    /// see, then the known ones.
     fn candidates(&self, node: NodeId, now: Time) -> Vec<SocketAddr> {
         let Some(peer) = self.peers.get(&node) else { return Vec::new() };
         let mesh_addresses = self.mesh_addresses();
-        let seen = self.peers.values().filter_map(|other| other.recent_report(now)?.get(&node)?.endpoint);
+        let seen =
+            |id| self.peers.values().filter_map(move |other| other.recent_report(now)?.get(&id)?.endpoint);
+        let shares_router = seen(node).any(|theirs| seen(self.me).any(|own| own.ip() == theirs.ip()));
         let mut known = BTreeSet::new();
-        seen.chain(peer.member.endpoints.iter().copied())
+        (peer.local.filter(|_| shares_router).into_iter())
+            .chain(seen(node))
+            .chain(peer.member.endpoints.iter().copied())
             .filter(|endpoint| !mesh_addresses.contains(&endpoint.ip()) && known.insert(*endpoint))
             .collect()
     }
@@ -187,5 +192,37 @@ fn pick(candidates: &[SocketAddr], attempt: u32) -> Option<SocketAddr> {
         [only] => Some(*only),
         [likeliest, ..] if attempt.is_multiple_of(2) => Some(*likeliest),
         [_, others @ ..] => others.get(attempt / 2 % others.len()).copied(),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::collections::BTreeMap;
+
+    use super::super::Member;
+    use super::super::wire::{Claim, Entry};
+    use super::*;
+
+    #[test]
+    fn the_lan_of_a_node_is_tried_first_but_only_behind_the_same_router() {
+        let (now, local) = (Time::default(), "192.168.1.3:51820".parse().unwrap());
+        for (outside, is_neighbour) in [("192.0.2.1:1025", true), ("192.0.2.2:1025", false)] {
+            let mut paths = Paths::new(2, 0);
+            let member = |id: u8| Member { address: [10, 100, 0, id].into(), endpoints: Vec::new() };
+            paths.set_members(BTreeMap::from([(1, member(1)), (3, member(3))]), now);
+            let claim = Claim { via: None, direct: true, version: 1 };
+            let seen = |node, at: &str| Entry {
+                node,
+                claim,
+                rtt_us: None,
+                reported: None,
+                endpoint: at.parse().ok(),
+            };
+            paths.heard_report(1, &[seen(2, "192.0.2.1:51820"), seen(3, outside)], now);
+            paths.peers.get_mut(&3).unwrap().local = Some(local);
+            let wanted: Vec<SocketAddr> =
+                is_neighbour.then_some(local).into_iter().chain(outside.parse()).collect();
+            assert_eq!(paths.candidates(3, now), wanted);
+        }
     }
 }

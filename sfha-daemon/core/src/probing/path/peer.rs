@@ -1,6 +1,7 @@
 //! State of the path to one other node.
 
 use std::collections::BTreeMap;
+use std::net::SocketAddr;
 use std::time::Duration;
 
 use super::probing::Probing;
@@ -52,6 +53,8 @@ pub(super) struct Peer {
     pub latest_stamp: Option<u64>,
     /// The node's last report.
     pub report: Option<(Time, BTreeMap<NodeId, Entry>)>,
+    /// Its endpoint on its own LAN, from that report.
+    pub local: Option<SocketAddr>,
     /// Since when either end has claimed that the direct path is dead.
     pub bad_since: Option<Time>,
     /// Relays that did not forward, and until when they are excluded.
@@ -84,6 +87,7 @@ impl Peer {
             heard_of_since: now,
             latest_stamp: None,
             report: None,
+            local: None,
             bad_since: None,
             avoided: BTreeMap::new(),
             attempts: 0,

@@ -51,7 +51,8 @@ impl Alone {
                 for (from, report) in self.reports.clone() {
                     self.number += 1;
                     let (number, stamp) = (self.number, now.as_micros());
-                    let probe = Datagram { kind: Kind::Probe, number, stamp, answered_at: None, report };
+                    let probe =
+                        Datagram { kind: Kind::Probe, number, stamp, answered_at: None, report, local: None };
                     self.paths.receive(from, &probe, true, now);
                 }
             }
@@ -305,7 +306,7 @@ fn recent_claims_of_other_nodes_about_their_paths_are_reported() {
 fn a_report_counts_once_and_only_after_the_node_has_answered() {
     let probe = |stamp, claim| {
         let report = vec![entry(1, claim, Some(100))];
-        Datagram { kind: Kind::Probe, number: 1, stamp, answered_at: None, report }
+        Datagram { kind: Kind::Probe, number: 1, stamp, answered_at: None, report, local: None }
     };
     let theirs = |alone: &Alone| {
         let reported = alone.paths.reported(at(alone.now));

@@ -6,7 +6,8 @@
 //!
 //! `k`: probe or answer; `q`, `t`: number and send time of the probe, repeated in the answer; `r`: the sender's
 //! report, in probes only. Lists instead of objects keep the reports of sixteen nodes within one datagram. `s`: time
-//! of an answer by the clock of its sender. What is sent also has a [proof](super::proof).
+//! of an answer by the clock of its sender. `l`: the sender's endpoint on its LAN. What is sent also has a
+//! [proof](super::proof).
 
 use std::net::SocketAddr;
 
@@ -35,6 +36,8 @@ pub struct Datagram {
     pub answered_at: Option<u64>,
     /// The sender's view of each node; empty in an answer.
     pub report: Vec<Entry>,
+    /// The sender's endpoint on its own LAN, in probes over a relay.
+    pub local: Option<SocketAddr>,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -92,6 +95,8 @@ struct Form {
     s: Option<u64>,
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     r: Vec<Row>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    l: Option<SocketAddr>,
 }
 
 /// Node; claim (relay or 0, direct, version); round-trip time; reported (the same three fields); endpoint.
@@ -114,6 +119,7 @@ impl Datagram {
             t: self.stamp,
             s: self.answered_at,
             r: self.report.iter().take(MAX_NODES).map(row).collect(),
+            l: self.local,
         };
         loop {
             // Serialising numbers and addresses cannot fail.
@@ -154,7 +160,7 @@ impl Datagram {
             return Err(Malformed::Form);
         }
         let report = form.r.into_iter().map(entry).collect();
-        Ok(Self { kind, number: form.q, stamp: form.t, answered_at: form.s, report })
+        Ok(Self { kind, number: form.q, stamp: form.t, answered_at: form.s, report, local: form.l })
     }
 }
 
@@ -217,17 +223,19 @@ mod tests {
             stamp: u64,
             answered_at: Option<u64>,
             probe: bool,
+            port: Option<u16>,
             report in proptest::collection::vec(entries(), 0..4),
         ) {
             let kind = if probe { Kind::Probe } else { Kind::Answer };
-            let datagram = Datagram { kind, number, stamp, answered_at, report };
+            let local = port.map(|port| SocketAddr::from(([192, 168, 1, 2], port)));
+            let datagram = Datagram { kind, number, stamp, answered_at, report, local };
             prop_assert_eq!(Datagram::parse(&datagram.encode()), Ok(datagram));
         }
 
         #[test]
         fn a_report_of_sixteen_nodes_always_fits(report in proptest::collection::vec(entries(), 16)) {
             let (number, stamp, answered_at) = (u32::MAX, u64::MAX, None);
-            let datagram = Datagram { kind: Kind::Probe, number, stamp, answered_at, report };
+            let datagram = Datagram { kind: Kind::Probe, number, stamp, answered_at, report, local: None };
             let bytes = Ends { from: 1, to: 2 }.seal(&datagram, b"secret");
             prop_assert!(bytes.len() <= usize::from(MAX_UDP_PAYLOAD));
             prop_assert!(Datagram::parse(&bytes).is_ok());
@@ -259,7 +267,7 @@ mod tests {
             })
             .collect();
         let (number, stamp, answered_at) = (100_000, 1_763_840_000_000_000, None);
-        let datagram = Datagram { kind: Kind::Probe, number, stamp, answered_at, report };
+        let datagram = Datagram { kind: Kind::Probe, number, stamp, answered_at, report, local: None };
         assert_eq!(Datagram::parse(&datagram.encode()), Ok(datagram));
     }
 

@@ -2,12 +2,13 @@
 
 use sfha_proto::{ErrorCode, Failure};
 
-use super::check_name;
 use super::validate::check_needs;
+use super::{Command, check_name};
 use crate::config::ocf;
 use crate::config::resources::{
     Configured, Constraint, HealthCheck, MAX_CHECKS, MAX_CONSTRAINTS, MAX_SERVICES, Service, Vip,
 };
+use crate::ids::NodeId;
 use crate::refusal::{already, invalid, not_found};
 use crate::state::mesh_vips::is_mesh_vip;
 use crate::state::{ClusterState, MAX_VIPS};
@@ -30,7 +31,7 @@ impl ClusterState {
         if let Some((what, ..)) = counts.iter().find(|(_, count, limit)| count > limit) {
             return Err(invalid("config", what, "too-many"));
         }
-        let mut next = self.clone();
+        let (mut next, removed) = (self.clone(), self.removed_but_named());
         next.vips.clear();
         next.services.clear();
         for (name, vip) in &configured.vips {
@@ -41,7 +42,7 @@ impl ClusterState {
             if !vip.via.is_default() && is_mesh_vip(&next, vip) {
                 return Err(invalid("via", vip.via.as_str(), "in-mesh"));
             }
-            next.check_preferred(&vip.prefer)?;
+            next.check_nodes(&vip.prefer, &vip.only, &removed)?;
             check_needs(vip)?;
             if let Some(added) = next.vips.get_mut(name) {
                 *added = Vip { address: added.address, interface: added.interface.take(), ..vip.clone() };
@@ -50,6 +51,7 @@ impl ClusterState {
         self.check_links_stay(&next)?;
         for (name, service) in &configured.services {
             next.add_service(name, service)?;
+            next.check_nodes(&service.prefer, &service.only, &removed)?;
         }
         for (name, check) in &configured.checks {
             check_name("name", name)?;
@@ -65,6 +67,27 @@ impl ClusterState {
         next.revision += 1;
         *self = next;
         Ok(())
+    }
+
+    /// Whether `only` of a resource lets that node have it.
+    #[must_use]
+    pub fn allows(&self, name: &str, node: NodeId) -> bool {
+        let only = self.vips.get(name).map(|vip| &vip.only).or_else(|| Some(&self.services.get(name)?.only));
+        let is_named =
+            |only: &Vec<String>| self.nodes.get(&node).is_some_and(|node| only.contains(&node.name));
+        only.is_none_or(|only| only.is_empty() || is_named(only))
+    }
+
+    /// The command that adds a VIP for some nodes. [`Command::AddVip`] has no such field in any released version.
+    ///
+    /// # Errors
+    /// As that command.
+    pub fn with_only(&self, add: Command, only: Vec<String>) -> Result<Command, Failure> {
+        let (Command::AddVip { name, .. }, false) = (&add, only.is_empty()) else { return Ok(add) };
+        let mut next = self.clone();
+        next.apply(&add)?;
+        next.vips.entry(name.clone()).and_modify(|vip| vip.only = only);
+        Ok(Command::Configure { revision: self.revision, configured: Box::new(next.configured()) })
     }
 
     /// The ledger does not tell the links of one address apart. If a VIP changed its link, another one could take its

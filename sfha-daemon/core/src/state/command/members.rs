@@ -33,7 +33,7 @@ impl ClusterState {
         let _ = self.fencing.apply(&FencingCommand::Forget { node: id });
         self.invites.retain(|_, invite| match &invite.redeemed {
             Some(redeemed) => redeemed.node != id,
-            // No other node accepts its one-time key.
+            // Whoever has that machine may have its tokens.
             None => invite.initiator != id,
         });
         self.corosync.config_version += 1;

@@ -291,6 +291,7 @@ fn members_command() -> impl Strategy<Value = Command> {
         }),
         small.prop_map(|name| Command::RemovePeer { name: format!("n{name}") }),
         (1270_u32..1290).prop_map(|mtu| Command::SetMtu { mtu }),
+        any::<bool>().prop_map(|on| Command::SetHosts { on }),
         prop::option::of(0_u64..200).prop_map(|after_s| Command::SetAutoRemove { after_s }),
         (1_u32..6, prop::option::of(0_i64..5)).prop_map(|(node, since)| Command::MarkAway { node, since }),
     ]

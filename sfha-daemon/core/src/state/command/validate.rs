@@ -33,16 +33,33 @@ impl ClusterState {
                 return Err(invalid("standby_unit", standby, "same-unit"));
             }
         }
-        self.check_preferred(&service.prefer)?;
         in_range("start_timeout_ms", service.start_timeout_ms, &TIMEOUT_RANGE_MS)?;
         in_range("stop_timeout_ms", service.stop_timeout_ms, &TIMEOUT_RANGE_MS)?;
         let cut_off_range = MIN_CUT_OFF_TIMEOUT_MS..=MAX_SERVICE_TIMEOUT_MS;
         in_range("cut_off_timeout_ms", service.cut_off_timeout_ms, &cut_off_range)
     }
 
-    pub(super) fn check_preferred(&self, prefer: &[String]) -> Result<(), Failure> {
-        let unknown = prefer.iter().find(|name| self.node_id(name).is_none());
-        unknown.map_or(Ok(()), |name| Err(invalid("prefer", name, "unknown-node")))
+    /// Each name must be that of a node, or one of `removed`.
+    pub(super) fn check_nodes(
+        &self,
+        prefer: &[String],
+        only: &[String],
+        removed: &[String],
+    ) -> Result<(), Failure> {
+        let mut named =
+            prefer.iter().map(|name| ("prefer", name)).chain(only.iter().map(|name| ("only", name)));
+        let unknown = named.find(|(_, name)| self.node_id(name).is_none() && !removed.contains(name));
+        unknown.map_or(Ok(()), |(key, name)| Err(invalid(key, name, "unknown-node")))
+    }
+
+    /// Nodes that were removed, and that `prefer` or `only` still name. They may stay there: a machine that is rebuilt
+    /// joins with its old name.
+    #[must_use]
+    pub fn removed_but_named(&self) -> Vec<String> {
+        let of_vips = self.vips.values().flat_map(|vip| vip.prefer.iter().chain(&vip.only));
+        let of_services =
+            self.services.values().flat_map(|service| service.prefer.iter().chain(&service.only));
+        of_vips.chain(of_services).filter(|name| self.node_id(name).is_none()).cloned().collect()
     }
 
     pub(super) fn check_check(&self, check: &HealthCheck) -> Result<(), Failure> {

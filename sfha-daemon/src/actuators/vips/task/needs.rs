@@ -9,7 +9,8 @@ use tokio::time::Instant;
 use tracing::{info, warn};
 
 use super::super::gateways::{Heard, Router};
-use super::{CHECK_INTERVAL, DUMP_AGE, Task, nonlocal};
+use super::{CHECK_INTERVAL, DUMP_AGE, Task};
+use crate::actuators::nonlocal;
 use crate::io::netlink::Route;
 
 /// A configured VIP, and what this node lacked when it was last checked.
@@ -80,7 +81,7 @@ impl Task {
         }
     }
 
-    /// Other programs remove routes and reset settings of the kernel.
+    /// Other programs remove routes.
     pub(super) async fn restore_now_and_then(&mut self) {
         if Instant::now() < self.restore_at {
             return;
@@ -89,7 +90,6 @@ impl Task {
         for name in self.held.keys() {
             self.add_routes(name).await;
         }
-        nonlocal::allow(self.needs.values().map(|needs| &needs.vip));
     }
 
     pub(super) async fn gateway_heard(&mut self, heard: Heard) {

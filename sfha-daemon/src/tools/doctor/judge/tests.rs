@@ -4,8 +4,9 @@ use serde_json::json;
 use sfha_proto::ErrorCode;
 
 use super::super::facts::{Daemon, Fencing, Kernel, Ports, Watchdog};
-use super::super::nftables::Ruleset;
+use super::super::packets::Reached;
 use super::*;
+use crate::tools::firewall::nftables::Ruleset;
 
 /// A healthy member of a mesh of three nodes.
 fn member() -> Facts {
@@ -73,12 +74,15 @@ fn member() -> Facts {
             taken: Vec::new(),
         }),
         firewall: Some(Ruleset::default()),
+        reached: vec![Reached { node: "node2".to_owned(), tcp: true, udp: Some(true), corosync: true }],
+        old_nodes: Vec::new(),
         mesh: Some(Mesh {
             ip: "10.100.0.1".parse().unwrap(),
             network: "10.100.0.0/24".parse().unwrap(),
             port: 51820,
             mtu: 1420,
             endpoint: Some("192.0.2.1:51820".to_owned()),
+            is_isolated: Some(false),
         }),
         path_mtus: vec![("node2".to_owned(), 1500), ("node3".to_owned(), 1500)],
         addresses: vec!["192.0.2.1".parse().unwrap()],
@@ -133,7 +137,8 @@ fn a_healthy_member_passes_every_check() {
     assert_eq!(
         codes.join(" "),
         "corosync kernel wireguard-kernel files config disk units daemon quorum port-ours port-ours firewall-open \
-         mtu endpoint-own nat-none paths-direct latency fence-tested fence-certificate fence-watchdog clock clocks-agree"
+         ports-answer mtu endpoint-own nat-none paths-direct latency fence-tested fence-certificate fence-watchdog clock \
+         clocks-agree"
     );
 }
 
@@ -234,6 +239,7 @@ fn without_a_mesh_corosync_measures_the_latency() {
     let mut facts = member();
     facts.mesh = None;
     facts.daemon.as_mut().unwrap().mesh = None;
+    facts.addresses.push("10.100.0.1".parse().unwrap());
     let latency = |facts: &Facts| judge(facts).into_iter().find(|o| o.details.contains_key("token"));
     assert_eq!(latency(&facts), None, "nothing measured");
     facts.lan_rtts = vec![("node2".to_owned(), 0.3), ("node3".to_owned(), 0.42)];
@@ -382,6 +388,28 @@ fn the_firewall_has_to_allow_the_ports_of_this_kind_of_cluster() {
     assert_eq!(closed(&facts), ["7777", "7777", "5405"]);
     facts.firewall = None;
     assert_eq!(firewall::judge(&facts), [Observation::new(Level::Unknown, Symptom::FirewallUnread)]);
+}
+
+#[test]
+fn what_others_can_reach_and_what_this_node_cannot_is_reported() {
+    type Fault = fn(&mut Facts);
+    let cases: [(Fault, Symptom); 6] = [
+        (|facts| facts.reached[0].tcp = false, Symptom::PortSilent),
+        (|facts| facts.reached[0].udp = Some(false), Symptom::PortSilent),
+        (|facts| facts.reached[0].corosync = false, Symptom::PortSilent),
+        (|facts| facts.mesh.as_mut().unwrap().is_isolated = None, Symptom::MeshExposed),
+        (|facts| facts.mesh.as_mut().unwrap().is_isolated = Some(true), Symptom::MeshIsolationFails),
+        (|facts| facts.old_nodes = vec!["node3".to_owned()], Symptom::OldNodes),
+    ];
+    for (fault, code) in cases {
+        let mut facts = member();
+        fault(&mut facts);
+        assert_eq!(only_problem(&facts).code, code);
+    }
+    let mut facts = Facts { mesh: None, ..member() };
+    assert_eq!(only_problem(&facts).code, Symptom::AddressGone);
+    facts.addresses.push("10.100.0.1".parse().unwrap());
+    assert_eq!(problems(&facts), []);
 }
 
 #[test]

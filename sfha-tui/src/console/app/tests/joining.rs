@@ -31,7 +31,7 @@ fn a_token_is_copied_and_watched() {
     assert_eq!((request.method, &request.params), ("mesh.token", &json!({"expires_s": 3600, "ip": null})));
     let effects = receive(&mut app, LinkEvent::Answer { tag: request.tag, outcome: Ok(token()) }, 1);
     assert_eq!(effects, [Effect::Copy("sfha-join://secret".into())]);
-    assert!(!format!("{app:?}").contains("secret"), "a token in debug output");
+    assert!(!format!("{app:?}").contains("://secret"), "a token in debug output");
     assert_eq!(app.update(Msg::Tick(at(2))), []);
     let effects = app.update(Msg::Tick(at(3)));
     let request = sent(&effects);
@@ -60,6 +60,28 @@ fn an_invitation_that_was_left_ends_with_its_joiner() {
     receive(&mut app, LinkEvent::Answer { tag: request.tag, outcome: Ok(redeemed()) }, 4);
     assert_eq!(notice(&app), Some("node4 a rejoint le cluster avec son jeton."));
     assert!(app.wizards.parked.is_empty());
+}
+
+#[test]
+fn an_invitation_ends_when_its_token_is_deleted() {
+    let mut app = app("healthy");
+    begin(&mut app, Kind::Token);
+    (0..2).for_each(|_| drop(press(&mut app, Msg::Next)));
+    let tag = sent(&press(&mut app, Msg::Next)).tag;
+    receive(&mut app, LinkEvent::Answer { tag, outcome: Ok(token()) }, 1);
+    let tag = sent(&app.update(Msg::Tick(at(3)))).tag;
+    receive(&mut app, LinkEvent::Answer { tag, outcome: Ok(json!([])) }, 4);
+    assert!(matches!(stage(&app), Stage::Token(invite) if !invite.is_open()));
+}
+
+#[test]
+fn a_rotation_is_refused_at_once_while_a_node_is_away() {
+    let mut app = app("healthy");
+    let mut away = status("healthy");
+    away.nodes[2].daemon = false;
+    receive(&mut app, LinkEvent::Status(Box::new(away)), 1);
+    begin(&mut app, Kind::Rotate);
+    assert!(app.wizards.open.is_none() && notice(&app).is_some_and(|text| text.contains("node3")));
 }
 
 #[test]

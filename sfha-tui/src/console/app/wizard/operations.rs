@@ -16,6 +16,7 @@ use crate::text::problem::Complaint;
 use crate::text::words::Tone;
 use crate::text::words::start::Start;
 use crate::text::{format, t};
+use sfha_proto::status::ServiceStatus;
 
 mod confirm;
 mod failover;
@@ -25,10 +26,14 @@ mod join;
 mod maintenance;
 mod peer_add;
 mod remove;
+mod resource_maintenance;
 mod rotate;
 mod service_add;
 mod service_cleanup;
 mod service_remove;
+mod service_restart;
+mod service_start;
+mod service_stop;
 pub(super) mod setup;
 mod standby;
 mod start;
@@ -66,11 +71,15 @@ operations! {
     VipRemove: vip_remove,
     ServiceAdd: service_add,
     ServiceRemove: service_remove,
+    ServiceStop: service_stop,
+    ServiceStart: service_start,
+    ServiceRestart: service_restart,
     ServiceCleanup: service_cleanup,
     Failover: failover,
     Standby: standby,
     Unstandby: unstandby,
     Maintenance: maintenance,
+    ResourceMaintenance: resource_maintenance,
     Rotate: rotate,
     PeerAdd: peer_add,
     Remove: remove,
@@ -214,9 +223,20 @@ fn names(names: impl Iterator<Item = String>) -> Vec<Choice> {
     names.map(|name| Choice { value: Some(name.clone()), label: name }).collect()
 }
 
+/// The names of the services that fit.
+fn services(app: &App, fits: fn(&ServiceStatus) -> bool) -> impl Iterator<Item = String> {
+    let all = app.feed.cluster().into_iter().flat_map(|status| &status.services);
+    all.filter(move |service| fits(service)).map(|service| service.name.clone())
+}
+
+/// The selected service, if it fits.
+fn selected_service(app: &App, selected: Option<&Item>, fits: fn(&ServiceStatus) -> bool) -> Option<String> {
+    services(app, fits).find(|name| matches!(selected, Some(Item::Service(it)) if it == name))
+}
+
 /// The names of all VIPs and services.
 fn resources(app: &App) -> impl Iterator<Item = String> {
-    let status = app.feed.status.as_ref();
+    let status = app.feed.cluster();
     let vips = status.into_iter().flat_map(|status| &status.vips).map(|vip| vip.name.clone());
     vips.chain(status.into_iter().flat_map(|status| &status.services).map(|service| service.name.clone()))
 }

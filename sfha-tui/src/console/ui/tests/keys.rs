@@ -183,7 +183,7 @@ fn a_new_resource_is_checked_before_and_followed_after() {
 
 #[test]
 fn the_qr_code_of_a_peer_is_shown_if_it_fits() {
-    let stage = demo("wjjjjjjjjjj<enter>laptop<enter><enter><enter><enter><yes><1s>x");
+    let stage = demo("wjjjjjjjjjjjjj<enter>laptop<enter><enter><enter><enter><yes><1s>x");
     assert!(stage.screen(80, 50).starts_with("▄▄▄▄"), "{}", stage.screen(80, 50));
     assert!(stage.screen(80, 24).starts_with("Le code QR demande un terminal"), "{}", stage.screen(80, 24));
 }

@@ -183,3 +183,16 @@ fn a_service_with_an_agent_brings_its_check_and_the_extended_format() {
     assert!(state.checks.is_empty());
     assert_eq!(state.format, STATE_FORMAT);
 }
+
+#[test]
+fn a_removed_node_that_a_resource_names_blocks_no_other_change() {
+    let mut state = cluster();
+    state.nodes.insert(2, Node::new("rebuilt", [10, 100, 0, 2].into()));
+    let add = state.with_only(vip("web", "192.0.2.10/24"), vec!["rebuilt".to_owned()]).unwrap();
+    state.apply(&add).unwrap();
+    state.apply(&Command::RemoveNode { node: 2 }).unwrap();
+    let mut configured = Box::new(state.configured());
+    configured.policy.failback ^= true;
+    assert_eq!(state.apply(&Command::Configure { revision: state.revision, configured }), Ok(()));
+    assert_eq!(state.vips["web"].only, ["rebuilt"]);
+}

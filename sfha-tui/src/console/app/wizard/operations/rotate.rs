@@ -8,6 +8,16 @@ pub static OPERATION: Operation = Operation {
     title: |_| t!("wizard-rotate"),
     about: |_| t!("about-rotate"),
     offered: has_mesh,
+    target: |app, _| {
+        let nodes = app.feed.status.iter().flat_map(|status| &status.nodes);
+        let away: Vec<&str> = nodes.filter(|node| !node.daemon).map(|node| node.name.as_str()).collect();
+        // The last steps of a rotation do not need all nodes.
+        let resumes = app.feed.mesh.as_ref().is_some_and(|mesh| !mesh.rotating.is_empty());
+        match away.is_empty() || resumes {
+            true => Ok(None),
+            false => Err(Complaint(t!("notice-rotate-away", nodes = away.join(", ")))),
+        }
+    },
     fields: |app, target| {
         let mut choices = vec![Choice { value: None, label: t!("choice-all-nodes") }];
         choices.extend(nodes(app, |_| true));
@@ -22,6 +32,8 @@ pub static OPERATION: Operation = Operation {
         for rotating in app.feed.mesh.iter().flat_map(|mesh| &mesh.rotating) {
             plan.push((Tone::Warn, t!("plan-rotate-resumes", node = rotating.node.as_str())));
         }
+        let cut_off = app.feed.mesh.as_ref().and_then(crate::model::peer_config::cut_off_by_rotation);
+        plan.extend(cut_off.map(|warning| (Tone::Warn, warning)));
         plan
     },
     request: |_, wizard| {

@@ -42,11 +42,11 @@ fn expires_s(wizard: &Wizard) -> Option<u64> {
 impl Invite {
     /// A token that was just made.
     pub fn new(made: TokenMade, news: Option<String>, now: Timestamp) -> Self {
-        Self { made, news, listed: None, requested: now, pending: None }
+        Self { made, news, listed: None, is_deleted: false, requested: now, pending: None }
     }
 
     pub fn is_open(&self) -> bool {
-        *self.state() == TokenState::Open
+        *self.state() == TokenState::Open && !self.is_deleted
     }
 }
 
@@ -75,15 +75,16 @@ impl App {
 
     /// Handles the state of all tokens, and reports a node that has joined.
     pub(in crate::console::app) fn tokens_listed(&mut self, tag: u64, answer: Result<Value, ClientError>) {
-        let tokens: Vec<TokenListed> =
-            answer.ok().and_then(|value| serde_json::from_value(value).ok()).unwrap_or_default();
+        let tokens: Option<Vec<TokenListed>> =
+            answer.ok().and_then(|value| serde_json::from_value(value).ok());
         let mut joined = None;
         for wizard in self.wizards.iter_mut() {
             let Stage::Token(invite) = &mut wizard.stage else { continue };
-            if invite.pending == Some(tag) {
-                invite.pending = None;
-            }
-            if let Some(token) = tokens.iter().find(|token| token.id == invite.made.id) {
+            // An earlier answer may be older than the token.
+            let was_asked_for = invite.pending.take_if(|pending| *pending == tag).is_some();
+            let token = tokens.iter().flatten().find(|token| token.id == invite.made.id);
+            invite.is_deleted |= was_asked_for && tokens.is_some() && token.is_none();
+            if let Some(token) = token {
                 if invite.is_open() && token.state == TokenState::Redeemed {
                     joined = token.node.clone();
                 }

@@ -24,7 +24,10 @@ pub static OPERATION: Operation = Operation {
     },
     request: |_, wizard| {
         let (name, address) = (wizard.text(Name::New), wizard.text(Name::VipCidr));
-        call(method::VIP_ADD, VipAddParams { name, address, interface: wizard.value(Name::Interface) })
+        call(
+            method::VIP_ADD,
+            VipAddParams { name, address, interface: wizard.value(Name::Interface), only: Vec::new() },
+        )
     },
     outcome: |wizard, _| {
         vec![t!("done-vip-added", name = wizard.text(Name::New), address = wizard.text(Name::VipCidr))]

@@ -71,6 +71,7 @@ fn params(wizard: &Wizard) -> VipAddViaParams {
     let by_label = |name| of(name).filter_map(|field| Some((field.label.clone(), field.value()?))).collect();
     let secrets: Vec<String> = of(Name::Secret).map(|field| field.value().unwrap_or_default()).collect();
     VipAddViaParams {
+        only: Vec::new(),
         name: wizard.text(Name::New),
         address: address(wizard),
         via: via(wizard),

@@ -5,7 +5,7 @@ use tracing::{info, warn};
 
 /// Changes the kernel's setting, which is for all addresses of a family. It stays until the next boot: programs may
 /// have been started because of it.
-pub(super) fn allow<'a>(vips: impl Iterator<Item = &'a Vip>) {
+pub fn allow<'a>(vips: impl Iterator<Item = &'a Vip>) {
     let wanted: Vec<bool> =
         vips.filter(|vip| vip.nonlocal_bind).map(|vip| vip.address.addr().is_ipv4()).collect();
     for (is_ipv4, family) in [(true, "ipv4"), (false, "ipv6")] {

@@ -4,6 +4,7 @@
 //! Only the usual conditions are understood. A rule with any other one may or may not match.
 
 use ipnet::IpNet;
+use sfha_proto::firewall::{FirewallTool, Way};
 
 use crate::storage::paths::INTERFACE;
 
@@ -29,6 +30,8 @@ impl Protocol {
 pub enum Arrival {
     /// On `wg-sfha`, from and to the mesh network, if that is known.
     Tunnel(Option<IpNet>),
+    /// The same, but for another node.
+    Relayed(Option<IpNet>),
     /// On any other interface but the loopback.
     Outside,
 }
@@ -41,6 +44,21 @@ pub struct Packet {
     pub port: u16,
 }
 
+impl Packet {
+    pub fn way(&self) -> Way {
+        match self.arrival {
+            Arrival::Outside => Way::Outside,
+            Arrival::Tunnel(_) => Way::Tunnel,
+            Arrival::Relayed(_) => Way::Relay,
+        }
+    }
+
+    /// Such as `7777/tcp`. A relayed packet stands for all ports.
+    pub fn port_name(&self) -> Option<String> {
+        (self.way() != Way::Relay).then(|| format!("{}/{}", self.port, self.protocol.name()))
+    }
+}
+
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Ruleset {
     chains: Vec<Chain>,
@@ -51,8 +69,8 @@ struct Chain {
     /// `FAMILY NAME`
     table: String,
     name: String,
-    /// Whether it filters incoming packets itself, as opposed to being jumped to.
-    input: bool,
+    /// Where it filters packets; empty if it is only jumped to.
+    hook: String,
     drops_by_default: bool,
     rules: Vec<Vec<String>>,
 }
@@ -89,7 +107,7 @@ impl Ruleset {
                 }
                 (["}"], _) => chains.extend(open.take()),
                 (["type", "filter", "hook", hook, ..], Some(chain)) => {
-                    chain.input = *hook == "input";
+                    chain.hook = (*hook).to_owned();
                     chain.drops_by_default = line.ends_with("policy drop;");
                 }
                 (_, Some(chain)) => chain.rules.extend(without_verdict_map(words(line))),
@@ -99,6 +117,12 @@ impl Ruleset {
         Self { chains }
     }
 
+    /// The program that has made these rules.
+    pub fn tool(&self) -> FirewallTool {
+        let mut managers = [FirewallTool::Firewalld, FirewallTool::Ufw].into_iter();
+        managers.find(|tool| self.has_name(tool.as_str())).unwrap_or(FirewallTool::Nftables)
+    }
+
     /// Whether a table or chain has a name that begins like this.
     pub fn has_name(&self, start: &str) -> bool {
         let names =
@@ -106,17 +130,27 @@ impl Ruleset {
         self.chains.iter().any(names)
     }
 
-    /// `FAMILY TABLE CHAIN` of the first input chain that drops the packet.
+    /// The first of [`Self::dropping`].
     pub fn dropped_by(&self, packet: &Packet) -> Option<String> {
+        self.dropping(packet).next()
+    }
+
+    /// `FAMILY TABLE CHAIN` of each chain that drops the packet.
+    pub fn dropping<'a>(&'a self, packet: &'a Packet) -> impl Iterator<Item = String> + 'a {
+        let hook = if packet.way() == Way::Relay { "forward" } else { "input" };
         let own_family = if packet.ipv6 { "ip6 " } else { "ip " };
-        let applies = |chain: &&Chain| {
-            chain.input && ["inet ", own_family].iter().any(|it| chain.table.starts_with(it))
+        let applies = move |chain: &&Chain| {
+            chain.hook == hook && ["inet ", own_family].iter().any(|it| chain.table.starts_with(it))
         };
-        let drops = |chain: &&Chain| match self.walk(chain, packet, false, 0) {
+        let drops = move |chain: &&Chain| match self.walk(chain, packet, false, 0) {
             Outcome::Return => chain.drops_by_default,
             outcome => outcome == Outcome::Drop,
         };
-        self.chains.iter().filter(applies).find(drops).map(|chain| format!("{} {}", chain.table, chain.name))
+        self.chains
+            .iter()
+            .filter(applies)
+            .filter(drops)
+            .map(|chain| format!("{} {}", chain.table, chain.name))
     }
 
     /// A rule that may match only counts if it accepts the packet by its port: one for a trusted host does not open
@@ -190,7 +224,9 @@ fn conditions<'r>(mut rule: &'r [&'r str], packet: &Packet) -> (Match, &'r [&'r 
             ["counter", "packets", _, "bytes", _, rest @ ..]
             | ["prefix" | "level" | "comment", _, rest @ ..]
             | ["log", rest @ ..] => (Match::Yes, rest),
-            ["iifname" | "iif", rest @ ..] => compare(rest, |name| is_interface(name, packet.arrival)),
+            ["iifname" | "iif" | "oifname" | "oif", rest @ ..] => {
+                compare(rest, |name| is_interface(name, packet.arrival))
+            }
             ["meta", "l4proto", rest @ ..] => compare(rest, |name| (name == protocol).into()),
             ["meta", "nfproto", rest @ ..] => compare(rest, |name| ((name == "ipv6") == packet.ipv6).into()),
             ["ct", "state", rest @ ..] => compare(rest, |state| (state == "new").into()),
@@ -237,7 +273,7 @@ fn one_of(values: &str, test: impl Fn(&str) -> Match) -> Match {
 fn is_interface(name: &str, arrival: Arrival) -> Match {
     let is_tunnel = name.strip_suffix('*').map_or(name == INTERFACE, |start| INTERFACE.starts_with(start));
     match arrival {
-        Arrival::Tunnel(_) => is_tunnel.into(),
+        Arrival::Tunnel(_) | Arrival::Relayed(_) => is_tunnel.into(),
         Arrival::Outside if is_tunnel || name == "lo" => Match::No,
         Arrival::Outside => Match::Maybe,
     }
@@ -253,9 +289,10 @@ fn has_port(ports: &str, port: u16) -> Match {
 
 fn has_address(addresses: &str, arrival: Arrival) -> Match {
     let network = addresses.parse().or_else(|_| addresses.parse::<std::net::IpAddr>().map(IpNet::from));
-    match (network, arrival) {
-        (Ok(network), Arrival::Tunnel(Some(mesh))) if network.contains(&mesh) => Match::Yes,
-        (Ok(network), Arrival::Tunnel(Some(mesh))) if !mesh.contains(&network) => Match::No,
+    let (Arrival::Tunnel(Some(mesh)) | Arrival::Relayed(Some(mesh))) = arrival else { return Match::Maybe };
+    match network {
+        Ok(network) if network.contains(&mesh) => Match::Yes,
+        Ok(network) if !mesh.contains(&network) => Match::No,
         _ => Match::Maybe,
     }
 }

@@ -83,7 +83,7 @@ fn a_rule_for_the_tunnel_opens_no_port_outside() {
     }
 }
 
-/// The input chains of firewalld 1.3 after the commands of the quick start.
+/// The input chains of firewalld 1.3 with a zone for the tunnel.
 #[test]
 fn firewalld_opens_a_port_only_in_the_zone_of_the_interface() {
     let text = include_str!("firewalld.nft");
@@ -93,4 +93,20 @@ fn firewalld_opens_a_port_only_in_the_zone_of_the_interface() {
     assert!(!passes(text, Packet { port: 22, ..join() }));
     assert!(!passes(text, Packet { arrival: Arrival::Outside, ..join() }));
     assert!(!passes(&text.replace("wg-sfha", "wg0"), join()));
+}
+
+#[test]
+fn a_relayed_packet_passes_the_forward_chains() {
+    let relayed = Packet { arrival: Arrival::Relayed("10.100.0.0/24".parse().ok()), ..join() };
+    assert_eq!(ruleset("accept", "").dropped_by(&relayed).as_deref(), Some("inet filter forward"));
+    for (rule, passes) in [
+        ("oifname \"docker0\" accept", false),
+        ("iifname \"wg-sfha\" oifname \"wg-sfha\" accept", true),
+        ("ip saddr 10.100.0.0/24 ip daddr 10.100.0.0/24 accept", true),
+    ] {
+        let text = format!(
+            "table ip filter {{\nchain FORWARD {{\ntype filter hook forward priority 0; policy drop;\n{rule}\n}}\n}}"
+        );
+        assert_eq!(Ruleset::parse(&text).dropped_by(&relayed).is_none(), passes, "{rule}");
+    }
 }

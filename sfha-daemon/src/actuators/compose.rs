@@ -1,0 +1,117 @@
+//! Services that are a project of Docker Compose ([`sfha_core::config::compose`]).
+//!
+//! ```text
+//!  sfha-compose@srv.wiki.service   `sfhad compose run`: starts the containers, and ends when one of them fails
+//!  sfha-srv.wiki.slice             all processes of the containers; the lease covers it
+//! ```
+//!
+//! Docker is needed to start a project, but not to end it: a stop is proven by the slice being empty. Between two runs
+//! the slice is frozen, because a Docker that hung could still carry out a start.
+
+use std::fs;
+use std::io::{self, ErrorKind};
+use std::path::PathBuf;
+use std::time::Duration;
+
+use sfha_core::config::compose::{folder_of, slice_of};
+use tokio::time::Instant;
+use tracing::warn;
+
+use crate::error::describe;
+use crate::io::cgroups;
+use crate::io::docker::{self, Container};
+use crate::io::systemd::Systemd;
+
+mod model;
+mod readiness;
+mod run;
+
+pub use readiness::{Lacks, watch_lacks};
+pub use run::{Step, execute};
+
+const KILL_INTERVAL: Duration = Duration::from_millis(20);
+
+/// How long the stop of a project that sfha has started waits for Docker's list of containers.
+const LIST_TIMEOUT: Duration = Duration::from_millis(500);
+
+/// The project of a service.
+#[derive(Debug, Clone)]
+pub struct Project {
+    folder: String,
+    slice: String,
+}
+
+impl Project {
+    /// `None` for any other unit.
+    #[must_use]
+    pub fn of(unit: &str) -> Option<Self> {
+        Some(Self { folder: folder_of(unit)?, slice: slice_of(unit)? })
+    }
+
+    /// Whether Compose can read it on this node.
+    pub async fn is_valid(&self) -> bool {
+        model::Model::read(&self.folder).await.is_ok()
+    }
+
+    /// The control group of its slice.
+    fn group(&self) -> String {
+        format!("/sfha.slice/{}", self.slice)
+    }
+
+    /// The folder of that group.
+    #[must_use]
+    pub fn group_folder(&self) -> Option<PathBuf> {
+        cgroups::folder(&self.group())
+    }
+
+    /// Only the kernel proves that it has none: the group is empty, or gone (`ENODEV` if it goes while it is read).
+    fn has_processes(&self) -> bool {
+        let Some(folder) = self.group_folder() else { return false };
+        match fs::read_to_string(folder.join("cgroup.events")) {
+            Ok(events) => !events.lines().any(|line| line == "populated 0"),
+            Err(error) => !matches!(error.raw_os_error(), Some(libc::ENOENT | libc::ENODEV)),
+        }
+    }
+
+    /// The containers that were created without sfha, and run or may start at boot.
+    async fn foreign(&self) -> io::Result<Vec<Container>> {
+        let mut all = match docker::containers(&self.folder).await {
+            Err(error) if [ErrorKind::NotFound, ErrorKind::ConnectionRefused].contains(&error.kind()) => {
+                Vec::new()
+            }
+            all => all?,
+        };
+        all.retain(|it| {
+            (it.state.running || it.restarts()) && !it.host_config.cgroup_parent.ends_with(&self.slice)
+        });
+        Ok(all)
+    }
+
+    /// Whether it runs here although sfha has not started it. An idle node whose Docker hangs holds up no other.
+    pub async fn probe(&self) -> bool {
+        self.has_processes() || self.foreign().await.is_ok_and(|all| !all.is_empty())
+    }
+
+    /// Ends what is left after its unit has stopped. Returns whether nothing runs any more. If the unit `was_started`,
+    /// that needs no answer of Docker.
+    pub async fn finish_stop(&self, systemd: &Systemd, was_started: bool, limit: Duration) -> bool {
+        let deadline = Instant::now() + limit;
+        while self.has_processes() && Instant::now() < deadline {
+            if let Err(error) = systemd.kill(&self.slice).await {
+                warn!(slice = self.slice, error = describe(&error), "cannot kill the containers");
+            }
+            tokio::time::sleep(KILL_INTERVAL).await;
+        }
+        let listed =
+            tokio::time::timeout(if was_started { LIST_TIMEOUT } else { limit }, self.foreign()).await;
+        let Ok(Ok(foreign)) = listed else { return was_started && !self.has_processes() };
+        for Container { id, name, .. } in foreign {
+            warn!(container = name, "stopping a container that was started without sfha");
+            if let Err(error) = docker::stop(&id, limit).await {
+                warn!(container = name, %error, "cannot stop the container");
+                return false;
+            }
+        }
+        !self.has_processes()
+    }
+}

@@ -1,0 +1,14 @@
+//! Where the control groups are.
+
+use std::path::{Path, PathBuf};
+
+/// Where version 2 of the control groups is mounted, alone or beside version 1.
+pub fn root() -> Option<&'static Path> {
+    let roots = ["/sys/fs/cgroup", "/sys/fs/cgroup/unified"].map(Path::new);
+    roots.into_iter().find(|root| root.join("cgroup.controllers").exists())
+}
+
+/// The folder of a control group.
+pub fn folder(group: &str) -> Option<PathBuf> {
+    Some(root()?.join(group.trim_start_matches('/')))
+}

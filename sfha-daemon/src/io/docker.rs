@@ -1,0 +1,147 @@
+//! The few calls to the Docker Engine API that sfha needs. A client's process would cost far more at each check.
+
+use std::io;
+use std::time::Duration;
+
+use serde::Deserialize;
+use serde::de::DeserializeOwned;
+use serde_json::json;
+use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
+use tokio::net::UnixStream;
+
+pub const SOCKET: &str = "/run/docker.sock";
+
+/// For a question. Docker may hang for ever.
+const ANSWER_TIMEOUT: Duration = Duration::from_secs(3);
+
+const MAX_ANSWER_BYTES: u64 = 16 << 20;
+
+const NOT_FOUND: u16 = 404;
+
+#[derive(Debug, Deserialize)]
+#[serde(rename_all = "PascalCase")]
+pub struct Container {
+    pub id: String,
+    pub name: String,
+    pub state: State,
+    pub host_config: HostConfig,
+    config: Config,
+}
+
+#[derive(Debug, Deserialize)]
+#[serde(rename_all = "PascalCase")]
+pub struct State {
+    pub running: bool,
+    pub pid: u32,
+    pub exit_code: i64,
+}
+
+#[derive(Debug, Deserialize)]
+#[serde(rename_all = "PascalCase")]
+pub struct HostConfig {
+    #[serde(default)]
+    pub cgroup_parent: String,
+    restart_policy: RestartPolicy,
+}
+
+#[derive(Debug, Deserialize)]
+#[serde(rename_all = "PascalCase")]
+struct RestartPolicy {
+    name: String,
+}
+
+#[derive(Debug, Deserialize)]
+#[serde(rename_all = "PascalCase")]
+struct Config {
+    labels: std::collections::BTreeMap<String, String>,
+}
+
+impl Container {
+    /// The name of its service in the project.
+    pub fn service(&self) -> &str {
+        self.config.labels.get("com.docker.compose.service").map_or("", String::as_str)
+    }
+
+    /// Docker may start it by itself.
+    pub fn restarts(&self) -> bool {
+        !["", "no"].contains(&self.host_config.restart_policy.name.as_str())
+    }
+}
+
+/// The containers of the project in that folder, the newest first. Those of `compose run` are left out.
+pub async fn containers(folder: &str) -> io::Result<Vec<Container>> {
+    #[derive(Deserialize)]
+    struct Listed {
+        #[serde(rename = "Id")]
+        id: String,
+    }
+    let labels = [
+        format!("com.docker.compose.project.working_dir={folder}"),
+        "com.docker.compose.oneoff=False".to_owned(),
+    ];
+    let path = format!("/containers/json?all=1&filters={}", escaped(&json!({"label": labels}).to_string()));
+    let mut all = Vec::new();
+    for Listed { id } in get::<Vec<Listed>>(&path).await?.unwrap_or_default() {
+        all.extend(container(&id).await?);
+    }
+    Ok(all)
+}
+
+pub async fn container(id: &str) -> io::Result<Option<Container>> {
+    get(&format!("/containers/{id}/json")).await
+}
+
+pub async fn has_image(name: &str) -> io::Result<bool> {
+    Ok(get::<serde::de::IgnoredAny>(&format!("/images/{}/json", escaped(name))).await?.is_some())
+}
+
+pub async fn ping() -> io::Result<()> {
+    call("GET", "/_ping", "", ANSWER_TIMEOUT).await.map(drop)
+}
+
+/// Whether Docker has systemd manage its control groups.
+pub async fn uses_systemd() -> io::Result<bool> {
+    Ok(get::<serde_json::Value>("/info").await?.is_some_and(|info| info["CgroupDriver"] == "systemd"))
+}
+
+/// Stops a container, and keeps Docker from starting it again. It is not removed.
+pub async fn stop(id: &str, limit: Duration) -> io::Result<()> {
+    let never = r#"{"RestartPolicy":{"Name":"no"}}"#;
+    call("POST", &format!("/containers/{id}/update"), never, ANSWER_TIMEOUT).await?;
+    call("POST", &format!("/containers/{id}/stop"), "", limit).await.map(drop)
+}
+
+async fn get<T: DeserializeOwned>(path: &str) -> io::Result<Option<T>> {
+    // The parser's message could quote a container's environment.
+    let parse = |body: String| {
+        serde_json::from_str(&body).map_err(|_| io::Error::other("unreadable answer of Docker"))
+    };
+    call("GET", path, "", ANSWER_TIMEOUT).await?.map(parse).transpose()
+}
+
+/// The body of the answer; `None` if there is no such object. With HTTP/1.0 it simply ends with the connection.
+async fn call(method: &str, path: &str, body: &str, limit: Duration) -> io::Result<Option<String>> {
+    let exchange = async {
+        let mut stream = UnixStream::connect(SOCKET).await?;
+        let head =
+            format!("Host: docker\r\nContent-Type: application/json\r\nContent-Length: {}", body.len());
+        stream.write_all(format!("{method} {path} HTTP/1.0\r\n{head}\r\n\r\n{body}").as_bytes()).await?;
+        let mut answer = String::new();
+        stream.take(MAX_ANSWER_BYTES).read_to_string(&mut answer).await?;
+        io::Result::Ok(answer)
+    };
+    let answer = tokio::time::timeout(limit, exchange).await??;
+    let (head, body) = answer.split_once("\r\n\r\n").unwrap_or_default();
+    match head.split(' ').nth(1).and_then(|status| status.parse::<u16>().ok()) {
+        Some(200..400) => Ok(Some(body.to_owned())),
+        Some(NOT_FOUND) => Ok(None),
+        status => Err(io::Error::other(format!("Docker answers with status {}", status.unwrap_or_default()))),
+    }
+}
+
+fn escaped(text: &str) -> String {
+    let one = |byte: u8| {
+        if byte.is_ascii_alphanumeric() { char::from(byte).into() } else { format!("%{byte:02X}") }
+    };
+    text.bytes().map(one).collect()
+}

@@ -1,0 +1,64 @@
+//! Tests the ports of the other nodes with packets: rules do not show what a router or a provider drops.
+
+use std::net::SocketAddr;
+use std::time::Duration;
+
+use futures_util::future::join_all;
+use sfha_core::probing::size::is_answered_by;
+use sfha_proto::doctor::{Level, Observation, Symptom};
+use sfha_proto::status::{ClusterStatus, NodeStatus};
+use tokio::net::TcpStream;
+
+use crate::peers::echo;
+use crate::storage::paths::MESH_API_PORT;
+use crate::tools::firewall::needs::COROSYNC_PORT;
+
+const CONNECT_TIMEOUT: Duration = Duration::from_millis(1500);
+
+/// Which ports of another node answer.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Reached {
+    pub node: String,
+    pub tcp: bool,
+    /// `None` if its version is unknown, or answers no test.
+    pub udp: Option<bool>,
+    /// Corosync has it in this node's ring.
+    pub corosync: bool,
+}
+
+/// Tests the nodes whose daemon is known to run, by the group or by an answer.
+pub async fn gather(status: &ClusterStatus) -> Vec<Reached> {
+    let others = status.nodes.iter().filter(|node| node.name != status.node);
+    join_all(others.map(reach)).await.into_iter().flatten().collect()
+}
+
+async fn reach(node: &NodeStatus) -> Option<Reached> {
+    let address = SocketAddr::new(node.address.parse().ok()?, MESH_API_PORT);
+    let connection = tokio::time::timeout(CONNECT_TIMEOUT, TcpStream::connect(address)).await;
+    let tcp = connection.is_ok_and(|connection| connection.is_ok());
+    let udp = match node.program.as_deref().is_some_and(is_answered_by) {
+        true => Some(echo::answers(address).await),
+        false => None,
+    };
+    (tcp || node.daemon).then(|| Reached { node: node.name.clone(), tcp, udp, corosync: node.online })
+}
+
+pub fn judge(all: &[Reached]) -> Vec<Observation> {
+    let mut found = Vec::new();
+    for Reached { node, tcp, udp, corosync } in all {
+        let ports = [
+            (MESH_API_PORT, "TCP", *tcp),
+            (MESH_API_PORT, "UDP", *udp != Some(false)),
+            (COROSYNC_PORT, "UDP", *corosync),
+        ];
+        for (port, protocol, _) in ports.into_iter().filter(|(.., answers)| !answers) {
+            let silent = Observation::new(Level::Warning, Symptom::PortSilent).with("node", node.as_str());
+            found.push(silent.with("port", port).with("protocol", protocol));
+        }
+    }
+    let count = all.iter().filter(|reached| reached.udp.is_some()).count();
+    if found.is_empty() && count > 0 {
+        found.push(Observation::new(Level::Ok, Symptom::PortsAnswer).with("count", count));
+    }
+    found
+}

@@ -1,0 +1,64 @@
+//! `sfha status --wait`
+
+use std::time::Duration;
+
+use sfha_proto::ErrorCode;
+use sfha_proto::status::ClusterStatus;
+use tokio::time::{Instant, sleep};
+
+use super::{show, status};
+use crate::cli::Global;
+use crate::model::assess;
+use crate::text::problem::Problem;
+use crate::text::{format, t};
+
+const STATUS_INTERVAL: Duration = Duration::from_millis(200);
+
+/// Prints the status once it has no concerns. A daemon that does not answer yet is waited for.
+///
+/// # Errors
+/// `timed-out`, with what is still wrong.
+pub async fn until_all_ok(global: &Global, limit: Duration, mixed_versions: bool) -> Result<(), Problem> {
+    let begun = Instant::now();
+    loop {
+        let wrong = match status(global).await {
+            Ok(status) => match concerns(status.clone(), mixed_versions) {
+                wrong if wrong.is_empty() => return show(global, &status, show::status),
+                wrong => wrong,
+            },
+            Err(problem) if problem.is(ErrorCode::NotPermitted) => return Err(problem),
+            Err(problem) => vec![problem.message],
+        };
+        if begun.elapsed() >= limit {
+            let time = format::age(i64::try_from(limit.as_secs()).unwrap_or(i64::MAX));
+            let message = format!("{}\n  {}", t!("not-all-ok", time = time), wrong.join("\n  "));
+            let code = ErrorCode::TimedOut;
+            return Err(Problem::local(&code.as_str(), code.exit_status(), message, None));
+        }
+        sleep(STATUS_INTERVAL).await;
+    }
+}
+
+fn concerns(mut status: ClusterStatus, mixed_versions: bool) -> Vec<String> {
+    if mixed_versions {
+        status.nodes.iter_mut().for_each(|node| node.program = None);
+    }
+    assess::concerns(&status).into_iter().map(|concern| concern.text).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::demo::{Size, World};
+
+    #[test]
+    fn different_versions_are_a_concern_unless_they_are_expected() {
+        let mut status = World::new(Size::Small, jiff::Timestamp::now()).status();
+        let before = concerns(status.clone(), false);
+        for (index, node) in status.nodes.iter_mut().enumerate() {
+            node.program = Some(format!("0.{index}.0"));
+        }
+        assert_eq!(concerns(status.clone(), false).len(), before.len() + 1);
+        assert_eq!(concerns(status, true), before);
+    }
+}

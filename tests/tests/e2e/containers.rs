@@ -1,0 +1,199 @@
+//! Containers with Debian's Docker, Compose and Podman, set up by the page. There is no registry: an image of busybox
+//! has the name of the page's.
+
+use std::time::Duration;
+
+use serde_json::Value;
+use sfha_proto::readiness::Obstacle;
+use sfha_tests::cluster::{Cluster, MAX_WAIT, UnixSignal, install_in, now};
+use sfha_tests::lab::{Node, wait_until};
+use sfha_tests::pages::root;
+use sfha_tests::recipe;
+
+use crate::common::stays;
+use crate::guard::{heartbeats, ran_on};
+use crate::recipes::{holder, moved, on_all, page_at, remove};
+
+const IMAGE: &str = "docker.io/library/nginx";
+
+/// The image's program serves a page. If it has the node's `/root`, it also logs heartbeats and ignores signals.
+const FILES: &str = r#"
+mkdir -p /image/bin /image/www /srv/wiki /etc/docker /etc/containers; cd /image
+cp /bin/busybox /bin/date bin/; ln -s busybox bin/sh; echo a page >www/index.html
+for library in $(ldd /bin/date /bin/busybox 2>/dev/null | grep -o '/[^ :]*\.so[^ ]*'); do cp --parents "$library" .; done
+cat >serve <<'END'
+[ -d /node ] || exec busybox httpd -f -h /www
+trap '' TERM
+busybox httpd -h /www
+while :; do /bin/date +%s%N >>/node/beats.log; busybox sleep 0.02; done
+END
+echo '{"storage-driver": "vfs"}' >/etc/docker/daemon.json
+printf '[storage]\ndriver="vfs"\nrunroot="/run/containers"\ngraphroot="/var/lib/containers"\n' >/etc/containers/storage.conf
+printf '[containers]\npids_limit=0\ndefault_ulimits=["nofile=1024:1024","nproc=1024:1024"]\n[engine]\nruntime="runc"\n' \
+    >/etc/containers/containers.conf
+printf '[Unit]\nBefore=sfha.service\n[Service]\nType=oneshot\nRemainAfterExit=yes\nExecStart=ip addr add 192.0.2.%s/24 dev eth0\n[Install]\nWantedBy=sfha.service\n' \
+    "$(hostname | tr -dc 0-9)" >/etc/systemd/system/network-of-page.service
+systemctl enable --now --quiet network-of-page
+"#;
+
+/// Added to the page's project.
+const WRITES: &str = "    volumes: [\"/root:/node\"]\n    stop_grace_period: 1s\n";
+
+fn import(node: &Node, engine: &str) {
+    node.sh(&format!(
+        "tar -C /image -c . | /usr/bin/{engine} import --change 'CMD /bin/sh /serve' - {IMAGE}"
+    ))
+    .unwrap();
+}
+
+/// The lab has its own way to packages and images.
+fn follow(cluster: &Cluster, heading: &str) {
+    let page = std::fs::read_to_string(root().join("docs/fr/conteneurs.md")).unwrap();
+    let needs_network =
+        |line: &&str| ["apt install ", "docker pull ", "podman pull "].iter().any(|it| line.starts_with(it));
+    let page: Vec<&str> = page.lines().filter(|line| !needs_network(line)).collect();
+    let page = page.join("\n").replace("    restart: always\n", &format!("    restart: always\n{WRITES}"));
+    recipe::follow(cluster, &page, heading).unwrap();
+}
+
+/// The first two nodes have the packages. A third one only votes.
+fn prepared(label: &str, nodes: usize, engine: &str, packages: &[&str]) -> Cluster {
+    let cluster = Cluster::formed(label, nodes).unwrap();
+    cluster.lab().client().exec_ok(&["ip", "addr", "add", "192.0.2.250/24", "dev", "eth0"]).unwrap();
+    on_all(&cluster, |node| drop(node.sh(FILES).unwrap()));
+    // One after the other, so that the cluster keeps some processor time.
+    for node in &cluster.lab().nodes()[..2] {
+        packages.iter().for_each(|package| install_in(node, package).unwrap());
+        if engine == "docker" {
+            node.sh("systemctl start docker").unwrap();
+        }
+        import(node, engine);
+    }
+    cluster
+}
+
+fn containers(node: &Node, engine: &str) -> usize {
+    node.sh(&format!("/usr/bin/{engine} ps --quiet")).unwrap().lines().count()
+}
+
+/// Waits until the first two nodes agree on what that node lacks for `wiki`.
+fn wait_lack(cluster: &Cluster, node: usize, wanted: Option<Obstacle>) {
+    let lack = |asked| {
+        let wiki = cluster.look(asked)?.services.into_iter().find(|it| it.name == "wiki")?;
+        Some(
+            wiki.not_ready.iter().find(|it| it.node == cluster.node(node).name()).map(|it| it.reason.clone()),
+        )
+    };
+    wait_until(&format!("{wanted:?}"), MAX_WAIT, || {
+        (0..2).all(|asked| lack(asked).as_ref() == Some(&wanted))
+    })
+    .unwrap_or_else(|error| panic!("{error:#}\n{:#?}", cluster.status(0)));
+}
+
+fn wait_writes(cluster: &Cluster, node: usize) {
+    let since = now();
+    let writes = || heartbeats(cluster).last().is_some_and(|(at, on)| *at > since && *on == node);
+    wait_until("the container's writes", MAX_WAIT, writes)
+        .unwrap_or_else(|error| panic!("{error:#}\n{}", cluster.describe()));
+}
+
+fn print_gap(cluster: &Cluster, fault: &str, since: u128, next: usize) {
+    let first = heartbeats(cluster).into_iter().find(|(at, on)| *at > since && *on == next).unwrap().0;
+    println!("{fault}: writes again after {} ms", (first - since) / 1_000_000);
+}
+
+#[test]
+fn a_compose_project_never_writes_on_two_nodes() {
+    let cluster = prepared("compose", 3, "docker", &["docker.io", "docker-compose"]);
+    follow(&cluster, "Un projet Compose");
+    let first = holder(&cluster, "wiki", &[]);
+    let second = 1 - first;
+    wait_writes(&cluster, first);
+    assert!(page_at(&cluster, "192.0.2.10").contains("a page"));
+    wait_lack(&cluster, 2, Some(Obstacle::NoDocker));
+
+    cluster.node(second).sh(&format!("/usr/bin/docker rmi {IMAGE}")).unwrap();
+    wait_lack(&cluster, second, Some(Obstacle::NoImage));
+    import(cluster.node(second), "docker");
+    wait_lack(&cluster, second, None);
+
+    // Cut off while Docker hangs.
+    let docker =
+        |signal: &str| cluster.node(first).sh(&format!("pkill -{signal} -x 'dockerd|containerd'")).unwrap();
+    docker("STOP");
+    let since = now();
+    cluster.node(first).unplug().unwrap();
+    wait_writes(&cluster, second);
+    print_gap(&cluster, "cut off", since, second);
+    docker("CONT");
+    cluster.node(first).plug().unwrap();
+    cluster.wait_in_step(&cluster.all(), MAX_WAIT).unwrap();
+    wait_lack(&cluster, first, None);
+    assert_eq!(ran_on(&cluster), [first, second]);
+
+    // Docker does not bring it back after a power cut, although the file says `restart: always`.
+    let since = now();
+    cluster.node(second).cut().unwrap();
+    wait_writes(&cluster, first);
+    print_gap(&cluster, "power cut", since, first);
+    cluster.boot_operational(second, MAX_WAIT).unwrap();
+    wait_lack(&cluster, second, None);
+    assert_eq!(containers(cluster.node(second), "docker"), 0);
+
+    assert_eq!(moved(&cluster, "wiki", &[]), second);
+    wait_writes(&cluster, second);
+    assert_eq!(ran_on(&cluster), [first, second, first, second]);
+
+    // A container that dies is started again.
+    cluster.node(second).sh("/usr/bin/docker kill $(/usr/bin/docker ps --quiet)").unwrap();
+    wait_writes(&cluster, second);
+
+    // A project that runs without sfha is stopped before sfha starts it anywhere.
+    remove(&cluster, "service", "wiki");
+    wait_until("the stop", MAX_WAIT, || containers(cluster.node(second), "docker") == 0).unwrap();
+    cluster.node(first).sh("cd /srv/wiki; docker-compose up --detach").unwrap();
+    wait_writes(&cluster, first);
+    let add = ["service", "add", "wiki", "compose:/srv/wiki", "--only", &cluster.node(second).name()];
+    let _: Value = cluster.ask(0, &add).unwrap();
+    wait_writes(&cluster, second);
+    stays("the project", Duration::from_secs(1), || ran_on(&cluster) == [first, second].repeat(3));
+}
+
+/// The client dies, and its container keeps running: the unit has to remove it before it starts another.
+fn survives_its_client(cluster: &Cluster, engine: &str) {
+    let node = moved(cluster, "shop", &["shop"]);
+    let client = cluster.unit_pid(node, "shop.service").unwrap();
+    cluster.signal(node, "shop.service", UnixSignal::SIGKILL).unwrap();
+    wait_until("another client", MAX_WAIT, || {
+        cluster.unit_pid(node, "shop.service").is_ok_and(|now| now != client)
+    })
+    .unwrap();
+    let node = holder(cluster, "shop", &["shop"]);
+    wait_until("the page", MAX_WAIT, || page_at(cluster, "192.0.2.11").contains("a page")).unwrap();
+    assert_eq!([node, 1 - node].map(|node| containers(cluster.node(node), engine)), [1, 0]);
+}
+
+#[test]
+fn a_docker_container_runs_on_one_node() {
+    let cluster = prepared("docker", 2, "docker", &["docker.io"]);
+    follow(&cluster, "Un conteneur avec Docker");
+    survives_its_client(&cluster, "docker");
+}
+
+#[test]
+fn a_podman_container_is_covered_by_the_guard_and_starts_after_a_power_cut() {
+    let cluster = prepared("podman", 2, "podman", &["podman", "runc"]);
+    follow(&cluster, "Un conteneur avec Podman");
+    survives_its_client(&cluster, "podman");
+    let node = holder(&cluster, "shop", &["shop"]);
+    crate::guard::covered(&cluster, node, "shop");
+
+    // The container's name is still in use then.
+    cluster.node(node).cut().unwrap();
+    cluster.boot_operational(node, MAX_WAIT).unwrap();
+    cluster.wait_in_step(&cluster.all(), MAX_WAIT).unwrap();
+    if holder(&cluster, "shop", &["shop"]) != node {
+        moved(&cluster, "shop", &["shop"]);
+    }
+    wait_until("the page", MAX_WAIT, || page_at(&cluster, "192.0.2.11").contains("a page")).unwrap();
+}
