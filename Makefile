@@ -138,6 +138,13 @@ soak-services: ## a service on a node that is cut off, hangs and is busy: make s
 	@$(WITH_DEB) SFHA_ISOLATION_ROUNDS=$(ROUNDS) \
 		cargo nextest run --profile soak --no-capture --test e2e -E 'test(guard::a_service_on_a_node_that_is_cut_off)'
 
+.PHONY: soak-postgresql
+soak-postgresql: ## PostgreSQL loses no write, whatever fails: make soak-postgresql ROUNDS=100 [MB=1024]
+	@$(SETUP) build lab
+	@./assets/dev/deb.sh lab
+	@$(WITH_DEB) SFHA_DATABASE_ROUNDS=$(ROUNDS) $(if $(MB),SFHA_DATABASE_MB=$(MB)) \
+		cargo nextest run --profile soak --no-capture --test e2e -E 'test(postgresql::no_acknowledged_write)'
+
 .PHONY: soak-degraded
 soak-degraded: ## broken paths and bad disks that last a minute each: make soak-degraded SECONDS=60
 	@$(SETUP) build lab

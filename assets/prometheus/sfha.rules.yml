@@ -46,6 +46,18 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "Cluster {{ $labels.cluster }} would not survive the failure of {{ $labels.node }}"
+      - alert: SfhaCopyStale
+        expr: min by (cluster, service, node) (sfha_copy_in_sync) == 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "The copy of {{ $labels.service }} on {{ $labels.node }} is out of sync"
+      - alert: SfhaWritesWait
+        expr: max by (cluster, service) (sfha_writes_wait) == 1
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "Writes to {{ $labels.service }} wait for a missing copy"
       - alert: SfhaNodeOffline
         expr: max by (cluster, node) (sfha_node_online) == 0
         for: 1m

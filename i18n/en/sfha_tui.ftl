@@ -362,6 +362,11 @@ waits-fencing = { $node ->
     }
 waits-dependency = { $name } has to be active first
 waits-maintenance = nothing starts during maintenance
+waits-copy = { $nodes ->
+        [none] no copy is known to be in sync
+       *[other] it waits for { $nodes } (no other copy is in sync)
+    }
+waits-record = most nodes have to record its promotion
 waits-not-covered = sfha-guard does not cover it there (fencing would shorten the wait)
 waits-old-version = a node runs a version without sfha-guard (upgrade it to shorten the wait)
 done-service-cleaned = Failures of { $name } forgotten; the cluster starts it again.
@@ -529,6 +534,15 @@ error-invalid-parameter = Invalid value for “{ $parameter }”{ $value ->
         [same-unit] the unit and its standby unit must differ.
         [unit-of-the-cluster] the cluster itself depends on this unit.
         [project-path] give the absolute path of the project's folder, such as compose:/srv/wiki.
+        [replicated-unit] write postgresql:15/main (version 15 or later) or redis:default. Your own driver needs a .service unit, and no standby unit.
+        [driver-option] PostgreSQL has the options synchronous (true or false) and port; Redis has none.
+        [max-lag] use 0, or 1s to 10min.
+        [min-copies] it cannot exceed the number of nodes of the service, and above 1 it needs synchronous replication.
+        [source] “replicas.source” must name the node that has the data, and “only” must include it.
+        [not-replicated] name one replicated service. To list them: sfha service list
+        [replicas-changed] the name, unit and driver of a replicated service cannot change. Remove the service first.
+        [last-copy] that would leave a replicated service without a copy in sync. Wait for another, or use: sfha failover SERVICE --to NODE --accept-loss
+        [needs-consent] run “sfha service add” on the node that has the data; it shows what will be replaced.
         [project] Compose is missing on this node, or cannot read the project. In that folder, run: docker compose config
         [without-agent] only OCF agents have parameters, such as ocf:heartbeat:Filesystem.
         [agent-parameter] no agent can have this parameter, or its value is too long.
@@ -616,6 +630,7 @@ error-config-changed = The configuration has changed in the meantime{ $revision 
     }.
     .next = Review it, then try again.
 error-already-so = { $what ->
+        [in-sync] This copy is already in sync.
         [stopped] This service was already stopped.
         [started] No operator has stopped this service. After a failure, use: sfha service cleanup
         [not-running] This service is not running. To see why: sfha status
@@ -665,6 +680,15 @@ error-not-found = { $kind ->
         [interface] “ip link” lists the interfaces of this node.
        *[other] “sfha status” shows the cluster's resources.
     }
+error-needs-three-nodes = Replicating { $name } takes three nodes: most disks must record which copies are in sync, and a quorum device stores nothing.
+    .bare = A replicated service needs three nodes: most disks must record which copies are in sync, and a quorum device stores nothing.
+    .next = Add a third node (sfha mesh token). With --only, it needs no database.
+error-not-in-sync = { $resource } was not moved: the other copy may lack writes.
+    .bare = The service was not moved: the other copy may lack writes.
+    .next = Try again once it is in sync: sfha service list
+error-not-replicable = Cannot take over { $name } on this node: { $problem }.
+    .bare = Cannot take over the database on this node.
+    .next = Nothing was changed. The server must be running on the node where you type this command.
 error-unit-missing = The unit of { $name } is missing or masked on { $node }.
     .bare = The unit of this service is missing or masked on the requested node.
 error-already-exists = { $kind ->
@@ -1018,6 +1042,7 @@ cmd-service-remove = Remove a service from the cluster
 cmd-service-stop = Stop a service until it is started again
 cmd-service-start = Start a service that was stopped
 cmd-service-restart = Restart a service on its node
+cmd-service-rebuild = Replace a node's data by a copy of the primary's
 cmd-service-cleanup = Forget a service's failures and start it again
 cmd-standby = Put a node in standby: its resources move away
 cmd-unstandby = Return a node to service
@@ -1083,16 +1108,18 @@ arg-vip = VIP name
 arg-vip-address = Address; with --via dns, a DNS name
 arg-vip-interface = Interface [default: based on the address's network]
 arg-service = Service name
-arg-service-unit = systemd unit, compose:FOLDER or ocf:heartbeat:…
+arg-service-unit = Unit, compose:…, postgresql:…, redis:… or ocf:…
 arg-service-standby-unit = Unit for all other nodes, such as a replica
 arg-service-prefer = Preferred nodes, in order of preference
 arg-only = The only nodes that may have it
 arg-service-with = Run it where these are, after them
 arg-service-critical = Move it to another node if it fails [default: yes]
 arg-service-restarts = Restarts in place before moving [default: 2]
+arg-rebuild-node = Node whose data is moved aside
+arg-accept-loss = Promote a copy that is not in sync
 arg-service-start-timeout = Start timeout [default: 30s]
 arg-service-stop-timeout = Stop timeout, before SIGKILL [default: 20s]
-arg-service-parameter = Parameter of the OCF agent, not secret
+arg-service-parameter = Parameter of the agent or driver, not secret
 arg-service-cut-off-timeout = Time before SIGKILL on a node cut off [default: 1500ms]
 arg-wait = Wait at most this long until all is OK
 arg-mixed-versions = During an upgrade: nodes may run different versions
@@ -1216,6 +1243,9 @@ not-ready-remedy = { $reason ->
         [no-docker] Install Docker there, or start it: systemctl restart docker
         [no-project] In that folder, run: docker compose config
         [no-image] Fetch it there: docker pull { $name }
+        [not-in-sync] If it does not catch up, see the database's log there.
+        [other-settings] Use the same on all nodes (PostgreSQL: pg_hba.conf, pg_ident.conf), then reload.
+        [too-few-nodes] It takes three nodes, and more copies in sync than min_copies.
         [check-pending] Details: sfha health
         [no-interface] Add the interface, or change “interface” in config.yml.
         [no-link] Check the cable and the switch port.
@@ -1238,6 +1268,9 @@ lacks-standby-unit = standby unit { $name } failed
 lacks-success = it has failed there
 lacks-disk = disk full or faulty
 lacks-guard = sfha-guard not running
+lacks-copy = copy not in sync
+lacks-settings = access rules differ from the primary's
+lacks-nodes = too few nodes or copies would be left
 lacks-permission = not in “only”
 lacks-docker = Docker not responding
 lacks-project = no valid Compose project in { $name }
@@ -1261,6 +1294,7 @@ problem-apart = kept apart from { $names }
 problem-unhealthy = health check failing
 problem-not-recorded = too few nodes can write its start to disk; check their daemons and disks
 problem-standby-unit-runs = its standby unit there cannot be stopped
+problem-writes-wait = writes wait for a missing copy
 problem-invalid-setting = a setting in config.yml is missing or invalid
 problem-internal = internal error (sfha logs)
 problem-fence-unconfirmed = not confirmed to be off
@@ -1501,6 +1535,8 @@ finding-bad-fingerprint = “{ $value }” is not a SHA-256 fingerprint.
     .next = 64 hexadecimal digits, with or without colons, as shown by “pvenode cert info”.
 finding-bad-agent = “{ $value }” is not the name of a fence agent.
     .next = For example: fence_ipmilan. To list the installed agents: ls /usr/sbin/fence_*
+finding-bad-driver = “{ $value }” is not a driver.
+    .next = Write postgresql, redis, or the absolute path of a program.
 finding-bad-resource-agent = “{ $value }” is not the name of an OCF agent.
     .next = For example: heartbeat:Filesystem. To list the installed agents: ls /usr/lib/ocf/resource.d/*
 finding-shared-secret = { $name }: a secret cannot be in the configuration shared by all nodes.
@@ -1693,6 +1729,8 @@ event-node-outdated = The state of { $node } predates other nodes, which have qu
 event-disk-failed = { $node } cannot write the cluster state.
 event-disk-stalled = The disk of { $node } is not responding.
 event-disk-recovered = { $node } can write the cluster state again.
+event-copy-stale = The copy of { $name } on { $node } is out of sync.
+event-copy-in-sync = The copy of { $name } on { $node } is in sync.
 event-only-relay = If { $node } fails, other nodes lose their only relay.
 event-single-point-over = The cluster would survive the failure of { $node } again.
 event-daemon-lost = { $how ->
@@ -2897,3 +2935,61 @@ hint-carrier-server = { $via ->
        *[other] Public IP address of this server
     }
 wrong-record = This is not a DNS name.
+
+## Replicated services
+
+copy-line = { $name } on { $node }: { $state }.
+copy-state = { $state ->
+        [primary] primary
+        [following] replica
+        [waiting] replica without a primary
+        [starting] starting
+        [stopped] stopped
+        [outdated] to be rebuilt
+        [rebuilding] being rebuilt
+        [foreign] other data
+        [failed] failed
+       *[unknown] no news
+    }
+copy-in-sync = in sync
+copy-stale = { $since ->
+        [none] not in sync
+       *[other] not in sync since { $since }
+    }
+copy-lag = { $time } behind
+copy-progress = Copying to { $node }: { $percent }%
+copy-accept-loss = If no copy in sync can come back, give up its last writes: sfha failover { $name } --to NODE --accept-loss
+copy-replace = To move the data of { $node } aside and copy the primary's: sfha service rebuild { $name } { $node }
+copies-missing = { $name } is configured, but not all its copies are ready.
+copies-missing-next = The cluster keeps trying. To follow it: sfha service list
+driver-problem = { $problem ->
+        [not-installed] the server is not installed, or has no such instance; install it, or leave this node out of “only”
+        [not-running] the server is not running
+        [timed-out] no answer in time
+        [killed] the driver was killed
+        [stop-failed] the server cannot be stopped
+        [bad-position] the driver must print IDENTITY NUMBER
+        [not-connected] not connected to the primary
+        [incomplete] the data is incomplete
+        [no-space] no room for a new copy; free some disk space
+        [other-data] this is not the data of the service
+        [is-replica] it is a replica of another server; promote it first
+        [layout] tablespaces are not supported, nor is a link or mount point as data directory or pg_wal; postgres must own the parent directory
+        [overridden] keep include_dir = 'conf.d' and the default hba_file, and remove your own replication settings (synchronous_standby_names, primary_*, recovery_min_apply_delay)
+        [unsafe-settings] writes could be lost; turn on fsync, full_page_writes and synchronous_commit, with max_wal_senders at 4 or more
+        [local-only] Redis only accepts local clients; set bind and requirepass in its configuration, then restart it
+       *[other] { $problem }
+    }
+plan-database = { $unit } on { $node } becomes the primary. It restarts once; from then on, only sfha makes it writable.
+plan-postgresql = It will listen on all addresses, and get the role sfha_replication, lines in pg_hba.conf and the file conf.d/zz-sfha.conf. The other nodes get its configuration.
+plan-redis = Its replication is asynchronous: a failure can lose the last writes.
+plan-copies = On { $nodes }, { $unit } is stopped and replaced by a copy. The data there is moved aside (*.sfha-old-DATE), now and whenever a new copy is needed.
+ask-database = Replicate this database?
+ask-rebuild = Replace the data of { $name } on { $node } by a copy of the primary's? It will be moved aside, not deleted.
+ask-accept-loss = { $since ->
+        [none] The data of { $node } becomes that of { $name }. It may lack any write, or be another database.
+       *[other] The copy of { $node } becomes the primary of { $name }. Writes since { $since } may be lost.
+    } Other copies that differ will be moved aside.
+done-released = The last primary runs as a plain server. The replicas are stopped and keep their data.
+concern-releasing = { $name } was removed, but its server is still read-only or stopped on { $nodes }.
+releasing-next = The cluster keeps trying. To see why, run there: sfha logs

@@ -378,6 +378,11 @@ waits-fencing = { $node ->
     }
 waits-dependency = { $name } doit d’abord être en service
 waits-maintenance = rien ne démarre pendant la maintenance
+waits-copy = { $nodes ->
+        [none] aucune copie n’est connue comme à jour
+       *[other] en attente de { $nodes } (aucune autre copie à jour)
+    }
+waits-record = la majorité des nœuds doit enregistrer sa promotion
 waits-not-covered = sfha-guard ne le couvre pas sur ce nœud (le fencing réduirait l’attente)
 waits-old-version = un nœud exécute une version sans sfha-guard (mettez-le à jour pour réduire l’attente)
 done-service-cleaned = Échecs de { $name } oubliés ; le cluster le redémarre.
@@ -545,6 +550,15 @@ error-invalid-parameter = Valeur refusée pour « { $parameter } »{ $value ->
         [same-unit] l’unité et l’unité secondaire doivent être différentes.
         [unit-of-the-cluster] le cluster lui-même dépend de cette unité.
         [project-path] indiquez le chemin absolu du dossier du projet, par exemple compose:/srv/wiki.
+        [replicated-unit] écrivez postgresql:15/main (version 15 ou ultérieure) ou redis:default. Un pilote personnalisé exige une unité .service, sans unité secondaire.
+        [driver-option] PostgreSQL accepte les options synchronous (true ou false) et port ; Redis, aucune.
+        [max-lag] indiquez 0, ou de 1s à 10min.
+        [min-copies] elle ne peut pas dépasser le nombre de nœuds du service ; au-delà de 1, la réplication doit être synchrone.
+        [source] « replicas.source » doit désigner le nœud qui détient les données, et « only » doit l’inclure.
+        [not-replicated] indiquez un seul service répliqué. Pour les lister : sfha service list
+        [replicas-changed] le nom, l’unité et le pilote d’un service répliqué ne sont pas modifiables. Retirez d’abord le service.
+        [last-copy] un service répliqué n’aurait plus de copie à jour. Attendez-en une autre, ou utilisez : sfha failover SERVICE --to NŒUD --accept-loss
+        [needs-consent] lancez « sfha service add » sur le nœud qui détient les données ; la commande détaille les remplacements.
         [project] Compose est absent de ce nœud, ou ne peut pas lire le projet. Dans ce dossier, lancez : docker compose config
         [without-agent] seuls les agents OCF ont des paramètres, comme ocf:heartbeat:Filesystem.
         [agent-parameter] aucun agent ne peut avoir ce paramètre, ou sa valeur est trop longue.
@@ -632,6 +646,7 @@ error-config-changed = La configuration a changé entre-temps{ $revision ->
     }.
     .next = Relisez-la, puis recommencez.
 error-already-so = { $what ->
+        [in-sync] Cette copie est déjà à jour.
         [stopped] L’arrêt de ce service est déjà demandé.
         [started] Aucun opérateur n’a arrêté ce service. Après un échec, utilisez : sfha service cleanup
         [not-running] Ce service ne tourne pas. Pour en voir la raison : sfha status
@@ -681,6 +696,15 @@ error-not-found = { $kind ->
         [interface] « ip link » liste les interfaces de ce nœud.
        *[other] « sfha status » affiche les ressources du cluster.
     }
+error-needs-three-nodes = La réplication de { $name } exige trois nœuds : la majorité des disques doit enregistrer les copies à jour, et un qdevice ne stocke rien.
+    .bare = Un service répliqué exige trois nœuds : la majorité des disques doit enregistrer les copies à jour, et un qdevice ne stocke rien.
+    .next = Ajoutez un troisième nœud (sfha mesh token). Avec --only, il n’a pas besoin de la base.
+error-not-in-sync = { $resource } n’a pas basculé : il peut manquer des écritures à l’autre copie.
+    .bare = Le service n’a pas basculé : il peut manquer des écritures à l’autre copie.
+    .next = Réessayez quand elle sera à jour : sfha service list
+error-not-replicable = Prise en charge de { $name } impossible sur ce nœud : { $problem }.
+    .bare = Prise en charge de la base impossible sur ce nœud.
+    .next = Rien n’a été modifié. Le serveur doit tourner sur le nœud où vous lancez cette commande.
 error-unit-missing = L’unité de { $name } est absente ou masquée sur { $node }.
     .bare = L’unité de ce service est absente ou masquée sur le nœud voulu.
 error-already-exists = { $kind ->
@@ -1034,6 +1058,7 @@ cmd-service-remove = Retirer un service du cluster
 cmd-service-stop = Arrêter un service jusqu’à nouvel ordre
 cmd-service-start = Démarrer un service arrêté
 cmd-service-restart = Redémarrer un service sur son nœud
+cmd-service-rebuild = Remplacer les données d’un nœud par celles du primaire
 cmd-service-cleanup = Oublier les échecs d’un service et le redémarrer
 cmd-standby = Mettre un nœud en veille : ses ressources basculent
 cmd-unstandby = Remettre un nœud en service
@@ -1099,16 +1124,18 @@ arg-vip = Nom de la VIP
 arg-vip-address = Adresse ; avec --via dns, un nom DNS
 arg-vip-interface = Interface [défaut : selon le réseau de l’adresse]
 arg-service = Nom du service
-arg-service-unit = Unité systemd, compose:DOSSIER ou ocf:heartbeat:…
+arg-service-unit = Unité, compose:…, postgresql:…, redis:… ou ocf:…
 arg-service-standby-unit = Unité des autres nœuds, par exemple un réplica
 arg-service-prefer = Nœuds préférés, par ordre de préférence
 arg-only = Seuls nœuds autorisés
 arg-service-with = Le démarrer après ceux-ci, sur leur nœud
 arg-service-critical = Le basculer s’il échoue [défaut : yes]
 arg-service-restarts = Redémarrages sur place avant la bascule [défaut : 2]
+arg-rebuild-node = Nœud dont les données sont mises de côté
+arg-accept-loss = Promouvoir une copie qui n’est pas à jour
 arg-service-start-timeout = Délai maximal de démarrage [défaut : 30s]
 arg-service-stop-timeout = Délai maximal d’arrêt, avant SIGKILL [défaut : 20s]
-arg-service-parameter = Paramètre de l’agent OCF, non secret
+arg-service-parameter = Paramètre de l’agent ou du pilote, non secret
 arg-service-cut-off-timeout = Délai avant SIGKILL sur un nœud isolé [défaut : 1500ms]
 arg-wait = Attendre au plus cette durée que tout aille bien
 arg-mixed-versions = Pendant une mise à jour : les versions peuvent différer
@@ -1229,6 +1256,9 @@ not-ready-remedy = { $reason ->
         [no-docker] Installez-y Docker, ou démarrez-le : systemctl restart docker
         [no-project] Dans ce dossier, lancez : docker compose config
         [no-image] Téléchargez-la sur ce nœud : docker pull { $name }
+        [not-in-sync] Si le retard persiste, consultez le journal de la base sur ce nœud.
+        [other-settings] Alignez-les sur tous les nœuds (PostgreSQL : pg_hba.conf, pg_ident.conf), puis rechargez.
+        [too-few-nodes] Il faut trois nœuds, et plus de copies à jour que min_copies.
         [check-pending] Détails : sfha health
         [no-interface] Ajoutez l’interface, ou modifiez « interface » dans config.yml.
         [no-link] Vérifiez le câble et le port du commutateur.
@@ -1251,6 +1281,9 @@ lacks-standby-unit = unité secondaire { $name } en échec
 lacks-success = échec récent
 lacks-disk = disque plein ou défaillant
 lacks-guard = sfha-guard arrêté
+lacks-copy = copie non à jour
+lacks-settings = règles d’accès différentes de celles du primaire
+lacks-nodes = il resterait trop peu de nœuds ou de copies
 lacks-permission = absent de « only »
 lacks-docker = Docker sans réponse
 lacks-project = pas de projet Compose valide dans { $name }
@@ -1274,6 +1307,7 @@ problem-apart = à séparer de { $names }
 problem-unhealthy = contrôle de santé en échec
 problem-not-recorded = trop peu de nœuds peuvent enregistrer son démarrage ; vérifiez leurs démons et leurs disques
 problem-standby-unit-runs = impossible d’y arrêter son unité secondaire
+problem-writes-wait = écritures bloquées, une copie manque
 problem-invalid-setting = réglage absent ou invalide dans config.yml
 problem-internal = erreur interne (sfha logs)
 problem-fence-unconfirmed = extinction non confirmée
@@ -1514,6 +1548,8 @@ finding-bad-fingerprint = « { $value } » n’est pas une empreinte SHA-256.
     .next = 64 chiffres hexadécimaux, avec ou sans « : », comme dans « pvenode cert info ».
 finding-bad-agent = « { $value } » n’est pas le nom d’un agent de fencing.
     .next = Par exemple : fence_ipmilan. Pour lister les agents installés : ls /usr/sbin/fence_*
+finding-bad-driver = « { $value } » n’est pas un pilote.
+    .next = Indiquez postgresql, redis, ou le chemin absolu d’un programme.
 finding-bad-resource-agent = « { $value } » n’est pas le nom d’un agent OCF.
     .next = Par exemple : heartbeat:Filesystem. Pour lister les agents installés : ls /usr/lib/ocf/resource.d/*
 finding-shared-secret = { $name } : un secret ne peut pas être dans la configuration partagée par tous les nœuds.
@@ -1707,6 +1743,8 @@ event-node-outdated = L’état de { $node } date d’avant l’arrivée d’aut
 event-disk-failed = { $node } ne peut pas enregistrer l’état du cluster.
 event-disk-stalled = Le disque de { $node } ne répond plus.
 event-disk-recovered = { $node } peut de nouveau enregistrer l’état du cluster.
+event-copy-stale = La copie de { $name } sur { $node } n’est plus à jour.
+event-copy-in-sync = La copie de { $name } sur { $node } est à jour.
 event-only-relay = Si { $node } tombe en panne, d’autres nœuds perdent leur seul relais.
 event-single-point-over = Le cluster tolère de nouveau la panne de { $node }.
 event-daemon-lost = { $how ->
@@ -2912,3 +2950,61 @@ hint-carrier-server = { $via ->
        *[other] Adresse IP publique de ce serveur
     }
 wrong-record = Ce n’est pas un nom DNS.
+
+## Services répliqués
+
+copy-line = { $name } sur { $node } : { $state }.
+copy-state = { $state ->
+        [primary] primaire
+        [following] réplica
+        [waiting] réplica sans primaire
+        [starting] démarrage
+        [stopped] arrêté
+        [outdated] à reconstruire
+        [rebuilding] reconstruction
+        [foreign] autres données
+        [failed] en échec
+       *[unknown] sans réponse
+    }
+copy-in-sync = à jour
+copy-stale = { $since ->
+        [none] pas à jour
+       *[other] plus à jour depuis { $since }
+    }
+copy-lag = retard de { $time }
+copy-progress = Copie vers { $node } : { $percent } %
+copy-accept-loss = Si aucune copie à jour ne peut revenir, renoncez aux dernières écritures : sfha failover { $name } --to NŒUD --accept-loss
+copy-replace = Pour mettre de côté les données de { $node } et copier celles du primaire : sfha service rebuild { $name } { $node }
+copies-missing = { $name } est configuré, mais ses copies ne sont pas toutes prêtes.
+copies-missing-next = Le cluster continue ses tentatives. Pour les suivre : sfha service list
+driver-problem = { $problem ->
+        [not-installed] serveur non installé, ou instance inconnue ; installez-le, ou omettez ce nœud dans « only »
+        [not-running] le serveur ne tourne pas
+        [timed-out] délai de réponse dépassé
+        [killed] le pilote a été tué
+        [stop-failed] impossible d’arrêter le serveur
+        [bad-position] le pilote doit afficher IDENTITÉ NOMBRE
+        [not-connected] pas de connexion au primaire
+        [incomplete] données incomplètes
+        [no-space] place insuffisante pour une nouvelle copie ; libérez de l’espace disque
+        [other-data] ces données ne sont pas celles du service
+        [is-replica] c’est le réplica d’un autre serveur ; promouvez-le d’abord
+        [layout] les tablespaces ne sont pas pris en charge, ni un lien ou un point de montage comme répertoire de données ou pg_wal ; le répertoire parent doit appartenir à postgres
+        [overridden] conservez include_dir (conf.d) et le hba_file par défaut, et retirez vos réglages de réplication (synchronous_standby_names, primary_*, recovery_min_apply_delay)
+        [unsafe-settings] risque de perte d’écritures ; activez fsync, full_page_writes et synchronous_commit, avec max_wal_senders à 4 au moins
+        [local-only] Redis n’accepte que les clients locaux ; réglez bind et requirepass dans sa configuration, puis redémarrez-le
+       *[other] { $problem }
+    }
+plan-database = { $unit } sur { $node } devient le primaire. Il redémarre une fois ; ensuite, seul sfha y autorise les écritures.
+plan-postgresql = Il écoutera sur toutes les adresses et recevra le rôle sfha_replication, des lignes dans pg_hba.conf et le fichier conf.d/zz-sfha.conf. Sa configuration sera copiée sur les autres nœuds.
+plan-redis = Sa réplication est asynchrone : une panne peut faire perdre les dernières écritures.
+plan-copies = Sur { $nodes }, { $unit } est arrêté et remplacé par une copie. Les données en place sont mises de côté (*.sfha-old-DATE), maintenant et à chaque nouvelle copie.
+ask-database = Répliquer cette base ?
+ask-rebuild = Remplacer les données de { $name } sur { $node } par une copie du primaire ? Elles seront mises de côté, sans être supprimées.
+ask-accept-loss = { $since ->
+        [none] Les données de { $node } deviennent celles de { $name }. Toute écriture peut y manquer, et il peut s’agir d’une autre base.
+       *[other] La copie de { $node } devient le primaire de { $name }. Les écritures depuis { $since } peuvent être perdues.
+    } Les autres copies qui diffèrent seront mises de côté.
+done-released = Le dernier primaire tourne en serveur autonome. Les réplicas sont arrêtés et conservent leurs données.
+concern-releasing = { $name } a été retiré, mais son serveur est encore en lecture seule ou arrêté sur { $nodes }.
+releasing-next = Le cluster continue ses tentatives. Pour connaître la cause, lancez sur ce nœud : sfha logs

@@ -4,6 +4,7 @@ pub mod carriers;
 pub mod child;
 pub mod compose;
 pub mod disk;
+pub mod driver;
 pub mod fencing;
 pub mod metadata;
 pub mod nonlocal;

@@ -10,8 +10,8 @@ use anyhow::{Context as _, bail};
 use clap::{Parser, Subcommand};
 use sd_notify::NotifyState;
 use serde::Serialize;
-use sfha_daemon::actuators::compose;
 use sfha_daemon::actuators::services::{self, Kept};
+use sfha_daemon::actuators::{compose, driver};
 use sfha_daemon::clock;
 use sfha_daemon::control::control_socket;
 use sfha_daemon::control::daemon::Daemon;
@@ -69,6 +69,10 @@ enum Action {
     Hosts,
     /// Run or end the containers of a Compose project (the commands of sfha-compose@.service).
     Compose { step: compose::Step, unit: String },
+    /// Call the built-in driver of a unit of PostgreSQL or Redis.
+    Driver { verb: sfha_drivers::Verb, unit: String },
+    /// Run the calls of a driver for the daemon (the command of sfha-driver-NAME.service).
+    RunDriver,
     /// Print all files of this node as JSON, keys included, for `sfha backup`.
     Backup,
     /// Restore a backup from standard input. Stops this node's daemon and Corosync.
@@ -127,6 +131,8 @@ fn main() -> ExitCode {
         }),
         Some(Action::Hosts) => hosts_file::update(&Paths::system()).map_err(Into::into),
         Some(Action::Compose { step, unit }) => run(compose::execute(step, &unit)),
+        Some(Action::Driver { verb, unit }) => return call_driver(verb, &unit),
+        Some(Action::RunDriver) => run(driver::serve()),
         Some(Action::Backup) => run(async { print(&archive::make(&Paths::system())) }),
         Some(Action::Restore { name, alone }) => run(restore(name, alone)),
         Some(Action::Report { file }) => {
@@ -159,6 +165,12 @@ fn show(outcome: anyhow::Result<String>) -> ExitCode {
             ExitCode::FAILURE
         }
     }
+}
+
+/// The daemon reads the last line of the error output.
+fn call_driver(verb: sfha_drivers::Verb, unit: &str) -> ExitCode {
+    let status = disable_dumps().and_then(|()| sfha_drivers::run(verb, unit));
+    status.inspect_err(|error| eprintln!("{error:#}")).map_or(ExitCode::FAILURE, ExitCode::from)
 }
 
 /// Limits the free memory that glibc keeps (mallopt(3)).

@@ -33,6 +33,7 @@ const CORE: &[&str] = &[
     "state",
     "probing",
     "carrier",
+    "driver",
     "agreement",
     "fencing",
     "event",

@@ -105,6 +105,8 @@ pub enum FindingCode {
     BadAgent,
     /// Not the name of an OCF resource agent. Details: `value`.
     BadResourceAgent,
+    /// Not the driver of a replicated service. Details: `value`.
+    BadDriver,
     /// A secret in the part that is shared with all nodes. Details: `name`.
     SharedSecret,
     /// A placeholder in a URL or body of the fencing webhook without a value. Details: `name`, `nodes` (those without

@@ -57,6 +57,12 @@ pub enum ErrorCode {
     NotFound,
     /// The unit of a service is missing or masked on a node. Details: `name` (the service), `node`.
     UnitMissing,
+    /// A replicated service needs three nodes. Details: `name`.
+    NeedsThreeNodes,
+    /// The service cannot move: the other copy may lack writes. Details: `resource`.
+    NotInSync,
+    /// A driver cannot take a database over. Details: `name` (its unit), `problem`.
+    NotReplicable,
     /// The name or address is already in use. Details: `kind`, `name`, `by`.
     AlreadyExists,
     /// Services go with the resource. Details: `name`, `by` (names, separated by commas).
@@ -237,6 +243,8 @@ impl ErrorCode {
             | Self::AlreadyExists
             | Self::StillNeeded
             | Self::NoCandidate
+            | Self::NeedsThreeNodes
+            | Self::NotInSync
             | Self::KeptApart
             | Self::NotServed
             | Self::NeedsAllNodes
@@ -261,6 +269,7 @@ impl ErrorCode {
             | Self::Internal
             | Self::NotFound
             | Self::UnitMissing
+            | Self::NotReplicable
             | Self::StopFailed
             | Self::CorosyncMissing
             | Self::CorosyncFailed

@@ -269,6 +269,9 @@ event_kinds! {
     ServiceStopped: Warning,
     /// `detail`: the error code, or the number of failures.
     ServiceFailed: Critical,
+    /// The copy of the replicated service `resource` on `node` has left those in sync. `detail`: its state.
+    CopyStale: Warning,
+    CopyInSync: Info,
     /// `detail`: the error code.
     CheckFailed: Critical,
     CheckRecovered: Info,

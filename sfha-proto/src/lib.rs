@@ -26,6 +26,7 @@ pub mod history;
 pub mod mesh;
 pub mod message;
 pub mod readiness;
+pub mod replication;
 pub mod safety;
 pub mod secret;
 pub mod simulate;

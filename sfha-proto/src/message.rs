@@ -390,7 +390,7 @@ pub struct ServiceAddParams {
     /// Stop timeout, in milliseconds; then its processes are killed.
     #[serde(default)]
     pub stop_timeout_ms: Option<u64>,
-    /// Parameters of an OCF agent, if `unit` is one: `ocf:heartbeat:Filesystem`.
+    /// Parameters of an OCF agent, if `unit` is one: `ocf:heartbeat:Filesystem`. Or the options of a driver.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub parameters: BTreeMap<String, String>,
     /// Longest time that it runs on a node that is cut off, in milliseconds.
@@ -400,6 +400,9 @@ pub struct ServiceAddParams {
     /// A unit for all other nodes.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub standby_unit: Option<String>,
+    /// Required for `postgresql:` and `redis:`: what the other nodes have of that database may be moved aside.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub replace_copies: bool,
 }
 
 /// Parameters of `standby` and `unstandby`.

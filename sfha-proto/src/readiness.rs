@@ -44,6 +44,12 @@ codes! {
         NoImage = "no-image",
         /// The standby unit of the service has failed there.
         StandbyUnit = "standby-unit",
+        /// Its copy of a replicated service may lack writes, or does not work.
+        NotInSync = "not-in-sync",
+        /// Its copy admits other clients than the primary does.
+        OtherSettings = "other-settings",
+        /// Without the primary, too few nodes would be left to record a promotion, or too few copies for `min_copies`.
+        TooFewNodes = "too-few-nodes",
         /// The resource has failed there, and is not tried again yet.
         Failed = "failed",
         /// Its disk is full, read-only or stalled.

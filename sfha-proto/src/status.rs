@@ -10,6 +10,7 @@ use crate::config::FileState;
 use crate::fencing::FencingSummary;
 use crate::mesh::{LinkStatus, MeshStatus};
 use crate::readiness::NotReady;
+use crate::replication::CopyStatus;
 use crate::safety::Safety;
 
 mod codes;
@@ -61,6 +62,9 @@ pub struct ClusterStatus {
     /// The secrets are being renewed: the nodes that the present step waits for.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub rotating_secrets: Option<Vec<String>>,
+    /// Replicated services that were removed, and the nodes that still have sfha's settings for them.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub releasing: BTreeMap<String, Vec<String>>,
     /// Corosync's timeouts.
     #[serde(default)]
     pub detection: Option<Detection>,
@@ -363,12 +367,25 @@ pub struct ServiceStatus {
     /// Nodes that get it last, because they were away or their standby unit failed.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub behind: Vec<String>,
+    /// Only of a replicated service: the nodes that have every acknowledged write, the primary included.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub in_sync: Option<Vec<String>>,
+    /// The copies of a replicated service.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub copies: Vec<CopyStatus>,
     /// What it waits for before it starts.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub waits_for: Option<WaitsFor>,
     /// Until when, as Unix time in milliseconds; absent if that does not depend on time.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub waits_until: Option<i64>,
+}
+
+impl ServiceStatus {
+    #[must_use]
+    pub fn is_in_sync(&self, node: &str) -> bool {
+        self.in_sync.iter().flatten().any(|other| other == node)
+    }
 }
 
 /// What may still run of a service after a failed stop.

@@ -39,6 +39,23 @@ tests:
             exp_annotations: {summary: "Cluster prod would not survive the failure of a"}
   - interval: 10s
     input_series:
+      - {series: 'sfha_copy_in_sync{cluster="prod",instance="b",service="db",node="a"}', values: "1x5 0x60"}
+      - {series: 'sfha_writes_wait{cluster="prod",instance="b",service="db"}', values: "0x5 1x60"}
+    alert_rule_test:
+      - {alertname: SfhaCopyStale, eval_time: 5m, exp_alerts: []}
+      - alertname: SfhaCopyStale
+        eval_time: 9m
+        exp_alerts:
+          - exp_labels: {severity: warning, cluster: prod, service: db, node: a}
+            exp_annotations: {summary: "The copy of db on a is out of sync"}
+      - {alertname: SfhaWritesWait, eval_time: 1m, exp_alerts: []}
+      - alertname: SfhaWritesWait
+        eval_time: 4m
+        exp_alerts:
+          - exp_labels: {severity: critical, cluster: prod, service: db}
+            exp_annotations: {summary: "Writes to db wait for a missing copy"}
+  - interval: 10s
+    input_series:
       - {series: 'sfha_quorate{cluster="prod",instance="a"}', values: "1x5 0x30"}
     alert_rule_test:
       - {alertname: SfhaNoQuorum, eval_time: 50s, exp_alerts: []}

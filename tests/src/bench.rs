@@ -6,6 +6,7 @@
 
 mod alarms;
 mod console;
+mod databases;
 mod decisions;
 mod holding;
 mod keepalived;
@@ -33,7 +34,7 @@ use nix::unistd::Pid;
 use crate::cluster::{Cluster, MAX_WAIT, Usage, usage};
 use crate::lab::{AddressWatcher, Lab, ProbeReport, Prober, WatchReport};
 
-pub use page::write;
+pub use page::{write, write_databases};
 pub use report::{Limit, Report};
 pub use series::Series;
 
@@ -57,6 +58,8 @@ pub enum Part {
     Faults,
     /// A service and its VIP after a power cut: by profile, with fencing, and with Pacemaker's defaults.
     Services,
+    /// PostgreSQL, beside Patroni.
+    Databases,
     /// Planned moves of one and of many addresses, and a holder that is cut off and lives.
     Holding,
     /// Sixteen nodes: joins and new keys.
@@ -79,6 +82,7 @@ pub fn run(plan: Plan, parts: &[Part]) -> (Report, Result<()>) {
     let outcome = parts.iter().try_for_each(|part| match part {
         Part::Faults => faults(plan, &mut report),
         Part::Services => services::run(plan, &mut report),
+        Part::Databases => databases::run(plan, &mut report),
         Part::Holding => holding::run(plan, &mut report),
         Part::Scale => scale::run(plan, &mut report),
         Part::Peers => peers::run(plan, &mut report),

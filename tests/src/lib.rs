@@ -5,6 +5,8 @@ pub mod bench;
 #[cfg(feature = "tools")]
 pub mod chaos;
 pub mod cluster;
+#[cfg(feature = "tools")]
+pub mod database;
 pub mod demo;
 #[cfg(feature = "schemas")]
 pub mod documents;

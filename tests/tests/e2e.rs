@@ -81,6 +81,8 @@ mod observability;
 mod ocf;
 #[path = "e2e/one_resource.rs"]
 mod one_resource;
+#[path = "e2e/postgresql.rs"]
+mod postgresql;
 #[path = "e2e/qdevice.rs"]
 mod qdevice;
 #[path = "e2e/quick_start.rs"]
@@ -91,6 +93,8 @@ mod readiness;
 mod recipes;
 #[path = "e2e/recordings.rs"]
 mod recordings;
+#[path = "e2e/redis.rs"]
+mod redis;
 #[path = "e2e/refusals.rs"]
 mod refusals;
 #[path = "e2e/removal.rs"]

@@ -22,6 +22,7 @@ mod hooks;
 mod local;
 pub mod providers;
 mod qdevice;
+mod replicas;
 mod services;
 pub mod stonith;
 mod vips;

@@ -14,6 +14,7 @@ use crate::carrier;
 use crate::config::fencing_settings::Level;
 use crate::config::provider::Target;
 use crate::config::resources::{Service, Vip};
+use crate::driver::{Context, Step};
 use crate::fencing::{PowerCall, RunId};
 use crate::ids::{ActionId, NodeId};
 use crate::probing::notice::{Handover, Presence, RingNotice};
@@ -84,6 +85,11 @@ pub enum Action {
     StartStandbyUnit { id: ActionId, name: String, service: Service },
     /// Stop the standby unit of a service, which is the unit of `service` here. Outcomes as for `StopService`.
     StopStandbyUnit { id: ActionId, name: String, service: Service },
+    /// Give the running unit of a replicated service a lease, and have its driver lead. Outcomes as for `StartService`.
+    /// `StopService` ends it.
+    Promote { id: ActionId, name: String, service: Service, context: Box<Context> },
+    /// Carry out a step on this node's copy of a replicated service. Answered by `CopyAnswered`, unless a stop ends it.
+    Copy { id: ActionId, name: String, service: Service, step: Step, context: Box<Context> },
     /// This node has lost quorum: renew no lease of a service any more. Services started later get new ones.
     EndLeases,
     /// Write to disk which units the guard covered when they last ran. Nothing waits for it.

@@ -7,4 +7,5 @@ pub mod leases;
 pub mod ledger;
 pub mod message;
 pub mod placement;
+pub mod replication;
 pub mod sync;

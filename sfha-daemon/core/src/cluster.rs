@@ -16,7 +16,7 @@
 //! | `ledger` | who may hold which resource |
 //! | `dirty` | resources that have to be checked again |
 //! | `takeovers`, `last_leases` | lost nodes, and when their resources may be taken |
-//! | `held`, `expected`, `carriers`, `impairments`, `leases`, `handovers`, `services`, `standby_units`, `runs` | resources on this node |
+//! | `held`, `expected`, `carriers`, `impairments`, `leases`, `handovers`, `services`, `standby_units`, `runs`, `replication` | resources on this node |
 //! | `requests`, `moves`, `announcements`, `disk` | requests and commands in progress |
 //! | `duties`, `removal`, `fencing`, `leaving` | work for the whole cluster, and this node's own end |
 
@@ -49,6 +49,7 @@ mod provisional;
 mod readiness;
 mod removal;
 mod replica;
+mod replication;
 mod requests;
 mod ring_check;
 mod roles;
@@ -102,6 +103,7 @@ use outbox::Outbox;
 use readiness::Conditions;
 use removal::Removal;
 use replica::Replica;
+use replication::Replication;
 use requests::Requests;
 use roles::StandbyUnits;
 use rounds::Rounds;
@@ -167,6 +169,7 @@ pub struct Cluster {
     services: LocalServices,
     standby_units: StandbyUnits,
     runs: Runs,
+    replication: Replication,
     requests: Requests,
     moves: Moves,
     announcements: Announcements,
@@ -206,6 +209,7 @@ impl Cluster {
             services: LocalServices::default(),
             standby_units: StandbyUnits::default(),
             runs: Runs::default(),
+            replication: Replication::default(),
             requests: Requests::default(),
             moves: Moves::default(),
             announcements: Announcements::default(),
@@ -262,6 +266,7 @@ impl Cluster {
             Event::UnitChanged { name, state: UnitState::Died } => self.unit_died(&name, now),
             Event::UnitChanged { name, state } => self.unit_changed(&name, state),
             Event::StandbyUnitChanged { name, state } => self.standby_unit_changed(&name, state, now),
+            Event::CopyAnswered { id, name, answer } => self.copy_answered(id, &name, answer, now),
             Event::StopFailed { name, remains } => self.services.findings.set_remains(name, remains),
             Event::LeftBehind { name, service } => self.held.left_behind(name, *service, now),
             Event::LastLeases { leases } => self.last_leases.read(leases),

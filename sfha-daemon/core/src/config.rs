@@ -6,6 +6,7 @@ pub mod ocf;
 pub mod placeholders;
 pub mod provider;
 pub mod qdevice;
+pub mod replicas;
 pub mod resources;
 pub mod route;
 

@@ -12,6 +12,7 @@ use crate::agreement::leases::UnitLeases;
 use crate::agreement::message::GroupMessage;
 use crate::carrier;
 use crate::config::resources::Service;
+use crate::driver;
 use crate::fencing::{Outcome as FencingOutcome, RunId};
 use crate::ids::{ActionId, Member, NodeId, Ring};
 use crate::probing::notice::{Handover, Presence, RingNotice};
@@ -178,6 +179,8 @@ pub enum Event {
     UnitChanged { name: String, state: UnitState },
     /// The same for the standby unit of a service.
     StandbyUnitChanged { name: String, state: UnitState },
+    /// A step on the copy of a replicated service has ended, or reports its progress.
+    CopyAnswered { id: ActionId, name: String, answer: driver::Answer },
     /// Why the stop of a service fails. Sent before the outcome of the action.
     StopFailed { name: String, remains: Remains },
     /// An earlier daemon could not stop this service. Sent before `Connected`.

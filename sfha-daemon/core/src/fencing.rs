@@ -357,7 +357,7 @@ impl Fencing {
         self.status_problems.clear();
     }
 
-    fn wall(&self, now: Time) -> i64 {
+    pub(crate) fn wall(&self, now: Time) -> i64 {
         self.clock.map_or(0, |(told, wall)| wall + i64::try_from(now.since(told).as_secs()).unwrap_or(0))
     }
 

@@ -36,6 +36,7 @@ pub mod agreement;
 pub mod carrier;
 pub mod cluster;
 pub mod config;
+pub mod driver;
 pub mod event;
 pub mod fencing;
 pub mod health;

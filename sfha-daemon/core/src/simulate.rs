@@ -46,8 +46,16 @@ const MAX_TURNS: u32 = 1_000_000;
 const OPERATOR: &str = "simulate";
 
 /// Deadlines that recur for ever or are far in the future: with only these left, a cluster has settled.
-const RECURRING_DEADLINES: [&str; 7] =
-    ["carrier", "retry-unable", "failure-expiry", "stray", "release-retry", "tell-excluded", "survey"];
+const RECURRING_DEADLINES: [&str; 8] = [
+    "copy-check",
+    "carrier",
+    "retry-unable",
+    "failure-expiry",
+    "stray",
+    "release-retry",
+    "tell-excluded",
+    "survey",
+];
 
 /// Simulates the events one after the other; each comes with its original text. `None` as soon as `has_time` returns
 /// `false`.

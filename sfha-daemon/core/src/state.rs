@@ -24,6 +24,7 @@ use crate::config::qdevice::{DeviceCertificate, Qdevice};
 use crate::config::resources::{Configured, Constraint, DEFAULT_PRIORITY, HealthCheck, Policy, Service, Vip};
 use crate::ids::NodeId;
 use crate::state::fencing_state::FencingState;
+use crate::state::in_sync::{Record, Retired};
 use crate::state::last_run::LastRun;
 use crate::state::rotation::Rotation;
 use crate::state::secrets::Secrets;
@@ -35,6 +36,7 @@ pub mod device;
 pub mod fencing_command;
 pub mod fencing_state;
 pub mod format;
+pub mod in_sync;
 pub mod last_run;
 pub mod links;
 pub mod mesh;
@@ -156,6 +158,11 @@ pub struct ClusterState {
     /// By service.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub last_runs: BTreeMap<String, LastRun>,
+    /// By replicated service.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub copies: BTreeMap<String, Record>,
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub retired: BTreeMap<String, Retired>,
     #[serde(default, skip_serializing_if = "Secrets::is_default")]
     pub secrets: Secrets,
     /// Nodes keep the cluster's [`names`] in `/etc/hosts`.
@@ -320,6 +327,8 @@ impl ClusterState {
             fencing: FencingState::default(),
             providers: Providers::new(),
             last_runs: BTreeMap::new(),
+            copies: BTreeMap::new(),
+            retired: BTreeMap::new(),
             secrets: Secrets::default(),
             hosts: false,
         };

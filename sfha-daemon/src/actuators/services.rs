@@ -15,24 +15,30 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::convert::Infallible;
-use std::sync::Mutex;
+use std::path::PathBuf;
+use std::sync::{Arc, Mutex};
 use std::time::{Duration, SystemTime};
 
 use sfha_core::config::is_probed;
 use sfha_core::config::ocf::agent_of;
 use sfha_core::config::resources::Service;
+use sfha_core::driver::{Context, Step};
 use sfha_core::{ActionId, ClusterState, Event};
 use sfha_proto::status::ResourceProblem;
 use tokio::sync::{mpsc, watch};
+use tokio::task::AbortHandle;
 use tracing::{info, warn};
 
 use crate::actuators::compose::Project;
+use crate::actuators::driver::Driver;
 use crate::actuators::ocf;
 use crate::clock;
 use crate::error::describe;
 use crate::io::systemd::Systemd;
 use crate::lock::lock;
+use crate::storage::keyring::Keyring;
 
+mod copies;
 pub mod kept;
 pub mod killable;
 mod leases;
@@ -65,8 +71,9 @@ const SUPERSEDED: &str = "superseded";
 /// Outcome of a probe that cannot rule out that the service runs.
 const MAY_RUN: &str = "may-run";
 
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug)]
 enum Job {
+    Promote(Box<Context>),
     Start,
     Stop,
     Restart,
@@ -93,7 +100,8 @@ pub struct Services {
     leases: Leases,
     ordered: OrderedUnits,
     events: mpsc::UnboundedSender<Event>,
-    tasks: Mutex<BTreeMap<String, mpsc::UnboundedSender<ServiceRequest>>>,
+    secret: Keyring,
+    tasks: Mutex<BTreeMap<String, (Task, mpsc::UnboundedSender<ServiceRequest>)>>,
 }
 
 impl Services {
@@ -104,8 +112,9 @@ impl Services {
         leases: Leases,
         ordered: OrderedUnits,
         events: mpsc::UnboundedSender<Event>,
+        secret: Keyring,
     ) -> Self {
-        Self { systemd, kept, leases, ordered, events, tasks: Mutex::default() }
+        Self { systemd, kept, leases, ordered, events, secret, tasks: Mutex::default() }
     }
 
     /// The services that an earlier daemon could not stop. The core stops a standby unit before it relies on that.
@@ -124,6 +133,11 @@ impl Services {
             self.leases.want_guard(&self.systemd);
         }
         self.leases.set_alone(state.nodes.len() == 1);
+        let has_driver = |name: &str| state.is_replicated(name) || state.retired.contains_key(name);
+        lock(&self.tasks)
+            .iter()
+            .filter(|(name, _)| !has_driver(name))
+            .for_each(|(_, (task, _))| task.driver.dismiss());
     }
 
     /// Renews the leases of all services. `delay` is how late this happens.
@@ -146,6 +160,16 @@ impl Services {
         self.send(name, id, Job::Stop, service);
     }
 
+    /// Makes the running copy of a replicated service the primary.
+    pub fn promote(&self, id: ActionId, name: String, service: Service, context: Box<Context>) {
+        self.send(name, id, Job::Promote(context), service);
+    }
+
+    /// Carries out a step on the copy of a replicated service.
+    pub fn step(&self, id: ActionId, name: &str, service: Service, step: Step, context: Box<Context>) {
+        self.task(name).0.begin_step(id, step, service, context);
+    }
+
     /// Stops a service and starts it again.
     pub fn restart(&self, id: ActionId, name: String, service: Service) {
         self.send(name, id, Job::Restart, service);
@@ -166,26 +190,34 @@ impl Services {
 
     fn send(&self, name: String, id: ActionId, job: Job, service: Service) {
         let request = ServiceRequest { id, job, service, ends: self.leases.ends() };
-        let mut tasks = lock(&self.tasks);
-        let task = tasks.entry(name.clone()).or_insert_with(|| {
+        let (task, requests) = self.task(&name);
+        task.cancel_step();
+        if requests.send(request).is_err() {
+            warn!(service = name, "the task of this service has ended");
+        }
+    }
+
+    fn task(&self, name: &str) -> (Task, mpsc::UnboundedSender<ServiceRequest>) {
+        let start = || {
             let (requests, queue) = mpsc::unbounded_channel();
             let task = Task {
-                name: name.clone(),
+                name: name.to_owned(),
                 systemd: self.systemd.clone(),
                 kept: self.kept.clone(),
                 leases: self.leases.clone(),
                 ordered: self.ordered.clone(),
                 events: self.events.clone(),
+                driver: Arc::new(Driver::new(name.to_owned(), self.systemd.clone(), self.secret.clone())),
+                step: Arc::default(),
             };
-            tokio::spawn(task.run(queue));
-            requests
-        });
-        if task.send(request).is_err() {
-            warn!(service = name, "the task of this service has ended");
-        }
+            tokio::spawn(task.clone().run(queue));
+            (task, requests)
+        };
+        lock(&self.tasks).entry(name.to_owned()).or_insert_with(start).clone()
     }
 }
 
+#[derive(Debug, Clone)]
 struct Task {
     name: String,
     systemd: Systemd,
@@ -193,6 +225,9 @@ struct Task {
     leases: Leases,
     ordered: OrderedUnits,
     events: mpsc::UnboundedSender<Event>,
+    /// Only used for a replicated service, like the step that runs on its copy.
+    driver: Arc<Driver>,
+    step: Arc<Mutex<Option<AbortHandle>>>,
 }
 
 impl Task {
@@ -246,7 +281,8 @@ impl Task {
 
     async fn execute(&self, request: &ServiceRequest) -> Result<(), ResourceProblem> {
         let service = &request.service;
-        match request.job {
+        match &request.job {
+            Job::Promote(context) => self.promote(service, context, request.ends).await,
             Job::Start => self.start(service, request.ends).await,
             Job::Stop => self.stop(service).await,
             Job::Probe => self.probe(service).await,
@@ -258,7 +294,8 @@ impl Task {
         }
     }
 
-    async fn start(&self, service: &Service, ends: u64) -> Result<(), ResourceProblem> {
+    /// What has to be done before a service accepts work.
+    async fn list_and_lease(&self, service: &Service, ends: u64) -> Result<(), ResourceProblem> {
         let (name, mut ordered) = (&self.name, self.ordered.clone());
         let is_ordered = ordered.wait_for(|units| units.contains(&service.unit));
         if tokio::time::timeout(ORDER_TIMEOUT, is_ordered).await.is_err() {
@@ -274,15 +311,27 @@ impl Task {
         // A standby unit may go on without quorum. What the guard cannot end, or systemd does not describe, starts without
         // a lease, too.
         match killable::groups(&self.systemd, &service.unit).await {
-            Ok(Ok(groups)) if !is_standby(name) => self.leases.grant(service, groups, ends),
+            Ok(Ok(groups)) if !is_standby(name) => {
+                self.leases.grant(service, self.with_driver(service, groups), ends)
+            }
             _ => self.leases.clear(name, &service.unit),
         }
+        Ok(())
+    }
+
+    fn with_driver(&self, service: &Service, mut groups: Vec<PathBuf>) -> Vec<PathBuf> {
+        groups.extend(service.replicas.as_ref().and_then(|_| self.driver.group()));
+        groups
+    }
+
+    async fn start(&self, service: &Service, ends: u64) -> Result<(), ResourceProblem> {
+        self.list_and_lease(service, ends).await?;
         let limit = Duration::from_millis(service.start_timeout_ms);
         let began = SystemTime::now();
         unit::start(&self.systemd, &service.unit, limit)
             .await
             .inspect_err(|_| self.explain(service, began))?;
-        info!(service = name, unit = service.unit, "service started");
+        info!(service = self.name, unit = service.unit, "service started");
         Ok(())
     }
 
@@ -306,6 +355,12 @@ impl Task {
                 // Fails once the event loop has ended.
                 let _ = self.events.send(Event::StopFailed { name: self.name.clone(), remains });
             }
+            return Err(ResourceProblem::StopFailed);
+        }
+        if service.replicas.is_some()
+            && let Err(problem) = self.driver.end_call().await
+        {
+            warn!(service = self.name, %problem, "cannot end the driver");
             return Err(ResourceProblem::StopFailed);
         }
         self.leases.clear(&self.name, &service.unit);
@@ -367,7 +422,7 @@ impl Task {
                 reported = Some(gap);
             }
             match found {
-                Ok(groups) => self.leases.set_guarded(&self.name, service, groups),
+                Ok(groups) => self.leases.set_guarded(&self.name, service, self.with_driver(service, groups)),
                 // systemd may be about to restart the unit.
                 Err(Gap::NoProcesses) => self.leases.set_unguarded(&self.name),
                 Err(_) => self.leases.clear(&self.name, &service.unit),

@@ -8,7 +8,7 @@
 use std::collections::BTreeSet;
 
 use sfha_core::ClusterState;
-use sfha_core::config::resources::{Elsewhere, Service};
+use sfha_core::config::resources::Service;
 use tracing::{info, warn};
 
 use crate::engine::event_loop::CoreHandle;
@@ -44,7 +44,7 @@ pub async fn disable_new_units(systemd: Systemd, core: CoreHandle, joined: bool)
 }
 
 fn units(state: &ClusterState) -> BTreeSet<String> {
-    let services = state.services.values().filter(|service| service.elsewhere == Elsewhere::Stop);
+    let services = state.services.values().filter(|service| service.must_not_start_at_boot());
     services.flat_map(Service::units).cloned().collect()
 }
 

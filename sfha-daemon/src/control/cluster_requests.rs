@@ -6,17 +6,20 @@ use std::time::Duration;
 use ipnet::IpNet;
 use sfha_core::refusal::invalid;
 use sfha_core::state::command::bare_interface;
+use sfha_core::state::in_sync::CopyCommand;
 use sfha_core::{Command, NodeId};
 use sfha_proto::mesh::MeshStatus;
 use sfha_proto::message::{
     AutoRemoveParams, Credentials, EndpointParams, FailoverDone, FailoverParams, HostsParams, MtuParams,
-    NodeParams, PeerAddParams, RotateDone, RotateParams, SecretsRotated, VipAddParams, VipAnnounceParams,
-    VipsAnnounced,
+    NodeParams, PeerAddParams, RotateDone, RotateParams, SecretsRotated, ServiceAddParams, VipAddParams,
+    VipAnnounceParams, VipsAnnounced,
 };
+use sfha_proto::replication::CopyParams;
 use sfha_proto::status::ClusterStatus;
 use sfha_proto::{ErrorCode, Failure, SCHEMA};
 use tokio::time::Instant;
 
+use crate::actuators::services;
 use crate::background::members;
 use crate::control::hosts;
 use crate::io::systemd::Systemd;
@@ -100,6 +103,20 @@ pub fn add_vip(runtime: &Runtime, params: VipAddParams) -> Result<Command, Failu
     let address = network.map_err(|_| invalid("address", &address, "cidr"))?;
     let interface = interface.map(|interface| bare_interface(&interface).to_owned());
     runtime.core.state().with_only(Command::AddVip { name, address, interface }, only)
+}
+
+pub async fn add_service(runtime: &Runtime, params: ServiceAddParams) -> Result<(), Failure> {
+    let state = runtime.core.state();
+    let here = state.nodes.get(&runtime.node.me).ok_or(ErrorCode::NoDaemon)?;
+    runtime.core.propose(services::request::add(params, here).await?).await
+}
+
+pub fn change_copy(
+    runtime: &Runtime,
+    params: CopyParams,
+    change: fn(NodeId) -> CopyCommand,
+) -> Result<Command, Failure> {
+    Ok(Command::Copies { command: change(find_node(runtime, &params.node)?), service: params.name })
 }
 
 pub fn set_standby(runtime: &Runtime, params: NodeParams, standby: bool) -> Result<Command, Failure> {

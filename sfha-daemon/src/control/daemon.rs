@@ -247,6 +247,7 @@ fn blank_status(phase: Phase) -> ClusterStatus {
         left_ring: false,
         outdated: false,
         rotating_secrets: None,
+        releasing: Default::default(),
         mesh_detail: None,
     }
 }

@@ -350,6 +350,13 @@ impl EventLoop {
                 self.service_starts.begin(id, name.clone());
                 services.restart(id, name, service);
             }
+            Action::Promote { id, name, service, context } => {
+                self.service_starts.begin(id, name.clone());
+                services.promote(id, name, service, context);
+            }
+            Action::Copy { id, name, service, step, context } => {
+                services.step(id, &name, service, step, context)
+            }
             Action::StopService { id, name, service } => services.stop(id, name, service),
             Action::ProbeService { id, name, service } => services.probe(id, name, service),
             Action::ConfirmStopped { name } => services.confirm_stopped(&name),

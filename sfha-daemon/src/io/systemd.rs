@@ -11,6 +11,7 @@ use zbus_systemd::systemd1::{ManagerProxy, ServiceProxy, UnitProxy};
 mod jobs;
 mod parts;
 mod stopping;
+mod transient;
 pub mod watch;
 
 use jobs::Jobs;

@@ -13,7 +13,7 @@ use crate::storage::{files, store};
 pub type ClusterSecret = Secret<Vec<u8>>;
 
 /// The secret that this node uses, and the one before or after it. Clones share them.
-#[derive(Clone)]
+#[derive(Debug, Clone)]
 pub struct Keyring(Arc<Mutex<(ClusterSecret, Option<ClusterSecret>)>>);
 
 impl<T: Into<ClusterSecret>> From<T> for Keyring {

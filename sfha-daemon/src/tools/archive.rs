@@ -206,6 +206,7 @@ fn unpacked(name: &str, staged: &Paths, alone: bool) -> Result<Node, Failure> {
         .ok_or_else(|| files::invalid(Path::new(name), "config.yml is not in it"))?;
     // Some of these tokens may have been used or revoked since. The other nodes know which are still valid.
     node.state.invites.clear();
+    node.state.distrust_copies();
     if alone {
         make_alone(&mut node)?;
     }

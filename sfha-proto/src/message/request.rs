@@ -20,6 +20,7 @@ use crate::fencing::{
     FencingTestParams,
 };
 use crate::history::HistoryParams;
+use crate::replication::CopyParams;
 use crate::simulate::SimulateParams;
 
 /// A request as it is sent: `{"id":1,"method":"status","params":{}}`
@@ -151,6 +152,10 @@ requests! {
     SERVICE_START "service.start" ServiceStart(NameParams) -> "{}"
     /// Responds once the restart has begun.
     SERVICE_RESTART "service.restart" ServiceRestart(NameParams) -> "{}"
+    /// Lets a node move its data aside and copy that of the primary. The status shows the progress.
+    SERVICE_REBUILD "service.rebuild" ServiceRebuild(CopyParams) -> "{}"
+    /// Makes the copy of a node the only one in sync. The status shows its promotion.
+    SERVICE_ACCEPT_LOSS "service.accept_loss" ServiceAcceptLoss(CopyParams) -> "{}"
     /// A method of its own, because earlier versions would ignore the name and suspend the whole cluster.
     RESOURCE_MAINTENANCE "resource.maintenance" ResourceMaintenance(ResourceMaintenanceParams) -> "{}"
     STANDBY "standby" Standby(NodeParams) -> "{}"

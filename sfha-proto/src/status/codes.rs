@@ -51,6 +51,8 @@ codes! {
         NotRecorded = "not-recorded",
         /// The standby unit cannot be stopped.
         StandbyUnitRuns = "standby-unit-runs",
+        /// The primary runs, and acknowledges no write because copies are missing.
+        WritesWait = "writes-wait",
     }
 }
 
@@ -95,6 +97,10 @@ codes! {
         Fencing = "fencing",
         /// Another resource has to be active.
         Dependency = "dependency",
+        /// One of the named nodes, which have all writes; without names, an operator has to choose a copy.
+        CurrentCopy = "current-copy",
+        /// The promotion has to be on the disks of most nodes.
+        Record = "record",
         Maintenance = "maintenance",
     }
 }

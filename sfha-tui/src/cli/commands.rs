@@ -32,6 +32,7 @@ mod carriers;
 mod check;
 pub mod complete;
 mod config;
+mod copies;
 mod doctor;
 mod firewall;
 mod history;
@@ -192,9 +193,13 @@ async fn run_task(global: &Global, task: Option<Task>) -> Result<(), Problem> {
             };
             change(global, method::UNSTANDBY, &NodeParams { node }, done).await
         }
-        Task::Failover { from, to, names } => {
-            let names = names.into_iter().collect();
-            moves::failover(global, FailoverParams { from, to, names }).await
+        Task::Failover { from, to, names, accept_loss } => {
+            let params = FailoverParams { from, to, names: names.into_iter().collect() };
+            if accept_loss {
+                copies::accept_loss(global, params).await
+            } else {
+                moves::failover(global, params).await
+            }
         }
         Task::Maintenance { state, resource: Some(name), .. } => {
             let on = state == Switch::On;
@@ -267,8 +272,13 @@ async fn maintenance(global: &Global, on: bool, lasts: Option<Duration>) -> Resu
 
 /// A daemon before 0.3.0 ignores `only`, and would put the resource on any node.
 async fn check_only(global: &Global, only: &[String]) -> Result<(), Problem> {
-    if !only.is_empty() && is_before_third(&Connection::open(&global.socket).await?.greeting.sfha) {
-        let (text, next) = (t!("daemon-outdated", option = "--only"), t!("daemon-restart"));
+    if only.is_empty() { Ok(()) } else { check_version(global, "--only").await }
+}
+
+/// Refuses an option that a daemon before 0.3.0 would misread.
+async fn check_version(global: &Global, option: &str) -> Result<(), Problem> {
+    if is_before_third(&Connection::open(&global.socket).await?.greeting.sfha) {
+        let (text, next) = (t!("daemon-outdated", option = option), t!("daemon-restart"));
         return Err(Problem::local("daemon-outdated", 1, text, Some(next)));
     }
     Ok(())

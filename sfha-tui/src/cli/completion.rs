@@ -90,7 +90,8 @@ fn values(command: &str, arg: &Arg) -> Candidates {
         (_, "node" | "to" | "from" | "prefer" | "only") => Names::Nodes,
         ("vip remove" | "vip test", "name") | ("vip announce", "names") => Names::Vips,
         (
-            "service remove" | "service cleanup" | "service stop" | "service start" | "service restart",
+            "service remove" | "service cleanup" | "service stop" | "service start" | "service restart"
+            | "service rebuild",
             "name",
         ) => Names::Services,
         ("failover", "names") | (_, "with" | "resource") => Names::Resources,

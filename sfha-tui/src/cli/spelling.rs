@@ -85,6 +85,7 @@ pub fn service(name: String, unit: String) -> (String, String) {
     let is_unit = |text: &str| {
         text.starts_with("ocf:")
             || text.starts_with("compose:")
+            || sfha_core::config::replicas::Driver::with_unit(text).is_some()
             || UNIT_TYPES.iter().any(|end| text.ends_with(end))
     };
     let is_swapped = is_unit(&name) && !is_unit(&unit) && name.strip_suffix(".service") != Some(&unit);

@@ -81,6 +81,8 @@ pub enum Task {
         to: Option<String>,
         #[arg(value_name = t!("value-name"), num_args = 0.., help = t!("arg-failover-names"))]
         names: Vec<String>,
+        #[arg(long, requires_all = ["to", "names"], conflicts_with = "from", help = t!("arg-accept-loss"))]
+        accept_loss: bool,
     },
     Maintenance {
         #[arg(value_name = "on|off", help = t!("arg-on-off"))]
@@ -395,7 +397,6 @@ pub struct CarrierArgs {
 }
 
 #[derive(Debug, PartialEq, Eq, Subcommand)]
-#[expect(clippy::large_enum_variant, reason = "there is only one")]
 pub enum ServiceTask {
     List,
     Add {
@@ -447,6 +448,12 @@ pub enum ServiceTask {
     Restart {
         #[arg(value_name = t!("value-name"), help = t!("arg-service"))]
         name: String,
+    },
+    Rebuild {
+        #[arg(value_name = t!("value-name"), help = t!("arg-service"))]
+        name: String,
+        #[arg(value_name = t!("value-node"), help = t!("arg-rebuild-node"))]
+        node: String,
     },
     Cleanup {
         #[arg(value_name = t!("value-name"), help = t!("arg-service"))]

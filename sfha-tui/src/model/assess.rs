@@ -287,10 +287,20 @@ fn others(status: &ClusterStatus, found: &mut Vec<Concern>) {
         for text in words::remains::sentences(service) {
             push(found, &about, Tone::Bad, text);
         }
-        for (tone, text) in words::standby_units(service).into_iter().filter(|(tone, _)| *tone == Tone::Warn)
+        let copies = words::copies::lines(service, Timestamp::now());
+        for (tone, text) in
+            words::standby_units(service).into_iter().chain(copies).filter(|(tone, _)| *tone == Tone::Warn)
         {
             push(found, &about, tone, text);
         }
+    }
+    for (name, nodes) in &status.releasing {
+        push(
+            found,
+            &About::Cluster,
+            Tone::Warn,
+            t!("concern-releasing", name = name.as_str(), nodes = nodes.join(", ")),
+        );
     }
     let programs: BTreeMap<&str, &str> =
         status.nodes.iter().filter_map(|node| Some((node.name.as_str(), node.program.as_deref()?))).collect();
@@ -326,9 +336,17 @@ fn next_failure(status: &ClusterStatus, found: &mut Vec<Concern>) {
     let at_risk: BTreeSet<&str> = of_resources.flat_map(|point| &point.names).map(String::as_str).collect();
     for hindered in words::readiness::hindered(status.readiness()) {
         let counts = match hindered.reason {
-            Obstacle::NoLink | Obstacle::NoGateway | Obstacle::NoGuard => true,
+            Obstacle::NoLink
+            | Obstacle::NoGateway
+            | Obstacle::NoGuard
+            | Obstacle::OtherSettings
+            | Obstacle::TooFewNodes => true,
             // These have concerns of their own.
-            Obstacle::CheckFailed | Obstacle::Provider | Obstacle::StandbyUnit | Obstacle::Disk => false,
+            Obstacle::CheckFailed
+            | Obstacle::Provider
+            | Obstacle::StandbyUnit
+            | Obstacle::Disk
+            | Obstacle::NotInSync => false,
             // A node that only votes lacks units and interfaces on purpose.
             _ => hindered.resources.iter().any(|name| at_risk.contains(name)),
         };

@@ -11,7 +11,7 @@ use serde_json::{Map, Value};
 use crate::text::escape::visible;
 use crate::text::format::{self, moment};
 use crate::text::t;
-use crate::text::words::{carrier, readiness};
+use crate::text::words::{carrier, copies, readiness};
 
 /// The value of a detail that was not sent. Sentences have variants for it; one that would show it is replaced by its
 /// attribute `bare`.
@@ -44,6 +44,9 @@ pub fn arguments(details: &Map<String, Value>, code: &str) -> Arguments {
                 let (reason, about) = readiness::parse(text);
                 args.insert(Cow::Borrowed("remedy"), FluentValue::from(readiness::remedy(&reason, about)));
                 FluentValue::from(readiness::why(&reason, about))
+            }
+            Value::String(text) if name == "problem" && code == "not-replicable" => {
+                FluentValue::from(copies::problem(&text.as_str().into()))
             }
             Value::String(text) if name == "expired" => {
                 let expired = text.parse().map(|at| moment(at, Timestamp::now(), &format::zone()));
@@ -115,6 +118,7 @@ pub const DETAILS: &[&str] = &[
     "parameter",
     "path",
     "port",
+    "problem",
     "program",
     "reason",
     "remedy",

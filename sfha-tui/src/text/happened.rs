@@ -159,6 +159,8 @@ fn fact(event: &HistoryEvent) -> String {
             t!("event-service-failed-why", name = name, node = node, why = words::problem(&detail.into()))
         }
         EventKind::ServiceFailed => t!("event-service-failed", name = name, node = node),
+        EventKind::CopyStale => t!("event-copy-stale", name = name, node = node),
+        EventKind::CopyInSync => t!("event-copy-in-sync", name = name, node = node),
         EventKind::CheckFailed => t!("event-check-bad", name = name),
         EventKind::CheckRecovered => t!("event-check-good", name = name),
         _ => fact_of_nodes(event),

@@ -6,13 +6,14 @@ use sfha_proto::mesh::{Backend, EndpointProblem, LinkStatus, PeerState, PeerStat
 use sfha_proto::message::{FailoverDone, RotateStep, Step};
 use sfha_proto::simulate::{Change, Unserved};
 use sfha_proto::status::{
-    CheckKind, ClusterStatus, ConstraintStatus, HealthStatus, Lacking, Load, NodeStatus, Phase, ServiceState,
-    ServiceStatus, StandbyUnitState, VipState, VipStatus,
+    CheckKind, ClusterStatus, ConstraintStatus, HealthStatus, Lacking, Load, NodeStatus, Phase,
+    ResourceProblem, ServiceState, ServiceStatus, StandbyUnitState, VipState, VipStatus,
 };
 
 use crate::text::{format, t};
 
 pub mod carrier;
+pub mod copies;
 mod problems;
 pub mod readiness;
 pub mod remains;
@@ -154,8 +155,9 @@ pub fn service_problem(service: &ServiceStatus) -> Option<String> {
         .then(|| t!("service-elsewhere", names = service.elsewhere.join(", ")));
     let own = service.problem.as_ref().map(problem);
     let said = service.exit_reasons.iter().next().filter(|_| own.is_some());
-    let said =
-        said.map(|(node, reason)| t!("service-exit-reason", node = node.as_str(), reason = reason.as_str()));
+    let said = said.map(|(node, reason)| {
+        t!("service-exit-reason", node = node.as_str(), reason = copies::problem(&reason.as_str().into()))
+    });
     let found: Vec<String> =
         own.into_iter().chain(said).chain(apart_from(&service.apart_from)).chain(elsewhere).collect();
     (!found.is_empty()).then(|| found.join(", "))
@@ -185,7 +187,7 @@ pub fn service_advice(service: &ServiceStatus) -> Vec<(Tone, String)> {
     let remains = remains::sentences(service);
     let failed = service.state == ServiceState::Failed && remains.is_empty();
     let failed = failed.then(|| t!("service-cleanup", name = name));
-    remains.into_iter().chain(failed).map(|text| (Tone::Bad, text)).collect()
+    remains.into_iter().chain(failed).map(|text| (Tone::Bad, text)).chain(copies::advice(service)).collect()
 }
 
 /// The nodes on which a health check fails; if there is none, the nodes that run it.
@@ -241,6 +243,9 @@ pub fn service(service: &ServiceStatus, status: &ClusterStatus) -> (Tone, String
     match service.state {
         ServiceState::Stopped if is_cut_off(status) => (Tone::Bad, t!("service-unknown")),
         ServiceState::Stopped if service.stopped => (Tone::Warn, t!("service-stopped-by-operator")),
+        ServiceState::Active if service.problem == Some(ResourceProblem::WritesWait) => {
+            (Tone::Bad, t!("service-active"))
+        }
         ServiceState::Active => (Tone::Good, t!("service-active")),
         ServiceState::Starting => (Tone::Warn, t!("service-starting")),
         ServiceState::Stopping => (Tone::Warn, t!("service-stopping")),

@@ -10,6 +10,7 @@ use sfha_core::probing::silence::Lost;
 use sfha_core::probing::survey::{Datagram, Report};
 use sfha_core::{Action, ActionId, ClusterState, Event, Member, NodeId};
 
+use super::copies::DriverCall;
 use super::corosync::Item;
 use super::machine::Address;
 use super::provider::Request;
@@ -87,6 +88,13 @@ impl World {
             Action::StartService { id, name, service } => self.start_unit(node, pid, id, name, service),
             Action::RestartService { id, name, service } => self.start_unit(node, pid, id, name, service),
             Action::StopService { id, name, service } => self.stop_unit(node, pid, id, name, service),
+            Action::Promote { id, name, service, context } => {
+                self.start_unit(node, pid, id, name, service);
+                self.promote(node, &context);
+            }
+            Action::Copy { id, step, context, .. } => {
+                self.begin_step(DriverCall { node, pid, id, step, context })
+            }
             Action::CallCarrier { id, name, target, call } => {
                 self.call_provider(Request { node, pid, id, name, address: target.address, call });
             }

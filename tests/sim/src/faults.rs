@@ -148,6 +148,8 @@ impl World {
             }
             Fault::OneResource => self.handle_one_resource(),
             Fault::KillUnit => self.kill_unit(),
+            Fault::Lag => self.some_node(runs).into_iter().for_each(|node| self.lag(node)),
+            Fault::SwapDisk => self.some_node(|_| true).into_iter().for_each(|node| self.swap_disk(node)),
             Fault::StartByHand => {
                 let Some(node) = self.some_node(runs) else { return };
                 self.start_by_hand(node);

@@ -11,6 +11,7 @@
 //!                        faults     faults, and what operators do
 //!                        lasting    faults that stay, and what must be served meanwhile
 //!                        services   units that run, die, or are started outside sfha
+//!                        copies     a replicated database, and the writes that it has acknowledged
 //!                        guard      leases of units, and what ends them
 //!                        fencing    drivers, and power cuts
 //!                        provider   routes addresses: late, failing, not at all
@@ -28,6 +29,7 @@
 
 mod actions;
 mod checks;
+mod copies;
 mod corosync;
 mod device;
 mod faults;
@@ -54,6 +56,7 @@ use std::collections::BTreeMap;
 use std::fmt::Write as _;
 use std::path::PathBuf;
 
+pub use copies::Commit;
 pub use fencing::{Drivers, Fencing};
 pub use lasting::Lasting;
 pub use overlaps::Excuse;
@@ -90,6 +93,10 @@ pub struct Summary {
     pub rings_left: u64,
     /// Runs in which the limit delayed fencings and the status of a node reported it.
     pub storms: u64,
+    /// Copies of the database that were promoted.
+    pub promotions: u64,
+    /// Those that were rebuilt.
+    pub rebuilds: u64,
 }
 
 /// Runs one seed.
@@ -192,6 +199,8 @@ impl Summary {
         self.watchdog_resets += other.watchdog_resets;
         self.rings_left += other.rings_left;
         self.storms += other.storms;
+        self.promotions += other.promotions;
+        self.rebuilds += other.rebuilds;
         for (why, longest) in other.overlaps {
             let entry = self.overlaps.entry(why).or_default();
             *entry = (*entry).max(longest);

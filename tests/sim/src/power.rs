@@ -31,6 +31,7 @@ impl World {
         machine.foreign.clear();
         machine.watchdog.fed = None;
         self.log(|| format!("-- node {node} loses power"));
+        self.crash_copy(node);
         self.end_process(node);
         self.device_stop(node, false);
         self.net.stop(node);

@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use super::copies::Commit;
 use super::corosync::LAN_DETECTION;
 use super::fencing::Fencing;
 use super::lasting::Lasting;
@@ -79,6 +80,10 @@ pub enum Fault {
     Check,
     /// An operator adds or removes services, and changes the constraints.
     Configure,
+    /// A copy of the database receives nothing for a while.
+    Lag,
+    /// A node has other data in place of its copy, or has its copy back.
+    SwapDisk,
 }
 
 /// The parameters of a run.
@@ -126,6 +131,8 @@ pub struct Profile {
     pub guarded: bool,
     /// A provider routes the VIPs.
     pub provider: bool,
+    /// There is a replicated service.
+    pub database: Option<Commit>,
     /// Fencing is on.
     pub fencing: Option<Fencing>,
     /// Votequorum's report comes up to this much later than the group's.
@@ -158,6 +165,7 @@ impl Profile {
             impaired_may_overlap: false,
             guarded: false,
             provider: false,
+            database: None,
             fencing: None,
             quorum_lag: 20 * MS,
         }

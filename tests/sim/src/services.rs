@@ -135,6 +135,9 @@ impl World {
     pub(super) fn stop_unit(&mut self, node: NodeId, pid: u32, id: ActionId, name: String, service: Service) {
         self.last_change = self.now;
         self.check_stop(node, &name, &service.unit);
+        if service.replicas.is_some() {
+            self.cancel_step(node);
+        }
         let bad = self.profile.bad_units && !self.settling;
         let fails = bad && self.rng.chance(100);
         let longest = service.stop_timeout_ms;
@@ -192,6 +195,7 @@ impl World {
 
     pub(super) fn unit_stopped(&mut self, node: NodeId, name: &str, unit: &str) {
         self.log(|| format!("node {node} no longer runs {unit}"));
+        self.primary_stopped(node, unit);
         let Some(machine) = self.machines.get_mut(&node) else { return };
         machine.stuck.remove(unit);
         machine.units.remove(unit);
@@ -405,6 +409,7 @@ impl World {
         let Some(state) = self.machines.values().find_map(|m| Some(m.daemon.as_ref()?.core.state())) else {
             return Ok(());
         };
+        self.check_copies_at_the_end(state)?;
         let known: BTreeSet<&String> = state.services.values().map(|service| &service.unit).collect();
         for machine in self.machines.values().filter(|machine| self.is_a_member(machine.id)) {
             if let Some(unit) = machine.units.iter().find(|unit| !known.contains(unit)) {

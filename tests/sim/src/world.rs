@@ -10,6 +10,7 @@ use sfha_core::record::{Log, Turn};
 use sfha_core::{Action, ActionId, Event, GroupMessage, NodeId};
 
 use super::actions::Work;
+use super::copies::{self, Database, DriverCall};
 use super::corosync::Net;
 use super::device::{Device, Step};
 use super::fencing::FenceCall;
@@ -61,6 +62,8 @@ pub(super) enum Scheduled {
     Retire(NodeId),
     Fence(FenceCall),
     Provider(Box<provider::Request>),
+    Driver(Box<DriverCall>),
+    Write,
     WatchdogReset(NodeId, u64),
     Device(Step),
     FindEachOther,
@@ -102,6 +105,7 @@ pub struct World {
     pub(super) overlaps: Overlaps,
     pub(super) keys: Keys,
     pub(super) routes: provider::Routes,
+    pub(super) database: Database,
     pub(super) device: Option<Device>,
     /// Until then no driver reaches anything.
     pub(super) api_down_until: u64,
@@ -124,6 +128,9 @@ impl World {
         let mut rng = Rng::new(seed);
         let count = rng.range(profile.nodes.0, profile.nodes.1);
         let mut state = super::initial_state::draw(count, profile.services, &mut rng);
+        if let Some(commit) = profile.database {
+            copies::configure(&mut state, commit, &mut rng);
+        }
         if profile.guarded {
             state.services.values_mut().for_each(|service| service.stop_timeout_ms += 3000);
         }
@@ -159,6 +166,7 @@ impl World {
             overlaps: Overlaps::default(),
             keys: Keys::default(),
             routes: provider::Routes::new(),
+            database: Database::default(),
             device: profile_device,
             api_down_until: 0,
             settling: false,
@@ -168,7 +176,11 @@ impl World {
             violation: None,
             turns: seed % OVERLOOKED_INTERVAL,
         };
-        world.draw_versions();
+        match world.profile.database {
+            // Earlier versions cannot have one.
+            Some(_) => world.after(0, Scheduled::Write),
+            None => world.draw_versions(),
+        }
         for id in state.nodes.keys() {
             let wait = world.rng.millis(0, 500);
             world.after(wait, Scheduled::Boot(*id));
@@ -261,6 +273,8 @@ impl World {
             watchdog_resets: self.observer.watchdog_resets,
             rings_left: self.observer.rings_left,
             storms: self.observer.storm.into(),
+            promotions: self.database.promotions,
+            rebuilds: self.database.rebuilds,
         }
     }
 
@@ -272,6 +286,8 @@ impl World {
             Scheduled::Settle => self.settle(),
             Scheduled::Fence(call) => self.driver_answers(call),
             Scheduled::Provider(request) => self.provider_answers(*request),
+            Scheduled::Driver(call) => self.end_step(*call),
+            Scheduled::Write => self.write(),
             Scheduled::WatchdogReset(node, fed) => self.reset_by_watchdog(node, fed),
             Scheduled::Device(step) => self.device_step(step),
             Scheduled::EndMaintenance => self.end_maintenance_and_standby(),

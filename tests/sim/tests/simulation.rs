@@ -1,5 +1,7 @@
 //! The decisions of sfha under simulated faults. One seed: `SFHA_SIM_SEED=N`; more: `SFHA_SIM_SEEDS=N`.
 
+#[path = "simulation/copies.rs"]
+mod copies;
 #[path = "simulation/device.rs"]
 mod device;
 #[path = "simulation/failed.rs"]

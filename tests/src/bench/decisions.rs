@@ -191,6 +191,7 @@ fn kind(event: &Event) -> &'static str {
         Event::Tick => "tick",
         Event::StoodStill => "stood still",
         Event::Heartbeat => "heartbeat",
+        Event::CopyAnswered { .. } => "copy",
         Event::CarrierAnswered { .. } | Event::TestCarrier { .. } => "carrier",
         Event::Timing { .. } => "timing",
         Event::Shutdown => "shutdown",

@@ -13,6 +13,10 @@ use super::Report;
 const BEGIN: &str = "<!-- Written by `make bench`. -->\n";
 const END: &str = "<!-- End of what `make bench` writes. -->\n";
 
+/// Around the figures of PostgreSQL.
+const DATABASES: [&str; 2] =
+    ["<!-- PostgreSQL: written by `make bench`. -->\n", "<!-- End of PostgreSQL. -->\n"];
+
 /// Beside the page.
 const PICTURE: &str = "pictures/benchmarks.svg";
 
@@ -28,20 +32,35 @@ pub fn write(page: &Path, report: &Report) -> Result<()> {
     let day = jiff::Zoned::now().date();
     let body = format!(
         "\n## Last run: {day}\n\n{}\n\n![All measured values of the comparison]({PICTURE})\n\n{}\n",
-        machine(),
+        machine(&PACKAGES),
         report.summary()
     );
-    let text = replaced(&text, &body).with_context(|| page.display().to_string())?;
+    let text = replaced(&text, &body, [BEGIN, END]).with_context(|| page.display().to_string())?;
     let picture = page.with_file_name(PICTURE);
     put(&picture, &report.picture())?;
     put(page, &text)
 }
 
-fn replaced(text: &str, body: &str) -> Result<String> {
-    let (before, rest) = text.split_once(BEGIN).context("has no place for the figures")?;
-    let (_, after) = rest.split_once(END).context("its place for the figures has no end")?;
-    ensure!(!after.contains(BEGIN), "has two places for the figures");
-    Ok(format!("{before}{BEGIN}{body}{END}{after}"))
+/// The same for the figures of PostgreSQL, which may come from a run of that part alone.
+///
+/// # Errors
+/// As [`write()`].
+pub fn write_databases(page: &Path, report: &Report) -> Result<()> {
+    let text = fs::read_to_string(page).with_context(|| page.display().to_string())?;
+    let (day, machine) = (jiff::Zoned::now().date(), machine(&["postgresql-15", "patroni"]));
+    let body = format!(
+        "\n{day}: {machine}\n\n{} runs: median (worst), milliseconds\n{}\n",
+        report.runs,
+        super::databases::tables(report)
+    );
+    put(page, &replaced(&text, &body, DATABASES).with_context(|| page.display().to_string())?)
+}
+
+fn replaced(text: &str, body: &str, [begin, end]: [&str; 2]) -> Result<String> {
+    let (before, rest) = text.split_once(begin).context("has no place for the figures")?;
+    let (_, after) = rest.split_once(end).context("its place for the figures has no end")?;
+    ensure!(!after.contains(begin), "has two places for the figures");
+    Ok(format!("{before}{begin}{body}{end}{after}"))
 }
 
 fn put(path: &Path, text: &str) -> Result<()> {
@@ -49,14 +68,14 @@ fn put(path: &Path, text: &str) -> Result<()> {
 }
 
 /// Describes the machine in a sentence.
-fn machine() -> String {
+fn machine(packages: &[&str]) -> String {
     let cpus = fs::read_to_string("/proc/cpuinfo").unwrap_or_default();
     let model = cpus.lines().find_map(|line| line.strip_prefix("model name")?.split_once(": "));
     let model = model.map_or("an unknown processor", |(_, model)| model);
     let count = cpus.lines().filter(|line| line.starts_with("processor")).count();
     let kernel = fs::read_to_string("/proc/sys/kernel/osrelease").unwrap_or_default();
     let mut text = format!("{count} × {model}, Linux {}", kernel.trim());
-    for package in PACKAGES {
+    for package in packages {
         let version = Command::new("dpkg-query").args(["-W", "-f", "${Version}", package]).output();
         let version = version.map(|output| String::from_utf8_lossy(&output.stdout).into_owned());
         if let Some(version) = version.ok().filter(|version| !version.is_empty()) {
@@ -73,9 +92,9 @@ mod tests {
     #[test]
     fn only_what_is_between_the_marks_is_replaced() {
         let page = format!("# Title\n{BEGIN}old\n{END}tail\n");
-        let new = replaced(&page, "new\n").expect("a page with its marks");
+        let new = replaced(&page, "new\n", [BEGIN, END]).expect("a page with its marks");
         assert_eq!(new, format!("# Title\n{BEGIN}new\n{END}tail\n"));
-        replaced("# Title\n", "new\n").expect_err("no marks");
-        replaced(&format!("{BEGIN}old"), "new\n").expect_err("no end");
+        replaced("# Title\n", "new\n", [BEGIN, END]).expect_err("no marks");
+        replaced(&format!("{BEGIN}old"), "new\n", [BEGIN, END]).expect_err("no end");
     }
 }

@@ -69,6 +69,10 @@ impl Report {
         self.get(system, name).map_or(0, |series| series.values.len())
     }
 
+    pub(super) fn median(&self, system: &str, name: &str) -> Option<f64> {
+        self.get(system, name)?.median()
+    }
+
     fn get(&self, system: &str, name: &str) -> Option<&Series> {
         self.series.get(system)?.get(name)
     }
@@ -76,7 +80,7 @@ impl Report {
     /// The ratios of sfha to Pacemaker, both without a mesh.
     pub(super) fn compare(&mut self) {
         for (name, ours, theirs, series) in BESIDE_PACEMAKER {
-            let median = |system| self.get(system, series).and_then(Series::median);
+            let median = |system| self.median(system, series);
             if let (Some(ours), Some(theirs)) = (median(ours), median(theirs))
                 && theirs > 0.0
             {
@@ -148,6 +152,7 @@ impl Report {
             let _ =
                 writeln!(text, "| power cut: VIP unavailable : Corosync's detection | {:.2} |", gap / bare);
         }
+        text.push_str(&super::databases::tables(self));
         text.push_str("\n| limit | measured | kept |\n|---|---|---|\n");
         for limit in self.limits() {
             let kept = if limit.kept { "yes" } else { "**no**" };
@@ -194,7 +199,7 @@ impl Report {
     }
 
     fn ratio(&self, series: &str, other: &str) -> String {
-        let median = |system| self.get(system, series).and_then(Series::median);
+        let median = |system| self.median(system, series);
         match median("sfha").zip(median(other)) {
             Some((ours, others)) if others > 0.0 => format!("{:.2}", ours / others),
             _ => "–".to_owned(),
@@ -245,7 +250,7 @@ impl Report {
         text
     }
 
-    fn cell(&self, system: &str, name: &str) -> String {
+    pub(super) fn cell(&self, system: &str, name: &str) -> String {
         self.get(system, name).map_or_else(|| "–".to_owned(), show)
     }
 }

@@ -5,7 +5,7 @@ use std::process::ExitCode;
 use std::time::Duration;
 
 use clap::{Parser, ValueEnum as _};
-use sfha_tests::bench::{Part, Plan, run, write};
+use sfha_tests::bench::{Part, Plan, run, write, write_databases};
 
 /// Measures sfha in labs of its own, and keepalived and Pacemaker on the same nodes
 #[derive(Debug, Parser)]
@@ -58,7 +58,10 @@ fn main() -> ExitCode {
         println!("{}", report.table());
     }
     let written = outcome.and_then(|()| match &arguments.write {
-        Some(page) if whole => write(page, &report),
+        Some(page) if whole => write(page, &report).and_then(|()| write_databases(page, &report)),
+        Some(page) if peers && !arguments.quick && parts == [Part::Databases] => {
+            write_databases(page, &report)
+        }
         Some(page) => {
             eprintln!("bench: {} stays as it is: this was no whole run", page.display());
             Ok(())

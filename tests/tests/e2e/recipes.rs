@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use sfha_proto::status::ServiceState;
 use sfha_tests::cluster::{Cluster, MAX_WAIT};
+use sfha_tests::database::patroni;
 use sfha_tests::lab::{Node, wait_for, wait_until};
 use sfha_tests::pages::root;
 use sfha_tests::recipe;
@@ -175,33 +176,16 @@ fn servers_and_jobs_run_on_one_node_by_what_the_page_says() {
     cluster.down().unwrap();
 }
 
-/// Patroni with its built-in Raft, set up as in its documentation.
-fn patroni(node: &Node, nodes: &[Node]) -> String {
-    let (name, ip) = (node.name(), node.ip());
-    let programs =
-        std::fs::read_dir("/usr/lib/postgresql").unwrap().next().unwrap().unwrap().path().join("bin");
-    let others: Vec<String> =
-        nodes.iter().filter(|other| other.ip() != ip).map(|other| format!("'{}:2222'", other.ip())).collect();
-    format!(
-        "scope: lab\nname: {name}\n\
-         raft: {{data_dir: /var/lib/postgresql/raft, self_addr: '{ip}:2222', partner_addrs: [{}]}}\n\
-         restapi: {{listen: '0.0.0.0:8008', connect_address: '{ip}:8008'}}\n\
-         bootstrap:\n  dcs: {{ttl: 20, loop_wait: 1, retry_timeout: 3}}\n  initdb: [{{encoding: UTF8}}, no-sync]\n  \
-         pg_hba: [host all all 0.0.0.0/0 trust, host replication all 0.0.0.0/0 trust]\n\
-         postgresql:\n  listen: '0.0.0.0:5432'\n  connect_address: '{ip}:5432'\n  \
-         data_dir: /var/lib/postgresql/lab\n  bin_dir: {}\n  \
-         authentication: {{superuser: {{username: postgres, password: x}}, replication: {{username: copy, password: x}}}}\n",
-        others.join(", "),
-        programs.display()
-    )
-}
-
 #[test]
 fn an_address_follows_the_primary_that_patroni_has_elected() {
     let cluster = Cluster::formed("patroni", 2).unwrap();
     let nodes = cluster.lab().nodes();
     on_all(&cluster, |node| {
-        node.write_file("/etc/patroni/config.yml", &patroni(node, nodes)).unwrap();
+        node.write_file(
+            "/etc/patroni/config.yml",
+            &patroni(node, nodes, "ttl: 20, loop_wait: 1, retry_timeout: 3"),
+        )
+        .unwrap();
         let address = format!("192.0.2.{}/24", node.index() + 1);
         node.exec_ok(&["ip", "addr", "add", &address, "dev", "eth0"]).unwrap();
         node.sh("mkdir -p /var/run/postgresql; chown postgres: /var/run/postgresql; systemctl start patroni")

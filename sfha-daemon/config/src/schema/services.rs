@@ -8,17 +8,19 @@ use sfha_core::config::resources::{
 use sfha_core::config::{compose, ocf};
 use sfha_proto::config::FindingCode;
 
-use super::checks;
 use super::common::{
     DAY_MS, MAX_COUNT, nodes, not_for, read_required_name, read_resources, read_texts, unit, unit_name,
 };
+use super::{checks, replicas};
 use crate::places::Placed;
 use crate::reader::{Fields, Reader};
 use crate::reference::{Kind, Need};
 use crate::render::{Field, Written};
 use crate::secret_names::is_secret;
 use crate::shared::{Managed, Shared};
-use crate::table::value::{TextsByName, choice, duration, duration_in_seconds, flag, number, texts_by_name};
+use crate::table::value::{
+    TextsByName, choice, duration, duration_in_seconds, flag, number, section, texts_by_name,
+};
 use crate::table::{Key, Table};
 use crate::yaml::Mark;
 
@@ -97,6 +99,11 @@ pub static KEYS: LazyLock<Table<Item>> = LazyLock::new(|| {
             .reads(|it, fields, reader| it.service.unit = compose_unit(fields, reader).unwrap_or_default())
             .writes(|it| compose::folder_of(&it.service.unit).map(|folder| Written::text(&folder))),
         Row::field("standby_unit", unit().optional(), |it| &mut it.service.standby_unit),
+        Row::field(
+            "replicas",
+            section(&replicas::KEYS).map(Box::new, |it| (**it).clone()).optional(),
+            |it| &mut it.service.replicas,
+        ),
         Row::field("prefer", nodes(), |it| &mut it.service.prefer),
         Row::field("only", nodes(), |it| &mut it.service.only),
         // Also written if nothing is done about a failure: an absent key could be an oversight.
@@ -142,7 +149,7 @@ pub fn read(fields: &Fields<'_>, shared: &mut Shared, reader: &mut Reader<'_>) {
     let Some(name) = read_required_name(fields, reader) else { return };
     let name_at = fields.place("name");
     reader.places.services.push((name.clone(), name_at));
-    if ["critical", "restarts", "restart_service"].iter().all(|key| fields.get(key).is_none()) {
+    if ["critical", "restarts", "restart_service", "replicas"].iter().all(|key| fields.get(key).is_none()) {
         reader.places.without_remedy.push((fields.path.clone(), name.clone(), name_at));
     }
     let mut item = Item { name, ..KEYS.blank() };
@@ -185,7 +192,7 @@ fn agent_unit(fields: &Fields<'_>, service: &str, reader: &mut Reader<'_>) -> Op
 }
 
 /// Reads the parameters of an OCF agent. Whether it accepts them is known only on a node that has it.
-fn parameters(fields: &Fields<'_>, key: &str, reader: &mut Reader<'_>) -> TextsByName {
+pub fn parameters(fields: &Fields<'_>, key: &str, reader: &mut Reader<'_>) -> TextsByName {
     let parameters = read_texts(fields, key, reader);
     let path = fields.path_of(key);
     if let Some(name) = parameters.keys().find(|name| !ocf::is_parameter(name)) {

@@ -25,6 +25,7 @@ use crate::agreement::impairments::Impairments;
 use crate::agreement::leases::Leases;
 use crate::agreement::message::{Failures, Outcome, StandbyUnit};
 use crate::agreement::placement::{Constraints, Plan};
+use crate::agreement::replication::CopyReport;
 use crate::config::resources::HealthCheck;
 use crate::ids::{Member, NodeId};
 use crate::state::ClusterState;
@@ -92,6 +93,9 @@ pub struct Ledger {
     /// Standby units of services, by service and node. Every member reports its own.
     #[serde(skip)]
     pub standby_units: BTreeMap<String, BTreeMap<NodeId, StandbyUnit>>,
+    /// The copies of replicated services, by service and node. Every member reports its own.
+    #[serde(skip)]
+    pub copies: BTreeMap<String, BTreeMap<NodeId, CopyReport>>,
     /// What each node should only get if no other can take it. Every member reports its own, and all ignore it while
     /// [`Self::followers`] is `None`.
     #[serde(skip)]
@@ -188,7 +192,10 @@ impl Ledger {
     /// Nothing rules that node out for the resource.
     #[must_use]
     pub fn can_take(&self, state: &ClusterState, order: &Constraints, name: &str, node: NodeId) -> bool {
-        state.allows(name, node) && !self.is_unable(name, node) && !self.is_barred(state, order, name, node)
+        state.allows(name, node)
+            && !self.is_unable(name, node)
+            && !self.is_barred(state, order, name, node)
+            && (!state.is_replicated(name) || self.may_lead(state, name, node))
     }
 
     /// The node to which an operator moves a resource.
@@ -234,6 +241,7 @@ impl Ledger {
         self.kept.retain(configured);
         self.failures.retain(|name, _| state.services.contains_key(name));
         self.strays.retain(|(name, _)| state.services.contains_key(name));
+        self.copies.retain(|name, _| state.is_replicated(name));
         self.standby_units.retain(|name, _| state.services.contains_key(name));
         if let Some(followers) = &mut self.followers {
             followers.retain(|name, _| state.has_two_roles(name));

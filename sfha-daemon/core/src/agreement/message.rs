@@ -11,6 +11,7 @@ use crate::agreement::condition::{Condition, Weakness};
 use crate::agreement::impairments::Impairment;
 use crate::agreement::leases::UnitLeases;
 use crate::agreement::ledger::{CheckVerdict, Ledger, ResourceKey};
+use crate::agreement::replication::CopyReport;
 use crate::ids::{Member, NodeId, Ring, Round};
 use crate::state::command::Command;
 use crate::state::{Age, ClusterState, format};
@@ -180,6 +181,8 @@ pub enum GroupMessage {
         /// The nodes whose standby unit has been active beside it for long enough.
         nodes: BTreeSet<NodeId>,
     },
+    /// The copy of a replicated service on the sender's node.
+    Copy { name: String, report: Box<CopyReport> },
     /// What the sender has learned from the provider of a VIP. Sent again after each round.
     Carrier {
         /// Name of the VIP.
@@ -349,6 +352,9 @@ pub struct Hello {
     pub standby_units: BTreeMap<String, StandbyUnit>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub weakness: Option<Weakness>,
+    /// The copies of replicated services on its node.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub copies: BTreeMap<String, CopyReport>,
     /// Members that a round continued without and that have sent nothing since.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub mute: BTreeSet<Member>,
@@ -397,6 +403,7 @@ impl Hello {
                 Some(state) => drop(self.standby_units.insert(name.clone(), state.clone())),
                 None => drop(self.standby_units.remove(name)),
             },
+            GroupMessage::Copy { name, report } => drop(self.copies.insert(name.clone(), (**report).clone())),
             GroupMessage::Condition(condition) => self.weakness = condition.weakness(),
             GroupMessage::SyncStart { .. }
             | GroupMessage::Hello(_)

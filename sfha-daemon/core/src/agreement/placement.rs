@@ -13,6 +13,7 @@
 //!     ├─ an operator moves it to one of them ───────────────────────▶ there
 //!     ├─ its service with two roles is down, and last ran on an able node ─▶ there
 //!     ─▶ those with the best copy of such a service
+//!     ├─ it has a replicated service, whose holder or last primary is left ─▶ there
 //!     ─▶ for services, without those with a bad disk or no guard, except the holder, if others are left
 //!     ├─ no other one is preferred to the present holder, or
 //!     │  all of them lack something: a move would gain nothing, or
@@ -385,6 +386,11 @@ impl<'a> Placing<'a, '_> {
         self.ledger.keep_current(self.state, self.group, &mut able);
         let there = self.group.iter().find_map(|name| self.ledger.holder(name));
         let there = there.filter(|there| able.contains(there));
+        if let Some(record) = self.group.iter().find_map(|name| self.state.copies.get(name))
+            && let Some(node) = there.or(Some(record.primary).filter(|node| able.contains(node)))
+        {
+            return Some(node);
+        }
         let is_fit =
             |id: &NodeId| there == Some(*id) || !self.ledger.is_weak_for(self.state, self.group, *id);
         if able.iter().any(is_fit) {

@@ -183,6 +183,9 @@ impl AgreedLedger {
                     None => drop(nodes.remove(&from)),
                 }
             }
+            GroupMessage::Copy { name, report } => {
+                self.ledger.copies.entry(name).or_default().insert(from, *report);
+            }
             GroupMessage::Followers { name, nodes } => {
                 let counts = self.ledger.is_held_by(&name, from) && state.has_two_roles(&name);
                 if let Some(followers) = self.ledger.followers.as_mut().filter(|_| counts) {

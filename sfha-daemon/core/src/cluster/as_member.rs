@@ -61,6 +61,7 @@ impl Cluster {
             held: Held::new(held),
             standby_units: StandbyUnits::of(me, &self.ledger, &self.state),
             runs: Runs::of(me, &self.ledger, &self.state),
+            replication: self.replication_of(me),
             impairments: OwnImpairments::of(me, &self.ledger, now),
             leases: OwnLeases::of(me, &self.ledger),
             carriers: Default::default(),
@@ -149,6 +150,9 @@ impl Cluster {
         let mut firsts = self.state.order().firsts(name).iter();
         if let Some(first) = firsts.find(|first| !self.ledger.is_active(first)) {
             return (Some(Unserved::Waits), Some(first.clone()));
+        }
+        if let Some(nodes) = self.waits_for_copy(name).and_then(|waits| waits.name) {
+            return (Some(Unserved::Waits), Some(nodes));
         }
         if let Some(problem) = self.ledger.problems.get(name) {
             return code(problem.as_str().into());

@@ -69,6 +69,7 @@ impl Cluster {
             | GroupMessage::Guarded { .. }
             | GroupMessage::StandbyUnit { .. }
             | GroupMessage::Followers { .. }
+            | GroupMessage::Copy { .. }
             | GroupMessage::Leaving => self.change_ledger(from, message),
         }
         if !changes_nothing {

@@ -44,9 +44,9 @@ struct Conditions {
     revision: u64,
 }
 
-/// Everything in the state that affects the plan: revision, maintenance, where services last ran, and for each node its
-/// name, priority, standby, and whether it is known to be harmless.
-pub(super) type PlanInputs = (u64, bool, Vec<LastRun>, Vec<(NodeId, String, u32, [bool; 2])>);
+/// Everything in the state that affects the plan: revision, maintenance, where services last ran, the versions of the
+/// records of copies, and for each node its name, priority, standby, and whether it is known to be harmless.
+pub(super) type PlanInputs = (u64, bool, Vec<LastRun>, Vec<u64>, Vec<(NodeId, String, u32, [bool; 2])>);
 
 impl Default for Dirty {
     fn default() -> Self {
@@ -98,6 +98,9 @@ impl Cluster {
             {
                 self.mark_misplaced(name);
             }
+            GroupMessage::Copy { name, .. } if known && self.state.is_replicated(name) => {
+                self.mark_misplaced(name)
+            }
             GroupMessage::Report { name, .. }
             | GroupMessage::StandbyUnit { name, .. }
             | GroupMessage::Followers { name, .. }
@@ -133,7 +136,8 @@ impl Cluster {
         let nodes =
             nodes.map(|(id, node)| (*id, node.name.clone(), node.priority, [node.standby, harmless(*id)]));
         let runs = self.state.last_runs.values().cloned().collect();
-        (self.state.revision, self.state.maintenance, runs, nodes.collect())
+        let copies = self.state.copies.values().map(|record| record.version).collect();
+        (self.state.revision, self.state.maintenance, runs, copies, nodes.collect())
     }
 
     /// Decides where marked resources belong, and gives out what is free.

@@ -105,6 +105,11 @@ impl ClusterFencing {
         self.unwritten_return.is_none()
     }
 
+    /// In seconds since 1970.
+    pub(super) fn wall(&self, now: Time) -> i64 {
+        self.coordinator.wall(now)
+    }
+
     pub(super) fn set_clock(&mut self, wall: i64, state: &ClusterState, now: Time) {
         self.handle(FencingEvent::Clock { wall }, state, now);
     }

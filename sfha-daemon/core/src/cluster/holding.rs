@@ -279,7 +279,8 @@ impl Cluster {
                 match fault.next {
                     // Others may have taken it over: the guard ended it because this node had stood still.
                     Next::Restart if keeps && (!self.may_acquire() || self.ledger.is_stale(name)) => {}
-                    Next::Restart if keeps => self.restart(name),
+                    // A replicated service stops, and is promoted like any copy.
+                    Next::Restart if keeps && !self.state.is_replicated(name) => self.restart(name),
                     Next::Restart => self.release(name, None, now),
                     Next::GiveBack | Next::Rest => self.release(name, Some(fault), now),
                 }
@@ -329,18 +330,22 @@ impl Cluster {
             if is_doubted || !self.has_fresh_proof(now) || !self.is_start_recorded(&name, now) {
                 continue;
             }
+            if !self.is_promotion_recorded(&name, now) {
+                continue;
+            }
             let id = self.outbox.new_id();
             let hold = Hold { what: what.clone(), phase: Phase::Acquiring(id) };
             self.held.resources.insert(name.clone(), hold);
             self.leases.begin(&name);
-            self.outbox.push(match what {
+            let action = match what {
                 Resource::Vip(vip) => {
                     // An address that a member has just released is free. Asking the network would delay the move.
                     let probe = self.ledger.served.get(&name) != Some(&vip.address.addr());
                     Action::Acquire { id, name, vip, probe, lost }
                 }
-                Resource::Service { service, .. } => Action::StartService { id, name, service },
-            });
+                Resource::Service { service, .. } => self.start_or_promote(id, name, service),
+            };
+            self.outbox.push(action);
         }
     }
 

@@ -89,7 +89,7 @@ impl Cluster {
     }
 
     fn has_stopped_everything(&self) -> bool {
-        self.held.is_empty() && self.standby_units.are_stopped()
+        self.held.is_empty() && self.standby_units.are_stopped() && self.replication.are_stopped()
     }
 
     /// Until when a removed node that holds nothing any more waits for answers to its requests.

@@ -214,6 +214,13 @@ impl Cluster {
         }
         let mut able: BTreeSet<NodeId> =
             candidates.iter().copied().filter(|id| excludes(id).is_none()).collect();
+        for name in group.iter().filter(|name| self.state.is_replicated(name)) {
+            let had_one = able.iter().any(is_wanted);
+            able.retain(|id| ledger.may_lead(&self.state, name, *id));
+            if had_one && !able.iter().any(is_wanted) {
+                return Err(Failure::new(ErrorCode::NotInSync).with("resource", name.as_str()));
+            }
+        }
         let leading = group.first().map_or("", String::as_str);
         able.retain(|id| !ledger.is_barred(&self.state, order, leading, *id));
         ledger.keep_best(order, group, &mut able);
@@ -275,6 +282,10 @@ impl Cluster {
                 (movement.delivered.contains(&leg.to) && has_failed)
                     || (self.rounds.is_in_step() && !candidates.contains(&leg.to))
             };
+            let is_passed_over = |(name, leg): &(&String, &Leg)| {
+                let is_elsewhere = self.rounds.is_in_step() && self.ledger.target(name) != Some(leg.to);
+                self.state.is_replicated(name) && movement.delivered.contains(&leg.to) && is_elsewhere
+            };
             let stuck = movement.legs.keys().find_map(|name| {
                 let node = self.ledger.stuck.get(name).filter(|node| !to_fence.contains_key(*node))?;
                 Some((name, *node))
@@ -294,6 +305,8 @@ impl Cluster {
                 } else {
                     failure
                 })
+            } else if let Some((name, _)) = movement.legs.iter().find(is_passed_over) {
+                Err(Failure::new(ErrorCode::NotInSync).with("resource", name.as_str()))
             } else if let Some((name, node)) = stuck {
                 let failure = Failure::new(ErrorCode::StopFailed).with("name", name.as_str());
                 Err(failure.with("node", self.state.node_name(node)))

@@ -158,6 +158,8 @@ impl Cluster {
             Some((Obstacle::NoUnit, Some(service.unit.clone())))
         } else if let Some(lack) = self.condition_of(node).and_then(|it| it.lacks.get(name)) {
             Some(lack.clone())
+        } else if let Some(obstacle) = self.copy_obstacle(name, node) {
+            Some((obstacle, None))
         } else if matches!(standby_unit, Some(StandbyUnit::Failed(_))) {
             Some((Obstacle::StandbyUnit, service.standby_unit.clone()))
         } else {

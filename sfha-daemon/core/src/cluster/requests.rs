@@ -16,6 +16,7 @@ use crate::action::Answered;
 use crate::agreement::message::{Asked, GroupMessage, Unwritten};
 use crate::ids::{ActionId, Member, NodeId};
 use crate::state::command::Command;
+use crate::state::in_sync::CopyCommand;
 use crate::time::Time;
 
 /// Commands of this node that are not answered yet, by their number.
@@ -99,6 +100,8 @@ impl Requests {
     pub(super) fn send_again(&mut self) {
         // These were true of the last view only.
         self.drop_own(|command| matches!(command, Command::BeginEpoch { .. } | Command::RecordRun { .. }));
+        self.proposals
+            .retain(|_, own| own.request.is_some() || !matches!(own.command, Command::Copies { .. }));
         for proposal in self.proposals.values_mut().filter(|proposal| proposal.applied.is_none()) {
             proposal.sent = false;
         }
@@ -133,6 +136,7 @@ impl Cluster {
                 .refusal()
                 .or_else(|| self.cannot_be_kept(&command))
                 .or_else(|| self.cannot_fence(&command))
+                .or_else(|| self.cannot_accept_loss(&command))
                 .or_else(|| self.cannot_change_profile(&command))
                 .or_else(|| self.outdated_node(self.state.format_for(&command)))
         {
@@ -237,6 +241,10 @@ impl Cluster {
         if let Some(proposal) = self.requests.proposals.get_mut(&seq) {
             // A node that does not know the next key could be locked out when it takes effect.
             let needed = if matches!(proposal.command, Command::PrepareKey { .. }) { all } else { needed };
+            // Either of two nodes can continue alone, and must not find itself in an old record.
+            let is_record =
+                matches!(proposal.command, Command::Copies { command: CopyCommand::Record(_), .. });
+            let needed = if is_record { needed.max(all / 2 + 1) } else { needed };
             let (heard, written, stalled) = Default::default();
             proposal.applied =
                 Some(Applied { version, waiting, heard, written, needed, stalled, failed: None });
@@ -369,7 +377,7 @@ impl Cluster {
     }
 
     /// A member whose disk keeps the epoch from being established.
-    fn failed_disk(&self) -> Option<NodeId> {
+    pub(super) fn failed_disk(&self) -> Option<NodeId> {
         let (failed, working): (Vec<NodeId>, Vec<NodeId>) =
             self.daemons().into_iter().partition(|node| self.disk.fault(*node).is_some());
         let needed = self.disks_needed();

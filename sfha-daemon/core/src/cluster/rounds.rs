@@ -336,6 +336,7 @@ impl Cluster {
             guarded: Some(guarded),
             standby_units: self.standby_units.reported().clone(),
             weakness: self.conditions.own().weakness(),
+            copies: self.replication.reported(),
             mute: self.rounds.mute.clone(),
         };
         self.heartbeat.hello_sent(round, now);

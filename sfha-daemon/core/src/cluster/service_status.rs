@@ -23,9 +23,13 @@ impl Cluster {
             self.state.nodes.keys().copied().filter(|id| self.ledger.lacks_unit(name, *id)).collect();
         let mut problem = self.ledger.problems.get(name).cloned().map(ResourceProblem::from);
         let stopped = self.state.stopped.contains(name);
-        let is_missing = without_unit.iter().any(|id| self.state.allows(name, *id));
+        let is_missing =
+            without_unit.iter().any(|id| self.state.allows(name, *id)) && service.replicas.is_none();
         if self.ledger.target(name).is_none() && is_missing && !stopped && self.is_operational() {
             problem = problem.or(Some(ResourceProblem::NoSuchUnit));
+        }
+        if self.is_operational() && self.writes_wait(name) {
+            problem = problem.or(Some(ResourceProblem::WritesWait));
         }
         let stuck = self.ledger.stuck.contains_key(name);
         let mut holder = None;
@@ -83,6 +87,8 @@ impl Cluster {
             standby_unit: service.standby_unit.clone(),
             standby: self.standby_unit_statuses(name),
             behind: self.behind(name).map(named).collect(),
+            in_sync: self.in_sync(name),
+            copies: self.copy_statuses(name),
             waits_for: self.waits_for(name),
             waits_until: None,
         }

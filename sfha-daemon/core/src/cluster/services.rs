@@ -197,6 +197,7 @@ impl Cluster {
     /// systemd reports the state of a service's unit.
     pub(super) fn unit_changed(&mut self, name: &str, state: UnitState) {
         self.set_unit(name, state);
+        self.replication.look_again(name);
         let missing = state == UnitState::Missing;
         if missing && self.state.services.contains_key(name) {
             if self.services.without_unit.insert(name.to_owned()) {
@@ -316,6 +317,10 @@ impl Cluster {
         if self.state.is_maintained(name) || !self.runs_here(name) {
             return;
         }
+        if self.state.is_replicated(name) {
+            // It comes back read-only, and perhaps with less data.
+            return self.fail(name, ResourceProblem::UnitFailed.as_str(), now);
+        }
         self.mark_dirty(name);
         let first = !self.services.failures.contains_key(name);
         if self.count_failure(name, Some(now)) == Next::GiveBack && !first {
@@ -354,7 +359,7 @@ impl Cluster {
             return Next::GiveBack;
         };
         let Service { restarts, critical, .. } = self.state.services.get(name).unwrap_or(held);
-        let (restarts, critical) = (*restarts, *critical);
+        let (restarts, critical) = (*restarts, *critical || self.state.is_replicated(name));
         let record = self.services.failures.entry(name.to_owned()).or_default();
         record.times.extend(new);
         let next = match (record.summary().count <= restarts, critical) {
@@ -425,7 +430,10 @@ impl Cluster {
             let active = self.services.units.get(*name) == Some(&UnitState::Active);
             // It is one until its stop is proven.
             let may_run = self.services.findings.is_found(name) || self.services.is_stopping_stray(name);
-            (active || may_run) && !self.held.contains(name) && !self.is_about_to_start(name)
+            (active || may_run)
+                && !self.state.is_replicated(name)
+                && !self.held.contains(name)
+                && !self.is_about_to_start(name)
         };
         let unchecked = self.services.strays.iter().filter(|name| !names.contains(*name));
         let strays: BTreeSet<String> = names.iter().filter(is_stray).chain(unchecked).cloned().collect();

@@ -40,9 +40,11 @@ impl Cluster {
         self.end_handovers();
         self.follow_carriers(now);
         self.note_stored_runs(now);
+        self.note_stored_copies();
         self.reconcile(now);
         self.follow_roles(now);
         self.follow_runs(now);
+        self.follow_copies(now);
         self.report_impairments(now);
         self.report_leases();
         self.report_condition();
@@ -101,6 +103,7 @@ impl Cluster {
             .chain(self.service_deadlines())
             .chain(self.standby_unit_deadlines())
             .chain(self.run_deadlines())
+            .chain(self.copy_deadlines())
             .chain(self.request_deadlines())
             .chain(self.move_deadlines())
             .chain(self.excluded_deadlines())

@@ -73,6 +73,7 @@ impl Cluster {
             phase: self.phase(),
             left_ring: self.heartbeat.has_left(),
             outdated: self.is_outdated(),
+            releasing: self.releasing(),
             rotating_secrets: (state.secret_waits_for(|id| self.group.is_online(id)))
                 .map(|nodes| nodes.into_iter().map(|id| state.node_name(id)).collect()),
             detection: None,

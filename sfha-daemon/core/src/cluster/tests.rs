@@ -20,6 +20,7 @@ mod one_resource;
 mod qdevice;
 mod readiness;
 mod removal;
+mod replication;
 mod requests;
 mod ring_check;
 mod roles;

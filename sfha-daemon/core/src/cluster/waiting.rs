@@ -14,6 +14,9 @@ impl Cluster {
         if !self.is_operational() {
             return None;
         }
+        if let Some(waits) = self.waits_for_copy(name).filter(|_| !self.state.is_maintained(name)) {
+            return Some(waits);
+        }
         match self.ledger.slots.get(name)? {
             Slot::Lost { .. } | Slot::Held { active: false, .. } if self.state.is_maintained(name) => {
                 waits(WaitCause::Maintenance, None, None)

@@ -15,6 +15,7 @@ use sfha_proto::carrier::{Options, Via};
 use crate::config::fencing_settings::FencingSettings;
 use crate::config::provider::{self, Providers, RECORD};
 use crate::config::qdevice::{DeviceCertificate, Qdevice};
+use crate::config::replicas::Replicas;
 use crate::config::route::Route;
 
 pub const MAX_SERVICES: usize = 256;
@@ -228,6 +229,9 @@ pub struct Service {
     /// Runs on all other nodes.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub standby_unit: Option<String>,
+    /// Its unit runs on all its nodes, each with a copy of the data.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub replicas: Option<Box<Replicas>>,
     /// Preferred nodes, best first; the others follow by priority and id.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub prefer: Vec<String>,
@@ -301,6 +305,7 @@ impl Service {
             unit: unit.to_owned(),
             parameters: BTreeMap::new(),
             standby_unit: None,
+            replicas: None,
             prefer: Vec::new(),
             only: Vec::new(),
             critical: false,
@@ -319,6 +324,12 @@ impl Service {
     /// Its unit, and its standby unit if it has one.
     pub fn units(&self) -> impl Iterator<Item = &String> {
         std::iter::once(&self.unit).chain(&self.standby_unit)
+    }
+
+    /// The unit of a replicated service may: it starts read-only.
+    #[must_use]
+    pub fn must_not_start_at_boot(&self) -> bool {
+        self.elsewhere == Elsewhere::Stop && self.replicas.is_none()
     }
 
     /// Its standby unit as a service of its own, with the same timeouts.
@@ -537,7 +548,11 @@ impl Service {
     /// What [`Service::with`] means, as constraints. `name` is that of this service.
     pub fn ties(&self, name: &str) -> impl Iterator<Item = Constraint> + '_ {
         let name = name.to_owned();
-        let group = move |with: &String| vec![with.clone(), name.clone()];
+        let group = move |with: &String| match self.replicas {
+            // Clients only reach a copy once it is promoted.
+            Some(_) => vec![name.clone(), with.clone()],
+            None => vec![with.clone(), name.clone()],
+        };
         self.with.iter().map(move |with| Constraint::Group { resources: group(with), ordered: true })
     }
 }

@@ -21,6 +21,7 @@ const PUBLIC: &[&str] = &[
     "endpoint",
     "gateway",
     "host",
+    "in_sync",
     "interface",
     "label",
     "levels",
@@ -32,6 +33,7 @@ const PUBLIC: &[&str] = &[
     "probe.type",
     "probe.unit",
     "profile",
+    "rebuild",
     "restart_unit",
     "routes",
     "service",
@@ -76,6 +78,21 @@ pub fn differences(before: &ClusterState, after: &ClusterState) -> Vec<Differenc
     found.0
 }
 
+/// With the records of copies, which the daemons also change by themselves.
+#[must_use]
+pub fn differences_by_operator(before: &ClusterState, after: &ClusterState) -> Vec<Difference> {
+    let mut found = Found(differences(before, after));
+    for name in before.copies.keys().filter(|name| after.copies.contains_key(*name)) {
+        found.entry(
+            EntryKind::Service,
+            Some(name),
+            copies(before, name).as_ref(),
+            copies(after, name).as_ref(),
+        );
+    }
+    found.0
+}
+
 fn general(state: &ClusterState) -> Value {
     json!({
         "maintenance": state.maintenance,
@@ -108,6 +125,14 @@ fn constraints(state: &ClusterState) -> BTreeMap<String, Value> {
         (name, value)
     });
     named.collect()
+}
+
+/// What `--accept-loss` and `service rebuild` change.
+fn copies(state: &ClusterState, name: &str) -> Option<Value> {
+    let record = state.copies.get(name)?;
+    let [in_sync, rebuild] = [&record.in_sync, &record.replace]
+        .map(|ids| ids.iter().map(|id| state.node_name(*id)).collect::<Vec<_>>());
+    Some(json!({"in_sync": in_sync, "rebuild": rebuild}))
 }
 
 fn device(state: &ClusterState) -> Option<Value> {

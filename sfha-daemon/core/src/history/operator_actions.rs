@@ -6,7 +6,7 @@
 use sfha_proto::config::EntryKind;
 use sfha_proto::history::{Author, Difference, Edit, EventKind, HistoryEvent};
 
-use super::differences::{differences, short};
+use super::differences::{differences, differences_by_operator, short};
 use super::{Draft, Moment, Recent, Tracker};
 use crate::action::OperatorAction;
 use crate::agreement::message::{Asked, Note};
@@ -35,7 +35,7 @@ impl Tracker {
                 self.unreported.push(Unreported {
                     by: bounded(&by),
                     version: after.version,
-                    differences: differences(&before, &after),
+                    differences: differences_by_operator(&before, &after),
                     fenced: step.map(|step| after.node_name(step.node)),
                 });
             }

@@ -58,7 +58,10 @@ impl Tracker {
         self.checks(before, status);
         for service in &status.services {
             match before.services.iter().find(|was| was.name == service.name) {
-                Some(was) => self.service(was, service, status),
+                Some(was) => {
+                    self.service(was, service, status);
+                    self.copies(was, service);
+                }
                 None => {
                     self.emit(Draft::new(EventKind::ServiceAdded).resource(&service.name));
                     if let Some(node) = run_by(service) {
@@ -72,6 +75,17 @@ impl Tracker {
             self.emit(Draft::new(EventKind::ServiceRemoved).resource(&was.name));
         }
         self.configuration(before, status, first);
+    }
+
+    fn copies(&mut self, was: &ServiceStatus, service: &ServiceStatus) {
+        for copy in &service.copies {
+            let draft = match (was.is_in_sync(&copy.node), service.is_in_sync(&copy.node)) {
+                (true, false) => Draft::new(EventKind::CopyStale).detail(copy.state.as_str()),
+                (false, true) => Draft::new(EventKind::CopyInSync),
+                _ => continue,
+            };
+            self.emit(draft.resource(&service.name).node(&copy.node));
+        }
     }
 
     /// Reports a new version of the state if no other event explains it.

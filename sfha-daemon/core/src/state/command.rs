@@ -13,6 +13,7 @@ use crate::config::resources::{Configured, HealthCheck, Service, Vip};
 use crate::ids::NodeId;
 use crate::refusal::{already, invalid, not_found};
 use crate::state::fencing_command::FencingCommand;
+use crate::state::in_sync::CopyCommand;
 use crate::state::last_run::LastRun;
 use crate::state::secrets::SecretCommand;
 use crate::state::{ClusterState, MAX_VIPS, Node, PROFILES};
@@ -189,6 +190,11 @@ pub enum Command {
         service: String,
         run: LastRun,
     },
+    /// Changes the record of a replicated service.
+    Copies {
+        service: String,
+        command: CopyCommand,
+    },
     /// A step of the renewal of the cluster's secret.
     Secret {
         command: SecretCommand,
@@ -233,6 +239,7 @@ impl ClusterState {
                 next.add_service(name, service)?;
                 next.check_nodes(&service.prefer, &service.only, &[])?;
                 next.add_own_check(name, check.as_deref())?;
+                next.adopt_copies(self, true)?;
                 // A constraint that an old state contains need not pass.
                 if !service.with.is_empty() {
                     next.check_constraints()?;
@@ -277,6 +284,7 @@ impl ClusterState {
                 self.leave_old_device(*node, *config_version)?;
             }
             Command::RecordRun { service, run } => self.record_run(service, run)?,
+            Command::Copies { service, command } => self.change_copies(service, command)?,
             Command::Secret { command } => self.change_secret(command)?,
             Command::SetHosts { on } => change(&mut self.hosts, on, "hosts")?,
             Command::Fencing { command } => {
@@ -288,6 +296,7 @@ impl ClusterState {
             self.keep_epoch();
         }
         self.tidy_last_runs();
+        self.tidy_copies();
         self.tidy_suspensions();
         self.format = self.needed_format();
         self.version += 1;

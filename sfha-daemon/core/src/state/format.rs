@@ -41,6 +41,9 @@ pub const ONE_RESOURCE_FORMAT: u32 = 3;
 /// The format of a state with a Compose project.
 const COMPOSE_FORMAT: u32 = 3;
 
+/// The format of a state with a replicated service.
+const REPLICAS_FORMAT: u32 = 3;
+
 /// The newest format that this version reads.
 pub const NEWEST_STATE_FORMAT: u32 = LAST_RUN_FORMAT;
 
@@ -71,6 +74,7 @@ impl ClusterState {
         let own = match command {
             Command::SetProfile { .. } => EXTENDED_STATE_FORMAT,
             Command::RecordRun { .. } => LAST_RUN_FORMAT,
+            Command::Copies { .. } => REPLICAS_FORMAT,
             Command::SetMtu { .. } | Command::SetHosts { .. } | Command::Secret { .. } => {
                 MESH_SETTINGS_FORMAT
             }
@@ -101,6 +105,9 @@ impl ClusterState {
         }
         if self.services.values().any(|service| crate::config::compose::folder_of(&service.unit).is_some()) {
             return COMPOSE_FORMAT;
+        }
+        if !self.retired.is_empty() || self.services.values().any(|service| service.replicas.is_some()) {
+            return REPLICAS_FORMAT;
         }
         let is_extended = self.vips.values().any(|vip| is_extended_vip(vip) || self.is_on_several_links(vip))
             || self.services.values().any(is_extended_service)
@@ -157,6 +164,7 @@ fn is_extended_service(service: &Service) -> bool {
         unit,
         parameters,
         standby_unit,
+        replicas: _,
         prefer: _,
         only: _,
         critical: _,

@@ -146,6 +146,12 @@ pub fn device_password(secret: &[u8], mask: &[u8]) -> Zeroizing<Vec<u8>> {
     password
 }
 
+/// The password with which the copies of a replicated service authenticate each other.
+#[must_use]
+pub fn replication_password(secret: &[u8], service: &str) -> Zeroizing<String> {
+    Zeroizing::new(prove(&format!("replication of {service}"), secret))
+}
+
 /// The mask with which a secret gives that password.
 #[must_use]
 pub fn device_mask(secret: &[u8], password: &[u8]) -> Vec<u8> {

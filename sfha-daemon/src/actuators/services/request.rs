@@ -1,14 +1,17 @@
 //! Turns the parameters of `service.add` into a command.
 
 use sfha_core::Command;
+use sfha_core::config::replicas::{Driver, Replicas};
 use sfha_core::config::resources::Service;
 use sfha_core::config::{compose, ocf};
 use sfha_core::refusal::invalid;
+use sfha_core::state::Node;
 use sfha_core::unit;
-use sfha_proto::Failure;
 use sfha_proto::message::ServiceAddParams;
+use sfha_proto::{ErrorCode, Failure};
 
 use crate::actuators::compose::Project;
+use crate::actuators::driver;
 use crate::actuators::ocf::Described;
 
 /// The command of a `service.add` request. An OCF agent of this node checks its parameters, and suggests the timeouts.
@@ -16,7 +19,8 @@ use crate::actuators::ocf::Described;
 /// # Errors
 /// `invalid-parameter` for an impossible unit name, or as [`Described::new`] and [`Described::check`]. The core checks
 /// the rest.
-pub async fn add(params: ServiceAddParams) -> Result<Command, Failure> {
+pub async fn add(mut params: ServiceAddParams, here: &Node) -> Result<Command, Failure> {
+    let replicas = take_over_database(&mut params, here).await?;
     let (unit, described) = match (params.unit.strip_prefix(compose::PREFIX), ocf::agent_name(&params.unit)) {
         (Some(folder), _) => (project_unit(folder).await?, None),
         (_, Some(agent)) => (ocf::unit(agent, &params.name), Some(Described::new(agent).await?)),
@@ -31,6 +35,7 @@ pub async fn add(params: ServiceAddParams) -> Result<Command, Failure> {
         check = Some(Box::new(described.monitor(&params.name)));
     }
     service.parameters = params.parameters;
+    service.replicas = replicas.map(Box::new);
     let standby =
         |text: String| unit::whole_name(&text).ok_or_else(|| invalid("standby_unit", &text, "unit"));
     service.standby_unit = params.standby_unit.map(standby).transpose()?;
@@ -45,6 +50,23 @@ pub async fn add(params: ServiceAddParams) -> Result<Command, Failure> {
     Ok(Command::AddService { name: params.name, service: Box::new(service), check })
 }
 
+/// For `postgresql:` and `redis:`: checks the server on this node, and puts its unit into the parameters.
+async fn take_over_database(params: &mut ServiceAddParams, here: &Node) -> Result<Option<Replicas>, Failure> {
+    let Some((driver, unit)) = Driver::with_unit(&params.unit) else { return Ok(None) };
+    if !params.replace_copies {
+        return Err(invalid("unit", &params.unit, "needs-consent"));
+    }
+    let (source, options) = (Some(here.name.clone()), std::mem::take(&mut params.parameters));
+    let mut replicas = Replicas { source, options, ..Replicas::new(driver) };
+    replicas.check(&Service::new(&unit))?;
+    let found = driver::check(&unit, &replicas, here.address).await.map_err(|problem| {
+        Failure::new(ErrorCode::NotReplicable).with("name", unit.as_str()).with("problem", problem.as_str())
+    })?;
+    replicas.options.extend(found);
+    params.unit = unit;
+    Ok(Some(replicas))
+}
+
 async fn project_unit(folder: &str) -> Result<String, Failure> {
     let unit = compose::unit(folder).ok_or_else(|| invalid("folder", folder, "project-path"))?;
     match Project::of(&unit) {
@@ -56,6 +78,15 @@ async fn project_unit(folder: &str) -> Result<String, Failure> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    async fn add(params: ServiceAddParams) -> Result<Command, Failure> {
+        super::add(params, &Node::new("node1", [10, 100, 0, 1].into())).await
+    }
+
+    #[tokio::test]
+    async fn no_database_is_taken_over_without_consent() {
+        assert_eq!(add(asked("postgresql:15/main")).await.unwrap_err().details["reason"], "needs-consent");
+    }
 
     fn asked(unit: &str) -> ServiceAddParams {
         ServiceAddParams { name: "web".to_owned(), unit: unit.to_owned(), ..ServiceAddParams::default() }

@@ -6,6 +6,7 @@ use serde::Serialize;
 use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
 use sfha_core::refusal::invalid;
+use sfha_core::state::in_sync::CopyCommand;
 use sfha_core::{Command, NodeId};
 use sfha_proto::config::{ReloadParams, Reloaded};
 use sfha_proto::history::{History, HistoryParams};
@@ -14,7 +15,6 @@ use sfha_proto::message::{InitParams, Initialised, JoinParams, Params, Request};
 use sfha_proto::{ErrorCode, Failure};
 
 use super::{Daemon, Mode};
-use crate::actuators::services;
 use crate::background::members;
 use crate::control::{
     carrier_requests as carrier, cluster_requests as cluster, device_requests as device,
@@ -92,11 +92,14 @@ impl Daemon {
                 self.propose(params, |_, it| Ok(Command::RemoveVip { name: it.name })).await
             }
             Request::VipAnnounce(params) => self.on_cluster(params, cluster::announce_vips).await,
-            Request::ServiceAdd(params) => {
-                let add = async |runtime: &Runtime, params| {
-                    runtime.core.propose(services::request::add(params).await?).await
-                };
-                self.on_cluster(params, add).await
+            Request::ServiceAdd(params) => self.on_cluster(params, cluster::add_service).await,
+            Request::ServiceRebuild(params) => {
+                self.propose(params, |runtime, it| cluster::change_copy(runtime, it, CopyCommand::Replace))
+                    .await
+            }
+            Request::ServiceAcceptLoss(params) => {
+                self.propose(params, |runtime, it| cluster::change_copy(runtime, it, CopyCommand::AcceptLoss))
+                    .await
             }
             Request::ServiceRemove(params) => {
                 self.propose(params, |_, it| Ok(Command::RemoveService { name: it.name })).await

@@ -4,7 +4,7 @@ use sfha_proto::carrier::CarrierState;
 use sfha_proto::config::FileState;
 use sfha_proto::history::EventKind;
 use sfha_proto::mesh::{MeshStatus, PeerState};
-use sfha_proto::status::{ClusterStatus, NodeStatus, Phase, ServiceState, VipState};
+use sfha_proto::status::{ClusterStatus, NodeStatus, Phase, ResourceProblem, ServiceState, VipState};
 
 use super::text::{Labels, Text};
 use crate::control::daemon::{Daemon, Mode};
@@ -72,6 +72,7 @@ fn put_status(text: &mut Text, status: &ClusterStatus) {
     nodes("sfha_node_daemon", "Whether a node's daemon is in the group.", |node| node.daemon);
     nodes("sfha_node_standby", "Whether a node is on standby.", |node| node.standby);
     put_resources(text, status);
+    put_copies(text, status);
     put_safety(text, status);
     text.one("sfha_fencing_enabled", "Whether fencing is on.", flag(status.fencing.enabled));
     let pending = status.fencing.pending.len() as f64;
@@ -103,6 +104,28 @@ fn put_safety(text: &mut Text, status: &ClusterStatus) {
         })
     });
     text.family("sfha_not_ready", "A node that could not take a resource now.", not_ready);
+}
+
+fn put_copies(text: &mut Text, status: &ClusterStatus) {
+    let copies = || {
+        let all =
+            status.services.iter().flat_map(|service| service.copies.iter().map(move |copy| (service, copy)));
+        all.map(|(service, copy)| (label([("service", &service.name), ("node", &copy.node)]), service, copy))
+    };
+    let in_sync = copies().map(|(labels, service, copy)| (labels, flag(service.is_in_sync(&copy.node))));
+    text.family("sfha_copy_in_sync", "Whether a copy of a replicated service may be promoted.", in_sync);
+    let lags = copies().filter_map(|(labels, _, copy)| Some((labels, copy.lag_ms? as f64 / 1000.0)));
+    text.family(
+        "sfha_copy_lag_seconds",
+        "For how long a copy has lacked something that the primary has.",
+        lags,
+    );
+    let replicated = status.services.iter().filter(|service| service.in_sync.is_some());
+    let waiting = replicated
+        .map(|it| (label([("service", &it.name)]), flag(it.problem == Some(ResourceProblem::WritesWait))));
+    text.family("sfha_writes_wait", "Whether the writes of a service wait for a missing copy.", waiting);
+    let stale = copies().filter_map(|(labels, _, copy)| Some((labels, copy.stale_since? as f64)));
+    text.family("sfha_copy_stale_since_seconds", "Unix time from which a copy may lack writes.", stale);
 }
 
 fn put_carriers(text: &mut Text, status: &ClusterStatus) {

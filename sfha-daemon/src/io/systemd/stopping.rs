@@ -4,7 +4,6 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use zbus::proxy::CacheProperties;
-use zbus::{OwnedVariant, Variant};
 use zbus_systemd::systemd1::UnitProxy;
 
 use super::{DAEMON, SERVICE, Systemd, SystemdError, service, with_time_limit};
@@ -222,40 +221,5 @@ impl Systemd {
             Ok(units.into_iter().map(|unit| unit.0).collect())
         };
         with_time_limit("list", pattern, list).await
-    }
-
-    /// Starts a transient unit that does nothing, ordered after `units` and before the daemon. Does not wait for it.
-    pub async fn order_before_daemon(&self, name: &str, units: Vec<String>) -> Result<(), SystemdError> {
-        let start = async {
-            let nothing = vec![("/bin/true".to_owned(), vec!["/bin/true".to_owned()], false)];
-            let mut properties = Vec::new();
-            for (key, value) in [
-                ("Description", Variant::from("Lets sfha stop its services at shutdown")),
-                ("Type", Variant::from("oneshot")),
-                ("RemainAfterExit", Variant::from(true)),
-                ("ExecStart", Variant::from(nothing)),
-                ("After", Variant::from(units)),
-                ("Before", Variant::from(vec![DAEMON.to_owned()])),
-            ] {
-                properties.push((key.to_owned(), OwnedVariant::try_from(value)?));
-            }
-            let manager = self.manager().await?;
-            manager.start_transient_unit(name.to_owned(), "fail".to_owned(), properties, Vec::new()).await
-        };
-        match with_time_limit("start", name, start).await {
-            Err(error) if error.refusal() != Some("org.freedesktop.systemd1.UnitExists") => Err(error),
-            _ => Ok(()),
-        }
-    }
-
-    /// Has systemd run a command as the unit `name`, outside the daemon's sandbox. Does not wait for it.
-    pub async fn spawn(&self, name: &str, command: Vec<String>) -> Result<(), SystemdError> {
-        let start = async {
-            let command = vec![(command.first().cloned().unwrap_or_default(), command, false)];
-            let properties = vec![("ExecStart".to_owned(), OwnedVariant::try_from(Variant::from(command))?)];
-            let manager = self.manager().await?;
-            manager.start_transient_unit(name.to_owned(), "fail".to_owned(), properties, Vec::new()).await
-        };
-        with_time_limit("start", name, start).await.map(drop)
     }
 }

@@ -232,6 +232,7 @@ impl Engine {
                 leases.clone(),
                 ordered_rx,
                 events_tx.clone(),
+                node.secret.clone(),
             ),
             probes: Probes::start(node.me, systemd.clone(), events_tx.clone()),
             notices: Arc::clone(&notices),

@@ -1,7 +1,6 @@
 //! The units of the cluster's services on this node.
 
 use sfha_config::Context;
-use sfha_core::config::resources::Elsewhere;
 use sfha_guard::table::Table;
 use sfha_proto::doctor::{Level, Observation, Symptom};
 
@@ -43,7 +42,7 @@ pub async fn gather(paths: &Paths) -> Vec<ServiceUnit> {
             is_guarded,
             service: name,
             load: unit.load,
-            at_boot: at_boot.filter(|_| service.elsewhere == Elsewhere::Stop),
+            at_boot: at_boot.filter(|_| service.must_not_start_at_boot()),
             unit: service.unit,
         });
     }

@@ -20,11 +20,11 @@ const PUBLIC: &str = "
     only operate plug port prefer priority provider pve_node read recheck record resource restart_service restarts retries
     retry_delay routes service standby_unit start_grace startup_grace_period status status_path successes_before_healthy
     test_interval then timeout tls token_id track type unit user verify_interval via vip vmid watchdog_margin
-    when_unhealthy with write
+    when_unhealthy with write driver max_lag min_copies source
 
     address all answer by ca-file cause cluster code endpoint fenced fingerprints guest held lan_address links mtu
     network next_key node off old_key path phase profile proof public_key resources restart_unit stage trust version
-    what";
+    what data_id";
 
 const PUBLIC_ENDS: [&str; 3] = ["_file", "_ms", "_timeout"];
 

@@ -4,12 +4,14 @@ use std::time::Duration;
 
 use serde_json::Value;
 use sfha_core::config::compose;
+use sfha_core::config::replicas::Driver;
 use sfha_core::state::FIRST_PROGRAM;
 use sfha_proto::documents::{self, Services, versioned};
 use sfha_proto::message::{NameParams, ServiceAddParams, method};
+use sfha_proto::replication::CopyParams;
 use sfha_proto::status::ServiceStatus;
 
-use super::{CHANGE_TIMEOUT, ask, call, change, check_only, show, start, status};
+use super::{CHANGE_TIMEOUT, ask, call, change, check_only, copies, show, start, status};
 use crate::cli::{Global, ServiceTask, spelling};
 use crate::client::Connection;
 use crate::text::paint::Paint;
@@ -48,6 +50,7 @@ pub async fn run(global: &Global, task: ServiceTask) -> Result<(), Problem> {
                 return Err(Problem::local("daemon-outdated", 1, text, Some(next)));
             }
             let (start_timeout_ms, stop_timeout_ms) = (start_timeout.map(millis), stop_timeout.map(millis));
+            let driver = Driver::with_unit(&unit).map(|(driver, _)| driver);
             let params = ServiceAddParams {
                 name,
                 unit,
@@ -61,20 +64,20 @@ pub async fn run(global: &Global, task: ServiceTask) -> Result<(), Problem> {
                 cut_off_timeout_ms: cut_off_timeout.map(millis),
                 parameters: parameters.into_iter().collect(),
                 standby_unit,
+                replace_copies: driver.is_some(),
             };
-            let _: Value = call(global, method::SERVICE_ADD, &params, CHANGE_TIMEOUT).await?;
-            let (status, first) = start::wait(global, &params.name).await?;
-            let service = status.iter().flat_map(|it| &it.services).find(|it| it.name == params.name);
-            show(global, &documents::done(), |_, paint| {
-                let done = t!("done-service-added", name = params.name.as_str(), unit = params.unit.as_str());
-                format!("{done}\n{first}{}", service.map(|it| notes(it, paint)).unwrap_or_default())
-            })
+            add(global, &params, driver).await
         }
         ServiceTask::Remove { name } => {
             ask::confirm(global, &t!("ask-service-remove", name = name.as_str()))?;
-            let done = t!("done-service-removed", name = name.as_str());
-            change(global, method::SERVICE_REMOVE, &NameParams { name }, done).await
+            let params = NameParams { name };
+            let _: Value = call(global, method::SERVICE_REMOVE, &params, CHANGE_TIMEOUT).await?;
+            let more = copies::wait_released(global, &params.name).await?;
+            show(global, &documents::done(), |_, _| {
+                format!("{}\n{more}", t!("done-service-removed", name = params.name.as_str()))
+            })
         }
+        ServiceTask::Rebuild { name, node } => copies::rebuild(global, CopyParams { name, node }).await,
         ServiceTask::Stop { name } => {
             ask::confirm(global, &t!("ask-service-stop", name = name.as_str()))?;
             let params = NameParams { name };
@@ -91,6 +94,21 @@ pub async fn run(global: &Global, task: ServiceTask) -> Result<(), Problem> {
             change(global, method::SERVICE_CLEANUP, &NameParams { name }, done).await
         }
     }
+}
+
+async fn add(global: &Global, params: &ServiceAddParams, driver: Option<Driver>) -> Result<(), Problem> {
+    if let Some(driver) = &driver {
+        copies::confirm_takeover(global, params, driver).await?;
+    }
+    let _: Value = call(global, method::SERVICE_ADD, params, CHANGE_TIMEOUT).await?;
+    let (status, first) = start::wait(global, &params.name).await?;
+    let service = status.iter().flat_map(|it| &it.services).find(|it| it.name == params.name);
+    let more = match driver {
+        Some(_) => copies::wait_in_sync(global, &params.name, None).await?,
+        None => service.map(|it| notes(it, Paint::stdout())).unwrap_or_default(),
+    };
+    let done = t!("done-service-added", name = params.name.as_str(), unit = params.unit.as_str());
+    show(global, &documents::done(), |_, _| format!("{done}\n{first}{more}"))
 }
 
 async fn start_by(global: &Global, method: &'static str, name: String) -> Result<(), Problem> {

@@ -97,6 +97,8 @@ impl Topic {
             | E::ServiceStarted
             | E::ServiceMoved
             | E::ServiceStopped
+            | E::CopyStale
+            | E::CopyInSync
             | E::ServiceFailed => Self::Service,
             E::CheckFailed | E::CheckRecovered => Self::Check,
             E::PeerLost | E::PeerConnected | E::PeerPath | E::PeerKey | E::LinkLost | E::LinkBack => {

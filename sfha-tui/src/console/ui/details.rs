@@ -147,6 +147,10 @@ fn service(app: &App, status: &ClusterStatus, service: &ServiceStatus) -> Vec<Pa
     if let Some(unit) = &service.standby_unit {
         pairs.push(plain(t!("pair-standby-unit"), unit.clone()));
     }
+    for copy in &service.copies {
+        let (tone, text) = words::copies::state(service, copy, app.now);
+        pairs.push((copy.node.clone(), text, tone));
+    }
     if !service.only.is_empty() {
         pairs.push(plain(t!("pair-only"), service.only.join(", ")));
     }

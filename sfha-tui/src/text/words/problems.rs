@@ -23,6 +23,7 @@ pub fn problem(code: &ResourceProblem) -> String {
         ResourceProblem::Unhealthy => t!("problem-unhealthy"),
         ResourceProblem::NotRecorded => t!("problem-not-recorded"),
         ResourceProblem::StandbyUnitRuns => t!("problem-standby-unit-runs"),
+        ResourceProblem::WritesWait => t!("problem-writes-wait"),
         ResourceProblem::Other(code) => error_code(code),
     }
 }

@@ -1,6 +1,7 @@
 //! What has become of a VIP or a service that was just added.
 
 use jiff::Timestamp;
+use sfha_proto::replication::CopyState;
 use sfha_proto::status::{ClusterStatus, ResourceProblem, ServiceState, ServiceStatus, VipState, VipStatus};
 
 use super::{Tone, waiting};
@@ -67,6 +68,11 @@ impl Start {
             }
             _ if left.len() > 1 => Self::Failed { why: left[0].clone(), remedy: left[1..].join(" ") },
             (ServiceState::Starting, ..) => Self::UnderWay(plain()),
+            (ServiceState::Stopped, ..)
+                if service.copies.iter().any(|it| it.state == CopyState::Starting) =>
+            {
+                Self::UnderWay(t!("concern-service", name = name, state = t!("service-starting")))
+            }
             (_, _, Some(problem)) => Self::Failed {
                 why: t!("start-failed", name = name, why = super::problem(&problem)),
                 remedy: t!("start-remedy-service", name = name, unit = unit, problem = problem.as_str()),

@@ -48,6 +48,8 @@ fn reason(code: &WaitCause, name: &str) -> String {
         WaitCause::Fencing => t!("waits-fencing", node = name),
         WaitCause::Dependency => t!("waits-dependency", name = name),
         WaitCause::Maintenance => t!("waits-maintenance"),
+        WaitCause::CurrentCopy => t!("waits-copy", nodes = name),
+        WaitCause::Record => t!("waits-record"),
         WaitCause::Other(code) => code.clone(),
     }
 }

@@ -12,6 +12,9 @@ type Promise = (&'static str, &'static str, &'static str, f64, bool);
 
 /// The limits.
 pub(super) const LIMITS: &[Promise] = &[
+    ("postgresql", "cut_gap", "PostgreSQL, power cut: no write, ms", 6000.0, true),
+    ("postgresql", "beside_patroni", "PostgreSQL, power cut: sfha : Patroni's best", 1.0 / 3.0, false),
+    ("postgresql", "move_gap", "PostgreSQL, planned move: no write, ms", 2000.0, true),
     ("sfha", "join", "join, from the command to a quorate member, ms", 5000.0, true),
     ("sfha", "cut_gap", "power cut: VIP unavailable, ms", CUT_LIMIT_MS, false),
     ("sfha", "cut_beyond", "power cut: VIP unavailable beyond Corosync's detection, ms", 100.0, false),

@@ -180,6 +180,9 @@ impl Ledger {
                 let nodes = self.standby_units.entry(name.clone()).or_default();
                 nodes.insert(member.node, standby_unit.clone());
             }
+            for (name, copy) in &hello.copies {
+                self.copies.entry(name.clone()).or_default().insert(member.node, copy.clone());
+            }
             self.weak.extend(hello.weakness.clone().map(|weakness| (member.node, weakness)));
             self.strays.extend(hello.strays.iter().map(|name| (name.clone(), member.node)));
         }

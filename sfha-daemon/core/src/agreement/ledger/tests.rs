@@ -34,6 +34,7 @@ fn hello(version: u64, holds: &[&str], slot: Option<Slot>) -> Hello {
         leaving: false,
         hands_over: true,
         weakness: None,
+        copies: BTreeMap::new(),
         impairments: Some(BTreeMap::new()),
         guarded: Some(BTreeMap::new()),
         standby_units: BTreeMap::new(),

@@ -26,6 +26,7 @@ fn hello(epoch: u64, commands: u64, hash: &str) -> Hello {
         leaving: false,
         hands_over: true,
         weakness: None,
+        copies: BTreeMap::new(),
         impairments: Some(BTreeMap::new()),
         guarded: Some(BTreeMap::new()),
         standby_units: BTreeMap::new(),

@@ -104,6 +104,7 @@ pub(super) struct Lab {
     /// Nodes that introduce themselves as sfha 0.2.0.
     pub(super) previous: BTreeSet<NodeId>,
     pub(super) provider: super::carriers::Provider,
+    pub(super) copies: super::replication::Copies,
     /// Nothing is delivered.
     pub(super) hold_messages: bool,
     /// Nodes that stay in their ring and are delivered nothing, and the events that wait for them.
@@ -181,6 +182,7 @@ impl Lab {
             old: BTreeSet::new(),
             previous: BTreeSet::new(),
             provider: Default::default(),
+            copies: Default::default(),
             hold_messages: false,
             deaf: BTreeMap::new(),
             paths: None,

@@ -35,7 +35,11 @@ impl Group {
             Action::Release { id, name, .. } => {
                 self.schedule_end(member, id, name, ResourceState::Stopping, address);
             }
-            Action::StartService { id, name, service } => {
+            Action::Copy { id, name, step, .. } => {
+                let answer = self.core(node).and_then(|core| core.assumed_answer(&name, step));
+                self.queue.extend(answer.map(|answer| (node, Event::CopyAnswered { id, name, answer })));
+            }
+            Action::StartService { id, name, service } | Action::Promote { id, name, service, .. } => {
                 self.schedule_end(member, id, name, ResourceState::Starting, ms(service.start_timeout_ms));
             }
             Action::RestartService { id, name, service } => {

@@ -64,6 +64,7 @@ impl ClusterState {
         next.stonith.clone_from(&configured.stonith);
         next.providers.clone_from(&configured.providers);
         next.set_device(configured)?;
+        next.adopt_copies(self, false)?;
         next.revision += 1;
         *self = next;
         Ok(())
@@ -155,6 +156,7 @@ impl ClusterState {
 
     pub(super) fn remove_service(&mut self, name: &str) -> Result<(), Failure> {
         self.check_unneeded(name)?;
+        self.retired.extend(self.as_retired(name));
         self.services.remove(name).ok_or_else(|| not_found("service", name))?;
         self.checks.retain(|_, check| check.service.as_deref() != Some(name));
         self.remove_constraints_of(name);

@@ -25,6 +25,7 @@ impl ClusterState {
         if !self.removing.is_empty() {
             return Err(ErrorCode::Synchronising.into());
         }
+        self.check_not_last_copy(id)?;
         self.nodes.remove(&id);
         self.removing.insert(id);
         self.away.remove(&id);

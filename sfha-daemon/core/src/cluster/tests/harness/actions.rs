@@ -61,6 +61,16 @@ impl Lab {
                 }
                 (Slow::Start, action)
             }
+            Action::Promote { id: action, name, .. } => {
+                self.done.push(format!("{id} promote {name}"));
+                self.on.entry(id).or_default().insert(name);
+                (Slow::Start, action)
+            }
+            Action::Copy { id: action, name, step, context, .. } => {
+                self.done.push(format!("{id} {step:?} {name}"));
+                let answer = self.copies.answer(id, step, *context);
+                return self.datagrams.push_back((id, Event::CopyAnswered { id: action, name, answer }));
+            }
             Action::RestartService { id: action, name, service } => {
                 self.unit_starts(id, &service.unit, &name);
                 self.done.push(format!("{id} restart {name}"));

@@ -1,0 +1,26 @@
+//! `services[].replicas:`
+
+use std::sync::LazyLock;
+
+use sfha_core::config::replicas::{Driver, MAX_LAG_RANGE_MS, Replicas};
+use sfha_core::state::MAX_NODES;
+use sfha_proto::config::FindingCode;
+
+use super::services::parameters;
+use crate::reference::Kind;
+use crate::table::value::{duration, number, parsed, text, texts_by_name};
+use crate::table::{Key, Table};
+
+type Row = Key<Replicas>;
+
+pub static KEYS: LazyLock<Table<Replicas>> = LazyLock::new(|| {
+    let keys = [
+        Row::field("driver", parsed(Kind::Text, FindingCode::BadDriver, Driver::parse), |it| &mut it.driver)
+            .required(),
+        Row::field("source", text().optional(), |it| &mut it.source),
+        Row::field("options", texts_by_name(parameters), |it| &mut it.options),
+        Row::field("min_copies", number(1..=MAX_NODES as u64), |it| &mut it.min_copies),
+        Row::field("max_lag", duration(0..=*MAX_LAG_RANGE_MS.end()), |it| &mut it.max_lag_ms),
+    ];
+    Table::new(Replicas::new(Driver::Postgresql), keys)
+});

@@ -1,0 +1,262 @@
+//! The primary: whom it waits for, and who is in sync.
+//!
+//! ```text
+//!   follows closely ─▶ Wanted ──`lead`──▶ Told ──done──▶ Awaited ──`position`──▶ Reaching ─▶ InSync: recorded
+//!   lost, unfit or lagging ─▶ Leaving ──a record without it is on most disks──▶ not waited for
+//! ```
+//!
+//! It waits for a node in each of these stages, and so for all nodes of any record that some disk may have.
+//!
+//! Each `lead` comes after a `position`: it would promote a unit that was restarted with less data.
+
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::time::Duration;
+
+use sfha_proto::replication::{CopyState, DriverProblem};
+use sfha_proto::status::ResourceProblem;
+
+use super::{Change, Own, Role};
+use crate::agreement::replication::{CopyReport, Question};
+use crate::cluster::Cluster;
+use crate::config::replicas::Replicas;
+use crate::driver::{Answer, Step};
+use crate::ids::NodeId;
+use crate::state::in_sync::{CopyCommand, Record};
+use crate::time::Time;
+
+/// Longest time between two questions to the copies.
+const MAX_INTERVAL: Duration = Duration::from_secs(2);
+
+/// Enough for the longest `max_lag`.
+const MAX_SAMPLES: usize = 320;
+
+/// Stands in for a copy that `min_copies` needs and no node can have. No node has this name.
+const NO_NODE: &str = "-";
+
+#[derive(Debug, Clone)]
+pub(super) struct Primary {
+    generation: u64,
+    waits: BTreeMap<NodeId, Stage>,
+    /// Its own last positions, the oldest first.
+    samples: VecDeque<Sample>,
+    /// When it first had something that a node lacks.
+    behind_since: BTreeMap<NodeId, Time>,
+    /// As of the last question.
+    lags: Vec<(NodeId, u64)>,
+    /// What the last `lead` was given.
+    told: Option<Vec<String>>,
+    /// `position` has succeeded, and `lead` comes next.
+    is_read: bool,
+    failing_since: Option<Time>,
+    /// When the next node will have lagged for too long.
+    pub deadline: Option<Time>,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum Stage {
+    Wanted,
+    Told,
+    Awaited,
+    /// It needs the position of that time.
+    Reaching(Time),
+    InSync,
+    Leaving,
+}
+
+#[derive(Debug, Clone, Copy)]
+struct Sample {
+    question: Question,
+    at: Time,
+    number: u64,
+}
+
+impl Primary {
+    pub fn new(record: &Record) -> Self {
+        let others = record.in_sync.iter().filter(|node| **node != record.primary);
+        Self {
+            generation: record.generation,
+            waits: others.map(|node| (*node, Stage::InSync)).collect(),
+            samples: VecDeque::new(),
+            behind_since: BTreeMap::new(),
+            lags: Vec::new(),
+            told: None,
+            is_read: false,
+            failing_since: None,
+            deadline: None,
+        }
+    }
+
+    pub fn report(&self) -> (Option<Question>, Vec<(NodeId, u64)>) {
+        (self.samples.back().map(|sample| sample.question), self.lags.clone())
+    }
+
+    fn advance(&mut self, from: Stage, to: Stage) {
+        self.waits.values_mut().filter(|stage| **stage == from).for_each(|stage| *stage = to);
+    }
+
+    fn in_sync(&self) -> impl Iterator<Item = NodeId> + '_ {
+        self.waits.iter().filter(|(_, stage)| **stage == Stage::InSync).map(|(node, _)| *node)
+    }
+
+    fn lag(&self, node: NodeId, now: Time) -> Duration {
+        self.behind_since.get(&node).map_or(Duration::ZERO, |since| now.since(*since))
+    }
+
+    /// Returns when the newest position was read that a node has shown to have.
+    fn observe(&mut self, node: NodeId, copy: Option<&CopyReport>) -> Option<Time> {
+        let reached = copy.filter(|copy| copy.state == CopyState::Following).and_then(|copy| {
+            let asked = self.samples.iter().rposition(|sample| Some(sample.question) == copy.answers)?;
+            self.samples.range(..=asked).rposition(|sample| Some(sample.number) <= copy.number())
+        });
+        match reached.map(|index| self.samples.get(index + 1)) {
+            Some(Some(next)) => drop(self.behind_since.insert(node, next.at)),
+            Some(None) => drop(self.behind_since.remove(&node)),
+            None => {
+                self.behind_since.entry(node).or_insert(self.samples.back()?.at);
+            }
+        }
+        Some(self.samples.get(reached?)?.at)
+    }
+}
+
+fn interval(replicas: &Replicas) -> Duration {
+    if replicas.max_lag_ms == 0 { MAX_INTERVAL } else { MAX_INTERVAL.min(replicas.max_lag() / 2) }
+}
+
+impl Cluster {
+    /// This node holds the service.
+    pub(super) fn lead(&mut self, own: &mut Own, now: Time) {
+        let Role::Primary(primary) = &mut own.role else { return };
+        let name = own.name.as_str();
+        primary.deadline = None;
+        let is_active =
+            self.held.is_active(name) && !self.leases.is_over(name) && self.is_quorate_throughout();
+        let Some(record) = self.state.copies.get(name).filter(|_| is_active) else { return };
+        if record.generation != primary.generation {
+            // An operator has chosen another copy.
+            return self.restart_on_request(name);
+        }
+        if let Some(Change::Stored(_)) = own.change {
+            primary.waits.retain(|_, stage| *stage != Stage::Leaving);
+            own.change = None;
+        }
+        let may_change = own.change.is_none() && self.can_record_copies();
+        self.judge_copies(name, primary, may_change, now);
+        let next = self.next_record(record, primary, now).filter(|_| may_change);
+        let wait_for = Some(self.wait_for(name, primary));
+        let step = if own.copy.is_busy() {
+            None
+        } else if primary.is_read {
+            primary.told = wait_for;
+            primary.advance(Stage::Wanted, Stage::Told);
+            Some(Step::Lead)
+        } else {
+            let is_joining = primary.waits.values().any(|stage| *stage == Stage::Awaited);
+            let is_urgent = (primary.told != wait_for || is_joining) && primary.failing_since.is_none();
+            (is_urgent || own.copy.due.is_none()).then_some(Step::Position)
+        };
+        if let Some(record) = next {
+            self.propose_change(own, CopyCommand::Record(record), now);
+        }
+        if let Some(step) = step {
+            self.begin_step(own, step);
+        }
+    }
+
+    fn judge_copies(&self, name: &str, primary: &mut Primary, may_change: bool, now: Time) {
+        let Some(replicas) = self.state.replicas_of(name) else { return };
+        let others = self.state.data_nodes(name).filter(|node| *node != self.me());
+        for node in others.chain(primary.waits.keys().copied()).collect::<BTreeSet<_>>() {
+            let copy = self.ledger.copy(name, node).filter(|_| !self.ledger.leaving.contains(&node));
+            let reached = primary.observe(node, copy);
+            if !may_change {
+                continue;
+            }
+            let (state, lag) = (copy.map(|copy| &copy.state), primary.lag(node, now));
+            let is_unfit = !self.state.data_nodes(name).any(|other| other == node)
+                || matches!(state, Some(CopyState::Outdated | CopyState::Foreign | CopyState::Rebuilding));
+            let is_late = !matches!(state, Some(CopyState::Following | CopyState::Waiting))
+                || lag >= replicas.max_lag();
+            let stage = match primary.waits.get(&node) {
+                None if reached.is_some() && !is_unfit && lag < replicas.max_lag() / 2 => Stage::Wanted,
+                None => continue,
+                // Writes wait anyway, so it misses nothing.
+                Some(Stage::InSync) if !is_unfit && primary.in_sync().count() < replicas.min_copies => {
+                    Stage::InSync
+                }
+                Some(_) if is_unfit || is_late => Stage::Leaving,
+                Some(Stage::Reaching(at)) if reached >= Some(*at) => Stage::InSync,
+                Some(stage) => *stage,
+            };
+            primary.waits.insert(node, stage);
+        }
+        let behind = primary.waits.keys().filter_map(|node| primary.behind_since.get(node));
+        primary.deadline = behind.map(|since| *since + replicas.max_lag()).filter(|at| *at > now).min();
+    }
+
+    /// The record, if it has to be written. One that a failed attempt has left may not be on most disks.
+    fn next_record(&self, old: &Record, primary: &Primary, now: Time) -> Option<Record> {
+        let in_sync: BTreeSet<NodeId> = primary.in_sync().chain([self.me()]).collect();
+        if in_sync == old.in_sync && !primary.waits.values().any(|stage| *stage == Stage::Leaving) {
+            return None;
+        }
+        let since = |node: &NodeId| {
+            let unsure = primary.lag(*node, now) + MAX_INTERVAL;
+            (*node, self.fencing.wall(now).saturating_sub_unsigned(unsure.as_secs()))
+        };
+        let stale_since =
+            old.stale_since.iter().copied().chain(old.in_sync.difference(&in_sync).map(since)).collect();
+        Some(Record { in_sync, stale_since, ..old.clone() })
+    }
+
+    /// The names of the nodes that have to receive a write before it is acknowledged.
+    pub(super) fn wait_for(&self, name: &str, primary: &Primary) -> Vec<String> {
+        let needed = self.state.replicas_of(name).map_or(0, |replicas| replicas.min_copies.saturating_sub(1));
+        let named = |node: NodeId| self.state.nodes.get(&node).map_or(NO_NODE, |node| &node.name).to_owned();
+        let mut names: Vec<String> = primary.waits.keys().copied().map(named).collect();
+        names.extend((names.len() < needed).then(|| NO_NODE.to_owned()));
+        names
+    }
+
+    pub(super) fn primary_answered(&mut self, own: &mut Own, answer: Answer, now: Time) {
+        let (Role::Primary(primary), Some(replicas)) = (&mut own.role, &own.service.replicas) else { return };
+        let name = own.name.as_str();
+        let data_id = own.copy.report.position.as_ref().map(|position| &position.data_id);
+        let last = primary.samples.back().map_or(0, |sample| sample.number);
+        (primary.is_read, own.copy.due) = (false, Some(now + interval(replicas)));
+        let (problem, patience_ms) = match answer {
+            Answer::At(position) if Some(&position.data_id) == data_id && position.number >= last => {
+                self.add_sample(name, primary, position.number, now);
+                own.copy.report.position = Some(position);
+                return;
+            }
+            Answer::Done | Answer::Warning(_) => {
+                primary.advance(Stage::Told, Stage::Awaited);
+                primary.failing_since = None;
+                own.copy.report.problem =
+                    if let Answer::Warning(warning) = answer { Some(warning) } else { None };
+                return;
+            }
+            // A database that recovers from a crash of one process has as long as for its start.
+            Answer::Failed(problem) => (problem, own.service.start_timeout_ms),
+            _ => (DriverProblem::OtherData, 0),
+        };
+        own.copy.report.problem = Some(problem);
+        let has_failed =
+            now.since(*primary.failing_since.get_or_insert(now)) >= Duration::from_millis(patience_ms);
+        if has_failed && self.held.is_active(name) && !self.state.is_maintained(name) {
+            self.fail(name, ResourceProblem::Unhealthy.as_str(), now);
+        }
+    }
+
+    fn add_sample(&mut self, name: &str, primary: &mut Primary, number: u64, now: Time) {
+        let follows =
+            |node: &NodeId| self.ledger.copy(name, *node).is_some_and(|it| it.state == CopyState::Following);
+        let lag = |node| (node, u64::try_from(primary.lag(node, now).as_millis()).unwrap_or(u64::MAX));
+        primary.lags = self.state.data_nodes(name).filter(follows).map(lag).collect();
+        primary.samples.drain(..primary.samples.len().saturating_sub(MAX_SAMPLES));
+        primary.samples.push_back(Sample { question: self.new_question(), at: now, number });
+        primary.advance(Stage::Awaited, Stage::Reaching(now));
+        primary.is_read = true;
+    }
+}

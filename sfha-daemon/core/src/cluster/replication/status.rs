@@ -1,0 +1,147 @@
+//! What operators see of the copies, and which of their requests are refused.
+
+use std::collections::BTreeMap;
+
+use sfha_proto::readiness::Obstacle;
+use sfha_proto::replication::{CopyState, CopyStatus};
+use sfha_proto::status::{WaitCause, WaitsFor};
+use sfha_proto::{ErrorCode, Failure};
+
+use crate::cluster::Cluster;
+use crate::config::replicas::MIN_NODES;
+use crate::driver::{Answer, Position, Step};
+use crate::ids::NodeId;
+use crate::refusal::already;
+use crate::state::command::Command;
+use crate::state::in_sync::CopyCommand;
+
+impl Cluster {
+    pub(in crate::cluster) fn in_sync(&self, name: &str) -> Option<Vec<String>> {
+        let nodes = self.state.nodes.iter().filter(|(id, _)| self.state.is_in_sync(name, **id));
+        self.state.is_replicated(name).then(|| nodes.map(|(_, node)| node.name.clone()).collect())
+    }
+
+    pub(in crate::cluster) fn copy_statuses(&self, name: &str) -> Vec<CopyStatus> {
+        if !self.state.is_replicated(name) {
+            return Vec::new();
+        }
+        let primary = self.ledger.holder(name).and_then(|node| self.ledger.copy(name, node));
+        let record = self.state.copies.get(name);
+        let status = |node: NodeId| {
+            let copy = self.ledger.copy(name, node);
+            let is_replaced = record.is_some_and(|record| record.replace.contains(&node));
+            CopyStatus {
+                node: self.state.node_name(node),
+                state: match copy.map(|copy| copy.state.clone()) {
+                    Some(CopyState::Foreign) if is_replaced => CopyState::Outdated,
+                    state => state.unwrap_or(CopyState::Unknown),
+                },
+                position: copy.and_then(|copy| copy.number()),
+                lag_ms: primary.and_then(|primary| of_node(&primary.lags, node)),
+                stale_since: record.and_then(|record| of_node(&record.stale_since, node)),
+                percent: copy.and_then(|copy| copy.percent),
+                problem: copy.and_then(|copy| copy.problem.clone()),
+            }
+        };
+        self.state.data_nodes(name).map(status).collect()
+    }
+
+    /// Too few copies follow for `min_copies`, or the loss of one cannot be recorded.
+    pub(in crate::cluster) fn writes_wait(&self, name: &str) -> bool {
+        let replicas =
+            self.state.replicas_of(name).filter(|it| !it.is_asynchronous() && self.ledger.is_active(name));
+        let Some(replicas) = replicas else { return false };
+        let receives =
+            |node: &NodeId| self.ledger.copy(name, *node).is_some_and(|it| it.state == CopyState::Following);
+        let in_sync = self.state.data_nodes(name).filter(|node| self.state.is_in_sync(name, *node));
+        let (receiving, silent): (Vec<NodeId>, Vec<NodeId>) =
+            in_sync.filter(|node| !self.ledger.is_held_by(name, *node)).partition(receives);
+        receiving.len() + 1 < replicas.min_copies || (!silent.is_empty() && self.lacks_disks_for_records())
+    }
+
+    /// Either of two nodes can have quorum alone, so a record needs the disks of both.
+    pub(super) fn can_record_copies(&self) -> bool {
+        let nodes = self.state.nodes.len();
+        self.is_established() && (nodes >= MIN_NODES || self.daemons().len() >= nodes)
+    }
+
+    /// No record can be written, and not just because the epoch is about to begin.
+    fn lacks_disks_for_records(&self) -> bool {
+        !self.can_record_copies()
+            && (self.is_established() || !self.may_begin() || self.failed_disk().is_some())
+    }
+
+    pub(in crate::cluster) fn releasing(&self) -> BTreeMap<String, Vec<String>> {
+        let named = |node: &NodeId| self.state.node_name(*node);
+        self.state
+            .retired
+            .iter()
+            .map(|(name, it)| (name.clone(), it.nodes.iter().map(named).collect()))
+            .collect()
+    }
+
+    /// Why the copy of that node could not replace the primary.
+    pub(in crate::cluster) fn copy_obstacle(&self, name: &str, node: NodeId) -> Option<Obstacle> {
+        let has_spare = self.state.replicas_of(name)?.min_copies < self.in_sync(name)?.len();
+        let settings = |node| Some(&self.ledger.copy(name, node)?.position.as_ref()?.settings);
+        let holder = self.ledger.holder(name).filter(|holder| *holder != node);
+        if self.state.stopped.contains(name) && self.state.is_in_sync(name, node) {
+            None
+        } else if !self.ledger.may_lead(&self.state, name, node) {
+            Some(Obstacle::NotInSync)
+        } else if holder.is_some() && (self.state.nodes.len() < MIN_NODES || !has_spare) {
+            Some(Obstacle::TooFewNodes)
+        } else {
+            (settings(holder?)? != settings(node)?).then_some(Obstacle::OtherSettings)
+        }
+    }
+
+    /// No node that is here may be promoted, or its promotion cannot be recorded.
+    pub(in crate::cluster) fn waits_for_copy(&self, name: &str) -> Option<WaitsFor> {
+        let nodes = self
+            .in_sync(name)
+            .filter(|_| !self.state.stopped.contains(name) && !self.ledger.is_active(name))?;
+        if !self.candidates().iter().any(|node| self.ledger.may_lead(&self.state, name, *node)) {
+            let name = (!nodes.is_empty()).then(|| nodes.join(", "));
+            return Some(WaitsFor { code: WaitCause::CurrentCopy, name, longer: None });
+        }
+        let is_stuck = self.ledger.holder(name).is_some() && self.lacks_disks_for_records();
+        is_stuck.then_some(WaitsFor { code: WaitCause::Record, name: None, longer: None })
+    }
+
+    /// Data is only given up for a copy that can start, and only if that helps.
+    pub(in crate::cluster) fn cannot_accept_loss(&self, command: &Command) -> Option<Failure> {
+        let Command::Copies { service, command: CopyCommand::AcceptLoss(node) } = command else {
+            return None;
+        };
+        self.state.replicas_of(service)?;
+        if self.state.is_in_sync(service, *node) && self.ledger.may_lead(&self.state, service, *node) {
+            return Some(already("in-sync"));
+        }
+        let has_data = self.ledger.copy(service, *node).is_some_and(|copy| copy.position.is_some());
+        let is_able = has_data && self.candidates().contains(node) && !self.ledger.is_unable(service, *node);
+        let failure = Failure::new(ErrorCode::NoCandidate).with("name", self.state.node_name(*node));
+        (!is_able).then(|| failure.with("resource", service.as_str()))
+    }
+
+    /// For `sfha simulate`: a copy that works has everything, and any other stays as it is.
+    pub(crate) fn assumed_answer(&self, name: &str, step: Step) -> Option<Answer> {
+        let data_id = self.state.copies.get(name).and_then(|record| record.data_id.clone());
+        let is_well = |state: &CopyState| {
+            use CopyState::{Following, Primary, Starting, Stopped, Waiting};
+            matches!(state, Primary | Starting | Stopped | Waiting | Following)
+        };
+        match step {
+            Step::Stop => Some(Answer::Done),
+            _ if !self.ledger.copy(name, self.me()).is_none_or(|copy| is_well(&copy.state)) => None,
+            Step::Position => {
+                Some(Answer::At(Position { data_id: data_id?, number: u64::MAX, settings: None }))
+            }
+            _ => Some(Answer::Done),
+        }
+    }
+}
+
+fn of_node<T: Copy>(values: &[(NodeId, T)], node: NodeId) -> Option<T> {
+    values.iter().find(|(other, _)| *other == node).map(|(_, value)| *value)
+}

@@ -1,0 +1,219 @@
+//! What operators ask of a replicated service. The simulation tests its failures.
+
+use std::collections::BTreeMap;
+
+use sfha_proto::ErrorCode;
+use sfha_proto::readiness::Obstacle;
+use sfha_proto::replication::CopyState;
+use sfha_proto::status::{ResourceProblem, ServiceStatus, WaitCause};
+
+use super::harness::{Lab, Slow};
+use crate::config::replicas::{Driver, Replicas};
+use crate::config::resources::{Configured, Service};
+use crate::driver::{Answer, Context, Position, Step};
+use crate::state::in_sync::CopyCommand;
+use crate::{Command, Event, NodeId};
+
+/// Each node has data of its own until it is rebuilt.
+#[derive(Default)]
+pub(super) struct Copies {
+    positions: BTreeMap<NodeId, Position>,
+    wait_for: Vec<String>,
+}
+
+impl Copies {
+    fn of(&mut self, node: NodeId) -> &mut Position {
+        self.positions.entry(node).or_insert(Position {
+            data_id: node.to_string(),
+            number: 0,
+            settings: None,
+        })
+    }
+
+    pub(super) fn answer(&mut self, node: NodeId, step: Step, context: Context) -> Answer {
+        match step {
+            Step::Position => return Answer::At(self.of(node).clone()),
+            Step::Rebuild => self.of(node).data_id = context.data_id.unwrap(),
+            Step::Lead => self.wait_for = context.wait_for,
+            Step::Follow => assert_eq!(Some(&self.of(node).data_id), context.data_id.as_ref(), "other data"),
+            Step::Start | Step::Stop | Step::Release => {}
+        }
+        Answer::Done
+    }
+}
+
+fn service(only: &[&str], min_copies: usize) -> Service {
+    let replicas = Replicas { source: Some("n2".into()), min_copies, ..Replicas::new(Driver::Postgresql) };
+    Service {
+        replicas: Some(Box::new(replicas)),
+        only: only.iter().map(ToString::to_string).collect(),
+        with: vec!["a".into()],
+        ..Service::new("postgresql@15-main.service")
+    }
+}
+
+fn add(service: Service) -> Command {
+    Command::AddService { name: "db".into(), service: Box::new(service), check: None }
+}
+
+fn lab(service: Service) -> Lab {
+    let mut lab = Lab::new(3);
+    lab.propose(1, 1, add(service));
+    lab.pass(10_000);
+    lab
+}
+
+fn configure(lab: &mut Lab, request: u64, change: impl FnOnce(&mut Configured)) {
+    let (revision, mut configured) = (lab.nodes[&1].state().revision, lab.nodes[&1].state().configured());
+    change(&mut configured);
+    lab.propose(1, request, Command::Configure { revision, configured: Box::new(configured) });
+    lab.pass(10_000);
+}
+
+fn ask(lab: &mut Lab, request: u64, command: CopyCommand) {
+    lab.propose(1, request, Command::Copies { service: "db".into(), command });
+    lab.pass(10_000);
+}
+
+fn keep(lab: &mut Lab, nodes: &[NodeId]) {
+    lab.form(nodes);
+    (1..=3).filter(|node| !nodes.contains(node)).for_each(|node| lab.form(&[node]));
+    lab.pass(40_000);
+}
+
+fn status(lab: &Lab, node: NodeId) -> ServiceStatus {
+    lab.nodes[&node].status().services.remove(0)
+}
+
+fn in_sync(lab: &Lab) -> String {
+    status(lab, 1).in_sync.unwrap().join(" ")
+}
+
+fn reason(lab: &Lab, request: u64) -> &str {
+    lab.answers[&request].as_ref().unwrap_err().details["reason"].as_str().unwrap()
+}
+
+#[test]
+fn the_most_advanced_copy_takes_over_before_its_vip_and_nothing_fails_back() {
+    let mut lab = lab(Service { prefer: vec!["n2".into()], ..service(&[], 1) });
+    assert_eq!((lab.holders("a"), in_sync(&lab)), (vec![2], "n1 n2 n3".into()));
+    lab.copies.of(3).number = 1;
+    lab.done.clear();
+    keep(&mut lab, &[1, 3]);
+    lab.done.retain(|it| it.contains("promote") || it.ends_with("acquire a"));
+    assert_eq!(lab.done, ["3 promote db", "3 acquire a"]);
+    (lab.copies.of(1).number, lab.copies.of(2).number) = (1, 1);
+    keep(&mut lab, &[1, 2, 3]);
+    assert_eq!((lab.holders("db"), in_sync(&lab)), (vec![3], "n1 n2 n3".into()));
+}
+
+#[test]
+fn other_data_is_neither_followed_nor_replaced_before_an_operator_agrees() {
+    let mut lab = Lab::new(3);
+    configure(&mut lab, 1, |it| drop(it.services.insert("db".into(), service(&[], 1))));
+    assert_eq!((status(&lab, 1).copies.remove(0).state, in_sync(&lab)), (CopyState::Foreign, "n2".into()));
+    lab.tell(1, Event::Move { request: 2, to: Some(1), names: ["db".into()].into() });
+    assert_eq!(lab.code(2), Some(ErrorCode::NotInSync));
+    lab.propose(1, 3, Command::RemoveNode { node: 2 });
+    configure(&mut lab, 4, |it| it.services.get_mut("db").unwrap().only = vec!["n1".into()]);
+    assert_eq!([reason(&lab, 3), reason(&lab, 4)], ["last-copy"; 2]);
+    ask(&mut lab, 5, CopyCommand::Replace(3));
+    assert_eq!(in_sync(&lab), "n2 n3");
+    // The consent was for that one time.
+    lab.copies.of(3).data_id = "new".into();
+    lab.kill(3);
+    lab.start(3);
+    lab.pass(10_000);
+    assert_eq!((in_sync(&lab), lab.copies.of(3).data_id.as_str()), ("n2".into(), "new"));
+}
+
+#[test]
+fn a_stale_copy_waits_for_the_current_one_or_for_an_operator() {
+    let mut lab = lab(service(&["n1", "n2"], 1));
+    ask(&mut lab, 2, CopyCommand::AcceptLoss(1));
+    assert_eq!(lab.code(2), Some(ErrorCode::AlreadySo));
+    keep(&mut lab, &[2, 3]);
+    keep(&mut lab, &[1, 3]);
+    let ServiceStatus { waits_for, copies, .. } = status(&lab, 1);
+    assert_eq!(waits_for.map(|it| (it.code, it.name)), Some((WaitCause::CurrentCopy, Some("n2".into()))));
+    assert!(copies[0].stale_since.is_some() && lab.holders("a").is_empty());
+    ask(&mut lab, 3, CopyCommand::AcceptLoss(3));
+    assert_eq!(lab.code(3), Some(ErrorCode::NoCandidate));
+    ask(&mut lab, 4, CopyCommand::AcceptLoss(1));
+    assert_eq!((lab.holders("a"), in_sync(&lab)), (vec![1], "n1".into()));
+}
+
+#[test]
+fn with_min_copies_writes_wait_and_the_lost_copy_stays_in_sync() {
+    let mut lab = lab(service(&["n1", "n2"], 2));
+    assert_eq!(status(&lab, 1).not_ready[0].reason, Obstacle::TooFewNodes);
+    keep(&mut lab, &[2, 3]);
+    assert_eq!(status(&lab, 3).problem, Some(ResourceProblem::WritesWait));
+    assert_eq!(lab.copies.wait_for, ["n1"]);
+    keep(&mut lab, &[1, 3]);
+    assert_eq!(lab.holders("db"), [1]);
+}
+
+#[test]
+fn with_max_lag_zero_only_the_primary_is_in_sync() {
+    let mut lab = lab(service(&[], 1));
+    configure(&mut lab, 2, |it| it.services.get_mut("db").unwrap().replicas.as_mut().unwrap().max_lag_ms = 0);
+    assert_eq!((in_sync(&lab), lab.copies.wait_for.len()), ("n2".into(), 0));
+}
+
+#[test]
+fn two_nodes_are_refused_and_two_that_are_left_change_nothing_alone() {
+    let mut two = Lab::new(2);
+    two.propose(1, 1, add(service(&[], 1)));
+    assert_eq!(two.code(1), Some(ErrorCode::NeedsThreeNodes));
+
+    let mut lab = lab(service(&["n1", "n2"], 1));
+    lab.kill(3);
+    lab.form(&[1, 2]);
+    lab.propose(1, 2, Command::RemoveNode { node: 3 });
+    lab.disks.remove(&3);
+    lab.pass(10_000);
+    assert_eq!(status(&lab, 1).not_ready[0].reason, Obstacle::TooFewNodes);
+    keep(&mut lab, &[1]);
+    assert!(lab.nodes[&1].is_established() && lab.nodes[&2].is_established());
+    assert_eq!((lab.holders("db"), &lab.copies.wait_for), (vec![2], &vec!["n1".to_owned()]));
+}
+
+#[test]
+fn a_copy_that_admits_other_clients_is_not_ready() {
+    let mut lab = lab(service(&[], 1));
+    lab.copies.of(3).settings = Some("other".into());
+    lab.pass(3000);
+    let ServiceStatus { ready_on, not_ready, .. } = status(&lab, 1);
+    assert_eq!((ready_on.join(" "), &not_ready[0].reason), ("n1 n2".into(), &Obstacle::OtherSettings));
+}
+
+#[test]
+fn each_node_releases_its_copy_once_the_removal_is_on_most_disks() {
+    let mut lab = lab(service(&[], 1));
+    configure(&mut lab, 2, |it| it.services.get_mut("db").unwrap().replicas = None);
+    assert_eq!(reason(&lab, 2), "replicas-changed");
+    keep(&mut lab, &[1, 2]);
+    lab.slow.insert((1, Slow::Persist));
+    lab.propose(1, 3, Command::RemoveService { name: "db".into() });
+    let released = |lab: &Lab| lab.done.iter().filter(|it| it.ends_with("Release db")).count();
+    assert_eq!(released(&lab), 0);
+    lab.slow.clear();
+    lab.finish(Slow::Persist, Ok(()));
+    lab.pass(1000);
+    assert_eq!((released(&lab), &lab.nodes[&1].status().releasing["db"]), (2, &vec!["n3".to_owned()]));
+    keep(&mut lab, &[1, 2, 3]);
+    assert_eq!((released(&lab), lab.nodes[&1].state().retired.len()), (3, 0));
+}
+
+#[test]
+fn a_primary_that_was_restarted_with_less_data_is_not_promoted_again() {
+    let mut lab = lab(Service { restarts: 2, ..service(&["n1", "n2"], 1) });
+    (lab.copies.of(1).number, lab.copies.of(2).number) = (9, 9);
+    lab.pass(3000);
+    lab.copies.of(2).number = 8;
+    lab.done.clear();
+    lab.pass(10_000);
+    assert_eq!(lab.holders("db"), [1]);
+    assert!(!lab.done.iter().any(|it| it == "2 Lead db" || it == "2 promote db"), "{:?}", lab.done);
+}

@@ -1,0 +1,76 @@
+//! What the core asks of the copy of a replicated service on its node, and the answers.
+
+use std::net::IpAddr;
+
+use serde::{Deserialize, Serialize};
+use sfha_proto::replication::DriverProblem;
+
+/// All steps may be repeated.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum Step {
+    /// Start the unit. It is read-only, and follows no node.
+    Start,
+    /// End any other step, then stop the unit.
+    Stop,
+    Position,
+    /// Be primary, and wait for exactly [`Context::wait_for`].
+    Lead,
+    Follow,
+    /// Make the stopped copy one that can follow the primary.
+    Rebuild,
+    /// The service was removed: undo the driver's settings.
+    Release,
+}
+
+/// What a driver is told.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize)]
+pub struct Context {
+    /// This node.
+    pub node: String,
+    pub address: Option<IpAddr>,
+    /// Of all nodes that are to have a copy.
+    pub addresses: Vec<IpAddr>,
+    pub generation: u64,
+    pub primary_address: Option<IpAddr>,
+    pub data_id: Option<String>,
+    /// Names of nodes.
+    pub wait_for: Vec<String>,
+    /// An operator has agreed that this copy is replaced. It may have writes that no other has, so it has to be kept.
+    pub replace: bool,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum Answer {
+    Done,
+    At(Position),
+    /// Of `Follow`: not before a rebuild.
+    Outdated,
+    /// Of `Follow`: this node has other data.
+    Foreign,
+    /// Of `Lead`: done, but the operator should know this.
+    Warning(DriverProblem),
+    Failed(DriverProblem),
+    /// Of `Rebuild`, in percent. Another answer follows.
+    Progress(u8),
+}
+
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Position {
+    pub data_id: String,
+    pub number: u64,
+    /// Stands for settings that all copies have to share, such as who may connect.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub settings: Option<String>,
+}
+
+impl Position {
+    /// Reads `IDENTITY NUMBER [SETTINGS]`.
+    #[must_use]
+    pub fn parse(line: &str) -> Option<Self> {
+        let mut words = line.split_whitespace().map(str::to_owned);
+        let (data_id, number) = (words.next()?, words.next()?.parse().ok()?);
+        Some(Self { data_id, number, settings: words.next() }).filter(|_| words.next().is_none())
+    }
+}

@@ -1,0 +1,99 @@
+//! The built-in drivers of replicated services. Like an operator's own (`docs/en/drivers.md`), each call is a process:
+//! `sfhad driver VERB UNIT`, with the rest in its environment.
+//!
+//! They touch the files of a database only as the user that owns them, and delete no data but a copy that they have just
+//! made. An error is a [`DriverProblem`](sfha_proto::replication::DriverProblem), or the words of the database.
+
+mod postgresql;
+mod redis;
+mod system;
+
+use std::env;
+
+use anyhow::{Context as _, Result};
+use sfha_core::config::replicas::{postgresql_cluster, redis_instance};
+
+/// Exit status of `follow`: the copy needs a rebuild.
+pub const OUTDATED: u8 = 3;
+
+/// Exit status of `follow`: this node has other data.
+pub const FOREIGN: u8 = 4;
+
+const DONE: u8 = 0;
+
+/// What a driver is to do. An operator's own only gets the first four.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, clap::ValueEnum)]
+pub enum Verb {
+    /// Print the identity of the data and how far it is.
+    Position,
+    /// Be the primary.
+    Lead,
+    /// Receive from the primary.
+    Follow,
+    /// Make the stopped copy one that can follow.
+    Rebuild,
+    /// Check that the running server can be taken over, and print its options as NAME=VALUE.
+    Check,
+    /// Make the unit start read-only.
+    Prepare,
+    /// Undo that.
+    Release,
+    /// Run by the unit before the server starts.
+    Starting,
+    /// Run by the unit before the server stops.
+    Stopping,
+}
+
+/// Returns the exit status.
+///
+/// # Errors
+/// The call has failed.
+pub fn run(verb: Verb, unit: &str) -> Result<u8> {
+    let call = Call::from_environment(unit);
+    match postgresql_cluster(unit) {
+        Some((version, name)) => postgresql::run(verb, version, name, &call),
+        None => redis::run(verb, redis_instance(unit).context("no driver for this unit")?, &call),
+    }
+}
+
+/// What the daemon tells a driver. What it leaves out is empty.
+#[derive(Default)]
+struct Call {
+    unit: String,
+    node: String,
+    address: String,
+    addresses: String,
+    generation: String,
+    primary_address: String,
+    data_id: String,
+    wait_for: String,
+    password: String,
+    port: String,
+    may_replace: bool,
+    is_synchronous: bool,
+}
+
+impl Call {
+    fn from_environment(unit: &str) -> Self {
+        let get = |name: &str| env::var(format!("SFHA_{name}")).unwrap_or_default();
+        Self {
+            unit: unit.to_owned(),
+            node: get("NODE"),
+            address: get("ADDRESS"),
+            addresses: get("ADDRESSES"),
+            generation: get("GENERATION"),
+            primary_address: get("PRIMARY_ADDRESS"),
+            data_id: get("DATA_ID"),
+            wait_for: get("WAIT_FOR"),
+            password: get("PASSWORD"),
+            port: get("OPTION_PORT"),
+            may_replace: get("REPLACE") == "yes",
+            is_synchronous: get("OPTION_SYNCHRONOUS") != "false",
+        }
+    }
+
+    /// Whether a released server accepts writes: the primary does, one with other data, and one released by hand.
+    fn stays_writable(&self, data_id: &str) -> bool {
+        self.address == self.primary_address || data_id != self.data_id
+    }
+}

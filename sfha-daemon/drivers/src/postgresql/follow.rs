@@ -1,0 +1,193 @@
+//! `follow`: streams from the primary, if this copy is a part of its history.
+
+use std::collections::BTreeMap;
+use std::fs;
+use std::path::PathBuf;
+use std::time::Duration;
+
+use anyhow::{Context as _, Result, ensure};
+use sfha_proto::replication::DriverProblem;
+
+use super::RECEIVED;
+use super::rebuild::Stage;
+use super::server::{Server, columns, lsn};
+use super::settings::CLOSED;
+use crate::system::{self, soon};
+use crate::{DONE, FOREIGN, OUTDATED};
+
+const CONNECT_TIMEOUT: Duration = Duration::from_millis(500);
+
+/// The log of the primary.
+pub struct Log {
+    timeline: u32,
+    /// The oldest position that it still has.
+    start: u64,
+    /// The text of the timeline's history file.
+    history: String,
+}
+
+impl Log {
+    /// Whether it descends from the timeline with that history. Comments at the end are from attempts to promote.
+    fn descends_from(&self, history: &str) -> bool {
+        let lines: Vec<&str> = history.lines().collect();
+        let count = lines
+            .iter()
+            .rposition(|line| line.starts_with(|c: char| c.is_ascii_digit()))
+            .map_or(0, |it| it + 1);
+        self.history.lines().take(count).eq(lines.into_iter().take(count))
+    }
+
+    /// Whether a copy at that position has nothing else, and finds all that it lacks.
+    fn continues(&self, timeline: u32, position: u64) -> bool {
+        let fork = self.history.lines().find_map(|line| {
+            let mut fields = line.split('\t');
+            (fields.next()?.parse() == Ok(timeline)).then(|| lsn(fields.next()?).ok())?
+        });
+        self.start <= position && (timeline == self.timeline || fork >= Some(position))
+    }
+}
+
+impl Server<'_> {
+    pub fn follow(&self) -> Result<u8> {
+        let stage = self.stage()?;
+        if stage == Some(Stage::Rewinding) || self.is_empty()? {
+            return Ok(OUTDATED);
+        }
+        if system::data_id(&self.data)?.as_ref() != Some(&self.call.data_id) {
+            return Ok(FOREIGN);
+        }
+        if !self.is_running() {
+            // A fresh copy that does not start has a fault in its settings, which another would have, too.
+            let may_help = stage == Some(Stage::Rewound) || (stage.is_none() && self.call.may_replace);
+            ensure!(may_help, DriverProblem::NotRunning);
+            return Ok(OUTDATED);
+        }
+        if self.admit_nodes()? {
+            self.reload()?;
+        }
+        let checked =
+            self.configured()?.split_once(&self.source()).and_then(|(_, rest)| rest.trim().parse().ok());
+        if stage.is_none() && checked.is_some_and(|timeline| self.streams(timeline).unwrap_or(false)) {
+            return Ok(DONE);
+        }
+        let log = self.primary_log()?;
+        let fits = match self.replayed() {
+            Ok((timeline, position)) => log.continues(timeline, position),
+            // It accepts no connection before it is consistent, for which it needs the primary.
+            Err(_) if stage == Some(Stage::Rewound) => {
+                log.start <= lsn(&self.control("Latest checkpoint's REDO location:")?)?
+                    && log.continues(
+                        self.control("Min recovery ending loc's timeline:")?.parse()?,
+                        lsn(&self.control("Minimum recovery ending location:")?)?,
+                    )
+            }
+            Err(error) => return Err(error),
+        };
+        if !fits || !self.is_ancestor_of(&log)? {
+            return Ok(OUTDATED);
+        }
+        self.point_at(&log)?;
+        self.reload()?;
+        ensure!(soon(CONNECT_TIMEOUT, || self.streams(log.timeline))?, DriverProblem::NotConnected);
+        self.set_stage(None)?;
+        Ok(DONE)
+    }
+
+    /// The timeline comes after this. A primary that stops waits for a lost replica until `wal_sender_timeout`.
+    fn source(&self) -> String {
+        format!(
+            "primary_conninfo = '{} application_name={} options=-cwal_sender_timeout=10s'\n# generation {}, timeline ",
+            self.primary(),
+            self.call.node,
+            self.call.generation
+        )
+    }
+
+    pub fn point_at(&self, log: &Log) -> Result<()> {
+        self.configure(&format!("{CLOSED}{}{}\n", self.source(), log.timeline)).map(drop)
+    }
+
+    fn streams(&self, timeline: u32) -> Result<bool> {
+        let found = self
+            .sql("select sender_host, received_tli from pg_stat_wal_receiver where status = 'streaming'")?;
+        Ok(found == format!("{}|{timeline}", self.call.primary_address))
+    }
+
+    /// The timeline and the position of this replica.
+    pub fn replayed(&self) -> Result<(u32, u64)> {
+        // In this order: it may be about to change its timeline. One that has received the next counts as on it.
+        let statements =
+            format!("select {RECEIVED}; select max(received_tli) from pg_stat_wal_receiver; IDENTIFY_SYSTEM");
+        let answer = self.ask("replication=database", &statements)?;
+        let [position, received, _, timeline, _] = columns(&answer.replace('\n', "|"))?;
+        Ok((timeline.parse::<u32>()?.max(received.parse().unwrap_or(0)), lsn(&position)?))
+    }
+
+    pub fn primary_log(&self) -> Result<Log> {
+        let [timeline, oldest, size, history] = columns(&self.ask_primary(
+            "select timeline,
+                 (select min(substr(name, 9) collate \"C\") from pg_ls_dir('pg_wal', true, false) name
+                  where name ~ '^[0-9A-F]{24}$'),
+                 pg_size_bytes(current_setting('wal_segment_size')),
+                 convert_from(pg_read_binary_file('pg_wal/' || timeline || '.history'), 'SQL_ASCII')
+             from substr(pg_walfile_name(pg_current_wal_lsn()), 1, 8) timeline",
+        )?)?;
+        let segment = u64::from_str_radix(&oldest, 16)?;
+        let start = (segment >> 32 << 32) + (segment & 0xffff_ffff) * size.parse::<u64>()?;
+        Ok(Log { timeline: u32::from_str_radix(&timeline, 16)?, start, history })
+    }
+
+    pub fn is_ancestor_of(&self, log: &Log) -> Result<bool> {
+        let newest = self.histories()?.pop_last();
+        Ok(log.descends_from(&newest.map(|(_, path)| system::read(&path)).transpose()?.unwrap_or_default()))
+    }
+
+    /// The history files by their timeline.
+    pub fn histories(&self) -> Result<BTreeMap<u32, PathBuf>> {
+        let numbered = |file: fs::DirEntry| {
+            let timeline = u32::from_str_radix(file.file_name().to_str()?.strip_suffix(".history")?, 16);
+            Some((timeline.ok()?, file.path()))
+        };
+        Ok(fs::read_dir(self.data.join("pg_wal")).context("pg_wal")?.flatten().filter_map(numbered).collect())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const SECOND: &str = "1\t0/500\tno recovery target specified\n";
+
+    fn third(generation: u32) -> String {
+        format!("{SECOND}# generation {generation}\n\n2\t1/100\tno recovery target specified\n")
+    }
+
+    fn log() -> Log {
+        Log { timeline: 3, start: 0x400, history: third(7).trim_end().to_owned() }
+    }
+
+    #[test]
+    fn two_promotions_to_one_timeline_at_one_position_are_told_apart() {
+        for history in ["", SECOND, &format!("{SECOND}# generation 6\n"), &third(7)] {
+            assert!(log().descends_from(history), "{history}");
+        }
+        for history in [third(6), format!("{}\n3\t2/0\tlater\n", third(7))] {
+            assert!(!log().descends_from(&history), "{history}");
+        }
+    }
+
+    #[test]
+    fn a_copy_follows_unless_it_is_past_the_fork_or_its_log_is_gone() {
+        let fork = (1 << 32) + 0x100;
+        for (timeline, position, follows) in [
+            (3, fork + 9, true),
+            (2, fork, true),
+            (2, fork + 1, false),
+            (1, 0x400, true),
+            (1, 0x3ff, false),
+            (4, fork, false),
+        ] {
+            assert_eq!(log().continues(timeline, position), follows, "{timeline} {position:x}");
+        }
+    }
+}

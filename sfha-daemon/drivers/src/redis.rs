@@ -1,0 +1,273 @@
+//! An instance of Debian's Redis. Its replication is asynchronous, and uses the password of its clients.
+
+use std::collections::BTreeMap;
+use std::path::{Path, PathBuf};
+use std::process::Command;
+use std::time::Duration;
+
+use anyhow::{Context as _, Result, ensure};
+use sfha_proto::replication::DriverProblem;
+
+use crate::system::{self, as_owner, output, read, soon, systemctl};
+use crate::{Call, DONE, FOREIGN, OUTDATED, Verb};
+
+/// Its owner runs Redis.
+const HOME: &str = "/var/lib/redis";
+
+const CONNECT_TIMEOUT: Duration = Duration::from_millis(500);
+
+/// A primary that is about to stop accepts no writes for this long, in milliseconds.
+const PAUSE_MS: &str = "600000";
+
+const MAX_INCLUDE_DEPTH: usize = 8;
+
+struct Server<'a> {
+    settings: BTreeMap<String, String>,
+    call: &'a Call,
+}
+
+/// The answer to `INFO`.
+struct Info(String);
+
+impl Info {
+    fn get(&self, key: &str) -> &str {
+        self.0.lines().find_map(|line| line.strip_prefix(key)?.strip_prefix(':')).unwrap_or_default()
+    }
+
+    fn offset(&self) -> Result<i64> {
+        ensure!(self.get("loading") == "0", DriverProblem::Incomplete);
+        Ok(self.get("master_repl_offset").parse()?)
+    }
+
+    /// Whether it is known to have writes that the primary lacks.
+    fn is_ahead_of(&self, primary: &Self) -> Result<bool> {
+        let has_forked = self.get("master_replid") == primary.get("master_replid2")
+            && self.offset()? >= primary.get("second_repl_offset").parse()?;
+        Ok(has_forked || self.offset()? > primary.offset()?)
+    }
+}
+
+pub fn run(verb: Verb, instance: &str, call: &Call) -> Result<u8> {
+    let file = format!("/etc/redis/redis{}{instance}.conf", if instance.is_empty() { "" } else { "-" });
+    if verb == Verb::Release && !Path::new(&file).exists() {
+        return system::restore_unit(&call.unit).map(|()| DONE);
+    }
+    ensure!(Path::new(&file).exists(), DriverProblem::NotInstalled);
+    let (home, mut settings) = (Path::new(HOME), BTreeMap::new());
+    as_owner(home, || read_settings(file.as_ref(), 0, &mut settings))?;
+    let server = Server { settings, call };
+    match verb {
+        Verb::Follow => return as_owner(home, || server.follow()),
+        Verb::Position => println!("{}", as_owner(home, || server.position())?),
+        Verb::Lead => as_owner(home, || server.lead())?,
+        Verb::Rebuild => as_owner(home, || server.rebuild())?,
+        Verb::Check => {
+            ensure!(as_owner(home, || server.info())?.get("role") == "master", DriverProblem::IsReplica)
+        }
+        Verb::Starting => as_owner(home, || system::remove(&server.last_position()))?,
+        Verb::Stopping => as_owner(home, || server.note_last_position())?,
+        Verb::Prepare => {
+            as_owner(home, || {
+                server.data_id()?.map_or_else(|| system::new_data_id(&server.notes()), |_| Ok(()))
+            })?;
+            // Nothing listens on port 0.
+            let start = format!(
+                "ExecStart=\nExecStart=/usr/bin/redis-server {file} --supervised systemd --daemonize no \
+                 --replicaof 127.0.0.1 0 --replica-read-only yes\nExecStop=-{}\n",
+                system::hook("stopping")?
+            );
+            system::extend_unit(&call.unit, &start)?;
+        }
+        Verb::Release => {
+            let id = as_owner(home, || server.data_id())?;
+            let is_writable = call.stays_writable(id.as_ref().unwrap_or(&call.data_id));
+            if !is_writable {
+                systemctl(&["disable", &call.unit])?;
+            }
+            system::restore_unit(&call.unit)?;
+            if is_writable {
+                systemctl(&["enable", &call.unit])?;
+                systemctl(&["restart", &call.unit])?;
+            }
+            as_owner(home, || system::remove_folder(&server.notes()))?;
+        }
+    }
+    Ok(DONE)
+}
+
+/// The last value of each key.
+fn read_settings(file: &Path, depth: usize, settings: &mut BTreeMap<String, String>) -> Result<()> {
+    ensure!(depth < MAX_INCLUDE_DEPTH, "{} includes itself", file.display());
+    for (key, value) in read(file)?.lines().filter_map(|line| line.trim().split_once(char::is_whitespace)) {
+        let value = unquoted(value.trim());
+        match key.to_ascii_lowercase() {
+            key if key == "include" => read_settings(value.as_ref(), depth + 1, settings)?,
+            key => drop(settings.insert(key, value)),
+        }
+    }
+    Ok(())
+}
+
+fn unquoted(value: &str) -> String {
+    let between = |quote| value.strip_prefix(quote)?.strip_suffix(quote);
+    match (between('"'), between('\'')) {
+        (Some(text), _) => {
+            text.split("\\\\").map(|part| part.replace('\\', "")).collect::<Vec<_>>().join("\\")
+        }
+        (_, Some(text)) => text.replace("\\'", "'"),
+        _ => value.to_owned(),
+    }
+}
+
+impl Server<'_> {
+    fn setting<'a>(&'a self, key: &str, default: &'a str) -> &'a str {
+        self.settings.get(key).map_or(default, String::as_str)
+    }
+
+    fn file(&self, key: &str, default: &str) -> PathBuf {
+        Path::new(self.setting("dir", HOME)).join(self.setting(key, default))
+    }
+
+    /// sfha's folder. Instances may share `dir`.
+    fn notes(&self) -> PathBuf {
+        system::beside(&self.file("dbfilename", "dump.rdb"), "notes")
+    }
+
+    fn data_id(&self) -> Result<Option<String>> {
+        system::data_id(&self.notes())
+    }
+
+    fn last_position(&self) -> PathBuf {
+        self.notes().join("last-position")
+    }
+
+    /// Exists from a rebuild until the data has arrived.
+    fn incomplete(&self) -> PathBuf {
+        self.notes().join("incomplete")
+    }
+
+    fn client(&self, host: &str) -> Command {
+        let mut client = Command::new("/usr/bin/redis-cli");
+        client.env_clear().args(["-e", "-h", host, "-p", self.setting("port", "6379")]);
+        client.envs(self.settings.get("requirepass").map(|password| ("REDISCLI_AUTH", password)));
+        client
+    }
+
+    fn ask(&self, host: &str, command: &[&str]) -> Result<String> {
+        output(self.client(host).args(command), "")
+    }
+
+    fn info_of(&self, host: &str) -> Result<Info> {
+        let info = Info(self.ask(host, &["INFO"])?);
+        ensure!(!info.get("role").is_empty(), info.0.lines().next().unwrap_or_default().to_owned());
+        Ok(info)
+    }
+
+    /// Asked at the address at which the other nodes reach it.
+    fn info(&self) -> Result<Info> {
+        self.info_of(&self.call.address).map_err(|error| match self.info_of("127.0.0.1") {
+            Ok(_) => anyhow::anyhow!(DriverProblem::LocalOnly),
+            Err(_) => error,
+        })
+    }
+
+    fn position(&self) -> Result<String> {
+        ensure!(!self.incomplete().exists(), DriverProblem::Incomplete);
+        let id = self.data_id()?.context(DriverProblem::OtherData)?;
+        let offset = read(&self.last_position())?.parse().or_else(|_| self.info()?.offset())?;
+        Ok(format!("{id} {offset}"))
+    }
+
+    fn note_last_position(&self) -> Result<()> {
+        if self.info_of("127.0.0.1")?.get("role") == "master" {
+            self.ask("127.0.0.1", &["CLIENT", "PAUSE", PAUSE_MS, "WRITE"])?;
+            system::write(&self.last_position(), self.info_of("127.0.0.1")?.offset()?.to_string(), 0o600)?;
+        }
+        Ok(())
+    }
+
+    fn lead(&self) -> Result<()> {
+        ensure!(self.data_id()?.as_ref() == Some(&self.call.data_id), DriverProblem::OtherData);
+        if self.info()?.get("role") != "master" {
+            self.ask(&self.call.address, &["REPLICAOF", "NO", "ONE"])?;
+            ensure!(self.info()?.get("role") == "master", DriverProblem::IsReplica);
+        }
+        Ok(())
+    }
+
+    fn follow(&self) -> Result<u8> {
+        if self.data_id()?.as_ref() != Some(&self.call.data_id) {
+            return Ok(FOREIGN);
+        }
+        let (own, Call { address, primary_address, .. }) = (self.info()?, self.call);
+        if own.get("master_host") != primary_address {
+            // To follow would overwrite them.
+            let may_have_more = self.call.may_replace || own.is_ahead_of(&self.info_of(primary_address)?)?;
+            if may_have_more && !self.incomplete().exists() {
+                return Ok(OUTDATED);
+            }
+            if let Some(password) = self.settings.get("requirepass") {
+                output(self.client(address).args(["-x", "CONFIG", "SET", "masterauth"]), password)?;
+            }
+            self.ask(address, &["REPLICAOF", primary_address, self.setting("port", "6379")])?;
+        }
+        let is_up = || Ok(self.info()?.get("master_link_status") == "up");
+        ensure!(soon(CONNECT_TIMEOUT, is_up)?, DriverProblem::NotConnected);
+        system::remove(&self.incomplete())?;
+        Ok(DONE)
+    }
+
+    /// Redis itself fetches the data once it follows.
+    fn rebuild(&self) -> Result<()> {
+        ensure!(
+            self.call.may_replace || self.data_id()?.as_ref() == Some(&self.call.data_id),
+            DriverProblem::OtherData
+        );
+        self.info_of(&self.call.primary_address)?;
+        system::write(&self.incomplete(), "", 0o600)?;
+        system::move_aside(&self.file("dbfilename", "dump.rdb"))?;
+        let log = self.setting("appendfilename", "appendonly.aof");
+        for file in
+            std::fs::read_dir(self.file("appenddirname", "appendonlydir")).into_iter().flatten().flatten()
+        {
+            if file.file_name().to_str().is_some_and(|name| name.starts_with(log) && !name.contains(".sfha-"))
+            {
+                system::move_aside(&file.path())?;
+            }
+        }
+        system::set_data_id(&self.notes(), Some(&self.call.data_id))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn settings_are_read_with_quotes_and_included_files() {
+        let folder = tempfile::tempdir().unwrap();
+        let (main, local) = (folder.path().join("redis.conf"), folder.path().join("local.conf"));
+        std::fs::write(&main, format!("port 1\r\n# port 2\r\ndir '/a b'\r\ninclude {}\r\n", local.display()))
+            .unwrap();
+        std::fs::write(&local, "  PORT\t6380\nrequirepass \"a \\\"b\\\\#\"").unwrap();
+        let mut settings = BTreeMap::new();
+        read_settings(&main, 0, &mut settings).unwrap();
+        assert_eq!(
+            ["port", "dir", "requirepass"].map(|key| settings[key].as_str()),
+            ["6380", "/a b", "a \"b\\#"]
+        );
+    }
+
+    #[test]
+    fn a_copy_past_the_promotion_of_another_is_ahead_whatever_that_has_written_since() {
+        let primary = Info(
+            "loading:0\r\nmaster_replid2:old\r\nmaster_repl_offset:900\r\nsecond_repl_offset:501".into(),
+        );
+        for (id, offset, is_ahead) in
+            [("old", 500, false), ("old", 501, true), ("x", 0, false), ("x", 901, true)]
+        {
+            let own = Info(format!("loading:0\r\nmaster_replid:{id}\r\nmaster_repl_offset:{offset}"));
+            assert_eq!(own.is_ahead_of(&primary).unwrap(), is_ahead, "{id} {offset}");
+        }
+    }
+}

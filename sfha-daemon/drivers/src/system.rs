@@ -1,0 +1,190 @@
+//! Files, users and programs.
+
+use std::fs::{self, File, Permissions};
+use std::io::{ErrorKind, Write as _};
+use std::os::unix::fs::{MetadataExt as _, PermissionsExt as _};
+use std::path::{Path, PathBuf};
+use std::process::{Command, Stdio};
+use std::time::{Duration, Instant};
+
+use anyhow::{Context as _, Result, bail};
+use nix::unistd::{Gid, Uid, User, setgroups, setresgid, setresuid};
+use sfha_proto::replication::DriverProblem;
+
+/// In the data directory. A database's own identity is not enough: machines made from one image share it.
+const ID_FILE: &str = "sfha.id";
+
+const POLL_INTERVAL: Duration = Duration::from_millis(20);
+
+/// Runs as the owner of a folder, who could otherwise have root follow a link.
+pub fn as_owner<T>(folder: &Path, work: impl FnOnce() -> Result<T>) -> Result<T> {
+    let uid = Uid::from_raw(fs::metadata(folder).ok().context(DriverProblem::NotInstalled)?.uid());
+    let gid = User::from_uid(uid)?.context("the owner of the database is no user")?.gid;
+    let (root, root_group) = (Uid::from_raw(0), Gid::from_raw(0));
+    setgroups(&[gid]).context("only root can run a driver")?;
+    setresgid(gid, gid, root_group)?;
+    setresuid(uid, uid, root)?;
+    let outcome = work();
+    setresuid(root, root, root)?;
+    setresgid(root_group, root_group, root_group)?;
+    outcome
+}
+
+/// Empty if there is no such file.
+pub fn read_bytes(path: &Path) -> Result<Vec<u8>> {
+    match fs::read(path) {
+        Err(error) if error.kind() == ErrorKind::NotFound => Ok(Vec::new()),
+        read => read.with_context(|| path.display().to_string()),
+    }
+}
+
+/// For text that is not written back.
+pub fn read(path: &Path) -> Result<String> {
+    Ok(String::from_utf8_lossy(&read_bytes(path)?).into_owned())
+}
+
+/// Replaces a file in one step, durably. A new one gets `mode`. Returns whether it has changed.
+pub fn write(path: &Path, content: impl AsRef<[u8]>, mode: u32) -> Result<bool> {
+    if fs::read(path).is_ok_and(|old| old == content.as_ref()) {
+        return Ok(false);
+    }
+    let replace = || {
+        let path = fs::canonicalize(path).unwrap_or_else(|_| path.to_owned());
+        let folder = path.parent().unwrap_or(&path);
+        fs::create_dir_all(folder)?;
+        let mut new = tempfile::NamedTempFile::new_in(folder)?;
+        new.write_all(content.as_ref())?;
+        new.as_file().set_permissions(
+            fs::metadata(&path).map_or(Permissions::from_mode(mode), |it| it.permissions()),
+        )?;
+        new.as_file().sync_all()?;
+        new.persist(&path)?;
+        File::open(folder)?.sync_all()
+    };
+    replace().with_context(|| path.display().to_string())?;
+    Ok(true)
+}
+
+pub fn remove(path: &Path) -> Result<()> {
+    match fs::remove_file(path) {
+        Err(error) if error.kind() == ErrorKind::NotFound => Ok(()),
+        removed => removed.and_then(|()| sync_parent(path)).with_context(|| path.display().to_string()),
+    }
+}
+
+/// Only for folders that a driver has made.
+pub fn remove_folder(path: &Path) -> Result<()> {
+    if path.exists() {
+        fs::remove_dir_all(path).with_context(|| path.display().to_string())?;
+    }
+    Ok(())
+}
+
+pub fn rename(from: &Path, to: &Path) -> Result<()> {
+    fs::rename(from, to)
+        .and_then(|()| sync_parent(to))
+        .with_context(|| format!("cannot rename {}", from.display()))
+}
+
+fn sync_parent(path: &Path) -> std::io::Result<()> {
+    File::open(path.parent().unwrap_or(path))?.sync_all()
+}
+
+/// `PATH.sfha-SUFFIX`
+pub fn beside(path: &Path, suffix: &str) -> PathBuf {
+    path.with_added_extension(format!("sfha-{suffix}"))
+}
+
+/// A new name under which to keep a file or folder.
+pub fn aside(path: &Path) -> PathBuf {
+    beside(path, &jiff::Timestamp::now().strftime("old-%Y%m%dT%H%M%S%3fZ").to_string())
+}
+
+pub fn move_aside(path: &Path) -> Result<()> {
+    if path.exists() {
+        let kept = aside(path);
+        // Unlike rename(2), it also moves a folder out of the lower layer of an overlay.
+        output(Command::new("mv").arg("-T").arg(path).arg(&kept), "")?;
+        sync_parent(path)?;
+        eprintln!("{} is kept as {}", path.display(), kept.display());
+    }
+    Ok(())
+}
+
+pub fn data_id(data: &Path) -> Result<Option<String>> {
+    Ok(Some(read(&data.join(ID_FILE))?.trim().to_owned()).filter(|id| !id.is_empty()))
+}
+
+pub fn set_data_id(data: &Path, id: Option<&str>) -> Result<()> {
+    let path = data.join(ID_FILE);
+    id.map_or_else(|| remove(&path), |id| write(&path, format!("{id}\n"), 0o600).map(drop))
+}
+
+pub fn new_data_id(data: &Path) -> Result<()> {
+    set_data_id(data, Some(&format!("{:016x}", getrandom::u64()?)))
+}
+
+/// What a program prints. The error is the first line of its complaint.
+pub fn output(command: &mut Command, input: &str) -> Result<String> {
+    command.env("LC_ALL", "C.UTF-8").current_dir("/");
+    let mut child = match command.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::piped()).spawn()
+    {
+        Err(error) if error.kind() == ErrorKind::NotFound => bail!(DriverProblem::NotInstalled),
+        child => child?,
+    };
+    let written = child.stdin.take().map(|mut stdin| stdin.write_all(input.as_bytes()));
+    let ended = child.wait_with_output()?;
+    if !ended.status.success() {
+        let said = String::from_utf8_lossy(&ended.stderr);
+        let line = said.lines().find(|line| line.contains("error")).or(said.lines().next());
+        bail!(line.map_or_else(|| ended.status.to_string(), str::to_owned));
+    }
+    written.transpose()?;
+    Ok(String::from_utf8_lossy(&ended.stdout).trim_end().to_owned())
+}
+
+pub fn systemctl(arguments: &[&str]) -> Result<String> {
+    output(Command::new("systemctl").args(arguments), "")
+}
+
+/// Whether it comes true within that time.
+pub fn soon(limit: Duration, mut is_so: impl FnMut() -> Result<bool>) -> Result<bool> {
+    let end = Instant::now() + limit;
+    while !is_so()? {
+        if Instant::now() >= end {
+            return Ok(false);
+        }
+        std::thread::sleep(POLL_INTERVAL);
+    }
+    Ok(true)
+}
+
+fn drop_in(unit: &str) -> PathBuf {
+    format!("/etc/systemd/system/{unit}.d/zz-sfha.conf").into()
+}
+
+/// The command with which a unit calls its driver.
+pub fn hook(verb: &str) -> Result<String> {
+    Ok(format!("+{} driver {verb} %n", std::env::current_exe()?.display()))
+}
+
+/// Has the unit call `starting`, and gives it more settings.
+pub fn extend_unit(unit: &str, settings: &str) -> Result<()> {
+    let text = format!(
+        "# Written by sfha: the server starts read-only. `sfha service remove` undoes it.\n\
+         [Service]\nRestart=no\nExecStartPre={}\n{settings}",
+        hook("starting")?
+    );
+    // An earlier call may have ended between these two steps.
+    if write(&drop_in(unit), text, 0o644)?
+        || !systemctl(&["show", "-p", "DropInPaths", unit])?.contains("zz-sfha")
+    {
+        systemctl(&["daemon-reload"])?;
+    }
+    Ok(())
+}
+
+pub fn restore_unit(unit: &str) -> Result<()> {
+    remove(&drop_in(unit))?;
+    systemctl(&["daemon-reload"]).map(drop)
+}

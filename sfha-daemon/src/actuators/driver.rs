@@ -1,0 +1,251 @@
+//! Calls the driver of a replicated service.
+//!
+//! ```text
+//!  sfhad ──socket──▶ sfha-driver-NAME.service (`sfhad run-driver`) ──one process per call──▶ the driver
+//! ```
+//!
+//! That unit is outside the daemon's sandbox, and the lease of the service covers it. After a call that has not ended, it
+//! is stopped before anything else happens: a late `lead` would promote a copy that has no lease.
+
+use std::collections::BTreeMap;
+use std::io::ErrorKind;
+use std::net::IpAddr;
+use std::path::PathBuf;
+use std::time::Duration;
+
+use clap::ValueEnum as _;
+use sfha_core::config::replicas::{Driver as Kind, Replicas};
+use sfha_core::config::resources::Service;
+use sfha_core::driver::{Answer, Context, Position};
+use sfha_core::state::secrets::replication_password;
+use sfha_drivers::{FOREIGN, OUTDATED, Verb};
+use sfha_proto::replication::DriverProblem;
+use tokio::io::{AsyncBufReadExt as _, BufReader};
+use tokio::net::UnixStream;
+use tokio::sync::Mutex;
+
+use crate::error::describe;
+use crate::io::cgroups;
+use crate::io::systemd::Systemd;
+use crate::storage::keyring::Keyring;
+
+mod runner;
+
+pub use runner::serve;
+use runner::{Ended, Program, Reply};
+
+/// Of `position`, `follow` and `check`.
+const QUERY_TIMEOUT: Duration = Duration::from_secs(10);
+
+/// The driver of one service.
+#[derive(Debug)]
+pub struct Driver {
+    name: String,
+    systemd: Systemd,
+    secret: Keyring,
+    /// The connection to a runner that has nothing to do.
+    idle: Mutex<Option<BufReader<UnixStream>>>,
+}
+
+impl Driver {
+    /// `name` is that of the service.
+    pub fn new(name: String, systemd: Systemd, secret: Keyring) -> Self {
+        Self { name, systemd, secret, idle: Mutex::default() }
+    }
+
+    fn unit(&self) -> String {
+        format!("sfha-driver-{}.service", self.name)
+    }
+
+    /// The folder of the control group of all its processes.
+    pub fn group(&self) -> Option<PathBuf> {
+        cgroups::folder(&format!("/system.slice/{}", self.unit()))
+    }
+
+    /// Makes sure that no call runs. Its future must have been dropped.
+    ///
+    /// # Errors
+    /// One may still run.
+    pub async fn end_call(&self) -> Result<(), DriverProblem> {
+        if self.idle.lock().await.is_some() { Ok(()) } else { self.stop_runner().await }
+    }
+
+    /// Lets an idle runner end.
+    pub fn dismiss(&self) {
+        if let Ok(mut idle) = self.idle.try_lock() {
+            *idle = None;
+        }
+    }
+
+    async fn stop_runner(&self) -> Result<(), DriverProblem> {
+        match self.systemd.stop(&self.unit()).await {
+            Err(error) if error.refusal() != Some("org.freedesktop.systemd1.NoSuchUnit") => {
+                Err(problem(error))
+            }
+            _ => Ok(()),
+        }
+    }
+
+    /// Runs one verb. `progress` gets percentages.
+    pub async fn call(
+        &self,
+        verb: Verb,
+        service: &Service,
+        context: &Context,
+        progress: impl Fn(u8),
+    ) -> Answer {
+        let is_needed = |it: &&Replicas| it.driver.is_built_in() || verb != Verb::Prepare;
+        let Some(replicas) = service.replicas.as_deref().filter(is_needed) else { return Answer::Done };
+        let mut program = program(verb, &service.unit, replicas, context);
+        let password = replication_password(self.secret.own().reveal(), &self.name);
+        program.secrets.push(password.to_string());
+        program.environment.insert("SFHA_PASSWORD".to_owned(), password.to_string());
+        program.environment.insert("SFHA_SERVICE".to_owned(), self.name.clone());
+        let limit = match verb {
+            Verb::Position | Verb::Follow => QUERY_TIMEOUT,
+            Verb::Rebuild | Verb::Release => Duration::MAX,
+            _ => Duration::from_millis(service.start_timeout_ms),
+        };
+        let ended = tokio::time::timeout(limit, self.run(&program, progress)).await;
+        ended.unwrap_or(Err(DriverProblem::TimedOut)).map_or_else(Answer::Failed, |ended| answer(verb, ended))
+    }
+
+    async fn run(&self, program: &Program, progress: impl Fn(u8)) -> Result<Ended, DriverProblem> {
+        let mut idle = self.idle.lock().await;
+        let is_alive = |it: &BufReader<UnixStream>| {
+            it.get_ref().try_read(&mut [0]).is_err_and(|error| error.kind() == ErrorKind::WouldBlock)
+        };
+        let mut connection = match idle.take().filter(is_alive) {
+            Some(connection) => connection,
+            None => self.start_runner().await?,
+        };
+        runner::send(connection.get_mut(), program).await.map_err(problem)?;
+        loop {
+            let mut line = String::new();
+            connection.read_line(&mut line).await.map_err(problem)?;
+            match serde_json::from_str(&line).map_err(|_| DriverProblem::Killed)? {
+                Reply::Progress(percent) => progress(percent),
+                Reply::Ended(ended) => {
+                    *idle = Some(connection);
+                    return Ok(ended);
+                }
+            }
+        }
+    }
+
+    async fn start_runner(&self) -> Result<BufReader<UnixStream>, DriverProblem> {
+        self.stop_runner().await?;
+        let (own, other) = UnixStream::pair().map_err(problem)?;
+        let (command, input) = (vec![sfhad(), "run-driver".to_owned()], other.into_std().map_err(problem)?);
+        self.systemd.spawn_helper(&self.unit(), command, input.into()).await.map_err(problem)?;
+        Ok(BufReader::new(own))
+    }
+}
+
+/// Has a built-in driver check the server of this node. Returns the options that it has found.
+///
+/// # Errors
+/// Why it cannot be taken over.
+pub async fn check(
+    unit: &str,
+    replicas: &Replicas,
+    address: IpAddr,
+) -> Result<BTreeMap<String, String>, DriverProblem> {
+    let program =
+        program(Verb::Check, unit, replicas, &Context { address: Some(address), ..Context::default() });
+    let ended = tokio::time::timeout(QUERY_TIMEOUT, program.run(&mut tokio::io::sink())).await;
+    match ended.map_err(|_| DriverProblem::TimedOut)? {
+        Ended { status: Some(0), output, .. } => Ok(output
+            .split_once('=')
+            .map(|(name, value)| (name.to_owned(), value.to_owned()))
+            .into_iter()
+            .collect()),
+        Ended { complaint, .. } => Err(complaint.into()),
+    }
+}
+
+fn problem(error: impl std::error::Error + 'static) -> DriverProblem {
+    describe(&error).into()
+}
+
+/// This program, or the one that an upgrade has put in its place.
+fn sfhad() -> String {
+    let path = std::env::current_exe().unwrap_or_else(|_| "/usr/bin/sfhad".into());
+    path.to_string_lossy().trim_end_matches(" (deleted)").to_owned()
+}
+
+fn program(verb: Verb, unit: &str, replicas: &Replicas, context: &Context) -> Program {
+    let word = verb.to_possible_value().map(|it| it.get_name().to_owned()).unwrap_or_default();
+    let (path, arguments) = match &replicas.driver {
+        Kind::Program(path) => (path.clone(), vec![word]),
+        Kind::Postgresql | Kind::Redis => (sfhad(), vec!["driver".to_owned(), word, unit.to_owned()]),
+    };
+    let listed = |addresses: &[IpAddr]| addresses.iter().map(IpAddr::to_string).collect::<Vec<_>>().join(" ");
+    let own = [
+        ("NODE", context.node.clone()),
+        ("ADDRESS", listed(context.address.as_slice())),
+        ("ADDRESSES", listed(&context.addresses)),
+        ("GENERATION", context.generation.to_string()),
+        ("PRIMARY_ADDRESS", listed(context.primary_address.as_slice())),
+        ("DATA_ID", context.data_id.clone().unwrap_or_default()),
+        ("WAIT_FOR", context.wait_for.join(" ")),
+        ("REPLACE", if context.replace { "yes" } else { "no" }.to_owned()),
+    ];
+    let option =
+        |(name, value): (&String, &String)| (format!("SFHA_OPTION_{}", name.to_uppercase()), value.clone());
+    let own = own.into_iter().map(|(name, value)| (format!("SFHA_{name}"), value));
+    let secrets = replicas
+        .options
+        .iter()
+        .filter(|(name, value)| sfha_config::secret_names::is_secret(name) && !value.is_empty());
+    Program {
+        path,
+        arguments,
+        environment: own.chain(replicas.options.iter().map(option)).collect(),
+        secrets: secrets.map(|(_, value)| value.clone()).collect(),
+        is_logged: verb == Verb::Rebuild,
+    }
+}
+
+fn answer(verb: Verb, ended: Ended) -> Answer {
+    match (verb, ended.status) {
+        (Verb::Position, Some(0)) => {
+            Position::parse(&ended.output).map_or(Answer::Failed(DriverProblem::BadPosition), Answer::At)
+        }
+        (Verb::Lead, Some(0)) if let Some(text) = ended.output.strip_prefix("warning: ") => {
+            Answer::Warning(text.into())
+        }
+        (_, Some(0)) => Answer::Done,
+        (Verb::Follow, Some(OUTDATED)) => Answer::Outdated,
+        (Verb::Follow, Some(FOREIGN)) => Answer::Foreign,
+        _ => Answer::Failed(ended.complaint.into()),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[tokio::test]
+    async fn what_a_driver_prints_and_returns_becomes_an_answer_without_its_secrets() {
+        let options = [("password".to_owned(), "hunter2".to_owned())].into();
+        let replicas = Replicas { options, ..Replicas::new(Kind::Program("/bin/sh".to_owned())) };
+        let context = Context { generation: 7, wait_for: vec!["a".into(), "b".into()], ..Context::default() };
+        let failed = |text: &str| Answer::Failed(text.into());
+        let at = Answer::At(Position { data_id: "x".into(), number: 7, settings: None });
+        for (verb, script, expected) in [
+            (Verb::Position, "seq 100000; printf 'x %s\\r\\n\\n' $SFHA_GENERATION", at),
+            (Verb::Position, "echo x -1", failed("bad-position")),
+            (Verb::Position, "echo x 1; exit 3", failed("exit status: 3")),
+            (Verb::Lead, "sleep 600 & test \"$SFHA_WAIT_FOR\" = 'a b'", Answer::Done),
+            (Verb::Lead, "echo warning: slow", Answer::Warning("slow".into())),
+            (Verb::Follow, "exit 3", Answer::Outdated),
+            (Verb::Follow, "exit 4", Answer::Foreign),
+            (Verb::Follow, "printf 'not \\033%s' $SFHA_OPTION_PASSWORD >&2; false", failed("not  ***")),
+        ] {
+            let arguments = vec!["-c".to_owned(), script.to_owned()];
+            let program = Program { arguments, ..program(verb, "a.service", &replicas, &context) };
+            assert_eq!(answer(verb, program.run(&mut tokio::io::sink()).await), expected, "{script}");
+        }
+    }
+}

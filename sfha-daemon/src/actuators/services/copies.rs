@@ -1,0 +1,92 @@
+//! The steps on this node's copy of a replicated service.
+
+use std::time::Duration;
+
+use sfha_core::config::resources::Service;
+use sfha_core::driver::{Answer, Context, Step};
+use sfha_core::{ActionId, Event};
+use sfha_drivers::Verb;
+use sfha_proto::replication::DriverProblem;
+use sfha_proto::status::ResourceProblem;
+use tracing::{info, warn};
+
+use super::{Task, unit};
+use crate::lock::lock;
+
+impl Task {
+    /// Runs a step beside the service's own requests, in place of any earlier one. The core sends one at a time, except
+    /// for a stop.
+    pub(super) fn begin_step(&self, id: ActionId, step: Step, service: Service, context: Box<Context>) {
+        self.cancel_step();
+        let task = self.clone();
+        let running = tokio::spawn(async move {
+            let tell = |answer| {
+                // Fails once the event loop has ended.
+                let _ = task.events.send(Event::CopyAnswered { id, name: task.name.clone(), answer });
+            };
+            let answer = task.step(step, &service, &context, |percent| tell(Answer::Progress(percent))).await;
+            if matches!(step, Step::Rebuild | Step::Release) {
+                info!(service = task.name, ?step, ?answer, "the driver has ended");
+            }
+            tell(answer);
+        });
+        *lock(&self.step) = Some(running.abort_handle());
+    }
+
+    pub(super) fn cancel_step(&self) {
+        if let Some(running) = lock(&self.step).take() {
+            running.abort();
+        }
+    }
+
+    async fn step(&self, step: Step, service: &Service, context: &Context, progress: impl Fn(u8)) -> Answer {
+        let verb = match step {
+            Step::Stop => {
+                return self
+                    .stop(service)
+                    .await
+                    .map_or(Answer::Failed(DriverProblem::StopFailed), |()| Answer::Done);
+            }
+            Step::Start => Verb::Prepare,
+            Step::Position => Verb::Position,
+            Step::Lead => Verb::Lead,
+            Step::Follow => Verb::Follow,
+            Step::Rebuild => Verb::Rebuild,
+            Step::Release => Verb::Release,
+        };
+        let answer = self.driver.call(verb, service, context, progress).await;
+        if step != Step::Start || answer != Answer::Done {
+            return answer;
+        }
+        match unit::start(&self.systemd, &service.unit, Duration::from_millis(service.start_timeout_ms)).await
+        {
+            Ok(()) => Answer::Done,
+            Err(ResourceProblem::NoSuchUnit | ResourceProblem::UnitMasked) => {
+                Answer::Failed(DriverProblem::NotInstalled)
+            }
+            Err(_) => Answer::Failed(DriverProblem::NotRunning),
+        }
+    }
+
+    /// A unit that has stopped since its position was read is not started again: it may have less data.
+    pub(super) async fn promote(
+        &self,
+        service: &Service,
+        context: &Context,
+        ends: u64,
+    ) -> Result<(), ResourceProblem> {
+        self.list_and_lease(service, ends).await?;
+        let Answer::Failed(problem) = self.driver.call(Verb::Lead, service, context, |_| {}).await else {
+            info!(service = self.name, generation = context.generation, waits_for = ?context.wait_for, "promoted");
+            return Ok(());
+        };
+        warn!(service = self.name, %problem, "the promotion has failed");
+        // Fails once the event loop has ended.
+        let _ = self.events.send(Event::ExitReason { name: self.name.clone(), reason: problem.to_string() });
+        Err(if problem == DriverProblem::TimedOut {
+            ResourceProblem::StartTimedOut
+        } else {
+            ResourceProblem::StartFailed
+        })
+    }
+}

@@ -1,0 +1,80 @@
+//! The copies of a replicated service.
+
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
+use crate::code::codes;
+
+/// The data of a replicated service on one node.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct CopyStatus {
+    pub node: String,
+    pub state: CopyState,
+    /// How far it is, in the driver's unit: bytes of log for PostgreSQL and Redis.
+    pub position: Option<u64>,
+    /// For how long it has lacked something that the primary has, in milliseconds.
+    pub lag_ms: Option<u64>,
+    /// It is not in sync, and may lack the writes since this Unix time in seconds: what `--accept-loss` would lose.
+    pub stale_since: Option<i64>,
+    /// Progress of its rebuild.
+    pub percent: Option<u8>,
+    /// Why the last call of the driver failed, or what it warns of.
+    pub problem: Option<DriverProblem>,
+}
+
+codes! {
+    /// What a copy does.
+    CopyState {
+        Primary = "primary",
+        Following = "following",
+        /// It runs read-only, and receives nothing.
+        Waiting = "waiting",
+        Starting = "starting",
+        Stopped = "stopped",
+        /// It cannot follow the primary before a rebuild.
+        Outdated = "outdated",
+        Rebuilding = "rebuilding",
+        /// The node has other data, which only an operator may have moved aside.
+        Foreign = "foreign",
+        Failed = "failed",
+        /// Its daemon is not in the group.
+        Unknown = "unknown",
+    }
+}
+
+codes! {
+    /// Why a call of a driver has failed. Any other text is in the words of the driver or the database.
+    DriverProblem {
+        NotInstalled = "not-installed",
+        NotRunning = "not-running",
+        TimedOut = "timed-out",
+        Killed = "killed",
+        StopFailed = "stop-failed",
+        /// The output of `position` is not `IDENTITY NUMBER`.
+        BadPosition = "bad-position",
+        /// It has no connection to the primary.
+        NotConnected = "not-connected",
+        /// A rebuild has not ended.
+        Incomplete = "incomplete",
+        NoSpace = "no-space",
+        OtherData = "other-data",
+        /// The server is a replica of one that sfha does not manage.
+        IsReplica = "is-replica",
+        /// PostgreSQL has tablespaces, or a `pg_wal` or data directory that cannot be moved aside.
+        Layout = "layout",
+        /// PostgreSQL does not read `conf.d`, or settings that come later override those of sfha.
+        Overridden = "overridden",
+        /// PostgreSQL runs without `fsync`, `full_page_writes`, `synchronous_commit` or replication.
+        UnsafeSettings = "unsafe-settings",
+        /// Redis does not accept connections from other nodes.
+        LocalOnly = "local-only",
+    }
+}
+
+/// Parameters of `service.rebuild` and `service.accept_loss`.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct CopyParams {
+    /// Name of the service.
+    pub name: String,
+    pub node: String,
+}

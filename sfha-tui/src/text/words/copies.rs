@@ -1,0 +1,65 @@
+//! The copies of a replicated service.
+
+use jiff::Timestamp;
+use sfha_proto::readiness::Obstacle;
+use sfha_proto::replication::{CopyState, CopyStatus, DriverProblem};
+use sfha_proto::status::{ServiceStatus, WaitCause};
+
+use super::Tone;
+use crate::text::escape::visible;
+use crate::text::{format, t};
+
+/// What is not one of sfha's codes is shown as it is.
+pub fn problem(problem: &DriverProblem) -> String {
+    t!("driver-problem", problem = visible(problem.as_str()))
+}
+
+pub fn state(service: &ServiceStatus, copy: &CopyStatus, now: Timestamp) -> (Tone, String) {
+    let is_in_sync = service.is_in_sync(&copy.node);
+    let mut parts = vec![t!("copy-state", state = copy.state.as_str())];
+    parts.extend(copy.percent.map(|percent| format::share(f64::from(percent) / 100.0)));
+    if copy.state != CopyState::Primary {
+        parts.push(if is_in_sync {
+            t!("copy-in-sync")
+        } else {
+            t!("copy-stale", since = stale_since(copy, now))
+        });
+    }
+    parts.extend(copy.lag_ms.filter(|ms| *ms > 0).map(|ms| t!("copy-lag", time = format::millis(ms))));
+    let text = parts.join(", ");
+    let works = matches!(copy.state, CopyState::Primary | CopyState::Following) || service.stopped;
+    match &copy.problem {
+        Some(why) => (Tone::Warn, format!("{text} ({})", problem(why))),
+        None => (if is_in_sync && works { Tone::Good } else { Tone::Warn }, text),
+    }
+}
+
+pub fn stale_since(copy: &CopyStatus, now: Timestamp) -> String {
+    let since = copy.stale_since.and_then(|at| Timestamp::from_second(at).ok());
+    since.map_or_else(|| "none".to_owned(), |at| format::moment_to_the_second(at, now, &format::zone()))
+}
+
+pub fn line(service: &ServiceStatus, copy: &CopyStatus, now: Timestamp) -> (Tone, String) {
+    let (tone, state) = state(service, copy, now);
+    (tone, t!("copy-line", name = service.name.as_str(), node = copy.node.as_str(), state = state))
+}
+
+pub fn lines(service: &ServiceStatus, now: Timestamp) -> Vec<(Tone, String)> {
+    service.copies.iter().map(|copy| line(service, copy, now)).collect()
+}
+
+/// What only an operator can decide.
+pub fn advice(service: &ServiceStatus) -> Vec<(Tone, String)> {
+    let name = service.name.as_str();
+    let may_come = |copy: &CopyStatus| service.is_in_sync(&copy.node) && copy.state == CopyState::Starting;
+    let is_held_back = |copy: &CopyStatus| {
+        service.is_in_sync(&copy.node)
+            && service.not_ready.iter().any(|it| it.node == copy.node && it.reason == Obstacle::Standby)
+    };
+    if service.waits_for.as_ref().is_some_and(|waits| waits.code == WaitCause::CurrentCopy) {
+        let is_lost = !service.copies.iter().any(|copy| may_come(copy) || is_held_back(copy));
+        return is_lost.then(|| (Tone::Bad, t!("copy-accept-loss", name = name))).into_iter().collect();
+    }
+    let foreign = service.copies.iter().filter(|copy| copy.state == CopyState::Foreign);
+    foreign.map(|copy| (Tone::Warn, t!("copy-replace", name = name, node = copy.node.as_str()))).collect()
+}

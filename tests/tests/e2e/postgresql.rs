@@ -1,0 +1,280 @@
+//! Debian's PostgreSQL as a replicated service, with a client that writes all the time.
+
+use std::thread;
+use std::time::{Duration, Instant};
+
+use serde_json::Value;
+use sfha_proto::readiness::Obstacle;
+use sfha_proto::replication::CopyState;
+use sfha_proto::status::WaitCause;
+use sfha_tests::cluster::{Cluster, MAX_WAIT, UnixSignal, VIP};
+use sfha_tests::database::{self, DATA, Primaries, UNIT, Writer, sql, wait_in_sync, wait_service};
+use sfha_tests::lab::{Endpoint, Lab, LabOptions, Node};
+use sfha_tests::pages::root;
+use sfha_tests::recipe;
+use sfha_tests::rng::Rng;
+
+use crate::common::rounds;
+use crate::recipes::on_all;
+
+const ALL: [usize; 3] = [0, 1, 2];
+
+/// Follows a section of the page, with the lab's VIP and packages. There is no terminal to answer on.
+pub fn follow(cluster: &Cluster, heading: &str) {
+    let page = std::fs::read_to_string(root().join("docs/fr/bases-de-donnees.md")).unwrap();
+    let page =
+        page.replace("apt install ", "true ").replace("192.0.2.20", VIP).replace("\nsfha ", "\nsfha --yes ");
+    recipe::follow(cluster, &page, heading).unwrap();
+}
+
+fn installed(label: &str, prepare: impl FnOnce(&Lab)) -> Cluster {
+    let cluster = Cluster::fresh(LabOptions::unique(label)).unwrap();
+    on_all(&cluster, |node| database::install(node).unwrap());
+    database::admit_client(cluster.node(0)).unwrap();
+    prepare(cluster.lab());
+    cluster.form().unwrap();
+    cluster
+}
+
+fn writer(cluster: &Cluster) -> Writer {
+    Writer::start(cluster.lab(), &[VIP.parse().unwrap()]).unwrap()
+}
+
+/// The data directories that were moved aside and contain that text.
+fn kept(node: &Node, text: &str) -> usize {
+    node.sh(&format!("for old in {DATA}.sfha-old-*; do ! grep -rqs {text} $old || echo $old; done"))
+        .unwrap()
+        .lines()
+        .count()
+}
+
+#[derive(Debug, Clone, Copy)]
+enum Fault {
+    PrimaryLosesPower,
+    PlannedMove,
+    HungAndCutOff,
+    LagThenPowerCut,
+    ColdStart,
+    CutDuringPromotion,
+    ReplicaLosesPower,
+    CutOff,
+    HungDaemon,
+    ServerKilled,
+}
+
+const FAULTS: [Fault; 10] = {
+    use Fault::*;
+    [
+        PrimaryLosesPower,
+        PlannedMove,
+        HungAndCutOff,
+        LagThenPowerCut,
+        ColdStart,
+        CutDuringPromotion,
+        ReplicaLosesPower,
+        CutOff,
+        HungDaemon,
+        ServerKilled,
+    ]
+};
+
+const ORDERS: [[usize; 3]; 6] = [[1, 2, 0], [2, 1, 0], [1, 0, 2], [2, 0, 1], [0, 1, 2], [0, 2, 1]];
+
+/// `nodes` has the primary first. Returns once writes are acknowledged in spite of the fault.
+fn strike(cluster: &Cluster, writer: &Writer, round: usize, nodes: [usize; 3]) {
+    let [primary, replica, third] = nodes.map(|node| cluster.node(node));
+    let without = |gone: &Node| {
+        wait_in_sync(cluster, &Vec::from_iter(ALL.into_iter().filter(|it| *it != gone.index()))).unwrap()
+    };
+    let hang = || cluster.signal(primary.index(), "sfha", UnixSignal::SIGSTOP).unwrap();
+    let cut_off = || {
+        // The client still reaches it.
+        for other in [replica, third] {
+            cluster.lab().block(Endpoint::Node(primary.index()), Endpoint::Node(other.index())).unwrap();
+        }
+        without(primary);
+    };
+    let interrupted = || {
+        wait_service(cluster, third.index(), "the primary's end", |it| it.holder != Some(primary.name()))
+            .unwrap()
+    };
+    match FAULTS[round % FAULTS.len()] {
+        Fault::PrimaryLosesPower => primary.cut().unwrap(),
+        Fault::ReplicaLosesPower => replica.cut().unwrap(),
+        Fault::PlannedMove => {
+            drop(cluster.ask::<Value>(0, &["failover", "db", "--to", &replica.name()]).unwrap())
+        }
+        Fault::CutOff => cut_off(),
+        Fault::HungAndCutOff => {
+            hang();
+            cut_off();
+        }
+        Fault::HungDaemon => {
+            hang();
+            interrupted();
+        }
+        Fault::ServerKilled => drop(primary.sh("pkill -KILL -x postgres").unwrap()),
+        Fault::LagThenPowerCut => {
+            replica.sh("pkill -STOP -f 'walreceive[r]'").unwrap();
+            without(replica);
+            writer.wait_written().unwrap();
+            primary.cut().unwrap();
+            wait_in_sync(cluster, &[third.index()]).unwrap();
+            replica.sh("pkill -CONT -x postgres").unwrap();
+        }
+        Fault::CutDuringPromotion => {
+            let _moving = third.spawn(&["sfha", "failover", "db", "--to", &replica.name()]).unwrap();
+            interrupted();
+            // Somewhere between its question to the copies and its first write.
+            thread::sleep(Duration::from_millis(Rng::new(round as u64).below(700)));
+            replica.cut().unwrap();
+        }
+        Fault::ColdStart => {
+            replica.cut().unwrap();
+            writer.wait_written().unwrap();
+            [primary, third].iter().for_each(|node| node.cut().unwrap());
+            for index in &ORDERS[round / FAULTS.len() % ORDERS.len()][..2] {
+                cluster.node(nodes[*index]).boot().unwrap();
+            }
+        }
+    }
+    writer.wait_written().unwrap();
+}
+
+/// `make soak-postgresql` runs all faults, ten times each.
+#[test]
+fn no_acknowledged_write_is_lost_and_no_two_nodes_accept_writes() {
+    let cluster = installed("pg-faults", |lab| {
+        let rows = rounds("SFHA_DATABASE_MB", 1) * 900;
+        sql(
+            lab.node(0),
+            &format!("create table ballast as select repeat('x', 1000) from generate_series(1, {rows})"),
+        )
+        .unwrap();
+    });
+    database::replicate(&cluster, "--stop-timeout 10s").unwrap();
+    println!(
+        "size: {}",
+        sql(cluster.node(0), "select pg_size_pretty(pg_database_size('postgres'))").unwrap()
+    );
+    let (writer, primaries) = (writer(&cluster), Primaries::watch(cluster.lab()).unwrap());
+    let mut primary = wait_in_sync(&cluster, &ALL).unwrap();
+    for round in 0..rounds("SFHA_DATABASE_ROUNDS", 5) {
+        let (begun, next) = (Instant::now(), 1 + round / 3 % 2);
+        strike(&cluster, &writer, round, [0, next, 3 - next].map(|step| (primary + step) % 3));
+        cluster.lab().heal().unwrap();
+        for node in cluster.lab().nodes().iter().filter(|node| !node.is_running()) {
+            node.boot().unwrap();
+        }
+        cluster.wait_in_step(&ALL, MAX_WAIT).unwrap();
+        primary = wait_in_sync(&cluster, &ALL).unwrap();
+        writer.wait_written().unwrap();
+        let (count, silence) = (writer.check(cluster.node(primary)).unwrap(), writer.longest_silence(begun));
+        primaries.check().unwrap();
+        println!(
+            "round {}, {:?}: {count} writes, none for {silence:.1?}",
+            round + 1,
+            FAULTS[round % FAULTS.len()]
+        );
+        cluster.node(primary).sh("sfha service cleanup db").unwrap();
+    }
+    cluster.down().unwrap();
+}
+
+#[test]
+fn a_server_is_taken_over_and_given_back_and_no_data_is_deleted() {
+    let cluster = installed("pg-life", |lab| {
+        sql(lab.node(1), "create table own as select 'only-on-node2'").unwrap();
+        sql(lab.node(0), "alter system set wal_keep_size = 0").unwrap();
+        lab.node(2).sh("pg_dropcluster --stop 15 main").unwrap();
+    });
+    let [first, second, third] = ALL.map(|node| cluster.node(node));
+    let refusal = |node, more: &[&str]| {
+        let command = [&["service", "add", "db", "postgresql:15/main", "--json"], more].concat();
+        cluster.sfha(node, &command).unwrap().json().unwrap()["error"]["code"].clone()
+    };
+    assert_eq!([refusal(0, &[]), refusal(2, &["--yes"])], ["needs-yes", "not-replicable"]);
+    follow(&cluster, "PostgreSQL");
+    assert_eq!((wait_in_sync(&cluster, &ALL).unwrap(), kept(second, "only-on-node2")), (0, 1));
+    let writer = writer(&cluster);
+    first.sh("sfha status --wait 60s").unwrap();
+
+    third.sh("echo 'host all all 10.9.0.0/16 reject' >>/etc/postgresql/15/main/pg_hba.conf").unwrap();
+    let differs = wait_service(&cluster, 0, "other rules", |it| !it.not_ready.is_empty()).unwrap();
+    assert_eq!(
+        (differs.not_ready[0].node.as_str(), &differs.not_ready[0].reason),
+        ("node3", &Obstacle::OtherSettings)
+    );
+
+    // It is away until the log that it needs is gone, and misses a new password.
+    let password =
+        || first.sh("cut -d: -f5 /etc/postgresql/15/main/sfha.pgpass").unwrap().trim_end().to_owned();
+    let old_password = password();
+    third.cut().unwrap();
+    wait_in_sync(&cluster, &[0, 1]).unwrap();
+    for _ in 0..3 {
+        sql(first, "insert into writes values (0); select pg_switch_wal()").unwrap();
+        sql(first, "checkpoint").unwrap();
+    }
+    first.sh("sfha rotate-secrets --yes").unwrap();
+    third.boot().unwrap();
+    wait_in_sync(&cluster, &ALL).unwrap();
+    assert_eq!(kept(third, "sfha_replication"), 1);
+    assert_ne!(password(), old_password);
+    let logs = first.sh("journalctl; cat /var/log/postgresql/*; ps axww; sfha status --json").unwrap();
+    assert!(!logs.contains(&password()) && !logs.contains(&old_password));
+
+    follow(&cluster, "Bascule planifiée");
+    writer.wait_written().unwrap();
+    follow(&cluster, "Retirer le service");
+    writer.check(second).unwrap();
+    assert_eq!(
+        sql(second, "insert into writes values (0) returning to_regrole('sfha_replication') is null")
+            .unwrap(),
+        "t"
+    );
+    first.sh(&format!("! systemctl is-active {UNIT} && systemctl start {UNIT}")).unwrap();
+    assert_eq!(sql(first, "select pg_is_in_recovery()").unwrap(), "t");
+    cluster.down().unwrap();
+}
+
+#[test]
+fn a_stale_copy_is_only_promoted_by_an_operator_and_the_lost_writes_are_kept() {
+    let cluster = installed("pg-loss", |_| {});
+    let [first, second, third] = ALL.map(|node| cluster.node(node));
+    database::replicate(&cluster, "--only node1,node2 --stop-timeout 5s").unwrap();
+    second.cut().unwrap();
+    sql(first, "create table late as select 'only-on-node1'").unwrap();
+    first.cut().unwrap();
+    second.boot().unwrap();
+    let waiting =
+        wait_service(&cluster, 1, "the stale copy", |it| it.copies[1].state == CopyState::Waiting).unwrap();
+    assert_eq!(
+        waiting.waits_for.map(|it| (it.code, it.name)),
+        Some((WaitCause::CurrentCopy, Some("node1".into())))
+    );
+    let said = cluster.sfha(2, &["status", "--lang", "en"]).unwrap().stdout;
+    assert!(
+        ["waits for node1", "not in sync since", "--accept-loss"].iter().all(|it| said.contains(it)),
+        "{said}"
+    );
+    assert_eq!(cluster.sfha(2, &["failover", "db", "--to", "node2"]).unwrap().code, 4);
+
+    cluster.ask::<Value>(2, &["failover", "db", "--to", "node2", "--accept-loss", "--yes"]).unwrap();
+    let writer = writer(&cluster);
+    first.boot().unwrap();
+    assert_eq!((wait_in_sync(&cluster, &[0, 1]).unwrap(), kept(first, "only-on-node1")), (1, 1));
+
+    // The third node's own server was left alone so far.
+    sql(third, "create table own as select 'only-on-node3'").unwrap();
+    first.sh("sed -i '/^ *only:/d' /etc/sfha/config.yml; sfha reload").unwrap();
+    wait_service(&cluster, 0, "other data", |it| {
+        it.copies.get(2).is_some_and(|it| it.state == CopyState::Foreign)
+    })
+    .unwrap();
+    assert_eq!(sql(third, "table own").unwrap(), "only-on-node3");
+    follow(&cluster, "Ajouter ou reconstruire une copie");
+    assert_eq!(kept(third, "only-on-node3"), 1);
+    writer.check(second).unwrap();
+    cluster.down().unwrap();
+}
