@@ -152,6 +152,7 @@ fn base(map: &str, key: &str) -> Value {
         }
         "services[]" if key == "folder" => json!({"name": "app", "type": "compose", "folder": "/srv/app"}),
         "services[]" => json!({"name": "app"}),
+        "services[].replicas" => json!({"driver": "/d"}),
         "vips[].check" | "services[].healthcheck" => probe,
         "health_checks[]" => {
             let mut check = probe;
@@ -191,6 +192,7 @@ fn file(map: &str, inner: Value) -> String {
     match map {
         "" => whole = inner,
         "vips[].check" => whole["vips"] = json!([{"name": "web", "ip": "10.0.0.9", "check": inner}]),
+        "services[].replicas" => whole["services"] = json!([{"name": "app", "replicas": inner}]),
         "services[].healthcheck" => {
             whole["services"] =
                 json!([{"name": "app", "type": "ocf", "agent": "heartbeat:Dummy", "healthcheck": inner}])

@@ -275,6 +275,11 @@ fn a_stale_copy_is_only_promoted_by_an_operator_and_the_lost_writes_are_kept() {
     assert_eq!(sql(third, "table own").unwrap(), "only-on-node3");
     follow(&cluster, "Ajouter ou reconstruire une copie");
     assert_eq!(kept(third, "only-on-node3"), 1);
+    assert_eq!(
+        cluster.sfha(0, &["service", "rebuild", "db", "node3", "--yes"]).unwrap().code,
+        4,
+        "it is in sync"
+    );
     writer.check(second).unwrap();
     cluster.down().unwrap();
 }

@@ -154,6 +154,10 @@ fn invalid_services_checks_and_constraints_are_reported() {
         ),
         ("services: [{name: a, standby_unit: a b}]", &["bad-unit services[0].standby_unit 3:36 value=a b"]),
         (
+            "services: [{name: a, replicas: {driver: pg}}]",
+            &["bad-driver services[0].replicas.driver 3:41 value=pg"],
+        ),
+        (
             "vips: [{name: a, ip: 10.0.0.1}]\nservices: [{name: a}]",
             &["duplicate-name services 4:19 first=3 name=a"],
         ),

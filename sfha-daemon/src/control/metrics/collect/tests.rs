@@ -20,6 +20,11 @@ fn all_metrics() -> String {
     (status.vips[0].holder, status.vips[0].ready_on) = (Some("node1".into()), vec!["node1".into()]);
     let not_ready = serde_json::json!([{"node": "node2", "reason": "no-link"}]);
     status.vips[0].not_ready = serde_json::from_value(not_ready).unwrap();
+    let replicated = serde_json::json!({
+        "name": "ledger", "unit": "ledger.service", "state": "active", "failures": 0, "problem": "writes-wait",
+        "in_sync": ["node1"], "copies": [{"node": "node2", "state": "following", "lag_ms": 6500, "stale_since": 99}],
+    });
+    status.services.push(serde_json::from_value(replicated).unwrap());
     put_status(&mut text, &status);
     let mut mesh = status.mesh_detail.clone().expect("the fixture has a mesh");
     mesh.peers[0].loss = Some(0.25);
@@ -67,6 +72,16 @@ fn metrics_follow_the_naming_rules_of_prometheus_and_every_series_is_unique() {
         .collect();
     let different: BTreeSet<&&str> = series.iter().collect();
     assert_eq!(series.len(), different.len());
+}
+
+#[test]
+fn a_stale_copy_has_its_lag_in_seconds() {
+    let text = all_metrics();
+    let value = |name| text.lines().find(|line| line.starts_with(name)).unwrap().rsplit(' ').next().unwrap();
+    assert_eq!(
+        ["sfha_copy_in_sync", "sfha_copy_lag_seconds", "sfha_writes_wait"].map(value),
+        ["0", "6.5", "1"]
+    );
 }
 
 #[test]
