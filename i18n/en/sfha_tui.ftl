@@ -2970,6 +2970,7 @@ driver-problem = { $problem ->
         [stop-failed] the server cannot be stopped
         [bad-position] the driver must print IDENTITY NUMBER
         [not-connected] not connected to the primary
+        [receiving] still receiving the data
         [incomplete] the data is incomplete
         [no-space] no room for a new copy; free some disk space
         [other-data] this is not the data of the service

@@ -2985,6 +2985,7 @@ driver-problem = { $problem ->
         [stop-failed] impossible d’arrêter le serveur
         [bad-position] le pilote doit afficher IDENTITÉ NOMBRE
         [not-connected] pas de connexion au primaire
+        [receiving] réception des données en cours
         [incomplete] données incomplètes
         [no-space] place insuffisante pour une nouvelle copie ; libérez de l’espace disque
         [other-data] ces données ne sont pas celles du service

@@ -54,6 +54,8 @@ codes! {
         BadPosition = "bad-position",
         /// It has no connection to the primary.
         NotConnected = "not-connected",
+        /// It is still receiving or loading the data of the primary.
+        Receiving = "receiving",
         /// A rebuild has not ended.
         Incomplete = "incomplete",
         NoSpace = "no-space",

@@ -211,6 +211,7 @@ impl Server<'_> {
             }
             self.ask(address, &["REPLICAOF", primary_address, self.setting("port", "6379")])?;
         }
+        ensure!(own.get("master_sync_in_progress") != "1", DriverProblem::Receiving);
         let is_up = || Ok(self.info()?.get("master_link_status") == "up");
         ensure!(soon(CONNECT_TIMEOUT, is_up)?, DriverProblem::NotConnected);
         system::remove(&self.incomplete())?;

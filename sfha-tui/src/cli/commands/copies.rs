@@ -73,7 +73,7 @@ pub async fn wait_in_sync(global: &Global, name: &str, node: Option<&str>) -> Re
                 .map(|(tone, text)| format!("{} {text}\n", Paint::stdout().mark(tone)))
                 .collect());
         }
-        let advances = |copy: &CopyStatus| copy.percent.is_some() || copy.lag_ms > Some(0);
+        let advances = |copy: &CopyStatus| copy.state == CopyState::Rebuilding || copy.lag_ms > Some(0);
         if missing.any(advances) || service.waits_until.is_some() {
             hopeful = Instant::now();
         }

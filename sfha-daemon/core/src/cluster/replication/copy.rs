@@ -249,6 +249,7 @@ impl LocalCopy {
             _ if self.unit == Unit::Stopped => CopyState::Stopped,
             (_, Some((_, Answer::Foreign))) => CopyState::Foreign,
             (_, Some((_, Answer::Outdated))) => CopyState::Outdated,
+            (Err(_), Some((_, Answer::Failed(DriverProblem::Receiving)))) => CopyState::Rebuilding,
             (Err(_), _) => CopyState::Failed,
             (Ok(_), Some((Step::Follow, Answer::Done))) => CopyState::Following,
             (Ok(_), _) => CopyState::Waiting,
@@ -258,7 +259,7 @@ impl LocalCopy {
             _ => position.clone().err().filter(|_| state == CopyState::Failed),
         };
         // After a start, the driver is asked first whether a rebuild would help.
-        if position.is_err() && self.unit == Unit::Started && !was_started {
+        if position.is_err() && self.unit == Unit::Started && !was_started && state != CopyState::Rebuilding {
             self.unit = Unit::Silent;
         }
         if state != self.report.state && position.is_ok() {
