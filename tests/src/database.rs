@@ -27,11 +27,11 @@ pub fn program(name: &str) -> PathBuf {
     ["/usr/lib/postgresql/15/bin", name].iter().collect()
 }
 
-/// Gives a node a new, running cluster, as the package's installation does.
-pub fn install(node: &Node) -> Result<()> {
+/// Gives a node a new, running cluster, as the package's installation does. `options` are those of initdb.
+pub fn install(node: &Node, options: &str) -> Result<()> {
     let script = format!(
         "rm -rf /etc/postgresql/15/main {DATA}; install -d -o postgres -g postgres /run/postgresql
-         pg_createcluster 15 main -- --no-sync; systemctl start {UNIT}"
+         pg_createcluster 15 main -- --no-sync {options}; systemctl start {UNIT}"
     );
     node.sh(&script).map(drop)
 }

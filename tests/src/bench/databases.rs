@@ -56,7 +56,7 @@ fn silence(writer: &Writer, fault: impl FnOnce() -> Result<()>) -> Result<Durati
 fn with_sfha(plan: Plan, report: &mut Report) -> Result<()> {
     progress("PostgreSQL with sfha");
     let cluster = Cluster::formed("bench-pg", 3)?;
-    on_each(cluster.lab().nodes(), database::install)?;
+    on_each(cluster.lab().nodes(), |node| database::install(node, ""))?;
     database::admit_client(cluster.node(0))?;
     database::replicate(&cluster, "")?;
     let writer = Writer::start(cluster.lab(), &[VIP.parse()?])?;

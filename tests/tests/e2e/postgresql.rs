@@ -29,7 +29,8 @@ pub fn follow(cluster: &Cluster, heading: &str) {
 
 fn installed(label: &str, prepare: impl FnOnce(&Lab)) -> Cluster {
     let cluster = Cluster::fresh(LabOptions::unique(label)).unwrap();
-    on_all(&cluster, |node| database::install(node).unwrap());
+    // Each promotion leaves a segment of the log behind, and each rewind fetches them all.
+    on_all(&cluster, |node| database::install(node, "--wal-segsize=1").unwrap());
     database::admit_client(cluster.node(0)).unwrap();
     prepare(cluster.lab());
     cluster.form().unwrap();

@@ -5,7 +5,7 @@
 use std::fs;
 use std::io::{BufRead as _, BufReader, ErrorKind};
 use std::path::Path;
-use std::process::Stdio;
+use std::process::{Command, Stdio};
 
 use anyhow::{Context as _, Result, bail, ensure};
 use nix::sys::statvfs::statvfs;
@@ -13,7 +13,7 @@ use sfha_proto::replication::DriverProblem;
 
 use super::STANDBY_SIGNAL;
 use super::server::Server;
-use crate::system::{self, beside, output};
+use crate::system::{self, beside};
 
 /// Room that a new copy leaves for the log, in bytes.
 const SPARE_ROOM: u64 = 256 << 20;
@@ -27,7 +27,7 @@ pub enum Stage {
     Copied,
 }
 
-/// The size in bytes and the percentage in a line of pg_basebackup: `4096/8192 kB (50%), 0/1 tablespace`.
+/// The size in bytes and the percentage in a line of pg_rewind or pg_basebackup: `4096/8192 kB (50%), 0/1 tablespace`.
 fn progress(line: &str) -> Option<(u64, u8)> {
     let (total, rest) = line.split_once('/')?.1.split_once(" kB (")?;
     Some((total.parse::<u64>().ok()? << 10, rest.split_once('%')?.0.parse().ok()?))
@@ -77,8 +77,13 @@ impl Server<'_> {
         self.ask_primary("checkpoint")?;
         self.set_stage(Some(Stage::Rewinding))?;
         let mut rewind = self.program("pg_rewind");
-        rewind.arg("-D").arg(&self.data).args(["--no-ensure-shutdown", "--source-server", &self.primary()]);
-        if let Err(error) = output(&mut rewind, "") {
+        rewind.arg("-D").arg(&self.data).args([
+            "-P",
+            "--no-ensure-shutdown",
+            "--source-server",
+            &self.primary(),
+        ]);
+        if let Err(error) = transfer(&mut rewind, u64::MAX) {
             eprintln!("{error}");
             return Ok(false);
         }
@@ -113,25 +118,30 @@ impl Server<'_> {
         let room = disk.blocks_available().saturating_mul(disk.fragment_size());
         let mut backup = self.program("pg_basebackup");
         backup.args(["-wP", "-c", "fast", "--no-manifest", "-d", &self.primary(), "-D"]).arg(to);
-        let mut child = backup.stderr(Stdio::piped()).spawn()?;
-        let mut complaint = None;
-        for line in
-            child.stderr.take().into_iter().flat_map(|it| BufReader::new(it).lines()).map_while(Result::ok)
-        {
-            match progress(&line) {
-                Some((size, _)) if size + SPARE_ROOM > room => {
-                    child.kill()?;
-                    child.wait()?;
-                    bail!(DriverProblem::NoSpace);
-                }
-                Some((_, percent)) => println!("{percent}%"),
-                None => complaint = complaint.or(line.contains("error").then_some(line)),
-            }
-        }
-        let status = child.wait()?;
-        ensure!(status.success(), complaint.unwrap_or_else(|| format!("pg_basebackup: {status}")));
-        Ok(())
+        transfer(&mut backup, room)
     }
+}
+
+/// Runs a program that fetches from the primary, and prints its progress. `room` is in bytes.
+fn transfer(program: &mut Command, room: u64) -> Result<()> {
+    let mut child = program.stderr(Stdio::piped()).spawn()?;
+    let mut complaint = None;
+    for line in
+        child.stderr.take().into_iter().flat_map(|it| BufReader::new(it).lines()).map_while(Result::ok)
+    {
+        match progress(&line) {
+            Some((size, _)) if size + SPARE_ROOM > room => {
+                child.kill()?;
+                child.wait()?;
+                bail!(DriverProblem::NoSpace);
+            }
+            Some((_, percent)) => println!("{percent}%"),
+            None => complaint = complaint.or(line.contains("error").then_some(line)),
+        }
+    }
+    let status = child.wait()?;
+    ensure!(status.success(), complaint.unwrap_or_else(|| status.to_string()));
+    Ok(())
 }
 
 #[cfg(test)]
@@ -141,6 +151,7 @@ mod tests {
     #[test]
     fn progress_is_read_from_the_lines_that_have_it() {
         assert_eq!(progress(" 4096/81920 kB (5%), 0/1 tablespace"), Some((80 << 20, 5)));
+        assert_eq!(progress("1024/1024 kB (100%) copied"), Some((1 << 20, 100)));
         assert_eq!(progress("pg_basebackup: error: could not create /var/lib"), None);
     }
 }
