@@ -110,6 +110,13 @@ services:
     # A unit that runs on all other nodes. Not for the replica of a database:
     # sfha does not know what it has received.
     # standby_unit: nginx-standby.service
+    # For a database instead: the unit runs on all its nodes, each with a copy.
+    # The driver is postgresql, redis, or the path of a program.
+    # replicas:
+    #   driver: postgresql
+    #   source: node1
+    #   min_copies: 1
+    #   max_lag: 5s
     prefer: [node1]
     # true: after repeated failures the service moves to another node, together
     # with its colocated resources. false: failures are only reported.
