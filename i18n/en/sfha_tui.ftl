@@ -1537,6 +1537,13 @@ finding-bad-agent = “{ $value }” is not the name of a fence agent.
     .next = For example: fence_ipmilan. To list the installed agents: ls /usr/sbin/fence_*
 finding-bad-driver = “{ $value }” is not a driver.
     .next = Write postgresql, redis, or the absolute path of a program.
+finding-bad-replicas = { $parameter }: “{ $value }” does not fit this replicated service.
+    .next = { $parameter ->
+        [unit] Use postgresql@15-main (version 15 or later), redis-server, or a .service unit with your own driver. Remove standby_unit.
+        [options] PostgreSQL has the options synchronous (true or false) and port; Redis has none.
+        [max_lag] Use 0, or 1s to 10min.
+       *[min_copies] A value above 1 needs synchronous replication, and a max_lag above 0.
+    }
 finding-bad-resource-agent = “{ $value }” is not the name of an OCF agent.
     .next = For example: heartbeat:Filesystem. To list the installed agents: ls /usr/lib/ocf/resource.d/*
 finding-shared-secret = { $name }: a secret cannot be in the configuration shared by all nodes.
@@ -2400,6 +2407,9 @@ doctor-mesh-exposed = Machines on the LAN can reach this node's mesh addresses.
 doctor-mesh-isolation-fails = The mesh should be isolated, but its rules are missing.
     .why = Machines on the LAN can reach this node's mesh addresses.
     .next = Install the package nftables. If it is there: sfha logs
+doctor-names-outdated = The cluster's names in { $path } are missing or outdated.
+    .why = Programs on this node may not find a VIP by its name, or may get an old address.
+    .next = Make the file writable. To see the error: journalctl -u sfha-hosts
 doctor-old-nodes = Requests without authentication are accepted from { $names }.
     .why = They run 0.1.0, or were not seen since this node's upgrade.
     .next = Upgrade them, or remove them: sfha node remove NODE

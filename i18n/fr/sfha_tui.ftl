@@ -1550,6 +1550,13 @@ finding-bad-agent = « { $value } » n’est pas le nom d’un agent de fencin
     .next = Par exemple : fence_ipmilan. Pour lister les agents installés : ls /usr/sbin/fence_*
 finding-bad-driver = « { $value } » n’est pas un pilote.
     .next = Indiquez postgresql, redis, ou le chemin absolu d’un programme.
+finding-bad-replicas = { $parameter } : « { $value } » ne convient pas à ce service répliqué.
+    .next = { $parameter ->
+        [unit] Indiquez postgresql@15-main (version 15 ou ultérieure), redis-server, ou une unité .service avec votre propre pilote. Retirez standby_unit.
+        [options] PostgreSQL accepte les options synchronous (true ou false) et port ; Redis, aucune.
+        [max_lag] Indiquez 0, ou de 1s à 10min.
+       *[min_copies] Au-delà de 1, il faut une réplication synchrone et un max_lag non nul.
+    }
 finding-bad-resource-agent = « { $value } » n’est pas le nom d’un agent OCF.
     .next = Par exemple : heartbeat:Filesystem. Pour lister les agents installés : ls /usr/lib/ocf/resource.d/*
 finding-shared-secret = { $name } : un secret ne peut pas être dans la configuration partagée par tous les nœuds.
@@ -2414,6 +2421,9 @@ doctor-mesh-exposed = Les machines du réseau local peuvent joindre les adresses
 doctor-mesh-isolation-fails = Le maillage devrait être isolé, mais ses règles sont absentes.
     .why = Les machines du réseau local peuvent joindre les adresses de maillage de ce nœud.
     .next = Installez le paquet nftables. S’il est déjà là : sfha logs
+doctor-names-outdated = Dans { $path }, les noms du cluster sont absents ou périmés.
+    .why = Les programmes de ce nœud risquent de ne pas résoudre le nom d’une VIP, ou d’obtenir une ancienne adresse.
+    .next = Rendez le fichier modifiable. Pour voir l’erreur : journalctl -u sfha-hosts
 doctor-old-nodes = Des requêtes non authentifiées sont acceptées de { $names }.
     .why = Ces nœuds sont en 0.1.0, ou n’ont pas été vus depuis la mise à jour de celui-ci.
     .next = Mettez-les à jour, ou retirez-les : sfha node remove NŒUD

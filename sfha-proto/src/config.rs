@@ -107,6 +107,8 @@ pub enum FindingCode {
     BadResourceAgent,
     /// Not the driver of a replicated service. Details: `value`.
     BadDriver,
+    /// Does not fit the driver or the other settings of a replicated service. Details: `parameter`, `value`.
+    BadReplicas,
     /// A secret in the part that is shared with all nodes. Details: `name`.
     SharedSecret,
     /// A placeholder in a URL or body of the fencing webhook without a value. Details: `name`, `nodes` (those without

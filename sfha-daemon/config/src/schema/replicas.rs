@@ -3,10 +3,12 @@
 use std::sync::LazyLock;
 
 use sfha_core::config::replicas::{Driver, MAX_LAG_RANGE_MS, Replicas};
+use sfha_core::config::resources::Service;
 use sfha_core::state::MAX_NODES;
 use sfha_proto::config::FindingCode;
 
 use super::services::parameters;
+use crate::reader::{Fields, Reader};
 use crate::reference::Kind;
 use crate::table::value::{duration, number, parsed, text, texts_by_name};
 use crate::table::{Key, Table};
@@ -24,3 +26,15 @@ pub static KEYS: LazyLock<Table<Replicas>> = LazyLock::new(|| {
     ];
     Table::new(Replicas::new(Driver::Postgresql), keys)
 });
+
+/// Reports what any cluster would refuse. After an error, a default may stand in for what was written.
+pub fn check(service: &Service, fields: &Fields<'_>, reader: &mut Reader<'_>) {
+    let Some(replicas) = service.replicas.as_ref().filter(|_| !reader.findings.has_errors()) else { return };
+    if let Err(mut failure) = replicas.check(service) {
+        reader
+            .findings
+            .error(FindingCode::BadReplicas, &fields.path_of("replicas"), fields.place("replicas"))
+            .with_some("parameter", failure.details.remove("parameter"))
+            .with_some("value", failure.details.remove("value"));
+    }
+}

@@ -158,6 +158,7 @@ pub fn read(fields: &Fields<'_>, shared: &mut Shared, reader: &mut Reader<'_>) {
     if service.unit.is_empty() {
         return;
     }
+    replicas::check(&service, fields, reader);
     reader.places.ties.extend(service.ties(&name).zip(with_at).map(|(constraint, at)| Placed {
         constraint,
         key: fields.path_of("with"),

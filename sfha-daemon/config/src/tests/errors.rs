@@ -158,6 +158,14 @@ fn invalid_services_checks_and_constraints_are_reported() {
             &["bad-driver services[0].replicas.driver 3:41 value=pg"],
         ),
         (
+            "services: [{name: a, replicas: {driver: postgresql}}]",
+            &["bad-replicas services[0].replicas 3:32 parameter=unit value=a.service"],
+        ),
+        (
+            "services: [{name: redis-server, replicas: {driver: redis, min_copies: 2}}]",
+            &["bad-replicas services[0].replicas 3:43 parameter=min_copies value=2"],
+        ),
+        (
             "vips: [{name: a, ip: 10.0.0.1}]\nservices: [{name: a}]",
             &["duplicate-name services 4:19 first=3 name=a"],
         ),
