@@ -105,7 +105,7 @@ async fn start(systemd: &Systemd) {
 
 /// A Corosync that stops in order makes the others form a ring at once. They could then take over from a third node
 /// that has just been cut off, before that node notices.
-pub async fn kill(systemd: &Systemd) {
+async fn kill(systemd: &Systemd) {
     if let Err(error) = systemd.kill(COROSYNC).await {
         warn!(error = describe(&error), "cannot stop corosync");
     }

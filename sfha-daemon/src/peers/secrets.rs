@@ -18,10 +18,9 @@ use tokio::sync::Mutex;
 use tokio::time::{Instant, sleep, timeout};
 use tracing::{info, warn};
 
-use crate::background::corosync::kill;
 use crate::engine::event_loop::CoreHandle;
 use crate::error::internal;
-use crate::io::systemd::Systemd;
+use crate::io::systemd::{COROSYNC, Systemd};
 use crate::io::wireguard::PrivateKey;
 use crate::peers::api::Api;
 use crate::peers::client::Server;
@@ -141,7 +140,7 @@ impl Follower {
                     return Ok(());
                 }
                 info!("restarting corosync with the new key");
-                kill(&self.systemd).await;
+                self.systemd.kill(COROSYNC).await.map_err(|error| internal("corosync", &error))?;
                 self.has_unread_key = false;
             }
             _ => {}
