@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::net::{IpAddr, SocketAddr};
 use std::sync::Arc;
-use std::time::{Duration, SystemTime};
+use std::time::Duration;
 
 use sfha_carriers::resolver::lookup_endpoint;
 use sfha_core::probing::path::Health;
@@ -197,8 +197,8 @@ pub struct MeshTask {
     me: NodeId,
     paths: Paths,
     started: Instant,
-    /// When the key was last changed. Earlier sessions are over.
-    key_changed: SystemTime,
+    /// The device just after the last change of its key, which has ended all sessions.
+    at_key_change: Option<DeviceStatus>,
     handshakes: HandshakeWatch,
     /// The last logged reason why the key cannot be changed.
     key_failure: Option<Failure>,
@@ -239,7 +239,7 @@ impl MeshTask {
             me,
             paths,
             started: Instant::now(),
-            key_changed: SystemTime::UNIX_EPOCH,
+            at_key_change: None,
             handshakes: HandshakeWatch::default(),
             key_failure: None,
             conf,
@@ -352,7 +352,7 @@ impl MeshTask {
             return;
         }
         let mut view = view::empty(&self.file, &self.key, &self.device);
-        view::fill(&mut view, state, self.me, status, &paths, self.key_changed);
+        view::fill(&mut view, state, self.me, status, &paths, self.at_key_change.as_ref());
         let reported_paths = self.prober.as_ref().map(PathHandle::reported_paths).unwrap_or_default();
         view.pairs = view::pairs(state, &reported_paths);
         self.view.send_if_modified(|old| {
@@ -374,7 +374,8 @@ impl MeshTask {
             Ok(Some(key)) => {
                 self.key_failure = None;
                 self.published_key.send_replace(key.clone());
-                (self.key, self.key_changed) = (key, SystemTime::now());
+                self.key = key;
+                self.at_key_change = device.status().await.ok();
             }
             Err(failure) => {
                 if self.key_failure.as_ref() != Some(&failure) {

@@ -16,6 +16,9 @@ pub struct MeshStatus {
     pub address: String,
     /// UDP port.
     pub port: u16,
+    /// This node's endpoint as the cluster has stored it: `host:port`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub endpoint: Option<String>,
     /// Base64.
     pub public_key: String,
     pub backend: Backend,

@@ -23,11 +23,12 @@ pub(super) fn fill(
     me: NodeId,
     status: &DeviceStatus,
     paths: &Views,
-    key_changed: SystemTime,
+    at_key_change: Option<&DeviceStatus>,
 ) {
     view.up = true;
+    view.endpoint = state.nodes.get(&me).and_then(|node| node.endpoint.clone());
     view.auto_remove_after_s = state.auto_remove_after_s;
-    let on_device: OnDevice<'_> = status.peers.iter().map(|peer| (peer.public_key, peer)).collect();
+    let (on_device, ended) = (by_key(status), at_key_change.map(by_key).unwrap_or_default());
     for (id, node) in state.nodes.iter().filter(|(id, _)| **id != me) {
         let Some(public_key) = &node.public_key else { continue };
         let keys: Vec<&str> = keys_of(node).collect();
@@ -55,7 +56,9 @@ pub(super) fn fill(
         let mut peer = peer(name, other.address, &other.public_key, &other.endpoint, seen);
         peer.member = false;
         // Peers that are not nodes answer no probes.
-        peer.state = by_handshake(seen.and_then(|seen| seen.latest_handshake), key_changed);
+        if let Some(seen) = seen {
+            peer.state = by_session(seen, ended.get(&seen.public_key).copied(), view.backend);
+        }
         view.peers.push(peer);
     }
     view.rotating = super::keys::under_way(state);
@@ -76,10 +79,21 @@ pub(super) fn pairs(state: &ClusterState, reported_paths: &[ReportedPath]) -> Ve
     reported_paths.iter().filter(known).map(pair).collect()
 }
 
-fn by_handshake(latest: Option<SystemTime>, key_changed: SystemTime) -> PeerState {
-    match latest {
+/// `ended`: the same peer when this node changed its key.
+fn by_session(
+    peer: &wireguard::PeerStatus,
+    ended: Option<&wireguard::PeerStatus>,
+    backend: Backend,
+) -> PeerState {
+    let is_cut_off = ended.is_some_and(|ended| match backend {
+        // It still receives with the old session.
+        Backend::Kernel => peer.latest_handshake == ended.latest_handshake,
+        // Its handshakes have whole seconds, so the old and the new one may look the same.
+        Backend::Userspace => peer.rx_bytes == ended.rx_bytes,
+    });
+    match peer.latest_handshake {
         None => PeerState::Never,
-        Some(at) if at > key_changed && at.elapsed().unwrap_or_default() <= SESSION_LIFETIME => {
+        Some(at) if !is_cut_off && at.elapsed().unwrap_or_default() <= SESSION_LIFETIME => {
             PeerState::Connected
         }
         Some(_) => PeerState::Stale,
@@ -88,6 +102,10 @@ fn by_handshake(latest: Option<SystemTime>, key_changed: SystemTime) -> PeerStat
 
 /// Peers by key, since there may be hundreds.
 type OnDevice<'a> = BTreeMap<PublicKey, &'a wireguard::PeerStatus>;
+
+fn by_key(status: &DeviceStatus) -> OnDevice<'_> {
+    status.peers.iter().map(|peer| (peer.public_key, peer)).collect()
+}
 
 /// The device entry of a node. During a key rotation, the one with the latest handshake.
 fn seen<'a>(on_device: &OnDevice<'a>, keys: &[&str]) -> Option<&'a wireguard::PeerStatus> {
@@ -130,6 +148,7 @@ pub(super) fn empty(file: &MeshFile, key: &PrivateKey, device: &Device) -> MeshS
         interface: file.interface.clone(),
         address: file.address.to_string(),
         port: file.port,
+        endpoint: None,
         public_key: key.public().to_string(),
         backend: match device.backend() {
             wireguard::Backend::Kernel => Backend::Kernel,
@@ -153,4 +172,35 @@ fn rfc3339(time: SystemTime) -> Option<String> {
 /// Rounded to microseconds.
 fn milliseconds(time: Duration) -> f64 {
     (time.as_secs_f64() * 1_000_000.0).round() / 1000.0
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn after_a_key_change_a_peer_is_connected_only_with_a_new_session() {
+        let (now, public_key) = (SystemTime::now(), PrivateKey::generate().unwrap().public());
+        let peer = |age_s: Option<u64>, rx_bytes| wireguard::PeerStatus {
+            public_key,
+            endpoint: None,
+            allowed_ips: Vec::new(),
+            latest_handshake: age_s.map(|age| now - Duration::from_secs(age)),
+            rx_bytes,
+            tx_bytes: 0,
+            keepalive: None,
+        };
+        let ended = peer(Some(1), 100);
+        for (backend, age_s, rx_bytes, expected) in [
+            (Backend::Userspace, Some(1), 100, PeerState::Stale),
+            (Backend::Userspace, Some(1), 248, PeerState::Connected),
+            (Backend::Userspace, Some(181), 248, PeerState::Stale),
+            (Backend::Kernel, Some(1), 248, PeerState::Stale),
+            (Backend::Kernel, Some(0), 248, PeerState::Connected),
+            (Backend::Kernel, None, 0, PeerState::Never),
+        ] {
+            let state = by_session(&peer(age_s, rx_bytes), Some(&ended), backend);
+            assert_eq!(state, expected, "{backend:?} {age_s:?} {rx_bytes}");
+        }
+    }
 }

@@ -29,6 +29,7 @@ impl World {
             peers: nodes.chain(peers).collect(),
             up: true,
             links: Vec::new(),
+            endpoint: Some(endpoint(HERE)),
             auto_remove_after_s: None,
             rotating: Vec::new(),
             pairs: self.pairs(),

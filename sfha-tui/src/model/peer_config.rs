@@ -39,11 +39,13 @@ pub fn free_address(mesh: &MeshStatus, status: &ClusterStatus) -> Option<IpAddr>
 }
 
 /// The configuration, with a tunnel to each node. This node's also leads to the rest of the mesh: its VIPs. `here`: an
-/// address of this machine, for a node that no other one has heard yet.
+/// address of this machine, for a node whose endpoint the cluster does not know.
 pub fn text(mesh: &MeshStatus, ip: &str, keys: Option<&Keys>, here: Option<IpAddr>) -> Secret<String> {
     let nodes = || mesh.peers.iter().filter(|peer| peer.member);
     let heard = nodes().find_map(|peer| peer.heard_at.clone());
-    let endpoint = heard.or_else(|| Some(SocketAddr::new(here?, mesh.port).to_string()));
+    // No node hears this one while it is alone or relayed.
+    let known = heard.or_else(|| mesh.endpoint.clone());
+    let endpoint = known.or_else(|| Some(SocketAddr::new(here?, mesh.port).to_string()));
     let network = mesh.address.parse().map(|own: IpNet| own.trunc().to_string()).unwrap_or_default();
     let own = (&mesh.public_key, network.as_str(), endpoint.as_ref());
     let others = nodes().map(|peer| (&peer.public_key, peer.ip.as_str(), peer.endpoint.as_ref()));
@@ -110,5 +112,17 @@ mod tests {
         assert_eq!(values("AllowedIPs="), ["10.100.0.0/24", "10.100.0.2"]);
         assert_eq!(values("Endpoint="), ["[2001:db8::1]:51820", mesh.peers[0].endpoint.as_deref().unwrap()]);
         assert!(!format!("{keys:?} {config:?}").contains(keys.private.reveal()));
+    }
+
+    #[test]
+    fn a_node_that_nobody_hears_gives_its_stored_endpoint() {
+        let mut mesh = fixture("healthy").mesh_detail.unwrap();
+        mesh.endpoint = Some("vpn.example.org:51820".into());
+        for (heard, expected) in [(None, "vpn.example.org:51820"), (Some("192.0.2.7:4000"), "192.0.2.7:4000")]
+        {
+            mesh.peers.iter_mut().for_each(|peer| peer.heard_at = heard.map(String::from));
+            let config = text(&mesh, "10.100.0.254", None, "192.168.1.2".parse().ok());
+            assert_eq!(config.reveal().lines().find_map(|it| it.strip_prefix("Endpoint=")), Some(expected));
+        }
     }
 }
