@@ -229,6 +229,8 @@ pub enum Symptom {
     MeshExposed,
     /// They should be isolated, and the rules for that are missing.
     MeshIsolationFails,
+    /// The cluster's names in the hosts file are missing or outdated. Details: `path`.
+    NamesOutdated,
     /// Requests without authentication are accepted from these nodes, which may run 0.1.0. Details: `names`.
     OldNodes,
     /// This node's endpoint is one of its own addresses. Details: `endpoint`.

@@ -169,3 +169,10 @@ pub fn block(node: &Node, port: u16) {
 pub fn unblock(node: &Node) {
     node.exec_ok(&["nft", "delete", "table", "inet", "sfhatest"]).unwrap();
 }
+
+/// The codes of `sfha doctor` that begin with `start`.
+pub fn diagnosis(cluster: &Cluster, node: usize, start: &str) -> Vec<String> {
+    let told = cluster.sfha(node, &["doctor", "--json"]).unwrap().json().unwrap();
+    let codes = told["findings"].as_array().unwrap().iter().filter_map(|found| found["code"].as_str());
+    codes.filter(|code| code.starts_with(start)).map(str::to_owned).collect()
+}

@@ -8,7 +8,7 @@ use sfha_tests::cluster::{Cluster, MAX_WAIT, MESH_IP, install_in};
 use sfha_tests::lab::{LabOptions, wait_until};
 use sfha_tests::terminal::Terminal;
 
-use crate::common::{block, unblock};
+use crate::common::{block, diagnosis, unblock};
 
 const UFW: usize = 0;
 const FIREWALLD: usize = 1;
@@ -17,13 +17,6 @@ const NFTABLES: usize = 2;
 /// Debian's `/etc/nftables.conf`, with a policy of drop.
 const RULES: &str = "table inet filter { chain input { type filter hook input priority filter; policy drop;
     ct state established,related accept; iif lo accept; }; }";
-
-/// Those of doctor's codes that begin like this.
-fn diagnosis(cluster: &Cluster, node: usize, start: &str) -> Vec<String> {
-    let told: Value = cluster.sfha(node, &["doctor", "--json"]).unwrap().json().unwrap();
-    let codes = told["findings"].as_array().unwrap().iter().filter_map(|found| found["code"].as_str());
-    codes.filter(|code| code.starts_with(start)).map(str::to_owned).collect()
-}
 
 fn firewall(cluster: &Cluster, node: usize, change: &[&str]) -> Firewall {
     cluster.ask(node, &[&["firewall"], change].concat()).unwrap()

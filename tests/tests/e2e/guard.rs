@@ -11,7 +11,7 @@ use sfha_proto::status::{ServiceState, ServiceStatus};
 use sfha_tests::cluster::{Cluster, MAX_WAIT, UnixSignal};
 use sfha_tests::lab::{wait_for, wait_until};
 
-use crate::common::{configure, rounds, stays};
+use crate::common::{configure, diagnosis, rounds, stays};
 
 const APP: &str = "app";
 const UNIT: &str = "lab-beats.service";
@@ -66,16 +66,9 @@ fn active_on(cluster: &Cluster, nodes: &[usize]) -> usize {
     holder.unwrap_or_else(|error| panic!("{error:#}\n{}", cluster.describe()))
 }
 
-/// The codes that `sfha doctor` reports on a node.
-fn diagnosis(cluster: &Cluster, node: usize) -> Vec<String> {
-    let output = cluster.sfha(node, &["--json", "doctor"]).unwrap().json().unwrap();
-    let findings = output["findings"].as_array().unwrap();
-    findings.iter().filter_map(|found| found["code"].as_str().map(str::to_owned)).collect()
-}
-
 /// Waits until the node's guard can end the service.
 pub fn covered(cluster: &Cluster, node: usize, service: &str) {
-    let found = |code: &str| diagnosis(cluster, node).iter().any(|found| found == code);
+    let found = |code: &str| diagnosis(cluster, node, "").iter().any(|found| found == code);
     wait_until("the guard", MAX_WAIT, || found("service-guard")).unwrap_or_else(|error| {
         panic!("{error:#}\n{}", guard_journal(cluster, node));
     });

@@ -8,7 +8,7 @@ use serde_json::Value;
 use sfha_tests::cluster::{Cluster, MAX_WAIT, NOTED_UNIT};
 use sfha_tests::lab::{LabOptions, Nat, wait_until};
 
-use crate::common::WEB;
+use crate::common::{WEB, diagnosis};
 
 const STATE_FOLDER: &str = "/var/lib/sfha";
 
@@ -36,12 +36,6 @@ fn on_nodes(cluster: &Cluster, nodes: &[usize], script: &str) {
     }
 }
 
-/// The codes of all that doctor finds.
-fn diagnosis(cluster: &Cluster, node: usize) -> Vec<String> {
-    let found = cluster.sfha(node, &["doctor", "--json"]).unwrap().json().unwrap();
-    found["findings"].as_array().unwrap().iter().map(|it| it["code"].as_str().unwrap().to_owned()).collect()
-}
-
 /// Where `simulate` expects the first resource after the loss of the first node.
 fn predicted_holder(cluster: &Cluster) -> Value {
     let mut simulated: Value = cluster.ask(1, &["simulate", "node-lost:node1"]).unwrap();
@@ -61,7 +55,7 @@ fn whatever_keeps_idle_nodes_from_taking_over_is_named_until_it_is_repaired() {
     wait_said(&cluster, 1, "If node1 fails, no other node can run app, web");
     assert_eq!(cluster.status(2).unwrap().safety.unwrap().failures_survived, Some(0));
     assert_eq!(predicted_holder(&cluster), Value::Null);
-    let found = diagnosis(&cluster, 2);
+    let found = diagnosis(&cluster, 2, "");
     assert!(["only-node", "not-ready"].iter().all(|code| found.contains(&(*code).to_owned())), "{found:?}");
     on_nodes(&cluster, &[2], add_card);
     wait_ok(&cluster);
@@ -112,7 +106,7 @@ fn a_narrow_path_is_measured_and_the_mesh_gets_a_smaller_mtu_and_keeps_its_inter
     cluster.lab().lose_larger_than(1400, &[(0, 2)]).unwrap();
     wait_said(&cluster, 1, "Large packets from node1 to node3 are lost. Run: sfha mesh set-mtu 1328");
     assert!(passes(1328) && !passes(1344));
-    assert!(diagnosis(&cluster, 0).contains(&"mtu-loses".to_owned()));
+    assert!(diagnosis(&cluster, 0, "").contains(&"mtu-loses".to_owned()));
 
     let _: Value = cluster.ask(1, &["mesh", "set-mtu", "1328"]).unwrap();
     wait_ok(&cluster);
@@ -139,7 +133,7 @@ fn the_only_relay_is_named_and_no_takeover_is_promised_after_its_loss() {
     cluster.wait_active(WEB, &cluster.all(), MAX_WAIT).unwrap();
     wait_said(&cluster, 1, "If node1 fails, node2, node3 lose their only relay");
     assert_eq!(predicted_holder(&cluster), Value::Null);
-    assert!(diagnosis(&cluster, 0).contains(&"only-relay".to_owned()));
+    assert!(diagnosis(&cluster, 0, "").contains(&"only-relay".to_owned()));
 }
 
 #[test]

@@ -10,7 +10,7 @@ use sfha_proto::message::SecretsRotated;
 use sfha_tests::cluster::{CLUSTER, Cluster, MAX_WAIT};
 use sfha_tests::lab::{LabOptions, wait_until};
 
-use crate::common::Watched;
+use crate::common::{Watched, diagnosis};
 use crate::contract::error_code;
 use crate::recipes::{follow, on_all, page_at};
 
@@ -155,7 +155,11 @@ fn a_new_endpoint_is_set_or_noticed_and_reaches_the_other_nodes_and_new_tokens()
 fn a_laptop_reaches_a_vip_in_the_mesh_wherever_it_is() {
     let cluster = Cluster::fresh(LabOptions::unique("laptop").nodes(3)).unwrap();
     let (laptop, nodes) = (cluster.node(2), [0, 1]);
-    cluster.join(1, &cluster.init(0).unwrap().token).unwrap();
+    let token = cluster.init(0).unwrap().token;
+    // No node hears node1 yet, and it has no default route.
+    let alone: Value = cluster.ask(0, &["mesh", "add-peer", "--name", "phone"]).unwrap();
+    assert!(alone["config"].as_str().unwrap().contains("Endpoint=10.77.0.1:51820"));
+    cluster.join(1, &token).unwrap();
     let _: Value = cluster.ask(0, &["vip", "add", "db", "10.100.0.50/24"]).unwrap();
     let added: Value = cluster.ask(0, &["mesh", "add-peer", "--name", "laptop"]).unwrap();
     let config = added["config"].as_str().unwrap();
@@ -163,7 +167,7 @@ fn a_laptop_reaches_a_vip_in_the_mesh_wherever_it_is() {
         laptop.write_file("/root/wg-sfha.conf", config).unwrap();
         laptop
             .sh("systemctl restart sfha-wg; wg-quick strip /root/wg-sfha.conf | wg setconf wg-sfha /dev/stdin
-                 ip addr add 10.100.0.254/24 dev wg-sfha; ip link set wg-sfha up")
+                 ip addr add 10.100.0.253/24 dev wg-sfha; ip link set wg-sfha up")
             .unwrap();
     };
     let reaches = |ip: &str| laptop.exec(&["ping", "-c", "1", "-W", "1", ip]).unwrap().success();
@@ -184,8 +188,8 @@ fn a_laptop_reaches_a_vip_in_the_mesh_wherever_it_is() {
     let again: Value = cluster.ask(0, &["mesh", "peer-config", "laptop"]).unwrap();
     let key = config.lines().find(|line| line.starts_with("PrivateKey=")).unwrap();
     connect(&again["config"].as_str().unwrap().replace("PrivateKey=PRIVATE_KEY", key));
-    wait_until("the new tunnel", MAX_WAIT, || reaches("10.100.0.50") && state() == PeerState::Connected)
-        .unwrap();
+    wait_until("the new tunnel", MAX_WAIT, || reaches("10.100.0.50")).unwrap_or_else(|_| panic!("{again}"));
+    wait_until("the peer to count as connected", MAX_WAIT, || state() == PeerState::Connected).unwrap();
 }
 
 #[test]
@@ -219,7 +223,11 @@ fn a_public_proxy_follows_a_vip_in_the_mesh_and_names_follow_the_cluster() {
     resolves(1, "app", "10.100.0.60");
     cluster.node(1).sh("grep -v sfha /etc/hosts >/etc/hosts.new; mv /etc/hosts.new /etc/hosts").unwrap();
     resolves(1, "app", "10.100.0.60");
+    assert!(diagnosis(&cluster, 1, "names-").is_empty());
+    cluster.node(1).sh("mount --bind -o ro /etc/hosts /etc/hosts").unwrap();
     let _: Value = cluster.ask(0, &["vip", "remove", "app", "--yes"]).unwrap();
+    wait_until("the warning", MAX_WAIT, || diagnosis(&cluster, 1, "names-") == ["names-outdated"]).unwrap();
+    cluster.node(1).sh("umount --lazy /etc/hosts").unwrap();
     let _: Value = cluster.ask(2, &["leave", "--yes"]).unwrap();
     wait_until("the names to follow", MAX_WAIT, || hosts(2) == before[2] && !hosts(0).contains("node3."))
         .unwrap();

@@ -50,6 +50,8 @@ pub struct Facts {
     pub reached: Vec<Reached>,
     /// Names of the nodes from which the requests of 0.1.0 are accepted.
     pub old_nodes: Vec<String>,
+    /// The hosts file, if it does not have exactly the cluster's names.
+    pub outdated_hosts: Option<PathBuf>,
     pub mesh: Option<Mesh>,
     /// MTU of the path to each peer's endpoint.
     pub path_mtus: Vec<(String, u32)>,

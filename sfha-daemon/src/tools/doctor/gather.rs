@@ -26,7 +26,7 @@ use crate::storage::config_file::{self, ConfigFile};
 use crate::storage::mesh_file::MeshFile;
 use crate::storage::node_files::{Needed, node_files};
 use crate::storage::paths::{MESH_API_PORT, Paths};
-use crate::storage::{corosync_conf, files, store};
+use crate::storage::{corosync_conf, files, hosts_file, store};
 use crate::tools::firewall;
 
 const PROGRAM_TIMEOUT: Duration = Duration::from_secs(3);
@@ -64,6 +64,7 @@ pub async fn gather(paths: &Paths) -> Facts {
         firewall: firewall::rules().await,
         reached: Vec::new(),
         old_nodes: old_nodes(paths).unwrap_or_default(),
+        outdated_hosts: outdated_hosts(paths),
         mesh,
         path_mtus: Vec::new(),
         addresses: addresses().await,
@@ -200,6 +201,11 @@ fn old_nodes(paths: &Paths) -> Option<Vec<String>> {
     let state = store::load_state(paths).ok()??;
     let me = state.node_id(&ConfigFile::load(paths).ok()??.node.name).filter(|_| state.mesh.is_some())?;
     Some(old_nodes::load(paths, &state, me).into_iter().map(|node| state.node_name(node)).collect())
+}
+
+fn outdated_hosts(paths: &Paths) -> Option<PathBuf> {
+    let state = store::load_state(paths).ok()??;
+    (!hosts_file::has(paths, &state.hosts_block())).then(|| paths.hosts())
 }
 
 /// The file system of a folder, or of its nearest existing parent.

@@ -59,6 +59,9 @@ pub fn judge(facts: &Facts) -> Vec<Observation> {
     if !facts.old_nodes.is_empty() {
         all.push(warning(Symptom::OldNodes).with("names", facts.old_nodes.join(", ")));
     }
+    if let Some(path) = &facts.outdated_hosts {
+        all.push(warning(Symptom::NamesOutdated).with("path", path.display().to_string()));
+    }
     mtu(facts, &mut all);
     let nat = mesh(facts).and_then(|mesh| nat::judge(mesh, &facts.addresses));
     // What the peers see says more about a router than the configured endpoint.

@@ -76,6 +76,7 @@ fn member() -> Facts {
         firewall: Some(Ruleset::default()),
         reached: vec![Reached { node: "node2".to_owned(), tcp: true, udp: Some(true), corosync: true }],
         old_nodes: Vec::new(),
+        outdated_hosts: None,
         mesh: Some(Mesh {
             ip: "10.100.0.1".parse().unwrap(),
             network: "10.100.0.0/24".parse().unwrap(),
@@ -393,13 +394,14 @@ fn the_firewall_has_to_allow_the_ports_of_this_kind_of_cluster() {
 #[test]
 fn what_others_can_reach_and_what_this_node_cannot_is_reported() {
     type Fault = fn(&mut Facts);
-    let cases: [(Fault, Symptom); 6] = [
+    let cases: [(Fault, Symptom); 7] = [
         (|facts| facts.reached[0].tcp = false, Symptom::PortSilent),
         (|facts| facts.reached[0].udp = Some(false), Symptom::PortSilent),
         (|facts| facts.reached[0].corosync = false, Symptom::PortSilent),
         (|facts| facts.mesh.as_mut().unwrap().is_isolated = None, Symptom::MeshExposed),
         (|facts| facts.mesh.as_mut().unwrap().is_isolated = Some(true), Symptom::MeshIsolationFails),
         (|facts| facts.old_nodes = vec!["node3".to_owned()], Symptom::OldNodes),
+        (|facts| facts.outdated_hosts = Some("/etc/hosts".into()), Symptom::NamesOutdated),
     ];
     for (fault, code) in cases {
         let mut facts = member();
