@@ -36,8 +36,10 @@ pub struct Context {
     pub data_id: Option<String>,
     /// Names of nodes.
     pub wait_for: Vec<String>,
-    /// An operator has agreed that this copy is replaced. It may have writes that no other has, so it has to be kept.
+    /// An operator has agreed that this copy is replaced.
     pub replace: bool,
+    /// This copy may have acknowledged writes that no other has.
+    pub keep: bool,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]

@@ -70,6 +70,7 @@ struct Call {
     password: String,
     port: String,
     may_replace: bool,
+    must_keep: bool,
     is_synchronous: bool,
 }
 
@@ -88,6 +89,7 @@ impl Call {
             password: get("PASSWORD"),
             port: get("OPTION_PORT"),
             may_replace: get("REPLACE") == "yes",
+            must_keep: get("KEEP") != "no",
             is_synchronous: get("OPTION_SYNCHRONOUS") != "false",
         }
     }

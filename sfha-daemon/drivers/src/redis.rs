@@ -202,7 +202,7 @@ impl Server<'_> {
         let (own, Call { address, primary_address, .. }) = (self.info()?, self.call);
         if own.get("master_host") != primary_address {
             // To follow would overwrite them.
-            let may_have_more = self.call.may_replace || own.is_ahead_of(&self.info_of(primary_address)?)?;
+            let may_have_more = self.call.must_keep || own.is_ahead_of(&self.info_of(primary_address)?)?;
             if may_have_more && !self.incomplete().exists() {
                 return Ok(OUTDATED);
             }

@@ -190,6 +190,7 @@ fn program(verb: Verb, unit: &str, replicas: &Replicas, context: &Context) -> Pr
         ("DATA_ID", context.data_id.clone().unwrap_or_default()),
         ("WAIT_FOR", context.wait_for.join(" ")),
         ("REPLACE", if context.replace { "yes" } else { "no" }.to_owned()),
+        ("KEEP", if context.keep { "yes" } else { "no" }.to_owned()),
     ];
     let option =
         |(name, value): (&String, &String)| (format!("SFHA_OPTION_{}", name.to_uppercase()), value.clone());

@@ -279,6 +279,7 @@ impl Cluster {
                 Role::Replica | Role::Candidate(_) => Vec::new(),
             },
             replace: record.is_some_and(|record| record.replace.contains(&me)),
+            keep: record.is_none_or(|record| record.must_keep(me)),
         })
     }
 

@@ -26,7 +26,7 @@ pub struct Record {
     /// Nodes whose data may be moved aside. An operator has agreed to that, until they are in sync.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub replace: BTreeSet<NodeId>,
-    /// Nodes that were in sync, and until when, in seconds since 1970. Only for the status.
+    /// Nodes that were in sync since the last accepted loss, and until when, in seconds since 1970.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub stale_since: Vec<(NodeId, i64)>,
 }
@@ -45,6 +45,14 @@ impl Record {
             replace,
             stale_since,
         }
+    }
+
+    /// Whether the node may have acknowledged writes that the primary lacks. The promise only covers nodes that have
+    /// been in sync under this record.
+    #[must_use]
+    pub fn must_keep(&self, node: NodeId) -> bool {
+        let is_covered = self.in_sync.contains(&node) || self.stale_since.iter().any(|(id, _)| *id == node);
+        !is_covered || self.replace.contains(&node)
     }
 }
 
@@ -232,5 +240,16 @@ impl ClusterState {
             let is_back = |(other, it): (&String, &Service)| other == name || it.unit == retired.service.unit;
             !retired.nodes.is_empty() && !self.services.iter().any(is_back)
         });
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_a_copy_that_has_been_in_sync_may_drop_its_extra_writes() {
+        let record = Record { stale_since: vec![(2, 0), (3, 0)], replace: [3].into(), ..Record::only(1) };
+        assert_eq!([1, 2, 3, 4].map(|node| record.must_keep(node)), [false, false, true, true]);
     }
 }

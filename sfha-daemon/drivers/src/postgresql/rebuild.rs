@@ -64,7 +64,7 @@ impl Server<'_> {
         ensure!(is_own || self.call.may_replace || self.is_empty()?, DriverProblem::OtherData);
         self.admit_nodes()?;
         let log = self.primary_log()?;
-        let may_rewind = is_own && stage.is_none() && self.call.is_synchronous && !self.call.may_replace;
+        let may_rewind = is_own && stage.is_none() && self.call.is_synchronous && !self.call.must_keep;
         if !(may_rewind && self.is_ancestor_of(&log)? && self.rewind()?) {
             self.copy(!is_own)?;
         }
