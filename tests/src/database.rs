@@ -19,6 +19,9 @@ pub const UNIT: &str = "postgresql@15-main.service";
 /// Its data directory.
 pub const DATA: &str = "/var/lib/postgresql/15/main";
 
+/// For a node's shell: the version of its PostgreSQL.
+const VERSION: &str = "$(ls /usr/lib/postgresql | head -n 1)";
+
 /// The table of a [`Writer`].
 pub const TABLE: &str = "create table writes (id bigint)";
 
@@ -30,15 +33,15 @@ pub fn program(name: &str) -> PathBuf {
 /// Gives a node a new, running cluster, as the package's installation does. `options` are those of initdb.
 pub fn install(node: &Node, options: &str) -> Result<()> {
     let script = format!(
-        "rm -rf /etc/postgresql/15/main {DATA}; install -d -o postgres -g postgres /run/postgresql
-         pg_createcluster 15 main -- --no-sync {options}; systemctl start {UNIT}"
+        "rm -rf /etc/postgresql/*/main /var/lib/postgresql/*/main; install -d -o postgres -g postgres /run/postgresql
+         pg_createcluster {VERSION} main -- --no-sync {options}; systemctl start postgresql@{VERSION}-main"
     );
     node.sh(&script).map(drop)
 }
 
 /// Lets the lab's client write to the server of this node.
 pub fn admit_client(node: &Node) -> Result<()> {
-    node.sh("echo 'host all postgres 10.77.0.250/32 trust' >>/etc/postgresql/15/main/pg_hba.conf")?;
+    node.sh("echo 'host all postgres 10.77.0.250/32 trust' | tee -a /etc/postgresql/*/main/pg_hba.conf")?;
     sql(node, TABLE).map(drop)
 }
 
@@ -51,7 +54,7 @@ pub fn sql(node: &Node, statements: &str) -> Result<String> {
 /// Makes the server of the first node the service `db`, with the VIP `sql`.
 pub fn replicate(cluster: &Cluster, options: &str) -> Result<()> {
     cluster.vip_add(0, "sql", VIP)?;
-    let add = format!("sfha service add db postgresql:15/main --with sql --yes {options}");
+    let add = format!("sfha service add db postgresql:{VERSION}/main --with sql --yes {options}");
     cluster.node(0).exec_within(10 * MAX_WAIT, &["sh", "-c", &add])?.ok().map(drop)
 }
 

@@ -51,7 +51,7 @@ use anyhow::{Context, Result, anyhow, ensure};
 use nix::mount::{MsFlags, mount};
 
 pub use address::Address;
-pub use bare::{Debian, bare_debian};
+pub use bare::{Debian, bare_debian, debian_13_with_services};
 pub use client::Client;
 pub use exec::Task;
 pub use nat::Nat;

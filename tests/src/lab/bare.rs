@@ -1,4 +1,4 @@
-//! A Debian with nothing installed. It has no network in a lab, so the dependencies of our package are in apt's cache.
+//! A minimal Debian. It has no network in a lab, so the dependencies of our package are in apt's cache.
 
 use std::fs::{self, File};
 use std::path::{Path, PathBuf};
@@ -12,6 +12,10 @@ const INSTALLED: &str = "systemd-sysv,dbus";
 
 /// In apt's cache: what our package depends on, and what shows its pages and completions.
 const CACHED: &str = "ca-certificates corosync nftables man-db bash-completion";
+
+/// What the package and the tests' scripts need in a node, and the services that the pages install.
+const SERVICES: &str = "ca-certificates,corosync,nftables,iproute2,procps,busybox,postgresql,redis-server,\
+                        docker.io,docker-cli,docker-compose,podman,runc";
 
 /// A release that the package is tried on.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -34,13 +38,22 @@ impl Debian {
 /// Its root, made once by `mmdebstrap` from Debian's archive and kept in this folder.
 pub fn bare_debian(debian: Debian, kept: &Path) -> Result<PathBuf> {
     let (name, release) = debian.names();
+    make(name, release, INSTALLED, kept)
+}
+
+/// The root of a Debian 13 with its databases, Docker and Podman.
+pub fn debian_13_with_services(kept: &Path) -> Result<PathBuf> {
+    make("debian-13-services", Debian::Trixie.names().1, &format!("{INSTALLED},{SERVICES}"), kept)
+}
+
+fn make(name: &str, release: &str, installed: &str, kept: &Path) -> Result<PathBuf> {
     let root = kept.join(name);
     fs::create_dir_all(kept).with_context(|| kept.display().to_string())?;
     // Several tests may need it at the same time.
     let lock = File::create(kept.join(format!("{name}.lock")))?;
     let _lock = Flock::lock(lock, FlockArg::LockExclusive).map_err(|(_, errno)| errno)?;
     // One that was made with other packages is made again.
-    let (list, packages) = (kept.join(format!("{name}.packages")), format!("{INSTALLED} {CACHED}\n"));
+    let (list, packages) = (kept.join(format!("{name}.packages")), format!("{installed} {CACHED}\n"));
     if root.exists() && fs::read_to_string(&list).is_ok_and(|made| made == packages) {
         return Ok(root);
     }
@@ -53,7 +66,7 @@ pub fn bare_debian(debian: Debian, kept: &Path) -> Result<PathBuf> {
          -o APT::Install-Recommends=true {CACHED}"
     );
     let made = Command::new("mmdebstrap")
-        .args(["--quiet", "--variant=minbase", "--skip=cleanup/apt", &format!("--include={INSTALLED}")])
+        .args(["--quiet", "--variant=minbase", "--skip=cleanup/apt", &format!("--include={installed}")])
         .arg(format!("--customize-hook={download}"))
         .arg(release)
         .arg(&new)

@@ -5,7 +5,10 @@ use std::thread;
 use std::time::Duration;
 
 use sfha_tests::cluster::{Cluster, MAX_WAIT, VIP};
-use sfha_tests::lab::{AddressWatcher, Endpoint, Node, ProbeReport, Prober, WatchReport, wait_until};
+use sfha_tests::lab::{
+    AddressWatcher, Debian, Endpoint, LabOptions, Node, ProbeReport, Prober, WatchReport,
+    debian_13_with_services, wait_until,
+};
 
 /// Longest interruption after a power cut. Detection, takeover delay and announcement take 1.4 s, and 2.3 s more if the
 /// members agree before Corosync reports quorum. `sfha-bench` checks the real target.
@@ -175,4 +178,15 @@ pub fn diagnosis(cluster: &Cluster, node: usize, start: &str) -> Vec<String> {
     let told = cluster.sfha(node, &["doctor", "--json"]).unwrap().json().unwrap();
     let codes = told["findings"].as_array().unwrap().iter().filter_map(|found| found["code"].as_str());
     codes.filter(|code| code.starts_with(start)).map(str::to_owned).collect()
+}
+
+/// Nodes of that release. Those of Debian 13 already have the packages of databases and containers.
+pub fn lab_of(debian: Debian, label: &str) -> LabOptions {
+    let options = LabOptions::unique(label);
+    match debian {
+        Debian::Bookworm => options,
+        Debian::Trixie => {
+            options.of_system(debian_13_with_services(env!("CARGO_TARGET_TMPDIR").as_ref()).unwrap())
+        }
+    }
 }

@@ -6,11 +6,11 @@ use std::time::Duration;
 use serde_json::Value;
 use sfha_proto::readiness::Obstacle;
 use sfha_tests::cluster::{Cluster, MAX_WAIT, UnixSignal, install_in, now};
-use sfha_tests::lab::{Node, wait_until};
+use sfha_tests::lab::{Debian, Node, wait_until};
 use sfha_tests::pages::root;
 use sfha_tests::recipe;
 
-use crate::common::stays;
+use crate::common::{lab_of, stays};
 use crate::guard::{heartbeats, ran_on};
 use crate::recipes::{holder, moved, on_all, page_at, remove};
 
@@ -57,15 +57,18 @@ fn follow(cluster: &Cluster, heading: &str) {
 }
 
 /// The first two nodes have the packages. A third one only votes.
-fn prepared(label: &str, nodes: usize, engine: &str, packages: &[&str]) -> Cluster {
-    let cluster = Cluster::formed(label, nodes).unwrap();
+fn prepared(debian: Debian, label: &str, nodes: usize, engine: &str, packages: &[&str]) -> Cluster {
+    let cluster = Cluster::formed_in(lab_of(debian, label).nodes(nodes)).unwrap();
     cluster.lab().client().exec_ok(&["ip", "addr", "add", "192.0.2.250/24", "dev", "eth0"]).unwrap();
     on_all(&cluster, |node| drop(node.sh(FILES).unwrap()));
     // One after the other, so that the cluster keeps some processor time.
     for node in &cluster.lab().nodes()[..2] {
-        packages.iter().for_each(|package| install_in(node, package).unwrap());
+        if debian == Debian::Bookworm {
+            packages.iter().for_each(|package| install_in(node, package).unwrap());
+        }
         if engine == "docker" {
-            node.sh("systemctl start docker").unwrap();
+            // systemctl fails on an init script whose links the lab has removed.
+            node.sh("rm -f /etc/init.d/docker; systemctl enable --now docker").unwrap();
         }
         import(node, engine);
     }
@@ -104,7 +107,16 @@ fn print_gap(cluster: &Cluster, fault: &str, since: u128, next: usize) {
 
 #[test]
 fn a_compose_project_never_writes_on_two_nodes() {
-    let cluster = prepared("compose", 3, "docker", &["docker.io", "docker-compose"]);
+    check_compose(Debian::Bookworm);
+}
+
+#[test]
+fn a_compose_project_on_debian_13() {
+    check_compose(Debian::Trixie);
+}
+
+fn check_compose(debian: Debian) {
+    let cluster = prepared(debian, "compose", 3, "docker", &["docker.io", "docker-compose"]);
     follow(&cluster, "Un projet Compose");
     let first = holder(&cluster, "wiki", &[]);
     let second = 1 - first;
@@ -175,14 +187,32 @@ fn survives_its_client(cluster: &Cluster, engine: &str) {
 
 #[test]
 fn a_docker_container_runs_on_one_node() {
-    let cluster = prepared("docker", 2, "docker", &["docker.io"]);
+    check_docker(Debian::Bookworm);
+}
+
+#[test]
+fn a_docker_container_on_debian_13() {
+    check_docker(Debian::Trixie);
+}
+
+fn check_docker(debian: Debian) {
+    let cluster = prepared(debian, "docker", 2, "docker", &["docker.io"]);
     follow(&cluster, "Un conteneur avec Docker");
     survives_its_client(&cluster, "docker");
 }
 
 #[test]
 fn a_podman_container_is_covered_by_the_guard_and_starts_after_a_power_cut() {
-    let cluster = prepared("podman", 2, "podman", &["podman", "runc"]);
+    check_podman(Debian::Bookworm);
+}
+
+#[test]
+fn a_podman_container_on_debian_13() {
+    check_podman(Debian::Trixie);
+}
+
+fn check_podman(debian: Debian) {
+    let cluster = prepared(debian, "podman", 2, "podman", &["podman", "runc"]);
     follow(&cluster, "Un conteneur avec Podman");
     survives_its_client(&cluster, "podman");
     let node = holder(&cluster, "shop", &["shop"]);

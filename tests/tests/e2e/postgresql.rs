@@ -9,12 +9,12 @@ use sfha_proto::replication::CopyState;
 use sfha_proto::status::WaitCause;
 use sfha_tests::cluster::{Cluster, MAX_WAIT, UnixSignal, VIP};
 use sfha_tests::database::{self, DATA, Primaries, UNIT, Writer, sql, wait_in_sync, wait_service};
-use sfha_tests::lab::{Endpoint, Lab, LabOptions, Node};
+use sfha_tests::lab::{Debian, Endpoint, Lab, Node, wait_until};
 use sfha_tests::pages::root;
 use sfha_tests::recipe;
 use sfha_tests::rng::Rng;
 
-use crate::common::rounds;
+use crate::common::{lab_of, rounds};
 use crate::recipes::on_all;
 
 const ALL: [usize; 3] = [0, 1, 2];
@@ -27,8 +27,8 @@ pub fn follow(cluster: &Cluster, heading: &str) {
     recipe::follow(cluster, &page, heading).unwrap();
 }
 
-fn installed(label: &str, prepare: impl FnOnce(&Lab)) -> Cluster {
-    let cluster = Cluster::fresh(LabOptions::unique(label)).unwrap();
+fn installed(debian: Debian, label: &str, prepare: impl FnOnce(&Lab)) -> Cluster {
+    let cluster = Cluster::fresh(lab_of(debian, label)).unwrap();
     // Each promotion leaves a segment of the log behind, and each rewind fetches them all.
     on_all(&cluster, |node| database::install(node, "--wal-segsize=1").unwrap());
     database::admit_client(cluster.node(0)).unwrap();
@@ -145,7 +145,16 @@ fn strike(cluster: &Cluster, writer: &Writer, round: usize, nodes: [usize; 3]) {
 /// `make soak-postgresql` runs all faults, ten times each.
 #[test]
 fn no_acknowledged_write_is_lost_and_no_two_nodes_accept_writes() {
-    let cluster = installed("pg-faults", |lab| {
+    check_faults(Debian::Bookworm);
+}
+
+#[test]
+fn no_write_is_lost_on_debian_13() {
+    check_faults(Debian::Trixie);
+}
+
+fn check_faults(debian: Debian) {
+    let cluster = installed(debian, "pg-faults", |lab| {
         let rows = rounds("SFHA_DATABASE_MB", 1) * 900;
         sql(
             lab.node(0),
@@ -184,7 +193,7 @@ fn no_acknowledged_write_is_lost_and_no_two_nodes_accept_writes() {
 
 #[test]
 fn a_server_is_taken_over_and_given_back_and_no_data_is_deleted() {
-    let cluster = installed("pg-life", |lab| {
+    let cluster = installed(Debian::Bookworm, "pg-life", |lab| {
         sql(lab.node(1), "create table own as select 'only-on-node2'").unwrap();
         sql(lab.node(0), "alter system set wal_keep_size = 0").unwrap();
         lab.node(2).sh("pg_dropcluster --stop 15 main").unwrap();
@@ -241,7 +250,7 @@ fn a_server_is_taken_over_and_given_back_and_no_data_is_deleted() {
 
 #[test]
 fn a_stale_copy_is_only_promoted_by_an_operator_and_the_lost_writes_are_kept() {
-    let cluster = installed("pg-loss", |_| {});
+    let cluster = installed(Debian::Bookworm, "pg-loss", |_| {});
     let [first, second, third] = ALL.map(|node| cluster.node(node));
     database::replicate(&cluster, "--only node1,node2 --stop-timeout 5s").unwrap();
     second.cut().unwrap();
@@ -282,5 +291,39 @@ fn a_stale_copy_is_only_promoted_by_an_operator_and_the_lost_writes_are_kept() {
         "it is in sync"
     );
     writer.check(second).unwrap();
+    cluster.down().unwrap();
+}
+
+#[test]
+fn a_surviving_replica_serves_alone_once_an_operator_has_chosen_it() {
+    let cluster = installed(Debian::Bookworm, "pg-alone", |_| {});
+    let [first, second, third] = ALL.map(|node| cluster.node(node));
+    database::replicate(&cluster, "--stop-timeout 5s").unwrap();
+    sql(first, "create table last as select 'acknowledged'").unwrap();
+    third.cut().unwrap();
+    sql(first, "create table late as select 'not-on-node3'").unwrap();
+    [first, second].iter().for_each(|node| node.cut().unwrap());
+    third.boot().unwrap();
+    wait_until("the survivor", MAX_WAIT, || cluster.look(2).is_some_and(|it| !it.quorum.quorate)).unwrap();
+
+    third.sh("sfha backup /root/survivor; sfha restore /root/survivor --alone --yes").unwrap();
+    wait_service(&cluster, 2, "the wait for a copy", |it| {
+        it.copies.iter().any(|it| it.state == CopyState::Waiting)
+            && it.waits_for.as_ref().is_some_and(|it| it.code == WaitCause::CurrentCopy)
+    })
+    .unwrap();
+    assert_eq!(sql(third, "select pg_is_in_recovery()").unwrap(), "t");
+    third.sh("sfha failover db --to node3 --accept-loss --yes").unwrap();
+    let writer = writer(&cluster);
+    assert_eq!(sql(third, "table last").unwrap(), "acknowledged");
+
+    // The old primary returns as a new node.
+    first.boot().unwrap();
+    wait_until("its daemon", MAX_WAIT, || cluster.look(0).is_some()).unwrap();
+    first.sh("sfha leave --force --yes").unwrap();
+    cluster.join(0, &cluster.token(2).unwrap().token).unwrap();
+    assert_eq!((wait_in_sync(&cluster, &[2, 0]).unwrap(), kept(first, "not-on-node3")), (2, 1));
+    writer.wait_written().unwrap();
+    writer.check(third).unwrap();
     cluster.down().unwrap();
 }

@@ -2,10 +2,11 @@
 
 use sfha_tests::cluster::{Cluster, MAX_WAIT, install_in};
 use sfha_tests::database::wait_in_sync;
-use sfha_tests::lab::{LabOptions, Node, wait_until};
+use sfha_tests::lab::{Debian, Node, wait_until};
 use sfha_tests::pages::root;
 use sfha_tests::recipe;
 
+use crate::common::lab_of;
 use crate::postgresql::follow;
 
 fn redis(node: &Node, command: &str) -> String {
@@ -17,9 +18,23 @@ fn redis(node: &Node, command: &str) -> String {
 
 #[test]
 fn redis_loses_nothing_in_a_move_or_when_its_primary_restarts_empty() {
-    let cluster = Cluster::fresh(LabOptions::unique("redis")).unwrap();
+    check_redis(Debian::Bookworm);
+}
+
+#[test]
+fn redis_loses_nothing_on_debian_13() {
+    check_redis(Debian::Trixie);
+}
+
+fn check_redis(debian: Debian) {
+    let cluster = Cluster::fresh(lab_of(debian, "redis")).unwrap();
     for node in cluster.lab().nodes() {
-        install_in(node, "redis-server").unwrap();
+        if debian == Debian::Bookworm {
+            install_in(node, "redis-server").unwrap();
+        } else {
+            // systemctl fails on an init script whose links the lab has removed.
+            node.sh("rm -f /etc/init.d/redis-server").unwrap();
+        }
         node.sh("systemctl start redis-server; redis-cli set origin only-on-$(hostname)").unwrap();
     }
     cluster.form().unwrap();

@@ -97,5 +97,6 @@ fn serves(cluster: &Cluster) {
     holds("grep -q web /run/sfha/noted");
     holds("sfha --json doctor | grep -q '\"service-guard\"'");
     node.sh("systemctl is-active sfha-wg").unwrap();
+    node.sh("sfha mesh hosts on; getent hosts web.prod.internal").unwrap();
     cluster.check_journals(&cluster.all()).unwrap();
 }
