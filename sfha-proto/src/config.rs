@@ -223,7 +223,7 @@ pub struct ReloadParams {
 
 /// Result of `reload`, and the document of `sfha reload --json`.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
-pub struct Reloaded {
+pub struct Reloaded<Warning = Finding> {
     /// Version of the document.
     #[schemars(extend("const" = crate::SCHEMA))]
     pub schema: u32,
@@ -231,7 +231,7 @@ pub struct Reloaded {
     pub dry_run: bool,
     /// Empty if there was nothing to do.
     pub changes: Vec<Change>,
-    pub warnings: Vec<Finding>,
+    pub warnings: Vec<Warning>,
 }
 
 /// Parameters of `apply`.
@@ -249,11 +249,11 @@ pub struct ApplyParams {
 
 /// Result of `apply`, and the document of `sfha apply --json`.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
-pub struct Applied {
+pub struct Applied<Warning = Finding> {
     /// This command has changed the cluster; with `--dry-run`, it would.
     pub changed: bool,
     #[serde(flatten)]
-    pub done: Reloaded,
+    pub done: Reloaded<Warning>,
 }
 
 /// A difference between two configurations.

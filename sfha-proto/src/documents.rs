@@ -188,6 +188,19 @@ pub struct ExplainedFinding<'a> {
     pub next: Option<String>,
 }
 
+/// A warning about the file, with its sentences.
+#[derive(Debug, Serialize, JsonSchema)]
+pub struct ReloadWarning {
+    #[serde(flatten)]
+    pub finding: Finding,
+    /// A sentence in the language of `--lang`.
+    #[schemars(extend("since" = "0.4.0"))]
+    pub message: String,
+    /// What to do, in the same language.
+    #[schemars(extend("since" = "0.4.0"))]
+    pub next: Option<String>,
+}
+
 #[derive(Debug, Serialize, JsonSchema)]
 pub struct Doctor<'a> {
     /// Version of the document.

@@ -410,6 +410,7 @@ pub struct FencingTest {
     pub node: String,
     pub level: String,
     /// Power state as reported by the driver; `null` if it gave no answer.
+    #[schemars(extend("enum" = ["on", "off", "unknown", null]))]
     pub power: Option<FencingPower>,
     pub error: Option<Failure>,
     /// Duration of the test, in milliseconds.

@@ -143,6 +143,7 @@ pub struct QuorumStatus {
     pub needed: Option<u32>,
     /// Absent if none is configured.
     #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(extend("nullable" = true))]
     pub device: Option<QuorumDevice>,
 }
 

@@ -36,7 +36,7 @@ struct NoResults {}
 /// The text of each schema, by name.
 fn schemas() -> BTreeMap<&'static str, String> {
     BTreeMap::from([
-        ("apply", schema::<Applied>("sfha apply FILE --json")),
+        ("apply", schema::<Applied<ReloadWarning>>("sfha apply FILE --json")),
         ("bootstrap", schema::<Versioned<Bootstrapped<'_>>>("sfha bootstrap --json")),
         ("secret-new", schema::<Versioned<SecretMade<'_>>>("sfha secret new --json")),
         ("backup", schema::<Versioned<Backup<'_>>>("sfha backup FILE --json")),
@@ -69,7 +69,7 @@ fn schemas() -> BTreeMap<&'static str, String> {
         ("propagate", schema::<Propagated>("sfha propagate --json")),
         ("qdevice-setup", schema::<Versioned<DeviceSetup<'_>>>("sfha qdevice setup --json")),
         ("qdevice-status", schema::<Versioned<DeviceStatus<'_>>>("sfha qdevice status --json")),
-        ("reload", schema::<Reloaded>("sfha reload --json")),
+        ("reload", schema::<Reloaded<ReloadWarning>>("sfha reload --json")),
         ("report", schema::<Versioned<Report<'_>>>("sfha report --json")),
         ("resources", schema::<Versioned<Resources<'_>>>("sfha resources --json")),
         ("restore", schema::<Versioned<Restore<'_>>>("sfha restore FILE --json")),
@@ -99,8 +99,8 @@ fn schemas() -> BTreeMap<&'static str, String> {
 fn schema<T: JsonSchema>(title: &str) -> String {
     let settings = SchemaSettings::draft2020_12()
         .for_serialize()
-        .with_transform(RecursiveTransform(make_later_fields_optional))
         .with_transform(RecursiveTransform(forbid_null_in_omitted_fields))
+        .with_transform(RecursiveTransform(make_later_fields_optional))
         .with_transform(RecursiveTransform(tidy));
     let mut schema = settings.into_generator().into_root_schema_for::<T>();
     schema.insert("title".to_owned(), title.into());
@@ -126,10 +126,13 @@ fn fields(schema: &mut Schema) -> impl Iterator<Item = (&String, &mut Value)> {
     schema.get_mut("properties").and_then(Value::as_object_mut).into_iter().flatten()
 }
 
-/// A field that is left out when it has no value is never `null`.
+/// A field that is left out when it has no value is never `null`, unless a released schema has allowed it (`nullable`).
 fn forbid_null_in_omitted_fields(schema: &mut Schema) {
     let required = schema.get("required").and_then(Value::as_array).cloned().unwrap_or_default();
     for (_, field) in fields(schema).filter(|(name, _)| !required.contains(&name.as_str().into())) {
+        if field.as_object_mut().and_then(|field| field.remove("nullable")).is_some() {
+            continue;
+        }
         if let Some(Value::Array(types)) = field.get("type") {
             field["type"] = types[0].clone();
         } else if let Some(options) = field.as_object_mut().and_then(|field| field.remove("anyOf")) {
@@ -180,7 +183,8 @@ fn collect(schema: &Value, root: &Value, path: &str, fields: &mut BTreeMap<Strin
     };
     let texts =
         |key: &str| list(key).into_iter().filter_map(Value::as_str).map(str::to_owned).collect::<Vec<_>>();
-    let codes = texts("enum").into_iter().chain(texts("const")).map(|code| format!("={code}"));
+    let null = list("enum").contains(&&Value::Null).then(|| "null".to_owned());
+    let codes = texts("enum").into_iter().chain(texts("const")).chain(null).map(|code| format!("={code}"));
     fields.entry(path.to_owned()).or_default().extend(texts("type").into_iter().chain(codes));
     let referenced = texts("$ref").into_iter().map(|to| root.pointer(&to[1..]).unwrap());
     for part in referenced.chain(["anyOf", "oneOf", "allOf"].into_iter().flat_map(list)) {

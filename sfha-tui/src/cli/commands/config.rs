@@ -8,7 +8,7 @@ use sfha_config::{Checked, Context, EXAMPLE, MAX_TEXT, check};
 use sfha_proto::config::{
     Applied, ApplyParams, Change, FileState, Finding, Propagated, ReloadParams, Reloaded,
 };
-use sfha_proto::documents::{ConfigChecked, ConfigExample, versioned};
+use sfha_proto::documents::{ConfigChecked, ConfigExample, ExplainedFinding, ReloadWarning, versioned};
 use sfha_proto::message::method;
 use sfha_proto::{ErrorCode, Failure};
 
@@ -31,7 +31,7 @@ pub fn example(global: &Global) -> Result<(), Problem> {
 /// `sfha reload`
 pub async fn reload(global: &Global, dry_run: bool) -> Result<(), Problem> {
     let done: Reloaded = call(global, method::RELOAD, &ReloadParams { dry_run }, CHANGE_TIMEOUT).await?;
-    show(global, &done, reloaded)
+    show(global, &explained(&done), |_, paint| reloaded(&done, paint))
 }
 
 /// `sfha apply`
@@ -43,7 +43,18 @@ pub async fn apply(global: &Global, file: &Path, dry_run: bool) -> Result<(), Pr
     let text = super::input::text(file).map_err(invalid)?.into();
     let params = ApplyParams { path: path.clone(), text, dry_run };
     let applied: Applied = call(global, method::APPLY, &params, CHANGE_TIMEOUT).await?;
-    show(global, &applied, |applied, paint| changes(&applied.done, &path, paint))
+    let document = Applied { changed: applied.changed, done: explained(&applied.done) };
+    show(global, &document, |_, paint| changes(&applied.done, &path, paint))
+}
+
+fn explained(done: &Reloaded) -> Reloaded<ReloadWarning> {
+    let warning = |ExplainedFinding { finding, message, next }| ReloadWarning {
+        finding: finding.clone(),
+        message,
+        next,
+    };
+    let warnings = done.warnings.iter().map(finding::explained).map(warning).collect();
+    Reloaded { schema: done.schema, dry_run: done.dry_run, changes: done.changes.clone(), warnings }
 }
 
 /// `sfha propagate`
