@@ -15,7 +15,7 @@ use anyhow::{Context as _, Result, ensure};
 use nix::unistd::{AccessFlags, access};
 use sfha_proto::replication::DriverProblem;
 
-use crate::system::{self, as_owner, output};
+use crate::system::{self, as_user, output};
 use crate::{Call, DONE, Verb};
 use rebuild::Stage;
 use server::{ROLE, Server, lsn};
@@ -23,6 +23,9 @@ use settings::CLOSED;
 
 /// How far a replica is. After a restart it has received nothing.
 const RECEIVED: &str = "greatest(pg_last_wal_receive_lsn(), pg_last_wal_replay_lsn())";
+
+/// Owns `/etc/postgresql`.
+const USER: &str = "postgres";
 
 /// With this file, a server starts as a replica.
 const STANDBY_SIGNAL: &str = "standby.signal";
@@ -37,28 +40,30 @@ pub fn run(verb: Verb, version: u32, name: &str, call: &Call) -> Result<u8> {
     if verb == Verb::Prepare && !config.join("postgresql.conf").exists() {
         // An empty cluster must never stand in for the data.
         ensure!(call.address != call.primary_address, DriverProblem::NotInstalled);
-        output(Command::new("pg_createcluster").args([&version.to_string(), name]), "")?;
+        let create = || output(Command::new("pg_createcluster").args([&version.to_string(), name]), "");
+        as_user(&system::user(USER)?, create)?;
     }
-    let server = as_owner(&config, || Server::open(programs, config.clone(), call))?;
+    let owner = system::owner(&config, USER)?;
+    let server = as_user(&owner, || Server::open(programs, config.clone(), call))?;
     match verb {
-        Verb::Follow => return as_owner(&config, || server.follow()),
-        Verb::Position => println!("{}", as_owner(&config, || server.position())?),
-        Verb::Lead => as_owner(&config, || server.lead())?,
-        Verb::Rebuild => as_owner(&config, || server.rebuild())?,
-        Verb::Check => println!("port={}", as_owner(&config, || server.check())?),
-        Verb::Starting => as_owner(&config, || server.close())?,
+        Verb::Follow => return as_user(&owner, || server.follow()),
+        Verb::Position => println!("{}", as_user(&owner, || server.position())?),
+        Verb::Lead => as_user(&owner, || server.lead())?,
+        Verb::Rebuild => as_user(&owner, || server.rebuild())?,
+        Verb::Check => println!("port={}", as_user(&owner, || server.check())?),
+        Verb::Starting => as_user(&owner, || server.close())?,
         Verb::Stopping => {}
         Verb::Prepare => {
-            as_owner(&config, || server.adopt())?;
+            as_user(&owner, || server.adopt())?;
             system::extend_unit(&call.unit, "")?;
         }
         Verb::Release => {
             system::restore_unit(&call.unit)?;
-            if as_owner(&config, || server.release())? {
+            if as_user(&owner, || server.release())? {
                 system::systemctl(&["restart", &call.unit])?;
-                as_owner(&config, || server.drop_role())?;
+                as_user(&owner, || server.drop_role())?;
             }
-            as_owner(&config, || system::set_data_id(&server.data, None))?;
+            as_user(&owner, || system::set_data_id(&server.data, None))?;
         }
     }
     Ok(DONE)

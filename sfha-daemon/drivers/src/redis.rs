@@ -8,10 +8,10 @@ use std::time::Duration;
 use anyhow::{Context as _, Result, ensure};
 use sfha_proto::replication::DriverProblem;
 
-use crate::system::{self, as_owner, output, read, soon, systemctl};
+use crate::system::{self, as_user, output, read, soon, systemctl};
 use crate::{Call, DONE, FOREIGN, OUTDATED, Verb};
 
-/// Its owner runs Redis.
+/// Belongs to the user that runs Redis.
 const HOME: &str = "/var/lib/redis";
 
 const CONNECT_TIMEOUT: Duration = Duration::from_millis(500);
@@ -53,21 +53,21 @@ pub fn run(verb: Verb, instance: &str, call: &Call) -> Result<u8> {
         return system::restore_unit(&call.unit).map(|()| DONE);
     }
     ensure!(Path::new(&file).exists(), DriverProblem::NotInstalled);
-    let (home, mut settings) = (Path::new(HOME), BTreeMap::new());
-    as_owner(home, || read_settings(file.as_ref(), 0, &mut settings))?;
+    let (owner, mut settings) = (system::owner(HOME.as_ref(), "redis")?, BTreeMap::new());
+    as_user(&owner, || read_settings(file.as_ref(), 0, &mut settings))?;
     let server = Server { settings, call };
     match verb {
-        Verb::Follow => return as_owner(home, || server.follow()),
-        Verb::Position => println!("{}", as_owner(home, || server.position())?),
-        Verb::Lead => as_owner(home, || server.lead())?,
-        Verb::Rebuild => as_owner(home, || server.rebuild())?,
+        Verb::Follow => return as_user(&owner, || server.follow()),
+        Verb::Position => println!("{}", as_user(&owner, || server.position())?),
+        Verb::Lead => as_user(&owner, || server.lead())?,
+        Verb::Rebuild => as_user(&owner, || server.rebuild())?,
         Verb::Check => {
-            ensure!(as_owner(home, || server.info())?.get("role") == "master", DriverProblem::IsReplica)
+            ensure!(as_user(&owner, || server.info())?.get("role") == "master", DriverProblem::IsReplica)
         }
-        Verb::Starting => as_owner(home, || system::remove(&server.last_position()))?,
-        Verb::Stopping => as_owner(home, || server.note_last_position())?,
+        Verb::Starting => as_user(&owner, || system::remove(&server.last_position()))?,
+        Verb::Stopping => as_user(&owner, || server.note_last_position())?,
         Verb::Prepare => {
-            as_owner(home, || {
+            as_user(&owner, || {
                 server.data_id()?.map_or_else(|| system::new_data_id(&server.notes()), |_| Ok(()))
             })?;
             // Nothing listens on port 0.
@@ -79,7 +79,7 @@ pub fn run(verb: Verb, instance: &str, call: &Call) -> Result<u8> {
             system::extend_unit(&call.unit, &start)?;
         }
         Verb::Release => {
-            let id = as_owner(home, || server.data_id())?;
+            let id = as_user(&owner, || server.data_id())?;
             let is_writable = call.stays_writable(id.as_ref().unwrap_or(&call.data_id));
             if !is_writable {
                 systemctl(&["disable", &call.unit])?;
@@ -89,7 +89,7 @@ pub fn run(verb: Verb, instance: &str, call: &Call) -> Result<u8> {
                 systemctl(&["enable", &call.unit])?;
                 systemctl(&["restart", &call.unit])?;
             }
-            as_owner(home, || system::remove_folder(&server.notes()))?;
+            as_user(&owner, || system::remove_folder(&server.notes()))?;
         }
     }
     Ok(DONE)

@@ -2,12 +2,14 @@
 
 use std::fs::{self, File, Permissions};
 use std::io::{ErrorKind, Write as _};
-use std::os::unix::fs::{MetadataExt as _, PermissionsExt as _};
+use std::os::fd::AsRawFd as _;
+use std::os::unix::fs::{MetadataExt as _, OpenOptionsExt as _, PermissionsExt as _};
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 use std::time::{Duration, Instant};
 
 use anyhow::{Context as _, Result, bail};
+use nix::fcntl::OFlag;
 use nix::unistd::{Gid, Uid, User, setgroups, setresgid, setresuid};
 use sfha_proto::replication::DriverProblem;
 
@@ -16,10 +18,26 @@ const ID_FILE: &str = "sfha.id";
 
 const POLL_INTERVAL: Duration = Duration::from_millis(20);
 
-/// Runs as the owner of a folder, who could otherwise have root follow a link.
-pub fn as_owner<T>(folder: &Path, work: impl FnOnce() -> Result<T>) -> Result<T> {
-    let uid = Uid::from_raw(fs::metadata(folder).ok().context(DriverProblem::NotInstalled)?.uid());
-    let gid = User::from_uid(uid)?.context("the owner of the database is no user")?.gid;
+/// The user as whom a driver works on a database: the owner of its folder, or else the user of its package. That user can
+/// replace the folder by a link, so the owner only counts if no link leads there, and never if it is root.
+pub fn owner(folder: &Path, package_user: &str) -> Result<User> {
+    let opened = File::options().read(true).custom_flags(OFlag::O_PATH.bits()).open(folder);
+    let opened = opened.ok().context(DriverProblem::NotInstalled)?;
+    let is_direct = fs::read_link(format!("/proc/self/fd/{}", opened.as_raw_fd()))? == folder;
+    match Uid::from_raw(opened.metadata()?.uid()) {
+        uid if is_direct && !uid.is_root() => {
+            User::from_uid(uid)?.context("the owner of the database is no user")
+        }
+        _ => user(package_user),
+    }
+}
+
+pub fn user(name: &str) -> Result<User> {
+    User::from_name(name)?.context(DriverProblem::NotInstalled)
+}
+
+/// Runs as that user, who could otherwise have root follow a link.
+pub fn as_user<T>(&User { uid, gid, .. }: &User, work: impl FnOnce() -> Result<T>) -> Result<T> {
     let (root, root_group) = (Uid::from_raw(0), Gid::from_raw(0));
     setgroups(&[gid]).context("only root can run a driver")?;
     setresgid(gid, gid, root_group)?;
@@ -187,4 +205,28 @@ pub fn extend_unit(unit: &str, settings: &str) -> Result<()> {
 pub fn restore_unit(unit: &str) -> Result<()> {
     remove(&drop_in(unit))?;
     systemctl(&["daemon-reload"]).map(drop)
+}
+
+#[cfg(test)]
+mod tests {
+    use std::os::unix::fs::{chown, symlink};
+
+    use super::*;
+
+    #[test]
+    #[ignore = "needs root"]
+    fn a_link_or_a_folder_of_root_does_not_choose_the_user() {
+        let folder = tempfile::tempdir().unwrap();
+        let [of_root, of_other] =
+            ["of-root", "of-other"].map(|name| folder.path().canonicalize().unwrap().join(name));
+        for path in [&of_root, &of_other] {
+            fs::create_dir(path).unwrap();
+            symlink(path, path.with_extension("link")).unwrap();
+        }
+        chown(&of_other, Some(user("daemon").unwrap().uid.as_raw()), None).unwrap();
+        assert_eq!(owner(&of_other, "nobody").unwrap().name, "daemon");
+        for path in [of_root.with_extension("link"), of_other.with_extension("link"), of_root] {
+            assert_eq!(owner(&path, "nobody").unwrap().name, "nobody", "{}", path.display());
+        }
+    }
 }
