@@ -11,6 +11,7 @@ pub mod gateway;
 pub mod journal;
 pub mod mute;
 pub mod netlink;
+pub(crate) mod ownership;
 mod packet;
 pub(crate) mod program;
 pub mod sockets;

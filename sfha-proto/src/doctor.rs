@@ -139,6 +139,8 @@ pub enum Symptom {
     /// The same for a unit that a generator makes, from `/etc/fstab` or a Quadlet file: it cannot be disabled. Details:
     /// `name` (of the service), `unit`.
     ServiceUnitGenerated,
+    /// Other users can change a program or a Compose project that sfha runs as root. Details: `path`.
+    ProgramOpen,
     /// `sfha-guard` runs and can end services of this node. Details: `count`.
     ServiceGuard,
     /// `sfha-guard` does not run although the cluster has services.

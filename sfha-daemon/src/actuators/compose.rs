@@ -20,6 +20,7 @@ use tracing::warn;
 use crate::error::describe;
 use crate::io::cgroups;
 use crate::io::docker::{self, Container};
+use crate::io::ownership::writable_by_others;
 use crate::io::systemd::Systemd;
 
 mod model;
@@ -51,6 +52,15 @@ impl Project {
     /// Whether Compose can read it on this node.
     pub async fn is_valid(&self) -> bool {
         model::Model::read(&self.folder).await.is_ok()
+    }
+
+    /// A file or folder through which a user other than root can change what the project runs.
+    #[must_use]
+    pub fn writable_by_others(&self) -> Option<PathBuf> {
+        let folder = PathBuf::from(&self.folder);
+        let mut files = readiness::project_files(&self.folder).into_iter();
+        writable_by_others(&folder)
+            .or_else(|| files.find_map(|(name, _)| writable_by_others(&folder.join(name))))
     }
 
     /// The control group of its slice.

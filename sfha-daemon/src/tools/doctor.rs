@@ -21,6 +21,7 @@ mod judge;
 mod nat;
 mod network;
 mod packets;
+mod programs;
 mod readiness;
 mod services;
 

@@ -80,7 +80,7 @@ async fn lack(folder: &str, known: &mut BTreeMap<String, Read>) -> Option<Lack> 
 }
 
 /// The files that may describe the project, and when they were changed. The folder often has its data, too.
-fn project_files(folder: &str) -> Vec<(std::ffi::OsString, SystemTime)> {
+pub(super) fn project_files(folder: &str) -> Vec<(std::ffi::OsString, SystemTime)> {
     let describes = |file: &fs::DirEntry| {
         [".yaml", ".yml", ".env"].iter().any(|end| file.file_name().to_string_lossy().ends_with(end))
     };

@@ -36,6 +36,8 @@ pub struct Facts {
     pub disks: Vec<Disk>,
     /// Units, or why systemd does not answer.
     pub units: Result<Vec<Unit>, String>,
+    /// What root runs, and other users can change.
+    pub open_programs: std::collections::BTreeSet<PathBuf>,
     /// Units of the cluster's services.
     pub services: Vec<ServiceUnit>,
     /// If networkd runs: the file that makes it keep foreign addresses.

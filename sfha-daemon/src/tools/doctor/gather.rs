@@ -15,7 +15,7 @@ use sfha_proto::status::NodeStatus;
 
 use super::facts::{Disk, Facts, Kernel, Mesh, OwnFile, Unit};
 use super::judge::{FOREIGN, SFHA};
-use super::{ask, fencing, network, packets, services};
+use super::{ask, fencing, network, packets, programs, services};
 use crate::io::corosync::round_trips;
 use crate::io::netlink::Netlink;
 use crate::io::program;
@@ -56,6 +56,7 @@ pub async fn gather(paths: &Paths) -> Facts {
         foreign_corosync_conf: foreign_corosync_conf(paths),
         disks: [paths.lib(), paths.etc(), Path::new("/var/log")].into_iter().filter_map(disk).collect(),
         units,
+        open_programs: programs::gather(paths),
         services: services::gather(paths).await,
         networkd,
         daemon,

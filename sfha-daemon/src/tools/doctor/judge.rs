@@ -136,6 +136,9 @@ fn files(facts: &Facts, all: &mut Vec<Observation>) {
     if let Some((path, mode)) = &facts.open_config {
         all.push(too_open(warning(Symptom::FileOpen), path, *mode, 0o600));
     }
+    for path in &facts.open_programs {
+        all.push(warning(Symptom::ProgramOpen).with("path", path.display().to_string()));
+    }
     if let Some(path) = &facts.foreign_corosync_conf {
         all.push(warning(Symptom::ForeignCorosyncConf).with("path", path.display().to_string()));
     }

@@ -60,6 +60,7 @@ fn member() -> Facts {
             unit(WG_DEVICE, "inactive", "static"),
             unit("keepalived.service", "inactive", "disabled"),
         ]),
+        open_programs: Default::default(),
         services: Vec::new(),
         networkd: None,
         daemon: Some(Daemon {
