@@ -272,6 +272,8 @@ event_kinds! {
     /// The copy of the replicated service `resource` on `node` has left those in sync. `detail`: its state.
     CopyStale: Warning,
     CopyInSync: Info,
+    /// A rebuild of that copy has kept its earlier data, which may have writes that the primary lacks. `detail`: the path.
+    CopyKept: Warning,
     /// `detail`: the error code.
     CheckFailed: Critical,
     CheckRecovered: Info,

@@ -5,6 +5,12 @@ use std::net::IpAddr;
 use serde::{Deserialize, Serialize};
 use sfha_proto::replication::DriverProblem;
 
+/// Begins a line of `position` that names data which a rebuild has kept.
+pub const KEPT: &str = "kept ";
+
+/// Most paths in [`Position::kept`].
+pub const MAX_KEPT: usize = 8;
+
 /// All steps may be repeated.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
@@ -65,14 +71,25 @@ pub struct Position {
     /// Stands for settings that all copies have to share, such as who may connect.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub settings: Option<String>,
+    /// The paths under which rebuilds have kept earlier data, the oldest first.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub kept: Vec<String>,
 }
 
 impl Position {
-    /// Reads `IDENTITY NUMBER [SETTINGS]`.
     #[must_use]
-    pub fn parse(line: &str) -> Option<Self> {
+    pub fn new(data_id: impl Into<String>, number: u64) -> Self {
+        Self { data_id: data_id.into(), number, settings: None, kept: Vec::new() }
+    }
+
+    /// Reads `IDENTITY NUMBER [SETTINGS]`, and `kept PATH` in the lines before.
+    #[must_use]
+    pub fn parse(before: &[String], line: &str) -> Option<Self> {
         let mut words = line.split_whitespace().map(str::to_owned);
         let (data_id, number) = (words.next()?, words.next()?.parse().ok()?);
-        Some(Self { data_id, number, settings: words.next() }).filter(|_| words.next().is_none())
+        let mut kept: Vec<String> =
+            before.iter().filter_map(|it| Some(it.strip_prefix(KEPT)?.to_owned())).collect();
+        kept.drain(..kept.len().saturating_sub(MAX_KEPT));
+        Some(Self { data_id, number, settings: words.next(), kept }).filter(|_| words.next().is_none())
     }
 }

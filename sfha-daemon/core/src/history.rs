@@ -178,6 +178,8 @@ pub struct Tracker {
     departures: Departures,
     /// The last loss of each node that no status showed, and when it was reported.
     unnoticed_losses: BTreeMap<String, (u64, Time)>,
+    /// What each copy had kept when it last had a position, by service and node.
+    kept: BTreeMap<(String, String), Vec<String>>,
     conditions: BTreeMap<(Condition, String), Start>,
     recent: VecDeque<Recent>,
     events: Vec<HistoryEvent>,
@@ -206,6 +208,7 @@ impl Tracker {
             absence: absence::Absence::default(),
             departures: Departures::default(),
             unnoticed_losses: BTreeMap::new(),
+            kept: BTreeMap::new(),
             conditions: BTreeMap::new(),
             recent: VecDeque::new(),
             events: Vec::new(),

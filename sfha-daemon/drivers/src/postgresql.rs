@@ -79,6 +79,7 @@ impl Server<'_> {
             false => self.last_position()?,
         };
         let id = system::data_id(&self.data)?.context(DriverProblem::OtherData)?;
+        system::print_kept(&self.data);
         Ok(format!("{id} {number} {}", self.access_hash()?))
     }
 

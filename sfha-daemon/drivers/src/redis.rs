@@ -128,9 +128,23 @@ impl Server<'_> {
         Path::new(self.setting("dir", HOME)).join(self.setting(key, default))
     }
 
+    fn dump(&self) -> PathBuf {
+        self.file("dbfilename", "dump.rdb")
+    }
+
+    /// The folder of the append-only files.
+    fn log_folder(&self) -> PathBuf {
+        self.file("appenddirname", "appendonlydir")
+    }
+
+    /// How their names begin.
+    fn log_name(&self) -> &str {
+        self.setting("appendfilename", "appendonly.aof")
+    }
+
     /// sfha's folder. Instances may share `dir`.
     fn notes(&self) -> PathBuf {
-        system::beside(&self.file("dbfilename", "dump.rdb"), "notes")
+        system::beside(&self.dump(), "notes")
     }
 
     fn data_id(&self) -> Result<Option<String>> {
@@ -175,6 +189,9 @@ impl Server<'_> {
         ensure!(!self.incomplete().exists(), DriverProblem::Incomplete);
         let id = self.data_id()?.context(DriverProblem::OtherData)?;
         let offset = read(&self.last_position())?.parse().or_else(|_| self.info()?.offset())?;
+        if !system::print_kept(&self.dump()) {
+            system::print_kept(&self.log_folder().join(format!("{}.manifest", self.log_name())));
+        }
         Ok(format!("{id} {offset}"))
     }
 
@@ -226,11 +243,9 @@ impl Server<'_> {
         );
         self.info_of(&self.call.primary_address)?;
         system::write(&self.incomplete(), "", 0o600)?;
-        system::move_aside(&self.file("dbfilename", "dump.rdb"))?;
-        let log = self.setting("appendfilename", "appendonly.aof");
-        for file in
-            std::fs::read_dir(self.file("appenddirname", "appendonlydir")).into_iter().flatten().flatten()
-        {
+        system::move_aside(&self.dump())?;
+        let log = self.log_name();
+        for file in std::fs::read_dir(self.log_folder()).into_iter().flatten().flatten() {
             if file.file_name().to_str().is_some_and(|name| name.starts_with(log) && !name.contains(".sfha-"))
             {
                 system::move_aside(&file.path())?;

@@ -11,6 +11,7 @@ use std::time::{Duration, Instant};
 use anyhow::{Context as _, Result, bail};
 use nix::fcntl::OFlag;
 use nix::unistd::{Gid, Uid, User, setgroups, setresgid, setresuid};
+use sfha_core::driver::{KEPT, MAX_KEPT};
 use sfha_proto::replication::DriverProblem;
 
 /// In the data directory. A database's own identity is not enough: machines made from one image share it.
@@ -116,6 +117,19 @@ pub fn beside(path: &Path, suffix: &str) -> PathBuf {
 /// A new name under which to keep a file or folder.
 pub fn aside(path: &Path) -> PathBuf {
     beside(path, &jiff::Timestamp::now().strftime("old-%Y%m%dT%H%M%S%3fZ").to_string())
+}
+
+/// Prints the newest names under which a file or folder is kept, the oldest first. Returns whether there is any.
+pub fn print_kept(path: &Path) -> bool {
+    let start = beside(path, "old-").display().to_string();
+    let all = fs::read_dir(path.parent().unwrap_or(path)).into_iter().flatten().flatten();
+    let mut kept: Vec<String> =
+        all.map(|it| it.path().display().to_string()).filter(|it| it.starts_with(&start)).collect();
+    kept.sort_unstable();
+    for path in &kept[kept.len().saturating_sub(MAX_KEPT)..] {
+        println!("{KEPT}{path}");
+    }
+    !kept.is_empty()
 }
 
 pub fn move_aside(path: &Path) -> Result<()> {

@@ -210,9 +210,8 @@ fn program(verb: Verb, unit: &str, replicas: &Replicas, context: &Context) -> Pr
 
 fn answer(verb: Verb, ended: Ended) -> Answer {
     match (verb, ended.status) {
-        (Verb::Position, Some(0)) => {
-            Position::parse(&ended.output).map_or(Answer::Failed(DriverProblem::BadPosition), Answer::At)
-        }
+        (Verb::Position, Some(0)) => Position::parse(&ended.earlier, &ended.output)
+            .map_or(Answer::Failed(DriverProblem::BadPosition), Answer::At),
         (Verb::Lead, Some(0)) if let Some(text) = ended.output.strip_prefix("warning: ") => {
             Answer::Warning(text.into())
         }
@@ -233,9 +232,11 @@ mod tests {
         let replicas = Replicas { options, ..Replicas::new(Kind::Program("/bin/sh".to_owned())) };
         let context = Context { generation: 7, wait_for: vec!["a".into(), "b".into()], ..Context::default() };
         let failed = |text: &str| Answer::Failed(text.into());
-        let at = Answer::At(Position { data_id: "x".into(), number: 7, settings: None });
+        let at = Answer::At(Position::new("x", 7));
+        let with_kept = Answer::At(Position { kept: vec!["/a b".into()], ..Position::new("x", 7) });
         for (verb, script, expected) in [
             (Verb::Position, "seq 100000; printf 'x %s\\r\\n\\n' $SFHA_GENERATION", at),
+            (Verb::Position, "echo kept /a b; echo noise; echo x 7", with_kept),
             (Verb::Position, "echo x -1", failed("bad-position")),
             (Verb::Position, "echo x 1; exit 3", failed("exit status: 3")),
             (Verb::Lead, "sleep 600 & test \"$SFHA_WAIT_FOR\" = 'a b'", Answer::Done),

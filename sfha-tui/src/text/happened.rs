@@ -161,6 +161,7 @@ fn fact(event: &HistoryEvent) -> String {
         EventKind::ServiceFailed => t!("event-service-failed", name = name, node = node),
         EventKind::CopyStale => t!("event-copy-stale", name = name, node = node),
         EventKind::CopyInSync => t!("event-copy-in-sync", name = name, node = node),
+        EventKind::CopyKept => t!("event-copy-kept", name = name, node = node, path = detail),
         EventKind::CheckFailed => t!("event-check-bad", name = name),
         EventKind::CheckRecovered => t!("event-check-good", name = name),
         _ => fact_of_nodes(event),

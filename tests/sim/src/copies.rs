@@ -204,7 +204,7 @@ impl World {
             Step::Position if data.server != Server::Down => {
                 let (data_id, number) =
                     if data.is_foreign { ("other", u64::MAX) } else { ("own", data.log.len() as u64) };
-                return Some(Answer::At(Position { data_id: data_id.to_owned(), number, settings: None }));
+                return Some(Answer::At(Position::new(data_id, number)));
             }
             Step::Lead if data.server.runs() => data.server = Server::leading(context),
             Step::Follow if data.server.runs() => match source?.starts_with(&data.log) {

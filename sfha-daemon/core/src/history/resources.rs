@@ -61,6 +61,7 @@ impl Tracker {
                 Some(was) => {
                     self.service(was, service, status);
                     self.copies(was, service);
+                    self.kept_data(was, service);
                 }
                 None => {
                     self.emit(Draft::new(EventKind::ServiceAdded).resource(&service.name));
@@ -85,6 +86,19 @@ impl Tracker {
                 _ => continue,
             };
             self.emit(draft.resource(&service.name).node(&copy.node));
+        }
+    }
+
+    /// Only the newest path counts: an older one enters the list when an operator deletes another.
+    fn kept_data(&mut self, was: &ServiceStatus, service: &ServiceStatus) {
+        for copy in was.copies.iter().chain(&service.copies) {
+            let Some(kept) = &copy.kept else { continue };
+            let known = self.kept.insert((service.name.clone(), copy.node.clone()), kept.clone());
+            if let Some(path) = kept.last().filter(|path| known.is_some_and(|known| !known.contains(path))) {
+                self.emit(
+                    Draft::new(EventKind::CopyKept).resource(&service.name).node(&copy.node).detail(path),
+                );
+            }
         }
     }
 

@@ -1,6 +1,6 @@
 //! `sfhad run-driver`: runs the programs that the daemon sends, one at a time, and ends with their connection.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, VecDeque};
 use std::io;
 use std::os::fd::AsFd as _;
 use std::process::Stdio;
@@ -19,6 +19,9 @@ const MAX_LINE_BYTES: u64 = 64 << 10;
 
 /// So much of a line goes into the status.
 const MAX_SHOWN_CHARS: usize = 200;
+
+/// Most lines in [`Ended::earlier`].
+const MAX_EARLIER_LINES: usize = 32;
 
 #[derive(Serialize, Deserialize)]
 pub struct Program {
@@ -42,6 +45,9 @@ pub struct Ended {
     pub status: Option<u8>,
     /// The last line of its output.
     pub output: String,
+    /// The lines just before it.
+    #[serde(default)]
+    pub earlier: Vec<String>,
     /// The last line of its error output, or how it ended.
     pub complaint: String,
 }
@@ -78,6 +84,7 @@ impl Program {
         let failed = |error| Ended {
             status: None,
             output: String::new(),
+            earlier: Vec::new(),
             complaint: format!("{}: {error}", self.path),
         };
         self.try_to_run(replies).await.unwrap_or_else(failed)
@@ -93,15 +100,18 @@ impl Program {
             running.child.stderr.take().map(BufReader::new),
         );
         let output = async {
-            let mut last = String::new();
+            let mut lines = VecDeque::new();
             while let Some(line) = self.next_line(&mut stdout).await {
                 let percent = line.strip_suffix('%').and_then(|number| number.parse().ok());
-                if let Some(percent) = percent.filter(|percent| *percent <= 100 && line != last) {
+                if let Some(percent) =
+                    percent.filter(|percent| *percent <= 100 && lines.back() != Some(&line))
+                {
                     send(replies, &Reply::Progress(percent)).await?;
                 }
-                last = line;
+                lines.drain(..lines.len().saturating_sub(MAX_EARLIER_LINES));
+                lines.push_back(line);
             }
-            Ok(last)
+            Ok((lines.pop_back().unwrap_or_default(), lines.into()))
         };
         let complaint = async {
             let mut last = None;
@@ -119,9 +129,9 @@ impl Program {
             drop(running);
             status
         };
-        let (status, output, complaint) = tokio::try_join!(status, output, complaint)?;
+        let (status, (output, earlier), complaint) = tokio::try_join!(status, output, complaint)?;
         let complaint = complaint.unwrap_or_else(|| status.to_string());
-        Ok(Ended { status: status.code().and_then(|code| code.try_into().ok()), output, complaint })
+        Ok(Ended { status: status.code().and_then(|code| code.try_into().ok()), output, earlier, complaint })
     }
 
     /// The next line that is not empty, fit to be shown.

@@ -207,6 +207,7 @@ pub fn services(status: &ClusterStatus, paint: Paint) -> String {
     let mut text = or(table, paint, t!("no-services"));
     let roles = status.services.iter().flat_map(words::standby_units);
     let roles = roles.chain(status.services.iter().flat_map(|it| words::copies::lines(it, Timestamp::now())));
+    let roles = roles.chain(status.services.iter().flat_map(words::copies::kept));
     for (tone, line) in roles.chain(status.services.iter().flat_map(words::service_advice)) {
         text.push_str(&format!("{} {line}\n", paint.mark(tone)));
     }

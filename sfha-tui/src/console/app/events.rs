@@ -99,6 +99,7 @@ impl Topic {
             | E::ServiceStopped
             | E::CopyStale
             | E::CopyInSync
+            | E::CopyKept
             | E::ServiceFailed => Self::Service,
             E::CheckFailed | E::CheckRecovered => Self::Check,
             E::PeerLost | E::PeerConnected | E::PeerPath | E::PeerKey | E::LinkLost | E::LinkBack => {

@@ -57,6 +57,7 @@ pub fn reasons(app: &App, item: &Item) -> Vec<(Tone, String)> {
             }
             reasons.extend(words::standby_units(service));
             reasons.extend(words::copies::lines(service, app.now));
+            reasons.extend(words::copies::kept(service));
             reasons.extend(words::service_advice(service));
             if let Some(holder) = service.holder.as_deref() {
                 reasons.push((Tone::Good, t!("why-runs", node = holder)));

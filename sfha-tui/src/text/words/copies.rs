@@ -48,6 +48,20 @@ pub fn lines(service: &ServiceStatus, now: Timestamp) -> Vec<(Tone, String)> {
     service.copies.iter().map(|copy| line(service, copy, now)).collect()
 }
 
+/// Where rebuilds have kept earlier data, and how to read it.
+pub fn kept(service: &ServiceStatus) -> Vec<(Tone, String)> {
+    let line = |copy: &CopyStatus| {
+        let paths = visible(&copy.kept.as_ref().filter(|paths| !paths.is_empty())?.join(", "));
+        Some((
+            Tone::Warn,
+            t!("copy-kept", name = service.name.as_str(), node = copy.node.as_str(), paths = paths),
+        ))
+    };
+    let mut lines: Vec<(Tone, String)> = service.copies.iter().filter_map(line).collect();
+    lines.extend((!lines.is_empty()).then(|| (Tone::Dim, t!("copy-kept-next"))));
+    lines
+}
+
 /// What only an operator can decide.
 pub fn advice(service: &ServiceStatus) -> Vec<(Tone, String)> {
     let name = service.name.as_str();

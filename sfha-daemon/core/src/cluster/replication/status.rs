@@ -41,6 +41,7 @@ impl Cluster {
                 stale_since: record.and_then(|record| of_node(&record.stale_since, node)),
                 percent: copy.and_then(|copy| copy.percent),
                 problem: copy.and_then(|copy| copy.problem.clone()),
+                kept: copy.and_then(|copy| Some(copy.position.as_ref()?.kept.clone())),
             }
         };
         self.state.data_nodes(name).map(status).collect()
@@ -134,9 +135,7 @@ impl Cluster {
         match step {
             Step::Stop => Some(Answer::Done),
             _ if !self.ledger.copy(name, self.me()).is_none_or(|copy| is_well(&copy.state)) => None,
-            Step::Position => {
-                Some(Answer::At(Position { data_id: data_id?, number: u64::MAX, settings: None }))
-            }
+            Step::Position => Some(Answer::At(Position::new(data_id?, u64::MAX))),
             _ => Some(Answer::Done),
         }
     }

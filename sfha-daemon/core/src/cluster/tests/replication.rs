@@ -23,11 +23,7 @@ pub(super) struct Copies {
 
 impl Copies {
     fn of(&mut self, node: NodeId) -> &mut Position {
-        self.positions.entry(node).or_insert(Position {
-            data_id: node.to_string(),
-            number: 0,
-            settings: None,
-        })
+        self.positions.entry(node).or_insert(Position::new(node.to_string(), 0))
     }
 
     pub(super) fn answer(&mut self, node: NodeId, step: Step, context: Context) -> Answer {
