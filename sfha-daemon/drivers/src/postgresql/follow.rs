@@ -21,7 +21,7 @@ const CONNECT_TIMEOUT: Duration = Duration::from_millis(500);
 pub struct Log {
     timeline: u32,
     /// The oldest position that it still has.
-    start: u64,
+    pub start: u64,
     /// The text of the timeline's history file.
     history: String,
 }

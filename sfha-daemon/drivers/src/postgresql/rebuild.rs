@@ -1,6 +1,5 @@
-//! `rebuild`: rewinds the stopped copy, or makes a new one and moves the old one aside.
-//!
-//! A rewind drops what the primary does not have. It is only used if none of that was acknowledged.
+//! `rebuild`: rewinds the stopped copy, or makes a new one. Either way, the old data is kept whole: the record cannot
+//! prove that a write was never acknowledged, because any disk may have gone back in time.
 
 use std::fs;
 use std::io::{BufRead as _, BufReader, ErrorKind};
@@ -12,8 +11,9 @@ use nix::sys::statvfs::statvfs;
 use sfha_proto::replication::DriverProblem;
 
 use super::STANDBY_SIGNAL;
-use super::server::Server;
-use crate::system::{self, beside};
+use super::follow::Log;
+use super::server::{Server, lsn};
+use crate::system::{self, beside, output};
 
 /// Room that a new copy leaves for the log, in bytes.
 const SPARE_ROOM: u64 = 256 << 20;
@@ -65,16 +65,44 @@ impl Server<'_> {
         self.admit_nodes()?;
         let log = self.primary_log()?;
         let may_rewind = is_own && stage.is_none() && self.call.is_synchronous && !self.call.must_keep;
-        if !(may_rewind && self.is_ancestor_of(&log)? && self.rewind()?) {
+        if !(may_rewind && self.can_rewind(&log)? && self.rewind()?) {
             self.copy(!is_own)?;
         }
         self.point_at(&log)
+    }
+
+    /// A rewound copy replays the primary's log from a checkpoint of its own.
+    fn can_rewind(&self, log: &Log) -> Result<bool> {
+        let start = self.control("Latest checkpoint's REDO location:").and_then(|it| lsn(&it));
+        Ok(self.is_ancestor_of(log)? && start.is_ok_and(|start| log.start <= start))
+    }
+
+    /// Copies the data aside. On a file system that shares blocks, this takes no room at first.
+    fn keep_duplicate(&self) -> Result<()> {
+        let new = beside(&self.data, "new");
+        let duplicate = |how: &str| {
+            system::remove_folder(&new)?;
+            let copied = output(Command::new("cp").args(["-aLT", how]).arg(&self.data).arg(&new), "");
+            copied.or_else(|error| system::remove_folder(&new).and(Err(error)))
+        };
+        if duplicate("--reflink=always").is_err() {
+            let size = output(Command::new("du").args(["-sLB1"]).arg(&self.data), "")?;
+            let size: u64 = size.split('\t').next().unwrap_or_default().parse()?;
+            ensure!(size + SPARE_ROOM <= room_for(&new)?, DriverProblem::NoSpace);
+            duplicate("--reflink=never")?;
+        }
+        output(Command::new("sync").arg("--file-system").arg(&new), "")?;
+        let kept = system::aside(&self.data);
+        system::rename(&new, &kept)?;
+        eprintln!("{} is kept as {}", self.data.display(), kept.display());
+        Ok(())
     }
 
     /// Returns whether that worked.
     fn rewind(&self) -> Result<bool> {
         // pg_rewind reads the primary's timeline from its last checkpoint.
         self.ask_primary("checkpoint")?;
+        self.keep_duplicate()?;
         self.set_stage(Some(Stage::Rewinding))?;
         let mut rewind = self.program("pg_rewind");
         rewind.arg("-D").arg(&self.data).args([
@@ -85,6 +113,8 @@ impl Server<'_> {
         ]);
         if let Err(error) = transfer(&mut rewind, u64::MAX) {
             eprintln!("{error}");
+            // It is unusable, and its duplicate has everything.
+            system::remove_folder(&self.data)?;
             return Ok(false);
         }
         system::write(&self.data.join(STANDBY_SIGNAL), "", 0o600)?;
@@ -114,12 +144,16 @@ impl Server<'_> {
     }
 
     fn download(&self, to: &Path) -> Result<()> {
-        let disk = statvfs(to.parent().unwrap_or(to))?;
-        let room = disk.blocks_available().saturating_mul(disk.fragment_size());
         let mut backup = self.program("pg_basebackup");
         backup.args(["-wP", "-c", "fast", "--no-manifest", "-d", &self.primary(), "-D"]).arg(to);
-        transfer(&mut backup, room)
+        transfer(&mut backup, room_for(to)?)
     }
+}
+
+/// The free bytes for a folder that does not exist yet.
+fn room_for(folder: &Path) -> Result<u64> {
+    let disk = statvfs(folder.parent().unwrap_or(folder))?;
+    Ok(disk.blocks_available().saturating_mul(disk.fragment_size()))
 }
 
 /// Runs a program that fetches from the primary, and prints its progress. `room` is in bytes.
