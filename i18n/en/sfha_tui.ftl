@@ -367,6 +367,7 @@ waits-copy = { $nodes ->
        *[other] it waits for { $nodes } (no other copy is in sync)
     }
 waits-record = most nodes have to record its promotion
+waits-intact-disks = after the restore of { $nodes }, only the missing nodes know which copy is in sync
 waits-not-covered = sfha-guard does not cover it there (fencing would shorten the wait)
 waits-old-version = a node runs a version without sfha-guard (upgrade it to shorten the wait)
 done-service-cleaned = Failures of { $name } forgotten; the cluster starts it again.
@@ -683,6 +684,9 @@ error-not-found = { $kind ->
 error-needs-three-nodes = Replicating { $name } takes three nodes: most disks must record which copies are in sync, and a quorum device stores nothing.
     .bare = A replicated service needs three nodes: most disks must record which copies are in sync, and a quorum device stores nothing.
     .next = Add a third node (sfha mesh token). With --only, it needs no database.
+error-disk-restored = After the restore of { $nodes }, the missing nodes may have a newer state.
+    .bare = After a restore, the missing nodes may have a newer state.
+    .next = Start them. If they cannot come back: sfha failover SERVICE --to NODE --accept-loss
 error-not-in-sync = { $resource } was not moved: the other copy may lack writes.
     .bare = The service was not moved: the other copy may lack writes.
     .next = Try again once it is in sync: sfha service list

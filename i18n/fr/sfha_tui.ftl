@@ -383,6 +383,7 @@ waits-copy = { $nodes ->
        *[other] en attente de { $nodes } (aucune autre copie à jour)
     }
 waits-record = la majorité des nœuds doit enregistrer sa promotion
+waits-intact-disks = après la restauration de { $nodes }, seuls les nœuds absents savent quelle copie est à jour
 waits-not-covered = sfha-guard ne le couvre pas sur ce nœud (le fencing réduirait l’attente)
 waits-old-version = un nœud exécute une version sans sfha-guard (mettez-le à jour pour réduire l’attente)
 done-service-cleaned = Échecs de { $name } oubliés ; le cluster le redémarre.
@@ -699,6 +700,9 @@ error-not-found = { $kind ->
 error-needs-three-nodes = La réplication de { $name } exige trois nœuds : la majorité des disques doit enregistrer les copies à jour, et un qdevice ne stocke rien.
     .bare = Un service répliqué exige trois nœuds : la majorité des disques doit enregistrer les copies à jour, et un qdevice ne stocke rien.
     .next = Ajoutez un troisième nœud (sfha mesh token). Avec --only, il n’a pas besoin de la base.
+error-disk-restored = Après la restauration de { $nodes }, les nœuds absents ont peut-être un état plus récent.
+    .bare = Après une restauration, les nœuds absents ont peut-être un état plus récent.
+    .next = Démarrez-les. S’ils ne peuvent pas revenir : sfha failover SERVICE --to NŒUD --accept-loss
 error-not-in-sync = { $resource } n’a pas basculé : il peut manquer des écritures à l’autre copie.
     .bare = Le service n’a pas basculé : il peut manquer des écritures à l’autre copie.
     .next = Réessayez quand elle sera à jour : sfha service list

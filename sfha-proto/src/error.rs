@@ -59,6 +59,8 @@ pub enum ErrorCode {
     UnitMissing,
     /// A replicated service needs three nodes. Details: `name`.
     NeedsThreeNodes,
+    /// Nodes were restored from a backup, and have not met enough other nodes since. Details: `nodes`.
+    DiskRestored,
     /// The service cannot move: the other copy may lack writes. Details: `resource`.
     NotInSync,
     /// A driver cannot take a database over. Details: `name` (its unit), `problem`.
@@ -244,6 +246,7 @@ impl ErrorCode {
             | Self::StillNeeded
             | Self::NoCandidate
             | Self::NeedsThreeNodes
+            | Self::DiskRestored
             | Self::NotInSync
             | Self::KeptApart
             | Self::NotServed

@@ -94,6 +94,8 @@ pub enum Action {
     EndLeases,
     /// Write to disk which units the guard covered when they last ran. Nothing waits for it.
     StoreLeases { leases: UnitLeases },
+    /// The disk of this restored node counts again. Nothing waits for it.
+    EndRestore,
     /// Send these nodes a datagram: a quorate ring exists without them.
     Notify { nodes: BTreeSet<NodeId>, notice: RingNotice },
     /// Send the members of a quorate ring a datagram: this node, which is not in it, is alive.

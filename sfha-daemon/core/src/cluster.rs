@@ -51,6 +51,7 @@ mod removal;
 mod replica;
 mod replication;
 mod requests;
+mod restored;
 mod ring_check;
 mod roles;
 mod rounds;
@@ -105,6 +106,7 @@ use removal::Removal;
 use replica::Replica;
 use replication::Replication;
 use requests::Requests;
+use restored::Restored;
 use roles::StandbyUnits;
 use rounds::Rounds;
 use runs::Runs;
@@ -174,6 +176,7 @@ pub struct Cluster {
     moves: Moves,
     announcements: Announcements,
     disk: Disk,
+    restored: Restored,
     duties: Duties,
     removal: Option<Removal>,
     fencing: ClusterFencing,
@@ -214,6 +217,7 @@ impl Cluster {
             moves: Moves::default(),
             announcements: Announcements::default(),
             disk: Disk::default(),
+            restored: Restored::default(),
             duties: Duties::default(),
             removal: None,
             leaving: Leaving::default(),
@@ -270,6 +274,7 @@ impl Cluster {
             Event::StopFailed { name, remains } => self.services.findings.set_remains(name, remains),
             Event::LeftBehind { name, service } => self.held.left_behind(name, *service, now),
             Event::LastLeases { leases } => self.last_leases.read(leases),
+            Event::Restored => self.restored.is_own = true,
             Event::CheckChanged { name, healthy, error } => {
                 self.check_changed(&name, CheckVerdict { healthy, error });
             }

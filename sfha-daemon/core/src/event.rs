@@ -187,6 +187,9 @@ pub enum Event {
     LeftBehind { name: String, service: Box<Service> },
     /// What the last [`StoreLeases`](crate::Action::StoreLeases) has written. Sent before `Connected`.
     LastLeases { leases: UnitLeases },
+    /// This node was restored from a backup, and no [`EndRestore`](crate::Action::EndRestore) has followed. Sent before
+    /// `Connected`.
+    Restored,
     /// The result of a health check on this node has changed.
     CheckChanged {
         name: String,

@@ -1,5 +1,6 @@
 //! Writes the replicated state and the last leases, in order, off the event loop.
 
+use std::path::PathBuf;
 use std::sync::Arc;
 
 use sfha_core::agreement::leases::UnitLeases;
@@ -8,18 +9,20 @@ use tokio::sync::{mpsc, watch};
 use tracing::{error, warn};
 
 use crate::storage::paths::Paths;
-use crate::storage::{last_leases, store};
+use crate::storage::{files, last_leases, store};
 
 /// Queues states for the task.
 #[derive(Debug, Clone)]
 pub struct Disk {
     queue: mpsc::UnboundedSender<(ActionId, Arc<ClusterState>)>,
     leases: watch::Sender<UnitLeases>,
+    restored: PathBuf,
 }
 
 impl Disk {
     /// Starts the task. If several states wait, it writes only the newest, which contains the changes of all.
     pub fn start(paths: Paths, me: NodeId, events: mpsc::UnboundedSender<Event>) -> Self {
+        let restored = paths.restored();
         let (leases, changes) = watch::channel(last_leases::load(&paths));
         tokio::spawn(write_leases(paths.clone(), changes));
         let (queue, mut orders) = mpsc::unbounded_channel::<(ActionId, Arc<ClusterState>)>();
@@ -51,7 +54,7 @@ impl Disk {
                 }
             }
         });
-        Self { queue, leases }
+        Self { queue, leases, restored }
     }
 
     /// What was read at the start, or stored since.
@@ -63,6 +66,20 @@ impl Disk {
     /// Has them written. Nothing tells when.
     pub fn store_leases(&self, leases: UnitLeases) {
         self.leases.send_replace(leases);
+    }
+
+    /// Whether `sfha restore` has left its mark.
+    #[must_use]
+    pub fn is_restored(&self) -> bool {
+        self.restored.exists()
+    }
+
+    /// Removes the mark. If that fails, the next daemon does it.
+    pub fn end_restore(&self) {
+        let path = self.restored.clone();
+        tokio::task::spawn_blocking(move || {
+            files::remove(&path).inspect_err(|failure| warn!(%failure, "mark of the restore not removed"))
+        });
     }
 
     /// Queues a state. The action finishes when it, or a newer one, is on disk.

@@ -152,6 +152,9 @@ impl EventLoop {
         // The first tick was due before the loop began, and would count as late.
         renewal.tick().await;
         self.handle(Event::LastLeases { leases: self.actuators.disk.last_leases() });
+        if self.actuators.disk.is_restored() {
+            self.handle(Event::Restored);
+        }
         for event in self.actuators.services.left_behind() {
             self.handle(event);
         }
@@ -361,6 +364,7 @@ impl EventLoop {
             Action::ProbeService { id, name, service } => services.probe(id, name, service),
             Action::ConfirmStopped { name } => services.confirm_stopped(&name),
             Action::EndLeases => services.end_leases(),
+            Action::EndRestore => disk.end_restore(),
             Action::StoreLeases { leases } => self.actuators.disk.store_leases(leases),
             Action::StartStandbyUnit { id, name, service } => {
                 services.start(id, kept::standby(&name), service)

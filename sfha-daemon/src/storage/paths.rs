@@ -94,6 +94,8 @@ impl Paths {
         old_nodes: lib / "old-nodes.json",
         /// The units that the guard covered when they last ran.
         last_leases: lib / "last-leases.json",
+        /// This node was restored from a backup, and its disk does not count yet.
+        restored: lib / "restored",
         /// Past events.
         history: lib / "history.jsonl",
         /// Recordings of the core, if `logging.record` is set.

@@ -171,6 +171,8 @@ pub async fn restore(
     for unit in ["sfha.service", COROSYNC] {
         systemd.stop(unit).await.map_err(|error| internal(&format!("stop {unit}"), &error))?;
     }
+    // First, so that the old state is never there without it.
+    files::write_atomic(&paths.restored(), b"", 0o600)?;
     for ((from, mode), (to, _)) in contents(&staged).into_iter().zip(contents(paths)) {
         match files::read_bytes(&from)? {
             Some(bytes) => {

@@ -101,6 +101,8 @@ codes! {
         CurrentCopy = "current-copy",
         /// The promotion has to be on the disks of most nodes.
         Record = "record",
+        /// The named nodes were restored from a backup, and too few other nodes are here to know which copies are in sync.
+        IntactDisks = "intact-disks",
         Maintenance = "maintenance",
     }
 }

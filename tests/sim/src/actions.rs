@@ -109,6 +109,7 @@ impl World {
             Action::ProbeService { name, .. } => self.violate(|| format!("node {node}: {name} has no agent")),
             Action::ConfirmStopped { .. } => {}
             Action::EndLeases => self.end_leases(node),
+            Action::EndRestore => {}
             Action::StoreLeases { leases } => self.store_leases(node, leases),
             Action::StartStandbyUnit { name, .. } | Action::StopStandbyUnit { name, .. } => {
                 self.violate(|| format!("node {node}: {name} has no standby unit"));

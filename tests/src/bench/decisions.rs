@@ -182,6 +182,7 @@ fn kind(event: &Event) -> &'static str {
         Event::StopFailed { .. } => "stop failed",
         Event::LeftBehind { .. } => "left behind",
         Event::LastLeases { .. } => "last leases",
+        Event::Restored => "restored",
         Event::CheckChanged { .. } => "check changed",
         Event::Conflict { .. } => "conflict",
         Event::Device { .. } => "device",

@@ -355,6 +355,12 @@ pub struct Hello {
     /// The copies of replicated services on its node.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub copies: BTreeMap<String, CopyReport>,
+    /// Its node was restored from a backup, and its disk does not count yet.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub restored: bool,
+    /// An operator has asked it to accept the loss of writes.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub accepts_loss: bool,
     /// Members that a round continued without and that have sent nothing since.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub mute: BTreeSet<Member>,

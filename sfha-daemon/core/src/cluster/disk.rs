@@ -54,6 +54,11 @@ impl Disk {
         self.faults.get(&node).cloned()
     }
 
+    /// The disk of this node has its present state.
+    pub(super) fn is_written(&self, me: NodeId) -> bool {
+        self.writing.is_empty() && self.fault(me).is_none()
+    }
+
     pub(super) fn set_fault(&mut self, node: NodeId, fault: Option<DiskFault>) {
         match fault {
             Some(fault) => drop(self.faults.insert(node, fault)),

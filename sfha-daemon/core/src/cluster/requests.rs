@@ -134,6 +134,7 @@ impl Cluster {
         if let Some(request) = request
             && let Some(failure) = self
                 .refusal()
+                .or_else(|| self.cannot_trust_disks(&command))
                 .or_else(|| self.cannot_be_kept(&command))
                 .or_else(|| self.cannot_fence(&command))
                 .or_else(|| self.cannot_accept_loss(&command))
@@ -273,7 +274,8 @@ impl Cluster {
             }
         }
         let needed = self.disks_needed();
-        let establishes = self.rounds.acknowledged(from, (of, seq), result.is_ok(), needed);
+        let counts = result.is_ok() && self.restored.counts(from.node);
+        let establishes = self.rounds.acknowledged(from, (of, seq), counts, needed);
         if self.rounds.lacks_disks(needed) {
             self.begin_provisional();
         }

@@ -14,6 +14,7 @@ use std::time::Duration;
 
 use sfha_proto::status::StateVersion;
 
+use super::restored::is_accept_loss;
 use super::{Cluster, Replica};
 use crate::agreement::ledger::Ledger;
 use crate::agreement::message::{GroupMessage, Hello};
@@ -337,6 +338,8 @@ impl Cluster {
             standby_units: self.standby_units.reported().clone(),
             weakness: self.conditions.own().weakness(),
             copies: self.replication.reported(),
+            restored: self.restored.is_own,
+            accepts_loss: self.requests.has_unapplied(is_accept_loss),
             mute: self.rounds.mute.clone(),
         };
         self.heartbeat.hello_sent(round, now);
@@ -410,12 +413,14 @@ impl Cluster {
         let hands_over = hellos.values().all(|hello| hello.hands_over);
         self.handovers.new_ledger(round, hands_over);
         let begun = hellos.values().map(|hello| hello.age.begun).max().unwrap_or_default();
+        let is_loss_accepted = self.restored.merge(hellos);
         self.mark_all_dirty();
-        if verdict.snapshot_needed {
+        if verdict.snapshot_needed || is_loss_accepted {
             self.rounds.sync = Sync::AwaitingSnapshot { round, donor: verdict.donor };
             if self.is_from_me(verdict.donor) {
                 let mut state = Box::new((*self.state).clone());
                 state.raise_epoch(begun);
+                self.distrust_if_accepted(&mut state);
                 self.outbox.multicast(GroupMessage::Snapshot { round, state });
             }
         } else {
@@ -453,6 +458,7 @@ impl Cluster {
         (self.rounds.silent_since, self.rounds.waits_since) = (None, None);
         self.takeovers.agreed();
         self.ledger.agreed(&self.state, &self.daemons(), now);
+        self.judge_restored();
         self.carriers.new_round();
         self.conditions.new_round(&self.rounds.members);
         self.runs.new_round();

@@ -55,6 +55,7 @@ impl Cluster {
         self.fence(now);
         self.take_lost(now);
         self.excuse_missing_nodes(now);
+        self.follow_restored();
         self.send_proposals();
         self.check_writes(now);
         self.answer_requests(now);

@@ -44,8 +44,11 @@ const COMPOSE_FORMAT: u32 = 3;
 /// The format of a state with a replicated service.
 const REPLICAS_FORMAT: u32 = 3;
 
+/// A node that reads this format knows that a restored disk does not count at once.
+pub const RESTORED_FORMAT: u32 = 4;
+
 /// The newest format that this version reads.
-pub const NEWEST_STATE_FORMAT: u32 = LAST_RUN_FORMAT;
+pub const NEWEST_STATE_FORMAT: u32 = 4;
 
 /// Whether that version of sfha is older than 0.3.0.
 #[must_use]

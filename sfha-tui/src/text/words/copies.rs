@@ -70,7 +70,11 @@ pub fn advice(service: &ServiceStatus) -> Vec<(Tone, String)> {
         service.is_in_sync(&copy.node)
             && service.not_ready.iter().any(|it| it.node == copy.node && it.reason == Obstacle::Standby)
     };
-    if service.waits_for.as_ref().is_some_and(|waits| waits.code == WaitCause::CurrentCopy) {
+    if service
+        .waits_for
+        .as_ref()
+        .is_some_and(|waits| matches!(waits.code, WaitCause::CurrentCopy | WaitCause::IntactDisks))
+    {
         let is_lost = !service.copies.iter().any(|copy| may_come(copy) || is_held_back(copy));
         return is_lost.then(|| (Tone::Bad, t!("copy-accept-loss", name = name))).into_iter().collect();
     }

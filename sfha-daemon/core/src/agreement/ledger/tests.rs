@@ -34,6 +34,8 @@ fn hello(version: u64, holds: &[&str], slot: Option<Slot>) -> Hello {
         leaving: false,
         hands_over: true,
         weakness: None,
+        restored: false,
+        accepts_loss: false,
         copies: BTreeMap::new(),
         impairments: Some(BTreeMap::new()),
         guarded: Some(BTreeMap::new()),

@@ -26,6 +26,8 @@ fn hello(epoch: u64, commands: u64, hash: &str) -> Hello {
         leaving: false,
         hands_over: true,
         weakness: None,
+        restored: false,
+        accepts_loss: false,
         copies: BTreeMap::new(),
         impairments: Some(BTreeMap::new()),
         guarded: Some(BTreeMap::new()),

@@ -17,7 +17,8 @@ use crate::state::in_sync::CopyCommand;
 
 impl Cluster {
     pub(in crate::cluster) fn in_sync(&self, name: &str) -> Option<Vec<String>> {
-        let nodes = self.state.nodes.iter().filter(|(id, _)| self.state.is_in_sync(name, **id));
+        let is_known = self.doubted_nodes().is_none();
+        let nodes = self.state.nodes.iter().filter(|(id, _)| is_known && self.state.is_in_sync(name, **id));
         self.state.is_replicated(name).then(|| nodes.map(|(_, node)| node.name.clone()).collect())
     }
 
@@ -88,7 +89,7 @@ impl Cluster {
         let holder = self.ledger.holder(name).filter(|holder| *holder != node);
         if self.state.stopped.contains(name) && self.state.is_in_sync(name, node) {
             None
-        } else if !self.ledger.may_lead(&self.state, name, node) {
+        } else if !self.ledger.may_lead(&self.state, name, node) || self.doubted_nodes().is_some() {
             Some(Obstacle::NotInSync)
         } else if holder.is_some() && (self.state.nodes.len() < MIN_NODES || !has_spare) {
             Some(Obstacle::TooFewNodes)
@@ -102,6 +103,9 @@ impl Cluster {
         let nodes = self
             .in_sync(name)
             .filter(|_| !self.state.stopped.contains(name) && !self.ledger.is_active(name))?;
+        if let Some(restored) = self.doubted_nodes() {
+            return Some(WaitsFor { code: WaitCause::IntactDisks, name: Some(restored), longer: None });
+        }
         if !self.candidates().iter().any(|node| self.ledger.may_lead(&self.state, name, *node)) {
             let name = (!nodes.is_empty()).then(|| nodes.join(", "));
             return Some(WaitsFor { code: WaitCause::CurrentCopy, name, longer: None });
@@ -116,7 +120,8 @@ impl Cluster {
             return None;
         };
         self.state.replicas_of(service)?;
-        if self.state.is_in_sync(service, *node) && self.ledger.may_lead(&self.state, service, *node) {
+        let is_in_sync = self.state.is_in_sync(service, *node) && self.doubted_nodes().is_none();
+        if is_in_sync && self.ledger.may_lead(&self.state, service, *node) {
             return Some(already("in-sync"));
         }
         let has_data = self.ledger.copy(service, *node).is_some_and(|copy| copy.position.is_some());

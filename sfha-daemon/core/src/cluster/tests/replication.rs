@@ -72,7 +72,9 @@ fn ask(lab: &mut Lab, request: u64, command: CopyCommand) {
 }
 
 fn keep(lab: &mut Lab, nodes: &[NodeId]) {
-    lab.form(nodes);
+    if !nodes.is_empty() {
+        lab.form(nodes);
+    }
     (1..=3).filter(|node| !nodes.contains(node)).for_each(|node| lab.form(&[node]));
     lab.pass(40_000);
 }
@@ -212,4 +214,43 @@ fn a_primary_that_was_restarted_with_less_data_is_not_promoted_again() {
     lab.pass(10_000);
     assert_eq!(lab.holders("db"), [1]);
     assert!(!lab.done.iter().any(|it| it == "2 Lead db" || it == "2 promote db"), "{:?}", lab.done);
+}
+
+/// Only node 2 has the last writes, and is gone. Node 3 alone knew that, and is restored from an older backup.
+fn restored_beside_a_stale_copy() -> Lab {
+    let mut lab = lab(service(&["n1", "n2"], 1));
+    let mut backup = lab.disks[&3].clone();
+    backup.distrust_copies();
+    keep(&mut lab, &[2, 3]);
+    keep(&mut lab, &[]);
+    lab.kill(3);
+    lab.disks.insert(3, backup);
+    lab.start_after(3, Event::Restored);
+    lab.done.clear();
+    keep(&mut lab, &[1, 3]);
+    lab
+}
+
+#[test]
+fn a_restored_disk_counts_once_it_has_met_a_majority_of_intact_ones() {
+    let mut lab = restored_beside_a_stale_copy();
+    let waits = status(&lab, 1).waits_for.map(|it| (it.code, it.name));
+    assert_eq!((waits, in_sync(&lab)), (Some((WaitCause::IntactDisks, Some("n3".into()))), String::new()));
+    lab.propose(1, 2, Command::SetStandby { node: 1, standby: true });
+    assert_eq!(lab.code(2), Some(ErrorCode::DiskRestored));
+    assert!(!lab.done.iter().any(|it| it.contains("promote") || it.contains("counts")), "{:?}", lab.done);
+    keep(&mut lab, &[1, 2, 3]);
+    lab.done.retain(|it| it.contains("promote") || it.contains("counts"));
+    assert_eq!(lab.done, ["3 counts again", "2 promote db"]);
+    keep(&mut lab, &[1, 3]);
+    assert_eq!(lab.holders("db"), [1]);
+}
+
+#[test]
+fn an_operator_who_accepts_the_loss_ends_the_wait_for_intact_disks() {
+    let mut lab = restored_beside_a_stale_copy();
+    ask(&mut lab, 2, CopyCommand::AcceptLoss(1));
+    assert_eq!((lab.code(2), lab.holders("db"), in_sync(&lab)), (None, vec![1], "n1".into()));
+    assert!(lab.done.contains(&"3 counts again".to_owned()));
+    assert!(lab.nodes[&1].state().copies["db"].must_keep(2));
 }

@@ -107,6 +107,7 @@ impl Lab {
                 return self.provider.call(id, action, name, &call);
             }
             Action::CancelCarrier { name } => return self.done.push(format!("{id} cancel {name}")),
+            Action::EndRestore => return self.done.push(format!("{id} counts again")),
             Action::StoreLeases { leases } => return drop(self.last_leases.insert(id, leases)),
             Action::EndLeases => return self.leases_ended.push((self.now_ms, id)),
             Action::ReportPresence { nodes, presence } => {
