@@ -366,6 +366,7 @@ waits-copy = { $nodes ->
         [none] no copy is known to be in sync
        *[other] it waits for { $nodes } (no other copy is in sync)
     }
+waits-copy-ahead = { $node } has newer writes and cannot take over; put it back in service
 waits-record = most nodes have to record its promotion
 waits-intact-disks = after the restore of { $nodes }, only the missing nodes know which copy is in sync
 waits-not-covered = sfha-guard does not cover it there (fencing would shorten the wait)

@@ -382,6 +382,7 @@ waits-copy = { $nodes ->
         [none] aucune copie n’est connue comme à jour
        *[other] en attente de { $nodes } (aucune autre copie à jour)
     }
+waits-copy-ahead = { $node } a des écritures plus récentes et ne peut pas prendre le relais ; remettez-le en service
 waits-record = la majorité des nœuds doit enregistrer sa promotion
 waits-intact-disks = après la restauration de { $nodes }, seuls les nœuds absents savent quelle copie est à jour
 waits-not-covered = sfha-guard ne le couvre pas sur ce nœud (le fencing réduirait l’attente)

@@ -29,6 +29,9 @@ pub struct CopyReport {
     pub asks: Option<Question>,
     /// Only of the primary: the lag of the copies that follow it, in milliseconds.
     pub lags: Vec<(NodeId, u64)>,
+    /// Only of the holder: it is not promoted, because the copy of this node is ahead.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub behind: Option<NodeId>,
 }
 
 impl CopyReport {
@@ -42,6 +45,7 @@ impl CopyReport {
             percent: None,
             asks: None,
             lags: Vec::new(),
+            behind: None,
         }
     }
 

@@ -79,7 +79,9 @@ impl Own {
         let mut report = self.copy.report.clone();
         match &self.role {
             Role::Replica => {}
-            Role::Candidate(candidate) => report.asks = Some(candidate.question),
+            Role::Candidate(candidate) => {
+                (report.asks, report.behind) = (Some(candidate.question), candidate.behind)
+            }
             Role::Primary(primary) => (report.asks, report.lags) = primary.report(),
         }
         report

@@ -131,6 +131,12 @@ impl Replicas {
         self.driver == Driver::Redis || self.options.get("synchronous").is_some_and(|it| it == "false")
     }
 
+    /// Every copy in sync is known to have each acknowledged write on its disk.
+    #[must_use]
+    pub fn is_durable(&self) -> bool {
+        self.driver == Driver::Postgresql && !self.is_asynchronous()
+    }
+
     /// # Errors
     /// `invalid-parameter`: these settings do not fit each other, or the rest of the service.
     pub fn check(&self, service: &Service) -> Result<(), Failure> {

@@ -49,6 +49,7 @@ fn reason(code: &WaitCause, name: &str) -> String {
         WaitCause::Dependency => t!("waits-dependency", name = name),
         WaitCause::Maintenance => t!("waits-maintenance"),
         WaitCause::CurrentCopy => t!("waits-copy", nodes = name),
+        WaitCause::CopyAhead => t!("waits-copy-ahead", node = name),
         WaitCause::Record => t!("waits-record"),
         WaitCause::IntactDisks => t!("waits-intact-disks", nodes = name),
         WaitCause::Other(code) => code.clone(),

@@ -68,6 +68,8 @@ pub(super) struct LocalCopy {
     pub report: CopyReport,
     /// When to look at it again; `None`: as soon as there is something to do.
     pub due: Option<Time>,
+    /// It has followed a primary since it last started. A restart may have cost it any part of its data.
+    pub has_followed: bool,
     unit: Unit,
     running: Option<(ActionId, Step)>,
     planned: VecDeque<Step>,
@@ -85,6 +87,7 @@ impl Default for LocalCopy {
         Self {
             report: CopyReport::new(CopyState::Starting),
             due: None,
+            has_followed: false,
             unit: Unit::Unknown,
             running: None,
             planned: VecDeque::new(),
@@ -100,8 +103,9 @@ impl Default for LocalCopy {
 impl LocalCopy {
     pub fn reported(report: &CopyReport) -> Self {
         Self {
-            report: CopyReport { asks: None, lags: Vec::new(), ..report.clone() },
+            report: CopyReport { asks: None, lags: Vec::new(), behind: None, ..report.clone() },
             unit: Unit::Started,
+            has_followed: report.state == CopyState::Following,
             ..Self::default()
         }
     }
@@ -265,6 +269,10 @@ impl LocalCopy {
         if state != self.report.state && position.is_ok() {
             self.pause = FIRST_PAUSE;
         }
+        // A lower position shows a restart that sfha has not made.
+        let is_unbroken =
+            !was_started && position.as_ref().is_ok_and(|it| Some(it.number) >= self.report.number());
+        self.has_followed = state == CopyState::Following || (self.has_followed && is_unbroken);
         let answers = self.seen.as_ref().and_then(|seen| seen.question);
         self.report = CopyReport { position: position.ok(), answers, problem, ..CopyReport::new(state) };
         if self.report.state == CopyState::Following {

@@ -2,7 +2,7 @@
 //!
 //! ```text
 //!   asks all copies ──none is ahead──▶ records the next generation ──on most disks──▶ promoted
-//!                   └─one is ahead───▶ moves the service there
+//!                   └─one is ahead───▶ moves the service there; if that is impossible, a copy that has restarted waits
 //! ```
 //!
 //! The record keeps all nodes in sync, so a promotion that fails leaves the choice as it was.
@@ -31,6 +31,8 @@ pub(super) struct Candidate {
     pub question: Question,
     /// Until when it waits for the others; `None` once that is over.
     pub deadline: Option<Time>,
+    /// The node that it waits for, because that is ahead and cannot take the service.
+    pub behind: Option<NodeId>,
     has_moved_it: bool,
 }
 
@@ -50,7 +52,7 @@ impl Cluster {
         if matches!(own.role, Role::Replica) && self.can_record_copies() {
             let (question, deadline) = (self.new_question(), Some(now + max_lag));
             (own.role, own.change) =
-                (Role::Candidate(Candidate { question, deadline, has_moved_it: false }), None);
+                (Role::Candidate(Candidate { question, deadline, behind: None, has_moved_it: false }), None);
         }
         let is_recorded = self.is_candidate(&own) && matches!(own.change, Some(Change::Stored(_)));
         self.replication.0.insert(name.to_owned(), own);
@@ -106,8 +108,12 @@ impl Cluster {
         let is_idle =
             own.copy.is_started() && !own.copy.is_busy() && own.change.is_none() && !candidate.has_moved_it;
         let Some(position) = fresh.and_then(|told| told.position.clone()).filter(|_| is_idle) else { return };
-        match self.choose(&own.name, candidate, position.number) {
+        let choice = self.choose(&own.name, candidate, position.number);
+        let may_be_behind = matches!(choice, Choice::Lead) && !own.copy.has_followed;
+        candidate.behind = self.copy_ahead(&own.name, position.number).filter(|_| may_be_behind);
+        match choice {
             Choice::Wait => {}
+            Choice::Lead if candidate.behind.is_some() => {}
             Choice::Move(message) => {
                 (candidate.has_moved_it, candidate.deadline) = (true, Some(now + MOVE_TIMEOUT));
                 self.send(message);
@@ -147,6 +153,16 @@ impl Cluster {
         }
         ahead.sort_unstable();
         ahead.iter().rev().find_map(|(_, node)| self.move_to(name, *node)).map_or(Choice::Lead, Choice::Move)
+    }
+
+    /// A node in sync that is known to have more, unless a restart cannot cost an acknowledged write.
+    fn copy_ahead(&self, name: &str, own: u64) -> Option<NodeId> {
+        self.state.replicas_of(name).filter(|replicas| !replicas.is_durable())?;
+        let others = self.state.data_nodes(name).filter(|node| *node != self.me());
+        let fit = others.filter(|node| self.ledger.may_lead(&self.state, name, *node));
+        let (number, node) =
+            fit.filter_map(|node| Some((self.ledger.copy(name, node)?.number()?, node))).max()?;
+        (number > own).then_some(node)
     }
 
     /// The message that moves the service and what goes with it, unless they would not go to that node.

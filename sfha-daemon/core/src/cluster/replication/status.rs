@@ -110,6 +110,10 @@ impl Cluster {
             let name = (!nodes.is_empty()).then(|| nodes.join(", "));
             return Some(WaitsFor { code: WaitCause::CurrentCopy, name, longer: None });
         }
+        if let Some(ahead) = self.ledger.holder(name).and_then(|node| self.ledger.copy(name, node)?.behind) {
+            let name = Some(self.state.node_name(ahead));
+            return Some(WaitsFor { code: WaitCause::CopyAhead, name, longer: None });
+        }
         let is_stuck = self.ledger.holder(name).is_some() && self.lacks_disks_for_records();
         is_stuck.then_some(WaitsFor { code: WaitCause::Record, name: None, longer: None })
     }

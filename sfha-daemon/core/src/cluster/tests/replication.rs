@@ -254,3 +254,41 @@ fn an_operator_who_accepts_the_loss_ends_the_wait_for_intact_disks() {
     assert!(lab.done.contains(&"3 counts again".to_owned()));
     assert!(lab.nodes[&1].state().copies["db"].must_keep(2));
 }
+
+fn redis(only: &[&str]) -> Service {
+    let replicas = Replicas { source: Some("n2".into()), ..Replicas::new(Driver::Redis) };
+    Service {
+        unit: "redis-server.service".into(),
+        replicas: Some(Box::new(replicas)),
+        restarts: 2,
+        ..service(only, 1)
+    }
+}
+
+#[test]
+fn a_restarted_copy_waits_for_one_that_is_ahead_and_in_standby() {
+    let mut lab = lab(redis(&["n1", "n2"]));
+    lab.propose(1, 2, Command::SetStandby { node: 1, standby: true });
+    (lab.copies.of(1).number, lab.copies.of(2).number) = (100, 100);
+    lab.pass(3000);
+    lab.copies.of(2).number = 0;
+    lab.done.clear();
+    lab.pass(60_000);
+    assert!(!lab.done.iter().any(|it| it.contains("promote")), "{:?}", lab.done);
+    assert_eq!(
+        status(&lab, 3).waits_for.map(|it| (it.code, it.name)),
+        Some((WaitCause::CopyAhead, Some("n1".into())))
+    );
+    lab.propose(1, 3, Command::SetStandby { node: 1, standby: false });
+    lab.pass(10_000);
+    assert_eq!(lab.holders("db"), [1]);
+}
+
+#[test]
+fn a_replica_that_has_not_restarted_takes_over_although_one_in_standby_is_ahead() {
+    let mut lab = lab(redis(&[]));
+    lab.propose(1, 2, Command::SetStandby { node: 1, standby: true });
+    lab.copies.of(1).number = 1;
+    keep(&mut lab, &[1, 3]);
+    assert_eq!(lab.holders("db"), [3]);
+}
