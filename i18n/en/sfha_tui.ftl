@@ -2993,6 +2993,7 @@ driver-problem = { $problem ->
         [not-connected] not connected to the primary
         [receiving] still receiving the data
         [incomplete] the data is incomplete
+        [saving] saving its data before the rebuild; if this lasts, check the disk space
         [no-space] no room for a new copy; free some disk space
         [other-data] this is not the data of the service
         [is-replica] it is a replica of another server; promote it first

@@ -3008,6 +3008,7 @@ driver-problem = { $problem ->
         [not-connected] pas de connexion au primaire
         [receiving] réception des données en cours
         [incomplete] données incomplètes
+        [saving] enregistrement des données avant la reconstruction ; si cela dure, vérifiez l’espace disque
         [no-space] place insuffisante pour une nouvelle copie ; libérez de l’espace disque
         [other-data] ces données ne sont pas celles du service
         [is-replica] c’est le réplica d’un autre serveur ; promouvez-le d’abord

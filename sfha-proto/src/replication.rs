@@ -60,6 +60,8 @@ codes! {
         NotConnected = "not-connected",
         /// It is still receiving or loading the data of the primary.
         Receiving = "receiving",
+        /// It has not saved the data yet that its rebuild will keep.
+        Saving = "saving",
         /// A rebuild has not ended.
         Incomplete = "incomplete",
         NoSpace = "no-space",

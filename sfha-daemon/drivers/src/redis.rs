@@ -1,50 +1,28 @@
-//! An instance of Debian's Redis. Its replication is asynchronous, and uses the password of its clients.
+//! An instance of Debian's Redis. Its replication is asynchronous.
+
+mod info;
+mod restart;
+mod roles;
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::process::Command;
-use std::time::Duration;
 
 use anyhow::{Context as _, Result, ensure};
 use sfha_proto::replication::DriverProblem;
 
-use crate::system::{self, as_user, output, read, soon, systemctl};
-use crate::{Call, DONE, FOREIGN, OUTDATED, Verb};
+use crate::system::{self, as_user, output, read, systemctl};
+use crate::{Call, DONE, Verb};
+use info::Info;
 
 /// Belongs to the user that runs Redis.
 const HOME: &str = "/var/lib/redis";
-
-const CONNECT_TIMEOUT: Duration = Duration::from_millis(500);
-
-/// A primary that is about to stop accepts no writes for this long, in milliseconds.
-const PAUSE_MS: &str = "600000";
 
 const MAX_INCLUDE_DEPTH: usize = 8;
 
 struct Server<'a> {
     settings: BTreeMap<String, String>,
     call: &'a Call,
-}
-
-/// The answer to `INFO`.
-struct Info(String);
-
-impl Info {
-    fn get(&self, key: &str) -> &str {
-        self.0.lines().find_map(|line| line.strip_prefix(key)?.strip_prefix(':')).unwrap_or_default()
-    }
-
-    fn offset(&self) -> Result<i64> {
-        ensure!(self.get("loading") == "0", DriverProblem::Incomplete);
-        Ok(self.get("master_repl_offset").parse()?)
-    }
-
-    /// Whether it is known to have writes that the primary lacks.
-    fn is_ahead_of(&self, primary: &Self) -> Result<bool> {
-        let has_forked = self.get("master_replid") == primary.get("master_replid2")
-            && self.offset()? >= primary.get("second_repl_offset").parse()?;
-        Ok(has_forked || self.offset()? > primary.offset()?)
-    }
 }
 
 pub fn run(verb: Verb, instance: &str, call: &Call) -> Result<u8> {
@@ -64,8 +42,8 @@ pub fn run(verb: Verb, instance: &str, call: &Call) -> Result<u8> {
         Verb::Check => {
             ensure!(as_user(&owner, || server.info())?.get("role") == "master", DriverProblem::IsReplica)
         }
-        Verb::Starting => as_user(&owner, || system::remove(&server.last_position()))?,
-        Verb::Stopping => as_user(&owner, || server.note_last_position())?,
+        Verb::Starting => as_user(&owner, || server.starting())?,
+        Verb::Stopping => as_user(&owner, || server.stopping())?,
         Verb::Prepare => {
             as_user(&owner, || {
                 server.data_id()?.map_or_else(|| system::new_data_id(&server.notes()), |_| Ok(()))
@@ -171,6 +149,14 @@ impl Server<'_> {
         output(self.client(host).args(command), "")
     }
 
+    /// For a command that operators may have disabled: `None` then.
+    fn ask_if_enabled(&self, host: &str, command: &[&str]) -> Result<Option<String>> {
+        match self.ask(host, command) {
+            Err(error) if error.to_string().contains("unknown command") => Ok(None),
+            answer => answer.map(Some),
+        }
+    }
+
     fn info_of(&self, host: &str) -> Result<Info> {
         let info = Info(self.ask(host, &["INFO"])?);
         ensure!(!info.get("role").is_empty(), info.0.lines().next().unwrap_or_default().to_owned());
@@ -188,51 +174,13 @@ impl Server<'_> {
     fn position(&self) -> Result<String> {
         ensure!(!self.incomplete().exists(), DriverProblem::Incomplete);
         let id = self.data_id()?.context(DriverProblem::OtherData)?;
-        let offset = read(&self.last_position())?.parse().or_else(|_| self.info()?.offset())?;
+        let offset = read(&self.last_position())?
+            .parse()
+            .or_else(|_| anyhow::Ok(self.history(&self.info()?)?.offset))?;
         if !system::print_kept(&self.dump()) {
             system::print_kept(&self.log_folder().join(format!("{}.manifest", self.log_name())));
         }
         Ok(format!("{id} {offset}"))
-    }
-
-    fn note_last_position(&self) -> Result<()> {
-        if self.info_of("127.0.0.1")?.get("role") == "master" {
-            self.ask("127.0.0.1", &["CLIENT", "PAUSE", PAUSE_MS, "WRITE"])?;
-            system::write(&self.last_position(), self.info_of("127.0.0.1")?.offset()?.to_string(), 0o600)?;
-        }
-        Ok(())
-    }
-
-    fn lead(&self) -> Result<()> {
-        ensure!(self.data_id()?.as_ref() == Some(&self.call.data_id), DriverProblem::OtherData);
-        if self.info()?.get("role") != "master" {
-            self.ask(&self.call.address, &["REPLICAOF", "NO", "ONE"])?;
-            ensure!(self.info()?.get("role") == "master", DriverProblem::IsReplica);
-        }
-        Ok(())
-    }
-
-    fn follow(&self) -> Result<u8> {
-        if self.data_id()?.as_ref() != Some(&self.call.data_id) {
-            return Ok(FOREIGN);
-        }
-        let (own, Call { address, primary_address, .. }) = (self.info()?, self.call);
-        if own.get("master_host") != primary_address {
-            // To follow would overwrite them.
-            let may_have_more = self.call.must_keep || own.is_ahead_of(&self.info_of(primary_address)?)?;
-            if may_have_more && !self.incomplete().exists() {
-                return Ok(OUTDATED);
-            }
-            if let Some(password) = self.settings.get("requirepass") {
-                output(self.client(address).args(["-x", "CONFIG", "SET", "masterauth"]), password)?;
-            }
-            self.ask(address, &["REPLICAOF", primary_address, self.setting("port", "6379")])?;
-        }
-        ensure!(own.get("master_sync_in_progress") != "1", DriverProblem::Receiving);
-        let is_up = || Ok(self.info()?.get("master_link_status") == "up");
-        ensure!(soon(CONNECT_TIMEOUT, is_up)?, DriverProblem::NotConnected);
-        system::remove(&self.incomplete())?;
-        Ok(DONE)
     }
 
     /// Redis itself fetches the data once it follows.
@@ -272,18 +220,5 @@ mod tests {
             ["port", "dir", "requirepass"].map(|key| settings[key].as_str()),
             ["6380", "/a b", "a \"b\\#"]
         );
-    }
-
-    #[test]
-    fn a_copy_past_the_promotion_of_another_is_ahead_whatever_that_has_written_since() {
-        let primary = Info(
-            "loading:0\r\nmaster_replid2:old\r\nmaster_repl_offset:900\r\nsecond_repl_offset:501".into(),
-        );
-        for (id, offset, is_ahead) in
-            [("old", 500, false), ("old", 501, true), ("x", 0, false), ("x", 901, true)]
-        {
-            let own = Info(format!("loading:0\r\nmaster_replid:{id}\r\nmaster_repl_offset:{offset}"));
-            assert_eq!(own.is_ahead_of(&primary).unwrap(), is_ahead, "{id} {offset}");
-        }
     }
 }

@@ -11,6 +11,7 @@ use std::time::{Duration, Instant};
 use anyhow::{Context as _, Result, bail};
 use nix::fcntl::OFlag;
 use nix::unistd::{Gid, Uid, User, setgroups, setresgid, setresuid};
+use ring::digest::{SHA256, digest};
 use sfha_core::driver::{KEPT, MAX_KEPT};
 use sfha_proto::replication::DriverProblem;
 
@@ -154,6 +155,11 @@ pub fn set_data_id(data: &Path, id: Option<&str>) -> Result<()> {
 
 pub fn new_data_id(data: &Path) -> Result<()> {
     set_data_id(data, Some(&format!("{:016x}", getrandom::u64()?)))
+}
+
+/// In hexadecimal digits.
+pub fn sha256(text: &str) -> String {
+    digest(&SHA256, text.as_bytes()).as_ref().iter().map(|byte| format!("{byte:02x}")).collect()
 }
 
 /// What a program prints. The error is the first line of its complaint.

@@ -4,7 +4,6 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 use anyhow::Result;
-use ring::digest::{SHA256, digest};
 
 use super::server::{ROLE, Server};
 use crate::system::{self, read, read_bytes, write};
@@ -124,12 +123,7 @@ impl Server<'_> {
         for file in ACCESS_FILES {
             all += &rules(&read_bytes(&self.config.join(file))?);
         }
-        Ok(digest(&SHA256, all.as_bytes())
-            .as_ref()
-            .iter()
-            .take(8)
-            .map(|byte| format!("{byte:02x}"))
-            .collect())
+        Ok(format!("{:.16}", system::sha256(&all)))
     }
 
     pub fn mirror_settings(&self) -> Result<()> {

@@ -1,0 +1,69 @@
+//! What Redis reports of itself, and whether the data of one server is contained in that of another.
+
+use anyhow::{Result, ensure};
+use sfha_proto::replication::DriverProblem;
+
+/// The answer to `INFO`.
+pub struct Info(pub String);
+
+/// The stream of writes that the data comes from, and how much of it has arrived.
+#[derive(Debug, PartialEq, Eq)]
+pub struct History {
+    pub id: String,
+    pub offset: i64,
+}
+
+impl Info {
+    pub fn get(&self, key: &str) -> &str {
+        self.0.lines().find_map(|line| line.strip_prefix(key)?.strip_prefix(':')).unwrap_or_default()
+    }
+
+    pub fn is_primary(&self) -> bool {
+        self.get("role") == "master"
+    }
+
+    pub fn has_keys(&self) -> bool {
+        self.0.lines().any(|line| line.starts_with("db") && line.contains(":keys="))
+    }
+
+    pub fn history(&self) -> Result<History> {
+        ensure!(self.get("loading") == "0", DriverProblem::Incomplete);
+        Ok(History {
+            id: self.get("master_replid").to_owned(),
+            offset: self.get("master_repl_offset").parse()?,
+        })
+    }
+
+    /// Whether this server is known to have had all these writes.
+    pub fn contains(&self, other: &History) -> Result<bool> {
+        let own = self.history()?;
+        let is_before_promotion = other.id == self.get("master_replid2")
+            && other.offset < self.get("second_repl_offset").parse()?;
+        Ok(is_before_promotion || (other.id == own.id && other.offset <= own.offset))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_primary_only_contains_its_own_past() {
+        let lines =
+            "loading:0 master_replid:new master_replid2:old master_repl_offset:900 second_repl_offset:501";
+        let primary = Info(lines.replace(' ', "\r\n"));
+        for (id, offset, is_contained) in [
+            ("old", 500, true),
+            ("old", 501, false),
+            ("new", 900, true),
+            ("new", 901, false),
+            ("other", 0, false),
+        ] {
+            assert_eq!(
+                primary.contains(&History { id: id.into(), offset }).unwrap(),
+                is_contained,
+                "{id} {offset}"
+            );
+        }
+    }
+}

@@ -1,0 +1,69 @@
+//! What outlasts a clean stop: the data, and how far it is.
+//!
+//! A dump has its history, but an append-only file does not. The driver then notes it at the stop, for the next run only.
+
+use std::path::PathBuf;
+
+use anyhow::Result;
+
+use super::Server;
+use super::info::{History, Info};
+use crate::system::{self, read};
+
+const LOCAL: &str = "127.0.0.1";
+
+/// A primary that is about to stop accepts no writes for this long, in milliseconds.
+const PAUSE_MS: &str = "600000";
+
+impl Server<'_> {
+    fn stopped_at(&self) -> PathBuf {
+        self.notes().join("stopped-at")
+    }
+
+    fn started_at(&self) -> PathBuf {
+        self.notes().join("started-at")
+    }
+
+    pub(super) fn history(&self, own: &Info) -> Result<History> {
+        let reported = own.history()?;
+        let has_never_followed = own.get("master_link_down_since_seconds") == "-1";
+        if has_never_followed
+            && own.get("aof_enabled") == "1"
+            && own.has_keys()
+            && let Some((id, offset)) = read(&self.started_at())?.split_once(' ')
+        {
+            return Ok(History { id: id.to_owned(), offset: offset.parse()? });
+        }
+        Ok(reported)
+    }
+
+    pub(super) fn starting(&self) -> Result<()> {
+        system::remove(&self.last_position())?;
+        match self.stopped_at().exists() {
+            true => system::rename(&self.stopped_at(), &self.started_at()),
+            false => system::remove(&self.started_at()),
+        }
+    }
+
+    pub(super) fn stopping(&self) -> Result<()> {
+        let is_primary = self.info_of(LOCAL)?.is_primary();
+        let freeze: &[&str] =
+            if is_primary { &["CLIENT", "PAUSE", PAUSE_MS, "WRITE"] } else { &["REPLICAOF", LOCAL, "0"] };
+        self.ask(LOCAL, freeze)?;
+        let own = self.info_of(LOCAL)?;
+        let History { id, offset } = self.history(&own)?;
+        if is_primary {
+            system::write(&self.last_position(), offset.to_string(), 0o600)?;
+        }
+        // A replica that has just received everything has not written it to its file yet.
+        let is_rewriting =
+            ["aof_rewrite_in_progress", "aof_rewrite_scheduled"].iter().any(|key| own.get(key) == "1");
+        if own.get("aof_enabled") == "1"
+            && own.get("aof_last_write_status") == "ok"
+            && (is_primary || !is_rewriting)
+        {
+            system::write(&self.stopped_at(), format!("{id} {offset}"), 0o600)?;
+        }
+        Ok(())
+    }
+}

@@ -1,0 +1,111 @@
+//! `lead` and `follow`.
+//!
+//! Redis reconnects by itself, and then takes whatever its primary has. So a replica logs in as a user that exists for one
+//! generation only: after each promotion, `follow` first checks what it would lose.
+
+use std::time::Duration;
+
+use anyhow::{Result, ensure};
+use sfha_proto::replication::DriverProblem;
+
+use super::Server;
+use super::info::Info;
+use crate::system::{self, output, sha256, soon};
+use crate::{Call, DONE, FOREIGN, OUTDATED};
+
+const CONNECT_TIMEOUT: Duration = Duration::from_millis(500);
+
+const USER_PREFIX: &str = "sfha-replication-";
+
+impl Server<'_> {
+    /// A new password is a new user, so that the connections with the old one end.
+    fn user(&self) -> String {
+        format!("{USER_PREFIX}{}-{:.8}", self.call.generation, sha256(&self.call.password))
+    }
+
+    /// The users that sfha has made on a server; `None` if it cannot make any.
+    fn users(&self, host: &str) -> Result<Option<Vec<String>>> {
+        let own =
+            |all: String| all.lines().filter(|it| it.starts_with(USER_PREFIX)).map(str::to_owned).collect();
+        Ok(self.ask_if_enabled(host, &["ACL", "USERS"])?.map(own))
+    }
+
+    pub(super) fn lead(&self) -> Result<()> {
+        ensure!(self.data_id()?.as_ref() == Some(&self.call.data_id), DriverProblem::OtherData);
+        let (own, address, user) = (self.info()?, &self.call.address, self.user());
+        if let Some(users) = self.users(address)?.filter(|users| *users != [user.as_str()]) {
+            let password = format!("#{}", sha256(&self.call.password));
+            self.ask(address, &["ACL", "SETUSER", &user, "on", &password, "+psync", "+replconf", "+ping"])?;
+            for old in users.iter().filter(|it| **it != user) {
+                self.ask(address, &["ACL", "DELUSER", old])?;
+            }
+        }
+        if !own.is_primary() {
+            self.ask(address, &["REPLICAOF", "NO", "ONE"])?;
+            ensure!(self.info()?.is_primary(), DriverProblem::IsReplica);
+        }
+        Ok(())
+    }
+
+    pub(super) fn follow(&self) -> Result<u8> {
+        if self.data_id()?.as_ref() != Some(&self.call.data_id) {
+            return Ok(FOREIGN);
+        }
+        let (own, Call { address, primary_address, .. }) = (self.info()?, self.call);
+        let is_pointed = own.get("master_host") == primary_address;
+        ensure!(!is_pointed || own.get("master_sync_in_progress") != "1", DriverProblem::Receiving);
+        let is_up = |info: &Info| info.get("master_link_status") == "up";
+        if !(is_pointed && is_up(&own) && self.logs_in_as_user()?) {
+            let primary = self.info_of(primary_address)?;
+            ensure!(primary.is_primary(), DriverProblem::NotConnected);
+            let would_lose =
+                own.has_keys() && !(is_pointed && is_up(&own)) && !primary.contains(&self.history(&own)?)?;
+            if (would_lose || (self.call.must_keep && !is_pointed)) && !self.incomplete().exists() {
+                self.save_in_background(&own)?;
+                return Ok(OUTDATED);
+            }
+            self.log_in_to_primary()?;
+            self.ask(address, &["REPLICAOF", primary_address, self.setting("port", "6379")])?;
+            ensure!(soon(CONNECT_TIMEOUT, || Ok(is_up(&self.info()?)))?, DriverProblem::NotConnected);
+        }
+        system::remove(&self.incomplete())?;
+        Ok(DONE)
+    }
+
+    fn logs_in_as_user(&self) -> Result<bool> {
+        let setting = self.ask_if_enabled(&self.call.address, &["CONFIG", "GET", "masteruser"])?;
+        Ok(setting.is_some_and(|it| it.ends_with(&self.user())))
+    }
+
+    /// A primary without sfha's users, as under 0.3.0, takes the password of its clients.
+    fn log_in_to_primary(&self) -> Result<()> {
+        let has_users = self.users(&self.call.primary_address)?.is_some_and(|users| !users.is_empty());
+        let (user, password) = match has_users {
+            true => (self.user(), self.call.password.as_str()),
+            false => (String::new(), self.setting("requirepass", "")),
+        };
+        if self.ask_if_enabled(&self.call.address, &["CONFIG", "SET", "masteruser", &user])?.is_some() {
+            output(self.client(&self.call.address).args(["-x", "CONFIG", "SET", "masterauth"]), password)?;
+        }
+        Ok(())
+    }
+
+    /// Fails until the dump has all data, which the rebuild then keeps. The stop may not leave enough time to save it.
+    fn save_in_background(&self, own: &Info) -> Result<()> {
+        let is_saved = |info: &Info| {
+            info.get("rdb_saves") != "0"
+                && ["rdb_changes_since_last_save", "rdb_bgsave_in_progress"]
+                    .iter()
+                    .all(|key| info.get(key) == "0")
+                && info.get("rdb_last_bgsave_status") == "ok"
+        };
+        if is_saved(own) || !own.has_keys() {
+            return Ok(());
+        }
+        ensure!(own.get("rdb_bgsave_in_progress") == "0", DriverProblem::Saving);
+        if self.ask_if_enabled(&self.call.address, &["BGSAVE", "SCHEDULE"])?.is_some() {
+            ensure!(soon(CONNECT_TIMEOUT, || Ok(is_saved(&self.info()?)))?, DriverProblem::Saving);
+        }
+        Ok(())
+    }
+}
