@@ -34,6 +34,8 @@ pub enum Verb {
     Rebuild,
     /// Check that the running server can be taken over, and print its options as NAME=VALUE.
     Check,
+    /// Before sfha first stops the server: write to disk what is only in memory.
+    Save,
     /// Make the unit start read-only.
     Prepare,
     /// Undo that.
@@ -54,6 +56,12 @@ pub fn run(verb: Verb, unit: &str) -> Result<u8> {
         Some((version, name)) => postgresql::run(verb, version, name, &call),
         None => redis::run(verb, redis_instance(unit).context("no driver for this unit")?, &call),
     }
+}
+
+/// Whether the server of a unit needs [`Verb::Save`] before it is stopped.
+#[must_use]
+pub fn needs_saving(unit: &str) -> bool {
+    redis_instance(unit).is_some() && !system::drop_in(unit).exists()
 }
 
 /// What the daemon tells a driver. What it leaves out is empty.

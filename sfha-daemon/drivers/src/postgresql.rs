@@ -52,7 +52,7 @@ pub fn run(verb: Verb, version: u32, name: &str, call: &Call) -> Result<u8> {
         Verb::Rebuild => as_user(&owner, || server.rebuild())?,
         Verb::Check => println!("port={}", as_user(&owner, || server.check())?),
         Verb::Starting => as_user(&owner, || server.close())?,
-        Verb::Stopping => {}
+        Verb::Save | Verb::Stopping => {}
         Verb::Prepare => {
             as_user(&owner, || server.adopt())?;
             system::extend_unit(&call.unit, "")?;

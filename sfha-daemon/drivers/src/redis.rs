@@ -30,6 +30,9 @@ pub fn run(verb: Verb, instance: &str, call: &Call) -> Result<u8> {
     if verb == Verb::Release && !Path::new(&file).exists() {
         return system::restore_unit(&call.unit).map(|()| DONE);
     }
+    if verb == Verb::Save && systemctl(&["is-active", &call.unit]).is_err() {
+        return Ok(DONE);
+    }
     ensure!(Path::new(&file).exists(), DriverProblem::NotInstalled);
     let (owner, mut settings) = (system::owner(HOME.as_ref(), "redis")?, BTreeMap::new());
     as_user(&owner, || read_settings(file.as_ref(), 0, &mut settings))?;
@@ -42,6 +45,7 @@ pub fn run(verb: Verb, instance: &str, call: &Call) -> Result<u8> {
         Verb::Check => {
             ensure!(as_user(&owner, || server.info())?.get("role") == "master", DriverProblem::IsReplica)
         }
+        Verb::Save => as_user(&owner, || server.save())?,
         Verb::Starting => as_user(&owner, || server.starting())?,
         Verb::Stopping => as_user(&owner, || server.stopping())?,
         Verb::Prepare => {

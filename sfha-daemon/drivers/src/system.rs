@@ -197,7 +197,7 @@ pub fn soon(limit: Duration, mut is_so: impl FnMut() -> Result<bool>) -> Result<
     Ok(true)
 }
 
-fn drop_in(unit: &str) -> PathBuf {
+pub fn drop_in(unit: &str) -> PathBuf {
     format!("/etc/systemd/system/{unit}.d/zz-sfha.conf").into()
 }
 

@@ -94,7 +94,8 @@ impl Driver {
         context: &Context,
         progress: impl Fn(u8),
     ) -> Answer {
-        let is_needed = |it: &&Replicas| it.driver.is_built_in() || verb != Verb::Prepare;
+        let is_needed =
+            |it: &&Replicas| it.driver.is_built_in() || !matches!(verb, Verb::Prepare | Verb::Save);
         let Some(replicas) = service.replicas.as_deref().filter(is_needed) else { return Answer::Done };
         let mut program = program(verb, &service.unit, replicas, context);
         let password = replication_password(self.secret.own().reveal(), &self.name);
@@ -103,7 +104,7 @@ impl Driver {
         program.environment.insert("SFHA_SERVICE".to_owned(), self.name.clone());
         let limit = match verb {
             Verb::Position | Verb::Follow => QUERY_TIMEOUT,
-            Verb::Rebuild | Verb::Release => Duration::MAX,
+            Verb::Rebuild | Verb::Release | Verb::Save => Duration::MAX,
             _ => Duration::from_millis(service.start_timeout_ms),
         };
         let ended = tokio::time::timeout(limit, self.run(&program, progress)).await;

@@ -64,6 +64,24 @@ impl Server<'_> {
         {
             system::write(&self.stopped_at(), format!("{id} {offset}"), 0o600)?;
         }
+        let has_no_persistence =
+            own.get("aof_enabled") == "0" && self.ask(LOCAL, &["CONFIG", "GET", "save"])? == "save";
+        if has_no_persistence {
+            self.ask_if_enabled(LOCAL, &["SAVE"])?;
+        }
+        Ok(())
+    }
+
+    /// Without the time limit of a stop. Writes wait from then on.
+    pub(super) fn save(&self) -> Result<()> {
+        if !self.info_of(LOCAL).is_ok_and(|own| own.get("loading") == "0") {
+            return Ok(());
+        }
+        self.ask_if_enabled(LOCAL, &["CLIENT", "PAUSE", PAUSE_MS, "WRITE"])?;
+        if let Err(error) = self.ask_if_enabled(LOCAL, &["SAVE"]) {
+            self.ask_if_enabled(LOCAL, &["CLIENT", "UNPAUSE"])?;
+            return Err(error);
+        }
         Ok(())
     }
 }

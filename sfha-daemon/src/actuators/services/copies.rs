@@ -42,6 +42,12 @@ impl Task {
     async fn step(&self, step: Step, service: &Service, context: &Context, progress: impl Fn(u8)) -> Answer {
         let verb = match step {
             Step::Stop => {
+                if sfha_drivers::needs_saving(&service.unit)
+                    && let failed @ Answer::Failed(_) =
+                        self.driver.call(Verb::Save, service, context, progress).await
+                {
+                    return failed;
+                }
                 return self
                     .stop(service)
                     .await
