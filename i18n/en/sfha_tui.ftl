@@ -3000,6 +3000,8 @@ driver-problem = { $problem ->
         [layout] tablespaces are not supported, nor is a link or mount point as data directory or pg_wal; postgres must own the parent directory
         [overridden] keep include_dir = 'conf.d' and the default hba_file, and remove your own replication settings (synchronous_standby_names, primary_*, recovery_min_apply_delay)
         [unsafe-settings] writes could be lost; turn on fsync, full_page_writes and synchronous_commit, with max_wal_senders at 4 or more
+        [primary-refuses-login] it refuses sfha's login, so a lost replica cannot be dropped; check its connection limit, and “local all postgres peer” in pg_hba.conf or requirepass in redis.conf
+        [replica-refuses-login] it refuses sfha's login, so it cannot be promoted; check its connection limit, and “local all postgres peer” in pg_hba.conf or requirepass in redis.conf
         [local-only] Redis only accepts local clients; set bind and requirepass in its configuration, then restart it
        *[other] { $problem }
     }

@@ -3015,6 +3015,8 @@ driver-problem = { $problem ->
         [layout] les tablespaces ne sont pas pris en charge, ni un lien ou un point de montage comme répertoire de données ou pg_wal ; le répertoire parent doit appartenir à postgres
         [overridden] conservez include_dir (conf.d) et le hba_file par défaut, et retirez vos réglages de réplication (synchronous_standby_names, primary_*, recovery_min_apply_delay)
         [unsafe-settings] risque de perte d’écritures ; activez fsync, full_page_writes et synchronous_commit, avec max_wal_senders à 4 au moins
+        [primary-refuses-login] connexion de sfha refusée, donc impossible d’écarter un réplica perdu ; vérifiez la limite de connexions, et « local all postgres peer » dans pg_hba.conf ou requirepass dans redis.conf
+        [replica-refuses-login] connexion de sfha refusée, donc promotion impossible ; vérifiez la limite de connexions, et « local all postgres peer » dans pg_hba.conf ou requirepass dans redis.conf
         [local-only] Redis n’accepte que les clients locaux ; réglez bind et requirepass dans sa configuration, puis redémarrez-le
        *[other] { $problem }
     }

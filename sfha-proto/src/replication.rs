@@ -76,6 +76,10 @@ codes! {
         UnsafeSettings = "unsafe-settings",
         /// Redis does not accept connections from other nodes.
         LocalOnly = "local-only",
+        /// The server accepts writes, but refuses the driver's connection. sfha does not stop it for that.
+        PrimaryRefusesLogin = "primary-refuses-login",
+        /// The same of a server that is read-only.
+        ReplicaRefusesLogin = "replica-refuses-login",
     }
 }
 

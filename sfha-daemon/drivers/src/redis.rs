@@ -18,6 +18,9 @@ use info::Info;
 /// Belongs to the user that runs Redis.
 const HOME: &str = "/var/lib/redis";
 
+/// In the errors of a server that runs, and does not let the driver in.
+const REFUSALS: [&str; 4] = ["NOAUTH", "WRONGPASS", "NOPERM", "max number of clients"];
+
 const MAX_INCLUDE_DEPTH: usize = 8;
 
 struct Server<'a> {
@@ -137,6 +140,11 @@ impl Server<'_> {
         self.notes().join("last-position")
     }
 
+    /// Exists from a promotion until the next start.
+    fn promoted(&self) -> PathBuf {
+        self.notes().join("promoted")
+    }
+
     /// Exists from a rebuild until the data has arrived.
     fn incomplete(&self) -> PathBuf {
         self.notes().join("incomplete")
@@ -171,6 +179,9 @@ impl Server<'_> {
     fn info(&self) -> Result<Info> {
         self.info_of(&self.call.address).map_err(|error| match self.info_of("127.0.0.1") {
             Ok(_) => anyhow::anyhow!(DriverProblem::LocalOnly),
+            Err(local) if REFUSALS.iter().any(|it| local.to_string().contains(it)) => {
+                system::refusal(self.promoted().exists())
+            }
             Err(_) => error,
         })
     }

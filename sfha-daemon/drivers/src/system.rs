@@ -8,7 +8,7 @@ use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 use std::time::{Duration, Instant};
 
-use anyhow::{Context as _, Result, bail};
+use anyhow::{Context as _, Result, anyhow, bail};
 use nix::fcntl::OFlag;
 use nix::unistd::{Gid, Uid, User, setgroups, setresgid, setresuid};
 use ring::digest::{SHA256, digest};
@@ -183,6 +183,11 @@ pub fn output(command: &mut Command, input: &str) -> Result<String> {
 
 pub fn systemctl(arguments: &[&str]) -> Result<String> {
     output(Command::new("systemctl").args(arguments), "")
+}
+
+/// The problem of a server that answers, but does not let the driver in.
+pub fn refusal(is_primary: bool) -> anyhow::Error {
+    anyhow!(if is_primary { DriverProblem::PrimaryRefusesLogin } else { DriverProblem::ReplicaRefusesLogin })
 }
 
 /// Whether it comes true within that time.

@@ -8,9 +8,10 @@ use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
 use sfha_proto::replication::DriverProblem;
 
+use super::STANDBY_SIGNAL;
 use super::settings::values_of;
 use crate::Call;
-use crate::system::{output, read};
+use crate::system::{output, read, refusal};
 
 /// The role with which the copies connect to the primary.
 pub const ROLE: &str = "sfha_replication";
@@ -86,7 +87,14 @@ impl<'a> Server<'a> {
     pub fn ask(&self, more: &str, statements: &str) -> Result<String> {
         let Postmaster { port, sockets, .. } = self.postmaster()?;
         let connection = format!("host='{sockets}' port={port} dbname=postgres {more}");
-        self.psql(&connection, &format!("{SESSION} {QUIET}"), statements)
+        // pg_isready needs no login, and fails while the server starts, stops or hangs.
+        let answers = || output(self.program("pg_isready").args(["-d", &connection]), "").is_ok();
+        self.psql(&connection, &format!("{SESSION} {QUIET}"), statements).map_err(|error| {
+            match error.to_string().contains("connection to server on socket") && answers() {
+                true => refusal(!self.data.join(STANDBY_SIGNAL).exists()),
+                false => error,
+            }
+        })
     }
 
     pub fn sql(&self, statements: &str) -> Result<String> {

@@ -39,6 +39,7 @@ impl Server<'_> {
 
     pub(super) fn starting(&self) -> Result<()> {
         system::remove(&self.last_position())?;
+        system::remove(&self.promoted())?;
         match self.stopped_at().exists() {
             true => system::rename(&self.stopped_at(), &self.started_at()),
             false => system::remove(&self.started_at()),

@@ -44,7 +44,7 @@ impl Server<'_> {
             self.ask(address, &["REPLICAOF", "NO", "ONE"])?;
             ensure!(self.info()?.is_primary(), DriverProblem::IsReplica);
         }
-        Ok(())
+        system::write(&self.promoted(), "", 0o600).map(drop)
     }
 
     pub(super) fn follow(&self) -> Result<u8> {

@@ -65,7 +65,10 @@ pub fn kept(service: &ServiceStatus) -> Vec<(Tone, String)> {
 /// What only an operator can decide.
 pub fn advice(service: &ServiceStatus) -> Vec<(Tone, String)> {
     let name = service.name.as_str();
-    let may_come = |copy: &CopyStatus| service.is_in_sync(&copy.node) && copy.state == CopyState::Starting;
+    let may_come = |copy: &CopyStatus| {
+        service.is_in_sync(&copy.node)
+            && (copy.state == CopyState::Starting || copy.problem == Some(DriverProblem::ReplicaRefusesLogin))
+    };
     let is_held_back = |copy: &CopyStatus| {
         service.is_in_sync(&copy.node)
             && service.not_ready.iter().any(|it| it.node == copy.node && it.reason == Obstacle::Standby)

@@ -237,6 +237,11 @@ impl Cluster {
                     if let Answer::Warning(warning) = answer { Some(warning) } else { None };
                 return;
             }
+            // It serves its clients. To stop it would repair nothing, and the other copies probably refuse, too.
+            Answer::Failed(problem @ DriverProblem::PrimaryRefusesLogin) => {
+                (own.copy.report.problem, primary.failing_since) = (Some(problem), Some(now));
+                return;
+            }
             // A database that recovers from a crash of one process has as long as for its start.
             Answer::Failed(problem) => (problem, own.service.start_timeout_ms),
             _ => (DriverProblem::OtherData, 0),

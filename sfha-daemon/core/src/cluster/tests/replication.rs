@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use sfha_proto::ErrorCode;
 use sfha_proto::readiness::Obstacle;
-use sfha_proto::replication::CopyState;
+use sfha_proto::replication::{CopyState, DriverProblem};
 use sfha_proto::status::{ResourceProblem, ServiceStatus, WaitCause};
 
 use super::harness::{Lab, Slow};
@@ -19,6 +19,8 @@ use crate::{Command, Event, NodeId};
 pub(super) struct Copies {
     positions: BTreeMap<NodeId, Position>,
     wait_for: Vec<String>,
+    /// What all calls of `position` fail with.
+    problem: Option<DriverProblem>,
 }
 
 impl Copies {
@@ -28,6 +30,7 @@ impl Copies {
 
     pub(super) fn answer(&mut self, node: NodeId, step: Step, context: Context) -> Answer {
         match step {
+            Step::Position if let Some(problem) = self.problem.clone() => return Answer::Failed(problem),
             Step::Position => return Answer::At(self.of(node).clone()),
             Step::Rebuild => self.of(node).data_id = context.data_id.unwrap(),
             Step::Lead => self.wait_for = context.wait_for,
@@ -291,4 +294,16 @@ fn a_replica_that_has_not_restarted_takes_over_although_one_in_standby_is_ahead(
     lab.copies.of(1).number = 1;
     keep(&mut lab, &[1, 3]);
     assert_eq!(lab.holders("db"), [3]);
+}
+
+#[test]
+fn a_primary_is_stopped_if_it_does_not_answer_but_not_if_it_refuses_the_login() {
+    for (problem, holders) in
+        [(DriverProblem::PrimaryRefusesLogin, vec![2]), (DriverProblem::TimedOut, vec![])]
+    {
+        let mut lab = lab(service(&[], 1));
+        lab.copies.problem = Some(problem.clone());
+        lab.pass(120_000);
+        assert_eq!((lab.holders("db"), status(&lab, 1).copies.remove(1).problem), (holders, Some(problem)));
+    }
 }
