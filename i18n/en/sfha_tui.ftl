@@ -694,6 +694,9 @@ error-not-in-sync = { $resource } was not moved: the other copy may lack writes.
 error-not-replicable = Cannot take over { $name } on this node: { $problem }.
     .bare = Cannot take over the database on this node.
     .next = Nothing was changed. The server must be running on the node where you type this command.
+error-project-name-taken = The project in { $path } is also named “{ $name }”: Compose would replace its containers.
+    .bare = Another project has the same name: Compose would replace its containers.
+    .next = Set another COMPOSE_PROJECT_NAME in the .env file of the new project. Its volumes will have new names, too.
 error-unit-missing = The unit of { $name } is missing or masked on { $node }.
     .bare = The unit of this service is missing or masked on the requested node.
 error-already-exists = { $kind ->
@@ -1248,6 +1251,7 @@ not-ready-remedy = { $reason ->
         [no-docker] Install Docker there, or start it: systemctl restart docker
         [no-project] In that folder, run: docker compose config
         [no-image] Fetch it there: docker pull { $name }
+        [name-taken] Set another COMPOSE_PROJECT_NAME in the .env file of one of them.
         [not-in-sync] If it does not catch up, see the database's log there.
         [other-settings] Use the same on all nodes (PostgreSQL: pg_hba.conf, pg_ident.conf), then reload.
         [too-few-nodes] It takes three nodes, and more copies in sync than min_copies.
@@ -1280,6 +1284,7 @@ lacks-permission = not in “only”
 lacks-docker = Docker not responding
 lacks-project = no valid Compose project in { $name }
 lacks-image = image { $name } missing
+lacks-name = the project in { $name } has the same name
 lacks-link = no link on { $name }
 lacks-gateway = gateway { $name } not responding
 lacks-check = check { $name } failing

@@ -710,6 +710,9 @@ error-not-in-sync = { $resource } n’a pas basculé : il peut manquer des écr
 error-not-replicable = Prise en charge de { $name } impossible sur ce nœud : { $problem }.
     .bare = Prise en charge de la base impossible sur ce nœud.
     .next = Rien n’a été modifié. Le serveur doit tourner sur le nœud où vous lancez cette commande.
+error-project-name-taken = Le projet de { $path } s’appelle aussi « { $name } » : Compose remplacerait ses conteneurs.
+    .bare = Un autre projet porte le même nom : Compose remplacerait ses conteneurs.
+    .next = Donnez un autre COMPOSE_PROJECT_NAME dans le fichier .env du nouveau projet. Ses volumes changeront aussi de nom.
 error-unit-missing = L’unité de { $name } est absente ou masquée sur { $node }.
     .bare = L’unité de ce service est absente ou masquée sur le nœud voulu.
 error-already-exists = { $kind ->
@@ -1261,6 +1264,7 @@ not-ready-remedy = { $reason ->
         [no-docker] Installez-y Docker, ou démarrez-le : systemctl restart docker
         [no-project] Dans ce dossier, lancez : docker compose config
         [no-image] Téléchargez-la sur ce nœud : docker pull { $name }
+        [name-taken] Donnez un autre COMPOSE_PROJECT_NAME dans le fichier .env de l’un des deux.
         [not-in-sync] Si le retard persiste, consultez le journal de la base sur ce nœud.
         [other-settings] Alignez-les sur tous les nœuds (PostgreSQL : pg_hba.conf, pg_ident.conf), puis rechargez.
         [too-few-nodes] Il faut trois nœuds, et plus de copies à jour que min_copies.
@@ -1293,6 +1297,7 @@ lacks-permission = absent de « only »
 lacks-docker = Docker sans réponse
 lacks-project = pas de projet Compose valide dans { $name }
 lacks-image = image { $name } absente
+lacks-name = le projet de { $name } porte le même nom
 lacks-link = pas de lien sur { $name }
 lacks-gateway = passerelle { $name } sans réponse
 lacks-check = contrôle { $name } en échec

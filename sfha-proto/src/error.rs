@@ -65,6 +65,8 @@ pub enum ErrorCode {
     NotInSync,
     /// A driver cannot take a database over. Details: `name` (its unit), `problem`.
     NotReplicable,
+    /// The Compose project in another folder has the same name, and a service of the same name. Details: `name`, `path`.
+    ProjectNameTaken,
     /// The name or address is already in use. Details: `kind`, `name`, `by`.
     AlreadyExists,
     /// Services go with the resource. Details: `name`, `by` (names, separated by commas).
@@ -243,6 +245,7 @@ impl ErrorCode {
             | Self::AlreadySo
             | Self::ConfigChanged
             | Self::AlreadyExists
+            | Self::ProjectNameTaken
             | Self::StillNeeded
             | Self::NoCandidate
             | Self::NeedsThreeNodes

@@ -42,6 +42,8 @@ codes! {
         NoProject = "no-project",
         /// An image of the project has not been pulled.
         NoImage = "no-image",
+        /// The project in another folder has the same name, and Compose would replace its containers.
+        NameTaken = "name-taken",
         /// The standby unit of the service has failed there.
         StandbyUnit = "standby-unit",
         /// Its copy of a replicated service may lack writes, or does not work.

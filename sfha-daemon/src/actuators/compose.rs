@@ -14,6 +14,8 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use sfha_core::config::compose::{folder_of, slice_of};
+use sfha_core::refusal::invalid;
+use sfha_proto::{ErrorCode, Failure};
 use tokio::time::Instant;
 use tracing::warn;
 
@@ -24,9 +26,12 @@ use crate::io::ownership::writable_by_others;
 use crate::io::systemd::Systemd;
 
 mod model;
+mod namesakes;
 mod readiness;
 mod run;
 
+use model::Model;
+use namesakes::Namesakes;
 pub use readiness::{Lacks, watch_lacks};
 pub use run::{Step, execute};
 
@@ -49,9 +54,19 @@ impl Project {
         Some(Self { folder: folder_of(unit)?, slice: slice_of(unit)? })
     }
 
-    /// Whether Compose can read it on this node.
-    pub async fn is_valid(&self) -> bool {
-        model::Model::read(&self.folder).await.is_ok()
+    /// Whether it can be added on this node.
+    ///
+    /// # Errors
+    /// `invalid-parameter`: Compose cannot read it. `project-name-taken`.
+    pub async fn check(&self) -> Result<(), Failure> {
+        let model =
+            Model::read(&self.folder).await.map_err(|_| invalid("folder", &self.folder, "project"))?;
+        match self.namesakes(&model).await {
+            Ok(Namesakes::Clash(other)) => {
+                Err(Failure::new(ErrorCode::ProjectNameTaken).with("name", model.name()).with("path", other))
+            }
+            _ => Ok(()),
+        }
     }
 
     /// A file or folder through which a user other than root can change what the project runs.
@@ -83,6 +98,10 @@ impl Project {
         }
     }
 
+    fn has_created(&self, container: &Container) -> bool {
+        container.host_config.cgroup_parent.ends_with(&self.slice)
+    }
+
     /// The containers that were created without sfha, and run or may start at boot.
     async fn foreign(&self) -> io::Result<Vec<Container>> {
         let mut all = match docker::containers(&self.folder).await {
@@ -91,9 +110,7 @@ impl Project {
             }
             all => all?,
         };
-        all.retain(|it| {
-            (it.state.running || it.restarts()) && !it.host_config.cgroup_parent.ends_with(&self.slice)
-        });
+        all.retain(|it| (it.state.running || it.restarts()) && !self.has_created(it));
         Ok(all)
     }
 

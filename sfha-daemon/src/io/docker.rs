@@ -18,6 +18,8 @@ const MAX_ANSWER_BYTES: u64 = 16 << 20;
 
 const NOT_FOUND: u16 = 404;
 
+const FOLDER_LABEL: &str = "com.docker.compose.project.working_dir";
+
 #[derive(Debug, Deserialize)]
 #[serde(rename_all = "PascalCase")]
 pub struct Container {
@@ -57,9 +59,18 @@ struct Config {
 }
 
 impl Container {
+    fn label(&self, name: &str) -> &str {
+        self.config.labels.get(name).map_or("", String::as_str)
+    }
+
     /// The name of its service in the project.
     pub fn service(&self) -> &str {
-        self.config.labels.get("com.docker.compose.service").map_or("", String::as_str)
+        self.label("com.docker.compose.service")
+    }
+
+    /// The folder of its project.
+    pub fn folder(&self) -> &str {
+        self.label(FOLDER_LABEL)
     }
 
     /// Docker may start it by itself.
@@ -70,15 +81,21 @@ impl Container {
 
 /// The containers of the project in that folder, the newest first. Those of `compose run` are left out.
 pub async fn containers(folder: &str) -> io::Result<Vec<Container>> {
+    labelled(format!("{FOLDER_LABEL}={folder}")).await
+}
+
+/// The same for all projects of that name, in any folder.
+pub async fn containers_of_name(project: &str) -> io::Result<Vec<Container>> {
+    labelled(format!("com.docker.compose.project={project}")).await
+}
+
+async fn labelled(label: String) -> io::Result<Vec<Container>> {
     #[derive(Deserialize)]
     struct Listed {
         #[serde(rename = "Id")]
         id: String,
     }
-    let labels = [
-        format!("com.docker.compose.project.working_dir={folder}"),
-        "com.docker.compose.oneoff=False".to_owned(),
-    ];
+    let labels = [label, "com.docker.compose.oneoff=False".to_owned()];
     let path = format!("/containers/json?all=1&filters={}", escaped(&json!({"label": labels}).to_string()));
     let mut all = Vec::new();
     for Listed { id } in get::<Vec<Listed>>(&path).await?.unwrap_or_default() {

@@ -20,6 +20,7 @@ pub struct Model {
     program: &'static [&'static str],
     folder: String,
     document: Value,
+    name: String,
 }
 
 impl Model {
@@ -40,12 +41,25 @@ impl Model {
             if let Ok(Ok(output)) = output
                 && output.status.success()
             {
-                let document = serde_yaml::from_slice(&output.stdout)
+                let document: Value = serde_yaml::from_slice(&output.stdout)
                     .map_err(|_| anyhow!("unreadable output of Compose"))?;
-                return Ok(Self { program, folder: folder.to_owned(), document });
+                let variables = std::fs::read(Path::new(folder).join(".env")).unwrap_or_default();
+                let name = document["name"].as_str().map(str::to_owned);
+                let name =
+                    name.unwrap_or_else(|| name_in_version_1(folder, &String::from_utf8_lossy(&variables)));
+                return Ok(Self { program, folder: folder.to_owned(), document, name });
             }
         }
         Err(anyhow!("Compose is missing or cannot read the project; in {folder}, run: docker compose config"))
+    }
+
+    /// The name by which Compose knows the project's containers.
+    pub fn name(&self) -> &str {
+        &self.name
+    }
+
+    pub fn has_service(&self, name: &str) -> bool {
+        self.document["services"].get(name).is_some()
     }
 
     fn services(&self) -> impl Iterator<Item = &Value> {
@@ -94,10 +108,25 @@ impl Model {
     }
 }
 
+/// Version 1 of Compose does not print the name. `variables` is the text of `.env`.
+fn name_in_version_1(folder: &str, variables: &str) -> String {
+    let value = |line: &str| {
+        let (name, value) = line.trim().trim_start_matches("export ").split_once('=')?;
+        (name.trim() == "COMPOSE_PROJECT_NAME")
+            .then(|| value.split(" #").next().unwrap_or_default().to_owned())
+    };
+    let chosen = variables.lines().rev().find_map(value).filter(|name| !name.is_empty());
+    let mut name = chosen.as_deref().or(folder.rsplit('/').next()).unwrap_or_default().to_lowercase();
+    name.retain(|c| c.is_ascii_alphanumeric() || "-_".contains(c));
+    name
+}
+
 fn command(program: &[&str], folder: &str) -> Command {
     let mut command = child::command(program[0], None);
     // Root's current context could name another machine, or a Docker without root.
     command.env("DOCKER_HOST", format!("unix://{}", crate::io::docker::SOCKET));
+    // `.env` could turn it on.
+    command.env("COMPOSE_REMOVE_ORPHANS", "false");
     command
         .args(&program[1..])
         .current_dir(folder)
@@ -114,13 +143,24 @@ mod tests {
     use super::*;
 
     #[test]
+    fn a_project_is_named_after_its_folder_unless_its_variables_name_it() {
+        for (variables, name) in [
+            ("", "mywiki_2"),
+            ("#COMPOSE_PROJECT_NAME=a\nCOMPOSE_PROJECT_NAME=\n", "mywiki_2"),
+            ("COMPOSE_PROJECT_NAME=a\r\nexport COMPOSE_PROJECT_NAME = \"Shop-1\" # b\r\n", "shop-1"),
+        ] {
+            assert_eq!(name_in_version_1("/srv/My.Wiki_2", variables), name, "{variables}");
+        }
+    }
+
+    #[test]
     fn no_container_leaves_the_slice_or_is_restarted_by_docker() {
         let document = json!({"name": "wiki", "services": {
             "web": {"image": "nginx", "restart": "always", "cgroup_parent": "own.slice"},
             "db": {"image": "postgres:15", "deploy": {"replicas": 1, "restart_policy": {"condition": "any"}}},
             "migrate": {"build": {}, "restart": "on-failure"},
         }});
-        let model = Model { program: PROGRAMS[0], folder: String::new(), document };
+        let model = Model { program: PROGRAMS[0], folder: String::new(), document, name: String::new() };
         let confined = model.confined("x.slice");
         for service in confined["services"].as_object().unwrap().values() {
             assert_eq!((&service["cgroup_parent"], &service["restart"]), (&json!("x.slice"), &json!("no")));

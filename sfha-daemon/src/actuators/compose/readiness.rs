@@ -6,12 +6,13 @@ use std::sync::Arc;
 use std::time::{Duration, SystemTime};
 
 use sfha_core::ClusterState;
-use sfha_core::config::compose::folder_of;
 use sfha_proto::readiness::Obstacle;
 use tokio::sync::watch;
 use tokio::time::Instant;
 
+use super::Project;
 use super::model::Model;
+use super::namesakes::Namesakes;
 use crate::io::docker;
 
 const INTERVAL: Duration = Duration::from_secs(3);
@@ -32,7 +33,7 @@ struct Read {
     files: Vec<(std::ffi::OsString, SystemTime)>,
     until: Instant,
     /// `None` if it could not read the project.
-    images: Option<Vec<String>>,
+    model: Option<Model>,
 }
 
 /// Runs until the event loop has ended.
@@ -40,43 +41,47 @@ pub async fn watch_lacks(mut states: watch::Receiver<Arc<ClusterState>>, lacks: 
     let mut known = BTreeMap::new();
     loop {
         let state = Arc::clone(&states.borrow_and_update());
-        let folders: Vec<(&String, String)> =
-            state.services.iter().filter_map(|(name, it)| Some((name, folder_of(&it.unit)?))).collect();
-        known.retain(|known, _| folders.iter().any(|(_, folder)| folder == known));
-        let has_docker = !folders.is_empty() && docker::ping().await.is_ok();
+        let projects: Vec<(&String, Project)> =
+            state.services.iter().filter_map(|(name, it)| Some((name, Project::of(&it.unit)?))).collect();
+        known.retain(|known, _| projects.iter().any(|(_, project)| project.folder == *known));
+        let has_docker = !projects.is_empty() && docker::ping().await.is_ok();
         let mut found = Lacks::new();
-        for (name, folder) in &folders {
+        for (name, project) in &projects {
             let lack =
-                if has_docker { lack(folder, &mut known).await } else { Some((Obstacle::NoDocker, None)) };
+                if has_docker { lack(project, &mut known).await } else { Some((Obstacle::NoDocker, None)) };
             found.extend(lack.map(|lack| ((*name).clone(), lack)));
         }
         lacks.send_replace(found);
         tokio::select! {
             changed = states.changed() => if changed.is_err() { return },
-            () = tokio::time::sleep(INTERVAL), if !folders.is_empty() => {}
+            () = tokio::time::sleep(INTERVAL), if !projects.is_empty() => {}
         }
     }
 }
 
-async fn lack(folder: &str, known: &mut BTreeMap<String, Read>) -> Option<Lack> {
-    let path = folder.to_owned();
+async fn lack(project: &Project, known: &mut BTreeMap<String, Read>) -> Option<Lack> {
+    let (folder, path) = (&project.folder, project.folder.clone());
     let files = tokio::task::spawn_blocking(move || project_files(&path)).await.unwrap_or_default();
     if known.get(folder).is_none_or(|read| read.files != files || read.until <= Instant::now()) {
-        let images = Model::read(folder).await.ok().map(|model| model.images());
-        let until = Instant::now() + if images.is_some() { READ_INTERVAL } else { RETRY_INTERVAL };
-        known.insert(folder.to_owned(), Read { files, until, images });
+        let model = Model::read(folder).await.ok();
+        let until = Instant::now() + if model.is_some() { READ_INTERVAL } else { RETRY_INTERVAL };
+        known.insert(folder.clone(), Read { files, until, model });
     }
-    let Some(images) = &known.get(folder)?.images else {
-        return Some((Obstacle::NoProject, Some(folder.to_owned())));
+    let Some(model) = &known.get(folder)?.model else {
+        return Some((Obstacle::NoProject, Some(folder.clone())));
     };
-    for image in images {
-        match docker::has_image(image).await {
+    for image in model.images() {
+        match docker::has_image(&image).await {
             Ok(true) => {}
-            Ok(false) => return Some((Obstacle::NoImage, Some(image.clone()))),
+            Ok(false) => return Some((Obstacle::NoImage, Some(image))),
             Err(_) => return Some((Obstacle::NoDocker, None)),
         }
     }
-    None
+    match project.namesakes(model).await {
+        Ok(Namesakes::None | Namesakes::Orphans) => None,
+        Ok(Namesakes::Clash(other)) => Some((Obstacle::NameTaken, Some(other))),
+        Err(_) => Some((Obstacle::NoDocker, None)),
+    }
 }
 
 /// The files that may describe the project, and when they were changed. The folder often has its data, too.

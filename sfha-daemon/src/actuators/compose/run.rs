@@ -11,6 +11,7 @@ use tokio::time::sleep;
 use tracing::info;
 
 use super::model::Model;
+use super::namesakes::Namesakes;
 use super::{KILL_INTERVAL, Project};
 use crate::io::docker::{self, Container};
 
@@ -63,10 +64,15 @@ impl Project {
         let parent =
             if uses_systemd.context("Docker does not answer")? { self.slice.clone() } else { self.group() };
         let (model, mut terminate) = (model?, signal(SignalKind::terminate())?);
+        let up: &[&str] = match self.namesakes(&model).await.context("Docker does not answer")? {
+            Namesakes::None => &["up", "--detach", "--remove-orphans"],
+            Namesakes::Orphans => &["up", "--detach"],
+            Namesakes::Clash(other) => bail!("the project in {other} is also named {}", model.name()),
+        };
         self.set("cgroup.freeze", "0")?;
         let failure = tokio::select! {
             _ = terminate.recv() => None,
-            outcome = self.serve(&model, &parent) => outcome.err(),
+            outcome = self.serve(&model, &parent, up) => outcome.err(),
         };
         // Not `down`: it would delete the containers' files, and lose their anonymous volumes.
         let stop = model.run(&parent, &["stop"]);
@@ -78,9 +84,10 @@ impl Project {
     }
 
     /// Only returns with an error. While all containers run, it needs no answer of Docker.
-    async fn serve(&self, model: &Model, parent: &str) -> Result<()> {
-        model.run(parent, &["up", "--detach", "--remove-orphans"]).await?;
+    async fn serve(&self, model: &Model, parent: &str, up: &[&str]) -> Result<()> {
+        model.run(parent, up).await?;
         let mut running = docker::containers(&self.folder).await.context("Docker does not answer")?;
+        running.retain(|it| model.has_service(it.service()));
         for container in running.iter().filter(|it| it.state.running) {
             let is_outside = self.has_in_slice(container) == Some(false);
             ensure!(!is_outside, "{} runs outside of {}: sfha could not end it", container.name, self.slice);

@@ -69,10 +69,8 @@ async fn take_over_database(params: &mut ServiceAddParams, here: &Node) -> Resul
 
 async fn project_unit(folder: &str) -> Result<String, Failure> {
     let unit = compose::unit(folder).ok_or_else(|| invalid("folder", folder, "project-path"))?;
-    match Project::of(&unit) {
-        Some(project) if project.is_valid().await => Ok(unit),
-        _ => Err(invalid("folder", folder, "project")),
-    }
+    Project::of(&unit).ok_or_else(|| invalid("folder", folder, "project"))?.check().await?;
+    Ok(unit)
 }
 
 #[cfg(test)]

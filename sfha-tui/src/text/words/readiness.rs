@@ -31,6 +31,7 @@ pub fn why(reason: &Obstacle, name: Option<&str>) -> String {
         Obstacle::NoDocker => t!("lacks-docker"),
         Obstacle::NoProject => t!("lacks-project", name = subject),
         Obstacle::NoImage => t!("lacks-image", name = subject),
+        Obstacle::NameTaken => t!("lacks-name", name = subject),
         Obstacle::NotInSync => t!("lacks-copy"),
         Obstacle::OtherSettings => t!("lacks-settings"),
         Obstacle::TooFewNodes => t!("lacks-nodes"),
