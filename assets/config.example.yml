@@ -105,6 +105,8 @@ services:
     # parameters: {device: /dev/vg/data, directory: /srv, fstype: ext4}
     # Only for compose, instead of unit.
     # folder: /srv/wiki
+    # Only for compose: each node has its own volumes, and that is meant.
+    # local_data: true
     # Default: the name of the service. ".service" can be omitted.
     unit: nginx.service
     # A unit that runs on all other nodes. Not for the replica of a database:

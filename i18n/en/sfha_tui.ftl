@@ -475,7 +475,7 @@ cancelled = Cancelled: nothing was changed.
 error-prefix = Error:
 connection-lost = The daemon closed the connection before replying. The request may have succeeded.
 connection-lost-next = Check the state with “sfha status” and the log with “sfha logs”.
-daemon-outdated = The daemon still runs sfha 0.1.0, which does not support “{ $option }”.
+daemon-outdated = The daemon still runs an older version of sfha, which does not support “{ $option }”.
 daemon-restart = Restart it: systemctl try-restart sfha.service
 protocol-mismatch = Incompatible versions: the daemon ({ $version }) uses protocol { $theirs }, this command { $ours }.
 protocol-mismatch-next = Install the same version of sfha everywhere, then: systemctl restart sfha.service
@@ -535,6 +535,7 @@ error-invalid-parameter = Invalid value for “{ $parameter }”{ $value ->
         [unit] not a systemd unit name.
         [same-unit] the unit and its standby unit must differ.
         [unit-of-the-cluster] the cluster itself depends on this unit.
+        [local-data] --local-data is only for a Compose project, such as compose:/srv/wiki.
         [project-path] give the absolute path of the project's folder, such as compose:/srv/wiki.
         [replicated-unit] write postgresql:15/main (version 15 or later) or redis:default. Your own driver needs a .service unit, and no standby unit.
         [driver-option] PostgreSQL has the options synchronous (true or false) and port; Redis has none.
@@ -1129,6 +1130,7 @@ arg-service-start-timeout = Start timeout [default: 30s]
 arg-service-stop-timeout = Stop timeout, before SIGKILL [default: 20s]
 arg-service-parameter = Parameter of the agent or driver, not secret
 arg-service-cut-off-timeout = Time before SIGKILL on a node cut off [default: 1500ms]
+arg-service-local-data = Compose: each node is meant to have its own data
 arg-wait = Wait at most this long until all is OK
 arg-mixed-versions = During an upgrade: nodes may run different versions
 arg-apply-file = File with the shared sections; - for standard input
@@ -1247,11 +1249,13 @@ section-logs = Daemon log
 col-name = NAME
 problem-no-interface = no usable interface
 not-ready = { $nodes } cannot take over { $names }: { $why }.
+not-ready-data = A takeover of { $names } by { $nodes } would leave behind { $data }.
 not-ready-remedy = { $reason ->
         [no-docker] Install Docker there, or start it: systemctl restart docker
         [no-project] In that folder, run: docker compose config
         [no-image] Fetch it there: docker pull { $name }
         [name-taken] Set another COMPOSE_PROJECT_NAME in the .env file of one of them.
+        [local-data] Put that data on shared storage. If each node is meant to have its own, set “local_data: true” in config.yml.
         [not-in-sync] If it does not catch up, see the database's log there.
         [other-settings] Use the same on all nodes (PostgreSQL: pg_hba.conf, pg_ident.conf), then reload.
         [too-few-nodes] It takes three nodes, and more copies in sync than min_copies.
@@ -1285,6 +1289,7 @@ lacks-docker = Docker not responding
 lacks-project = no valid Compose project in { $name }
 lacks-image = image { $name } missing
 lacks-name = the project in { $name } has the same name
+lacks-data = a takeover would leave behind { $name }
 lacks-link = no link on { $name }
 lacks-gateway = gateway { $name } not responding
 lacks-check = check { $name } failing
@@ -3014,6 +3019,10 @@ plan-database = { $unit } on { $node } becomes the primary. It restarts once; fr
 plan-postgresql = It will listen on all addresses, and get the role sfha_replication, lines in pg_hba.conf and the file conf.d/zz-sfha.conf. The other nodes get its configuration.
 plan-redis = Its replication is asynchronous: a failure can lose the last writes.
 plan-copies = On { $nodes }, { $unit } is stopped and replaced by a copy. The data there is moved aside (*.sfha-old-DATE), now and whenever a new copy is needed.
+plan-local-data = This data stays on one node, so a takeover would start without it: { $names }
+    Put it on shared storage. If that is meant, use --local-data, or “local_data: true” in config.yml.
+plan-local-data-meant = Each node has its own: { $names }
+plan-writable = Users other than root can change { $path }. They can become root through this project.
 ask-database = Replicate this database?
 ask-rebuild = Replace the data of { $name } on { $node } by a copy of the primary's? It will be moved aside, not deleted.
 ask-accept-loss = { $since ->

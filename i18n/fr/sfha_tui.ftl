@@ -491,7 +491,7 @@ cancelled = Annulé : rien n’a changé.
 error-prefix = Erreur :
 connection-lost = Connexion coupée par le démon avant sa réponse. La demande a peut-être abouti.
 connection-lost-next = Vérifiez l’état avec « sfha status » et le journal avec « sfha logs ».
-daemon-outdated = Le démon en cours est encore sfha 0.1.0, qui ne connaît pas « { $option } ».
+daemon-outdated = Le démon en cours est d’une version antérieure, qui ne connaît pas « { $option } ».
 daemon-restart = Redémarrez-le : systemctl try-restart sfha.service
 protocol-mismatch = Versions incompatibles : le démon ({ $version }) utilise le protocole { $theirs }, cette commande le { $ours }.
 protocol-mismatch-next = Installez la même version de sfha partout, puis : systemctl restart sfha.service
@@ -551,6 +551,7 @@ error-invalid-parameter = Valeur refusée pour « { $parameter } »{ $value ->
         [unit] ce n’est pas le nom d’une unité systemd.
         [same-unit] l’unité et l’unité secondaire doivent être différentes.
         [unit-of-the-cluster] le cluster lui-même dépend de cette unité.
+        [local-data] --local-data ne concerne qu’un projet Compose, par exemple compose:/srv/wiki.
         [project-path] indiquez le chemin absolu du dossier du projet, par exemple compose:/srv/wiki.
         [replicated-unit] écrivez postgresql:15/main (version 15 ou ultérieure) ou redis:default. Un pilote personnalisé exige une unité .service, sans unité secondaire.
         [driver-option] PostgreSQL accepte les options synchronous (true ou false) et port ; Redis, aucune.
@@ -1145,6 +1146,7 @@ arg-service-start-timeout = Délai maximal de démarrage [défaut : 30s]
 arg-service-stop-timeout = Délai maximal d’arrêt, avant SIGKILL [défaut : 20s]
 arg-service-parameter = Paramètre de l’agent ou du pilote, non secret
 arg-service-cut-off-timeout = Délai avant SIGKILL sur un nœud isolé [défaut : 1500ms]
+arg-service-local-data = Compose : accepter des données propres à chaque nœud
 arg-wait = Attendre au plus cette durée que tout aille bien
 arg-mixed-versions = Pendant une mise à jour : les versions peuvent différer
 arg-apply-file = Fichier des sections partagées ; - pour l’entrée standard
@@ -1260,11 +1262,13 @@ section-logs = Journal du démon
 col-name = NOM
 problem-no-interface = aucune interface utilisable
 not-ready = Reprise de { $names } impossible sur { $nodes } : { $why }.
+not-ready-data = Une reprise de { $names } par { $nodes } se ferait sans { $data }.
 not-ready-remedy = { $reason ->
         [no-docker] Installez-y Docker, ou démarrez-le : systemctl restart docker
         [no-project] Dans ce dossier, lancez : docker compose config
         [no-image] Téléchargez-la sur ce nœud : docker pull { $name }
         [name-taken] Donnez un autre COMPOSE_PROJECT_NAME dans le fichier .env de l’un des deux.
+        [local-data] Placez ces données sur un stockage partagé. Si chaque nœud doit avoir les siennes, mettez local_data à true dans config.yml.
         [not-in-sync] Si le retard persiste, consultez le journal de la base sur ce nœud.
         [other-settings] Alignez-les sur tous les nœuds (PostgreSQL : pg_hba.conf, pg_ident.conf), puis rechargez.
         [too-few-nodes] Il faut trois nœuds, et plus de copies à jour que min_copies.
@@ -1298,6 +1302,7 @@ lacks-docker = Docker sans réponse
 lacks-project = pas de projet Compose valide dans { $name }
 lacks-image = image { $name } absente
 lacks-name = le projet de { $name } porte le même nom
+lacks-data = une reprise se ferait sans { $name }
 lacks-link = pas de lien sur { $name }
 lacks-gateway = passerelle { $name } sans réponse
 lacks-check = contrôle { $name } en échec
@@ -3029,6 +3034,10 @@ plan-database = { $unit } sur { $node } devient le primaire. Il redémarre une f
 plan-postgresql = Il écoutera sur toutes les adresses et recevra le rôle sfha_replication, des lignes dans pg_hba.conf et le fichier conf.d/zz-sfha.conf. Sa configuration sera copiée sur les autres nœuds.
 plan-redis = Sa réplication est asynchrone : une panne peut faire perdre les dernières écritures.
 plan-copies = Sur { $nodes }, { $unit } est arrêté et remplacé par une copie. Les données en place sont mises de côté (*.sfha-old-DATE), maintenant et à chaque nouvelle copie.
+plan-local-data = Ces données restent sur un seul nœud ; une reprise se ferait sans elles : { $names }
+    Placez-les sur un stockage partagé. Si c’est voulu : --local-data, ou local_data à true dans config.yml.
+plan-local-data-meant = Données propres à chaque nœud : { $names }
+plan-writable = D’autres utilisateurs que root peuvent modifier { $path }. Ce projet leur permet de devenir root.
 ask-database = Répliquer cette base ?
 ask-rebuild = Remplacer les données de { $name } sur { $node } par une copie du primaire ? Elles seront mises de côté, sans être supprimées.
 ask-accept-loss = { $since ->

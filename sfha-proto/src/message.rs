@@ -403,6 +403,21 @@ pub struct ServiceAddParams {
     /// Required for `postgresql:` and `redis:`: what the other nodes have of that database may be moved aside.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub replace_copies: bool,
+    /// For `compose:`: each node has its own volumes and folders, and that is meant.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub local_data: bool,
+}
+
+/// Result of `service.check`: what an operator should know before the service is added.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct ServiceChecked {
+    /// Tables of PostgreSQL that each start empties, as `DATABASE.SCHEMA.TABLE`. `+N` stands for N more.
+    pub unlogged_tables: Vec<String>,
+    /// The volumes and folders of a Compose project that stay on one node.
+    pub local_data: Vec<String>,
+    /// A file or folder through which a user other than root can change what that project runs.
+    pub writable_by_others: Option<String>,
 }
 
 /// Parameters of `standby` and `unstandby`.

@@ -44,6 +44,8 @@ codes! {
         NoImage = "no-image",
         /// The project in another folder has the same name, and Compose would replace its containers.
         NameTaken = "name-taken",
+        /// The named volumes and folders of the project would stay on the node that runs it.
+        LocalData = "local-data",
         /// The standby unit of the service has failed there.
         StandbyUnit = "standby-unit",
         /// Its copy of a replicated service may lack writes, or does not work.

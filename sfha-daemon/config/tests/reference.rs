@@ -150,7 +150,9 @@ fn base(map: &str, key: &str) -> Value {
         "services[]" if ["agent", "parameters"].contains(&key) => {
             json!({"name": "app", "type": "ocf", "agent": "heartbeat:Dummy"})
         }
-        "services[]" if key == "folder" => json!({"name": "app", "type": "compose", "folder": "/srv/app"}),
+        "services[]" if ["folder", "local_data"].contains(&key) => {
+            json!({"name": "app", "type": "compose", "folder": "/srv/app"})
+        }
         "services[]" => json!({"name": "app"}),
         "services[].replicas" => json!({"driver": "/d"}),
         "vips[].check" | "services[].healthcheck" => probe,

@@ -25,6 +25,7 @@ use crate::io::docker::{self, Container};
 use crate::io::ownership::writable_by_others;
 use crate::io::systemd::Systemd;
 
+mod local_data;
 mod model;
 mod namesakes;
 mod readiness;
@@ -32,7 +33,7 @@ mod run;
 
 use model::Model;
 use namesakes::Namesakes;
-pub use readiness::{Lacks, watch_lacks};
+pub use readiness::{Findings, watch_projects};
 pub use run::{Step, execute};
 
 const KILL_INTERVAL: Duration = Duration::from_millis(20);
@@ -54,18 +55,18 @@ impl Project {
         Some(Self { folder: folder_of(unit)?, slice: slice_of(unit)? })
     }
 
-    /// Whether it can be added on this node.
+    /// Whether it can be added on this node. Returns what it writes to that stays on one node.
     ///
     /// # Errors
     /// `invalid-parameter`: Compose cannot read it. `project-name-taken`.
-    pub async fn check(&self) -> Result<(), Failure> {
+    pub async fn check(&self) -> Result<Vec<String>, Failure> {
         let model =
             Model::read(&self.folder).await.map_err(|_| invalid("folder", &self.folder, "project"))?;
         match self.namesakes(&model).await {
             Ok(Namesakes::Clash(other)) => {
                 Err(Failure::new(ErrorCode::ProjectNameTaken).with("name", model.name()).with("path", other))
             }
-            _ => Ok(()),
+            _ => Ok(local_data::find(&model).await),
         }
     }
 

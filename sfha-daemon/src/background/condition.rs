@@ -11,7 +11,7 @@ use sfha_proto::status::DiskFault;
 use tokio::sync::watch;
 use tracing::info;
 
-use crate::actuators::compose::Lacks;
+use crate::actuators::compose::Findings;
 use crate::actuators::services::Leases;
 use crate::clock;
 use crate::engine::event_loop::CoreHandle;
@@ -31,15 +31,15 @@ const FULL_BYTES: u64 = 16 << 20;
 pub async fn report(
     core: CoreHandle,
     leases: Leases,
-    lacks: watch::Receiver<Lacks>,
+    projects: watch::Receiver<Findings>,
     folder: PathBuf,
     mesh: Option<watch::Receiver<Arc<MeshStatus>>>,
 ) {
     let (mut reported, mut without_guard) = (Condition::default(), 0_u32);
     for round in (0..DISK_ROUNDS).cycle() {
         clock::pause(INTERVAL).await;
-        let mut found =
-            Condition { disk: reported.disk.clone(), lacks: lacks.borrow().clone(), ..Condition::default() };
+        let Findings { lacks, local_data } = projects.borrow().clone();
+        let mut found = Condition { disk: reported.disk.clone(), lacks, local_data, ..Condition::default() };
         if round == 0 {
             let folder = folder.clone();
             found.disk = tokio::task::spawn_blocking(move || disk_fault(&folder)).await.unwrap_or_default();

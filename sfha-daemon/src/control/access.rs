@@ -38,7 +38,7 @@ pub fn required_right(request: &Request) -> Right {
         VipAddVia(_) => Right::Root,
         // The file has the same options, and only root may edit `config.yml`.
         Apply(_) => Right::Root,
-        MeshSetEndpoint(_) | ServiceAdd(_) | ServiceRemove(_) => Right::Write,
+        MeshSetEndpoint(_) | ServiceAdd(_) | ServiceCheck(_) | ServiceRemove(_) => Right::Write,
         ServiceRebuild(_) | ServiceAcceptLoss(_) => Right::Write,
         Standby(_) | Unstandby(_) | Maintenance(_) | Failover(_) | ServiceCleanup(_) => Right::Operate,
         ServiceStop(_) | ServiceStart(_) | ServiceRestart(_) | ResourceMaintenance(_) => Right::Operate,

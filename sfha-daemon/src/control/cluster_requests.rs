@@ -11,8 +11,8 @@ use sfha_core::{Command, NodeId};
 use sfha_proto::mesh::MeshStatus;
 use sfha_proto::message::{
     AutoRemoveParams, Credentials, EndpointParams, FailoverDone, FailoverParams, HostsParams, MtuParams,
-    NodeParams, PeerAddParams, RotateDone, RotateParams, SecretsRotated, ServiceAddParams, VipAddParams,
-    VipAnnounceParams, VipsAnnounced,
+    NodeParams, PeerAddParams, RotateDone, RotateParams, SecretsRotated, ServiceAddParams, ServiceChecked,
+    VipAddParams, VipAnnounceParams, VipsAnnounced,
 };
 use sfha_proto::replication::CopyParams;
 use sfha_proto::status::ClusterStatus;
@@ -106,9 +106,19 @@ pub fn add_vip(runtime: &Runtime, params: VipAddParams) -> Result<Command, Failu
 }
 
 pub async fn add_service(runtime: &Runtime, params: ServiceAddParams) -> Result<(), Failure> {
+    runtime.core.propose(examine_service(runtime, params).await?.0).await
+}
+
+pub async fn check_service(runtime: &Runtime, params: ServiceAddParams) -> Result<ServiceChecked, Failure> {
+    Ok(examine_service(runtime, params).await?.1)
+}
+
+async fn examine_service(
+    runtime: &Runtime,
+    params: ServiceAddParams,
+) -> Result<(Command, ServiceChecked), Failure> {
     let state = runtime.core.state();
-    let here = state.nodes.get(&runtime.node.me).ok_or(ErrorCode::NoDaemon)?;
-    runtime.core.propose(services::request::add(params, here).await?).await
+    services::request::add(params, state.nodes.get(&runtime.node.me).ok_or(ErrorCode::NoDaemon)?).await
 }
 
 pub fn change_copy(

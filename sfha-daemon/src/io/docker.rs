@@ -112,6 +112,17 @@ pub async fn has_image(name: &str) -> io::Result<bool> {
     Ok(get::<serde::de::IgnoredAny>(&format!("/images/{}/json", escaped(name))).await?.is_some())
 }
 
+/// The paths for which an image gets anonymous volumes.
+pub async fn volumes_of_image(name: &str) -> io::Result<Vec<String>> {
+    let image: serde_json::Value = get(&format!("/images/{}/json", escaped(name))).await?.unwrap_or_default();
+    Ok(image["Config"]["Volumes"].as_object().into_iter().flat_map(|all| all.keys().cloned()).collect())
+}
+
+/// Its options may hold a password.
+pub async fn volume(name: &str) -> io::Result<Option<serde_json::Value>> {
+    get(&format!("/volumes/{}", escaped(name))).await
+}
+
 pub async fn ping() -> io::Result<()> {
     call("GET", "/_ping", "", ANSWER_TIMEOUT).await.map(drop)
 }

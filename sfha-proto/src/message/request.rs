@@ -145,6 +145,8 @@ requests! {
     VIP_ANNOUNCE "vip.announce" VipAnnounce(VipAnnounceParams) -> "VipsAnnounced"
     SERVICE_ADD "service.add" ServiceAdd(ServiceAddParams) -> "{}"
     SERVICE_REMOVE "service.remove" ServiceRemove(NameParams) -> "{}"
+    /// Examines on this node what `service.add` would add. Changes nothing.
+    SERVICE_CHECK "service.check" ServiceCheck(ServiceAddParams) -> "ServiceChecked"
     /// Forgets the failures of a service, which is then tried again.
     SERVICE_CLEANUP "service.cleanup" ServiceCleanup(NameParams) -> "{}"
     /// Responds once the cluster has stored it. The status shows when the service has stopped.

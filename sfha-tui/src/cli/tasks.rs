@@ -429,6 +429,8 @@ pub enum ServiceTask {
         #[arg(long, value_name = t!("value-duration"), value_parser = values::duration,
               help = t!("arg-service-cut-off-timeout"))]
         cut_off_timeout: Option<Duration>,
+        #[arg(long, help = t!("arg-service-local-data"))]
+        local_data: bool,
         #[arg(long = "parameter", value_name = format!("{}=…", t!("value-name")), value_parser = values::pair,
               help = t!("arg-service-parameter"))]
         parameters: Vec<(String, String)>,

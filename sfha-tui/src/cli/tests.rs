@@ -136,6 +136,7 @@ fn services_are_read_with_their_settings() {
         start_timeout: Some(Duration::from_secs(120)),
         stop_timeout: Some(Duration::from_secs(90)),
         cut_off_timeout: Some(Duration::from_secs(3)),
+        local_data: false,
         parameters: Vec::new(),
     };
     assert_eq!(task, expected);

@@ -1,12 +1,13 @@
 //! Finds what an operator should know first about a cluster.
 
+use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
 
 use jiff::Timestamp;
 use sfha_core::state::mesh::MTU;
 use sfha_proto::config::FileState;
 use sfha_proto::fencing::{FencingPhase, FencingSummary};
-use sfha_proto::readiness::Obstacle;
+use sfha_proto::readiness::{NotReady, Obstacle};
 use sfha_proto::safety::SinglePointCause;
 use sfha_proto::status::{ClusterStatus, DiskFault, MissingVote, Phase, ServiceState, VipState};
 
@@ -326,9 +327,22 @@ fn others(status: &ClusterStatus, found: &mut Vec<Concern>) {
     fencing(&status.fencing, found);
 }
 
+/// The status in which a node is ready although a takeover would leave data behind.
+pub fn ignoring_local_data(status: &ClusterStatus) -> Cow<'_, ClusterStatus> {
+    let is_it = |found: &NotReady| found.reason == Obstacle::LocalData;
+    let mut status = Cow::Borrowed(status);
+    if status.services.iter().flat_map(|it| &it.not_ready).any(is_it) {
+        for service in &mut status.to_mut().services {
+            service.ready_on.extend(service.not_ready.extract_if(.., |it| is_it(it)).map(|it| it.node));
+        }
+    }
+    status
+}
+
 /// What serves now, and would not survive a failure.
 fn next_failure(status: &ClusterStatus, found: &mut Vec<Concern>) {
-    let points = status.assess_safety().single_points;
+    // Such a project does fail over, and has a concern of its own.
+    let points = ignoring_local_data(status).assess_safety().single_points;
     for point in &points {
         push(found, &About::Node(point.node.clone()), Tone::Warn, words::readiness::single_point(point));
     }
@@ -339,6 +353,7 @@ fn next_failure(status: &ClusterStatus, found: &mut Vec<Concern>) {
             Obstacle::NoLink
             | Obstacle::NoGateway
             | Obstacle::NoGuard
+            | Obstacle::LocalData
             | Obstacle::OtherSettings
             | Obstacle::TooFewNodes => true,
             // These have concerns of their own.

@@ -73,8 +73,10 @@ pub static KEYS: LazyLock<Table<Item>> = LazyLock::new(|| {
         Row::custom("name", Kind::Name).required().writes(|it| Some(Written::text(&it.name))),
         Row::field("type", choice(RUNNERS), |it| &mut it.runner).always_written().reads(
             |it, fields, reader| match it.runner {
-                Runner::Systemd => not_for("systemd", &["agent", "parameters", "folder"], fields, reader),
-                Runner::Ocf => not_for("ocf", &["unit", "folder"], fields, reader),
+                Runner::Systemd => {
+                    not_for("systemd", &["agent", "parameters", "folder", "local_data"], fields, reader)
+                }
+                Runner::Ocf => not_for("ocf", &["unit", "folder", "local_data"], fields, reader),
                 Runner::Compose => not_for("compose", &["unit", "agent", "parameters"], fields, reader),
             },
         ),
@@ -98,6 +100,8 @@ pub static KEYS: LazyLock<Table<Item>> = LazyLock::new(|| {
             .read_if(|it| it.runner == Runner::Compose)
             .reads(|it, fields, reader| it.service.unit = compose_unit(fields, reader).unwrap_or_default())
             .writes(|it| compose::folder_of(&it.service.unit).map(|folder| Written::text(&folder))),
+        Row::field("local_data", flag(), |it| &mut it.service.local_data)
+            .read_if(|it| it.runner == Runner::Compose),
         Row::field("standby_unit", unit().optional(), |it| &mut it.service.standby_unit),
         Row::field(
             "replicas",

@@ -19,6 +19,8 @@ pub struct Condition {
     pub narrow_paths: BTreeMap<String, u32>,
     /// What it lacks for a Compose project, by service: the reason, and what that is about.
     pub lacks: BTreeMap<String, (Obstacle, Option<String>)>,
+    /// The volumes and folders that a Compose project would leave behind on this node, by service.
+    pub local_data: BTreeMap<String, Vec<String>>,
     /// The services that it holds in maintenance, and whose unit is down. The core finds them itself.
     pub stopped: BTreeSet<String>,
     /// Why OCF agents could not start their services, in their words. The core keeps them itself.

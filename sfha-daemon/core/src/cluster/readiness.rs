@@ -119,6 +119,7 @@ impl Cluster {
             for service in services.iter_mut() {
                 let found = general.clone().or_else(|| self.service_obstacle(&service.name, node.id));
                 let found = excluded(&service.name).or(found).or_else(|| of_services.clone());
+                let found = found.or_else(|| self.data_left_behind(&service.name, node.id));
                 note(found, &mut service.ready_on, &mut service.not_ready);
             }
         }
@@ -165,5 +166,12 @@ impl Cluster {
         } else {
             self.ledger.is_unable(name, node).then(|| (Obstacle::Failed, Some(name.to_owned())))
         }
+    }
+
+    /// What a takeover by that node would leave behind. Only the holder knows: a share may be mounted there alone.
+    fn data_left_behind(&self, name: &str, node: NodeId) -> Found {
+        self.state.services.get(name).filter(|service| !service.local_data)?;
+        let holder = self.ledger.holder(name).filter(|holder| *holder != node)?;
+        Some((Obstacle::LocalData, Some(self.condition_of(holder)?.local_data.get(name)?.join(", "))))
     }
 }

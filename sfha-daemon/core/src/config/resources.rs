@@ -232,6 +232,9 @@ pub struct Service {
     /// Its unit runs on all its nodes, each with a copy of the data.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub replicas: Option<Box<Replicas>>,
+    /// Of a Compose project: each node has its own volumes and folders, and that is meant.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub local_data: bool,
     /// Preferred nodes, best first; the others follow by priority and id.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub prefer: Vec<String>,
@@ -306,6 +309,7 @@ impl Service {
             parameters: BTreeMap::new(),
             standby_unit: None,
             replicas: None,
+            local_data: false,
             prefer: Vec::new(),
             only: Vec::new(),
             critical: false,

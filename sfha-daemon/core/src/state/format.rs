@@ -44,11 +44,14 @@ const COMPOSE_FORMAT: u32 = 3;
 /// The format of a state with a replicated service.
 const REPLICAS_FORMAT: u32 = 3;
 
+/// The format of a state with `local_data`, from 0.4.0.
+const LOCAL_DATA_FORMAT: u32 = 4;
+
 /// A node that reads this format knows that a restored disk does not count at once.
 pub const RESTORED_FORMAT: u32 = 4;
 
 /// The newest format that this version reads.
-pub const NEWEST_STATE_FORMAT: u32 = 4;
+pub const NEWEST_STATE_FORMAT: u32 = LOCAL_DATA_FORMAT;
 
 /// Whether that version of sfha is older than 0.3.0.
 #[must_use]
@@ -96,6 +99,9 @@ impl ClusterState {
     }
 
     fn format_of_settings(&self) -> u32 {
+        if self.services.values().any(|service| service.local_data) {
+            return LOCAL_DATA_FORMAT;
+        }
         if self.vips.values().any(|vip| is_new_provider(vip.via, &vip.via_options))
             || self.providers.iter().any(|(via, provider)| is_new_provider(*via, &provider.options))
         {
@@ -168,6 +174,7 @@ fn is_extended_service(service: &Service) -> bool {
         parameters,
         standby_unit,
         replicas: _,
+        local_data: _,
         prefer: _,
         only: _,
         critical: _,

@@ -62,12 +62,17 @@ impl Model {
         self.document["services"].get(name).is_some()
     }
 
-    fn services(&self) -> impl Iterator<Item = &Value> {
-        self.document["services"].as_object().into_iter().flat_map(Map::values)
+    pub fn services(&self) -> impl Iterator<Item = (&String, &Value)> {
+        self.document["services"].as_object().into_iter().flatten()
+    }
+
+    /// An entry of the project's `volumes:`.
+    pub fn volume(&self, name: &str) -> &Value {
+        &self.document["volumes"][name]
     }
 
     pub fn images(&self) -> Vec<String> {
-        self.services().filter_map(|service| service["image"].as_str().map(str::to_owned)).collect()
+        self.services().filter_map(|(_, service)| service["image"].as_str().map(str::to_owned)).collect()
     }
 
     /// Whether a container of that service may end, as a migration does: Docker would not start it again.

@@ -1,4 +1,4 @@
-//! What this node lacks to start each Compose project.
+//! What this node lacks to start each Compose project, and what a project would leave behind here.
 
 use std::collections::BTreeMap;
 use std::fs;
@@ -10,9 +10,9 @@ use sfha_proto::readiness::Obstacle;
 use tokio::sync::watch;
 use tokio::time::Instant;
 
-use super::Project;
 use super::model::Model;
 use super::namesakes::Namesakes;
+use super::{Project, local_data};
 use crate::io::docker;
 
 const INTERVAL: Duration = Duration::from_secs(3);
@@ -23,7 +23,13 @@ const READ_INTERVAL: Duration = Duration::from_secs(600);
 const RETRY_INTERVAL: Duration = Duration::from_secs(60);
 
 /// By service.
-pub type Lacks = BTreeMap<String, Lack>;
+#[derive(Debug, Clone, Default)]
+pub struct Findings {
+    /// What keeps it from starting here.
+    pub lacks: BTreeMap<String, Lack>,
+    /// Only where the operator has not said that it is meant.
+    pub local_data: BTreeMap<String, Vec<String>>,
+}
 
 /// A reason, and what it is about.
 type Lack = (Obstacle, Option<String>);
@@ -37,7 +43,10 @@ struct Read {
 }
 
 /// Runs until the event loop has ended.
-pub async fn watch_lacks(mut states: watch::Receiver<Arc<ClusterState>>, lacks: watch::Sender<Lacks>) {
+pub async fn watch_projects(
+    mut states: watch::Receiver<Arc<ClusterState>>,
+    findings: watch::Sender<Findings>,
+) {
     let mut known = BTreeMap::new();
     loop {
         let state = Arc::clone(&states.borrow_and_update());
@@ -45,13 +54,22 @@ pub async fn watch_lacks(mut states: watch::Receiver<Arc<ClusterState>>, lacks: 
             state.services.iter().filter_map(|(name, it)| Some((name, Project::of(&it.unit)?))).collect();
         known.retain(|known, _| projects.iter().any(|(_, project)| project.folder == *known));
         let has_docker = !projects.is_empty() && docker::ping().await.is_ok();
-        let mut found = Lacks::new();
+        let mut found = Findings::default();
         for (name, project) in &projects {
             let lack =
                 if has_docker { lack(project, &mut known).await } else { Some((Obstacle::NoDocker, None)) };
-            found.extend(lack.map(|lack| ((*name).clone(), lack)));
+            found.lacks.extend(lack.map(|lack| ((*name).clone(), lack)));
+            let is_meant = state.services.get(*name).is_some_and(|it| it.local_data);
+            if let Some(model) = known
+                .get(&project.folder)
+                .and_then(|read| read.model.as_ref())
+                .filter(|_| has_docker && !is_meant)
+            {
+                found.local_data.insert((*name).clone(), local_data::find(model).await);
+            }
         }
-        lacks.send_replace(found);
+        found.local_data.retain(|_, data| !data.is_empty());
+        findings.send_replace(found);
         tokio::select! {
             changed = states.changed() => if changed.is_err() { return },
             () = tokio::time::sleep(INTERVAL), if !projects.is_empty() => {}

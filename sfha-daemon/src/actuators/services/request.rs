@@ -7,22 +7,26 @@ use sfha_core::config::{compose, ocf};
 use sfha_core::refusal::invalid;
 use sfha_core::state::Node;
 use sfha_core::unit;
-use sfha_proto::message::ServiceAddParams;
+use sfha_proto::message::{ServiceAddParams, ServiceChecked};
 use sfha_proto::{ErrorCode, Failure};
 
 use crate::actuators::compose::Project;
 use crate::actuators::driver;
 use crate::actuators::ocf::Described;
 
-/// The command of a `service.add` request. An OCF agent of this node checks its parameters, and suggests the timeouts.
+/// The command of a `service.add` request, and what was found. An OCF agent of this node checks its parameters, and suggests the timeouts.
 ///
 /// # Errors
 /// `invalid-parameter` for an impossible unit name, or as [`Described::new`] and [`Described::check`]. The core checks
 /// the rest.
-pub async fn add(mut params: ServiceAddParams, here: &Node) -> Result<Command, Failure> {
+pub async fn add(mut params: ServiceAddParams, here: &Node) -> Result<(Command, ServiceChecked), Failure> {
+    if params.local_data && !params.unit.starts_with(compose::PREFIX) {
+        return Err(invalid("unit", &params.unit, "local-data"));
+    }
+    let mut found = ServiceChecked::default();
     let replicas = take_over_database(&mut params, here).await?;
     let (unit, described) = match (params.unit.strip_prefix(compose::PREFIX), ocf::agent_name(&params.unit)) {
-        (Some(folder), _) => (project_unit(folder).await?, None),
+        (Some(folder), _) => (project_unit(folder, &mut found).await?, None),
         (_, Some(agent)) => (ocf::unit(agent, &params.name), Some(Described::new(agent).await?)),
         _ => (unit::whole_name(&params.unit).ok_or_else(|| invalid("unit", &params.unit, "unit"))?, None),
     };
@@ -39,6 +43,7 @@ pub async fn add(mut params: ServiceAddParams, here: &Node) -> Result<Command, F
     let standby =
         |text: String| unit::whole_name(&text).ok_or_else(|| invalid("standby_unit", &text, "unit"));
     service.standby_unit = params.standby_unit.map(standby).transpose()?;
+    service.local_data = params.local_data;
     service.prefer = params.prefer;
     service.only = params.only;
     service.with = params.with;
@@ -47,7 +52,7 @@ pub async fn add(mut params: ServiceAddParams, here: &Node) -> Result<Command, F
     service.start_timeout_ms = params.start_timeout_ms.unwrap_or(service.start_timeout_ms);
     service.stop_timeout_ms = params.stop_timeout_ms.unwrap_or(service.stop_timeout_ms);
     service.cut_off_timeout_ms = params.cut_off_timeout_ms.unwrap_or(service.cut_off_timeout_ms);
-    Ok(Command::AddService { name: params.name, service: Box::new(service), check })
+    Ok((Command::AddService { name: params.name, service: Box::new(service), check }, found))
 }
 
 /// For `postgresql:` and `redis:`: checks the server on this node, and puts its unit into the parameters.
@@ -67,9 +72,11 @@ async fn take_over_database(params: &mut ServiceAddParams, here: &Node) -> Resul
     Ok(Some(replicas))
 }
 
-async fn project_unit(folder: &str) -> Result<String, Failure> {
+async fn project_unit(folder: &str, found: &mut ServiceChecked) -> Result<String, Failure> {
     let unit = compose::unit(folder).ok_or_else(|| invalid("folder", folder, "project-path"))?;
-    Project::of(&unit).ok_or_else(|| invalid("folder", folder, "project"))?.check().await?;
+    let project = Project::of(&unit).ok_or_else(|| invalid("folder", folder, "project"))?;
+    found.local_data = project.check().await?;
+    found.writable_by_others = project.writable_by_others().map(|path| path.display().to_string());
     Ok(unit)
 }
 
@@ -78,7 +85,7 @@ mod tests {
     use super::*;
 
     async fn add(params: ServiceAddParams) -> Result<Command, Failure> {
-        super::add(params, &Node::new("node1", [10, 100, 0, 1].into())).await
+        super::add(params, &Node::new("node1", [10, 100, 0, 1].into())).await.map(|(command, _)| command)
     }
 
     #[tokio::test]

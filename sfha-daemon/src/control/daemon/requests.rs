@@ -93,6 +93,7 @@ impl Daemon {
             }
             Request::VipAnnounce(params) => self.on_cluster(params, cluster::announce_vips).await,
             Request::ServiceAdd(params) => self.on_cluster(params, cluster::add_service).await,
+            Request::ServiceCheck(params) => self.on_cluster(params, cluster::check_service).await,
             Request::ServiceRebuild(params) => {
                 self.propose(params, |runtime, it| cluster::change_copy(runtime, it, CopyCommand::Replace))
                     .await

@@ -110,12 +110,12 @@ impl Runtime {
         let links = start_background(&api, &systemd, alerts, device_seen, &mut tasks);
         tasks.spawn(boot::disable_new_units(systemd.clone(), core.clone(), progress.is_some()));
         let mesh = api.mesh.as_ref().map(MeshHandle::watch);
-        let (found_lacks, lacks) = watch::channel(compose::Lacks::new());
-        tasks.spawn(compose::watch_lacks(core.watch_state(), found_lacks));
+        let (found, projects) = watch::channel(compose::Findings::default());
+        tasks.spawn(compose::watch_projects(core.watch_state(), found));
         tasks.spawn(condition::report(
             core.clone(),
             leases,
-            lacks,
+            projects,
             node.paths.lib().to_owned(),
             mesh.clone(),
         ));

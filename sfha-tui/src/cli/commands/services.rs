@@ -6,15 +6,17 @@ use serde_json::Value;
 use sfha_core::config::compose;
 use sfha_core::config::replicas::Driver;
 use sfha_core::state::FIRST_PROGRAM;
+use sfha_proto::ErrorCode;
 use sfha_proto::documents::{self, Services, versioned};
-use sfha_proto::message::{NameParams, ServiceAddParams, method};
+use sfha_proto::message::{NameParams, ServiceAddParams, ServiceChecked, method};
 use sfha_proto::replication::CopyParams;
 use sfha_proto::status::ServiceStatus;
 
 use super::{CHANGE_TIMEOUT, ask, call, change, check_only, copies, show, start, status};
 use crate::cli::{Global, ServiceTask, spelling};
 use crate::client::Connection;
-use crate::text::paint::Paint;
+use crate::text::escape::visible;
+use crate::text::paint::{self, Paint};
 use crate::text::problem::Problem;
 use crate::text::t;
 use crate::text::words::{self, Tone};
@@ -39,6 +41,7 @@ pub async fn run(global: &Global, task: ServiceTask) -> Result<(), Problem> {
             start_timeout,
             stop_timeout,
             cut_off_timeout,
+            local_data,
             parameters,
         } => {
             let (name, unit) = spelling::service(name, unit);
@@ -65,6 +68,7 @@ pub async fn run(global: &Global, task: ServiceTask) -> Result<(), Problem> {
                 parameters: parameters.into_iter().collect(),
                 standby_unit,
                 replace_copies: driver.is_some(),
+                local_data,
             };
             add(global, &params, driver).await
         }
@@ -99,6 +103,8 @@ pub async fn run(global: &Global, task: ServiceTask) -> Result<(), Problem> {
 async fn add(global: &Global, params: &ServiceAddParams, driver: Option<Driver>) -> Result<(), Problem> {
     if let Some(driver) = &driver {
         copies::confirm_takeover(global, params, driver).await?;
+    } else if params.unit.starts_with(compose::PREFIX) || params.local_data {
+        warn(global, params).await?;
     }
     let _: Value = call(global, method::SERVICE_ADD, params, CHANGE_TIMEOUT).await?;
     let (status, first) = start::wait(global, &params.name).await?;
@@ -109,6 +115,30 @@ async fn add(global: &Global, params: &ServiceAddParams, driver: Option<Driver>)
     };
     let done = t!("done-service-added", name = params.name.as_str(), unit = params.unit.as_str());
     show(global, &documents::done(), |_, _| format!("{done}\n{first}{more}"))
+}
+
+/// Names the data that the service would lose or leave behind. Scripts get it, too, on the error output.
+pub async fn warn(global: &Global, params: &ServiceAddParams) -> Result<(), Problem> {
+    let found: ServiceChecked = match call(global, method::SERVICE_CHECK, params, CHANGE_TIMEOUT).await {
+        Err(problem) if problem.is(ErrorCode::UnknownMethod) && params.local_data => {
+            let (text, next) = (t!("daemon-outdated", option = "--local-data"), t!("daemon-restart"));
+            return Err(Problem::local("daemon-outdated", 1, text, Some(next)));
+        }
+        Err(problem) if problem.is(ErrorCode::UnknownMethod) => return Ok(()),
+        found => found?,
+    };
+    let listed = |names: &[String]| (!names.is_empty()).then(|| visible(&names.join(", ")));
+    let warnings = [
+        listed(&found.local_data).map(|names| match params.local_data {
+            true => t!("plan-local-data-meant", names = names),
+            false => t!("plan-local-data", names = names),
+        }),
+        found.writable_by_others.map(|path| t!("plan-writable", path = visible(&path))),
+    ];
+    for text in warnings.into_iter().flatten() {
+        paint::err(&format!("{} {text}", Paint::stderr().mark(Tone::Warn)));
+    }
+    Ok(())
 }
 
 async fn start_by(global: &Global, method: &'static str, name: String) -> Result<(), Problem> {

@@ -43,7 +43,8 @@ fn concerns(mut status: ClusterStatus, mixed_versions: bool) -> Vec<String> {
     if mixed_versions {
         status.nodes.iter_mut().for_each(|node| node.program = None);
     }
-    assess::concerns(&status).into_iter().map(|concern| concern.text).collect()
+    // Only the operator can settle this, and scripts that add such a project or upgrade its nodes have to go on.
+    assess::concerns(&assess::ignoring_local_data(&status)).into_iter().map(|concern| concern.text).collect()
 }
 
 #[cfg(test)]

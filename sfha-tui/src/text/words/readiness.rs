@@ -6,6 +6,7 @@ use sfha_proto::readiness::{Obstacle, Readiness};
 use sfha_proto::safety::{SinglePoint, SinglePointCause};
 
 use super::{Tone, some_of};
+use crate::text::escape::visible;
 use crate::text::t;
 
 /// Most names in one sentence.
@@ -32,6 +33,7 @@ pub fn why(reason: &Obstacle, name: Option<&str>) -> String {
         Obstacle::NoProject => t!("lacks-project", name = subject),
         Obstacle::NoImage => t!("lacks-image", name = subject),
         Obstacle::NameTaken => t!("lacks-name", name = subject),
+        Obstacle::LocalData => t!("lacks-data", name = visible(subject)),
         Obstacle::NotInSync => t!("lacks-copy"),
         Obstacle::OtherSettings => t!("lacks-settings"),
         Obstacle::TooFewNodes => t!("lacks-nodes"),
@@ -63,7 +65,18 @@ impl Hindered<'_> {
     pub fn text(&self) -> String {
         let [nodes, names] = [&self.nodes, &self.resources]
             .map(|all| some_of(all.iter().map(|name| (*name).to_owned()).collect(), MAX_NAMES));
-        t!("not-ready", nodes = nodes, names = names, why = why(self.reason, self.name))
+        match self.reason {
+            // It does take over.
+            Obstacle::LocalData => {
+                t!(
+                    "not-ready-data",
+                    nodes = nodes,
+                    names = names,
+                    data = visible(self.name.unwrap_or_default())
+                )
+            }
+            _ => t!("not-ready", nodes = nodes, names = names, why = why(self.reason, self.name)),
+        }
     }
 
     /// With the remedy.

@@ -1,0 +1,197 @@
+//! The volumes and folders that a project writes to, and that stay on its node when it moves.
+
+use std::collections::BTreeSet;
+use std::fs;
+use std::path::{Path, PathBuf};
+
+use serde_json::Value;
+
+use super::model::Model;
+use crate::io::docker;
+
+/// Types of file systems that other nodes can have, too, and those that keep nothing.
+const NOT_LOCAL: [&str; 17] = [
+    "nfs",
+    "nfs4",
+    "cifs",
+    "smb3",
+    "ceph",
+    "glusterfs",
+    "gfs2",
+    "ocfs2",
+    "lustre",
+    "virtiofs",
+    "9p",
+    "autofs",
+    "tmpfs",
+    "fuse.glusterfs",
+    "fuse.ceph-fuse",
+    "fuse.juicefs",
+    "fuse.sshfs",
+];
+
+/// Devices that are replicated, or on the network.
+const SHARED_DEVICES: [&str; 2] = ["/dev/drbd", "/dev/rbd"];
+
+/// What projects mount to reach their host, not to keep data.
+const OF_THE_HOST: [&str; 8] =
+    ["/dev", "/proc", "/sys", "/run", "/var/run", "/lib/modules", "/etc/localtime", "/etc/timezone"];
+
+/// An entry of a service's `volumes:`.
+#[derive(Debug, PartialEq, Eq)]
+struct Mount<'a> {
+    /// A path or the name of a volume; `None` for an anonymous volume.
+    source: Option<&'a str>,
+    target: &'a str,
+    is_written: bool,
+}
+
+impl<'a> Mount<'a> {
+    /// Version 1 of Compose keeps the short form.
+    fn read(entry: &'a Value) -> Option<Self> {
+        if let Some(text) = entry.as_str() {
+            let parts: Vec<&str> = text.split(':').collect();
+            let is_written = parts.get(2).is_none_or(|options| !options.split(',').any(|it| it == "ro"));
+            let source = parts.first().copied().filter(|_| parts.len() > 1);
+            return Some(Self { source, target: parts.get(1).or(parts.first())?, is_written });
+        }
+        let is_written = entry["read_only"] != true && (entry["type"] == "bind" || entry["type"] == "volume");
+        Some(Self { source: entry["source"].as_str(), target: entry["target"].as_str()?, is_written })
+    }
+}
+
+/// Paths of folders and files, names of volumes, and `SERVICE:PATH` for anonymous volumes.
+pub async fn find(model: &Model) -> Vec<String> {
+    let (mut found, mut folders) = (BTreeSet::new(), BTreeSet::new());
+    for (name, service) in model.services() {
+        let mounts: Vec<Mount<'_>> = list(&service["volumes"]).filter_map(Mount::read).collect();
+        for mount in mounts.iter().filter(|mount| mount.is_written) {
+            match mount.source {
+                None => drop(found.insert(format!("{name}:{}", mount.target))),
+                Some(path) if path.starts_with('/') => drop(folders.insert(path.to_owned())),
+                Some(volume) => match storage(model.volume(volume), volume).await {
+                    Storage::Docker => drop(found.insert(volume.to_owned())),
+                    Storage::Folder(path) => drop(folders.insert(path)),
+                    Storage::Elsewhere => {}
+                },
+            }
+        }
+        let in_memory = list(&service["tmpfs"]).filter_map(|it| it.as_str()?.split(':').next());
+        let covered: Vec<&Path> = mounts.iter().map(|it| it.target).chain(in_memory).map(Path::new).collect();
+        let Some(image) = service["image"].as_str() else { continue };
+        let declared = docker::volumes_of_image(image).await.unwrap_or_default().into_iter();
+        found.extend(
+            declared.filter(|it| !covered.contains(&Path::new(it))).map(|path| format!("{name}:{path}")),
+        );
+    }
+    let local = tokio::task::spawn_blocking(move || {
+        let mounts = String::from_utf8_lossy(&fs::read("/proc/self/mounts").unwrap_or_default()).into_owned();
+        // First as it is written: a share that does not answer would block.
+        let is_here = |path: &String| {
+            is_local(path.as_ref(), &mounts)
+                && is_local(&fs::canonicalize(path).unwrap_or_else(|_| path.into()), &mounts)
+        };
+        folders.into_iter().filter(is_here).collect::<Vec<_>>()
+    });
+    found.into_iter().chain(local.await.unwrap_or_default()).collect()
+}
+
+/// A single value counts as a list.
+fn list(value: &Value) -> impl Iterator<Item = &Value> {
+    value.as_array().map_or(std::slice::from_ref(value), Vec::as_slice).iter()
+}
+
+#[derive(Debug, PartialEq, Eq)]
+enum Storage {
+    /// In Docker's own folder.
+    Docker,
+    Folder(String),
+    Elsewhere,
+}
+
+/// Docker keeps a volume as it was created, whatever the file says by now.
+async fn storage(declared: &Value, key: &str) -> Storage {
+    let existing = docker::volume(declared["name"].as_str().unwrap_or(key)).await.ok().flatten();
+    match existing.filter(|_| declared["name"].is_string() || declared["external"] == true) {
+        Some(volume) => storage_of(&volume["Driver"], &volume["Options"]),
+        None => storage_of(&declared["driver"], &declared["driver_opts"]),
+    }
+}
+
+fn storage_of(driver: &Value, options: &Value) -> Storage {
+    let option = |name: &str| options[name].as_str().unwrap_or_default();
+    if driver.as_str().is_some_and(|driver| driver != "local")
+        || !is_local_kind(option("device"), option("type"))
+    {
+        Storage::Elsewhere
+    } else if option("o").contains("bind") {
+        Storage::Folder(option("device").to_owned())
+    } else {
+        Storage::Docker
+    }
+}
+
+fn is_local_kind(device: &str, kind: &str) -> bool {
+    !NOT_LOCAL.contains(&kind) && !SHARED_DEVICES.iter().any(|start| device.starts_with(start))
+}
+
+/// `mounts` is the text of `/proc/self/mounts`.
+fn is_local(path: &Path, mounts: &str) -> bool {
+    let containing = mounts.lines().filter_map(|line| {
+        let mut fields = line.split(' ');
+        let (device, point, kind) =
+            (fields.next()?, PathBuf::from(fields.next()?.replace("\\040", " ")), fields.next()?);
+        path.starts_with(&point).then(|| (point.components().count(), is_local_kind(device, kind)))
+    });
+    // Of several on one folder, the last one counts.
+    let innermost = containing.max_by_key(|(depth, _)| *depth);
+    innermost.is_none_or(|(_, is_local)| is_local) && !OF_THE_HOST.iter().any(|start| path.starts_with(start))
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    #[test]
+    fn both_forms_of_a_mount_are_read() {
+        for (entry, source, is_written) in [
+            (json!("/srv/a:/t:rw"), Some("/srv/a"), true),
+            (json!("db:/t"), Some("db"), true),
+            (json!("/srv/a:/t:z,ro"), Some("/srv/a"), false),
+            (json!("/t"), None, true),
+            (json!({"type": "volume", "target": "/t"}), None, true),
+            (json!({"type": "bind", "source": "/a", "target": "/t", "read_only": true}), Some("/a"), false),
+            (json!({"type": "tmpfs", "target": "/t"}), None, false),
+        ] {
+            assert_eq!(Mount::read(&entry), Some(Mount { source, target: "/t", is_written }), "{entry}");
+        }
+    }
+
+    #[test]
+    fn a_volume_is_local_unless_its_driver_or_its_options_put_it_elsewhere() {
+        for (driver, options, expected) in [
+            (json!(null), json!(null), Storage::Docker),
+            (json!("rclone"), json!(null), Storage::Elsewhere),
+            (json!("local"), json!({"type": "nfs", "device": ":/a"}), Storage::Elsewhere),
+            (json!(null), json!({"type": "none", "o": "bind", "device": "/a"}), Storage::Folder("/a".into())),
+        ] {
+            assert_eq!(storage_of(&driver, &options), expected, "{driver} {options}");
+        }
+    }
+
+    #[test]
+    fn a_folder_is_local_unless_a_share_is_mounted_there() {
+        let mounts = "/dev/sda1 / ext4 rw\nnas:/a /mnt/my\\040nas nfs4 rw\n/dev/drbd0 /srv/drbd xfs rw\n/dev/sdb /srv/drbd/own ext4 rw";
+        for (path, expected) in [
+            ("/mnt/my nas/wiki", false),
+            ("/mnt/my nas2", true),
+            ("/srv/drbd", false),
+            ("/srv/drbd/own/a", true),
+            ("/var/run/docker.sock", false),
+        ] {
+            assert_eq!(is_local(path.as_ref(), mounts), expected, "{path}");
+        }
+    }
+}
