@@ -3019,6 +3019,8 @@ plan-database = { $unit } on { $node } becomes the primary. It restarts once; fr
 plan-postgresql = It will listen on all addresses, and get the role sfha_replication, lines in pg_hba.conf and the file conf.d/zz-sfha.conf. The other nodes get its configuration.
 plan-redis = Its replication is asynchronous: a failure can lose the last writes.
 plan-copies = On { $nodes }, { $unit } is stopped and replaced by a copy. The data there is moved aside (*.sfha-old-DATE), now and whenever a new copy is needed.
+plan-unlogged = These unlogged tables will be emptied, now and at each restart or move: { $names }
+    To keep one, first run: ALTER TABLE … SET LOGGED
 plan-local-data = This data stays on one node, so a takeover would start without it: { $names }
     Put it on shared storage. If that is meant, use --local-data, or “local_data: true” in config.yml.
 plan-local-data-meant = Each node has its own: { $names }

@@ -3034,6 +3034,8 @@ plan-database = { $unit } sur { $node } devient le primaire. Il redémarre une f
 plan-postgresql = Il écoutera sur toutes les adresses et recevra le rôle sfha_replication, des lignes dans pg_hba.conf et le fichier conf.d/zz-sfha.conf. Sa configuration sera copiée sur les autres nœuds.
 plan-redis = Sa réplication est asynchrone : une panne peut faire perdre les dernières écritures.
 plan-copies = Sur { $nodes }, { $unit } est arrêté et remplacé par une copie. Les données en place sont mises de côté (*.sfha-old-DATE), maintenant et à chaque nouvelle copie.
+plan-unlogged = Ces tables non journalisées seront vidées, maintenant et à chaque redémarrage ou bascule : { $names }
+    Pour en conserver une, lancez d’abord : ALTER TABLE … SET LOGGED
 plan-local-data = Ces données restent sur un seul nœud ; une reprise se ferait sans elles : { $names }
     Placez-les sur un stockage partagé. Si c’est voulu : --local-data, ou local_data à true dans config.yml.
 plan-local-data-meant = Données propres à chaque nœud : { $names }

@@ -19,6 +19,9 @@ pub const OUTDATED: u8 = 3;
 /// Exit status of `follow`: this node has other data.
 pub const FOREIGN: u8 = 4;
 
+/// Begins a line of `check` that names a table which each start empties.
+pub const UNLOGGED: &str = "unlogged ";
+
 const DONE: u8 = 0;
 
 /// What a driver is to do. An operator's own only gets the first four.

@@ -5,6 +5,7 @@ mod lead;
 mod rebuild;
 mod server;
 mod settings;
+mod unlogged;
 
 use std::fs;
 use std::os::unix::fs::MetadataExt as _;
@@ -108,6 +109,7 @@ impl Server<'_> {
         ensure!(is_safe == "t", DriverProblem::UnsafeSettings);
         let has_usual_files = self.reads_conf_d()? && self.config.join("pg_hba.conf") == hba_file;
         ensure!(is_overridden == "f" && has_usual_files, DriverProblem::Overridden);
+        self.print_unlogged_tables()?;
         Ok(port)
     }
 

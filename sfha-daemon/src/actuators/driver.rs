@@ -18,7 +18,7 @@ use sfha_core::config::replicas::{Driver as Kind, Replicas};
 use sfha_core::config::resources::Service;
 use sfha_core::driver::{Answer, Context, Position};
 use sfha_core::state::secrets::replication_password;
-use sfha_drivers::{FOREIGN, OUTDATED, Verb};
+use sfha_drivers::{FOREIGN, OUTDATED, UNLOGGED, Verb};
 use sfha_proto::replication::DriverProblem;
 use tokio::io::{AsyncBufReadExt as _, BufReader};
 use tokio::net::UnixStream;
@@ -143,24 +143,34 @@ impl Driver {
     }
 }
 
-/// Has a built-in driver check the server of this node. Returns the options that it has found.
+/// What `check` has found.
+pub struct Checked {
+    /// For the options of the service.
+    pub options: BTreeMap<String, String>,
+    /// Each start empties them.
+    pub unlogged_tables: Vec<String>,
+}
+
+/// Has a built-in driver check the server of this node.
 ///
 /// # Errors
 /// Why it cannot be taken over.
-pub async fn check(
-    unit: &str,
-    replicas: &Replicas,
-    address: IpAddr,
-) -> Result<BTreeMap<String, String>, DriverProblem> {
+pub async fn check(unit: &str, replicas: &Replicas, address: IpAddr) -> Result<Checked, DriverProblem> {
     let program =
         program(Verb::Check, unit, replicas, &Context { address: Some(address), ..Context::default() });
     let ended = tokio::time::timeout(QUERY_TIMEOUT, program.run(&mut tokio::io::sink())).await;
     match ended.map_err(|_| DriverProblem::TimedOut)? {
-        Ended { status: Some(0), output, .. } => Ok(output
-            .split_once('=')
-            .map(|(name, value)| (name.to_owned(), value.to_owned()))
-            .into_iter()
-            .collect()),
+        Ended { status: Some(0), output, earlier, .. } => Ok(Checked {
+            options: output
+                .split_once('=')
+                .map(|(name, value)| (name.to_owned(), value.to_owned()))
+                .into_iter()
+                .collect(),
+            unlogged_tables: earlier
+                .iter()
+                .filter_map(|it| Some(it.strip_prefix(UNLOGGED)?.to_owned()))
+                .collect(),
+        }),
         Ended { complaint, .. } => Err(complaint.into()),
     }
 }

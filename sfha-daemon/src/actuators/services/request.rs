@@ -24,7 +24,7 @@ pub async fn add(mut params: ServiceAddParams, here: &Node) -> Result<(Command, 
         return Err(invalid("unit", &params.unit, "local-data"));
     }
     let mut found = ServiceChecked::default();
-    let replicas = take_over_database(&mut params, here).await?;
+    let replicas = take_over_database(&mut params, here, &mut found).await?;
     let (unit, described) = match (params.unit.strip_prefix(compose::PREFIX), ocf::agent_name(&params.unit)) {
         (Some(folder), _) => (project_unit(folder, &mut found).await?, None),
         (_, Some(agent)) => (ocf::unit(agent, &params.name), Some(Described::new(agent).await?)),
@@ -56,7 +56,11 @@ pub async fn add(mut params: ServiceAddParams, here: &Node) -> Result<(Command, 
 }
 
 /// For `postgresql:` and `redis:`: checks the server on this node, and puts its unit into the parameters.
-async fn take_over_database(params: &mut ServiceAddParams, here: &Node) -> Result<Option<Replicas>, Failure> {
+async fn take_over_database(
+    params: &mut ServiceAddParams,
+    here: &Node,
+    found: &mut ServiceChecked,
+) -> Result<Option<Replicas>, Failure> {
     let Some((driver, unit)) = Driver::with_unit(&params.unit) else { return Ok(None) };
     if !params.replace_copies {
         return Err(invalid("unit", &params.unit, "needs-consent"));
@@ -64,10 +68,11 @@ async fn take_over_database(params: &mut ServiceAddParams, here: &Node) -> Resul
     let (source, options) = (Some(here.name.clone()), std::mem::take(&mut params.parameters));
     let mut replicas = Replicas { source, options, ..Replicas::new(driver) };
     replicas.check(&Service::new(&unit))?;
-    let found = driver::check(&unit, &replicas, here.address).await.map_err(|problem| {
+    let checked = driver::check(&unit, &replicas, here.address).await.map_err(|problem| {
         Failure::new(ErrorCode::NotReplicable).with("name", unit.as_str()).with("problem", problem.as_str())
     })?;
-    replicas.options.extend(found);
+    replicas.options.extend(checked.options);
+    found.unlogged_tables = checked.unlogged_tables;
     params.unit = unit;
     Ok(Some(replicas))
 }

@@ -12,7 +12,7 @@ use sfha_proto::status::{ServiceState, ServiceStatus};
 use sfha_proto::{ErrorCode, Failure, SCHEMA, documents};
 use tokio::time::{Instant, sleep};
 
-use super::{CHANGE_TIMEOUT, ask, call, check_version, moves, show, status};
+use super::{CHANGE_TIMEOUT, ask, call, check_version, moves, services, show, status};
 use crate::cli::Global;
 use crate::text::paint::{self, Paint};
 use crate::text::problem::Problem;
@@ -50,6 +50,7 @@ pub async fn confirm_takeover(
             paint::err(&t!("plan-copies", unit = unit, nodes = others.join(", ")));
         }
     }
+    services::warn(global, params).await?;
     ask::destructive(global, &t!("ask-database"))
 }
 

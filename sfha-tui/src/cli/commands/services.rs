@@ -129,6 +129,7 @@ pub async fn warn(global: &Global, params: &ServiceAddParams) -> Result<(), Prob
     };
     let listed = |names: &[String]| (!names.is_empty()).then(|| visible(&names.join(", ")));
     let warnings = [
+        listed(&found.unlogged_tables).map(|names| t!("plan-unlogged", names = names)),
         listed(&found.local_data).map(|names| match params.local_data {
             true => t!("plan-local-data-meant", names = names),
             false => t!("plan-local-data", names = names),
