@@ -3,14 +3,13 @@
 
 use std::time::Duration;
 
-use serde_json::Value;
 use sfha_proto::readiness::Obstacle;
 use sfha_tests::cluster::{Cluster, MAX_WAIT, UnixSignal, install_in, now};
-use sfha_tests::lab::{Debian, Node, wait_until};
+use sfha_tests::lab::{Debian, LabOptions, Node, wait_until};
 use sfha_tests::pages::root;
 use sfha_tests::recipe;
 
-use crate::common::{lab_of, stays};
+use crate::common::{diagnosis, lab_of, stays};
 use crate::guard::{heartbeats, ran_on};
 use crate::recipes::{holder, moved, on_all, page_at, remove};
 
@@ -47,7 +46,7 @@ fn import(node: &Node, engine: &str) {
 }
 
 /// The lab has its own way to packages and images.
-fn follow(cluster: &Cluster, heading: &str) {
+pub fn follow(cluster: &Cluster, heading: &str) {
     let page = std::fs::read_to_string(root().join("docs/fr/conteneurs.md")).unwrap();
     let needs_network =
         |line: &&str| ["apt install ", "docker pull ", "podman pull "].iter().any(|it| line.starts_with(it));
@@ -58,7 +57,11 @@ fn follow(cluster: &Cluster, heading: &str) {
 
 /// The first two nodes have the packages. A third one only votes.
 fn prepared(debian: Debian, label: &str, nodes: usize, engine: &str, packages: &[&str]) -> Cluster {
-    let cluster = Cluster::formed_in(lab_of(debian, label).nodes(nodes)).unwrap();
+    prepared_in(lab_of(debian, label).nodes(nodes), debian, engine, packages)
+}
+
+pub fn prepared_in(options: LabOptions, debian: Debian, engine: &str, packages: &[&str]) -> Cluster {
+    let cluster = Cluster::formed_in(options).unwrap();
     cluster.lab().client().exec_ok(&["ip", "addr", "add", "192.0.2.250/24", "dev", "eth0"]).unwrap();
     on_all(&cluster, |node| drop(node.sh(FILES).unwrap()));
     // One after the other, so that the cluster keeps some processor time.
@@ -93,7 +96,7 @@ fn wait_lack(cluster: &Cluster, node: usize, wanted: Option<Obstacle>) {
     .unwrap_or_else(|error| panic!("{error:#}\n{:#?}", cluster.status(0)));
 }
 
-fn wait_writes(cluster: &Cluster, node: usize) {
+pub fn wait_writes(cluster: &Cluster, node: usize) {
     let since = now();
     let writes = || heartbeats(cluster).last().is_some_and(|(at, on)| *at > since && *on == node);
     wait_until("the container's writes", MAX_WAIT, writes)
@@ -123,6 +126,15 @@ fn check_compose(debian: Debian) {
     wait_writes(&cluster, first);
     assert!(page_at(&cluster, "192.0.2.10").contains("a page"));
     wait_lack(&cluster, 2, Some(Obstacle::NoDocker));
+
+    wait_lack(&cluster, second, Some(Obstacle::LocalData));
+    let said = cluster.sfha(2, &["status", "--wait", "30s", "--lang", "en"]).unwrap().ok().unwrap();
+    assert!(said.contains("would leave behind /root") && !said.contains("All OK"), "{said}");
+    cluster
+        .node(0)
+        .sh("sed -i 's/^\\( *\\)folder: .*/&\\n\\1local_data: true/' /etc/sfha/config.yml; sfha reload")
+        .unwrap();
+    wait_lack(&cluster, second, None);
 
     cluster.node(second).sh(&format!("/usr/bin/docker rmi {IMAGE}")).unwrap();
     wait_lack(&cluster, second, Some(Obstacle::NoImage));
@@ -165,10 +177,25 @@ fn check_compose(debian: Debian) {
     wait_until("the stop", MAX_WAIT, || containers(cluster.node(second), "docker") == 0).unwrap();
     cluster.node(first).sh("cd /srv/wiki; docker-compose up --detach").unwrap();
     wait_writes(&cluster, first);
-    let add = ["service", "add", "wiki", "compose:/srv/wiki", "--only", &cluster.node(second).name()];
-    let _: Value = cluster.ask(0, &add).unwrap();
+    // Another project, which Compose calls `wiki`, too.
+    let other = cluster.node(second);
+    let project =
+        |service: &str| format!("services: {{{service}: {{image: {IMAGE}, stop_grace_period: 0s}}}}");
+    other.write_file("/srv/mail/wiki/compose.yaml", &project("mail")).unwrap();
+    other.sh("cd /srv/mail/wiki; docker-compose up --detach; chmod 777 /srv/wiki").unwrap();
+    let add = ["service", "add", "wiki", "compose:/srv/wiki", "--only", &other.name(), "--lang", "en"];
+    let added = cluster.sfha(second, &add).unwrap();
+    let warnings = ["start without it: /root", "other than root can change /srv/wiki"];
+    assert!(added.success() && warnings.iter().all(|it| added.stderr.contains(it)), "{added:#?}");
     wait_writes(&cluster, second);
     stays("the project", Duration::from_secs(1), || ran_on(&cluster) == [first, second].repeat(3));
+    assert_eq!(containers(other, "docker"), 2);
+    assert_eq!(diagnosis(&cluster, second, "program-"), ["program-open"]);
+
+    other.write_file("/srv/shop/wiki/compose.yaml", &project("mail")).unwrap();
+    let refused =
+        cluster.sfha(second, &["service", "add", "shop", "compose:/srv/shop/wiki", "--json"]).unwrap();
+    assert_eq!(refused.json().unwrap()["error"]["details"]["path"], "/srv/mail/wiki");
 }
 
 /// The client dies, and its container keeps running: the unit has to remove it before it starts another.

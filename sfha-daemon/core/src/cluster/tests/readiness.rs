@@ -155,3 +155,22 @@ fn a_service_that_is_stopped_by_hand_in_maintenance_is_not_shown_as_active() {
         assert_eq!([1, 2].map(|viewer| service(&lab, viewer).state), [shown.clone(), shown]);
     }
 }
+
+#[test]
+fn data_that_stays_on_the_holder_makes_the_others_unready_until_it_is_meant_and_moves_nothing() {
+    for (local_data, expected) in
+        [(false, "s n2 local-data:db, /srv/a, s n3 local-data:db, /srv/a"), (true, "")]
+    {
+        let mut lab = Lab::new(3);
+        let service = Box::new(Service { local_data, ..Service::new("s.service") });
+        lab.propose(1, 1, Command::AddService { name: "s".into(), service, check: None });
+        let found = [("s".to_owned(), vec!["db".to_owned(), "/srv/a".to_owned()])].into();
+        lab.tell(1, condition(Condition { local_data: found, ..Condition::default() }));
+        lab.settle();
+        assert_eq!([1, 2, 3].map(|viewer| obstacles(&lab, viewer)), [expected; 3]);
+        assert_eq!(lab.disks[&2].format == 4, local_data);
+        lab.kill(1);
+        lab.pass(60_000);
+        assert!(lab.holders("s").contains(&2));
+    }
+}
