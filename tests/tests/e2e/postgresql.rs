@@ -5,7 +5,7 @@ use std::time::{Duration, Instant};
 
 use serde_json::Value;
 use sfha_proto::readiness::Obstacle;
-use sfha_proto::replication::CopyState;
+use sfha_proto::replication::{CopyState, DriverProblem};
 use sfha_proto::status::WaitCause;
 use sfha_tests::cluster::{Cluster, MAX_WAIT, UnixSignal, VIP};
 use sfha_tests::database::{self, DATA, Primaries, UNIT, Writer, sql, wait_in_sync, wait_service};
@@ -25,6 +25,24 @@ pub fn follow(cluster: &Cluster, heading: &str) {
     let page =
         page.replace("apt install ", "true ").replace("192.0.2.20", VIP).replace("\nsfha ", "\nsfha --yes ");
     recipe::follow(cluster, &page, heading).unwrap();
+}
+
+/// Types the commands of the page that read kept data: those of PostgreSQL (0) or of Redis (1).
+pub fn read_kept(node: &Node, block: usize) {
+    let page = std::fs::read_to_string(root().join("docs/fr/bases-de-donnees.md")).unwrap();
+    let section = page.split_once("\n## Données conservées\n").unwrap().1;
+    let commands = section.split("```").skip(1).step_by(2).nth(block).unwrap();
+    node.exec_ok(&["sh", "-ec", commands.trim_start_matches("sh")]).unwrap();
+}
+
+/// Waits until the status and the history of the first node name the newest data that this node has kept.
+pub fn wait_kept(cluster: &Cluster, node: usize, path: &str) {
+    let newest = cluster.node(node).sh(&format!("ls -d {path}.sfha-old-* | tail -n 1")).unwrap();
+    for command in ["status", "history"] {
+        let said = || cluster.sfha(0, &[command]).unwrap().stdout;
+        wait_until(command, MAX_WAIT, || said().contains(newest.trim_end()))
+            .unwrap_or_else(|_| panic!("{}", said()));
+    }
 }
 
 fn installed(debian: Debian, label: &str, prepare: impl FnOnce(&Lab)) -> Cluster {
@@ -187,6 +205,7 @@ fn check_faults(debian: Debian) {
             FAULTS[round % FAULTS.len()]
         );
         cluster.node(primary).sh("sfha service cleanup db").unwrap();
+        on_all(&cluster, |node| drop(node.sh("rm -rf /var/lib/postgresql/*/main.sfha-old-*").unwrap()));
     }
     cluster.down().unwrap();
 }
@@ -196,6 +215,10 @@ fn a_server_is_taken_over_and_given_back_and_no_data_is_deleted() {
     let cluster = installed(Debian::Bookworm, "pg-life", |lab| {
         sql(lab.node(1), "create table own as select 'only-on-node2'").unwrap();
         sql(lab.node(0), "alter system set wal_keep_size = 0").unwrap();
+        sql(lab.node(0), "create database \"l'app\"").unwrap();
+        lab.node(0)
+            .sh("runuser -u postgres -- psql \"l'app\" -c 'create unlogged table sessions ()'")
+            .unwrap();
         lab.node(2).sh("pg_dropcluster --stop 15 main").unwrap();
     });
     let [first, second, third] = ALL.map(|node| cluster.node(node));
@@ -204,9 +227,23 @@ fn a_server_is_taken_over_and_given_back_and_no_data_is_deleted() {
         cluster.sfha(node, &command).unwrap().json().unwrap()["error"]["code"].clone()
     };
     assert_eq!([refusal(0, &[]), refusal(2, &["--yes"])], ["needs-yes", "not-replicable"]);
+    let plan = cluster.sfha(0, &["service", "add", "db", "postgresql:15/main"]).unwrap().stderr;
+    assert!(plan.contains("\"l'app\".public.sessions"), "{plan}");
     follow(&cluster, "PostgreSQL");
     assert_eq!((wait_in_sync(&cluster, &ALL).unwrap(), kept(second, "only-on-node2")), (0, 1));
     let writer = writer(&cluster);
+    first.sh("sfha status --wait 60s").unwrap();
+
+    let change_login = |from: &str, to: &str| {
+        first.sh(&format!("sed -i '/^local/s/{from}$/{to}/' /etc/postgresql/15/main/pg_hba.conf; systemctl reload {UNIT}")).unwrap()
+    };
+    change_login("peer", "scram-sha-256");
+    wait_service(&cluster, 1, "the refusal", |it| {
+        it.copies[0].problem == Some(DriverProblem::PrimaryRefusesLogin)
+    })
+    .unwrap();
+    writer.wait_written().unwrap();
+    change_login("scram-sha-256", "peer");
     first.sh("sfha status --wait 60s").unwrap();
 
     third.sh("echo 'host all all 10.9.0.0/16 reject' >>/etc/postgresql/15/main/pg_hba.conf").unwrap();
@@ -291,6 +328,49 @@ fn a_stale_copy_is_only_promoted_by_an_operator_and_the_lost_writes_are_kept() {
         "it is in sync"
     );
     writer.check(second).unwrap();
+    cluster.down().unwrap();
+}
+
+#[test]
+fn a_restored_disk_promotes_no_stale_copy_and_a_snapshot_erases_nothing() {
+    let cluster = installed(Debian::Bookworm, "pg-restore", |_| {});
+    let [first, second, third] = ALL.map(|node| cluster.node(node));
+    database::replicate(&cluster, "--only node1,node2 --stop-timeout 2s").unwrap();
+    // Only node1 has the write, and only node3 knew that.
+    let forget = |table: &str, save: &str, go_back: &str| {
+        third.sh(save).unwrap();
+        second.cut().unwrap();
+        sql(first, &format!("create table {table} as select 'in-{table}'")).unwrap();
+        first.cut().unwrap();
+        third.sh(go_back).unwrap();
+        second.boot().unwrap();
+    };
+    forget("before_restore", "sfha backup /root/backup", "sfha restore /root/backup --yes");
+    wait_service(&cluster, 1, "the wait for intact disks", |it| {
+        it.copies[1].state == CopyState::Waiting
+            && it.waits_for.as_ref().is_some_and(|it| it.code == WaitCause::IntactDisks)
+    })
+    .unwrap();
+    let refused = cluster.sfha(1, &["standby", "--yes", "--json"]).unwrap();
+    assert_eq!(refused.json().unwrap()["error"]["code"], "disk-restored");
+    first.boot().unwrap();
+    assert_eq!(wait_in_sync(&cluster, &[0, 1]).unwrap(), 0);
+    assert_eq!(sql(first, "table before_restore").unwrap(), "in-before_restore");
+    cluster.wait_in_step(&ALL, MAX_WAIT).unwrap();
+
+    let go_back = "systemctl stop sfha; cp /root/state.json /var/lib/sfha/; systemctl start sfha";
+    forget(
+        "before_snapshot",
+        "test ! -e /var/lib/sfha/restored && cp /var/lib/sfha/state.json /root/",
+        go_back,
+    );
+    assert_eq!(wait_in_sync(&cluster, &[1]).unwrap(), 1);
+    first.boot().unwrap();
+    wait_in_sync(&cluster, &[0, 1]).unwrap();
+    assert_eq!(sql(first, "select to_regclass('before_snapshot') is null").unwrap(), "t");
+    wait_kept(&cluster, 0, DATA);
+    read_kept(first, 0);
+    assert!(first.read_file("/root/kept.sql").unwrap().contains("in-before_snapshot"));
     cluster.down().unwrap();
 }
 

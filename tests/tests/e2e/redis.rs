@@ -1,15 +1,17 @@
 //! Debian's Redis as a replicated service, and a driver that an operator has written.
 
+use sfha_proto::replication::DriverProblem;
+use sfha_proto::status::WaitCause;
 use sfha_tests::cluster::{Cluster, MAX_WAIT, install_in};
-use sfha_tests::database::wait_in_sync;
+use sfha_tests::database::{wait_in_sync, wait_service};
 use sfha_tests::lab::{Debian, Node, wait_until};
 use sfha_tests::pages::root;
 use sfha_tests::recipe;
 
-use crate::common::lab_of;
-use crate::postgresql::follow;
+use crate::common::{lab_of, unblock};
+use crate::postgresql::{follow, read_kept, wait_kept};
 
-fn redis(node: &Node, command: &str) -> String {
+pub fn redis(node: &Node, command: &str) -> String {
     node.sh(&format!("REDISCLI_AUTH=SECRET redis-cli {command} 2>/dev/null | tail -n 1"))
         .unwrap()
         .trim_end()
@@ -26,15 +28,19 @@ fn redis_loses_nothing_on_debian_13() {
     check_redis(Debian::Trixie);
 }
 
+fn install(node: &Node, debian: Debian) {
+    if debian == Debian::Bookworm {
+        install_in(node, "redis-server").unwrap();
+    } else {
+        // systemctl fails on an init script whose links the lab has removed.
+        node.sh("rm -f /etc/init.d/redis-server").unwrap();
+    }
+}
+
 fn check_redis(debian: Debian) {
     let cluster = Cluster::fresh(lab_of(debian, "redis")).unwrap();
     for node in cluster.lab().nodes() {
-        if debian == Debian::Bookworm {
-            install_in(node, "redis-server").unwrap();
-        } else {
-            // systemctl fails on an init script whose links the lab has removed.
-            node.sh("rm -f /etc/init.d/redis-server").unwrap();
-        }
+        install(node, debian);
         node.sh("systemctl start redis-server; redis-cli set origin only-on-$(hostname)").unwrap();
     }
     cluster.form().unwrap();
@@ -65,6 +71,95 @@ fn check_redis(debian: Debian) {
     wait_in_sync(&cluster, &[1]).unwrap();
     second.sh("sfha service remove cache").unwrap();
     assert_eq!(redis(second, "getset origin plain"), "only-on-node1");
+    cluster.down().unwrap();
+}
+
+/// Makes a Redis without persistence on the first two nodes the service `cache`. It has 100 keys.
+pub fn replicate_volatile(cluster: &Cluster, debian: Debian) {
+    for node in &cluster.lab().nodes()[..2] {
+        install(node, debian);
+        node.sh("printf 'bind * -::*\\nrequirepass SECRET\\nsave \"\"\\n' >>/etc/redis/redis.conf; systemctl start redis-server").unwrap();
+    }
+    add_keys(cluster.node(0), "first");
+    cluster.node(0).sh("sfha service add cache redis:default --only node1,node2 --restarts 9 --yes").unwrap();
+}
+
+fn add_keys(node: &Node, name: &str) {
+    assert_eq!(redis(node, &format!("mset $(seq -f '{name}%g x' 100)")), "OK");
+}
+
+fn wait_keys(node: &Node, count: usize) {
+    wait_until(&format!("{count} keys"), MAX_WAIT, || redis(node, "dbsize") == count.to_string()).unwrap();
+}
+
+#[test]
+fn no_restart_of_redis_erases_the_only_good_copy() {
+    check_restarts(Debian::Bookworm);
+}
+
+#[test]
+fn no_restart_of_redis_erases_a_copy_on_debian_13() {
+    check_restarts(Debian::Trixie);
+}
+
+fn check_restarts(debian: Debian) {
+    let cluster = Cluster::formed_in(lab_of(debian, "redis-restart")).unwrap();
+    let [first, second] = [0, 1].map(|node| cluster.node(node));
+    let crash = |node: &Node| node.sh("rm -f /var/lib/redis/dump.rdb; pkill -KILL -x redis-server").unwrap();
+    let kept = |node: &Node| node.sh("ls /var/lib/redis | grep -c sfha-old || true").unwrap();
+    replicate_volatile(&cluster, debian);
+    wait_keys(second, 100);
+    first.sh("sfha service stop cache --yes && sfha service start cache").unwrap();
+    assert_eq!((wait_in_sync(&cluster, &[0, 1]).unwrap(), redis(first, "dbsize")), (0, "100".into()));
+
+    // The only good copy is in standby.
+    first.sh("sfha standby node2 --yes").unwrap();
+    add_keys(first, "second");
+    wait_keys(second, 200);
+    crash(first);
+    wait_service(&cluster, 2, "the wait", |it| {
+        it.waits_for.as_ref().is_some_and(|it| it.code == WaitCause::CopyAhead)
+    })
+    .unwrap();
+    first.sh("sfha unstandby node2").unwrap();
+    assert_eq!(wait_in_sync(&cluster, &[0, 1]).unwrap(), 1);
+    wait_keys(first, 200);
+
+    // It hangs meanwhile, and reconnects by itself.
+    first.sh("pkill -STOP -x redis-server").unwrap();
+    wait_in_sync(&cluster, &[1]).unwrap();
+    crash(second);
+    wait_until("the empty primary", MAX_WAIT, || redis(second, "set empty yes") == "OK").unwrap();
+    first.sh("pkill -CONT -x redis-server").unwrap();
+    wait_in_sync(&cluster, &[0, 1]).unwrap();
+    wait_kept(&cluster, 0, "/var/lib/redis/dump.rdb");
+    read_kept(first, 1);
+    assert_eq!(first.read_file("/root/kept.txt").unwrap().lines().count(), 200);
+
+    // An append-only file has no position.
+    for node in [first, second] {
+        node.sh("echo appendonly yes >>/etc/redis/redis.conf").unwrap();
+        assert_eq!(redis(node, "config set appendonly yes"), "OK");
+        wait_until("the file", MAX_WAIT, || node.sh("ls /var/lib/redis/appendonlydir/*.base.rdb").is_ok())
+            .unwrap();
+    }
+    let before = kept(second);
+    first.sh("sfha failover cache --to node1").unwrap();
+    assert_eq!((wait_in_sync(&cluster, &[0, 1]).unwrap(), kept(second)), (0, before));
+    let stall = "table inet sfhatest { chain in { type filter hook input priority 0; iif != lo tcp sport 6379 drop; }; }";
+    second.exec_ok(&["nft", stall]).unwrap();
+    add_keys(first, "third");
+    assert!(!cluster.sfha(0, &["failover", "cache", "--to", "node2"]).unwrap().success());
+    wait_until("the old primary", MAX_WAIT, || redis(first, "set empty no") == "OK").unwrap();
+    unblock(second);
+    assert_eq!(wait_in_sync(&cluster, &[0, 1]).unwrap(), 0);
+    wait_keys(second, 101);
+
+    redis(first, "config set requirepass OTHER");
+    wait_service(&cluster, 2, "the refusal", |it| {
+        it.copies[0].problem == Some(DriverProblem::PrimaryRefusesLogin)
+    })
+    .unwrap();
     cluster.down().unwrap();
 }
 
