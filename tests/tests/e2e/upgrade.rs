@@ -9,9 +9,13 @@ use std::time::Duration;
 
 use serde_json::Value;
 use sfha_tests::cluster::{Cluster, MAX_WAIT, VIP, package};
-use sfha_tests::lab::{Lab, LabOptions, ProbeReport, Silence, wait_until};
+use sfha_tests::database::{self, Primaries, Writer, wait_in_sync};
+use sfha_tests::lab::{Debian, Lab, LabOptions, ProbeReport, Silence, wait_until};
 
 use crate::common::{WEB, vip};
+use crate::containers;
+use crate::recipes::{holder, on_all};
+use crate::redis::{redis, replicate_volatile};
 
 /// Older than any real version.
 const OLD: &str = "0.0.1";
@@ -187,5 +191,57 @@ fn nodes_of_both_versions_catch_up_from_each_other() {
         cluster.node(1).exec_ok(&["systemctl", "start", "sfha"]).unwrap();
         cluster.wait_in_step(&cluster.all(), MAX_WAIT).unwrap();
     }
+    cluster.down().unwrap();
+}
+
+#[test]
+fn databases_and_a_compose_project_keep_their_data_through_an_upgrade() {
+    let folder = tempfile::tempdir().unwrap();
+    let old = previous(folder.path());
+    let contents = Command::new("dpkg-deb").arg("--contents").arg(&old).output().unwrap().stdout;
+    if !String::from_utf8_lossy(&contents).contains("sfha-compose@") {
+        return println!("that revision has neither");
+    }
+    let options = LabOptions::unique("upgrade-data").package(old);
+    let cluster =
+        containers::prepared_in(options, Debian::Bookworm, "docker", &["docker.io", "docker-compose"]);
+    on_all(&cluster, |node| database::install(node, "--wal-segsize=1").unwrap());
+    database::admit_client(cluster.node(0)).unwrap();
+    database::replicate(&cluster, "--stop-timeout 10s").unwrap();
+    // 0.3.0 keeps only what Redis has saved.
+    replicate_volatile(&cluster, Debian::Bookworm);
+    for node in [0, 1] {
+        cluster.node(node).sh("echo save 3600 1 >>/etc/redis/redis.conf").unwrap();
+        redis(cluster.node(node), "config set save '3600 1'");
+    }
+    assert_eq!(redis(cluster.node(0), "set before yes"), "OK");
+    containers::follow(&cluster, "Un projet Compose");
+    let (writer, primaries) = (
+        Writer::start(cluster.lab(), &[VIP.parse().unwrap()]).unwrap(),
+        Primaries::watch(cluster.lab()).unwrap(),
+    );
+
+    for server in cluster.lab().nodes() {
+        fs::copy(package().unwrap(), server.disk().join("root/new.deb")).unwrap();
+        server.sh("dpkg --force-unsafe-io --install /root/new.deb; systemctl try-restart sfha").unwrap();
+        cluster.wait_in_step(&cluster.all(), MAX_WAIT).unwrap();
+        server
+            .exec_within(3 * MAX_WAIT, &["sfha", "status", "--wait", "60s", "--mixed-versions"])
+            .unwrap()
+            .ok()
+            .unwrap();
+        writer.wait_written().unwrap();
+        containers::wait_writes(&cluster, holder(&cluster, "wiki", &[]));
+        assert_eq!([0, 1].map(|node| redis(cluster.node(node), "get before")), ["yes"; 2]);
+        assert_eq!(stored_state(&cluster, server.index())["format"], 3);
+    }
+    let project = holder(&cluster, "wiki", &[]);
+    cluster.node(project).cut().unwrap();
+    containers::wait_writes(&cluster, 1 - project);
+    writer.wait_written().unwrap();
+    cluster.node(project).boot().unwrap();
+    cluster.node(2).sh("sfha service remove wiki --yes").unwrap();
+    writer.check(cluster.node(wait_in_sync(&cluster, &cluster.all()).unwrap())).unwrap();
+    primaries.check().unwrap();
     cluster.down().unwrap();
 }
