@@ -2,7 +2,8 @@
 # mutations.sh SEEDS [NAME...]: checks that the simulation detects broken rules.
 # It applies tests/sim/mutations.patch to a copy. SFHA_MUTATION then breaks one
 # rule of the core at a time, and a seed among so many must fail, or the core's
-# test that the patch names for this rule.
+# test that the patch names for this rule. The same run must pass without the
+# mutation.
 # With `check` instead of SEEDS: only checks that the patch applies.
 set -eu
 # shellcheck source-path=SCRIPTDIR
@@ -28,8 +29,21 @@ git ls-files -z --cached --others --exclude-standard | tar --null --files-from=-
 cd "$work/tree"
 patch -s -p1 <"$patch"
 
-simulate() {
-	cargo nextest run --profile soak --fail-fast --cargo-profile lab -p sfha-sim --test simulation "$@"
+# detects [VARIABLE=VALUE] COMMAND...: whether the command fails with the mutation $name.
+# If so, a control run repeats it without a mutation: a test that fails anyway detects nothing.
+detects() {
+	if env SFHA_MUTATION="$name" "$@" >"$log" 2>&1; then
+		return 1
+	fi
+	control=$work/control.log
+	env -u SFHA_MUTATION "$@" >"$control" 2>&1 || die "the tests for $name also fail without a mutation: $control"
+}
+
+# simulation_detects VARIABLE=VALUE [ARGUMENT...]: the variable selects the seeds.
+simulation_detects() {
+	selection=$1
+	shift
+	detects "$selection" cargo nextest run --profile soak --fail-fast --cargo-profile lab -p sfha-sim --test simulation "$@"
 }
 
 say "the simulation, with rules that can be broken"
@@ -40,7 +54,7 @@ for name in $names; do
 	caught=
 	unit_test=$(sed -n "s/^$name \(cluster::[a-z_:]*\)$/\1/p" "$patch")
 	if [ -n "$unit_test" ]; then
-		SFHA_MUTATION=$name cargo nextest run --cargo-profile lab -p sfha-core --lib -E "test(=$unit_test)" >"$log" 2>&1 || true
+		detects cargo nextest run --cargo-profile lab -p sfha-core --lib -E "test(=$unit_test)" || true
 		grep -q " FAIL .* $unit_test$" "$log" || die "$name is not detected by its test: $log"
 		say "$name"
 		echo "   $unit_test"
@@ -48,12 +62,14 @@ for name in $names; do
 	fi
 	# First the seed that detected it last.
 	known=$(sed -n "s/^$name \([0-9]*\) \([a-z_:]*\)$/\1 \2/p" "$patch")
-	if [ -n "$known" ]; then
-		SFHA_MUTATION=$name SFHA_SIM_SEED=${known% *} simulate -E "test(=${known#* })" >"$log" 2>&1 || caught=1
+	if [ -n "$known" ] && simulation_detects SFHA_SIM_SEED="${known% *}" -E "test(=${known#* })"; then
+		caught=1
 	fi
 	for some in $((seeds / 10)) "$seeds"; do
 		[ -z "$caught" ] || break
-		SFHA_MUTATION=$name SFHA_SIM_SEEDS=$some simulate >"$log" 2>&1 || caught=1
+		if simulation_detects SFHA_SIM_SEEDS="$some"; then
+			caught=1
+		fi
 	done
 	if [ -z "$caught" ]; then
 		survivors="$survivors $name"
