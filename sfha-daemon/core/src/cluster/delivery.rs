@@ -118,8 +118,7 @@ impl Cluster {
                     self.applied(seq, now);
                 }
                 self.fencing_applied(command, before, now);
-                let has_returned = was_harmless && !self.state.fencing.is_known_harmless(self.settings.me);
-                if has_returned && self.state.stonith.gates() {
+                if was_harmless && !self.state.fencing.is_known_harmless(self.settings.me) {
                     self.fencing.returned((of, seq));
                 }
                 if begins {

@@ -157,3 +157,43 @@ fn a_node_that_was_long_dead_gets_nothing_before_most_disks_know_of_its_return()
     lab.pass(10);
     assert!([2, 3].iter().all(|node| !lab.disks[node].fencing.excused.contains(&3)));
 }
+
+/// The disks fail after the epoch has begun. Nodes 1 and 2 then restart with a record that node 3 holds nothing.
+#[test]
+fn a_service_does_not_run_twice_if_the_return_of_a_long_dead_node_is_on_one_disk_only() {
+    let mut lab = third_node_returns_with_failing_disks();
+    lab.form(&[3]);
+    cold_start(&mut lab);
+    assert_eq!(lab.holders("db"), [1]);
+}
+
+#[test]
+fn a_node_that_was_long_dead_takes_its_service_once_its_return_is_written() {
+    let mut lab = third_node_returns_with_failing_disks();
+    assert_eq!(lab.holders("db"), [] as [NodeId; 0]);
+    lab.finish(Slow::Persist, Ok(()));
+    assert_eq!(lab.holders("db"), [3]);
+}
+
+/// `db` prefers node 3, where it is slow to stop. All members know that this node is back, but only its own disk does.
+fn third_node_returns_with_failing_disks() -> Lab {
+    let mut lab = third_node_off_for(60_000);
+    let state = lab.nodes[&1].state().clone();
+    let mut configured = Box::new(state.configured());
+    configured.services.get_mut("db").unwrap().prefer = vec!["n3".into()];
+    lab.propose(1, 901, Command::Configure { revision: state.revision, configured });
+    lab.form(&[3]);
+    lab.start(3);
+    lab.hold_messages = true;
+    lab.form(&[1, 2, 3]);
+    while !lab.nodes.values().all(|node| node.is_established()) {
+        lab.pass_token();
+        lab.settle();
+    }
+    lab.slow.extend([(1, Slow::Persist), (2, Slow::Persist), (3, Slow::Stop)]);
+    lab.hold_messages = false;
+    lab.pass(1000);
+    assert!(lab.nodes.values().all(|node| node.state().fencing.excused.is_empty()));
+    assert_eq!([1, 2, 3].map(|node| lab.disks[&node].fencing.excused.contains(&3)), [true, true, false]);
+    lab
+}
