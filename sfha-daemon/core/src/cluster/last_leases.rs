@@ -99,8 +99,9 @@ impl Cluster {
 
     /// How much longer than an address a service may run on a missing node, if the guard covered its whole chain.
     pub(super) fn remembered_delay(&self, name: &str) -> Option<Duration> {
-        // Only a majority includes a member that has seen the last run.
-        self.nothing_runs_elsewhere_from()?;
+        if !self.has_seen_last_runs() {
+            return None;
+        }
         // What stops the services of a dead daemon renews their leases while its node is in the ring.
         if self.missing_nodes().iter().any(|node| self.group.is_online(*node)) {
             return None;
@@ -111,6 +112,20 @@ impl Cluster {
             Some(service.cut_off_timeout_ms.max(longest).max(*self.last_leases.common.get(&service.unit)?))
         })?;
         Some(Duration::from_millis(longest) + GUARD_MARGIN)
+    }
+
+    /// The missing nodes had no quorum without one of the members, which has therefore seen the last run of each service.
+    fn has_seen_last_runs(&self) -> bool {
+        let corosync = &self.state.corosync;
+        let Some(device) = &corosync.qdevice else { return self.nothing_runs_elsewhere_from().is_some() };
+        let needs_a_member = !device.gives_quorum(self.missing_nodes().len(), self.state.nodes.len())
+            && corosync.old_device.is_empty()
+            && self.state.removing.is_empty();
+        // If a member's last daemon stopped in order, a missing node does not wait for the device when it loses that
+        // member. It keeps its services until its heartbeat does not come back.
+        let Some(watched_since) = self.takeovers.all_watched_since() else { return false };
+        let gave_up = watched_since + self.proof_lifetime() + self.slow_ring_time();
+        needs_a_member && gave_up <= self.ledger.agreed_at()
     }
 
     pub(super) fn last_lease_deadline(&self) -> Option<(Time, &'static str)> {

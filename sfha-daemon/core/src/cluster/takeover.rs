@@ -103,6 +103,10 @@ impl Takeovers {
         self.watched_since
     }
 
+    pub(super) fn all_watched_since(&self) -> Option<Time> {
+        self.all_watched_since
+    }
+
     pub(super) fn add_watches<'a>(&mut self, hellos: impl Iterator<Item = &'a Hello>, now: Time) {
         let shortest = hellos.map(|hello| hello.watched_ms).min().flatten();
         self.all_watched_since = shortest.map(|ms| now.offset_ms(ms.saturating_neg()));

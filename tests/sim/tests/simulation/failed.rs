@@ -72,6 +72,13 @@ fn seeds_that_have_failed_pass() {
             Profile { device: true, ..profile((4, 4), PATHS) },
             1_700_166,
         ),
+        // One end of the broken path stepped out as Corosync left the other out. The rest had no quorum for a moment,
+        // and did not go by the last run of the service.
+        (
+            "with_a_quorum_device_a_majority_serves_whatever_lasts",
+            Profile { device: true, ..profile((4, 4), PATHS) },
+            1_700_218,
+        ),
     ];
     for (test, faults, seed) in failed {
         if let Err(report) = run(test, seed, &faults) {

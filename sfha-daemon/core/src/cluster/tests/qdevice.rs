@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use sfha_proto::ErrorCode;
 
-use super::harness::Lab;
+use super::harness::{DAEMON_LOST, Lab, NODE_LOST};
 use crate::config::qdevice::{Algorithm, Qdevice, Tls};
 use crate::config::resources::Service;
 use crate::ids::Ring;
@@ -12,11 +12,14 @@ use crate::{Command, Event, LeaveReason, Member, NodeId};
 
 /// A cluster with a device that votes, in which so many votes are needed.
 fn with_device(nodes: NodeId, needed: u32) -> Lab {
+    with_algorithm(Algorithm::Ffsplit, nodes, needed)
+}
+
+fn with_algorithm(algorithm: Algorithm, nodes: NodeId, needed: u32) -> Lab {
     let mut lab = Lab::off(nodes);
     let host = "q".to_owned();
     for state in lab.disks.values_mut() {
-        let (algorithm, tls) = (Algorithm::Ffsplit, Tls::Off);
-        state.corosync.qdevice = Some(Qdevice { host: host.clone(), port: 5403, algorithm, tls });
+        state.corosync.qdevice = Some(Qdevice { host: host.clone(), port: 5403, algorithm, tls: Tls::Off });
     }
     let ids: Vec<NodeId> = (1..=nodes).collect();
     lab.form(&ids);
@@ -239,4 +242,65 @@ fn a_holder_that_is_refused_the_vote_no_longer_asks_to_be_preferred() {
     lose(&mut lab, 1, 2, &[1]);
     quorum(&mut lab, 1, false, &[1]);
     assert!(!lab.nodes[&1].is_holder());
+}
+
+/// Four nodes that have run for a while. Node 1 has the service `db`, which its guard covers.
+fn four_with_a_guarded_service(algorithm: Algorithm, needed: u32) -> Lab {
+    let mut lab = with_algorithm(algorithm, 4, needed);
+    let service = Box::new(Service::new("db.service"));
+    lab.propose(1, 1, Command::AddService { name: "db".into(), service, check: None });
+    lab.tell(1, Event::Guarded { name: "db".into(), lease_ms: Some(1500) });
+    lab.pass(10_000);
+    assert_eq!(lab.holders("db"), [1]);
+    lab
+}
+
+/// The path between nodes 2 and 3 breaks. Corosync leaves node 2 out just as node 3 steps out, so node 2 is back at
+/// once. In between, the holder has too few votes and stops its service.
+fn swap_ends_of_a_broken_path(lab: &mut Lab) {
+    lab.form(&[2]);
+    lab.form(&[1, 3, 4]);
+    lab.tell(3, Event::Disconnected);
+    lab.form(&[1, 2, 4]);
+}
+
+#[test]
+fn a_missing_node_that_the_vote_gives_no_quorum_is_awaited_only_for_the_lease() {
+    let mut lab = four_with_a_guarded_service(Algorithm::Ffsplit, 3);
+    swap_ends_of_a_broken_path(&mut lab);
+    lab.pass(NODE_LOST + DAEMON_LOST + 1500 + 250 - 10);
+    assert!(lab.holders("db").is_empty());
+    lab.pass(20);
+    assert_eq!(lab.holders("db"), [1]);
+}
+
+fn assert_waits_for_the_stop_timeout(mut lab: Lab) {
+    swap_ends_of_a_broken_path(&mut lab);
+    lab.pass(lab.disks[&1].services["db"].stop_timeout_ms);
+    assert!(lab.holders("db").is_empty());
+    lab.pass(11_000);
+    assert_eq!(lab.holders("db"), [1]);
+}
+
+#[test]
+fn the_last_run_does_not_count_if_the_vote_gives_the_missing_node_quorum() {
+    assert_waits_for_the_stop_timeout(four_with_a_guarded_service(Algorithm::Lms, 4));
+}
+
+#[test]
+fn the_last_run_does_not_count_while_the_missing_node_may_use_another_device() {
+    let mut lab = four_with_a_guarded_service(Algorithm::Lms, 4);
+    let state = lab.nodes[&1].state().clone();
+    let mut configured = Box::new(state.configured());
+    configured.qdevice.as_mut().unwrap().algorithm = Algorithm::Ffsplit;
+    lab.propose(1, 2, Command::Configure { revision: state.revision, configured });
+    assert_waits_for_the_stop_timeout(lab);
+}
+
+#[test]
+fn with_a_device_the_last_run_does_not_count_if_a_daemon_has_just_started() {
+    let mut lab = four_with_a_guarded_service(Algorithm::Ffsplit, 3);
+    stop_second(&mut lab);
+    lab.start(2);
+    assert_waits_for_the_stop_timeout(lab);
 }
