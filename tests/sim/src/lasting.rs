@@ -128,6 +128,8 @@ impl World {
                 }
                 self.power_cut(holders[0]);
             }
+            // Of two nodes, each may have taken a resource while they started.
+            Lasting::IdleNodeOff if idle.is_empty() => self.availability.disturbed_at = None,
             Lasting::IdleNodeOff => {
                 // One of two nodes stops its resources until the device has decided.
                 self.availability.disturbed_at.take_if(|_| !self.profile.device || nodes.len() > 2);

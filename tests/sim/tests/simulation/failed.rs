@@ -79,6 +79,12 @@ fn seeds_that_have_failed_pass() {
             Profile { device: true, ..profile((4, 4), PATHS) },
             1_700_218,
         ),
+        // An error of the simulation: it took one of two nodes for idle.
+        (
+            "with_a_quorum_device_a_majority_serves_whatever_lasts",
+            Profile { device: true, ..profile((2, 2), &[Lasting::IdleNodeOff]) },
+            1_600_650,
+        ),
     ];
     for (test, faults, seed) in failed {
         if let Err(report) = run(test, seed, &faults) {
