@@ -11,6 +11,6 @@ Recommends: nftables
 Suggests: corosync-qdevice, wireguard-tools
 
 %description
-Joins two to sixteen servers into one cluster: a WireGuard mesh, Corosync for
+Joins two or more servers into one cluster: a WireGuard mesh, Corosync for
 quorum, floating IP addresses and services that run on one node each, and
 fencing. Installing it enables and starts nothing.
