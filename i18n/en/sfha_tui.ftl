@@ -1260,7 +1260,7 @@ not-ready-remedy = { $reason ->
         [other-settings] Use the same on all nodes (PostgreSQL: pg_hba.conf, pg_ident.conf), then reload.
         [too-few-nodes] It takes three nodes, and more copies in sync than min_copies.
         [check-pending] Details: sfha health
-        [no-interface] Add the interface, or change “interface” in config.yml.
+        [no-interface] Check the interface and its address, or change “interface” in config.yml.
         [no-link] Check the cable and the switch port.
         [no-gateway] Check the network between the node and its gateway.
         [check-failed] Details: sfha health
@@ -2199,7 +2199,8 @@ firewall-changed = The rules of { $tool } were updated.
 firewall-unchanged = No rule was changed.
 firewall-still-blocked = The firewall blocks { $ports }.
 firewall-run-open = “sfha firewall open” would run:
-firewall-add-rules = Run these commands, and add the rules to /etc/nftables.conf:
+firewall-add-rules = Run these commands:
+firewall-keep-rules = If /etc/nftables.conf is loaded at boot, add these lines at its end:
 firewall-no-command = Before this node has a cluster, use --open-firewall with init or join. Otherwise, look for a rule that denies them.
 doctor-head = { $node ->
         [no-value] This node has no cluster

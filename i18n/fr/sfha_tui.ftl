@@ -1273,7 +1273,7 @@ not-ready-remedy = { $reason ->
         [other-settings] Alignez-les sur tous les nœuds (PostgreSQL : pg_hba.conf, pg_ident.conf), puis rechargez.
         [too-few-nodes] Il faut trois nœuds, et plus de copies à jour que min_copies.
         [check-pending] Détails : sfha health
-        [no-interface] Ajoutez l’interface, ou modifiez « interface » dans config.yml.
+        [no-interface] Vérifiez l’interface et son adresse, ou modifiez « interface » dans config.yml.
         [no-link] Vérifiez le câble et le port du commutateur.
         [no-gateway] Vérifiez le réseau entre le nœud et sa passerelle.
         [check-failed] Détails : sfha health
@@ -2213,7 +2213,8 @@ firewall-changed = Règles de { $tool } mises à jour.
 firewall-unchanged = Aucune règle n’a été modifiée.
 firewall-still-blocked = Le pare-feu bloque { $ports }.
 firewall-run-open = « sfha firewall open » lancerait :
-firewall-add-rules = Lancez ces commandes, et ajoutez les règles à /etc/nftables.conf :
+firewall-add-rules = Lancez ces commandes :
+firewall-keep-rules = Si /etc/nftables.conf est chargé au démarrage, ajoutez ces lignes à la fin :
 firewall-no-command = Tant que ce nœud n’a pas de cluster, passez --open-firewall à init ou join. Sinon, cherchez une règle qui les refuse.
 doctor-head = { $node ->
         [no-value] Ce nœud n’a pas de cluster

@@ -125,17 +125,13 @@ impl Found {
 
     fn report(&self, packets: &[Packet], changed: bool) -> Firewall {
         let mut commands: Vec<Words> = self.manager.open(&self.left_to_manager(packets));
-        let mut needs = Vec::new();
-        for packet in packets {
-            let chains = self.rules.as_ref().map(|rules| rules.dropping(packet).collect::<Vec<_>>());
-            let others = chains.iter().flatten().filter(|chain| !self.manager.owns(chain));
-            commands.extend(others.map(|chain| commands::nft(chain, packet)));
-            needs.push(Need {
-                way: packet.way(),
-                port: packet.port_name(),
-                blocked: chains.map(|it| !it.is_empty()),
-            });
-        }
+        commands.extend(self.rules.iter().flat_map(|rules| commands::nft(rules, &self.manager, packets)));
+        let need = |packet: &Packet| Need {
+            way: packet.way(),
+            port: packet.port_name(),
+            blocked: self.rules.as_ref().map(|rules| rules.dropped_by(packet).is_some()),
+        };
+        let needs = packets.iter().map(need).collect();
         let commands = commands.iter().map(|words| commands::line(words)).collect();
         Firewall { schema: SCHEMA, tool: self.manager.tool(), changed, needs, commands }
     }
@@ -166,7 +162,11 @@ mod tests {
         assert_eq!(report.blocked_ports().count(), 0);
         assert_eq!(
             report.commands,
-            ["nft insert rule ip filter FORWARD iifname wg-sfha oifname wg-sfha accept"]
+            [
+                "nft add table ip filter",
+                "nft add chain ip filter FORWARD '{ type filter hook forward priority filter; }'",
+                "nft insert rule ip filter FORWARD iifname wg-sfha oifname wg-sfha accept"
+            ]
         );
     }
 

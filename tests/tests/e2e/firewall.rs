@@ -18,8 +18,31 @@ const NFTABLES: usize = 2;
 const RULES: &str = "table inet filter { chain input { type filter hook input priority filter; policy drop;
     ct state established,related accept; iif lo accept; }; }";
 
+/// What Docker adds once it has started. It is in no file.
+const DOCKER: &str =
+    "table ip filter { chain FORWARD { type filter hook forward priority filter; policy drop; }; }";
+
 fn firewall(cluster: &Cluster, node: usize, change: &[&str]) -> Firewall {
     cluster.ask(node, &[&["firewall"], change].concat()).unwrap()
+}
+
+/// The commands open the ports at once, and the lines for the file do at the next boot.
+fn follow_the_advice_for_nftables(cluster: &Cluster) {
+    let node = cluster.node(NFTABLES);
+    let boot = |lines: &str| {
+        node.write_file("/etc/nftables.conf", &format!("flush ruleset\n{RULES}\n{lines}")).unwrap();
+        node.exec_ok(&["nft", "-f", "/etc/nftables.conf"]).unwrap();
+        node.exec_ok(&["nft", DOCKER]).unwrap();
+    };
+    boot("");
+    let refused = cluster.sfha(NFTABLES, &["--lang", "en", "firewall", "open"]).unwrap();
+    assert_eq!(refused.code, 1, "it changes no such rules");
+    node.sh(&firewall(cluster, NFTABLES, &[]).commands.join("\n")).unwrap();
+    let open = node.sh("nft list ruleset").unwrap();
+    assert_eq!(open.matches("policy drop").count(), 2, "{open}");
+    let (_, lines) = refused.stderr.rsplit_once(":\n").unwrap();
+    boot(lines);
+    assert_eq!(node.sh("nft list ruleset").unwrap(), open);
 }
 
 #[test]
@@ -40,9 +63,7 @@ fn nodes_behind_ufw_firewalld_and_nftables_form_a_cluster_and_open_nothing_else(
     assert_eq!(diagnosis(&cluster, UFW, "firewall-"), ["firewall-drops-tunnel"]);
     assert!(firewall(&cluster, UFW, &["open"]).changed && !firewall(&cluster, UFW, &["open"]).changed);
 
-    cluster.node(NFTABLES).exec_ok(&["nft", RULES]).unwrap();
-    assert_eq!(cluster.sfha(NFTABLES, &["firewall", "open"]).unwrap().code, 1, "it changes no such rules");
-    cluster.node(NFTABLES).sh(&firewall(&cluster, NFTABLES, &[]).commands.join("\n")).unwrap();
+    follow_the_advice_for_nftables(&cluster);
     cluster.join(NFTABLES, &token).unwrap();
 
     let token = cluster.token(UFW).unwrap().token;

@@ -2,7 +2,7 @@
 
 use sfha_proto::firewall::FirewallTool;
 
-use super::nftables::{Arrival, Packet};
+use super::nftables::{Arrival, Packet, Ruleset};
 use crate::storage::paths::INTERFACE;
 
 /// A program and its arguments.
@@ -142,8 +142,29 @@ fn with_reload(commands: impl Iterator<Item = Words>) -> Vec<Words> {
     commands
 }
 
-/// The rule that lets a packet pass a chain that no manager owns.
-pub fn nft(chain: &str, Packet { arrival, protocol, port, .. }: &Packet) -> Words {
+/// The commands that let these packets pass the chains that no manager owns.
+///
+/// Each chain is declared before its rules, which changes nothing if it exists. The lines are also meant for
+/// `nftables.conf`, where a chain such as Docker's does not exist yet, and one error keeps the whole file from loading.
+pub fn nft(rules: &Ruleset, manager: &Manager, packets: &[Packet]) -> Vec<Words> {
+    let mut commands = Vec::new();
+    for packet in packets {
+        for chain in rules.dropping(packet).filter(|chain| !manager.owns(chain)) {
+            let Some((table, declaration)) = rules.declaration(&chain) else { continue };
+            let add_chain = [words(&format!("nft add chain {chain}")), vec![format!("{{ {declaration}; }}")]];
+            for command in
+                [words(&format!("nft add table {table}")), add_chain.concat(), nft_rule(&chain, packet)]
+            {
+                if !commands.contains(&command) {
+                    commands.push(command);
+                }
+            }
+        }
+    }
+    commands
+}
+
+fn nft_rule(chain: &str, Packet { arrival, protocol, port, .. }: &Packet) -> Words {
     let port = format!("{} dport {port}", protocol.name());
     let conditions = match arrival {
         Arrival::Outside => port,

@@ -71,6 +71,8 @@ struct Chain {
     name: String,
     /// Where it filters packets; empty if it is only jumped to.
     hook: String,
+    /// `type filter hook … priority …`, if it has a hook.
+    declaration: String,
     drops_by_default: bool,
     rules: Vec<Vec<String>>,
 }
@@ -108,6 +110,7 @@ impl Ruleset {
                 (["}"], _) => chains.extend(open.take()),
                 (["type", "filter", "hook", hook, ..], Some(chain)) => {
                     chain.hook = (*hook).to_owned();
+                    line.split(';').next().unwrap_or(line).clone_into(&mut chain.declaration);
                     chain.drops_by_default = line.ends_with("policy drop;");
                 }
                 (_, Some(chain)) => chain.rules.extend(without_verdict_map(words(line))),
@@ -128,6 +131,12 @@ impl Ruleset {
         let names =
             |chain: &Chain| chain.table.split(' ').chain([&*chain.name]).any(|it| it.starts_with(start));
         self.chains.iter().any(names)
+    }
+
+    /// `FAMILY TABLE` and `type filter hook … priority …` of one of the chains of [`Self::dropping`].
+    pub fn declaration(&self, chain: &str) -> Option<(&str, &str)> {
+        let found = self.chains.iter().find(|it| chain.rsplit_once(' ') == Some((&it.table, &it.name)))?;
+        Some((&found.table, &found.declaration))
     }
 
     /// The first of [`Self::dropping`].

@@ -17,6 +17,9 @@ use crate::text::words::Tone;
 
 const OPEN: &str = "open";
 
+/// Begins the commands that `open` leaves to the operator.
+const NFT: &str = "nft ";
+
 /// `sfha firewall`. Opening fails if a port stays blocked.
 pub fn run(global: &Global, change: Option<&str>) -> Result<(), Problem> {
     let firewall = call(change, &[])?;
@@ -114,13 +117,18 @@ fn blocked(firewall: &Firewall) -> String {
 }
 
 fn remedy(firewall: &Firewall) -> String {
-    let head = match firewall.tool {
-        FirewallTool::Nftables => t!("firewall-add-rules"),
-        _ if firewall.commands.is_empty() => t!("firewall-no-command"),
-        _ if firewall.commands.iter().all(|command| command.starts_with("nft ")) => t!("firewall-add-rules"),
-        _ => t!("firewall-run-open"),
-    };
-    firewall.commands.iter().fold(head, |text, command| format!("{text}\n  {command}"))
+    let (by_hand, by_open): (Vec<String>, Vec<String>) =
+        firewall.commands.iter().cloned().partition(|command| command.starts_with(NFT));
+    // Quotes are for the shell: in nft's file they are an error.
+    let for_file = by_hand.iter().map(|command| command.trim_start_matches(NFT).replace('\'', "")).collect();
+    let lists = [
+        (t!("firewall-run-open"), by_open),
+        (t!("firewall-add-rules"), by_hand),
+        (t!("firewall-keep-rules"), for_file),
+    ];
+    let lists = lists.into_iter().filter(|(_, lines)| !lines.is_empty());
+    let lists: Vec<String> = lists.map(|(head, lines)| format!("{head}\n  {}", lines.join("\n  "))).collect();
+    if lists.is_empty() { t!("firewall-no-command") } else { lists.join("\n") }
 }
 
 fn render(firewall: &Firewall, paint: Paint) -> String {
