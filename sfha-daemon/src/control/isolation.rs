@@ -4,6 +4,7 @@
 //! Linux accepts a packet for any of its addresses on any interface. The table outlives the daemon, as the mesh does. It is
 //! made again if another program removes it: `nftables.service` begins with `flush ruleset`.
 
+use std::collections::BTreeSet;
 use std::io;
 use std::os::fd::{AsRawFd as _, OwnedFd};
 use std::process::Stdio;
@@ -27,8 +28,11 @@ use crate::storage::paths::{INTERFACE, Paths};
 /// Name of the chain in the table `inet sfha`.
 pub const CHAIN: &str = "isolate_mesh";
 
-/// Containers on this node reach the mesh like its own programs. These are the bridges of Docker and Podman.
-const CONTAINER_BRIDGES: [&str; 4] = ["docker*", "br-*", "podman*", "cni-*"];
+/// Containers on this node reach the mesh like its own programs. The bridges of Docker and Podman begin like this.
+const CONTAINER_BRIDGES: [&str; 4] = ["docker", "br-", "podman", "cni-"];
+
+/// How both begin the name of a container's port in a bridge.
+const CONTAINER_PORT: &str = "veth";
 
 /// Least time between two looks at the table. Other programs may change their rules all the time.
 const CHECK_INTERVAL: Duration = Duration::from_secs(1);
@@ -39,10 +43,11 @@ const RETRY_INTERVAL: Duration = Duration::from_secs(60);
 /// Follows the settings, the state and the mode of the daemon.
 pub async fn keep(daemon: Arc<Daemon>, paths: Paths) {
     let (mut modes, mut settings) = (daemon.watch_mode(), daemon.local.watch());
-    let (mut changes, mut made, mut has_failed) = (None, None, false);
+    let (mut changes, mut links, mut made, mut has_failed) = (None, None, None, false);
     loop {
         let is_wanted =
             settings.borrow_and_update().as_ref().is_some_and(|it| it.local.isolated == Some(true));
+        links = is_wanted.then(|| links.or_else(|| Changes::of_links().ok())).flatten();
         modes.mark_unchanged();
         let mut states = None;
         let chains = match daemon.mode() {
@@ -57,7 +62,7 @@ pub async fn keep(daemon: Arc<Daemon>, paths: Paths) {
         if let Some(chains) = chains.filter(|chains| made.as_ref() != Some(chains)) {
             changes = changes.filter(|_| !chains.is_empty());
             if changes.is_none() && !chains.is_empty() {
-                changes = RuleChanges::open().ok();
+                changes = Changes::of_rules().ok();
             }
             let outcome = set(&paths, &chains).await;
             made = Some(chains);
@@ -70,7 +75,8 @@ pub async fn keep(daemon: Arc<Daemon>, paths: Paths) {
             Ok(()) = modes.changed() => {}
             Ok(()) = settings.changed() => {}
             Some(()) = async { states.as_mut()?.changed().await.ok() } => {}
-            () = RuleChanges::next(changes.as_ref()) => made = None,
+            () = Changes::next(changes.as_ref()) => made = None,
+            () = Changes::next(links.as_ref()) => {}
             () = tokio::time::sleep(RETRY_INTERVAL), if has_failed => made = None,
         }
     }
@@ -100,8 +106,9 @@ async fn set(paths: &Paths, chains: &str) -> io::Result<()> {
 /// It comes before NAT, so that an operator's own translation of an address still works.
 fn isolation(network: IpNet) -> String {
     let (family, other) = if network.addr().is_ipv4() { ("ip", "ipv6") } else { ("ip6", "ipv4") };
-    let inside: String =
-        CONTAINER_BRIDGES.iter().map(|name| format!("\t\tiifname \"{name}\" accept\n")).collect();
+    let outside = other_networks().into_iter().map(|name| format!("\t\tiifname \"{name}\" counter drop\n"));
+    let inside = CONTAINER_BRIDGES.iter().map(|start| format!("\t\tiifname \"{start}*\" accept\n"));
+    let bridges: String = outside.chain(inside).collect();
     format!(
         "\tchain {CHAIN} {{\n\
          \t\ttype filter hook prerouting priority raw; policy accept;\n\
@@ -109,8 +116,28 @@ fn isolation(network: IpNet) -> String {
          \t\tiifname \"{INTERFACE}\" counter drop\n\
          \t\tmeta nfproto {other} accept\n\
          \t\t{family} daddr != {network} accept\n\
-         \t\tiifname \"lo\" accept\n{inside}\t\tcounter drop\n\t}}\n"
+         \t\tiifname \"lo\" accept\n{bridges}\t\tcounter drop\n\t}}\n"
     )
+}
+
+/// The interfaces that are named like a bridge of containers, but lead to other machines: `br-lan`, or a VLAN on it.
+fn other_networks() -> BTreeSet<String> {
+    let has_only_containers = |interface: &String| {
+        names_in(&format!("/sys/class/net/{interface}/brif"))
+            .is_ok_and(|ports| ports.iter().all(|port| port.starts_with(CONTAINER_PORT)))
+    };
+    let mut interfaces = names_in("/sys/class/net").unwrap_or_default();
+    interfaces.retain(|name| {
+        CONTAINER_BRIDGES.iter().any(|start| name.starts_with(start)) && !has_only_containers(name)
+    });
+    interfaces
+}
+
+fn names_in(folder: &str) -> io::Result<BTreeSet<String>> {
+    Ok(std::fs::read_dir(folder)?
+        .flatten()
+        .filter_map(|entry| entry.file_name().into_string().ok())
+        .collect())
 }
 
 /// A holder accepts a peer's address only from that peer's own tunnel, so what this node forwards gets its address.
@@ -143,14 +170,22 @@ async fn nft(arguments: &[&str]) -> io::Result<()> {
     if output.status.success() { Ok(()) } else { Err(io::Error::other(errors.trim())) }
 }
 
-/// The kernel's reports of changes in nftables.
-struct RuleChanges(AsyncFd<OwnedFd>);
+/// The kernel's reports of changes in nftables, or of interfaces.
+struct Changes(AsyncFd<OwnedFd>);
 
-impl RuleChanges {
-    fn open() -> io::Result<Self> {
+impl Changes {
+    fn of_rules() -> io::Result<Self> {
+        Self::open(SockProtocol::NetlinkNetFilter, 1 << (libc::NFNLGRP_NFTABLES - 1))
+    }
+
+    fn of_links() -> io::Result<Self> {
+        Self::open(SockProtocol::NetlinkRoute, 1 << (libc::RTNLGRP_LINK - 1))
+    }
+
+    fn open(protocol: SockProtocol, groups: u32) -> io::Result<Self> {
         let flags = SockFlag::SOCK_CLOEXEC | SockFlag::SOCK_NONBLOCK;
-        let reports = socket(AddressFamily::Netlink, SockType::Raw, flags, SockProtocol::NetlinkNetFilter)?;
-        bind(reports.as_raw_fd(), &NetlinkAddr::new(0, 1 << (libc::NFNLGRP_NFTABLES - 1)))?;
+        let reports = socket(AddressFamily::Netlink, SockType::Raw, flags, protocol)?;
+        bind(reports.as_raw_fd(), &NetlinkAddr::new(0, groups))?;
         // SAFETY: the descriptor is owned, and stays open as long as it is registered.
         Ok(Self(unsafe { AsyncFd::register_with_interest(reports, tokio::io::Interest::READABLE) }?))
     }

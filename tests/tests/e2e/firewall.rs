@@ -112,12 +112,25 @@ fn the_lan_reaches_no_mesh_address_unless_a_node_allows_it_and_a_silent_port_is_
     let cluster = Cluster::formed("isolated", 2).unwrap();
     let (client, node) = (cluster.lab().client(), cluster.node(1));
     client.exec_ok(&["ip", "route", "add", "10.100.0.0/24", "via", &node.ip().to_string()]).unwrap();
-    let is_reached = || client.can_ping("10.100.0.2".parse().unwrap()).unwrap();
+    let answers = |address: &str| client.exec(&["ping", "-c", "1", "-W", "0.5", address]).unwrap().success();
+    let is_reached = || answers("10.100.0.2");
     let wait_isolated = |why| wait_until(why, MAX_WAIT, || !is_reached()).unwrap();
     wait_isolated("the isolation of a new cluster");
     node.sh("nft flush ruleset").unwrap();
     wait_until("the table", MAX_WAIT, || node.sh("nft list table inet sfha").is_ok()).unwrap();
     assert!(!is_reached() && diagnosis(&cluster, 1, "mesh-").contains(&"mesh-isolated".to_owned()));
+
+    // A bridge is told by its ports, not by its name. The client stands in for a container first.
+    cluster.lab().add_second_network().unwrap();
+    node.sh("ip address flush eth1; ip link set eth1 down; ip link set eth1 name veth1
+        ip link add name br-lan address 02:00:00:00:79:02 up type bridge
+        ip link set veth1 master br-lan up; ip address add 10.79.0.2/24 dev br-lan")
+        .unwrap();
+    client.exec_ok(&["ip", "route", "replace", "10.100.0.0/24", "via", "10.79.0.2"]).unwrap();
+    wait_until("a container to reach it", MAX_WAIT, is_reached).unwrap();
+    node.sh("ip link add name card type veth; ip link set card master br-lan").unwrap();
+    wait_isolated("the isolation from a bridge with a card");
+    wait_until("an answer on the LAN", MAX_WAIT, || answers("10.79.0.2")).unwrap();
 
     // As after an upgrade.
     node.sh("sed -i '/isolated:/d' /etc/sfha/config.yml; sfha reload --yes").unwrap();
