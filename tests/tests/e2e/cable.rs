@@ -1,8 +1,10 @@
-//! A VIP on a separate network: its cables, a tracked interface and its gateway fail, while Corosync's network works.
+//! A VIP on a separate network: its cables, the holder's own address, a tracked interface and its gateway fail, while
+//! Corosync's network works.
 
 use std::net::IpAddr;
 use std::time::Duration;
 
+use serde_json::Value;
 use sfha_tests::cluster::{Cluster, MAX_WAIT};
 use sfha_tests::lab::{wait_for, wait_until};
 
@@ -24,6 +26,16 @@ fn a_vip_leaves_a_node_without_link_or_gateway_unless_all_nodes_lose_them() {
     let needs = "track: [extra], gateway: auto";
     configure(&cluster, 0, &format!("vips:\n  - {{name: {WEB}, ip: {vip}/24, {needs}}}\n"));
     let first = cluster.wait_active(WEB, &cluster.all(), MAX_WAIT).unwrap();
+    prober.wait_answered_by(first, MAX_WAIT).unwrap();
+
+    // The end of a DHCP lease.
+    let own = format!("10.79.0.{}/24 dev eth1", first + 1);
+    cluster.node(first).sh(&format!("ip address del {own}")).unwrap();
+    prober.wait_answered_by(wait_served(&cluster, &others(&cluster, first)), MAX_WAIT).unwrap();
+    assert_eq!(lacking(&cluster, first), ["no-interface"]);
+    cluster.node(first).sh(&format!("ip address add {own}")).unwrap();
+    wait_until("the node to recover", MAX_WAIT, || lacking(&cluster, first) == ["recovering"]).unwrap();
+    let _: Value = cluster.ask(first, &["failover", WEB, "--to", &cluster.node(first).name()]).unwrap();
     prober.wait_answered_by(first, MAX_WAIT).unwrap();
 
     lab.plug_second(first, false).unwrap();

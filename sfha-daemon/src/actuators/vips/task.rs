@@ -64,6 +64,12 @@ impl Placement {
     }
 }
 
+/// `None` for a host address, which names no network.
+fn route_to_network(vip: &Vip) -> Option<Route> {
+    let route = Route { to: Some(vip.address.trunc()), via: None, table: None, metric: None };
+    (vip.address.prefix_len() < vip.address.max_prefix_len()).then_some(route)
+}
+
 pub(super) struct Task {
     netlink: Netlink,
     events: mpsc::UnboundedSender<Event>,
@@ -306,13 +312,25 @@ impl Task {
     /// interface. Without it, neighbours get no answer.
     async fn network_route(&mut self, vip: &Vip, interface: &str) -> Option<Route> {
         let address = vip.address.addr();
-        let has_network = vip.interface.is_some() && vip.address.prefix_len() < vip.address.max_prefix_len();
-        if !has_network || self.dump(DUMP_AGE).await.ok()?.has_network_of(address) {
+        if vip.interface.is_none() || self.dump(DUMP_AGE).await.ok()?.has_network_of(address) {
             return None;
         }
         let next = self.netlink.next_hop(address).await.ok().flatten();
         let is_routed = next.is_some_and(|next| next.interface == interface && !next.on_link);
-        (!is_routed).then(|| Route { to: Some(vip.address.trunc()), via: None, table: None, metric: None })
+        route_to_network(vip).filter(|_| !is_routed)
+    }
+
+    /// Adds or removes the route to the network of a VIP that is held.
+    async fn set_network_route(&mut self, name: &str, route: Option<Route>) {
+        let Some(held) =
+            self.held.get_mut(name).filter(|held| held.ethernet.is_some() && held.network != route)
+        else {
+            return;
+        };
+        let old = Placement { routes: Vec::new(), ..held.clone() };
+        held.network = route;
+        self.remove_routes(&old).await;
+        self.add_routes(name).await;
     }
 
     /// `None` if the interface has no Ethernet address, like that of the mesh: it has no neighbours.
@@ -408,7 +426,7 @@ impl Task {
             _ => self.dump = None,
         }
         match event {
-            NetEvent::AddressRemoved { interface, address, .. } => {
+            NetEvent::AddressRemoved { interface, address, ours } => {
                 let is_it = |at: &str, known: IpAddr| at == interface && known == address.addr();
                 if let Some(own) = self.removed.iter().position(|(at, known)| is_it(at, *known)) {
                     self.removed.remove(own);
@@ -418,6 +436,8 @@ impl Task {
                 let found = held.find(|(_, held)| is_it(&held.interface, held.address));
                 if let Some(name) = found.map(|(name, _)| name.clone()) {
                     self.renew(&name, true).await;
+                } else if !ours {
+                    self.check_needs().await;
                 }
             }
             NetEvent::LinkUp { interface } => {

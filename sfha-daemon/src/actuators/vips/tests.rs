@@ -201,6 +201,46 @@ fn what_a_node_lacks_is_reported_for_every_configured_vip() {
     });
 }
 
+/// As at the end of a DHCP lease.
+#[test]
+fn a_holder_that_loses_its_own_address_reports_it_and_still_answers_its_neighbours() {
+    let routed = Vip { interface: Some("v0".into()), ..Vip::new("198.51.100.1/32".parse().unwrap()) };
+    for web in [vip(1), Vip { interface: None, ..vip(1) }, routed] {
+        in_namespace(async move || {
+            veth("v0", "v1");
+            ip("addr add 192.0.2.7/24 dev v0");
+            let (_directory, vips, mut events) = start().await;
+            let renewed = vips.clone();
+            tokio::spawn(async move {
+                loop {
+                    sleep(RENEWAL_INTERVAL).await;
+                    renewed.renew(Some(since_boot()));
+                }
+            });
+            let mut next = async || timeout(Duration::from_secs(9), events.recv()).await.ok().flatten();
+            let lacks = |impairment| Some(Event::Impaired { name: "web".into(), impairment });
+            let source_is = |address: &str| ip("route get 192.0.2.250").contains(&format!("src {address} "));
+            vips.watch(&[("web".to_owned(), web.clone())].into());
+            vips.acquire(ActionId(1), "web".into(), web.clone(), NOT_ASKED);
+            assert_eq!(next().await, Some(finished(1, Ok(()))));
+
+            ip("addr del 192.0.2.7/24 dev v0");
+            ip("addr add 169.254.0.7/16 dev v0");
+            assert_eq!(next().await, lacks(Some(Impairment::Interface)), "{web:?}");
+            assert!(web.address.prefix_len() == 32 || source_is("192.0.2.1"), "{web:?}");
+            ip("addr add 192.0.2.8/24 dev v0");
+            assert_eq!(next().await, lacks(None), "{web:?}");
+            assert!(source_is("192.0.2.8"), "{web:?}");
+
+            // A node that does not hold the VIP could not serve it either.
+            vips.release(ActionId(2), "web".into(), web.clone());
+            assert_eq!(next().await, Some(finished(2, Ok(()))));
+            ip("addr del 192.0.2.8/24 dev v0");
+            assert_eq!(next().await, lacks(Some(Impairment::Interface)), "{web:?}");
+        });
+    }
+}
+
 #[test]
 fn a_gateway_that_stops_answering_is_reported_and_so_is_its_return() {
     in_namespace(async || {

@@ -33,6 +33,11 @@ impl Seen {
         self.at
     }
 
+    /// The addresses that sfha has not added.
+    pub fn system_addresses(&self) -> impl Iterator<Item = &Address> {
+        self.addresses.iter().filter(|there| !there.ours)
+    }
+
     /// The interface that has this address.
     #[must_use]
     pub fn interface_with(&self, address: IpAddr) -> Option<String> {
@@ -48,8 +53,7 @@ impl Seen {
 
     /// The interfaces whose subnet contains `address`, those with the longest prefix. VIPs have no subnet.
     fn interfaces_for(&self, address: IpAddr) -> BTreeSet<&str> {
-        let candidates =
-            || self.addresses.iter().filter(|there| !there.ours && there.address.contains(&address));
+        let candidates = || self.system_addresses().filter(|there| there.address.contains(&address));
         let longest = candidates().map(|there| there.address.prefix_len()).max();
         let best = candidates().filter(|there| Some(there.address.prefix_len()) == longest);
         best.map(|there| there.interface.as_str()).collect()

@@ -1,15 +1,18 @@
-//! Watches what this node needs to serve the configured VIPs, whether it holds them or not: links and gateways.
+//! Watches what this node needs to serve the configured VIPs, whether it holds them or not: links, its own
+//! addresses, and gateways.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::net::IpAddr;
 
 use sfha_core::Event;
 use sfha_core::agreement::impairments::Impairment;
 use sfha_core::config::resources::{Gateway, Vip};
+use sfha_proto::carrier::Via;
 use tokio::time::Instant;
 use tracing::{info, warn};
 
 use super::super::gateways::{Heard, Router};
-use super::{CHECK_INTERVAL, DUMP_AGE, Task};
+use super::{CHECK_INTERVAL, DUMP_AGE, Task, route_to_network};
 use crate::actuators::nonlocal;
 use crate::io::netlink::Route;
 
@@ -18,6 +21,18 @@ use crate::io::netlink::Route;
 pub(super) struct Needs {
     vip: Vip,
     impairment: Option<Impairment>,
+    /// The best that this node has had for it. A card may be meant to have no address, so only a loss counts.
+    best_address: OwnAddress,
+}
+
+/// The address of this node that a VIP relies on: the routes to the clients come and go with it, as with a DHCP lease.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+enum OwnAddress {
+    None,
+    /// In another network, on the VIP's interface.
+    OnInterface,
+    /// In the VIP's network, on any interface.
+    InNetwork,
 }
 
 /// What one check of all VIPs finds out once.
@@ -26,6 +41,8 @@ struct Found {
     /// The main table; read only if a VIP needs it.
     routes: Option<Vec<Route>>,
     routers: BTreeSet<Router>,
+    /// Of all VIPs. Another program may still have one, such as keepalived.
+    addresses: BTreeSet<IpAddr>,
 }
 
 impl Task {
@@ -40,8 +57,15 @@ impl Task {
         for (name, vip) in vips {
             self.follow_routes(&name, &vip).await;
             match self.needs.get_mut(&name) {
-                Some(needs) => needs.vip = vip,
-                None => drop(self.needs.insert(name, Needs { vip, impairment: None })),
+                Some(needs) => {
+                    if (needs.vip.address, &needs.vip.interface) != (vip.address, &vip.interface) {
+                        needs.best_address = OwnAddress::None;
+                    }
+                    needs.vip = vip;
+                }
+                None => drop(
+                    self.needs.insert(name, Needs { vip, impairment: None, best_address: OwnAddress::None }),
+                ),
             }
         }
         self.check_needs().await;
@@ -50,9 +74,10 @@ impl Task {
     /// Reports VIPs for which this node lacks something else than before.
     pub(super) async fn check_needs(&mut self) {
         self.checked = Instant::now();
-        let mut found = Found::default();
-        for (name, Needs { vip, impairment: before }) in std::mem::take(&mut self.needs) {
-            let impairment = self.impairment_of(&name, &vip, &mut found).await;
+        let addresses = self.needs.values().map(|needs| needs.vip.address.addr()).collect();
+        let mut found = Found { addresses, ..Found::default() };
+        for (name, Needs { vip, impairment: before, mut best_address }) in std::mem::take(&mut self.needs) {
+            let impairment = self.impairment_of(&name, &vip, &mut best_address, &mut found).await;
             if impairment != before {
                 match &impairment {
                     Some(impairment) => {
@@ -69,7 +94,7 @@ impl Task {
                 self.pending_events
                     .push(Event::Impaired { name: name.clone(), impairment: impairment.clone() });
             }
-            self.needs.insert(name, Needs { vip, impairment });
+            self.needs.insert(name, Needs { vip, impairment, best_address });
         }
         self.gateways.watch(found.routers, &self.netlink);
     }
@@ -97,7 +122,13 @@ impl Task {
         self.check_needs().await;
     }
 
-    async fn impairment_of(&mut self, name: &str, vip: &Vip, found: &mut Found) -> Option<Impairment> {
+    async fn impairment_of(
+        &mut self,
+        name: &str,
+        vip: &Vip,
+        best_address: &mut OwnAddress,
+        found: &mut Found,
+    ) -> Option<Impairment> {
         // A VIP that is held stays on its interface, even if another one suits it by now.
         let interface = match self.held.get(name).map(|held| held.interface.clone()) {
             Some(interface) => interface,
@@ -109,9 +140,17 @@ impl Task {
         };
         let router = self.router_of(vip, &interface, found).await;
         found.routers.extend(router.clone());
+        let address = self.own_address(vip, &interface, found).await;
+        *best_address = address.unwrap_or(OwnAddress::None).max(*best_address);
+        let has_lost_address = address.is_some_and(|address| address < *best_address);
+        if address.is_some() && *best_address == OwnAddress::InNetwork {
+            // The VIP stays if no other node is better, and then still answers its neighbours.
+            self.set_network_route(name, route_to_network(vip).filter(|_| has_lost_address)).await;
+        }
         match self.has_link(&interface).await {
             None => return Some(Impairment::Interface),
             Some(false) => return Some(Impairment::Link(interface)),
+            Some(true) if has_lost_address => return Some(Impairment::Interface),
             Some(true) => {}
         }
         for tracked in &vip.track {
@@ -122,6 +161,30 @@ impl Task {
         router
             .filter(|router| !self.gateways.answers(router))
             .map(|(address, _)| Impairment::Gateway(address))
+    }
+
+    /// `None` if that cannot be found out, or if the VIP is on no card and relies on none.
+    async fn own_address(&mut self, vip: &Vip, interface: &str, found: &Found) -> Option<OwnAddress> {
+        if vip.via == Via::Bgp || vip.via.is_record() {
+            return None;
+        }
+        let address = vip.address.addr();
+        // A card has or gets a link-local address without any lease.
+        let is_routable = |own: IpAddr| match own {
+            IpAddr::V4(own) => address.is_ipv4() && !own.is_link_local() && !own.is_loopback(),
+            IpAddr::V6(own) => address.is_ipv6() && !own.is_unicast_link_local() && !own.is_loopback(),
+        };
+        let own = self.dump(DUMP_AGE).await.ok()?.system_addresses();
+        let kinds = own.filter(|own| !found.addresses.contains(&own.address.addr())).map(|own| {
+            if own.address.contains(&address) {
+                OwnAddress::InNetwork
+            } else if own.interface == interface && is_routable(own.address.addr()) {
+                OwnAddress::OnInterface
+            } else {
+                OwnAddress::None
+            }
+        });
+        Some(kinds.max().unwrap_or(OwnAddress::None))
     }
 
     /// Whether an interface is up and has a carrier; `None` if it does not exist. True if that cannot be found out.
