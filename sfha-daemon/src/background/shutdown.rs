@@ -20,6 +20,10 @@ use crate::io::systemd::{Systemd, SystemdError};
 
 const PREFIX: &str = "sfha-order-";
 
+/// Stands in for a timer, which stops after it. systemd remembers when a timer was last started for as long as another
+/// unit names it, and at the next start runs the job that was due since, although another node has run it.
+const TIMERS: &str = "timers.target";
+
 const RETRY_INTERVAL: Duration = Duration::from_secs(10);
 
 /// Runs until the event loop has ended. Reports to `done` the units that may start.
@@ -70,18 +74,34 @@ async fn orderable(systemd: &Systemd, units: &BTreeSet<String>) -> Result<BTreeS
         return Ok(all);
     }
     let later = systemd.daemon_and_later_units().await?;
+    let is_timer = |unit: &String| unit.ends_with(".timer");
+    let mut are_timers_later = later.contains(TIMERS);
     for unit in units {
         let parts = systemd.parts(unit).await?.into_iter().map(|part| part.unit);
         for part in parts.chain(systemd.triggered(unit).await?) {
             let earlier = systemd.earlier_units(&part).await?;
             if !later.contains(&part) && !earlier.iter().any(|other| later.contains(other)) {
                 all.insert(part);
-            } else if part == *unit {
+                continue;
+            }
+            // `later` lacks a timer that was not loaded.
+            are_timers_later |= is_timer(&part);
+            if part == *unit {
                 warn!(
                     unit,
                     "ordered after sfha.service: at shutdown, systemd stops this unit before sfha can"
                 );
             }
+        }
+    }
+    for timer in all.extract_if(.., is_timer).collect::<Vec<_>>() {
+        if are_timers_later {
+            warn!(
+                unit = timer,
+                "another timer is ordered after sfha.service: at shutdown, systemd stops this one before sfha can"
+            );
+        } else {
+            all.insert(TIMERS.to_owned());
         }
     }
     Ok(all)

@@ -138,14 +138,29 @@ fn servers_and_jobs_run_on_one_node_by_what_the_page_says() {
     wait_until("the job", MAX_WAIT, || job().trim() == "activating").unwrap();
     assert_ne!(moved(&cluster, "report", &["report.timer"]), node);
     assert_ne!(job().trim(), "activating");
-    // A node that last had the timer long ago does not run the job that another node has run since.
-    let stale = "cd /etc/systemd/system; echo Persistent=true >>report.timer; systemctl daemon-reload
-        mkdir -p /var/lib/systemd/timers; touch -d yesterday /var/lib/systemd/timers/stamp-report.timer";
+    // A node that gets the timer back does not run the job that another node has run since. systemd could tell that it
+    // was due from its stamp file, and from the last start of the timer.
+    let due = cluster.node(node).sh("date -d '1 second' '+%F %T'").unwrap();
+    let once = format!(
+        "printf 'OnCalendar=\\nOnCalendar={}\\nAccuracySec=1ms\\nPersistent=true\\n' >>/etc/systemd/system/report.timer
+        systemctl daemon-reload",
+        due.trim()
+    );
+    on_all(&cluster, |node| drop(node.sh(&once).unwrap()));
+    let stale =
+        "mkdir -p /var/lib/systemd/timers; touch -d yesterday /var/lib/systemd/timers/stamp-report.timer";
     cluster.node(node).sh(stale).unwrap();
+    let has_run = |node: usize| {
+        !cluster
+            .node(node)
+            .sh("systemctl show report.timer --value -p LastTriggerUSec")
+            .unwrap()
+            .trim()
+            .is_empty()
+    };
+    wait_until("the job on the other node", MAX_WAIT, || has_run(1 - node)).unwrap();
     assert_eq!(moved(&cluster, "report", &["report.timer"]), node);
-    let last = cluster.node(node).sh("systemctl show report.timer --value -p LastTriggerUSec").unwrap();
-    let ran_at = |time: &str| cluster.node(node).sh(&format!("date -d '{}' +%M", time.trim())).unwrap();
-    assert!(last.trim().is_empty() || ran_at(&last).trim() == "00", "only on the hour: {last}");
+    assert!(!has_run(node));
 
     follow(&cluster, "Un système de fichiers, ou toute autre ressource, avec un agent OCF");
     let node = moved(&cluster, "data", &[]);

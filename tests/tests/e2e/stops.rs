@@ -154,13 +154,16 @@ const APP: &str = "Type=oneshot\nRemainAfterExit=yes\nExecStart=true\n[Unit]\nWa
 const SERVER: &str = "WorkingDirectory=/srv\nExecStart=sleep infinity\n\
     ExecStop=sh -c 'echo server >>/root/stops'\n[Unit]\nPartOf=app.service\nBefore=app.service";
 
-/// Stops before the others, and takes its time.
-const FRONT: &str = "ExecStart=sleep infinity\nExecStop=sh -c 'sleep 0.5; echo front >>/root/stops'";
+/// Stops before the others, the timer too, and takes its time.
+const FRONT: &str = "ExecStart=sleep infinity\n\
+    ExecStop=sh -c 'sleep 0.5; systemctl is-active job.timer && echo front >>/root/stops'";
 
 #[test]
 fn a_node_that_shuts_down_stops_its_services_in_order_and_hands_them_over() {
     let cluster = Cluster::formed("shutdown", 2).unwrap();
-    for (name, lines) in [("device", DEVICE), ("app", APP), ("server", SERVER), ("front", FRONT)] {
+    for (name, lines) in
+        [("device", DEVICE), ("app", APP), ("server", SERVER), ("front", FRONT), ("job", "ExecStart=true")]
+    {
         install(&cluster, name, lines);
     }
     // Its socket never starts it, so systemd has no job for it at shutdown.
@@ -169,16 +172,17 @@ fn a_node_that_shuts_down_stops_its_services_in_order_and_hands_them_over() {
         node.write_file("/etc/systemd/system/srv.mount", "[Mount]\nWhat=tmpfs\nWhere=/srv\nType=tmpfs\n")
             .unwrap();
         node.write_file("/etc/systemd/system/idle.socket", "[Socket]\nListenDatagram=7007\n").unwrap();
+        node.write_file("/etc/systemd/system/job.timer", "[Timer]\nOnActiveSec=1d\n").unwrap();
         node.sh("systemctl daemon-reload").unwrap();
     }
     configure(
         &cluster,
         0,
         "services:\n  - {name: device, unit: device}\n  - {name: files, unit: srv.mount, stop_timeout: 2s, with: [device]}\n  \
-         - {name: app, unit: app, with: [files]}\n  - {name: front, unit: front, with: [app]}\n  \
-         - {name: idle, unit: idle.socket, stop_timeout: 2s}\n",
+         - {name: app, unit: app, with: [files]}\n  - {name: front, unit: front, with: [app, job]}\n  \
+         - {name: idle, unit: idle.socket, stop_timeout: 2s}\n  - {name: job, unit: job.timer, with: [device]}\n",
     );
-    let all = ["device", "files", "app", "front", "idle"];
+    let all = ["device", "files", "app", "front", "idle", "job"];
     wait_seen(&cluster, 1, &all.map(|name| (name, "active node1")));
     cluster.node(0).shutdown().unwrap();
     let stops = std::fs::read_to_string(cluster.node(0).disk().join("root/stops")).unwrap();
