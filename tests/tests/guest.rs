@@ -61,6 +61,12 @@ fn the_watchdog_frees_what_a_dead_host_held() {
 
 /// Only in `make test-drbd`.
 #[test]
+fn the_recipes_with_drbd_promote_no_stale_disk() {
+    pass_inside("inside::a_broken_link_of_drbd");
+}
+
+/// Only in `make test-drbd`.
+#[test]
 fn the_recipes_with_drbd_keep_the_rows_of_postgresql() {
     pass_inside("inside::postgresql_on_drbd");
 }

@@ -1,5 +1,6 @@
 #!/bin/sh
-# drbd.sh NUMBER: gives node 1 or 2 the DRBD resource `data` and its /dev/drbd0.
+# drbd.sh NUMBER LINES: gives node 1 or 2 the DRBD resource `data`, with these
+# lines in it, and its /dev/drbd0. To be run at each boot.
 #
 # They share a kernel, whose DRBD knows no namespaces. So each side has a name
 # and a device number of its own, and both talk over the guest's loopback.
@@ -13,6 +14,7 @@ cat >/etc/drbd.conf <<END
 global { usage-count no; disable-ip-verification; }
 resource data$own {
 	net { ping-timeout 50; }
+	$2
 	$(side 1)
 	$(side 2)
 }
@@ -20,13 +22,14 @@ END
 mknod "/dev/ram$own" b 1 "$own"
 mknod /dev/drbd0 b 147 "$own"
 
-mkdir /root/real
-mv /usr/sbin/drbdadm /root/real/
-cat >/usr/sbin/drbdadm <<END
+if [ ! -d /root/real ]; then
+	mkdir /root/real
+	mv /usr/sbin/drbdadm /root/real/
+	cat >/usr/sbin/drbdadm <<END
 #!/bin/bash
-exec nsenter --net=/root/guest-network /root/real/drbdadm "\${@/#data/data$own}"
+exec nsenter --net=/root/guest-network /root/real/drbdadm "\${@/#data*/data$own}"
 END
-chmod 755 /usr/sbin/drbdadm
-
-drbdadm create-md --force data
+	chmod 755 /usr/sbin/drbdadm
+	drbdadm create-md --force data
+fi
 drbdadm up data

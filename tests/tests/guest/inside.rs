@@ -50,6 +50,14 @@ fn nodes_whose_host_dies() {
 
 #[test]
 #[ignore = "runs in the guest"]
+fn a_broken_link_of_drbd() {
+    only_here();
+    skip_system_call_filters();
+    drbd::a_stale_disk_is_not_promoted();
+}
+
+#[test]
+#[ignore = "runs in the guest"]
 fn postgresql_on_drbd() {
     only_here();
     skip_system_call_filters();
