@@ -3005,7 +3005,7 @@ driver-problem = { $problem ->
         [receiving] still receiving the data
         [incomplete] the data is incomplete
         [saving] saving its data before the rebuild; if this lasts, check the disk space
-        [no-space] no room for a new copy; free some disk space
+        [no-space] no room for another copy; free as much as the database takes, plus 256 MB
         [other-data] this is not the data of the service
         [is-replica] it is a replica of another server; promote it first
         [layout] tablespaces are not supported, nor is a link or mount point as data directory or pg_wal; postgres must own the parent directory

@@ -3020,7 +3020,7 @@ driver-problem = { $problem ->
         [receiving] réception des données en cours
         [incomplete] données incomplètes
         [saving] enregistrement des données avant la reconstruction ; si cela dure, vérifiez l’espace disque
-        [no-space] place insuffisante pour une nouvelle copie ; libérez de l’espace disque
+        [no-space] pas de place pour une autre copie ; libérez la taille de la base, plus 256 Mo
         [other-data] ces données ne sont pas celles du service
         [is-replica] c’est le réplica d’un autre serveur ; promouvez-le d’abord
         [layout] les tablespaces ne sont pas pris en charge, ni un lien ou un point de montage comme répertoire de données ou pg_wal ; le répertoire parent doit appartenir à postgres

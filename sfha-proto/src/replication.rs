@@ -20,8 +20,8 @@ pub struct CopyStatus {
     pub percent: Option<u8>,
     /// Why the last call of the driver failed, or what it warns of.
     pub problem: Option<DriverProblem>,
-    /// The paths on that node under which rebuilds have kept earlier data: the last eight, the oldest first. `null` while
-    /// the copy has no position.
+    /// The paths on that node under which rebuilds have kept earlier data: the last eight, the oldest first. `null` until
+    /// its daemon has read the copy.
     #[schemars(extend("since" = "0.4.0"))]
     pub kept: Option<Vec<String>>,
 }

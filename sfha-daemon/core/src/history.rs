@@ -178,7 +178,7 @@ pub struct Tracker {
     departures: Departures,
     /// The last loss of each node that no status showed, and when it was reported.
     unnoticed_losses: BTreeMap<String, (u64, Time)>,
-    /// What each copy had kept when it last had a position, by service and node.
+    /// What each copy had kept when that was last known, by service and node.
     kept: BTreeMap<(String, String), Vec<String>>,
     conditions: BTreeMap<(Condition, String), Start>,
     recent: VecDeque<Recent>,

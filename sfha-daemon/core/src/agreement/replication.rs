@@ -25,6 +25,9 @@ pub struct CopyReport {
     pub answers: Option<Question>,
     pub problem: Option<DriverProblem>,
     pub percent: Option<u8>,
+    /// [`Position::kept`] of the last position that it had.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub kept: Option<Vec<String>>,
     /// Only of the holder.
     pub asks: Option<Question>,
     /// Only of the primary: the lag of the copies that follow it, in milliseconds.
@@ -43,6 +46,7 @@ impl CopyReport {
             answers: None,
             problem: None,
             percent: None,
+            kept: None,
             asks: None,
             lags: Vec::new(),
             behind: None,

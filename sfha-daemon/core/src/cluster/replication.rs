@@ -46,6 +46,8 @@ struct Own {
     service: Service,
     copy: LocalCopy,
     role: Role,
+    /// It stays known while the copy has no position: a rebuild may wait for the room that this data takes.
+    kept: Option<Vec<String>>,
     /// What the group was told.
     reported: Option<CopyReport>,
     /// There is one at a time.
@@ -72,11 +74,19 @@ enum Change {
 impl Own {
     fn new(name: &str, service: Service) -> Self {
         let copy = LocalCopy::default();
-        Self { name: name.to_owned(), service, copy, role: Role::Replica, reported: None, change: None }
+        Self {
+            name: name.to_owned(),
+            service,
+            copy,
+            role: Role::Replica,
+            kept: None,
+            reported: None,
+            change: None,
+        }
     }
 
     fn report(&self) -> CopyReport {
-        let mut report = self.copy.report.clone();
+        let mut report = CopyReport { kept: self.kept.clone(), ..self.copy.report.clone() };
         match &self.role {
             Role::Replica => {}
             Role::Candidate(candidate) => {
@@ -285,8 +295,11 @@ impl Cluster {
         })
     }
 
-    pub(super) fn copy_answered(&mut self, id: ActionId, name: &str, answer: Answer, now: Time) {
+    pub(super) fn copy_answered(&mut self, id: ActionId, name: &str, mut answer: Answer, now: Time) {
         let Some(mut own) = self.replication.0.remove(name) else { return };
+        if let Answer::At(position) = &mut answer {
+            own.kept = Some(std::mem::take(&mut position.kept));
+        }
         match own.copy.step_of(id, &answer) {
             Some(_) if matches!(own.role, Role::Primary(_)) => self.primary_answered(&mut own, answer, now),
             Some(step) => {

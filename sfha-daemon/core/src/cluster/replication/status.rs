@@ -42,7 +42,7 @@ impl Cluster {
                 stale_since: record.and_then(|record| of_node(&record.stale_since, node)),
                 percent: copy.and_then(|copy| copy.percent),
                 problem: copy.and_then(|copy| copy.problem.clone()),
-                kept: copy.and_then(|copy| Some(copy.position.as_ref()?.kept.clone())),
+                kept: copy.and_then(|copy| copy.kept.clone()),
             }
         };
         self.state.data_nodes(name).map(status).collect()

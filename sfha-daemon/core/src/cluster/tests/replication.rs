@@ -307,3 +307,14 @@ fn a_primary_is_stopped_if_it_does_not_answer_but_not_if_it_refuses_the_login() 
         assert_eq!((lab.holders("db"), status(&lab, 1).copies.remove(1).problem), (holders, Some(problem)));
     }
 }
+
+#[test]
+fn kept_data_stays_named_while_its_copy_has_no_position() {
+    let mut lab = lab(service(&[], 1));
+    lab.copies.of(3).kept = vec!["/old".into()];
+    lab.pass(3000);
+    lab.copies.problem = Some(DriverProblem::Incomplete);
+    lab.pass(10_000);
+    let copy = status(&lab, 1).copies.remove(2);
+    assert_eq!((copy.position, copy.kept), (None, Some(vec!["/old".into()])));
+}
