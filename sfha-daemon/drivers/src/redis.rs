@@ -140,7 +140,7 @@ impl Server<'_> {
         self.notes().join("last-position")
     }
 
-    /// Exists from a promotion until the next start.
+    /// Exists from a promotion until the next start, and has the history until that promotion.
     fn promoted(&self) -> PathBuf {
         self.notes().join("promoted")
     }

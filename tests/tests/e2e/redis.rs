@@ -109,8 +109,10 @@ fn check_restarts(debian: Debian) {
     let kept = |node: &Node| node.sh("ls /var/lib/redis | grep -c sfha-old || true").unwrap();
     replicate_volatile(&cluster, debian);
     wait_keys(second, 100);
+    let before = kept(second);
     first.sh("sfha service stop cache --yes && sfha service start cache").unwrap();
     assert_eq!((wait_in_sync(&cluster, &[0, 1]).unwrap(), redis(first, "dbsize")), (0, "100".into()));
+    assert_eq!(kept(second), before, "a clean restart discards nothing");
 
     // The only good copy is in standby.
     first.sh("sfha standby node2 --yes").unwrap();
@@ -143,9 +145,8 @@ fn check_restarts(debian: Debian) {
         wait_until("the file", MAX_WAIT, || node.sh("ls /var/lib/redis/appendonlydir/*.base.rdb").is_ok())
             .unwrap();
     }
-    let before = kept(second);
     first.sh("sfha failover cache --to node1").unwrap();
-    assert_eq!((wait_in_sync(&cluster, &[0, 1]).unwrap(), kept(second)), (0, before));
+    assert_eq!(wait_in_sync(&cluster, &[0, 1]).unwrap(), 0);
     let stall = "table inet sfhatest { chain in { type filter hook input priority 0; iif != lo tcp sport 6379 drop; }; }";
     second.exec_ok(&["nft", stall]).unwrap();
     add_keys(first, "third");
@@ -154,6 +155,7 @@ fn check_restarts(debian: Debian) {
     unblock(second);
     assert_eq!(wait_in_sync(&cluster, &[0, 1]).unwrap(), 0);
     wait_keys(second, 101);
+    assert_eq!(kept(second), before);
 
     redis(first, "config set requirepass OTHER");
     wait_service(&cluster, 2, "the refusal", |it| {

@@ -1,5 +1,7 @@
 //! What Redis reports of itself, and whether the data of one server is contained in that of another.
 
+use std::fmt::{Display, Formatter};
+
 use anyhow::{Result, ensure};
 use sfha_proto::replication::DriverProblem;
 
@@ -11,6 +13,24 @@ pub struct Info(pub String);
 pub struct History {
     pub id: String,
     pub offset: i64,
+}
+
+impl History {
+    /// Reads `ID:OFFSET`.
+    pub fn parse(text: &str) -> Option<Self> {
+        let (id, offset) = text.split_once(':')?;
+        Some(Self { id: id.to_owned(), offset: offset.parse().ok()? })
+    }
+
+    pub fn contains(&self, other: &Self) -> bool {
+        self.id == other.id && other.offset <= self.offset
+    }
+}
+
+impl Display for History {
+    fn fmt(&self, f: &mut Formatter<'_>) -> std::fmt::Result {
+        write!(f, "{}:{}", self.id, self.offset)
+    }
 }
 
 impl Info {
@@ -36,10 +56,9 @@ impl Info {
 
     /// Whether this server is known to have had all these writes.
     pub fn contains(&self, other: &History) -> Result<bool> {
-        let own = self.history()?;
         let is_before_promotion = other.id == self.get("master_replid2")
             && other.offset < self.get("second_repl_offset").parse()?;
-        Ok(is_before_promotion || (other.id == own.id && other.offset <= own.offset))
+        Ok(is_before_promotion || self.history()?.contains(other))
     }
 }
 

@@ -30,9 +30,9 @@ impl Server<'_> {
         if has_never_followed
             && own.get("aof_enabled") == "1"
             && own.has_keys()
-            && let Some((id, offset)) = read(&self.started_at())?.split_once(' ')
+            && let Some(noted) = History::parse(&read(&self.started_at())?)
         {
-            return Ok(History { id: id.to_owned(), offset: offset.parse()? });
+            return Ok(noted);
         }
         Ok(reported)
     }
@@ -52,9 +52,9 @@ impl Server<'_> {
             if is_primary { &["CLIENT", "PAUSE", PAUSE_MS, "WRITE"] } else { &["REPLICAOF", LOCAL, "0"] };
         self.ask(LOCAL, freeze)?;
         let own = self.info_of(LOCAL)?;
-        let History { id, offset } = self.history(&own)?;
+        let history = self.history(&own)?;
         if is_primary {
-            system::write(&self.last_position(), offset.to_string(), 0o600)?;
+            system::write(&self.last_position(), history.offset.to_string(), 0o600)?;
         }
         // A replica that has just received everything has not written it to its file yet.
         let is_rewriting =
@@ -63,7 +63,7 @@ impl Server<'_> {
             && own.get("aof_last_write_status") == "ok"
             && (is_primary || !is_rewriting)
         {
-            system::write(&self.stopped_at(), format!("{id} {offset}"), 0o600)?;
+            system::write(&self.stopped_at(), history.to_string(), 0o600)?;
         }
         let has_no_persistence =
             own.get("aof_enabled") == "0" && self.ask(LOCAL, &["CONFIG", "GET", "save"])? == "save";

@@ -1,7 +1,8 @@
 //! `lead` and `follow`.
 //!
 //! Redis reconnects by itself, and then takes whatever its primary has. So a replica logs in as a user that exists for one
-//! generation only: after each promotion, `follow` first checks what it would lose.
+//! generation only: after each promotion, `follow` first checks what it would lose. A primary that has restarted
+//! forgets its earlier history at the first synchronisation, so the name of a second, disabled user carries it.
 
 use std::time::Duration;
 
@@ -9,13 +10,15 @@ use anyhow::{Result, ensure};
 use sfha_proto::replication::DriverProblem;
 
 use super::Server;
-use super::info::Info;
+use super::info::{History, Info};
 use crate::system::{self, output, sha256, soon};
 use crate::{Call, DONE, FOREIGN, OUTDATED};
 
 const CONNECT_TIMEOUT: Duration = Duration::from_millis(500);
 
 const USER_PREFIX: &str = "sfha-replication-";
+
+const ORIGIN_PREFIX: &str = "sfha-replication-after-";
 
 impl Server<'_> {
     /// A new password is a new user, so that the connections with the old one end.
@@ -33,10 +36,23 @@ impl Server<'_> {
     pub(super) fn lead(&self) -> Result<()> {
         ensure!(self.data_id()?.as_ref() == Some(&self.call.data_id), DriverProblem::OtherData);
         let (own, address, user) = (self.info()?, &self.call.address, self.user());
-        if let Some(users) = self.users(address)?.filter(|users| *users != [user.as_str()]) {
+        // One that 0.3.0 has promoted has no note.
+        if !own.is_primary() || !self.promoted().exists() {
+            system::write(&self.promoted(), self.history(&own)?.to_string(), 0o600)?;
+        }
+        let origin = format!("{ORIGIN_PREFIX}{}", system::read(&self.promoted())?);
+        if let Some(users) = self.users(address)? {
             let password = format!("#{}", sha256(&self.call.password));
-            self.ask(address, &["ACL", "SETUSER", &user, "on", &password, "+psync", "+replconf", "+ping"])?;
-            for old in users.iter().filter(|it| **it != user) {
+            if !users.contains(&user) {
+                self.ask(
+                    address,
+                    &["ACL", "SETUSER", &user, "on", &password, "+psync", "+replconf", "+ping"],
+                )?;
+            }
+            if !users.contains(&origin) {
+                self.ask(address, &["ACL", "SETUSER", &origin, "off"])?;
+            }
+            for old in users.iter().filter(|it| **it != user && **it != origin) {
                 self.ask(address, &["ACL", "DELUSER", old])?;
             }
         }
@@ -44,7 +60,7 @@ impl Server<'_> {
             self.ask(address, &["REPLICAOF", "NO", "ONE"])?;
             ensure!(self.info()?.is_primary(), DriverProblem::IsReplica);
         }
-        system::write(&self.promoted(), "", 0o600).map(drop)
+        Ok(())
     }
 
     pub(super) fn follow(&self) -> Result<u8> {
@@ -58,13 +74,15 @@ impl Server<'_> {
         if !(is_pointed && is_up(&own) && self.logs_in_as_user()?) {
             let primary = self.info_of(primary_address)?;
             ensure!(primary.is_primary(), DriverProblem::NotConnected);
-            let would_lose =
-                own.has_keys() && !(is_pointed && is_up(&own)) && !primary.contains(&self.history(&own)?)?;
+            let (users, history) = (self.users(primary_address)?.unwrap_or_default(), self.history(&own)?);
+            let mut origins = users.iter().filter_map(|it| History::parse(it.strip_prefix(ORIGIN_PREFIX)?));
+            let is_contained = primary.contains(&history)? || origins.any(|it| it.contains(&history));
+            let would_lose = own.has_keys() && !(is_pointed && is_up(&own)) && !is_contained;
             if (would_lose || (self.call.must_keep && !is_pointed)) && !self.incomplete().exists() {
                 self.save_in_background(&own)?;
                 return Ok(OUTDATED);
             }
-            self.log_in_to_primary()?;
+            self.log_in_to_primary(!users.is_empty())?;
             self.ask(address, &["REPLICAOF", primary_address, self.setting("port", "6379")])?;
             ensure!(soon(CONNECT_TIMEOUT, || Ok(is_up(&self.info()?)))?, DriverProblem::NotConnected);
         }
@@ -78,8 +96,7 @@ impl Server<'_> {
     }
 
     /// A primary without sfha's users, as under 0.3.0, takes the password of its clients.
-    fn log_in_to_primary(&self) -> Result<()> {
-        let has_users = self.users(&self.call.primary_address)?.is_some_and(|users| !users.is_empty());
+    fn log_in_to_primary(&self, has_users: bool) -> Result<()> {
         let (user, password) = match has_users {
             true => (self.user(), self.call.password.as_str()),
             false => (String::new(), self.setting("requirepass", "")),
