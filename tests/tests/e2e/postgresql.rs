@@ -288,14 +288,22 @@ fn a_server_is_taken_over_and_given_back_and_no_data_is_deleted() {
 #[test]
 fn a_stale_copy_is_only_promoted_by_an_operator_and_the_lost_writes_are_kept() {
     let cluster = installed(Debian::Bookworm, "pg-loss", |_| {});
+    database::replicate(&cluster, "--only node1,node2 --stop-timeout 2s").unwrap();
+    a_restored_disk_promotes_no_stale_copy_and_a_snapshot_erases_nothing(&cluster);
+    cluster.node(0).sh("sfha failover db --to node1").unwrap();
+    assert_eq!(wait_in_sync(&cluster, &[0, 1]).unwrap(), 0);
+    an_operator_accepts_the_loss(&cluster);
+    cluster.down().unwrap();
+}
+
+fn an_operator_accepts_the_loss(cluster: &Cluster) {
     let [first, second, third] = ALL.map(|node| cluster.node(node));
-    database::replicate(&cluster, "--only node1,node2 --stop-timeout 5s").unwrap();
     second.cut().unwrap();
     sql(first, "create table late as select 'only-on-node1'").unwrap();
     first.cut().unwrap();
     second.boot().unwrap();
     let waiting =
-        wait_service(&cluster, 1, "the stale copy", |it| it.copies[1].state == CopyState::Waiting).unwrap();
+        wait_service(cluster, 1, "the stale copy", |it| it.copies[1].state == CopyState::Waiting).unwrap();
     assert_eq!(
         waiting.waits_for.map(|it| (it.code, it.name)),
         Some((WaitCause::CurrentCopy, Some("node1".into())))
@@ -308,19 +316,19 @@ fn a_stale_copy_is_only_promoted_by_an_operator_and_the_lost_writes_are_kept() {
     assert_eq!(cluster.sfha(2, &["failover", "db", "--to", "node2"]).unwrap().code, 4);
 
     cluster.ask::<Value>(2, &["failover", "db", "--to", "node2", "--accept-loss", "--yes"]).unwrap();
-    let writer = writer(&cluster);
+    let writer = writer(cluster);
     first.boot().unwrap();
-    assert_eq!((wait_in_sync(&cluster, &[0, 1]).unwrap(), kept(first, "only-on-node1")), (1, 1));
+    assert_eq!((wait_in_sync(cluster, &[0, 1]).unwrap(), kept(first, "only-on-node1")), (1, 1));
 
     // The third node's own server was left alone so far.
     sql(third, "create table own as select 'only-on-node3'").unwrap();
     first.sh("sed -i '/^ *only:/d' /etc/sfha/config.yml; sfha reload").unwrap();
-    wait_service(&cluster, 0, "other data", |it| {
+    wait_service(cluster, 0, "other data", |it| {
         it.copies.get(2).is_some_and(|it| it.state == CopyState::Foreign)
     })
     .unwrap();
     assert_eq!(sql(third, "table own").unwrap(), "only-on-node3");
-    follow(&cluster, "Ajouter ou reconstruire une copie");
+    follow(cluster, "Ajouter ou reconstruire une copie");
     assert_eq!(kept(third, "only-on-node3"), 1);
     assert_eq!(
         cluster.sfha(0, &["service", "rebuild", "db", "node3", "--yes"]).unwrap().code,
@@ -328,14 +336,10 @@ fn a_stale_copy_is_only_promoted_by_an_operator_and_the_lost_writes_are_kept() {
         "it is in sync"
     );
     writer.check(second).unwrap();
-    cluster.down().unwrap();
 }
 
-#[test]
-fn a_restored_disk_promotes_no_stale_copy_and_a_snapshot_erases_nothing() {
-    let cluster = installed(Debian::Bookworm, "pg-restore", |_| {});
+fn a_restored_disk_promotes_no_stale_copy_and_a_snapshot_erases_nothing(cluster: &Cluster) {
     let [first, second, third] = ALL.map(|node| cluster.node(node));
-    database::replicate(&cluster, "--only node1,node2 --stop-timeout 2s").unwrap();
     // Only node1 has the write, and only node3 knew that.
     let forget = |table: &str, save: &str, go_back: &str| {
         third.sh(save).unwrap();
@@ -346,7 +350,7 @@ fn a_restored_disk_promotes_no_stale_copy_and_a_snapshot_erases_nothing() {
         second.boot().unwrap();
     };
     forget("before_restore", "sfha backup /root/backup", "sfha restore /root/backup --yes");
-    wait_service(&cluster, 1, "the wait for intact disks", |it| {
+    wait_service(cluster, 1, "the wait for intact disks", |it| {
         it.copies[1].state == CopyState::Waiting
             && it.waits_for.as_ref().is_some_and(|it| it.code == WaitCause::IntactDisks)
     })
@@ -354,7 +358,7 @@ fn a_restored_disk_promotes_no_stale_copy_and_a_snapshot_erases_nothing() {
     let refused = cluster.sfha(1, &["standby", "--yes", "--json"]).unwrap();
     assert_eq!(refused.json().unwrap()["error"]["code"], "disk-restored");
     first.boot().unwrap();
-    assert_eq!(wait_in_sync(&cluster, &[0, 1]).unwrap(), 0);
+    assert_eq!(wait_in_sync(cluster, &[0, 1]).unwrap(), 0);
     assert_eq!(sql(first, "table before_restore").unwrap(), "in-before_restore");
     cluster.wait_in_step(&ALL, MAX_WAIT).unwrap();
 
@@ -364,14 +368,13 @@ fn a_restored_disk_promotes_no_stale_copy_and_a_snapshot_erases_nothing() {
         "test ! -e /var/lib/sfha/restored && cp /var/lib/sfha/state.json /root/",
         go_back,
     );
-    assert_eq!(wait_in_sync(&cluster, &[1]).unwrap(), 1);
+    assert_eq!(wait_in_sync(cluster, &[1]).unwrap(), 1);
     first.boot().unwrap();
-    wait_in_sync(&cluster, &[0, 1]).unwrap();
+    wait_in_sync(cluster, &[0, 1]).unwrap();
     assert_eq!(sql(first, "select to_regclass('before_snapshot') is null").unwrap(), "t");
-    wait_kept(&cluster, 0, DATA);
+    wait_kept(cluster, 0, DATA);
     read_kept(first, 0);
     assert!(first.read_file("/root/kept.sql").unwrap().contains("in-before_snapshot"));
-    cluster.down().unwrap();
 }
 
 #[test]
