@@ -42,14 +42,14 @@ test: ## tests without the lab, and the main job in it; any one: make test ARGS=
 	@$(WITH_DEB) ./assets/dev/test.sh quick $(ARGS)
 
 .PHONY: test-lab
-test-lab: ## all other tests on whole nodes
+test-lab: ## most other tests on whole nodes, in 25 minutes
 	@$(SETUP) build lab $(WITH_ARGS)
 	@$(if $(ARGS),./assets/dev/clients.sh all)
 	@./assets/dev/deb.sh lab
 	@$(WITH_DEB) ./assets/dev/test.sh lab $(ARGS)
 
 .PHONY: test-all
-test-all: setup test test-lab ## these, and emulated guests, random faults, DRBD, upgrades from the releases, fuzzing
+test-all: setup test test-lab ## these, and the slow ones: emulated guests, random faults, DRBD, upgrades from the releases, fuzzing
 	@$(WITH_DEB) ./assets/dev/test.sh slow
 	@$(MAKE) test-drbd
 	@for release in $(RELEASES); do $(MAKE) upgrade-from REV="$$release" || exit; done

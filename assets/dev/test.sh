@@ -1,14 +1,15 @@
 #!/bin/sh
 # test.sh TIER [ARGUMENT...]: runs one tier of the tests, then lists the slowest ones.
 #   quick  all tests that need no lab, and the lab's tests of the main job
-#   lab    all other tests on whole nodes
-#   slow   emulated guests, random faults, moto, Debian 13, Ansible and cloud-init
+#   lab    most other tests on whole nodes, within a budget (lab-budget.sh)
+#   slow   those in tests/slow-tests.txt, emulated guests, random faults, moto, Debian 13, Ansible and cloud-init
 # Arguments go to cargo-nextest, and select among the tests of all tiers.
 set -eu
 # shellcheck source-path=SCRIPTDIR
 . "$(dirname -- "$0")/common.sh"
 
 slow='binary_id(/^sfha-tests::(guest|chaos)$/) or test(/^clients::moto_|_debian_13$|^automation::(ansible|cloud_init)/)'
+slow="$slow$(sed -n 's/^[^#].*/ or test(=&)/p' tests/slow-tests.txt | tr -d '\n')"
 on_nodes='binary_id(/^(sfha-tests::(lab|e2e|package)|sfha-daemon::corosync|sfha-wg::mesh)$/)'
 main_job='test(/^(forming|config)::/)
 	or test(/^failover::an_address_survives_the_power_cut/)
@@ -21,14 +22,22 @@ without_nodes='test(/^(contract|repository)::|^documented::(the_|every_command_o
 	or test(/^quick_start::the_readme/)'
 lab=$(echo "$on_nodes and not ($main_job or $without_nodes)" | tr '\n\t' '  ')
 
-case "${1:?quick, lab or slow}" in
+tier=${1:?quick, lab or slow}
+case "$tier" in
 quick) filter="not ($lab) and not ($slow)" ;;
 lab) filter="$lab and not ($slow)" ;;
 slow) filter=$slow ;;
 *) die "test.sh: no such tier: $1" ;;
 esac
 shift
-[ $# -gt 0 ] || set -- -E "$filter"
+budget=
+if [ $# -eq 0 ]; then
+	set -- -E "$filter"
+	[ "$tier" != lab ] || budget=${SFHA_LAB_TIMES:-check}
+fi
+if [ "$budget" = check ]; then
+	cargo nextest list --run-ignored all --message-format oneline "$@" | ./assets/dev/lab-budget.sh check
+fi
 
 report=target/nextest/${NEXTEST_PROFILE:-default}/junit.xml
 rm -f "$report"
@@ -38,5 +47,8 @@ cargo nextest run --run-ignored all "$@" || status=$?
 if [ -f "$report" ]; then
 	say "slowest tests, in seconds"
 	sed -n 's/.*<testcase name="\([^"]*\)".* time="\([0-9]*\)[^"]*".*/\2 \1/p' "$report" | sort -rn | sed -n '1,10p'
+fi
+if [ "$budget" = record ] && [ "$status" = 0 ]; then
+	./assets/dev/lab-budget.sh record "$report"
 fi
 exit "$status"
