@@ -168,6 +168,16 @@ fn check_compose(debian: Debian) {
     wait_writes(&cluster, second);
     assert_eq!(ran_on(&cluster), [first, second, first, second]);
 
+    // The container of a service that has left the file is removed.
+    cluster
+        .node(second)
+        .sh("sed -i 's/^  web:/  site:/' /srv/wiki/compose.yaml; sfha service restart wiki")
+        .unwrap();
+    let names = || cluster.node(second).sh("/usr/bin/docker ps --all --format '{{.Names}}'").unwrap();
+    wait_until("the renamed service", MAX_WAIT, || names().contains("site") && !names().contains("web"))
+        .unwrap();
+    wait_writes(&cluster, holder(&cluster, "wiki", &[]));
+
     // A container that dies is started again.
     cluster.node(second).sh("/usr/bin/docker kill $(/usr/bin/docker ps --quiet)").unwrap();
     wait_writes(&cluster, second);

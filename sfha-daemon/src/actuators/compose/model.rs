@@ -120,7 +120,12 @@ fn name_in_version_1(folder: &str, variables: &str) -> String {
         (name.trim() == "COMPOSE_PROJECT_NAME")
             .then(|| value.split(" #").next().unwrap_or_default().to_owned())
     };
-    let chosen = variables.lines().rev().find_map(value).filter(|name| !name.is_empty());
+    let chosen = variables
+        .trim_start_matches('\u{feff}')
+        .lines()
+        .rev()
+        .find_map(value)
+        .filter(|name| !name.is_empty());
     let mut name = chosen.as_deref().or(folder.rsplit('/').next()).unwrap_or_default().to_lowercase();
     name.retain(|c| c.is_ascii_alphanumeric() || "-_".contains(c));
     name
@@ -151,6 +156,7 @@ mod tests {
     fn a_project_is_named_after_its_folder_unless_its_variables_name_it() {
         for (variables, name) in [
             ("", "mywiki_2"),
+            ("\u{feff}COMPOSE_PROJECT_NAME=shop", "shop"),
             ("#COMPOSE_PROJECT_NAME=a\nCOMPOSE_PROJECT_NAME=\n", "mywiki_2"),
             ("COMPOSE_PROJECT_NAME=a\r\nexport COMPOSE_PROJECT_NAME = \"Shop-1\" # b\r\n", "shop-1"),
         ] {

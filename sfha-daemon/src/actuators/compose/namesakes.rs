@@ -11,29 +11,33 @@ use super::Project;
 use super::model::Model;
 use crate::io::docker::{self, Container};
 
-/// What Compose would do to containers that are not the project's.
+/// What Compose would do to the containers that have the project's name.
 #[derive(Debug, PartialEq, Eq)]
 pub enum Namesakes {
-    None,
-    /// It would take them for orphans.
-    Orphans,
+    /// Nothing, unless it is told to remove orphans.
+    Harmless,
+    /// There are orphans, and sfha has created all of them for services that the project has lost since.
+    OwnOrphans,
     /// It would replace a container of the project in this folder.
     Clash(String),
 }
 
 impl Project {
     pub(super) async fn namesakes(&self, model: &Model) -> io::Result<Namesakes> {
-        let mut all = docker::containers_of_name(model.name()).await?;
-        all.retain(|it| !self.has_created(it));
+        let all = docker::containers_of_name(model.name()).await?;
+        let (of_services, orphans): (Vec<_>, Vec<_>) =
+            all.iter().partition(|it| model.has_service(it.service()));
         let is_elsewhere = |it: &&Container| match fs::canonicalize(it.folder()) {
             Ok(folder) => fs::canonicalize(&self.folder).is_ok_and(|own| own != folder),
             // Stopped containers whose folder is gone are those of this project, before it was moved.
             Err(_) => it.state.running,
         };
-        Ok(match all.iter().filter(|it| model.has_service(it.service())).find(is_elsewhere) {
+        Ok(match of_services.into_iter().filter(|it| !self.has_created(it)).find(is_elsewhere) {
             Some(other) => Namesakes::Clash(other.folder().to_owned()),
-            None if all.iter().all(|it| model.has_service(it.service())) => Namesakes::None,
-            None => Namesakes::Orphans,
+            None if !orphans.is_empty() && orphans.iter().all(|it| self.has_created(it)) => {
+                Namesakes::OwnOrphans
+            }
+            None => Namesakes::Harmless,
         })
     }
 }

@@ -96,7 +96,7 @@ async fn lack(project: &Project, known: &mut BTreeMap<String, Read>) -> Option<L
         }
     }
     match project.namesakes(model).await {
-        Ok(Namesakes::None | Namesakes::Orphans) => None,
+        Ok(Namesakes::Harmless | Namesakes::OwnOrphans) => None,
         Ok(Namesakes::Clash(other)) => Some((Obstacle::NameTaken, Some(other))),
         Err(_) => Some((Obstacle::NoDocker, None)),
     }

@@ -65,8 +65,8 @@ impl Project {
             if uses_systemd.context("Docker does not answer")? { self.slice.clone() } else { self.group() };
         let (model, mut terminate) = (model?, signal(SignalKind::terminate())?);
         let up: &[&str] = match self.namesakes(&model).await.context("Docker does not answer")? {
-            Namesakes::None => &["up", "--detach", "--remove-orphans"],
-            Namesakes::Orphans => &["up", "--detach"],
+            Namesakes::OwnOrphans => &["up", "--detach", "--remove-orphans"],
+            Namesakes::Harmless => &["up", "--detach"],
             Namesakes::Clash(other) => bail!("the project in {other} is also named {}", model.name()),
         };
         self.set("cgroup.freeze", "0")?;
