@@ -183,7 +183,7 @@ impl World {
     }
 
     fn persist(&mut self, node: NodeId, pid: u32, id: ActionId, state: Arc<ClusterState>) {
-        let bad = self.profile.bad_disks && !self.settling;
+        let bad = self.scenario.bad_disks && !self.settling;
         let takes =
             if bad && self.rng.chance(100) { self.rng.millis(20, 800) } else { self.rng.range(200, 15 * MS) };
         let now = self.now;
@@ -202,7 +202,7 @@ impl World {
 
     /// How long an action on an interface takes, and whether it fails.
     fn interface(&mut self) -> (u64, bool) {
-        let bad = self.profile.bad_interfaces && !self.settling;
+        let bad = self.scenario.bad_interfaces && !self.settling;
         let takes =
             if bad && self.rng.chance(200) { self.rng.millis(20, 300) } else { self.rng.range(300, 8 * MS) };
         (takes, bad && self.rng.chance(100))
@@ -334,7 +334,7 @@ impl World {
 
     /// Carries out what an action leads to. Returns whether it failed, or `None` if its node is gone.
     fn finish(&mut self, node: NodeId, id: ActionId, work: Work) -> Option<bool> {
-        let (lease, now) = (self.profile.lease, self.now);
+        let (lease, now) = (self.scenario.lease, self.now);
         let failed;
         match work {
             Work::Persist { state, fails } => {
@@ -406,7 +406,7 @@ impl World {
         if self.process(node, pid).is_none() {
             return;
         }
-        let renewal = self.profile.renewal;
+        let renewal = self.scenario.renewal;
         if self.stands_still(node) {
             self.after(10 * MS, Scheduled::Renew(node, pid));
             return;
@@ -418,7 +418,7 @@ impl World {
         if self.daemon(node).is_some_and(|daemon| daemon.core.has_passed_ring_check()) {
             self.renew_leases(node);
         }
-        let (now, lease) = (self.now, self.profile.lease);
+        let (now, lease) = (self.now, self.scenario.lease);
         let Some(machine) = self.machines.get_mut(&node) else { return };
         if machine.hangs.interfaces > now {
             return self.after(renewal, Scheduled::Renew(node, pid));

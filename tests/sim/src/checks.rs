@@ -33,7 +33,7 @@ impl World {
         }
         let state = core.state().clone();
         let endpoint = state.nodes.get(&1).and_then(|node| node.endpoint.clone());
-        if self.profile.two_node || (self.profile.device && state.nodes.len() == 2) {
+        if self.scenario.two_node || (self.scenario.device && state.nodes.len() == 2) {
             // Both sides of a split continue; the changes of one of them are lost.
             return;
         }

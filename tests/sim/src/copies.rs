@@ -173,7 +173,7 @@ impl World {
             return self.after(10 * MS, Scheduled::Driver(Box::new(call)));
         }
         self.data(node).step = None;
-        let mut fails = || self.profile.bad_units && !self.settling && self.rng.chance(20);
+        let mut fails = || self.scenario.bad_units && !self.settling && self.rng.chance(20);
         let (fails_before, fails_after) = (fails(), fails());
         let answer = if fails_before { None } else { self.carry_out(&call).filter(|_| !fails_after) };
         let answer = answer.unwrap_or(Answer::Failed(DriverProblem::NotRunning));
@@ -246,7 +246,7 @@ impl World {
         self.replicate();
         let (now, settling) = (self.now, self.settling);
         let writes = !settling || now + QUIET_TIME < self.observer.end;
-        let is_synchronous = self.profile.database == Some(Commit::Synchronous);
+        let is_synchronous = self.scenario.database == Some(Commit::Synchronous);
         for node in self.machines.keys().copied().filter(|node| self.is_awake(*node)).collect::<Vec<_>>() {
             let data = self.data(node);
             if settling && data.is_foreign {

@@ -6,7 +6,7 @@ use sfha_core::{Command, Event, Member, NodeId};
 
 use super::corosync::Item;
 use super::machine::{Machine, STOPS};
-use super::profile::Fault;
+use super::scenario::Fault;
 use super::world::{MS, Scheduled, World};
 
 /// A VIP with one of a few names and addresses.
@@ -33,7 +33,7 @@ impl World {
         if self.settling {
             return;
         }
-        let faults = self.profile.faults;
+        let faults = self.scenario.faults;
         let total = faults.iter().map(|(_, weight)| weight).sum();
         let mut draw = self.rng.below(total);
         for (fault, weight) in faults {
@@ -44,7 +44,7 @@ impl World {
             draw -= weight;
         }
         // Sometimes many faults happen at once.
-        let (shortest, longest) = self.profile.pause;
+        let (shortest, longest) = self.scenario.pause;
         let longest = if shortest == 0 && self.rng.chance(300) { 100 * MS } else { longest };
         let wait = self.rng.range(shortest, longest);
         self.after(wait, Scheduled::Fault);

@@ -106,7 +106,7 @@ fn knows(state: &FencingState, (node, episode): &(NodeId, u64)) -> bool {
 
 impl World {
     pub(super) fn call_driver(&mut self, by: NodeId, pid: u32, id: RunId, target: NodeId, call: PowerCall) {
-        let drivers = self.profile.fencing.map(|fencing| fencing.drivers).filter(|_| !self.settling);
+        let drivers = self.scenario.fencing.map(|fencing| fencing.drivers).filter(|_| !self.settling);
         if call == PowerCall::Off {
             self.check_storm(by, target);
         }
@@ -171,13 +171,13 @@ impl World {
         self.observer.fenced += 1;
         self.power_cut(target);
         let alive = self.machines.values().any(|machine| machine.powered);
-        if self.profile.two_node && !alive {
+        if self.scenario.two_node && !alive {
             self.violate(|| format!("node {target} is fenced, and no node is left"));
         }
         if self.settling || self.rng.chance(850) {
             let wait = self.rng.millis(500, 5000);
             // On a path that is still broken, its return is another fault.
-            let lasts = if self.profile.lasting.is_empty() { 0 } else { self.profile.duration };
+            let lasts = if self.scenario.lasting.is_empty() { 0 } else { self.scenario.duration };
             self.after(wait + lasts, Scheduled::Boot(target));
         }
     }
@@ -185,7 +185,7 @@ impl World {
     /// No more fencings start automatically than allowed, as far as the node can know. A start does not count if only
     /// few nodes had recorded it and they were lost before they could report it.
     fn check_storm(&mut self, by: NodeId, target: NodeId) {
-        let Some(limit) = self.profile.fencing.map(|fencing| fencing.limit) else { return };
+        let Some(limit) = self.scenario.fencing.map(|fencing| fencing.limit) else { return };
         let Some(daemon) = self.daemon(by) else { return };
         let here = daemon.core.fencing().state();
         let record = here.records.get(&target);
@@ -206,7 +206,7 @@ impl World {
 
     /// A node that is not fenced although it should be: the status must report why.
     pub(super) fn check_delay_is_reported(&mut self, node: NodeId) {
-        if self.profile.fencing.is_none() {
+        if self.scenario.fencing.is_none() {
             return;
         }
         let now = self.now;
@@ -256,7 +256,7 @@ impl World {
     /// No node outside this node's group has that thing, as far as the group can know: it was released in order, the
     /// node was seen off or confirmed by an operator, or its watchdog must have reset it.
     pub(super) fn check_harmless(&mut self, node: NodeId, thing: &str) {
-        let Some(fencing) = self.profile.fencing else { return };
+        let Some(fencing) = self.scenario.fencing else { return };
         let now = self.now;
         let Some(daemon) = self.daemon(node) else { return };
         let members = daemon.core.daemons();

@@ -38,7 +38,7 @@ impl Machine {
 impl World {
     /// Some nodes run a version without a guard.
     pub(super) fn draw_versions(&mut self) {
-        if !self.profile.guarded || !self.profile.lasting.is_empty() || !self.rng.chance(200) {
+        if !self.scenario.guarded || !self.scenario.lasting.is_empty() || !self.rng.chance(200) {
             return;
         }
         for machine in self.machines.values_mut() {
@@ -62,7 +62,7 @@ impl World {
 
     /// Many services stop only when they are killed, later than the end of their lease.
     pub(super) fn time_to_stop(&mut self, wait: u64) -> u64 {
-        if self.profile.guarded && self.rng.chance(600) {
+        if self.scenario.guarded && self.rng.chance(600) {
             wait.max(self.rng.millis(1400, 5000))
         } else {
             wait
@@ -72,7 +72,7 @@ impl World {
     /// A unit is about to start. No guard covers the second one.
     pub(super) fn begin_lease(&mut self, node: NodeId, service: &Service) {
         let (now, length) = (self.now, service.cut_off_timeout_ms * MS);
-        let Some(machine) = self.machines.get_mut(&node).filter(|_| self.profile.guarded) else { return };
+        let Some(machine) = self.machines.get_mut(&node).filter(|_| self.scenario.guarded) else { return };
         if machine.is_old || service.unit == "u1.service" {
             return;
         }
@@ -83,7 +83,7 @@ impl World {
 
     /// The daemon reports whether the guard covers a service.
     pub(super) fn report_guard(&mut self, node: NodeId, name: &str, unit: &str) {
-        if self.profile.guarded {
+        if self.scenario.guarded {
             let lease = self.machines.get(&node).and_then(|machine| machine.guard.leases.get(unit));
             let lease_ms = lease.map(|lease| lease.length / MS);
             let lag = self.rng.range(100, 50 * MS);
@@ -116,7 +116,7 @@ impl World {
 
     pub(super) fn renew_leases(&mut self, node: NodeId) {
         let now = self.now;
-        let due = self.profile.renewal + LATEST_RENEWAL;
+        let due = self.scenario.renewal + LATEST_RENEWAL;
         let Some(machine) = self.machines.get_mut(&node) else { return };
         let is_late = now > machine.guard.renewed + due;
         machine.guard.renewed = now;
@@ -150,7 +150,7 @@ impl World {
             return self.end_leases(node);
         }
         self.renew_leases(node);
-        self.after(self.profile.renewal, Scheduled::RenewForDead(node));
+        self.after(self.scenario.renewal, Scheduled::RenewForDead(node));
     }
 
     /// All processes continue after a freeze, the guard first.

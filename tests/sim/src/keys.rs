@@ -58,7 +58,7 @@ impl World {
     /// A preparation was answered as done: the commit must not lock out any node.
     pub(super) fn check_prepared(&mut self, key: &str, version: u64) {
         self.keys.prepared.insert(key.to_owned());
-        if self.profile.two_node {
+        if self.scenario.two_node {
             // Both sides of a split continue; the changes of one of them are lost.
             return;
         }

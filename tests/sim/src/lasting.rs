@@ -6,7 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use sfha_core::NodeId;
 
 use super::machine::STOPS;
-use super::profile::UNIT_MARGIN;
+use super::scenario::UNIT_MARGIN;
 use super::world::{MS, Scheduled, World};
 
 /// Everything is active by then, if need be after the wait of a cold start.
@@ -119,7 +119,7 @@ impl World {
                 self.availability.disturbed_at.take_if(|_| idle.contains(&nodes[0]));
             }
             Lasting::ReadOnlyDisk | Lasting::StalledDisk => {
-                let end = self.now + self.profile.duration;
+                let end = self.now + self.scenario.duration;
                 if let Some(machine) = self.machines.get_mut(&idle[0]) {
                     *match fault {
                         Lasting::ReadOnlyDisk => &mut machine.disk_full,
@@ -132,7 +132,7 @@ impl World {
             Lasting::IdleNodeOff if idle.is_empty() => self.availability.disturbed_at = None,
             Lasting::IdleNodeOff => {
                 // One of two nodes stops its resources until the device has decided.
-                self.availability.disturbed_at.take_if(|_| !self.profile.device || nodes.len() > 2);
+                self.availability.disturbed_at.take_if(|_| !self.scenario.device || nodes.len() > 2);
                 self.power_cut(idle[0]);
             }
             Lasting::Glitches => {
@@ -167,12 +167,12 @@ impl World {
         let Availability { disturbed_at, places, moved } = &mut self.availability;
         let mut violation = None;
         // Of two nodes that go at once, the idle one may have taken a service that its guard does not cover.
-        let two_go = self.profile.lasting.contains(&Lasting::BrokenTriple);
+        let two_go = self.scenario.lasting.contains(&Lasting::BrokenTriple);
         let service_time = SERVICE_START + if two_go { UNGUARDED_WAIT } else { 0 };
         for (name, last) in places {
             let limit = VIP_RECOVERY
                 + if name.ends_with(".service") { service_time } else { 0 }
-                + if self.profile.device { DEVICE_DECISION } else { 0 };
+                + if self.scenario.device { DEVICE_DECISION } else { 0 };
             let may_change = disturbed_at.is_some_and(|at| now <= at + limit);
             let place = active.get(name);
             if place != Some(last) && !may_change {

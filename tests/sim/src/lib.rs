@@ -1,7 +1,7 @@
 //! The simulation: many cores in one simulated world, and what must hold in it.
 //!
 //! ```text
-//!  profile ──▶ world ──▶ corosync   rings, quorum, ordered messages, their semantics under faults
+//! scenario ──▶ world ──▶ corosync   rings, quorum, ordered messages, their semantics under faults
 //!   (faults)    (time)   reports    when daemons learn of rings and quorum
 //!                        device     the quorum device, its vote, and nodes that still claim it
 //!                        machine    power, disk, the kernel's addresses with their lease
@@ -23,7 +23,7 @@
 //!                        checks     what must hold after every step, and at the end
 //! ```
 //!
-//! A run depends only on its seed and profile. A failed run is repeated with a log and with the events of every core
+//! A run depends only on its seed and scenario. A failed run is repeated with a log and with the events of every core
 //! recorded as JSON lines. [`sfha_core::record::replay`] feeds such a recording to a fresh core; a failure from the
 //! field becomes a test in the same way.
 
@@ -43,11 +43,11 @@ mod observer;
 mod overlaps;
 mod power;
 mod processes;
-mod profile;
 mod provider;
 mod removal;
 mod reports;
 mod rng;
+mod scenario;
 mod services;
 mod watchdog;
 mod world;
@@ -60,14 +60,14 @@ pub use copies::Commit;
 pub use fencing::{Drivers, Fencing};
 pub use lasting::Lasting;
 pub use overlaps::Excuse;
-pub use profile::{Fault, Profile};
 pub use rng::Rng;
+pub use scenario::{Fault, Scenario};
 pub use world::World;
 
-/// Fewest seeds of a profile in `make test`; `make soak` runs more.
+/// Fewest seeds of a scenario in `make test`; `make soak` runs more.
 const MIN_SEEDS: u64 = 100;
 
-/// Default number of seeds of all profiles together.
+/// Default number of seeds of all scenarios together.
 const TOTAL_SEEDS: u64 = 20_000;
 
 /// The results of many runs.
@@ -103,17 +103,17 @@ pub struct Summary {
 ///
 /// # Errors
 /// What was violated, and how to reproduce it.
-pub fn run(test: &str, seed: u64, profile: &Profile) -> Result<Summary, String> {
-    let mut world = World::new(seed, profile.clone(), false);
+pub fn run(test: &str, seed: u64, scenario: &Scenario) -> Result<Summary, String> {
+    let mut world = World::new(seed, scenario.clone(), false);
     match world.run() {
         Ok(()) => Ok(world.summary()),
-        Err(why) => Err(report(test, seed, profile, &why)),
+        Err(why) => Err(report(test, seed, scenario, &why)),
     }
 }
 
 /// Repeats the run with a log.
-fn report(test: &str, seed: u64, profile: &Profile, why: &str) -> String {
-    let mut world = World::new(seed, profile.clone(), true);
+fn report(test: &str, seed: u64, scenario: &Scenario, why: &str) -> String {
+    let mut world = World::new(seed, scenario.clone(), true);
     let again =
         world.run().err().unwrap_or_else(|| "not seen again: the run is not deterministic".to_owned());
     let mut text = format!("seed {seed}: {why}\n");
@@ -148,11 +148,11 @@ fn write_logs(test: &str, seed: u64, world: &World) -> anyhow::Result<PathBuf> {
 }
 
 /// Runs the seeds that the environment selects, by default a tenth of `count`: `SFHA_SIM_SEED` selects one.
-/// `SFHA_SIM_SEEDS` is the number for all profiles, of which this one gets its share, after the first `SFHA_SIM_FROM`.
+/// `SFHA_SIM_SEEDS` is the number for all scenarios, of which this one gets its share, after the first `SFHA_SIM_FROM`.
 ///
 /// # Panics
 /// At the first seed that fails.
-pub fn check(test: &str, first: u64, count: u64, profile: &Profile) -> Summary {
+pub fn check(test: &str, first: u64, count: u64, scenario: &Scenario) -> Summary {
     let number = |name: &str| std::env::var(name).ok().and_then(|text| text.parse::<u64>().ok());
     let seeds = match (number("SFHA_SIM_SEED"), number("SFHA_SIM_SEEDS")) {
         (Some(seed), _) => seed..seed + 1,
@@ -165,7 +165,7 @@ pub fn check(test: &str, first: u64, count: u64, profile: &Profile) -> Summary {
     };
     let mut summary = Summary::default();
     for seed in seeds {
-        match run(test, seed, profile) {
+        match run(test, seed, scenario) {
             Ok(one) => summary.add(one),
             Err(report) => panic!("{report}"),
         }

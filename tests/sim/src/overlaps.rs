@@ -7,7 +7,7 @@ use std::net::IpAddr;
 use sfha_core::NodeId;
 
 use super::machine::{Machine, STOPS};
-use super::profile::LEASE;
+use super::scenario::LEASE;
 use super::world::{MS, World};
 
 /// How long a process that was frozen may act on old events before it reads new ones.
@@ -120,7 +120,7 @@ impl World {
                 continue;
             }
             let excuse = self.excuse(other, resource).or_else(|| self.excuse(node, resource));
-            match excuse.filter(|_| self.profile.fencing.is_none()) {
+            match excuse.filter(|_| self.scenario.fencing.is_none()) {
                 Some(excuse) => {
                     self.log(|| format!("-- {resource:?} is on node {other} too: {excuse:?}"));
                     self.overlaps.longest.entry(excuse).or_default();
@@ -163,7 +163,7 @@ impl World {
     /// Why that node may still have a resource that another one has taken.
     fn excuse(&self, node: NodeId, resource: &Resource) -> Option<Excuse> {
         let machine = self.machines.get(&node)?;
-        if self.profile.two_node && self.machines.len() == 2 {
+        if self.scenario.two_node && self.machines.len() == 2 {
             return Some(Excuse::TwoNodes);
         }
         let impaired = match resource {
@@ -187,7 +187,7 @@ impl World {
         if machine.left_over && machine.daemon.is_none() && self.is_cut(node) {
             return Some(Excuse::NotReleased);
         }
-        if !self.profile.impaired_may_overlap {
+        if !self.scenario.impaired_may_overlap {
             return (has_no_ring && self.reaches_a_starting_node(node)).then_some(Excuse::NoRing);
         }
         if machine.frozen {
@@ -232,7 +232,7 @@ impl World {
 
     /// A node has no quorum, or had none a moment ago.
     fn is_cut(&self, node: NodeId) -> bool {
-        let recent = self.profile.lease + 1000 * MS;
+        let recent = self.scenario.lease + 1000 * MS;
         !self.net.votes(node).0
             || self.observer.without_quorum.get(&node).is_some_and(|at| self.now - at < recent)
             || self.is_left_out(node)

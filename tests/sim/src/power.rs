@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use sfha_core::{Event, NodeId};
 
 use super::machine::Hangs;
-use super::profile::RENEWAL;
+use super::scenario::RENEWAL;
 use super::world::{MS, Scheduled, World};
 
 /// A daemon notices a standstill of this length at the latest: its renewal is then late by half the token's timeout.

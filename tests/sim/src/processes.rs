@@ -8,12 +8,12 @@ use sfha_core::{Cluster, Event, Member, NodeId, Settings};
 
 use super::corosync::Item;
 use super::machine::Daemon;
-use super::profile::LEASE_LEFT;
+use super::scenario::LEASE_LEFT;
 use super::world::{MS, Scheduled, World};
 
 impl World {
     pub(super) fn daemon_start(&mut self, node: NodeId) {
-        let (lost, daemon_lost) = (self.profile.node_lost_delay, self.profile.daemon_lost_delay);
+        let (lost, daemon_lost) = (self.scenario.node_lost_delay, self.scenario.daemon_lost_delay);
         let record = self.story.is_some();
         let Some(machine) = self.machines.get_mut(&node) else { return };
         machine.starting = false;
@@ -35,12 +35,12 @@ impl World {
         let settings = Settings {
             me: node,
             program: "0".to_owned(),
-            detection: Duration::from_micros(self.profile.detection.1),
+            detection: Duration::from_micros(self.scenario.detection.1),
             detection_of_many: Duration::ZERO,
             node_lost_delay: lost,
             lease_left: LEASE_LEFT,
             daemon_lost_delay: daemon_lost,
-            unit_margin: self.profile.unit_margin,
+            unit_margin: self.scenario.unit_margin,
         };
         let log = record.then(|| {
             let (settings, state) = (settings.clone(), machine.disk.clone());
@@ -56,7 +56,7 @@ impl World {
         self.set_stays_out(node, false);
         let wait = self.rng.millis(5, 50);
         self.after(wait, Scheduled::Connect(node, pid));
-        let renewal = self.profile.renewal;
+        let renewal = self.scenario.renewal;
         self.after(renewal, Scheduled::Renew(node, pid));
     }
 
@@ -164,7 +164,7 @@ impl World {
 
     /// `ExecStopPost=`, then systemd's `Restart=`.
     pub(super) fn release_after_death(&mut self, node: NodeId) {
-        let fails = self.profile.bad_release_after_death && !self.settling && self.rng.chance(300);
+        let fails = self.scenario.bad_release_after_death && !self.settling && self.rng.chance(300);
         let Some(machine) = self.machines.get_mut(&node) else { return };
         if !machine.powered || machine.daemon.is_some() {
             return;

@@ -98,7 +98,7 @@ impl World {
 
     fn send_quorum(&mut self, node: NodeId, [quorum, votes]: [Event; 2]) {
         if self.daemon(node).is_some_and(|daemon| daemon.connected) {
-            let lag = self.rng.range(50, self.profile.quorum_lag);
+            let lag = self.rng.range(50, self.scenario.quorum_lag);
             self.push(node, 1, lag, quorum);
             self.push(node, 1, 10, votes);
         }

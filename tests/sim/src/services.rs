@@ -114,7 +114,7 @@ impl World {
         self.check_harmless(node, &service.unit);
         self.measure_takeover(&service.unit);
         self.begin_lease(node, &service);
-        let bad = self.profile.bad_units && !self.settling;
+        let bad = self.scenario.bad_units && !self.settling;
         let fails = bad && self.rng.chance(150);
         let wait = if self.rng.chance(150) { self.rng.millis(50, 1000) } else { self.rng.millis(1, 30) };
         // A unit that does not start in time counts as failed; the job may continue.
@@ -138,7 +138,7 @@ impl World {
         if service.replicas.is_some() {
             self.cancel_step(node);
         }
-        let bad = self.profile.bad_units && !self.settling;
+        let bad = self.scenario.bad_units && !self.settling;
         let fails = bad && self.rng.chance(100);
         let longest = service.stop_timeout_ms;
         let wait = match self.rng.below(10) {

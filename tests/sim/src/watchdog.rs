@@ -10,7 +10,7 @@ const FEED_INTERVAL: u64 = 1000 * MS;
 impl World {
     /// Feeds the watchdog if the node may be trusted; opens it first.
     pub(super) fn feed_watchdog(&mut self, node: NodeId) {
-        let Some(timeout) = self.profile.fencing.and_then(|fencing| fencing.watchdog) else { return };
+        let Some(timeout) = self.scenario.fencing.and_then(|fencing| fencing.watchdog) else { return };
         let now = self.now;
         let Some(machine) = self.machines.get_mut(&node) else { return };
         let Some(daemon) = &mut machine.daemon else { return };

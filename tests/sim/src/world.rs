@@ -19,9 +19,9 @@ use super::lasting::{self, Availability};
 use super::machine::{Daemon, Machine};
 use super::observer::Observer;
 use super::overlaps::Overlaps;
-use super::profile::Profile;
 use super::provider;
 use super::rng::Rng;
+use super::scenario::Scenario;
 
 pub(super) const MS: u64 = 1000;
 
@@ -94,7 +94,7 @@ impl Ord for Entry {
 pub struct World {
     pub(super) now: u64,
     pub(super) rng: Rng,
-    pub(super) profile: Profile,
+    pub(super) scenario: Scenario,
     scheduled: BinaryHeap<Reverse<Entry>>,
     count: u64,
     pub(super) ordering: BTreeSet<Ring>,
@@ -124,38 +124,38 @@ pub struct World {
 impl World {
     /// A cluster whose nodes are all about to boot.
     #[must_use]
-    pub fn new(seed: u64, profile: Profile, record: bool) -> Self {
+    pub fn new(seed: u64, scenario: Scenario, record: bool) -> Self {
         let mut rng = Rng::new(seed);
-        let count = rng.range(profile.nodes.0, profile.nodes.1);
-        let mut state = super::initial_state::draw(count, profile.services, &mut rng);
-        if let Some(commit) = profile.database {
+        let count = rng.range(scenario.nodes.0, scenario.nodes.1);
+        let mut state = super::initial_state::draw(count, scenario.services, &mut rng);
+        if let Some(commit) = scenario.database {
             copies::configure(&mut state, commit, &mut rng);
         }
-        if profile.guarded {
+        if scenario.guarded {
             state.services.values_mut().for_each(|service| service.stop_timeout_ms += 3000);
         }
-        let lasting = if profile.lasting.is_empty() { None } else { rng.pick(profile.lasting) };
+        let lasting = if scenario.lasting.is_empty() { None } else { rng.pick(scenario.lasting) };
         if lasting.is_some() {
             // One node holds everything, and any other can take it.
             state.constraints.clear();
             state.vips.values_mut().for_each(|vip| vip.prefer.clear());
             state.services.values_mut().for_each(|service| service.prefer.clear());
         }
-        if profile.provider {
+        if scenario.provider {
             provider::configure(&mut state);
         }
-        if let Some(fencing) = profile.fencing {
+        if let Some(fencing) = scenario.fencing {
             state.stonith = super::fencing::settings(fencing);
         }
-        let mut net = Net::new(state.nodes.keys().copied().collect(), profile.two_node, profile.detection);
-        net.has_device = profile.device;
-        let profile_device = profile.device.then(Device::default);
-        state.corosync.qdevice = profile.device.then(super::device::settings);
+        let mut net = Net::new(state.nodes.keys().copied().collect(), scenario.two_node, scenario.detection);
+        net.has_device = scenario.device;
+        let scenario_device = scenario.device.then(Device::default);
+        state.corosync.qdevice = scenario.device.then(super::device::settings);
         let machines = state.nodes.keys().map(|id| (*id, Machine::new(*id, state.clone()))).collect();
         let mut world = Self {
             now: 1_000_000,
             rng,
-            profile,
+            scenario,
             scheduled: BinaryHeap::new(),
             count: 0,
             ordering: BTreeSet::new(),
@@ -167,7 +167,7 @@ impl World {
             keys: Keys::default(),
             routes: provider::Routes::new(),
             database: Database::default(),
-            device: profile_device,
+            device: scenario_device,
             api_down_until: 0,
             settling: false,
             last_change: 0,
@@ -176,7 +176,7 @@ impl World {
             violation: None,
             turns: seed % OVERLOOKED_INTERVAL,
         };
-        match world.profile.database {
+        match world.scenario.database {
             // Earlier versions cannot have one.
             Some(_) => world.after(0, Scheduled::Write),
             None => world.draw_versions(),
@@ -185,7 +185,7 @@ impl World {
             let wait = world.rng.millis(0, 500);
             world.after(wait, Scheduled::Boot(*id));
         }
-        let end = world.profile.duration;
+        let end = world.scenario.duration;
         let (begin, first) = match lasting {
             Some(fault) => (lasting::FAULT_BEGINS, Scheduled::Lasting(lasting::Step::Begin(fault))),
             None => (3000 * MS, Scheduled::Fault),

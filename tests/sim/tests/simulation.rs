@@ -14,7 +14,7 @@ mod lasting;
 use std::time::Duration;
 
 use sfha_core::record::{Log, replay};
-use sfha_sim::{Drivers, Excuse, Fault, Fencing, Profile, World, check, run};
+use sfha_sim::{Drivers, Excuse, Fault, Fencing, Scenario, World, check, run};
 
 /// The C library's allocator took a third of the time.
 #[global_allocator]
@@ -68,7 +68,7 @@ const EVERYTHING: &[(Fault, u64)] = &[
 #[test]
 fn no_address_is_on_two_nodes_whatever_is_cut() {
     let summary =
-        check("no_address_is_on_two_nodes_whatever_is_cut", 0, 2000, &Profile::strict((3, 3), CUTS));
+        check("no_address_is_on_two_nodes_whatever_is_cut", 0, 2000, &Scenario::strict((3, 3), CUTS));
     assert!(summary.overlaps.keys().all(|excuse| *excuse == Excuse::Unnoticed), "{summary:?}");
 }
 
@@ -77,21 +77,21 @@ fn no_address_is_on_two_nodes_whatever_is_cut() {
 /// of its addresses ends them.
 #[test]
 fn no_address_is_on_two_nodes_whatever_dies() {
-    check("no_address_is_on_two_nodes_whatever_dies", 10_000, 2500, &Profile::strict((3, 3), DEATHS));
+    check("no_address_is_on_two_nodes_whatever_dies", 10_000, 2500, &Scenario::strict((3, 3), DEATHS));
 }
 
 #[test]
 fn what_was_applied_is_never_lost() {
-    let profile = Profile { bad_disks: true, pause: (0, 1_000_000), ..Profile::strict((3, 5), COMMANDS) };
-    check("what_was_applied_is_never_lost", 20_000, 1500, &profile);
+    let scenario = Scenario { bad_disks: true, pause: (0, 1_000_000), ..Scenario::strict((3, 5), COMMANDS) };
+    check("what_was_applied_is_never_lost", 20_000, 1500, &scenario);
 }
 
 /// Interfaces that are slow and fail: a VIP may be on two nodes while a node that was cut off cannot release it.
 #[test]
 fn bad_interfaces_end_in_one_holder() {
-    let profile =
-        Profile { bad_interfaces: true, impaired_may_overlap: true, ..Profile::strict((3, 3), DEATHS) };
-    check("bad_interfaces_end_in_one_holder", 30_000, 1000, &profile);
+    let scenario =
+        Scenario { bad_interfaces: true, impaired_may_overlap: true, ..Scenario::strict((3, 3), DEATHS) };
+    check("bad_interfaces_end_in_one_holder", 30_000, 1000, &scenario);
 }
 
 #[test]
@@ -109,25 +109,25 @@ fn a_provider_ends_up_routing_to_the_holder() {
     check("a_provider_ends_up_routing_to_the_holder", 900_000, 1000, &with_provider());
 }
 
-fn with_provider() -> Profile {
-    Profile { provider: true, ..everything((3, 5)) }
+fn with_provider() -> Scenario {
+    Scenario { provider: true, ..everything((3, 5)) }
 }
 
-fn everything(nodes: (u64, u64)) -> Profile {
-    Profile {
+fn everything(nodes: (u64, u64)) -> Scenario {
+    Scenario {
         bad_interfaces: true,
         bad_disks: true,
         impaired_may_overlap: true,
-        ..Profile::strict(nodes, EVERYTHING)
+        ..Scenario::strict(nodes, EVERYTHING)
     }
 }
 
 /// Without fencing both sides of a split continue (documented). Once it is healed, one does.
 #[test]
 fn two_nodes_settle_after_a_split() {
-    let profile =
-        Profile { two_node: true, impaired_may_overlap: true, ..Profile::strict((2, 2), EVERYTHING) };
-    check("two_nodes_settle_after_a_split", 60_000, 1100, &profile);
+    let scenario =
+        Scenario { two_node: true, impaired_may_overlap: true, ..Scenario::strict((2, 2), EVERYTHING) };
+    check("two_nodes_settle_after_a_split", 60_000, 1100, &scenario);
 }
 
 const DEAFNESS: &[(Fault, u64)] =
@@ -136,8 +136,8 @@ const DEAFNESS: &[(Fault, u64)] =
 /// Without any excuse.
 #[test]
 fn a_node_that_is_delivered_nothing_holds_nothing_beside_another() {
-    let profile = Profile { services: (0, 2), guarded: true, ..Profile::strict((3, 5), DEAFNESS) };
-    check("a_node_that_is_delivered_nothing_holds_nothing_beside_another", 1_000_000, 1000, &profile)
+    let scenario = Scenario { services: (0, 2), guarded: true, ..Scenario::strict((3, 5), DEAFNESS) };
+    check("a_node_that_is_delivered_nothing_holds_nothing_beside_another", 1_000_000, 1000, &scenario)
         .no_overlap()
         .includes(|summary| summary.rings_left > 0);
 }
@@ -158,8 +158,8 @@ const STRANGERS: &[(Fault, u64)] = &[
 /// Processes that are not daemons join and leave the group, and send nothing that a daemon understands.
 #[test]
 fn foreign_processes_in_the_group_change_nothing() {
-    let profile = Profile { bad_disks: true, ..Profile::strict((3, 5), STRANGERS) };
-    check("foreign_processes_in_the_group_change_nothing", 190_000, 800, &profile);
+    let scenario = Scenario { bad_disks: true, ..Scenario::strict((3, 5), STRANGERS) };
+    check("foreign_processes_in_the_group_change_nothing", 190_000, 800, &scenario);
 }
 
 const REMOVALS: &[(Fault, u64)] = &[
@@ -185,8 +185,8 @@ fn removed_nodes_leave_in_order_and_never_return() {
     check("removed_nodes_leave_in_order_and_never_return", 90_000, 1500, &removals());
 }
 
-fn removals() -> Profile {
-    Profile { bad_disks: true, ..Profile::strict((3, 6), REMOVALS) }
+fn removals() -> Scenario {
+    Scenario { bad_disks: true, ..Scenario::strict((3, 6), REMOVALS) }
 }
 
 const SERVICES: &[(Fault, u64)] = &[
@@ -231,16 +231,16 @@ const ONE_RESOURCE: &[(Fault, u64)] = &[
 /// The same rules hold, and nothing starts that is stopped, in maintenance or not allowed on its node.
 #[test]
 fn operators_stop_restart_and_maintain_single_resources() {
-    let profile = Profile { services: (1, 3), ..Profile::strict((3, 4), ONE_RESOURCE) };
-    check("operators_stop_restart_and_maintain_single_resources", 420_000, 1000, &profile);
+    let scenario = Scenario { services: (1, 3), ..Scenario::strict((3, 4), ONE_RESOURCE) };
+    check("operators_stop_restart_and_maintain_single_resources", 420_000, 1000, &scenario);
 }
 
-fn ordered() -> Profile {
-    Profile {
+fn ordered() -> Scenario {
+    Scenario {
         services: (1, 3),
         bad_units: true,
         impaired_may_overlap: true,
-        ..Profile::strict((3, 4), SERVICES)
+        ..Scenario::strict((3, 4), SERVICES)
     }
 }
 
@@ -268,12 +268,12 @@ fn any_number_of_nodes_survives_worse() {
     check("any_number_of_nodes_survives_worse", 200_000, 400, &worse());
 }
 
-fn worse() -> Profile {
-    Profile {
+fn worse() -> Scenario {
+    Scenario {
         bad_interfaces: true,
         bad_disks: true,
         impaired_may_overlap: true,
-        ..Profile::strict((1, 16), WORSE)
+        ..Scenario::strict((1, 16), WORSE)
     }
 }
 
@@ -294,7 +294,7 @@ fn a_node_without_a_ring_releases_before_others_take_over() {
         "a_node_without_a_ring_releases_before_others_take_over",
         220_000,
         1000,
-        &Profile::strict((3, 7), PARTS),
+        &Scenario::strict((3, 7), PARTS),
     );
 }
 
@@ -332,12 +332,12 @@ fn services_run_once_when_nodes_freeze() {
     check("services_run_once_when_nodes_freeze", 300_000, 1500, &still());
 }
 
-fn still() -> Profile {
-    Profile {
+fn still() -> Scenario {
+    Scenario {
         services: (1, 3),
         bad_units: true,
         impaired_may_overlap: true,
-        ..Profile::strict((3, 5), STANDSTILLS)
+        ..Scenario::strict((3, 5), STANDSTILLS)
     }
 }
 
@@ -372,17 +372,17 @@ const SUSPENDS: &[(Fault, u64)] = &[(Fault::Suspend, 1), (Fault::Heal, 1)];
 /// A node that continues just before its leases end must not renew them: the others no longer wait for that.
 #[test]
 fn services_run_once_when_a_node_continues_at_the_end_of_their_leases() {
-    let profile = Profile { faults: SUSPENDS, nodes: (3, 3), pause: (3_000_000, 5_000_000), ..guarded() };
-    check("services_run_once_when_a_node_continues_at_the_end_of_their_leases", 320_000, 1000, &profile)
+    let scenario = Scenario { faults: SUSPENDS, nodes: (3, 3), pause: (3_000_000, 5_000_000), ..guarded() };
+    check("services_run_once_when_a_node_continues_at_the_end_of_their_leases", 320_000, 1000, &scenario)
         .includes(|runs| runs.guarded > 0);
 }
 
-fn guarded() -> Profile {
-    Profile {
+fn guarded() -> Scenario {
+    Scenario {
         guarded: true,
         services: (1, 3),
         impaired_may_overlap: true,
-        ..Profile::strict((3, 5), GUARDED)
+        ..Scenario::strict((3, 5), GUARDED)
     }
 }
 
@@ -405,15 +405,15 @@ const HANGS: &[(Fault, u64)] = &[
 /// a lease, and everything recovers afterwards.
 #[test]
 fn a_cluster_recovers_from_hung_interfaces_units_and_disks() {
-    let profile = Profile {
+    let scenario = Scenario {
         services: (0, 2),
         bad_interfaces: true,
         bad_units: true,
         bad_disks: true,
         impaired_may_overlap: true,
-        ..Profile::strict((3, 4), HANGS)
+        ..Scenario::strict((3, 4), HANGS)
     };
-    check("a_cluster_recovers_from_hung_interfaces_units_and_disks", 170_000, 700, &profile);
+    check("a_cluster_recovers_from_hung_interfaces_units_and_disks", 170_000, 700, &scenario);
 }
 
 const FREEZES: &[(Fault, u64)] = &[(Fault::Freeze, 1)];
@@ -423,21 +423,21 @@ const FREEZES: &[(Fault, u64)] = &[(Fault::Freeze, 1)];
 /// before the freeze.
 #[test]
 fn a_frozen_node_has_lost_its_addresses_when_they_are_taken_over() {
-    let profile = Profile {
+    let scenario = Scenario {
         pause: (10_000_000, 12_000_000),
         duration: 60_000_000,
         detection: (860_000, 1_150_000),
-        ..Profile::strict((3, 3), FREEZES)
+        ..Scenario::strict((3, 3), FREEZES)
     };
-    check("a_frozen_node_has_lost_its_addresses_when_they_are_taken_over", 70_000, 1000, &profile);
+    check("a_frozen_node_has_lost_its_addresses_when_they_are_taken_over", 70_000, 1000, &scenario);
 }
 
 /// A fresh core repeats what was recorded of another one: this is how a failure becomes a test.
 #[test]
 fn a_recording_replays_to_the_same_actions() {
-    let profile = Profile::strict((3, 3), EVERYTHING);
+    let scenario = Scenario::strict((3, 3), EVERYTHING);
     for seed in 80_000..80_010 {
-        let mut world = World::new(seed, profile.clone(), true);
+        let mut world = World::new(seed, scenario.clone(), true);
         let _ = world.run();
         for (node, log) in world.logs() {
             let lines = log.to_lines().unwrap();

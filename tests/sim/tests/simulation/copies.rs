@@ -23,30 +23,30 @@ const FAILURES: &[(Fault, u64)] = &[
     (Fault::OneResource, 1),
 ];
 
-fn profile(commit: Commit, faults: &'static [(Fault, u64)]) -> Profile {
+fn scenario(commit: Commit, faults: &'static [(Fault, u64)]) -> Scenario {
     let (pause, duration) = ((0, 6_000_000), 60_000_000);
-    Profile { database: Some(commit), guarded: true, pause, duration, ..Profile::strict((3, 5), faults) }
+    Scenario { database: Some(commit), guarded: true, pause, duration, ..Scenario::strict((3, 5), faults) }
 }
 
 #[test]
 fn no_acknowledged_write_is_lost() {
-    let profile = Profile {
+    let scenario = Scenario {
         bad_disks: true,
         bad_units: true,
         impaired_may_overlap: true,
-        ..profile(Commit::Synchronous, FAILURES)
+        ..scenario(Commit::Synchronous, FAILURES)
     };
-    check("no_acknowledged_write_is_lost", 2_000_000, 1000, &profile)
+    check("no_acknowledged_write_is_lost", 2_000_000, 1000, &scenario)
         .includes(|runs| runs.promotions > 2 * runs.seeds && 2 * runs.rebuilds > runs.seeds);
 }
 
 #[test]
 fn a_planned_move_loses_no_asynchronous_write() {
-    let profile = Profile {
+    let scenario = Scenario {
         duration: 30_000_000,
-        ..profile(Commit::Asynchronous, &[(Fault::Move, 1), (Fault::Lag, 1)])
+        ..scenario(Commit::Asynchronous, &[(Fault::Move, 1), (Fault::Lag, 1)])
     };
-    check("a_planned_move_loses_no_asynchronous_write", 2_100_000, 300, &profile)
+    check("a_planned_move_loses_no_asynchronous_write", 2_100_000, 300, &scenario)
         .no_overlap()
         .includes(|runs| runs.promotions > 2 * runs.seeds);
 }

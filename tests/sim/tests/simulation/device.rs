@@ -31,15 +31,15 @@ const VOTES: &[(Fault, u64)] = &[
 /// nodes, except what a dead daemon leaves on a node that is cut off.
 #[test]
 fn with_a_quorum_device_one_side_continues() {
-    let profile = Profile { device: true, services: (0, 1), ..Profile::strict((2, 4), DEVICE) };
-    check("with_a_quorum_device_one_side_continues", 160_000, 1500, &profile);
+    let scenario = Scenario { device: true, services: (0, 1), ..Scenario::strict((2, 4), DEVICE) };
+    check("with_a_quorum_device_one_side_continues", 160_000, 1500, &scenario);
 }
 
 /// No excuse: a side that gets the vote waits until the other side must have noticed that it lost the device.
 #[test]
 fn a_vote_that_changes_sides_is_not_used_twice() {
-    let profile = Profile { device: true, ..Profile::strict((2, 2), VOTES) };
-    let summary = check("a_vote_that_changes_sides_is_not_used_twice", 180_000, 1000, &profile);
+    let scenario = Scenario { device: true, ..Scenario::strict((2, 2), VOTES) };
+    let summary = check("a_vote_that_changes_sides_is_not_used_twice", 180_000, 1000, &scenario);
     summary.no_overlap();
 }
 
@@ -57,14 +57,14 @@ const DEPARTURES: &[(Fault, u64)] = &[
 /// No excuse: no node waits for the device because of a node that stopped in order, and a node that starts later waits.
 #[test]
 fn a_node_that_returns_after_a_stop_waits_for_the_device() {
-    let profile = Profile { device: true, ..Profile::strict((2, 3), DEPARTURES) };
+    let scenario = Scenario { device: true, ..Scenario::strict((2, 3), DEPARTURES) };
     let test = "a_node_that_returns_after_a_stop_waits_for_the_device";
-    let summary = check(test, 230_000, 1000, &profile);
+    let summary = check(test, 230_000, 1000, &scenario);
     summary.no_overlap();
 }
 
 #[test]
 fn with_a_quorum_device_one_side_continues_when_paths_and_disks_fail() {
-    let profile = Profile { device: true, services: (0, 1), ..Profile::strict((4, 4), HALF_BROKEN) };
-    check("with_a_quorum_device_one_side_continues_when_paths_and_disks_fail", 250_000, 300, &profile);
+    let scenario = Scenario { device: true, services: (0, 1), ..Scenario::strict((4, 4), HALF_BROKEN) };
+    check("with_a_quorum_device_one_side_continues_when_paths_and_disks_fail", 250_000, 300, &scenario);
 }

@@ -22,27 +22,27 @@ const LOSSES: &[(Fault, u64)] = &[
 /// all nodes are back and everything runs.
 #[test]
 fn nothing_of_a_lost_node_is_taken_before_it_is_off() {
-    let profile = Profile {
+    let scenario = Scenario {
         services: (0, 2),
         bad_units: true,
         bad_disks: true,
         fencing: Some(Fencing::with(Drivers::Bad)),
-        ..Profile::strict((3, 5), LOSSES)
+        ..Scenario::strict((3, 5), LOSSES)
     };
-    let summary = check("nothing_of_a_lost_node_is_taken_before_it_is_off", 110_000, 1500, &profile);
+    let summary = check("nothing_of_a_lost_node_is_taken_before_it_is_off", 110_000, 1500, &scenario);
     summary.no_overlap().includes(|runs| runs.fenced > 0);
 }
 
 /// A node without a sign of life is fenced at once, one whose daemon or Corosync restarts is not.
 #[test]
 fn nothing_is_taken_too_early_when_fencing_waits_only_for_nodes_that_may_return() {
-    let profile = Profile {
+    let scenario = Scenario {
         services: (0, 2),
         fencing: Some(Fencing { delay_ms: None, ..Fencing::with(Drivers::Good) }),
-        ..Profile::strict((3, 5), LOSSES)
+        ..Scenario::strict((3, 5), LOSSES)
     };
     let test = "nothing_is_taken_too_early_when_fencing_waits_only_for_nodes_that_may_return";
-    let summary = check(test, 190_000, 500, &profile);
+    let summary = check(test, 190_000, 500, &scenario);
     summary.no_overlap().includes(|runs| runs.fenced > 0);
 }
 
@@ -54,11 +54,11 @@ fn a_storm_of_fencings_stops_at_the_limit_and_is_reported() {
     summary.no_overlap().includes(|runs| runs.fenced > 0 && runs.storms > 0);
 }
 
-pub(super) fn storms() -> Profile {
-    Profile {
+pub(super) fn storms() -> Scenario {
+    Scenario {
         services: (0, 1),
         fencing: Some(Fencing { limit: 2, ..Fencing::with(Drivers::Good) }),
-        ..Profile::strict((3, 5), LOSSES)
+        ..Scenario::strict((3, 5), LOSSES)
     }
 }
 
@@ -66,13 +66,13 @@ pub(super) fn storms() -> Profile {
 /// long as that may take.
 #[test]
 fn a_watchdog_resets_a_node_before_others_take_over() {
-    let profile = Profile {
+    let scenario = Scenario {
         services: (0, 2),
         bad_units: true,
         fencing: Some(Fencing { watchdog: Some(3_000_000), ..Fencing::with(Drivers::None) }),
-        ..Profile::strict((3, 5), LOSSES)
+        ..Scenario::strict((3, 5), LOSSES)
     };
-    let summary = check("a_watchdog_resets_a_node_before_others_take_over", 140_000, 700, &profile);
+    let summary = check("a_watchdog_resets_a_node_before_others_take_over", 140_000, 700, &scenario);
     summary.no_overlap().includes(|runs| runs.watchdog_resets > 0);
     assert_eq!(summary.fenced, 0);
 }
@@ -93,13 +93,13 @@ const SILENCE: &[(Fault, u64)] = &[
 /// Drivers that never answer: the resources of a lost node are taken once an operator has confirmed that it is off.
 #[test]
 fn without_a_driver_takeover_waits_for_an_operator() {
-    let profile = Profile {
+    let scenario = Scenario {
         services: (0, 2),
         fencing: Some(Fencing::with(Drivers::Silent)),
-        ..Profile::strict((3, 5), SILENCE)
+        ..Scenario::strict((3, 5), SILENCE)
     };
     let test = "without_a_driver_takeover_waits_for_an_operator";
-    let summary = check(test, 150_000, 500, &profile);
+    let summary = check(test, 150_000, 500, &scenario);
     summary.no_overlap().includes(|runs| runs.confirmed > 0);
 }
 
@@ -108,25 +108,25 @@ const CABLE: &[(Fault, u64)] = &[(Fault::Isolate, 1), (Fault::Move, 2)];
 /// Two nodes with quorum on both sides of a cut cable: exactly one survives, and serves.
 #[test]
 fn of_two_nodes_one_fences_the_other() {
-    let profile = Profile {
+    let scenario = Scenario {
         two_node: true,
         fencing: Some(Fencing::with(Drivers::Good)),
         pause: (6_000_000, 9_000_000),
         duration: 40_000_000,
-        ..Profile::strict((2, 2), CABLE)
+        ..Scenario::strict((2, 2), CABLE)
     };
-    let summary = check("of_two_nodes_one_fences_the_other", 120_000, 1000, &profile);
+    let summary = check("of_two_nodes_one_fences_the_other", 120_000, 1000, &scenario);
     summary.no_overlap().includes(|runs| runs.fenced > 0);
 }
 
 /// Nodes that reach only some others, and disks that are full for a while.
 #[test]
 fn nothing_is_taken_too_early_when_paths_and_disks_fail() {
-    let profile = Profile {
+    let scenario = Scenario {
         services: (0, 2),
         fencing: Some(Fencing::with(Drivers::Good)),
-        ..Profile::strict((3, 5), HALF_BROKEN)
+        ..Scenario::strict((3, 5), HALF_BROKEN)
     };
-    check("nothing_is_taken_too_early_when_paths_and_disks_fail", 240_000, 500, &profile)
+    check("nothing_is_taken_too_early_when_paths_and_disks_fail", 240_000, 500, &scenario)
         .includes(|runs| runs.fenced > 0 && runs.rings_left > 0);
 }

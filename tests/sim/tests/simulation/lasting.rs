@@ -4,8 +4,8 @@ use sfha_sim::Lasting;
 
 use super::*;
 
-pub(super) fn profile(nodes: (u64, u64), faults: &'static [Lasting]) -> Profile {
-    Profile { lasting: faults, services: (0, 1), guarded: true, ..Profile::strict(nodes, &[]) }
+pub(super) fn scenario(nodes: (u64, u64), faults: &'static [Lasting]) -> Scenario {
+    Scenario { lasting: faults, services: (0, 1), guarded: true, ..Scenario::strict(nodes, &[]) }
 }
 
 pub(super) const PATHS: &[Lasting] = &[Lasting::BrokenPair, Lasting::LargePacketsLost];
@@ -13,30 +13,30 @@ const MACHINES: &[Lasting] = &[Lasting::ReadOnlyDisk, Lasting::StalledDisk, Last
 
 #[test]
 fn a_majority_serves_while_paths_are_broken() {
-    check("a_majority_serves_while_paths_are_broken", 1_100_000, 500, &profile((3, 5), PATHS))
+    check("a_majority_serves_while_paths_are_broken", 1_100_000, 500, &scenario((3, 5), PATHS))
         .no_overlap()
         .includes(|runs| runs.rings_left > 0);
 }
 
 #[test]
 fn a_majority_serves_while_three_nodes_do_not_reach_each_other() {
-    let profile = profile((5, 6), &[Lasting::BrokenTriple]);
-    check("a_majority_serves_while_three_nodes_do_not_reach_each_other", 1_200_000, 200, &profile)
+    let scenario = scenario((5, 6), &[Lasting::BrokenTriple]);
+    check("a_majority_serves_while_three_nodes_do_not_reach_each_other", 1_200_000, 200, &scenario)
         .no_overlap();
 }
 
 #[test]
 fn a_majority_serves_with_a_bad_disk_or_without_an_idle_node() {
     let test = "a_majority_serves_with_a_bad_disk_or_without_an_idle_node";
-    check(test, 1_300_000, 300, &profile((3, 5), MACHINES)).no_overlap();
+    check(test, 1_300_000, 300, &scenario((3, 5), MACHINES)).no_overlap();
 }
 
 #[test]
 fn with_fencing_a_majority_serves_whatever_lasts() {
     let fencing = Some(Fencing::with(Drivers::Good));
     for (first, faults) in [(1_400_000, PATHS), (1_500_000, MACHINES)] {
-        let profile = Profile { fencing, ..profile((3, 4), faults) };
-        check("with_fencing_a_majority_serves_whatever_lasts", first, 300, &profile)
+        let scenario = Scenario { fencing, ..scenario((3, 4), faults) };
+        check("with_fencing_a_majority_serves_whatever_lasts", first, 300, &scenario)
             .no_overlap()
             .includes(|runs| runs.fenced > 0);
     }
@@ -46,13 +46,13 @@ fn with_fencing_a_majority_serves_whatever_lasts() {
 fn with_a_quorum_device_a_majority_serves_whatever_lasts() {
     let cases = [(1_600_000, (2, 2), &[Lasting::IdleNodeOff][..]), (1_700_000, (4, 4), PATHS)];
     for (first, nodes, faults) in cases {
-        let profile = Profile { device: true, ..profile(nodes, faults) };
-        check("with_a_quorum_device_a_majority_serves_whatever_lasts", first, 300, &profile).no_overlap();
+        let scenario = Scenario { device: true, ..scenario(nodes, faults) };
+        check("with_a_quorum_device_a_majority_serves_whatever_lasts", first, 300, &scenario).no_overlap();
     }
 }
 
 #[test]
 fn two_nodes_do_not_wait_for_a_third_that_is_long_dead() {
-    let profile = Profile { duration: 50_000_000, ..profile((3, 3), &[Lasting::Glitches]) };
-    check("two_nodes_do_not_wait_for_a_third_that_is_long_dead", 1_800_000, 300, &profile).no_overlap();
+    let scenario = Scenario { duration: 50_000_000, ..scenario((3, 3), &[Lasting::Glitches]) };
+    check("two_nodes_do_not_wait_for_a_third_that_is_long_dead", 1_800_000, 300, &scenario).no_overlap();
 }

@@ -88,7 +88,7 @@ pub enum Fault {
 
 /// The parameters of a run.
 #[derive(Debug, Clone)]
-pub struct Profile {
+pub struct Scenario {
     /// Fewest and most nodes.
     pub nodes: (u64, u64),
     /// `two_node: 1`.
@@ -99,7 +99,7 @@ pub struct Profile {
     pub faults: &'static [(Fault, u64)],
     /// If there are any: instead of these, one of them stays for the whole duration.
     pub lasting: &'static [Lasting],
-    /// Shortest and longest pause between two faults. Sometimes several happen at once, if the profile allows it.
+    /// Shortest and longest pause between two faults. Sometimes several happen at once, if the scenario allows it.
     pub pause: (u64, u64),
     /// How long faults continue.
     pub duration: u64,
@@ -139,7 +139,7 @@ pub struct Profile {
     pub quorum_lag: u64,
 }
 
-impl Profile {
+impl Scenario {
     /// Only faults that by design never lead to two holders: cuts, splits, deaths, restarts.
     #[must_use]
     pub fn strict(nodes: (u64, u64), faults: &'static [(Fault, u64)]) -> Self {
