@@ -167,4 +167,4 @@ soak: ## the simulation with many more faults: make soak SEEDS=1000000 [FROM=500
 .PHONY: mutations
 mutations: ## whether the simulation bites: the core's rules broken, one at a time
 	@$(SETUP) build runner
-	@./assets/dev/mutations.sh 20000 $(ARGS)
+	@./assets/dev/mutations.sh $(ARGS)

@@ -1,84 +1,62 @@
 #!/bin/sh
-# mutations.sh SEEDS [NAME...]: checks that the simulation detects broken rules.
+# mutations.sh [NAME...]: checks that the simulation detects broken rules.
 # It applies tests/sim/mutations.patch to a copy. SFHA_MUTATION then breaks one
-# rule of the core at a time, and a seed among so many must fail, or the core's
-# test that the patch names for this rule. The same run must pass without the
-# mutation.
-# With `check` instead of SEEDS: only checks that the patch applies.
+# rule of the core at a time, and the test that tests/sim/mutations.txt names
+# must fail. The same tests must pass without a mutation.
+# mutations.sh check: only checks that the patch applies and agrees with the table.
 set -eu
 # shellcheck source-path=SCRIPTDIR
 . "$(dirname -- "$0")/common.sh"
 
-seeds=${1:?how many seeds, or check}
-shift
 patch=tests/sim/mutations.patch
-if [ "$seeds" = check ]; then
-	git apply --check "$patch" || die "the core has changed: update $patch"
-	exit
-fi
-names=$*
-[ -n "$names" ] || names=$(sed -n 's/^+.*mutated("\([a-z-]*\)").*/\1/p' "$patch")
+table=tests/sim/mutations.txt
+
+test_of() {
+	sed -n "s/^$1 //p" "$table"
+}
+
+# simulate TEST...
+simulate() {
+	cargo test --quiet -p sfha-sim --tests -- --exact "$@"
+}
+
+git apply --check "$patch" || die "the core has changed: update $patch"
+all=$(grep -o 'mutated("[^"]*")' "$patch" | cut -d'"' -f2 | sort -u)
+unmatched=$({ echo "$all" && sed -n 's/^\([^# ]*\) .*/\1/p' "$table"; } | sort | uniq -u | xargs)
+[ -z "$unmatched" ] || die "not in both $patch and $table: $unmatched"
+[ "$*" != check ] || exit 0
+
+names=${*:-$all}
+set --
+for name in $names; do
+	[ -n "$(test_of "$name")" ] || die "no such mutation: $name"
+	set -- "$@" "$(test_of "$name")"
+done
 
 # Its own target folder: cargo would confuse the crates of the copy with the original ones.
 work=$(target_dir)/mutations
-CARGO_TARGET_DIR=$work/target
-export CARGO_TARGET_DIR
+export CARGO_TARGET_DIR="$work/target"
 rm -rf "$work/tree"
 mkdir -p "$work/tree"
 git ls-files -z --cached --others --exclude-standard | tar --null --files-from=- -cf - | tar -xmf - -C "$work/tree"
 cd "$work/tree"
 patch -s -p1 <"$patch"
 
-# detects [VARIABLE=VALUE] COMMAND...: whether the command fails with the mutation $name.
-# If so, a control run repeats it without a mutation: a test that fails anyway detects nothing.
-detects() {
-	if env SFHA_MUTATION="$name" "$@" >"$log" 2>&1; then
-		return 1
-	fi
-	control=$work/control.log
-	env -u SFHA_MUTATION "$@" >"$control" 2>&1 || die "the tests for $name also fail without a mutation: $control"
-}
+say "without a mutation"
+export SFHA_MUTATION=
+simulate "$@" >"$work/control.log" || die "the tests fail without a mutation: $work/control.log"
 
-# simulation_detects VARIABLE=VALUE [ARGUMENT...]: the variable selects the seeds.
-simulation_detects() {
-	selection=$1
-	shift
-	detects "$selection" cargo nextest run --profile soak --fail-fast --cargo-profile lab -p sfha-sim --test simulation "$@"
-}
-
-say "the simulation, with rules that can be broken"
-cargo nextest run --cargo-quiet --cargo-profile lab -p sfha-sim --no-run
 survivors=
-for name in $names; do
-	log=$work/$name.log
-	caught=
-	unit_test=$(sed -n "s/^$name \(cluster::[a-z_:]*\)$/\1/p" "$patch")
-	if [ -n "$unit_test" ]; then
-		detects cargo nextest run --cargo-profile lab -p sfha-core --lib -E "test(=$unit_test)" || true
-		grep -q " FAIL .* $unit_test$" "$log" || die "$name is not detected by its test: $log"
-		say "$name"
-		echo "   $unit_test"
-		continue
+for SFHA_MUTATION in $names; do
+	say "$SFHA_MUTATION"
+	log=$work/$SFHA_MUTATION.log
+	# Only a check of the simulation or an assertion of the core counts.
+	if ! simulate "$(test_of "$SFHA_MUTATION")" >"$log" 2>&1 &&
+		harm=$(grep -m 1 -e '^seed [0-9]*[:,] ' -e 'panicked at sfha-daemon/core/' "$log"); then
+		printf '   %.160s\n' "$harm"
+	else
+		echo "   not detected: $log"
+		survivors="$survivors $SFHA_MUTATION"
 	fi
-	# First the seed that detected it last.
-	known=$(sed -n "s/^$name \([0-9]*\) \([a-z_:]*\)$/\1 \2/p" "$patch")
-	if [ -n "$known" ] && simulation_detects SFHA_SIM_SEED="${known% *}" -E "test(=${known#* })"; then
-		caught=1
-	fi
-	for some in $((seeds / 10)) "$seeds"; do
-		[ -z "$caught" ] || break
-		if simulation_detects SFHA_SIM_SEEDS="$some"; then
-			caught=1
-		fi
-	done
-	if [ -z "$caught" ]; then
-		survivors="$survivors $name"
-		say "$name: not detected with $seeds seeds"
-		continue
-	fi
-	# A check must have failed, not the program.
-	grep -q '^ *seed [0-9]*: ' "$log" || die "$name fails without a violated check: $log"
-	say "$name"
-	sed -n -e 's/^ *\(seed [0-9]*: .*\)/   \1/p' -e 's/^ *again: .* \([a-z_]*\)$/   \1/p' "$log" | cut -c1-200 | head -n 2
 done
 [ -z "$survivors" ] || die "the simulation does not detect:$survivors"
