@@ -217,7 +217,7 @@ impl World {
         self.command(Some(asked), Command::RemoveNode { node });
     }
 
-    fn nodes(&self) -> Vec<NodeId> {
+    pub(super) fn nodes(&self) -> Vec<NodeId> {
         self.machines.keys().copied().collect()
     }
 

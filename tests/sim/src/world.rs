@@ -7,7 +7,7 @@ use std::time::Duration;
 use sfha_core::ids::Ring;
 use sfha_core::probing::notice::Handover;
 use sfha_core::record::{Log, Turn};
-use sfha_core::{Action, ActionId, Event, GroupMessage, NodeId};
+use sfha_core::{Action, ActionId, ClusterState, Event, GroupMessage, NodeId};
 
 use super::actions::Work;
 use super::copies::{self, Database, DriverCall};
@@ -141,6 +141,25 @@ impl World {
             state.vips.values_mut().for_each(|vip| vip.prefer.clear());
             state.services.values_mut().for_each(|service| service.prefer.clear());
         }
+        let mut world = Self::with_state(rng, scenario, state, record);
+        world.turns = seed % OVERLOOKED_INTERVAL;
+        // Earlier versions cannot have one.
+        if world.scenario.database.is_none() {
+            world.draw_versions();
+        }
+        world.switch_on();
+        let end = world.scenario.duration;
+        let (begin, first) = match lasting {
+            Some(fault) => (lasting::FAULT_BEGINS, Scheduled::Lasting(lasting::Step::Begin(fault))),
+            None => (3000 * MS, Scheduled::Fault),
+        };
+        world.after(begin, first);
+        world.after(begin + end, Scheduled::Settle);
+        world
+    }
+
+    /// Nodes without power that have this state on their disks. Draws nothing, and plans no fault.
+    pub(super) fn with_state(rng: Rng, scenario: Scenario, mut state: ClusterState, record: bool) -> Self {
         if scenario.provider {
             provider::configure(&mut state);
         }
@@ -152,7 +171,7 @@ impl World {
         let scenario_device = scenario.device.then(Device::default);
         state.corosync.qdevice = scenario.device.then(super::device::settings);
         let machines = state.nodes.keys().map(|id| (*id, Machine::new(*id, state.clone()))).collect();
-        let mut world = Self {
+        Self {
             now: 1_000_000,
             rng,
             scenario,
@@ -174,25 +193,18 @@ impl World {
             story: record.then(VecDeque::new),
             old_logs: Vec::new(),
             violation: None,
-            turns: seed % OVERLOOKED_INTERVAL,
-        };
-        match world.scenario.database {
-            // Earlier versions cannot have one.
-            Some(_) => world.after(0, Scheduled::Write),
-            None => world.draw_versions(),
+            turns: 0,
         }
-        for id in state.nodes.keys() {
-            let wait = world.rng.millis(0, 500);
-            world.after(wait, Scheduled::Boot(*id));
+    }
+
+    pub(super) fn switch_on(&mut self) {
+        if self.scenario.database.is_some() {
+            self.after(0, Scheduled::Write);
         }
-        let end = world.scenario.duration;
-        let (begin, first) = match lasting {
-            Some(fault) => (lasting::FAULT_BEGINS, Scheduled::Lasting(lasting::Step::Begin(fault))),
-            None => (3000 * MS, Scheduled::Fault),
-        };
-        world.after(begin, first);
-        world.after(begin + end, Scheduled::Settle);
-        world
+        for node in self.nodes() {
+            let wait = self.rng.millis(0, 500);
+            self.after(wait, Scheduled::Boot(node));
+        }
     }
 
     /// Runs to the end or to the first violation.
@@ -201,22 +213,32 @@ impl World {
     /// What was violated.
     pub fn run(&mut self) -> Result<(), String> {
         let mut steps = 0_u64;
-        while let Some(Reverse(Entry(at, _, scheduled))) = self.scheduled.pop() {
-            self.now = at;
-            self.happen(scheduled);
-            self.check_overlaps();
-            if let Some(violation) = self.violation.take() {
-                return Err(violation);
-            }
+        while let Some(scheduled) = self.advance(u64::MAX) {
+            self.step(scheduled)?;
             steps += 1;
             if steps > 400_000 {
                 return Err("more than 400,000 steps".to_owned());
             }
-            if self.settling && at >= self.observer.end {
+            if self.settling && self.now >= self.observer.end {
                 return self.check_end();
             }
         }
         Err("no events left".to_owned())
+    }
+
+    /// Sets the clock to the next event and returns it, unless it is later than `end`.
+    pub(super) fn advance(&mut self, end: u64) -> Option<Scheduled> {
+        self.scheduled.peek().filter(|Reverse(Entry(at, ..))| *at <= end)?;
+        let Reverse(Entry(at, _, scheduled)) = self.scheduled.pop()?;
+        self.now = at;
+        Some(scheduled)
+    }
+
+    /// Handles one event, and checks what must hold after each.
+    pub(super) fn step(&mut self, scheduled: Scheduled) -> Result<(), String> {
+        self.happen(scheduled);
+        self.check_overlaps();
+        self.violation.take().map_or(Ok(()), Err)
     }
 
     pub(super) fn after(&mut self, wait: u64, scheduled: Scheduled) {
