@@ -320,7 +320,7 @@ impl World {
             _ => None,
         };
         if let Some(name) = name {
-            match self.is_next(node, id, &name) {
+            match self.finish_order(node, id, &name) {
                 None => return,
                 Some(false) => return self.after(5 * MS, Scheduled::Done(node, pid, id, work)),
                 Some(true) => {}

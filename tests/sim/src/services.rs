@@ -180,8 +180,8 @@ impl World {
         }
     }
 
-    /// Whether an order is still valid and the next one of its service: then it is done.
-    pub(super) fn is_next(&mut self, node: NodeId, id: ActionId, name: &str) -> Option<bool> {
+    /// Ends an order if it is the next one of its service, and returns whether it was. `None`: it was cancelled.
+    pub(super) fn finish_order(&mut self, node: NodeId, id: ActionId, name: &str) -> Option<bool> {
         let orders = self.daemon_mut(node)?.orders.get_mut(name)?;
         if !orders.contains(&id) {
             return None;
