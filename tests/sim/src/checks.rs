@@ -107,9 +107,6 @@ impl World {
         self.heal_device();
         let nodes: Vec<NodeId> = self.machines.keys().copied().collect();
         for node in nodes {
-            if let Some(machine) = self.machines.get_mut(&node) {
-                machine.stays_down = false;
-            }
             self.resume(node);
             self.boot(node);
             self.corosync_start(node);

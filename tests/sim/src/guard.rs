@@ -214,8 +214,8 @@ impl World {
         let lost = self
             .machines
             .values()
-            .filter(|machine| !machine.powered && machine.held_at_power_loss.contains(unit));
-        let waited = lost.map(|machine| self.now - machine.lost_power).min();
+            .filter(|machine| !machine.powered && machine.power_loss.held.contains(unit));
+        let waited = lost.map(|machine| self.now - machine.power_loss.at).min();
         let quickest = self.observer.quickest_takeover.into_iter().chain(waited).min();
         self.observer.quickest_takeover = quickest;
     }

@@ -45,6 +45,15 @@ pub struct Guard {
     pub back: u64,
 }
 
+/// A loss of power.
+#[derive(Debug, Default)]
+pub struct PowerLoss {
+    /// When it happened.
+    pub at: u64,
+    /// The addresses and units that the node had then.
+    pub held: BTreeSet<String>,
+}
+
 /// A node.
 #[derive(Debug)]
 pub struct Machine {
@@ -75,16 +84,14 @@ pub struct Machine {
     pub had: BTreeSet<String>,
     /// Its watchdog.
     pub watchdog: Watchdog,
-    /// What it held when it lost power.
-    pub held_at_power_loss: BTreeSet<String>,
+    /// Its last loss of power.
+    pub power_loss: PowerLoss,
     /// Units that did not stop when told to.
     pub stuck: BTreeSet<String>,
     /// Its guard.
     pub guard: Guard,
     /// It runs a version without a guard.
     pub is_old: bool,
-    /// When it lost power last.
-    pub lost_power: u64,
     /// When each unit died that a daemon had started.
     pub died: BTreeMap<String, u64>,
     /// The daemon, while there is one.
@@ -95,8 +102,6 @@ pub struct Machine {
     pub left_over: bool,
     /// The daemon is about to start.
     pub starting: bool,
-    /// Not started again before the end of the run.
-    pub stays_down: bool,
     /// Its daemon keeps Corosync stopped.
     pub stays_out: bool,
     /// Until when nothing can be written.
@@ -189,17 +194,15 @@ impl Machine {
             stuck: BTreeSet::new(),
             had: BTreeSet::new(),
             watchdog: Watchdog::default(),
-            held_at_power_loss: BTreeSet::new(),
+            power_loss: PowerLoss::default(),
             guard: Guard::default(),
             last_leases: UnitLeases::new(),
             is_old: false,
-            lost_power: 0,
             died: BTreeMap::new(),
             daemon: None,
             next_pid: 100,
             left_over: false,
             starting: false,
-            stays_down: false,
             stays_out: false,
             disk_full: 0,
             hangs: Hangs::default(),
@@ -216,7 +219,7 @@ impl Machine {
     #[must_use]
     pub fn is_harmless_by(&self, timeout: u64, thing: &str, now: u64) -> bool {
         if !self.powered {
-            return !self.held_at_power_loss.contains(thing) || now >= self.watchdog.last_fed + timeout;
+            return !self.power_loss.held.contains(thing) || now >= self.watchdog.last_fed + timeout;
         }
         let address = thing.parse().ok().is_some_and(|ip: IpAddr| self.answers(ip, now).is_some());
         !address && !self.units.contains(thing)

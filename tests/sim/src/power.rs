@@ -20,12 +20,12 @@ impl World {
         machine.powered = false;
         machine.frozen = false;
         machine.starting = false;
-        machine.held_at_power_loss = std::mem::take(&mut machine.units);
-        machine.lost_power = self.now;
+        machine.power_loss.held = std::mem::take(&mut machine.units);
+        machine.power_loss.at = self.now;
         machine.guard.leases.clear();
         for (ip, address) in std::mem::take(&mut machine.addresses) {
             if address.expiry > self.now {
-                machine.held_at_power_loss.insert(ip.to_string());
+                machine.power_loss.held.insert(ip.to_string());
             }
         }
         machine.foreign.clear();

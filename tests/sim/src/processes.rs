@@ -126,7 +126,7 @@ impl World {
     pub(super) fn start_again(&mut self, node: NodeId, low: u64, high: u64) {
         let wait = self.rng.millis(low, high);
         let Some(machine) = self.machines.get_mut(&node) else { return };
-        if !machine.starting && !machine.stays_down {
+        if !machine.starting {
             machine.starting = true;
             self.after(wait, Scheduled::DaemonStart(node));
         }
