@@ -54,6 +54,7 @@ mod world;
 
 use std::collections::BTreeMap;
 use std::fmt::Write as _;
+use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::path::PathBuf;
 
 pub use copies::Commit;
@@ -151,7 +152,7 @@ fn write_logs(test: &str, seed: u64, world: &World) -> anyhow::Result<PathBuf> {
 /// `SFHA_SIM_SEEDS` is the number for all scenarios, of which this one gets its share, after the first `SFHA_SIM_FROM`.
 ///
 /// # Panics
-/// At the first seed that fails.
+/// If seeds fail: with a line for each, and the story of the first.
 pub fn check(test: &str, first: u64, count: u64, scenario: &Scenario) -> Summary {
     let number = |name: &str| std::env::var(name).ok().and_then(|text| text.parse::<u64>().ok());
     let seeds = match (number("SFHA_SIM_SEED"), number("SFHA_SIM_SEEDS")) {
@@ -164,11 +165,20 @@ pub fn check(test: &str, first: u64, count: u64, scenario: &Scenario) -> Summary
         (None, None) => first..first + (count / 10).max(MIN_SEEDS),
     };
     let mut summary = Summary::default();
+    let mut first_failure = None;
     for seed in seeds {
-        match run(test, seed, scenario) {
-            Ok(one) => summary.add(one),
-            Err(report) => panic!("{report}"),
+        let mut world = World::new(seed, scenario.clone(), false);
+        // A failed assertion of the core has printed its message.
+        match catch_unwind(AssertUnwindSafe(|| world.run())).unwrap_or_else(|_| Err("panicked".to_owned())) {
+            Ok(()) => summary.add(world.summary()),
+            Err(why) => {
+                println!("seed {seed}: {:.160}", why.lines().next().unwrap_or_default());
+                first_failure.get_or_insert((seed, why));
+            }
         }
+    }
+    if let Some((seed, why)) = first_failure {
+        panic!("{}", report(test, seed, scenario, &why));
     }
     println!("{test}: {summary:?}");
     summary
