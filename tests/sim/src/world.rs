@@ -29,6 +29,12 @@ pub(super) const MS: u64 = 1000;
 /// prime, so that it is not always after the same ones.
 const OVERLOOKED_INTERVAL: u64 = 61;
 
+/// The slowest calls of drivers and providers have ended this long after the faults.
+const AFTERMATH: u64 = 10_000 * MS;
+
+/// These runs go on although all is well, for what a late timer may do.
+const FULL_RUNS_PER_MILLE: u64 = 100;
+
 /// Lines of the log that a failure shows.
 const SHOWN_LINES: usize = 60;
 
@@ -213,17 +219,38 @@ impl World {
     /// What was violated.
     pub fn run(&mut self) -> Result<(), String> {
         let mut steps = 0_u64;
+        let mut next_look = None;
         while let Some(scheduled) = self.advance(u64::MAX) {
             self.step(scheduled)?;
             steps += 1;
             if steps > 400_000 {
                 return Err("more than 400,000 steps".to_owned());
             }
-            if self.settling && self.now >= self.observer.end {
+            if !self.settling {
+                continue;
+            }
+            if self.now >= self.observer.end {
                 return self.check_end();
+            }
+            if self.now >= *next_look.get_or_insert_with(|| self.earliest_end()) {
+                if self.observer.overdue(u64::MAX).is_none() && self.check_end().is_ok() {
+                    return Ok(());
+                }
+                next_look = Some(self.now + 2000 * MS);
             }
         }
         Err("no events left".to_owned())
+    }
+
+    /// Faults have just ended: from when the run may end if all is well.
+    fn earliest_end(&mut self) -> u64 {
+        if self.rng.chance(FULL_RUNS_PER_MILLE) {
+            return self.observer.end;
+        }
+        let impaired_until = self.machines.values().flat_map(|Machine { hangs, daemon, .. }| {
+            [hangs.interfaces, hangs.units, hangs.disk, daemon.as_ref().map_or(0, |it| it.deaf_until)]
+        });
+        impaired_until.fold(self.now, u64::max) + AFTERMATH
     }
 
     /// Sets the clock to the next event and returns it, unless it is later than `end`.
