@@ -26,6 +26,7 @@ const DAEMON: &[&str] = &[
 /// Modules of `sfha-daemon/core/src`, lowest first.
 const CORE: &[&str] = &[
     "time",
+    "timing",
     "unit",
     "ids",
     "refusal",

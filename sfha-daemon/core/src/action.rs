@@ -55,7 +55,7 @@ pub enum Action {
         /// [`Event::Conflict`](crate::Event::Conflict) precedes a failure with the code `duplicate-address`.
         probe: bool,
         /// Set if the kernel of a lost node may still have the address. The address is then added once the neighbours
-        /// have been silent for [`SILENCE`](crate::probing::silence::SILENCE) or, if there are no neighbours to ask or
+        /// have been silent for [`SILENCE`](crate::timing::SILENCE) or, if there are no neighbours to ask or
         /// they keep answering, once the lost node's lease must have expired.
         lost: Option<Lost>,
     },

@@ -77,7 +77,7 @@ use crate::agreement::message::{Asked, GroupMessage};
 use crate::event::{Event, UnitState};
 use crate::ids::{Member, NodeId};
 use crate::state::ClusterState;
-use crate::time::{Time, Timing};
+use crate::time::Time;
 
 pub use group::Departures;
 pub use heartbeat::is_heartbeat;
@@ -115,32 +115,13 @@ use settle::Duties;
 use stepping_out::SteppingOut;
 use takeover::Takeovers;
 
-/// This node's identity, and the delays that the cluster's timeouts require.
+/// This node's identity.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Settings {
     /// This node.
     pub me: NodeId,
     /// Version of the program.
     pub program: String,
-    /// Longest time from the loss of a node until both sides notice it: Corosync's token and consensus timeouts.
-    pub detection: Duration,
-    /// The same with more than [`FEW_NODES`](crate::state::FEW_NODES), where that is longer.
-    #[serde(default)]
-    pub detection_of_many: Duration,
-    /// Time between the loss of a node and the takeover of its resources without fencing. Together with
-    /// [`SILENCE`](crate::probing::silence::SILENCE), which VIPs wait in addition, it covers the difference between
-    /// the times at which the two sides of a split notice it.
-    pub node_lost_delay: Duration,
-    /// How much longer the kernel of the lost node may keep its addresses if all its processes are frozen. A node that
-    /// takes them during that time asks its neighbours first.
-    #[serde(default)]
-    pub lease_left: Duration,
-    /// Time between the death of a daemon on a running node and the takeover of its resources: the kernel has removed
-    /// its addresses by then.
-    pub daemon_lost_delay: Duration,
-    /// How much longer than its stop time a service may run on a lost node: until a frozen daemon there is killed and
-    /// systemd stops its services.
-    pub unit_margin: Duration,
 }
 
 /// A request without an answer fails after this time.
@@ -284,14 +265,7 @@ impl Cluster {
             Event::FenceFinished { id, outcome } => self.fencing.finished(id, outcome, &self.state, now),
             Event::CarrierAnswered { id, name, outcome } => self.carriers.answered(&name, id, outcome, now),
             Event::TestCarrier { name, number } => self.send(GroupMessage::TestCarrier { name, number }),
-            Event::Timing {
-                timing: Timing { detection, detection_of_many, node_lost_delay, lease_left },
-            } => {
-                let rest = self.settings.clone();
-                self.settings =
-                    Settings { detection, detection_of_many, node_lost_delay, lease_left, ..rest };
-            }
-            Event::Tick => {}
+            Event::Tick | Event::Timing {} => {}
             Event::Shutdown => self.shutdown(now),
         }
         self.settle(now);

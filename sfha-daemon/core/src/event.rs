@@ -19,7 +19,6 @@ use crate::probing::notice::{Handover, Presence, RingNotice};
 use crate::probing::survey::Datagram;
 use crate::state::ClusterState;
 use crate::state::command::Command;
-use crate::time::Timing;
 
 /// Why a process is no longer in the group (cpg_initialize(3)).
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
@@ -220,8 +219,8 @@ pub enum Event {
     CarrierAnswered { id: ActionId, name: String, outcome: carrier::Outcome },
     /// An operator wants every member to test its access to the provider of a VIP. The results appear in the status.
     TestCarrier { name: String, number: u32 },
-    /// The cluster has another profile.
-    Timing { timing: Timing },
+    /// Like `Tick`. Only recordings of older versions have it.
+    Timing {},
     /// A deadline has passed, or a periodic check is due.
     Tick,
     /// The daemon is to stop.

@@ -48,6 +48,7 @@ pub mod refusal;
 pub mod simulate;
 pub mod state;
 pub mod time;
+pub mod timing;
 pub mod unit;
 
 pub use action::Action;

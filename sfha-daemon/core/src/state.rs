@@ -28,6 +28,7 @@ use crate::state::in_sync::{Record, Retired};
 use crate::state::last_run::LastRun;
 use crate::state::rotation::Rotation;
 use crate::state::secrets::Secrets;
+use crate::timing::{Profile, Timing};
 
 pub mod absence;
 pub mod bootstrap_secret;
@@ -56,10 +57,6 @@ pub use format::{
 pub const PROFILES: [&str; 4] = ["metal", "fast", "lan", "wan"];
 
 pub const MAX_NODES: usize = 16;
-
-/// Up to this many nodes agree on a new ring almost at once. With more, every node has to relay what it received from
-/// all others, which takes longer; their timeouts are longer accordingly (docs/decisions/0012).
-pub const FEW_NODES: usize = 8;
 
 pub const MAX_VIPS: usize = 256;
 
@@ -418,6 +415,13 @@ impl ClusterState {
     #[must_use]
     pub fn node_id(&self, name: &str) -> Option<NodeId> {
         self.nodes.iter().find(|(_, node)| node.name == name).map(|(id, _)| *id)
+    }
+
+    /// The times of this cluster.
+    #[must_use]
+    pub fn timing(&self) -> Timing {
+        let profile = Profile::named(&self.corosync.profile).unwrap_or_default();
+        Timing { profile, nodes: self.nodes.len(), has_device: self.corosync.qdevice.is_some() }
     }
 
     /// The name of a node; its id if the node is unknown.

@@ -16,15 +16,6 @@ pub const LONG_TICK: Duration = Duration::from_micros(LONG_TICK_US);
 
 const LONG_TICK_US: u64 = 4 * SHORT_TICK_US;
 
-/// Those times of [`Settings`](crate::Settings) that depend on the cluster's profile.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Timing {
-    pub detection: Duration,
-    pub detection_of_many: Duration,
-    pub node_lost_delay: Duration,
-    pub lease_left: Duration,
-}
-
 /// Monotonic time since an arbitrary start, in microseconds.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Default, Serialize, Deserialize)]
 pub struct Time(u64);

@@ -17,7 +17,7 @@ use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use sfha_core::config::resources::Vip;
-use sfha_core::probing::silence::LEASE;
+use sfha_core::timing::ADDRESS_GONE;
 use sfha_core::{ActionId, Event};
 use tokio::sync::mpsc;
 use tokio::time::Instant;
@@ -34,18 +34,13 @@ use task::Task;
 ///
 /// If all processes of a node hang, the others take over its VIPs as soon as its kernel no longer answers for them, or
 /// after 1.4 s. Measured: with a lifetime of 2 s a VIP then had two holders for 405 ms. With 1 s it is gone after 1.25
-/// s ([`LEASE`]).
+/// s ([`ADDRESS_GONE`]).
 pub const LEASE_S: u32 = 1;
 
 /// Time between two renewals.
 pub const RENEWAL_INTERVAL: Duration = clock::SHORT_TICK;
 
-const _: () = assert!(LEASE.as_secs() == LEASE_S as u64);
-
-/// [`LEASE`] on a node where other programs still run. Any change of an IPv4 address makes the kernel check all
-/// lifetimes, and then not again for 1 s. Measured: a DHCP client that renewed its address 0.9 s after the last renewal
-/// extended the life of a VIP to 1.92 s.
-pub const LEASE_BESIDE_OTHERS: Duration = LEASE.saturating_add(Duration::from_secs(1));
+const _: () = assert!(ADDRESS_GONE.as_secs() == LEASE_S as u64);
 
 #[derive(Debug)]
 enum VipRequest {

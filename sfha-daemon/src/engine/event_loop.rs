@@ -247,7 +247,6 @@ impl EventLoop {
         let profile = store::profile(self.core.state());
         if std::mem::replace(&mut self.profile, profile) != profile {
             self.corosync.set_answer_deadline(takeover::answer_deadline(profile));
-            self.handle(Event::Timing { timing: takeover::timing(profile) });
         }
     }
 

@@ -115,16 +115,7 @@ mod tests {
 
     fn start() -> (Settings, ClusterState) {
         let node = Node::new("node1", "10.100.0.1".parse().unwrap());
-        let settings = Settings {
-            me: 1,
-            program: "0.1.0".into(),
-            detection: Duration::ZERO,
-            detection_of_many: Duration::ZERO,
-            node_lost_delay: Duration::ZERO,
-            lease_left: Duration::ZERO,
-            daemon_lost_delay: Duration::ZERO,
-            unit_margin: Duration::ZERO,
-        };
+        let settings = Settings { me: 1, program: "0.1.0".into() };
         (settings, ClusterState::new("prod", "lan", None, node))
     }
 

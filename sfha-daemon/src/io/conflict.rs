@@ -15,7 +15,8 @@ use std::mem::MaybeUninit;
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
 use std::time::Duration;
 
-use sfha_core::probing::silence::{QUESTIONS, SILENCE, Silence};
+use sfha_core::probing::silence::{QUESTIONS, Silence};
+use sfha_core::timing::SILENCE;
 use socket2::SockFilter;
 use tokio::io::Interest;
 use tokio::io::unix::AsyncFd;

@@ -32,7 +32,7 @@ use std::net::IpAddr;
 
 use serde::{Deserialize, Serialize};
 use sfha_core::config::qdevice::{Algorithm, Qdevice, Tls};
-use sfha_core::state::FEW_NODES;
+use sfha_core::timing::FEW_NODES;
 
 use crate::storage::paths::Paths;
 

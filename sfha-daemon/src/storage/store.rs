@@ -4,7 +4,6 @@ use std::path::Path;
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
-use sfha_core::config::qdevice::Qdevice;
 use sfha_core::probing::packet::MAX_PACKET;
 use sfha_core::state::{NEWEST_STATE_FORMAT, STATE_FORMAT};
 use sfha_core::{ClusterState, NodeId};
@@ -225,8 +224,7 @@ pub fn corosync_conf(state: &ClusterState, me: NodeId, host: &str) -> Result<Str
         mtu: Some(MAX_PACKET),
         device: state.corosync.qdevice.clone().map(|qdevice| ConfDevice {
             qdevice,
-            timeout_ms: u32::try_from(Qdevice::timeout(&state.corosync.profile).as_millis())
-                .unwrap_or(u32::MAX),
+            timeout_ms: u32::try_from(state.timing().device_timeout().as_millis()).unwrap_or(u32::MAX),
         }),
     };
     render(&conf).map_err(|error| internal("corosync.conf", &error))

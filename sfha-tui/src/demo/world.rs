@@ -78,16 +78,7 @@ impl World {
     /// A healthy cluster.
     pub fn new(size: Size, now: Timestamp) -> Self {
         let state = state(size);
-        let settings = Settings {
-            me: HERE,
-            program: env!("CARGO_PKG_VERSION").to_owned(),
-            detection: times().detection,
-            detection_of_many: times().detection,
-            node_lost_delay: Duration::from_millis(TAKEOVER_DELAY_MS.into()),
-            lease_left: Duration::ZERO,
-            daemon_lost_delay: Duration::from_secs(1),
-            unit_margin: Duration::ZERO,
-        };
+        let settings = Settings { me: HERE, program: env!("CARGO_PKG_VERSION").to_owned() };
         let mut group = Group::off(&state, &settings, times(), Time::BEGIN);
         for node in state.nodes.keys() {
             boot(&mut group, *node, &state, now);

@@ -10,16 +10,7 @@ use sfha_core::{Action, Cluster, ClusterState, Event, Settings, Time};
 fuzz_target!(|text: &str| {
     let state: ClusterState =
         serde_json::from_str(include_str!("../seeds/mesh-api/state.json")).expect("the seed is a state");
-    let settings = Settings {
-        me: 1,
-        program: "fuzz".into(),
-        detection: Duration::from_millis(1100),
-        detection_of_many: Duration::ZERO,
-        node_lost_delay: Duration::from_millis(20),
-        lease_left: Duration::from_millis(240),
-        daemon_lost_delay: Duration::from_millis(2300),
-        unit_margin: Duration::from_secs(6),
-    };
+    let settings = Settings { me: 1, program: "fuzz".into() };
     let mut core = Cluster::new(settings, state);
     let mut now = Time::default();
     for event in text.lines().take(64).filter_map(|line| serde_json::from_str::<Event>(line).ok()) {

@@ -1,19 +1,16 @@
 //! The daemon's processes: start, connection and end.
 
 use std::sync::Arc;
-use std::time::Duration;
 
 use sfha_core::record::{FORMAT, Log, Start};
 use sfha_core::{Cluster, Event, Member, NodeId, Settings};
 
 use super::corosync::Item;
 use super::machine::Daemon;
-use super::scenario::LEASE_LEFT;
 use super::world::{MS, Scheduled, World};
 
 impl World {
     pub(super) fn daemon_start(&mut self, node: NodeId) {
-        let (lost, daemon_lost) = (self.scenario.node_lost_delay, self.scenario.daemon_lost_delay);
         let record = self.story.is_some();
         let Some(machine) = self.machines.get_mut(&node) else { return };
         machine.starting = false;
@@ -32,16 +29,7 @@ impl World {
         }
         machine.next_pid += 1;
         let pid = machine.next_pid;
-        let settings = Settings {
-            me: node,
-            program: "0".to_owned(),
-            detection: Duration::from_micros(self.scenario.detection.1),
-            detection_of_many: Duration::ZERO,
-            node_lost_delay: lost,
-            lease_left: LEASE_LEFT,
-            daemon_lost_delay: daemon_lost,
-            unit_margin: self.scenario.unit_margin,
-        };
+        let settings = Settings { me: node, program: "0".to_owned() };
         let log = record.then(|| {
             let (settings, state) = (settings.clone(), machine.disk.clone());
             let start = Start { format: FORMAT, began: 0, settings, state };

@@ -117,12 +117,6 @@ pub struct Scenario {
     pub lease: u64,
     /// Time between two renewals.
     pub renewal: u64,
-    /// As in the core's settings.
-    pub node_lost_delay: Duration,
-    /// As in the core's settings.
-    pub daemon_lost_delay: Duration,
-    /// As in the core's settings.
-    pub unit_margin: Duration,
     /// Shortest and longest time between the stall of a ring and the next ring.
     pub detection: (u64, u64),
     /// An address may be on two nodes for a moment after an interface failure. Without this, never.
@@ -158,9 +152,6 @@ impl Scenario {
             bad_disks: false,
             lease: LEASE,
             renewal: RENEWAL,
-            node_lost_delay: NODE_LOST_DELAY,
-            daemon_lost_delay: DAEMON_LOST_DELAY,
-            unit_margin: UNIT_MARGIN,
             detection: LAN_DETECTION,
             impaired_may_overlap: false,
             guarded: false,
@@ -178,14 +169,5 @@ pub const LEASE: u64 = 1060 * MS;
 /// Time between two renewals of a lease.
 pub const RENEWAL: u64 = 250 * MS;
 
-/// Covers the difference between two sides of a split, together with the time in which neighbours are asked.
-pub const NODE_LOST_DELAY: Duration = Duration::from_millis(20);
-
-/// Neighbours are asked for this long at most.
-pub const LEASE_LEFT: Duration = Duration::from_millis(240);
-
 /// Covers a frozen daemon until its watchdog kills it (5 s), and `ExecStopPost=`.
 pub const UNIT_MARGIN: Duration = Duration::from_secs(6);
-
-/// Covers a lease.
-pub const DAEMON_LOST_DELAY: Duration = Duration::from_millis(1200);

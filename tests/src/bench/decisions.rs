@@ -50,16 +50,7 @@ struct Turns {
 impl Turns {
     fn new(nodes: NodeId, spread: bool) -> Self {
         let state = state(nodes, spread);
-        let settings = Settings {
-            me: 1,
-            program: "bench".to_owned(),
-            detection: Duration::from_millis(1100),
-            detection_of_many: Duration::ZERO,
-            node_lost_delay: Duration::from_millis(20),
-            lease_left: Duration::from_millis(240),
-            daemon_lost_delay: Duration::from_millis(1200),
-            unit_margin: Duration::from_secs(6),
-        };
+        let settings = Settings { me: 1, program: "bench".to_owned() };
         let mut group = Group::off(&state, &settings, Times::default(), Time::from_micros(1_000_000));
         (1..=nodes).for_each(|id| group.boot(id, state.clone()));
         Self { nodes, group, taken: BTreeMap::new(), requests: 0 }

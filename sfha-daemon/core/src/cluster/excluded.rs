@@ -8,7 +8,6 @@
 //! give it time to return before they fence it: its Corosync may only be restarting.
 
 use std::collections::BTreeSet;
-use std::time::Duration;
 
 use sfha_proto::ErrorCode;
 
@@ -17,19 +16,7 @@ use crate::action::Action;
 use crate::ids::{NodeId, Ring};
 use crate::probing::notice::{Presence, RingNotice};
 use crate::time::Time;
-
-/// Time between two notices about a new ring: several arrive before any resource is taken over.
-const NEW_RING_INTERVAL: Duration = Duration::from_millis(20);
-
-/// A ring counts as new for this long.
-const NEW_RING_TIME: Duration = Duration::from_millis(300);
-
-/// Time between two notices about an older ring.
-const OLD_RING_INTERVAL: Duration = Duration::from_secs(1);
-
-/// A notice counts for this long after it was last received. Its end restores nothing by itself: a round of the group
-/// has to come first.
-const NOTICE_LIFETIME: Duration = Duration::from_millis(3500);
+use crate::timing::{NEW_RING_NOTICE_INTERVAL, NEW_RING_TIME, NOTICE_INTERVAL, NOTICE_LIFETIME};
 
 /// Rings that leave nodes out, this one included.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
@@ -70,7 +57,7 @@ impl Cluster {
         // For a limited time, or two nodes that are left out would notify each other for ever.
         let (since, again) = self.excluded.passing;
         if now.since(since) < NEW_RING_TIME && again <= now {
-            self.excluded.passing.1 = now + NEW_RING_INTERVAL;
+            self.excluded.passing.1 = now + NEW_RING_NOTICE_INTERVAL;
             self.notify_others(notice.clone());
             if !self.stepping_out.is_awaited_in_vain() {
                 let presence = Presence { ring: notice.ring, node: self.settings.me };
@@ -148,7 +135,8 @@ impl Cluster {
             Some((ring, since, _)) if ring == quorum.ring => since,
             _ => now,
         };
-        let interval = if now.since(since) < NEW_RING_TIME { NEW_RING_INTERVAL } else { OLD_RING_INTERVAL };
+        let interval =
+            if now.since(since) < NEW_RING_TIME { NEW_RING_NOTICE_INTERVAL } else { NOTICE_INTERVAL };
         let notice = RingNotice { ring: quorum.ring, members: quorum.members.clone() };
         self.excluded.notified = Some((notice.ring, since, now + interval));
         self.notify_others(notice);

@@ -11,7 +11,6 @@ use super::Cluster;
 use crate::action::Action;
 use crate::agreement::ledger::Slot;
 use crate::config::fencing_settings::{FencingSettings, OnStopFailure};
-use crate::config::qdevice::Qdevice;
 use crate::fencing::{Fencing, FencingAction, FencingEvent, FencingView, Outcome, Phase, RunId, phase_of};
 use crate::ids::{Member, NodeId};
 use crate::probing::notice::Presence;
@@ -19,6 +18,7 @@ use crate::state::command::Command;
 use crate::state::fencing_command::FencingCommand;
 use crate::state::{ClusterState, FIRST_PROGRAM};
 use crate::time::Time;
+use crate::timing::millis;
 
 /// The coordinator, and what this node reports to it or to the group.
 #[derive(Debug, Clone)]
@@ -56,11 +56,8 @@ impl Before {
 /// With a quorum device a lost node notices later that it has lost quorum, and feeds its watchdog until then.
 pub(super) fn settings(state: &ClusterState) -> FencingSettings {
     let mut settings = state.stonith.clone();
-    if state.corosync.qdevice.is_some() {
-        let skew = Qdevice::skew(&state.corosync.profile).as_millis();
-        let margin = &mut settings.safety.watchdog_margin_ms;
-        *margin = margin.saturating_add(u64::try_from(skew).unwrap_or(u64::MAX));
-    }
+    let margin = &mut settings.safety.watchdog_margin_ms;
+    *margin = margin.saturating_add(millis(state.timing().device_skew()));
     settings
 }
 

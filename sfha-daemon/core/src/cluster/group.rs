@@ -10,11 +10,10 @@ use sfha_proto::ErrorCode;
 use super::Cluster;
 use super::ring_check::RingCheck;
 use crate::agreement::message::GroupMessage;
-use crate::config::qdevice::Qdevice;
 use crate::event::LeaveReason;
 use crate::ids::{Member, NodeId, Ring};
-use crate::state::FEW_NODES;
 use crate::time::Time;
+use crate::timing::DAEMON_LOST_DELAY;
 
 /// What the quorum service reported last.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -282,7 +281,7 @@ impl Cluster {
         if self.state.removing.is_empty() && !device.gives_quorum(missing.len(), nodes) {
             return;
         }
-        let until = now + Qdevice::skew(&self.state.corosync.profile);
+        let until = now + self.state.timing().device_skew();
         for node in missing {
             self.takeovers.lost_with_ring(node, until);
         }
@@ -308,7 +307,7 @@ impl Cluster {
         for node in back {
             if !self.group.processes.iter().any(|member| member.node == node) {
                 self.ledger.daemon_died(node);
-                self.takeovers.lost(node, now + self.settings.daemon_lost_delay);
+                self.takeovers.lost(node, now + DAEMON_LOST_DELAY);
             }
         }
     }
@@ -387,18 +386,16 @@ impl Cluster {
             // This may cost quorum. Nothing new is taken until the quorum service reports the next ring.
             self.group.ring_pending = true;
             self.group.gone.insert(member);
-            self.takeovers.lost_with_ring(member.node, now + self.settings.node_lost_delay);
+            self.takeovers.lost_with_ring(member.node, now + self.state.timing().node_lost_delay());
         } else {
             self.ledger.daemon_died(member.node);
-            self.takeovers.lost(member.node, now + self.settings.daemon_lost_delay);
+            self.takeovers.lost(member.node, now + DAEMON_LOST_DELAY);
         }
     }
 
     /// A node was left behind when others joined the ring. They made this side form a new ring at once, whereas the
     /// lost node still has to notice that it lost the token.
     fn lost_early(&mut self, node: NodeId, now: Time) {
-        let (few, many) = (self.settings.detection, self.settings.detection_of_many);
-        let detection = if self.state.nodes.len() > FEW_NODES { few.max(many) } else { few };
-        self.takeovers.lost_with_ring(node, now + detection + self.settings.node_lost_delay);
+        self.takeovers.lost_with_ring(node, now + self.state.timing().early_loss_delay());
     }
 }

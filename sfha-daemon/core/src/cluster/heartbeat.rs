@@ -16,20 +16,9 @@ use std::time::Duration;
 
 use super::Cluster;
 use crate::agreement::message::GroupMessage;
-use crate::config::qdevice::Qdevice;
 use crate::ids::{Member, Round};
-use crate::state::FEW_NODES;
 use crate::time::{SHORT_TICK, Time};
-
-/// Time between two heartbeats of a holder.
-const INTERVAL: Duration = Duration::from_secs(1);
-
-/// Proof of this age still lets a node take a resource.
-const FRESH: Duration = Duration::from_secs(2);
-
-/// Proof of this age no longer lets a node keep one. Shorter than the others wait for a silent member.
-const PROOF_LIFETIME: Duration = Duration::from_secs(5);
-const WAN_PROOF_LIFETIME: Duration = Duration::from_secs(8);
+use crate::timing::{FRESH_PROOF, HEARTBEAT_INTERVAL};
 
 /// How long a node stays out of the ring. Doubles while the fault lasts.
 const FIRST_ABSENCE: Duration = Duration::from_secs(10);
@@ -121,7 +110,7 @@ impl Cluster {
     #[must_use]
     pub fn is_heartbeat_due(&self, now: Time) -> bool {
         let is_due = match self.heartbeat.standing {
-            Standing::In => self.needs_proof() && !self.heartbeat.is_younger_than(INTERVAL, now),
+            Standing::In => self.needs_proof() && !self.heartbeat.is_younger_than(HEARTBEAT_INTERVAL, now),
             Standing::Out(_) => false,
             Standing::Returning(_) => {
                 self.group.member().is_some() && !self.heartbeat.is_younger_than(SHORT_TICK / 2, now)
@@ -144,7 +133,7 @@ impl Cluster {
 
     /// Whether this node knows that its ledger is not old. If not, it asks.
     pub(super) fn has_fresh_proof(&mut self, now: Time) -> bool {
-        let is_fresh = self.heartbeat.is_younger_than(FRESH, now);
+        let is_fresh = self.heartbeat.is_younger_than(FRESH_PROOF, now);
         if !is_fresh {
             self.send_heartbeat(now);
         }
@@ -169,30 +158,17 @@ impl Cluster {
         self.continue_ring_check(now);
     }
 
-    /// How much longer than usual this cluster may take to form a ring, during which no message is delivered. Both the
-    /// lifetime of proof and the wait for a silent member grow by it.
-    pub(super) fn slow_ring_time(&self) -> Duration {
-        let many = self.settings.detection_of_many.saturating_sub(self.settings.detection);
-        let many = if self.state.nodes.len() > FEW_NODES { many } else { Duration::ZERO };
-        let corosync = &self.state.corosync;
-        many + corosync.qdevice.as_ref().map_or(Duration::ZERO, |_| Qdevice::skew(&corosync.profile))
-    }
-
-    pub(super) fn proof_lifetime(&self) -> Duration {
-        if self.state.corosync.profile == "wan" { WAN_PROOF_LIFETIME } else { PROOF_LIFETIME }
-    }
-
     /// When this node stops waiting for its heartbeat.
     pub(super) fn heartbeat_deadline(&self) -> Option<(Time, &'static str)> {
         let sent = self.heartbeat.sent?;
-        let usual = self.proof_lifetime();
+        let timing = self.state.timing();
         let at = match self.heartbeat.standing {
             Standing::Out(_) => return None,
             // It may keep the others from agreeing, and has to go before their holders run out of proof.
-            Standing::Returning(_) => sent + usual / 4 + self.slow_ring_time(),
+            Standing::Returning(_) => sent + timing.return_timeout(),
             Standing::In if self.needs_proof() => {
-                let end = self.heartbeat.proven.unwrap_or(sent) + usual + self.slow_ring_time();
-                end.max(sent + INTERVAL)
+                let end = self.heartbeat.proven.unwrap_or(sent) + timing.proof_lifetime();
+                end.max(sent + HEARTBEAT_INTERVAL)
             }
             Standing::In => return None,
         };

@@ -13,13 +13,13 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use super::Cluster;
-use super::leases::GUARD_MARGIN;
 use crate::action::Action;
 use crate::agreement::ledger::ResourceKey;
 use crate::agreement::message::{GroupMessage, Outcome};
 use crate::config::resources::{Service, Vip};
 use crate::ids::{ActionId, NodeId};
 use crate::time::Time;
+use crate::timing::{DAEMON_LOST_DELAY, GUARD_MARGIN};
 
 /// A resource that this node has, or may have.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -360,7 +360,7 @@ impl Cluster {
         self.mark_dirty(name);
         let id = self.outbox.new_id();
         let Some(hold) = self.held.resources.get_mut(name) else { return };
-        let lease_end = hold.is_vip().then(|| now + self.settings.daemon_lost_delay);
+        let lease_end = hold.is_vip().then(|| now + DAEMON_LOST_DELAY);
         let (certain, acquiring, fault, tries) = match &hold.phase {
             Phase::Releasing { certain, acquiring, fault, tries, .. } => {
                 (*certain, *acquiring, fault.clone(), *tries)

@@ -8,15 +8,12 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use super::Cluster;
-use super::leases::GUARD_MARGIN;
 use crate::action::Action;
 use crate::agreement::leases::UnitLeases;
 use crate::agreement::ledger::Slot;
 use crate::agreement::message::Hello;
 use crate::time::Time;
-
-/// A unit is forgotten once a node has had its service this long without a lease. A slow start also has that effect.
-const LONGEST_GAP: Duration = Duration::from_secs(1);
+use crate::timing::{GUARD_MARGIN, MAX_LEASE_GAP};
 
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub(super) struct LastLeases {
@@ -53,7 +50,7 @@ impl LastLeases {
     fn given(&mut self, unit: &String, lease_ms: Option<u64>, now: Time) -> bool {
         let Some(ms) = lease_ms else {
             if self.own.contains_key(unit) && !self.doubted.contains_key(unit) {
-                self.doubted.insert(unit.clone(), now + LONGEST_GAP);
+                self.doubted.insert(unit.clone(), now + MAX_LEASE_GAP);
             }
             return false;
         };
@@ -124,7 +121,7 @@ impl Cluster {
         // If a member's last daemon stopped in order, a missing node does not wait for the device when it loses that
         // member. It keeps its services until its heartbeat does not come back.
         let Some(watched_since) = self.takeovers.all_watched_since() else { return false };
-        let gave_up = watched_since + self.proof_lifetime() + self.slow_ring_time();
+        let gave_up = watched_since + self.state.timing().proof_lifetime();
         needs_a_member && gave_up <= self.ledger.agreed_at()
     }
 

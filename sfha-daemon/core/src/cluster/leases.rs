@@ -20,10 +20,7 @@ use crate::agreement::ledger::{Ledger, ResourceKey, Slot};
 use crate::agreement::message::GroupMessage;
 use crate::ids::NodeId;
 use crate::time::Time;
-
-/// How much longer than its lease a service may run on a lost node: the two sides notice the loss up to 60 ms later than
-/// VIPs allow for, and a large process needs up to 177 ms to end.
-pub(super) const GUARD_MARGIN: Duration = Duration::from_millis(250);
+use crate::timing::GUARD_MARGIN;
 
 /// What this node's guard covers.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -160,7 +157,10 @@ impl Cluster {
             let lease = self.lease_on(name, node).filter(|_| node == holder);
             lost + lease.map_or_else(|| self.unit_delay(name), |lease| lease + GUARD_MARGIN)
         };
-        let losses = self.takeovers.losses().filter(|(node, _)| self.takeovers.may_have(*node, Some(holder)));
+        let losses = self
+            .takeovers
+            .losses()
+            .filter(|(node, _)| self.takeovers.may_have(*node, Some(holder), self.state.timing()));
         losses.map(ended).max().unwrap_or_default()
     }
 

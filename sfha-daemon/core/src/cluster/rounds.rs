@@ -23,6 +23,7 @@ use crate::ids::{Member, NodeId, Ring, Round};
 use crate::state::command::Command;
 use crate::state::{Age, ClusterState, NEWEST_STATE_FORMAT};
 use crate::time::Time;
+use crate::timing::{DAEMON_LOST_DELAY, STOP_MARGIN};
 
 /// In a ring that was not reported, the member with the lowest id has this long to start a round before another member
 /// does: it may be frozen.
@@ -31,11 +32,6 @@ const SILENT_RING_TIMEOUT: Duration = Duration::from_millis(100);
 /// The same after a change of the group. Not every member may be told of it: Corosync does not report a daemon that
 /// joins if it already counts it as a member (`process_info_find` in cpg.c).
 const ROUND_START_TIMEOUT: Duration = Duration::from_secs(1);
-
-/// A round continues without members that have sent nothing for this long. A daemon that hangs has been killed by then
-/// (`WatchdogSec=`), and one that is delivered nothing has [given up](super::heartbeat). Corosync can keep reporting a
-/// member that left before it had joined (docs/decisions/0015).
-const HELLO_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// What the members may do once they agree.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -236,10 +232,7 @@ impl Cluster {
         let Sync::Collecting { hellos, .. } = &self.rounds.sync else { return None };
         // One member proposes it for all.
         let is_first = hellos.keys().next().is_some_and(|first| self.is_from_me(*first));
-        self.rounds
-            .waits_since
-            .filter(|_| is_first)
-            .map(|since| since + HELLO_TIMEOUT + self.slow_ring_time())
+        self.rounds.waits_since.filter(|_| is_first).map(|since| since + self.state.timing().hello_timeout())
     }
 
     /// The members must agree again before anything is given out.
@@ -390,7 +383,7 @@ impl Cluster {
         let here = self.daemons();
         for node in members.iter().map(|member| member.node).filter(|node| !here.contains(node)) {
             self.takeovers.left_without_notice(node);
-            self.takeovers.lost(node, now + self.settings.daemon_lost_delay);
+            self.takeovers.lost(node, now + DAEMON_LOST_DELAY);
         }
         self.judge_round(now);
     }
@@ -401,8 +394,7 @@ impl Cluster {
         let round = *round;
         let Some(verdict) = judge(&self.rounds.members, hellos) else { return };
         self.rounds.members.retain(|member| hellos.contains_key(member));
-        let margin = u64::try_from(self.settings.unit_margin.as_millis()).unwrap_or(u64::MAX);
-        self.ledger.merge(hellos, margin);
+        self.ledger.merge(hellos, crate::timing::millis(STOP_MARGIN));
         // A member that comes from another ring knows less about when nodes were lost.
         let is_here = |node: NodeId| self.rounds.members.iter().any(|member| member.node == node);
         for hello in hellos.values() {

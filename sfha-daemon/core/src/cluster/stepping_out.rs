@@ -88,7 +88,8 @@ impl Cluster {
     fn pace(&self, now: Time) -> Pace {
         let nodes = u32::try_from(self.state.nodes.len()).unwrap_or(u32::MAX);
         Pace {
-            interval: (INTERVAL_PER_NODE * nodes).max(self.settings.detection / ROUNDS_PER_DETECTION),
+            interval: (INTERVAL_PER_NODE * nodes)
+                .max(self.state.timing().with_few_nodes().detection() / ROUNDS_PER_DETECTION),
             now,
         }
     }

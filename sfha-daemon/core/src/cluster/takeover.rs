@@ -13,10 +13,7 @@ use crate::agreement::message::{GroupMessage, Hello};
 use crate::ids::NodeId;
 use crate::probing::silence::Lost;
 use crate::time::Time;
-
-/// Losses within this time count as one: the second node may have taken resources of the first with its last message.
-/// Longer than the delays by which losses are dated.
-const SAME_LOSS: Duration = Duration::from_secs(5);
+use crate::timing::{DAEMON_LOST_DELAY, STOP_MARGIN, Timing};
 
 /// Nodes that are missing, and takeovers in progress.
 #[derive(Debug, Clone, Default)]
@@ -117,10 +114,11 @@ impl Takeovers {
     }
 
     /// That missing node may have a resource of this lost holder: it is the holder, or was lost with or after it.
-    pub(super) fn may_have(&self, node: NodeId, holder: Option<NodeId>) -> bool {
+    pub(super) fn may_have(&self, node: NodeId, holder: Option<NodeId>, timing: Timing) -> bool {
         match holder.and_then(|holder| self.lost.get(&holder)) {
             Some(since) => {
-                Some(node) == holder || self.lost.get(&node).is_some_and(|at| *at + SAME_LOSS >= *since)
+                Some(node) == holder
+                    || self.lost.get(&node).is_some_and(|at| *at + timing.same_loss() >= *since)
             }
             None => true,
         }
@@ -189,8 +187,7 @@ impl Cluster {
         }
         // No member saw the holder go. It may have had quorum until a moment ago, with members that have left it
         // behind; or its daemon died a moment ago.
-        let unseen =
-            self.ledger.agreed_at() + self.settings.node_lost_delay + self.settings.daemon_lost_delay;
+        let unseen = self.ledger.agreed_at() + self.state.timing().node_lost_delay() + DAEMON_LOST_DELAY;
         let unseen = self.nothing_runs_elsewhere_from().map_or(unseen, |from| from.min(unseen));
         let remembered = self.remembered_delay(name).filter(|_| holder.is_none());
         Some(last_loss.max(unseen) + remembered.map_or(unit_delay, |delay| delay.min(unit_delay)))
@@ -205,15 +202,15 @@ impl Cluster {
             && self.state.removing.is_empty();
         let watched_since = self.takeovers.all_watched_since.filter(|_| needs_a_member)?;
         let last_seen = self.takeovers.lost.values().copied().fold(watched_since, Time::max);
-        let gave_up = last_seen + self.proof_lifetime() + self.slow_ring_time();
-        Some(gave_up + self.settings.node_lost_delay + self.settings.daemon_lost_delay)
+        let gave_up = last_seen + self.state.timing().proof_lifetime();
+        Some(gave_up + self.state.timing().node_lost_delay() + DAEMON_LOST_DELAY)
     }
 
     /// With fencing: neither the lost holder has the resource, nor a node lost with or after it, which may have taken
     /// it with its last message. If the holder or its loss is unknown, every missing node must be harmless.
     fn is_free_of(&self, holder: Option<NodeId>) -> bool {
         let here = self.daemons();
-        let may_have_it = |node: &&NodeId| self.takeovers.may_have(**node, holder);
+        let may_have_it = |node: &&NodeId| self.takeovers.may_have(**node, holder, self.state.timing());
         let mut away = self.state.nodes.keys().filter(|node| !here.contains(node)).filter(may_have_it);
         away.all(|node| self.fencing().is_harmless(*node))
     }
@@ -222,7 +219,7 @@ impl Cluster {
     pub(super) fn unit_delay(&self, name: &str) -> Duration {
         match self.ledger.given.get(name) {
             Some(given) if matches!(given.key, ResourceKey::Unit(_)) => {
-                Duration::from_millis(given.gone_ms) + self.settings.unit_margin
+                Duration::from_millis(given.gone_ms) + STOP_MARGIN
             }
             _ => Duration::ZERO,
         }
@@ -250,7 +247,7 @@ impl Cluster {
     /// others waited for it.
     pub(super) fn may_linger(&self, now: Time) -> Option<Lost> {
         let since = self.strayed_until()?;
-        let lost = Lost { since, until: since + self.settings.lease_left };
+        let lost = Lost { since, until: since + self.state.timing().address_lingers() };
         // A node that was fenced is off.
         let until = if self.state.stonith.gates() { lost.until } else { lost.answers_until() };
         (now < until).then_some(lost)

@@ -13,11 +13,10 @@
 //! all, in a ring without the others, it waits for as long as they may need to notice the loss of the device.
 //!
 //! **Loss of the device.** The vote can change sides without a change of the ring, when the side that has it loses
-//! its connection to the device. Both ends detect that by missing heartbeats, sent every 0.8 [`Qdevice::timeout`]:
+//! its connection to the device. Both ends detect that by missing heartbeats, sent every 0.8 of its timeout:
 //! the device after half an interval at the earliest, the node after two intervals at the latest.
 
 use std::net::IpAddr;
-use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 use sfha_proto::Failure;
@@ -68,21 +67,6 @@ pub enum Tls {
 }
 
 impl Qdevice {
-    /// Heartbeat timeout of the device, as set in `corosync.conf`.
-    #[must_use]
-    pub fn timeout(profile: &str) -> Duration {
-        match profile {
-            "wan" => Duration::from_secs(6),
-            _ => Duration::from_secs(2),
-        }
-    }
-
-    /// How much later than the device a node may notice that their connection is lost, with a margin.
-    #[must_use]
-    pub fn skew(profile: &str) -> Duration {
-        Self::timeout(profile) * 2
-    }
-
     /// The device's votes in a cluster with `nodes` nodes.
     #[must_use]
     pub fn votes(&self, nodes: usize) -> u32 {

@@ -17,6 +17,7 @@ use crate::config::provider::{self, Providers, RECORD};
 use crate::config::qdevice::{DeviceCertificate, Qdevice};
 use crate::config::replicas::Replicas;
 use crate::config::route::Route;
+use crate::timing::{MIN_LEASE, millis};
 
 pub const MAX_SERVICES: usize = 256;
 
@@ -37,8 +38,8 @@ pub const MAX_LABEL: usize = 10;
 /// (`TimeoutStopSec=`), with some time for itself, and so do the other nodes after the loss of a node.
 pub const MAX_SERVICE_TIMEOUT_MS: u64 = 10 * 60 * 1000;
 
-/// Shortest [`Service::cut_off_timeout_ms`]: a busy daemon may miss two renewals in a row, which are 256 ms apart.
-pub const MIN_CUT_OFF_TIMEOUT_MS: u64 = 1000;
+/// Shortest [`Service::cut_off_timeout_ms`].
+pub const MIN_CUT_OFF_TIMEOUT_MS: u64 = millis(MIN_LEASE);
 
 /// Default priority of a node; nodes with a higher priority are preferred.
 pub const DEFAULT_PRIORITY: u32 = 100;

@@ -12,19 +12,10 @@ use std::time::Duration;
 use serde::{Deserialize, Serialize};
 
 use crate::time::Time;
+use crate::timing::{ADDRESS_GONE, SILENCE};
 
-/// How long no neighbour may answer for the VIP of a lost node before another node takes it.
-///
-/// Neighbours answer within a millisecond; one with all processors busy took more than 15 (measured).
-pub const SILENCE: Duration = Duration::from_millis(60);
-
-/// Number of probes in that time.
+/// Number of probes during [`SILENCE`].
 pub const QUESTIONS: u32 = 5;
-
-/// Time after the last renewal until an address is gone, on a node where nothing else changes addresses: its lifetime
-/// of one second, up to 250 ms because the kernel rounds the timer to a full second (`check_lifetime` in Linux's
-/// net/ipv4/devinet.c; measured: 1.00 to 1.23 s), and a margin.
-pub const LEASE: Duration = Duration::from_millis(1300);
 
 /// After a longer pause between two probes the silence starts again: this process was suspended and may have missed
 /// answers.
@@ -52,7 +43,7 @@ impl<T: Copy + Ord + Add<Duration, Output = T>> Lost<T> {
     /// off and had not noticed, or the ring was being formed for another reason.
     #[must_use]
     pub fn answers_until(&self) -> T {
-        self.until.max(self.since + SILENCE + LEASE)
+        self.until.max(self.since + SILENCE + ADDRESS_GONE)
     }
 
     /// Converts the times to those of another clock.
@@ -128,7 +119,11 @@ mod tests {
             at(500) + SILENCE,
             "its processes may have been suspended just before the loss"
         );
-        assert_eq!(lost.free_at(Some(at(5000))), at(0) + SILENCE + LEASE, "the kernel must have removed it");
+        assert_eq!(
+            lost.free_at(Some(at(5000))),
+            at(0) + SILENCE + ADDRESS_GONE,
+            "the kernel must have removed it"
+        );
     }
 
     #[test]

@@ -1,5 +1,4 @@
 use std::collections::BTreeSet;
-use std::time::Duration;
 
 use super::*;
 use crate::agreement::message::GroupMessage;
@@ -11,16 +10,7 @@ const ME: Member = Member { node: 1, pid: 7 };
 
 fn start() -> Start {
     let node = Node::new("node1", "10.100.0.1".parse().unwrap());
-    let settings = Settings {
-        me: 1,
-        program: "0.1.0".into(),
-        detection: Duration::from_millis(1100),
-        detection_of_many: Duration::ZERO,
-        node_lost_delay: Duration::from_millis(20),
-        lease_left: Duration::from_millis(240),
-        daemon_lost_delay: Duration::from_millis(2300),
-        unit_margin: Duration::from_secs(6),
-    };
+    let settings = Settings { me: 1, program: "0.1.0".into() };
     Start { format: FORMAT, began: 0, settings, state: ClusterState::new("prod", "lan", None, node) }
 }
 

@@ -12,16 +12,7 @@ use crate::state::Node;
 const DETECTION: u64 = 1100;
 
 fn settings() -> Settings {
-    Settings {
-        me: 1,
-        program: "test".into(),
-        detection: Duration::from_millis(1100),
-        detection_of_many: Duration::ZERO,
-        node_lost_delay: Duration::from_millis(20),
-        lease_left: Duration::from_millis(240),
-        daemon_lost_delay: Duration::from_millis(1200),
-        unit_margin: Duration::from_millis(6000),
-    }
+    Settings { me: 1, program: "test".into() }
 }
 
 /// The VIP `v`; the service `s`, colocated with it and started after it; the critical service `t`, which prefers n2.

@@ -5,7 +5,6 @@ use std::net::{IpAddr, SocketAddr};
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
-use sfha_core::time::Timing;
 use sfha_core::{Cluster, ClusterState, Event, Settings};
 use sfha_proto::fencing::FencingAlert;
 use sfha_proto::message::Step;
@@ -25,7 +24,7 @@ use crate::actuators::notices::Notices;
 use crate::actuators::ocf;
 use crate::actuators::probes::Probes;
 use crate::actuators::services::{Kept, Leases, Services};
-use crate::actuators::vips::{LEASE_BESIDE_OTHERS, Vips};
+use crate::actuators::vips::Vips;
 use crate::background::config_sync::ConfigSync;
 use crate::background::links::watch_links;
 use crate::background::{
@@ -55,10 +54,6 @@ use crate::storage::{config_file, ring_number};
 
 /// CPG group of the daemons.
 const GROUP: &str = "sfha";
-
-/// How much longer than its stop timeout a service may run on a lost node: systemd kills a hung daemon after 5 s
-/// (`WatchdogSec=`), and `ExecStopPost=` stops its services then.
-const SERVICE_STOP_MARGIN: Duration = Duration::from_secs(6);
 
 impl Runtime {
     /// Starts all subsystems. Returns once the event loop runs; membership and quorum follow as events.
@@ -276,18 +271,7 @@ impl Engine {
 }
 
 fn settings(node: &Node) -> Settings {
-    let Timing { detection, detection_of_many, node_lost_delay, lease_left } =
-        takeover::timing(store::profile(&node.state));
-    Settings {
-        me: node.me,
-        program: env!("CARGO_PKG_VERSION").to_owned(),
-        detection,
-        detection_of_many,
-        node_lost_delay,
-        lease_left,
-        daemon_lost_delay: LEASE_BESIDE_OTHERS,
-        unit_margin: SERVICE_STOP_MARGIN,
-    }
+    Settings { me: node.me, program: env!("CARGO_PKG_VERSION").to_owned() }
 }
 
 /// The address on which the other daemons reach this one.

@@ -7,6 +7,7 @@ use crate::agreement::message::{GroupMessage, Outcome};
 use crate::cluster::Cluster;
 use crate::ids::ActionId;
 use crate::time::Time;
+use crate::timing::DAEMON_LOST_DELAY;
 
 /// Time between two attempts to release an address.
 const VIP_RELEASE_RETRY: Duration = Duration::from_millis(200);
@@ -25,7 +26,7 @@ impl Cluster {
         outcome: &Result<(), String>,
         now: Time,
     ) -> bool {
-        let lease = self.settings.daemon_lost_delay;
+        let lease = DAEMON_LOST_DELAY;
         for (name, hold) in &mut self.held.resources {
             let is_vip = hold.is_vip();
             if let Phase::Releasing { certain, acquiring, .. } = &mut hold.phase

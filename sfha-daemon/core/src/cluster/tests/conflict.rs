@@ -4,8 +4,8 @@ use std::collections::BTreeSet;
 
 use sfha_proto::status::VipState;
 
-use super::harness::{LEASE_LEFT, Lab, NODE_LOST, Slow, add_vip};
-use crate::probing::silence::{LEASE, SILENCE};
+use super::harness::{LINGERS, Lab, NODE_LOST, Slow, add_vip};
+use crate::timing::{ADDRESS_GONE, SILENCE};
 use crate::{Command, Event, NodeId};
 
 const MAC: &str = "02:00:00:aa:bb:cc";
@@ -50,8 +50,8 @@ fn whoever_takes_over_from_a_lost_node_is_told_for_how_long_its_kernel_may_answe
     assert_eq!(lab.vips.lingering, [], "nobody was lost");
     lab.form(&[1, 3]);
     lab.pass(NODE_LOST);
-    assert_eq!(lab.vips.lingering, ["a", "b"].map(|name| (name.to_owned(), LEASE_LEFT)));
-    lab.pass(u64::try_from((SILENCE + LEASE).as_millis()).unwrap());
+    assert_eq!(lab.vips.lingering, ["a", "b"].map(|name| (name.to_owned(), LINGERS)));
+    lab.pass(u64::try_from((SILENCE + ADDRESS_GONE).as_millis()).unwrap());
     lab.tell(1, Event::Move { request: 2, names: BTreeSet::new(), to: Some(3) });
     lab.settle();
     assert!(lab.holders("a").contains(&3));

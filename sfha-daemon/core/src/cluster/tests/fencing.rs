@@ -413,7 +413,7 @@ fn where_a_device_has_the_last_word_watchdogs_are_waited_for_longer() {
     let (algorithm, tls) = (crate::config::qdevice::Algorithm::Ffsplit, crate::config::qdevice::Tls::Off);
     state.corosync.qdevice =
         Some(crate::config::qdevice::Qdevice { host: "q".into(), port: 5403, algorithm, tls });
-    let skew = crate::config::qdevice::Qdevice::skew(&state.corosync.profile).as_millis();
+    let skew = state.timing().device_skew().as_millis();
     assert_eq!(u128::from(margin(&state) - without), skew);
     assert!(skew > 0);
 }

@@ -20,18 +20,20 @@ use crate::probing::notice::{Handover, Presence, RingNotice};
 use crate::probing::silence::Lost;
 use crate::probing::survey::Datagram;
 use crate::state::{FIRST_PROGRAM, Node};
+use crate::timing::{DAEMON_LOST_DELAY, Profile, STOP_MARGIN, Timing, millis};
 use crate::{
     Action, ActionId, Cluster, ClusterState, Command, Event, GroupMessage, LeaveReason, Member, NodeId,
     Settings, Time,
 };
 
+const LAN: Timing = Timing::new(Profile::Lan, 3);
 /// Corosync notices a loss after this time.
-pub(super) const DETECTION: u64 = 1100;
-pub(super) const DETECTION_OF_MANY: u64 = 2200;
-pub(super) const NODE_LOST: u64 = 70;
-pub(super) const LEASE_LEFT: u64 = 190;
-pub(super) const DAEMON_LOST: u64 = 1200;
-pub(super) const UNIT_MARGIN: u64 = 6000;
+pub(super) const DETECTION: u64 = millis(LAN.detection());
+pub(super) const DETECTION_OF_MANY: u64 = millis(Timing { nodes: 9, ..LAN }.detection());
+pub(super) const NODE_LOST: u64 = millis(LAN.node_lost_delay());
+pub(super) const LINGERS: u64 = millis(LAN.address_lingers());
+pub(super) const DAEMON_LOST: u64 = millis(DAEMON_LOST_DELAY);
+pub(super) const UNIT_MARGIN: u64 = millis(STOP_MARGIN);
 
 /// Which actions do not end by themselves.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -225,16 +227,8 @@ impl Lab {
     }
 
     fn begin(&mut self, id: NodeId) {
-        let settings = Settings {
-            me: id,
-            program: if self.old.contains(&id) { FIRST_PROGRAM } else { "test" }.into(),
-            detection: Duration::from_millis(DETECTION),
-            detection_of_many: Duration::from_millis(DETECTION_OF_MANY),
-            node_lost_delay: Duration::from_millis(NODE_LOST),
-            lease_left: Duration::from_millis(LEASE_LEFT),
-            daemon_lost_delay: Duration::from_millis(DAEMON_LOST),
-            unit_margin: Duration::from_millis(UNIT_MARGIN),
-        };
+        let settings =
+            Settings { me: id, program: if self.old.contains(&id) { FIRST_PROGRAM } else { "test" }.into() };
         self.nodes.insert(id, Cluster::new(settings, self.disks[&id].clone()));
         self.began_ms.insert(id, self.now_ms);
         self.on.insert(id, BTreeSet::new());

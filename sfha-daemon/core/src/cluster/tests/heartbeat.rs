@@ -34,7 +34,7 @@ fn leave_ring(lab: &mut Lab, id: NodeId, others: &[NodeId]) {
 
 #[test]
 fn a_holder_releases_and_leaves_before_the_others_continue_without_it() {
-    for (nodes, profile, lifetime) in [(3, "lan", 5000), (3, "wan", 8000), (9, "lan", 6100)] {
+    for (nodes, profile, lifetime) in [(3, "lan", 5000), (3, "wan", 8000), (9, "lan", 5950)] {
         let mut lab = lab(nodes, profile);
         lab.deaf.insert(1, Vec::new());
         lab.kill(3);
