@@ -30,6 +30,8 @@ pub mod measured {
 
 /// The lifetime of a VIP in the kernel. It counts in whole seconds.
 pub const ADDRESS_LIFETIME: Duration = ms(1000);
+/// A daemon gives up a VIP that it has not renewed for this long.
+pub const ADDRESS_LAPSE: Duration = ms(950);
 /// Time between two renewals of the lifetimes of VIPs and of the leases of services.
 pub const RENEWAL_INTERVAL: Duration = SHORT_TICK;
 /// A renewal that is later than this renews no lease: the machine may have stood still and lost quorum unawares.
@@ -278,7 +280,8 @@ const fn assert_within(times: &[Duration], limit: Duration, why: &str) {
 const fn assert_constants() {
     use measured::{ADDRESS_EXPIRY, ADDRESS_EXPIRY_BESIDE_OTHERS, KILL};
     let third_renewal = [RENEWAL_INTERVAL.saturating_mul(3), MAX_RENEWAL_DELAY];
-    assert_within(&third_renewal, ADDRESS_LIFETIME, "a VIP survives two missed renewals");
+    assert_within(&third_renewal, ADDRESS_LAPSE, "a VIP survives two missed renewals");
+    assert_within(&[ADDRESS_LAPSE, ms(50)], ADDRESS_LIFETIME, "no renewal adds an expired address again");
     assert_within(&third_renewal, MIN_LEASE, "a lease survives two missed renewals");
     assert_within(&[ADDRESS_LIFETIME], ADDRESS_EXPIRY, "the expiry was measured with this lifetime");
     assert_within(&[ADDRESS_EXPIRY], ADDRESS_GONE, "a frozen node has lost its VIPs");

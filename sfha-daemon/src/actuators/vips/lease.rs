@@ -8,12 +8,10 @@
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
-use super::LEASE_S;
+use sfha_core::timing::ADDRESS_LAPSE;
+
 use crate::clock::since_boot;
 use crate::lock::lock;
-
-/// After this time without renewal the kernel may have removed the address: the lifetime, less a margin of 50 ms.
-const LAPSE_TIME: Duration = Duration::from_millis(LEASE_S as u64 * 1000 - 50);
 
 /// The lease of one address, shared by all clones.
 #[derive(Debug, Clone)]
@@ -32,7 +30,7 @@ impl Lease {
 
     /// Whether the address may be gone, and on another node.
     pub fn lapsed(&self) -> bool {
-        since_boot().saturating_sub(*lock(&self.0)) >= LAPSE_TIME
+        since_boot().saturating_sub(*lock(&self.0)) >= ADDRESS_LAPSE
     }
 }
 
@@ -45,7 +43,7 @@ mod tests {
     fn a_lease_ends_when_only_the_clock_of_the_machine_has_run_on() {
         let lease = Lease::new();
         assert!(!lease.lapsed());
-        lease.renew(since_boot().saturating_sub(LAPSE_TIME));
+        lease.renew(since_boot().saturating_sub(ADDRESS_LAPSE));
         assert!(lease.lapsed());
     }
 }
