@@ -83,6 +83,14 @@ impl World {
                     daemon.expected.insert(name, now);
                 }
             }
+            // The probe finds only another cluster. Within one, it would hide the errors of other rules.
+            Action::Acquire { id, name, vip, probe: true, .. }
+                if self.net.single == Some(node) && self.a_neighbour_answers(node, vip.address.addr()) =>
+            {
+                self.push(node, 2, MS, Event::Conflict { name, by: Some("02:00:00:00:00:02".to_owned()) });
+                let outcome = Err("duplicate-address".to_owned());
+                self.push(node, 2, MS, Event::ActionFinished { id, outcome });
+            }
             Action::Acquire { id, name, vip, lost, .. } => self.acquire(node, pid, id, name, vip, lost),
             Action::Release { id, name, vip } => self.release(node, pid, id, name, vip),
             Action::StartService { id, name, service } => self.start_unit(node, pid, id, name, service),
@@ -100,7 +108,8 @@ impl World {
             }
             // A request that was sent cannot be called back.
             Action::CancelCarrier { .. } | Action::Announce { .. } => {}
-            Action::Notify { nodes, notice } => {
+            Action::Notify { mut nodes, notice } => {
+                nodes.retain(|to| self.net.unnotified != Some(*to));
                 for to in nodes.into_iter().filter(|to| self.net.reach(node, *to)).collect::<Vec<_>>() {
                     let lag = self.rng.range(100, 5 * MS);
                     self.push(to, 3, lag, Event::Notice { notice: notice.clone() });
@@ -109,11 +118,10 @@ impl World {
             Action::ProbeService { name, .. } => self.violate(|| format!("node {node}: {name} has no agent")),
             Action::ConfirmStopped { .. } => {}
             Action::EndLeases => self.end_leases(node),
-            Action::EndRestore => {}
+            Action::EndRestore => drop(self.database.restored.remove(&node)),
             Action::StoreLeases { leases } => self.store_leases(node, leases),
-            Action::StartStandbyUnit { name, .. } | Action::StopStandbyUnit { name, .. } => {
-                self.violate(|| format!("node {node}: {name} has no standby unit"));
-            }
+            Action::StartStandbyUnit { id, .. } => self.set_standby_unit(node, id, true),
+            Action::StopStandbyUnit { id, .. } => self.set_standby_unit(node, id, false),
             Action::ReportPresence { nodes, presence } => {
                 for to in nodes.into_iter().filter(|to| self.net.reach(node, *to)).collect::<Vec<_>>() {
                     let lag = self.rng.range(100, 5 * MS);

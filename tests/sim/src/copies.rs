@@ -2,7 +2,7 @@
 //!
 //! A copy is a log of distinct writes. It only receives from a primary whose log begins with its own.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use sfha_core::config::replicas::{Driver, Replicas};
 use sfha_core::config::resources::Service;
@@ -13,7 +13,7 @@ use sfha_proto::replication::DriverProblem;
 use super::rng::Rng;
 use super::world::{MS, Scheduled, World};
 
-const NAME: &str = "db";
+pub(super) const NAME: &str = "db";
 const UNIT: &str = "db.service";
 
 const WRITE_INTERVAL: u64 = 40 * MS;
@@ -26,7 +26,7 @@ const QUIET_TIME: u64 = 8000 * MS;
 pub enum Commit {
     /// Once all nodes have it that the primary waits for.
     Synchronous,
-    /// At once. Only planned moves lose nothing.
+    /// At once. A primary that crashes takes those writes with it that no other copy has.
     Asynchronous,
 }
 
@@ -36,6 +36,16 @@ pub(super) struct Database {
     acknowledged: Vec<u64>,
     pub promotions: u64,
     pub rebuilds: u64,
+    /// Nodes whose state comes from a backup, until their daemons end that.
+    pub restored: BTreeSet<NodeId>,
+    /// Until when a primary refuses the login of its driver.
+    pub refuses_until: u64,
+}
+
+impl Database {
+    pub fn is_lagging(&self, node: NodeId, now: u64) -> bool {
+        self.copies.get(&node).is_some_and(|data| data.lags_until > now)
+    }
 }
 
 #[derive(Debug, Clone, Default)]
@@ -43,6 +53,8 @@ struct Data {
     log: Vec<u64>,
     server: Server,
     is_incomplete: bool,
+    /// It has lost its log in a restart, and has received nothing since.
+    was_emptied: bool,
     /// Another disk is mounted in its place.
     is_foreign: bool,
     lags_until: u64,
@@ -80,6 +92,12 @@ pub(super) struct DriverCall {
     pub context: Box<Context>,
 }
 
+/// The database of a script.
+pub(super) fn service() -> Service {
+    let replicas = Replicas { max_lag_ms: 3000, ..Replicas::new(Driver::Program("/d".into())) };
+    Service { replicas: Some(Box::new(replicas)), stop_timeout_ms: 1000, ..Service::new(UNIT) }
+}
+
 pub(super) fn configure(state: &mut ClusterState, commit: Commit, rng: &mut Rng) {
     let min_copies = 1 + usize::from(commit == Commit::Synchronous && rng.chance(250));
     let replicas = Replicas {
@@ -109,6 +127,21 @@ impl World {
 
     pub(super) fn crash_copy(&mut self, node: NodeId) {
         self.database.copies.entry(node).and_modify(|data| data.server = Server::Down);
+        if self.scenario.database == Some(Commit::Asynchronous) {
+            let others = self.database.copies.iter().filter(|(other, _)| **other != node);
+            self.database.acknowledged.truncate(others.map(|(_, data)| data.log.len()).max().unwrap_or(0));
+        }
+    }
+
+    pub(super) fn is_driver_idle(&self, node: NodeId) -> bool {
+        self.database.copies.get(&node).is_some_and(|data| data.step.is_none())
+            && self.daemon(node).is_some_and(|daemon| daemon.inbox.is_empty())
+    }
+
+    pub(super) fn restart_empty(&mut self, node: NodeId) {
+        self.log(|| format!("-- node {node}'s copy restarts without its data"));
+        let data = self.data(node);
+        (data.log, data.was_emptied, data.server) = (Vec::new(), true, Server::Replica(None));
     }
 
     /// The holder is about to stop the unit.
@@ -125,8 +158,8 @@ impl World {
         }
     }
 
-    pub(super) fn lag(&mut self, node: NodeId) {
-        self.data(node).lags_until = self.now + self.rng.millis(100, 6000);
+    pub(super) fn lag(&mut self, node: NodeId, until: u64) {
+        self.data(node).lags_until = until;
     }
 
     /// A replica crashes, and its node gets another disk or its own one back.
@@ -189,6 +222,9 @@ impl World {
         if *step == Step::Lead && matches!(self.data(*node).server, Server::Replica(_)) {
             self.violate(|| format!("node {node} leads without a lease"));
         }
+        if self.now < self.database.refuses_until && matches!(self.data(*node).server, Server::Primary(_)) {
+            return Some(Answer::Failed(DriverProblem::PrimaryRefusesLogin));
+        }
         let data = self.data(*node);
         match step {
             Step::Stop | Step::Release => data.server = Server::Down,
@@ -229,13 +265,14 @@ impl World {
     fn replicate(&mut self) {
         for node in self.machines.keys().copied().collect::<Vec<_>>() {
             let Server::Replica(Some(primary)) = self.data(node).server else { continue };
-            let is_late = self.data(node).lags_until > self.now || self.rng.chance(300);
+            let is_late = self.database.is_lagging(node, self.now) || self.rng.chance(300);
             let Some(log) = self.log_of_primary(node, primary).filter(|_| !is_late) else { continue };
             if log.starts_with(&self.data(node).log)
                 && let Server::Primary(waits) = &mut self.data(primary).server
             {
                 waits.entry(format!("node{node}")).and_modify(|count| *count = log.len());
-                self.data(node).log = log;
+                let data = self.data(node);
+                (data.log, data.was_emptied) = (log, false);
             }
         }
     }
@@ -267,14 +304,17 @@ impl World {
         }
     }
 
-    /// If all nodes lost power now, the newest disk of any majority would decide.
+    /// If all nodes lost power now, the newest disk of any majority of intact ones would decide.
     fn check_records(&mut self) {
-        let mut disks: Vec<&ClusterState> = self.machines.values().map(|machine| &machine.disk).collect();
+        let intact = self.machines.values().filter(|machine| !self.database.restored.contains(&machine.id));
+        let mut disks: Vec<&ClusterState> = intact.map(|machine| &machine.disk).collect();
         disks.sort_by_key(|disk| disk.age());
-        let records = disks[disks.len() / 2..].iter().filter_map(|disk| disk.copies.get(NAME));
+        let records = disks.iter().skip(self.machines.len() / 2).filter_map(|disk| disk.copies.get(NAME));
         let Database { copies, acknowledged, .. } = &self.database;
         let lacks = |node: &NodeId| {
-            copies.get(node).is_some_and(|it| !it.is_incomplete && !it.log.starts_with(acknowledged))
+            copies
+                .get(node)
+                .is_some_and(|it| !it.is_incomplete && !it.was_emptied && !it.log.starts_with(acknowledged))
         };
         if let Some(node) = records.flat_map(|record| record.in_sync.iter().copied()).find(lacks) {
             self.violate(|| format!("node {node} is recorded as in sync, and lacks an acknowledged write"));

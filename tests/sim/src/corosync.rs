@@ -76,6 +76,10 @@ pub struct Net {
     cuts: BTreeSet<(NodeId, NodeId)>,
     /// A node whose large packets are lost: rings with it form, and deliver nothing.
     pub narrow: Option<NodeId>,
+    /// A node whose `corosync.conf` has no other node: it forms rings alone, with quorum.
+    pub single: Option<NodeId>,
+    /// A node that gets no notices.
+    pub unnotified: Option<NodeId>,
     /// When it was planned last.
     shape: Shape,
     /// The nodes that find the others first, if not all nodes fit in one ring.
@@ -115,6 +119,7 @@ impl Net {
         self.sides.clear();
         self.cuts.clear();
         self.narrow = None;
+        self.unnotified = None;
         self.first.clear();
     }
 
@@ -200,6 +205,9 @@ impl Net {
     /// What votequorum reports on a node: quorate, votes, votes needed.
     #[must_use]
     pub fn votes(&self, node: NodeId) -> (bool, u32, u32) {
+        if self.single == Some(node) {
+            return (true, 1, 1);
+        }
         let configured = self.removed.get(&node).unwrap_or(&self.configured);
         let total = self.ring(node).map_or(0, |(_, members)| members.intersection(configured).count());
         let two = self.two_node && configured.len() == 2;
@@ -257,7 +265,10 @@ impl Net {
         live.sort_by_key(|node| (place(node), *node));
         let mut found: Vec<BTreeSet<NodeId>> = Vec::new();
         for node in live {
-            let fits = |nodes: &&mut BTreeSet<NodeId>| nodes.iter().all(|other| self.reach(node, *other));
+            let meets = |other: &NodeId| {
+                self.reach(node, *other) && self.single.is_none_or(|it| it != node && it != *other)
+            };
+            let fits = |nodes: &&mut BTreeSet<NodeId>| nodes.iter().all(meets);
             match found.iter_mut().find(fits) {
                 Some(nodes) => drop(nodes.insert(node)),
                 None => found.push(BTreeSet::from([node])),
@@ -383,8 +394,13 @@ impl Net {
         if self.plans.get(nodes) != Some(&at) {
             return Vec::new();
         }
+        self.form_now(nodes, at, rng)
+    }
+
+    /// Forms a ring, and drops its plan.
+    pub fn form_now(&mut self, nodes: &BTreeSet<NodeId>, now: u64, rng: &mut Rng) -> Vec<Out> {
         self.plans.remove(nodes);
-        self.form(nodes, at, rng)
+        self.form(nodes, now, rng)
     }
 
     /// Forms a ring.

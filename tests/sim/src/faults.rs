@@ -85,11 +85,11 @@ impl World {
             Fault::Pause => self.pause(),
             Fault::Freeze => {
                 let Some(node) = self.some_node(is_on) else { return };
-                self.freeze(node, (100, 6000));
+                self.freeze_for(node, (100, 6000));
             }
             Fault::Suspend => {
                 let Some(node) = self.some_node(is_on) else { return };
-                self.freeze(node, (1000, 1600));
+                self.freeze_for(node, (1000, 1600));
                 self.cut(BTreeMap::from([(node, 9)]));
             }
             Fault::Partition => {
@@ -102,7 +102,7 @@ impl World {
                 self.cut(BTreeMap::from([(node, 9)]));
             }
             Fault::Partial => self.cut_some_pairs(),
-            Fault::Deaf => self.deafen(),
+            Fault::Deaf => self.deafen_some_node(),
             Fault::DiskFull => self.fill_disk(),
             Fault::Hang => self.hang(),
             Fault::SetClock => {
@@ -110,12 +110,7 @@ impl World {
                 let wall = i64::try_from(self.rng.below(4_000_000_000)).unwrap_or_default();
                 self.feed(node, Event::Clock { wall });
             }
-            Fault::Heal => {
-                self.log(|| "-- healed".to_owned());
-                self.net.heal();
-                self.heal_device();
-                self.replan();
-            }
+            Fault::Heal => self.heal(),
             Fault::CutFromDevice => {
                 let nodes = self.nodes().into_iter().filter(|_| self.rng.chance(600)).collect();
                 self.cut_from_device(&nodes);
@@ -131,11 +126,7 @@ impl World {
             Fault::ForeignProcess => self.foreign_process(),
             Fault::Shutdown => {
                 let Some(node) = self.some_node(runs) else { return };
-                self.log(|| format!("-- node {node} is asked to stop"));
-                if let Some(daemon) = self.daemon_mut(node) {
-                    daemon.stopping = true;
-                }
-                self.feed(node, Event::Shutdown);
+                self.shut_down(node);
             }
             Fault::Command => {
                 let command = self.some_command();
@@ -148,7 +139,11 @@ impl World {
             }
             Fault::OneResource => self.handle_one_resource(),
             Fault::KillUnit => self.kill_unit(),
-            Fault::Lag => self.some_node(runs).into_iter().for_each(|node| self.lag(node)),
+            Fault::Lag => {
+                let Some(node) = self.some_node(runs) else { return };
+                let until = self.now + self.rng.millis(100, 6000);
+                self.lag(node, until);
+            }
             Fault::SwapDisk => self.some_node(|_| true).into_iter().for_each(|node| self.swap_disk(node)),
             Fault::StartByHand => {
                 let Some(node) = self.some_node(runs) else { return };
@@ -171,12 +166,31 @@ impl World {
         }
     }
 
+    pub(super) fn heal(&mut self) {
+        self.log(|| "-- healed".to_owned());
+        self.net.heal();
+        self.heal_device();
+        self.replan();
+    }
+
+    pub(super) fn shut_down(&mut self, node: NodeId) {
+        self.log(|| format!("-- node {node} is asked to stop"));
+        if let Some(daemon) = self.daemon_mut(node) {
+            daemon.stopping = true;
+        }
+        self.feed(node, Event::Shutdown);
+    }
+
     fn move_resources(&mut self) {
         let Some(node) = self.some_node(runs) else { return };
-        let Some(pid) = self.daemon(node).map(|daemon| daemon.pid) else { return };
         let to = if self.rng.chance(500) { self.some_node(|_| true) } else { None };
+        self.request_move(node, to, BTreeSet::new());
+    }
+
+    pub(super) fn request_move(&mut self, node: NodeId, to: Option<NodeId>, names: BTreeSet<String>) {
+        let Some(pid) = self.daemon(node).map(|daemon| daemon.pid) else { return };
         let request = self.observer.ask(node, pid, self.now, None);
-        self.feed(node, Event::Move { request, to, names: BTreeSet::new() });
+        self.feed(node, Event::Move { request, to, names });
     }
 
     fn handle_one_resource(&mut self) {
@@ -243,7 +257,13 @@ impl World {
         self.after(5000 * MS, Scheduled::WatchdogKill(node, pid));
     }
 
-    fn freeze(&mut self, node: NodeId, (shortest_ms, longest_ms): (u64, u64)) {
+    fn freeze_for(&mut self, node: NodeId, (shortest_ms, longest_ms): (u64, u64)) {
+        self.freeze(node);
+        let wait = self.rng.millis(shortest_ms, longest_ms);
+        self.after(wait, Scheduled::Resume(node));
+    }
+
+    pub(super) fn freeze(&mut self, node: NodeId) {
         self.log(|| format!("-- node {node} freezes"));
         self.note_stall(node);
         let now = self.now;
@@ -253,8 +273,6 @@ impl World {
         }
         self.net.freeze(node, true);
         self.replan();
-        let wait = self.rng.millis(shortest_ms, longest_ms);
-        self.after(wait, Scheduled::Resume(node));
     }
 
     fn cut_some_pairs(&mut self) {
@@ -272,10 +290,14 @@ impl World {
         self.find_each_other();
     }
 
-    fn deafen(&mut self) {
+    fn deafen_some_node(&mut self) {
         let connected = |machine: &Machine| machine.daemon.as_ref().is_some_and(|daemon| daemon.connected);
         let Some(node) = self.some_node(|machine| runs(machine) && connected(machine)) else { return };
         let until = self.now + self.rng.millis(1000, 25_000);
+        self.deafen(node, until);
+    }
+
+    pub(super) fn deafen(&mut self, node: NodeId, until: u64) {
         self.log(|| format!("-- node {node} is delivered nothing until {} ms", until / MS));
         if let Some(daemon) = self.daemon_mut(node) {
             daemon.deaf_until = daemon.deaf_until.max(until);
@@ -384,13 +406,17 @@ impl World {
     }
 
     fn cut(&mut self, sides: BTreeMap<NodeId, u64>) {
-        self.log(|| format!("-- sides {sides:?}"));
         // Some of them lose the device together with the others.
         if self.device.is_some() && self.rng.chance(500) {
             let side = self.rng.pick(&sides.values().copied().collect::<Vec<_>>()).unwrap_or_default();
             let nodes = sides.iter().filter(|(_, of)| **of == side).map(|(node, _)| *node).collect();
             self.cut_from_device(&nodes);
         }
+        self.split(sides);
+    }
+
+    pub(super) fn split(&mut self, sides: BTreeMap<NodeId, u64>) {
+        self.log(|| format!("-- sides {sides:?}"));
         self.net.partition(sides);
         self.replan();
     }

@@ -20,7 +20,7 @@ const GUARD_TIME: u64 = 12 * MS;
 /// The lease of a unit.
 #[derive(Debug, Clone, Copy)]
 pub struct Lease {
-    end: u64,
+    pub(super) end: u64,
     length: u64,
     /// Its node has had quorum since it began.
     is_renewed: bool,

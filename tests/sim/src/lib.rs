@@ -11,6 +11,7 @@
 //!                        faults     faults, and what operators do
 //!                        lasting    faults that stay, and what must be served meanwhile
 //!                        services   units that run, die, or are started outside sfha
+//!                        roles      a service with a standby unit, and the data that each node has
 //!                        copies     a replicated database, and the writes that it has acknowledged
 //!                        guard      leases of units, and what ends them
 //!                        fencing    drivers, and power cuts
@@ -22,6 +23,8 @@
 //!                        overlaps   the cases of two holders, and how long each may last
 //!                        checks     what must hold after every step, and at the end
 //! ```
+//!
+//! A [`script`] states the faults that a scenario draws.
 //!
 //! A run depends only on its seed and scenario. A failed run is repeated with a log and with the events of every core
 //! recorded as JSON lines. [`sfha_core::record::replay`] feeds such a recording to a fresh core; a failure from the
@@ -47,7 +50,9 @@ mod provider;
 mod removal;
 mod reports;
 mod rng;
+mod roles;
 mod scenario;
+pub mod script;
 mod services;
 mod watchdog;
 mod world;

@@ -40,6 +40,10 @@ impl World {
         if !leases.is_empty() {
             self.push(node, 0, 0, Event::LastLeases { leases });
         }
+        self.report_inactive_roles(node);
+        if self.database.restored.contains(&node) {
+            self.push(node, 0, 0, Event::Restored);
+        }
         self.log(|| format!("node {node} starts its daemon, {pid}"));
         self.set_stays_out(node, false);
         let wait = self.rng.millis(5, 50);

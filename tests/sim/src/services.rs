@@ -12,6 +12,7 @@ use sfha_core::{ActionId, Command, Event, NodeId};
 use sfha_proto::status::ServiceState;
 
 use super::actions::Work;
+use super::roles::Roles;
 use super::world::{MS, Scheduled, World};
 
 /// A node that was frozen for less than this has not noticed that a unit died.
@@ -19,6 +20,14 @@ const UNNOTICED: u64 = 10_000 * MS;
 
 /// A unit that does not stop is killed this long after its stop timeout, and then reported as stuck.
 const KILL_TIMEOUT: u64 = 5000 * MS;
+
+/// How the units of a run behave.
+#[derive(Debug, Default)]
+pub(super) struct Units {
+    /// Each stop takes its whole timeout.
+    pub has_slow_stops: bool,
+    pub roles: Roles,
+}
 
 /// A service with one of a few names and units.
 #[must_use]
@@ -111,6 +120,7 @@ impl World {
     ) {
         self.last_change = self.now;
         self.check_start(node, &name, &service.unit);
+        self.check_roles(node, &service);
         self.check_harmless(node, &service.unit);
         self.measure_takeover(&service.unit);
         self.begin_lease(node, &service);
@@ -142,6 +152,7 @@ impl World {
         let fails = bad && self.rng.chance(100);
         let longest = service.stop_timeout_ms;
         let wait = match self.rng.below(10) {
+            _ if self.units.has_slow_stops => longest * MS,
             0..6 => self.rng.millis(1, 50.min(longest)),
             6..9 => self.rng.millis(1, longest),
             _ => longest * MS,
@@ -204,6 +215,7 @@ impl World {
         if let Some(daemon) = &mut machine.daemon {
             daemon.stopping_units.remove(name);
         }
+        self.report_inactive_roles(node);
     }
 
     /// `ExecStopPost=`, or a starting daemon that finds units of an earlier one. Returns when it is done.

@@ -22,6 +22,7 @@ use super::overlaps::Overlaps;
 use super::provider;
 use super::rng::Rng;
 use super::scenario::Scenario;
+use super::services::Units;
 
 pub(super) const MS: u64 = 1000;
 
@@ -112,6 +113,7 @@ pub struct World {
     pub(super) keys: Keys,
     pub(super) routes: provider::Routes,
     pub(super) database: Database,
+    pub(super) units: Units,
     pub(super) device: Option<Device>,
     /// Until then no driver reaches anything.
     pub(super) api_down_until: u64,
@@ -192,6 +194,7 @@ impl World {
             keys: Keys::default(),
             routes: provider::Routes::new(),
             database: Database::default(),
+            units: Units::default(),
             device: scenario_device,
             api_down_until: 0,
             settling: false,
@@ -263,6 +266,7 @@ impl World {
 
     /// Handles one event, and checks what must hold after each.
     pub(super) fn step(&mut self, scheduled: Scheduled) -> Result<(), String> {
+        self.copy_to_standbys();
         self.happen(scheduled);
         self.check_overlaps();
         self.violation.take().map_or(Ok(()), Err)

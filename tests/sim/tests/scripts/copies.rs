@@ -1,0 +1,66 @@
+//! A replicated service. The world fails a promotion that loses an acknowledged write.
+
+use sfha_sim::Commit::{Asynchronous, Synchronous};
+
+use super::*;
+
+fn two_copies() -> Script {
+    Script::nodes(3).db_on(1, Synchronous).with(|db| {
+        db.only = vec!["node1".into(), "node2".into()];
+        db.restarts = 2;
+    })
+}
+
+#[test]
+fn the_most_advanced_copy_takes_over() {
+    Script::nodes(3).db_on(1, Asynchronous).run(|s| {
+        s.lag(2, secs(1));
+        s.wait(secs(1));
+        s.power_off(&[1]);
+        s.until(|s| s.holds(3, "db"));
+    });
+}
+
+#[test]
+fn a_primary_that_restarts_empty_does_not_lead_again() {
+    two_copies().run(|s| {
+        s.restart_empty(1);
+        s.until(|s| s.holds(2, "db"));
+    });
+}
+
+#[test]
+fn an_empty_copy_waits_for_a_full_one_in_standby() {
+    two_copies().run(|s| {
+        s.command(1, Command::SetStandby { node: 2, standby: true });
+        s.wait(secs(2));
+        s.restart_empty(1);
+        s.wait(secs(15));
+        s.command(1, Command::SetStandby { node: 2, standby: false });
+        s.until(|s| s.holds(2, "db"));
+    });
+}
+
+#[test]
+fn a_restored_disk_does_not_vouch_for_a_stale_copy() {
+    two_copies().run(|s| {
+        let backup = s.back_up(3);
+        s.power_off(&[2]);
+        s.wait(secs(8));
+        // Only node 1 still knows that node 2 is no longer in sync.
+        s.power_off(&[1, 3]);
+        s.restore(3, backup);
+        s.start_together(&[2, 3]);
+        s.throughout(secs(20), |s| !s.is_served("db"));
+        s.power_on(1);
+        s.until(|s| s.holds(1, "db"));
+    });
+}
+
+#[test]
+fn a_primary_that_refuses_the_login_keeps_serving() {
+    two_copies().run(|s| {
+        s.refuse_logins(secs(10));
+        s.throughout(secs(12), |s| s.holds(1, "db"));
+    });
+}

@@ -1,0 +1,97 @@
+//! The vote of a quorum device changes sides.
+
+use sfha_core::config::qdevice::Algorithm;
+
+use super::*;
+
+/// Node 1 notices it as late as it can.
+fn cut_node_1_from_the_device(s: &mut Run) {
+    s.delay(Delay::DeviceTimeout(1));
+    s.cut_from_device(1);
+    s.wait(secs(4));
+    s.allow(Delay::DeviceTimeout(1));
+}
+
+#[test]
+fn a_node_that_gets_the_vote_waits_until_the_other_has_noticed() {
+    Script::nodes(2).device().vip_on(1).seeds(30).run(|s| {
+        s.isolate(&[1]);
+        s.wait(secs(8));
+        cut_node_1_from_the_device(s);
+        s.until(|s| s.holds(2, "vip"));
+    });
+}
+
+#[test]
+fn a_holder_that_is_cut_off_releases_before_the_device_decides() {
+    Script::nodes(2).device().vip_on(1).run(|s| {
+        s.isolate(&[1]);
+        cut_node_1_from_the_device(s);
+        s.until(|s| s.holds(2, "vip"));
+    });
+}
+
+fn give_the_vote_to_node_2(s: &mut Run) {
+    s.isolate(&[1]);
+    s.wait(secs(20));
+    s.cut_from_device(1);
+    s.until(|s| s.holds(2, "app"));
+}
+
+#[test]
+fn a_node_that_gets_the_vote_back_does_not_trust_its_ledger() {
+    Script::nodes(2).device().app_on(1).slow_stops().run(|s| {
+        give_the_vote_to_node_2(s);
+        s.cut_from_device(2);
+        s.until(|s| s.holds(1, "app"));
+    });
+}
+
+#[test]
+fn the_last_lease_does_not_count_if_the_other_node_had_quorum_alone() {
+    Script::nodes(2).device().app_on(1).guarded().slow_stops().run(|s| {
+        give_the_vote_to_node_2(s);
+        s.lose_guard(2);
+        s.wait(secs(2));
+        s.cut_from_device(2);
+        s.until(|s| s.holds(1, "app"));
+    });
+}
+
+#[test]
+fn the_last_lease_does_not_count_if_a_daemon_has_just_started() {
+    Script::nodes(3).device().app_on(1).guarded().slow_stops().seeds(12).run(|s| {
+        s.isolate(&[3]);
+        s.wait(secs(5));
+        s.until(|s| s.holds(1, "app"));
+        s.wait(secs(1));
+        s.stop_daemon(2);
+        s.wait(secs(1));
+        // Node 1 loses only a node that has stopped in order, so it keeps its quorum until it misses the device.
+        s.isolate(&[1]);
+        s.delay(Delay::DeviceTimeout(1));
+        s.cut_from_device(1);
+        s.start_daemon(2);
+        s.wait(secs(7));
+
+        s.allow(Delay::DeviceTimeout(1));
+        s.until(|s| s.holds(2, "app"));
+    });
+}
+
+/// The world has one device, so this checks the wait and not the overlap that it prevents.
+#[test]
+fn the_last_lease_does_not_count_while_a_node_may_use_another_device() {
+    Script::nodes(4).device().app_on(4).guarded().run(|s| {
+        for algorithm in [Algorithm::Lms, Algorithm::Ffsplit] {
+            s.configure(1, |it| it.qdevice.as_mut().unwrap().algorithm = algorithm);
+            s.wait(secs(1));
+        }
+        s.power_off(&[4]);
+        s.break_paths(1, &[2, 3]);
+        s.break_paths(2, &[3]);
+        s.wait(secs(5));
+        s.heal();
+        s.throughout(secs(15), |s| !s.is_served("app"));
+    });
+}

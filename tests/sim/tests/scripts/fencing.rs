@@ -1,0 +1,23 @@
+//! With fencing, a takeover waits until the holder is off, and no longer.
+
+use super::*;
+
+#[test]
+fn a_holder_that_has_stepped_out_is_given_no_time_to_return() {
+    Script::nodes(3).vip_on(1).fencing(Fencing { delay_ms: None, ..Fencing::with(Drivers::Good) }).run(|s| {
+        s.lose_large_packets(1);
+        s.within(secs(7), |s| s.holds(2, "vip"));
+    });
+}
+
+#[test]
+fn the_others_wait_for_the_watchdog_of_a_frozen_holder() {
+    Script::nodes(3)
+        .app_on(1)
+        .fencing(Fencing { watchdog: Some(10_000_000), ..Fencing::with(Drivers::None) })
+        .run(|s| {
+            s.delay(Delay::Boot(1));
+            s.freeze(1);
+            s.until(|s| s.holds(2, "app"));
+        });
+}

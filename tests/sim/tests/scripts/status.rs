@@ -1,0 +1,27 @@
+//! The status does not promise a takeover by a node that is not ready.
+
+use sfha_core::agreement::condition::Condition;
+
+use super::*;
+
+#[test]
+fn a_new_daemon_learns_that_another_node_has_no_guard() {
+    Script::nodes(3).app_on(1).run(|s| {
+        let condition = Box::new(Condition { is_guard_down: true, ..Condition::default() });
+        s.observe(3, Event::Condition { condition });
+        s.stop_daemon(2);
+        s.start_daemon(2);
+        s.within(secs(3), |s| s.shows(2, |status| status.services[0].ready_on == ["node1", "node2"]));
+    });
+}
+
+#[test]
+fn a_node_whose_interface_returns_without_a_link_is_not_ready() {
+    Script::nodes(3).vip_on(1).run(|s| {
+        for impairment in [Some(Impairment::Interface), None, Some(Impairment::Link("eth0".to_owned()))] {
+            s.observe(3, lacks(impairment));
+            s.wait(secs(1));
+        }
+        s.throughout(secs(1), |s| s.shows(1, |status| status.vips[0].ready_on == ["node1", "node2"]));
+    });
+}
