@@ -4,8 +4,6 @@
 mod copies;
 #[path = "simulation/device.rs"]
 mod device;
-#[path = "simulation/failed.rs"]
-mod failed;
 #[path = "simulation/fencing.rs"]
 mod fencing;
 #[path = "simulation/lasting.rs"]
@@ -14,7 +12,7 @@ mod lasting;
 use std::time::Duration;
 
 use sfha_core::record::{Log, replay};
-use sfha_sim::{Drivers, Excuse, Fault, Fencing, Scenario, World, check, run};
+use sfha_sim::{Drivers, Excuse, Fault, Fencing, Scenario, World, check};
 
 /// The C library's allocator took a third of the time.
 #[global_allocator]

@@ -31,20 +31,20 @@ fn a_holder_that_returns_unawares_does_not_take_its_vip_again() {
 
 #[test]
 fn a_holder_that_has_missed_an_epoch_releases_before_the_round_ends() {
-    Script::nodes(4).vip_on(1).excusing(Excuse::NoRing).run(|s| {
+    Script::nodes(5).vip_on(1).excusing(Excuse::NoRing).run(|s| {
         // The holder reaches only a node that cannot notify it.
-        s.stop_daemon(4);
+        s.stop_daemon(5);
         s.wait(secs(3));
         s.delay(Delay::Rings);
-        s.break_paths(1, &[2, 3]);
+        s.break_paths(1, &[2, 3, 4]);
         s.wait(ms(1100));
-        s.form_ring(&[2, 3, 4]);
+        s.form_ring(&[2, 3, 4, 5]);
         s.until(|s| s.holds(2, "vip"));
         s.wait(ms(400));
         // The round waits for node 3.
         s.deafen(3, secs(3));
         s.heal();
-        s.form_ring(&[1, 2, 3, 4]);
+        s.form_ring(&[1, 2, 3, 4, 5]);
         s.hide_membership_from(1);
         s.within(secs(1), |s| !s.holds(1, "vip"));
     });
