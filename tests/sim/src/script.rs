@@ -11,6 +11,7 @@ mod steps;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 
 use sfha_core::config::resources::Service;
+use sfha_core::timing::Profile;
 use sfha_core::{ClusterState, Command, NodeId};
 
 pub use self::delays::Delay;
@@ -84,8 +85,8 @@ impl Script {
     }
 
     /// Another of Corosync's profiles.
-    pub fn profile(mut self, name: &str) -> Self {
-        name.clone_into(&mut self.state.corosync.profile);
+    pub fn profile(mut self, profile: Profile) -> Self {
+        profile.name().clone_into(&mut self.state.corosync.profile);
         self
     }
 

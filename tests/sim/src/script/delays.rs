@@ -16,8 +16,8 @@ pub enum Delay {
     Ordering,
     /// The datagrams of handovers arrive.
     Handovers,
-/// Corosync reads its file again.
-Reloads,
+    /// Corosync reads its file again.
+    Reloads,
     /// The node boots after it was fenced or reset.
     Boot(NodeId),
     /// systemd starts the node's daemon.
@@ -40,7 +40,8 @@ impl Delay {
             Scheduled::Form(_) | Scheduled::FormAlone(_) => Self::Rings,
             Scheduled::Order(_) => Self::Ordering,
             Scheduled::HandedOver(..) => Self::Handovers,
-            Scheduled::Done(.., Work::Reload { .. }) => Self::Reloads, Scheduled::Boot(node) => Self::Boot(*node),
+            Scheduled::Done(.., Work::Reload { .. }) => Self::Reloads,
+            Scheduled::Boot(node) => Self::Boot(*node),
             Scheduled::DaemonStart(node) => Self::Daemon(*node),
             Scheduled::CorosyncStart(node) => Self::Corosync(*node),
             Scheduled::ReleaseAfterDeath(node) => Self::Cleanup(*node),

@@ -58,10 +58,8 @@ impl Run {
         self.allow_all();
         self.world.units.has_slow_stops = false;
         self.world.settle();
-        self.wait(Duration::from_micros(self.world.observer.end - self.world.now));
-        if let Err(why) = self.world.check_end() {
-            self.fail(&why);
-        }
+        let outcome = self.world.run();
+        self.check(outcome);
     }
 
     /// Lets that time pass.
@@ -102,14 +100,20 @@ impl Run {
                 return false;
             };
             let Some(event) = self.delays.filter(event, self.world.now) else { continue };
-            if let Err(why) = self.world.step(event) {
-                self.fail(&why);
-            }
-            if let Some(excuse) = self.world.overlaps.longest.keys().find(|it| Some(**it) != self.excuse) {
-                self.fail(&format!("a resource is on two nodes, and the script does not excuse {excuse:?}"));
-            }
+            let outcome = self.world.step(event);
+            self.check(outcome);
         }
         true
+    }
+
+    #[track_caller]
+    fn check(&self, outcome: Result<(), String>) {
+        if let Err(why) = outcome {
+            self.fail(&why);
+        }
+        if let Some(excuse) = self.world.overlaps.longest.keys().find(|it| Some(**it) != self.excuse) {
+            self.fail(&format!("a resource is on two nodes, and the script does not excuse {excuse:?}"));
+        }
     }
 
     /// The world's clock after that time.

@@ -67,9 +67,14 @@ impl Run {
     }
 
     /// The same for the reports of its quorum service.
-pub fn delay_quorum_reports(&mut self, node: NodeId, time: Duration) { let until = self.after(time); if let Some(daemon) = self.world.daemon_mut(node) { daemon.newest[1] = until; } }
+    pub fn delay_quorum_reports(&mut self, node: NodeId, time: Duration) {
+        let until = self.after(time);
+        if let Some(daemon) = self.world.daemon_mut(node) {
+            daemon.newest[1] = until;
+        }
+    }
 
-/// Its Corosync crashes.
+    /// Its Corosync crashes.
     pub fn crash_corosync(&mut self, node: NodeId) {
         self.world.corosync_crash(node);
     }

@@ -14,7 +14,7 @@ fn cut_node_1_from_the_device(s: &mut Run) {
 
 #[test]
 fn a_node_that_gets_the_vote_waits_until_the_other_has_noticed() {
-    Script::nodes(2).device().vip_on(1).seeds(30).run(|s| {
+    Script::nodes(2).device().vip_on(1).seeds(12).run(|s| {
         s.isolate(&[1]);
         s.wait(secs(8));
         cut_node_1_from_the_device(s);

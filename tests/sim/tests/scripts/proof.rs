@@ -1,5 +1,7 @@
 //! A node that is in the ring and is delivered nothing. The death of another daemon starts a round without it.
 
+use sfha_core::timing::Profile;
+
 use super::*;
 
 #[test]
@@ -26,7 +28,7 @@ fn a_node_starts_nothing_on_messages_that_it_gets_late() {
 
 #[test]
 fn a_heartbeat_that_comes_back_late_gains_the_holder_no_time() {
-    Script::nodes(3).profile("wan").vip_on(3).run(|s| {
+    Script::nodes(3).profile(Profile::Wan).vip_on(3).run(|s| {
         s.deafen(3, ms(6700));
         s.wait(ms(1300));
         // One heartbeat is under way, and is the last message to arrive.
