@@ -8,13 +8,14 @@ use sfha_core::config::resources::Vip;
 use sfha_core::probing::notice::Handover;
 use sfha_core::probing::silence::Lost;
 use sfha_core::probing::survey::{Datagram, Report};
+use sfha_core::timing::{ADDRESS_LAPSE, RENEWAL_INTERVAL};
 use sfha_core::{Action, ActionId, ClusterState, Event, Member, NodeId};
 
 use super::copies::DriverCall;
 use super::corosync::Item;
 use super::machine::Address;
 use super::provider::Request;
-use super::world::{MS, Scheduled, World};
+use super::world::{MS, Scheduled, World, micros};
 
 /// An action that takes time.
 #[derive(Debug)]
@@ -342,7 +343,6 @@ impl World {
 
     /// Carries out what an action leads to. Returns whether it failed, or `None` if its node is gone.
     fn finish(&mut self, node: NodeId, id: ActionId, work: Work) -> Option<bool> {
-        let (lease, now) = (self.scenario.lease, self.now);
         let failed;
         match work {
             Work::Persist { state, fails } => {
@@ -383,7 +383,8 @@ impl World {
                 failed = fails;
                 // A failed action may have added the address.
                 if !fails || self.rng.chance(300) {
-                    self.put(node, vip.address.addr(), Address { name, expiry: now + lease });
+                    let address = Address::new(name, self.now, &mut self.rng);
+                    self.put(node, vip.address.addr(), address);
                 }
             }
             Work::Release { name, vip, fails } => {
@@ -414,7 +415,7 @@ impl World {
         if self.process(node, pid).is_none() {
             return;
         }
-        let renewal = self.scenario.renewal;
+        let renewal = micros(RENEWAL_INTERVAL);
         if self.stands_still(node) {
             self.after(10 * MS, Scheduled::Renew(node, pid));
             return;
@@ -426,7 +427,7 @@ impl World {
         if self.daemon(node).is_some_and(|daemon| daemon.core.has_passed_ring_check()) {
             self.renew_leases(node);
         }
-        let (now, lease) = (self.now, self.scenario.lease);
+        let now = self.now;
         let Some(machine) = self.machines.get_mut(&node) else { return };
         if machine.hangs.interfaces > now {
             return self.after(renewal, Scheduled::Renew(node, pid));
@@ -440,11 +441,11 @@ impl World {
             }
             let ip = vip.address.addr();
             match machine.addresses.get_mut(&ip) {
-                Some(address) if address.expiry > now => {
-                    address.expiry = now + lease;
+                Some(address) if now < address.renewed + micros(ADDRESS_LAPSE) => {
+                    *address = Address::new(name.clone(), now, &mut self.rng);
                     renewed.push(ip);
                 }
-                // The kernel removed it: the daemon must not add it again.
+                // The kernel may have removed it: the daemon gives it up.
                 Some(_) => vanished.push((name.clone(), ip)),
                 None => {}
             }

@@ -102,7 +102,7 @@ impl World {
     pub(super) fn settle(&mut self) {
         self.log(|| "-- faults are over".to_owned());
         self.settling = true;
-        self.observer.end = self.now + SETTLE_TIME;
+        self.observer.end = self.now + SETTLE_TIME + super::lasting::slowness(self.net.timing());
         self.net.heal();
         self.heal_device();
         let nodes: Vec<NodeId> = self.machines.keys().copied().collect();

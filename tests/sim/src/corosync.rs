@@ -12,11 +12,11 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use sfha_core::ids::Ring;
+use sfha_core::timing::{Profile, Timing};
 use sfha_core::{Member, NodeId};
 
 use super::rng::Rng;
-
-const MS: u64 = 1000;
+use super::world::{MS, micros};
 
 mod order;
 
@@ -39,10 +39,6 @@ struct RingState {
     /// Until when a node may have had it after the ring stalled.
     token_until: u64,
 }
-
-/// How long the first node of an idle ring keeps the token: four fifths of the time after which it would be sent again,
-/// less a clock tick (`token_hold_timeout` in totemsrp.c, with a token timeout of 1000 ms).
-const HOLD: u64 = 180 * MS;
 
 #[derive(Debug)]
 struct Process {
@@ -97,8 +93,7 @@ pub struct Net {
     /// known node without a daemon restarted, or they were cut off again while they looked for a ring. Since when they
     /// know.
     pub unseen: BTreeMap<NodeId, Option<u64>>,
-    /// Shortest and longest time from a ring's stall to the new ring.
-    pub detection: (u64, u64),
+    profile: Profile,
     /// There is a quorum device, with one vote.
     pub has_device: bool,
     /// The side that it votes for, as each node knows it.
@@ -147,8 +142,14 @@ impl Net {
 
     /// The network between these nodes, complete, without any Corosync running.
     #[must_use]
-    pub fn new(configured: BTreeSet<NodeId>, two_node: bool, detection: (u64, u64)) -> Self {
-        Self { configured, two_node, detection, ..Self::default() }
+    pub fn new(configured: BTreeSet<NodeId>, two_node: bool, profile: Profile) -> Self {
+        Self { configured, two_node, profile, ..Self::default() }
+    }
+
+    /// The times that follow from `corosync.conf`.
+    #[must_use]
+    pub fn timing(&self) -> Timing {
+        Timing { profile: self.profile, nodes: self.configured.len(), has_device: self.has_device }
     }
 
     /// Starts a node's Corosync.
@@ -280,6 +281,9 @@ impl Net {
 
     /// After every change of running nodes and of the network: plans the next rings.
     pub fn plan(&mut self, now: u64, rng: &mut Rng) -> Vec<(u64, BTreeSet<NodeId>)> {
+        let timing = self.timing();
+        let (hold, consensus) = (micros(timing.token_hold()), micros(timing.consensus()));
+        let (low, high) = (micros(timing.detection()), micros(timing.detection()) + hold);
         let rings: Vec<Ring> = self.rings.keys().copied().collect();
         let live = self.up.keys().copied().filter(|node| self.is_live(*node)).collect();
         let shape = Shape { sides: self.sides.clone(), cuts: self.cuts.clone(), live };
@@ -290,7 +294,7 @@ impl Net {
             if let Some(state) = self.rings.get_mut(&ring) {
                 // Between nodes that are all alone it goes nowhere, and no message is sent any more.
                 if token || state.stalled.is_none() {
-                    state.token_until = if token { now + HOLD } else { now };
+                    state.token_until = if token { now + hold } else { now };
                 }
                 state.stalled = if whole { None } else { state.stalled.or(Some(now)) };
                 if whole {
@@ -312,20 +316,19 @@ impl Net {
                 nodes.iter().map(|node| self.up.get(node).and_then(|process| process.ring)).collect();
             let states = rings.iter().flatten().filter_map(|ring| self.rings.get(ring));
             let stalled = states.filter_map(|state| state.stalled).min();
-            let (low, high) = self.detection;
             let at = match stalled {
                 // Each member waits for the token, and then for the missing members.
                 Some(since) if rings.len() == 1 => {
                     let at = since + rng.range(low, high);
                     // It waits again for nodes that it can no longer reach while it looks for a ring with them.
-                    let looks = now + CONSENSUS > since + low;
+                    let looks = now + consensus > since + low;
                     if looks && self.is_minority(&nodes) {
                         self.unseen.extend(nodes.iter().map(|node| (*node, None)));
                     }
-                    if looks { at.max(now + rng.range(20 * MS, CONSENSUS + 20 * MS)) } else { at }
+                    if looks { at.max(now + rng.range(20 * MS, consensus + 20 * MS)) } else { at }
                 }
                 // A node that looks for a new ring makes those it reaches do the same: only consensus is needed.
-                Some(_) => now + rng.millis(20, 140),
+                Some(_) => now + rng.range(20 * MS, consensus.min(140 * MS)),
                 None => now + rng.millis(20, 300),
             };
             // A node is disturbed by nodes that it hears and that will not be in its ring.
@@ -475,9 +478,3 @@ impl Net {
         }
     }
 }
-
-/// Profile `lan`: token 850 ms, held for up to 60 ms before; consensus 250 ms.
-pub const LAN_DETECTION: (u64, u64) = (1100 * MS, 1160 * MS);
-
-/// How long a node that looks for a ring waits for nodes that do not answer.
-const CONSENSUS: u64 = 250 * MS;

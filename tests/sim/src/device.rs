@@ -14,10 +14,7 @@ use sfha_core::config::qdevice::{Algorithm, QDEVICE_PORT, Qdevice, Tls};
 use sfha_core::ids::Ring;
 use sfha_core::{Event, NodeId};
 
-use super::world::{MS, Scheduled, World};
-
-/// As in `corosync.conf`: how long one end may be silent.
-const HEARTBEAT_TIMEOUT: u64 = 2000 * MS;
+use super::world::{MS, Scheduled, World, micros};
 
 /// A node's connection, as the device sees it.
 #[derive(Debug, Default)]
@@ -97,6 +94,16 @@ impl World {
         self.device.as_mut()
     }
 
+    fn time_to_miss_a_node(&mut self) -> u64 {
+        let timeout = micros(self.net.timing().device_timeout());
+        self.rng.range(timeout / 2, timeout * 2)
+    }
+
+    fn time_to_miss_the_device(&mut self) -> u64 {
+        let timeout = micros(self.net.timing().device_timeout());
+        self.rng.range(timeout / 4, timeout * 2)
+    }
+
     fn transmit(&mut self, step: Step) {
         let wait = if self.rng.chance(50) { self.rng.millis(30, 300) } else { self.rng.range(300, 20 * MS) };
         self.after(wait, Scheduled::Device(step));
@@ -152,7 +159,7 @@ impl World {
         if at_once && cut.is_none() {
             self.transmit(Step::ClientTimedOut(node, connection, None));
         } else if cut.is_none() {
-            let wait = self.rng.range(HEARTBEAT_TIMEOUT / 2, HEARTBEAT_TIMEOUT * 2);
+            let wait = self.time_to_miss_a_node();
             self.after(wait, Scheduled::Device(Step::ClientTimedOut(node, connection, None)));
         }
     }
@@ -162,10 +169,7 @@ impl World {
         self.log(|| format!("-- cut off from the device: {nodes:?}"));
         let now = self.now;
         for node in nodes {
-            let (early, late) = (
-                self.rng.range(HEARTBEAT_TIMEOUT / 2, HEARTBEAT_TIMEOUT * 2),
-                self.rng.range(HEARTBEAT_TIMEOUT / 4, HEARTBEAT_TIMEOUT * 2),
-            );
+            let (early, late) = (self.time_to_miss_a_node(), self.time_to_miss_the_device());
             let Some(device) = self.device() else { return };
             let link = device.links.entry(*node).or_default();
             if link.cut.is_some() {
@@ -206,11 +210,7 @@ impl World {
         let nodes: Vec<NodeId> = self.net.configured.iter().copied().collect();
         let abrupt = self.rng.chance(500);
         for node in nodes {
-            let late = if abrupt {
-                self.rng.range(HEARTBEAT_TIMEOUT / 4, HEARTBEAT_TIMEOUT * 2)
-            } else {
-                self.rng.millis(1, 30)
-            };
+            let late = if abrupt { self.time_to_miss_the_device() } else { self.rng.millis(1, 30) };
             let Some(link) = self.device().and_then(|device| device.links.get(&node)) else { continue };
             let connection = link.connection;
             self.after(late, Scheduled::Device(Step::DeviceTimedOut(node, connection, None)));

@@ -2,12 +2,13 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use sfha_core::timing::DAEMON_WATCHDOG;
 use sfha_core::{Command, Event, Member, NodeId};
 
 use super::corosync::Item;
 use super::machine::{Machine, STOPS};
 use super::scenario::Fault;
-use super::world::{MS, Scheduled, World};
+use super::world::{MS, Scheduled, World, micros};
 
 /// A VIP with one of a few names and addresses.
 #[must_use]
@@ -254,7 +255,7 @@ impl World {
         let pid = daemon.pid;
         let wait = self.rng.millis(100, 6000);
         self.after(wait, Scheduled::Resume(node));
-        self.after(5000 * MS, Scheduled::WatchdogKill(node, pid));
+        self.after(micros(DAEMON_WATCHDOG), Scheduled::WatchdogKill(node, pid));
     }
 
     fn freeze_for(&mut self, node: NodeId, (shortest_ms, longest_ms): (u64, u64)) {
@@ -269,6 +270,7 @@ impl World {
         let now = self.now;
         if let Some(machine) = self.machines.get_mut(&node) {
             machine.frozen = true;
+            machine.addresses.values_mut().for_each(|address| address.freeze(now));
             machine.froze_again = machine.thawed.is_some_and(|at| now - at < STOPS);
         }
         self.net.freeze(node, true);

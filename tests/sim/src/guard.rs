@@ -6,16 +6,17 @@
 use sfha_core::agreement::leases::UnitLeases;
 use sfha_core::config::resources::Service;
 use sfha_core::event::UnitState;
+use sfha_core::timing::{MAX_RENEWAL_DELAY, RENEWAL_INTERVAL, measured};
 use sfha_core::{Event, GroupMessage, NodeId};
 
-use super::machine::Machine;
-use super::world::{MS, Scheduled, World};
-
-/// A renewal that is late by more than this renews nothing: the node may have been cut off meanwhile.
-const LATEST_RENEWAL: u64 = 100 * MS;
+use super::machine::{Machine, STOPS};
+use super::world::{MS, Scheduled, World, micros};
 
 /// Until the guard has acted on a node that continues after a freeze.
 const GUARD_TIME: u64 = 12 * MS;
+
+/// With a guard, stop timeouts are this much longer, so that they outlast the leases.
+pub(super) const SLOWER_STOP_MS: u64 = 3000;
 
 /// The lease of a unit.
 #[derive(Debug, Clone, Copy)]
@@ -58,6 +59,11 @@ impl World {
             }
         }
         message
+    }
+
+    /// Longer than any unit takes to stop.
+    pub(super) fn longest_stop(&self) -> u64 {
+        STOPS + if self.scenario.guarded { SLOWER_STOP_MS * MS } else { 0 }
     }
 
     /// Many services stop only when they are killed, later than the end of their lease.
@@ -116,7 +122,7 @@ impl World {
 
     pub(super) fn renew_leases(&mut self, node: NodeId) {
         let now = self.now;
-        let due = self.scenario.renewal + LATEST_RENEWAL;
+        let due = micros(RENEWAL_INTERVAL + MAX_RENEWAL_DELAY);
         let Some(machine) = self.machines.get_mut(&node) else { return };
         let is_late = now > machine.guard.renewed + due;
         machine.guard.renewed = now;
@@ -150,7 +156,7 @@ impl World {
             return self.end_leases(node);
         }
         self.renew_leases(node);
-        self.after(self.scenario.renewal, Scheduled::RenewForDead(node));
+        self.after(micros(RENEWAL_INTERVAL), Scheduled::RenewForDead(node));
     }
 
     /// All processes continue after a freeze, the guard first.
@@ -185,7 +191,11 @@ impl World {
         }
         // Large processes take longer to end, but none that has just stood still runs on meanwhile.
         let is_large = machine.thawed.is_none() && self.rng.chance(50);
-        let wait = if is_large { self.rng.millis(10, 170) } else { self.rng.range(100, 10 * MS) };
+        let wait = if is_large {
+            self.rng.range(10 * MS, micros(measured::KILL))
+        } else {
+            self.rng.range(100, 10 * MS)
+        };
         self.after(wait, Scheduled::EndedByGuard(node, unit));
     }
 

@@ -1,9 +1,20 @@
 //! The cluster at the start of a run.
 
 use sfha_core::state::{MeshSettings, Node};
+use sfha_core::timing::{FEW_NODES, Profile};
 use sfha_core::{ClusterState, Command, NodeId};
 
 use super::rng::Rng;
+use super::scenario::Scenario;
+
+/// The number of nodes.
+pub(super) fn draw_count(scenario: &Scenario, rng: &mut Rng) -> u64 {
+    if rng.chance(scenario.large_per_mille) {
+        FEW_NODES as u64 + rng.range(1, 2)
+    } else {
+        rng.range(scenario.nodes.0, scenario.nodes.1)
+    }
+}
 
 pub(super) fn draw(count: u64, services: (u64, u64), rng: &mut Rng) -> ClusterState {
     let node = |id: u64| Node {
@@ -12,7 +23,7 @@ pub(super) fn draw(count: u64, services: (u64, u64), rng: &mut Rng) -> ClusterSt
     };
     let network = "10.100.0.0/24".parse().unwrap_or_default();
     let mesh = MeshSettings { network, port: 51820, mtu: 1420, links: sfha_core::state::links::mesh_only() };
-    let mut state = ClusterState::new("sim", "lan", Some(mesh), node(1));
+    let mut state = ClusterState::new("sim", Profile::default().name(), Some(mesh), node(1));
     for id in 2..=count {
         let id32 = NodeId::try_from(id).unwrap_or(NodeId::MAX);
         state.nodes.insert(id32, node(id));

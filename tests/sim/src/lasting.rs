@@ -4,33 +4,37 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use sfha_core::NodeId;
+use sfha_core::timing::{FEW_NODES, Profile, STOP_MARGIN, Timing};
 
-use super::machine::STOPS;
-use super::scenario::UNIT_MARGIN;
-use super::world::{MS, Scheduled, World};
+use super::world::{MS, Scheduled, World, micros};
 
-/// Everything is active by then, if need be after the wait of a cold start.
-pub(super) const FAULT_BEGINS: u64 = 20_000 * MS;
-
-/// How long after a fault a VIP may be inactive.
+/// How long after a fault a VIP may be inactive with the default profile, as `docs/en/degraded.md` promises.
 const VIP_RECOVERY: u64 = 5000 * MS;
 
 /// A service may take its start timeout longer.
 const SERVICE_START: u64 = 1000 * MS;
 
-/// The longest stop of a service, and the margin after it.
-const UNGUARDED_WAIT: u64 = STOPS + UNIT_MARGIN.as_secs() * 1000 * MS;
-
-/// The simulated device takes up to 4 s to give up a dead node; a real one is measured in the lab.
-const DEVICE_DECISION: u64 = 1000 * MS;
-
 const SAMPLE_INTERVAL: u64 = 50 * MS;
 
-const GLITCH: u64 = 1600 * MS;
+/// A glitch lasts this much longer than Corosync needs to detect it.
+const GLITCH: u64 = 500 * MS;
 const GLITCH_INTERVAL: u64 = 12_000 * MS;
 
 /// By then a dead node cannot run a service any more, whatever the others know of it.
 const LONG_DEAD: u64 = 25_000 * MS;
+
+/// Everything is active by then, if need be after the wait of a cold start.
+pub(super) fn fault_begins(timing: Timing) -> u64 {
+    15_000 * MS + micros(timing.proof_lifetime())
+}
+
+/// How much longer than with the default profile, few nodes and no device a cluster may take to recover. A broken path
+/// costs up to three rings, and the simulated device takes up to twice its timeout to give up a dead node.
+pub(super) fn slowness(timing: Timing) -> u64 {
+    let usual = Timing::new(Profile::default(), FEW_NODES).detection();
+    let rings = timing.detection().saturating_sub(usual) * 3;
+    micros(rings.max(timing.device_skew().saturating_sub(usual * 3)))
+}
 
 /// A fault that stays.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -75,6 +79,7 @@ impl World {
         if self.settling {
             return;
         }
+        let timing = self.net.timing();
         match step {
             Step::Begin(fault) => {
                 self.availability.places = self.active_places();
@@ -86,11 +91,11 @@ impl World {
             Step::Sample => self.sample(),
             Step::GlitchBegins => {
                 self.net.partition(self.machines.keys().map(|node| (*node, u64::from(*node))).collect());
-                self.change_glitch(GLITCH, Step::GlitchEnds);
+                self.change_glitch(micros(timing.detection()) + GLITCH, Step::GlitchEnds);
             }
             Step::GlitchEnds => {
                 self.net.heal();
-                self.change_glitch(GLITCH_INTERVAL, Step::GlitchBegins);
+                self.change_glitch(GLITCH_INTERVAL + slowness(timing), Step::GlitchBegins);
             }
         }
     }
@@ -137,7 +142,7 @@ impl World {
             }
             Lasting::Glitches => {
                 self.power_cut(nodes[0]);
-                self.after(LONG_DEAD, Scheduled::Lasting(Step::GlitchBegins));
+                self.after(LONG_DEAD + slowness(self.net.timing()), Scheduled::Lasting(Step::GlitchBegins));
             }
         }
     }
@@ -164,15 +169,16 @@ impl World {
 
     fn sample(&mut self) {
         let (now, active) = (self.now, self.active_places());
+        let unguarded_wait = self.longest_stop() + micros(STOP_MARGIN);
         let Availability { disturbed_at, places, moved } = &mut self.availability;
         let mut violation = None;
         // Of two nodes that go at once, the idle one may have taken a service that its guard does not cover.
         let two_go = self.scenario.lasting.contains(&Lasting::BrokenTriple);
-        let service_time = SERVICE_START + if two_go { UNGUARDED_WAIT } else { 0 };
+        let service_time = SERVICE_START + if two_go { unguarded_wait } else { 0 };
         for (name, last) in places {
             let limit = VIP_RECOVERY
                 + if name.ends_with(".service") { service_time } else { 0 }
-                + if self.scenario.device { DEVICE_DECISION } else { 0 };
+                + slowness(self.net.timing());
             let may_change = disturbed_at.is_some_and(|at| now <= at + limit);
             let place = active.get(name);
             if place != Some(last) && !may_change {

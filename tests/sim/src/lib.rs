@@ -62,6 +62,8 @@ use std::fmt::Write as _;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::path::PathBuf;
 
+use sfha_core::timing::Timing;
+
 pub use copies::Commit;
 pub use fencing::{Drivers, Fencing};
 pub use lasting::Lasting;
@@ -177,7 +179,9 @@ pub fn check(test: &str, first: u64, count: u64, scenario: &Scenario) -> Summary
         match catch_unwind(AssertUnwindSafe(|| world.run())).unwrap_or_else(|_| Err("panicked".to_owned())) {
             Ok(()) => summary.add(world.summary()),
             Err(why) => {
-                println!("seed {seed}: {:.160}", why.lines().next().unwrap_or_default());
+                let Timing { profile, nodes, .. } = world.net.timing();
+                let line = why.lines().next().unwrap_or_default();
+                println!("seed {seed}: {line:.160} ({}, {nodes} nodes)", profile.name());
                 first_failure.get_or_insert((seed, why));
             }
         }

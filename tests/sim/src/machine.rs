@@ -8,10 +8,13 @@ use std::time::Duration;
 use sfha_core::agreement::leases::UnitLeases;
 use sfha_core::config::resources::Vip;
 use sfha_core::record::Log;
+use sfha_core::timing::ADDRESS_LIFETIME;
+use sfha_core::timing::measured::{ADDRESS_EXPIRY, ADDRESS_EXPIRY_BESIDE_OTHERS};
 use sfha_core::{ActionId, Cluster, ClusterState, Event, NodeId, Time};
 
 use super::guard::Lease;
-use super::world::MS;
+use super::rng::Rng;
+use super::world::{MS, micros};
 
 /// One address on an interface.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -20,6 +23,21 @@ pub struct Address {
     pub name: String,
     /// When the kernel removes it.
     pub expiry: u64,
+    /// When it was added or last renewed.
+    pub renewed: u64,
+}
+
+impl Address {
+    /// An address that is added or renewed now. Sometimes a DHCP client is going to put off the kernel's check.
+    pub fn new(name: String, now: u64, rng: &mut Rng) -> Self {
+        let longest = if rng.chance(250) { ADDRESS_EXPIRY_BESIDE_OTHERS } else { ADDRESS_EXPIRY };
+        Self { name, expiry: now + rng.range(micros(ADDRESS_LIFETIME), micros(longest)), renewed: now }
+    }
+
+    /// No DHCP client runs from now on. It may just have put off the kernel's check by a second.
+    pub fn freeze(&mut self, now: u64) {
+        self.expiry = self.expiry.min((self.renewed + micros(ADDRESS_EXPIRY)).max(now + 1000 * MS));
+    }
 }
 
 /// Longer than any unit takes to stop.

@@ -3,18 +3,20 @@
 
 use std::collections::BTreeMap;
 use std::net::IpAddr;
+use std::time::Duration;
 
 use sfha_core::NodeId;
+use sfha_core::timing::measured::ADDRESS_EXPIRY_BESIDE_OTHERS;
+use sfha_core::timing::{NOTICE_INTERVAL, Timing, millis};
 
 use super::machine::{Machine, STOPS};
-use super::scenario::LEASE;
-use super::world::{MS, World};
+use super::world::{MS, World, micros};
 
 /// How long a process that was frozen may act on old events before it reads new ones.
 const THAW_TIME: u64 = 600 * MS;
 
 /// How long after its start a daemon has heard the notice that others send once a second.
-const FIRST_NOTICE: u64 = 1100 * MS;
+const FIRST_NOTICE: u64 = micros(NOTICE_INTERVAL) + 100 * MS;
 
 /// Why a resource may be on two nodes.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -61,16 +63,17 @@ impl Excuse {
         }
     }
 
-    /// The longest overlap in microseconds. For the three causes that have no end of their own (a split, a stop that
-    /// fails, a freeze), it counts from the end of the cause.
+    /// The longest overlap, in tenths of a second; `None`: the stop timeout of the service. For the three causes that have
+    /// no end of their own (a split, a stop that fails, a freeze), it counts from the end of the cause.
     #[must_use]
-    pub fn limit(self) -> u64 {
-        match self {
-            Self::NotReleased | Self::Resumed => LEASE.next_multiple_of(100 * MS),
-            Self::TwoNodes | Self::Unnoticed => 1200 * MS,
-            Self::NoRing => 5000 * MS,
-            Self::StopFails | Self::FrozenTwice => STOPS,
-        }
+    pub fn limit(self, timing: Timing) -> Option<Duration> {
+        let limit = match self {
+            Self::TwoNodes | Self::NotReleased | Self::Resumed => ADDRESS_EXPIRY_BESIDE_OTHERS,
+            Self::Unnoticed => timing.detection() + timing.takeover_delay(),
+            Self::NoRing => timing.proof_lifetime(),
+            Self::StopFails | Self::FrozenTwice => return None,
+        };
+        Some(Duration::from_millis(millis(limit).next_multiple_of(100)))
     }
 }
 
@@ -150,7 +153,7 @@ impl World {
             };
             let since = if cause_lasts { self.now } else { since };
             let length = self.now - since;
-            if length > excuse.limit() {
+            if length > excuse.limit(self.net.timing()).map_or(self.longest_stop(), micros) {
                 self.violate(|| {
                     format!("{resource:?} is on nodes {nodes:?} for longer than {excuse:?} allows")
                 });
@@ -191,9 +194,10 @@ impl World {
             return (has_no_ring && self.reaches_a_starting_node(node)).then_some(Excuse::NoRing);
         }
         if machine.frozen {
-            // Otherwise its addresses end before the others have noticed anything.
+            // Otherwise its kernel answers the others, who wait.
             let (changed, lasts) = self.overlaps.partition;
-            return (lasts || self.now < changed + 2 * LEASE).then_some(Excuse::NotReleased);
+            return (lasts || self.now < changed + micros(ADDRESS_EXPIRY_BESIDE_OTHERS))
+                .then_some(Excuse::NotReleased);
         }
         if has_no_ring {
             return Some(Excuse::NoRing);
@@ -232,7 +236,7 @@ impl World {
 
     /// A node has no quorum, or had none a moment ago.
     fn is_cut(&self, node: NodeId) -> bool {
-        let recent = self.scenario.lease + 1000 * MS;
+        let recent = micros(ADDRESS_EXPIRY_BESIDE_OTHERS);
         !self.net.votes(node).0
             || self.observer.without_quorum.get(&node).is_some_and(|at| self.now - at < recent)
             || self.is_left_out(node)

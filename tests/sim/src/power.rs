@@ -2,14 +2,11 @@
 
 use std::collections::BTreeSet;
 
+use sfha_core::timing::RENEWAL_INTERVAL;
 use sfha_core::{Event, NodeId};
 
 use super::machine::Hangs;
-use super::scenario::RENEWAL;
-use super::world::{MS, Scheduled, World};
-
-/// A daemon notices a standstill of this length at the latest: its renewal is then late by half the token's timeout.
-const NOTICED_STALL: u64 = RENEWAL + 425 * MS;
+use super::world::{MS, Scheduled, World, micros};
 
 impl World {
     pub(super) fn power_cut(&mut self, node: NodeId) {
@@ -141,7 +138,9 @@ impl World {
         }
         machine.thawed = Some(now);
         let stalled = machine.daemon.as_mut().and_then(|daemon| daemon.stalled.take());
-        if stalled.is_some_and(|since| now - since > NOTICED_STALL) {
+        // At worst, the standstill began just after a renewal.
+        let unnoticed = micros(RENEWAL_INTERVAL + self.net.timing().standstill());
+        if stalled.is_some_and(|since| now - since > unnoticed) {
             self.push(node, 3, 10, Event::StoodStill);
         }
         self.log(|| format!("-- node {node} continues"));

@@ -3,11 +3,12 @@
 use std::sync::Arc;
 
 use sfha_core::record::{FORMAT, Log, Start};
+use sfha_core::timing::RENEWAL_INTERVAL;
 use sfha_core::{Cluster, Event, Member, NodeId, Settings};
 
 use super::corosync::Item;
 use super::machine::Daemon;
-use super::world::{MS, Scheduled, World};
+use super::world::{MS, Scheduled, World, micros};
 
 impl World {
     pub(super) fn daemon_start(&mut self, node: NodeId) {
@@ -48,8 +49,7 @@ impl World {
         self.set_stays_out(node, false);
         let wait = self.rng.millis(5, 50);
         self.after(wait, Scheduled::Connect(node, pid));
-        let renewal = self.scenario.renewal;
-        self.after(renewal, Scheduled::Renew(node, pid));
+        self.after(micros(RENEWAL_INTERVAL), Scheduled::Renew(node, pid));
     }
 
     pub(super) fn connect(&mut self, node: NodeId, pid: u32) {

@@ -5,7 +5,7 @@ use sfha_core::{Event, Member, NodeId};
 
 use super::corosync::{Item, Out};
 use super::machine::Daemon;
-use super::world::{Scheduled, World};
+use super::world::{Scheduled, World, micros};
 
 impl World {
     /// After every change of running nodes and of the network.
@@ -23,7 +23,8 @@ impl World {
     pub(super) fn order_soon(&mut self, ring: Ring) {
         if self.ordering.insert(ring) {
             let wait = match self.rng.below(1000) {
-                0 => self.rng.millis(50, 600),
+                // Any later, the ring would break.
+                0 => self.rng.millis(50, 600).min(micros(self.net.timing().token())),
                 1..10 => self.rng.millis(2, 30),
                 _ => self.rng.range(200, 1500),
             };

@@ -1,9 +1,8 @@
 //! The parameters of a run: number of nodes, faults, and how long operations take.
 
-use std::time::Duration;
+use sfha_core::timing::Profile;
 
 use super::copies::Commit;
-use super::corosync::LAN_DETECTION;
 use super::fencing::Fencing;
 use super::lasting::Lasting;
 
@@ -91,6 +90,10 @@ pub enum Fault {
 pub struct Scenario {
     /// Fewest and most nodes.
     pub nodes: (u64, u64),
+    /// Of a thousand runs, this many have so many nodes instead that Corosync gets longer timeouts.
+    pub large_per_mille: u64,
+    /// Each run draws one of these.
+    pub profiles: &'static [Profile],
     /// `two_node: 1`.
     pub two_node: bool,
     /// There is a quorum device.
@@ -113,12 +116,6 @@ pub struct Scenario {
     pub bad_units: bool,
     /// Writes can be slow and fail.
     pub bad_disks: bool,
-    /// Time after the last renewal by which the kernel has removed an address.
-    pub lease: u64,
-    /// Time between two renewals.
-    pub renewal: u64,
-    /// Shortest and longest time between the stall of a ring and the next ring.
-    pub detection: (u64, u64),
     /// An address may be on two nodes for a moment after an interface failure. Without this, never.
     pub impaired_may_overlap: bool,
     /// Each node has a guard that ends its services once it is cut off.
@@ -139,6 +136,8 @@ impl Scenario {
     pub fn strict(nodes: (u64, u64), faults: &'static [(Fault, u64)]) -> Self {
         Self {
             nodes,
+            large_per_mille: if nodes.1 >= 5 { 10 } else { 0 },
+            profiles: &Profile::ALL,
             two_node: false,
             device: false,
             faults,
@@ -150,9 +149,6 @@ impl Scenario {
             services: (0, 0),
             bad_units: false,
             bad_disks: false,
-            lease: LEASE,
-            renewal: RENEWAL,
-            detection: LAN_DETECTION,
             impaired_may_overlap: false,
             guarded: false,
             provider: false,
@@ -162,12 +158,3 @@ impl Scenario {
         }
     }
 }
-
-/// `valid_lft 1`, as measured: gone after 1.06 s at the latest.
-pub const LEASE: u64 = 1060 * MS;
-
-/// Time between two renewals of a lease.
-pub const RENEWAL: u64 = 250 * MS;
-
-/// Covers a frozen daemon until its watchdog kills it (5 s), and `ExecStopPost=`.
-pub const UNIT_MARGIN: Duration = Duration::from_secs(6);

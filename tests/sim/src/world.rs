@@ -14,6 +14,7 @@ use super::copies::{self, Database, DriverCall};
 use super::corosync::Net;
 use super::device::{Device, Step};
 use super::fencing::FenceCall;
+use super::guard::SLOWER_STOP_MS;
 use super::keys::Keys;
 use super::lasting::{self, Availability};
 use super::machine::{Daemon, Machine};
@@ -25,6 +26,11 @@ use super::scenario::Scenario;
 use super::services::Units;
 
 pub(super) const MS: u64 = 1000;
+
+/// A time of the product in microseconds, in which the simulation counts.
+pub(super) const fn micros(time: Duration) -> u64 {
+    sfha_core::timing::millis(time) * MS
+}
 
 /// After this many turns the simulation checks that a core overlooked nothing, which costs as much as some turns. A
 /// prime, so that it is not always after the same ones.
@@ -134,13 +140,14 @@ impl World {
     #[must_use]
     pub fn new(seed: u64, scenario: Scenario, record: bool) -> Self {
         let mut rng = Rng::new(seed);
-        let count = rng.range(scenario.nodes.0, scenario.nodes.1);
+        let count = super::initial_state::draw_count(&scenario, &mut rng);
         let mut state = super::initial_state::draw(count, scenario.services, &mut rng);
+        state.corosync.profile = rng.pick(scenario.profiles).unwrap_or_default().name().to_owned();
         if let Some(commit) = scenario.database {
             copies::configure(&mut state, commit, &mut rng);
         }
         if scenario.guarded {
-            state.services.values_mut().for_each(|service| service.stop_timeout_ms += 3000);
+            state.services.values_mut().for_each(|service| service.stop_timeout_ms += SLOWER_STOP_MS);
         }
         let lasting = if scenario.lasting.is_empty() { None } else { rng.pick(scenario.lasting) };
         if lasting.is_some() {
@@ -156,9 +163,12 @@ impl World {
             world.draw_versions();
         }
         world.switch_on();
+        let timing = world.net.timing();
+        world.log(|| format!("-- {timing:?}"));
+        world.scenario.duration += lasting.map_or(0, |_| lasting::slowness(timing));
         let end = world.scenario.duration;
         let (begin, first) = match lasting {
-            Some(fault) => (lasting::FAULT_BEGINS, Scheduled::Lasting(lasting::Step::Begin(fault))),
+            Some(fault) => (lasting::fault_begins(timing), Scheduled::Lasting(lasting::Step::Begin(fault))),
             None => (3000 * MS, Scheduled::Fault),
         };
         world.after(begin, first);
@@ -174,7 +184,8 @@ impl World {
         if let Some(fencing) = scenario.fencing {
             state.stonith = super::fencing::settings(fencing);
         }
-        let mut net = Net::new(state.nodes.keys().copied().collect(), scenario.two_node, scenario.detection);
+        let mut net =
+            Net::new(state.nodes.keys().copied().collect(), scenario.two_node, state.timing().profile);
         net.has_device = scenario.device;
         let scenario_device = scenario.device.then(Device::default);
         state.corosync.qdevice = scenario.device.then(super::device::settings);

@@ -13,6 +13,7 @@ use std::time::Duration;
 
 use sfha_core::record::{Log, replay};
 use sfha_sim::{Drivers, Excuse, Fault, Fencing, Scenario, World, check};
+use sfha_core::timing::{FEW_NODES, Profile, Timing};
 
 /// The C library's allocator took a third of the time.
 #[global_allocator]
@@ -416,15 +417,13 @@ fn a_cluster_recovers_from_hung_interfaces_units_and_disks() {
 
 const FREEZES: &[(Fault, u64)] = &[(Fault::Freeze, 1)];
 
-/// A node whose processes are all frozen keeps its addresses until their lifetime ends. That is shorter than Corosync's
-/// detection and the delay together, so no other node has taken them by then, even if the token was last seen 140 ms
-/// before the freeze.
+/// A node whose processes are all frozen keeps its addresses until their lifetime ends. No other node takes them
+/// before, even if Corosync has detected the loss by then.
 #[test]
 fn a_frozen_node_has_lost_its_addresses_when_they_are_taken_over() {
     let scenario = Scenario {
         pause: (10_000_000, 12_000_000),
         duration: 60_000_000,
-        detection: (860_000, 1_150_000),
         ..Scenario::strict((3, 3), FREEZES)
     };
     check("a_frozen_node_has_lost_its_addresses_when_they_are_taken_over", 70_000, 1000, &scenario);
@@ -448,25 +447,45 @@ fn a_recording_replays_to_the_same_actions() {
     }
 }
 
-/// Each row of the table begins with the name of its case, and ends with its limit.
+/// The rows of the table whose first row begins like this.
+fn table<'a>(page: &'a str, first: &str) -> Vec<Vec<&'a str>> {
+    let lines = page.lines().skip_while(|line| !line.starts_with(first));
+    let rows = lines.take_while(|line| line.starts_with('|'));
+    rows.map(|row| row.trim_matches('|').split('|').map(str::trim).collect()).collect()
+}
+
+/// The first table has the default profile. The second has all limits that depend on the cluster.
 #[test]
 fn the_manual_lists_exactly_the_cases_of_two_holders_and_their_limits() {
     let pages = [
-        (include_str!("../../../docs/en/security.md"), "."),
-        (include_str!("../../../docs/fr/securite.md"), ","),
+        (include_str!("../../../docs/en/security.md"), ".", "its stop timeout"),
+        (include_str!("../../../docs/fr/securite.md"), ",", "son délai d’arrêt"),
     ];
-    for (page, point) in pages {
-        let table = page.lines().skip_while(|line| !line.starts_with("| `two-nodes`"));
-        let rows: Vec<&str> = table.take_while(|line| line.starts_with('|')).collect();
+    for (page, point, stop_timeout) in pages {
+        let page = page.replace('\u{a0}', " ");
+        let seconds = |time: Duration| format!("{} s", time.as_secs_f64()).replace('.', point);
+        let limit = |excuse: Excuse, timing| excuse.limit(timing).map_or(stop_timeout.to_owned(), seconds);
+        let usual = Timing::new(Profile::default(), FEW_NODES);
+        let rows = table(&page, "| `two-nodes`");
         assert_eq!(rows.len(), Excuse::ALL.len(), "{rows:#?}");
         for (row, excuse) in rows.into_iter().zip(Excuse::ALL) {
-            let limit =
-                format!("{} s", Duration::from_micros(excuse.limit()).as_secs_f64()).replace('.', point);
-            let cells: Vec<String> = row.split('|').map(|cell| cell.trim().replace('\u{a0}', " ")).collect();
-            assert!(
-                cells[1] == format!("`{}`", excuse.name()) && cells[3].starts_with(&limit),
-                "{row}: {limit}"
-            );
+            assert_eq!(row[0], format!("`{}`", excuse.name()));
+            assert!(row[2].starts_with(&limit(excuse, usual)), "{row:?}: {}", limit(excuse, usual));
         }
+        let by_profile = Profile::ALL.map(|profile| {
+            let mut row = vec![format!("`{}`", profile.name())];
+            for excuse in Excuse::ALL {
+                let cell = |has_device| {
+                    [FEW_NODES, FEW_NODES + 1]
+                        .map(|nodes| limit(excuse, Timing { profile, nodes, has_device }))
+                };
+                let mut cells = vec![cell(false), cell(true)];
+                cells.dedup();
+                cells.retain(|cell| cell.iter().any(|it| *it != limit(excuse, usual)));
+                row.extend(cells.iter().map(|[few, many]| format!("{few} ({many})")));
+            }
+            row
+        });
+        assert_eq!(table(&page, "| `metal`"), by_profile);
     }
 }
