@@ -65,6 +65,7 @@ impl Work {
 
 impl World {
     pub(super) fn act(&mut self, node: NodeId, action: Action) {
+        let Some(action) = self.as_done_by(node, action) else { return };
         self.log(|| {
             let text: String = format!("{action:?}").chars().take(300).collect();
             format!("node {node} -> {text}")
@@ -73,7 +74,6 @@ impl World {
         match action {
             Action::Multicast(message) => {
                 if self.daemon(node).is_some_and(|daemon| daemon.connected) && self.net.is_up(node) {
-                    let message = self.as_sent_by(node, message);
                     self.send(Member { node, pid }, Item::Say(Box::new(message)));
                 }
             }
@@ -165,13 +165,9 @@ impl World {
         nodes: &BTreeSet<NodeId>,
         unconfirmed: &BTreeSet<NodeId>,
     ) {
-        if self.machines.get(&node).is_some_and(|machine| machine.is_old) {
-            return;
-        }
         for to in nodes {
             let is_full = self.net.narrow.is_none_or(|narrow| narrow != node && narrow != *to);
-            let is_new = self.machines.get(to).is_some_and(|machine| !machine.is_old);
-            if is_new && self.net.reach(node, *to) && (is_full || unconfirmed.contains(to)) {
+            if self.net.reach(node, *to) && (is_full || unconfirmed.contains(to)) {
                 let lag = self.rng.range(100, 5 * MS);
                 let datagram = Box::new(Datagram { report: report.clone(), instance: 0, is_full });
                 self.push(*to, 3, lag, Event::Surveyed { datagram });

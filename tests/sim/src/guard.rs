@@ -7,7 +7,7 @@ use sfha_core::agreement::leases::UnitLeases;
 use sfha_core::config::resources::Service;
 use sfha_core::event::UnitState;
 use sfha_core::timing::{MAX_RENEWAL_DELAY, RENEWAL_INTERVAL, measured};
-use sfha_core::{Event, GroupMessage, NodeId};
+use sfha_core::{Event, NodeId};
 
 use super::machine::{Machine, STOPS};
 use super::world::{MS, Scheduled, World, micros};
@@ -37,30 +37,6 @@ impl Machine {
 }
 
 impl World {
-    /// Some nodes run a version without a guard.
-    pub(super) fn draw_versions(&mut self) {
-        if !self.scenario.guarded || !self.scenario.lasting.is_empty() || !self.rng.chance(200) {
-            return;
-        }
-        for machine in self.machines.values_mut() {
-            machine.is_old = self.rng.chance(400);
-        }
-    }
-
-    /// An old version does not know about guards.
-    pub(super) fn as_sent_by(&self, node: NodeId, mut message: GroupMessage) -> GroupMessage {
-        if let GroupMessage::Hello(hello) = &mut message
-            && self.machines.get(&node).is_some_and(|machine| machine.is_old)
-        {
-            (hello.guarded, hello.format, hello.watched_ms) = (None, None, None);
-            hello.last_leases.clear();
-            if let Some(ledger) = &mut hello.ledger {
-                ledger.leases = None;
-            }
-        }
-        message
-    }
-
     /// Longer than any unit takes to stop.
     pub(super) fn longest_stop(&self) -> u64 {
         STOPS + if self.scenario.guarded { SLOWER_STOP_MS * MS } else { 0 }
@@ -79,7 +55,7 @@ impl World {
     pub(super) fn begin_lease(&mut self, node: NodeId, service: &Service) {
         let (now, length) = (self.now, service.cut_off_timeout_ms * MS);
         let Some(machine) = self.machines.get_mut(&node).filter(|_| self.scenario.guarded) else { return };
-        if machine.is_old || service.unit == "u1.service" {
+        if !machine.version.has_guard() || service.unit == "u1.service" {
             return;
         }
         let lease = Lease { end: now + length, length, is_renewed: true };

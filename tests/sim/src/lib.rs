@@ -7,6 +7,7 @@
 //!                        machine    power, disk, the kernel's addresses with their lease
 //!                        power      nodes that are switched on and off, crash or freeze
 //!                        processes  daemons that start, connect and end
+//!                        versions   older releases, and upgrades
 //!                        actions    carries out a core's actions: slow, failing, in order
 //!                        faults     faults, and what operators do
 //!                        lasting    faults that stay, and what must be served meanwhile
@@ -54,6 +55,7 @@ mod roles;
 mod scenario;
 pub mod script;
 mod services;
+mod versions;
 mod watchdog;
 mod world;
 

@@ -14,6 +14,7 @@ use sfha_core::{ActionId, Cluster, ClusterState, Event, NodeId, Time};
 
 use super::guard::Lease;
 use super::rng::Rng;
+use super::versions::Version;
 use super::world::{MS, micros};
 
 /// One address on an interface.
@@ -108,8 +109,8 @@ pub struct Machine {
     pub stuck: BTreeSet<String>,
     /// Its guard.
     pub guard: Guard,
-    /// It runs a version without a guard.
-    pub is_old: bool,
+    /// The release that is installed.
+    pub version: Version,
     /// When each unit died that a daemon had started.
     pub died: BTreeMap<String, u64>,
     /// The daemon, while there is one.
@@ -215,7 +216,7 @@ impl Machine {
             power_loss: PowerLoss::default(),
             guard: Guard::default(),
             last_leases: UnitLeases::new(),
-            is_old: false,
+            version: Version::Current,
             died: BTreeMap::new(),
             daemon: None,
             next_pid: 100,

@@ -8,6 +8,7 @@ use sfha_core::{Cluster, Event, Member, NodeId, Settings};
 
 use super::corosync::Item;
 use super::machine::Daemon;
+use super::versions::Version;
 use super::world::{MS, Scheduled, World, micros};
 
 impl World {
@@ -30,7 +31,7 @@ impl World {
         }
         machine.next_pid += 1;
         let pid = machine.next_pid;
-        let settings = Settings { me: node, program: "0".to_owned() };
+        let settings = Settings { me: node, program: Version::Current.program().to_owned() };
         let log = record.then(|| {
             let (settings, state) = (settings.clone(), machine.disk.clone());
             let start = Start { format: FORMAT, began: 0, settings, state };
@@ -113,6 +114,7 @@ impl World {
         }
         self.observer.process_ended(node, daemon.pid);
         self.old_logs.extend(daemon.log.map(|log| (node, log)));
+        self.draw_upgrade(node);
     }
 
     pub(super) fn start_again(&mut self, node: NodeId, low: u64, high: u64) {

@@ -158,10 +158,7 @@ impl World {
         }
         let mut world = Self::with_state(rng, scenario, state, record);
         world.turns = seed % OVERLOOKED_INTERVAL;
-        // Earlier versions cannot have one.
-        if world.scenario.database.is_none() {
-            world.draw_versions();
-        }
+        world.draw_versions();
         world.switch_on();
         let timing = world.net.timing();
         world.log(|| format!("-- {timing:?}"));
@@ -462,6 +459,9 @@ impl World {
 
     /// Feeds one event, carries out every action, and schedules the next deadline.
     pub(super) fn feed(&mut self, node: NodeId, event: Event) {
+        if !self.version(node).reads(&event) {
+            return;
+        }
         let now = self.now;
         self.log(|| format!("node {node} <- {}", brief(&event)));
         let Some(daemon) = self.daemon_mut(node) else { return };
