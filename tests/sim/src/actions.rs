@@ -370,8 +370,6 @@ impl World {
                 if !fails {
                     self.unit_stopped(node, &name, &unit);
                     self.report_guard(node, &name, &unit);
-                } else if let Some(machine) = self.machines.get_mut(&node) {
-                    machine.stuck.insert(unit);
                 }
             }
             Work::Superseded => failed = true,

@@ -105,8 +105,8 @@ pub struct Machine {
     pub watchdog: Watchdog,
     /// Its last loss of power.
     pub power_loss: PowerLoss,
-    /// Units that did not stop when told to.
-    pub stuck: BTreeSet<String>,
+    /// Units that did not stop when told to, and from when an attempt works: `u64::MAX` until one is made.
+    pub stuck: BTreeMap<String, u64>,
     /// Its guard.
     pub guard: Guard,
     /// The release that is installed.
@@ -210,7 +210,7 @@ impl Machine {
             units: BTreeSet::new(),
             unserved: BTreeSet::new(),
             foreign: BTreeSet::new(),
-            stuck: BTreeSet::new(),
+            stuck: BTreeMap::new(),
             had: BTreeSet::new(),
             watchdog: Watchdog::default(),
             power_loss: PowerLoss::default(),

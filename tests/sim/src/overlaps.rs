@@ -31,7 +31,7 @@ pub enum Excuse {
     Unnoticed,
     /// A node is left without a ring, and no daemon that it reaches can tell it so.
     NoRing,
-    /// A node is cut off, and a service on it does not stop.
+    /// A node is cut off, and a service that its guard does not cover does not stop.
     StopFails,
     /// A node freezes again before it could stop a service that it lost during the last freeze.
     FrozenTwice,
@@ -99,8 +99,37 @@ pub(super) struct Overlaps {
     open: BTreeMap<(Resource, [NodeId; 2]), (Excuse, u64)>,
     /// The longest time that each limit has counted.
     pub(super) longest: BTreeMap<Excuse, u64>,
-    /// When the network last changed while some nodes did not reach each other, and whether that is still so.
-    partition: (u64, bool),
+    /// Some nodes do not reach each other.
+    partition: Period,
+    /// Each of two nodes has quorum, in different rings.
+    split: Period,
+}
+
+/// The last time during which something was so.
+#[derive(Debug, Default)]
+enum Period {
+    #[default]
+    Never,
+    Lasts,
+    Ended(u64),
+}
+
+impl Period {
+    fn note(&mut self, lasts: bool, now: u64) {
+        if lasts {
+            *self = Self::Lasts;
+        } else if matches!(self, Self::Lasts) {
+            *self = Self::Ended(now);
+        }
+    }
+
+    fn was_within(&self, time: u64, now: u64) -> bool {
+        match self {
+            Self::Never => false,
+            Self::Lasts => true,
+            Self::Ended(at) => now < at + time,
+        }
+    }
 }
 
 impl World {
@@ -145,9 +174,9 @@ impl World {
                 (Excuse::TwoNodes, _) => {
                     !self.net.orders(nodes[0], nodes[1]) || machines().any(Machine::stands_still)
                 }
-                (Excuse::StopFails, Resource::Unit(unit)) => {
-                    machines().any(|machine| machine.stuck.contains(unit))
-                }
+                (Excuse::StopFails, Resource::Unit(unit)) => machines().any(|machine| {
+                    machine.stuck.get(unit).is_some_and(|until| self.now < *until || machine.stands_still())
+                }),
                 (Excuse::FrozenTwice, _) => machines().any(|machine| machine.frozen),
                 _ => false,
             };
@@ -166,12 +195,17 @@ impl World {
     /// Why that node may still have a resource that another one has taken.
     fn excuse(&self, node: NodeId, resource: &Resource) -> Option<Excuse> {
         let machine = self.machines.get(&node)?;
-        if self.scenario.two_node && self.machines.len() == 2 {
+        // The nodes may have met again while one of them was taking the resource.
+        if self.overlaps.split.was_within(micros(ADDRESS_EXPIRY_BESIDE_OTHERS), self.now) {
             return Some(Excuse::TwoNodes);
         }
         let impaired = match resource {
             Resource::Address(ip) => self.excuse_for_address(machine, *ip),
-            Resource::Unit(unit) if machine.stuck.contains(unit) && self.is_cut(node) => {
+            Resource::Unit(unit)
+                if machine.stuck.contains_key(unit)
+                    && !machine.guard.leases.contains_key(unit)
+                    && self.is_cut(node) =>
+            {
                 Some(Excuse::StopFails)
             }
             Resource::Unit(_) => {
@@ -195,9 +229,8 @@ impl World {
         }
         if machine.frozen {
             // Otherwise its kernel answers the others, who wait.
-            let (changed, lasts) = self.overlaps.partition;
-            return (lasts || self.now < changed + micros(ADDRESS_EXPIRY_BESIDE_OTHERS))
-                .then_some(Excuse::NotReleased);
+            let was_cut = self.overlaps.partition.was_within(micros(ADDRESS_EXPIRY_BESIDE_OTHERS), self.now);
+            return was_cut.then_some(Excuse::NotReleased);
         }
         if has_no_ring {
             return Some(Excuse::NoRing);
@@ -218,9 +251,12 @@ impl World {
     pub(super) fn note_partition(&mut self) {
         let nodes = || self.machines.keys().copied();
         let lasts = nodes().any(|one| nodes().any(|other| !self.net.reach(one, other)));
-        if lasts || self.overlaps.partition.1 {
-            self.overlaps.partition = (self.now, lasts);
-        }
+        self.overlaps.partition.note(lasts, self.now);
+        let is_split = self.scenario.two_node
+            && self.machines.len() == 2
+            && nodes().all(|node| self.net.votes(node).0)
+            && nodes().any(|one| nodes().any(|other| !self.net.share_ring(one, other)));
+        self.overlaps.split.note(is_split, self.now);
     }
 
     /// It reaches a node whose Corosync runs and whose daemon is about to start, or has not been notified yet.

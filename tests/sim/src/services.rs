@@ -134,6 +134,7 @@ impl World {
         if let Some(machine) = self.machines.get_mut(&node) {
             machine.foreign.remove(&service.unit);
             machine.died.remove(&service.unit);
+            machine.stuck.remove(&service.unit);
             machine.units.insert(service.unit.clone());
             machine.unserved.insert(service.unit.clone());
         }
@@ -159,13 +160,13 @@ impl World {
         };
         let wait = self.time_to_stop(wait).min(longest * MS);
         let hangs = self.hang_of_units(node);
-        if hangs > longest * MS
-            && let Some(machine) = self.machines.get_mut(&node)
-        {
-            machine.stuck.insert(service.unit.clone());
-        }
         let given_up = longest * MS + KILL_TIMEOUT;
         let (wait, fails) = if hangs > given_up { (given_up, true) } else { (wait.max(hangs), fails) };
+        if let Some(machine) = self.machines.get_mut(&node)
+            && (fails || hangs > longest * MS || machine.stuck.contains_key(&service.unit))
+        {
+            machine.stuck.insert(service.unit.clone(), if fails { u64::MAX } else { self.now + hangs });
+        }
         // A start in progress is cancelled.
         let starts = self
             .daemon_mut(node)
@@ -222,6 +223,7 @@ impl World {
     pub(super) fn stop_leftovers(&mut self, node: NodeId) -> u64 {
         let Some(machine) = self.machines.get_mut(&node) else { return 0 };
         let units = machine.units.clone();
+        machine.stuck.values_mut().for_each(|until| *until = self.now);
         // A unit that has died is stopped at once.
         machine.guard.leases.retain(|unit, _| units.contains(unit));
         let times: BTreeMap<String, u64> =
