@@ -144,6 +144,7 @@ impl World {
             }
             Action::Fence { id, node: target, call, .. } => self.call_driver(node, pid, id, target, call),
             Action::Record(_) => {}
+            Action::Survey { .. } if self.net.drops_surveys => {}
             Action::Survey { report, nodes, unconfirmed } => self.survey(node, &report, &nodes, &unconfirmed),
             Action::LeaveRing => self.set_stays_out(node, true),
             Action::ReturnToRing => self.set_stays_out(node, false),

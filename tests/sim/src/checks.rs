@@ -136,12 +136,13 @@ impl World {
                 standby.map(|node| (machine.id, Command::SetStandby { node, standby: false }))
             }
         });
+        let wait = if busy.is_some() { 500 * MS } else { 3000 * MS };
         if let Some((node, command)) = busy {
             self.command(Some(node), command);
         }
         self.heal_checks();
         if self.now + QUIET_TIME + 15_000 * MS < self.observer.end {
-            self.after(500 * MS, Scheduled::EndMaintenance);
+            self.after(wait, Scheduled::EndMaintenance);
         }
     }
 

@@ -76,6 +76,8 @@ pub struct Net {
     pub single: Option<NodeId>,
     /// A node that gets no notices.
     pub unnotified: Option<NodeId>,
+    /// The survey's datagrams are lost, until the first path breaks.
+    pub drops_surveys: bool,
     /// When it was planned last.
     shape: Shape,
     /// The nodes that find the others first, if not all nodes fit in one ring.
@@ -121,6 +123,7 @@ impl Net {
     /// These pairs, lower id first, no longer reach each other.
     pub fn cut(&mut self, pairs: impl IntoIterator<Item = (NodeId, NodeId)>) {
         self.cuts.extend(pairs);
+        self.drops_surveys = false;
     }
 
     /// Some pairs do not reach each other.

@@ -212,6 +212,9 @@ impl World {
         let now = self.now;
         let Some(daemon) = self.daemon(node) else { return };
         let (pid, core) = (daemon.pid, &daemon.core);
+        if core.fencing().state().records.is_empty() && self.observer.unreported.is_empty() {
+            return;
+        }
         let status = core.fencing().status(daemon.clock(now));
         let rest = core.is_established() && core.leader() == Some(node);
         let silent: Vec<(NodeId, u64)> = (status.nodes.iter().filter(|_| rest))

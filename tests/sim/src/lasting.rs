@@ -120,7 +120,7 @@ impl World {
             Lasting::BrokenPair => self.break_paths(vec![pair(0, 1)]),
             Lasting::BrokenTriple => self.break_paths(vec![pair(0, 1), pair(0, 2), pair(1, 2)]),
             Lasting::LargePacketsLost => {
-                self.net.narrow = Some(nodes[0]);
+                (self.net.narrow, self.net.drops_surveys) = (Some(nodes[0]), false);
                 self.availability.disturbed_at.take_if(|_| idle.contains(&nodes[0]));
             }
             Lasting::ReadOnlyDisk | Lasting::StalledDisk => {

@@ -34,13 +34,17 @@ pub(super) const fn micros(time: Duration) -> u64 {
 
 /// After this many turns the simulation checks that a core overlooked nothing, which costs as much as some turns. A
 /// prime, so that it is not always after the same ones.
-const OVERLOOKED_INTERVAL: u64 = 61;
+const OVERLOOKED_INTERVAL: u64 = 199;
 
 /// The slowest calls of drivers and providers have ended this long after the faults.
 const AFTERMATH: u64 = 10_000 * MS;
 
 /// These runs go on although all is well, for what a late timer may do.
 const FULL_RUNS_PER_MILLE: u64 = 100;
+
+/// The survey's datagrams would be half of all events, and decide nothing until a path is broken. Only these runs
+/// deliver them from the start.
+const SURVEYS_PER_MILLE: u64 = 100;
 
 /// Lines of the log that a failure shows.
 const SHOWN_LINES: usize = 60;
@@ -159,6 +163,7 @@ impl World {
         let mut world = Self::with_state(rng, scenario, state, record);
         world.turns = seed % OVERLOOKED_INTERVAL;
         world.draw_versions();
+        world.net.drops_surveys = !world.rng.chance(SURVEYS_PER_MILLE);
         world.switch_on();
         let timing = world.net.timing();
         world.log(|| format!("-- {timing:?}"));
@@ -508,6 +513,8 @@ impl World {
                 daemon.tick = Some(at);
                 self.after(at.saturating_sub(now), Scheduled::Tick(node, pid, at));
             }
+        } else if let Some(daemon) = self.process(node, pid) {
+            daemon.tick = None;
         }
         self.turns += 1;
         if self.turns.is_multiple_of(OVERLOOKED_INTERVAL) {

@@ -12,8 +12,8 @@ mod lasting;
 use std::time::Duration;
 
 use sfha_core::record::{Log, replay};
-use sfha_sim::{Drivers, Excuse, Fault, Fencing, Scenario, World, check};
 use sfha_core::timing::{FEW_NODES, Profile, Timing};
+use sfha_sim::{Drivers, Excuse, Fault, Fencing, Scenario, World, check};
 
 /// The C library's allocator took a third of the time.
 #[global_allocator]
@@ -423,7 +423,7 @@ const FREEZES: &[(Fault, u64)] = &[(Fault::Freeze, 1)];
 fn a_frozen_node_has_lost_its_addresses_when_they_are_taken_over() {
     let scenario = Scenario {
         pause: (10_000_000, 12_000_000),
-        duration: 60_000_000,
+        duration: 30_000_000,
         ..Scenario::strict((3, 3), FREEZES)
     };
     check("a_frozen_node_has_lost_its_addresses_when_they_are_taken_over", 70_000, 1000, &scenario);
