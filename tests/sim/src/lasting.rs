@@ -72,6 +72,8 @@ pub(super) struct Availability {
     /// The last node on which each address or unit was active.
     places: BTreeMap<String, NodeId>,
     moved: BTreeSet<String>,
+    /// The nodes that a broken path has separated from the majority, if only for a moment.
+    left_out: BTreeSet<NodeId>,
 }
 
 impl World {
@@ -153,6 +155,15 @@ impl World {
         self.find_each_other();
     }
 
+    /// That node is in a new ring.
+    pub(super) fn note_left_out(&mut self, node: NodeId) {
+        let Some((_, members)) = self.net.ring(node).filter(|_| self.net.is_partial()) else { return };
+        let is_majority = 2 * members.len() > self.machines.len();
+        self.availability
+            .left_out
+            .extend(self.machines.keys().filter(|it| members.contains(it) != is_majority));
+    }
+
     /// The node on which each address and unit is active.
     fn active_places(&self) -> BTreeMap<String, NodeId> {
         let mut places = BTreeMap::new();
@@ -170,11 +181,10 @@ impl World {
     fn sample(&mut self) {
         let (now, active) = (self.now, self.active_places());
         let unguarded_wait = self.longest_stop() + micros(STOP_MARGIN);
-        let Availability { disturbed_at, places, moved } = &mut self.availability;
+        let Availability { disturbed_at, places, moved, left_out } = &mut self.availability;
         let mut violation = None;
-        // Of two nodes that go at once, the idle one may have taken a service that its guard does not cover.
-        let two_go = self.scenario.lasting.contains(&Lasting::BrokenTriple);
-        let service_time = SERVICE_START + if two_go { unguarded_wait } else { 0 };
+        // The second node that goes may have taken a service with its last message, and not have reported a lease.
+        let service_time = SERVICE_START + if left_out.len() > 1 { unguarded_wait } else { 0 };
         for (name, last) in places {
             let limit = VIP_RECOVERY
                 + if name.ends_with(".service") { service_time } else { 0 }

@@ -51,6 +51,7 @@ impl World {
                 Out::Left(member) => self.left(member),
                 Out::Ring(node) => {
                     self.note_quorum(node);
+                    self.note_left_out(node);
                     if self.device.is_some() {
                         self.device_ring(node);
                     } else {
