@@ -77,8 +77,8 @@ pub use world::World;
 /// Fewest seeds of a scenario in `make test`; `make soak` runs more.
 const MIN_SEEDS: u64 = 100;
 
-/// Default number of seeds of all scenarios together.
-const TOTAL_SEEDS: u64 = 20_000;
+/// The shares of all scenarios add up to about this.
+const TOTAL_SEEDS: u64 = 40_000;
 
 /// The results of many runs.
 #[derive(Debug, Default)]
