@@ -52,7 +52,7 @@ for SFHA_MUTATION in $names; do
 	log=$work/$SFHA_MUTATION.log
 	# Only a check of the simulation or an assertion of the core counts.
 	if ! simulate "$(test_of "$SFHA_MUTATION")" >"$log" 2>&1 &&
-		harm=$(grep -m 1 -e '^seed [0-9]*[:,] ' -e 'panicked at sfha-daemon/core/' "$log"); then
+		harm=$(grep -v '^seed [0-9]*: panicked' "$log" | grep -m 1 -e '^seed [0-9]*: ' -e 'panicked at sfha-daemon/core/'); then
 		printf '   %.160s\n' "$harm"
 	else
 		echo "   not detected: $log"

@@ -16,6 +16,7 @@ use sfha_core::{ClusterState, Command, NodeId};
 
 pub use self::delays::Delay;
 pub use self::run::{Run, ms, secs};
+pub use crate::versions::Version;
 use crate::{Commit, Excuse, Fencing, Rng, Scenario, World, copies, initial_state};
 
 /// The cluster of a script.

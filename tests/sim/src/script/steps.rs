@@ -7,7 +7,7 @@ use sfha_core::config::resources::Configured;
 use sfha_core::probing::survey::{Datagram, Report, Row};
 use sfha_core::{ClusterState, Command, Event, NodeId};
 
-use super::{Delay, Run};
+use super::{Delay, Run, Version};
 
 /// The network and Corosync.
 impl Run {
@@ -185,6 +185,11 @@ impl Run {
     /// Asks node 1 to move a resource.
     pub fn move_to(&mut self, to: NodeId, name: &str) {
         self.world.request_move(1, Some(to), [name.to_owned()].into());
+    }
+
+    /// Installs a release on a node whose daemon is down.
+    pub fn install(&mut self, node: NodeId, version: Version) {
+        self.machine(node).version = version;
     }
 
     /// `sfha backup`.

@@ -1,14 +1,18 @@
 //! The status does not promise a takeover by a node that is not ready.
 
 use sfha_core::agreement::condition::Condition;
+use sfha_sim::script::Version;
 
 use super::*;
+
+fn no_guard() -> Event {
+    Event::Condition { condition: Box::new(Condition { is_guard_down: true, ..Condition::default() }) }
+}
 
 #[test]
 fn a_new_daemon_learns_that_another_node_has_no_guard() {
     Script::nodes(3).app_on(1).run(|s| {
-        let condition = Box::new(Condition { is_guard_down: true, ..Condition::default() });
-        s.observe(3, Event::Condition { condition });
+        s.observe(3, no_guard());
         s.stop_daemon(2);
         s.start_daemon(2);
         s.within(secs(3), |s| s.shows(2, |status| status.services[0].ready_on == ["node1", "node2"]));
@@ -23,5 +27,21 @@ fn a_node_whose_interface_returns_without_a_link_is_not_ready() {
             s.wait(secs(1));
         }
         s.throughout(secs(1), |s| s.shows(1, |status| status.vips[0].ready_on == ["node1", "node2"]));
+    });
+}
+
+#[test]
+fn a_condition_is_only_sent_once_all_members_can_read_it() {
+    Script::nodes(3).app_on(1).run(|s| {
+        s.stop_daemon(2);
+        s.install(2, Version::V0_2);
+        s.start_daemon(2);
+        s.wait(secs(2));
+        s.observe(3, no_guard());
+        s.wait(secs(1));
+        s.stop_daemon(2);
+        s.install(2, Version::Current);
+        s.start_daemon(2);
+        s.within(secs(3), |s| s.shows(2, |status| status.services[0].ready_on == ["node1", "node2"]));
     });
 }
