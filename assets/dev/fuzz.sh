@@ -10,7 +10,7 @@ set -eu
 seconds=${1:?seconds for each target}
 shift
 [ $# -gt 0 ] || set -- token files mesh-api probe uapi socket events keepalived \
-	corosync-conf group netlink proxmox dns providers agents
+	group netlink proxmox dns providers agents
 fuzz=$(target_dir)/fuzz
 mkdir -p "$fuzz/found"
 

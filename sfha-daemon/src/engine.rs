@@ -4,5 +4,4 @@ pub mod author;
 pub mod event_loop;
 pub mod history;
 pub mod recorder;
-pub(crate) mod takeover;
 pub mod turns;

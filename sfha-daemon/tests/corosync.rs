@@ -19,7 +19,7 @@ use std::time::{Duration, Instant};
 use lab::{Lab, member_nodes};
 use nix::sys::signal::Signal;
 use serde_json::{Value, json};
-use sfha_daemon::storage::corosync_conf::Profile;
+use sfha_core::timing::{Profile, Timing};
 
 #[test]
 #[ignore = "not a test: the process that the tests start in their nodes"]
@@ -129,7 +129,7 @@ fn a_process_that_joins_between_the_frames_of_a_message_delivers_the_same_messag
 fn a_node_that_returns_between_the_frames_of_a_message_delivers_the_same_messages() {
     // On a busy machine and under this traffic, a ring with a consensus timeout of 100 ms may need half a minute to
     // form again, which is not the subject of this test.
-    let mut lab = Lab::cluster(3, Profile::Custom { token_ms: 1000, consensus_ms: 300 });
+    let mut lab = Lab::cluster(3, Profile::Wan);
     for len in [LARGE_BYTES, SMALL_BYTES] {
         lab.cable(3, false);
         let alone = |known: &lab::Known| known.quorate == Some(false) && known.group == [3];
@@ -158,7 +158,7 @@ fn a_power_cut_is_detected_in_time() {
             let (quorum, group) = (in_quorum - at, in_group - at);
             eprintln!("{profile:?}: node {id} detected it after {quorum:?} (quorum) and {group:?} (group)");
             // Allows for a busy machine, but not for additional delays of seconds.
-            let limit = Duration::from_millis(profile.detection_ms(1).into()) + Duration::from_millis(700);
+            let limit = Timing::new(profile, 3).detection() + Duration::from_millis(700);
             assert!(quorum.max(group) < limit);
         }
     }

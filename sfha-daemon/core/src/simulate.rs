@@ -29,7 +29,7 @@ use crate::state::fencing_state::Cause;
 use crate::state::mesh_vips::is_mesh_vip;
 use crate::time::Time;
 
-pub use group::{Group, ResourceState, Times, Transition};
+pub use group::{Group, ResourceState, Transition};
 pub use sim_event::{FORMS, SimEvent};
 
 /// After this simulated time the result is reported as not settled. Longer than any service may take to start and
@@ -63,11 +63,10 @@ const RECURRING_DEADLINES: [&str; 8] = [
 pub fn simulate(
     seen: &Cluster,
     now: Time,
-    times: Times,
     events: &[(String, SimEvent)],
     has_time: &dyn Fn() -> bool,
 ) -> Option<Simulation> {
-    let mut group = Group::seen_by(seen, times, now);
+    let mut group = Group::seen_by(seen, now);
     if matches!(events.first(), Some((_, SimEvent::Confirmed(_)))) {
         // A node is confirmed as off because its fencing does not end. The simulated one would.
         group.run_until(now + AGREEMENT_TIME);
@@ -91,8 +90,8 @@ pub fn simulate(
 }
 
 impl Group {
-    fn seen_by(seen: &Cluster, times: Times, now: Time) -> Self {
-        let mut group = Self::off(seen.state(), seen.settings(), times, now);
+    fn seen_by(seen: &Cluster, now: Time) -> Self {
+        let mut group = Self::off(seen.state(), seen.settings(), now);
         let Some((ring, online)) = seen.online_ring() else { return group };
         let members: BTreeMap<NodeId, _> =
             seen.members().iter().map(|member| (member.node, *member)).collect();

@@ -53,9 +53,6 @@ pub use format::{
     STATE_FORMAT, is_before_third,
 };
 
-/// Profiles of failure detection, fastest first.
-pub const PROFILES: [&str; 4] = ["metal", "fast", "lan", "wan"];
-
 pub const MAX_NODES: usize = 16;
 
 pub const MAX_VIPS: usize = 256;

@@ -17,30 +17,16 @@ use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use sfha_core::config::resources::Vip;
-use sfha_core::timing::ADDRESS_GONE;
 use sfha_core::{ActionId, Event};
 use tokio::sync::mpsc;
 use tokio::time::Instant;
 use tracing::warn;
 
-use crate::clock;
 use crate::io::netlink::{NetEvent, Netlink};
 use crate::lock::lock;
 
 pub use query::Ask;
 use task::Task;
-
-/// Kernel lifetime of a VIP, in seconds.
-///
-/// If all processes of a node hang, the others take over its VIPs as soon as its kernel no longer answers for them, or
-/// after 1.4 s. Measured: with a lifetime of 2 s a VIP then had two holders for 405 ms. With 1 s it is gone after 1.25
-/// s ([`ADDRESS_GONE`]).
-pub const LEASE_S: u32 = 1;
-
-/// Time between two renewals.
-pub const RENEWAL_INTERVAL: Duration = clock::SHORT_TICK;
-
-const _: () = assert!(ADDRESS_GONE.as_secs() == LEASE_S as u64);
 
 #[derive(Debug)]
 enum VipRequest {

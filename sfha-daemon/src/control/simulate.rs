@@ -7,14 +7,13 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use sfha_core::refusal::invalid;
-use sfha_core::simulate::{SimEvent, Times, simulate};
+use sfha_core::simulate::{SimEvent, simulate};
 use sfha_proto::simulate::{SimulateParams, Simulation};
 use sfha_proto::{ErrorCode, Failure};
 use tokio::sync::{OwnedSemaphorePermit, Semaphore, oneshot};
 
 use crate::error::internal;
 use crate::lifecycle::runtime::Runtime;
-use crate::storage::store;
 
 /// Maximum number of events in one request.
 pub const MAX_EVENTS: usize = 36;
@@ -54,9 +53,7 @@ impl Simulator {
             Ok((text, sim_event))
         };
         let events = params.events.into_iter().map(parse).collect::<Result<Vec<_>, Failure>>()?;
-        let detection = store::profile(core.state()).detection_ms(core.state().nodes.len());
-        let times = Times { detection: Duration::from_millis(detection.into()), ..Times::default() };
-        run_on_thread(turn, move |has_time| simulate(&core, now, times, &events, has_time)).await
+        run_on_thread(turn, move |has_time| simulate(&core, now, &events, has_time)).await
     }
 
     async fn turn(&self, wait: Duration) -> Result<OwnedSemaphorePermit, Failure> {

@@ -13,9 +13,9 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use sfha_core::cluster::is_heartbeat;
+use sfha_core::timing::{RENEWAL_INTERVAL, Timing};
 use sfha_core::{Action, ActionId, Cluster, ClusterState, Event, GroupMessage, Member, NodeId, Time};
 use sfha_proto::fencing::FencingAlert;
-use sfha_proto::status::ClusterStatus;
 use tokio::sync::{mpsc, watch};
 use tokio::time::Instant;
 use tracing::{error, info, warn};
@@ -27,15 +27,12 @@ use crate::actuators::fencing::own_watchdog::OwnWatchdog;
 use crate::actuators::notices::Notices;
 use crate::actuators::probes::Probes;
 use crate::actuators::services::{Services, kept};
-use crate::actuators::vips::{Ask, RENEWAL_INTERVAL, Vips};
+use crate::actuators::vips::{Ask, Vips};
 use crate::clock::{self, unix_now};
 use crate::engine::history::Observer;
 use crate::engine::recorder::Recorder;
-use crate::engine::takeover;
 use crate::engine::turns::Turns;
 use crate::io::corosync::{Corosync, CorosyncEvent};
-use crate::storage::corosync_conf::Profile;
-use crate::storage::store;
 
 pub use handle::{CoreHandle, FencingSeen};
 use handle::{LoopMessage, Requests};
@@ -69,8 +66,8 @@ pub struct EventLoop {
     standby_units: watch::Sender<BTreeMap<String, String>>,
     service_starts: ServiceStarts,
     suspends: clock::Suspends,
-    /// The profile whose times the core has.
-    profile: Profile,
+    /// The times of the current state.
+    timing: Timing,
     publisher: Publisher,
     recorder: Option<Recorder>,
     turns: Arc<Turns>,
@@ -108,8 +105,6 @@ pub(crate) struct Parts {
     /// The same for their standby units.
     pub standby_units: watch::Sender<BTreeMap<String, String>>,
     pub recorder: Option<Recorder>,
-    /// Adds to the status what the core does not know.
-    pub decorate: fn(ClusterStatus, &ClusterState) -> ClusterStatus,
     pub history: Observer,
 }
 
@@ -117,10 +112,10 @@ impl EventLoop {
     /// Makes an event loop, to be [run](Self::run), and the handle to it.
     pub(crate) fn new(parts: Parts) -> (Self, CoreHandle) {
         let (messages_tx, messages) = mpsc::channel(64);
-        let Parts { core, alerts, device, decorate, history, .. } = parts;
-        let (publisher, handle) = Publisher::new(&core, messages_tx, decorate, alerts, device, history);
+        let Parts { core, alerts, device, history, .. } = parts;
+        let (publisher, handle) = Publisher::new(&core, messages_tx, alerts, device, history);
         let this = Self {
-            profile: store::profile(core.state()),
+            timing: core.state().timing(),
             core,
             started: Instant::now(),
             corosync: parts.corosync,
@@ -222,14 +217,13 @@ impl EventLoop {
         if was_checking && self.core.has_passed_ring_check() {
             self.renew(clock::since_boot(), Duration::ZERO);
         }
-        self.follow_profile();
+        self.update_timing();
         self.turns.record(begun.elapsed());
     }
 
     /// Renews what this node has. `at` is the time since the boot, `delay` how late that is.
     fn renew(&mut self, at: Duration, delay: Duration) {
-        let token = Duration::from_millis(self.profile.token_ms().into());
-        if self.suspends.happened() || delay > token / 2 {
+        if self.suspends.happened() || delay > self.timing.standstill() {
             self.handle(Event::StoodStill);
         }
         if self.core.is_heartbeat_due(self.now()) {
@@ -243,10 +237,10 @@ impl EventLoop {
         }
     }
 
-    fn follow_profile(&mut self) {
-        let profile = store::profile(self.core.state());
-        if std::mem::replace(&mut self.profile, profile) != profile {
-            self.corosync.set_answer_deadline(takeover::answer_deadline(profile));
+    fn update_timing(&mut self) {
+        let timing = self.core.state().timing();
+        if std::mem::replace(&mut self.timing, timing) != timing {
+            self.corosync.set_answer_deadline(timing.answer_deadline());
         }
     }
 

@@ -9,6 +9,7 @@ use sfha_core::refusal::invalid;
 use sfha_core::state::command::check_name;
 use sfha_core::state::links::{self, Link};
 use sfha_core::state::{MeshSettings, Node as StateNode};
+use sfha_core::timing::Profile;
 use sfha_proto::message::{InitParams, Initialised, Step, TokenParams};
 use sfha_proto::{ErrorCode, Failure};
 use tokio::time::Instant;
@@ -77,8 +78,8 @@ impl Plan {
     async fn check(params: &InitParams, paths: &Paths) -> Result<Self, Failure> {
         check_name("cluster", &params.cluster)?;
         let name = node_name(params.name.as_deref())?;
-        let profile = params.profile.clone().unwrap_or_else(|| "lan".to_owned());
-        if !sfha_core::state::PROFILES.contains(&profile.as_str()) {
+        let profile = params.profile.clone().unwrap_or_else(|| Profile::default().name().to_owned());
+        if Profile::named(&profile).is_none() {
             return Err(invalid("profile", &profile, "profile"));
         }
         check_corosync(paths, params.force)?;

@@ -1,4 +1,4 @@
-//! Renders `corosync.conf` from the cluster's state, and parses it. Reads and writes no files.
+//! Renders `corosync.conf` from the cluster's state. Reads and writes no files.
 //!
 //! Fixed settings, and why (sources: corosync.conf(5), votequorum(5), and tests with Corosync 3.1.7):
 //!
@@ -30,17 +30,13 @@ use std::collections::BTreeSet;
 use std::fmt::Write as _;
 use std::net::IpAddr;
 
-use serde::{Deserialize, Serialize};
 use sfha_core::config::qdevice::{Algorithm, Qdevice, Tls};
-use sfha_core::timing::FEW_NODES;
+use sfha_core::timing::{FEW_NODES, Profile, Timing, millis};
 
 use crate::storage::paths::Paths;
 
-mod parse;
 #[cfg(test)]
 mod tests;
-
-pub use parse::{ParseError, is_ours, parse};
 
 /// The first characters of every `corosync.conf` that sfha writes.
 const HEADER: &str = "# Written by sfha";
@@ -51,131 +47,32 @@ pub const MAX_NAME_LEN: usize = 63;
 /// Longest name of a node in the file, in bytes. Linux allows 64 for a host name; ours have up to 63 after the `@`.
 const MAX_NODE_NAME_LEN: usize = 64;
 
-/// Shortest token timeout, in milliseconds. Corosync requires more than 126 ms with its default of four
-/// retransmissions. Below 200 ms, rings were seen to re-form without any fault.
-pub const MIN_TOKEN_MS: u32 = 200;
-
-/// Shortest consensus timeout, in milliseconds. It must exceed [`join_ms`].
-pub const MIN_CONSENSUS_MS: u32 = 60;
-
 /// Time between two pings of a link by knet, in milliseconds: just below the 200 ms of its timer
 /// (`KNET_THREADS_TIMERES`), so that it pings at every tick.
 ///
 /// With a longer interval the links of a node come up at different ticks. When a node comes back, one member then hears
 /// it and another does not for longer than the consensus timeout, and the ring of the other members breaks.
-const PING_INTERVAL_MS: u32 = 190;
-
-/// Longest token or consensus timeout, in milliseconds.
-pub const MAX_TIMEOUT_MS: u32 = 60_000;
-
-/// How fast the loss of a node is detected. A faster profile more easily takes a slow network for a loss.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize)]
-#[serde(rename_all = "snake_case")]
-pub enum Profile {
-    /// Token 200 ms, consensus 60 ms with few nodes. For physical machines on one switch: a pause of 200 ms, as a
-    /// virtual machine has them, costs a node its membership.
-    Metal,
-    /// Token 300 ms, consensus 100 ms with few nodes. For nodes on one switch with little load.
-    Fast,
-    /// Token 850 ms, consensus 250 ms with few nodes.
-    #[default]
-    Lan,
-    /// Token 3000 ms, consensus 600 ms with few nodes.
-    Wan,
-    /// Timeouts set by the operator.
-    Custom {
-        /// Token timeout in milliseconds, [`MIN_TOKEN_MS`] to [`MAX_TIMEOUT_MS`].
-        token_ms: u32,
-        /// Consensus timeout in milliseconds, [`MIN_CONSENSUS_MS`] to [`MAX_TIMEOUT_MS`].
-        consensus_ms: u32,
-    },
-}
-
-impl Profile {
-    /// The profile that has these timeouts, in milliseconds, in a cluster of `nodes`; `Custom` if no named one has.
-    pub fn from_timeouts(token_ms: u32, consensus_ms: u32, nodes: usize) -> Self {
-        [Self::Metal, Self::Fast, Self::Lan, Self::Wan]
-            .into_iter()
-            .find(|p| (p.token_ms(), p.consensus_ms(nodes)) == (token_ms, consensus_ms))
-            .unwrap_or(Self::Custom { token_ms, consensus_ms })
-    }
-
-    /// Time without the token after which a node counts as lost, in milliseconds.
-    pub fn token_ms(self) -> u32 {
-        match self {
-            Self::Metal => 200,
-            Self::Fast => 300,
-            Self::Lan => 850,
-            Self::Wan => 3000,
-            Self::Custom { token_ms, .. } => token_ms,
-        }
-    }
-
-    /// Time that the survivors in a cluster of `nodes` then have to agree on the new membership, in milliseconds.
-    ///
-    /// With `lan`, a lost token is resent and the links to a node that comes back are up before that time is over, so
-    /// that the ring of the others does not break (docs/decisions/0016).
-    pub fn consensus_ms(self, nodes: usize) -> u32 {
-        let (few, many) = match self {
-            Self::Metal => (60, 240),
-            Self::Fast => (100, 360),
-            Self::Lan => (250, 1200),
-            Self::Wan => (600, 3600),
-            Self::Custom { consensus_ms, .. } => (consensus_ms, consensus_ms),
-        };
-        if nodes > FEW_NODES { many } else { few }
-    }
-
-    /// Time from the sudden death of a node to the quorum callback on the survivors, in milliseconds, to within a few
-    /// percent.
-    pub fn detection_ms(self, nodes: usize) -> u32 {
-        self.token_ms().saturating_add(self.consensus_ms(nodes))
-    }
-
-    /// By how much the two sides of a split may differ in detecting it, in milliseconds. Before the VIPs of a node that
-    /// was not fenced are taken over, this time has to pass.
-    pub fn skew_ms(self) -> u32 {
-        match self {
-            // Its token is held for a shorter time (`hold_ms`), so the two sides differ less.
-            Self::Metal => 65,
-            Self::Fast | Self::Lan => 80,
-            Self::Wan => 300,
-            Self::Custom { consensus_ms, .. } => (consensus_ms / 2).clamp(80, 300),
-        }
-    }
-
-    /// How long the first node of an idle ring holds the token, in milliseconds. The node that had it last misses it
-    /// later than the others by up to this time. Corosync's default is 150 ms with a token timeout of 850. A shorter
-    /// time costs each node half a percent of a core.
-    pub fn hold_ms(self) -> u32 {
-        let usual = (self.token_ms() / 21 * 4).saturating_sub(10);
-        usual.min(self.skew_ms() - 20)
-    }
-}
-
-/// Corosync's default consensus timeout for a token timeout, both in milliseconds (corosync.conf(5)).
-fn usual_consensus_ms(token_ms: u32) -> u32 {
-    token_ms.saturating_add(token_ms / 5)
-}
+const PING_INTERVAL_MS: u64 = 190;
 
 /// Time between two join messages of a node while a ring forms, in milliseconds. Each node sends them to all others:
 /// with Corosync's default of 50 ms, sixteen nodes send 4800 messages a second. Shorter than the consensus timeout,
 /// after which nodes that have sent none are left out.
-fn join_ms(nodes: usize, consensus_ms: u32) -> u32 {
-    if nodes > FEW_NODES { 200.min(consensus_ms / 3 * 2) } else { 50 }
+fn join_ms(timing: Timing) -> u64 {
+    if timing.nodes > FEW_NODES { 200.min(millis(timing.consensus()) / 3 * 2) } else { 50 }
 }
 
 /// Time without an answer after which knet gives a link up, in milliseconds.
 ///
 /// Links come up again at different times, which breaks a ring whose consensus timeout is shorter than that difference
 /// (docs/decisions/0016). Such a profile keeps a single link through short absences.
-fn ping_timeout_ms(profile: Profile, has_two_links: bool) -> u32 {
-    let usual = profile.token_ms() * 2;
-    if has_two_links || profile.consensus_ms(1) > PING_INTERVAL_MS { usual } else { usual.max(30_000) }
+fn ping_timeout_ms(profile: Profile, has_two_links: bool) -> u64 {
+    let timing = Timing::new(profile, FEW_NODES);
+    let usual = millis(timing.token()) * 2;
+    if has_two_links || millis(timing.consensus()) > PING_INTERVAL_MS { usual } else { usual.max(30_000) }
 }
 
 /// One node of the node list.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ConfNode {
     /// Corosync's node id: not 0, and never reused for another node.
     pub id: u32,
@@ -188,7 +85,7 @@ pub struct ConfNode {
 }
 
 /// The variable part of the file.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq)]
 pub struct CorosyncConf {
     /// Name of the cluster. It allows the same characters as a node's name.
     pub cluster_name: String,
@@ -201,17 +98,7 @@ pub struct CorosyncConf {
     /// `knet_mtu` in bytes. `None`: knet detects it.
     pub mtu: Option<u16>,
     /// The quorum device. Written only if the cluster has two nodes or more.
-    pub device: Option<ConfDevice>,
-}
-
-/// `quorum.device`, of model `net`.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct ConfDevice {
-    /// Its settings.
-    #[serde(flatten)]
-    pub qdevice: Qdevice,
-    /// Time without an answer after which its vote is lost, in milliseconds.
-    pub timeout_ms: u32,
+    pub device: Option<Qdevice>,
 }
 
 /// Why a configuration cannot be rendered.
@@ -236,10 +123,6 @@ pub enum InvalidConf {
     UnevenLinks(String),
     #[error("node {0} has an address of another family than the others on link {1}")]
     MixedFamilies(String, u8),
-    #[error("token timeout of {0} ms is out of range")]
-    Token(u32),
-    #[error("consensus timeout of {0} ms is out of range")]
-    Consensus(u32),
     #[error("MTU of {0} is too small")]
     Mtu(u16),
 }
@@ -282,17 +165,10 @@ impl CorosyncConf {
                 }
             }
         }
-        let (token, consensus) = (self.profile.token_ms(), self.profile.consensus_ms(self.nodes.len()));
-        if !(MIN_TOKEN_MS..=MAX_TIMEOUT_MS).contains(&token) {
-            return Err(InvalidConf::Token(token));
-        }
-        if !(MIN_CONSENSUS_MS..=MAX_TIMEOUT_MS).contains(&consensus) {
-            return Err(InvalidConf::Consensus(consensus));
-        }
         if let Some(device) = &self.device
-            && device.qdevice.check().is_err()
+            && device.check().is_err()
         {
-            return Err(InvalidConf::BadDevice(device.qdevice.host.clone()));
+            return Err(InvalidConf::BadDevice(device.host.clone()));
         }
         match self.mtu {
             Some(mtu) if mtu < 576 => Err(InvalidConf::Mtu(mtu)),
@@ -306,7 +182,7 @@ impl CorosyncConf {
     }
 
     /// The device, unless the node is alone: it then has quorum by itself, and must not lose it with the device.
-    fn device(&self) -> Option<&ConfDevice> {
+    fn device(&self) -> Option<&Qdevice> {
         self.device.as_ref().filter(|_| self.nodes.len() > 1)
     }
 
@@ -330,6 +206,11 @@ pub fn node_name(name: &str, local: bool, host: &str) -> String {
     if local && !host.starts_with('@') && is_node_name(host) { host.to_owned() } else { format!("@{name}") }
 }
 
+/// Whether sfha wrote this file.
+pub fn is_ours(text: &str) -> bool {
+    text.starts_with(HEADER)
+}
+
 /// Renders the file. The same input gives the same text.
 pub fn render(conf: &CorosyncConf) -> Result<String, InvalidConf> {
     conf.validate()?;
@@ -340,6 +221,7 @@ pub fn render(conf: &CorosyncConf) -> Result<String, InvalidConf> {
 }
 
 fn write_sections(out: &mut String, conf: &CorosyncConf) -> std::fmt::Result {
+    let timing = Timing { profile: conf.profile, nodes: conf.nodes.len(), has_device: conf.device.is_some() };
     writeln!(out, "totem {{")?;
     writeln!(out, "    version: 2")?;
     writeln!(out, "    cluster_name: {}", conf.cluster_name)?;
@@ -350,12 +232,11 @@ fn write_sections(out: &mut String, conf: &CorosyncConf) -> std::fmt::Result {
     let two_links = conf.nodes.iter().any(|node| node.ring1.is_some());
     writeln!(out, "    link_mode: {}", if two_links { "active" } else { "passive" })?;
     writeln!(out, "    ip_version: {}", conf.ip_version())?;
-    writeln!(out, "    token: {}", conf.profile.token_ms())?;
+    writeln!(out, "    token: {}", millis(timing.token()))?;
     writeln!(out, "    token_coefficient: 0")?;
-    let consensus = conf.profile.consensus_ms(conf.nodes.len());
-    writeln!(out, "    consensus: {consensus}")?;
-    writeln!(out, "    join: {}", join_ms(conf.nodes.len(), consensus))?;
-    writeln!(out, "    hold: {}", conf.profile.hold_ms())?;
+    writeln!(out, "    consensus: {}", millis(timing.consensus()))?;
+    writeln!(out, "    join: {}", join_ms(timing))?;
+    writeln!(out, "    hold: {}", millis(timing.token_hold()))?;
     if let Some(mtu) = conf.mtu {
         writeln!(out, "    knet_mtu: {mtu}")?;
     }
@@ -373,7 +254,7 @@ fn write_sections(out: &mut String, conf: &CorosyncConf) -> std::fmt::Result {
         writeln!(out, "    two_node: 1")?;
     }
     if let Some(device) = conf.device() {
-        write_device(out, device, conf.nodes.len())?;
+        write_device(out, device, timing)?;
     }
     writeln!(out, "}}\n\nnodelist {{")?;
     for node in &conf.nodes {
@@ -395,8 +276,7 @@ fn write_sections(out: &mut String, conf: &CorosyncConf) -> std::fmt::Result {
     writeln!(out, "}}")
 }
 
-fn write_device(out: &mut String, device: &ConfDevice, nodes: usize) -> std::fmt::Result {
-    let ConfDevice { qdevice, timeout_ms } = device;
+fn write_device(out: &mut String, qdevice: &Qdevice, timing: Timing) -> std::fmt::Result {
     let algorithm = match qdevice.algorithm {
         Algorithm::Ffsplit => "ffsplit",
         Algorithm::Lms => "lms",
@@ -408,8 +288,8 @@ fn write_device(out: &mut String, device: &ConfDevice, nodes: usize) -> std::fmt
     };
     writeln!(out, "    device {{")?;
     writeln!(out, "        model: net")?;
-    writeln!(out, "        votes: {}", qdevice.votes(nodes))?;
-    writeln!(out, "        timeout: {timeout_ms}")?;
+    writeln!(out, "        votes: {}", qdevice.votes(timing.nodes))?;
+    writeln!(out, "        timeout: {}", millis(timing.device_timeout()))?;
     writeln!(out, "        net {{")?;
     writeln!(out, "            host: {}", qdevice.host)?;
     writeln!(out, "            port: {}", qdevice.port)?;

@@ -15,7 +15,7 @@ use crate::error::internal;
 use crate::io::wireguard::PrivateKey;
 use crate::storage::backup;
 use crate::storage::config_file::{self, ConfigFile};
-use crate::storage::corosync_conf::{ConfDevice, ConfNode, CorosyncConf, Profile, node_name, render};
+use crate::storage::corosync_conf::{ConfNode, CorosyncConf, node_name, render};
 use crate::storage::files;
 use crate::storage::keyring::Keyring;
 use crate::storage::leaving::Marker;
@@ -220,24 +220,11 @@ pub fn corosync_conf(state: &ClusterState, me: NodeId, host: &str) -> Result<Str
         cluster_name: state.cluster.clone(),
         config_version: state.corosync.config_version,
         nodes: state.nodes.iter().map(node).collect(),
-        profile: profile(state),
+        profile: state.timing().profile,
         mtu: Some(MAX_PACKET),
-        device: state.corosync.qdevice.clone().map(|qdevice| ConfDevice {
-            qdevice,
-            timeout_ms: u32::try_from(state.timing().device_timeout().as_millis()).unwrap_or(u32::MAX),
-        }),
+        device: state.corosync.qdevice.clone(),
     };
     render(&conf).map_err(|error| internal("corosync.conf", &error))
-}
-
-/// The Corosync profile of a state.
-pub fn profile(state: &ClusterState) -> Profile {
-    match state.corosync.profile.as_str() {
-        "metal" => Profile::Metal,
-        "fast" => Profile::Fast,
-        "wan" => Profile::Wan,
-        _ => Profile::Lan,
-    }
 }
 
 #[cfg(test)]

@@ -3,7 +3,7 @@
 use std::time::{Duration, Instant};
 
 use nix::sys::signal::Signal;
-use sfha_daemon::storage::corosync_conf::Profile;
+use sfha_core::timing::Profile;
 
 use super::lab::{Lab, TIMEOUT};
 

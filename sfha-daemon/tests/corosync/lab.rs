@@ -12,7 +12,8 @@ use std::sync::mpsc::{self, Receiver, RecvTimeoutError};
 use std::time::{Duration, Instant};
 
 use serde_json::Value;
-use sfha_daemon::storage::corosync_conf::{ConfNode, CorosyncConf, Profile, render};
+use sfha_core::timing::Profile;
+use sfha_daemon::storage::corosync_conf::{ConfNode, CorosyncConf, render};
 use sfha_netns::{Namespace, Switch};
 
 use super::agent;
@@ -125,23 +126,22 @@ impl Lab {
 
     /// Writes the node's `corosync.conf` for these nodes.
     pub fn configure(&mut self, id: u32, version: u64, nodes: &[u32]) {
-        let text = self.conf(version, nodes);
+        let text = render(&self.conf(version, nodes)).unwrap();
         self.node(id).write_conf(&text);
     }
 
     /// The `corosync.conf` that sfha would write.
-    pub fn conf(&self, version: u64, nodes: &[u32]) -> String {
+    pub fn conf(&self, version: u64, nodes: &[u32]) -> CorosyncConf {
         let node =
             |id: &u32| ConfNode { id: *id, name: format!("n{id}"), ring0: address(*id).into(), ring1: None };
-        render(&CorosyncConf {
+        CorosyncConf {
             device: None,
             cluster_name: "test".to_owned(),
             config_version: version,
             nodes: nodes.iter().map(node).collect(),
             profile: self.profile,
             mtu: Some(1500),
-        })
-        .unwrap()
+        }
     }
 
     /// Plugs or unplugs the node's cable.

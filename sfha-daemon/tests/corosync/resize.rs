@@ -3,7 +3,8 @@
 use std::time::{Duration, Instant};
 
 use serde_json::{Value, json};
-use sfha_daemon::storage::corosync_conf::{Profile, node_name, parse, render};
+use sfha_core::timing::Profile;
+use sfha_daemon::storage::corosync_conf::{node_name, render};
 use sfha_daemon::storage::store;
 
 use super::lab::{Known, Lab, TIMEOUT};
@@ -166,7 +167,8 @@ fn a_node_removed_while_its_corosync_runs_forms_a_cluster_of_its_own() {
 #[ignore = "needs root and corosync"]
 fn an_explicit_wait_for_all_makes_members_of_one_ring_disagree_on_quorum() {
     let mut lab = Lab::new(3, Profile::Lan);
-    let text = lab.conf(1, &[1, 2]).replace("two_node: 1", "two_node: 1\n    wait_for_all: 1");
+    let text =
+        render(&lab.conf(1, &[1, 2])).unwrap().replace("two_node: 1", "two_node: 1\n    wait_for_all: 1");
     for id in [1, 2] {
         lab.node(id).write_conf(&text);
         start(&mut lab, id);
@@ -219,7 +221,7 @@ fn a_node_with_an_outdated_file_exits_and_the_others_are_not_affected() {
     // attempt to join the others fails, that is a ring of its own, and the node keeps running with its old file
     // (sfhad detects that and reloads the file). With a consensus timeout longer than links need to come up on both
     // ends (200 ms), the first attempt succeeds.
-    let mut lab = Lab::new(3, Profile::Custom { token_ms: 1000, consensus_ms: 600 });
+    let mut lab = Lab::new(3, Profile::Wan);
     for id in [1, 2] {
         lab.configure(id, 5, &[1, 2, 3]);
         start(&mut lab, id);
@@ -271,7 +273,7 @@ fn node_names_can_be_changed_by_a_reload_and_nodes_with_the_same_host_name_start
         |lab: &mut Lab| [1, 2].map(|id| lab.node(id).corosync_log().matches("A new membership").count());
     let before = rings(&mut lab);
     for id in [1, 2] {
-        let mut conf = parse(&lab.conf(2, &[1, 2])).unwrap();
+        let mut conf = lab.conf(2, &[1, 2]);
         for node in &mut conf.nodes {
             node.name = node_name(&node.name, node.id == id, &store::host_name());
         }

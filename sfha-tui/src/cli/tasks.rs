@@ -8,7 +8,7 @@ use clap::builder::BoolishValueParser;
 use clap::{ArgAction, Args, Subcommand, ValueEnum, value_parser};
 use clap_complete::Shell;
 use jiff::Timestamp;
-use sfha_core::state::PROFILES;
+use sfha_core::timing::Profile;
 use sfha_proto::carrier::Via;
 use sfha_proto::history::HistoryParams;
 
@@ -16,6 +16,10 @@ use super::DashboardArgs;
 use crate::model::fencing_setup::SetupOptions;
 use crate::model::values;
 use crate::text::t;
+
+fn profiles() -> [&'static str; Profile::ALL.len()] {
+    Profile::ALL.map(Profile::name)
+}
 
 #[derive(Subcommand)]
 pub enum Task {
@@ -114,7 +118,7 @@ pub enum Task {
     },
     Propagate,
     Profile {
-        #[arg(value_name = "metal|fast|lan|wan", value_parser = PROFILES, help = t!("arg-new-profile"))]
+        #[arg(value_name = "metal|fast|lan|wan", value_parser = profiles(), help = t!("arg-new-profile"))]
         name: String,
     },
     Doctor,
@@ -209,7 +213,7 @@ pub struct InitArgs {
     pub links: Option<Vec<String>>,
     #[arg(long, value_name = "IP", requires = "links", value_parser = values::ip, help = t!("arg-init-lan-ip"))]
     pub lan_ip: Option<String>,
-    #[arg(long, value_name = "metal|fast|lan|wan", value_parser = PROFILES, help = t!("arg-profile"))]
+    #[arg(long, value_name = "metal|fast|lan|wan", value_parser = profiles(), help = t!("arg-profile"))]
     pub profile: Option<String>,
     #[arg(long, help = t!("arg-open-firewall"))]
     pub open_firewall: bool,
@@ -263,7 +267,7 @@ pub struct BootstrapArgs {
     pub port: Option<u16>,
     #[arg(long, value_name = t!("value-node"), help = t!("arg-name"))]
     pub name: Option<String>,
-    #[arg(long, value_name = "metal|fast|lan|wan", value_parser = PROFILES, help = t!("arg-profile"))]
+    #[arg(long, value_name = "metal|fast|lan|wan", value_parser = profiles(), help = t!("arg-profile"))]
     pub profile: Option<String>,
     #[arg(long, value_name = t!("value-duration"), default_value = "5m", value_parser = values::duration,
           help = t!("arg-bootstrap-timeout"))]

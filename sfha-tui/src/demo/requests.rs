@@ -22,7 +22,7 @@ use sfha_proto::simulate::{SimulateParams, Simulation};
 use sfha_proto::{ErrorCode, Failure, SCHEMA};
 
 use super::start::{quick, timed};
-use super::world::{World, times};
+use super::world::World;
 use crate::client::link::{LinkEvent, Request};
 
 /// Fingerprint of the certificate that the made-up Proxmox shows.
@@ -231,7 +231,7 @@ impl World {
     fn simulate(&self, params: SimulateParams) -> Result<Simulation, Failure> {
         let parse = |text: String| SimEvent::read(&text, self.state()).map(|event| (text, event));
         let events = params.events.into_iter().map(parse).collect::<Result<Vec<_>, _>>()?;
-        let simulation = simulate(self.core(), self.group.now(), times(), &events, &|| true);
+        let simulation = simulate(self.core(), self.group.now(), &events, &|| true);
         simulation.ok_or_else(|| ErrorCode::TimedOut.into())
     }
 

@@ -6,11 +6,11 @@ use std::time::Duration;
 
 use jiff::{SignedDuration, Timestamp};
 use sfha_core::history::{Moment, Tracker};
-use sfha_core::simulate::{Group, Times};
+use sfha_core::simulate::Group;
 use sfha_core::{Cluster, ClusterState, Command, Event, NodeId, Settings, Time};
 use sfha_proto::history::HistoryEvent;
 use sfha_proto::mesh::PeerState;
-use sfha_proto::status::{ClusterStatus, Detection, Load, MeshSummary};
+use sfha_proto::status::{ClusterStatus, Load, MeshSummary};
 
 use super::joining::Joining;
 use super::log::changes;
@@ -28,10 +28,6 @@ const CHECK_FAILS_S: std::ops::Range<i64> = 7..12;
 const NODE_LOST_S: std::ops::Range<i64> = 20..38;
 const FAILING_CHECK: &str = "web-http";
 
-/// The timers of Corosync's profile `lan`.
-const TOKEN_MS: u32 = 850;
-const CONSENSUS_MS: u32 = 250;
-const TAKEOVER_DELAY_MS: u32 = 80;
 const WATCHDOG_MS: u64 = 15_000;
 
 const PROBE_TIMEOUT: SignedDuration = SignedDuration::from_millis(1500);
@@ -69,17 +65,12 @@ pub struct World {
     seen: Arc<ClusterStatus>,
 }
 
-/// How long Corosync takes to detect the loss of a node.
-pub fn times() -> Times {
-    Times { detection: Duration::from_millis((TOKEN_MS + CONSENSUS_MS).into()), ..Times::default() }
-}
-
 impl World {
     /// A healthy cluster.
     pub fn new(size: Size, now: Timestamp) -> Self {
         let state = state(size);
         let settings = Settings { me: HERE, program: env!("CARGO_PKG_VERSION").to_owned() };
-        let mut group = Group::off(&state, &settings, times(), Time::BEGIN);
+        let mut group = Group::off(&state, &settings, Time::BEGIN);
         for node in state.nodes.keys() {
             boot(&mut group, *node, &state, now);
         }
@@ -312,14 +303,7 @@ fn core(group: &Group) -> &Cluster {
 /// The status of the core, with the timers of failure detection.
 fn status(group: &Group) -> ClusterStatus {
     let core = core(group);
-    let detection = Detection {
-        profile: core.state().corosync.profile.clone(),
-        token_ms: TOKEN_MS,
-        consensus_ms: CONSENSUS_MS,
-        detection_ms: TOKEN_MS + CONSENSUS_MS,
-        takeover_delay_ms: TAKEOVER_DELAY_MS,
-    };
-    ClusterStatus { detection: Some(detection), ..core.status() }
+    ClusterStatus { detection: Some(core.state().timing().summary()), ..core.status() }
 }
 
 fn boot(group: &mut Group, node: NodeId, state: &ClusterState, now: Timestamp) {

@@ -10,7 +10,7 @@ use std::time::Duration;
 use anyhow::{Result, ensure};
 use sfha_core::config::resources::{Constraint, HealthCheck, Probe, Service, Vip};
 use sfha_core::ids::NodeId;
-use sfha_core::simulate::{Group, Times};
+use sfha_core::simulate::Group;
 use sfha_core::state::Node;
 use sfha_core::{ClusterState, Command, Event, GroupMessage, Settings, Time, UnitState};
 
@@ -51,7 +51,7 @@ impl Turns {
     fn new(nodes: NodeId, spread: bool) -> Self {
         let state = state(nodes, spread);
         let settings = Settings { me: 1, program: "bench".to_owned() };
-        let mut group = Group::off(&state, &settings, Times::default(), Time::from_micros(1_000_000));
+        let mut group = Group::off(&state, &settings, Time::from_micros(1_000_000));
         (1..=nodes).for_each(|id| group.boot(id, state.clone()));
         Self { nodes, group, taken: BTreeMap::new(), requests: 0 }
     }

@@ -5,6 +5,7 @@ use std::thread;
 use std::time::Duration;
 
 use anyhow::{Context, Result};
+use sfha_core::timing::{FEW_NODES, Profile, Timing};
 
 use super::{Observation, Plan, Report, lasting, progress, resting, unit_processes};
 use crate::cluster::{Cluster, MAX_WAIT};
@@ -30,7 +31,11 @@ const SETUP: &str = "\
     <operations><op id=\"web-monitor\" name=\"monitor\" interval=\"10s\"/></operations></primitive>'";
 
 /// Corosync's timeouts in the profile `lan`.
-const LAN_TIMEOUTS: &str = "  token: 850\n  token_coefficient: 0\n  consensus: 250\n";
+fn lan_timeouts() -> String {
+    let timing = Timing::new(Profile::Lan, FEW_NODES);
+    let (token, consensus) = (timing.token().as_millis(), timing.consensus().as_millis());
+    format!("  token: {token}\n  token_coefficient: 0\n  consensus: {consensus}\n")
+}
 
 fn corosync(nodes: &[Node], timeouts: &str) -> String {
     let entry = |node: &Node| {
@@ -98,7 +103,7 @@ pub(super) fn add_service(cluster: &Cluster, unit: &str) -> Result<()> {
 /// Every fault, as many times as planned.
 pub(super) fn faults(cluster: &Cluster, plan: Plan, report: &mut Report) -> Result<()> {
     let lab = cluster.lab();
-    let address = form(cluster, LAN_TIMEOUTS)?;
+    let address = form(cluster, &lan_timeouts())?;
     settle(cluster)?;
     progress(&format!("Pacemaker idle for {} s", plan.idle.as_secs()));
     let units = [(SYSTEM, "pacemaker.service"), ("pacemaker-corosync", "corosync.service")];

@@ -2,11 +2,10 @@
 
 use std::time::{Duration, Instant};
 
+use sfha_core::timing::ADDRESS_GONE;
+
 use crate::cluster::{Span, now};
 use crate::lab::Holding;
-
-/// For so long after its last renewal a kernel may keep an address.
-const LIFETIME: Duration = Duration::from_millis(1300);
 
 /// Time that a node whose processes all stood still has for stopping what runs elsewhere by now.
 const AWAKENING: Duration = Duration::from_secs(15);
@@ -83,8 +82,9 @@ impl Excuses {
         };
         let apart =
             self.apart.iter().any(|apart| (apart.since..=apart.until).contains(&taken) && between(apart));
-        let stood =
-            |still: &Still| still.node == one.node && still.since <= gone && gone <= still.since + LIFETIME;
+        let stood = |still: &Still| {
+            still.node == one.node && still.since <= gone && gone <= still.since + ADDRESS_GONE
+        };
         apart && self.still.iter().any(stood)
     }
 }

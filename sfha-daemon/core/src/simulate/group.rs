@@ -26,33 +26,14 @@ use crate::ids::{ActionId, Member, NodeId, Ring};
 use crate::state::ClusterState;
 use crate::time::Time;
 
-/// Durations.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct Times {
-    /// From the loss of a node to the new ring without it.
-    pub detection: Duration,
-    /// Delivery of a message to the group.
-    pub message: Duration,
-    /// Adding an address to an interface, or removing it.
-    pub address: Duration,
-    /// Check for other users of an address before it is added.
-    pub probe: Duration,
-    /// Writing the state to disk.
-    pub disk: Duration,
-}
-
-impl Default for Times {
-    /// Values for a LAN, with Corosync's timers of the profile `lan`.
-    fn default() -> Self {
-        Self {
-            detection: Duration::from_millis(1100),
-            message: Duration::from_millis(1),
-            address: Duration::from_millis(10),
-            probe: Duration::from_millis(300),
-            disk: Duration::from_millis(5),
-        }
-    }
-}
+/// Delivery of a message to the group, on a LAN.
+const MESSAGE_TIME: Duration = Duration::from_millis(1);
+/// Adding an address to an interface, or removing it.
+const ADDRESS_TIME: Duration = Duration::from_millis(10);
+/// Check for other users of an address before it is added.
+const PROBE_TIME: Duration = Duration::from_millis(300);
+/// Writing the state to disk.
+const DISK_TIME: Duration = Duration::from_millis(5);
 
 /// State of a resource on a node.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -128,7 +109,8 @@ impl Machine {
 
 #[derive(Debug)]
 pub struct Group {
-    times: Times,
+    /// From the loss of a node to the new ring without it.
+    detection: Duration,
     settings: Settings,
     now: Time,
     count: u64,
@@ -164,9 +146,9 @@ pub struct Group {
 impl Group {
     /// A group of the nodes in `state`, all switched off.
     #[must_use]
-    pub fn off(state: &ClusterState, settings: &Settings, times: Times, now: Time) -> Self {
+    pub fn off(state: &ClusterState, settings: &Settings, now: Time) -> Self {
         Self {
-            times,
+            detection: state.timing().detection(),
             settings: settings.clone(),
             now,
             count: 0,
@@ -280,7 +262,7 @@ impl Group {
         // A node that is still in its ring only joins the group.
         self.report_quorum(node);
         self.report_members(node, &[]);
-        self.after(self.times.message, Scheduled::FormRings);
+        self.after(MESSAGE_TIME, Scheduled::FormRings);
     }
 
     pub fn cut_power(&mut self, node: NodeId) {
@@ -290,7 +272,7 @@ impl Group {
             machine.ring = (Ring { node, seq: 0 }, BTreeSet::new());
             machine.active.clear();
         }
-        self.after(self.times.detection, Scheduled::FormRings);
+        self.after(self.detection, Scheduled::FormRings);
     }
 
     /// Kills a daemon without a restart. Its node keeps running and releases the daemon's resources.
@@ -303,7 +285,7 @@ impl Group {
         for name in machine.active.clone() {
             let services = state.as_ref().map(|state| &state.services);
             let service = services.and_then(|services| services.get(&name));
-            let takes = service.map_or(self.times.address, |service| ms(service.stop_timeout_ms));
+            let takes = service.map_or(ADDRESS_TIME, |service| ms(service.stop_timeout_ms));
             self.after(takes, Scheduled::Leftovers(node, name));
         }
         self.report_members(node, &[(gone, LeaveReason::ProcessDown)]);
@@ -318,7 +300,7 @@ impl Group {
         for (id, machine) in &mut self.machines {
             machine.side = sides.get(id).copied().unwrap_or_default();
         }
-        self.after(self.times.detection, Scheduled::FormRings);
+        self.after(self.detection, Scheduled::FormRings);
     }
 
     /// Takes quorum from all nodes, or restores the normal rules.

@@ -49,7 +49,7 @@ fn state(nodes: NodeId) -> ClusterState {
 /// The core of node 1, and the time, after the given nodes have started and settled.
 fn seen(all: NodeId, running: &[NodeId]) -> (Cluster, Time) {
     let state = state(all);
-    let mut group = Group::off(&state, &settings(), Times::default(), Time::BEGIN + Duration::from_secs(1));
+    let mut group = Group::off(&state, &settings(), Time::BEGIN + Duration::from_secs(1));
     running.iter().for_each(|id| group.boot(*id, state.clone()));
     assert!(settle(&mut group, &|| true).unwrap());
     (group.core(1).unwrap().clone(), group.now())
@@ -59,7 +59,7 @@ fn seen_with_fencing(all: NodeId) -> (Cluster, Time) {
     let mut state = state(all);
     let levels = vec![Level::Proxmox];
     state.stonith = FencingSettings { enabled: true, levels, ..FencingSettings::off() };
-    let mut group = Group::off(&state, &settings(), Times::default(), Time::BEGIN + Duration::from_secs(1));
+    let mut group = Group::off(&state, &settings(), Time::BEGIN + Duration::from_secs(1));
     (1..=all).for_each(|id| group.boot(id, state.clone()));
     assert!(settle(&mut group, &|| true).unwrap());
     (group.core(1).unwrap().clone(), group.now())
@@ -68,7 +68,7 @@ fn seen_with_fencing(all: NodeId) -> (Cluster, Time) {
 fn predict(seen: &(Cluster, Time), events: &[&str]) -> Simulation {
     let event = |text: &&str| ((*text).to_owned(), SimEvent::read(text, seen.0.state()).unwrap());
     let events: Vec<_> = events.iter().map(event).collect();
-    simulate(&seen.0, seen.1, Times::default(), &events, &|| true).unwrap()
+    simulate(&seen.0, seen.1, &events, &|| true).unwrap()
 }
 
 fn of<'a>(step: &'a Step, name: &str) -> &'a Change {
@@ -82,7 +82,7 @@ fn ends(change: &Change) -> (Option<&str>, Option<&str>) {
 /// Three nodes that have settled after these events.
 fn seen_after(events: Vec<(NodeId, Event)>) -> (Cluster, Time) {
     let state = state(3);
-    let mut group = Group::off(&state, &settings(), Times::default(), Time::BEGIN + Duration::from_secs(1));
+    let mut group = Group::off(&state, &settings(), Time::BEGIN + Duration::from_secs(1));
     (1..=3).for_each(|id| group.boot(id, state.clone()));
     assert!(settle(&mut group, &|| true).unwrap());
     events.into_iter().for_each(|(id, event)| group.push(id, event));
@@ -318,7 +318,7 @@ fn takeover_follows_the_confirmation_that_a_lost_node_is_off() {
     // No driver can fence it.
     let mut state = seen.0.state().clone();
     state.stonith.levels = Vec::new();
-    let mut group = Group::off(&state, &settings(), Times::default(), Time::BEGIN + Duration::from_secs(1));
+    let mut group = Group::off(&state, &settings(), Time::BEGIN + Duration::from_secs(1));
     (1..=3).for_each(|id| group.boot(id, state.clone()));
     assert!(settle(&mut group, &|| true).unwrap());
     seen = (group.core(1).unwrap().clone(), group.now());
@@ -331,7 +331,7 @@ fn takeover_follows_the_confirmation_that_a_lost_node_is_off() {
 #[test]
 fn a_confirmation_is_predicted_while_the_fencing_is_in_progress() {
     let seen = seen_with_fencing(3);
-    let mut group = Group::seen_by(&seen.0, Times::default(), seen.1);
+    let mut group = Group::seen_by(&seen.0, seen.1);
     group.cut_power(2);
     group.run_until(seen.1 + Duration::from_secs(15));
     let core = group.core(1).unwrap().clone();
@@ -346,7 +346,7 @@ fn a_confirmation_is_predicted_while_the_fencing_is_in_progress() {
 #[test]
 fn the_prediction_matches_what_happens() {
     let state = state(4);
-    let mut group = Group::off(&state, &settings(), Times::default(), Time::BEGIN + Duration::from_secs(1));
+    let mut group = Group::off(&state, &settings(), Time::BEGIN + Duration::from_secs(1));
     (1..=4).for_each(|id| group.boot(id, state.clone()));
     assert!(settle(&mut group, &|| true).unwrap());
     for lost in 1..=4 {
@@ -403,7 +403,7 @@ fn a_simulation_ends_when_its_time_is_over() {
     for turns in [0_u32, 10] {
         let left = std::cell::Cell::new(turns);
         let has_time = || left.replace(left.get().saturating_sub(1)) > 0;
-        assert_eq!(simulate(&seen.0, seen.1, Times::default(), &events, &has_time), None);
+        assert_eq!(simulate(&seen.0, seen.1, &events, &has_time), None);
     }
 }
 

@@ -16,7 +16,8 @@ use crate::state::fencing_command::FencingCommand;
 use crate::state::in_sync::CopyCommand;
 use crate::state::last_run::LastRun;
 use crate::state::secrets::SecretCommand;
-use crate::state::{ClusterState, MAX_VIPS, Node, PROFILES};
+use crate::state::{ClusterState, MAX_VIPS, Node};
+use crate::timing::Profile;
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case", tag = "do")]
@@ -329,7 +330,7 @@ impl ClusterState {
     }
 
     fn set_profile(&mut self, profile: &String) -> Result<(), Failure> {
-        if !PROFILES.contains(&profile.as_str()) {
+        if Profile::named(profile).is_none() {
             return Err(invalid("profile", profile, "profile"));
         }
         // corosync-qdevice(8) keeps the timeouts that it started with.

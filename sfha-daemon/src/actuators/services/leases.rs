@@ -8,6 +8,7 @@ use std::time::Duration;
 
 use sfha_core::Event;
 use sfha_core::config::resources::Service;
+use sfha_core::timing::MAX_RENEWAL_DELAY;
 use sfha_guard::table::{Leased, Table};
 use tokio::sync::mpsc;
 use tracing::{info, warn};
@@ -16,10 +17,6 @@ use crate::clock::since_boot;
 use crate::error::describe;
 use crate::io::systemd::{GUARD, Systemd};
 use crate::lock::lock;
-
-/// A renewal that is later than this renews nothing: the machine may have stood still, and the node may have lost quorum
-/// since without having noticed it.
-pub const MAX_RENEWAL_DELAY: Duration = Duration::from_millis(100);
 
 /// How much longer leases are on the only node of a cluster, whose services may outlast any pause of the daemon.
 const SINGLE_NODE_EXTENSION: Duration = Duration::from_secs(24 * 3600);

@@ -4,13 +4,13 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
 
+use sfha_core::timing::{MAX_RENEWAL_DELAY, RENEWAL_INTERVAL};
 use sfha_guard::table::Table;
 use tokio::task::JoinSet;
 use tracing::{info, warn};
 
-use super::leases::MAX_RENEWAL_DELAY;
 use super::{Kept, stop};
-use crate::clock::{SHORT_TICK, since_boot};
+use crate::clock::since_boot;
 use crate::io::corosync::QuorumQuery;
 use crate::io::systemd::Systemd;
 use crate::storage::paths::Paths;
@@ -68,7 +68,9 @@ impl Renewal {
                 if quorum.is_quorate() && due.elapsed() <= MAX_RENEWAL_DELAY {
                     table.renew(now, Duration::ZERO);
                 }
-                std::thread::sleep(SHORT_TICK.saturating_sub(due.elapsed()).max(Duration::from_millis(1)));
+                std::thread::sleep(
+                    RENEWAL_INTERVAL.saturating_sub(due.elapsed()).max(Duration::from_millis(1)),
+                );
             }
         };
         if let Err(error) = std::thread::Builder::new().name("leases".to_owned()).spawn(renew) {

@@ -11,9 +11,9 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::mpsc::{self, RecvTimeoutError};
 use std::time::Duration;
 
+use sfha_core::timing::RENEWAL_INTERVAL;
 use tracing::info;
 
-use super::RENEWAL_INTERVAL;
 use crate::clock::since_boot;
 use crate::io::mute::{Deadline, Mute};
 use crate::io::netlink::interface_index;

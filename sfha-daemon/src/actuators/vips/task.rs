@@ -11,6 +11,7 @@ use std::time::Duration;
 use ipnet::IpNet;
 use sfha_core::config::resources::Vip;
 use sfha_core::config::route::Route;
+use sfha_core::timing::ADDRESS_LIFETIME;
 use sfha_core::{ActionId, Event};
 use sfha_proto::carrier::Via;
 use sfha_proto::status::ResourceProblem;
@@ -19,12 +20,12 @@ use tokio::time::{Instant, sleep};
 use tokio_util::task::AbortOnDropHandle;
 use tracing::{debug, info, warn};
 
+use super::VipRequest;
 use super::conflicts::{Conflicts, Heard};
 use super::gateways::{self, Gateways};
 use super::lease::Lease;
 use super::query::{Answers, Ethernet};
 use super::silencer::Silencer;
-use super::{LEASE_S, VipRequest};
 use crate::clock::since_boot;
 use crate::error::describe;
 use crate::io::announce::Speaker;
@@ -215,8 +216,9 @@ impl Task {
         let netlink = self.netlink.clone();
         let dump = self.dump(age).await?;
         let renewed = since_boot();
+        let seconds = u32::try_from(ADDRESS_LIFETIME.as_secs()).unwrap_or(1);
         let put =
-            match netlink.vip_put(dump, &vip.interface, vip.address, vip.label.as_deref(), LEASE_S).await {
+            match netlink.vip_put(dump, &vip.interface, vip.address, vip.label.as_deref(), seconds).await {
                 // The provider decides who gets the traffic, so any node may have the address. Many images add it.
                 Err(NetlinkError::AddressTaken { .. }) if vip.via.has_provider() => None,
                 put => Some(put?),

@@ -4,6 +4,7 @@ use std::time::Duration;
 use sfha_core::ActionId;
 use sfha_core::agreement::impairments::Impairment;
 use sfha_core::config::resources::{Gateway, Vip};
+use sfha_core::timing::{ADDRESS_LIFETIME, RENEWAL_INTERVAL};
 use sfha_proto::carrier::Via;
 use tokio::sync::mpsc;
 use tokio::time::{sleep, timeout};
@@ -16,7 +17,7 @@ use crate::io::netlink::testing::addresses;
 use sfha_netns::{Namespace, in_namespace, ip, veth};
 
 /// Longer than a lease lasts.
-const LONGER_THAN_LEASE: Duration = Duration::from_millis(LEASE_S as u64 * 1000 + 50);
+const LONGER_THAN_LEASE: Duration = ADDRESS_LIFETIME.saturating_add(Duration::from_millis(50));
 
 const NOT_ASKED: Ask = Ask { probe: false, lost: None };
 

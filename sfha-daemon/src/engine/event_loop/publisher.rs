@@ -44,7 +44,6 @@ pub(super) struct Publisher {
     is_holder: watch::Sender<bool>,
     alerts: watch::Receiver<Vec<FencingAlert>>,
     pub device: watch::Receiver<DeviceSeen>,
-    decorate: fn(ClusterStatus, &ClusterState) -> ClusterStatus,
     pub history: Observer,
     /// The core has handled an event since the state was published.
     pub state_pending: bool,
@@ -56,11 +55,14 @@ pub(super) struct Publisher {
     began: i64,
 }
 
+fn status_of(core: &Cluster) -> ClusterStatus {
+    ClusterStatus { detection: Some(core.state().timing().summary()), ..core.status() }
+}
+
 impl Publisher {
     pub fn new(
         core: &Cluster,
         messages: mpsc::Sender<LoopMessage>,
-        decorate: fn(ClusterStatus, &ClusterState) -> ClusterStatus,
         alerts: watch::Receiver<Vec<FencingAlert>>,
         device: watch::Receiver<DeviceSeen>,
         history: Observer,
@@ -68,14 +70,13 @@ impl Publisher {
         let publisher = Self {
             state: watch::Sender::new(Arc::clone(core.shared_state())),
             holders: watch::Sender::new(None),
-            status: watch::Sender::new(Arc::new(decorate(core.status(), core.state()))),
+            status: watch::Sender::new(Arc::new(status_of(core))),
             coordinator: watch::Sender::new(false),
             fencing: watch::Sender::new((Instant::now(), FencingSummary::default())),
             out_of_ring: watch::Sender::new(false),
             is_holder: watch::Sender::new(false),
             alerts,
             device,
-            decorate,
             history,
             began: 0,
             state_pending: false,
@@ -120,7 +121,7 @@ impl Publisher {
     pub fn publish_status(&mut self, core: &Cluster, watchdog: &OwnWatchdog, now: Time) {
         (self.status_pending, self.next_status) = (false, Instant::now() + STATUS_INTERVAL);
         self.publish_state(core);
-        let mut status = (self.decorate)(core.status(), core.state());
+        let mut status = status_of(core);
         core.add_waits(&mut status, self.core_began(now));
         if core.state().stonith.enabled {
             self.publish_fencing(&mut status, core, watchdog, now);

@@ -3,12 +3,10 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::{IpAddr, SocketAddr};
 use std::sync::{Arc, Mutex};
-use std::time::Duration;
 
-use sfha_core::{Cluster, ClusterState, Event, Settings};
+use sfha_core::{Cluster, Event, Settings};
 use sfha_proto::fencing::FencingAlert;
 use sfha_proto::message::Step;
-use sfha_proto::status::{ClusterStatus, Detection};
 use sfha_proto::{ErrorCode, Failure};
 use tokio::sync::{mpsc, watch};
 use tokio::task::JoinSet;
@@ -35,7 +33,6 @@ use crate::clock::unix_now;
 use crate::engine::event_loop::{Actuators, CoreHandle, DeviceSeen, EventLoop, Parts};
 use crate::engine::history::{Follower, History};
 use crate::engine::recorder::Recorder;
-use crate::engine::takeover;
 use crate::error::{describe, internal};
 use crate::io::corosync::{Corosync, CorosyncEvent, Links};
 use crate::io::netlink::{NetEvent, Netlink};
@@ -174,7 +171,7 @@ fn corosync_failed(error: &dyn std::error::Error) -> Failure {
 
 fn join_group(node: &Node) -> Result<(Arc<Corosync>, mpsc::UnboundedReceiver<CorosyncEvent>), Failure> {
     let (corosync, events) = Corosync::start(GROUP).map_err(|error| corosync_failed(&error))?;
-    corosync.set_answer_deadline(takeover::answer_deadline(store::profile(&node.state)));
+    corosync.set_answer_deadline(node.state.timing().answer_deadline());
     Ok((Arc::new(corosync), events))
 }
 
@@ -245,7 +242,6 @@ impl Engine {
             device,
             units,
             standby_units,
-            decorate: add_detection,
             history: observer,
         };
         let (ready, provided_units) = watch::channel(BTreeMap::new());
@@ -288,19 +284,6 @@ fn start_recorder(node: &Node, settings: &Settings) -> Option<Recorder> {
     }
     let started = Recorder::start(&node.paths.recordings(), settings, &node.state);
     started.inspect_err(|error| warn!(%error, "cannot start the recording")).ok()
-}
-
-/// Adds the timing of failure detection to a status.
-fn add_detection(mut status: ClusterStatus, state: &ClusterState) -> ClusterStatus {
-    let (profile, nodes) = (store::profile(state), state.nodes.len());
-    status.detection = Some(Detection {
-        profile: state.corosync.profile.clone(),
-        token_ms: profile.token_ms(),
-        consensus_ms: profile.consensus_ms(nodes),
-        detection_ms: profile.detection_ms(nodes),
-        takeover_delay_ms: u32::try_from(takeover::delay(profile).as_millis()).unwrap_or(u32::MAX),
-    });
-    status
 }
 
 /// Starts the mesh and the change of keys.

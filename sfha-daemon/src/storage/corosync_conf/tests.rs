@@ -24,10 +24,8 @@ fn conf(ids: &[u32]) -> CorosyncConf {
 fn a_device_replaces_the_two_node_rule_and_is_left_out_for_a_single_node() {
     let qdevice =
         Qdevice { host: "q.example".to_owned(), port: 5403, algorithm: Algorithm::Lms, tls: Tls::On };
-    let with = |ids: &[u32], qdevice: &Qdevice| {
-        let device = Some(ConfDevice { qdevice: qdevice.clone(), timeout_ms: 2000 });
-        render(&CorosyncConf { device, ..conf(ids) })
-    };
+    let with =
+        |ids: &[u32], qdevice: &Qdevice| render(&CorosyncConf { device: Some(qdevice.clone()), ..conf(ids) });
     let text = with(&[1, 2, 3], &qdevice).unwrap();
     let device = "    device {\n        model: net\n        votes: 2\n        timeout: 2000\n        net {\n            \
                   host: q.example\n            port: 5403\n            algorithm: lms\n            tls: on\n        }\n    }\n";
@@ -122,24 +120,9 @@ fn two_node_is_set_with_exactly_two_nodes_and_wait_for_all_is_never_written() {
 }
 
 #[test]
-fn a_file_of_another_program_is_parsed_but_is_not_ours() {
-    let text = "totem {\n version: 2\n token: 5000\n config_version: 3\n}\n# by hand\nnodelist {\n node {\n nodeid: 4\n ring0_addr: fd00::4\n }\n}\n";
-    let parsed = parse(text).unwrap();
-    assert!(!is_ours(text));
-    assert_eq!(parsed.config_version, 3);
-    assert_eq!(parsed.profile, Profile::Custom { token_ms: 5000, consensus_ms: 6000 });
-    assert_eq!(parsed.nodes[0].ring0, IpAddr::from(Ipv6Addr::new(0xfd00, 0, 0, 0, 0, 0, 0, 4)));
-}
-
-#[test]
-fn a_damaged_file_is_refused_with_its_line_number() {
-    assert_eq!(parse("totem {\n nonsense\n}\n"), Err(ParseError::Syntax { line: 2 }));
-    assert_eq!(parse("}\n"), Err(ParseError::Syntax { line: 1 }));
-    assert_eq!(parse("totem {\n"), Err(ParseError::Unclosed));
-    let key = "config_version".to_owned();
-    assert_eq!(parse("totem {\n config_version: x\n}\n"), Err(ParseError::BadValue { line: 2, key }));
-    let text = "nodelist {\n node {\n ring0_addr: 10.0.0.1\n }\n}\n";
-    assert_eq!(parse(text), Err(ParseError::Missing { line: 4, key: "nodeid" }));
+fn only_a_rendered_file_is_ours() {
+    assert!(is_ours(&render(&conf(&[1])).unwrap()));
+    assert!(!is_ours("totem {\n version: 2\n}\n"));
 }
 
 #[test]
@@ -170,12 +153,6 @@ fn values_that_corosync_would_refuse_are_refused() {
         refused(|c| c.nodes[0].ring0 = Ipv4Addr::UNSPECIFIED.into()),
         InvalidConf::BadAddress(Ipv4Addr::UNSPECIFIED.into())
     );
-    let low = |token_ms, consensus_ms| Profile::Custom { token_ms, consensus_ms };
-    let mut short = conf(&[1]);
-    short.profile = low(199, 100);
-    assert_eq!(render(&short), Err(InvalidConf::Token(199)));
-    short.profile = low(300, 59);
-    assert_eq!(render(&short), Err(InvalidConf::Consensus(59)));
     assert_eq!(refused(|c| c.mtu = Some(500)), InvalidConf::Mtu(500));
 }
 
@@ -203,59 +180,28 @@ fn both_links_carry_all_traffic() {
     assert_eq!(text.matches("knet_ping_timeout: 1700\n").count(), 2, "{text}");
 }
 
+/// Nodes with older versions write these values, and Corosync needs the same on all nodes.
 #[test]
-fn detection_takes_longer_with_many_nodes() {
-    let profiles = [Profile::Metal, Profile::Fast, Profile::Lan, Profile::Wan];
-    let all = |nodes| profiles.map(|profile| profile.detection_ms(nodes));
-    assert_eq!(all(8), [260, 400, 1100, 3600]);
-    assert_eq!(all(9), [440, 660, 2050, 6600]);
-    let ids: Vec<u32> = (1..=9).collect();
-    assert!(render(&conf(&ids[..8])).unwrap().contains("consensus: 250\n    join: 50\n"));
-    assert!(render(&conf(&ids)).unwrap().contains("consensus: 1200\n    join: 200\n"));
-    // The shortest custom consensus timeout still leaves time for join messages.
-    let profile = Profile::Custom { token_ms: 1000, consensus_ms: MIN_CONSENSUS_MS };
-    let own = CorosyncConf { profile, ..conf(&ids) };
-    assert!(render(&own).unwrap().contains("consensus: 60\n    join: 40\n"));
-}
-
-fn name() -> impl Strategy<Value = String> {
-    "[A-Za-z0-9._-]{1,63}"
-}
-
-prop_compose! {
-    fn valid_conf()(
-        cluster_name in name(),
-        config_version in 1u64..,
-        nodes in proptest::collection::btree_map(1u32.., (name(), any::<u8>()), 1..16),
-        second_link in any::<bool>(),
-        profile in prop_oneof![
-            Just(Profile::Metal), Just(Profile::Fast), Just(Profile::Lan), Just(Profile::Wan),
-            (MIN_TOKEN_MS..MAX_TIMEOUT_MS, MIN_CONSENSUS_MS..MAX_TIMEOUT_MS)
-                .prop_map(|(token, consensus)| Profile::from_timeouts(token, consensus, 1)),
-        ],
-        mtu in proptest::option::of(576u16..),
-    ) -> CorosyncConf {
-        let nodes = nodes.into_iter().enumerate().map(|(index, (id, (name, third)))| {
-            let low = u8::try_from(index).unwrap_or(0) + 1;
-            ConfNode {
-                id,
-                name: format!("{low}{}", &name[..name.len().min(60)]),
-                ring0: Ipv4Addr::new(10, 77, third, low).into(),
-                ring1: second_link.then(|| Ipv6Addr::new(0xfd00, 0, 0, 0, 0, 0, third.into(), low.into()).into()),
-            }
-        });
-        CorosyncConf { cluster_name, config_version, nodes: nodes.collect(), profile, mtu, device: None }
+fn each_profile_writes_its_released_timeouts() {
+    for (profile, nodes, [token, consensus, join, hold]) in [
+        (Profile::Metal, 8, [200, 60, 50, 26]),
+        (Profile::Metal, 9, [200, 240, 160, 26]),
+        (Profile::Fast, 8, [300, 100, 50, 46]),
+        (Profile::Fast, 9, [300, 360, 200, 46]),
+        (Profile::Lan, 8, [850, 250, 50, 60]),
+        (Profile::Lan, 9, [850, 1200, 200, 60]),
+        (Profile::Wan, 8, [3000, 600, 50, 280]),
+        (Profile::Wan, 9, [3000, 3600, 200, 280]),
+    ] {
+        let ids: Vec<u32> = (1..=nodes).collect();
+        let text = render(&CorosyncConf { profile, ..conf(&ids) }).unwrap();
+        for (key, value) in [("token", token), ("consensus", consensus), ("join", join), ("hold", hold)] {
+            assert!(text.contains(&format!(" {key}: {value}\n")), "{key} is not {value}: {text}");
+        }
     }
 }
 
 proptest! {
-    #[test]
-    fn a_rendered_file_is_parsed_back(conf in valid_conf()) {
-        let text = render(&conf).unwrap();
-        prop_assert!(is_ours(&text));
-        prop_assert_eq!(parse(&text).unwrap(), conf);
-    }
-
     /// Any name is either refused or leaves the lines of the file as they are.
     #[test]
     fn no_name_can_add_a_line(cluster in any::<String>(), name in "[ -~\\n\\r\\t]{0,70}") {
@@ -265,13 +211,7 @@ proptest! {
         if let Ok(text) = render(&attacked) {
             let harmless = render(&conf(&[1, 2])).unwrap();
             prop_assert_eq!(text.lines().count(), harmless.lines().count());
-            prop_assert_eq!(parse(&text).unwrap(), attacked);
         }
-    }
-
-    #[test]
-    fn reading_never_panics(text in "[a-z_:{}# 0-9\\n]{0,200}") {
-        let _ = parse(&text);
     }
 }
 

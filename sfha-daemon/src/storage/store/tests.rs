@@ -203,9 +203,11 @@ fn machines_with_the_same_host_name_find_themselves_in_their_own_file() {
     let mut state = ClusterState::new("prod", "lan", None, node(1));
     state.nodes.insert(2, node(2));
     let names = |me| {
-        let conf =
-            crate::storage::corosync_conf::parse(&corosync_conf(&state, me, "debian").unwrap()).unwrap();
-        conf.nodes.into_iter().map(|node| node.name).collect::<Vec<_>>()
+        let text = corosync_conf(&state, me, "debian").unwrap();
+        text.lines()
+            .filter_map(|line| line.trim().strip_prefix("name: "))
+            .map(str::to_owned)
+            .collect::<Vec<_>>()
     };
     assert_eq!(names(1), ["debian", "@node2"]);
     assert_eq!(names(2), ["@debian", "debian"]);

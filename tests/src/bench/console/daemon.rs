@@ -7,6 +7,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use anyhow::Result;
 use serde_json::{Value, json};
+use sfha_core::timing::{Profile, Timing};
 
 /// The size of the cluster.
 #[derive(Debug, Clone, Copy)]
@@ -103,8 +104,7 @@ impl Shared {
             "quorum": {"quorate": true, "votes": nodes, "expected": nodes, "needed": nodes / 2 + 1},
             "leader": name(0), "phase": "operational",
             "state": {"epoch": 4, "version": 17, "hash": "5d41402abc4b2a76"},
-            "detection": {"profile": "lan", "token_ms": 850, "consensus_ms": 250, "detection_ms": 1100,
-                          "takeover_delay_ms": 300},
+            "detection": Timing::new(Profile::Lan, nodes as usize).summary(),
             "mesh": {"enabled": true, "peers": nodes - 1, "connected": nodes - 1},
             "fencing": {"enabled": false, "provider": null, "pending": []},
             "health": [],

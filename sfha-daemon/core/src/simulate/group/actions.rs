@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use sfha_proto::carrier::Routed;
 
-use super::{Group, ResourceState, Scheduled, Times, ms};
+use super::{ADDRESS_TIME, DISK_TIME, Group, MESSAGE_TIME, PROBE_TIME, ResourceState, Scheduled, ms};
 use crate::action::Action;
 use crate::carrier::Answer;
 use crate::event::Event;
@@ -14,26 +14,25 @@ use crate::probing::silence::Lost;
 impl Group {
     pub(super) fn act(&mut self, node: NodeId, action: Action) {
         let Some(member) = self.member(node) else { return };
-        let Times { message, address, probe: asking, disk, .. } = self.times;
         match action {
-            Action::Multicast(said) => self.after(message, Scheduled::Ordered(member, Box::new(said))),
-            Action::Persist { id, .. } => self.after(disk, Scheduled::Ended(member, id, None, Ok(()))),
+            Action::Multicast(said) => self.after(MESSAGE_TIME, Scheduled::Ordered(member, Box::new(said))),
+            Action::Persist { id, .. } => self.after(DISK_TIME, Scheduled::Ended(member, id, None, Ok(()))),
             Action::Expect { name, lost, .. } => {
                 self.expected.extend(lost.map(|_| ((node, name), self.now)));
             }
             Action::Acquire { id, name, probe, lost, .. } => {
                 if let Some(problem) = self.refused.get(&(node, name.clone())).map(ToString::to_string) {
-                    return self.after(address, Scheduled::Ended(member, id, None, Err(problem)));
+                    return self.after(ADDRESS_TIME, Scheduled::Ended(member, id, None, Err(problem)));
                 }
                 let expected = self.expected.remove(&(node, name.clone())).unwrap_or(self.now);
                 let asked = |lost: Lost| lost.free_at(Some(expected)).since(self.now);
-                let takes = address
+                let takes = ADDRESS_TIME
                     + lost.map_or(Duration::ZERO, asked)
-                    + if probe { asking } else { Duration::ZERO };
+                    + if probe { PROBE_TIME } else { Duration::ZERO };
                 self.schedule_end(member, id, name, ResourceState::Starting, takes);
             }
             Action::Release { id, name, .. } => {
-                self.schedule_end(member, id, name, ResourceState::Stopping, address);
+                self.schedule_end(member, id, name, ResourceState::Stopping, ADDRESS_TIME);
             }
             Action::Copy { id, name, step, .. } => {
                 let answer = self.core(node).and_then(|core| core.assumed_answer(&name, step));
@@ -84,9 +83,9 @@ impl Group {
             Action::Fence { id, node, call, deadline_ms, .. } => {
                 self.after(ms(deadline_ms), Scheduled::Fenced(member, id, node, call));
             }
-            Action::ReloadCorosync { id } => self.after(disk, Scheduled::Reloaded(member, id)),
+            Action::ReloadCorosync { id } => self.after(DISK_TIME, Scheduled::Reloaded(member, id)),
             Action::Record(_) => {}
-            Action::Leave => self.after(message, Scheduled::Left(member)),
+            Action::Leave => self.after(MESSAGE_TIME, Scheduled::Left(member)),
         }
     }
 

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use super::{Group, Scheduled};
+use super::{Group, MESSAGE_TIME, Scheduled};
 use crate::cluster::may_stop_first;
 use crate::event::Event;
 use crate::fencing::{Power, PowerCall, RunId};
@@ -21,7 +21,7 @@ impl Group {
         }
         let others = machine.ring.1.len().saturating_sub(1);
         let left = self.counted.iter().filter(|id| **id != node).count();
-        let wait = if may_stop_first(left, others) { self.times.message } else { COROSYNC_STOP_DELAY };
+        let wait = if may_stop_first(left, others) { MESSAGE_TIME } else { COROSYNC_STOP_DELAY };
         self.after(wait, Scheduled::CorosyncStops(node));
     }
 

@@ -63,7 +63,7 @@ fn varied(priorities: &[u32], wishes: &[Vec<NodeId>]) -> (Cluster, Time) {
         let address = format!("10.1.0.{host}/24").parse().unwrap();
         state.vips.insert((*name).to_owned(), Vip { prefer, ..Vip::new(address) });
     }
-    let mut group = Group::off(&state, &settings(), Times::default(), Time::BEGIN + Duration::from_secs(1));
+    let mut group = Group::off(&state, &settings(), Time::BEGIN + Duration::from_secs(1));
     (1..=4).for_each(|id| group.boot(id, state.clone()));
     assert!(settle(&mut group, &|| true).unwrap());
     (group.core(1).unwrap().clone(), group.now())
