@@ -9,9 +9,6 @@ pub mod qdevice;
 pub mod replicas;
 pub mod resources;
 pub mod route;
+mod service_kind;
 
-/// Whether a service can run while its unit does not, so that every node has to look for it.
-#[must_use]
-pub fn is_probed(unit: &str) -> bool {
-    ocf::agent_of(unit).is_some() || compose::folder_of(unit).is_some()
-}
+pub use service_kind::{ServiceKind, is_probed};

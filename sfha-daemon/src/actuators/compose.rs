@@ -13,7 +13,8 @@ use std::io::{self, ErrorKind};
 use std::path::PathBuf;
 use std::time::Duration;
 
-use sfha_core::config::compose::{folder_of, slice_of};
+use sfha_core::config::ServiceKind;
+use sfha_core::config::compose::Location;
 use sfha_core::refusal::invalid;
 use sfha_proto::{ErrorCode, Failure};
 use tokio::time::Instant;
@@ -52,7 +53,13 @@ impl Project {
     /// `None` for any other unit.
     #[must_use]
     pub fn of(unit: &str) -> Option<Self> {
-        Some(Self { folder: folder_of(unit)?, slice: slice_of(unit)? })
+        ServiceKind::of(unit).project().map(Self::at)
+    }
+
+    /// The project at a location.
+    #[must_use]
+    pub fn at(Location { folder, slice }: Location) -> Self {
+        Self { folder, slice }
     }
 
     /// Whether it can be added on this node. Returns what it writes to that stays on one node.

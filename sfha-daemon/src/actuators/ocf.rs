@@ -19,8 +19,8 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use sfha_core::config::ocf;
 use sfha_core::config::resources::{MAX_SERVICE_TIMEOUT_MS, Service};
+use sfha_core::config::{ServiceKind, ocf};
 use sfha_proto::Failure;
 use sfha_proto::status::CheckError;
 use tokio::sync::{Mutex, watch};
@@ -69,7 +69,8 @@ pub async fn provide_all(
 ) {
     loop {
         let units = wanted.borrow_and_update().clone();
-        let agents: BTreeSet<&str> = units.values().filter_map(|unit| ocf::agent_of(unit)).collect();
+        let agents: BTreeSet<&str> =
+            units.values().filter_map(|unit| ServiceKind::of(unit).agent()).collect();
         for agent in &agents {
             provide(&systemd, &folder, agent).await;
         }
@@ -170,11 +171,11 @@ fn templates(agent: &str, program: &Path, folder: &Path) -> [(String, String); 4
 }
 
 fn probe_unit(unit: &str) -> String {
-    unit.replacen("ocf:", "ocf-probe:", 1)
+    unit.replacen(ocf::PREFIX, "ocf-probe:", 1)
 }
 
 fn stop_unit(unit: &str) -> String {
-    unit.replacen("ocf:", "ocf-stop:", 1)
+    unit.replacen(ocf::PREFIX, "ocf-stop:", 1)
 }
 
 /// Writes the environment with which an agent runs a service. Does nothing for other services.
@@ -182,7 +183,7 @@ fn stop_unit(unit: &str) -> String {
 /// # Errors
 /// `file-write`
 pub fn write_environment(folder: &Path, name: &str, service: &Service) -> Result<(), Failure> {
-    let Some(agent) = ocf::agent_of(&service.unit) else { return Ok(()) };
+    let Some(agent) = ServiceKind::of(&service.unit).agent() else { return Ok(()) };
     files::write_atomic(&folder.join(name), environment(name, agent, service).as_bytes(), 0o600)
 }
 
@@ -270,7 +271,7 @@ async fn run_once(
     kind: fn(&str) -> String,
     limit: Duration,
 ) -> Option<i32> {
-    let agent = ocf::agent_of(unit)?;
+    let agent = ServiceKind::of(unit).agent()?;
     if !program(agent).is_file() {
         return Some(NOT_INSTALLED);
     }

@@ -19,9 +19,8 @@ use std::path::PathBuf;
 use std::sync::{Arc, Mutex};
 use std::time::{Duration, SystemTime};
 
-use sfha_core::config::is_probed;
-use sfha_core::config::ocf::agent_of;
 use sfha_core::config::resources::Service;
+use sfha_core::config::{ServiceKind, is_probed};
 use sfha_core::driver::{Context, Step};
 use sfha_core::{ActionId, ClusterState, Event};
 use sfha_proto::status::ResourceProblem;
@@ -305,8 +304,9 @@ impl Task {
             warn!(service = name, %failure, "not started: cannot write the list of started services");
             return Err(ResourceProblem::StartFailed);
         }
-        if let Some(agent) = agent_of(&service.unit) {
-            ocf::provide(&self.systemd, &self.kept.ocf_folder(), agent).await;
+        match ServiceKind::of(&service.unit) {
+            ServiceKind::Ocf(agent) => ocf::provide(&self.systemd, &self.kept.ocf_folder(), agent).await,
+            ServiceKind::Systemd | ServiceKind::Compose(_) => {}
         }
         // A standby unit may go on without quorum. What the guard cannot end, or systemd does not describe, starts without
         // a lease, too.
@@ -337,7 +337,7 @@ impl Task {
 
     /// Tells the core why an agent's start has failed. No decision waits for that.
     fn explain(&self, service: &Service, began: SystemTime) {
-        if agent_of(&service.unit).is_some() {
+        if let ServiceKind::Ocf(_) = ServiceKind::of(&service.unit) {
             let (name, service, events) = (self.name.clone(), service.clone(), self.events.clone());
             tokio::spawn(async move {
                 if let Some(reason) = ocf::exit_reason(&service, began).await {
@@ -376,9 +376,11 @@ impl Task {
             warn!(service = name, %failure, "cannot probe the service");
             return Err(MAY_RUN.into());
         }
-        let may_run = match Project::of(&service.unit) {
-            Some(project) => project.probe().await,
-            None => ocf::probe(&self.systemd, &folder, &service.unit).await,
+        let may_run = match ServiceKind::of(&service.unit) {
+            ServiceKind::Compose(location) => Project::at(location).probe().await,
+            ServiceKind::Ocf(_) => ocf::probe(&self.systemd, &folder, &service.unit).await,
+            // The core probes no plain unit.
+            ServiceKind::Systemd => true,
         };
         match (may_run, is_listed) {
             (true, true) => {}

@@ -83,8 +83,8 @@ pub fn vip(name: String, address: String, interface: Option<String>) -> (String,
 /// Name and unit of a service, in either order. `nginx.service nginx` means the same in both, and stays.
 pub fn service(name: String, unit: String) -> (String, String) {
     let is_unit = |text: &str| {
-        text.starts_with("ocf:")
-            || text.starts_with("compose:")
+        text.starts_with(sfha_core::config::ocf::PREFIX)
+            || text.starts_with(sfha_core::config::compose::PREFIX)
             || sfha_core::config::replicas::Driver::with_unit(text).is_some()
             || UNIT_TYPES.iter().any(|end| text.ends_with(end))
     };

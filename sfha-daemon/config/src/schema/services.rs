@@ -5,7 +5,7 @@ use std::sync::LazyLock;
 use sfha_core::config::resources::{
     Elsewhere, HealthCheck, MAX_SERVICE_TIMEOUT_MS, MIN_CUT_OFF_TIMEOUT_MS, Service,
 };
-use sfha_core::config::{compose, ocf};
+use sfha_core::config::{ServiceKind, compose, ocf};
 use sfha_proto::config::FindingCode;
 
 use super::common::{
@@ -38,21 +38,21 @@ pub struct Item {
 
 impl Item {
     fn new(name: &str, service: Service, check: Option<HealthCheck>) -> Self {
-        let runner = match (ocf::agent_of(&service.unit), compose::folder_of(&service.unit)) {
-            (Some(_), _) => Runner::Ocf,
-            (_, Some(_)) => Runner::Compose,
-            _ => Runner::Systemd,
+        let runner = match ServiceKind::of(&service.unit) {
+            ServiceKind::Systemd => Runner::Systemd,
+            ServiceKind::Ocf(_) => Runner::Ocf,
+            ServiceKind::Compose(_) => Runner::Compose,
         };
         Self { name: name.to_owned(), runner, service, with_at: Vec::new(), check }
     }
 
     /// The unit, if it is that of an OCF agent.
     fn agent_unit(&self) -> Option<&str> {
-        Some(self.service.unit.as_str()).filter(|unit| ocf::agent_of(unit).is_some())
+        Some(self.service.unit.as_str()).filter(|unit| ServiceKind::of(unit).agent().is_some())
     }
 }
 
-/// What runs a service.
+/// The key `type`: a [`ServiceKind`] before its agent or folder is read.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Runner {
     Systemd,
@@ -92,14 +92,14 @@ pub static KEYS: LazyLock<Table<Item>> = LazyLock::new(|| {
             .reads(|it, fields, reader| {
                 it.service.unit = agent_unit(fields, &it.name, reader).unwrap_or_default()
             })
-            .writes(|it| ocf::agent_of(&it.service.unit).map(Written::text)),
+            .writes(|it| ServiceKind::of(&it.service.unit).agent().map(Written::text)),
         Row::field("parameters", texts_by_name(parameters), |it| &mut it.service.parameters)
             .read_if(|it| it.runner == Runner::Ocf),
         Row::custom("folder", Kind::Path)
             .needed(Need::With(&["type: compose"]))
             .read_if(|it| it.runner == Runner::Compose)
             .reads(|it, fields, reader| it.service.unit = compose_unit(fields, reader).unwrap_or_default())
-            .writes(|it| compose::folder_of(&it.service.unit).map(|folder| Written::text(&folder))),
+            .writes(|it| ServiceKind::of(&it.service.unit).project().map(|at| Written::text(&at.folder))),
         Row::field("local_data", flag(), |it| &mut it.service.local_data)
             .read_if(|it| it.runner == Runner::Compose),
         Row::field("standby_unit", unit().optional(), |it| &mut it.service.standby_unit),

@@ -32,9 +32,20 @@ pub fn unit(folder: &str) -> Option<String> {
     (1..=MAX_INSTANCE).contains(&instance.len()).then(|| format!("{TEMPLATE}{instance}.service"))
 }
 
-/// The folder of a unit's project; `None` for any other unit.
-#[must_use]
-pub fn folder_of(name: &str) -> Option<String> {
+/// Where a project's files and processes are.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Location {
+    pub folder: String,
+    /// The slice that has all its containers.
+    pub slice: String,
+}
+
+/// The location of a unit's project; `None` for any other unit.
+pub(super) fn location_of(name: &str) -> Option<Location> {
+    Some(Location { folder: folder_of(name)?, slice: slice_of(name)? })
+}
+
+fn folder_of(name: &str) -> Option<String> {
     let mut pieces = instance_of(name)?.split('_');
     let plain = |text: &str| text.replace('.', "/").into_bytes();
     let mut bytes = [b"/".to_vec(), plain(pieces.next()?)].concat();
@@ -47,9 +58,7 @@ pub fn folder_of(name: &str) -> Option<String> {
     String::from_utf8(bytes).ok().filter(|folder| unit(folder).as_deref() == Some(name))
 }
 
-/// The slice that has all containers of a unit's project.
-#[must_use]
-pub fn slice_of(name: &str) -> Option<String> {
+fn slice_of(name: &str) -> Option<String> {
     Some(format!("sfha-{}.slice", instance_of(name)?))
 }
 

@@ -8,7 +8,8 @@ use sfha_proto::Failure;
 use crate::config::resources::{HealthCheck, Probe, Service};
 use crate::refusal::invalid;
 
-const PREFIX: &str = "ocf:";
+/// Comes before the agent in the name of a unit, and may in `sfha service add`.
+pub const PREFIX: &str = "ocf:";
 
 /// Prefix of the units that monitor.
 const MONITOR: &str = "ocf-monitor:";
@@ -45,8 +46,7 @@ pub fn unit(agent: &str, service: &str) -> String {
 }
 
 /// The agent of a unit; `None` for any other unit.
-#[must_use]
-pub fn agent_of(unit: &str) -> Option<&str> {
+pub(super) fn agent_of(unit: &str) -> Option<&str> {
     agent_name(unit.strip_prefix(PREFIX)?.split_once('@')?.0)
 }
 

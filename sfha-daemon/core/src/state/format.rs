@@ -9,8 +9,8 @@ use sfha_proto::carrier::{Options, Via};
 
 use super::ClusterState;
 use super::command::Command;
+use crate::config::ServiceKind;
 use crate::config::fencing_settings::Trust;
-use crate::config::ocf;
 use crate::config::provider::{BLOCK, PRIVATE_IPS};
 use crate::config::resources::{Constraint, HealthCheck, Probe, Service, Vip, default_cut_off_timeout_ms};
 
@@ -112,7 +112,7 @@ impl ClusterState {
         if only.any(|nodes| !nodes.is_empty()) || !self.stopped.is_empty() || !self.maintained.is_empty() {
             return ONE_RESOURCE_FORMAT;
         }
-        if self.services.values().any(|service| crate::config::compose::folder_of(&service.unit).is_some()) {
+        if self.services.values().any(|service| ServiceKind::of(&service.unit).project().is_some()) {
             return COMPOSE_FORMAT;
         }
         if !self.retired.is_empty() || self.services.values().any(|service| service.replicas.is_some()) {
@@ -186,7 +186,11 @@ fn is_extended_service(service: &Service) -> bool {
         elsewhere: _,
         with,
     } = service;
-    ocf::agent_of(unit).is_some()
+    let is_newer_kind = match ServiceKind::of(unit) {
+        ServiceKind::Systemd => false,
+        ServiceKind::Ocf(_) | ServiceKind::Compose(_) => true,
+    };
+    is_newer_kind
         || !parameters.is_empty()
         || standby_unit.is_some()
         || *cut_off_timeout_ms != default_cut_off_timeout_ms()

@@ -4,8 +4,8 @@ use std::collections::BTreeMap;
 use std::process::Stdio;
 use std::time::Duration;
 
-use sfha_core::config::ocf;
 use sfha_core::config::resources::{HealthCheck, MAX_SERVICE_TIMEOUT_MS, Service};
+use sfha_core::config::{ServiceKind, ocf};
 use sfha_proto::{ErrorCode, Failure};
 use tokio::io::AsyncReadExt as _;
 
@@ -112,7 +112,7 @@ pub async fn check_changed<'a>(
     wanted: impl Iterator<Item = (&'a String, &'a Service)>,
 ) -> Result<(), Failure> {
     for (name, service) in wanted {
-        let Some(agent) = ocf::agent_of(&service.unit) else { continue };
+        let Some(agent) = ServiceKind::of(&service.unit).agent() else { continue };
         let same = |now: &Service| (&now.unit, &now.parameters) == (&service.unit, &service.parameters);
         if !now.get(name).is_some_and(same) {
             Described::new(agent).await?.check(&service.parameters)?;

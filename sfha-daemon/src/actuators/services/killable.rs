@@ -2,6 +2,8 @@
 
 use std::path::PathBuf;
 
+use sfha_core::config::ServiceKind;
+
 use super::processes;
 use crate::actuators::compose::Project;
 use crate::io::cgroups::{folder, root};
@@ -63,7 +65,10 @@ pub async fn groups(systemd: &Systemd, unit: &str) -> Result<Result<Vec<PathBuf>
 
 fn folders(parts: &[Part]) -> Result<Vec<PathBuf>, Gap> {
     root().ok_or(Gap::Kernel)?;
-    let containers = parts.first().and_then(|part| Project::of(&part.unit)?.group_folder());
+    let containers = parts.first().and_then(|part| match ServiceKind::of(&part.unit) {
+        ServiceKind::Compose(location) => Project::at(location).group_folder(),
+        ServiceKind::Systemd | ServiceKind::Ocf(_) => None,
+    });
     Ok(judge(parts)?.iter().filter_map(|group| folder(group)).chain(containers).collect())
 }
 
@@ -91,8 +96,10 @@ fn check(groups: &[PathBuf]) -> Result<(), Gap> {
 /// Whether a unit has a container run elsewhere, by its commands or its processes.
 pub(super) fn is_client(part: &Part) -> bool {
     // At its start, such a podman is in the unit's own group for a moment.
-    let keeps_inside =
-        part.commands.iter().any(|command| is_split(command)) || Project::of(&part.unit).is_some();
+    let keeps_inside = match ServiceKind::of(&part.unit) {
+        ServiceKind::Compose(_) => true,
+        ServiceKind::Systemd | ServiceKind::Ocf(_) => part.commands.iter().any(|command| is_split(command)),
+    };
     part.commands.iter().any(|command| runs_container(command))
         || (!keeps_inside && processes::of_part(part).into_iter().any(is_client_process))
 }

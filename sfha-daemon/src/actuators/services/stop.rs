@@ -2,8 +2,7 @@
 
 use std::time::Duration;
 
-use sfha_core::config::is_probed;
-use sfha_core::config::ocf::agent_of;
+use sfha_core::config::{ServiceKind, is_probed};
 use sfha_proto::status::{Remains, RemainsReason};
 use tokio::time::Instant;
 use tracing::{info, warn};
@@ -85,15 +84,20 @@ impl Stop<'_> {
         let is =
             |units: &Units, state| units.iter().any(|(unit, it)| unit == self.unit && it.activity == state);
         let limit = deadline.saturating_duration_since(Instant::now()).max(KILL_DEADLINE);
-        if let Some(project) = Project::of(self.unit) {
-            let is_gone = project.finish_stop(self.systemd, !is(&before, Activity::Inactive), limit).await;
-            return if is_gone { Ok(()) } else { Err(self.remains(RemainsReason::Unknown)) };
-        }
-        if agent_of(self.unit).is_some() {
-            let has_stopped = is(&before, Activity::Active) && is(&after, Activity::Inactive);
-            let is_gone =
-                has_stopped || ocf::stop(self.systemd, &self.kept.ocf_folder(), self.unit, limit).await;
-            return if is_gone { Ok(()) } else { Err(self.remains(RemainsReason::Agent)) };
+        match ServiceKind::of(self.unit) {
+            ServiceKind::Systemd => {}
+            ServiceKind::Compose(location) => {
+                let project = Project::at(location);
+                let is_gone =
+                    project.finish_stop(self.systemd, !is(&before, Activity::Inactive), limit).await;
+                return if is_gone { Ok(()) } else { Err(self.remains(RemainsReason::Unknown)) };
+            }
+            ServiceKind::Ocf(_) => {
+                let has_stopped = is(&before, Activity::Active) && is(&after, Activity::Inactive);
+                let is_gone =
+                    has_stopped || ocf::stop(self.systemd, &self.kept.ocf_folder(), self.unit, limit).await;
+                return if is_gone { Ok(()) } else { Err(self.remains(RemainsReason::Agent)) };
+            }
         }
         if let Some(remains) = self.kept.note(self.name, |evidence| evidence.judge(&after)) {
             return Err(remains);

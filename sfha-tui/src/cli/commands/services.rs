@@ -3,8 +3,8 @@
 use std::time::Duration;
 
 use serde_json::Value;
-use sfha_core::config::compose;
 use sfha_core::config::replicas::Driver;
+use sfha_core::config::{ServiceKind, compose};
 use sfha_core::state::FIRST_PROGRAM;
 use sfha_proto::ErrorCode;
 use sfha_proto::documents::{self, Services, versioned};
@@ -152,7 +152,7 @@ async fn start_by(global: &Global, method: &'static str, name: String) -> Result
 /// What an operator should know about a new service. Units of OCF agents and of Compose never start at boot.
 fn notes(service: &ServiceStatus, paint: Paint) -> String {
     let (name, mut lines) = (service.name.as_str(), Vec::new());
-    if !service.unit.contains(':') && compose::folder_of(&service.unit).is_none() {
+    if ServiceKind::of(&service.unit) == ServiceKind::Systemd {
         lines.push((Tone::Dim, t!("service-at-boot", unit = service.unit.as_str())));
     }
     lines.push((Tone::Dim, t!("service-cut-off", name = name)));

@@ -1,0 +1,61 @@
+//! What runs a service. The state stores only the name of its unit, from which the kind follows.
+
+use super::{compose, ocf};
+
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum ServiceKind<'a> {
+    /// A unit of the operator or of a package.
+    Systemd,
+    /// An OCF resource agent, as `PROVIDER:NAME`.
+    Ocf(&'a str),
+    /// A project of Docker Compose.
+    Compose(compose::Location),
+}
+
+impl<'a> ServiceKind<'a> {
+    #[must_use]
+    pub fn of(unit: &'a str) -> Self {
+        let project = || compose::location_of(unit).map(Self::Compose);
+        ocf::agent_of(unit).map(Self::Ocf).or_else(project).unwrap_or(Self::Systemd)
+    }
+
+    /// The OCF agent; `None` for any other kind.
+    #[must_use]
+    pub fn agent(self) -> Option<&'a str> {
+        if let Self::Ocf(agent) = self { Some(agent) } else { None }
+    }
+
+    /// The Compose project; `None` for any other kind.
+    #[must_use]
+    pub fn project(self) -> Option<compose::Location> {
+        if let Self::Compose(location) = self { Some(location) } else { None }
+    }
+}
+
+/// Whether a service can run while its unit does not, so that every node has to look for it.
+#[must_use]
+pub fn is_probed(unit: &str) -> bool {
+    match ServiceKind::of(unit) {
+        ServiceKind::Systemd => false,
+        ServiceKind::Ocf(_) | ServiceKind::Compose(_) => true,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_kind_follows_from_the_stored_unit() {
+        let wiki = compose::Location { folder: "/srv/wiki".into(), slice: "sfha-srv.wiki.slice".into() };
+        for (unit, kind, probed) in [
+            ("nginx.service", ServiceKind::Systemd, false),
+            ("ocf:a@b.service", ServiceKind::Systemd, false),
+            ("sfha-compose@a_.service", ServiceKind::Systemd, false),
+            ("ocf:heartbeat:Filesystem@fs.service", ServiceKind::Ocf("heartbeat:Filesystem"), true),
+            ("sfha-compose@srv.wiki.service", ServiceKind::Compose(wiki), true),
+        ] {
+            assert_eq!((ServiceKind::of(unit), is_probed(unit)), (kind, probed), "{unit}");
+        }
+    }
+}
