@@ -2,6 +2,10 @@
 //! of ufw, firewalld and iptables, too, unless they use the legacy iptables backend.
 //!
 //! Only the usual conditions are understood. A rule with any other one may or may not match.
+//!
+//! `nft -j` cannot replace the text. For the rules of iptables-nft, which ufw and Docker use, nft 1.0.6 (Debian 12)
+//! translates matches only in the text: `tcp dport { 22, 7777 }` is `{"xt": {"type": "match", "name": "multiport"}}` in
+//! JSON, without the ports. The states of `conntrack` and the types of `addrtype` are lost, too.
 
 use ipnet::IpNet;
 use sfha_proto::firewall::{FirewallTool, Way};
