@@ -141,7 +141,7 @@ impl MeshHandle {
     }
 
     /// Waits until the interface has this MTU, or the largest that it supports.
-    pub async fn has_mtu(&self, mtu: u32) {
+    pub async fn wait_for_mtu(&self, mtu: u32) {
         let mtu = underlay::supported(&self.device, mtu);
         // Fails if the mesh is taken down.
         let _ = self.view.clone().wait_for(|view| view.mtu == mtu).await;

@@ -124,7 +124,7 @@ impl Keeper {
         self.blocked = None;
         let program = match unit.active.as_str() {
             "inactive" | "failed" => Program::Stopped,
-            _ if self.is_outdated(state).await => Program::Outdated,
+            _ if self.check_outdated(state).await => Program::Outdated,
             _ => Program::Current,
         };
         let online = status.nodes.iter().filter(|node| node.online).count();
@@ -195,7 +195,7 @@ impl Keeper {
     }
 
     /// Queries the program itself: an earlier daemon or an operator may have started it.
-    async fn is_outdated(&mut self, state: &ClusterState) -> bool {
+    async fn check_outdated(&mut self, state: &ClusterState) -> bool {
         let Some(device) = &state.corosync.qdevice else { return false };
         if self.current.as_ref() == Some(&state.corosync) {
             return false;

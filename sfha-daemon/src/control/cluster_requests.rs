@@ -83,7 +83,7 @@ pub async fn set_mtu(runtime: &Runtime, params: MtuParams) -> Result<(), Failure
     let Some(mesh) = &runtime.mesh else { return Ok(()) };
     let late =
         || Failure::new(ErrorCode::TimedOut).with("what", "mtu").with("seconds", MTU_TIMEOUT.as_secs());
-    tokio::time::timeout(MTU_TIMEOUT, mesh.has_mtu(params.mtu)).await.map_err(|_| late())
+    tokio::time::timeout(MTU_TIMEOUT, mesh.wait_for_mtu(params.mtu)).await.map_err(|_| late())
 }
 
 pub fn set_endpoint(runtime: &Runtime, params: EndpointParams) -> Result<Command, Failure> {

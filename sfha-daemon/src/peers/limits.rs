@@ -84,7 +84,7 @@ mod tests {
         u32::try_from(number).unwrap().to_be_bytes().into()
     }
 
-    fn is_replaced(connection: &mut oneshot::Receiver<()>) -> bool {
+    fn poll_replaced(connection: &mut oneshot::Receiver<()>) -> bool {
         connection.try_recv() == Err(oneshot::error::TryRecvError::Closed)
     }
 
@@ -94,12 +94,12 @@ mod tests {
         let mut other = waiting.add(source(2), now).unwrap();
         let mut silent: Vec<_> =
             (0..=MAX_WAITING_OF_SOURCE).map(|_| waiting.add(source(1), now).unwrap()).collect();
-        assert!(is_replaced(&mut silent[0]), "the limit for a source");
-        assert!(!silent[1..].iter_mut().any(is_replaced) && !is_replaced(&mut other));
+        assert!(poll_replaced(&mut silent[0]), "the limit for a source");
+        assert!(!silent[1..].iter_mut().any(poll_replaced) && !poll_replaced(&mut other));
 
         let mut many: Vec<_> = (10..10 + MAX_WAITING).map(|n| waiting.add(source(n), now).unwrap()).collect();
-        assert!(is_replaced(&mut other) && silent.iter_mut().all(is_replaced), "the limit for all");
-        assert!(!many.iter_mut().any(is_replaced));
+        assert!(poll_replaced(&mut other) && silent.iter_mut().all(poll_replaced), "the limit for all");
+        assert!(!many.iter_mut().any(poll_replaced));
         many.clear();
         waiting.add(source(1), now).unwrap();
         assert_eq!(waiting.connections.len(), 1, "authenticated connections do not count");

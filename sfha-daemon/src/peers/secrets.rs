@@ -132,11 +132,11 @@ impl Follower {
             (Phase::Operational, None) => {
                 self.has_unread_key = false;
                 // Now, and not when quorum is lost: a request can make a Corosync spin while it forms a ring.
-                self.is_corosync_behind(state).await;
+                self.check_corosync_behind(state).await;
             }
             // The others may have switched without it. The daemon starts Corosync again.
             (Phase::Inquorate, _) => {
-                if !self.has_unread_key && self.is_corosync_behind(state).await != Some(true) {
+                if !self.has_unread_key && self.check_corosync_behind(state).await != Some(true) {
                     return Ok(());
                 }
                 info!("restarting corosync with the new key");
@@ -162,7 +162,7 @@ impl Follower {
                     corosync.reload().await.map_err(|error| internal("corosync", &error))?;
                 }
                 Stage::Reloading => {
-                    if self.is_corosync_behind(state).await != Some(false) {
+                    if self.check_corosync_behind(state).await != Some(false) {
                         return Ok(());
                     }
                 }
@@ -193,7 +193,7 @@ impl Follower {
     }
 
     /// Whether this node's Corosync has last read its files before the key changed; `None` if it does not tell.
-    async fn is_corosync_behind(&mut self, state: &ClusterState) -> Option<bool> {
+    async fn check_corosync_behind(&mut self, state: &ClusterState) -> Option<bool> {
         if self.read_version < state.secrets.config_version {
             let versions = self.api.corosync.config_versions().await.ok()?;
             (_, self.read_version) = versions.into_iter().find(|(node, _)| *node == self.api.node.me)?;

@@ -164,7 +164,7 @@ impl Task {
     }
 
     /// Whether it still runs.
-    pub fn is_running(&mut self) -> bool {
+    pub fn poll_running(&mut self) -> bool {
         matches!(self.child.try_wait(), Ok(None))
     }
 

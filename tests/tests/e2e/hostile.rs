@@ -115,7 +115,7 @@ fn the_cluster_keeps_working_under_attack_from_its_own_machines() {
     let mut all: Vec<Attacker> = attackers.into_iter().chain([in_mesh, in_group]).collect();
     for attacker in &mut all {
         assert!(
-            attacker.task.is_running(),
+            attacker.task.poll_running(),
             "{} ended: {:?}",
             attacker.log,
             attacker.node.read_file(&attacker.log)

@@ -214,7 +214,7 @@ impl Paths {
                 };
                 let Some(peer) = self.peers.get_mut(&from) else { return };
                 self.actions.push_back(Action::Send(from, answer));
-                if !proven || peer.is_new(datagram.stamp) {
+                if !proven || peer.accept_stamp(datagram.stamp) {
                     peer.local = datagram.local;
                     self.heard_report(from, &datagram.report, now);
                 } else {

@@ -65,7 +65,7 @@ impl Renewal {
             while !until.load(Ordering::Acquire) {
                 // The lease counts from before the question: the answer is as old.
                 let (due, now) = (Instant::now(), since_boot());
-                if quorum.is_quorate() && due.elapsed() <= MAX_RENEWAL_DELAY {
+                if quorum.query_quorate() && due.elapsed() <= MAX_RENEWAL_DELAY {
                     table.renew(now, Duration::ZERO);
                 }
                 std::thread::sleep(

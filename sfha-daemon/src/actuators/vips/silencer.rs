@@ -146,8 +146,9 @@ impl Wakes {
         Self { last: now, awake_since: Duration::ZERO }
     }
 
-    /// Whether the VIPs may go on answering, if this node was last known to be in its ring at `renewed`.
-    fn may_answer(&mut self, now: Duration, renewed: Duration) -> bool {
+    /// Records a wake-up. Returns whether the VIPs may go on answering, if this node was last known to be in its ring
+    /// at `renewed`.
+    fn record(&mut self, now: Duration, renewed: Duration) -> bool {
         if now - std::mem::replace(&mut self.last, now) >= MUTE_AFTER {
             self.awake_since = now;
         }
@@ -163,7 +164,7 @@ fn keep_moving(deadline: Deadline, renewed: Arc<AtomicU64>) -> io::Result<mpsc::
     let work = move || {
         while end.recv_timeout(DEADLINE_INTERVAL) == Err(RecvTimeoutError::Timeout) {
             let now = since_boot();
-            if wakes.may_answer(now, Duration::from_millis(renewed.load(Ordering::Relaxed))) {
+            if wakes.record(now, Duration::from_millis(renewed.load(Ordering::Relaxed))) {
                 deadline.set(now + MUTE_AFTER);
             }
         }
@@ -205,7 +206,7 @@ mod tests {
             (2080, 1760, false, "a renewal from before the standstill, carried out after it"),
             (2130, 2100, true, "a renewal from after it"),
         ] {
-            assert_eq!(wakes.may_answer(at(now), at(renewed)), answers, "{case}");
+            assert_eq!(wakes.record(at(now), at(renewed)), answers, "{case}");
         }
     }
 }

@@ -27,7 +27,7 @@ pub struct QuorumQuery(Option<(quorum::Handle, IpcFd)>);
 
 impl QuorumQuery {
     /// Whether Corosync reports quorum. Blocks for as long as Corosync does not accept a connection.
-    pub fn is_quorate(&mut self) -> bool {
+    pub fn query_quorate(&mut self) -> bool {
         let mut query = || {
             if self.0.is_none() {
                 self.0 = Some(connect()?);

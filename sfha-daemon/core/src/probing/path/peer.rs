@@ -121,8 +121,8 @@ impl Peer {
         }
     }
 
-    /// Whether a probe is newer than all that is known of the node; only the first time.
-    pub fn is_new(&mut self, stamp: u64) -> bool {
+    /// Records the stamp of a probe if it is newer than the node's latest one. Returns whether it was.
+    pub fn accept_stamp(&mut self, stamp: u64) -> bool {
         let new = self.latest_stamp.is_some_and(|latest| latest < stamp);
         if new {
             self.latest_stamp = Some(stamp);

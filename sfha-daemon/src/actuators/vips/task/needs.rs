@@ -147,14 +147,14 @@ impl Task {
             // The VIP stays if no other node is better, and then still answers its neighbours.
             self.set_network_route(name, route_to_network(vip).filter(|_| has_lost_address)).await;
         }
-        match self.has_link(&interface).await {
+        match self.query_link(&interface).await {
             None => return Some(Impairment::Interface),
             Some(false) => return Some(Impairment::Link(interface)),
             Some(true) if has_lost_address => return Some(Impairment::Interface),
             Some(true) => {}
         }
         for tracked in &vip.track {
-            if self.has_link(tracked).await != Some(true) {
+            if self.query_link(tracked).await != Some(true) {
                 return Some(Impairment::Tracked(tracked.clone()));
             }
         }
@@ -188,7 +188,7 @@ impl Task {
     }
 
     /// Whether an interface is up and has a carrier; `None` if it does not exist. True if that cannot be found out.
-    async fn has_link(&mut self, interface: &str) -> Option<bool> {
+    async fn query_link(&mut self, interface: &str) -> Option<bool> {
         let netlink = self.netlink.clone();
         let Ok(dump) = self.dump(DUMP_AGE).await else { return Some(true) };
         match netlink.link_seen(dump, interface).await {
