@@ -48,21 +48,27 @@ pub struct Facts {
     pub ports: Option<Ports>,
     /// `None` if `nft` is missing or fails.
     pub firewall: Option<Ruleset>,
-    /// The ports of the other nodes that answer.
-    pub reached: Vec<Reached>,
-    /// Names of the nodes from which the requests of 0.1.0 are accepted.
-    pub old_nodes: Vec<String>,
     /// The hosts file, if it does not have exactly the cluster's names.
     pub outdated_hosts: Option<PathBuf>,
     pub mesh: Option<Mesh>,
-    /// MTU of the path to each peer's endpoint.
-    pub path_mtus: Vec<(String, u32)>,
     /// Addresses of this node.
     pub addresses: Vec<IpAddr>,
     /// Whether a time service synchronises the clock (adjtimex(2)).
     pub clock_synchronised: Option<bool>,
     /// `None` if fencing is off.
     pub fencing: Option<Fencing>,
+    pub peers: Peers,
+}
+
+/// The other nodes, and the paths to them.
+#[derive(Debug, Clone, Default, PartialEq)]
+pub struct Peers {
+    /// The ports of the other nodes that answer.
+    pub reached: Vec<Reached>,
+    /// Names of the nodes from which the requests of 0.1.0 are accepted.
+    pub old_nodes: Vec<String>,
+    /// MTU of the path to each peer's endpoint.
+    pub path_mtus: Vec<(String, u32)>,
     /// Round-trip time to each other node in milliseconds, if Corosync uses only the LAN.
     pub lan_rtts: Vec<(String, f64)>,
     /// Seconds by which each other node's clock is ahead.

@@ -13,7 +13,7 @@ use sfha_proto::config::FindingCode;
 use sfha_proto::mesh::Backend;
 use sfha_proto::status::NodeStatus;
 
-use super::facts::{Disk, Facts, Kernel, Mesh, OwnFile, Unit};
+use super::facts::{Disk, Facts, Kernel, Mesh, OwnFile, Peers, Unit};
 use super::judge::{FOREIGN, SFHA};
 use super::{ask, fencing, network, packets, programs, services};
 use crate::io::corosync::round_trips;
@@ -63,23 +63,19 @@ pub async fn gather(paths: &Paths) -> Facts {
         socket: paths.socket(),
         ports: network::ports(),
         firewall: firewall::rules().await,
-        reached: Vec::new(),
-        old_nodes: old_nodes(paths).unwrap_or_default(),
         outdated_hosts: outdated_hosts(paths),
         mesh,
-        path_mtus: Vec::new(),
         addresses: addresses().await,
         clock_synchronised: clock_synchronised(),
-        lan_rtts: Vec::new(),
-        clock_offsets: Vec::new(),
         fencing: None,
+        peers: Peers { old_nodes: old_nodes(paths).unwrap_or_default(), ..Peers::default() },
     };
     facts.fencing = fencing::gather(settings, facts.node.as_deref(), facts.daemon.as_ref()).await;
     if let Some(status) = facts.daemon.as_ref().and_then(|daemon| daemon.status.as_ref()) {
-        facts.reached = packets::gather(status).await;
+        facts.peers.reached = packets::gather(status).await;
     }
     gather_peers(&mut facts).await;
-    facts.lan_rtts = lan_rtts(&facts).await;
+    facts.peers.lan_rtts = lan_rtts(&facts).await;
     facts
 }
 
@@ -103,11 +99,11 @@ async fn gather_peers(facts: &mut Facts) {
         let endpoint = peer.endpoint.as_ref().and_then(|endpoint| endpoint.parse().ok());
         // Relayed packets take another path.
         if let Some(mtu) = endpoint.filter(|_| peer.path == "direct").and_then(network::path_mtu) {
-            facts.path_mtus.push((peer.name.clone(), mtu));
+            facts.peers.path_mtus.push((peer.name.clone(), mtu));
         }
         let Ok(ip) = peer.ip.parse() else { continue };
         if let Some(offset) = network::clock_offset(SocketAddr::new(ip, MESH_API_PORT)).await {
-            facts.clock_offsets.push((peer.name.clone(), offset));
+            facts.peers.clock_offsets.push((peer.name.clone(), offset));
         }
     }
 }

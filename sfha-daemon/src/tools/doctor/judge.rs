@@ -53,11 +53,11 @@ pub fn judge(facts: &Facts) -> Vec<Observation> {
     daemon(facts, &mut all);
     ports(facts, &mut all);
     all.extend(firewall::judge(facts));
-    all.extend(packets::judge(&facts.reached));
+    all.extend(packets::judge(&facts.peers.reached));
     all.extend(firewall::judge_isolation(facts));
     all.extend(own_address(facts));
-    if !facts.old_nodes.is_empty() {
-        all.push(warning(Symptom::OldNodes).with("names", facts.old_nodes.join(", ")));
+    if !facts.peers.old_nodes.is_empty() {
+        all.push(warning(Symptom::OldNodes).with("names", facts.peers.old_nodes.join(", ")));
     }
     if let Some(path) = &facts.outdated_hosts {
         all.push(warning(Symptom::NamesOutdated).with("path", path.display().to_string()));
@@ -366,11 +366,14 @@ fn mtu(facts: &Facts, all: &mut Vec<Observation>) {
     }
     let Some(mesh) = &facts.mesh else { return };
     let too_small: Vec<_> = facts
+        .peers
         .path_mtus
         .iter()
         .filter(|(_, path)| *path < mesh.mtu.saturating_add(WIREGUARD_OVERHEAD_BYTES))
         .collect();
-    if let (true, Some(least)) = (too_small.is_empty(), facts.path_mtus.iter().map(|(_, mtu)| *mtu).min()) {
+    if let (true, Some(least)) =
+        (too_small.is_empty(), facts.peers.path_mtus.iter().map(|(_, mtu)| *mtu).min())
+    {
         all.push(ok(Symptom::Mtu).with("mtu", mesh.mtu).with("least", least));
     }
     all.extend(too_small.into_iter().map(|(node, path)| {
@@ -435,7 +438,7 @@ fn latency(facts: &Facts, all: &mut Vec<Observation>) {
             let members = mesh.peers.iter().filter(|peer| peer.member);
             members.filter_map(|peer| Some((peer.name.as_str(), peer.rtt_ms?))).collect()
         }
-        None => facts.lan_rtts.iter().map(|(node, rtt)| (node.as_str(), *rtt)).collect(),
+        None => facts.peers.lan_rtts.iter().map(|(node, rtt)| (node.as_str(), *rtt)).collect(),
     };
     let Some((node, rtt)) = measured.into_iter().max_by(|a, b| a.1.total_cmp(&b.1)) else { return };
     // One hop for each node, each half a round trip.
@@ -455,9 +458,9 @@ fn clock(facts: &Facts, all: &mut Vec<Observation>) {
         None => {}
     }
     let wrong: Vec<_> =
-        facts.clock_offsets.iter().filter(|(_, offset)| offset.abs() > MAX_CLOCK_OFFSET_S).collect();
-    if wrong.is_empty() && !facts.clock_offsets.is_empty() {
-        all.push(ok(Symptom::ClocksAgree).with("count", facts.clock_offsets.len()));
+        facts.peers.clock_offsets.iter().filter(|(_, offset)| offset.abs() > MAX_CLOCK_OFFSET_S).collect();
+    if wrong.is_empty() && !facts.peers.clock_offsets.is_empty() {
+        all.push(ok(Symptom::ClocksAgree).with("count", facts.peers.clock_offsets.len()));
     }
     all.extend(wrong.into_iter().map(|(node, offset)| {
         warning(Symptom::ClockSkew).with("node", node.as_str()).with("seconds", *offset)

@@ -3,7 +3,7 @@ use std::path::PathBuf;
 use serde_json::json;
 use sfha_proto::ErrorCode;
 
-use super::super::facts::{Daemon, Fencing, Kernel, Ports, Watchdog};
+use super::super::facts::{Daemon, Fencing, Kernel, Peers, Ports, Watchdog};
 use super::super::packets::Reached;
 use super::*;
 use crate::tools::firewall::nftables::Ruleset;
@@ -75,8 +75,6 @@ fn member() -> Facts {
             taken: Vec::new(),
         }),
         firewall: Some(Ruleset::default()),
-        reached: vec![Reached { node: "node2".to_owned(), tcp: true, udp: Some(true), corosync: true }],
-        old_nodes: Vec::new(),
         outdated_hosts: None,
         mesh: Some(Mesh {
             ip: "10.100.0.1".parse().unwrap(),
@@ -86,12 +84,16 @@ fn member() -> Facts {
             endpoint: Some("192.0.2.1:51820".to_owned()),
             is_isolated: Some(false),
         }),
-        path_mtus: vec![("node2".to_owned(), 1500), ("node3".to_owned(), 1500)],
         addresses: vec!["192.0.2.1".parse().unwrap()],
         clock_synchronised: Some(true),
-        lan_rtts: Vec::new(),
-        clock_offsets: vec![("node2".to_owned(), 0), ("node3".to_owned(), -1)],
         fencing: Some(fencing()),
+        peers: Peers {
+            reached: vec![Reached { node: "node2".to_owned(), tcp: true, udp: Some(true), corosync: true }],
+            old_nodes: Vec::new(),
+            path_mtus: vec![("node2".to_owned(), 1500), ("node3".to_owned(), 1500)],
+            lan_rtts: Vec::new(),
+            clock_offsets: vec![("node2".to_owned(), 0), ("node3".to_owned(), -1)],
+        },
     }
 }
 
@@ -221,13 +223,13 @@ fn each_problem_is_reported_once() {
         (|f| f.ports.as_mut().unwrap().tcp.clear(), Error, S::PortClosed),
         (|f| f.firewall = closed_but("iifname \"wg-sfha\" accept"), Warning, S::FirewallDrops),
         (|f| f.firewall = closed_but("udp dport 51820 accept"), Warning, S::FirewallDropsTunnel),
-        (|f| f.path_mtus[1].1 = 1492, Warning, S::MtuTight),
+        (|f| f.peers.path_mtus[1].1 = 1492, Warning, S::MtuTight),
         (|f| peer(f).path = "node3".into(), Warning, S::PathRelayed),
         (|f| peer(f).state = PeerState::Stale, Error, S::PathLost),
         (|f| peer(f).loss = Some(0.05), Warning, S::Loss),
         (|f| peer(f).rtt_ms = Some(170.0), Warning, S::LatencyHigh),
         (|f| f.clock_synchronised = Some(false), Warning, S::ClockAlone),
-        (|f| f.clock_offsets[1].1 = -3, Warning, S::ClockSkew),
+        (|f| f.peers.clock_offsets[1].1 = -3, Warning, S::ClockSkew),
     ];
     for (break_it, level, symptom) in cases {
         let mut facts = member();
@@ -244,11 +246,11 @@ fn without_a_mesh_corosync_measures_the_latency() {
     facts.addresses.push("10.100.0.1".parse().unwrap());
     let latency = |facts: &Facts| judge(facts).into_iter().find(|o| o.details.contains_key("token"));
     assert_eq!(latency(&facts), None, "nothing measured");
-    facts.lan_rtts = vec![("node2".to_owned(), 0.3), ("node3".to_owned(), 0.42)];
+    facts.peers.lan_rtts = vec![("node2".to_owned(), 0.3), ("node3".to_owned(), 0.42)];
     let found = latency(&facts).unwrap();
     assert_eq!((found.code, &found.details["milliseconds"]), (Symptom::Latency, &json!("0.4")));
     // Four turns of three hops of half a round trip each: 870 ms of a token of 850.
-    facts.lan_rtts[0].1 = 145.0;
+    facts.peers.lan_rtts[0].1 = 145.0;
     let found = only_problem(&facts);
     assert_eq!((found.code, &found.details["node"]), (Symptom::LatencyHigh, &json!("node2")));
 }
@@ -350,7 +352,7 @@ fn observations_have_the_details_for_their_messages() {
         json!({"path": "/etc/sfha/cluster.key", "mode": "0644", "wanted": "0600"})
     );
     let mut facts = member();
-    facts.path_mtus[0].1 = 1400;
+    facts.peers.path_mtus[0].1 = 1400;
     let found = only_problem(&facts);
     assert_eq!(
         serde_json::Value::Object(found.details),
@@ -396,12 +398,12 @@ fn the_firewall_has_to_allow_the_ports_of_this_kind_of_cluster() {
 fn what_others_can_reach_and_what_this_node_cannot_is_reported() {
     type Fault = fn(&mut Facts);
     let cases: [(Fault, Symptom); 7] = [
-        (|facts| facts.reached[0].tcp = false, Symptom::PortSilent),
-        (|facts| facts.reached[0].udp = Some(false), Symptom::PortSilent),
-        (|facts| facts.reached[0].corosync = false, Symptom::PortSilent),
+        (|facts| facts.peers.reached[0].tcp = false, Symptom::PortSilent),
+        (|facts| facts.peers.reached[0].udp = Some(false), Symptom::PortSilent),
+        (|facts| facts.peers.reached[0].corosync = false, Symptom::PortSilent),
         (|facts| facts.mesh.as_mut().unwrap().is_isolated = None, Symptom::MeshExposed),
         (|facts| facts.mesh.as_mut().unwrap().is_isolated = Some(true), Symptom::MeshIsolationFails),
-        (|facts| facts.old_nodes = vec!["node3".to_owned()], Symptom::OldNodes),
+        (|facts| facts.peers.old_nodes = vec!["node3".to_owned()], Symptom::OldNodes),
         (|facts| facts.outdated_hosts = Some("/etc/hosts".into()), Symptom::NamesOutdated),
     ];
     for (fault, code) in cases {
@@ -442,8 +444,8 @@ fn a_node_without_a_cluster_reports_conflicts_with_a_new_one() {
     (facts.configured, facts.node, facts.mesh, facts.daemon) = (false, None, None, None);
     facts.files.iter_mut().for_each(|file| file.found = None);
     facts.config_errors = None;
-    facts.path_mtus.clear();
-    facts.clock_offsets.clear();
+    facts.peers.path_mtus.clear();
+    facts.peers.clock_offsets.clear();
     unit(&mut facts, 0).active = "inactive".into();
     facts.ports = Some(Ports::default());
     assert_eq!(problems(&facts), []);
