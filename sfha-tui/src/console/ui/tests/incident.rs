@@ -76,11 +76,11 @@ fn planned_work_is_no_incident() {
 #[test]
 fn the_cause_and_what_is_well_stay_while_the_list_scrolls() {
     i18n::set(Lang::English);
-    let mut stage = Stage::demo(large(), look(), 22);
+    let mut stage = Stage::demo(large(), look(), 23);
     let count = stage.app.listing(View::Overview).len();
     assert!(count > 16, "{}", stage.screen(80, 24));
     for _ in 0..count {
-        assert_shows(&stage, &["Cause, 18:00:21", "▸", "In service:"]);
+        assert_shows(&stage, &["Cause, 18:00:22", "▸", "In service:"]);
         stage.press("j");
     }
 }
@@ -107,5 +107,5 @@ fn it_is_drawn_in_three_sizes() {
     let stage = Stage::demo(small(), look(), 22);
     insta::assert_snapshot!("incident", stage.screen(80, 24));
     insta::assert_snapshot!("incident_large", stage.screen(120, 40));
-    insta::assert_snapshot!("incident_of_sixteen", Stage::demo(large(), look(), 22).screen(200, 60));
+    insta::assert_snapshot!("incident_of_sixteen", Stage::demo(large(), look(), 23).screen(200, 60));
 }
