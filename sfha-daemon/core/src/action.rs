@@ -56,7 +56,7 @@ pub enum Action {
         probe: bool,
         /// Set if the kernel of a lost node may still have the address. The address is then added once the neighbours
         /// have been silent for [`SILENCE`](crate::timing::SILENCE) or, if there are no neighbours to ask or
-        /// they keep answering, once the lost node's lease must have expired.
+        /// they keep answering, once its lifetime on the lost node must have expired.
         lost: Option<Lost>,
     },
     /// Remove a VIP from its interface. Renewal stops in the same turn, even if the removal fails.

@@ -157,7 +157,7 @@ pub enum Event {
     StoodStill,
     /// A renewal is due, and so is a heartbeat ([`Cluster::is_heartbeat_due`](crate::Cluster::is_heartbeat_due)).
     Heartbeat,
-    /// An acquired VIP is no longer on its interface, and the daemon did not remove it: its lease expired in the
+    /// An acquired VIP is no longer on its interface, and the daemon did not remove it: its lifetime expired in the
     /// kernel because the daemon was suspended for too long. The VIP must not be put back.
     Vanished { name: String },
     /// This node lacks something else than before to serve a VIP, whether it holds it or not.

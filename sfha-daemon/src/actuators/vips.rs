@@ -5,7 +5,7 @@
 
 mod conflicts;
 mod gateways;
-mod lease;
+mod lifetime;
 mod query;
 mod silencer;
 mod task;

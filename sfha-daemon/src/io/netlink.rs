@@ -146,7 +146,7 @@ pub struct Netlink {
 struct Inner {
     connection: Connection,
     requests: Requests,
-    /// For renewing leases; the listener ignores the resulting notifications.
+    /// For renewing lifetimes; the listener ignores the resulting notifications.
     renewals: Requests,
     ownership: Ownership,
     vips: StateFile,

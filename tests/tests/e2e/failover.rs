@@ -14,7 +14,7 @@ const MOVE_LIMIT: Duration = Duration::from_millis(500);
 
 /// After this time the kernel has removed an address that is not renewed: 1 s, 250 ms of rounding, and the time to
 /// poll.
-const LEASE_LIMIT: Duration = Duration::from_millis(1750);
+const LIFETIME_LIMIT: Duration = Duration::from_millis(1750);
 
 #[test]
 fn an_address_survives_the_power_cut_of_its_holder_and_a_clean_stop() {
@@ -88,7 +88,7 @@ fn same_state_on_disk(watched: &Watched) {
 
 /// Drop-ins that disable the unit's safeguards.
 const NO_RESTART: &str = "[Service]\nRestart=no\n";
-const ONLY_THE_LEASE: &str = "[Service]\nRestart=no\nExecStopPost=\n";
+const ONLY_THE_LIFETIME: &str = "[Service]\nRestart=no\nExecStopPost=\n";
 
 #[test]
 fn a_daemon_that_dies_or_hangs_leaves_no_address_behind() {
@@ -130,16 +130,16 @@ fn a_daemon_that_dies_or_hangs_leaves_no_address_behind() {
 
     // Without the stop hook either: the kernel removes the address.
     let holder = watched.holder();
-    let gone = kill_without_safeguards(&watched, holder, ONLY_THE_LEASE);
-    println!("kill -9, only the lease: gone after {gone:?}");
-    assert!(gone < LEASE_LIMIT, "{gone:?}");
+    let gone = kill_without_safeguards(&watched, holder, ONLY_THE_LIFETIME);
+    println!("kill -9, only the lifetime: gone after {gone:?}");
+    assert!(gone < LIFETIME_LIMIT, "{gone:?}");
     assert!(gone > Duration::from_millis(500), "something else removed it: {gone:?}");
 
     // A hung daemon stays in the group until systemd's watchdog kills it.
     let holder = watched.holder();
     let gone = kill_holder(&watched, holder, UnixSignal::SIGSTOP);
     println!("SIGSTOP: gone after {gone:?}");
-    assert!(gone < LEASE_LIMIT, "{gone:?}");
+    assert!(gone < LIFETIME_LIMIT, "{gone:?}");
     let next = watched.served_by_one_of(&cluster.all());
     watched.settled_on(next);
     let journal = cluster.node(holder).journal(&["-u", "sfha.service", "-o", "cat"]).unwrap();

@@ -23,7 +23,7 @@ use tracing::{debug, info, warn};
 use super::VipRequest;
 use super::conflicts::{Conflicts, Heard};
 use super::gateways::{self, Gateways};
-use super::lease::Lease;
+use super::lifetime::Lifetime;
 use super::query::{Answers, Ethernet};
 use super::silencer::Silencer;
 use crate::clock::since_boot;
@@ -52,7 +52,7 @@ struct Placement {
     via: Via,
     /// `None` if there are no neighbours to ask and to tell.
     ethernet: Option<Ethernet>,
-    lease: Lease,
+    lifetime: Lifetime,
     label: Option<String>,
     routes: Vec<Route>,
     /// The route to the VIP's own network, if this node needs one.
@@ -223,7 +223,7 @@ impl Task {
                 Err(NetlinkError::AddressTaken { .. }) if vip.via.has_provider() => None,
                 put => Some(put?),
             };
-        vip.lease.renew(renewed);
+        vip.lifetime.renew(renewed);
         Ok(put)
     }
 
@@ -303,7 +303,7 @@ impl Task {
             address,
             via: vip.via,
             ethernet,
-            lease: Lease::new(),
+            lifetime: Lifetime::new(),
             label,
             routes,
             network,
@@ -388,11 +388,11 @@ impl Task {
         }
     }
 
-    /// Renews a VIP, or adds it again if another program removed it. A VIP whose lease has lapsed is given up, since
+    /// Renews a VIP, or adds it again if another program removed it. A VIP whose lifetime has lapsed is given up, since
     /// another node may have it. `removed`: the kernel reported the removal, which the last renewal may have undone.
     async fn renew(&mut self, name: &str, removed: bool) {
         let Some(mut held) = self.held.remove(name) else { return };
-        if held.lease.lapsed() {
+        if held.lifetime.lapsed() {
             return self.give_up(name, &held).await;
         }
         let put = self.put(&mut held, RENEWAL_DUMP_AGE).await;

@@ -16,8 +16,8 @@ use crate::io::conflict::Listener;
 use crate::io::netlink::testing::addresses;
 use sfha_netns::{Namespace, in_namespace, ip, veth};
 
-/// Longer than a lease lasts.
-const LONGER_THAN_LEASE: Duration = ADDRESS_LIFETIME.saturating_add(Duration::from_millis(50));
+/// Longer than a lifetime lasts.
+const LONGER_THAN_LIFETIME: Duration = ADDRESS_LIFETIME.saturating_add(Duration::from_millis(50));
 
 const NOT_ASKED: Ask = Ask { probe: false, lost: None };
 
@@ -38,7 +38,7 @@ async fn start() -> (tempfile::TempDir, Vips, mpsc::UnboundedReceiver<Event>) {
 }
 
 #[test]
-fn each_address_has_a_lease_of_its_own_and_one_that_lapsed_is_given_up() {
+fn each_address_has_a_lifetime_of_its_own_and_one_that_lapsed_is_given_up() {
     in_namespace(async || {
         veth("v0", "v1");
         let (_directory, vips, mut events) = start().await;
@@ -46,7 +46,7 @@ fn each_address_has_a_lease_of_its_own_and_one_that_lapsed_is_given_up() {
 
         vips.acquire(ActionId(1), "first".into(), vip(1), NOT_ASKED);
         assert_eq!(next().await, Some(finished(1, Ok(()))));
-        sleep(LONGER_THAN_LEASE).await;
+        sleep(LONGER_THAN_LIFETIME).await;
         // The first was not renewed and has lapsed. It must not be added again; the second stays.
         vips.acquire(ActionId(2), "second".into(), vip(2), NOT_ASKED);
         vips.renew(Some(since_boot()));
@@ -87,13 +87,13 @@ fn an_address_that_the_system_has_configured_serves_a_vip_of_a_provider_and_is_l
                 sleep(Duration::from_millis(5)).await;
             }
         };
-        timeout(LONGER_THAN_LEASE, is_back).await.unwrap();
+        timeout(LONGER_THAN_LIFETIME, is_back).await.unwrap();
     });
 }
 
 /// As after a hang: announcements that were scheduled before run first.
 #[test]
-fn an_address_whose_lease_is_over_is_not_announced_any_more() {
+fn an_address_whose_lifetime_is_over_is_not_announced_any_more() {
     in_namespace(async || {
         veth("v0", "v1");
         let (_directory, vips, mut events) = start().await;
@@ -103,11 +103,11 @@ fn an_address_whose_lease_is_over_is_not_announced_any_more() {
         vips.acquire(ActionId(1), "web".into(), vip(1), NOT_ASKED);
         assert_eq!(events.recv().await, Some(finished(1, Ok(()))));
         let mut heard = 0;
-        while let Ok(claim) = timeout(LONGER_THAN_LEASE, neighbour.next()).await {
+        while let Ok(claim) = timeout(LONGER_THAN_LIFETIME, neighbour.next()).await {
             assert_eq!(claim.unwrap().address, address);
             heard += 1;
         }
-        // Each is sent twice. The last is due a second after the first, when the lease has lapsed.
+        // Each is sent twice. The last is due a second after the first, when the lifetime has lapsed.
         assert!((2..2 * BURST_COUNT).contains(&heard), "{heard}");
     });
 }
@@ -287,7 +287,7 @@ fn another_card_of_this_node_in_the_same_network_claims_nothing() {
         let listener = Listener::open(nix::net::if_::if_nametoindex("v0").unwrap(), vip(1).address.addr());
         let socket = std::net::UdpSocket::bind("192.0.2.1:0").unwrap();
         socket.send_to(b"hello", "192.0.2.99:9").unwrap();
-        let claim = timeout(LONGER_THAN_LEASE, listener.unwrap().next()).await.unwrap().unwrap();
+        let claim = timeout(LONGER_THAN_LIFETIME, listener.unwrap().next()).await.unwrap().unwrap();
         assert_eq!(claim.address, vip(1).address.addr());
         assert_eq!(timeout(Duration::from_millis(300), events.recv()).await.ok(), None);
     });

@@ -104,7 +104,7 @@ fn an_address_counts_as_free_once_no_neighbour_answers_for_it() {
     {
         assert_eq!(still_answered(&[there, gone], gone), [there]);
     }
-    // The lease expires in the neighbour's kernel.
+    // The lifetime expires in the neighbour's kernel.
     neighbour.run(|| ip("addr change 192.0.2.100/24 dev v1 valid_lft 1 preferred_lft 1"));
     assert_eq!(still_answered(&[V4.into()], V4.into()), [IpAddr::from(V4)]);
     assert!(!neighbour.run(|| ip("addr show dev v1")).contains("192.0.2.100"));

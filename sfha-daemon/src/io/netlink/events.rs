@@ -42,7 +42,7 @@ const GROUPS: [MulticastGroup; 3] =
 /// A change. The initial state is not reported.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum NetEvent {
-    /// An address was added. Not sent when a lease is renewed.
+    /// An address was added. Not sent when a lifetime is renewed.
     AddressAdded {
         /// The interface.
         interface: String,

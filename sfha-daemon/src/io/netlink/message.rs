@@ -152,8 +152,8 @@ fn address_of(message: &AddressMessage) -> Option<IpNet> {
     IpNet::new(local.or_else(address)?, message.header.prefix_len).ok()
 }
 
-/// The message to add or remove an address; with a lease, for a VIP.
-pub(super) fn address_message(index: u32, address: IpNet, lease_secs: Option<u32>) -> AddressMessage {
+/// The message to add or remove an address; with a lifetime, for a VIP.
+pub(super) fn address_message(index: u32, address: IpNet, lifetime_secs: Option<u32>) -> AddressMessage {
     let mut message = AddressMessage::default();
     message.header.family = match address {
         IpNet::V4(_) => AddressFamily::Inet,
@@ -164,7 +164,7 @@ pub(super) fn address_message(index: u32, address: IpNet, lease_secs: Option<u32
     // With `IFA_LOCAL`, the kernel removes exactly this address and no other one of the same subnet.
     message.attributes.push(AddressAttribute::Local(address.addr()));
     message.attributes.push(AddressAttribute::Address(address.addr()));
-    if let Some(lease) = lease_secs {
+    if let Some(seconds) = lifetime_secs {
         // FRR 10 does not count an address with this flag as connected, and so does not announce it.
         let mut flags =
             if index == LOOPBACK_INDEX { AddressFlags::empty() } else { AddressFlags::Noprefixroute };
@@ -176,11 +176,11 @@ pub(super) fn address_message(index: u32, address: IpNet, lease_secs: Option<u32
         }
         message.attributes.push(AddressAttribute::Flags(flags));
         let mut lifetime = CacheInfo::default();
-        lifetime.ifa_valid = lease;
+        lifetime.ifa_valid = seconds;
         // A preferred IPv6 VIP could be selected as source address instead of the node's own (RFC 6724 §5, rule 8:
         // longest matching prefix), and these connections would break when the VIP moves. A deprecated address
         // accepts traffic but is avoided as source (rule 3). IPv4 selects the address of the route's subnet.
-        lifetime.ifa_preferred = if address.addr().is_ipv6() { 0 } else { lease };
+        lifetime.ifa_preferred = if address.addr().is_ipv6() { 0 } else { seconds };
         message.attributes.push(AddressAttribute::CacheInfo(lifetime));
         message.attributes.push(AddressAttribute::Protocol(AddressProtocol::from(TAG)));
     }

@@ -97,11 +97,11 @@ impl Netlink {
         Ok(link)
     }
 
-    /// Adds a VIP with a lifetime of `lease_secs` seconds, or renews it if it exists. `label`: as shown by older programs,
+    /// Adds a VIP for `lifetime_secs` seconds, or renews it if it exists. `label`: as shown by older programs,
     /// without the interface.
     ///
     /// The kernel removes an expired address up to **one second late**: it checks at most once a second
-    /// (`ADDRCONF_TIMER_FUZZ_MAX` of `net/addrconf.h`; measured with 40 leases of 2 s: 1.98 to 2.99 s). A single one
+    /// (`ADDRCONF_TIMER_FUZZ_MAX` of `net/addrconf.h`; measured with 40 lifetimes of 2 s: 1.98 to 2.99 s). A single one
     /// is usually removed within 0.3 s.
     ///
     /// # Errors
@@ -113,16 +113,16 @@ impl Netlink {
         interface: &str,
         address: IpAddr,
         label: Option<&str>,
-        lease_secs: u32,
+        lifetime_secs: u32,
     ) -> Result<VipPut, NetlinkError> {
         let mut inner = self.lock().await;
-        match inner.put(seen, interface, address, label, lease_secs) {
+        match inner.put(seen, interface, address, label, lifetime_secs) {
             // The snapshot is outdated: the address was added by another program, or the interface was created again.
             Err(NetlinkError::Request { source, .. })
                 if matches!(source.raw_os_error(), Some(libc::EEXIST | libc::ENODEV)) =>
             {
                 *seen = inner.snapshot()?;
-                inner.put(seen, interface, address, label, lease_secs)
+                inner.put(seen, interface, address, label, lifetime_secs)
             }
             put => put,
         }
@@ -164,7 +164,7 @@ impl Inner {
         interface: &str,
         address: IpAddr,
         label: Option<&str>,
-        lease_secs: u32,
+        lifetime_secs: u32,
     ) -> Result<VipPut, NetlinkError> {
         let is_link_local = matches!(address, IpAddr::V6(ip) if ip.is_unicast_link_local());
         let is_same = |there: &&Address| {
@@ -183,7 +183,7 @@ impl Inner {
         if !renew && !self.ownership.has_tags() {
             self.vips.insert(interface, address)?;
         }
-        let mut message = address_message(index, IpNet::from(address), Some(lease_secs));
+        let mut message = address_message(index, IpNet::from(address), Some(lifetime_secs));
         let label = label.map(|label| format!("{interface}:{label}"));
         // The kernel refuses longer ones. An address without its label is better than none.
         let fits = |label: &String| address.is_ipv4() && label.len() < libc::IFNAMSIZ;

@@ -13,7 +13,7 @@ mod vips;
 
 const V4: IpAddr = IpAddr::V4(std::net::Ipv4Addr::new(192, 0, 2, 100));
 const V6: IpAddr = IpAddr::V6(std::net::Ipv6Addr::new(0xfd00, 0, 0, 0, 0, 0, 0, 0x100));
-const LEASE: u32 = 30;
+const LIFETIME: u32 = 30;
 
 async fn open() -> (Netlink, mpsc::Receiver<NetEvent>, tempfile::TempDir) {
     let directory = tempfile::tempdir().unwrap();
@@ -21,8 +21,8 @@ async fn open() -> (Netlink, mpsc::Receiver<NetEvent>, tempfile::TempDir) {
     (netlink, events, directory)
 }
 
-async fn put(netlink: &Netlink, interface: &str, vip: IpAddr, lease: u32) -> Result<VipPut, NetlinkError> {
-    netlink.vip_put(&mut netlink.snapshot().await?, interface, vip, None, lease).await
+async fn put(netlink: &Netlink, interface: &str, vip: IpAddr, lifetime: u32) -> Result<VipPut, NetlinkError> {
+    netlink.vip_put(&mut netlink.snapshot().await?, interface, vip, None, lifetime).await
 }
 
 async fn remove(netlink: &Netlink, interface: &str, vip: IpAddr) -> Result<bool, NetlinkError> {

@@ -27,15 +27,16 @@ impl Task {
     }
 
     pub(super) fn announce(&mut self, name: &str) {
-        let Some(Placement { interface, address, ethernet, lease, .. }) = self.held.get(name).cloned() else {
+        let Some(Placement { interface, address, ethernet, lifetime, .. }) = self.held.get(name).cloned()
+        else {
             return;
         };
         let Some((index, mac)) = ethernet else { return };
         let Some(speaker) = self.speaker() else { return };
         // After a hang this task may go on here before it learns that another node has the address.
         let is_held = {
-            let lease = lease.clone();
-            move || !lease.lapsed()
+            let lifetime = lifetime.clone();
+            move || !lifetime.lapsed()
         };
         let burst = move || match speaker.burst(index, mac, address, is_held.clone()) {
             Ok(burst) => Some(burst),
@@ -50,7 +51,7 @@ impl Task {
                 first.finished().await;
             }
             sleep(SECOND_BURST_DELAY).await;
-            if !lease.lapsed()
+            if !lifetime.lapsed()
                 && let Some(second) = burst()
             {
                 second.finished().await;

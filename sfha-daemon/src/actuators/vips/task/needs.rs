@@ -169,7 +169,7 @@ impl Task {
             return None;
         }
         let address = vip.address.addr();
-        // A card has or gets a link-local address without any lease.
+        // A card has or gets a link-local address without DHCP.
         let is_routable = |own: IpAddr| match own {
             IpAddr::V4(own) => address.is_ipv4() && !own.is_link_local() && !own.is_loopback(),
             IpAddr::V6(own) => address.is_ipv6() && !own.is_unicast_link_local() && !own.is_loopback(),

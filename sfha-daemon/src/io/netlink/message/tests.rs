@@ -68,15 +68,15 @@ fn only_addresses_with_the_tag_belong_to_sfha() {
 fn without_tags_the_state_file_decides_for_addresses_that_look_like_vips() {
     let ownership = old_kernel();
     let listed = state("eth0 192.0.2.100\neth0 fd00::100\n");
-    let lease = AddressFlags::Noprefixroute;
-    assert!(ours(&ownership, &untagged(VIP, lease), &listed));
-    assert!(ours(&ownership, &untagged("fd00::100/128", lease | AddressFlags::Nodad), &listed));
+    let flags = AddressFlags::Noprefixroute;
+    assert!(ours(&ownership, &untagged(VIP, flags), &listed));
+    assert!(ours(&ownership, &untagged("fd00::100/128", flags | AddressFlags::Nodad), &listed));
 
-    assert!(!ours(&ownership, &untagged("192.0.2.101/32", lease), &listed), "not listed");
-    assert!(!ours(&ownership, &untagged(VIP, lease), &state("eth1 192.0.2.100\n")), "other interface");
-    assert!(!ours(&ownership, &untagged("192.0.2.100/24", lease), &listed), "with a subnet");
+    assert!(!ours(&ownership, &untagged("192.0.2.101/32", flags), &listed), "not listed");
+    assert!(!ours(&ownership, &untagged(VIP, flags), &state("eth1 192.0.2.100\n")), "other interface");
+    assert!(!ours(&ownership, &untagged("192.0.2.100/24", flags), &listed), "with a subnet");
     assert!(!ours(&ownership, &untagged(VIP, AddressFlags::empty()), &listed), "with a route");
-    assert!(!ours(&ownership, &untagged(VIP, lease | AddressFlags::Permanent), &listed), "permanent");
+    assert!(!ours(&ownership, &untagged(VIP, flags | AddressFlags::Permanent), &listed), "permanent");
 }
 
 #[test]

@@ -56,7 +56,7 @@ fn a_slow_reader_gets_an_overrun() {
         assert_eq!(seen.last(), Some(&NetEvent::Overrun), "{} events", seen.len());
         assert!(seen.len() < 600);
 
-        put(&netlink, "v0", V4, LEASE).await.unwrap();
+        put(&netlink, "v0", V4, LIFETIME).await.unwrap();
         assert!(matches!(next(&mut events).await, Some(NetEvent::AddressAdded { ours: true, .. })));
     });
 }
@@ -76,7 +76,7 @@ fn a_full_socket_buffer_causes_an_overrun_and_watching_continues() {
             overrun |= event == NetEvent::Overrun;
         }
         assert!(overrun);
-        put(&netlink, "v0", V4, LEASE).await.unwrap();
+        put(&netlink, "v0", V4, LIFETIME).await.unwrap();
         let mut after = Vec::new();
         while let Some(event) = next(&mut events).await {
             after.push(event);

@@ -4,7 +4,7 @@ use super::*;
 fn a_missing_interface_is_an_error() {
     in_namespace(async || {
         let (netlink, _events, _directory) = open().await;
-        let error = put(&netlink, "nowhere", V4, LEASE).await.unwrap_err();
+        let error = put(&netlink, "nowhere", V4, LIFETIME).await.unwrap_err();
         assert_eq!(error.to_string(), "no interface nowhere");
         assert_eq!(netlink.link_index("nowhere").await.unwrap(), None);
         assert_eq!(netlink.link_index("a name that is far too long").await.unwrap(), None);
@@ -95,7 +95,7 @@ fn an_interface_is_found_by_subnet_and_by_default_route() {
         assert_eq!(find("fd00::9").await.as_deref(), Some("v2"));
         assert_eq!(find("192.0.2.1").await, None);
         // A VIP has no subnet, not even for itself.
-        put(&netlink, "v3", V4, LEASE).await.unwrap();
+        put(&netlink, "v3", V4, LIFETIME).await.unwrap();
         assert_eq!(find("192.0.2.100").await, None);
 
         ip("route add default via 10.0.0.254 metric 200");

@@ -13,11 +13,11 @@ fn a_vip_has_the_tag_a_lifetime_and_no_route() {
         veth("v0", "v1");
         let (netlink, _events, _directory) = open().await;
         for vip in [V4, V6] {
-            assert_eq!(put(&netlink, "v0", vip, LEASE).await.unwrap(), VipPut::Added);
+            assert_eq!(put(&netlink, "v0", vip, LIFETIME).await.unwrap(), VipPut::Added);
             let seen = address("v0", vip).unwrap();
             assert_eq!(seen["prefixlen"], if vip.is_ipv4() { 32 } else { 128 }, "{seen}");
             assert_eq!(seen["noprefixroute"], true, "{seen}");
-            assert!([LEASE, LEASE - 1].iter().any(|left| seen["valid_life_time"] == *left), "{seen}");
+            assert!([LIFETIME, LIFETIME - 1].iter().any(|left| seen["valid_life_time"] == *left), "{seen}");
             let preferred = if vip.is_ipv4() { &seen["valid_life_time"] } else { &0.into() };
             assert_eq!(seen["preferred_life_time"], *preferred, "{seen}");
             assert_eq!(tags().get(&vip), Some(&0x5f));
@@ -36,19 +36,19 @@ fn one_snapshot_serves_several_vips_and_other_addresses_are_not_touched() {
         let (netlink, _events, _directory) = open().await;
         let mut seen = netlink.snapshot().await.unwrap();
         for vip in [V4, V6] {
-            assert_eq!(netlink.vip_put(&mut seen, "v0", vip, None, LEASE).await.unwrap(), VipPut::Added);
-            assert_eq!(netlink.vip_put(&mut seen, "v0", vip, None, LEASE).await.unwrap(), VipPut::Renewed);
+            assert_eq!(netlink.vip_put(&mut seen, "v0", vip, None, LIFETIME).await.unwrap(), VipPut::Added);
+            assert_eq!(netlink.vip_put(&mut seen, "v0", vip, None, LIFETIME).await.unwrap(), VipPut::Renewed);
             assert!(netlink.vip_remove(&mut seen, "v0", vip).await.unwrap());
             assert!(!netlink.vip_remove(&mut seen, "v0", vip).await.unwrap());
             assert_eq!(address("v0", vip), None);
         }
         // Another program adds the address after the snapshot.
         ip(&format!("addr add {V4}/32 dev v0"));
-        let refused = netlink.vip_put(&mut seen, "v0", V4, None, LEASE).await;
+        let refused = netlink.vip_put(&mut seen, "v0", V4, None, LIFETIME).await;
         assert!(matches!(refused, Err(NetlinkError::AddressTaken { .. })), "{refused:?}");
         assert_eq!(address("v0", V4).unwrap()["valid_life_time"], u32::MAX);
         // Another program removes the VIP after the snapshot.
-        netlink.vip_put(&mut seen, "v0", V6, None, LEASE).await.unwrap();
+        netlink.vip_put(&mut seen, "v0", V6, None, LIFETIME).await.unwrap();
         ip(&format!("addr del {V6}/128 dev v0"));
         assert!(!netlink.vip_remove(&mut seen, "v0", V6).await.unwrap());
     });
@@ -62,8 +62,8 @@ fn a_vip_is_not_used_as_source_address() {
         ip("addr add 192.0.2.10/24 dev v0");
         ip("addr add fd00::10/64 dev v0 nodad");
         // Both VIPs have a longer common prefix with the destination than the node's own address.
-        put(&netlink, "v0", "192.0.2.21".parse().unwrap(), LEASE).await.unwrap();
-        put(&netlink, "v0", "fd00::21".parse().unwrap(), LEASE).await.unwrap();
+        put(&netlink, "v0", "192.0.2.21".parse().unwrap(), LIFETIME).await.unwrap();
+        put(&netlink, "v0", "fd00::21".parse().unwrap(), LIFETIME).await.unwrap();
         assert!(ip("route get 192.0.2.20").contains("src 192.0.2.10 "), "{}", ip("route get 192.0.2.20"));
         assert!(ip("route get fd00::20").contains("src fd00::10 "), "{}", ip("route get fd00::20"));
     });
@@ -75,12 +75,12 @@ fn a_renewal_keeps_the_address_and_causes_no_event() {
         veth("v0", "v1");
         let (netlink, mut events, _directory) = open().await;
         for vip in [V4, V6] {
-            put(&netlink, "v0", vip, LEASE).await.unwrap();
+            put(&netlink, "v0", vip, LIFETIME).await.unwrap();
             let added = NetEvent::AddressAdded { interface: "v0".into(), address: vip.into(), ours: true };
             assert_eq!(next(&mut events).await, Some(added));
-            assert_eq!(put(&netlink, "v0", vip, 2 * LEASE).await.unwrap(), VipPut::Renewed);
+            assert_eq!(put(&netlink, "v0", vip, 2 * LIFETIME).await.unwrap(), VipPut::Renewed);
             let seen = address("v0", vip).unwrap();
-            assert!(seen["valid_life_time"].as_u64() > Some(LEASE.into()), "{seen}");
+            assert!(seen["valid_life_time"].as_u64() > Some(LIFETIME.into()), "{seen}");
             assert_eq!(next(&mut events).await, None);
         }
         assert_eq!(addresses("v0").len(), 2);
@@ -88,17 +88,17 @@ fn a_renewal_keeps_the_address_and_causes_no_event() {
 }
 
 #[test]
-fn a_lease_lasts_while_it_is_renewed_and_then_expires() {
+fn a_lifetime_lasts_while_it_is_renewed_and_then_expires() {
     in_namespace(async || {
         veth("v0", "v1");
         let (netlink, mut events, _directory) = open().await;
-        let lease = Duration::from_secs(2);
+        let lifetime = Duration::from_secs(2);
         for vip in [V4, V6] {
             put(&netlink, "v0", vip, 2).await.unwrap();
         }
-        // In total longer than one lease.
+        // In total longer than one lifetime.
         for _ in 0..10 {
-            sleep(lease / 8).await;
+            sleep(lifetime / 8).await;
             for vip in [V4, V6] {
                 assert_eq!(put(&netlink, "v0", vip, 2).await.unwrap(), VipPut::Renewed);
             }
@@ -111,12 +111,12 @@ fn a_lease_lasts_while_it_is_renewed_and_then_expires() {
         let mut gone = Vec::new();
         while gone.len() < 2 {
             // The kernel may be a second late.
-            match timeout(2 * lease, events.recv()).await.expect("the lease to end") {
+            match timeout(2 * lifetime, events.recv()).await.expect("the lifetime to end") {
                 Some(NetEvent::AddressRemoved { address, ours: true, .. }) => gone.push(address.addr()),
                 other => panic!("{other:?}"),
             }
         }
-        assert!(renewed.elapsed() > lease - Duration::from_millis(100), "{:?}", renewed.elapsed());
+        assert!(renewed.elapsed() > lifetime - Duration::from_millis(100), "{:?}", renewed.elapsed());
         gone.sort();
         assert_eq!(gone, [V4, V6]);
         assert_eq!(addresses("v0"), Vec::<serde_json::Value>::new());
@@ -134,7 +134,7 @@ fn a_vip_is_removed_once_and_only_from_its_interface() {
         std::fs::write(&file, format!("v0 {V4}\nv0 {V6}\n")).unwrap();
         netlink.inner.lock().await.vips = StateFile::load(&file);
         for vip in [V4, V6] {
-            put(&netlink, "v0", vip, LEASE).await.unwrap();
+            put(&netlink, "v0", vip, LIFETIME).await.unwrap();
             next(&mut events).await;
             assert!(!remove(&netlink, "v1", vip).await.unwrap());
             assert!(!remove(&netlink, "nowhere", vip).await.unwrap());
@@ -179,8 +179,8 @@ fn another_process_can_remove_the_vips_of_a_dead_one() {
     in_namespace(async || {
         veth("v0", "v1");
         let (netlink, _events, _directory) = open().await;
-        put(&netlink, "v0", V4, LEASE).await.unwrap();
-        put(&netlink, "v1", V6, LEASE).await.unwrap();
+        put(&netlink, "v0", V4, LIFETIME).await.unwrap();
+        put(&netlink, "v1", V6, LIFETIME).await.unwrap();
         drop(netlink);
         ip("addr add 192.0.2.1/24 dev v0");
         let (after, _events, _other_directory) = open().await;
@@ -295,7 +295,7 @@ fn concurrent_callers_are_served_in_turn() {
         let (netlink, _events, _directory) = open().await;
         let all = (0..50).map(|number| {
             let netlink = netlink.clone();
-            async move { put(&netlink, "v0", host(number, number % 2 == 0), LEASE).await.unwrap() }
+            async move { put(&netlink, "v0", host(number, number % 2 == 0), LIFETIME).await.unwrap() }
         });
         let all = futures_util::future::join_all(all).await;
         assert_eq!(all, [VipPut::Added; 50]);

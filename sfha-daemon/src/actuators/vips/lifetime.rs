@@ -1,4 +1,4 @@
-//! The lease of a VIP: the time for which the kernel is certain to keep its address.
+//! The lifetime of a VIP: the time for which the kernel is certain to keep its address.
 //!
 //! Measured by a clock that also runs while the machine is suspended. The kernel's lifetimes and [`Instant`] do not, so
 //! the address would still be there afterwards, while other nodes have taken it. The first renewal gives it up instead.
@@ -13,12 +13,12 @@ use sfha_core::timing::ADDRESS_LAPSE;
 use crate::clock::since_boot;
 use crate::lock::lock;
 
-/// The lease of one address, shared by all clones.
+/// The lifetime of one address, shared by all clones.
 #[derive(Debug, Clone)]
-pub struct Lease(Arc<Mutex<Duration>>);
+pub struct Lifetime(Arc<Mutex<Duration>>);
 
-impl Lease {
-    /// A lease that begins now.
+impl Lifetime {
+    /// A lifetime that begins now.
     pub fn new() -> Self {
         Self(Arc::new(Mutex::new(since_boot())))
     }
@@ -40,10 +40,10 @@ mod tests {
 
     /// As after a suspend: no time has passed for the rest of the program.
     #[test]
-    fn a_lease_ends_when_only_the_clock_of_the_machine_has_run_on() {
-        let lease = Lease::new();
-        assert!(!lease.lapsed());
-        lease.renew(since_boot().saturating_sub(ADDRESS_LAPSE));
-        assert!(lease.lapsed());
+    fn a_lifetime_ends_when_only_the_clock_of_the_machine_has_run_on() {
+        let lifetime = Lifetime::new();
+        assert!(!lifetime.lapsed());
+        lifetime.renew(since_boot().saturating_sub(ADDRESS_LAPSE));
+        assert!(lifetime.lapsed());
     }
 }
