@@ -177,7 +177,7 @@ pub struct Followed {
 }
 
 /// This node's own mesh configuration.
-pub struct Own {
+pub struct LocalConfig {
     /// This node.
     pub me: NodeId,
     /// Paths of its files.
@@ -219,14 +219,14 @@ impl MeshTask {
     /// Starts the task. It ends with the event loop.
     #[must_use]
     pub fn start(
-        own: Own,
+        own: LocalConfig,
         device: Device,
         netlink: Netlink,
         systemd: Systemd,
         follow: Followed,
     ) -> MeshHandle {
         let device = Arc::new(device);
-        let Own { me, paths, file, key } = own;
+        let LocalConfig { me, paths, file, key } = own;
         let (view, watcher) = watch::channel(Arc::new(view::empty(&file, &key, &device)));
         let (published_key, key_watcher) = watch::channel(key.clone());
         let handle = MeshHandle { device: Arc::clone(&device), key: key_watcher, view: watcher };

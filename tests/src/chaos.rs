@@ -33,7 +33,7 @@ use crate::lab::{AddressWatcher, LabOptions, Node, Prober, wait_until};
 use crate::rng::Rng;
 
 use changes::Changes;
-use holders::Excuses;
+use holders::PermittedOverlaps;
 pub use schedule::{Fault, Schedule, Step};
 
 /// From the end of the last fault until everything is well. The longest road: a daemon that systemd gives up
@@ -147,7 +147,7 @@ impl Default for Story {
 }
 
 impl Story {
-    fn tell(&self, what: &str) {
+    fn log(&self, what: &str) {
         let line = format!("{:7.3} {what}", self.start.elapsed().as_secs_f64());
         self.lines.lock().unwrap_or_else(PoisonError::into_inner).push(line);
     }
@@ -161,7 +161,7 @@ impl Story {
 #[derive(Debug, Default)]
 struct Ends {
     cuts: Mutex<Vec<(usize, u128)>>,
-    excuses: Mutex<Excuses>,
+    permitted: Mutex<PermittedOverlaps>,
 }
 
 impl Ends {
@@ -169,8 +169,8 @@ impl Ends {
         self.cuts.lock().unwrap_or_else(PoisonError::into_inner).push((node, now()));
     }
 
-    fn excuses(&self) -> MutexGuard<'_, Excuses> {
-        self.excuses.lock().unwrap_or_else(PoisonError::into_inner)
+    fn permitted(&self) -> MutexGuard<'_, PermittedOverlaps> {
+        self.permitted.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 
@@ -304,7 +304,7 @@ impl Chaos {
     /// Waits until every node is in step and everything is served.
     fn healed(&self, story: &Story) -> Result<Duration> {
         let start = Instant::now();
-        story.tell("no more faults");
+        story.log("no more faults");
         let all = self.cluster.all();
         let left = || HEALED_WITHIN.saturating_sub(start.elapsed());
         self.cluster.wait_in_step(&all, left())?;
@@ -344,7 +344,7 @@ impl Chaos {
     }
 
     /// Nodes, and when by their daemons' journals something happened there.
-    fn said(&self, what: impl Fn(&str) -> Vec<u128>) -> Result<Vec<(usize, u128)>> {
+    fn logged_times(&self, what: impl Fn(&str) -> Vec<u128>) -> Result<Vec<(usize, u128)>> {
         let mut all = Vec::new();
         for node in self.cluster.lab().nodes() {
             let log =
@@ -356,15 +356,15 @@ impl Chaos {
 
     fn check(&self, changes: &Changes) -> Result<()> {
         for (name, watcher, _) in &self.watched {
-            let twice = self.ends.excuses().two_holders(watcher.started(), &watcher.report().holdings);
+            let twice = self.ends.permitted().two_holders(watcher.started(), &watcher.report().holdings);
             ensure!(twice.is_empty(), "{name} was on two nodes: {twice:#?}");
         }
         let mut ends = self.ends.cuts.lock().unwrap_or_else(PoisonError::into_inner).clone();
-        ends.extend(self.said(killed_at)?);
+        ends.extend(self.logged_times(killed_at)?);
         let runs = self.cluster.noted_runs(&ends)?;
-        let twice = at_once(&runs, &self.ends.excuses().awakening());
+        let twice = at_once(&runs, &self.ends.permitted().awakening());
         ensure!(twice.is_empty(), "the service ran twice: {twice:#?}\nof {:#?}", tail(&runs));
-        let lapsed = self.said(lapsed_at)?;
+        let lapsed = self.logged_times(lapsed_at)?;
         let just_then = |run: &&Run| {
             lapsed.iter().any(|(node, at)| *node == run.node && at.abs_diff(run.from) < TOGETHER_NS)
         };

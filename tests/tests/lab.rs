@@ -204,7 +204,7 @@ fn the_instruments_see_a_gap_who_answers_and_two_holders() {
         report.two_holders > Duration::ZERO && report.two_holders < Duration::from_secs(5),
         "{report:#?}"
     );
-    assert!(report.nobody > Duration::from_millis(100), "a boot takes longer: {report:#?}");
+    assert!(report.no_holder > Duration::from_millis(100), "a boot takes longer: {report:#?}");
 }
 
 #[test]

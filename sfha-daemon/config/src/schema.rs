@@ -137,7 +137,7 @@ static COROSYNC: LazyLock<Table<Config>> = LazyLock::new(|| {
 
 /// Reads the valid part of the tree.
 pub fn read(root: &Node, reader: &mut Reader<'_>) -> Config {
-    read_with(&FILE, root, reader)
+    read_config(&FILE, root, reader)
 }
 
 /// The same for a file that is for all nodes.
@@ -154,10 +154,10 @@ pub fn read_shared(root: &Node, reader: &mut Reader<'_>) -> Config {
             false
         });
     }
-    read_with(&SHARED_FILE, &root, reader)
+    read_config(&SHARED_FILE, &root, reader)
 }
 
-fn read_with(file: &Table<Config>, root: &Node, reader: &mut Reader<'_>) -> Config {
+fn read_config(file: &Table<Config>, root: &Node, reader: &mut Reader<'_>) -> Config {
     let mut config = file.blank();
     if let Some(fields) = file.fields(root, "", reader) {
         file.read_into(&mut config, &fields, reader);

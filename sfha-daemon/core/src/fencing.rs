@@ -358,7 +358,8 @@ impl Fencing {
     }
 
     pub(crate) fn wall(&self, now: Time) -> i64 {
-        self.clock.map_or(0, |(told, wall)| wall + i64::try_from(now.since(told).as_secs()).unwrap_or(0))
+        self.clock
+            .map_or(0, |(read_at, wall)| wall + i64::try_from(now.since(read_at).as_secs()).unwrap_or(0))
     }
 
     /// The member that fences that node: the leader, or the lowest other member if the leader is to be fenced.

@@ -241,7 +241,7 @@ impl Tracker {
     ) -> Vec<HistoryEvent> {
         self.state = Some(Arc::clone(state));
         self.events = self.fencings(&state.fencing, status.phase, |node| state.node_name(node), now);
-        self.follow_departures(departures);
+        self.report_departures(departures);
         self.status(status, now)
     }
 
@@ -249,7 +249,7 @@ impl Tracker {
     pub fn status(&mut self, status: &Arc<ClusterStatus>, now: Moment) -> Vec<HistoryEvent> {
         self.now = now;
         self.detection_ms = status.detection.as_ref().map_or(0, |detection| detection.detection_ms.into());
-        self.follow_absence(status);
+        self.track_absence(status);
         self.machines(status);
         match status.phase {
             Phase::Unconfigured | Phase::Leaving => {}

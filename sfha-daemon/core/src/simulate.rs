@@ -292,7 +292,7 @@ fn settle(group: &mut Group, has_time: &dyn Fn() -> bool) -> Option<bool> {
             return Some(group.is_quiet() && group.cores().all(|(_, core)| has_settled(core)));
         }
         let Some((node, event)) = group.advance() else { return Some(true) };
-        group.tell(node, event);
+        group.handle_event(node, event);
     }
     Some(false)
 }

@@ -14,7 +14,7 @@ use nix::unistd::{ForkResult, Pid, fork};
 
 use crate::clock;
 use crate::table::{Leased, Table};
-use crate::watch::{Stopper, look};
+use crate::watch::{Stopper, scan};
 
 /// Above everything but the kernel, Corosync and what an operator has put there.
 const PRIORITY: libc::c_int = 50;
@@ -43,7 +43,7 @@ pub fn run(path: &Path) -> ! {
         if second.is_none_or(has_ended) {
             second = start_second(&table);
         }
-        clock::sleep_until(look(&table, 0, &mut units, clock::now()));
+        clock::sleep_until(scan(&table, 0, &mut units, clock::now()));
     }
 }
 
@@ -66,7 +66,7 @@ fn start_second(table: &Table) -> Option<Pid> {
         prepare();
         let mut units = Units::default();
         loop {
-            clock::sleep_until(look(table, 1, &mut units, clock::now()));
+            clock::sleep_until(scan(table, 1, &mut units, clock::now()));
         }
     }) {
         Ok(pid) => Some(pid),

@@ -16,7 +16,7 @@ pub trait Stopper {
 }
 
 /// Looks at the table once. Returns the time of the next look.
-pub fn look(table: &Table, guard: usize, stopper: &mut impl Stopper, now: Duration) -> Duration {
+pub fn scan(table: &Table, guard: usize, stopper: &mut impl Stopper, now: Duration) -> Duration {
     table.beat(guard, now);
     let over = table.over(now);
     for group in over.iter().flat_map(|leased| &leased.groups) {
@@ -91,16 +91,16 @@ mod tests {
     }
 
     #[test]
-    fn the_next_look_is_at_the_first_end() {
+    fn the_next_scan_is_at_the_first_end() {
         let folder = tempfile::tempdir().unwrap();
         let table = Table::create(&folder.path().join("leases")).unwrap();
         let (start, mut asked) = (Duration::from_secs(100), Asked::default());
-        assert_eq!(look(&table, 0, &mut asked, start), start + HEARTBEAT_INTERVAL);
+        assert_eq!(scan(&table, 0, &mut asked, start), start + HEARTBEAT_INTERVAL);
         let leased = Leased { unit: "a".to_owned(), groups: vec![folder.path().join("gone")] };
         table.grant(&leased, HEARTBEAT_INTERVAL / 2, start, true).unwrap();
-        assert_eq!(look(&table, 0, &mut asked, start), start + HEARTBEAT_INTERVAL / 2);
+        assert_eq!(scan(&table, 0, &mut asked, start), start + HEARTBEAT_INTERVAL / 2);
         assert!(asked.0.is_empty() && table.is_guarded(start));
-        look(&table, 0, &mut asked, start + HEARTBEAT_INTERVAL);
+        scan(&table, 0, &mut asked, start + HEARTBEAT_INTERVAL);
         assert_eq!(asked.0, ["a"]);
     }
 
@@ -116,11 +116,11 @@ mod tests {
         let (start, length, mut asked) = (Duration::from_secs(100), Duration::from_secs(2), Asked::default());
         table.grant(&unit, length, start, true).unwrap();
 
-        look(&table, 0, &mut asked, start + length / 2);
+        scan(&table, 0, &mut asked, start + length / 2);
         assert!(asked.0.is_empty());
         assert!(children.iter_mut().all(|child| child.try_wait().unwrap().is_none()));
 
-        look(&table, 0, &mut asked, start + length);
+        scan(&table, 0, &mut asked, start + length);
         assert_eq!(asked.0, ["a"]);
         for child in &mut children {
             assert_eq!(child.wait().unwrap().signal(), Some(libc::SIGKILL));
@@ -128,7 +128,7 @@ mod tests {
 
         // As a unit that systemd restarts. Either guard ends it.
         let mut restarted = one.run();
-        let next = look(&table, 1, &mut asked, start + length * 2);
+        let next = scan(&table, 1, &mut asked, start + length * 2);
         assert_eq!(restarted.wait().unwrap().signal(), Some(libc::SIGKILL));
         assert!(next <= clock::now() + KILL_INTERVAL);
     }

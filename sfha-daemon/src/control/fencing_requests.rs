@@ -41,7 +41,7 @@ pub async fn fence(runtime: &Runtime, params: FenceParams) -> Result<FencingPlan
     let FenceParams { node, dry_run } = params;
     let node = find_node(runtime, &node)?;
     require_enabled(runtime)?;
-    let plan = runtime.core.inspect(move |core, now| core.fencing().told_plan(node, dry_run, now)).await?;
+    let plan = runtime.core.inspect(move |core, now| core.fencing().plan_summary(node, dry_run, now)).await?;
     if !dry_run {
         let cause = Cause::Requested { by: operator(runtime) };
         propose(runtime, FencingCommand::Suspect { node, cause, at: unix_now() }).await?;

@@ -134,12 +134,12 @@ impl Hooks {
                 for event in history.after(handled) {
                     handled = event.id;
                     self.last_event = Some((history.clone(), handled));
-                    self.tell(&event, &now);
+                    self.send_event(&event, &now);
                 }
                 let wants_roles = self.running.iter().any(Running::wants_roles);
                 if wants_roles {
                     self.roles.follow(&now, &state.borrow());
-                    self.tell_roles();
+                    self.send_roles();
                 }
                 tokio::select! {
                     changed = last.changed() => if changed.is_err() { break },
@@ -165,7 +165,7 @@ impl Hooks {
         }
     }
 
-    fn tell(&self, event: &Arc<HistoryEvent>, status: &ClusterStatus) {
+    fn send_event(&self, event: &Arc<HistoryEvent>, status: &ClusterStatus) {
         // Its hooks ran when it happened.
         if event.fetched {
             return;
@@ -178,9 +178,9 @@ impl Hooks {
     }
 
     /// Tells each hook the roles that it does not know yet.
-    fn tell_roles(&mut self) {
+    fn send_roles(&mut self) {
         for hook in self.running.iter_mut().filter(|hook| hook.wants_roles()) {
-            for message in self.roles.news(&mut hook.told) {
+            for message in self.roles.changes(&mut hook.sent) {
                 hook.queue(message, &self.tally);
             }
         }
@@ -189,7 +189,7 @@ impl Hooks {
     /// This node gives everything up. Its hooks finish what they have begun.
     async fn finish(mut self) {
         self.roles.stop();
-        self.tell_roles();
+        self.send_roles();
         // Without its queue a task ends after the last event.
         let tasks: Vec<JoinHandle<()>> = self.running.into_iter().map(|hook| hook.task).collect();
         let all = async {
@@ -223,7 +223,7 @@ struct Running {
     messages: mpsc::Sender<Message>,
     task: JoinHandle<()>,
     /// The roles that it was told.
-    told: roles::Told,
+    sent: roles::RolesByName,
 }
 
 impl Running {
@@ -232,7 +232,7 @@ impl Running {
         let hook = Arc::new(hook);
         let (messages, queue) = mpsc::channel(MAX_QUEUED_EVENTS);
         let task = tokio::spawn(work(Arc::clone(&hook), queue, tally));
-        Self { hook, messages, task, told: roles::Told::new() }
+        Self { hook, messages, task, sent: roles::RolesByName::new() }
     }
 
     fn wants(&self, event: &HistoryEvent, here: bool) -> bool {

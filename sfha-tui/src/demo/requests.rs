@@ -218,7 +218,7 @@ impl World {
 
     fn fence(&self, params: &FenceParams) -> Result<Next, Failure> {
         let node = self.node(&params.node)?;
-        let plan = self.core().fencing().told_plan(node, params.dry_run, self.group.now());
+        let plan = self.core().fencing().plan_summary(node, params.dry_run, self.group.now());
         let plan = serde_json::to_value(plan).unwrap_or_default();
         if params.dry_run {
             return Ok(Next::Now(plan));

@@ -115,7 +115,7 @@ mod tests {
     }
 
     #[test]
-    fn a_node_that_nobody_hears_gives_its_stored_endpoint() {
+    fn a_node_that_no_peer_hears_gives_its_stored_endpoint() {
         let mut mesh = fixture("healthy").mesh_detail.unwrap();
         mesh.endpoint = Some("vpn.example.org:51820".into());
         for (heard, expected) in [(None, "vpn.example.org:51820"), (Some("192.0.2.7:4000"), "192.0.2.7:4000")]

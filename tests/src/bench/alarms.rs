@@ -68,9 +68,9 @@ fn watch(quiet: &mut [Quiet], when: &str, plan: Plan, report: &mut Report) -> Re
             "this machine stands still too often for a measurement"
         );
         let time = OBSERVATION_TIME.min(plan.idle - watched);
-        let sights = quiet.iter().map(Quiet::look).collect::<Result<Vec<_>>>()?;
+        let observers = quiet.iter().map(Quiet::observe).collect::<Result<Vec<_>>>()?;
         thread::sleep(time);
-        let alarms = quiet.iter_mut().zip(sights).map(|(quiet, observation)| quiet.alarms(observation));
+        let alarms = quiet.iter_mut().zip(observers).map(|(quiet, observation)| quiet.alarms(observation));
         let alarms = alarms.collect::<Result<Vec<_>>>()?;
         match alarms.into_iter().collect::<Option<Vec<_>>>() {
             Some(alarms) => {
@@ -134,7 +134,7 @@ impl Alarms {
 }
 
 impl Quiet {
-    fn look(&self) -> Result<(AddressWatcher, Prober)> {
+    fn observe(&self) -> Result<(AddressWatcher, Prober)> {
         let watcher = self.cluster.lab().watch_address(VIP.parse()?)?;
         let prober = self.cluster.lab().client().probe_every(VIP.parse()?, ALARM_PROBE_INTERVAL)?;
         prober.wait_answered(MAX_WAIT)?;

@@ -36,9 +36,9 @@ pub(super) enum Outcome {
 impl Chaos {
     /// Returns when the fault is over. A node that is off at that moment has nothing that could go wrong.
     pub(super) fn bring_about(&self, step: &Step, start: Instant, story: &Story) -> Result<Outcome> {
-        story.tell(&format!("{:?}", step.fault));
+        story.log(&format!("{:?}", step.fault));
         let outcome = self.begin(&step.fault, step, start, story)?;
-        story.tell(&format!("{:?}: over, {outcome:?}", step.fault));
+        story.log(&format!("{:?}: over, {outcome:?}", step.fault));
         Ok(outcome)
     }
 
@@ -50,7 +50,7 @@ impl Chaos {
             let since = Instant::now();
             last();
             lab.heal()?;
-            self.ends.excuses().were_apart(one, other, since);
+            self.ends.permitted().were_apart(one, other, since);
             anyhow::Ok(())
         };
         match fault {
@@ -114,7 +114,7 @@ impl Chaos {
                 };
                 last();
                 if *unit == DAEMON {
-                    self.ends.excuses().daemon_stood_still(*node, since);
+                    self.ends.permitted().daemon_stood_still(*node, since);
                 }
                 let _ = self.cluster.signal(*node, unit, Signal::SIGCONT);
             }
@@ -122,7 +122,7 @@ impl Chaos {
                 let since = Instant::now();
                 self.cluster.node(*node).pause()?;
                 last();
-                self.ends.excuses().stood_still(*node, since);
+                self.ends.permitted().stood_still(*node, since);
                 self.cluster.node(*node).resume()?;
             }
             Fault::ReadOnly(node) => {
@@ -199,11 +199,11 @@ impl Chaos {
         match self.cluster.node(node).exec_within(COMMAND_DEADLINE, &line) {
             Ok(output) if output.success() => Outcome::Acknowledged,
             Ok(output) => {
-                story.tell(&format!("{words:?}: exit status {}: {}", output.code, output.stdout.trim()));
+                story.log(&format!("{words:?}: exit status {}: {}", output.code, output.stdout.trim()));
                 Outcome::Unknown
             }
             Err(error) => {
-                story.tell(&format!("{words:?}: {error:#}"));
+                story.log(&format!("{words:?}: {error:#}"));
                 Outcome::Unknown
             }
         }
@@ -240,7 +240,7 @@ impl Chaos {
             bitten.with_context(|| node.name().to_owned())?;
         } else {
             // The kernel killed its init: a machine panics then, and starts anew.
-            self.ends.excuses().stood_still(index, since);
+            self.ends.permitted().stood_still(index, since);
             let _power = self.power_of(index);
             node.cut()?;
             self.ends.cut(index);

@@ -12,7 +12,7 @@ const AWAKENING: Duration = Duration::from_secs(15);
 
 /// What may be behind two holders.
 #[derive(Debug, Default)]
-pub(super) struct Excuses {
+pub(super) struct PermittedOverlaps {
     /// All processes of a node stood still, or its daemon alone.
     still: Vec<Still>,
     /// Some nodes did not reach each other.
@@ -36,7 +36,7 @@ struct Apart {
     until: Instant,
 }
 
-impl Excuses {
+impl PermittedOverlaps {
     /// Until now.
     pub(super) fn stood_still(&mut self, node: usize, since: Instant) {
         self.still.push(Still { node, since, until: Instant::now(), daemon_alone: false });
@@ -71,10 +71,10 @@ impl Excuses {
             let later = holdings[at + 1..].iter().filter(|other| other.from < one.until);
             later.map(move |other| (one.clone(), other.clone()))
         });
-        pairs.filter(|(one, other)| !self.excuse(start, one, other)).collect()
+        pairs.filter(|(one, other)| !self.permits(start, one, other)).collect()
     }
 
-    fn excuse(&self, start: Instant, one: &Holding, other: &Holding) -> bool {
+    fn permits(&self, start: Instant, one: &Holding, other: &Holding) -> bool {
         let (taken, gone) = (start + other.from, start + one.until);
         let between = |apart: &Apart| {
             let sides = [(&apart.one, &apart.other), (&apart.other, &apart.one)];
@@ -99,22 +99,22 @@ mod tests {
         let start = Instant::now().checked_sub(ms(4600)).unwrap();
         let holding = |node, from, until| Holding { node, from: ms(from), until: ms(until) };
         let holdings = [holding(0, 0, 5000), holding(1, 4500, 9000), holding(2, 9000, 9500)];
-        let found = |excuses: &Excuses| excuses.two_holders(start, &holdings).len();
-        let mut excuses = Excuses::default();
-        assert_eq!(found(&excuses), 1);
-        excuses.stood_still(0, start + ms(4000));
-        assert_eq!(found(&excuses), 1, "its kernel would have answered");
-        excuses.were_apart(&[0, 1], &[2], start + ms(3000));
-        assert_eq!(found(&excuses), 1, "the next holder reached it");
-        excuses.were_apart(&[1, 2], &[0], start + ms(3000));
-        assert_eq!(found(&excuses), 0);
+        let found = |permitted: &PermittedOverlaps| permitted.two_holders(start, &holdings).len();
+        let mut permitted = PermittedOverlaps::default();
+        assert_eq!(found(&permitted), 1);
+        permitted.stood_still(0, start + ms(4000));
+        assert_eq!(found(&permitted), 1, "its kernel would have answered");
+        permitted.were_apart(&[0, 1], &[2], start + ms(3000));
+        assert_eq!(found(&permitted), 1, "the next holder reached it");
+        permitted.were_apart(&[1, 2], &[0], start + ms(3000));
+        assert_eq!(found(&permitted), 0);
 
-        let mut alone = Excuses::default();
+        let mut alone = PermittedOverlaps::default();
         alone.daemon_stood_still(0, start + ms(4000));
         alone.were_apart(&[0], &[1, 2], start + ms(3000));
         assert_eq!((found(&alone), alone.awakening().len()), (0, 0));
 
-        let mut too_long = Excuses::default();
+        let mut too_long = PermittedOverlaps::default();
         too_long.stood_still(0, start + ms(3500));
         too_long.were_apart(&[0], &[1, 2], start + ms(3000));
         assert_eq!(found(&too_long), 1, "the lifetime was over");

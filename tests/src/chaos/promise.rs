@@ -19,7 +19,7 @@ impl Chaos {
         for (_, _, prober) in &self.watched {
             prober.wait_answered_again(HEALED_WITHIN)?;
         }
-        story.tell(&format!("{by} promises to survive a failure: {holder} is cut"));
+        story.log(&format!("{by} promises to survive a failure: {holder} is cut"));
         let node = self.cluster.lab().find_node(&holder)?;
         node.cut()?;
         self.ends.cut(node.index());

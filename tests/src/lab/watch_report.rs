@@ -29,7 +29,7 @@ pub struct WatchReport {
     pub two_holders: Duration,
     /// Total time during which no node had it, from the first holding on.
     #[serde(serialize_with = "as_ms", rename = "nobody_ms")]
-    pub nobody: Duration,
+    pub no_holder: Duration,
 }
 
 /// A node got the address or lost it.
@@ -65,7 +65,7 @@ impl WatchReport {
 
     fn count(&mut self, holders: usize, time: Duration) {
         match holders {
-            0 => self.nobody += time,
+            0 => self.no_holder += time,
             1 => {}
             _ => self.two_holders += time,
         }
@@ -92,7 +92,7 @@ mod tests {
         let report = WatchReport::new(&changes, Duration::from_millis(600));
         assert_eq!(report.two_holders, Duration::from_millis(40));
         assert_eq!(
-            report.nobody,
+            report.no_holder,
             Duration::from_millis(7),
             "the time before the first holder does not count"
         );

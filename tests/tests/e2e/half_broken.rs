@@ -46,7 +46,7 @@ fn restore(cluster: &Cluster, node: usize, snapshot: &str) {
     cluster.node(node).boot().unwrap();
 }
 
-fn wait_said(cluster: &Cluster, node: usize, text: &str) {
+fn wait_for_text(cluster: &Cluster, node: usize, text: &str) {
     let says = || cluster.sfha(node, &["--lang", "en", "status"]).is_ok_and(|it| it.stdout.contains(text));
     wait_until(text, MAX_WAIT, says).unwrap_or_else(|error| panic!("{error:#}\n{}", cluster.describe()));
 }
@@ -349,7 +349,7 @@ fn a_node_that_missed_a_join_returns_and_one_from_before_all_joins_gives_up_its_
     cluster.node(1).boot().unwrap();
     cluster.wait_in_step(&[0, 1, 3, 4], MAX_WAIT).unwrap();
     boot_from(&cluster, 0, &snapshot);
-    wait_said(&cluster, 0, "Nodes unknown to this one have quorum");
+    wait_for_text(&cluster, 0, "Nodes unknown to this one have quorum");
     assert!(!cluster.status(0).unwrap().quorum.quorate);
     wait_event(&cluster, 0, "node-outdated");
 }
@@ -367,7 +367,7 @@ fn in_a_mesh_a_clone_is_named() {
 
     boot_from(&cluster, 3, &take_snapshot(&cluster, 2));
     for node in [0, 1] {
-        wait_said(&cluster, node, "Two machines are running as node3");
+        wait_for_text(&cluster, node, "Two machines are running as node3");
         wait_event(&cluster, node, "node-cloned");
     }
 }
@@ -395,7 +395,7 @@ fn in_a_mesh_an_old_snapshot_starts_no_service() {
     cluster.wait_in_step(&[1, 2], MAX_WAIT).unwrap();
     cluster.wait_active(WEB, &[1, 2], MAX_WAIT).unwrap();
     restore(&cluster, 0, &alone);
-    wait_said(&cluster, 0, "restored from a snapshot");
+    wait_for_text(&cluster, 0, "restored from a snapshot");
     assert_eq!(cluster.status(0).unwrap().vips[0].state, VipState::Conflict);
     stays("the stopped service", fault_time(), || !runs());
 }

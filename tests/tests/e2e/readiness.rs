@@ -13,7 +13,7 @@ use crate::common::{WEB, diagnosis};
 const STATE_FOLDER: &str = "/var/lib/sfha";
 
 /// Waits until the line for monitoring has this state and this text on all nodes.
-fn wait_said(cluster: &Cluster, code: i32, text: &str) {
+fn wait_for_text(cluster: &Cluster, code: i32, text: &str) {
     let began = Instant::now();
     for node in cluster.all() {
         let mut last = None;
@@ -27,7 +27,7 @@ fn wait_said(cluster: &Cluster, code: i32, text: &str) {
 }
 
 fn wait_ok(cluster: &Cluster) {
-    wait_said(cluster, 0, "All OK");
+    wait_for_text(cluster, 0, "All OK");
 }
 
 fn on_nodes(cluster: &Cluster, nodes: &[usize], script: &str) {
@@ -51,8 +51,8 @@ fn whatever_keeps_idle_nodes_from_taking_over_is_named_until_it_is_repaired() {
     let _: Value = cluster.ask(0, &["vip", "add", WEB, "192.0.2.7/24", "eth7"]).unwrap();
     let _: Value = cluster.ask(0, &["service", "add", "app", NOTED_UNIT, "--with", WEB]).unwrap();
 
-    wait_said(&cluster, 1, "node2, node3 cannot take over web: no interface eth7");
-    wait_said(&cluster, 1, "If node1 fails, no other node can run app, web");
+    wait_for_text(&cluster, 1, "node2, node3 cannot take over web: no interface eth7");
+    wait_for_text(&cluster, 1, "If node1 fails, no other node can run app, web");
     assert_eq!(cluster.status(2).unwrap().safety.unwrap().failures_survived, Some(0));
     assert_eq!(predicted_holder(&cluster), Value::Null);
     let found = diagnosis(&cluster, 2, "");
@@ -76,7 +76,7 @@ fn whatever_keeps_idle_nodes_from_taking_over_is_named_until_it_is_repaired() {
     ];
     for (fault, repair, text) in faults {
         on_nodes(&cluster, &[2], &fault);
-        wait_said(&cluster, 1, text);
+        wait_for_text(&cluster, 1, text);
         assert_eq!(cluster.status(1).unwrap().safety.unwrap().single_points[0].node, "node1", "{text}");
         on_nodes(&cluster, &[2], &repair);
         wait_ok(&cluster);
@@ -104,7 +104,7 @@ fn a_narrow_path_is_measured_and_the_mesh_gets_a_smaller_mtu_and_keeps_its_inter
         cluster.node(0).sh(&ping).is_ok()
     };
     cluster.lab().lose_larger_than(1400, &[(0, 2)]).unwrap();
-    wait_said(&cluster, 1, "Large packets from node1 to node3 are lost. Run: sfha mesh set-mtu 1328");
+    wait_for_text(&cluster, 1, "Large packets from node1 to node3 are lost. Run: sfha mesh set-mtu 1328");
     assert!(passes(1328) && !passes(1344));
     assert!(diagnosis(&cluster, 0, "").contains(&"mtu-loses".to_owned()));
 
@@ -131,7 +131,7 @@ fn the_only_relay_is_named_and_no_takeover_is_promised_after_its_loss() {
     let cluster = Cluster::formed_in(options).unwrap();
     cluster.vip_add(0, WEB, "10.100.0.100").unwrap();
     cluster.wait_active(WEB, &cluster.all(), MAX_WAIT).unwrap();
-    wait_said(&cluster, 1, "If node1 fails, node2, node3 lose their only relay");
+    wait_for_text(&cluster, 1, "If node1 fails, node2, node3 lose their only relay");
     assert_eq!(predicted_holder(&cluster), Value::Null);
     assert!(diagnosis(&cluster, 0, "").contains(&"only-relay".to_owned()));
 }

@@ -25,7 +25,7 @@ const RATE_PART: f64 = 0.75;
 const BURST_PART: f64 = 0.25;
 
 /// The part of a limit that goes by the VIPs that a node has. The rest is shared equally, for the tests.
-const HOLDERS_PART: f64 = 0.75;
+const SHARE_BY_HELD_VIPS: f64 = 0.75;
 
 /// Entries on a page of a list at Hetzner Cloud.
 const PAGE_ENTRIES: u32 = 50;
@@ -136,8 +136,8 @@ impl Budgets {
             (*vips, *held) = (*vips + 1, *held + u32::from(carrier.is_claimed()));
         }
         for (via, (vips, held)) in counts {
-            let equal = (1.0 - HOLDERS_PART) / nodes.max(1) as f64;
-            let share = equal + HOLDERS_PART * f64::from(held) / f64::from(vips);
+            let equal = (1.0 - SHARE_BY_HELD_VIPS) / nodes.max(1) as f64;
+            let share = equal + SHARE_BY_HELD_VIPS * f64::from(held) / f64::from(vips);
             let budget = self.0.entry(via).or_default();
             budget.vips = vips;
             budget.reserve = quota(via).map_or(u32::MAX, |(requests, _)| requests / 2 / (2 * vips));

@@ -3,7 +3,7 @@
 use sfha_proto::Failure;
 use sfha_proto::fencing::{
     FencingCause, FencingEntry, FencingHappened, FencingHeld, FencingPhase, FencingPlan, FencingProof,
-    FencingStorm, FencingSummary, NodeFencing as Told,
+    FencingStorm, FencingSummary, NodeFencing as NodeSummary,
 };
 
 use super::{FencingView, NodeFencing};
@@ -112,7 +112,7 @@ impl FencingView<'_> {
         }
         let status = self.status(now.unwrap_or_default());
         let others = status.nodes.iter().filter(|node| node.node != self.own.me);
-        let nodes: Vec<Told> = others.map(|node| self.told(node, now.is_some())).collect();
+        let nodes: Vec<NodeSummary> = others.map(|node| self.node_summary(node, now.is_some())).collect();
         let open =
             |node: &&NodeFencing| node.phase.as_ref().is_some_and(|phase| !matches!(phase, Phase::Fenced(_)));
         let count = |number: usize| u32::try_from(number).unwrap_or(u32::MAX);
@@ -142,7 +142,7 @@ impl FencingView<'_> {
         }
     }
 
-    fn told(&self, node: &NodeFencing, timed: bool) -> Told {
+    fn node_summary(&self, node: &NodeFencing, timed: bool) -> NodeSummary {
         let record = self.state.records.get(&node.node);
         let tried = match &node.phase {
             Some(Phase::Fencing(tried) | Phase::Verifying(tried)) => Some(tried),
@@ -154,7 +154,7 @@ impl FencingView<'_> {
             _ => tried.map(|tried| &tried.level),
         };
         let held = if let Some(Phase::Suspected { held }) = &node.phase { *held } else { None };
-        Told {
+        NodeSummary {
             name: node.name.clone(),
             phase: node.phase.as_ref().map(Into::into),
             harmless: node.harmless,
@@ -179,13 +179,13 @@ impl FencingView<'_> {
     /// Wall-clock time at which a node entered its phase.
     fn since(&self, node: NodeId) -> Option<i64> {
         self.state.records.get(&node)?;
-        let (told, wall) = self.own.clock?;
-        Some(wall + self.own.entered.get(&node)?.ms_from(told).div_euclid(1000))
+        let (read_at, wall) = self.own.clock?;
+        Some(wall + self.own.entered.get(&node)?.ms_from(read_at).div_euclid(1000))
     }
 
     /// How a node would be fenced if an operator asked for it.
     #[must_use]
-    pub fn told_plan(&self, node: NodeId, dry_run: bool, now: Time) -> FencingPlan {
+    pub fn plan_summary(&self, node: NodeId, dry_run: bool, now: Time) -> FencingPlan {
         let plan = self.plan(node, true, now);
         let name = |id: NodeId| self.own.group.nodes.get(&id).cloned().unwrap_or_else(|| id.to_string());
         FencingPlan {

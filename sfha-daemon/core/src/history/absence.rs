@@ -42,7 +42,7 @@ pub(super) struct Absence {
 
 impl Tracker {
     /// Must be called before the status is compared.
-    pub(super) fn follow_absence(&mut self, status: &ClusterStatus) {
+    pub(super) fn track_absence(&mut self, status: &ClusterStatus) {
         let is_late = self.has_begun(Condition::NoQuorum, "");
         let (absence, now) = (&mut self.absence, self.now.at);
         let is_operational = status.phase == Phase::Operational;

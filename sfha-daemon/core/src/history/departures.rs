@@ -28,7 +28,7 @@ impl Tracker {
     }
 
     /// Reports the holders that were cut off while every status showed them online.
-    pub(super) fn follow_departures(&mut self, departures: Departures) {
+    pub(super) fn report_departures(&mut self, departures: Departures) {
         let before = std::mem::replace(&mut self.departures, departures).unnoticed;
         let (Some(group), Some(resources)) = (self.group.clone(), self.resources.clone()) else { return };
         for node in group.nodes.iter().filter(|node| node.online).map(|node| &node.name) {

@@ -456,7 +456,7 @@ fn a_quorum_device_that_does_not_vote_is_reported_once() {
 
 impl Scene {
     fn after_departures(&mut self, departures: Departures, changes: &[(&str, Value)]) -> Vec<HistoryEvent> {
-        self.tracker.follow_departures(departures);
+        self.tracker.report_departures(departures);
         self.after(10, changes)
     }
 }

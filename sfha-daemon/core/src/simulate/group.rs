@@ -349,7 +349,7 @@ impl Group {
     pub fn run_until(&mut self, end: Time) {
         while self.next_at().is_some_and(|at| at <= end) {
             if let Some((node, event)) = self.queue.pop_front() {
-                self.tell(node, event);
+                self.handle_event(node, event);
             } else if let Some(((at, _), scheduled)) = self.scheduled.pop_first() {
                 self.now = self.now.max(at);
                 self.happen(scheduled);
@@ -442,7 +442,7 @@ impl Group {
     }
 
     /// Passes an event to a core and carries out the resulting actions.
-    pub fn tell(&mut self, node: NodeId, event: Event) {
+    pub fn handle_event(&mut self, node: NodeId, event: Event) {
         let now = self.now;
         let Some(core) = self.core_mut(node) else { return };
         core.handle_event(event, now);

@@ -20,15 +20,16 @@ impl Task {
         self.cancel_step();
         let task = self.clone();
         let running = tokio::spawn(async move {
-            let tell = |answer| {
+            let report = |answer| {
                 // Fails once the event loop has ended.
                 let _ = task.events.send(Event::CopyAnswered { id, name: task.name.clone(), answer });
             };
-            let answer = task.step(step, &service, &context, |percent| tell(Answer::Progress(percent))).await;
+            let answer =
+                task.step(step, &service, &context, |percent| report(Answer::Progress(percent))).await;
             if matches!(step, Step::Rebuild | Step::Release) {
                 info!(service = task.name, ?step, ?answer, "the driver has ended");
             }
-            tell(answer);
+            report(answer);
         });
         *lock(&self.step) = Some(running.abort_handle());
     }

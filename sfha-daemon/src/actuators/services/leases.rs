@@ -30,14 +30,14 @@ struct Inner {
     table: Option<Table>,
     /// How often all leases were ended.
     ends: AtomicU64,
-    told: Mutex<Told>,
+    reported: Mutex<Reported>,
     guard_wanted: AtomicBool,
     alone: AtomicBool,
     events: mpsc::UnboundedSender<Event>,
 }
 
 #[derive(Debug, Default)]
-struct Told {
+struct Reported {
     guard_runs: bool,
     /// The services that the guard can end, and the lengths of their leases in milliseconds.
     guarded: BTreeMap<String, u64>,
@@ -52,7 +52,7 @@ impl Leases {
         Self(Arc::new(Inner {
             table,
             ends: AtomicU64::new(0),
-            told: Mutex::default(),
+            reported: Mutex::default(),
             guard_wanted: AtomicBool::new(false),
             alone: AtomicBool::new(false),
             events,
@@ -119,13 +119,13 @@ impl Leases {
     }
 
     fn update_guarded(&self, name: &str, lease_ms: Option<u64>) {
-        let mut told = lock(&self.0.told);
+        let mut reported = lock(&self.0.reported);
         let before = match lease_ms {
-            Some(ms) => told.guarded.insert(name.to_owned(), ms),
-            None => told.guarded.remove(name),
+            Some(ms) => reported.guarded.insert(name.to_owned(), ms),
+            None => reported.guarded.remove(name),
         };
-        if told.guard_runs && before != lease_ms {
-            self.tell(name, lease_ms);
+        if reported.guard_runs && before != lease_ms {
+            self.report(name, lease_ms);
         }
     }
 
@@ -138,15 +138,15 @@ impl Leases {
         } else if delay <= MAX_RENEWAL_DELAY {
             table.renew(now, Duration::ZERO);
         }
-        let mut told = lock(&self.0.told);
+        let mut reported = lock(&self.0.reported);
         let runs = table.is_guarded(now);
-        if std::mem::replace(&mut told.guard_runs, runs) != runs {
+        if std::mem::replace(&mut reported.guard_runs, runs) != runs {
             match runs {
                 true => info!("the guard of services runs"),
                 false => warn!("the guard of services does not run"),
             }
-            for (name, ms) in &told.guarded {
-                self.tell(name, runs.then_some(*ms));
+            for (name, ms) in &reported.guarded {
+                self.report(name, runs.then_some(*ms));
             }
         }
     }
@@ -159,7 +159,7 @@ impl Leases {
         }
     }
 
-    fn tell(&self, name: &str, lease_ms: Option<u64>) {
+    fn report(&self, name: &str, lease_ms: Option<u64>) {
         // Fails once the event loop has ended.
         let _ = self.0.events.send(Event::Guarded { name: name.to_owned(), lease_ms });
     }
@@ -188,7 +188,7 @@ mod tests {
             Table::open(&self.folder.path().join("leases")).unwrap()
         }
 
-        fn told(&mut self) -> Vec<(String, Option<u64>)> {
+        fn reported(&mut self) -> Vec<(String, Option<u64>)> {
             let next = || match self.events.try_recv().ok()? {
                 Event::Guarded { name, lease_ms } => Some((name, lease_ms)),
                 other => panic!("{other:?}"),
@@ -209,20 +209,20 @@ mod tests {
         leases.grant(&app(), all.clone(), leases.ends());
         leases.set_guarded("app", &app(), all.clone());
         leases.renew(Duration::ZERO);
-        assert_eq!(lab.told(), []);
+        assert_eq!(lab.reported(), []);
         table.beat(1, since_boot());
         leases.renew(Duration::ZERO);
         leases.set_guarded("app", &app(), all.clone());
-        assert_eq!(lab.told(), [("app".to_owned(), Some(3_600_000))]);
+        assert_eq!(lab.reported(), [("app".to_owned(), Some(3_600_000))]);
         table.beat(1, Duration::from_nanos(1));
         leases.renew(Duration::ZERO);
-        assert_eq!(lab.told(), [("app".to_owned(), None)]);
+        assert_eq!(lab.reported(), [("app".to_owned(), None)]);
         table.beat(0, since_boot());
         leases.renew(Duration::ZERO);
         leases.clear("app", "app.service");
         // Without a lease there is nothing that the guard could end.
         leases.set_guarded("app", &app(), all);
-        assert_eq!(lab.told(), [("app".to_owned(), Some(3_600_000)), ("app".to_owned(), None)]);
+        assert_eq!(lab.reported(), [("app".to_owned(), Some(3_600_000)), ("app".to_owned(), None)]);
     }
 
     #[test]

@@ -271,7 +271,7 @@ impl Task {
     }
 
     /// Changes the routes of a VIP that is held.
-    async fn follow_routes(&mut self, name: &str, vip: &Vip) {
+    async fn update_routes(&mut self, name: &str, vip: &Vip) {
         let Some(held) = self.held.get_mut(name).filter(|held| held.routes != vip.routes) else { return };
         let old = held.clone();
         held.routes.clone_from(&vip.routes);

@@ -10,7 +10,7 @@ use sfha_proto::status::{ClusterStatus, Phase, ServiceState, VipState};
 use super::Message;
 
 /// Role by resource.
-pub(super) type Told = BTreeMap<String, Role>;
+pub(super) type RolesByName = BTreeMap<String, Role>;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Role {
@@ -43,7 +43,7 @@ impl Role {
 
 #[derive(Debug, Clone, Default)]
 pub(super) struct Roles {
-    now: Told,
+    now: RolesByName,
     cluster: String,
     node: String,
     priority: u32,
@@ -70,12 +70,12 @@ impl Roles {
         self.now.values_mut().for_each(|role| *role = Role::Stopped);
     }
 
-    /// The changes since `told`, which is brought up to date.
-    pub fn news(&self, told: &mut Told) -> Vec<Message> {
-        let changed = self.now.iter().filter(|(name, role)| told.get(*name) != Some(*role));
-        let news = changed.map(|(name, role)| self.message(name, *role)).collect();
-        told.clone_from(&self.now);
-        news
+    /// The changes since `sent`, which is brought up to date.
+    pub fn changes(&self, sent: &mut RolesByName) -> Vec<Message> {
+        let changed = self.now.iter().filter(|(name, role)| sent.get(*name) != Some(*role));
+        let changes = changed.map(|(name, role)| self.message(name, *role)).collect();
+        sent.clone_from(&self.now);
+        changes
     }
 
     fn message(&self, name: &str, role: Role) -> Message {
@@ -91,7 +91,7 @@ impl Roles {
     }
 }
 
-fn in_group(status: &ClusterStatus) -> Told {
+fn in_group(status: &ClusterStatus) -> RolesByName {
     let me = Some(&status.node);
     let role = |active: bool, holder: Option<&String>| {
         if active && holder == me { Role::Primary } else { Role::Backup }
@@ -126,12 +126,12 @@ mod tests {
     fn a_hook_is_told_each_role_once() {
         let node = sfha_core::state::Node::new("node1", "10.0.0.1".parse().unwrap());
         let state = ClusterState::new("prod", "lan", None, node);
-        let (mut roles, mut told) = (Roles::default(), Told::new());
+        let (mut roles, mut sent) = (Roles::default(), RolesByName::new());
         let mut next = |phase: &str, holder| {
             roles.follow(&status(phase, holder), &state);
-            let news = roles.news(&mut told);
-            assert!(news.len() < 2);
-            news.first().map(|message| message.arguments.join(" "))
+            let changes = roles.changes(&mut sent);
+            assert!(changes.len() < 2);
+            changes.first().map(|message| message.arguments.join(" "))
         };
         let said = |role: &str| Some(format!("INSTANCE web {role} 100"));
         assert_eq!(next("disconnected", None), None, "it has just started");

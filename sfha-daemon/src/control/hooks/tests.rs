@@ -148,7 +148,7 @@ async fn a_slow_hook_loses_events_and_delays_nothing() {
     let (messages, _queue) = mpsc::channel(2);
     let task = tokio::spawn(std::future::ready(()));
     let running =
-        Running { hook: Arc::new(hook(shell("true"), 1, 0)), messages, task, told: BTreeMap::new() };
+        Running { hook: Arc::new(hook(shell("true"), 1, 0)), messages, task, sent: BTreeMap::new() };
     let tally = Tally::default();
     for _ in 0..5 {
         running.queue(message(&[]), &tally);

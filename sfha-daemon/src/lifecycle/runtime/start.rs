@@ -40,7 +40,7 @@ use crate::io::systemd::watch::watch_units;
 use crate::io::systemd::{COROSYNC, Systemd};
 use crate::io::wireguard::Device;
 use crate::mesh::endpoints::Endpoints;
-use crate::mesh::{self, Followed, MeshHandle, MeshTask, Own};
+use crate::mesh::{self, Followed, LocalConfig, MeshHandle, MeshTask};
 use crate::peers::api::Api;
 use crate::peers::rotation::Rotator;
 use crate::peers::{missed, old_nodes, secrets, server};
@@ -298,7 +298,7 @@ fn start_mesh(
 ) -> Api {
     let Some((file, key)) = api.node.mesh.clone() else { return api };
     let (node, core) = (Arc::clone(&api.node), api.core.clone());
-    let own = Own { me: node.me, paths: node.paths.clone(), file, key };
+    let own = LocalConfig { me: node.me, paths: node.paths.clone(), file, key };
     let (old, old_nodes) = watch::channel(old_nodes::load(&node.paths, &node.state, node.me));
     let (state, holders) = (core.watch_state(), core.watch_holders());
     let follow = Followed { state, holders, endpoints, notices, old_nodes, status: core.watch_status() };

@@ -22,7 +22,7 @@ async fn connect(daemon: &StandIn, to: SocketAddr, own: &PrivateKey) -> Connecti
 }
 
 #[tokio::test]
-async fn silent_connections_block_nobody() {
+async fn silent_connections_block_no_others() {
     let (daemon, to) = (StandIn::new(), free_port());
     let _server = daemon.start(to);
     drop(connect(&daemon, to, &daemon.node2).await);

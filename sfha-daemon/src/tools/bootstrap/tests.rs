@@ -80,7 +80,7 @@ fn a_host_with_another_secret_or_list_gets_no_answer_and_is_named() {
 }
 
 #[test]
-fn one_member_is_asked_for_a_token_which_nobody_else_can_read() {
+fn one_member_is_asked_for_a_token_which_no_other_host_can_read() {
     let (plan, now) = (plan_with(HOSTS, 1), Instant::now());
     let mut newcomer = Newcomer::new(&plan, "n".to_owned());
     let mut exchange = |port| {

@@ -214,7 +214,7 @@ impl App {
     pub(super) fn open(&mut self) {
         match self.nav.popup {
             Some(Popup::Menu(line)) => return self.pick(line),
-            Some(Popup::Concerns(line)) => return self.follow_concern(line),
+            Some(Popup::Concerns(line)) => return self.select_concern(line),
             _ => {}
         }
         self.nav.popup = match self.nav.view {

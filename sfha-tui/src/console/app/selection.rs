@@ -44,7 +44,7 @@ impl App {
     }
 
     /// Selects the subject of an alert in its view.
-    pub(super) fn follow_concern(&mut self, line: usize) {
+    pub(super) fn select_concern(&mut self, line: usize) {
         let concerns = self.feed.status.as_ref().map(assess::concerns_and_risks).unwrap_or_default();
         let (view, item) = match concerns.into_iter().nth(line).map(|concern| concern.about) {
             None => (self.nav.view, None),

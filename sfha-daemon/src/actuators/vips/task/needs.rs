@@ -55,7 +55,7 @@ impl Task {
             }
         }
         for (name, vip) in vips {
-            self.follow_routes(&name, &vip).await;
+            self.update_routes(&name, &vip).await;
             match self.needs.get_mut(&name) {
                 Some(needs) => {
                     if (needs.vip.address, &needs.vip.interface) != (vip.address, &vip.interface) {

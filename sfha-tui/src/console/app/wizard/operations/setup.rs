@@ -38,7 +38,7 @@ pub static OPERATION: Operation = Operation {
         lines
     },
     opened: |app| app.out.push(Effect::ReadFencing),
-    edited: App::follow_provider,
+    edited: App::show_provider_fields,
     submitted: App::test_fencing,
     ..Operation::DEFAULT
 };
@@ -156,7 +156,7 @@ fn task(wizard: &Wizard) -> SetupOptions {
 
 impl App {
     /// Shows the fields of the provider that is chosen now. Fields that stay keep their answers.
-    fn follow_provider(&mut self) {
+    fn show_provider_fields(&mut self) {
         let Some(wizard) = &self.wizards.open else { return };
         self.replace_fields(fields(self, &wizard.text(Name::Provider)));
     }
