@@ -104,7 +104,7 @@ fn setup_asks_tries_shows_what_it_will_write_and_writes() {
     for line in ["proxmox", "node1", "qemu/101", "lxc/103", "/etc/sfha/proxmox.secret"] {
         dialogue.expect(line);
     }
-    assert_eq!(sent(&fake, "stonith.configure").len(), 0, "not before somebody says so");
+    assert_eq!(sent(&fake, "stonith.configure").len(), 0, "not before the operator confirms");
     dialogue.answer("Écrire ces réglages", "oui");
     let (code, screen) = dialogue.end();
     assert_eq!(code, 0, "{screen}");

@@ -287,7 +287,7 @@ fn a_package_is_installed_on_every_node_and_nothing_of_the_host_is_enabled() {
         assert!(node.exec_ok(&["dpkg", "-s", "lab-test"]).unwrap().contains("Status: install ok installed"));
         node.exec_ok(&["systemctl", "start", "lab-test"]).unwrap();
         let enabled = node.exec_ok(&["systemctl", "is-enabled", "corosync"]);
-        assert!(enabled.is_err(), "corosync is off until somebody wants it: {enabled:?}");
+        assert!(enabled.is_err(), "corosync is off until it is needed: {enabled:?}");
         assert!(node.read_file("/etc/corosync/corosync.conf").is_err());
     }
     let ids: Vec<_> = lab.nodes().iter().map(|node| node.read_file("/etc/machine-id").unwrap()).collect();
@@ -362,7 +362,7 @@ fn a_lab_whose_process_was_killed_is_removed_by_the_next_one() {
 
     holder.kill().unwrap();
     holder.wait().unwrap();
-    assert!(Lab::attach(&name).is_err(), "nobody holds it any more");
+    assert!(Lab::attach(&name).is_err(), "no process holds it any more");
     // Another test may be doing this at the same time.
     reap::reap().unwrap();
     assert!(!reap::labs().iter().any(|place| place.name() == name));

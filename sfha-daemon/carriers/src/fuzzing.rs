@@ -14,7 +14,7 @@ use crate::{Carrier, Result, Setup, Via, driver};
 
 /// A driver whose HTTP requests get these answers (status and body) in turn, and fail after the last one.
 pub fn open_scripted(setup: Setup, answers: VecDeque<(u16, Vec<u8>)>) -> Result<Box<dyn Carrier>> {
-    // It would open a connection.
+    // The DNS driver would open a connection.
     if setup.via == Via::Dns {
         return Err(setting("via"));
     }

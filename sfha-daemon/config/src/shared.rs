@@ -259,7 +259,7 @@ impl Shared {
 }
 
 impl Change {
-    /// It adds what is left of this group after some of its resources were removed.
+    /// Whether the change adds what is left of this group after some of its resources were removed.
     fn is_shorter(&self, group: &Key) -> bool {
         let (Key::Constraint(new), None, Key::Constraint(old)) = (&self.key, &self.from, group) else {
             return false;

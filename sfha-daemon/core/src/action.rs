@@ -106,7 +106,7 @@ pub enum Action {
     Announce { name: String },
     /// The result of an operator's request.
     Answer { request: u64, result: Result<Answered, Failure> },
-    /// Tell the history what an operator has done, on whichever node.
+    /// Record in the history what an operator has done, on whichever node.
     Record(OperatorAction),
     /// Call a fencing driver. This must not block anything else. Answered by `FenceFinished`.
     Fence {

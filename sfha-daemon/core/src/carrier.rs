@@ -123,9 +123,9 @@ struct Claim {
     has_arrived: bool,
     /// Moves asked for since then.
     attempts: u32,
-    /// The provider has said that the last one is done, and was not asked where the address is since.
+    /// The provider has reported that the last move is done, and was not asked where the address is since.
     is_done: bool,
-    /// The last one got no usable answer, and the provider was not asked where the address is since.
+    /// The last move got no usable answer, and the provider was not asked where the address is since.
     is_open: bool,
     may_serve: bool,
     /// Requests since the VIP was given to this node.
@@ -425,7 +425,7 @@ impl Carrier {
         self.quiet_until = Time::default();
     }
 
-    /// The call may have worked all the same, so the next one only looks.
+    /// The call may have worked all the same, so the next one only reads.
     fn failed(&mut self, call: &ProviderCall, error: CarrierError, now: Time) {
         let is_move = matches!(call, ProviderCall::Assign { .. });
         let lacks_reads =

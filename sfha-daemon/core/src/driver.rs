@@ -29,7 +29,7 @@ pub enum Step {
     Release,
 }
 
-/// What a driver is told.
+/// The input of a driver.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize)]
 pub struct Context {
     /// This node.

@@ -169,7 +169,7 @@ pub enum Event {
     },
     /// The condition of this node has changed.
     Condition { condition: Box<Condition> },
-    /// An OCF agent has said why it could not start a service.
+    /// An OCF agent has reported why it could not start a service.
     ExitReason { name: String, reason: String },
     /// The guard of this node ends a service this long after its last renewal; `None`: it cannot, or no longer does.
     Guarded { name: String, lease_ms: Option<u64> },

@@ -67,7 +67,7 @@ pub fn needs_saving(unit: &str) -> bool {
     redis_instance(unit).is_some() && !system::drop_in(unit).exists()
 }
 
-/// What the daemon tells a driver. What it leaves out is empty.
+/// The daemon's input to a driver. Missing values are empty.
 #[derive(Default)]
 struct Call {
     unit: String,

@@ -146,7 +146,7 @@ impl Server<'_> {
         self.remove_settings()?;
         let is_writable = match &id {
             Some(id) => self.call.stays_writable(id) && self.stage()?.is_none(),
-            // It was never taken over, or is released already.
+            // The database was never taken over, or is released already.
             None => self.has_cluster() && !self.data.join(STANDBY_SIGNAL).exists(),
         };
         if is_writable {

@@ -15,7 +15,7 @@ pub trait Stopper {
     fn stop(&mut self, over: &[Leased], now: Duration);
 }
 
-/// Looks at the table once. Returns the time of the next look.
+/// Scans the table once. Returns the time of the next scan.
 pub fn scan(table: &Table, guard: usize, stopper: &mut impl Stopper, now: Duration) -> Duration {
     table.beat(guard, now);
     let over = table.over(now);

@@ -63,7 +63,7 @@ impl Disk {
         self.leases.borrow().clone()
     }
 
-    /// Has them written. Nothing tells when.
+    /// Writes the leases in the background. No event reports the outcome.
     pub fn store_leases(&self, leases: UnitLeases) {
         self.leases.send_replace(leases);
     }

@@ -30,7 +30,7 @@ pub struct Action {
     pub interval: Option<Duration>,
 }
 
-/// What an agent says about itself.
+/// The metadata of an agent.
 #[derive(Debug, Default, PartialEq, Eq)]
 pub struct Metadata {
     parameters: BTreeMap<String, Parameter>,

@@ -35,7 +35,7 @@ const NOTICE_RETENTION: Duration = Duration::from_mins(1);
 /// By how many bytes the header of IPv4 is shorter than that of IPv6.
 const IPV4_SAVES: u16 = 20;
 
-/// Tells this daemon from that of a clone.
+/// Distinguishes this daemon from that of a clone.
 static INSTANCE: LazyLock<u32> = LazyLock::new(|| getrandom::u32().unwrap_or_default());
 
 /// Sends and receives notices.
@@ -155,7 +155,7 @@ impl Notices {
                     while let Ok((length, from)) = socket.recv_from(&mut buffer).await {
                         let (bytes, may_notify) = (&buffer[..length], state.borrow().may_notify(from.ip()));
                         if let Some(answer) = size::Datagram::answer(bytes) {
-                            // It counts as lost.
+                            // An answer that cannot be sent counts as lost.
                             let _ = socket.try_send_to(&answer, from);
                         } else if !may_notify || !self.receive(bytes) {
                             debug!(%from, "datagram is not a notice of a member");

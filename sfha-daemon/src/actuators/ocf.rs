@@ -49,7 +49,7 @@ const AGENT_SCAN_INTERVAL: Duration = Duration::from_secs(30);
 const INVALID_HERE: i32 = 2;
 const NOT_INSTALLED: i32 = 5;
 const NOT_RUNNING: i32 = 7;
-/// It runs, and may fail in future.
+/// The service runs, and may fail in future.
 const DEGRADED: i32 = 190;
 
 /// Held while templates are written and linked.
@@ -147,14 +147,14 @@ fn templates(agent: &str, program: &Path, folder: &Path) -> [(String, String); 4
          ExecStopPost={program} stop\n{limit}",
         head("for")
     );
-    // Without an interval agents take a monitor for the first look at a service that nobody has started.
+    // Without an interval agents take a monitor for a probe of a service that was not started.
     let monitor = format!(
         "{}StartLimitIntervalSec=0\n{service}Environment=OCF_RESKEY_CRM_meta_interval={}\n\
          ExecStart={program} monitor\nLogLevelMax=notice\n{limit}",
         head("monitors"),
         ocf::DEFAULT_INTERVAL_MS
     );
-    // These have to start during a shutdown, too, when the slice of a template is about to stop.
+    // These units have to start during a shutdown, too, when the slice of a template is about to stop.
     let once = |what: &str, action: &str| {
         format!(
             "{}StartLimitIntervalSec=0\nDefaultDependencies=no\n{service}Slice=system.slice\n\
@@ -281,7 +281,7 @@ async fn run_once(
         Ok(status) => Some(status),
         Err(error) => {
             warn!(unit, error = describe(&error), "no answer from the agent");
-            // It may have ended meanwhile.
+            // The unit may have ended meanwhile.
             let _ = systemd.kill(&unit).await;
             None
         }

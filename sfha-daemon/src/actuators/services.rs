@@ -55,10 +55,10 @@ pub use leases::Leases;
 pub use left_behind::stop_left_behind;
 pub use stop::KILL_DEADLINE;
 
-/// Time between the first two looks at whether the guard can end a service. It doubles each time.
+/// Time between the first two checks of whether the guard can end a service. It doubles each time.
 const FIRST_KILLABLE_CHECK_INTERVAL: Duration = Duration::from_secs(1);
 
-/// Longest time between two of these looks.
+/// Longest time between two checks of whether the guard can end a service.
 const KILLABLE_CHECK_INTERVAL: Duration = Duration::from_secs(15);
 
 /// How long a start waits for its unit to be in [`OrderedUnits`].
@@ -335,7 +335,7 @@ impl Task {
         Ok(())
     }
 
-    /// Tells the core why an agent's start has failed. No decision waits for that.
+    /// Reports to the core why an agent's start has failed. No decision waits for that.
     fn explain(&self, service: &Service, began: SystemTime) {
         if let ServiceKind::Ocf(_) = ServiceKind::of(&service.unit) {
             let (name, service, events) = (self.name.clone(), service.clone(), self.events.clone());

@@ -1,4 +1,4 @@
-//! Tells the cluster when this node's endpoint has changed.
+//! Notifies the cluster when this node's endpoint has changed.
 
 use std::net::{IpAddr, SocketAddr};
 use std::time::Duration;

@@ -29,7 +29,7 @@ mod client;
 
 use client::Client;
 
-/// Its unit. It requires Corosync's, which starts it too early at boot, before the mesh is up: it must not be enabled.
+/// This unit requires Corosync's, which starts it too early at boot, before the mesh is up: it must not be enabled.
 const QDEVICE: &str = "corosync-qdevice.service";
 
 /// Time between two checks of the unit. The program ends if Corosync has not read the device's settings yet, and

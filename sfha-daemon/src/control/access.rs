@@ -34,7 +34,7 @@ pub fn required_right(request: &Request) -> Right {
         MeshHosts(_) | RotateSecrets => Right::Write,
         QdeviceRequest | QdeviceSet(_) | QdeviceRemove => Right::Write,
         VipAdd(_) | VipRemove(_) | VipAnnounce(_) | VipTest(_) | Profile(_) => Right::Write,
-        // Its options say where a token is sent, and which program runs as root.
+        // A provider's options decide where a token is sent, and which program runs as root.
         VipAddVia(_) => Right::Root,
         // The file has the same options, and only root may edit `config.yml`.
         Apply(_) => Right::Root,

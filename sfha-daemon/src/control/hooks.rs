@@ -166,7 +166,7 @@ impl Hooks {
     }
 
     fn send_event(&self, event: &Arc<HistoryEvent>, status: &ClusterStatus) {
-        // Its hooks ran when it happened.
+        // The hooks of a fetched event ran when it happened.
         if event.fetched {
             return;
         }
@@ -177,7 +177,7 @@ impl Hooks {
         }
     }
 
-    /// Tells each hook the roles that it does not know yet.
+    /// Sends each hook the roles that it does not know yet.
     fn send_roles(&mut self) {
         for hook in self.running.iter_mut().filter(|hook| hook.wants_roles()) {
             for message in self.roles.changes(&mut hook.sent) {
@@ -222,7 +222,7 @@ struct Running {
     hook: Arc<Hook>,
     messages: mpsc::Sender<Message>,
     task: JoinHandle<()>,
-    /// The roles that it was told.
+    /// The roles that were sent to the hook.
     sent: roles::RolesByName,
 }
 

@@ -34,7 +34,7 @@ const CONTAINER_BRIDGES: [&str; 4] = ["docker", "br-", "podman", "cni-"];
 /// How both begin the name of a container's port in a bridge.
 const CONTAINER_PORT: &str = "veth";
 
-/// Least time between two looks at the table. Other programs may change their rules all the time.
+/// Least time between two checks of the table. Other programs may change their rules all the time.
 const CHECK_INTERVAL: Duration = Duration::from_secs(1);
 
 /// Time between two attempts to make the table.
@@ -103,7 +103,7 @@ async fn set(paths: &Paths, chains: &str) -> io::Result<()> {
     Ok(())
 }
 
-/// It comes before NAT, so that an operator's own translation of an address still works.
+/// The filter comes before NAT, so that an operator's own translation of an address still works.
 fn isolation(network: IpNet) -> String {
     let (family, other) = if network.addr().is_ipv4() { ("ip", "ipv6") } else { ("ip6", "ipv4") };
     let outside = other_networks().into_iter().map(|name| format!("\t\tiifname \"{name}\" counter drop\n"));

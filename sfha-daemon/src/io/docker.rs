@@ -118,7 +118,7 @@ pub async fn volumes_of_image(name: &str) -> io::Result<Vec<String>> {
     Ok(image["Config"]["Volumes"].as_object().into_iter().flat_map(|all| all.keys().cloned()).collect())
 }
 
-/// Its options may hold a password.
+/// Inspects a volume. Its options may hold a password.
 pub async fn volume(name: &str) -> io::Result<Option<serde_json::Value>> {
     get(&format!("/volumes/{}", escaped(name))).await
 }

@@ -234,7 +234,7 @@ impl Systemd {
             let path = manager.load_unit(unit.to_owned()).await?;
             let service = service(&manager, path.as_str()).await?;
             let end = (service.exec_main_code().await?, service.exec_main_status().await?);
-            // It would be listed among the failed units from now on.
+            // The unit would be listed among the failed units from now on.
             manager.reset_failed_unit(unit.to_owned()).await?;
             Ok(end)
         };

@@ -253,7 +253,7 @@ impl PathTask {
     fn received(&mut self, bytes: &[u8], from: SocketAddr) {
         // Also for a node that is about to join.
         if let (Some(answer), Some(socket)) = (size::Datagram::answer(bytes), &self.socket) {
-            // It counts as lost.
+            // An answer that cannot be sent counts as lost.
             let _ = SockRef::from(socket).send_to(&answer, &from.into());
             return;
         }

@@ -86,9 +86,9 @@ fn by_session(
     backend: Backend,
 ) -> PeerState {
     let is_cut_off = ended.is_some_and(|ended| match backend {
-        // It still receives with the old session.
+        // The kernel still receives with the old session.
         Backend::Kernel => peer.latest_handshake == ended.latest_handshake,
-        // Its handshakes have whole seconds, so the old and the new one may look the same.
+        // sfha-wg's handshakes have whole seconds, so the old and the new one may look the same.
         Backend::Userspace => peer.rx_bytes == ended.rx_bytes,
     });
     match peer.latest_handshake {

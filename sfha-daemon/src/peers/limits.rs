@@ -60,7 +60,7 @@ impl Waiting {
 
     fn take_token(&mut self, source: IpAddr, now: Instant) -> bool {
         if self.rates.len() >= MAX_SOURCES && !self.rates.contains_key(&source) {
-            // Nobody is refused for lack of space: the worst case is another burst for each source.
+            // No source is refused for lack of space: the worst case is another burst for each source.
             self.rates.clear();
         }
         let rate = self.rates.entry(source).or_insert(Rate { tokens: MAX_BURST, refilled_at: now });

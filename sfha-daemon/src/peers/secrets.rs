@@ -59,7 +59,7 @@ pub async fn rotate(node: &Node, core: &CoreHandle) -> Result<(), Failure> {
     add_next(node, next).await?;
     core.propose(Command::Secret { command }).await?;
     drop(announcing);
-    // That of another operator is as good.
+    // A change that another operator began counts, too.
     wait_until(core, |state| state.secrets.change.is_none() && state.secrets.current != before).await
 }
 
@@ -192,7 +192,7 @@ impl Follower {
         }
     }
 
-    /// Whether this node's Corosync has last read its files before the key changed; `None` if it does not tell.
+    /// Whether this node's Corosync has last read its files before the key changed; `None` if it does not answer.
     async fn check_corosync_behind(&mut self, state: &ClusterState) -> Option<bool> {
         if self.read_version < state.secrets.config_version {
             let versions = self.api.corosync.config_versions().await.ok()?;

@@ -220,7 +220,7 @@ fn secrets(paths: &Paths, values: &Values) -> Forms {
             add_key_file(&mut forms, &bytes);
         }
     }
-    // Paths are common as arguments and parameters, and say much in the log.
+    // Paths are common as arguments and parameters, and useful in the log.
     let is_path = |text: &str| text.starts_with('/') && Path::new(text).exists();
     let parts = values.hidden().flat_map(secret_parts);
     parts.filter(|part| !values.is_harmless(part) && !is_path(part)).for_each(|part| forms.add_text(part));

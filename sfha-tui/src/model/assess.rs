@@ -356,7 +356,7 @@ fn next_failure(status: &ClusterStatus, found: &mut Vec<Concern>) {
             | Obstacle::LocalData
             | Obstacle::OtherSettings
             | Obstacle::TooFewNodes => true,
-            // These have concerns of their own.
+            // These obstacles have concerns of their own.
             Obstacle::CheckFailed
             | Obstacle::Provider
             | Obstacle::StandbyUnit

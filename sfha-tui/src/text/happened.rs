@@ -31,7 +31,7 @@ pub fn tone(event: &HistoryEvent) -> Tone {
 
 /// What happened, who asked for it, and which node saw it if this one did not.
 pub fn sentence(event: &HistoryEvent) -> String {
-    // These name the operator themselves, but not the login.
+    // These events name the operator themselves, but not the login.
     let is_named = matches!(event.kind, EventKind::FencingConfirmed | EventKind::UnfenceBegun);
     let by = event.by.as_ref().filter(|by| !is_named || by.login.is_some()).map(author);
     let seen = event.fetched.then(|| t!("event-seen-by", node = event.seen_by.as_str()));

@@ -1,5 +1,5 @@
 //! Asks one node for an address, as a neighbour on the switch does. While all processes of a node stand still, its kernel
-//! may have an address and answer nobody.
+//! may have an address and answer no request.
 
 use std::io::ErrorKind;
 use std::mem::MaybeUninit;

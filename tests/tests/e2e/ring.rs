@@ -54,7 +54,7 @@ fn a_corosync_that_dies_or_hangs_costs_its_node_no_more_than_its_address() {
     cluster.lab().isolate(holder).unwrap();
     watched.watcher.wait_holders(&[], MAX_WAIT).unwrap();
     wait_until("the loss to be seen", MAX_WAIT, || cluster.agreed(&rest).is_some()).unwrap();
-    stays("nobody", Duration::from_secs(3), || watched.watcher.holders().is_empty());
+    stays("no holder", Duration::from_secs(3), || watched.watcher.holders().is_empty());
     let _: Value = cluster.ask(rest[0], &["maintenance", "off"]).unwrap();
     let now = watched.served_by_one_of(&rest);
     assert!(
@@ -162,7 +162,7 @@ fn two_nodes_serve_only_after_they_have_met_and_old_disks_only_lose_what_they_ne
         cut_both(cluster);
         cluster.node(alone).boot().unwrap();
         cluster.wait_phase(alone, Phase::Inquorate, MAX_WAIT).unwrap();
-        stays("nobody", Duration::from_secs(3), || watched.watcher.holders().is_empty());
+        stays("no holder", Duration::from_secs(3), || watched.watcher.holders().is_empty());
         cluster.node(1 - alone).boot().unwrap();
         cluster.wait_in_step(&[0, 1], MAX_WAIT).unwrap();
         watched.served_by_one_of(&[0, 1]);

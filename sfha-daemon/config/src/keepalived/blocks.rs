@@ -55,7 +55,7 @@ impl Statement {
                 self.loss(Reason::Variable)
             }
             _ if self.words.is_empty() => self.place.loss("{ }", reason),
-            // It may be a misspelt `auth_pass`.
+            // The keyword may be a misspelt `auth_pass`.
             Reason::Unknown => self.place.loss(self.keyword(), reason),
             _ => self.place.loss(&self.words.join(" "), reason),
         }

@@ -43,7 +43,7 @@ pub static METRICS: LazyLock<Table<Option<Listen>>> = LazyLock::new(|| {
     Table::new(None, [Key::field("listen", address.optional(), |it| it)])
 });
 
-/// They can have every node run any program as root, for example as an OCF agent, and get the keys with a token.
+/// Writers can have every node run any program as root, for example as an OCF agent, and get the keys with a token.
 fn warn_about_writers(writers: &[Principal], fields: &Fields<'_>, reader: &mut Reader<'_>) {
     let name = |writer: &Principal| match writer {
         Principal::User(name) => (name != "root").then(|| name.clone()),

@@ -211,7 +211,7 @@ pub fn parameters(fields: &Fields<'_>, key: &str, reader: &mut Reader<'_>) -> Te
     parameters
 }
 
-/// Its agent monitors a service that has no check of its own.
+/// A service without a check of its own is monitored by its OCF agent.
 fn health_check(item: &Item, fields: &Fields<'_>, reader: &mut Reader<'_>) -> Option<HealthCheck> {
     if fields.get("healthcheck").is_none() {
         return item.agent_unit().map(|unit| ocf::monitor(&item.name, unit));

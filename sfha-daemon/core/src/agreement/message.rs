@@ -79,7 +79,7 @@ pub enum GroupMessage {
     Released {
         /// Name of the resource.
         name: String,
-        /// The next holder, whatever the plan says: that node was told directly and may have taken it already.
+        /// The next holder, regardless of the plan: that node was notified directly and may have taken it already.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         to: Option<NodeId>,
     },
@@ -304,7 +304,7 @@ pub struct Hello {
     /// It has had quorum without interruption since it agreed on that ledger: no other node can have taken what the
     /// ledger calls free.
     pub unbroken: bool,
-    /// It knows that it lost quorum since then. If false, it may not have been told yet.
+    /// It knows that it lost quorum since then. If false, it may not have noticed yet.
     pub broken: bool,
     /// Milliseconds until VIPs of a missing node may be taken; negative once they may. Services wait longer, counted
     /// from the same time.

@@ -361,7 +361,7 @@ impl<'a> Placing<'a, '_> {
         self.node().into_iter().flat_map(able)
     }
 
-    /// It works there, and what it is kept apart from is elsewhere.
+    /// Whether the resource works on that node, and what it is kept apart from is elsewhere.
     fn can_have(&self, name: &str, node: NodeId) -> bool {
         self.works(name, node) && !self.meets(name, node, true)
     }

@@ -24,7 +24,7 @@ const RATE_PART: f64 = 0.75;
 /// What a node may spend at once is what it would spend in this part of a period.
 const BURST_PART: f64 = 0.25;
 
-/// The part of a limit that goes by the VIPs that a node has. The rest is shared equally, for the tests.
+/// The part of a limit that is shared in proportion to the VIPs held. The rest is shared equally, for the tests.
 const SHARE_BY_HELD_VIPS: f64 = 0.75;
 
 /// Entries on a page of a list at Hetzner Cloud.
@@ -146,7 +146,8 @@ impl Budgets {
         }
     }
 
-    /// Whether a takeover that has sent `spent` requests may make this call from the reserve. It may make its first.
+    /// Whether a takeover that has sent `spent` requests may make this call from the reserve.
+    /// The first call of a takeover is always allowed.
     pub(super) fn has_reserve(&self, target: &Target, call: &ProviderCall, spent: u32) -> bool {
         let fits =
             |budget: &Budget| spent.saturating_add(requests(target, call, budget.vips)) <= budget.reserve;

@@ -114,7 +114,7 @@ pub fn default_urls(via: Via, options: &Options) -> Vec<(&'static str, String)> 
     [api].into_iter().chain(metadata.map(|url| ("metadata_url", url.to_owned()))).collect()
 }
 
-/// Whether there is no metadata service that tells a node its id, and its name does not do.
+/// Whether there is no metadata service that gives a node its id, and its name cannot replace the id.
 #[must_use]
 pub fn needs_servers(via: Via, options: &Options) -> bool {
     matches!(via, Via::HetznerRobot | Via::Ovh) || via.is_record() || is_kind(options, "metal")

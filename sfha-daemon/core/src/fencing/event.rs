@@ -58,7 +58,7 @@ pub enum FencingEvent {
         /// Nodes whose daemon is in the group, this one included.
         members: BTreeSet<NodeId>,
         /// Missing nodes that may only be restarting: those in Corosync's ring whose daemon is missing, and those of a
-        /// version that cannot say so.
+        /// version that cannot report that.
         without_daemon: BTreeSet<NodeId>,
         /// This side has quorum.
         quorate: bool,

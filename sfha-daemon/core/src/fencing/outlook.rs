@@ -89,7 +89,7 @@ impl<'a> Outlook<'a> {
                 .as_ref()
                 .is_some_and(|webhook| webhook.status_url.is_some() || webhook.answer_is_proof),
             Level::Proxmox | Level::Agent(_) => true,
-            // Its devices are asked one by one.
+            // The devices of a group are asked one by one.
             Level::All(_) => false,
         };
         let survives = match failure {

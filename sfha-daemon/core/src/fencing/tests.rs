@@ -237,7 +237,7 @@ fn every_attempt_and_every_hand_over_is_in_the_history() {
     group.lose(1);
     group.answer(5, Err(problem(ErrorCode::FenceDenied)));
     assert_eq!(group.calls(), [(2, 5, PowerCall::Off)], "the next level, by the next leader");
-    // Nobody is told twice who acts.
+    // The acting node is reported only once.
     group.answer(5, Ok(Power::Unknown));
     group.answer(5, Ok(Power::Off));
     assert_eq!(

@@ -23,7 +23,7 @@ impl Tracker {
                 (Some(_), None) => drop(self.emit(draft(EventKind::CarrierRecovered))),
                 _ => {}
             }
-            // The first report that this node sees may tell of moves long past.
+            // The first report that this node sees may contain old moves.
             let Some(before) = before else { continue };
             let is_diverted = report.diversions > before.diversions;
             if is_diverted {

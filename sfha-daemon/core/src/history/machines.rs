@@ -11,7 +11,7 @@ impl Tracker {
     pub(super) fn machines(&mut self, status: &ClusterStatus) {
         for node in &status.nodes {
             let name = node.name.as_str();
-            // Its return is reported as that of any lost node.
+            // The node's return is reported as that of any lost node.
             let stepped_out = Draft::new(EventKind::NodeSteppedOut).detail(node.stepped_out.join(", "));
             self.report_once(Condition::SteppedOut, name, !node.stepped_out.is_empty(), stepped_out);
             self.report_once(Condition::Cloned, name, node.cloned, Draft::new(EventKind::NodeCloned));

@@ -332,7 +332,7 @@ impl Tracker {
         {
             let mut stopped = Draft::new(EventKind::ServiceStopped).resource(name).cause(begin.cause);
             stopped.node.clone_from(&begin.from);
-            // Nobody has seen it stop.
+            // No member has seen the resource stop.
             let is_away =
                 status.nodes.iter().any(|node| !node.online && begin.from.as_ref() == Some(&node.name));
             stopped.detail = is_away.then(|| "node-lost".to_owned());

@@ -24,7 +24,7 @@
 //! any time ([`Action::Reset`]): a completed handshake proves that both directions work, with any WireGuard backend.
 //!
 //! A repeated datagram changes nothing: an answer counts once, for the probe whose number and time it repeats, and also
-//! tells what time it is for its sender. The report of a probe counts if it was sent after the latest one known.
+//! carries the time of its sender. The report of a probe counts if it was sent after the latest one known.
 //!
 //! Routing loops are impossible: a node accepts a source address only from the peer to which it would send packets
 //! for that address, so it drops a packet that it has forwarded before.
@@ -218,7 +218,7 @@ impl Paths {
                     peer.local = datagram.local;
                     self.heard_report(from, &datagram.report, now);
                 } else {
-                    // Repeated, or the node has started again with an earlier clock: its answer will tell.
+                    // Repeated, or the node has started again with an earlier clock: its answer shows which.
                     peer.probing.hurry(now);
                 }
             }

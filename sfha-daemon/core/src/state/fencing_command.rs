@@ -219,7 +219,7 @@ impl FencingState {
     fn suspect(&mut self, node: NodeId, cause: &Cause, at: i64) -> Result<(), Failure> {
         let busy = match self.records.get(&node).map(|record| (&record.phase, &record.cause)) {
             Some((Phase::Fencing(_) | Phase::Verifying(_), _)) => true,
-            // It was fenced, returned and is lost again.
+            // The node was fenced, returned and is lost again.
             Some((Phase::Fenced(_), _)) | None => false,
             Some((_, known)) => !cause.is_requested() || known.is_requested(),
         };

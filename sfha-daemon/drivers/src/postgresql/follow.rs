@@ -73,7 +73,7 @@ impl Server<'_> {
         let log = self.primary_log()?;
         let fits = match self.replayed() {
             Ok((timeline, position)) => log.continues(timeline, position),
-            // It accepts no connection before it is consistent, for which it needs the primary.
+            // The server accepts no connection before it is consistent, for which it needs the primary.
             Err(_) if stage == Some(Stage::Rewound) => {
                 log.start <= lsn(&self.control("Latest checkpoint's REDO location:")?)?
                     && log.continues(

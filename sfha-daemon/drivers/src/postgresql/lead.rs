@@ -90,13 +90,13 @@ impl Server<'_> {
             )?;
         }
         self.set_stage(None)?;
-        // pg_promote() itself only looks every 100 ms.
+        // pg_promote() itself only polls every 100 ms.
         let promote = "do $$ begin if pg_is_in_recovery() then perform pg_promote(false); end if; \
                        while pg_is_in_recovery() loop perform pg_sleep(0.005); end loop; end $$";
         self.sql(promote).map(drop)
     }
 
-    /// It gets what pg_rewind(1) needs. Connections with an earlier password end.
+    /// The role gets what pg_rewind(1) needs. Connections with an earlier password end.
     fn create_role(&self, verifier: &str) -> Result<()> {
         let statements = format!(
             "do $$ begin if to_regrole('{ROLE}') is null then create role {ROLE} in role pg_checkpoint; end if; end $$;

@@ -113,7 +113,7 @@ impl Server<'_> {
         ]);
         if let Err(error) = transfer(&mut rewind, u64::MAX) {
             eprintln!("{error}");
-            // It is unusable, and its duplicate has everything.
+            // The data folder is unusable, and its duplicate has everything.
             system::remove_folder(&self.data)?;
             return Ok(false);
         }

@@ -27,7 +27,7 @@ const RETRY_INTERVAL: Duration = Duration::from_secs(60);
 pub struct Findings {
     /// What keeps it from starting here.
     pub lacks: BTreeMap<String, Lack>,
-    /// Only where the operator has not said that it is meant.
+    /// Only where the operator has not set `local_data`.
     pub local_data: BTreeMap<String, Vec<String>>,
 }
 

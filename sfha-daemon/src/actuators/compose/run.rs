@@ -15,7 +15,7 @@ use super::namesakes::Namesakes;
 use super::{KILL_INTERVAL, Project};
 use crate::io::docker::{self, Container};
 
-/// Time between two looks at the containers' processes.
+/// Time between two checks of the containers' processes.
 const WATCH_INTERVAL: Duration = Duration::from_millis(250);
 
 /// After one container has failed, the others have this long to stop.

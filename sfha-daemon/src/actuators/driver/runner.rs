@@ -79,7 +79,7 @@ pub async fn send(to: &mut (impl AsyncWrite + Unpin), message: &impl Serialize) 
 }
 
 impl Program {
-    /// Its progress goes to `replies`.
+    /// Runs the driver. Its progress goes to `replies`.
     pub async fn run(&self, replies: &mut (impl AsyncWrite + Unpin)) -> Ended {
         let failed = |error| Ended {
             status: None,

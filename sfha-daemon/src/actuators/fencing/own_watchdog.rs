@@ -95,7 +95,7 @@ impl OwnWatchdog {
         }
     }
 
-    /// Its status, with the time left if the daemon does not feed it.
+    /// The watchdog's status, with the time left if the daemon does not feed it.
     pub fn status(&self, trustworthy: bool) -> Option<WatchdogStatus> {
         let device = self.device.clone()?;
         let timeout = self.armed.as_ref().map(Watchdog::timeout);

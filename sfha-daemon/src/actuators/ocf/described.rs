@@ -1,4 +1,4 @@
-//! What an agent says about itself: it checks the parameters of a service before the cluster gets them.
+//! Checks the parameters of a service against its agent's metadata, before the cluster gets them.
 
 use std::collections::BTreeMap;
 use std::process::Stdio;

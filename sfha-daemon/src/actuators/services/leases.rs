@@ -21,7 +21,7 @@ use crate::lock::lock;
 /// How much longer leases are on the only node of a cluster, whose services may outlast any pause of the daemon.
 const SINGLE_NODE_EXTENSION: Duration = Duration::from_secs(24 * 3600);
 
-/// The leases, and what the core was told about them.
+/// The leases, and what was reported about them to the core.
 #[derive(Debug, Clone)]
 pub struct Leases(Arc<Inner>);
 
@@ -78,7 +78,7 @@ impl Leases {
         is_wanted && self.0.table.as_ref().is_some_and(|table| !table.is_guarded(since_boot()))
     }
 
-    /// Tells whether this is the only node of its cluster.
+    /// Sets whether this is the only node of its cluster.
     pub fn set_alone(&self, alone: bool) {
         self.0.alone.store(alone, Ordering::Release);
     }

@@ -95,7 +95,7 @@ impl Seen {
 /// Why the work of a unit that is down may go on.
 fn doubt(seen: Seen, unit: &Snapshot) -> Option<RemainsReason> {
     if !unit.was_active {
-        // Its stop commands are likely to fail, since there is nothing to stop.
+        // The unit's stop commands are likely to fail, since there is nothing to stop.
         return None;
     }
     let is_failed = unit.activity == Activity::Failed;

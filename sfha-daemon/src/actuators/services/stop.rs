@@ -104,7 +104,7 @@ impl Stop<'_> {
         }
         if self.kept.evidence(self.name).verdict == StopProof::Confirmed {
             for unit in &units {
-                // Its state would raise the same doubt again. The call fails for a unit that is not loaded.
+                // A failed unit would make the next stop uncertain, too. The call fails for a unit that is not loaded.
                 let _ = self.systemd.reset_failed(unit).await;
             }
         }

@@ -50,7 +50,7 @@ struct Placement {
     interface: String,
     address: IpAddr,
     via: Via,
-    /// `None` if there are no neighbours to ask and to tell.
+    /// `None` if there are no neighbours to query and to announce to.
     ethernet: Option<Ethernet>,
     lifetime: Lifetime,
     label: Option<String>,

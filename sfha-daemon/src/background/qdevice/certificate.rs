@@ -94,7 +94,7 @@ pub async fn accept(
     database.add(CERTIFICATE, "u,u,u", &certificate).await.map_err(|_| wrong("format"))?;
     database.certutil(&["-V", "-e", "-u", "C", "-n", CERTIFICATE]).await.map_err(|_| wrong("authority"))?;
     let packed = folder.path().join("packed.p12");
-    // It finds the certificate only if the database has its key. Only the key is encrypted, which halves the time.
+    // The certificate is found only if the database has its key. Only the key is encrypted, which halves the time.
     let options = ["-n", CERTIFICATE, "-C", "NONE"];
     database.pk12util("-o", &packed, password, &options).await.map_err(|_| wrong("request"))?;
     let packed = files::read_bytes(&packed)?.ok_or_else(|| files::invalid(&packed, "missing"))?;

@@ -138,7 +138,7 @@ mod tests {
         assert_eq!(next("synchronising", None), None);
         assert_eq!(next("operational", Some("node2")), said("BACKUP"));
         assert_eq!(next("operational", Some("node2")), None);
-        assert_eq!(next("operational", None), None, "nobody has it yet");
+        assert_eq!(next("operational", None), None, "no node has it yet");
         assert_eq!(next("operational", Some("node1")), said("MASTER"));
         assert_eq!(next("synchronising", None), None, "a node has joined");
         assert_eq!(next("inquorate", None), said("FAULT"));

@@ -185,7 +185,7 @@ impl CoreHandle {
         author::current(&self.status.borrow().node)
     }
 
-    /// Tells all members who is about to take the mesh of this node down.
+    /// Reports to all members which user is about to take the mesh of this node down.
     pub async fn report_mesh_down(&self) {
         if let Some(by) = self.author() {
             self.send(Event::MeshDown { by }).await;

@@ -39,7 +39,7 @@ impl Netlink {
             neighbour.attributes.retain(|attribute| matches!(attribute, NeighbourAttribute::Destination(_)));
             let request = RouteNetlinkMessage::DelNeighbour(neighbour);
             match inner.requests.send("delete a neighbour", request, 0) {
-                // It has been deleted in the meantime.
+                // The entry has been deleted in the meantime.
                 Err(NetlinkError::Request { source, .. }) if source.raw_os_error() == Some(libc::ENOENT) => {}
                 answer => {
                     answer?;

@@ -37,7 +37,7 @@ fn server(ip: IpAddr, key: PublicKey) -> Server {
     Server { address: SocketAddr::new(ip, MESH_API_PORT), keys: vec![key], may_be_old: false }
 }
 
-/// Those whose endpoint resolves, the initiator first.
+/// The token's members whose endpoint resolves, the initiator first.
 pub async fn members(token: &Token) -> Result<Vec<Member>, Failure> {
     let mut lookups = vec![resolve(initiator(token)?, &token.claims.initiator.endpoint)];
     for OtherMember(ip, key, endpoint) in &token.others {

@@ -59,7 +59,7 @@ pub(super) struct Newcomer<'a> {
     name: String,
     /// This host's position, from the first question that reached it.
     own: Option<usize>,
-    /// When each host last said that it has no cluster.
+    /// When each host last reported that it has no cluster.
     answers: BTreeMap<usize, Instant>,
     /// The member that is asked for a token, and its last question.
     member: Option<(SocketAddr, Instant, Answered)>,

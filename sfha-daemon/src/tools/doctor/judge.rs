@@ -359,7 +359,7 @@ fn mtu(facts: &Facts, all: &mut Vec<Observation>) {
             let found = warning(Symptom::MtuLoses).with("node", *node);
             all.push(found.with("mtu", mesh.mtu).with("fitting", *largest));
         }
-        // What the kernel believes about the paths says less.
+        // The kernel's path MTUs are less reliable.
         if !narrow.is_empty() {
             return;
         }

@@ -116,7 +116,7 @@ fn add_to_policy(policies: &str, (name, egress): (&str, &str), packets: &[&Packe
     create.into_iter().chain(kinds.into_iter().filter(|options| !options.is_empty()).map(add)).collect()
 }
 
-/// A policy knows no interfaces, so the mesh is told by its addresses. `None` if these are not known.
+/// A policy knows no interfaces, so the mesh is recognised by its addresses. `None` if these are not known.
 fn firewalld_setting(packet: &Packet) -> Option<(&'static str, String)> {
     let Packet { arrival, protocol, port, ipv6 } = packet;
     let (family, protocol) = (if *ipv6 { "ipv6" } else { "ipv4" }, protocol.name());

@@ -155,7 +155,7 @@ fn reason_to_stop(vip: &VipStatus, waited: Duration, troubled: Duration) -> Opti
     })
 }
 
-/// Adds what the provider has said.
+/// Adds the provider's message.
 fn because_of(mut problem: Problem, vip: &VipStatus, node: &str, error: &CarrierError) -> Problem {
     let reason = Problem::from(error.failure(vip.via, node));
     problem.details.insert("carrier_error".to_owned(), error.to_text().into());

@@ -134,7 +134,7 @@ pub async fn accept_loss(global: &Global, params: FailoverParams) -> Result<(), 
     })
 }
 
-/// After a removal: waits until the nodes that are here have undone sfha's settings. Returns what is left to say.
+/// After a removal: waits until the nodes that are here have undone sfha's settings. Returns the remaining notes.
 pub async fn wait_released(global: &Global, name: &str) -> Result<String, Problem> {
     let (begun, mut was_replicated) = (Instant::now(), false);
     loop {

@@ -59,7 +59,7 @@ pub fn prepare(global: &Global, wanted: bool, mesh: Option<Mesh>) -> Result<bool
         None => vec!["--lan".to_owned()],
     };
     if !wanted {
-        // Nobody has asked for the firewall, so a failure to read it stops nothing.
+        // The operator has not asked for the firewall, so a failure to read it stops nothing.
         let Some(Ok(firewall)) = is_offered.then(|| call(None, &options)) else { return Ok(false) };
         if firewall.blocked_ports().next().is_none() || firewall.tool == FirewallTool::Nftables {
             warn(&firewall);

@@ -20,7 +20,7 @@ use crate::text::{t, words};
 
 /// The daemon gives up earlier: services may take ten minutes.
 const MOVE_TIMEOUT: Duration = Duration::from_secs(620);
-/// Time between two looks at what a node still holds.
+/// Time between two checks of what a node still holds.
 const STATUS_INTERVAL: Duration = Duration::from_millis(200);
 
 pub async fn failover(global: &Global, params: FailoverParams) -> Result<(), Problem> {

@@ -162,7 +162,7 @@ fn others(status: &ClusterStatus, name: &str, holder: Option<&str>, reasons: &mu
     }
 }
 
-/// Its last event, and the cause of that.
+/// Adds the last event about `name`, and its cause.
 fn latest(app: &App, kind: Topic, name: &str, reasons: &mut Vec<(Tone, String)>) {
     let Some(event) = app.feed.events.all().rev().find(|event| event.topic == kind && event.subject == name)
     else {

@@ -60,7 +60,7 @@ impl Start {
             ServiceState::Failed => Some(service.problem.clone().unwrap_or(ResourceProblem::UnitFailed)),
             _ => service.problem.clone(),
         };
-        // It was found on a node that cannot stop it.
+        // The service was found on a node that cannot stop it.
         let left = super::remains::sentences(service);
         match (&service.state, service.holder.as_deref(), problem) {
             (ServiceState::Active, Some(node), _) => {

@@ -59,9 +59,13 @@ fn a_slot_is_merged_from_the_reports_of_all_members() {
             vec![(1, hello(1, &["v"], held(1))), (2, hello(1, &[], held(1)))],
             Slot::held(1),
         ),
-        ("it has let go", vec![(1, hello(1, &[], held(1))), (2, hello(1, &[], held(1)))], Slot::Free),
+        (
+            "the holder has released it",
+            vec![(1, hello(1, &[], held(1))), (2, hello(1, &[], held(1)))],
+            Slot::Free,
+        ),
         ("it is not here", vec![(2, hello(1, &[], held(1)))], lost(Some(1))),
-        ("nobody knows", vec![(2, hello(1, &[], Some(lost(None))))], lost(None)),
+        ("no member knows", vec![(2, hello(1, &[], Some(lost(None))))], lost(None)),
         (
             "two have it: the newer ledger",
             vec![(1, hello(1, &["v"], held(1))), (2, hello(2, &["v"], held(2)))],
@@ -96,11 +100,11 @@ fn a_resource_being_released_after_a_loss_of_quorum_may_be_elsewhere() {
     (one.unbroken, one.broken) = (false, true);
     let ledger = merged(&[(1, one.clone())]);
     assert_eq!(ledger.slots["v"], Slot::Lost { node: None });
-    assert_eq!(ledger.stale, [("v".to_owned(), 1)].into(), "given to nobody before it has let go");
-    // It serves: it never had to let go.
+    assert_eq!(ledger.stale, [("v".to_owned(), 1)].into(), "given to no node before its release");
+    // The holder serves: it never had to release the VIP.
     one.active = ["v".to_owned()].into();
     assert!(matches!(merged(&[(1, one.clone())]).slots["v"], Slot::Held { node: 1, .. }));
-    // Somebody had quorum all the time, and knows.
+    // A member had quorum all the time, and knows.
     one.active.clear();
     let other = hello(1, &[], Some(Slot::held(1)));
     assert_eq!(merged(&[(1, one), (2, other)]).slots["v"], Slot::held(1));

@@ -93,7 +93,7 @@ impl Placing<'_, '_> {
         self.order.apart_from(name).any(|(other, strict)| (strict || !strictly) && is_there(other))
     }
 
-    /// Those of the nodes on which it meets nothing that it should be apart from; all if there is none.
+    /// The nodes on which the resource meets nothing that it should be apart from; all if there is none.
     pub(super) fn alone(&self, able: Vec<NodeId>) -> Vec<NodeId> {
         let meets = |id: &NodeId| self.group.iter().any(|name| self.meets(name, *id, false));
         let alone: Vec<NodeId> = able.iter().copied().filter(|id| !meets(id)).collect();

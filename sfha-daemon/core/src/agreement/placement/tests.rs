@@ -52,7 +52,7 @@ type Case<'a> = (&'a str, Setup, &'a [NodeId], NodeId, [NodeId; 4]);
 fn everything_belongs_somewhere() {
     check(&[
         ("lowest id", |_, _| {}, &[2, 3, 4], 2, [2; 4]),
-        ("nobody", |_, _| {}, &[], 0, [0; 4]),
+        ("no node", |_, _| {}, &[], 0, [0; 4]),
         ("priority first", |s, _| s.nodes.get_mut(&3).unwrap().priority = 101, &[1, 2, 3], 3, [3; 4]),
         ("it stays where it is", |_, l| held(l, "v", 3, None), &[1, 2, 3], 1, [3, 1, 1, 1]),
         ("unless that is no candidate", |_, l| held(l, "v", 3, None), &[1, 2], 1, [1; 4]),
@@ -127,7 +127,7 @@ fn groups_stay_together_and_failing_nodes_come_last() {
             [2, 1, 2, 1],
         ),
         (
-            "where nobody can take it all, the head goes on without",
+            "where no node can take it all, the head goes on without",
             |s, l| {
                 together(s, "v", "s");
                 unable(l, "v", &[1, 2]);

@@ -34,7 +34,7 @@ impl ClusterState {
         let _ = self.fencing.apply(&FencingCommand::Forget { node: id });
         self.invites.retain(|_, invite| match &invite.redeemed {
             Some(redeemed) => redeemed.node != id,
-            // Whoever has that machine may have its tokens.
+            // The removed machine may still store the tokens that it made.
             None => invite.initiator != id,
         });
         self.corosync.config_version += 1;
