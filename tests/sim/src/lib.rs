@@ -38,6 +38,7 @@ mod corosync;
 mod device;
 mod faults;
 mod fencing;
+mod fingerprint;
 mod guard;
 mod initial_state;
 mod keys;
@@ -187,6 +188,7 @@ pub fn check(test: &str, first: u64, count: u64, scenario: &Scenario) -> Summary
                 first_failure.get_or_insert((seed, why));
             }
         }
+        world.observer.fingerprint.print(test, seed);
     }
     if let Some((seed, why)) = first_failure {
         panic!("{}", report(test, seed, scenario, &why));

@@ -33,6 +33,7 @@ struct Write {
 /// Requests, answers and measurements of a run.
 #[derive(Debug, Default)]
 pub struct Observer {
+    pub(super) fingerprint: super::fingerprint::Fingerprint,
     requests: BTreeMap<u64, Request>,
     last: u64,
     writes: BTreeMap<String, Write>,

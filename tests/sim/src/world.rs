@@ -497,6 +497,7 @@ impl World {
         if count > many {
             self.violate(|| format!("node {node} requests {count} actions in one turn"));
         }
+        self.observer.fingerprint.add(now, node, &actions);
         for action in actions {
             self.act(node, action);
         }
