@@ -79,10 +79,6 @@ use crate::ids::{Member, NodeId};
 use crate::state::ClusterState;
 use crate::time::Time;
 
-pub use group::Departures;
-pub use heartbeat::is_heartbeat;
-pub use removal::may_stop_first;
-
 use agreed::AgreedLedger;
 use announcing::Announcements;
 use carriers::Carriers;
@@ -114,6 +110,10 @@ use services::LocalServices;
 use settle::Duties;
 use stepping_out::SteppingOut;
 use takeover::Takeovers;
+
+pub use group::Departures;
+pub use heartbeat::is_heartbeat;
+pub use removal::may_stop_first;
 
 /// This node's identity.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -214,7 +214,11 @@ impl Cluster {
             }
             Event::Disconnected => self.disconnected(now),
             Event::Fetched { state } => self.state_fetched(*state, now),
-            Event::Surveyed { datagram } => self.survey_received(*datagram, now),
+            Event::Surveyed { datagram } => {
+                if self.survey_received(*datagram, now) {
+                    self.step_out(now);
+                }
+            }
             Event::Quorum { quorate, ring, members } => {
                 self.quorum_changed(QuorumView { quorate, ring, members }, now);
             }
@@ -351,8 +355,8 @@ impl Cluster {
     /// Whether the quorum device should prefer this node's side of a split: it has resources, or had them until the split.
     #[must_use]
     pub fn is_holder(&self) -> bool {
-        let is_own = |name: &String| self.ledger.is_held_by(name, self.settings.me);
-        (self.is_quorate_throughout() || self.group.may_keep_quorum()) && self.ledger.slots.keys().any(is_own)
+        (self.is_quorate_throughout() || self.group.may_keep_quorum())
+            && self.ledger.gives_any_to(self.settings.me)
     }
 
     fn candidates(&self) -> BTreeSet<NodeId> {

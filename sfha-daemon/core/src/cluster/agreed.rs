@@ -5,7 +5,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Deref;
 
-use super::Replica;
+use super::replica::Replica;
 use crate::agreement::ledger::{Ledger, Slot};
 use crate::agreement::message::{Failures, GroupMessage, Hello};
 use crate::agreement::placement::{Plan, Ranks};
@@ -226,5 +226,9 @@ impl AgreedLedger {
             Some(Slot::Lost { .. }) | None => {}
         }
         self.ledger.kept.insert(name);
+    }
+
+    pub(super) fn gives_any_to(&self, node: NodeId) -> bool {
+        self.slots.keys().any(|name| self.is_held_by(name, node))
     }
 }

@@ -11,7 +11,8 @@ use std::collections::BTreeSet;
 
 use sfha_proto::ErrorCode;
 
-use super::{Cluster, Votes};
+use super::Cluster;
+use super::group::Votes;
 use crate::action::Action;
 use crate::ids::{NodeId, Ring};
 use crate::probing::notice::{Presence, RingNotice};
@@ -65,7 +66,6 @@ impl Cluster {
             }
         }
         self.excluded.by = Some((notice, now + NOTICE_LIFETIME));
-        self.judge_excluded(now);
     }
 
     /// The ring has nodes that joined after this node's state was written.
@@ -81,27 +81,33 @@ impl Cluster {
         self.excluded.by.as_ref().is_some_and(|(notice, _)| self.names_later_nodes(notice))
     }
 
-    /// Compares the reported ring with this node's own.
-    pub(super) fn judge_excluded(&mut self, now: Time) {
+    /// Compares the reported ring with this node's own. Returns whether this node has just lost quorum by it.
+    pub(super) fn judge_excluded(&mut self, now: Time) -> bool {
         self.excluded.by = self.excluded.by.take().filter(|(_, until)| *until > now);
         let own = self.group.quorum_ring();
         let here = match (&self.excluded.by, own) {
             (Some((notice, _)), Some(own)) => notice.ring.seq > own.seq || self.names_later_nodes(notice),
             _ => false,
         };
-        if here && !std::mem::replace(&mut self.excluded.here, here) {
-            self.give_up_quorum(now);
+        let is_news = !std::mem::replace(&mut self.excluded.here, here) && here;
+        if is_news {
+            self.give_up_quorum();
         }
-        self.excluded.here = here;
+        is_news
+    }
+
+    pub(super) fn follow_notices(&mut self, now: Time) {
+        if self.judge_excluded(now) {
+            self.drop_fencing_proposals(ErrorCode::NoQuorum, now);
+        }
     }
 
     /// Others may have quorum without this node, whatever its Corosync reports.
-    pub(super) fn give_up_quorum(&mut self, now: Time) {
+    pub(super) fn give_up_quorum(&mut self) {
         self.group.interrupt();
         if let Some(own) = self.group.quorum_ring() {
             self.rounds.withdraw_confirmation(own);
         }
-        self.drop_fencing_proposals(ErrorCode::NoQuorum, now);
     }
 
     /// The votes on this side; `None` until Corosync has reported them. A node that is left out is told those of its

@@ -313,7 +313,7 @@ impl Cluster {
     pub(super) fn has_released_all(&self, node: NodeId) -> bool {
         self.rounds.is_in_step()
             && self.ledger.leaving.contains(&node)
-            && !self.ledger.slots.keys().any(|name| self.ledger.is_held_by(name, node))
+            && !self.ledger.gives_any_to(node)
             && !self.ledger.stale.iter().any(|(_, by)| *by == node)
             && !self.ledger.stuck.values().any(|by| *by == node)
     }

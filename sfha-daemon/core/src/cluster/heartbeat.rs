@@ -121,7 +121,7 @@ impl Cluster {
 
     /// This node has something that it means to keep, and others could take it.
     fn needs_proof(&self) -> bool {
-        !self.held.is_empty() && self.is_quorate_throughout() && self.state.nodes.len() > 1
+        self.held.len() > 0 && self.is_quorate_throughout() && self.state.nodes.len() > 1
     }
 
     pub(super) fn send_heartbeat(&mut self, now: Time) {
@@ -176,12 +176,13 @@ impl Cluster {
     }
 
     /// Without proof in time, this node acts as if it had lost quorum, and leaves the ring so that the others can agree.
-    pub(super) fn check_heartbeat(&mut self, now: Time) {
+    /// Returns whether it has to step out now.
+    pub(super) fn check_heartbeat(&mut self, now: Time) -> bool {
         if self.is_operational() {
             self.heartbeat.standing = Standing::In;
         }
         if self.heartbeat_deadline().is_none_or(|(at, _)| at > now) {
-            return;
+            return false;
         }
         let absence = match self.heartbeat.standing {
             Standing::In => FIRST_ABSENCE,
@@ -189,6 +190,6 @@ impl Cluster {
         };
         self.heartbeat.standing = Standing::Out(absence);
         self.stepping_out.stay_out_until(now + absence);
-        self.step_out(now);
+        true
     }
 }

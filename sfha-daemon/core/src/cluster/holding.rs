@@ -194,6 +194,10 @@ impl Held {
     pub(super) fn failure_delivered(&mut self, name: &str) {
         self.given_back.remove(name);
     }
+
+    pub(super) fn len(&self) -> usize {
+        self.resources.len()
+    }
 }
 
 impl Cluster {

@@ -34,6 +34,17 @@ pub(super) struct Leaving {
     left: bool,
 }
 
+/// What a daemon waits for before it leaves.
+#[derive(Debug, Clone, Copy)]
+pub(super) struct Unfinished {
+    /// Something has not stopped.
+    pub(super) resources: bool,
+    /// The group has not received a release.
+    pub(super) releases: bool,
+    /// A command has no answer.
+    pub(super) commands: bool,
+}
+
 impl Leaving {
     /// For a node that has announced its end already.
     pub(super) fn announced_at(since: Option<Time>) -> Self {
@@ -93,34 +104,45 @@ impl Cluster {
     }
 
     /// Until when a removed node that holds nothing any more waits for answers to its requests.
-    fn answers_until(&self) -> Option<Time> {
+    fn answers_until(&self, unfinished: Unfinished) -> Option<Time> {
         let waits = self.is_removed()
             && self.group.member().is_some()
-            && !self.requests.is_empty()
-            && self.has_stopped_everything()
+            && unfinished.commands
+            && !unfinished.resources
             && !self.leaving.left;
         self.leaving.since.filter(|_| waits).map(|since| since + ANSWER_TIMEOUT)
     }
 
     /// Leaves the group once everything is released and the group knows it.
-    pub(super) fn leave_when_done(&mut self, now: Time) {
-        let ready = !self.leaving.left && self.has_stopped_everything();
+    pub(super) fn leave_when_done(&mut self, unfinished: Unfinished, now: Time) {
+        let ready = !self.leaving.left && !unfinished.resources;
         let Some(since) = self.leaving.since.filter(|_| ready) else { return };
-        if self.answers_until().is_some_and(|until| until > now) {
+        if self.answers_until(unfinished).is_some_and(|until| until > now) {
             return;
         }
-        let delivered = !self.held.has_releases_in_flight() || self.group.member().is_none();
+        let delivered = !unfinished.releases || self.group.member().is_none();
         if delivered || now.since(since) >= LAST_MESSAGES_TIMEOUT {
             self.leaving.left = true;
             self.outbox.push(Action::Leave);
         }
     }
 
-    pub(super) fn leaving_deadlines(&self) -> impl Iterator<Item = (Time, &'static str)> + '_ {
-        let answers = self.answers_until();
-        let leaves = !self.leaving.left && self.has_stopped_everything() && answers.is_none();
+    pub(super) fn leaving_deadlines(
+        &self,
+        unfinished: Unfinished,
+    ) -> impl Iterator<Item = (Time, &'static str)> + '_ {
+        let answers = self.answers_until(unfinished);
+        let leaves = !self.leaving.left && !unfinished.resources && answers.is_none();
         let leave = self.leaving.since.filter(|_| leaves).map(|at| (at + LAST_MESSAGES_TIMEOUT, "leave"));
         let announced = self.leaving.announced_by().map(|at| (at, "notice"));
         leave.into_iter().chain(announced).chain(answers.map(|at| (at, "farewell")))
+    }
+
+    pub(super) fn unfinished(&self) -> Unfinished {
+        Unfinished {
+            resources: !self.has_stopped_everything(),
+            releases: self.held.has_releases_in_flight(),
+            commands: !self.requests.is_empty(),
+        }
     }
 }

@@ -14,8 +14,9 @@ use std::time::Duration;
 
 use sfha_proto::status::StateVersion;
 
+use super::Cluster;
+use super::replica::Replica;
 use super::restored::is_accept_loss;
-use super::{Cluster, Replica};
 use crate::agreement::ledger::Ledger;
 use crate::agreement::message::{GroupMessage, Hello};
 use crate::agreement::sync::{Sync, judge};
@@ -473,22 +474,27 @@ impl Cluster {
         }
     }
 
-    /// The coordinator confirms quorum, and begins an epoch if most nodes are here.
-    pub(super) fn confirm_quorum(&mut self, now: Time) {
+    /// The coordinator confirms quorum. Returns whether an epoch is to begin.
+    pub(super) fn confirm_quorum(&mut self) -> bool {
         let quorate = self.is_quorate() && self.group.ring_agrees();
-        let Some(ring) = self.group.quorum_ring().filter(|_| quorate) else { return };
+        let Some(ring) = self.group.quorum_ring().filter(|_| quorate) else { return false };
         let confirmed = self.rounds.is_confirmed();
         if self.group.was_interrupted() && !confirmed && self.rounds.hello_ring != Some(ring) {
             // The members agreed on the ledger without quorum: others may have taken what it calls free.
             self.ask_round();
-            return;
+            return false;
         }
         if !confirmed && self.rounds.confirming != Some(ring) {
             self.rounds.confirming = Some(ring);
             self.outbox.multicast(GroupMessage::Quorate { ring });
         }
+        self.rounds.epoch == Epoch::Confirmed
+    }
+
+    /// Begins an epoch if most nodes are here.
+    pub(super) fn propose_epoch(&mut self, now: Time) {
         let is_begin = |command: &Command| matches!(command, Command::BeginEpoch { .. });
-        if self.rounds.epoch == Epoch::Confirmed && !self.requests.has_own(is_begin) && self.may_begin() {
+        if !self.requests.has_own(is_begin) && self.may_begin() {
             self.propose(None, Command::BeginEpoch { after: self.state.epoch }, now);
         }
     }

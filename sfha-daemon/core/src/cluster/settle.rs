@@ -29,13 +29,10 @@ impl Duties {
 
 impl Cluster {
     pub(super) fn settle(&mut self, now: Time) {
-        self.judge_excluded(now);
-        self.end_eviction(now);
-        self.follow_own_removal(now);
-        self.check_leaving_timeout(now);
-        self.end_ring_check();
-        self.end_interruption();
-        self.check_heartbeat(now);
+        self.follow_notices(now);
+        if self.review_standing(now) {
+            self.step_out(now);
+        }
         self.check_round_timeouts(now);
         self.end_handovers();
         self.follow_carriers(now);
@@ -59,7 +56,7 @@ impl Cluster {
         self.send_proposals();
         self.check_writes(now);
         self.answer_requests(now);
-        self.leave_when_done(now);
+        self.leave_when_done(self.unfinished(), now);
         self.follow_survey(now);
     }
 
@@ -108,7 +105,7 @@ impl Cluster {
             .chain(self.request_deadlines())
             .chain(self.move_deadlines())
             .chain(self.excluded_deadlines())
-            .chain(self.leaving_deadlines())
+            .chain(self.leaving_deadlines(self.unfinished()))
             .chain(self.round_deadlines())
     }
 
@@ -118,8 +115,8 @@ impl Cluster {
             && self.rounds.is_in_step()
             && !self.leaving.has_left()
             && !self.is_removed();
-        if active {
-            self.confirm_quorum(now);
+        if active && self.confirm_quorum() {
+            self.propose_epoch(now);
         }
         if !active || !self.rounds.is_confirmed() || self.leaving.has_begun() {
             self.duties.retry_unable_at = None;
@@ -150,5 +147,15 @@ impl Cluster {
             self.duties.closing.insert(id.clone());
             self.propose(None, Command::CloseInvite { id }, now);
         }
+    }
+
+    /// Follows the passing of time. Returns whether this node has to step out.
+    fn review_standing(&mut self, now: Time) -> bool {
+        self.end_eviction(now);
+        self.follow_own_removal(now);
+        self.check_leaving_timeout(now);
+        self.end_ring_check();
+        self.end_interruption();
+        self.check_heartbeat(now)
     }
 }

@@ -99,11 +99,12 @@ impl Cluster {
         self.state.nodes.len() > 2 && !self.leaving.has_left() && !self.is_removed()
     }
 
-    pub(super) fn survey_received(&mut self, datagram: Datagram, now: Time) {
+    /// Returns whether this node has just been evicted.
+    pub(super) fn survey_received(&mut self, datagram: Datagram, now: Time) -> bool {
         let Datagram { mut report, instance, is_full } = datagram;
         let (me, pace) = (self.settings.me, self.pace(now));
         if !self.can_survey() || report.own.node == me || !self.state.nodes.contains_key(&report.own.node) {
-            return;
+            return false;
         }
         self.stepping_out.clones.heard(report.own.node, instance, now);
         report.heard.retain(|row| self.state.nodes.contains_key(&row.node));
@@ -112,32 +113,34 @@ impl Cluster {
             *next = (*next).min(now + pace.interval);
         }
         if self.stepping_out.surveying.is_none() {
-            return;
+            return false;
         }
         self.stepping_out.reported_clones.insert(report.own.node, report.clones.clone());
         if !self.stepping_out.survey.receive(me, report, is_full, pace) {
-            return;
+            return false;
         }
         let avoids = self.stepping_out.survey.unreachable(me);
         if avoids.is_empty() {
-            return;
+            return false;
         }
         let probation = match (&self.stepping_out.eviction, self.stepping_out.probation) {
             (Some(eviction), _) => eviction.probation,
             (None, Some((last, ended))) if now < ended + BACKOFF_RESET => (last * 2).min(MAX_PROBATION),
             (None, _) => FIRST_PROBATION,
         };
-        if self.stepping_out.eviction.replace(Eviction { avoids, confirmed: now, probation }).is_none() {
-            self.step_out(now);
-        }
+        self.stepping_out.eviction.replace(Eviction { avoids, confirmed: now, probation }).is_none()
     }
 
     /// Acts as if quorum were lost.
     pub(super) fn step_out(&mut self, now: Time) {
-        self.stepping_out.was_holder =
-            self.ledger.slots.keys().any(|name| self.ledger.is_held_by(name, self.me()));
-        self.give_up_quorum(now);
+        self.stepped_out(self.ledger.gives_any_to(self.settings.me));
+        self.drop_fencing_proposals(ErrorCode::NoQuorum, now);
         self.fail_requests(ErrorCode::NoQuorum, now);
+    }
+
+    fn stepped_out(&mut self, was_holder: bool) {
+        self.stepping_out.was_holder = was_holder;
+        self.give_up_quorum();
     }
 
     /// Runs the survey while any node is in trouble, and keeps Corosync stopped while this one has to stay out.
@@ -195,7 +198,7 @@ impl Cluster {
             node: me,
             sent: now,
             ring: self.group.quorum_ring().filter(|_| self.is_quorate()).map(|ring| ring.seq),
-            holds: self.held.iter().count(),
+            holds: self.held.len(),
             is_troubled,
             avoids: self.avoided_by(me),
             ..Row::default()
