@@ -9,11 +9,9 @@ use sfha_proto::ErrorCode;
 
 use super::Cluster;
 use super::ring_check::RingCheck;
-use crate::agreement::message::GroupMessage;
 use crate::event::LeaveReason;
 use crate::ids::{Member, NodeId, Ring};
 use crate::time::Time;
-use crate::timing::DAEMON_LOST_DELAY;
 
 /// What the quorum service reported last.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -66,6 +64,23 @@ pub(super) struct GroupView {
     stopped: BTreeSet<NodeId>,
     unnoticed: BTreeMap<NodeId, u32>,
 }
+
+/// How a node was lost. That decides how long it may still hold resources.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Loss {
+    /// The ring missed its token, so the node has noticed the loss at about the same time.
+    WithRing,
+    /// Other nodes made this side form a ring at once, whereas the lost one has yet to miss the token.
+    Early,
+    /// It may have had the vote of the quorum device until now.
+    Outvoted,
+    /// Its daemon has ended, and its kernel runs.
+    Daemon,
+    /// Its daemon has not answered in a round.
+    Mute,
+}
+
+pub(super) type Losses = Vec<(NodeId, Loss)>;
 
 /// How nodes have left, by their names.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -186,6 +201,10 @@ impl GroupView {
             self.interrupted = true;
         }
     }
+
+    pub(super) fn grows_to(&self, members: &BTreeSet<Member>) -> bool {
+        !members.is_subset(&self.processes)
+    }
 }
 
 impl Cluster {
@@ -220,15 +239,30 @@ impl Cluster {
     }
 
     pub(super) fn quorum_changed(&mut self, quorum: QuorumView, now: Time) {
+        let awaited_vote = self.group.may_keep_quorum();
+        let losses = self.set_quorum(quorum, self.ledger.is_agreed());
+        self.date_losses(&losses, now);
+        self.follow_notices(now);
+        if !self.is_quorate() {
+            self.drop_fencing_proposals(ErrorCode::NoQuorum, now);
+        }
+        if awaited_vote && self.rounds.is_waiting() && self.is_coordinator() {
+            self.ask_round();
+        }
+    }
+
+    /// `had_ledger`: this daemon has agreed with the others at least once.
+    fn set_quorum(&mut self, quorum: QuorumView, had_ledger: bool) -> Losses {
+        let mut losses = Losses::new();
         let awaited = self.group.awaits_device.take();
         // Before its first agreement this daemon may be unknown to the others. If they lost its node, they did not wait
         // for the device and may go on until they notice that they have lost the device, too.
-        if quorum.quorate && (!self.is_quorate() || !self.ledger.is_agreed()) {
+        if quorum.quorate && (!self.is_quorate() || !had_ledger) {
             if awaited == Some(true) {
                 // The device would have refused this side before it voted for another one.
                 self.group.interrupted = false;
             } else {
-                self.device_vote_received(&quorum.members, now);
+                losses = self.outvoted(&quorum.members);
             }
         }
         if !quorum.quorate {
@@ -239,22 +273,23 @@ impl Cluster {
         if let Some(before) = self.group.quorum.replace(quorum)
             && !members.is_subset(&before.members)
         {
-            for node in before.members.difference(&members) {
-                self.lost_early(*node, now);
-            }
+            losses.extend(before.members.difference(&members).map(|node| (*node, Loss::Early)));
         }
         self.group.departed.retain(|node| members.contains(node));
-        self.judge_left_behind(now);
-        self.judge_excluded(now);
-        if !self.is_quorate() {
-            self.drop_fencing_proposals(ErrorCode::NoQuorum, now);
-        }
-        if awaited == Some(true) && self.rounds.is_waiting() && self.is_coordinator() {
-            self.ask_round();
-        }
+        losses.extend(self.judge_left_behind());
+        losses
     }
 
     pub(super) fn ring_changed(&mut self, ring: Ring, members: BTreeSet<NodeId>, now: Time) {
+        let losses = self.set_ring(ring, members, self.ledger.is_agreed());
+        self.date_losses(&losses, now);
+        if self.group.member().is_some() && !self.rounds.is_waiting() {
+            self.new_view(now);
+            self.restart_round(now);
+        }
+    }
+
+    fn set_ring(&mut self, ring: Ring, members: BTreeSet<NodeId>, had_ledger: bool) -> Losses {
         self.group.ring = Some(ring);
         self.group.ring_pending = false;
         if let Some(quorum) = self.group.quorum()
@@ -263,53 +298,42 @@ impl Cluster {
         {
             // The group does not report the loss of nodes without a daemon.
             let gone = quorum.members.difference(&members).copied().collect();
-            self.group.await_device(&gone, self.ledger.is_agreed());
+            self.group.await_device(&gone, had_ledger);
         }
         self.group.ring_members = members;
         self.group.left_behind = std::mem::take(&mut self.group.gone);
-        self.judge_left_behind(now);
-        self.restart_round(now);
+        self.judge_left_behind()
     }
 
     /// This side has quorum by the vote of a device. Another side may have had that vote until a moment ago, and takes
     /// longer than the device to notice that it lost it. That only matters if the vote is enough for the missing nodes.
-    fn device_vote_received(&mut self, members: &BTreeSet<NodeId>, now: Time) {
-        let Some(device) = &self.state.corosync.qdevice else { return };
+    fn outvoted(&self, members: &BTreeSet<NodeId>) -> Losses {
+        let Some(device) = &self.state.corosync.qdevice else { return Losses::new() };
         let nodes = self.state.nodes.len();
         let missing: Vec<NodeId> =
             self.state.nodes.keys().copied().filter(|node| !members.contains(node)).collect();
         if self.state.removing.is_empty() && !device.gives_quorum(missing.len(), nodes) {
-            return;
+            return Losses::new();
         }
-        let until = now + self.state.timing().device_skew();
-        for node in missing {
-            self.takeovers.lost_with_ring(node, until);
-        }
+        missing.into_iter().map(|node| (node, Loss::Outvoted)).collect()
     }
 
     /// If a node that went down is in the next ring, it was only restarted. This side then formed the ring because of
     /// that node, before it noticed the loss of the others.
-    fn judge_left_behind(&mut self, now: Time) {
+    fn judge_left_behind(&mut self) -> Losses {
         // The group reports the nodes of its ring before the quorum service does, and `Hello` is sent in between.
         let quorum = self.group.quorum().filter(|_| self.group.ring_agrees()).map(|quorum| &quorum.members);
         let ring = Some(&self.group.ring_members).filter(|ring| !ring.is_empty()).or(quorum);
-        let Some(ring) = ring.cloned() else { return };
+        let Some(ring) = ring.cloned() else { return Losses::new() };
         let gone = std::mem::take(&mut self.group.left_behind);
         let (back, missing): (Vec<NodeId>, Vec<NodeId>) =
             gone.iter().map(|member| member.node).partition(|node| ring.contains(node));
-        if !back.is_empty() {
-            for node in missing {
-                self.lost_early(node, now);
-            }
-        }
+        let early = missing.into_iter().filter(|_| !back.is_empty()).map(|node| (node, Loss::Early));
         // The daemon of such a node may have died a moment ago in another ring. Its addresses last until their
         // lifetime ends.
-        for node in back {
-            if !self.group.processes.iter().any(|member| member.node == node) {
-                self.ledger.daemon_died(node);
-                self.takeovers.lost(node, now + DAEMON_LOST_DELAY);
-            }
-        }
+        let dead =
+            back.iter().filter(|node| !self.group.processes.iter().any(|member| member.node == **node));
+        early.chain(dead.map(|node| (*node, Loss::Daemon))).collect()
     }
 
     pub(super) fn members_changed(
@@ -318,42 +342,21 @@ impl Cluster {
         left: &[(Member, LeaveReason)],
         now: Time,
     ) {
-        let Some(me) = self.group.member.filter(|me| members.contains(me)) else {
+        let Some(me) = self.group.member().filter(|me| members.contains(me)) else {
             return;
         };
         for (member, reason) in left {
-            self.member_left(*member, *reason, now);
+            let in_order = *reason == LeaveReason::Leave && self.has_released_all(member.node);
+            let loss = self.member_left(*member, *reason, in_order);
+            self.daemon_left(member.node, loss, in_order, now);
         }
-        let has_daemon = |node: &NodeId| members.iter().any(|member| member.node == *node);
-        let gone: BTreeSet<NodeId> = self.group.gone.iter().map(|member| member.node).collect();
-        self.group.departed.retain(|node| !has_daemon(node));
-        // The device may have voted for another side before it decides for this one.
-        self.group.awaits_device = self.group.awaits_device.map(|_| false);
-        self.group.await_device(&gone, self.ledger.is_agreed());
-        // A member that left and is back before a ring without it was reported has been in another ring. If most nodes
-        // went with it, this side was cut off, and is the last to be told.
-        let stayed = members.difference(&self.group.gone).filter(|member| self.group.has_process(member));
-        let is_minority = 2 * stayed.count() < self.state.nodes.len();
-        self.group.interrupted |= is_minority && !self.group.gone.is_disjoint(&members);
-        let is_news =
-            |member: &&Member| left.iter().any(|(it, _)| it == *member) || !self.group.has_process(member);
-        let back = self.group.gone.intersection(&members).filter(is_news);
-        let cut_off: BTreeSet<NodeId> =
-            back.map(|member| if is_minority { me.node } else { member.node }).collect();
-        for node in cut_off {
-            *self.group.unnoticed.entry(node).or_default() += 1;
-        }
-        let grew = !members.is_subset(&self.group.processes);
-        if self.group.ring_pending && grew {
-            for node in gone {
-                self.lost_early(node, now);
-            }
-        }
-        self.takeovers.returned(has_daemon);
+        let grew = self.group.grows_to(&members);
+        let losses = self.set_members(members, left, self.ledger.is_agreed());
+        self.date_losses(&losses, now);
+        let daemons = self.daemons();
+        self.takeovers.returned(|node| daemons.contains(node));
         self.takeovers.watch_from(now);
-        self.disk.keep_faults_of(|node| has_daemon(&node));
-        self.group.processes.clone_from(&members);
-        self.rounds.set_members(members);
+        self.disk.keep_faults_of(|node| daemons.contains(&node));
         self.new_view(now);
         if left.iter().any(|(_, reason)| *reason == LeaveReason::NodeDown) {
             self.expect_lost(now);
@@ -366,36 +369,54 @@ impl Cluster {
         if grew {
             self.announcements.repeat();
         }
-        // A node has one daemon: another process of this node with a lower id is none.
-        if self.rounds.first().is_some_and(|first| first.node == me.node) && !self.group.may_keep_quorum() {
-            let round = self.rounds.next_round(me);
-            self.outbox.multicast(GroupMessage::SyncStart { round });
-        }
+        self.start_round_if_first(me);
     }
 
-    fn member_left(&mut self, member: Member, reason: LeaveReason, now: Time) {
-        if reason == LeaveReason::Leave && self.has_released_all(member.node) {
-            self.fencing.node_left(member.node, &self.state, now);
+    fn set_members(
+        &mut self,
+        members: BTreeSet<Member>,
+        left: &[(Member, LeaveReason)],
+        had_ledger: bool,
+    ) -> Losses {
+        let has_daemon = |node: &NodeId| members.iter().any(|member| member.node == *node);
+        let gone: BTreeSet<NodeId> = self.group.gone.iter().map(|member| member.node).collect();
+        self.group.departed.retain(|node| !has_daemon(node));
+        // The device may have voted for another side before it decides for this one.
+        self.group.awaits_device = self.group.awaits_device.map(|_| false);
+        self.group.await_device(&gone, had_ledger);
+        // A member that left and is back before a ring without it was reported has been in another ring. If most nodes
+        // went with it, this side was cut off, and is the last to be told.
+        let stayed = members.difference(&self.group.gone).filter(|member| self.group.has_process(member));
+        let is_minority = 2 * stayed.count() < self.state.nodes.len();
+        self.group.interrupted |= is_minority && !self.group.gone.is_disjoint(&members);
+        let is_news =
+            |member: &&Member| left.iter().any(|(it, _)| it == *member) || !self.group.has_process(member);
+        let back = self.group.gone.intersection(&members).filter(is_news);
+        let cut_off: BTreeSet<NodeId> =
+            back.map(|member| if is_minority { self.settings.me } else { member.node }).collect();
+        for node in cut_off {
+            *self.group.unnoticed.entry(node).or_default() += 1;
+        }
+        let is_early = self.group.ring_pending && self.group.grows_to(&members);
+        self.group.processes.clone_from(&members);
+        self.rounds.set_members(members);
+        gone.into_iter().filter(|_| is_early).map(|node| (node, Loss::Early)).collect()
+    }
+
+    /// `in_order`: it has announced its end, and has released everything.
+    fn member_left(&mut self, member: Member, reason: LeaveReason, in_order: bool) -> Loss {
+        if in_order {
             self.group.departed.insert(member.node);
             self.group.stopped.insert(member.node);
         } else {
             self.group.stopped.remove(&member.node);
-            self.takeovers.left_without_notice(member.node);
         }
-        if reason == LeaveReason::NodeDown {
-            // This may cost quorum. Nothing new is taken until the quorum service reports the next ring.
-            self.group.ring_pending = true;
-            self.group.gone.insert(member);
-            self.takeovers.lost_with_ring(member.node, now + self.state.timing().node_lost_delay());
-        } else {
-            self.ledger.daemon_died(member.node);
-            self.takeovers.lost(member.node, now + DAEMON_LOST_DELAY);
+        if reason != LeaveReason::NodeDown {
+            return Loss::Daemon;
         }
-    }
-
-    /// A node was left behind when others joined the ring. They made this side form a new ring at once, whereas the
-    /// lost node still has to notice that it lost the token.
-    fn lost_early(&mut self, node: NodeId, now: Time) {
-        self.takeovers.lost_with_ring(node, now + self.state.timing().early_loss_delay());
+        // This may cost quorum. Nothing new is taken until the quorum service reports the next ring.
+        self.group.ring_pending = true;
+        self.group.gone.insert(member);
+        Loss::WithRing
     }
 }

@@ -15,6 +15,7 @@ use std::time::Duration;
 use sfha_proto::status::StateVersion;
 
 use super::Cluster;
+use super::group::{Loss, Losses};
 use super::replica::Replica;
 use super::restored::is_accept_loss;
 use crate::agreement::ledger::Ledger;
@@ -24,7 +25,7 @@ use crate::ids::{Member, NodeId, Ring, Round};
 use crate::state::command::Command;
 use crate::state::{Age, ClusterState, NEWEST_STATE_FORMAT};
 use crate::time::Time;
-use crate::timing::{DAEMON_LOST_DELAY, STOP_MARGIN};
+use crate::timing::STOP_MARGIN;
 
 /// In a ring that was not reported, the member with the lowest id has this long to start a round before another member
 /// does: it may be frozen.
@@ -225,6 +226,10 @@ impl Rounds {
         let group = self.waits_since.map(|since| since + ROUND_START_TIMEOUT);
         ring.or(group).filter(|_| self.sync == Sync::Waiting && !self.asked)
     }
+
+    pub(super) fn is_collecting(&self, round: Round) -> bool {
+        matches!(&self.sync, Sync::Collecting { round: present, .. } if *present == round)
+    }
 }
 
 impl Cluster {
@@ -254,10 +259,6 @@ impl Cluster {
     /// follows before the services of the first are synchronised. The `Hello` messages show whether other nodes had
     /// quorum meanwhile.
     pub(super) fn restart_round(&mut self, now: Time) {
-        if self.group.member().is_none() || self.rounds.sync == Sync::Waiting {
-            return;
-        }
-        self.new_view(now);
         self.rounds.silent_since = Some(now);
         if self.is_coordinator() {
             self.ask_round();
@@ -377,16 +378,30 @@ impl Cluster {
 
     /// A member reports that these have sent nothing for too long.
     pub(super) fn mute_received(&mut self, round: Round, members: &BTreeSet<Member>, now: Time) {
-        if !matches!(&self.rounds.sync, Sync::Collecting { round: present, .. } if *present == round) {
-            return;
+        if self.rounds.is_collecting(round) {
+            let losses = self.mute(members);
+            self.date_losses(&losses, now);
+            self.judge_round(now);
         }
+    }
+
+    fn mute(&mut self, members: &BTreeSet<Member>) -> Losses {
         self.exclude_silent(members);
         let here = self.daemons();
-        for node in members.iter().map(|member| member.node).filter(|node| !here.contains(node)) {
-            self.takeovers.left_without_notice(node);
-            self.takeovers.lost(node, now + DAEMON_LOST_DELAY);
+        members
+            .iter()
+            .filter(|member| !here.contains(&member.node))
+            .map(|member| (member.node, Loss::Mute))
+            .collect()
+    }
+
+    /// After a change of the members.
+    pub(super) fn start_round_if_first(&mut self, me: Member) {
+        // A node has one daemon: another process of this node with a lower id is none.
+        if self.rounds.first().is_some_and(|first| first.node == me.node) && !self.group.may_keep_quorum() {
+            let round = self.rounds.next_round(me);
+            self.outbox.multicast(GroupMessage::SyncStart { round });
         }
-        self.judge_round(now);
     }
 
     /// Ends the round if every member has sent its `Hello`.

@@ -8,6 +8,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use super::Cluster;
+use super::group::Loss;
 use crate::agreement::ledger::{ResourceKey, Slot};
 use crate::agreement::message::{GroupMessage, Hello};
 use crate::ids::NodeId;
@@ -131,6 +132,36 @@ impl Takeovers {
 }
 
 impl Cluster {
+    /// Notes from when each of these nodes can no longer have a VIP.
+    pub(super) fn date_losses(&mut self, losses: &[(NodeId, Loss)], now: Time) {
+        let timing = self.state.timing();
+        for &(node, loss) in losses {
+            match loss {
+                Loss::WithRing => self.takeovers.lost_with_ring(node, now + timing.node_lost_delay()),
+                Loss::Early => self.takeovers.lost_with_ring(node, now + timing.early_loss_delay()),
+                Loss::Outvoted => self.takeovers.lost_with_ring(node, now + timing.device_skew()),
+                Loss::Daemon => {
+                    self.ledger.daemon_died(node);
+                    self.takeovers.lost(node, now + DAEMON_LOST_DELAY);
+                }
+                Loss::Mute => {
+                    self.takeovers.left_without_notice(node);
+                    self.takeovers.lost(node, now + DAEMON_LOST_DELAY);
+                }
+            }
+        }
+    }
+
+    /// A node whose daemon has left `in_order` is not fenced.
+    pub(super) fn daemon_left(&mut self, node: NodeId, loss: Loss, in_order: bool, now: Time) {
+        if in_order {
+            self.fencing.node_left(node, &self.state, now);
+        } else {
+            self.takeovers.left_without_notice(node);
+        }
+        self.date_losses(&[(node, loss)], now);
+    }
+
     /// Sends `Take` for resources of lost nodes that belong on this node, as soon as it may have them.
     pub(super) fn take_lost(&mut self, now: Time) {
         let (due, later): (Vec<_>, Vec<_>) = self.own_takeovers().partition(|(_, at)| *at <= now);
