@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 
 use super::harness::{Lab, NODE_LOST};
 use crate::probing::notice::RingNotice;
+use crate::timing::{SILENCE, millis};
 use crate::{Event, NodeId};
 
 /// Node 1 holds everything and is left out of the ring of the others.
@@ -17,11 +18,13 @@ fn left_out() -> (Lab, RingNotice) {
 }
 
 #[test]
-fn whoever_is_not_in_a_ring_with_quorum_is_told_several_times_before_anybody_takes_over() {
+fn a_node_outside_a_ring_with_quorum_is_notified_several_times_before_a_takeover() {
     let (mut lab, notice) = left_out();
     assert_eq!(notice.members, BTreeSet::from([2, 3, 4]));
     lab.pass(NODE_LOST - 1);
     assert_eq!(lab.holders("a"), [1]);
+    // The daemon asks the neighbours before it adds the address.
+    lab.pass(millis(SILENCE));
     for from in [2, 3, 4] {
         let told =
             lab.direct.notices.iter().filter(|(_, by, to, said)| (*by, to.len(), said) == (from, 1, &notice));
