@@ -349,7 +349,7 @@ impl Cluster {
     /// Names of the resources that are active on this node and not being released.
     #[must_use]
     pub fn active(&self) -> BTreeSet<String> {
-        self.held.iter().filter(|(_, hold)| hold.is_active()).map(|(name, _)| name.clone()).collect()
+        self.held.active()
     }
 
     /// Whether the quorum device should prefer this node's side of a split: it has resources, or had them until the split.

@@ -18,6 +18,7 @@ use super::roles::StandbyUnits;
 use super::runs::Runs;
 use super::services::{LocalServices, Record};
 use super::{Cluster, REQUEST_TIMEOUT, Settings};
+use crate::agreement::condition::Condition;
 use crate::agreement::ledger::Slot;
 use crate::ids::{Member, NodeId, Ring};
 use crate::time::Time;
@@ -42,42 +43,51 @@ impl Cluster {
         self.ledger.stuck.iter().map(|(name, node)| (*node, name))
     }
 
-    /// That member's core.
+    /// The core of that member, as far as this node knows it: for `sfha simulate`. What all members agree on is copied.
+    /// Nothing is in progress on that core: it starts again what it has to do.
     pub(crate) fn as_member(&self, member: Member, now: Time) -> Self {
-        let me = member.node;
+        let mut other = self.clone();
+        other.turn_into(member, now);
+        other
+    }
+
+    fn turn_into(&mut self, member: Member, now: Time) {
+        let condition = self.condition_of(member.node).cloned();
+        self.settings.me = member.node;
+        self.assume_member(member, self.ledger.leaving.contains(&member.node), now);
+        self.assume_reported(condition.as_ref(), now);
+        self.fencing = self.fencing.as_member(member.node, &self.state, now);
+        self.takeovers.new_view();
+        (self.moves, self.disk, self.dirty) = Default::default();
+        self.requests.reset();
+        self.duties.reset();
+        self.outbox.reset();
+    }
+
+    /// For `sfha simulate`: sees the ring as that member does.
+    fn assume_member(&mut self, member: Member, is_leaving: bool, now: Time) {
+        self.group = self.group.seen_by(member);
+        (self.excluded, self.stepping_out) = Default::default();
+        self.heartbeat = Heartbeat::proven_at(now);
+        self.leaving = Leaving::announced_at(is_leaving.then_some(now));
+        self.rounds.send_again();
+    }
+
+    /// Replaces resources, units and failures by what the node of the context has reported.
+    fn assume_reported(&mut self, condition: Option<&Condition>, now: Time) {
+        let me = self.settings.me;
         let names = self.state.vips.keys().chain(self.state.services.keys());
         let held: BTreeMap<String, Hold> =
             names.filter_map(|name| Some((name.clone(), self.hold_of(me, name, now)?))).collect();
-        let leaving = self.ledger.leaving.contains(&me);
-        let mut other = Self {
-            settings: Settings { me, ..self.settings.clone() },
-            group: self.group.seen_by(member),
-            excluded: Default::default(),
-            heartbeat: Heartbeat::proven_at(now),
-            stepping_out: Default::default(),
-            conditions: self.conditions.as_member(self.condition_of(me)),
-            dirty: Default::default(),
-            services: self.services_of(me, &held, now),
-            held: Held::new(held),
-            standby_units: StandbyUnits::of(me, &self.ledger, &self.state),
-            runs: Runs::of(me, &self.ledger, &self.state),
-            replication: self.replication_of(me),
-            impairments: OwnImpairments::of(me, &self.ledger, now),
-            leases: OwnLeases::of(me, &self.ledger),
-            carriers: Default::default(),
-            handovers: Default::default(),
-            moves: Default::default(),
-            disk: Default::default(),
-            fencing: self.fencing.as_member(me, &self.state, now),
-            leaving: Leaving::announced_at(leaving.then_some(now)),
-            ..self.clone()
-        };
-        other.outbox.reset();
-        other.requests.reset();
-        other.rounds.send_again();
-        other.takeovers.new_view();
-        other.duties.reset();
-        other
+        self.conditions = self.conditions.as_member(condition);
+        self.services = self.services_of(me, &held, now);
+        self.held = Held::new(held);
+        self.standby_units = StandbyUnits::of(me, &self.ledger, &self.state);
+        self.runs = Runs::of(me, &self.ledger, &self.state);
+        self.replication = self.replication_of(me);
+        self.impairments = OwnImpairments::of(me, &self.ledger, now);
+        self.leases = OwnLeases::of(me, &self.ledger);
+        (self.carriers, self.handovers) = Default::default();
     }
 
     fn services_of(&self, me: NodeId, held: &BTreeMap<String, Hold>, now: Time) -> LocalServices {

@@ -211,9 +211,13 @@ impl Cluster {
     /// How nodes have left, for the history.
     #[must_use]
     pub fn departures(&self) -> Departures {
+        self.departures_with(&self.ledger.leaving)
+    }
+
+    fn departures_with(&self, stopping: &BTreeSet<NodeId>) -> Departures {
         let name = |id: &NodeId| self.state.node_name(*id);
         Departures {
-            stopping: self.ledger.leaving.iter().map(name).collect(),
+            stopping: stopping.iter().map(name).collect(),
             stopped: self.group.stopped.iter().map(name).collect(),
             unnoticed: self.group.unnoticed.iter().map(|(id, count)| (name(id), *count)).collect(),
         }
@@ -221,21 +225,36 @@ impl Cluster {
 
     pub(super) fn disconnected(&mut self, now: Time) {
         self.discard_provisional(now);
+        self.forget_group();
+        self.forget_commands();
+        self.forget_grants();
+        self.held.reset();
+        self.leases.reset();
+        self.mark_all_dirty();
+        self.fail_requests(ErrorCode::NoQuorum, now);
+    }
+
+    /// Corosync is gone.
+    fn forget_group(&mut self) {
         self.group = GroupView::default();
         self.excluded = Default::default();
         self.heartbeat.reset();
         self.rounds.reset();
-        self.ledger.reset();
-        self.takeovers.reset();
-        self.held.reset();
-        self.leases.reset();
+    }
+
+    /// Corosync is gone.
+    fn forget_commands(&mut self) {
         self.disk.reset();
         self.disk.keep_faults_of(|node| node == self.settings.me);
         self.duties.reset();
-        self.fencing.reset();
         self.removal = None;
-        self.mark_all_dirty();
-        self.fail_requests(ErrorCode::NoQuorum, now);
+    }
+
+    /// Corosync is gone.
+    fn forget_grants(&mut self) {
+        self.ledger.reset();
+        self.takeovers.reset();
+        self.fencing.reset();
     }
 
     pub(super) fn quorum_changed(&mut self, quorum: QuorumView, now: Time) {

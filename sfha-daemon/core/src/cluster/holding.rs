@@ -198,6 +198,10 @@ impl Held {
     pub(super) fn len(&self) -> usize {
         self.resources.len()
     }
+
+    pub(super) fn active(&self) -> BTreeSet<String> {
+        self.iter().filter(|(_, hold)| hold.is_active()).map(|(name, _)| name.clone()).collect()
+    }
 }
 
 impl Cluster {

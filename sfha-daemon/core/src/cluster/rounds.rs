@@ -20,12 +20,12 @@ use super::replica::Replica;
 use super::restored::is_accept_loss;
 use crate::agreement::ledger::Ledger;
 use crate::agreement::message::{GroupMessage, Hello};
-use crate::agreement::sync::{Sync, judge};
+use crate::agreement::sync::{RoundResult, Sync, judge};
 use crate::ids::{Member, NodeId, Ring, Round};
 use crate::state::command::Command;
 use crate::state::{Age, ClusterState, NEWEST_STATE_FORMAT};
 use crate::time::Time;
-use crate::timing::STOP_MARGIN;
+use crate::timing::{STOP_MARGIN, millis};
 
 /// In a ring that was not reported, the member with the lowest id has this long to start a round before another member
 /// does: it may be frozen.
@@ -230,6 +230,36 @@ impl Rounds {
     pub(super) fn is_collecting(&self, round: Round) -> bool {
         matches!(&self.sync, Sync::Collecting { round: present, .. } if *present == round)
     }
+
+    pub(super) fn muted(&self) -> &BTreeSet<Member> {
+        &self.mute
+    }
+
+    pub(super) fn new_view(&mut self, now: Time) {
+        self.sync = Sync::Waiting;
+        (self.silent_since, self.waits_since) = (None, Some(now));
+        self.withdraw();
+    }
+
+    /// Returns the `Hello` messages once all members have sent theirs. Only the state remains to be agreed on.
+    pub(super) fn finish(&mut self) -> Option<(Round, RoundResult, BTreeMap<Member, Hello>)> {
+        let Sync::Collecting { round, hellos } = &mut self.sync else { return None };
+        let verdict = judge(&self.members, hellos)?;
+        let (round, hellos) = (*round, std::mem::take(hellos));
+        self.members.retain(|member| hellos.contains_key(member));
+        self.sync = Sync::AwaitingSnapshot { round, donor: verdict.donor };
+        Some((round, verdict, hellos))
+    }
+
+    pub(super) fn awaits_snapshot(&self, round: Round, donor: Member) -> bool {
+        self.sync == Sync::AwaitingSnapshot { round, donor }
+    }
+
+    /// The members have the same state and the same ledger.
+    pub(super) fn agreed(&mut self) {
+        self.sync = Sync::InStep;
+        (self.silent_since, self.waits_since) = (None, None);
+    }
 }
 
 impl Cluster {
@@ -244,9 +274,7 @@ impl Cluster {
     /// The members must agree again before anything is given out.
     pub(super) fn new_view(&mut self, now: Time) {
         self.discard_provisional(now);
-        self.rounds.sync = Sync::Waiting;
-        (self.rounds.silent_since, self.rounds.waits_since) = (None, Some(now));
-        self.rounds.withdraw();
+        self.rounds.new_view(now);
         self.takeovers.new_view();
         self.duties.reset();
         self.mark_all_dirty();
@@ -290,24 +318,35 @@ impl Cluster {
         }
     }
 
-    pub(super) fn say_hello(&mut self, round: Round, now: Time) {
-        self.discard_provisional(now);
+    /// This node is about to send its `Hello`.
+    fn begin_round(&mut self, round: Round, now: Time) {
         self.rounds.sync = Sync::Collecting { round, hellos: BTreeMap::new() };
         self.rounds.waits_since = Some(now);
         self.rounds.withdraw();
-        self.mark_all_dirty();
         let has_quorum = self.is_quorate() && self.group.ring_agrees();
         self.rounds.hello_ring = self.group.quorum_ring().filter(|_| has_quorum);
-        let unfenced = self.unfenced();
+        self.heartbeat.hello_sent(round, now);
+    }
+
+    pub(super) fn say_hello(&mut self, round: Round, now: Time) {
+        self.discard_provisional(now);
+        self.begin_round(round, now);
+        self.mark_all_dirty();
         let guarded = self.leases.report_all(&self.held);
-        let hello = Hello {
+        let hello = self.hello(round, guarded, now);
+        self.outbox.multicast(GroupMessage::Hello(Box::new(hello)));
+    }
+
+    fn hello(&self, round: Round, guarded: BTreeMap<String, u64>, now: Time) -> Hello {
+        let unfenced = self.unfenced();
+        Hello {
             round,
             program: self.settings.program.clone(),
             format: Some(NEWEST_STATE_FORMAT),
             age: self.state.age(),
             hash: self.state.hash(),
             holds: self.held_keys(now),
-            active: self.active(),
+            active: self.held.active(),
             // Each member reports what its own node lacks.
             ledger: self.ledger.is_agreed().then(|| Ledger {
                 impairments: None,
@@ -335,17 +374,19 @@ impl Cluster {
             copies: self.replication.reported(),
             restored: self.restored.is_own,
             accepts_loss: self.requests.has_unapplied(is_accept_loss),
-            mute: self.rounds.mute.clone(),
-        };
-        self.heartbeat.hello_sent(round, now);
-        self.outbox.multicast(GroupMessage::Hello(Box::new(hello)));
+            mute: self.rounds.muted().clone(),
+        }
     }
 
     pub(super) fn hello_received(&mut self, from: Member, hello: Hello, now: Time) {
-        let Sync::Collecting { round, hellos } = &mut self.rounds.sync else { return };
-        if hello.round != *round {
-            return;
+        if self.rounds.is_collecting(hello.round) {
+            self.add_hello(from, hello);
+            self.judge_round(now);
         }
+    }
+
+    fn add_hello(&mut self, from: Member, hello: Hello) {
+        let Sync::Collecting { hellos, .. } = &mut self.rounds.sync else { return };
         let Age { epoch, begun, version, .. } = hello.age;
         let epoch = epoch.max(begun);
         // Other nodes began an epoch while this one was in a ring that was not reported.
@@ -358,7 +399,6 @@ impl Cluster {
         let mute = hello.mute.clone();
         hellos.insert(from, hello);
         self.exclude_silent(&mute);
-        self.judge_round(now);
     }
 
     /// The round no longer waits for those of these members that have sent no `Hello`.
@@ -406,38 +446,43 @@ impl Cluster {
 
     /// Ends the round if every member has sent its `Hello`.
     fn judge_round(&mut self, now: Time) {
-        let Sync::Collecting { round, hellos } = &self.rounds.sync else { return };
-        let round = *round;
-        let Some(verdict) = judge(&self.rounds.members, hellos) else { return };
-        self.rounds.members.retain(|member| hellos.contains_key(member));
-        self.ledger.merge(hellos, crate::timing::millis(STOP_MARGIN));
-        // A member that comes from another ring knows less about when nodes were lost.
-        let is_here = |node: NodeId| self.rounds.members.iter().any(|member| member.node == node);
-        for hello in hellos.values() {
-            self.takeovers.add_waits(hello, is_here, now);
-        }
-        self.takeovers.add_watches(hellos.values(), now);
-        self.last_leases.merge(hellos.values());
-        let hands_over = hellos.values().all(|hello| hello.hands_over);
-        self.handovers.new_ledger(round, hands_over);
-        let begun = hellos.values().map(|hello| hello.age.begun).max().unwrap_or_default();
-        let is_loss_accepted = self.restored.merge(hellos);
+        let Some((round, verdict, hellos)) = self.rounds.finish() else { return };
+        self.merge_hellos(&hellos, now);
+        self.handovers.new_ledger(round, hellos.values().all(|hello| hello.hands_over));
+        let is_loss_accepted = self.restored.merge(&hellos);
         self.mark_all_dirty();
-        if verdict.snapshot_needed || is_loss_accepted {
-            self.rounds.sync = Sync::AwaitingSnapshot { round, donor: verdict.donor };
-            if self.is_from_me(verdict.donor) {
-                let mut state = Box::new((*self.state).clone());
-                state.raise_epoch(begun);
-                self.distrust_if_accepted(&mut state);
-                self.outbox.multicast(GroupMessage::Snapshot { round, state });
-            }
-        } else {
+        if !verdict.snapshot_needed && !is_loss_accepted {
             self.in_step(now);
+        } else if self.is_from_me(verdict.donor) {
+            let mut state = Box::new((*self.state).clone());
+            state.raise_epoch(hellos.values().map(|hello| hello.age.begun).max().unwrap_or_default());
+            self.distrust_if_accepted(&mut state);
+            self.outbox.multicast(GroupMessage::Snapshot { round, state });
         }
     }
 
+    /// Replaces what this node knows by what all members have reported.
+    fn merge_hellos(&mut self, hellos: &BTreeMap<Member, Hello>, now: Time) {
+        self.ledger.merge(hellos, millis(STOP_MARGIN));
+        // A member that comes from another ring knows less about when nodes were lost.
+        let here = self.daemons();
+        for hello in hellos.values() {
+            self.takeovers.add_waits(hello, |node| here.contains(&node), now);
+        }
+        self.takeovers.add_watches(hellos.values(), now);
+        self.last_leases.merge(hellos.values());
+    }
+
+    /// The members have agreed anew, and some have missed this node's reports.
+    fn report_again(&mut self) {
+        self.carriers.new_round();
+        self.conditions.new_round(self.rounds.members());
+        self.runs.new_round();
+        self.services.findings.new_round();
+    }
+
     pub(super) fn snapshot_received(&mut self, from: Member, round: Round, state: ClusterState, now: Time) {
-        if self.rounds.sync != (Sync::AwaitingSnapshot { round, donor: from }) {
+        if !self.rounds.awaits_snapshot(round, from) {
             return;
         }
         if *self.state != state {
@@ -462,15 +507,11 @@ impl Cluster {
     }
 
     fn in_step(&mut self, now: Time) {
-        self.rounds.sync = Sync::InStep;
-        (self.rounds.silent_since, self.rounds.waits_since) = (None, None);
+        self.rounds.agreed();
         self.takeovers.agreed();
         self.ledger.agreed(&self.state, &self.daemons(), now);
         self.judge_restored();
-        self.carriers.new_round();
-        self.conditions.new_round(&self.rounds.members);
-        self.runs.new_round();
-        self.services.findings.new_round();
+        self.report_again();
         self.requests.send_again();
         self.mark_all_dirty();
     }
