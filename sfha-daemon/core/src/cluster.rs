@@ -18,7 +18,7 @@
 //! | `takeovers`, `last_leases` | lost nodes, and when their resources may be taken |
 //! | `held`, `expected`, `carriers`, `impairments`, `leases`, `handovers`, `services`, `standby_units`, `runs`, `replication` | resources on this node |
 //! | `requests`, `moves`, `announcements`, `disk` | requests and commands in progress |
-//! | `duties`, `removal`, `fencing`, `leaving` | work for the whole cluster, and this node's own end |
+//! | `invites`, `removal`, `fencing`, `leaving` | work for the whole cluster, and this node's own end |
 
 mod absent;
 mod agreed;
@@ -81,6 +81,7 @@ use crate::time::Time;
 
 use agreed::AgreedLedger;
 use announcing::Announcements;
+use authors::note;
 use carriers::Carriers;
 use dirty::Dirty;
 use disk::Disk;
@@ -106,8 +107,9 @@ use restored::Restored;
 use roles::StandbyUnits;
 use rounds::Rounds;
 use runs::Runs;
+use service_requests::ServiceRequests;
 use services::LocalServices;
-use settle::Duties;
+use settle::Invites;
 use stepping_out::SteppingOut;
 use takeover::Takeovers;
 
@@ -158,7 +160,9 @@ pub struct Cluster {
     announcements: Announcements,
     disk: Disk,
     restored: Restored,
-    duties: Duties,
+    invites: Invites,
+    of_services: ServiceRequests,
+    retry_unable_at: Option<Time>,
     removal: Option<Removal>,
     fencing: ClusterFencing,
     leaving: Leaving,
@@ -199,8 +203,10 @@ impl Cluster {
             announcements: Announcements::default(),
             disk: Disk::default(),
             restored: Restored::default(),
-            duties: Duties::default(),
+            invites: Invites::default(),
             removal: None,
+            of_services: ServiceRequests::default(),
+            retry_unable_at: None,
             leaving: Leaving::default(),
         }
     }
@@ -232,7 +238,7 @@ impl Cluster {
             Event::HandedOver { handover } => self.handed_over(handover, now),
             Event::Membership { members, left } => self.members_changed(members, &left, now),
             Event::Delivered { from, message } => self.delivered(from, message, now),
-            Event::Propose { request, command } => self.propose(Some(request), command, now),
+            Event::Propose { request, command } => self.command_requested(request, command, now),
             Event::Move { request, to, names } => {
                 self.begin_move(request, &Wanted { from: None, to, names }, now);
             }
@@ -243,7 +249,7 @@ impl Cluster {
             Event::Restart { request, name } => self.begin_restart(request, name),
             Event::Announce { request, names } => self.begin_announcement(request, &names),
             Event::By { author, request } => return self.handle_request_by(author, *request, now),
-            Event::MeshDown { by } => self.send(authors::note(by, Asked::MeshDown)),
+            Event::MeshDown { by } => self.send(note(by, Asked::MeshDown)),
             Event::ActionFinished { id, outcome } => self.action_finished(id, outcome, now),
             Event::StoodStill => self.stood_still(now),
             Event::Heartbeat => self.send_heartbeat(now),

@@ -60,7 +60,7 @@ impl Cluster {
         self.takeovers.new_view();
         (self.moves, self.disk, self.dirty) = Default::default();
         self.requests.reset();
-        self.duties.reset();
+        self.invites.reset();
         self.outbox.reset();
     }
 

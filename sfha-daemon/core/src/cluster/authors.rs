@@ -41,6 +41,10 @@ impl Authors {
         let at = self.commands.iter().rposition(|(member, number, _)| (*member, *number) == (of, seq))?;
         self.commands.remove(at).map(|(.., author)| author)
     }
+
+    pub(super) fn set_current(&mut self, author: Option<Author>) {
+        self.current = author;
+    }
 }
 
 pub(super) fn note(by: Author, asked: Asked) -> GroupMessage {
@@ -49,9 +53,9 @@ pub(super) fn note(by: Author, asked: Asked) -> GroupMessage {
 
 impl Cluster {
     pub(super) fn handle_request_by(&mut self, author: Author, request: Event, now: Time) {
-        self.requests.authors.current = Some(author);
+        self.requests.authors.set_current(Some(author));
         self.handle_event(request, now);
-        self.requests.authors.current = None;
+        self.requests.authors.set_current(None);
     }
 
     /// Tells all members who has sent the request that is being handled.

@@ -105,7 +105,10 @@ impl Cluster {
         let authored = self.requests.authors.take(of, seq).map(|by| (by, Arc::clone(self.state.shared())));
         let was_harmless = self.state.fencing.is_known_harmless(self.settings.me);
         match refusal.map_or_else(|| self.state.apply(command), Err) {
-            Err(failure) if mine => self.refused(seq, failure, now),
+            Err(failure) if mine => {
+                let refused = self.refused(seq, failure);
+                self.fencing.refused(refused, &self.state, now);
+            }
             Err(_) => {}
             Ok(configured) => {
                 if configured {

@@ -69,6 +69,16 @@ impl Disk {
     pub(super) fn keep_faults_of(&mut self, is_kept: impl Fn(NodeId) -> bool) {
         self.faults.retain(|node, _| is_kept(*node));
     }
+
+    /// Another member has reported the result of a write.
+    pub(super) fn reported(&mut self, node: NodeId, result: Result<(), Option<Unwritten>>) {
+        match result {
+            Ok(()) => self.set_fault(node, None),
+            Err(None) => self.set_fault(node, Some(DiskFault::WriteFailed)),
+            Err(Some(Unwritten::Stalled)) => self.set_fault(node, Some(DiskFault::Stalled)),
+            Err(Some(Unwritten::Provisional)) => {}
+        }
+    }
 }
 
 impl Cluster {

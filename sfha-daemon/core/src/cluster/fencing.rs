@@ -8,6 +8,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use sfha_proto::{ErrorCode, Failure};
 
 use super::Cluster;
+use super::requests::Unapplied;
 use crate::action::Action;
 use crate::agreement::ledger::Slot;
 use crate::config::fencing_settings::{FencingSettings, OnStopFailure};
@@ -119,8 +120,10 @@ impl ClusterFencing {
         self.handle(FencingEvent::Left { node }, state, now);
     }
 
-    pub(super) fn refused(&mut self, command: FencingCommand, state: &ClusterState, now: Time) {
-        self.handle(FencingEvent::Refused { command }, state, now);
+    pub(super) fn refused(&mut self, commands: Unapplied, state: &ClusterState, now: Time) {
+        for command in commands {
+            self.handle(FencingEvent::Refused { command }, state, now);
+        }
     }
 
     /// A snapshot replaced the state.

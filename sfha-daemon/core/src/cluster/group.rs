@@ -246,7 +246,7 @@ impl Cluster {
     fn forget_commands(&mut self) {
         self.disk.reset();
         self.disk.keep_faults_of(|node| node == self.settings.me);
-        self.duties.reset();
+        self.invites.reset();
         self.removal = None;
     }
 

@@ -22,14 +22,11 @@ impl Cluster {
             }
     }
 
-    /// Most nodes have received the begin of the epoch, and too few have written it.
-    pub(super) fn begin_provisional(&mut self) {
+    pub(super) fn may_fence_provisionally(&self) -> bool {
         // Older versions would not apply the commands.
         let knows_it =
             |node: &NodeId| self.rounds.version(*node).is_some_and(|it| it.format >= LAST_RUN_FORMAT);
-        if self.state.stonith.enabled && self.daemons().iter().all(knows_it) {
-            self.state.begin_provisional();
-        }
+        self.state.stonith.enabled && self.daemons().iter().all(knows_it)
     }
 
     pub(super) fn discard_provisional(&mut self, now: Time) {

@@ -5,24 +5,23 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use sfha_proto::history::Author;
-use sfha_proto::status::DiskFault;
 use sfha_proto::{ErrorCode, Failure};
 
 use super::authors::{Authors, note};
+use super::outbox::Outbox;
 use super::removal::removed_node;
-use super::service_requests::ServiceRequests;
 use super::{Cluster, REQUEST_TIMEOUT};
 use crate::action::Answered;
 use crate::agreement::message::{Asked, GroupMessage, Unwritten};
 use crate::ids::{ActionId, Member, NodeId};
 use crate::state::command::Command;
+use crate::state::fencing_command::FencingCommand;
 use crate::state::in_sync::CopyCommand;
 use crate::time::Time;
 
 /// Commands of this node that are not answered yet, by their number.
 #[derive(Debug, Clone, Default)]
 pub(super) struct Requests {
-    pub(super) of_services: ServiceRequests,
     pub(super) authors: Authors,
     last_seq: u64,
     proposals: BTreeMap<u64, Proposal>,
@@ -55,6 +54,21 @@ struct Applied {
     /// Nodes that may still write it.
     stalled: BTreeSet<NodeId>,
     failed: Option<NodeId>,
+}
+
+/// Commands of the fencing coordinator that have ended without being applied. It has to learn of them.
+pub(super) type Unapplied = Vec<FencingCommand>;
+
+impl Proposal {
+    /// Answers the operator, or returns the command if the fencing coordinator has proposed it.
+    fn fail(self, failure: Failure, out: &mut Outbox) -> Option<FencingCommand> {
+        match (self.request, self.command) {
+            (Some(request), _) => out.answer(request, Err(failure)),
+            (None, Command::Fencing { command }) => return Some(*command),
+            (None, _) => {}
+        }
+        None
+    }
 }
 
 impl Requests {
@@ -130,20 +144,25 @@ impl Requests {
 }
 
 impl Cluster {
-    pub(super) fn propose(&mut self, request: Option<u64>, command: Command, now: Time) {
-        if let Some(request) = request
-            && let Some(failure) = self
-                .refusal()
-                .or_else(|| self.cannot_trust_disks(&command))
-                .or_else(|| self.cannot_be_kept(&command))
-                .or_else(|| self.cannot_fence(&command))
-                .or_else(|| self.cannot_accept_loss(&command))
-                .or_else(|| self.cannot_change_profile(&command))
-                .or_else(|| self.outdated_node(self.state.format_for(&command)))
-        {
-            self.outbox.answer(request, Err(failure));
-            return;
+    pub(super) fn command_requested(&mut self, request: u64, command: Command, now: Time) {
+        match self.refusal_of(&command) {
+            Some(failure) => self.outbox.answer(request, Err(failure)),
+            None => self.propose(Some(request), command, now),
         }
+    }
+
+    /// Why an operator's command is not even sent.
+    fn refusal_of(&self, command: &Command) -> Option<Failure> {
+        self.refusal()
+            .or_else(|| self.cannot_trust_disks(command))
+            .or_else(|| self.cannot_be_kept(command))
+            .or_else(|| self.cannot_fence(command))
+            .or_else(|| self.cannot_accept_loss(command))
+            .or_else(|| self.cannot_change_profile(command))
+            .or_else(|| self.outdated_node(self.state.format_for(command)))
+    }
+
+    pub(super) fn propose(&mut self, request: Option<u64>, command: Command, now: Time) {
         self.requests.last_seq += 1;
         // This daemon may propose commands of its own in the turn of an operator's request.
         let by = request.and(self.requests.authors.current());
@@ -208,31 +227,34 @@ impl Cluster {
     }
 
     /// The state refused a command.
-    pub(super) fn refused(&mut self, seq: u64, failure: Failure, now: Time) {
-        if let Some(proposal) = self.requests.proposals.remove(&seq) {
-            self.end_proposal(proposal, failure, now);
-        }
+    pub(super) fn refused(&mut self, seq: u64, failure: Failure) -> Unapplied {
+        self.requests
+            .proposals
+            .remove(&seq)
+            .and_then(|own| own.fail(failure, &mut self.outbox))
+            .into_iter()
+            .collect()
     }
 
-    fn end_proposal(&mut self, proposal: Proposal, failure: Failure, now: Time) {
-        match (proposal.request, proposal.command) {
-            (Some(request), _) => self.outbox.answer(request, Err(failure)),
-            (None, Command::Fencing { command }) => self.fencing.refused(*command, &self.state, now),
-            (None, _) => {}
-        }
+    fn fail_commands(&mut self, code: ErrorCode) -> Unapplied {
+        let all = std::mem::take(&mut self.requests.proposals).into_values();
+        all.filter_map(|own| own.fail(code.into(), &mut self.outbox)).collect()
     }
 
     /// Fencing commands are not repeated after the situation has changed.
     pub(super) fn drop_fencing_proposals(&mut self, code: ErrorCode, now: Time) {
         // The coordinator needs the new situation first: it may propose something else at once.
         self.report_to_fencing(now);
+        let dropped = self.drop_unapplied_fencings(code);
+        self.fencing.refused(dropped, &self.state, now);
+    }
+
+    fn drop_unapplied_fencings(&mut self, code: ErrorCode) -> Unapplied {
         let is_waiting = |proposal: &Proposal| {
             proposal.applied.is_none() && matches!(proposal.command, Command::Fencing { .. })
         };
         let dropped = self.requests.proposals.extract_if(.., |_, proposal| is_waiting(proposal));
-        for (_, proposal) in dropped.collect::<Vec<_>>() {
-            self.end_proposal(proposal, code.into(), now);
-        }
+        dropped.filter_map(|(_, proposal)| proposal.fail(code.into(), &mut self.outbox)).collect()
     }
 
     /// A command of this node was applied.
@@ -266,18 +288,13 @@ impl Cluster {
             return;
         }
         if !self.is_from_me(from) {
-            match result {
-                Ok(()) => self.disk.set_fault(from.node, None),
-                Err(None) => self.disk.set_fault(from.node, Some(DiskFault::WriteFailed)),
-                Err(Some(Unwritten::Stalled)) => self.disk.set_fault(from.node, Some(DiskFault::Stalled)),
-                Err(Some(Unwritten::Provisional)) => {}
-            }
+            self.disk.reported(from.node, result);
         }
         let needed = self.disks_needed();
         let counts = result.is_ok() && self.restored.counts(from.node);
         let establishes = self.rounds.acknowledged(from, (of, seq), counts, needed);
-        if self.rounds.lacks_disks(needed) {
-            self.begin_provisional();
+        if self.rounds.lacks_disks(needed) && self.may_fence_provisionally() {
+            self.state.begin_provisional();
         }
         if result.is_ok() {
             self.removal_written(from.node, (of, seq));
@@ -397,19 +414,17 @@ impl Cluster {
 
     pub(super) fn fail_requests(&mut self, code: ErrorCode, now: Time) {
         self.report_to_fencing(now);
-        for proposal in std::mem::take(&mut self.requests.proposals).into_values() {
-            self.end_proposal(proposal, code.into(), now);
-        }
+        let failed = self.fail_commands(code);
+        self.fencing.refused(failed, &self.state, now);
         self.fail_moves(code);
         self.fail_announcements(code);
         self.fail_service_requests(code);
     }
 
     /// Answers commands that are done, have failed or are too late.
-    pub(super) fn answer_requests(&mut self, now: Time) {
-        self.answer_moves(now);
+    pub(super) fn answer_commands(&mut self, now: Time) -> Unapplied {
         if self.requests.is_empty() {
-            return;
+            return Unapplied::new();
         }
         let away = self.nodes_away();
         // One of two nodes may have gone meanwhile. The other then needs no disk but its own.
@@ -442,17 +457,15 @@ impl Cluster {
             ended.push((proposal.clone(), result));
             false
         });
-        let is_late = |proposal: &Proposal| proposal.request.is_none() && proposal.applied.is_none();
-        for (proposal, _) in &ended {
-            if let (true, Command::Fencing { command }) = (is_late(proposal), &proposal.command) {
-                self.fencing.refused((**command).clone(), &self.state, now);
-            }
-        }
+        let mut late = Unapplied::new();
         for (proposal, result) in ended {
-            if let Some(request) = proposal.request {
-                self.outbox.answer(request, result);
+            match (proposal.request, proposal.command) {
+                (Some(request), _) => self.outbox.answer(request, result),
+                (None, Command::Fencing { command }) if proposal.applied.is_none() => late.push(*command),
+                (None, _) => {}
             }
         }
+        late
     }
 
     pub(super) fn request_deadlines(&self) -> impl Iterator<Item = (Time, &'static str)> + '_ {

@@ -83,13 +83,14 @@ impl Cluster {
         Some(Failure::new(ErrorCode::DiskRestored).with("nodes", nodes))
     }
 
-    pub(super) fn follow_restored(&mut self) {
-        if !self.restored.doubted.is_empty()
+    /// An operator accepts the loss, which the members only learn in a round.
+    pub(super) fn needs_round(&self) -> bool {
+        !self.restored.doubted.is_empty()
             && self.rounds.is_in_step()
             && self.requests.has_unapplied(is_accept_loss)
-        {
-            self.ask_round();
-        }
+    }
+
+    pub(super) fn end_restore(&mut self) {
         if self.restored.is_own && self.is_established() && self.disk.is_written(self.me()) {
             self.restored.is_own = false;
             self.outbox.push(Action::EndRestore);

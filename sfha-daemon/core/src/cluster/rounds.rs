@@ -276,7 +276,7 @@ impl Cluster {
         self.discard_provisional(now);
         self.rounds.new_view(now);
         self.takeovers.new_view();
-        self.duties.reset();
+        self.invites.reset();
         self.mark_all_dirty();
     }
 

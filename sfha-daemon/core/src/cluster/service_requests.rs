@@ -47,7 +47,7 @@ impl Cluster {
         }
         self.name_author(asked);
         self.outbox.multicast(message.clone());
-        self.requests.of_services.0.insert(request, message);
+        self.of_services.0.insert(request, message);
     }
 
     fn cannot_ask(&self, name: &str, format: u32) -> Option<Failure> {
@@ -75,9 +75,9 @@ impl Cluster {
 
     /// All members have received it. Unless they agree, it changes nothing.
     pub(super) fn service_request_delivered(&mut self, message: &GroupMessage, confirmed: bool) {
-        let found = self.requests.of_services.0.iter().find(|(_, sent)| *sent == message);
+        let found = self.of_services.0.iter().find(|(_, sent)| *sent == message);
         if let Some(request) = found.map(|(request, _)| *request) {
-            self.requests.of_services.0.remove(&request);
+            self.of_services.0.remove(&request);
             let result =
                 if confirmed { Ok(Answered::Delivered) } else { Err(ErrorCode::Synchronising.into()) };
             self.outbox.answer(request, result);
@@ -86,7 +86,7 @@ impl Cluster {
 
     /// The group may never receive what was sent before a change of its members.
     pub(super) fn fail_service_requests(&mut self, code: ErrorCode) {
-        for request in std::mem::take(&mut self.requests.of_services.0).into_keys() {
+        for request in std::mem::take(&mut self.of_services.0).into_keys() {
             self.outbox.answer(request, Err(code.into()));
         }
     }

@@ -11,17 +11,13 @@ use crate::time::Time;
 /// Time between two attempts to take VIPs that no node could take.
 const UNABLE_RETRY: Duration = Duration::from_secs(10);
 
-/// What the coordinator does for all members.
+/// Invites that the coordinator has proposed to close in this view.
 #[derive(Debug, Clone, Default)]
-pub(super) struct Duties {
-    /// Invites that this node has proposed to close in this view.
+pub(super) struct Invites {
     closing: BTreeSet<String>,
-    /// When VIPs that no node could take are tried again.
-    retry_unable_at: Option<Time>,
 }
 
-impl Duties {
-    /// In a new view all work starts again.
+impl Invites {
     pub(super) fn reset(&mut self) {
         self.closing.clear();
     }
@@ -52,10 +48,13 @@ impl Cluster {
         self.fence(now);
         self.take_lost(now);
         self.excuse_missing_nodes(now);
-        self.follow_restored();
-        self.send_proposals();
-        self.check_writes(now);
-        self.answer_requests(now);
+        if self.needs_round() {
+            self.ask_round();
+        }
+        self.follow_commands(now);
+        self.answer_moves(now);
+        let late = self.answer_commands(now);
+        self.fencing.refused(late, &self.state, now);
         self.leave_when_done(self.unfinished(), now);
         self.follow_survey(now);
     }
@@ -90,7 +89,7 @@ impl Cluster {
             self.removal_deadline(),
             self.fencing.deadline(),
             self.carriers.deadline(),
-            self.duties.retry_unable_at.map(|at| (at, "retry-unable")),
+            self.retry_unable_at.map(|at| (at, "retry-unable")),
         ];
         single
             .into_iter()
@@ -118,15 +117,24 @@ impl Cluster {
         if active && self.confirm_quorum() {
             self.propose_epoch(now);
         }
-        if !active || !self.rounds.is_confirmed() || self.leaving.has_begun() {
-            self.duties.retry_unable_at = None;
-            return;
-        }
-        if self.rounds.is_established() {
+        let is_due = active && self.rounds.is_confirmed() && !self.leaving.has_begun();
+        if is_due && self.rounds.is_established() {
             self.close_invites(now);
         }
-        let waiting = !self.ledger.waiting_for_a_node(&self.state).is_empty();
-        self.duties.retry_unable_at = match self.duties.retry_unable_at.filter(|_| waiting) {
+        self.retry_unable(is_due, now);
+    }
+
+    /// Sends and writes what is due.
+    fn follow_commands(&mut self, now: Time) {
+        self.end_restore();
+        self.send_proposals();
+        self.check_writes(now);
+    }
+
+    /// The coordinator has VIPs tried again that no node could take.
+    fn retry_unable(&mut self, coordinates: bool, now: Time) {
+        let waiting = coordinates && !self.ledger.waiting_for_a_node(&self.state).is_empty();
+        self.retry_unable_at = match self.retry_unable_at.filter(|_| waiting) {
             Some(at) if at <= now => {
                 self.outbox.multicast(GroupMessage::Retry);
                 Some(now + UNABLE_RETRY)
@@ -141,10 +149,10 @@ impl Cluster {
         let daemons = self.daemons();
         let invites = self.state.invites.iter().filter(|(id, invite)| {
             let joined = invite.redeemed.as_ref().is_some_and(|redeemed| daemons.contains(&redeemed.node));
-            !invite.closed && joined && !self.duties.closing.contains(*id)
+            !invite.closed && joined && !self.invites.closing.contains(*id)
         });
         for id in invites.map(|(id, _)| id.clone()).collect::<Vec<_>>() {
-            self.duties.closing.insert(id.clone());
+            self.invites.closing.insert(id.clone());
             self.propose(None, Command::CloseInvite { id }, now);
         }
     }
