@@ -83,7 +83,7 @@ use agreed::AgreedLedger;
 use announcing::Announcements;
 use authors::note;
 use carriers::Carriers;
-use dirty::Dirty;
+use dirty::Circumstances;
 use disk::Disk;
 use excluded::Excluded;
 use expecting::Expected;
@@ -142,7 +142,7 @@ pub struct Cluster {
     conditions: Conditions,
     rounds: Rounds,
     ledger: AgreedLedger,
-    dirty: Dirty,
+    checked_in: Circumstances,
     takeovers: Takeovers,
     last_leases: LastLeases,
     held: Held,
@@ -185,7 +185,7 @@ impl Cluster {
             conditions: Conditions::default(),
             rounds: Rounds::default(),
             ledger: AgreedLedger::default(),
-            dirty: Dirty::default(),
+            checked_in: Circumstances::default(),
             takeovers: Takeovers::default(),
             last_leases: LastLeases::default(),
             held: Held::default(),
@@ -235,7 +235,12 @@ impl Cluster {
             Event::Ring { ring, members } => self.ring_changed(ring, members, now),
             Event::Notice { notice } => self.notice_received(notice, now),
             Event::Present { presence } => self.presence_reported(presence, now),
-            Event::HandedOver { handover } => self.handed_over(handover, now),
+            Event::HandedOver { handover } => {
+                if self.handed_over(handover) {
+                    // Its sender is in the same round, so it has not continued without this node.
+                    self.heartbeat.prove(now);
+                }
+            }
             Event::Membership { members, left } => self.members_changed(members, &left, now),
             Event::Delivered { from, message } => self.delivered(from, message, now),
             Event::Propose { request, command } => self.command_requested(request, command, now),

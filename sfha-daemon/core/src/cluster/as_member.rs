@@ -58,7 +58,7 @@ impl Cluster {
         self.assume_reported(condition.as_ref(), now);
         self.fencing = self.fencing.as_member(member.node, &self.state, now);
         self.takeovers.new_view();
-        (self.moves, self.disk, self.dirty) = Default::default();
+        (self.moves, self.disk) = Default::default();
         self.requests.reset();
         self.invites.reset();
         self.outbox.reset();

@@ -136,7 +136,7 @@ impl Cluster {
             None => {}
         }
         if vip.own.may_serve() && !self.held.contains(name) {
-            self.mark_dirty(name);
+            self.outbox.dirty.mark(name);
         }
     }
 

@@ -8,7 +8,7 @@ use super::fencing::Before;
 use super::removal::removed_node;
 use crate::action::{Action, OperatorAction};
 use crate::agreement::message::{GroupMessage, Outcome, Unwritten};
-use crate::ids::Member;
+use crate::ids::{Member, NodeId};
 use crate::state::command::Command;
 use crate::time::Time;
 
@@ -35,7 +35,7 @@ impl Cluster {
             GroupMessage::Quorate { ring } => {
                 if self.rounds.is_in_step() && self.rounds.first() == Some(from) {
                     self.rounds.confirm(ring);
-                    self.mark_all_dirty();
+                    self.outbox.dirty.mark_all();
                 }
             }
             GroupMessage::Hello(hello) => self.hello_received(from, *hello, now),
@@ -73,7 +73,7 @@ impl Cluster {
             | GroupMessage::Leaving => self.change_ledger(from, message),
         }
         if !changes_nothing {
-            self.place();
+            self.place_marked();
         }
     }
 
@@ -115,7 +115,7 @@ impl Cluster {
                     self.ledger.add_resources(&self.state);
                 }
                 if self.plan_inputs() != inputs {
-                    self.mark_all_dirty();
+                    self.outbox.dirty.mark_all();
                 }
                 if mine {
                     self.applied(seq, now);
@@ -149,23 +149,7 @@ impl Cluster {
         if self.is_from_me(from) {
             self.own_message_delivered(&message, confirmed);
         }
-        if let GroupMessage::Move { names, to } = &message
-            && confirmed
-            && *to == self.settings.me
-        {
-            names.iter().for_each(|name| self.impairments.recovered(name));
-        }
-        if let GroupMessage::Restart { name } = &message
-            && confirmed
-        {
-            self.restart_on_request(name);
-        }
-        self.follow_findings(from.node, &message, confirmed);
-        let forgotten = match &message {
-            GroupMessage::Move { names, to } if confirmed && *to == self.settings.me => names.clone(),
-            GroupMessage::CleanUp { name } if confirmed => BTreeSet::from([name.clone()]),
-            _ => BTreeSet::new(),
-        };
+        let forgotten = self.follow_message(from.node, &message, confirmed);
         self.ledger.apply(from.node, message, &self.state, self.rounds.members(), confirmed);
         for name in forgotten {
             self.forget_failures(&name);
@@ -184,6 +168,27 @@ impl Cluster {
             }
             GroupMessage::Leaving => self.leaving.delivered(),
             _ => {}
+        }
+    }
+
+    /// A message is about to change the ledger. Returns the resources whose failures this node is to forget afterwards.
+    fn follow_message(&mut self, from: NodeId, message: &GroupMessage, confirmed: bool) -> BTreeSet<String> {
+        if let GroupMessage::Move { names, to } = message
+            && confirmed
+            && *to == self.settings.me
+        {
+            names.iter().for_each(|name| self.impairments.recovered(name));
+        }
+        if let GroupMessage::Restart { name } = message
+            && confirmed
+        {
+            self.restart_on_request(name);
+        }
+        self.follow_findings(from, message, confirmed);
+        match message {
+            GroupMessage::Move { names, to } if confirmed && *to == self.settings.me => names.clone(),
+            GroupMessage::CleanUp { name } if confirmed => BTreeSet::from([name.clone()]),
+            _ => BTreeSet::new(),
         }
     }
 }

@@ -1,6 +1,6 @@
 //! Which resources have to be checked again. A cluster can have hundreds of resources, and most events concern one.
 //!
-//! Every change marks its resource ([`Cluster::mark_dirty`]) or all of them ([`Cluster::mark_all_dirty`]). A turn checks
+//! Every change marks its resource ([`Dirty::mark`]) or all of them ([`Dirty::mark_all`]). A turn checks
 //! those, and all that depend on them or on which they depend. Conditions of the whole node, such as quorum, need no
 //! mark: if they have changed since the last turn, everything is checked. The simulation verifies with
 //! [`Cluster::overlooked`] that no mark is missing.
@@ -17,7 +17,7 @@ use crate::state::last_run::LastRun;
 use crate::time::Time;
 
 #[derive(Debug, Clone, PartialEq, Eq)]
-enum Names {
+pub(super) enum Names {
     All,
     These(BTreeSet<String>),
 }
@@ -25,16 +25,14 @@ enum Names {
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) struct Dirty {
     /// Resources that may belong on another node now.
-    plan: Names,
+    pub(super) plan: Names,
     /// Resources that may have to be taken, released or reported.
-    held: Names,
-    /// The conditions when everything was checked last.
-    conditions: Conditions,
+    pub(super) held: Names,
 }
 
 /// What affects all resources of a node at once.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-struct Conditions {
+pub(super) struct Circumstances {
     quorate: bool,
     interrupted: bool,
     leaving: bool,
@@ -50,7 +48,7 @@ pub(super) type PlanInputs = (u64, bool, Vec<LastRun>, Vec<u64>, Vec<(NodeId, St
 
 impl Default for Dirty {
     fn default() -> Self {
-        Self { plan: Names::All, held: Names::All, conditions: Conditions::default() }
+        Self { plan: Names::All, held: Names::All }
     }
 }
 
@@ -68,22 +66,24 @@ impl Names {
     }
 }
 
-impl Cluster {
-    pub(super) fn mark_dirty(&mut self, name: &str) {
-        self.dirty.held.add(name);
+impl Dirty {
+    pub(super) fn mark(&mut self, name: &str) {
+        self.held.add(name);
     }
 
     /// The resource may also belong on another node now.
-    fn mark_misplaced(&mut self, name: &str) {
-        self.dirty.plan.add(name);
-        self.dirty.held.add(name);
+    pub(super) fn mark_misplaced(&mut self, name: &str) {
+        self.plan.add(name);
+        self.held.add(name);
     }
 
-    pub(super) fn mark_all_dirty(&mut self) {
-        self.dirty.plan = Names::All;
-        self.dirty.held = Names::All;
+    pub(super) fn mark_all(&mut self) {
+        self.plan = Names::All;
+        self.held = Names::All;
     }
+}
 
+impl Cluster {
     /// Marks what a message changes in the ledger.
     pub(super) fn mark_changed(&mut self, from: Member, message: &GroupMessage) {
         // Messages about unknown resources, or from unknown nodes, may leave something to be removed.
@@ -96,17 +96,17 @@ impl Cluster {
             | GroupMessage::Impaired { name, .. }
                 if known && self.state.has_resource(name) =>
             {
-                self.mark_misplaced(name);
+                self.outbox.dirty.mark_misplaced(name);
             }
             GroupMessage::Copy { name, .. } if known && self.state.is_replicated(name) => {
-                self.mark_misplaced(name)
+                self.outbox.dirty.mark_misplaced(name)
             }
             GroupMessage::Report { name, .. }
             | GroupMessage::StandbyUnit { name, .. }
             | GroupMessage::Followers { name, .. }
                 if known && self.state.has_two_roles(name) =>
             {
-                self.mark_misplaced(name);
+                self.outbox.dirty.mark_misplaced(name);
             }
             GroupMessage::Report { name, .. }
             | GroupMessage::Stray { name, .. }
@@ -114,19 +114,19 @@ impl Cluster {
             | GroupMessage::Guarded { name, .. }
                 if known && self.state.has_resource(name) =>
             {
-                self.mark_dirty(name);
+                self.outbox.dirty.mark(name);
             }
             GroupMessage::Checked { name, .. } if known => match self.state.checks.get(name) {
                 Some(check) => match (check.service.clone(), check.vip.clone()) {
-                    (Some(service), _) => self.mark_dirty(&service),
-                    (None, Some(vip)) => self.mark_misplaced(&vip),
-                    (None, None) if check.critical => self.mark_all_dirty(),
+                    (Some(service), _) => self.outbox.dirty.mark(&service),
+                    (None, Some(vip)) => self.outbox.dirty.mark_misplaced(&vip),
+                    (None, None) if check.critical => self.outbox.dirty.mark_all(),
                     (None, None) => {}
                 },
-                None => self.mark_all_dirty(),
+                None => self.outbox.dirty.mark_all(),
             },
             GroupMessage::StandbyUnit { .. } => {}
-            _ => self.mark_all_dirty(),
+            _ => self.outbox.dirty.mark_all(),
         }
     }
 
@@ -145,29 +145,29 @@ impl Cluster {
         if !self.rounds.is_in_step() {
             return;
         }
-        match self.dirty.plan.take() {
+        match self.outbox.dirty.plan.take() {
             Names::All => {
                 self.ledger.place_all(&self.state, self.rounds.members());
-                self.dirty.held = Names::All;
+                self.outbox.dirty.held = Names::All;
             }
             Names::These(names) if names.is_empty() => return,
             Names::These(names) => {
                 for name in self.ledger.place(&names, &self.state) {
-                    self.mark_dirty(&name);
+                    self.outbox.dirty.mark(&name);
                 }
             }
         }
         if self.rounds.is_confirmed() {
             // A resource that was just given out may draw colocated ones along.
             for name in self.ledger.give_out(&self.state) {
-                self.mark_misplaced(&name);
+                self.outbox.dirty.mark_misplaced(&name);
             }
         }
     }
 
     /// The resources that this turn checks.
     pub(super) fn take_dirty(&mut self, now: Time) -> BTreeSet<String> {
-        let conditions = Conditions {
+        let conditions = Circumstances {
             quorate: self.is_quorate(),
             interrupted: self.group.was_interrupted(),
             leaving: self.leaving.is_announced(),
@@ -176,10 +176,10 @@ impl Cluster {
             maintenance: self.state.maintenance,
             revision: self.state.revision,
         };
-        let same = std::mem::replace(&mut self.dirty.conditions, conditions) == conditions;
+        let same = std::mem::replace(&mut self.checked_in, conditions) == conditions;
         // Time alone changes what may be done without quorum, and after a split.
         let timed = self.held.waits_for_time() || !self.ledger.stale.is_empty();
-        match self.dirty.held.take() {
+        match self.outbox.dirty.held.take() {
             Names::These(mut names) if same && !timed => {
                 self.add_dependencies(&mut names);
                 let due = self.held.iter().filter(|(_, hold)| hold.is_release_due(now));
@@ -191,8 +191,8 @@ impl Cluster {
     }
 
     /// Adds the resources that were marked during this turn. They stay marked for the next one.
-    pub(super) fn extend_dirty(&self, names: &mut BTreeSet<String>) {
-        if let Names::These(more) = &self.dirty.held {
+    pub(super) fn extend_dirty(&self, dirty: &Dirty, names: &mut BTreeSet<String>) {
+        if let Names::These(more) = &dirty.held {
             names.extend(more.iter().cloned());
             self.add_dependencies(names);
         }
@@ -214,23 +214,27 @@ impl Cluster {
     #[must_use]
     pub fn overlooked(&self, now: Time) -> Option<String> {
         let mut quick = self.clone();
-        quick.place();
+        quick.place_marked();
         let mut whole = self.clone();
-        whole.dirty.plan = Names::All;
-        whole.place();
+        whole.outbox.dirty.plan = Names::All;
+        whole.place_marked();
         if self.rounds.is_in_step() && !whole.ledger.is_same(&quick.ledger) {
             return Some(format!("placed again: {:?}; before: {:?}", whole.ledger, quick.ledger));
         }
         let (mut whole, mut quick) = (self.clone(), self.clone());
-        whole.dirty.held = Names::All;
+        whole.outbox.dirty.held = Names::All;
         whole.reconcile(now);
         quick.reconcile(now);
         let held = |cluster: &Self| -> Vec<(String, Hold)> {
             cluster.held.iter().map(|(name, hold)| (name.clone(), hold.clone())).collect()
         };
-        (whole.outbox != quick.outbox
+        (!whole.outbox.has_same_actions(&quick.outbox)
             || held(&whole) != held(&quick)
             || whole.last_leases != quick.last_leases)
             .then(|| format!("checked again: {:?}; before: {:?}", whole.outbox, quick.outbox))
+    }
+
+    pub(super) fn place_marked(&mut self) {
+        self.place();
     }
 }

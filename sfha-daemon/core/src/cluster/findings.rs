@@ -142,7 +142,7 @@ impl Cluster {
             true => findings.forget(&name),
             false => drop(findings.found.insert(name.clone())),
         }
-        self.mark_dirty(&name);
+        self.outbox.dirty.mark(&name);
         true
     }
 

@@ -230,7 +230,7 @@ impl Cluster {
         self.forget_grants();
         self.held.reset();
         self.leases.reset();
-        self.mark_all_dirty();
+        self.outbox.dirty.mark_all();
         self.fail_requests(ErrorCode::NoQuorum, now);
     }
 

@@ -21,7 +21,6 @@ use crate::action::Action;
 use crate::agreement::message::{GroupMessage, Outcome};
 use crate::ids::{NodeId, Round};
 use crate::probing::notice::Handover;
-use crate::time::Time;
 
 /// Handovers since the members agreed last.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -86,19 +85,19 @@ impl Cluster {
         Some(to)
     }
 
-    /// Another node hands a VIP to this one.
-    pub(super) fn handed_over(&mut self, handover: Handover, now: Time) {
+    /// Another node hands a VIP to this one. Returns whether this node accepts it.
+    pub(super) fn handed_over(&mut self, handover: Handover) -> bool {
         let may_take = self.may_acquire()
             && self.rounds.confirmed_ring() == Some(handover.ring)
             && self.candidates().contains(&self.settings.me)
             && !self.state.is_maintained(&handover.name);
-        if may_take && !self.held.contains(&handover.name) && self.is_current(&handover) {
-            // Its sender is in the same round, so it has not continued without this node.
-            self.heartbeat.prove(now);
+        let accepts = may_take && !self.held.contains(&handover.name) && self.is_current(&handover);
+        if accepts {
             let name = handover.name.clone();
-            self.mark_dirty(&name);
+            self.outbox.dirty.mark(&name);
             self.handovers.early.insert(name, Early { handover, unreported: false });
         }
+        accepts
     }
 
     /// The next change of that VIP in the ledger will be that it belongs to this node.
@@ -123,7 +122,7 @@ impl Cluster {
             early.into_iter().partition(|(_, early)| self.is_current(&early.handover));
         self.handovers.early = current;
         for (name, early) in over {
-            self.mark_dirty(&name);
+            self.outbox.dirty.mark(&name);
             if early.unreported && self.held.is_active(&name) {
                 self.report_active(name);
             }

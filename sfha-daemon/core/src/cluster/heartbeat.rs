@@ -131,13 +131,9 @@ impl Cluster {
         }
     }
 
-    /// Whether this node knows that its ledger is not old. If not, it asks.
-    pub(super) fn has_fresh_proof(&mut self, now: Time) -> bool {
-        let is_fresh = self.heartbeat.is_younger_than(FRESH_PROOF, now);
-        if !is_fresh {
-            self.send_heartbeat(now);
-        }
-        is_fresh
+    /// Whether this node knows that its ledger is not old.
+    pub(super) fn has_fresh_proof(&self, now: Time) -> bool {
+        self.heartbeat.is_younger_than(FRESH_PROOF, now)
     }
 
     pub(super) fn take_proof(&mut self, from: Member, message: &GroupMessage, now: Time) {

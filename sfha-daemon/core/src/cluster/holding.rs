@@ -237,6 +237,15 @@ impl Cluster {
 
     /// Releases what this node may not keep, then takes what it may.
     pub(super) fn reconcile(&mut self, now: Time) {
+        let names = self.release_unwanted(now);
+        if self.acquire(&names, now) {
+            self.send_heartbeat(now);
+        }
+        self.remember_leases(&names, now);
+    }
+
+    /// Releases what this node may not keep. Returns the resources that this turn checks.
+    fn release_unwanted(&mut self, now: Time) -> BTreeSet<String> {
         if self.is_quorate_throughout() {
             self.held.without_quorum_since = None;
             self.held.stopped_alone.clear();
@@ -257,15 +266,14 @@ impl Cluster {
         for name in gone.collect::<Vec<_>>() {
             self.released(&name);
         }
-        self.extend_dirty(&mut names);
+        self.extend_dirty(&self.outbox.dirty, &mut names);
         self.probe_services(now);
         // The next holder must know of a stray before it gets the service.
         self.stop_strays(&names, now);
         self.report_findings();
         self.give_back(&names);
         self.expect_moved(&names);
-        self.acquire(&names, now);
-        self.remember_leases(&names, now);
+        names
     }
 
     fn release_or_repair(&mut self, name: &str, now: Time) {
@@ -301,12 +309,13 @@ impl Cluster {
         }
     }
 
-    /// Takes everything that is given to this node and that it does not have yet.
-    fn acquire(&mut self, names: &BTreeSet<String>, now: Time) {
+    /// Takes everything that is given to this node and that it does not have yet. Returns whether that needs fresh proof.
+    fn acquire(&mut self, names: &BTreeSet<String>, now: Time) -> bool {
         self.held.next_acquire = None;
         if !self.may_acquire() {
-            return;
+            return false;
         }
+        let mut needs_proof = false;
         let me = self.settings.me;
         let is_new = |name: &String| {
             let given = self.ledger.is_held_by(name, me) || self.handovers.is_early(name);
@@ -333,8 +342,9 @@ impl Cluster {
         self.held.next_acquire = next;
         let lost = self.may_linger(now);
         for (name, what) in wanted {
-            self.mark_dirty(&name);
+            self.outbox.dirty.mark(&name);
             let is_doubted = matches!(what, Resource::Service { .. }) && self.doubted_vip(&name).is_some();
+            needs_proof |= !is_doubted && !self.has_fresh_proof(now);
             if is_doubted || !self.has_fresh_proof(now) || !self.is_start_recorded(&name, now) {
                 continue;
             }
@@ -355,6 +365,7 @@ impl Cluster {
             };
             self.outbox.push(action);
         }
+        needs_proof
     }
 
     fn service_to_start(&self, name: &str) -> Option<Resource> {
@@ -365,7 +376,7 @@ impl Cluster {
     }
 
     fn release(&mut self, name: &str, fault: Option<Fault>, now: Time) {
-        self.mark_dirty(name);
+        self.outbox.dirty.mark(name);
         let id = self.outbox.new_id();
         let Some(hold) = self.held.resources.get_mut(name) else { return };
         let lease_end = hold.is_vip().then(|| now + DAEMON_LOST_DELAY);
@@ -386,7 +397,7 @@ impl Cluster {
     }
 
     fn restart(&mut self, name: &str) {
-        self.mark_dirty(name);
+        self.outbox.dirty.mark(name);
         let id = self.outbox.new_id();
         let Some(hold) = self.held.resources.get_mut(name) else { return };
         let Resource::Service { service, .. } = hold.what.clone() else { return };
@@ -398,7 +409,7 @@ impl Cluster {
     /// The resource is certainly gone from this node: the others may be told.
     fn released(&mut self, name: &str) {
         let Some(hold) = self.held.resources.remove(name) else { return };
-        self.mark_dirty(name);
+        self.outbox.dirty.mark(name);
         let fault = match hold.phase {
             Phase::Releasing { fault, .. } => fault,
             Phase::Acquiring(_) | Phase::Active | Phase::Failed(_) => None,
@@ -435,7 +446,7 @@ impl Cluster {
 
     /// Until all members have received this, no node has the resource, including this one.
     fn send_released(&mut self, name: String) {
-        self.mark_dirty(&name);
+        self.outbox.dirty.mark(&name);
         self.held.given_back.insert(name.clone());
         self.held.releases_in_flight += 1;
         let to = self.hand_over(&name);
@@ -475,7 +486,7 @@ impl Cluster {
 
     /// Leaves a VIP to another node, whether this one has it already or not.
     pub(super) fn give_up(&mut self, name: &str, code: &str) {
-        self.mark_dirty(name);
+        self.outbox.dirty.mark(name);
         if self.held.contains(name) {
             self.held.fail(name, Fault { code: code.to_owned(), next: Next::GiveBack });
             self.report_failed(name, code);

@@ -67,7 +67,7 @@ impl Cluster {
     /// Follows these resources in the ledger, and has what changes written.
     pub(super) fn remember_leases(&mut self, names: &BTreeSet<String>, now: Time) {
         let is_operational = self.is_operational();
-        let Self { last_leases: last, ledger, state, .. } = self;
+        let (last, ledger, state) = (&mut self.last_leases, &self.ledger, &self.state);
         let mut has_changed = false;
         let services = names.iter().filter_map(|name| state.services.get_key_value(name));
         for (name, service) in services.filter(|_| is_operational) {

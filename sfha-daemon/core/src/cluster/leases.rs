@@ -79,7 +79,7 @@ fn runs(hold: &Hold) -> bool {
 impl Cluster {
     /// The guard of this node covers a service, or no longer does.
     pub(super) fn guarded(&mut self, name: &str, lease_ms: Option<u64>) {
-        self.mark_dirty(name);
+        self.outbox.dirty.mark(name);
         let OwnLeases { guarded, over, .. } = &mut self.leases;
         match lease_ms {
             Some(ms) => {
@@ -105,13 +105,13 @@ impl Cluster {
     /// Tells the group what has changed. Must follow everything in a turn that changes what this node holds.
     pub(super) fn report_leases(&mut self) {
         // Whatever ended the others was reported and ends their leases.
-        let Self { leases: OwnLeases { guarded, reported, .. }, held, .. } = self;
-        reported.retain(|name, _| held.get(name).is_some_and(runs));
+        let OwnLeases { guarded, reported, .. } = &mut self.leases;
+        reported.retain(|name, _| self.held.get(name).is_some_and(runs));
         if self.ledger.leases.is_none() || guarded == reported {
             return;
         }
         let new = guarded.iter().filter(|(name, ms)| {
-            reported.get(*name) != Some(*ms) && held.get(name).is_some_and(Hold::is_active)
+            reported.get(*name) != Some(*ms) && self.held.get(name).is_some_and(Hold::is_active)
         });
         let new = new.map(|(name, ms)| (name.clone(), Some(*ms)));
         let old = reported.keys().filter(|name| !guarded.contains_key(*name));

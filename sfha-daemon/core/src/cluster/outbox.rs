@@ -1,17 +1,19 @@
-//! Actions that the daemon has yet to take out, and their ids.
+//! What the parts ask for: actions that the daemon has yet to take out, and resources to be checked again.
 
 use std::collections::VecDeque;
 
 use sfha_proto::Failure;
 
+use super::dirty::Dirty;
 use crate::action::{Action, Answered};
 use crate::agreement::message::GroupMessage;
 use crate::ids::ActionId;
 
-#[derive(Debug, Clone, Default, PartialEq)]
+#[derive(Debug, Clone, Default)]
 pub(super) struct Outbox {
     last_id: u64,
     actions: VecDeque<Action>,
+    pub(super) dirty: Dirty,
 }
 
 impl Outbox {
@@ -39,5 +41,10 @@ impl Outbox {
     /// Drops all actions; ids are not used again.
     pub(super) fn reset(&mut self) {
         self.actions.clear();
+        self.dirty.mark_all();
+    }
+
+    pub(super) fn has_same_actions(&self, other: &Self) -> bool {
+        (self.last_id, &self.actions) == (other.last_id, &other.actions)
     }
 }

@@ -250,7 +250,7 @@ impl Cluster {
             (Phase::Starting(_), Err(code)) => own.fail(code, now),
             (_, Ok(())) => {
                 own.phase = Phase::Stopped;
-                self.mark_dirty(&name);
+                self.outbox.dirty.mark(&name);
                 self.block_service(&name, false);
             }
             (_, Err(code)) => {

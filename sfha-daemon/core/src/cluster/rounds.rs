@@ -277,7 +277,7 @@ impl Cluster {
         self.rounds.new_view(now);
         self.takeovers.new_view();
         self.invites.reset();
-        self.mark_all_dirty();
+        self.outbox.dirty.mark_all();
     }
 
     /// The ring changed. If the group reports no change of its members, they start a round all the same.
@@ -331,7 +331,7 @@ impl Cluster {
     pub(super) fn say_hello(&mut self, round: Round, now: Time) {
         self.discard_provisional(now);
         self.begin_round(round, now);
-        self.mark_all_dirty();
+        self.outbox.dirty.mark_all();
         let guarded = self.leases.report_all(&self.held);
         let hello = self.hello(round, guarded, now);
         self.outbox.multicast(GroupMessage::Hello(Box::new(hello)));
@@ -450,7 +450,7 @@ impl Cluster {
         self.merge_hellos(&hellos, now);
         self.handovers.new_ledger(round, hellos.values().all(|hello| hello.hands_over));
         let is_loss_accepted = self.restored.merge(&hellos);
-        self.mark_all_dirty();
+        self.outbox.dirty.mark_all();
         if !verdict.snapshot_needed && !is_loss_accepted {
             self.in_step(now);
         } else if self.is_from_me(verdict.donor) {
@@ -496,7 +496,7 @@ impl Cluster {
         if self.group.member().is_none() && state.age() > self.state.age() {
             state.raise_epoch(self.state.epoch);
             self.replace_state(state, now);
-            self.mark_all_dirty();
+            self.outbox.dirty.mark_all();
         }
     }
 
@@ -513,7 +513,7 @@ impl Cluster {
         self.judge_restored();
         self.report_again();
         self.requests.send_again();
-        self.mark_all_dirty();
+        self.outbox.dirty.mark_all();
     }
 
     /// After an interruption, quorum has to be confirmed for the present ring. If it was lost and returned without a

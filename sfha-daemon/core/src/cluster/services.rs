@@ -212,7 +212,7 @@ impl Cluster {
 
     /// An operator has a service tried again on this node, whatever failed before.
     pub(super) fn forget_failures(&mut self, name: &str) {
-        self.mark_dirty(name);
+        self.outbox.dirty.mark(name);
         self.services.failures.remove(name);
         self.services.resting.remove(name);
         self.services.tolerated.remove(name);
@@ -234,7 +234,7 @@ impl Cluster {
     }
 
     fn set_unit(&mut self, name: &str, state: UnitState) {
-        self.mark_dirty(name);
+        self.outbox.dirty.mark(name);
         self.services.units.insert(name.to_owned(), state);
     }
 
@@ -255,7 +255,7 @@ impl Cluster {
             return;
         }
         if let Some(service) = check.service.clone() {
-            self.mark_dirty(&service);
+            self.outbox.dirty.mark(&service);
         }
         let before = self.services.verdicts.insert(name.to_owned(), verdict.clone());
         if before.as_ref() != Some(&verdict) {
@@ -297,7 +297,7 @@ impl Cluster {
     }
 
     pub(super) fn fail(&mut self, name: &str, code: &str, now: Time) {
-        self.mark_dirty(name);
+        self.outbox.dirty.mark(name);
         // While systemd restarts a unit, a failing check adds nothing: the unit's death has been counted.
         let counted = self.services.units.get(name) == Some(&UnitState::Changing)
             && self.services.failures.contains_key(name);
@@ -321,7 +321,7 @@ impl Cluster {
             // It comes back read-only, and perhaps with less data.
             return self.fail(name, ResourceProblem::UnitFailed.as_str(), now);
         }
-        self.mark_dirty(name);
+        self.outbox.dirty.mark(name);
         let first = !self.services.failures.contains_key(name);
         if self.count_failure(name, Some(now)) == Next::GiveBack && !first {
             self.held
@@ -393,7 +393,7 @@ impl Cluster {
         });
         resting.retain(|name| failures.contains_key(name));
         for name in changed {
-            self.mark_dirty(&name);
+            self.outbox.dirty.mark(&name);
             self.send_failures(&name);
         }
     }
@@ -465,7 +465,7 @@ impl Cluster {
         let Some((name, stop)) = found else { return false };
         (stop.id, stop.retry) = (None, now + STRAY_STOP_RETRY);
         let name = name.clone();
-        self.mark_dirty(&name);
+        self.outbox.dirty.mark(&name);
         if done {
             self.unit_runs(&name, false);
         } else if self.state.services.contains_key(&name) {

@@ -30,24 +30,14 @@ impl Cluster {
             self.step_out(now);
         }
         self.check_round_timeouts(now);
-        self.end_handovers();
-        self.follow_carriers(now);
-        self.note_stored_runs(now);
-        self.note_stored_copies();
+        self.prepare(now);
         self.reconcile(now);
-        self.follow_roles(now);
-        self.follow_runs(now);
-        self.follow_copies(now);
-        self.report_impairments(now);
-        self.report_leases();
-        self.report_condition();
+        self.follow_up(now);
         self.repeat_announcements();
         self.coordinate(now);
         self.reload_corosync(now);
         self.notify_excluded(now);
-        self.fence(now);
-        self.take_lost(now);
-        self.excuse_missing_nodes(now);
+        self.follow_losses(now);
         if self.needs_round() {
             self.ask_round();
         }
@@ -165,5 +155,30 @@ impl Cluster {
         self.end_ring_check();
         self.end_interruption();
         self.check_heartbeat(now)
+    }
+
+    /// What has to come before this node releases and takes resources in a turn.
+    fn prepare(&mut self, now: Time) {
+        self.end_handovers();
+        self.follow_carriers(now);
+        self.note_stored_runs(now);
+        self.note_stored_copies();
+    }
+
+    /// What follows from the resources that this node holds now.
+    fn follow_up(&mut self, now: Time) {
+        self.follow_roles(now);
+        self.follow_runs(now);
+        self.follow_copies(now);
+        self.report_impairments(now);
+        self.report_leases();
+        self.report_condition();
+    }
+
+    /// Fences lost nodes, and asks for their resources once these are free.
+    fn follow_losses(&mut self, now: Time) {
+        self.fence(now);
+        self.take_lost(now);
+        self.excuse_missing_nodes(now);
     }
 }

@@ -34,7 +34,7 @@ impl Cluster {
             {
                 (*certain, *acquiring) = (is_vip.then(|| now + lease), None);
                 let name = name.clone();
-                self.mark_dirty(&name);
+                self.outbox.dirty.mark(&name);
                 return true;
             }
         }
@@ -47,7 +47,7 @@ impl Cluster {
             return self.stray_stopped(id, outcome.is_ok(), now)
                 || self.probe_finished(id, outcome.is_ok(), now);
         };
-        self.mark_dirty(&name);
+        self.outbox.dirty.mark(&name);
         match (acquiring, outcome) {
             (true, Ok(())) => {
                 if let Some(hold) = self.held.resources.get_mut(&name) {

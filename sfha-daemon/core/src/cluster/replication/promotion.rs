@@ -99,7 +99,7 @@ impl Cluster {
         candidate.deadline.take_if(|at| *at <= now);
         if !is_candidate || (candidate.has_moved_it && candidate.deadline.is_none()) {
             (own.role, own.change) = (Role::Replica, None);
-            return self.mark_dirty(&own.name);
+            return self.outbox.dirty.mark(&own.name);
         }
         // Placement has judged what the group was told.
         let told =
