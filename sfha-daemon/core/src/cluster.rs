@@ -42,15 +42,15 @@ mod impairments;
 mod last_leases;
 mod leases;
 mod leaving;
+mod local_state;
 mod moves;
 mod order;
 mod outbox;
+mod proposals;
 mod provisional;
 mod readiness;
 mod removal;
-mod replica;
 mod replication;
-mod requests;
 mod restored;
 mod ring_check;
 mod roles;
@@ -96,13 +96,13 @@ use impairments::OwnImpairments;
 use last_leases::LastLeases;
 use leases::OwnLeases;
 use leaving::Leaving;
-use moves::{Moves, Wanted};
+use local_state::LocalState;
+use moves::{MoveRequest, Moves};
 use outbox::Outbox;
+use proposals::Proposals;
 use readiness::Conditions;
 use removal::Removal;
-use replica::Replica;
 use replication::Replication;
-use requests::Requests;
 use restored::Restored;
 use roles::StandbyUnits;
 use rounds::Rounds;
@@ -134,7 +134,7 @@ const REQUEST_TIMEOUT: Duration = Duration::from_secs(15);
 pub struct Cluster {
     settings: Settings,
     outbox: Outbox,
-    state: Replica,
+    state: LocalState,
     group: GroupView,
     excluded: Excluded,
     heartbeat: Heartbeat,
@@ -155,7 +155,7 @@ pub struct Cluster {
     standby_units: StandbyUnits,
     runs: Runs,
     replication: Replication,
-    requests: Requests,
+    proposals: Proposals,
     moves: Moves,
     announcements: Announcements,
     disk: Disk,
@@ -177,7 +177,7 @@ impl Cluster {
             fencing: ClusterFencing::new(settings.me, &state),
             settings,
             outbox: Outbox::default(),
-            state: Replica::new(state),
+            state: LocalState::new(state),
             group: GroupView::default(),
             excluded: Excluded::default(),
             heartbeat: Heartbeat::default(),
@@ -198,7 +198,7 @@ impl Cluster {
             standby_units: StandbyUnits::default(),
             runs: Runs::default(),
             replication: Replication::default(),
-            requests: Requests::default(),
+            proposals: Proposals::default(),
             moves: Moves::default(),
             announcements: Announcements::default(),
             disk: Disk::default(),
@@ -245,10 +245,10 @@ impl Cluster {
             Event::Delivered { from, message } => self.delivered(from, message, now),
             Event::Propose { request, command } => self.command_requested(request, command, now),
             Event::Move { request, to, names } => {
-                self.begin_move(request, &Wanted { from: None, to, names }, now);
+                self.begin_move(request, &MoveRequest { from: None, to, names }, now);
             }
             Event::MoveFrom { request, from, to, names } => {
-                self.begin_move(request, &Wanted { from: Some(from), to, names }, now);
+                self.begin_move(request, &MoveRequest { from: Some(from), to, names }, now);
             }
             Event::CleanUp { request, name } => self.begin_cleaning(request, name),
             Event::Restart { request, name } => self.begin_restart(request, name),

@@ -19,7 +19,7 @@ impl Cluster {
     }
 
     /// Nodes are missing, and the state says of each that it holds nothing.
-    pub(super) fn are_missing_nodes_excused(&self) -> bool {
+    pub(super) fn are_absences_recorded(&self) -> bool {
         let is_excused =
             |node: &NodeId| self.state.fencing.excused.contains(node) && self.fencing().is_harmless(*node);
         let missing = self.missing_nodes();
@@ -27,13 +27,13 @@ impl Cluster {
     }
 
     /// The next node to record, and when. VIPs alone wait too briefly to need it.
-    fn next_excuse(&self) -> Option<(NodeId, Time)> {
+    fn next_absence(&self) -> Option<(NodeId, Time)> {
         if self.rounds.members().len() >= self.state.nodes.len() || self.state.stonith.enabled {
             return None;
         }
         let is_fencing = |command: &Command| matches!(command, Command::Fencing { .. });
         let may_propose =
-            self.is_established() && self.is_coordinator() && !self.requests.has_own(is_fencing);
+            self.is_established() && self.is_coordinator() && !self.proposals.has_own(is_fencing);
         // Older versions would give resources to such a node as soon as it is back.
         if !may_propose || self.ledger.followers.is_none() {
             return None;
@@ -49,15 +49,15 @@ impl Cluster {
         Some((node, self.nothing_runs_elsewhere_from()? + longest))
     }
 
-    pub(super) fn excuse_missing_nodes(&mut self, now: Time) {
-        let next = self.next_excuse();
-        self.takeovers.next_excuse = next.map(|(_, at)| at).filter(|at| now < *at);
+    pub(super) fn record_absences(&mut self, now: Time) {
+        let next = self.next_absence();
+        self.takeovers.next_absence = next.map(|(_, at)| at).filter(|at| now < *at);
         if let Some((node, _)) = next.filter(|(_, at)| *at <= now) {
             self.propose(None, Command::Fencing { command: Box::new(FencingCommand::Excuse { node }) }, now);
         }
     }
 
-    pub(super) fn excuse_deadline(&self) -> Option<(Time, &'static str)> {
-        self.takeovers.next_excuse.map(|at| (at, "long-absent"))
+    pub(super) fn absence_deadline(&self) -> Option<(Time, &'static str)> {
+        self.takeovers.next_absence.map(|at| (at, "long-absent"))
     }
 }

@@ -5,7 +5,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Deref;
 
-use super::replica::Replica;
+use super::local_state::LocalState;
 use crate::agreement::ledger::{Ledger, Slot};
 use crate::agreement::message::{Failures, GroupMessage, Hello};
 use crate::agreement::placement::{Plan, Ranks};
@@ -71,7 +71,7 @@ impl AgreedLedger {
     }
 
     /// The members have agreed on the state, too.
-    pub(super) fn agreed(&mut self, state: &Replica, present: &BTreeSet<NodeId>, now: Time) {
+    pub(super) fn agreed(&mut self, state: &LocalState, present: &BTreeSet<NodeId>, now: Time) {
         self.is_agreed = true;
         self.agreed_at = now;
         self.new_services.clear();
@@ -86,7 +86,7 @@ impl AgreedLedger {
     }
 
     /// Resources that were just added are free.
-    pub(super) fn add_resources(&mut self, state: &Replica) {
+    pub(super) fn add_resources(&mut self, state: &LocalState) {
         for name in state.vips.keys().chain(state.services.keys()) {
             if !self.ledger.slots.contains_key(name) {
                 self.ledger.slots.insert(name.clone(), Slot::Free);
@@ -98,7 +98,7 @@ impl AgreedLedger {
     }
 
     /// Decides where every resource belongs.
-    pub(super) fn place_all(&mut self, state: &Replica, members: &BTreeSet<Member>) {
+    pub(super) fn place_all(&mut self, state: &LocalState, members: &BTreeSet<Member>) {
         let candidates = self.ledger.candidates(members, state);
         self.ledger.tidy(state, &candidates);
         self.ranks = Ranks::of(state, &self.ledger, &candidates);
@@ -106,12 +106,12 @@ impl AgreedLedger {
     }
 
     /// Decides where these resources belong. Returns those that changed.
-    pub(super) fn place(&mut self, names: &BTreeSet<String>, state: &Replica) -> Vec<String> {
+    pub(super) fn place(&mut self, names: &BTreeSet<String>, state: &LocalState) -> Vec<String> {
         self.plan.update(names, state, state.order(), &self.ledger, &self.ranks)
     }
 
     /// Gives out what is free. Returns what it gave out.
-    pub(super) fn give_out(&mut self, state: &Replica) -> Vec<String> {
+    pub(super) fn give_out(&mut self, state: &LocalState) -> Vec<String> {
         self.ledger.assign(state, state.order(), &self.plan)
     }
 
@@ -124,7 +124,7 @@ impl AgreedLedger {
         &mut self,
         from: NodeId,
         message: GroupMessage,
-        state: &Replica,
+        state: &LocalState,
         members: &BTreeSet<Member>,
         confirmed: bool,
     ) {

@@ -16,7 +16,7 @@ use super::leases::OwnLeases;
 use super::leaving::Leaving;
 use super::roles::StandbyUnits;
 use super::runs::Runs;
-use super::services::{LocalServices, Record};
+use super::services::{LocalServices, RecentFailures};
 use super::{Cluster, REQUEST_TIMEOUT, Settings};
 use crate::agreement::condition::Condition;
 use crate::agreement::ledger::Slot;
@@ -59,7 +59,7 @@ impl Cluster {
         self.fencing = self.fencing.as_member(member.node, &self.state, now);
         self.takeovers.new_view();
         (self.moves, self.disk) = Default::default();
-        self.requests.reset();
+        self.proposals.reset();
         self.invites.reset();
         self.outbox.reset();
     }
@@ -102,7 +102,7 @@ impl Cluster {
                 continue;
             };
             let count = usize::try_from(reported.count).unwrap_or_default().min(1000);
-            let record = Record { times: VecDeque::from(vec![now; count]), unable: reported.unable };
+            let record = RecentFailures { times: VecDeque::from(vec![now; count]), unable: reported.unable };
             failures.insert(name.clone(), record);
             if reported.count > service.restarts && !service.critical && !held.contains_key(name) {
                 resting.insert(name.clone());

@@ -53,14 +53,14 @@ pub(super) fn note(by: Author, asked: Asked) -> GroupMessage {
 
 impl Cluster {
     pub(super) fn handle_request_by(&mut self, author: Author, request: Event, now: Time) {
-        self.requests.authors.set_current(Some(author));
+        self.proposals.authors.set_current(Some(author));
         self.handle_event(request, now);
-        self.requests.authors.set_current(None);
+        self.proposals.authors.set_current(None);
     }
 
     /// Tells all members who has sent the request that is being handled.
     pub(super) fn name_author(&mut self, asked: Asked) {
-        if let Some(by) = self.requests.authors.current() {
+        if let Some(by) = self.proposals.authors.current() {
             self.outbox.multicast(note(by, asked));
         }
     }
@@ -69,7 +69,7 @@ impl Cluster {
         let Asked::Command { seq } = note.asked else {
             return self.outbox.push(Action::Record(OperatorAction::Asked(note)));
         };
-        let commands = &mut self.requests.authors.commands;
+        let commands = &mut self.proposals.authors.commands;
         commands.push_back((from, seq, note.by));
         if commands.len() > MAX_COMMANDS {
             commands.pop_front();

@@ -84,7 +84,7 @@ impl Cluster {
                 self.outbox.multicast(GroupMessage::Apply { of: from, seq, command });
             }
         } else if self.is_from_me(from) {
-            self.requests.rejected(seq);
+            self.proposals.rejected(seq);
         }
     }
 
@@ -96,13 +96,13 @@ impl Cluster {
         let in_order = self.rounds.is_in_step() && self.rounds.first() == Some(from);
         if !in_order || !self.applies(command) {
             if mine {
-                self.requests.rejected(seq);
+                self.proposals.rejected(seq);
             }
             return;
         }
         let refusal = removed_node(command).and_then(|node| self.cannot_go(node));
         let (before, inputs) = (Before::of(command, &self.state), self.plan_inputs());
-        let authored = self.requests.authors.take(of, seq).map(|by| (by, Arc::clone(self.state.shared())));
+        let authored = self.proposals.authors.take(of, seq).map(|by| (by, Arc::clone(self.state.shared())));
         let was_harmless = self.state.fencing.is_known_harmless(self.settings.me);
         match refusal.map_or_else(|| self.state.apply(command), Err) {
             Err(failure) if mine => {

@@ -8,7 +8,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use sfha_proto::{ErrorCode, Failure};
 
 use super::Cluster;
-use super::requests::Unapplied;
+use super::proposals::Unapplied;
 use crate::action::Action;
 use crate::agreement::ledger::Slot;
 use crate::config::fencing_settings::{FencingSettings, OnStopFailure};
@@ -218,7 +218,7 @@ impl Cluster {
         let down = self.group.down();
         let is_without_daemon =
             |id: &NodeId| self.group.is_online(*id) && !down.contains(id) && !members.contains(id);
-        // It answers no notices: nobody can tell whether it is only restarting.
+        // It answers no notices: no member knows whether it is only restarting.
         let is_old = |id: &NodeId| self.rounds.version(*id).is_some_and(|it| it.program == FIRST_PROGRAM);
         let may_restart = |id: &NodeId| is_without_daemon(id) || (!members.contains(id) && is_old(id));
         let without_daemon = self.state.nodes.keys().copied().filter(may_restart).collect();
@@ -350,7 +350,7 @@ impl Cluster {
             return;
         }
         let command = Command::Fencing { command: Box::new(FencingCommand::Watchdog { node, timeout_ms }) };
-        if !self.requests.has_own(|own| *own == command) {
+        if !self.proposals.has_own(|own| *own == command) {
             self.propose(None, command, now);
         }
     }

@@ -92,7 +92,7 @@ impl Findings {
 impl Cluster {
     /// Probes the resources that this node does not hold and knows nothing about, or has found before.
     pub(super) fn probe_services(&mut self, now: Time) {
-        self.follow_agents();
+        self.refresh_probed_services();
         let findings = &mut self.services.findings;
         for (name, service) in &findings.agents {
             let is_new = !findings.probed.contains_key(name) && !findings.probing.contains_key(name);
@@ -106,7 +106,7 @@ impl Cluster {
     }
 
     /// Results count only for the agent and the parameters that were probed.
-    fn follow_agents(&mut self) {
+    fn refresh_probed_services(&mut self) {
         let (findings, services) = (&mut self.services.findings, &self.state.services);
         if findings.revision.replace(self.state.revision) == Some(self.state.revision) {
             return;

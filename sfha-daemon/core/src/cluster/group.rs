@@ -382,7 +382,7 @@ impl Cluster {
         }
         // Fencing commands were about the members of the last view.
         self.drop_fencing_proposals(ErrorCode::Synchronising, now);
-        self.requests.forget_acks(self.rounds.members());
+        self.proposals.forget_acks(self.rounds.members());
         self.fail_announcements(ErrorCode::Synchronising);
         self.fail_service_requests(ErrorCode::Synchronising);
         if grew {

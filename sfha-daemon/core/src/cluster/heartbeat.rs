@@ -32,12 +32,12 @@ pub(super) struct Heartbeat {
     sent: Option<Time>,
     /// This node's `Hello` that is under way. The others wait for it, so an earlier message proves nothing.
     hello: Option<(Round, Time)>,
-    standing: Standing,
+    stage: Stage,
 }
 
 /// The durations are those of the last absence.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-enum Standing {
+enum Stage {
     #[default]
     In,
     Out(Duration),
@@ -51,23 +51,23 @@ impl Heartbeat {
 
     /// Corosync is gone: messages in flight are lost.
     pub(super) fn reset(&mut self) {
-        *self = Self { standing: self.standing, ..Self::default() };
+        *self = Self { stage: self.stage, ..Self::default() };
     }
 
     pub(super) fn come_back(&mut self) {
-        if let Standing::Out(absence) = self.standing {
-            self.standing = Standing::Returning(absence);
+        if let Stage::Out(absence) = self.stage {
+            self.stage = Stage::Returning(absence);
         }
     }
 
     /// This node has given up on its ring.
     pub(super) fn is_out(&self) -> bool {
-        matches!(self.standing, Standing::Out(_))
+        matches!(self.stage, Stage::Out(_))
     }
 
     /// This node has left its ring, and has not agreed with the others since.
     pub(super) fn has_left(&self) -> bool {
-        self.standing != Standing::In
+        self.stage != Stage::In
     }
 
     pub(super) fn is_under_way(&self) -> bool {
@@ -109,10 +109,10 @@ impl Cluster {
     /// Whether to send [`crate::Event::Heartbeat`]. Ask before each renewal.
     #[must_use]
     pub fn is_heartbeat_due(&self, now: Time) -> bool {
-        let is_due = match self.heartbeat.standing {
-            Standing::In => self.needs_proof() && !self.heartbeat.is_younger_than(HEARTBEAT_INTERVAL, now),
-            Standing::Out(_) => false,
-            Standing::Returning(_) => {
+        let is_due = match self.heartbeat.stage {
+            Stage::In => self.needs_proof() && !self.heartbeat.is_younger_than(HEARTBEAT_INTERVAL, now),
+            Stage::Out(_) => false,
+            Stage::Returning(_) => {
                 self.group.member().is_some() && !self.heartbeat.is_younger_than(SHORT_TICK / 2, now)
             }
         };
@@ -158,15 +158,15 @@ impl Cluster {
     pub(super) fn heartbeat_deadline(&self) -> Option<(Time, &'static str)> {
         let sent = self.heartbeat.sent?;
         let timing = self.state.timing();
-        let at = match self.heartbeat.standing {
-            Standing::Out(_) => return None,
+        let at = match self.heartbeat.stage {
+            Stage::Out(_) => return None,
             // It may keep the others from agreeing, and has to go before their holders run out of proof.
-            Standing::Returning(_) => sent + timing.return_timeout(),
-            Standing::In if self.needs_proof() => {
+            Stage::Returning(_) => sent + timing.return_timeout(),
+            Stage::In if self.needs_proof() => {
                 let end = self.heartbeat.proven.unwrap_or(sent) + timing.proof_lifetime();
                 end.max(sent + HEARTBEAT_INTERVAL)
             }
-            Standing::In => return None,
+            Stage::In => return None,
         };
         Some((at, "heartbeat"))
     }
@@ -175,16 +175,16 @@ impl Cluster {
     /// Returns whether it has to step out now.
     pub(super) fn check_heartbeat(&mut self, now: Time) -> bool {
         if self.is_operational() {
-            self.heartbeat.standing = Standing::In;
+            self.heartbeat.stage = Stage::In;
         }
         if self.heartbeat_deadline().is_none_or(|(at, _)| at > now) {
             return false;
         }
-        let absence = match self.heartbeat.standing {
-            Standing::In => FIRST_ABSENCE,
-            Standing::Out(last) | Standing::Returning(last) => (last * 2).min(MAX_ABSENCE),
+        let absence = match self.heartbeat.stage {
+            Stage::In => FIRST_ABSENCE,
+            Stage::Out(last) | Stage::Returning(last) => (last * 2).min(MAX_ABSENCE),
         };
-        self.heartbeat.standing = Standing::Out(absence);
+        self.heartbeat.stage = Stage::Out(absence);
         self.stepping_out.stay_out_until(now + absence);
         true
     }

@@ -379,14 +379,14 @@ impl Cluster {
         self.outbox.dirty.mark(name);
         let id = self.outbox.new_id();
         let Some(hold) = self.held.resources.get_mut(name) else { return };
-        let lease_end = hold.is_vip().then(|| now + DAEMON_LOST_DELAY);
+        let expiry = hold.is_vip().then(|| now + DAEMON_LOST_DELAY);
         let (certain, acquiring, fault, tries) = match &hold.phase {
             Phase::Releasing { certain, acquiring, fault, tries, .. } => {
                 (*certain, *acquiring, fault.clone(), *tries)
             }
             // With a fault, the action has ended already.
             Phase::Acquiring(acquiring) if fault.is_none() => (None, Some(*acquiring), None, 0),
-            Phase::Acquiring(_) | Phase::Active | Phase::Failed(_) => (lease_end, None, fault, 0),
+            Phase::Acquiring(_) | Phase::Active | Phase::Failed(_) => (expiry, None, fault, 0),
         };
         hold.phase = Phase::Releasing { id: Some(id), certain, acquiring, retry: now, tries, fault };
         let name = name.to_owned();

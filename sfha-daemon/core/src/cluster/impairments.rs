@@ -43,10 +43,10 @@ fn patience(impairment: &Impairment) -> Duration {
 
 /// What this node lacks, by VIP.
 #[derive(Debug, Clone, Default)]
-pub(super) struct OwnImpairments(BTreeMap<String, Own>);
+pub(super) struct OwnImpairments(BTreeMap<String, Lack>);
 
 #[derive(Debug, Clone)]
-struct Own {
+struct Lack {
     impairment: Option<Impairment>,
     since: Time,
     reported: Option<Impairment>,
@@ -56,45 +56,45 @@ impl OwnImpairments {
     /// What that node has reported.
     pub(super) fn of(node: NodeId, ledger: &Ledger, now: Time) -> Self {
         let impairments = ledger.impairments.iter().flat_map(|impairments| impairments.of_node(node));
-        let own = |impairment: &Impairment| Own {
+        let lack = |impairment: &Impairment| Lack {
             impairment: Some(impairment.clone()),
             since: now,
             reported: Some(impairment.clone()),
         };
-        Self(impairments.map(|(name, impairment)| (name.clone(), own(impairment))).collect())
+        Self(impairments.map(|(name, impairment)| (name.clone(), lack(impairment))).collect())
     }
 
     pub(super) fn changed(&mut self, name: String, impairment: Option<Impairment>, now: Time) {
-        let own = self.0.entry(name).or_insert(Own { impairment: None, since: now, reported: None });
-        if own.impairment != impairment {
-            (own.impairment, own.since) = (impairment, now);
+        let lack = self.0.entry(name).or_insert(Lack { impairment: None, since: now, reported: None });
+        if lack.impairment != impairment {
+            (lack.impairment, lack.since) = (impairment, now);
         }
     }
 
     /// An operator moves a VIP to this node: it need not be stable for longer.
     pub(super) fn recovered(&mut self, name: &str) {
-        if let Some(own) = self.0.get_mut(name)
-            && let (None, Some(Impairment::Recovering(_))) = (&own.impairment, &own.reported)
+        if let Some(lack) = self.0.get_mut(name)
+            && let (None, Some(Impairment::Recovering(_))) = (&lack.impairment, &lack.reported)
         {
-            own.reported = None;
+            lack.reported = None;
         }
     }
 
     pub(super) fn reported(&self) -> BTreeMap<String, Impairment> {
-        self.0.iter().filter_map(|(name, own)| Some((name.clone(), own.reported.clone()?))).collect()
+        self.0.iter().filter_map(|(name, lack)| Some((name.clone(), lack.reported.clone()?))).collect()
     }
 }
 
 impl Cluster {
     /// Reports what is due. Must follow everything in a turn that changes what this node holds.
     pub(super) fn report_impairments(&mut self, now: Time) {
-        let due = |(name, own): (&String, &Own)| {
-            let (at, impairment) = self.next_report(name, own)?;
+        let due = |(name, lack): (&String, &Lack)| {
+            let (at, impairment) = self.next_report(name, lack)?;
             (at <= now).then(|| (name.clone(), impairment))
         };
         for (name, impairment) in self.impairments.0.iter().filter_map(due).collect::<Vec<_>>() {
-            if let Some(own) = self.impairments.0.get_mut(&name) {
-                own.reported.clone_from(&impairment);
+            if let Some(lack) = self.impairments.0.get_mut(&name) {
+                lack.reported.clone_from(&impairment);
             }
             if impairment != Some(Impairment::Interface) && self.ledger.is_unable(&name, self.settings.me) {
                 self.send(GroupMessage::Failures { name: name.clone(), failures: Failures::default() });
@@ -103,23 +103,23 @@ impl Cluster {
                 self.send(GroupMessage::Impaired { name, impairment });
             }
         }
-        self.impairments.0.retain(|_, own| own.impairment.is_some() || own.reported.is_some());
+        self.impairments.0.retain(|_, lack| lack.impairment.is_some() || lack.reported.is_some());
     }
 
     /// What this node reports next about a VIP, and when.
-    fn next_report(&self, name: &str, own: &Own) -> Option<(Time, Option<Impairment>)> {
-        if own.impairment == own.reported {
+    fn next_report(&self, name: &str, lack: &Lack) -> Option<(Time, Option<Impairment>)> {
+        if lack.impairment == lack.reported {
             return None;
         }
         let me = self.settings.me;
         let holder = self.ledger.holder(name);
         let is_mine = self.held.contains(name) || holder == Some(me);
-        let (is, was) = (severity(own.impairment.as_ref()), severity(own.reported.as_ref()));
-        let wait = match (is.cmp(&was), &own.impairment, holder) {
+        let (is, was) = (severity(lack.impairment.as_ref()), severity(lack.reported.as_ref()));
+        let wait = match (is.cmp(&was), &lack.impairment, holder) {
             (Ordering::Greater, Some(impairment), _) if is_mine => patience(impairment),
             (Ordering::Less, _, Some(holder)) if !is_mine => {
                 let there = severity(self.ledger.impairment(self.state.order(), name, holder).as_ref());
-                match (&own.impairment, &own.reported) {
+                match (&lack.impairment, &lack.reported) {
                     _ if there > is => HOLDER_FIRST,
                     // A node that is recovering counts as ready.
                     (Some(_), Some(Impairment::Recovering(_))) => Duration::ZERO,
@@ -129,13 +129,13 @@ impl Cluster {
             _ => Duration::ZERO,
         };
         let recovering = Some(Impairment::Recovering(was));
-        if own.impairment.is_none() && !wait.is_zero() && own.reported != recovering {
-            return Some((own.since, recovering));
+        if lack.impairment.is_none() && !wait.is_zero() && lack.reported != recovering {
+            return Some((lack.since, recovering));
         }
-        Some((own.since + wait, own.impairment.clone()))
+        Some((lack.since + wait, lack.impairment.clone()))
     }
 
     pub(super) fn impairment_deadlines(&self) -> impl Iterator<Item = (Time, &'static str)> + '_ {
-        self.impairments.0.iter().filter_map(|(name, own)| Some((self.next_report(name, own)?.0, "lack")))
+        self.impairments.0.iter().filter_map(|(name, lack)| Some((self.next_report(name, lack)?.0, "lack")))
     }
 }

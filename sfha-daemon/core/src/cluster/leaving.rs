@@ -142,7 +142,7 @@ impl Cluster {
         Unfinished {
             resources: !self.has_stopped_everything(),
             releases: self.held.has_releases_in_flight(),
-            commands: !self.requests.is_empty(),
+            commands: !self.proposals.is_empty(),
         }
     }
 }

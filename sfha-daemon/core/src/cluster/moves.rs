@@ -7,7 +7,7 @@ use std::time::Duration;
 use sfha_proto::message::Moved;
 use sfha_proto::{ErrorCode, Failure};
 
-use super::requests::timed_out;
+use super::proposals::timed_out;
 use super::{Cluster, REQUEST_TIMEOUT};
 use crate::action::Answered;
 use crate::agreement::ledger::{Ledger, Slot};
@@ -26,7 +26,7 @@ pub(super) struct Moves(BTreeMap<u64, Movement>);
 
 /// What an operator wants to move.
 #[derive(Debug, Clone, Default)]
-pub(super) struct Wanted {
+pub(super) struct MoveRequest {
     /// Only what this node holds.
     pub from: Option<NodeId>,
     /// The new node; if absent, the best other one for each resource.
@@ -79,7 +79,7 @@ fn stays_alone(failure: &Failure) -> bool {
 
 impl Cluster {
     /// Moves what an operator wants. Each new node gets its own message: that is all that 0.1.0 understands.
-    pub(super) fn begin_move(&mut self, request: u64, wanted: &Wanted, now: Time) {
+    pub(super) fn begin_move(&mut self, request: u64, wanted: &MoveRequest, now: Time) {
         match self.movement(wanted, now) {
             Err(failure) => self.outbox.answer(request, Err(failure)),
             Ok(movement) => {
@@ -92,7 +92,7 @@ impl Cluster {
         }
     }
 
-    fn movement(&self, wanted: &Wanted, now: Time) -> Result<Movement, Failure> {
+    fn movement(&self, wanted: &MoveRequest, now: Time) -> Result<Movement, Failure> {
         if let Some(failure) = self.refusal() {
             return Err(failure);
         }
@@ -119,8 +119,8 @@ impl Cluster {
         Ok(Movement { legs, delivered: BTreeSet::new(), timeout, deadline: now + timeout })
     }
 
-    fn legs(&self, wanted: &Wanted) -> Result<BTreeMap<String, Leg>, Failure> {
-        let Wanted { from, to, names } = wanted;
+    fn legs(&self, wanted: &MoveRequest) -> Result<BTreeMap<String, Leg>, Failure> {
+        let MoveRequest { from, to, names } = wanted;
         let from = from.or_else(|| self.node_to_empty(*to).filter(|_| names.is_empty()));
         let mut candidates = self.candidates();
         let is_sound = |id: &NodeId| self.ledger.failing_check(&self.state, *id).is_none();
@@ -252,7 +252,7 @@ impl Cluster {
         leader.or_else(|| fullest().filter(|_| to.is_none()))
     }
 
-    fn nothing_to_move(&self, wanted: &Wanted) -> Failure {
+    fn nothing_to_move(&self, wanted: &MoveRequest) -> Failure {
         let failure = Failure::new(ErrorCode::AlreadySo);
         match (wanted.to, wanted.from) {
             (_, Some(from)) if wanted.to != Some(from) => {

@@ -96,7 +96,7 @@ impl Cluster {
         let begins = matches!(command, Command::BeginEpoch { .. });
         if begins {
             // The command names no node, and the others may have begun another removal without this one.
-            self.requests.drop_own(is_told);
+            self.proposals.drop_own(is_told);
         }
         if self.state.removing.is_empty() {
             self.removal = None;
@@ -159,7 +159,7 @@ impl Cluster {
         if self.removal.as_ref().is_none_or(|removal| removal.reload != Some(id)) {
             return false;
         }
-        if done && !self.requests.has_own(is_told) {
+        if done && !self.proposals.has_own(is_told) {
             self.propose(None, Command::RemovalTold, now);
         }
         true

@@ -38,10 +38,10 @@ use promotion::Candidate;
 
 /// The replicated services of this node, by name.
 #[derive(Debug, Clone, Default)]
-pub(super) struct Replication(BTreeMap<String, Own>);
+pub(super) struct Replication(BTreeMap<String, Database>);
 
 #[derive(Debug, Clone)]
-struct Own {
+struct Database {
     name: String,
     service: Service,
     copy: LocalCopy,
@@ -71,7 +71,7 @@ enum Change {
     Stored(CopyCommand),
 }
 
-impl Own {
+impl Database {
     fn new(name: &str, service: Service) -> Self {
         let copy = LocalCopy::default();
         Self {
@@ -101,17 +101,22 @@ impl Own {
 impl Replication {
     /// For [`Hello::copies`](crate::agreement::message::Hello::copies).
     pub(super) fn reported(&self) -> BTreeMap<String, CopyReport> {
-        self.0.iter().filter_map(|(name, own)| Some((name.clone(), own.reported.clone()?))).collect()
+        self.0
+            .iter()
+            .filter_map(|(name, database)| Some((name.clone(), database.reported.clone()?)))
+            .collect()
     }
 
     pub(super) fn are_stopped(&self) -> bool {
-        self.0.values().all(|own| own.copy.is_stopped())
+        self.0.values().all(|database| database.copy.is_stopped())
     }
 
     /// systemd reports a change of the unit.
     pub(super) fn look_again(&mut self, name: &str) {
-        if let Some(own) = self.0.get_mut(name).filter(|own| own.copy.report.position.is_some()) {
-            own.copy.look_again();
+        if let Some(database) =
+            self.0.get_mut(name).filter(|database| database.copy.report.position.is_some())
+        {
+            database.copy.look_again();
         }
     }
 }
@@ -126,14 +131,14 @@ fn change_of<'a>(command: &'a Command, name: &str) -> Option<&'a CopyCommand> {
 impl Cluster {
     /// Learns what has become of this node's commands. Must come before everything in a turn that starts services.
     pub(super) fn note_stored_copies(&mut self) {
-        for (name, own) in &mut self.replication.0 {
-            let Some(Change::Proposed(proposed)) = own.change.clone() else { continue };
+        for (name, database) in &mut self.replication.0 {
+            let Some(Change::Proposed(proposed)) = database.change.clone() else { continue };
             let is_it = |command: &Command| change_of(command, name) == Some(&proposed);
-            if self.requests.stored().any(is_it) {
-                self.requests.drop_own(is_it);
-                own.change = Some(Change::Stored(proposed));
-            } else if !self.requests.has_own(is_it) {
-                own.change = None;
+            if self.proposals.stored().any(is_it) {
+                self.proposals.drop_own(is_it);
+                database.change = Some(Change::Stored(proposed));
+            } else if !self.proposals.has_own(is_it) {
+                database.change = None;
             }
         }
     }
@@ -145,24 +150,24 @@ impl Cluster {
         let names = replicated.chain(self.state.retired.keys()).chain(self.replication.0.keys());
         for name in names.cloned().collect::<BTreeSet<String>>() {
             let configured = self.copy_here(&name).cloned();
-            let is_over = |own: &Own| {
-                configured.as_ref().is_none_or(|service| service.unit != own.service.unit)
-                    && own.copy.is_stopped()
+            let is_over = |database: &Database| {
+                configured.as_ref().is_none_or(|service| service.unit != database.service.unit)
+                    && database.copy.is_stopped()
             };
-            let known = self.replication.0.remove(&name).filter(|own| !is_over(own));
-            let Some(mut own) = known.or_else(|| Some(Own::new(&name, configured.clone()?))) else {
+            let known = self.replication.0.remove(&name).filter(|database| !is_over(database));
+            let Some(mut database) = known.or_else(|| Some(Database::new(&name, configured.clone()?))) else {
                 continue;
             };
-            if let Some(service) = configured.filter(|service| service.unit == own.service.unit) {
-                own.service = service;
+            if let Some(service) = configured.filter(|service| service.unit == database.service.unit) {
+                database.service = service;
             }
-            self.follow_copy(&mut own, now);
-            let report = self.state.is_replicated(&name).then(|| own.report());
-            if let Some(report) = report.clone().filter(|report| own.reported.as_ref() != Some(report)) {
+            self.follow_copy(&mut database, now);
+            let report = self.state.is_replicated(&name).then(|| database.report());
+            if let Some(report) = report.clone().filter(|report| database.reported.as_ref() != Some(report)) {
                 self.send(GroupMessage::Copy { name: name.clone(), report: Box::new(report) });
             }
-            own.reported = report;
-            self.replication.0.insert(name, own);
+            database.reported = report;
+            self.replication.0.insert(name, database);
         }
     }
 
@@ -178,44 +183,44 @@ impl Cluster {
         }
     }
 
-    fn follow_copy(&mut self, own: &mut Own, now: Time) {
-        own.copy.due.take_if(|at| *at <= now);
-        if self.held.contains(&own.name) {
-            return self.lead(own, now);
+    fn follow_copy(&mut self, database: &mut Database, now: Time) {
+        database.copy.due.take_if(|at| *at <= now);
+        if self.held.contains(&database.name) {
+            return self.lead(database, now);
         }
-        if matches!(own.role, Role::Primary(_)) {
-            (own.role, own.change) = (Role::Replica, None);
-            own.copy.demoted();
+        if matches!(database.role, Role::Primary(_)) {
+            (database.role, database.change) = (Role::Replica, None);
+            database.copy.demoted();
         }
-        self.stand_for_primary(own, now);
-        if self.state.retired.contains_key(&own.name) {
-            self.retire(own, now);
-        } else if own.change.is_some() && !own.copy.is_busy() {
+        self.stand_for_primary(database, now);
+        if self.state.retired.contains_key(&database.name) {
+            self.retire(database, now);
+        } else if database.change.is_some() && !database.copy.is_busy() {
             // It is promoted as it was read.
             return;
         }
-        let situation = self.situation(own);
-        if let Some(step) = own.copy.next_step(&situation, now) {
-            self.begin_step(own, step);
+        let situation = self.situation(database);
+        if let Some(step) = database.copy.next_step(&situation, now) {
+            self.begin_step(database, step);
         }
     }
 
     /// The removal has to be on most disks before a node makes its copy a plain server.
-    fn retire(&mut self, own: &mut Own, now: Time) {
-        let command = if own.copy.is_released() {
+    fn retire(&mut self, database: &mut Database, now: Time) {
+        let command = if database.copy.is_released() {
             CopyCommand::Released(self.me())
         } else {
             CopyCommand::ConfirmRemoval
         };
         let is_sent =
-            matches!(&own.change, Some(Change::Proposed(it) | Change::Stored(it)) if *it == command);
-        if !is_sent && self.is_established() && self.copy_here(&own.name).is_some() {
-            self.propose_change(own, command, now);
+            matches!(&database.change, Some(Change::Proposed(it) | Change::Stored(it)) if *it == command);
+        if !is_sent && self.is_established() && self.copy_here(&database.name).is_some() {
+            self.propose_change(database, command, now);
         }
     }
 
-    fn situation(&self, own: &Own) -> Situation {
-        let (name, me) = (own.name.as_str(), self.me());
+    fn situation(&self, database: &Database) -> Situation {
+        let (name, me) = (database.name.as_str(), self.me());
         let record = self.state.copies.get(name);
         let holder = self.ledger.holder(name);
         let of_holder = holder.and_then(|node| self.ledger.copy(name, node));
@@ -227,12 +232,16 @@ impl Cluster {
             !self.ledger.is_active(name) && self.ledger.target(name).is_some_and(|node| node != me);
         let is_leaving = self.ledger.is_held_by(name, me) && self.ledger.target(name) != Some(me);
         let has_last_position =
-            own.copy.report.state == CopyState::Stopped && own.copy.report.position.is_some();
+            database.copy.report.state == CopyState::Stopped && database.copy.report.position.is_some();
         let wanted = match self.copy_here(name) {
-            service if service.is_none_or(|it| it.unit != own.service.unit) || self.leaving.has_begun() => {
+            service
+                if service.is_none_or(|it| it.unit != database.service.unit) || self.leaving.has_begun() =>
+            {
                 Wanted::Gone
             }
-            _ if matches!(own.change, Some(Change::Stored(CopyCommand::ConfirmRemoval))) => Wanted::Released,
+            _ if matches!(database.change, Some(Change::Stored(CopyCommand::ConfirmRemoval))) => {
+                Wanted::Released
+            }
             // The state on this node's disk may be old.
             _ if !self.state.is_replicated(name)
                 || !self.is_operational()
@@ -268,15 +277,16 @@ impl Cluster {
         }
     }
 
-    fn begin_step(&mut self, own: &mut Own, step: Step) {
+    fn begin_step(&mut self, database: &mut Database, step: Step) {
         let id = self.outbox.new_id();
-        own.copy.begun(id, step);
-        let (name, service, context) = (own.name.clone(), own.service.clone(), self.context(own));
+        database.copy.begun(id, step);
+        let (name, service, context) =
+            (database.name.clone(), database.service.clone(), self.context(database));
         self.outbox.push(Action::Copy { id, name, service, step, context });
     }
 
-    fn context(&self, own: &Own) -> Box<Context> {
-        let (name, me) = (own.name.as_str(), self.me());
+    fn context(&self, database: &Database) -> Box<Context> {
+        let (name, me) = (database.name.as_str(), self.me());
         let record = self.state.copies.get(name).or_else(|| Some(&self.state.retired.get(name)?.record));
         let address = |node: NodeId| self.state.nodes.get(&node).map(|node| node.address);
         Box::new(Context {
@@ -286,7 +296,7 @@ impl Cluster {
             generation: record.map_or(0, |record| record.generation),
             primary_address: record.and_then(|record| address(record.primary)),
             data_id: record.and_then(|record| record.data_id.clone()),
-            wait_for: match &own.role {
+            wait_for: match &database.role {
                 Role::Primary(primary) => self.wait_for(name, primary),
                 Role::Replica | Role::Candidate(_) => Vec::new(),
             },
@@ -296,29 +306,31 @@ impl Cluster {
     }
 
     pub(super) fn copy_answered(&mut self, id: ActionId, name: &str, mut answer: Answer, now: Time) {
-        let Some(mut own) = self.replication.0.remove(name) else { return };
+        let Some(mut database) = self.replication.0.remove(name) else { return };
         if let Answer::At(position) = &mut answer {
-            own.kept = Some(std::mem::take(&mut position.kept));
+            database.kept = Some(std::mem::take(&mut position.kept));
         }
-        match own.copy.step_of(id, &answer) {
-            Some(_) if matches!(own.role, Role::Primary(_)) => self.primary_answered(&mut own, answer, now),
+        match database.copy.step_of(id, &answer) {
+            Some(_) if matches!(database.role, Role::Primary(_)) => {
+                self.primary_answered(&mut database, answer, now)
+            }
             Some(step) => {
-                let situation = self.situation(&own);
-                own.copy.answered(step, answer, &situation, now);
+                let situation = self.situation(&database);
+                database.copy.answered(step, answer, &situation, now);
             }
             None => {}
         }
-        self.replication.0.insert(name.to_owned(), own);
+        self.replication.0.insert(name.to_owned(), database);
     }
 
-    fn propose_change(&mut self, own: &mut Own, command: CopyCommand, now: Time) {
-        own.change = Some(Change::Proposed(command.clone()));
-        self.propose(None, Command::Copies { service: own.name.clone(), command }, now);
+    fn propose_change(&mut self, database: &mut Database, command: CopyCommand, now: Time) {
+        database.change = Some(Change::Proposed(command.clone()));
+        self.propose(None, Command::Copies { service: database.name.clone(), command }, now);
     }
 
     pub(super) fn copy_deadlines(&self) -> impl Iterator<Item = (Time, &'static str)> + '_ {
-        self.replication.0.iter().flat_map(|(name, own)| {
-            let deadline = match &own.role {
+        self.replication.0.iter().flat_map(|(name, database)| {
+            let deadline = match &database.role {
                 Role::Replica => None,
                 Role::Candidate(candidate) => candidate.deadline,
                 Role::Primary(primary) => primary.deadline,
@@ -328,13 +340,13 @@ impl Cluster {
                     && !self.state.is_in_sync(name, *node)
             };
             let admits = self.held.is_active(name)
-                && own.service.replicas.as_ref().is_some_and(|it| it.max_lag_ms > 0);
+                && database.service.replicas.as_ref().is_some_and(|it| it.max_lag_ms > 0);
             let why = if admits && self.ledger.copies.get(name).into_iter().flatten().any(joins) {
                 "copy-joins"
             } else {
                 "copy-check"
             };
-            deadline.map(|at| (at, "max-lag")).into_iter().chain(own.copy.due.map(|at| (at, why)))
+            deadline.map(|at| (at, "max-lag")).into_iter().chain(database.copy.due.map(|at| (at, why)))
         })
     }
 
@@ -344,14 +356,14 @@ impl Cluster {
 
     /// What that node has reported.
     pub(super) fn replication_of(&self, node: NodeId) -> Replication {
-        let own = |(name, service): (&String, &Service)| {
+        let database = |(name, service): (&String, &Service)| {
             let report = self.ledger.copy(name, node)?;
             let leads = self.ledger.is_held_by(name, node) && self.ledger.is_active(name);
             let record = self.state.copies.get(name).filter(|_| leads);
             let role = record.map_or(Role::Replica, |record| Role::Primary(Primary::new(record)));
             let (copy, reported) = (LocalCopy::reported(report), Some(report.clone()));
-            Some((name.clone(), Own { copy, role, reported, ..Own::new(name, service.clone()) }))
+            Some((name.clone(), Database { copy, role, reported, ..Database::new(name, service.clone()) }))
         };
-        Replication(self.state.services.iter().filter_map(own).collect())
+        Replication(self.state.services.iter().filter_map(database).collect())
     }
 }

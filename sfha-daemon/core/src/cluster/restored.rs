@@ -87,7 +87,7 @@ impl Cluster {
     pub(super) fn needs_round(&self) -> bool {
         !self.restored.doubted.is_empty()
             && self.rounds.is_in_step()
-            && self.requests.has_unapplied(is_accept_loss)
+            && self.proposals.has_unapplied(is_accept_loss)
     }
 
     pub(super) fn end_restore(&mut self) {

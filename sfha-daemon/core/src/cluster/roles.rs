@@ -39,12 +39,12 @@ const MAX_RETRY: Duration = Duration::from_secs(60);
 /// The standby units of this node, by service.
 #[derive(Debug, Clone, Default)]
 pub(super) struct StandbyUnits {
-    units: BTreeMap<String, Own>,
+    units: BTreeMap<String, LocalUnit>,
     reported: BTreeMap<String, StandbyUnit>,
 }
 
 #[derive(Debug, Clone)]
-struct Own {
+struct LocalUnit {
     /// The standby unit with the timeouts of its service, as they were when it was started.
     service: Service,
     phase: Phase,
@@ -81,7 +81,7 @@ enum Wanted {
     AsItIs,
 }
 
-impl Own {
+impl LocalUnit {
     fn new(service: Service) -> Self {
         Self { service, phase: Phase::Unknown, failures: 0, last_failure: Time::BEGIN }
     }
@@ -115,12 +115,12 @@ impl StandbyUnits {
         let reported = ledger.standby_units.iter();
         let reported: BTreeMap<String, StandbyUnit> =
             reported.filter_map(|(name, nodes)| Some((name.clone(), nodes.get(&node)?.clone()))).collect();
-        let own = |(name, seen): (&String, &StandbyUnit)| {
-            let own = Own::new(state.services.get(name)?.standby()?);
+        let unit = |(name, seen): (&String, &StandbyUnit)| {
+            let unit = LocalUnit::new(state.services.get(name)?.standby()?);
             let phase = if *seen == StandbyUnit::Active { Phase::Running } else { Phase::Unknown };
-            Some((name.clone(), Own { phase, ..own }))
+            Some((name.clone(), LocalUnit { phase, ..unit }))
         };
-        Self { units: reported.iter().filter_map(own).collect(), reported }
+        Self { units: reported.iter().filter_map(unit).collect(), reported }
     }
 
     pub(super) fn reported(&self) -> &BTreeMap<String, StandbyUnit> {
@@ -129,7 +129,7 @@ impl StandbyUnits {
 
     /// None of them can run.
     pub(super) fn are_stopped(&self) -> bool {
-        self.units.values().all(|own| own.phase == Phase::Stopped)
+        self.units.values().all(|unit| unit.phase == Phase::Stopped)
     }
 
     /// What the other members are to know about a standby unit.
@@ -147,7 +147,7 @@ impl Cluster {
     /// The standby unit of that service cannot run on this node, so the unit may start.
     pub(super) fn standby_unit_is_stopped(&self, name: &str) -> bool {
         match self.standby_units.units.get(name) {
-            Some(own) => own.phase == Phase::Stopped,
+            Some(unit) => unit.phase == Phase::Stopped,
             None => self.state.services.get(name).is_none_or(|service| service.standby_unit.is_none()),
         }
     }
@@ -156,7 +156,7 @@ impl Cluster {
     pub(super) fn follow_roles(&mut self, now: Time) {
         // One that was removed or replaced by another one is forgotten once it has stopped.
         let StandbyUnits { units, .. } = &mut self.standby_units;
-        units.retain(|name, own| own.phase != Phase::Stopped || is_configured(&self.state, name, own));
+        units.retain(|name, unit| unit.phase != Phase::Stopped || is_configured(&self.state, name, unit));
         let configured = self.state.services.iter().filter(|(_, service)| service.standby_unit.is_some());
         let names: BTreeSet<String> = configured.map(|(name, _)| name).chain(units.keys()).cloned().collect();
         for name in &names {
@@ -171,8 +171,8 @@ impl Cluster {
 
     fn wanted_standby_unit(&self, name: &str) -> Wanted {
         let me = self.settings.me;
-        let own = self.standby_units.units.get(name);
-        if self.leaving.has_begun() || own.is_some_and(|own| !is_configured(&self.state, name, own)) {
+        let unit = self.standby_units.units.get(name);
+        if self.leaving.has_begun() || unit.is_some_and(|unit| !is_configured(&self.state, name, unit)) {
             return Wanted::Stopped;
         }
         if self.state.is_maintained(name) || self.state.stopped.contains(name) || !self.may_acquire() {
@@ -199,9 +199,12 @@ impl Cluster {
 
     fn start_standby_unit(&mut self, name: &str, now: Time) {
         let Some(service) = self.state.services.get(name).and_then(Service::standby) else { return };
-        let own =
-            self.standby_units.units.entry(name.to_owned()).or_insert_with(|| Own::new(service.clone()));
-        match &own.phase {
+        let unit = self
+            .standby_units
+            .units
+            .entry(name.to_owned())
+            .or_insert_with(|| LocalUnit::new(service.clone()));
+        match &unit.phase {
             Phase::Unknown | Phase::Stopped => {}
             Phase::Failed { retry, .. } if *retry <= now => {}
             // It is not used again before it has stopped once.
@@ -209,7 +212,7 @@ impl Cluster {
             _ => return,
         }
         let id = self.outbox.new_id();
-        (own.phase, own.service) = (Phase::Starting(id), service.clone());
+        (unit.phase, unit.service) = (Phase::Starting(id), service.clone());
         self.outbox.push(Action::StartStandbyUnit { id, name: name.to_owned(), service });
     }
 
@@ -220,17 +223,17 @@ impl Cluster {
             let comes_here = self.ledger.holder(name) == me || self.ledger.target(name) == me;
             let service = self.state.services.get(name).and_then(Service::standby);
             let Some(service) = service.filter(|_| comes_here) else { return };
-            self.standby_units.units.insert(name.to_owned(), Own::new(service));
+            self.standby_units.units.insert(name.to_owned(), LocalUnit::new(service));
         }
-        let Some(own) = self.standby_units.units.get_mut(name) else { return };
-        match &own.phase {
+        let Some(unit) = self.standby_units.units.get_mut(name) else { return };
+        match &unit.phase {
             Phase::Stopping(_) | Phase::Stopped => return,
             Phase::Stuck { retry, .. } if *retry > now => return,
             _ => {}
         }
         let id = self.outbox.new_id();
-        own.phase = Phase::Stopping(id);
-        let service = own.service.clone();
+        unit.phase = Phase::Stopping(id);
+        let service = unit.service.clone();
         self.outbox.push(Action::StopStandbyUnit { id, name: name.to_owned(), service });
     }
 
@@ -241,21 +244,22 @@ impl Cluster {
         outcome: &Result<(), String>,
         now: Time,
     ) -> bool {
-        let is_mine = |own: &Own| matches!(own.phase, Phase::Starting(of) | Phase::Stopping(of) if of == id);
-        let found = self.standby_units.units.iter_mut().find(|(_, own)| is_mine(own));
-        let Some((name, own)) = found else { return false };
+        let is_mine =
+            |unit: &LocalUnit| matches!(unit.phase, Phase::Starting(of) | Phase::Stopping(of) if of == id);
+        let found = self.standby_units.units.iter_mut().find(|(_, unit)| is_mine(unit));
+        let Some((name, unit)) = found else { return false };
         let name = name.clone();
-        match (&own.phase, outcome) {
-            (Phase::Starting(_), Ok(())) => own.phase = Phase::Running,
-            (Phase::Starting(_), Err(code)) => own.fail(code, now),
+        match (&unit.phase, outcome) {
+            (Phase::Starting(_), Ok(())) => unit.phase = Phase::Running,
+            (Phase::Starting(_), Err(code)) => unit.fail(code, now),
             (_, Ok(())) => {
-                own.phase = Phase::Stopped;
+                unit.phase = Phase::Stopped;
                 self.outbox.dirty.mark(&name);
                 self.block_service(&name, false);
             }
             (_, Err(code)) => {
-                let retry = own.count_failure(now);
-                own.phase = Phase::Stuck { code: code.clone(), retry };
+                let retry = unit.count_failure(now);
+                unit.phase = Phase::Stuck { code: code.clone(), retry };
                 self.block_service(&name, true);
             }
         }
@@ -266,20 +270,20 @@ impl Cluster {
     pub(super) fn standby_unit_changed(&mut self, name: &str, state: UnitState, now: Time) {
         let Some(service) = self.state.services.get(name).and_then(Service::standby) else { return };
         let is_dead = matches!(state, UnitState::Inactive | UnitState::Failed | UnitState::Missing);
-        let Some(own) = self.standby_units.units.get_mut(name) else {
+        let Some(unit) = self.standby_units.units.get_mut(name) else {
             if state == UnitState::Active {
-                self.standby_units.units.insert(name.to_owned(), Own::new(service));
+                self.standby_units.units.insert(name.to_owned(), LocalUnit::new(service));
             }
             return;
         };
-        match &mut own.phase {
+        match &mut unit.phase {
             // One that systemd restarts has missed something, too.
             Phase::Running if is_dead || state == UnitState::Died => {
-                own.fail(ResourceProblem::UnitFailed.as_str(), now)
+                unit.fail(ResourceProblem::UnitFailed.as_str(), now)
             }
             // It was started by something other than sfha.
-            Phase::Stopped if state == UnitState::Active => own.phase = Phase::Unknown,
-            Phase::Failed { .. } if state == UnitState::Active => own.phase = Phase::Running,
+            Phase::Stopped if state == UnitState::Active => unit.phase = Phase::Unknown,
+            Phase::Failed { .. } if state == UnitState::Active => unit.phase = Phase::Running,
             // It has been installed.
             Phase::Failed { code, retry }
                 if code == ResourceProblem::NoSuchUnit.as_str() && state == UnitState::Inactive =>
@@ -309,12 +313,12 @@ impl Cluster {
     }
 
     pub(super) fn standby_unit_deadlines(&self) -> impl Iterator<Item = (Time, &'static str)> + '_ {
-        self.standby_units.units.iter().filter_map(|(name, own)| {
-            let retry = own.retry_at()?;
+        self.standby_units.units.iter().filter_map(|(name, unit)| {
+            let retry = unit.retry_at()?;
             let is_tried = match self.wanted_standby_unit(name) {
                 Wanted::Running => true,
                 // A dead one is stopped for certain at once.
-                Wanted::Stopped => matches!(own.phase, Phase::Stuck { .. }),
+                Wanted::Stopped => matches!(unit.phase, Phase::Stuck { .. }),
                 Wanted::AsItIs => false,
             };
             is_tried.then_some((retry, "standby-unit"))
@@ -323,7 +327,7 @@ impl Cluster {
 }
 
 /// The service still has this standby unit.
-fn is_configured(state: &ClusterState, name: &str, own: &Own) -> bool {
+fn is_configured(state: &ClusterState, name: &str, unit: &LocalUnit) -> bool {
     let service = state.services.get(name);
-    service.is_some_and(|service| service.standby_unit.as_ref() == Some(&own.service.unit))
+    service.is_some_and(|service| service.standby_unit.as_ref() == Some(&unit.service.unit))
 }

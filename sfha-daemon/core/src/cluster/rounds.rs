@@ -16,7 +16,7 @@ use sfha_proto::status::StateVersion;
 
 use super::Cluster;
 use super::group::{Loss, Losses};
-use super::replica::Replica;
+use super::local_state::LocalState;
 use super::restored::is_accept_loss;
 use crate::agreement::ledger::Ledger;
 use crate::agreement::message::{GroupMessage, Hello};
@@ -373,7 +373,7 @@ impl Cluster {
             weakness: self.conditions.own().weakness(),
             copies: self.replication.reported(),
             restored: self.restored.is_own,
-            accepts_loss: self.requests.has_unapplied(is_accept_loss),
+            accepts_loss: self.proposals.has_unapplied(is_accept_loss),
             mute: self.rounds.muted().clone(),
         }
     }
@@ -501,7 +501,7 @@ impl Cluster {
     }
 
     fn replace_state(&mut self, state: ClusterState, now: Time) {
-        self.state = Replica::new(state);
+        self.state = LocalState::new(state);
         self.fencing.state_replaced(&self.state, now);
         self.persist(Vec::new(), now);
     }
@@ -512,7 +512,7 @@ impl Cluster {
         self.ledger.agreed(&self.state, &self.daemons(), now);
         self.judge_restored();
         self.report_again();
-        self.requests.send_again();
+        self.proposals.send_again();
         self.outbox.dirty.mark_all();
     }
 
@@ -550,7 +550,7 @@ impl Cluster {
     /// Begins an epoch if most nodes are here.
     pub(super) fn propose_epoch(&mut self, now: Time) {
         let is_begin = |command: &Command| matches!(command, Command::BeginEpoch { .. });
-        if !self.requests.has_own(is_begin) && self.may_begin() {
+        if !self.proposals.has_own(is_begin) && self.may_begin() {
             self.propose(None, Command::BeginEpoch { after: self.state.epoch }, now);
         }
     }

@@ -102,7 +102,7 @@ impl Cluster {
     /// Learns which starts are on most disks. Must come before everything in a turn that starts services.
     pub(super) fn note_stored_runs(&mut self, now: Time) {
         let Runs { stored, retries, waiting, .. } = &mut self.runs;
-        stored.extend(self.requests.stored().filter_map(|command| match command {
+        stored.extend(self.proposals.stored().filter_map(|command| match command {
             Command::RecordRun { service, .. } => Some(service.clone()),
             _ => None,
         }));
@@ -128,7 +128,7 @@ impl Cluster {
         self.runs.waiting.entry(name.to_owned()).or_insert(Some(now + RECORD_TIMEOUT));
         if self.is_established() && !self.runs.retries.contains_key(name) {
             self.runs.retries.insert(name.to_owned(), now + RECORD_RETRY);
-            if !self.requests.has_own(|command| records(command, name)) {
+            if !self.proposals.has_own(|command| records(command, name)) {
                 let mut behind = Run::after(self.state.last_runs.get(name)).behind;
                 behind.extend(self.missing_writes(name));
                 self.record_run(name, self.own_run(&behind), now);
@@ -170,7 +170,7 @@ impl Cluster {
         let is_due = self.state.last_runs.get(name) != Some(&own)
             && self.is_established()
             && self.records_runs(name)
-            && !self.requests.has_unapplied(|command| records(command, name));
+            && !self.proposals.has_unapplied(|command| records(command, name));
         if is_due {
             self.record_run(name, own, now);
         }

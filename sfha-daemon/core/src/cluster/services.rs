@@ -34,12 +34,12 @@ const STRAY_STOP_RETRY: Duration = Duration::from_secs(10);
 
 /// Failures of one service on this node.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub(super) struct Record {
+pub(super) struct RecentFailures {
     pub(super) times: VecDeque<Time>,
     pub(super) unable: bool,
 }
 
-impl Record {
+impl RecentFailures {
     fn summary(&self) -> Failures {
         Failures { count: u32::try_from(self.times.len()).unwrap_or(u32::MAX), unable: self.unable }
     }
@@ -58,7 +58,7 @@ pub(super) struct LocalServices {
     /// State of each service's unit in systemd.
     units: BTreeMap<String, UnitState>,
     verdicts: BTreeMap<String, CheckVerdict>,
-    failures: BTreeMap<String, Record>,
+    failures: BTreeMap<String, RecentFailures>,
     /// Services whose unit this node does not have, or has masked. Another node takes them.
     without_unit: BTreeSet<String>,
     /// Services whose standby unit cannot be stopped on this node. Another node takes them.
@@ -82,7 +82,7 @@ impl LocalServices {
         running: BTreeSet<String>,
         strays: BTreeSet<String>,
         verdicts: BTreeMap<String, CheckVerdict>,
-        failures: BTreeMap<String, Record>,
+        failures: BTreeMap<String, RecentFailures>,
         resting: BTreeSet<String>,
     ) -> Self {
         let tolerated: BTreeSet<String> = running.union(&strays).cloned().collect();
@@ -107,7 +107,7 @@ impl LocalServices {
         if self.without_unit.contains(name) {
             return Failures::NO_UNIT;
         }
-        let summary = self.failures.get(name).map(Record::summary).unwrap_or_default();
+        let summary = self.failures.get(name).map(RecentFailures::summary).unwrap_or_default();
         match self.blocked.contains(name) {
             true => Failures { count: summary.count.max(1), unable: true },
             false => summary,

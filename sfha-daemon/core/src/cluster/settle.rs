@@ -73,7 +73,7 @@ impl Cluster {
     fn waits(&self) -> impl Iterator<Item = (Time, &'static str)> + '_ {
         let single = [
             self.takeover_deadline(),
-            self.excuse_deadline(),
+            self.absence_deadline(),
             self.last_lease_deadline(),
             self.heartbeat_deadline(),
             self.removal_deadline(),
@@ -179,6 +179,6 @@ impl Cluster {
     fn follow_losses(&mut self, now: Time) {
         self.fence(now);
         self.take_lost(now);
-        self.excuse_missing_nodes(now);
+        self.record_absences(now);
     }
 }

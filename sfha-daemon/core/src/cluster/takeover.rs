@@ -35,7 +35,7 @@ pub(super) struct Takeovers {
     /// When this node may take the next resource.
     next: Option<Time>,
     /// When this node may [record](super::absent) that a missing one holds nothing.
-    pub(super) next_excuse: Option<Time>,
+    pub(super) next_absence: Option<Time>,
 }
 
 impl Takeovers {
@@ -211,7 +211,7 @@ impl Cluster {
             let at = last_loss + unit_delay;
             return Some(self.guarded_takeover_at(name).map_or(at, |guarded| guarded.min(at)));
         }
-        if self.are_missing_nodes_excused() {
+        if self.are_absences_recorded() {
             // A node that was removed has no record.
             let removed = self.takeovers.losses().filter(|(node, _)| !self.state.nodes.contains_key(node));
             return removed.map(|(_, lost)| lost + unit_delay).chain([self.ledger.agreed_at()]).max();

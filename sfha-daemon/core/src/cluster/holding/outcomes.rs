@@ -26,13 +26,12 @@ impl Cluster {
         outcome: &Result<(), String>,
         now: Time,
     ) -> bool {
-        let lease = DAEMON_LOST_DELAY;
         for (name, hold) in &mut self.held.resources {
             let is_vip = hold.is_vip();
             if let Phase::Releasing { certain, acquiring, .. } = &mut hold.phase
                 && *acquiring == Some(id)
             {
-                (*certain, *acquiring) = (is_vip.then(|| now + lease), None);
+                (*certain, *acquiring) = (is_vip.then(|| now + DAEMON_LOST_DELAY), None);
                 let name = name.clone();
                 self.outbox.dirty.mark(&name);
                 return true;

@@ -15,7 +15,7 @@ use std::time::Duration;
 use sfha_proto::replication::{CopyState, DriverProblem};
 use sfha_proto::status::ResourceProblem;
 
-use super::{Change, Own, Role};
+use super::{Change, Database, Role};
 use crate::agreement::replication::{CopyReport, Question};
 use crate::cluster::Cluster;
 use crate::config::replicas::Replicas;
@@ -125,9 +125,9 @@ fn interval(replicas: &Replicas) -> Duration {
 
 impl Cluster {
     /// This node holds the service.
-    pub(super) fn lead(&mut self, own: &mut Own, now: Time) {
-        let Role::Primary(primary) = &mut own.role else { return };
-        let name = own.name.as_str();
+    pub(super) fn lead(&mut self, database: &mut Database, now: Time) {
+        let Role::Primary(primary) = &mut database.role else { return };
+        let name = database.name.as_str();
         primary.deadline = None;
         let is_active =
             self.held.is_active(name) && !self.leases.is_over(name) && self.is_quorate_throughout();
@@ -136,15 +136,15 @@ impl Cluster {
             // An operator has chosen another copy.
             return self.restart_on_request(name);
         }
-        if let Some(Change::Stored(_)) = own.change {
+        if let Some(Change::Stored(_)) = database.change {
             primary.waits.retain(|_, stage| *stage != Stage::Leaving);
-            own.change = None;
+            database.change = None;
         }
-        let may_change = own.change.is_none() && self.can_record_copies();
+        let may_change = database.change.is_none() && self.can_record_copies();
         self.judge_copies(name, primary, may_change, now);
         let next = self.next_record(record, primary, now).filter(|_| may_change);
         let wait_for = Some(self.wait_for(name, primary));
-        let step = if own.copy.is_busy() {
+        let step = if database.copy.is_busy() {
             None
         } else if primary.is_read {
             primary.told = wait_for;
@@ -153,13 +153,13 @@ impl Cluster {
         } else {
             let is_joining = primary.waits.values().any(|stage| *stage == Stage::Awaited);
             let is_urgent = (primary.told != wait_for || is_joining) && primary.failing_since.is_none();
-            (is_urgent || own.copy.due.is_none()).then_some(Step::Position)
+            (is_urgent || database.copy.due.is_none()).then_some(Step::Position)
         };
         if let Some(record) = next {
-            self.propose_change(own, CopyCommand::Record(record), now);
+            self.propose_change(database, CopyCommand::Record(record), now);
         }
         if let Some(step) = step {
-            self.begin_step(own, step);
+            self.begin_step(database, step);
         }
     }
 
@@ -218,35 +218,38 @@ impl Cluster {
         names
     }
 
-    pub(super) fn primary_answered(&mut self, own: &mut Own, answer: Answer, now: Time) {
-        let (Role::Primary(primary), Some(replicas)) = (&mut own.role, &own.service.replicas) else { return };
-        let name = own.name.as_str();
-        let data_id = own.copy.report.position.as_ref().map(|position| &position.data_id);
+    pub(super) fn primary_answered(&mut self, database: &mut Database, answer: Answer, now: Time) {
+        let (Role::Primary(primary), Some(replicas)) = (&mut database.role, &database.service.replicas)
+        else {
+            return;
+        };
+        let name = database.name.as_str();
+        let data_id = database.copy.report.position.as_ref().map(|position| &position.data_id);
         let last = primary.samples.back().map_or(0, |sample| sample.number);
-        (primary.is_read, own.copy.due) = (false, Some(now + interval(replicas)));
+        (primary.is_read, database.copy.due) = (false, Some(now + interval(replicas)));
         let (problem, patience_ms) = match answer {
             Answer::At(position) if Some(&position.data_id) == data_id && position.number >= last => {
                 self.add_sample(name, primary, position.number, now);
-                own.copy.report.position = Some(position);
+                database.copy.report.position = Some(position);
                 return;
             }
             Answer::Done | Answer::Warning(_) => {
                 primary.advance(Stage::Told, Stage::Awaited);
                 primary.failing_since = None;
-                own.copy.report.problem =
+                database.copy.report.problem =
                     if let Answer::Warning(warning) = answer { Some(warning) } else { None };
                 return;
             }
             // It serves its clients. To stop it would repair nothing, and the other copies probably refuse, too.
             Answer::Failed(problem @ DriverProblem::PrimaryRefusesLogin) => {
-                (own.copy.report.problem, primary.failing_since) = (Some(problem), Some(now));
+                (database.copy.report.problem, primary.failing_since) = (Some(problem), Some(now));
                 return;
             }
             // A database that recovers from a crash of one process has as long as for its start.
-            Answer::Failed(problem) => (problem, own.service.start_timeout_ms),
+            Answer::Failed(problem) => (problem, database.service.start_timeout_ms),
             _ => (DriverProblem::OtherData, 0),
         };
-        own.copy.report.problem = Some(problem);
+        database.copy.report.problem = Some(problem);
         let has_failed =
             now.since(*primary.failing_since.get_or_insert(now)) >= Duration::from_millis(patience_ms);
         if has_failed && self.held.is_active(name) && !self.state.is_maintained(name) {

@@ -13,7 +13,7 @@ use std::time::Duration;
 use sfha_proto::replication::CopyState;
 
 use super::primary::Primary;
-use super::{Change, Own, Role};
+use super::{Change, Database, Role};
 use crate::action::Action;
 use crate::agreement::message::GroupMessage;
 use crate::agreement::replication::Question;
@@ -48,14 +48,14 @@ impl Cluster {
         let Some(max_lag) = self.state.replicas_of(name).map(|replicas| replicas.max_lag()) else {
             return true;
         };
-        let Some(mut own) = self.replication.0.remove(name) else { return false };
-        if matches!(own.role, Role::Replica) && self.can_record_copies() {
+        let Some(mut database) = self.replication.0.remove(name) else { return false };
+        if matches!(database.role, Role::Replica) && self.can_record_copies() {
             let (question, deadline) = (self.new_question(), Some(now + max_lag));
-            (own.role, own.change) =
+            (database.role, database.change) =
                 (Role::Candidate(Candidate { question, deadline, behind: None, has_moved_it: false }), None);
         }
-        let is_recorded = self.is_candidate(&own) && matches!(own.change, Some(Change::Stored(_)));
-        self.replication.0.insert(name.to_owned(), own);
+        let is_recorded = self.is_candidate(&database) && matches!(database.change, Some(Change::Stored(_)));
+        self.replication.0.insert(name.to_owned(), database);
         is_recorded
     }
 
@@ -67,50 +67,55 @@ impl Cluster {
         service: Service,
     ) -> Action {
         let record = self.state.copies.get(&name);
-        let Some((record, mut own)) =
+        let Some((record, mut database)) =
             record.and_then(|record| Some((record, self.replication.0.remove(&name)?)))
         else {
             return Action::StartService { id, name, service };
         };
-        (own.role, own.change) = (Role::Primary(Primary::new(record)), None);
-        (own.copy.report.state, own.copy.report.problem, own.copy.due) = (CopyState::Primary, None, None);
-        let context = self.context(&own);
-        self.replication.0.insert(name.clone(), own);
+        (database.role, database.change) = (Role::Primary(Primary::new(record)), None);
+        (database.copy.report.state, database.copy.report.problem, database.copy.due) =
+            (CopyState::Primary, None, None);
+        let context = self.context(&database);
+        self.replication.0.insert(name.clone(), database);
         Action::Promote { id, name, service, context }
     }
 
-    fn is_candidate(&self, own: &Own) -> bool {
-        let Role::Candidate(candidate) = &own.role else { return false };
-        let is_overtaken = matches!(&own.change, Some(Change::Stored(CopyCommand::Record(stored)))
-            if self.state.copies.get(&own.name).is_none_or(|record| record.generation != stored.generation));
+    fn is_candidate(&self, database: &Database) -> bool {
+        let Role::Candidate(candidate) = &database.role else { return false };
+        let is_overtaken = matches!(&database.change, Some(Change::Stored(CopyCommand::Record(stored)))
+            if self.state.copies.get(&database.name).is_none_or(|record| record.generation != stored.generation));
         self.can_record_copies()
-            && self.may_be_taken(&own.name)
-            && self.may_start(&own.name)
+            && self.may_be_taken(&database.name)
+            && self.may_start(&database.name)
             && candidate.question.epoch == self.state.epoch
             && !is_overtaken
     }
 
-    pub(super) fn stand_for_primary(&mut self, own: &mut Own, now: Time) {
-        let is_candidate = self.is_candidate(own);
-        let Role::Candidate(candidate) = &mut own.role else {
-            own.change.take_if(|_| self.state.is_replicated(&own.name));
+    pub(super) fn stand_for_primary(&mut self, database: &mut Database, now: Time) {
+        let is_candidate = self.is_candidate(database);
+        let Role::Candidate(candidate) = &mut database.role else {
+            database.change.take_if(|_| self.state.is_replicated(&database.name));
             return;
         };
         candidate.deadline.take_if(|at| *at <= now);
         if !is_candidate || (candidate.has_moved_it && candidate.deadline.is_none()) {
-            (own.role, own.change) = (Role::Replica, None);
-            return self.outbox.dirty.mark(&own.name);
+            (database.role, database.change) = (Role::Replica, None);
+            return self.outbox.dirty.mark(&database.name);
         }
         // Placement has judged what the group was told.
-        let told =
-            self.ledger.copy(&own.name, self.me()).filter(|told| told.position == own.copy.report.position);
+        let told = self
+            .ledger
+            .copy(&database.name, self.me())
+            .filter(|told| told.position == database.copy.report.position);
         let fresh = told.filter(|told| told.answers == Some(candidate.question));
-        let is_idle =
-            own.copy.is_started() && !own.copy.is_busy() && own.change.is_none() && !candidate.has_moved_it;
+        let is_idle = database.copy.is_started()
+            && !database.copy.is_busy()
+            && database.change.is_none()
+            && !candidate.has_moved_it;
         let Some(position) = fresh.and_then(|told| told.position.clone()).filter(|_| is_idle) else { return };
-        let choice = self.choose(&own.name, candidate, position.number);
-        let may_be_behind = matches!(choice, Choice::Lead) && !own.copy.has_followed;
-        candidate.behind = self.copy_ahead(&own.name, position.number).filter(|_| may_be_behind);
+        let choice = self.choose(&database.name, candidate, position.number);
+        let may_be_behind = matches!(choice, Choice::Lead) && !database.copy.has_followed;
+        candidate.behind = self.copy_ahead(&database.name, position.number).filter(|_| may_be_behind);
         match choice {
             Choice::Wait => {}
             Choice::Lead if candidate.behind.is_some() => {}
@@ -120,15 +125,15 @@ impl Cluster {
             }
             Choice::Lead => {
                 let old =
-                    self.state.copies.get(&own.name).cloned().unwrap_or_else(|| Record::only(self.me()));
+                    self.state.copies.get(&database.name).cloned().unwrap_or_else(|| Record::only(self.me()));
                 let (generation, data_id) = (old.generation + 1, Some(position.data_id));
                 let record = Record { generation, primary: self.me(), data_id, ..old };
-                self.propose_change(own, CopyCommand::Record(record), now);
+                self.propose_change(database, CopyCommand::Record(record), now);
             }
         }
     }
 
-    fn choose(&self, name: &str, candidate: &Candidate, own: u64) -> Choice {
+    fn choose(&self, name: &str, candidate: &Candidate, position: u64) -> Choice {
         let counts = |node: &NodeId| {
             let is_in_sync = self.state.is_in_sync(name, *node) || !self.state.copies.contains_key(name);
             *node != self.me() && is_in_sync && !self.ledger.is_unable(name, *node)
@@ -143,8 +148,8 @@ impl Cluster {
                 // The old primary has not read its last position yet.
                 CopyState::Primary => (true, true),
                 // Its last writes may still be on their way.
-                CopyState::Stopped => (copy.number() > Some(own), copy.number() > Some(own)),
-                _ => (has_answered && copy.number() > Some(own), !has_answered),
+                CopyState::Stopped => (copy.number() > Some(position), copy.number() > Some(position)),
+                _ => (has_answered && copy.number() > Some(position), !has_answered),
             };
             if is_awaited && candidate.deadline.is_some() {
                 return Choice::Wait;
@@ -156,13 +161,13 @@ impl Cluster {
     }
 
     /// A node in sync that is known to have more, unless a restart cannot cost an acknowledged write.
-    fn copy_ahead(&self, name: &str, own: u64) -> Option<NodeId> {
+    fn copy_ahead(&self, name: &str, position: u64) -> Option<NodeId> {
         self.state.replicas_of(name).filter(|replicas| !replicas.is_durable())?;
         let others = self.state.data_nodes(name).filter(|node| *node != self.me());
         let fit = others.filter(|node| self.ledger.may_lead(&self.state, name, *node));
         let (number, node) =
             fit.filter_map(|node| Some((self.ledger.copy(name, node)?.number()?, node))).max()?;
-        (number > own).then_some(node)
+        (number > position).then_some(node)
     }
 
     /// The message that moves the service and what goes with it, unless they would not go to that node.

@@ -13,7 +13,7 @@ use crate::state::ClusterState;
 use crate::state::command::Command;
 
 #[derive(Debug, Clone)]
-pub(super) struct Replica {
+pub(super) struct LocalState {
     /// Shared with a write to disk in progress: a change then copies it.
     state: Arc<ClusterState>,
     /// While the state is [provisional](super::provisional): the one to write and to return to.
@@ -23,7 +23,7 @@ pub(super) struct Replica {
     hash: OnceLock<String>,
 }
 
-impl Replica {
+impl LocalState {
     pub(super) fn new(state: ClusterState) -> Self {
         Self { order: Constraints::of(&state), state: Arc::new(state), lasting: None, hash: OnceLock::new() }
     }
@@ -89,7 +89,7 @@ impl Replica {
     }
 }
 
-impl Deref for Replica {
+impl Deref for LocalState {
     type Target = ClusterState;
 
     fn deref(&self) -> &ClusterState {

@@ -21,10 +21,10 @@ use crate::time::Time;
 
 /// Commands of this node that are not answered yet, by their number.
 #[derive(Debug, Clone, Default)]
-pub(super) struct Requests {
+pub(super) struct Proposals {
     pub(super) authors: Authors,
     last_seq: u64,
-    proposals: BTreeMap<u64, Proposal>,
+    open: BTreeMap<u64, Proposal>,
 }
 
 #[derive(Debug, Clone)]
@@ -71,41 +71,41 @@ impl Proposal {
     }
 }
 
-impl Requests {
+impl Proposals {
     /// Drops all commands; numbers are not used again.
     pub(super) fn reset(&mut self) {
-        self.proposals.clear();
+        self.open.clear();
     }
 
     pub(super) fn is_empty(&self) -> bool {
-        self.proposals.is_empty()
+        self.open.is_empty()
     }
 
     /// This node has sent, or is about to send, such a command.
     pub(super) fn has_own(&self, such: impl Fn(&Command) -> bool) -> bool {
-        self.proposals.values().any(|proposal| such(&proposal.command))
+        self.open.values().any(|proposal| such(&proposal.command))
     }
 
     /// The same, and it has not been applied yet.
     pub(super) fn has_unapplied(&self, such: impl Fn(&Command) -> bool) -> bool {
-        self.proposals.values().any(|proposal| proposal.applied.is_none() && such(&proposal.command))
+        self.open.values().any(|proposal| proposal.applied.is_none() && such(&proposal.command))
     }
 
     /// Own commands that are on enough disks, whatever the other disks do.
     pub(super) fn stored(&self) -> impl Iterator<Item = &Command> {
         let is_stored = |applied: &Applied| applied.written.len() >= applied.needed;
-        let proposals = self.proposals.values();
+        let proposals = self.open.values();
         proposals.filter(move |own| own.applied.as_ref().is_some_and(is_stored)).map(|own| &own.command)
     }
 
     /// Drops such commands without an answer: only for those that the daemon proposes by itself.
     pub(super) fn drop_own(&mut self, such: impl Fn(&Command) -> bool) {
-        self.proposals.retain(|_, proposal| !such(&proposal.command));
+        self.open.retain(|_, proposal| !such(&proposal.command));
     }
 
     /// The group did not apply a command because its members did not agree: it is sent again when they do.
     pub(super) fn rejected(&mut self, seq: u64) {
-        if let Some(proposal) = self.proposals.get_mut(&seq) {
+        if let Some(proposal) = self.open.get_mut(&seq) {
             proposal.sent = false;
         }
     }
@@ -114,9 +114,8 @@ impl Requests {
     pub(super) fn send_again(&mut self) {
         // These were true of the last view only.
         self.drop_own(|command| matches!(command, Command::BeginEpoch { .. } | Command::RecordRun { .. }));
-        self.proposals
-            .retain(|_, own| own.request.is_some() || !matches!(own.command, Command::Copies { .. }));
-        for proposal in self.proposals.values_mut().filter(|proposal| proposal.applied.is_none()) {
+        self.open.retain(|_, own| own.request.is_some() || !matches!(own.command, Command::Copies { .. }));
+        for proposal in self.open.values_mut().filter(|proposal| proposal.applied.is_none()) {
             proposal.sent = false;
         }
     }
@@ -124,13 +123,13 @@ impl Requests {
     /// Members that left will not acknowledge anything.
     pub(super) fn forget_acks(&mut self, members: &BTreeSet<Member>) {
         self.authors.keep_only(members);
-        for applied in self.proposals.values_mut().filter_map(|proposal| proposal.applied.as_mut()) {
+        for applied in self.open.values_mut().filter_map(|proposal| proposal.applied.as_mut()) {
             applied.waiting.retain(|member| members.contains(member));
         }
     }
 
     fn acknowledged(&mut self, by: Member, seq: u64, result: Result<(), Option<Unwritten>>) {
-        if let Some(Proposal { applied: Some(applied), .. }) = self.proposals.get_mut(&seq) {
+        if let Some(Proposal { applied: Some(applied), .. }) = self.open.get_mut(&seq) {
             applied.waiting.remove(&by);
             applied.heard.insert(by.node);
             applied.stalled.remove(&by.node);
@@ -163,12 +162,12 @@ impl Cluster {
     }
 
     pub(super) fn propose(&mut self, request: Option<u64>, command: Command, now: Time) {
-        self.requests.last_seq += 1;
+        self.proposals.last_seq += 1;
         // This daemon may propose commands of its own in the turn of an operator's request.
-        let by = request.and(self.requests.authors.current());
+        let by = request.and(self.proposals.authors.current());
         let proposal =
             Proposal { request, by, command, sent: false, applied: None, deadline: now + REQUEST_TIMEOUT };
-        self.requests.proposals.insert(self.requests.last_seq, proposal);
+        self.proposals.open.insert(self.proposals.last_seq, proposal);
         self.send_proposals();
     }
 
@@ -207,10 +206,9 @@ impl Cluster {
     pub(super) fn send_proposals(&mut self) {
         let Some(me) = self.group.member().filter(|_| self.rounds.is_in_step()) else { return };
         let coordinates = self.is_coordinator();
-        let unsent =
-            self.requests.proposals.iter().filter(|(_, own)| !own.sent && self.applies(&own.command));
+        let unsent = self.proposals.open.iter().filter(|(_, own)| !own.sent && self.applies(&own.command));
         let due: Vec<u64> = unsent.map(|(seq, _)| *seq).collect();
-        for (seq, proposal) in &mut self.requests.proposals {
+        for (seq, proposal) in &mut self.proposals.open {
             if due.contains(seq) {
                 if let Some(by) = proposal.by.clone() {
                     self.outbox.multicast(note(by, Asked::Command { seq: *seq }));
@@ -228,8 +226,8 @@ impl Cluster {
 
     /// The state refused a command.
     pub(super) fn refused(&mut self, seq: u64, failure: Failure) -> Unapplied {
-        self.requests
-            .proposals
+        self.proposals
+            .open
             .remove(&seq)
             .and_then(|own| own.fail(failure, &mut self.outbox))
             .into_iter()
@@ -237,7 +235,7 @@ impl Cluster {
     }
 
     fn fail_commands(&mut self, code: ErrorCode) -> Unapplied {
-        let all = std::mem::take(&mut self.requests.proposals).into_values();
+        let all = std::mem::take(&mut self.proposals.open).into_values();
         all.filter_map(|own| own.fail(code.into(), &mut self.outbox)).collect()
     }
 
@@ -253,7 +251,7 @@ impl Cluster {
         let is_waiting = |proposal: &Proposal| {
             proposal.applied.is_none() && matches!(proposal.command, Command::Fencing { .. })
         };
-        let dropped = self.requests.proposals.extract_if(.., |_, proposal| is_waiting(proposal));
+        let dropped = self.proposals.open.extract_if(.., |_, proposal| is_waiting(proposal));
         dropped.filter_map(|(_, proposal)| proposal.fail(code.into(), &mut self.outbox)).collect()
     }
 
@@ -261,7 +259,7 @@ impl Cluster {
     pub(super) fn applied(&mut self, seq: u64, now: Time) {
         let (all, needed) = (self.state.nodes.len(), self.disks_needed());
         let (version, waiting) = (self.state.version, self.own_members());
-        if let Some(proposal) = self.requests.proposals.get_mut(&seq) {
+        if let Some(proposal) = self.proposals.open.get_mut(&seq) {
             // A node that does not know the next key could be locked out when it takes effect.
             let needed = if matches!(proposal.command, Command::PrepareKey { .. }) { all } else { needed };
             // Either of two nodes can continue alone, and must not find itself in an old record.
@@ -304,7 +302,7 @@ impl Cluster {
             }
         }
         if self.is_from_me(of) {
-            self.requests.acknowledged(from, seq, result);
+            self.proposals.acknowledged(from, seq, result);
         }
     }
 
@@ -313,7 +311,7 @@ impl Cluster {
     pub(super) fn unheard(&self) -> impl Iterator<Item = &Command> {
         let needed = self.disks_needed();
         let is_unheard = move |applied: &Applied| applied.heard.len() < needed;
-        let proposals = self.requests.proposals.values();
+        let proposals = self.proposals.open.values();
         proposals.filter(move |own| own.applied.as_ref().is_some_and(is_unheard)).map(|own| &own.command)
     }
 
@@ -423,14 +421,14 @@ impl Cluster {
 
     /// Answers commands that are done, have failed or are too late.
     pub(super) fn answer_commands(&mut self, now: Time) -> Unapplied {
-        if self.requests.is_empty() {
+        if self.proposals.is_empty() {
             return Unapplied::new();
         }
         let away = self.nodes_away();
         // One of two nodes may have gone meanwhile. The other then needs no disk but its own.
         let alone = self.is_established() && self.disks_needed() == 1;
         let mut ended = Vec::new();
-        self.requests.proposals.retain(|_, proposal| {
+        self.proposals.open.retain(|_, proposal| {
             let prepares = matches!(proposal.command, Command::PrepareKey { .. });
             let enough = |applied: &Applied| {
                 applied.written.len() >= if alone && !prepares { 1 } else { applied.needed }
@@ -469,7 +467,7 @@ impl Cluster {
     }
 
     pub(super) fn request_deadlines(&self) -> impl Iterator<Item = (Time, &'static str)> + '_ {
-        self.requests.proposals.values().map(|proposal| (proposal.deadline, "request"))
+        self.proposals.open.values().map(|proposal| (proposal.deadline, "request"))
     }
 }
 
