@@ -70,20 +70,23 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
+use sfha_proto::ErrorCode;
+use sfha_proto::history::Author;
 
 use crate::action::Action;
 use crate::agreement::ledger::CheckVerdict;
 use crate::agreement::message::{Asked, GroupMessage};
 use crate::event::{Event, UnitState};
-use crate::ids::{Member, NodeId};
+use crate::ids::{ActionId, Member, NodeId};
 use crate::state::ClusterState;
+use crate::state::command::Command;
 use crate::time::Time;
 
 use agreed::AgreedLedger;
 use announcing::Announcements;
 use authors::note;
 use carriers::Carriers;
-use dirty::Circumstances;
+use dirty::{Circumstances, Names};
 use disk::Disk;
 use excluded::Excluded;
 use expecting::Expected;
@@ -91,7 +94,7 @@ use fencing::ClusterFencing;
 use group::{GroupView, QuorumView, Votes};
 use handover::Handovers;
 use heartbeat::Heartbeat;
-use holding::Held;
+use holding::{Held, Hold};
 use impairments::OwnImpairments;
 use last_leases::LastLeases;
 use leases::OwnLeases;
@@ -317,7 +320,7 @@ impl Cluster {
     }
 
     /// This side has quorum and has had it without interruption since the members agreed.
-    fn is_quorate_throughout(&self) -> bool {
+    pub(crate) fn is_quorate_throughout(&self) -> bool {
         self.is_quorate() && !self.group.was_interrupted()
     }
 
@@ -370,12 +373,12 @@ impl Cluster {
             && self.ledger.gives_any_to(self.settings.me)
     }
 
-    fn candidates(&self) -> BTreeSet<NodeId> {
+    pub(crate) fn candidates(&self) -> BTreeSet<NodeId> {
         self.ledger.candidates(self.rounds.members(), &self.state)
     }
 
     /// Whether this node may take anything now.
-    fn may_acquire(&self) -> bool {
+    pub(crate) fn may_acquire(&self) -> bool {
         self.is_operational()
             && self.group.ring_agrees()
             && self.has_passed_ring_check()
@@ -385,14 +388,221 @@ impl Cluster {
     }
 
     /// Sends a message if this node is in the group. A node that joins later reports everything in its `Hello`.
-    fn send(&mut self, message: GroupMessage) {
+    pub(crate) fn send(&mut self, message: GroupMessage) {
         if self.group.member().is_some() {
             self.outbox.multicast(message);
         }
     }
 
-    fn is_from_me(&self, member: Member) -> bool {
+    pub(crate) fn is_from_me(&self, member: Member) -> bool {
         self.group.member() == Some(member)
+    }
+
+    pub(crate) fn settle(&mut self, now: Time) {
+        self.follow_notices(now);
+        if self.review_standing(now) {
+            self.step_out(now);
+        }
+        self.check_round_timeouts(now);
+        self.prepare(now);
+        self.reconcile(now);
+        self.follow_up(now);
+        self.repeat_announcements();
+        self.coordinate(now);
+        self.reload_corosync(now);
+        self.notify_excluded(now);
+        self.follow_losses(now);
+        if self.needs_round() {
+            self.ask_round();
+        }
+        self.follow_commands(now);
+        self.answer_moves(now);
+        let late = self.answer_commands(now);
+        self.fencing.refused(late, &self.state, now);
+        self.leave_when_done(self.unfinished(), now);
+        self.follow_survey(now);
+    }
+
+    /// Releases what this node may not keep, then takes what it may.
+    pub(crate) fn reconcile(&mut self, now: Time) {
+        let names = self.release_unwanted(now);
+        if self.acquire(&names, now) {
+            self.send_heartbeat(now);
+        }
+        self.remember_leases(&names, now);
+    }
+
+    /// The work that one member does for all.
+    pub(crate) fn coordinate(&mut self, now: Time) {
+        let active = self.is_coordinator()
+            && self.rounds.is_in_step()
+            && !self.leaving.has_left()
+            && !self.is_removed();
+        if active && self.confirm_quorum() {
+            self.propose_epoch(now);
+        }
+        let is_due = active && self.rounds.is_confirmed() && !self.leaving.has_begun();
+        if is_due && self.rounds.is_established() {
+            self.close_invites(now);
+        }
+        self.retry_unable(is_due, now);
+    }
+
+    pub(crate) fn place_marked(&mut self) {
+        self.place();
+    }
+
+    pub(crate) fn follow_notices(&mut self, now: Time) {
+        if self.judge_excluded(now) {
+            self.drop_fencing_proposals(ErrorCode::NoQuorum, now);
+        }
+    }
+
+    /// Acts as if quorum were lost.
+    pub(crate) fn step_out(&mut self, now: Time) {
+        self.stepped_out(self.ledger.gives_any_to(self.settings.me));
+        self.drop_fencing_proposals(ErrorCode::NoQuorum, now);
+        self.fail_requests(ErrorCode::NoQuorum, now);
+    }
+
+    pub(crate) fn shutdown(&mut self, now: Time) {
+        if !self.leaving.has_begun() {
+            self.begin_to_leave(now);
+            self.fail_requests(ErrorCode::NoDaemon, now);
+        }
+    }
+
+    pub(crate) fn fail_requests(&mut self, code: ErrorCode, now: Time) {
+        self.report_to_fencing(now);
+        let failed = self.fail_commands(code);
+        self.fencing.refused(failed, &self.state, now);
+        self.fail_moves(code);
+        self.fail_announcements(code);
+        self.fail_service_requests(code);
+    }
+
+    pub(crate) fn handle_request_by(&mut self, author: Author, request: Event, now: Time) {
+        self.proposals.authors.set_current(Some(author));
+        self.handle_event(request, now);
+        self.proposals.authors.set_current(None);
+    }
+
+    pub(crate) fn command_requested(&mut self, request: u64, command: Command, now: Time) {
+        match self.refusal_of(&command) {
+            Some(failure) => self.outbox.answer(request, Err(failure)),
+            None => self.propose(Some(request), command, now),
+        }
+    }
+
+    pub(crate) fn action_finished(&mut self, id: ActionId, outcome: Result<(), String>, now: Time) {
+        let is_done = self.standby_unit_finished(id, &outcome, now)
+            || self.holding_finished(id, &outcome, now)
+            || self.corosync_reloaded(id, outcome.is_ok(), now);
+        if !is_done {
+            self.write_finished(id, outcome.is_ok(), now);
+        }
+    }
+
+    /// The core of that member, as far as this node knows it: for `sfha simulate`. What all members agree on is copied.
+    /// Nothing is in progress on that core: it starts again what it has to do.
+    pub(crate) fn as_member(&self, member: Member, now: Time) -> Self {
+        let mut other = self.clone();
+        other.turn_into(member, now);
+        other
+    }
+
+    pub(crate) fn turn_into(&mut self, member: Member, now: Time) {
+        let condition = self.condition_of(member.node).cloned();
+        self.settings.me = member.node;
+        self.assume_member(member, self.ledger.leaving.contains(&member.node), now);
+        self.assume_reported(condition.as_ref(), now);
+        self.fencing = self.fencing.as_member(member.node, &self.state, now);
+        self.takeovers.new_view();
+        (self.moves, self.disk) = Default::default();
+        self.proposals.reset();
+        self.invites.reset();
+        self.outbox.reset();
+    }
+
+    /// For tests: what a check of everything finds and the last turn did not. Anything found is a missing mark.
+    #[must_use]
+    pub fn overlooked(&self, now: Time) -> Option<String> {
+        let mut quick = self.clone();
+        quick.place_marked();
+        let mut whole = self.clone();
+        whole.outbox.dirty.plan = Names::All;
+        whole.place_marked();
+        if self.rounds.is_in_step() && !whole.ledger.is_same(&quick.ledger) {
+            return Some(format!("placed again: {:?}; before: {:?}", whole.ledger, quick.ledger));
+        }
+        let (mut whole, mut quick) = (self.clone(), self.clone());
+        whole.outbox.dirty.held = Names::All;
+        whole.reconcile(now);
+        quick.reconcile(now);
+        let held = |cluster: &Self| -> Vec<(String, Hold)> {
+            cluster.held.iter().map(|(name, hold)| (name.clone(), hold.clone())).collect()
+        };
+        (!whole.outbox.has_same_actions(&quick.outbox)
+            || held(&whole) != held(&quick)
+            || whole.last_leases != quick.last_leases)
+            .then(|| format!("checked again: {:?}; before: {:?}", whole.outbox, quick.outbox))
+    }
+
+    /// How nodes have left, for the history.
+    #[must_use]
+    pub fn departures(&self) -> Departures {
+        self.departures_with(&self.ledger.leaving)
+    }
+
+    /// Whether the watchdog may be fed: this node is entitled to its resources, or has none.
+    #[must_use]
+    pub fn is_trustworthy(&self) -> bool {
+        self.is_quorate_throughout() || self.held.is_empty()
+    }
+
+    pub(crate) fn members(&self) -> &BTreeSet<Member> {
+        self.rounds.members()
+    }
+
+    pub(crate) fn settings(&self) -> &Settings {
+        &self.settings
+    }
+
+    /// Services that their holders could not stop.
+    pub(crate) fn stuck(&self) -> impl Iterator<Item = (NodeId, &String)> + '_ {
+        self.ledger.stuck.iter().map(|(name, node)| (*node, name))
+    }
+
+    /// Services that the guards of their holders cover, with their leases.
+    pub(crate) fn leases(&self) -> impl Iterator<Item = (&String, Duration)> + '_ {
+        let leases = self.ledger.leases.iter().flat_map(|leases| leases.iter());
+        leases.map(|(name, ms)| (name, Duration::from_millis(ms)))
+    }
+
+    /// Whether its start or stop waits for another resource, or another one for it.
+    pub(crate) fn is_tied(&self, name: &str) -> bool {
+        let order = self.state.order();
+        !order.firsts(name).is_empty() || !order.thens(name).is_empty()
+    }
+
+    /// When to send [`crate::Event::Tick`] if no other event comes before, and why.
+    #[must_use]
+    pub fn poll_timeout(&self) -> Option<(Time, &'static str)> {
+        self.deadlines().min()
+    }
+
+    /// Whether this node waits for nothing, holds nothing that others could take over, and has no watchdog. If its
+    /// daemon stood still, nothing would depend on it, so the daemon need not check itself as often.
+    #[must_use]
+    pub fn is_idle(&self) -> bool {
+        self.held.is_empty()
+            && !self.state.stonith.enabled
+            && !self.heartbeat.has_left()
+            && self.waits().next().is_none()
+    }
+
+    pub(crate) fn deadlines(&self) -> impl Iterator<Item = (Time, &'static str)> + '_ {
+        self.waits().chain(self.survey_deadlines())
     }
 }
 

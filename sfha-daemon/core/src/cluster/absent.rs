@@ -5,21 +5,21 @@
 
 use std::collections::BTreeSet;
 
-use super::Cluster;
 use crate::agreement::ledger::Slot;
+use crate::cluster::Cluster;
 use crate::ids::NodeId;
 use crate::state::command::Command;
 use crate::state::fencing_command::FencingCommand;
 use crate::time::Time;
 
 impl Cluster {
-    pub(super) fn missing_nodes(&self) -> BTreeSet<NodeId> {
+    pub(crate) fn missing_nodes(&self) -> BTreeSet<NodeId> {
         let here = self.daemons();
         self.state.nodes.keys().copied().filter(|node| !here.contains(node)).collect()
     }
 
     /// Nodes are missing, and the state says of each that it holds nothing.
-    pub(super) fn are_absences_recorded(&self) -> bool {
+    pub(crate) fn are_absences_recorded(&self) -> bool {
         let is_excused =
             |node: &NodeId| self.state.fencing.excused.contains(node) && self.fencing().is_harmless(*node);
         let missing = self.missing_nodes();
@@ -27,7 +27,7 @@ impl Cluster {
     }
 
     /// The next node to record, and when. VIPs alone wait too briefly to need it.
-    fn next_absence(&self) -> Option<(NodeId, Time)> {
+    pub(crate) fn next_absence(&self) -> Option<(NodeId, Time)> {
         if self.rounds.members().len() >= self.state.nodes.len() || self.state.stonith.enabled {
             return None;
         }
@@ -49,7 +49,7 @@ impl Cluster {
         Some((node, self.nothing_runs_elsewhere_from()? + longest))
     }
 
-    pub(super) fn record_absences(&mut self, now: Time) {
+    pub(crate) fn record_absences(&mut self, now: Time) {
         let next = self.next_absence();
         self.takeovers.next_absence = next.map(|(_, at)| at).filter(|at| now < *at);
         if let Some((node, _)) = next.filter(|(_, at)| *at <= now) {
@@ -57,7 +57,7 @@ impl Cluster {
         }
     }
 
-    pub(super) fn absence_deadline(&self) -> Option<(Time, &'static str)> {
+    pub(crate) fn absence_deadline(&self) -> Option<(Time, &'static str)> {
         self.takeovers.next_absence.map(|at| (at, "long-absent"))
     }
 }

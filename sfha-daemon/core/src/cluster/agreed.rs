@@ -5,15 +5,15 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Deref;
 
-use super::local_state::LocalState;
 use crate::agreement::ledger::{Ledger, Slot};
 use crate::agreement::message::{Failures, GroupMessage, Hello};
 use crate::agreement::placement::{Plan, Ranks};
+use crate::cluster::local_state::LocalState;
 use crate::ids::{Member, NodeId};
 use crate::time::Time;
 
 #[derive(Debug, Clone, Default)]
-pub(super) struct AgreedLedger {
+pub(crate) struct AgreedLedger {
     ledger: Ledger,
     /// This process has agreed on it with the others at least once.
     is_agreed: bool,
@@ -35,43 +35,43 @@ impl Deref for AgreedLedger {
 
 impl AgreedLedger {
     /// Corosync is gone: this node no longer knows who holds what.
-    pub(super) fn reset(&mut self) {
+    pub(crate) fn reset(&mut self) {
         self.ledger = Ledger::default();
         self.is_agreed = false;
     }
 
-    pub(super) fn is_agreed(&self) -> bool {
+    pub(crate) fn is_agreed(&self) -> bool {
         self.is_agreed
     }
 
-    pub(super) fn agreed_at(&self) -> Time {
+    pub(crate) fn agreed_at(&self) -> Time {
         self.agreed_at
     }
 
-    pub(super) fn plan(&self) -> &Plan {
+    pub(crate) fn plan(&self) -> &Plan {
         &self.plan
     }
 
-    pub(super) fn ranks(&self) -> &Ranks {
+    pub(crate) fn ranks(&self) -> &Ranks {
         &self.ranks
     }
 
     /// The node on which a resource belongs.
-    pub(super) fn target(&self, name: &str) -> Option<NodeId> {
+    pub(crate) fn target(&self, name: &str) -> Option<NodeId> {
         self.plan.targets.get(name).copied()
     }
 
-    pub(super) fn is_new(&self, service: &str) -> bool {
+    pub(crate) fn is_new(&self, service: &str) -> bool {
         self.new_services.contains(service)
     }
 
     /// Replaces the ledger by what all members have reported.
-    pub(super) fn merge(&mut self, hellos: &BTreeMap<Member, Hello>, unit_margin_ms: u64) {
+    pub(crate) fn merge(&mut self, hellos: &BTreeMap<Member, Hello>, unit_margin_ms: u64) {
         self.ledger = Ledger::merge(hellos, unit_margin_ms);
     }
 
     /// The members have agreed on the state, too.
-    pub(super) fn agreed(&mut self, state: &LocalState, present: &BTreeSet<NodeId>, now: Time) {
+    pub(crate) fn agreed(&mut self, state: &LocalState, present: &BTreeSet<NodeId>, now: Time) {
         self.is_agreed = true;
         self.agreed_at = now;
         self.new_services.clear();
@@ -79,14 +79,14 @@ impl AgreedLedger {
     }
 
     /// The daemon of that node has died. What stops its services there also renews their leases.
-    pub(super) fn daemon_died(&mut self, node: NodeId) {
+    pub(crate) fn daemon_died(&mut self, node: NodeId) {
         if let Some(leases) = &mut self.ledger.leases {
             leases.end_all_of(node);
         }
     }
 
     /// Resources that were just added are free.
-    pub(super) fn add_resources(&mut self, state: &LocalState) {
+    pub(crate) fn add_resources(&mut self, state: &LocalState) {
         for name in state.vips.keys().chain(state.services.keys()) {
             if !self.ledger.slots.contains_key(name) {
                 self.ledger.slots.insert(name.clone(), Slot::Free);
@@ -98,7 +98,7 @@ impl AgreedLedger {
     }
 
     /// Decides where every resource belongs.
-    pub(super) fn place_all(&mut self, state: &LocalState, members: &BTreeSet<Member>) {
+    pub(crate) fn place_all(&mut self, state: &LocalState, members: &BTreeSet<Member>) {
         let candidates = self.ledger.candidates(members, state);
         self.ledger.tidy(state, &candidates);
         self.ranks = Ranks::of(state, &self.ledger, &candidates);
@@ -106,21 +106,21 @@ impl AgreedLedger {
     }
 
     /// Decides where these resources belong. Returns those that changed.
-    pub(super) fn place(&mut self, names: &BTreeSet<String>, state: &LocalState) -> Vec<String> {
+    pub(crate) fn place(&mut self, names: &BTreeSet<String>, state: &LocalState) -> Vec<String> {
         self.plan.update(names, state, state.order(), &self.ledger, &self.ranks)
     }
 
     /// Gives out what is free. Returns what it gave out.
-    pub(super) fn give_out(&mut self, state: &LocalState) -> Vec<String> {
+    pub(crate) fn give_out(&mut self, state: &LocalState) -> Vec<String> {
         self.ledger.assign(state, state.order(), &self.plan)
     }
 
-    pub(super) fn is_same(&self, other: &Self) -> bool {
+    pub(crate) fn is_same(&self, other: &Self) -> bool {
         (&self.ledger, &self.plan, &self.ranks) == (&other.ledger, &other.plan, &other.ranks)
     }
 
     /// Applies a message that changes the ledger.
-    pub(super) fn apply(
+    pub(crate) fn apply(
         &mut self,
         from: NodeId,
         message: GroupMessage,
@@ -228,7 +228,7 @@ impl AgreedLedger {
         self.ledger.kept.insert(name);
     }
 
-    pub(super) fn gives_any_to(&self, node: NodeId) -> bool {
+    pub(crate) fn gives_any_to(&self, node: NodeId) -> bool {
         self.slots.keys().any(|name| self.is_held_by(name, node))
     }
 }

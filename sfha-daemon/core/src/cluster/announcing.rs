@@ -4,14 +4,14 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use sfha_proto::{ErrorCode, Failure};
 
-use super::Cluster;
 use crate::action::{Action, Answered};
 use crate::agreement::message::GroupMessage;
+use crate::cluster::Cluster;
 use crate::ids::Member;
 use crate::refusal::not_found;
 
 #[derive(Debug, Clone, Default)]
-pub(super) struct Announcements {
+pub(crate) struct Announcements {
     /// Names of the VIPs that operators want announced, by request, until the group has received it.
     requested: BTreeMap<u64, BTreeSet<String>>,
     /// Nodes joined: they may have announced the same addresses on the other side of a split.
@@ -19,14 +19,14 @@ pub(super) struct Announcements {
 }
 
 impl Announcements {
-    pub(super) fn repeat(&mut self) {
+    pub(crate) fn repeat(&mut self) {
         self.repeat = true;
     }
 }
 
 impl Cluster {
     /// Once the members agree after the group has grown.
-    pub(super) fn repeat_announcements(&mut self) {
+    pub(crate) fn repeat_announcements(&mut self) {
         if self.announcements.repeat && self.is_operational() {
             self.announcements.repeat = false;
             self.announce(&self.state.vips.keys().cloned().collect());
@@ -34,7 +34,7 @@ impl Cluster {
     }
 
     /// An operator wants VIPs announced, all active ones if none are named. Every holder announces its own.
-    pub(super) fn begin_announcement(&mut self, request: u64, names: &BTreeSet<String>) {
+    pub(crate) fn begin_announcement(&mut self, request: u64, names: &BTreeSet<String>) {
         match self.announceable(names) {
             Err(failure) => self.outbox.answer(request, Err(failure)),
             Ok(names) => {
@@ -44,7 +44,7 @@ impl Cluster {
         }
     }
 
-    fn announceable(&self, names: &BTreeSet<String>) -> Result<BTreeSet<String>, Failure> {
+    pub(crate) fn announceable(&self, names: &BTreeSet<String>) -> Result<BTreeSet<String>, Failure> {
         if let Some(failure) = self.refusal() {
             return Err(failure);
         }
@@ -64,7 +64,7 @@ impl Cluster {
         }
     }
 
-    pub(super) fn announcement_received(&mut self, from: Member, names: &BTreeSet<String>) {
+    pub(crate) fn announcement_received(&mut self, from: Member, names: &BTreeSet<String>) {
         self.announce(names);
         if !self.is_from_me(from) {
             return;
@@ -78,14 +78,14 @@ impl Cluster {
     }
 
     /// The group may never receive what was sent before a change of its members.
-    pub(super) fn fail_announcements(&mut self, code: ErrorCode) {
+    pub(crate) fn fail_announcements(&mut self, code: ErrorCode) {
         for request in std::mem::take(&mut self.announcements.requested).into_keys() {
             self.outbox.answer(request, Err(code.into()));
         }
     }
 
     /// Announces those of these VIPs that are active on this node.
-    fn announce(&mut self, names: &BTreeSet<String>) {
+    pub(crate) fn announce(&mut self, names: &BTreeSet<String>) {
         let is_ours = |name: &&String| self.held.is_active(name) && self.state.vips.contains_key(*name);
         for name in names.iter().filter(is_ours) {
             self.outbox.push(Action::Announce { name: name.clone() });

@@ -2,12 +2,12 @@
 
 use sfha_proto::{ErrorCode, Failure};
 
-use super::Cluster;
+use crate::cluster::Cluster;
 use crate::ids::NodeId;
 
 impl Cluster {
     /// What has the nodes that this resource could use, if it has none for that reason alone.
-    pub(super) fn apart_from(&self, name: &str) -> Vec<String> {
+    pub(crate) fn apart_from(&self, name: &str) -> Vec<String> {
         let order = self.state.order();
         if order.never_with(name).next().is_none()
             || !self.is_operational()
@@ -28,7 +28,7 @@ impl Cluster {
 
     /// Refuses to move a group to a node where something is, or moves to, that it is kept apart from. `moves` returns the
     /// new node of a resource that moves, too.
-    pub(super) fn check_apart(
+    pub(crate) fn check_apart(
         &self,
         group: &[String],
         node: NodeId,

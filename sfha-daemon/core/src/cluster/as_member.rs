@@ -9,63 +9,29 @@ use std::time::Duration;
 use sfha_proto::simulate::Unserved;
 use sfha_proto::status::ResourceProblem;
 
-use super::heartbeat::Heartbeat;
-use super::holding::{Held, Hold, Phase, Resource};
-use super::impairments::OwnImpairments;
-use super::leases::OwnLeases;
-use super::leaving::Leaving;
-use super::roles::StandbyUnits;
-use super::runs::Runs;
-use super::services::{LocalServices, RecentFailures};
-use super::{Cluster, REQUEST_TIMEOUT, Settings};
 use crate::agreement::condition::Condition;
 use crate::agreement::ledger::Slot;
+use crate::cluster::heartbeat::Heartbeat;
+use crate::cluster::holding::{Held, Hold, Phase, Resource};
+use crate::cluster::impairments::OwnImpairments;
+use crate::cluster::leases::OwnLeases;
+use crate::cluster::leaving::Leaving;
+use crate::cluster::roles::StandbyUnits;
+use crate::cluster::runs::Runs;
+use crate::cluster::services::{LocalServices, RecentFailures};
+use crate::cluster::{Cluster, REQUEST_TIMEOUT};
 use crate::ids::{Member, NodeId, Ring};
 use crate::time::Time;
 
 impl Cluster {
-    pub(crate) fn members(&self) -> &BTreeSet<Member> {
-        self.rounds.members()
-    }
-
     /// This node's ring, and the nodes in it.
     pub(crate) fn online_ring(&self) -> Option<(Ring, &BTreeSet<NodeId>)> {
         let quorum = self.group.quorum().filter(|_| self.group.member().is_some())?;
         Some((quorum.ring, &quorum.members))
     }
 
-    pub(crate) fn settings(&self) -> &Settings {
-        &self.settings
-    }
-
-    /// Services that their holders could not stop.
-    pub(crate) fn stuck(&self) -> impl Iterator<Item = (NodeId, &String)> + '_ {
-        self.ledger.stuck.iter().map(|(name, node)| (*node, name))
-    }
-
-    /// The core of that member, as far as this node knows it: for `sfha simulate`. What all members agree on is copied.
-    /// Nothing is in progress on that core: it starts again what it has to do.
-    pub(crate) fn as_member(&self, member: Member, now: Time) -> Self {
-        let mut other = self.clone();
-        other.turn_into(member, now);
-        other
-    }
-
-    fn turn_into(&mut self, member: Member, now: Time) {
-        let condition = self.condition_of(member.node).cloned();
-        self.settings.me = member.node;
-        self.assume_member(member, self.ledger.leaving.contains(&member.node), now);
-        self.assume_reported(condition.as_ref(), now);
-        self.fencing = self.fencing.as_member(member.node, &self.state, now);
-        self.takeovers.new_view();
-        (self.moves, self.disk) = Default::default();
-        self.proposals.reset();
-        self.invites.reset();
-        self.outbox.reset();
-    }
-
     /// For `sfha simulate`: sees the ring as that member does.
-    fn assume_member(&mut self, member: Member, is_leaving: bool, now: Time) {
+    pub(crate) fn assume_member(&mut self, member: Member, is_leaving: bool, now: Time) {
         self.group = self.group.seen_by(member);
         (self.excluded, self.stepping_out) = Default::default();
         self.heartbeat = Heartbeat::proven_at(now);
@@ -74,7 +40,7 @@ impl Cluster {
     }
 
     /// Replaces resources, units and failures by what the node of the context has reported.
-    fn assume_reported(&mut self, condition: Option<&Condition>, now: Time) {
+    pub(crate) fn assume_reported(&mut self, condition: Option<&Condition>, now: Time) {
         let me = self.settings.me;
         let names = self.state.vips.keys().chain(self.state.services.keys());
         let held: BTreeMap<String, Hold> =
@@ -90,7 +56,7 @@ impl Cluster {
         (self.carriers, self.handovers) = Default::default();
     }
 
-    fn services_of(&self, me: NodeId, held: &BTreeMap<String, Hold>, now: Time) -> LocalServices {
+    pub(crate) fn services_of(&self, me: NodeId, held: &BTreeMap<String, Hold>, now: Time) -> LocalServices {
         let running = held.iter().filter(|(_, hold)| !hold.is_vip() && hold.is_active());
         let strays = self.ledger.strays.iter().filter(|(_, node)| *node == me);
         let verdicts = self.ledger.verdicts.iter();
@@ -117,7 +83,7 @@ impl Cluster {
         )
     }
 
-    fn hold_of(&self, me: NodeId, name: &str, now: Time) -> Option<Hold> {
+    pub(crate) fn hold_of(&self, me: NodeId, name: &str, now: Time) -> Option<Hold> {
         let stuck = self.ledger.stuck.get(name) == Some(&me);
         let has = self.ledger.is_held_by(name, me) && self.ledger.is_active(name);
         let given = self.ledger.given.get(name).filter(|_| has || stuck)?;
@@ -178,11 +144,5 @@ impl Cluster {
             return code(Unserved::NoCandidate);
         }
         (None, None)
-    }
-
-    /// Whether its start or stop waits for another resource, or another one for it.
-    pub(crate) fn is_tied(&self, name: &str) -> bool {
-        let order = self.state.order();
-        !order.firsts(name).is_empty() || !order.thens(name).is_empty()
     }
 }

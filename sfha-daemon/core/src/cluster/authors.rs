@@ -8,18 +8,16 @@ use std::collections::{BTreeSet, VecDeque};
 
 use sfha_proto::history::Author;
 
-use super::Cluster;
 use crate::action::{Action, OperatorAction};
 use crate::agreement::message::{Asked, GroupMessage, Note};
-use crate::event::Event;
+use crate::cluster::Cluster;
 use crate::ids::Member;
-use crate::time::Time;
 
 /// Commands whose author is kept. A command that timed out is never applied, and leaves its author behind.
 const MAX_COMMANDS: usize = 1024;
 
 #[derive(Debug, Clone, Default)]
-pub(super) struct Authors {
+pub(crate) struct Authors {
     /// Of the request that is being handled.
     current: Option<Author>,
     /// Of commands that are not applied yet, with their member and number; oldest first.
@@ -27,45 +25,39 @@ pub(super) struct Authors {
 }
 
 impl Authors {
-    pub(super) fn current(&self) -> Option<Author> {
+    pub(crate) fn current(&self) -> Option<Author> {
         self.current.clone()
     }
 
     /// After a boot, a daemon can have the same process id and use the same numbers.
-    pub(super) fn keep_only(&mut self, members: &BTreeSet<Member>) {
+    pub(crate) fn keep_only(&mut self, members: &BTreeSet<Member>) {
         self.commands.retain(|(member, ..)| members.contains(member));
     }
 
     /// The author of a command that is applied or refused now.
-    pub(super) fn take(&mut self, of: Member, seq: u64) -> Option<Author> {
+    pub(crate) fn take(&mut self, of: Member, seq: u64) -> Option<Author> {
         let at = self.commands.iter().rposition(|(member, number, _)| (*member, *number) == (of, seq))?;
         self.commands.remove(at).map(|(.., author)| author)
     }
 
-    pub(super) fn set_current(&mut self, author: Option<Author>) {
+    pub(crate) fn set_current(&mut self, author: Option<Author>) {
         self.current = author;
     }
 }
 
-pub(super) fn note(by: Author, asked: Asked) -> GroupMessage {
+pub(crate) fn note(by: Author, asked: Asked) -> GroupMessage {
     GroupMessage::Announce { names: BTreeSet::new(), note: Some(Box::new(Note { by, asked })) }
 }
 
 impl Cluster {
-    pub(super) fn handle_request_by(&mut self, author: Author, request: Event, now: Time) {
-        self.proposals.authors.set_current(Some(author));
-        self.handle_event(request, now);
-        self.proposals.authors.set_current(None);
-    }
-
     /// Tells all members who has sent the request that is being handled.
-    pub(super) fn name_author(&mut self, asked: Asked) {
+    pub(crate) fn name_author(&mut self, asked: Asked) {
         if let Some(by) = self.proposals.authors.current() {
             self.outbox.multicast(note(by, asked));
         }
     }
 
-    pub(super) fn note_received(&mut self, from: Member, note: Note) {
+    pub(crate) fn note_received(&mut self, from: Member, note: Note) {
         let Asked::Command { seq } = note.asked else {
             return self.outbox.push(Action::Record(OperatorAction::Asked(note)));
         };

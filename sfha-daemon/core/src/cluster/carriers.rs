@@ -8,17 +8,17 @@ use std::collections::BTreeMap;
 use sfha_proto::carrier::{CarrierErrorKind, CarrierReport, CarrierState};
 use sfha_proto::status::ResourceProblem;
 
-use super::Cluster;
 use crate::action::Action;
 use crate::agreement::ledger::ResourceKey;
 use crate::agreement::message::{Failures, GroupMessage};
 use crate::carrier::budget::Budgets;
 use crate::carrier::{Answer, Carrier, Outcome};
+use crate::cluster::Cluster;
 use crate::ids::{ActionId, NodeId};
 use crate::time::Time;
 
 #[derive(Debug, Clone, Default)]
-pub(super) struct Carriers {
+pub(crate) struct Carriers {
     /// The configuration that `vips` follows.
     revision: Option<u64>,
     vips: BTreeMap<String, Carried>,
@@ -37,18 +37,18 @@ struct Carried {
 
 impl Carriers {
     /// The members have agreed, perhaps on another state. New ones know no reports.
-    pub(super) fn new_round(&mut self) {
+    pub(crate) fn new_round(&mut self) {
         self.revision = None;
         self.vips.values_mut().for_each(|vip| vip.sent = None);
     }
 
-    pub(super) fn test(&mut self, name: &str, number: u32) {
+    pub(crate) fn test(&mut self, name: &str, number: u32) {
         if let Some(vip) = self.vips.get_mut(name) {
             vip.own.ask_for_test(number);
         }
     }
 
-    pub(super) fn answered(&mut self, name: &str, id: ActionId, outcome: Outcome, now: Time) {
+    pub(crate) fn answered(&mut self, name: &str, id: ActionId, outcome: Outcome, now: Time) {
         if let Ok(Answer::Listed { server, here, .. }) = &outcome {
             self.vips.values_mut().for_each(|vip| vip.own.listed(server, here, now));
         }
@@ -58,18 +58,18 @@ impl Carriers {
     }
 
     /// The provider has not accepted to route that VIP to this node.
-    pub(super) fn holds_back(&self, name: &str) -> bool {
+    pub(crate) fn holds_back(&self, name: &str) -> bool {
         self.vips.get(name).is_some_and(|vip| !vip.own.may_serve())
     }
 
-    pub(super) fn deadline(&self) -> Option<(Time, &'static str)> {
+    pub(crate) fn deadline(&self) -> Option<(Time, &'static str)> {
         self.deadline.map(|at| (at, "carrier"))
     }
 }
 
 impl Cluster {
     /// Must come before `reconcile`, which takes and releases VIPs according to it.
-    pub(super) fn follow_carriers(&mut self, now: Time) {
+    pub(crate) fn follow_carriers(&mut self, now: Time) {
         if self.carriers.revision.replace(self.state.revision) != Some(self.state.revision) {
             self.configure_carriers(now);
         }
@@ -171,7 +171,7 @@ impl Cluster {
         }
     }
 
-    pub(super) fn carrier_reported(&mut self, from: NodeId, name: &str, report: CarrierReport) {
+    pub(crate) fn carrier_reported(&mut self, from: NodeId, name: &str, report: CarrierReport) {
         let Some(vip) = self.carriers.vips.get_mut(name) else { return };
         if from != self.settings.me && report.routed_here && report.state.is_some() {
             vip.own.went_elsewhere();
@@ -180,7 +180,7 @@ impl Cluster {
     }
 
     /// What the members have reported about a VIP, by their names.
-    pub(super) fn carrier_reports(&self, name: &str) -> BTreeMap<String, CarrierReport> {
+    pub(crate) fn carrier_reports(&self, name: &str) -> BTreeMap<String, CarrierReport> {
         let Some(vip) = self.carriers.vips.get(name).filter(|_| self.is_quorate()) else {
             return BTreeMap::new();
         };
@@ -188,7 +188,7 @@ impl Cluster {
         self.daemons().into_iter().filter_map(named).collect()
     }
 
-    pub(super) fn carrier_state(&self, name: &str) -> CarrierState {
+    pub(crate) fn carrier_state(&self, name: &str) -> CarrierState {
         match (self.ledger.holder(name).filter(|_| self.is_quorate()), self.carriers.vips.get(name)) {
             (None, _) => CarrierState::Unknown,
             (Some(node), Some(vip)) => vip.reports.get(&node).and_then(|it| it.state).unwrap_or_default(),

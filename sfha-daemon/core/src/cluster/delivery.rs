@@ -3,17 +3,23 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use super::Cluster;
-use super::fencing::Before;
-use super::removal::removed_node;
+use sfha_proto::ErrorCode;
+
 use crate::action::{Action, OperatorAction};
-use crate::agreement::message::{GroupMessage, Outcome, Unwritten};
-use crate::ids::{Member, NodeId};
+use crate::agreement::message::{GroupMessage, Hello, Outcome, Unwritten};
+use crate::cluster::Cluster;
+use crate::cluster::fencing::Before;
+use crate::cluster::group::QuorumView;
+use crate::cluster::local_state::LocalState;
+use crate::cluster::removal::removed_node;
+use crate::event::LeaveReason;
+use crate::ids::{Member, NodeId, Ring, Round};
+use crate::state::ClusterState;
 use crate::state::command::Command;
 use crate::time::Time;
 
 impl Cluster {
-    pub(super) fn delivered(&mut self, from: Member, message: GroupMessage, now: Time) {
+    pub(crate) fn delivered(&mut self, from: Member, message: GroupMessage, now: Time) {
         self.take_proof(from, &message, now);
         if matches!(message, GroupMessage::SyncStart { .. }) && self.group.has_process(&from) {
             self.rounds.add_daemon(from);
@@ -78,7 +84,7 @@ impl Cluster {
     }
 
     /// The coordinator puts commands in order.
-    fn command_received(&mut self, from: Member, seq: u64, command: Command) {
+    pub(crate) fn command_received(&mut self, from: Member, seq: u64, command: Command) {
         if self.applies(&command) && !matches!(command, Command::BeginEpoch { .. }) {
             if self.is_coordinator() {
                 self.outbox.multicast(GroupMessage::Apply { of: from, seq, command });
@@ -90,7 +96,7 @@ impl Cluster {
 
     /// Either all members apply a command or none does: they must agree, and the begin of the epoch must be on most
     /// disks. Every member sees both at the same point of the order.
-    fn apply_command(&mut self, from: Member, of: Member, seq: u64, command: &Command, now: Time) {
+    pub(crate) fn apply_command(&mut self, from: Member, of: Member, seq: u64, command: &Command, now: Time) {
         let begins = self.rounds.is_confirmed() && matches!(command, Command::BeginEpoch { .. });
         let mine = self.is_from_me(of);
         let in_order = self.rounds.is_in_step() && self.rounds.first() == Some(from);
@@ -141,7 +147,7 @@ impl Cluster {
         }
     }
 
-    fn change_ledger(&mut self, from: Member, message: GroupMessage) {
+    pub(crate) fn change_ledger(&mut self, from: Member, message: GroupMessage) {
         self.rounds.amend_hello(from, &message);
         self.handovers.count(&message);
         self.mark_changed(from, &message);
@@ -157,7 +163,7 @@ impl Cluster {
     }
 
     /// What this node was waiting for.
-    fn own_message_delivered(&mut self, message: &GroupMessage, confirmed: bool) {
+    pub(crate) fn own_message_delivered(&mut self, message: &GroupMessage, confirmed: bool) {
         match message {
             GroupMessage::Released { name, .. } => self.held.release_delivered(name),
             GroupMessage::Report { name, outcome: Outcome::Failed(_) } => self.held.failure_delivered(name),
@@ -172,7 +178,12 @@ impl Cluster {
     }
 
     /// A message is about to change the ledger. Returns the resources whose failures this node is to forget afterwards.
-    fn follow_message(&mut self, from: NodeId, message: &GroupMessage, confirmed: bool) -> BTreeSet<String> {
+    pub(crate) fn follow_message(
+        &mut self,
+        from: NodeId,
+        message: &GroupMessage,
+        confirmed: bool,
+    ) -> BTreeSet<String> {
         if let GroupMessage::Move { names, to } = message
             && confirmed
             && *to == self.settings.me
@@ -190,5 +201,202 @@ impl Cluster {
             GroupMessage::CleanUp { name } if confirmed => BTreeSet::from([name.clone()]),
             _ => BTreeSet::new(),
         }
+    }
+
+    /// A member reports whether it has written a command's result.
+    pub(crate) fn acknowledged(
+        &mut self,
+        from: Member,
+        (of, seq): (Member, u64),
+        result: Result<(), Option<Unwritten>>,
+        now: Time,
+    ) {
+        // A node that was just removed may still be in the group. Its disk does not count.
+        if !self.state.nodes.contains_key(&from.node) {
+            return;
+        }
+        if !self.is_from_me(from) {
+            self.disk.reported(from.node, result);
+        }
+        let needed = self.disks_needed();
+        let counts = result.is_ok() && self.restored.counts(from.node);
+        let establishes = self.rounds.acknowledged(from, (of, seq), counts, needed);
+        if self.rounds.lacks_disks(needed) && self.may_fence_provisionally() {
+            self.state.begin_provisional();
+        }
+        if result.is_ok() {
+            self.removal_written(from.node, (of, seq));
+            self.fencing.written(from.node, (of, seq), needed, establishes);
+            if establishes && self.state.keep_epoch() {
+                self.persist(Vec::new(), now);
+            }
+        }
+        if self.is_from_me(of) {
+            self.proposals.acknowledged(from, seq, result);
+        }
+    }
+
+    pub(crate) fn disconnected(&mut self, now: Time) {
+        self.discard_provisional(now);
+        self.forget_group();
+        self.forget_commands();
+        self.forget_grants();
+        self.held.reset();
+        self.leases.reset();
+        self.outbox.dirty.mark_all();
+        self.fail_requests(ErrorCode::NoQuorum, now);
+    }
+
+    pub(crate) fn quorum_changed(&mut self, quorum: QuorumView, now: Time) {
+        let awaited_vote = self.group.may_keep_quorum();
+        let losses = self.set_quorum(quorum, self.ledger.is_agreed());
+        self.date_losses(&losses, now);
+        self.follow_notices(now);
+        if !self.is_quorate() {
+            self.drop_fencing_proposals(ErrorCode::NoQuorum, now);
+        }
+        if awaited_vote && self.rounds.is_waiting() && self.is_coordinator() {
+            self.ask_round();
+        }
+    }
+
+    pub(crate) fn ring_changed(&mut self, ring: Ring, members: BTreeSet<NodeId>, now: Time) {
+        let losses = self.set_ring(ring, members, self.ledger.is_agreed());
+        self.date_losses(&losses, now);
+        if self.group.member().is_some() && !self.rounds.is_waiting() {
+            self.new_view(now);
+            self.restart_round(now);
+        }
+    }
+
+    pub(crate) fn members_changed(
+        &mut self,
+        members: BTreeSet<Member>,
+        left: &[(Member, LeaveReason)],
+        now: Time,
+    ) {
+        let Some(me) = self.group.member().filter(|me| members.contains(me)) else {
+            return;
+        };
+        for (member, reason) in left {
+            let in_order = *reason == LeaveReason::Leave && self.has_released_all(member.node);
+            let loss = self.member_left(*member, *reason, in_order);
+            self.daemon_left(member.node, loss, in_order, now);
+        }
+        let grew = self.group.grows_to(&members);
+        let losses = self.set_members(members, left, self.ledger.is_agreed());
+        self.date_losses(&losses, now);
+        let daemons = self.daemons();
+        self.takeovers.returned(|node| daemons.contains(node));
+        self.takeovers.watch_from(now);
+        self.disk.keep_faults_of(|node| daemons.contains(&node));
+        self.new_view(now);
+        if left.iter().any(|(_, reason)| *reason == LeaveReason::NodeDown) {
+            self.expect_lost(now);
+        }
+        // Fencing commands were about the members of the last view.
+        self.drop_fencing_proposals(ErrorCode::Synchronising, now);
+        self.proposals.forget_acks(self.rounds.members());
+        self.fail_announcements(ErrorCode::Synchronising);
+        self.fail_service_requests(ErrorCode::Synchronising);
+        if grew {
+            self.announcements.repeat();
+        }
+        self.start_round_if_first(me);
+    }
+
+    /// The members must agree again before anything is given out.
+    pub(crate) fn new_view(&mut self, now: Time) {
+        self.discard_provisional(now);
+        self.rounds.new_view(now);
+        self.takeovers.new_view();
+        self.invites.reset();
+        self.outbox.dirty.mark_all();
+    }
+
+    pub(crate) fn discard_provisional(&mut self, now: Time) {
+        let Some(discarded) = self.state.discard_provisional() else { return };
+        // A node that has left in order must not be fenced for it, as it would be at once with the other state.
+        for node in discarded.fencing.excused.difference(&self.state.fencing.excused) {
+            self.fencing.node_left(*node, &discarded, now);
+        }
+        self.fencing.state_replaced(&self.state, now);
+    }
+
+    pub(crate) fn say_hello(&mut self, round: Round, now: Time) {
+        self.discard_provisional(now);
+        self.begin_round(round, now);
+        self.outbox.dirty.mark_all();
+        let guarded = self.leases.report_all(&self.held);
+        let hello = self.hello(round, guarded, now);
+        self.outbox.multicast(GroupMessage::Hello(Box::new(hello)));
+    }
+
+    pub(crate) fn hello_received(&mut self, from: Member, hello: Hello, now: Time) {
+        if self.rounds.is_collecting(hello.round) {
+            self.add_hello(from, hello);
+            self.judge_round(now);
+        }
+    }
+
+    /// A member reports that these have sent nothing for too long.
+    pub(crate) fn mute_received(&mut self, round: Round, members: &BTreeSet<Member>, now: Time) {
+        if self.rounds.is_collecting(round) {
+            let losses = self.mute(members);
+            self.date_losses(&losses, now);
+            self.judge_round(now);
+        }
+    }
+
+    /// Ends the round if every member has sent its `Hello`.
+    pub(crate) fn judge_round(&mut self, now: Time) {
+        let Some((round, verdict, hellos)) = self.rounds.finish() else { return };
+        self.merge_hellos(&hellos, now);
+        self.handovers.new_ledger(round, hellos.values().all(|hello| hello.hands_over));
+        let is_loss_accepted = self.restored.merge(&hellos);
+        self.outbox.dirty.mark_all();
+        if !verdict.snapshot_needed && !is_loss_accepted {
+            self.in_step(now);
+        } else if self.is_from_me(verdict.donor) {
+            let mut state = Box::new((*self.state).clone());
+            state.raise_epoch(hellos.values().map(|hello| hello.age.begun).max().unwrap_or_default());
+            self.distrust_if_accepted(&mut state);
+            self.outbox.multicast(GroupMessage::Snapshot { round, state });
+        }
+    }
+
+    pub(crate) fn snapshot_received(&mut self, from: Member, round: Round, state: ClusterState, now: Time) {
+        if !self.rounds.awaits_snapshot(round, from) {
+            return;
+        }
+        if *self.state != state {
+            self.replace_state(state, now);
+        }
+        self.in_step(now);
+    }
+
+    /// A node that has missed a change of the node list cannot join the group before it has the new `corosync.conf`.
+    pub(crate) fn state_fetched(&mut self, mut state: ClusterState, now: Time) {
+        if self.group.member().is_none() && state.age() > self.state.age() {
+            state.raise_epoch(self.state.epoch);
+            self.replace_state(state, now);
+            self.outbox.dirty.mark_all();
+        }
+    }
+
+    pub(crate) fn replace_state(&mut self, state: ClusterState, now: Time) {
+        self.state = LocalState::new(state);
+        self.fencing.state_replaced(&self.state, now);
+        self.persist(Vec::new(), now);
+    }
+
+    pub(crate) fn in_step(&mut self, now: Time) {
+        self.rounds.agreed();
+        self.takeovers.agreed();
+        self.ledger.agreed(&self.state, &self.daemons(), now);
+        self.judge_restored();
+        self.report_again();
+        self.proposals.send_again();
+        self.outbox.dirty.mark_all();
     }
 }

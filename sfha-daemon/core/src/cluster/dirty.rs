@@ -9,30 +9,29 @@
 
 use std::collections::BTreeSet;
 
-use super::Cluster;
-use super::holding::Hold;
 use crate::agreement::message::{GroupMessage, Outcome};
+use crate::cluster::Cluster;
 use crate::ids::{Member, NodeId};
 use crate::state::last_run::LastRun;
 use crate::time::Time;
 
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(super) enum Names {
+pub(crate) enum Names {
     All,
     These(BTreeSet<String>),
 }
 
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(super) struct Dirty {
+pub(crate) struct Dirty {
     /// Resources that may belong on another node now.
-    pub(super) plan: Names,
+    pub(crate) plan: Names,
     /// Resources that may have to be taken, released or reported.
-    pub(super) held: Names,
+    pub(crate) held: Names,
 }
 
 /// What affects all resources of a node at once.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-pub(super) struct Circumstances {
+pub(crate) struct Circumstances {
     quorate: bool,
     interrupted: bool,
     leaving: bool,
@@ -44,7 +43,7 @@ pub(super) struct Circumstances {
 
 /// Everything in the state that affects the plan: revision, maintenance, where services last ran, the versions of the
 /// records of copies, and for each node its name, priority, standby, and whether it is known to be harmless.
-pub(super) type PlanInputs = (u64, bool, Vec<LastRun>, Vec<u64>, Vec<(NodeId, String, u32, [bool; 2])>);
+pub(crate) type PlanInputs = (u64, bool, Vec<LastRun>, Vec<u64>, Vec<(NodeId, String, u32, [bool; 2])>);
 
 impl Default for Dirty {
     fn default() -> Self {
@@ -61,23 +60,23 @@ impl Names {
         }
     }
 
-    fn take(&mut self) -> Self {
+    pub(crate) fn take(&mut self) -> Self {
         std::mem::replace(self, Self::These(BTreeSet::new()))
     }
 }
 
 impl Dirty {
-    pub(super) fn mark(&mut self, name: &str) {
+    pub(crate) fn mark(&mut self, name: &str) {
         self.held.add(name);
     }
 
     /// The resource may also belong on another node now.
-    pub(super) fn mark_misplaced(&mut self, name: &str) {
+    pub(crate) fn mark_misplaced(&mut self, name: &str) {
         self.plan.add(name);
         self.held.add(name);
     }
 
-    pub(super) fn mark_all(&mut self) {
+    pub(crate) fn mark_all(&mut self) {
         self.plan = Names::All;
         self.held = Names::All;
     }
@@ -85,7 +84,7 @@ impl Dirty {
 
 impl Cluster {
     /// Marks what a message changes in the ledger.
-    pub(super) fn mark_changed(&mut self, from: Member, message: &GroupMessage) {
+    pub(crate) fn mark_changed(&mut self, from: Member, message: &GroupMessage) {
         // Messages about unknown resources, or from unknown nodes, may leave something to be removed.
         let known = self.state.nodes.contains_key(&from.node);
         match message {
@@ -130,7 +129,7 @@ impl Cluster {
         }
     }
 
-    pub(super) fn plan_inputs(&self) -> PlanInputs {
+    pub(crate) fn plan_inputs(&self) -> PlanInputs {
         let harmless = |id| self.state.fencing.is_known_harmless(id);
         let nodes = self.state.nodes.iter();
         let nodes =
@@ -141,7 +140,7 @@ impl Cluster {
     }
 
     /// Decides where marked resources belong, and gives out what is free.
-    pub(super) fn place(&mut self) {
+    pub(crate) fn place(&mut self) {
         if !self.rounds.is_in_step() {
             return;
         }
@@ -166,7 +165,7 @@ impl Cluster {
     }
 
     /// The resources that this turn checks.
-    pub(super) fn take_dirty(&mut self, now: Time) -> BTreeSet<String> {
+    pub(crate) fn take_dirty(&mut self, now: Time) -> BTreeSet<String> {
         let conditions = Circumstances {
             quorate: self.is_quorate(),
             interrupted: self.group.was_interrupted(),
@@ -191,50 +190,22 @@ impl Cluster {
     }
 
     /// Adds the resources that were marked during this turn. They stay marked for the next one.
-    pub(super) fn extend_dirty(&self, dirty: &Dirty, names: &mut BTreeSet<String>) {
+    pub(crate) fn extend_dirty(&self, dirty: &Dirty, names: &mut BTreeSet<String>) {
         if let Names::These(more) = &dirty.held {
             names.extend(more.iter().cloned());
             self.add_dependencies(names);
         }
     }
 
-    fn add_dependencies(&self, names: &mut BTreeSet<String>) {
+    pub(crate) fn add_dependencies(&self, names: &mut BTreeSet<String>) {
         let chains = names.iter().flat_map(|name| self.state.order().chain(name));
         let more: Vec<String> = chains.filter(|name| !names.contains(*name)).cloned().collect();
         names.extend(more);
     }
 
-    fn all_names(&self) -> BTreeSet<String> {
+    pub(crate) fn all_names(&self) -> BTreeSet<String> {
         let configured = self.state.vips.keys().chain(self.state.services.keys());
         let local = self.held.iter().map(|(name, _)| name).chain(self.services.names());
         configured.chain(local).chain(self.ledger.slots.keys()).cloned().collect()
-    }
-
-    /// For tests: what a check of everything finds and the last turn did not. Anything found is a missing mark.
-    #[must_use]
-    pub fn overlooked(&self, now: Time) -> Option<String> {
-        let mut quick = self.clone();
-        quick.place_marked();
-        let mut whole = self.clone();
-        whole.outbox.dirty.plan = Names::All;
-        whole.place_marked();
-        if self.rounds.is_in_step() && !whole.ledger.is_same(&quick.ledger) {
-            return Some(format!("placed again: {:?}; before: {:?}", whole.ledger, quick.ledger));
-        }
-        let (mut whole, mut quick) = (self.clone(), self.clone());
-        whole.outbox.dirty.held = Names::All;
-        whole.reconcile(now);
-        quick.reconcile(now);
-        let held = |cluster: &Self| -> Vec<(String, Hold)> {
-            cluster.held.iter().map(|(name, hold)| (name.clone(), hold.clone())).collect()
-        };
-        (!whole.outbox.has_same_actions(&quick.outbox)
-            || held(&whole) != held(&quick)
-            || whole.last_leases != quick.last_leases)
-            .then(|| format!("checked again: {:?}; before: {:?}", whole.outbox, quick.outbox))
-    }
-
-    pub(super) fn place_marked(&mut self) {
-        self.place();
     }
 }

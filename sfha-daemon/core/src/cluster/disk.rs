@@ -6,9 +6,9 @@ use std::time::Duration;
 
 use sfha_proto::status::DiskFault;
 
-use super::Cluster;
 use crate::action::Action;
 use crate::agreement::message::{GroupMessage, Unwritten};
+use crate::cluster::Cluster;
 use crate::ids::{ActionId, Member, NodeId};
 use crate::time::Time;
 
@@ -25,7 +25,7 @@ const MAX_OWED: usize = 64;
 type CommandId = (Member, u64);
 
 #[derive(Debug, Clone, Default)]
-pub(super) struct Disk {
+pub(crate) struct Disk {
     /// Writes in progress.
     writing: BTreeMap<ActionId, Write>,
     /// Commands whose result could not be written.
@@ -45,33 +45,33 @@ struct Write {
 
 impl Disk {
     /// Corosync is gone: no command is acknowledged any more. The writes continue.
-    pub(super) fn reset(&mut self) {
+    pub(crate) fn reset(&mut self) {
         self.writing.values_mut().for_each(|write| write.commands.clear());
         self.owed.clear();
     }
 
-    pub(super) fn fault(&self, node: NodeId) -> Option<DiskFault> {
+    pub(crate) fn fault(&self, node: NodeId) -> Option<DiskFault> {
         self.faults.get(&node).cloned()
     }
 
     /// The disk of this node has its present state.
-    pub(super) fn is_written(&self, me: NodeId) -> bool {
+    pub(crate) fn is_written(&self, me: NodeId) -> bool {
         self.writing.is_empty() && self.fault(me).is_none()
     }
 
-    pub(super) fn set_fault(&mut self, node: NodeId, fault: Option<DiskFault>) {
+    pub(crate) fn set_fault(&mut self, node: NodeId, fault: Option<DiskFault>) {
         match fault {
             Some(fault) => drop(self.faults.insert(node, fault)),
             None => drop(self.faults.remove(&node)),
         }
     }
 
-    pub(super) fn keep_faults_of(&mut self, is_kept: impl Fn(NodeId) -> bool) {
+    pub(crate) fn keep_faults_of(&mut self, is_kept: impl Fn(NodeId) -> bool) {
         self.faults.retain(|node, _| is_kept(*node));
     }
 
     /// Another member has reported the result of a write.
-    pub(super) fn reported(&mut self, node: NodeId, result: Result<(), Option<Unwritten>>) {
+    pub(crate) fn reported(&mut self, node: NodeId, result: Result<(), Option<Unwritten>>) {
         match result {
             Ok(()) => self.set_fault(node, None),
             Err(None) => self.set_fault(node, Some(DiskFault::WriteFailed)),
@@ -83,14 +83,14 @@ impl Disk {
 
 impl Cluster {
     /// Writes the state, and everything that an earlier write could not.
-    pub(super) fn persist(&mut self, commands: Vec<CommandId>, now: Time) {
+    pub(crate) fn persist(&mut self, commands: Vec<CommandId>, now: Time) {
         self.disk.retry = None;
         let id = self.outbox.new_id();
         self.disk.writing.insert(id, Write { commands, stalls_at: Some(now + STALLED_AFTER) });
         self.outbox.push(Action::Persist { id, state: Arc::clone(self.state.shared()) });
     }
 
-    pub(super) fn check_writes(&mut self, now: Time) {
+    pub(crate) fn check_writes(&mut self, now: Time) {
         if self.disk.retry.is_some_and(|at| at <= now) {
             self.persist(Vec::new(), now);
         }
@@ -106,7 +106,7 @@ impl Cluster {
         }
     }
 
-    pub(super) fn write_finished(&mut self, id: ActionId, written: bool, now: Time) {
+    pub(crate) fn write_finished(&mut self, id: ActionId, written: bool, now: Time) {
         let Some(Write { commands, .. }) = self.disk.writing.remove(&id) else { return };
         self.disk.set_fault(self.settings.me, (!written).then_some(DiskFault::WriteFailed));
         if written {
@@ -127,11 +127,11 @@ impl Cluster {
     }
 
     /// Reports to the group whether a command is on disk. An error without a reason is a write that failed.
-    pub(super) fn acknowledge(&mut self, (of, seq): CommandId, result: Result<(), Option<Unwritten>>) {
+    pub(crate) fn acknowledge(&mut self, (of, seq): CommandId, result: Result<(), Option<Unwritten>>) {
         self.send(GroupMessage::Ack { of, seq, written: result.is_ok(), reason: result.err().flatten() });
     }
 
-    pub(super) fn write_deadlines(&self) -> impl Iterator<Item = (Time, &'static str)> + '_ {
+    pub(crate) fn write_deadlines(&self) -> impl Iterator<Item = (Time, &'static str)> + '_ {
         let stalls = self.disk.writing.values().find_map(|write| write.stalls_at);
         stalls.map(|at| (at, "write-stalls")).into_iter().chain(self.disk.retry.map(|at| (at, "write-again")))
     }

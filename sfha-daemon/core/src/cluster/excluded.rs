@@ -9,11 +9,9 @@
 
 use std::collections::BTreeSet;
 
-use sfha_proto::ErrorCode;
-
-use super::Cluster;
-use super::group::Votes;
 use crate::action::Action;
+use crate::cluster::Cluster;
+use crate::cluster::group::Votes;
 use crate::ids::{NodeId, Ring};
 use crate::probing::notice::{Presence, RingNotice};
 use crate::time::Time;
@@ -21,7 +19,7 @@ use crate::timing::{NEW_RING_NOTICE_INTERVAL, NEW_RING_TIME, NOTICE_INTERVAL, NO
 
 /// Rings that leave nodes out, this one included.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
-pub(super) struct Excluded {
+pub(crate) struct Excluded {
     /// The newest ring with quorum that is reported to be without this node, and until when that counts.
     by: Option<(RingNotice, Time)>,
     /// Since when that notice is passed on, and when it may be passed on again.
@@ -33,19 +31,19 @@ pub(super) struct Excluded {
 }
 
 impl Excluded {
-    pub(super) fn is_excluded(&self) -> bool {
+    pub(crate) fn is_excluded(&self) -> bool {
         self.here
     }
 
     /// Another node has just reported a ring without this one.
-    pub(super) fn is_left_out(&self) -> bool {
+    pub(crate) fn is_left_out(&self) -> bool {
         self.by.is_some()
     }
 }
 
 impl Cluster {
     /// Another node reports the members of a ring that has quorum.
-    pub(super) fn notice_received(&mut self, notice: RingNotice, now: Time) {
+    pub(crate) fn notice_received(&mut self, notice: RingNotice, now: Time) {
         let known = self.excluded.by.as_ref().map(|(known, _)| known.ring.seq);
         let old = known.is_some_and(|seq| notice.ring.seq < seq);
         let counts = self.has_one_quorum() || self.names_later_nodes(&notice);
@@ -69,7 +67,7 @@ impl Cluster {
     }
 
     /// The ring has nodes that joined after this node's state was written.
-    fn names_later_nodes(&self, notice: &RingNotice) -> bool {
+    pub(crate) fn names_later_nodes(&self, notice: &RingNotice) -> bool {
         notice
             .members
             .iter()
@@ -77,12 +75,12 @@ impl Cluster {
     }
 
     /// This node has missed a join, or was put back to a snapshot from before one.
-    pub(super) fn is_outdated(&self) -> bool {
+    pub(crate) fn is_outdated(&self) -> bool {
         self.excluded.by.as_ref().is_some_and(|(notice, _)| self.names_later_nodes(notice))
     }
 
     /// Compares the reported ring with this node's own. Returns whether this node has just lost quorum by it.
-    pub(super) fn judge_excluded(&mut self, now: Time) -> bool {
+    pub(crate) fn judge_excluded(&mut self, now: Time) -> bool {
         self.excluded.by = self.excluded.by.take().filter(|(_, until)| *until > now);
         let own = self.group.quorum_ring();
         let here = match (&self.excluded.by, own) {
@@ -96,14 +94,8 @@ impl Cluster {
         is_news
     }
 
-    pub(super) fn follow_notices(&mut self, now: Time) {
-        if self.judge_excluded(now) {
-            self.drop_fencing_proposals(ErrorCode::NoQuorum, now);
-        }
-    }
-
     /// Others may have quorum without this node, whatever its Corosync reports.
-    pub(super) fn give_up_quorum(&mut self) {
+    pub(crate) fn give_up_quorum(&mut self) {
         self.group.interrupt();
         if let Some(own) = self.group.quorum_ring() {
             self.rounds.withdraw_confirmation(own);
@@ -112,7 +104,7 @@ impl Cluster {
 
     /// The votes on this side; `None` until Corosync has reported them. A node that is left out is told those of its
     /// last ring, of which only the nodes left out with it remain.
-    pub(super) fn votes(&self) -> Option<Votes> {
+    pub(crate) fn votes(&self) -> Option<Votes> {
         let votes = self.group.votes()?;
         let (Some((notice, _)), Some(quorum), true) =
             (&self.excluded.by, self.group.quorum(), self.excluded.here)
@@ -124,12 +116,12 @@ impl Cluster {
     }
 
     /// Only one side of a split can have quorum.
-    fn has_one_quorum(&self) -> bool {
+    pub(crate) fn has_one_quorum(&self) -> bool {
         self.state.nodes.len() > 2 || self.state.corosync.qdevice.is_some()
     }
 
     /// Notifies nodes outside this node's ring.
-    pub(super) fn notify_excluded(&mut self, now: Time) {
+    pub(crate) fn notify_excluded(&mut self, now: Time) {
         let quorum = self.group.quorum().filter(|_| self.is_quorate() && self.has_one_quorum());
         let missing = |members: &BTreeSet<NodeId>| self.state.nodes.keys().any(|id| !members.contains(id));
         let Some(quorum) = quorum.filter(|quorum| missing(&quorum.members)) else {
@@ -148,7 +140,7 @@ impl Cluster {
         self.notify_others(notice);
     }
 
-    fn notify_others(&mut self, notice: RingNotice) {
+    pub(crate) fn notify_others(&mut self, notice: RingNotice) {
         let me = self.settings.me;
         let out = |node: &NodeId| *node != me && !notice.members.contains(node);
         let nodes: BTreeSet<NodeId> = self.state.nodes.keys().copied().filter(out).collect();
@@ -157,7 +149,7 @@ impl Cluster {
         }
     }
 
-    pub(super) fn excluded_deadlines(&self) -> impl Iterator<Item = (Time, &'static str)> + '_ {
+    pub(crate) fn excluded_deadlines(&self) -> impl Iterator<Item = (Time, &'static str)> + '_ {
         let notified = self.excluded.notified.map(|(_, _, again)| (again, "tell-excluded"));
         let by = self.excluded.by.as_ref().map(|(_, until)| (*until, "excluded"));
         notified.into_iter().chain(by)

@@ -5,21 +5,21 @@
 
 use std::collections::BTreeSet;
 
-use super::Cluster;
 use crate::action::Action;
 use crate::agreement::ledger::Slot;
 use crate::agreement::placement::{Plan, Ranks};
+use crate::cluster::Cluster;
 use crate::probing::silence::Lost;
 use crate::time::Time;
 
 /// VIPs that belong on this node and that their holders are about to release.
 #[derive(Debug, Clone, Default)]
-pub(super) struct Expected(BTreeSet<String>);
+pub(crate) struct Expected(BTreeSet<String>);
 
 impl Cluster {
     /// Nodes went down with the ring. Before this node may take their VIPs, a round and the wait for the other side of
     /// a split have to pass.
-    pub(super) fn expect_lost(&mut self, now: Time) {
+    pub(crate) fn expect_lost(&mut self, now: Time) {
         let here = self.daemons();
         let enough = |needed: u32| u32::try_from(here.len()).is_ok_and(|votes| votes >= needed);
         let has_votes = self.group.votes().is_none_or(|votes| enough(votes.needed));
@@ -46,7 +46,7 @@ impl Cluster {
         }
     }
 
-    pub(super) fn expect_moved(&mut self, names: &BTreeSet<String>) {
+    pub(crate) fn expect_moved(&mut self, names: &BTreeSet<String>) {
         let (me, may) = (self.settings.me, self.may_acquire());
         for name in names {
             let elsewhere = self.ledger.holder(name).is_some_and(|holder| holder != me);
@@ -59,7 +59,7 @@ impl Cluster {
         }
     }
 
-    fn expect(&mut self, name: String, lost: Option<Lost>) {
+    pub(crate) fn expect(&mut self, name: String, lost: Option<Lost>) {
         if let Some(vip) = self.state.vips.get(&name).cloned() {
             self.outbox.push(Action::Expect { name, vip, lost });
         }

@@ -7,10 +7,10 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use sfha_proto::{ErrorCode, Failure};
 
-use super::Cluster;
-use super::proposals::Unapplied;
 use crate::action::Action;
 use crate::agreement::ledger::Slot;
+use crate::cluster::Cluster;
+use crate::cluster::proposals::Unapplied;
 use crate::config::fencing_settings::{FencingSettings, OnStopFailure};
 use crate::fencing::{Fencing, FencingAction, FencingEvent, FencingView, Outcome, Phase, RunId, phase_of};
 use crate::ids::{Member, NodeId};
@@ -23,7 +23,7 @@ use crate::timing::millis;
 
 /// The coordinator, and what this node reports to it or to the group.
 #[derive(Debug, Clone)]
-pub(super) struct ClusterFencing {
+pub(crate) struct ClusterFencing {
     coordinator: Fencing,
     /// Number of resources on each node when it was last a member of an operational group.
     holding: BTreeMap<NodeId, u32>,
@@ -36,14 +36,14 @@ pub(super) struct ClusterFencing {
 
 /// The fencing state before a command.
 #[derive(Debug)]
-pub(super) struct Before {
+pub(crate) struct Before {
     /// Episode and phase of the node that the command is about.
     phase: Option<(u64, Phase)>,
     excused: BTreeSet<NodeId>,
 }
 
 impl Before {
-    pub(super) fn of(command: &Command, state: &ClusterState) -> Self {
+    pub(crate) fn of(command: &Command, state: &ClusterState) -> Self {
         let node = match command {
             Command::Fencing { command } => Some(command.node()),
             Command::RemoveNode { node } => Some(*node),
@@ -55,7 +55,7 @@ impl Before {
 }
 
 /// With a quorum device a lost node notices later that it has lost quorum, and feeds its watchdog until then.
-pub(super) fn settings(state: &ClusterState) -> FencingSettings {
+pub(crate) fn settings(state: &ClusterState) -> FencingSettings {
     let mut settings = state.stonith.clone();
     let margin = &mut settings.safety.watchdog_margin_ms;
     *margin = margin.saturating_add(millis(state.timing().device_skew()));
@@ -63,14 +63,14 @@ pub(super) fn settings(state: &ClusterState) -> FencingSettings {
 }
 
 impl ClusterFencing {
-    pub(super) fn new(me: NodeId, state: &ClusterState) -> Self {
+    pub(crate) fn new(me: NodeId, state: &ClusterState) -> Self {
         let mut coordinator = Fencing::new(me, settings(state));
         coordinator.handle(FencingEvent::Restored, &state.fencing, Time::BEGIN);
         Self { coordinator, holding: BTreeMap::new(), watchdog: None, unwritten_return: None }
     }
 
     /// The same on another node, as far as it has reported. `now` is the time at which it starts.
-    pub(super) fn as_member(&self, me: NodeId, state: &ClusterState, now: Time) -> Self {
+    pub(crate) fn as_member(&self, me: NodeId, state: &ClusterState, now: Time) -> Self {
         let mut coordinator = Fencing::new(me, state.stonith.clone());
         coordinator.handle(FencingEvent::Restored, &state.fencing, now);
         let watchdog = Some(state.fencing.watchdogs.get(&me).copied());
@@ -78,60 +78,60 @@ impl ClusterFencing {
     }
 
     /// Corosync is gone.
-    pub(super) fn reset(&mut self) {
+    pub(crate) fn reset(&mut self) {
         self.holding.clear();
     }
 
-    pub(super) fn set_watchdog(&mut self, timeout_ms: Option<u64>) {
+    pub(crate) fn set_watchdog(&mut self, timeout_ms: Option<u64>) {
         self.watchdog = Some(timeout_ms);
     }
 
     /// This command has recorded that this node is no longer harmless.
-    pub(super) fn returned(&mut self, command: (Member, u64)) {
+    pub(crate) fn returned(&mut self, command: (Member, u64)) {
         self.unwritten_return = Some((command, BTreeSet::new()));
     }
 
     /// A node has written a command. Once an epoch is established, its whole state is on enough disks.
-    pub(super) fn written(&mut self, by: NodeId, command: (Member, u64), needed: usize, establishes: bool) {
+    pub(crate) fn written(&mut self, by: NodeId, command: (Member, u64), needed: usize, establishes: bool) {
         self.unwritten_return.take_if(|(own, nodes)| {
             nodes.extend((*own == command).then_some(by));
             establishes || nodes.len() >= needed
         });
     }
 
-    pub(super) fn is_return_written(&self) -> bool {
+    pub(crate) fn is_return_written(&self) -> bool {
         self.unwritten_return.is_none()
     }
 
     /// In seconds since 1970.
-    pub(super) fn wall(&self, now: Time) -> i64 {
+    pub(crate) fn wall(&self, now: Time) -> i64 {
         self.coordinator.wall(now)
     }
 
-    pub(super) fn set_clock(&mut self, wall: i64, state: &ClusterState, now: Time) {
+    pub(crate) fn set_clock(&mut self, wall: i64, state: &ClusterState, now: Time) {
         self.handle(FencingEvent::Clock { wall }, state, now);
     }
 
-    pub(super) fn finished(&mut self, id: RunId, outcome: Outcome, state: &ClusterState, now: Time) {
+    pub(crate) fn finished(&mut self, id: RunId, outcome: Outcome, state: &ClusterState, now: Time) {
         self.handle(FencingEvent::Finished { id, outcome }, state, now);
     }
 
-    pub(super) fn node_left(&mut self, node: NodeId, state: &ClusterState, now: Time) {
+    pub(crate) fn node_left(&mut self, node: NodeId, state: &ClusterState, now: Time) {
         self.handle(FencingEvent::Left { node }, state, now);
     }
 
-    pub(super) fn refused(&mut self, commands: Unapplied, state: &ClusterState, now: Time) {
+    pub(crate) fn refused(&mut self, commands: Unapplied, state: &ClusterState, now: Time) {
         for command in commands {
             self.handle(FencingEvent::Refused { command }, state, now);
         }
     }
 
     /// A snapshot replaced the state.
-    pub(super) fn state_replaced(&mut self, state: &ClusterState, now: Time) {
+    pub(crate) fn state_replaced(&mut self, state: &ClusterState, now: Time) {
         self.coordinator.replace(settings(state), &state.fencing, now);
     }
 
-    pub(super) fn deadline(&self) -> Option<(Time, &'static str)> {
+    pub(crate) fn deadline(&self) -> Option<(Time, &'static str)> {
         self.coordinator.poll_timeout()
     }
 
@@ -147,26 +147,20 @@ impl Cluster {
         self.fencing.coordinator.with(&self.state.fencing)
     }
 
-    /// Whether the watchdog may be fed: this node is entitled to its resources, or has none.
-    #[must_use]
-    pub fn is_trustworthy(&self) -> bool {
-        self.is_quorate_throughout() || self.held.is_empty()
-    }
-
     /// A node outside a ring has answered its members.
-    pub(super) fn presence_reported(&mut self, presence: Presence, now: Time) {
+    pub(crate) fn presence_reported(&mut self, presence: Presence, now: Time) {
         if self.group.quorum_ring() == Some(presence.ring) {
             self.fencing.handle(FencingEvent::Heard { node: presence.node }, &self.state, now);
         }
     }
 
     /// Fencing is on, and that node is harmless.
-    pub(super) fn is_fenced(&self, node: NodeId) -> bool {
+    pub(crate) fn is_fenced(&self, node: NodeId) -> bool {
         self.state.stonith.gates() && self.fencing().is_harmless(node)
     }
 
     /// Reports changes to the coordinator, and carries out its actions.
-    pub(super) fn fence(&mut self, now: Time) {
+    pub(crate) fn fence(&mut self, now: Time) {
         self.count_holdings();
         self.report_to_fencing(now);
         self.report_watchdog(now);
@@ -182,7 +176,7 @@ impl Cluster {
         }
     }
 
-    pub(super) fn report_to_fencing(&mut self, now: Time) {
+    pub(crate) fn report_to_fencing(&mut self, now: Time) {
         let known = &self.fencing.coordinator.group().nodes;
         let nodes = &self.state.nodes;
         if known.len() != nodes.len() || !nodes.iter().all(|(id, node)| known.get(id) == Some(&node.name)) {
@@ -207,7 +201,7 @@ impl Cluster {
         }
     }
 
-    fn report_view(&mut self, now: Time) {
+    pub(crate) fn report_view(&mut self, now: Time) {
         let (members, quorate) = (self.daemons(), self.is_quorate_throughout());
         // If no node may take resources, one must fence all the same. Not if its state may be old: a fencing that is in
         // progress there may be over.
@@ -234,7 +228,7 @@ impl Cluster {
     }
 
     /// Nodes about which this one has applied fencing commands that too few other members have acknowledged.
-    fn unheard_nodes(&self) -> BTreeSet<NodeId> {
+    pub(crate) fn unheard_nodes(&self) -> BTreeSet<NodeId> {
         let node = |command: &Command| match command {
             Command::Fencing { command } => Some(command.node()),
             _ => None,
@@ -243,7 +237,7 @@ impl Cluster {
     }
 
     /// A missing node keeps its last count, so that both sides of a split compare the same numbers.
-    fn count_holdings(&mut self) {
+    pub(crate) fn count_holdings(&mut self) {
         if !self.is_operational() || !self.state.stonith.enabled {
             return;
         }
@@ -260,7 +254,7 @@ impl Cluster {
     }
 
     /// Members to be fenced because a resource on them does not stop, with that resource.
-    pub(super) fn stuck_members(&self) -> BTreeMap<NodeId, String> {
+    pub(crate) fn stuck_members(&self) -> BTreeMap<NodeId, String> {
         if !self.is_operational() {
             return self.fencing.coordinator.group().stuck.clone();
         }
@@ -273,7 +267,7 @@ impl Cluster {
         stuck.map(|(name, node)| (*node, name.clone())).collect()
     }
 
-    pub(super) fn fencing_applied(&mut self, command: &Command, before: Before, now: Time) {
+    pub(crate) fn fencing_applied(&mut self, command: &Command, before: Before, now: Time) {
         let unheard = self.unheard_nodes();
         self.fencing.coordinator.set_unheard(unheard);
         let applied = |command, before| FencingEvent::Applied { command, before };
@@ -299,7 +293,7 @@ impl Cluster {
     }
 
     /// Why a command of an operator that concerns fencing is refused.
-    pub(super) fn cannot_fence(&self, command: &Command) -> Option<Failure> {
+    pub(crate) fn cannot_fence(&self, command: &Command) -> Option<Failure> {
         match command {
             Command::Fencing { command } => self.fencing().may_propose(command).err(),
             // Once it is removed, nothing checks any more whether it is off.
@@ -313,7 +307,7 @@ impl Cluster {
     }
 
     /// That node has announced its end, and no member knows of anything that it still holds.
-    pub(super) fn has_released_all(&self, node: NodeId) -> bool {
+    pub(crate) fn has_released_all(&self, node: NodeId) -> bool {
         self.rounds.is_in_step()
             && self.ledger.leaving.contains(&node)
             && !self.ledger.gives_any_to(node)
@@ -322,7 +316,7 @@ impl Cluster {
     }
 
     /// With fencing on: nodes that are missing and may still hold resources.
-    pub(super) fn unfenced(&self) -> BTreeSet<NodeId> {
+    pub(crate) fn unfenced(&self) -> BTreeSet<NodeId> {
         if !self.state.stonith.gates() {
             return BTreeSet::new();
         }
@@ -333,7 +327,7 @@ impl Cluster {
 
     /// The group knows this node's watchdog timeout, or waits longer. Before that this node takes nothing: the others
     /// would not wait for the watchdog.
-    pub(super) fn watchdog_is_known(&self) -> bool {
+    pub(crate) fn watchdog_is_known(&self) -> bool {
         let known = self.state.fencing.watchdogs.get(&self.settings.me);
         match (known, self.fencing.watchdog.flatten()) {
             (Some(known), Some(timeout)) => timeout <= *known,
@@ -342,7 +336,7 @@ impl Cluster {
         }
     }
 
-    fn report_watchdog(&mut self, now: Time) {
+    pub(crate) fn report_watchdog(&mut self, now: Time) {
         let node = self.settings.me;
         let may = self.is_established() && !self.is_removed();
         let Some(timeout_ms) = self.fencing.watchdog.filter(|_| may) else { return };

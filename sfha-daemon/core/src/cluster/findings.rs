@@ -13,9 +13,9 @@ use std::time::Duration;
 
 use sfha_proto::status::Remains;
 
-use super::Cluster;
 use crate::action::Action;
 use crate::agreement::message::GroupMessage;
+use crate::cluster::Cluster;
 use crate::config::resources::{Elsewhere, Service};
 use crate::ids::{ActionId, NodeId};
 use crate::state::format::is_before_third;
@@ -25,7 +25,7 @@ use crate::time::Time;
 const PROBE_INTERVAL: Duration = Duration::from_secs(10);
 
 #[derive(Debug, Clone, Default)]
-pub(super) struct Findings {
+pub(crate) struct Findings {
     /// The services with an OCF agent.
     agents: BTreeMap<String, Service>,
     /// Revision of the configuration that `agents` is from.
@@ -45,40 +45,40 @@ pub(super) struct Findings {
 
 impl Findings {
     /// The members have agreed anew. Some may have missed earlier reports.
-    pub(super) fn new_round(&mut self) {
+    pub(crate) fn new_round(&mut self) {
         self.revision = None;
         self.reports.clear();
         self.unreported = self.agents.keys().chain(self.remains.keys()).cloned().collect();
     }
 
-    pub(super) fn is_found(&self, name: &str) -> bool {
+    pub(crate) fn is_found(&self, name: &str) -> bool {
         self.found.contains(name)
     }
 
-    pub(super) fn stop_failed(&mut self, name: &str) {
+    pub(crate) fn stop_failed(&mut self, name: &str) {
         self.found.insert(name.to_owned());
     }
 
-    pub(super) fn set_remains(&mut self, name: String, remains: Remains) {
+    pub(crate) fn set_remains(&mut self, name: String, remains: Remains) {
         if self.remains.insert(name.clone(), remains.clone()) != Some(remains) {
             self.unreported.insert(name);
         }
     }
 
     /// This node has started or stopped the service: earlier findings are void.
-    pub(super) fn forget(&mut self, name: &str) {
+    pub(crate) fn forget(&mut self, name: &str) {
         self.found.remove(name);
         if self.remains.remove(name).is_some() {
             self.unreported.insert(name.to_owned());
         }
     }
 
-    pub(super) fn message(&self, name: &str, runs: bool) -> GroupMessage {
+    pub(crate) fn message(&self, name: &str, runs: bool) -> GroupMessage {
         GroupMessage::Stray { name: name.to_owned(), runs, remains: self.remains.get(name).cloned() }
     }
 
     /// What failed stops of a service have left, on all members.
-    pub(super) fn reported_remains(&self, name: &str) -> impl Iterator<Item = (NodeId, &Remains)> {
+    pub(crate) fn reported_remains(&self, name: &str) -> impl Iterator<Item = (NodeId, &Remains)> {
         let reports = self.reports.get(name).into_iter().flatten();
         reports.filter_map(|(node, remains)| Some((*node, remains.as_ref()?)))
     }
@@ -91,7 +91,7 @@ impl Findings {
 
 impl Cluster {
     /// Probes the resources that this node does not hold and knows nothing about, or has found before.
-    pub(super) fn probe_services(&mut self, now: Time) {
+    pub(crate) fn probe_services(&mut self, now: Time) {
         self.refresh_probed_services();
         let findings = &mut self.services.findings;
         for (name, service) in &findings.agents {
@@ -106,7 +106,7 @@ impl Cluster {
     }
 
     /// Results count only for the agent and the parameters that were probed.
-    fn refresh_probed_services(&mut self) {
+    pub(crate) fn refresh_probed_services(&mut self) {
         let (findings, services) = (&mut self.services.findings, &self.state.services);
         if findings.revision.replace(self.state.revision) == Some(self.state.revision) {
             return;
@@ -130,7 +130,7 @@ impl Cluster {
     }
 
     /// Handles the end of a probe. Returns false if it was another action.
-    pub(super) fn probe_finished(&mut self, id: ActionId, is_stopped: bool, now: Time) -> bool {
+    pub(crate) fn probe_finished(&mut self, id: ActionId, is_stopped: bool, now: Time) -> bool {
         let findings = &mut self.services.findings;
         let probe = findings.probing.iter().find(|(_, own)| **own == id);
         let Some(name) = probe.map(|(name, _)| name.clone()) else { return false };
@@ -147,7 +147,7 @@ impl Cluster {
     }
 
     /// Must follow the search for strays: a result is sent together with whether it is one.
-    pub(super) fn report_findings(&mut self) {
+    pub(crate) fn report_findings(&mut self) {
         if !self.rounds.is_in_step() {
             return;
         }
@@ -161,7 +161,7 @@ impl Cluster {
     }
 
     /// Takes note of a message that has changed the ledger.
-    pub(super) fn follow_findings(&mut self, from: NodeId, message: &GroupMessage, confirmed: bool) {
+    pub(crate) fn follow_findings(&mut self, from: NodeId, message: &GroupMessage, confirmed: bool) {
         match message {
             GroupMessage::Stray { name, remains, .. } => {
                 self.services.findings.reports.entry(name.clone()).or_default().insert(from, remains.clone());
@@ -172,7 +172,7 @@ impl Cluster {
     }
 
     /// An operator confirms that a failed stop has left nothing. What this node can check, it checks again.
-    fn clean_up_findings(&mut self, name: &str) {
+    pub(crate) fn clean_up_findings(&mut self, name: &str) {
         self.services.findings.probed.remove(name);
         if self.services.findings.remains.contains_key(name) || self.services.is_blocked(name) {
             self.outbox.push(Action::ConfirmStopped { name: name.to_owned() });
@@ -182,7 +182,7 @@ impl Cluster {
     }
 
     /// No other member runs that service or may do so. With `elsewhere: report` the operator tolerates that.
-    pub(super) fn runs_nowhere_else(&self, name: &str) -> bool {
+    pub(crate) fn runs_nowhere_else(&self, name: &str) -> bool {
         let (findings, me) = (&self.services.findings, self.settings.me);
         let has_answered = |node: &NodeId| {
             let version = self.rounds.version(*node);
@@ -196,7 +196,7 @@ impl Cluster {
         is_probed && (is_tolerated || !is_stray)
     }
 
-    pub(super) fn probe_deadlines(&self) -> impl Iterator<Item = (Time, &'static str)> + '_ {
+    pub(crate) fn probe_deadlines(&self) -> impl Iterator<Item = (Time, &'static str)> + '_ {
         let findings = &self.services.findings;
         let found = findings.found.iter().filter(|name| !self.held.contains(name));
         found.filter_map(|name| Some((findings.next_probe(name)?, "probe")))

@@ -5,33 +5,30 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use sfha_proto::ErrorCode;
-
-use super::Cluster;
-use super::ring_check::RingCheck;
+use crate::cluster::Cluster;
+use crate::cluster::ring_check::RingCheck;
 use crate::event::LeaveReason;
 use crate::ids::{Member, NodeId, Ring};
-use crate::time::Time;
 
 /// What the quorum service reported last.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(super) struct QuorumView {
-    pub(super) quorate: bool,
-    pub(super) ring: Ring,
-    pub(super) members: BTreeSet<NodeId>,
+pub(crate) struct QuorumView {
+    pub(crate) quorate: bool,
+    pub(crate) ring: Ring,
+    pub(crate) members: BTreeSet<NodeId>,
 }
 
 /// Votequorum's counts.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) struct Votes {
-    pub(super) present: u32,
-    pub(super) expected: u32,
-    pub(super) needed: u32,
+pub(crate) struct Votes {
+    pub(crate) present: u32,
+    pub(crate) expected: u32,
+    pub(crate) needed: u32,
 }
 
 /// The state of Corosync as this node knows it. All of it is void once Corosync cannot be reached.
 #[derive(Debug, Clone, Default)]
-pub(super) struct GroupView {
+pub(crate) struct GroupView {
     /// This process in the group.
     member: Option<Member>,
     quorum: Option<QuorumView>,
@@ -59,7 +56,7 @@ pub(super) struct GroupView {
     /// Another side may have had quorum since quorum was last confirmed: it may have taken what this node holds, and
     /// what the ledger calls free.
     interrupted: bool,
-    pub(super) ring_check: RingCheck,
+    pub(crate) ring_check: RingCheck,
     /// For the history: [`Departures::stopped`] and [`Departures::unnoticed`].
     stopped: BTreeSet<NodeId>,
     unnoticed: BTreeMap<NodeId, u32>,
@@ -67,7 +64,7 @@ pub(super) struct GroupView {
 
 /// How a node was lost. That decides how long it may still hold resources.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Loss {
+pub(crate) enum Loss {
     /// The ring missed its token, so the node has noticed the loss at about the same time.
     WithRing,
     /// Other nodes made this side form a ring at once, whereas the lost one has yet to miss the token.
@@ -80,7 +77,7 @@ pub(super) enum Loss {
     Mute,
 }
 
-pub(super) type Losses = Vec<(NodeId, Loss)>;
+pub(crate) type Losses = Vec<(NodeId, Loss)>;
 
 /// How nodes have left, by their names.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -94,91 +91,91 @@ pub struct Departures {
 }
 
 impl GroupView {
-    pub(super) fn connected(&mut self, member: Member) {
+    pub(crate) fn connected(&mut self, member: Member) {
         self.member = Some(member);
     }
 
-    pub(super) fn set_votes(&mut self, votes: Votes) {
+    pub(crate) fn set_votes(&mut self, votes: Votes) {
         self.votes = Some(votes);
     }
 
-    pub(super) fn set_device_vote(&mut self, votes: Option<bool>) {
+    pub(crate) fn set_device_vote(&mut self, votes: Option<bool>) {
         self.device = votes;
     }
 
-    pub(super) fn interrupt(&mut self) {
+    pub(crate) fn interrupt(&mut self) {
         self.interrupted = true;
     }
 
-    pub(super) fn resume(&mut self) {
+    pub(crate) fn resume(&mut self) {
         self.interrupted = false;
     }
 
     /// As another member of this ring sees it. `sfha simulate` has no quorum device: its quorum includes the vote.
-    pub(super) fn seen_by(&self, member: Member) -> Self {
+    pub(crate) fn seen_by(&self, member: Member) -> Self {
         let ring_check = RingCheck::default();
         Self { member: Some(member), device: None, awaits_device: None, ring_check, ..self.clone() }
     }
 
-    pub(super) fn member(&self) -> Option<Member> {
+    pub(crate) fn member(&self) -> Option<Member> {
         self.member
     }
 
-    pub(super) fn quorum(&self) -> Option<&QuorumView> {
+    pub(crate) fn quorum(&self) -> Option<&QuorumView> {
         self.quorum.as_ref()
     }
 
-    pub(super) fn has_quorum(&self) -> bool {
+    pub(crate) fn has_quorum(&self) -> bool {
         self.member.is_some() && self.quorum.as_ref().is_some_and(|quorum| quorum.quorate)
     }
 
-    pub(super) fn is_alone_without_quorum(&self) -> bool {
+    pub(crate) fn is_alone_without_quorum(&self) -> bool {
         self.quorum.as_ref().is_some_and(|quorum| !quorum.quorate && quorum.members.len() == 1)
     }
 
-    pub(super) fn quorum_ring(&self) -> Option<Ring> {
+    pub(crate) fn quorum_ring(&self) -> Option<Ring> {
         self.quorum.as_ref().map(|quorum| quorum.ring)
     }
 
-    pub(super) fn votes(&self) -> Option<Votes> {
+    pub(crate) fn votes(&self) -> Option<Votes> {
         self.votes
     }
 
-    pub(super) fn device_vote(&self) -> Option<bool> {
+    pub(crate) fn device_vote(&self) -> Option<bool> {
         self.device.filter(|_| self.member.is_some())
     }
 
-    pub(super) fn was_interrupted(&self) -> bool {
+    pub(crate) fn was_interrupted(&self) -> bool {
         self.interrupted
     }
 
     /// The quorum device has yet to decide. If it votes for this side, no other side has had quorum.
-    pub(super) fn may_keep_quorum(&self) -> bool {
+    pub(crate) fn may_keep_quorum(&self) -> bool {
         self.awaits_device == Some(true)
     }
 
-    pub(super) fn is_online(&self, node: NodeId) -> bool {
+    pub(crate) fn is_online(&self, node: NodeId) -> bool {
         self.quorum.as_ref().is_some_and(|quorum| quorum.members.contains(&node))
     }
 
-    pub(super) fn has_process(&self, member: &Member) -> bool {
+    pub(crate) fn has_process(&self, member: &Member) -> bool {
         self.processes.contains(member)
     }
 
     /// Nodes that went down before the quorum service reported it.
-    pub(super) fn down(&self) -> BTreeSet<NodeId> {
+    pub(crate) fn down(&self) -> BTreeSet<NodeId> {
         self.gone.iter().chain(&self.left_behind).map(|member| member.node).collect()
     }
 
     /// The quorum service and the group have reported the same ring.
-    pub(super) fn ring_agrees(&self) -> bool {
+    pub(crate) fn ring_agrees(&self) -> bool {
         let Some(quorum) = &self.quorum else { return false };
         !self.ring_pending && self.ring.is_none_or(|ring| ring == quorum.ring)
     }
 
     /// The quorum service has not reported the present ring, but quorum cannot change with it: no node was added, and
     /// those left have enough votes without a quorum device.
-    pub(super) fn ring_keeps_quorum(&self) -> bool {
+    pub(crate) fn ring_keeps_quorum(&self) -> bool {
         let (Some(quorum), Some(votes)) = (&self.quorum, self.votes) else { return false };
         let enough = u32::try_from(self.ring_members.len()).is_ok_and(|nodes| nodes >= votes.needed);
         !self.ring_pending && enough && self.ring_members.is_subset(&quorum.members)
@@ -202,19 +199,13 @@ impl GroupView {
         }
     }
 
-    pub(super) fn grows_to(&self, members: &BTreeSet<Member>) -> bool {
+    pub(crate) fn grows_to(&self, members: &BTreeSet<Member>) -> bool {
         !members.is_subset(&self.processes)
     }
 }
 
 impl Cluster {
-    /// How nodes have left, for the history.
-    #[must_use]
-    pub fn departures(&self) -> Departures {
-        self.departures_with(&self.ledger.leaving)
-    }
-
-    fn departures_with(&self, stopping: &BTreeSet<NodeId>) -> Departures {
+    pub(crate) fn departures_with(&self, stopping: &BTreeSet<NodeId>) -> Departures {
         let name = |id: &NodeId| self.state.node_name(*id);
         Departures {
             stopping: stopping.iter().map(name).collect(),
@@ -223,19 +214,8 @@ impl Cluster {
         }
     }
 
-    pub(super) fn disconnected(&mut self, now: Time) {
-        self.discard_provisional(now);
-        self.forget_group();
-        self.forget_commands();
-        self.forget_grants();
-        self.held.reset();
-        self.leases.reset();
-        self.outbox.dirty.mark_all();
-        self.fail_requests(ErrorCode::NoQuorum, now);
-    }
-
     /// Corosync is gone.
-    fn forget_group(&mut self) {
+    pub(crate) fn forget_group(&mut self) {
         self.group = GroupView::default();
         self.excluded = Default::default();
         self.heartbeat.reset();
@@ -243,7 +223,7 @@ impl Cluster {
     }
 
     /// Corosync is gone.
-    fn forget_commands(&mut self) {
+    pub(crate) fn forget_commands(&mut self) {
         self.disk.reset();
         self.disk.keep_faults_of(|node| node == self.settings.me);
         self.invites.reset();
@@ -251,27 +231,14 @@ impl Cluster {
     }
 
     /// Corosync is gone.
-    fn forget_grants(&mut self) {
+    pub(crate) fn forget_grants(&mut self) {
         self.ledger.reset();
         self.takeovers.reset();
         self.fencing.reset();
     }
 
-    pub(super) fn quorum_changed(&mut self, quorum: QuorumView, now: Time) {
-        let awaited_vote = self.group.may_keep_quorum();
-        let losses = self.set_quorum(quorum, self.ledger.is_agreed());
-        self.date_losses(&losses, now);
-        self.follow_notices(now);
-        if !self.is_quorate() {
-            self.drop_fencing_proposals(ErrorCode::NoQuorum, now);
-        }
-        if awaited_vote && self.rounds.is_waiting() && self.is_coordinator() {
-            self.ask_round();
-        }
-    }
-
     /// `had_ledger`: this daemon has agreed with the others at least once.
-    fn set_quorum(&mut self, quorum: QuorumView, had_ledger: bool) -> Losses {
+    pub(crate) fn set_quorum(&mut self, quorum: QuorumView, had_ledger: bool) -> Losses {
         let mut losses = Losses::new();
         let awaited = self.group.awaits_device.take();
         // Before its first agreement this daemon may be unknown to the others. If they lost its node, they did not wait
@@ -299,16 +266,7 @@ impl Cluster {
         losses
     }
 
-    pub(super) fn ring_changed(&mut self, ring: Ring, members: BTreeSet<NodeId>, now: Time) {
-        let losses = self.set_ring(ring, members, self.ledger.is_agreed());
-        self.date_losses(&losses, now);
-        if self.group.member().is_some() && !self.rounds.is_waiting() {
-            self.new_view(now);
-            self.restart_round(now);
-        }
-    }
-
-    fn set_ring(&mut self, ring: Ring, members: BTreeSet<NodeId>, had_ledger: bool) -> Losses {
+    pub(crate) fn set_ring(&mut self, ring: Ring, members: BTreeSet<NodeId>, had_ledger: bool) -> Losses {
         self.group.ring = Some(ring);
         self.group.ring_pending = false;
         if let Some(quorum) = self.group.quorum()
@@ -326,7 +284,7 @@ impl Cluster {
 
     /// This side has quorum by the vote of a device. Another side may have had that vote until a moment ago, and takes
     /// longer than the device to notice that it lost it. That only matters if the vote is enough for the missing nodes.
-    fn outvoted(&self, members: &BTreeSet<NodeId>) -> Losses {
+    pub(crate) fn outvoted(&self, members: &BTreeSet<NodeId>) -> Losses {
         let Some(device) = &self.state.corosync.qdevice else { return Losses::new() };
         let nodes = self.state.nodes.len();
         let missing: Vec<NodeId> =
@@ -339,7 +297,7 @@ impl Cluster {
 
     /// If a node that went down is in the next ring, it was only restarted. This side then formed the ring because of
     /// that node, before it noticed the loss of the others.
-    fn judge_left_behind(&mut self) -> Losses {
+    pub(crate) fn judge_left_behind(&mut self) -> Losses {
         // The group reports the nodes of its ring before the quorum service does, and `Hello` is sent in between.
         let quorum = self.group.quorum().filter(|_| self.group.ring_agrees()).map(|quorum| &quorum.members);
         let ring = Some(&self.group.ring_members).filter(|ring| !ring.is_empty()).or(quorum);
@@ -355,43 +313,7 @@ impl Cluster {
         early.chain(dead.map(|node| (*node, Loss::Daemon))).collect()
     }
 
-    pub(super) fn members_changed(
-        &mut self,
-        members: BTreeSet<Member>,
-        left: &[(Member, LeaveReason)],
-        now: Time,
-    ) {
-        let Some(me) = self.group.member().filter(|me| members.contains(me)) else {
-            return;
-        };
-        for (member, reason) in left {
-            let in_order = *reason == LeaveReason::Leave && self.has_released_all(member.node);
-            let loss = self.member_left(*member, *reason, in_order);
-            self.daemon_left(member.node, loss, in_order, now);
-        }
-        let grew = self.group.grows_to(&members);
-        let losses = self.set_members(members, left, self.ledger.is_agreed());
-        self.date_losses(&losses, now);
-        let daemons = self.daemons();
-        self.takeovers.returned(|node| daemons.contains(node));
-        self.takeovers.watch_from(now);
-        self.disk.keep_faults_of(|node| daemons.contains(&node));
-        self.new_view(now);
-        if left.iter().any(|(_, reason)| *reason == LeaveReason::NodeDown) {
-            self.expect_lost(now);
-        }
-        // Fencing commands were about the members of the last view.
-        self.drop_fencing_proposals(ErrorCode::Synchronising, now);
-        self.proposals.forget_acks(self.rounds.members());
-        self.fail_announcements(ErrorCode::Synchronising);
-        self.fail_service_requests(ErrorCode::Synchronising);
-        if grew {
-            self.announcements.repeat();
-        }
-        self.start_round_if_first(me);
-    }
-
-    fn set_members(
+    pub(crate) fn set_members(
         &mut self,
         members: BTreeSet<Member>,
         left: &[(Member, LeaveReason)],
@@ -423,7 +345,7 @@ impl Cluster {
     }
 
     /// `in_order`: it has announced its end, and has released everything.
-    fn member_left(&mut self, member: Member, reason: LeaveReason, in_order: bool) -> Loss {
+    pub(crate) fn member_left(&mut self, member: Member, reason: LeaveReason, in_order: bool) -> Loss {
         if in_order {
             self.group.departed.insert(member.node);
             self.group.stopped.insert(member.node);

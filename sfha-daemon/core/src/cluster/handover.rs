@@ -16,15 +16,15 @@
 
 use std::collections::BTreeMap;
 
-use super::Cluster;
 use crate::action::Action;
 use crate::agreement::message::{GroupMessage, Outcome};
+use crate::cluster::Cluster;
 use crate::ids::{NodeId, Round};
 use crate::probing::notice::Handover;
 
 /// Handovers since the members agreed last.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub(super) struct Handovers {
+pub(crate) struct Handovers {
     /// The round in which they agreed; `None` if a member does not support handovers.
     round: Option<Round>,
     /// How often each resource was released since then.
@@ -42,13 +42,13 @@ struct Early {
 
 impl Handovers {
     /// The members have agreed on a ledger.
-    pub(super) fn new_ledger(&mut self, round: Round, supported: bool) {
+    pub(crate) fn new_ledger(&mut self, round: Round, supported: bool) {
         self.round = Some(round).filter(|_| supported);
         self.releases.clear();
     }
 
     /// Counts the release of a resource, as all members do.
-    pub(super) fn count(&mut self, message: &GroupMessage) {
+    pub(crate) fn count(&mut self, message: &GroupMessage) {
         if let GroupMessage::Released { name, .. }
         | GroupMessage::Report { name, outcome: Outcome::Failed(_) } = message
         {
@@ -57,7 +57,7 @@ impl Handovers {
     }
 
     /// This node has that VIP, and the other members do not know yet.
-    pub(super) fn is_early(&self, name: &str) -> bool {
+    pub(crate) fn is_early(&self, name: &str) -> bool {
         self.early.contains_key(name)
     }
 
@@ -68,7 +68,7 @@ impl Handovers {
 
 impl Cluster {
     /// Hands a VIP that this node has just released to its next holder, and returns that node.
-    pub(super) fn hand_over(&mut self, name: &str) -> Option<NodeId> {
+    pub(crate) fn hand_over(&mut self, name: &str) -> Option<NodeId> {
         let me = self.settings.me;
         let (ring, round) = (self.rounds.confirmed_ring()?, self.handovers.round?);
         let to = self.ledger.target(name).filter(|to| *to != me)?;
@@ -86,7 +86,7 @@ impl Cluster {
     }
 
     /// Another node hands a VIP to this one. Returns whether this node accepts it.
-    pub(super) fn handed_over(&mut self, handover: Handover) -> bool {
+    pub(crate) fn handed_over(&mut self, handover: Handover) -> bool {
         let may_take = self.may_acquire()
             && self.rounds.confirmed_ring() == Some(handover.ring)
             && self.candidates().contains(&self.settings.me)
@@ -101,14 +101,14 @@ impl Cluster {
     }
 
     /// The next change of that VIP in the ledger will be that it belongs to this node.
-    fn is_current(&self, Handover { round, from, name, count, .. }: &Handover) -> bool {
+    pub(crate) fn is_current(&self, Handover { round, from, name, count, .. }: &Handover) -> bool {
         self.handovers.round == Some(*round)
             && self.handovers.releases(name) == *count
             && self.ledger.is_held_by(name, *from)
     }
 
     /// Reports a resource as active, once the other members know that it belongs to this node.
-    pub(super) fn report_active(&mut self, name: String) {
+    pub(crate) fn report_active(&mut self, name: String) {
         match self.handovers.early.get_mut(&name) {
             Some(early) => early.unreported = true,
             None => self.outbox.multicast(GroupMessage::Report { name, outcome: Outcome::Active }),
@@ -116,7 +116,7 @@ impl Cluster {
     }
 
     /// Ends handovers that the group has delivered, or that a new round has replaced.
-    pub(super) fn end_handovers(&mut self) {
+    pub(crate) fn end_handovers(&mut self) {
         let early = std::mem::take(&mut self.handovers.early);
         let (current, over): (BTreeMap<_, _>, BTreeMap<_, _>) =
             early.into_iter().partition(|(_, early)| self.is_current(&early.handover));

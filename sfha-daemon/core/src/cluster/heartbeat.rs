@@ -14,8 +14,8 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use super::Cluster;
 use crate::agreement::message::GroupMessage;
+use crate::cluster::Cluster;
 use crate::ids::{Member, Round};
 use crate::time::{SHORT_TICK, Time};
 use crate::timing::{FRESH_PROOF, HEARTBEAT_INTERVAL};
@@ -25,7 +25,7 @@ const FIRST_ABSENCE: Duration = Duration::from_secs(10);
 const MAX_ABSENCE: Duration = Duration::from_secs(40);
 
 #[derive(Debug, Clone, Default)]
-pub(super) struct Heartbeat {
+pub(crate) struct Heartbeat {
     /// When the newest own message that has come back was sent.
     proven: Option<Time>,
     /// When the heartbeat that is under way was sent.
@@ -45,47 +45,47 @@ enum Stage {
 }
 
 impl Heartbeat {
-    pub(super) fn proven_at(now: Time) -> Self {
+    pub(crate) fn proven_at(now: Time) -> Self {
         Self { proven: Some(now), ..Self::default() }
     }
 
     /// Corosync is gone: messages in flight are lost.
-    pub(super) fn reset(&mut self) {
+    pub(crate) fn reset(&mut self) {
         *self = Self { stage: self.stage, ..Self::default() };
     }
 
-    pub(super) fn come_back(&mut self) {
+    pub(crate) fn come_back(&mut self) {
         if let Stage::Out(absence) = self.stage {
             self.stage = Stage::Returning(absence);
         }
     }
 
     /// This node has given up on its ring.
-    pub(super) fn is_out(&self) -> bool {
+    pub(crate) fn is_out(&self) -> bool {
         matches!(self.stage, Stage::Out(_))
     }
 
     /// This node has left its ring, and has not agreed with the others since.
-    pub(super) fn has_left(&self) -> bool {
+    pub(crate) fn has_left(&self) -> bool {
         self.stage != Stage::In
     }
 
-    pub(super) fn is_under_way(&self) -> bool {
+    pub(crate) fn is_under_way(&self) -> bool {
         self.sent.is_some()
     }
 
-    pub(super) fn hello_sent(&mut self, round: Round, now: Time) {
+    pub(crate) fn hello_sent(&mut self, round: Round, now: Time) {
         self.hello = Some((round, now));
     }
 
     /// No other member had continued without this node at that time.
-    pub(super) fn prove(&mut self, at: Time) {
+    pub(crate) fn prove(&mut self, at: Time) {
         self.proven = self.proven.max(Some(at));
     }
 
     /// The proof is old because the daemon did not run. The next heartbeat gets its full time; meanwhile the
     /// [ring check](super::ring_check) stops all renewals.
-    pub(super) fn stood_still(&mut self) {
+    pub(crate) fn stood_still(&mut self) {
         self.proven = self.proven.filter(|_| self.is_under_way());
     }
 
@@ -120,11 +120,11 @@ impl Cluster {
     }
 
     /// This node has something that it means to keep, and others could take it.
-    fn needs_proof(&self) -> bool {
+    pub(crate) fn needs_proof(&self) -> bool {
         self.held.len() > 0 && self.is_quorate_throughout() && self.state.nodes.len() > 1
     }
 
-    pub(super) fn send_heartbeat(&mut self, now: Time) {
+    pub(crate) fn send_heartbeat(&mut self, now: Time) {
         if !self.heartbeat.is_under_way() && self.group.member().is_some() {
             self.heartbeat.sent = Some(now);
             self.outbox.multicast(heartbeat());
@@ -132,11 +132,11 @@ impl Cluster {
     }
 
     /// Whether this node knows that its ledger is not old.
-    pub(super) fn has_fresh_proof(&self, now: Time) -> bool {
+    pub(crate) fn has_fresh_proof(&self, now: Time) -> bool {
         self.heartbeat.is_younger_than(FRESH_PROOF, now)
     }
 
-    pub(super) fn take_proof(&mut self, from: Member, message: &GroupMessage, now: Time) {
+    pub(crate) fn take_proof(&mut self, from: Member, message: &GroupMessage, now: Time) {
         if !self.is_from_me(from) {
             return;
         }
@@ -155,7 +155,7 @@ impl Cluster {
     }
 
     /// When this node stops waiting for its heartbeat.
-    pub(super) fn heartbeat_deadline(&self) -> Option<(Time, &'static str)> {
+    pub(crate) fn heartbeat_deadline(&self) -> Option<(Time, &'static str)> {
         let sent = self.heartbeat.sent?;
         let timing = self.state.timing();
         let at = match self.heartbeat.stage {
@@ -173,7 +173,7 @@ impl Cluster {
 
     /// Without proof in time, this node acts as if it had lost quorum, and leaves the ring so that the others can agree.
     /// Returns whether it has to step out now.
-    pub(super) fn check_heartbeat(&mut self, now: Time) -> bool {
+    pub(crate) fn check_heartbeat(&mut self, now: Time) -> bool {
         if self.is_operational() {
             self.heartbeat.stage = Stage::In;
         }

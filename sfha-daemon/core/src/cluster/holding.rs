@@ -12,10 +12,10 @@ mod outcomes;
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use super::Cluster;
 use crate::action::Action;
 use crate::agreement::ledger::ResourceKey;
 use crate::agreement::message::{GroupMessage, Outcome};
+use crate::cluster::Cluster;
 use crate::config::resources::{Service, Vip};
 use crate::ids::{ActionId, NodeId};
 use crate::time::Time;
@@ -23,14 +23,14 @@ use crate::timing::{DAEMON_LOST_DELAY, GUARD_MARGIN};
 
 /// A resource that this node has, or may have.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(super) struct Hold {
-    pub(super) what: Resource,
-    pub(super) phase: Phase,
+pub(crate) struct Hold {
+    pub(crate) what: Resource,
+    pub(crate) phase: Phase,
 }
 
 /// A resource as it was configured when this node took it.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(super) enum Resource {
+pub(crate) enum Resource {
     Vip(Vip),
     Service {
         /// With the stop time that it was given out with: the other nodes rely on it.
@@ -41,7 +41,7 @@ pub(super) enum Resource {
 }
 
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(super) enum Phase {
+pub(crate) enum Phase {
     Acquiring(ActionId),
     Active,
     /// Once nothing that depends on it is active, a service is restarted or stopped, and a VIP is released.
@@ -60,14 +60,14 @@ pub(super) enum Phase {
 
 /// A failure of a resource.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(super) struct Fault {
-    pub(super) code: String,
-    pub(super) next: Next,
+pub(crate) struct Fault {
+    pub(crate) code: String,
+    pub(crate) next: Next,
 }
 
 /// What follows a failure.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Next {
+pub(crate) enum Next {
     /// It is restarted on this node.
     Restart,
     /// This node gives it back, so that another node takes it.
@@ -77,7 +77,7 @@ pub(super) enum Next {
 }
 
 impl Resource {
-    pub(super) fn key(&self) -> ResourceKey {
+    pub(crate) fn key(&self) -> ResourceKey {
         match self {
             Self::Vip(vip) => ResourceKey::of_vip(vip),
             Self::Service { service, .. } => ResourceKey::Unit(service.unit.clone()),
@@ -86,23 +86,23 @@ impl Resource {
 }
 
 impl Hold {
-    pub(super) fn is_vip(&self) -> bool {
+    pub(crate) fn is_vip(&self) -> bool {
         matches!(self.what, Resource::Vip(_))
     }
 
-    pub(super) fn is_active(&self) -> bool {
+    pub(crate) fn is_active(&self) -> bool {
         self.phase == Phase::Active
     }
 
     /// The next attempt to release it is due.
-    pub(super) fn is_release_due(&self, now: Time) -> bool {
+    pub(crate) fn is_release_due(&self, now: Time) -> bool {
         matches!(&self.phase, Phase::Releasing { id: None, retry, .. } if *retry <= now)
     }
 }
 
 /// All resources on this node.
 #[derive(Debug, Clone, Default)]
-pub(super) struct Held {
+pub(crate) struct Held {
     resources: BTreeMap<String, Hold>,
     /// Resources that this node has given back. It does not take them again until all members have received that.
     given_back: BTreeSet<String>,
@@ -117,61 +117,61 @@ pub(super) struct Held {
 }
 
 impl Held {
-    pub(super) fn new(resources: BTreeMap<String, Hold>) -> Self {
+    pub(crate) fn new(resources: BTreeMap<String, Hold>) -> Self {
         Self { resources, ..Self::default() }
     }
 
     /// Corosync is gone: messages in flight are lost. The resources are still there.
-    pub(super) fn reset(&mut self) {
+    pub(crate) fn reset(&mut self) {
         self.given_back.clear();
         self.releases_in_flight = 0;
     }
 
-    pub(super) fn iter(&self) -> impl Iterator<Item = (&String, &Hold)> {
+    pub(crate) fn iter(&self) -> impl Iterator<Item = (&String, &Hold)> {
         self.resources.iter()
     }
 
-    pub(super) fn get(&self, name: &str) -> Option<&Hold> {
+    pub(crate) fn get(&self, name: &str) -> Option<&Hold> {
         self.resources.get(name)
     }
 
-    pub(super) fn contains(&self, name: &str) -> bool {
+    pub(crate) fn contains(&self, name: &str) -> bool {
         self.resources.contains_key(name)
     }
 
-    pub(super) fn is_empty(&self) -> bool {
+    pub(crate) fn is_empty(&self) -> bool {
         self.resources.is_empty()
     }
 
-    pub(super) fn is_active(&self, name: &str) -> bool {
+    pub(crate) fn is_active(&self, name: &str) -> bool {
         self.get(name).is_some_and(Hold::is_active)
     }
 
-    pub(super) fn is_given_back(&self, name: &str) -> bool {
+    pub(crate) fn is_given_back(&self, name: &str) -> bool {
         self.given_back.contains(name)
     }
 
-    pub(super) fn has_releases_in_flight(&self) -> bool {
+    pub(crate) fn has_releases_in_flight(&self) -> bool {
         self.releases_in_flight > 0
     }
 
-    pub(super) fn without_quorum_since(&self) -> Option<Time> {
+    pub(crate) fn without_quorum_since(&self) -> Option<Time> {
         self.without_quorum_since
     }
 
     /// What this node may do changes with time alone.
-    pub(super) fn waits_for_time(&self) -> bool {
+    pub(crate) fn waits_for_time(&self) -> bool {
         self.without_quorum_since.is_some() || self.next_acquire.is_some()
     }
 
-    pub(super) fn fail(&mut self, name: &str, fault: Fault) {
+    pub(crate) fn fail(&mut self, name: &str, fault: Fault) {
         if let Some(hold) = self.resources.get_mut(name) {
             hold.phase = Phase::Failed(fault);
         }
     }
 
     /// A service may still run from before this daemon's start. This node has it until it has stopped.
-    pub(super) fn left_behind(&mut self, name: String, service: Service, now: Time) {
+    pub(crate) fn left_behind(&mut self, name: String, service: Service, now: Time) {
         let what = Resource::Service { gone_within: Duration::from_millis(service.stop_timeout_ms), service };
         let phase =
             Phase::Releasing { id: None, certain: None, acquiring: None, retry: now, tries: 0, fault: None };
@@ -179,34 +179,34 @@ impl Held {
     }
 
     /// A release that has failed is tried again at once.
-    pub(super) fn retry_release(&mut self, name: &str) {
+    pub(crate) fn retry_release(&mut self, name: &str) {
         if let Some(Hold { phase: Phase::Releasing { retry, tries, .. }, .. }) = self.resources.get_mut(name)
         {
             (*retry, *tries) = (Time::BEGIN, 0);
         }
     }
 
-    pub(super) fn release_delivered(&mut self, name: &str) {
+    pub(crate) fn release_delivered(&mut self, name: &str) {
         self.releases_in_flight = self.releases_in_flight.saturating_sub(1);
         self.given_back.remove(name);
     }
 
-    pub(super) fn failure_delivered(&mut self, name: &str) {
+    pub(crate) fn failure_delivered(&mut self, name: &str) {
         self.given_back.remove(name);
     }
 
-    pub(super) fn len(&self) -> usize {
+    pub(crate) fn len(&self) -> usize {
         self.resources.len()
     }
 
-    pub(super) fn active(&self) -> BTreeSet<String> {
+    pub(crate) fn active(&self) -> BTreeSet<String> {
         self.iter().filter(|(_, hold)| hold.is_active()).map(|(name, _)| name.clone()).collect()
     }
 }
 
 impl Cluster {
     /// The ledger gives that resource to this node, as it is configured now.
-    fn is_entitled(&self, name: &str, what: &Resource) -> bool {
+    pub(crate) fn is_entitled(&self, name: &str, what: &Resource) -> bool {
         if !self.is_quorate_throughout() || self.leaving.is_announced() || self.held.is_given_back(name) {
             return false;
         }
@@ -224,28 +224,19 @@ impl Cluster {
     }
 
     /// The node holds that resource and need not release it.
-    pub(super) fn is_given_to(&self, name: &str, node: NodeId) -> bool {
+    pub(crate) fn is_given_to(&self, name: &str, node: NodeId) -> bool {
         // Nothing moves in maintenance, or while the members do not agree.
         let stays = self.state.is_maintained(name) || !self.is_operational();
         self.ledger.is_held_by(name, node) && (stays || self.ledger.target(name) == Some(node))
     }
 
     /// This node is entitled to it, and everything it depends on is active.
-    fn may_keep(&self, name: &str, what: &Resource) -> bool {
+    pub(crate) fn may_keep(&self, name: &str, what: &Resource) -> bool {
         self.is_entitled(name, what) && self.dependencies_are_active(name)
     }
 
-    /// Releases what this node may not keep, then takes what it may.
-    pub(super) fn reconcile(&mut self, now: Time) {
-        let names = self.release_unwanted(now);
-        if self.acquire(&names, now) {
-            self.send_heartbeat(now);
-        }
-        self.remember_leases(&names, now);
-    }
-
     /// Releases what this node may not keep. Returns the resources that this turn checks.
-    fn release_unwanted(&mut self, now: Time) -> BTreeSet<String> {
+    pub(crate) fn release_unwanted(&mut self, now: Time) -> BTreeSet<String> {
         if self.is_quorate_throughout() {
             self.held.without_quorum_since = None;
             self.held.stopped_alone.clear();
@@ -276,7 +267,7 @@ impl Cluster {
         names
     }
 
-    fn release_or_repair(&mut self, name: &str, now: Time) {
+    pub(crate) fn release_or_repair(&mut self, name: &str, now: Time) {
         let Some(hold) = self.held.get(name) else { return };
         match &hold.phase {
             Phase::Acquiring(_) | Phase::Active => {
@@ -310,7 +301,7 @@ impl Cluster {
     }
 
     /// Takes everything that is given to this node and that it does not have yet. Returns whether that needs fresh proof.
-    fn acquire(&mut self, names: &BTreeSet<String>, now: Time) -> bool {
+    pub(crate) fn acquire(&mut self, names: &BTreeSet<String>, now: Time) -> bool {
         self.held.next_acquire = None;
         if !self.may_acquire() {
             return false;
@@ -368,14 +359,14 @@ impl Cluster {
         needs_proof
     }
 
-    fn service_to_start(&self, name: &str) -> Option<Resource> {
+    pub(crate) fn service_to_start(&self, name: &str) -> Option<Resource> {
         let given = self.ledger.given.get(name)?;
         let mut service = self.state.services.get(name)?.clone();
         service.stop_timeout_ms = service.stop_timeout_ms.min(given.stop_ms);
         Some(Resource::Service { service, gone_within: Duration::from_millis(given.gone_ms) })
     }
 
-    fn release(&mut self, name: &str, fault: Option<Fault>, now: Time) {
+    pub(crate) fn release(&mut self, name: &str, fault: Option<Fault>, now: Time) {
         self.outbox.dirty.mark(name);
         let id = self.outbox.new_id();
         let Some(hold) = self.held.resources.get_mut(name) else { return };
@@ -396,7 +387,7 @@ impl Cluster {
         });
     }
 
-    fn restart(&mut self, name: &str) {
+    pub(crate) fn restart(&mut self, name: &str) {
         self.outbox.dirty.mark(name);
         let id = self.outbox.new_id();
         let Some(hold) = self.held.resources.get_mut(name) else { return };
@@ -407,7 +398,7 @@ impl Cluster {
     }
 
     /// The resource is certainly gone from this node: the others may be told.
-    fn released(&mut self, name: &str) {
+    pub(crate) fn released(&mut self, name: &str) {
         let Some(hold) = self.held.resources.remove(name) else { return };
         self.outbox.dirty.mark(name);
         let fault = match hold.phase {
@@ -445,7 +436,7 @@ impl Cluster {
     }
 
     /// Until all members have received this, no node has the resource, including this one.
-    fn send_released(&mut self, name: String) {
+    pub(crate) fn send_released(&mut self, name: String) {
         self.outbox.dirty.mark(&name);
         self.held.given_back.insert(name.clone());
         self.held.releases_in_flight += 1;
@@ -454,7 +445,7 @@ impl Cluster {
     }
 
     /// Gives back what this node neither has nor may take, and what others wait for although it is not here.
-    fn give_back(&mut self, names: &BTreeSet<String>) {
+    pub(crate) fn give_back(&mut self, names: &BTreeSet<String>) {
         if !self.is_operational() {
             return;
         }
@@ -470,13 +461,13 @@ impl Cluster {
     }
 
     /// This node is entitled to it as it is configured now.
-    pub(super) fn may_be_taken(&self, name: &str) -> bool {
+    pub(crate) fn may_be_taken(&self, name: &str) -> bool {
         let vip = self.state.vips.get(name).map(|vip| Resource::Vip(vip.clone()));
         vip.or_else(|| self.service_to_start(name)).is_some_and(|what| self.is_entitled(name, &what))
     }
 
     /// All members know that the VIP is this node's, and it has it or waits for nothing but its provider.
-    pub(super) fn is_to_serve(&self, name: &str) -> bool {
+    pub(crate) fn is_to_serve(&self, name: &str) -> bool {
         let is_ending = |hold: &Hold| matches!(hold.phase, Phase::Failed(_) | Phase::Releasing { .. });
         self.ledger.is_held_by(name, self.settings.me)
             && !self.held.get(name).is_some_and(is_ending)
@@ -485,7 +476,7 @@ impl Cluster {
     }
 
     /// Leaves a VIP to another node, whether this one has it already or not.
-    pub(super) fn give_up(&mut self, name: &str, code: &str) {
+    pub(crate) fn give_up(&mut self, name: &str, code: &str) {
         self.outbox.dirty.mark(name);
         if self.held.contains(name) {
             self.held.fail(name, Fault { code: code.to_owned(), next: Next::GiveBack });
@@ -501,7 +492,7 @@ impl Cluster {
 
     /// The kernel removed an address because this daemon had stood still. Others may have it. This node takes it again
     /// only when the group gives it out again.
-    pub(super) fn vanished(&mut self, name: &str, now: Time) {
+    pub(crate) fn vanished(&mut self, name: &str, now: Time) {
         if self.held.get(name).is_some_and(|hold| !matches!(hold.phase, Phase::Releasing { .. })) {
             self.held.given_back.insert(name.to_owned());
             self.release(name, None, now);
@@ -510,7 +501,7 @@ impl Cluster {
 
     /// What this node has or may have, and services that are given to it and not started yet: no other node can have
     /// those.
-    pub(super) fn held_keys(&self, now: Time) -> BTreeMap<String, ResourceKey> {
+    pub(crate) fn held_keys(&self, now: Time) -> BTreeMap<String, ResourceKey> {
         let held = self.held.iter();
         let mut keys: BTreeMap<String, ResourceKey> =
             held.map(|(name, hold)| (name.clone(), hold.what.key())).collect();

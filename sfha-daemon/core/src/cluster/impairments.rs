@@ -17,10 +17,10 @@ use std::cmp::Ordering;
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use super::Cluster;
 use crate::agreement::impairments::{Impairment, severity};
 use crate::agreement::ledger::Ledger;
 use crate::agreement::message::{Failures, GroupMessage};
+use crate::cluster::Cluster;
 use crate::ids::NodeId;
 use crate::time::Time;
 
@@ -43,7 +43,7 @@ fn patience(impairment: &Impairment) -> Duration {
 
 /// What this node lacks, by VIP.
 #[derive(Debug, Clone, Default)]
-pub(super) struct OwnImpairments(BTreeMap<String, Lack>);
+pub(crate) struct OwnImpairments(BTreeMap<String, Lack>);
 
 #[derive(Debug, Clone)]
 struct Lack {
@@ -54,7 +54,7 @@ struct Lack {
 
 impl OwnImpairments {
     /// What that node has reported.
-    pub(super) fn of(node: NodeId, ledger: &Ledger, now: Time) -> Self {
+    pub(crate) fn of(node: NodeId, ledger: &Ledger, now: Time) -> Self {
         let impairments = ledger.impairments.iter().flat_map(|impairments| impairments.of_node(node));
         let lack = |impairment: &Impairment| Lack {
             impairment: Some(impairment.clone()),
@@ -64,7 +64,7 @@ impl OwnImpairments {
         Self(impairments.map(|(name, impairment)| (name.clone(), lack(impairment))).collect())
     }
 
-    pub(super) fn changed(&mut self, name: String, impairment: Option<Impairment>, now: Time) {
+    pub(crate) fn changed(&mut self, name: String, impairment: Option<Impairment>, now: Time) {
         let lack = self.0.entry(name).or_insert(Lack { impairment: None, since: now, reported: None });
         if lack.impairment != impairment {
             (lack.impairment, lack.since) = (impairment, now);
@@ -72,7 +72,7 @@ impl OwnImpairments {
     }
 
     /// An operator moves a VIP to this node: it need not be stable for longer.
-    pub(super) fn recovered(&mut self, name: &str) {
+    pub(crate) fn recovered(&mut self, name: &str) {
         if let Some(lack) = self.0.get_mut(name)
             && let (None, Some(Impairment::Recovering(_))) = (&lack.impairment, &lack.reported)
         {
@@ -80,14 +80,14 @@ impl OwnImpairments {
         }
     }
 
-    pub(super) fn reported(&self) -> BTreeMap<String, Impairment> {
+    pub(crate) fn reported(&self) -> BTreeMap<String, Impairment> {
         self.0.iter().filter_map(|(name, lack)| Some((name.clone(), lack.reported.clone()?))).collect()
     }
 }
 
 impl Cluster {
     /// Reports what is due. Must follow everything in a turn that changes what this node holds.
-    pub(super) fn report_impairments(&mut self, now: Time) {
+    pub(crate) fn report_impairments(&mut self, now: Time) {
         let due = |(name, lack): (&String, &Lack)| {
             let (at, impairment) = self.next_report(name, lack)?;
             (at <= now).then(|| (name.clone(), impairment))
@@ -135,7 +135,7 @@ impl Cluster {
         Some((lack.since + wait, lack.impairment.clone()))
     }
 
-    pub(super) fn impairment_deadlines(&self) -> impl Iterator<Item = (Time, &'static str)> + '_ {
+    pub(crate) fn impairment_deadlines(&self) -> impl Iterator<Item = (Time, &'static str)> + '_ {
         self.impairments.0.iter().filter_map(|(name, lack)| Some((self.next_report(name, lack)?.0, "lack")))
     }
 }

@@ -7,16 +7,16 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use super::Cluster;
 use crate::action::Action;
 use crate::agreement::leases::UnitLeases;
 use crate::agreement::ledger::Slot;
 use crate::agreement::message::Hello;
+use crate::cluster::Cluster;
 use crate::time::Time;
 use crate::timing::{GUARD_MARGIN, MAX_LEASE_GAP};
 
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub(super) struct LastLeases {
+pub(crate) struct LastLeases {
     /// What this node remembers.
     own: UnitLeases,
     /// What all members remembered when they agreed.
@@ -26,19 +26,19 @@ pub(super) struct LastLeases {
 }
 
 impl LastLeases {
-    pub(super) fn read(&mut self, stored: UnitLeases) {
+    pub(crate) fn read(&mut self, stored: UnitLeases) {
         self.own = stored;
     }
 
     /// For [`Hello::last_leases`].
-    pub(super) fn report(&self) -> UnitLeases {
+    pub(crate) fn report(&self) -> UnitLeases {
         let mut certain = self.own.clone();
         certain.retain(|unit, _| !self.doubted.contains_key(unit));
         certain
     }
 
     /// A member that was away remembers an older run. Another one has seen the last.
-    pub(super) fn merge<'a>(&mut self, hellos: impl Iterator<Item = &'a Hello>) {
+    pub(crate) fn merge<'a>(&mut self, hellos: impl Iterator<Item = &'a Hello>) {
         let in_both = |mut common: UnitLeases, other: UnitLeases| {
             common.retain(|unit, ms| other.get(unit).inspect(|other| *ms = (*ms).max(**other)).is_some());
             common
@@ -65,7 +65,7 @@ impl LastLeases {
 
 impl Cluster {
     /// Follows these resources in the ledger, and has what changes written.
-    pub(super) fn remember_leases(&mut self, names: &BTreeSet<String>, now: Time) {
+    pub(crate) fn remember_leases(&mut self, names: &BTreeSet<String>, now: Time) {
         let is_operational = self.is_operational();
         let (last, ledger, state) = (&mut self.last_leases, &self.ledger, &self.state);
         let mut has_changed = false;
@@ -95,7 +95,7 @@ impl Cluster {
     }
 
     /// How much longer than an address a service may run on a missing node, if the guard covered its whole chain.
-    pub(super) fn remembered_delay(&self, name: &str) -> Option<Duration> {
+    pub(crate) fn remembered_delay(&self, name: &str) -> Option<Duration> {
         if !self.has_seen_last_runs() {
             return None;
         }
@@ -112,7 +112,7 @@ impl Cluster {
     }
 
     /// The missing nodes had no quorum without one of the members, which has therefore seen the last run of each service.
-    fn has_seen_last_runs(&self) -> bool {
+    pub(crate) fn has_seen_last_runs(&self) -> bool {
         let corosync = &self.state.corosync;
         let Some(device) = &corosync.qdevice else { return self.nothing_runs_elsewhere_from().is_some() };
         let needs_a_member = !device.gives_quorum(self.missing_nodes().len(), self.state.nodes.len())
@@ -125,7 +125,7 @@ impl Cluster {
         needs_a_member && gave_up <= self.ledger.agreed_at()
     }
 
-    pub(super) fn last_lease_deadline(&self) -> Option<(Time, &'static str)> {
+    pub(crate) fn last_lease_deadline(&self) -> Option<(Time, &'static str)> {
         self.last_leases.doubted.values().min().map(|at| (*at, "unguarded"))
     }
 }

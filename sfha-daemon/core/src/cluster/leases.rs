@@ -13,18 +13,18 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use super::Cluster;
-use super::holding::{Held, Hold, Phase};
 use crate::action::Action;
 use crate::agreement::ledger::{Ledger, ResourceKey, Slot};
 use crate::agreement::message::GroupMessage;
+use crate::cluster::Cluster;
+use crate::cluster::holding::{Held, Hold, Phase};
 use crate::ids::NodeId;
 use crate::time::Time;
 use crate::timing::GUARD_MARGIN;
 
 /// What this node's guard covers.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub(super) struct OwnLeases {
+pub(crate) struct OwnLeases {
     /// Time from the last renewal to the end, in milliseconds, by service.
     guarded: BTreeMap<String, u64>,
     /// What the group was told.
@@ -36,7 +36,7 @@ pub(super) struct OwnLeases {
 
 impl OwnLeases {
     /// What that node has reported.
-    pub(super) fn of(node: NodeId, ledger: &Ledger) -> Self {
+    pub(crate) fn of(node: NodeId, ledger: &Ledger) -> Self {
         let names = ledger.slots.keys().filter_map(|name| Some((name, ledger.leases.as_ref()?)));
         let guarded: BTreeMap<String, u64> =
             names.filter_map(|(name, leases)| Some((name.clone(), leases.get(name, node)?))).collect();
@@ -44,26 +44,26 @@ impl OwnLeases {
     }
 
     /// Corosync is gone: messages in flight are lost.
-    pub(super) fn reset(&mut self) {
+    pub(crate) fn reset(&mut self) {
         self.reported.clear();
     }
 
     /// The service is about to start, with a new lease.
-    pub(super) fn begin(&mut self, name: &str) {
+    pub(crate) fn begin(&mut self, name: &str) {
         self.over.remove(name);
     }
 
-    pub(super) fn of_service(&self, name: &str) -> Option<Duration> {
+    pub(crate) fn of_service(&self, name: &str) -> Option<Duration> {
         self.guarded.get(name).copied().map(Duration::from_millis)
     }
 
     /// The guard is about to end that service, or has done so.
-    pub(super) fn is_over(&self, name: &str) -> bool {
+    pub(crate) fn is_over(&self, name: &str) -> bool {
         self.over.get(name) == Some(&true)
     }
 
     /// For [`Hello::guarded`](crate::agreement::message::Hello::guarded).
-    pub(super) fn report_all(&mut self, held: &Held) -> BTreeMap<String, u64> {
+    pub(crate) fn report_all(&mut self, held: &Held) -> BTreeMap<String, u64> {
         let runs = |name: &String| held.get(name).is_some_and(runs);
         self.reported = self.guarded.clone();
         self.reported.retain(|name, _| runs(name));
@@ -78,7 +78,7 @@ fn runs(hold: &Hold) -> bool {
 
 impl Cluster {
     /// The guard of this node covers a service, or no longer does.
-    pub(super) fn guarded(&mut self, name: &str, lease_ms: Option<u64>) {
+    pub(crate) fn guarded(&mut self, name: &str, lease_ms: Option<u64>) {
         self.outbox.dirty.mark(name);
         let OwnLeases { guarded, over, .. } = &mut self.leases;
         match lease_ms {
@@ -91,7 +91,7 @@ impl Cluster {
     }
 
     /// This node may have lost quorum.
-    pub(super) fn end_leases(&mut self) {
+    pub(crate) fn end_leases(&mut self) {
         let services = self.held.iter().filter(|(_, hold)| !hold.is_vip());
         let guarded = &self.leases.guarded;
         let services: BTreeMap<String, bool> =
@@ -103,7 +103,7 @@ impl Cluster {
     }
 
     /// Tells the group what has changed. Must follow everything in a turn that changes what this node holds.
-    pub(super) fn report_leases(&mut self) {
+    pub(crate) fn report_leases(&mut self) {
         // Whatever ended the others was reported and ends their leases.
         let OwnLeases { guarded, reported, .. } = &mut self.leases;
         reported.retain(|name, _| self.held.get(name).is_some_and(runs));
@@ -125,15 +125,9 @@ impl Cluster {
         }
     }
 
-    /// Services that the guards of their holders cover, with their leases.
-    pub(crate) fn leases(&self) -> impl Iterator<Item = (&String, Duration)> + '_ {
-        let leases = self.ledger.leases.iter().flat_map(|leases| leases.iter());
-        leases.map(|(name, ms)| (name, Duration::from_millis(ms)))
-    }
-
     /// When a service that the guard of its lost holder covers may be taken: once this is true of everything in its
     /// chain on lost nodes, since a service runs with those that it depends on.
-    pub(super) fn guarded_takeover_at(&self, name: &str) -> Option<Time> {
+    pub(crate) fn guarded_takeover_at(&self, name: &str) -> Option<Time> {
         let holder = self.lost_holder(name)?;
         self.lease_on(name, holder)?;
         let chain = self.state.order().chain(name).iter().map(String::as_str).chain([name]);
@@ -142,7 +136,7 @@ impl Cluster {
     }
 
     /// The lost node that had a service.
-    fn lost_holder(&self, name: &str) -> Option<NodeId> {
+    pub(crate) fn lost_holder(&self, name: &str) -> Option<NodeId> {
         let is_unit = matches!(self.ledger.given.get(name)?.key, ResourceKey::Unit(_));
         match self.ledger.slots.get(name)? {
             Slot::Lost { node } if is_unit => *node,
@@ -152,7 +146,7 @@ impl Cluster {
 
     /// When a service has certainly ended on its lost holder, and on any node that may have taken it with its last
     /// messages. That node may not have been able to report that its guard covers the service.
-    fn ended_at(&self, name: &str, holder: NodeId) -> Time {
+    pub(crate) fn ended_at(&self, name: &str, holder: NodeId) -> Time {
         let ended = |(node, lost): (NodeId, Time)| {
             let lease = self.lease_on(name, node).filter(|_| node == holder);
             lost + lease.map_or_else(|| self.unit_delay(name), |lease| lease + GUARD_MARGIN)
@@ -166,7 +160,7 @@ impl Cluster {
 
     /// The lease of a service on a node that is not in the ring. On others, what stops the services of a dead daemon
     /// renews their leases.
-    fn lease_on(&self, name: &str, node: NodeId) -> Option<Duration> {
+    pub(crate) fn lease_on(&self, name: &str, node: NodeId) -> Option<Duration> {
         let lease = self.ledger.leases.as_ref()?.get(name, node)?;
         (!self.group.is_online(node)).then(|| Duration::from_millis(lease))
     }

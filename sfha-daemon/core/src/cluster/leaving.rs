@@ -6,11 +6,9 @@
 
 use std::time::Duration;
 
-use sfha_proto::ErrorCode;
-
-use super::Cluster;
 use crate::action::Action;
 use crate::agreement::message::GroupMessage;
+use crate::cluster::Cluster;
 use crate::time::Time;
 
 /// A stopping daemon waits this long for its last messages to be delivered.
@@ -26,7 +24,7 @@ const LEAVING_TIMEOUT: Duration = Duration::from_millis(100);
 const ANSWER_TIMEOUT: Duration = Duration::from_secs(5);
 
 #[derive(Debug, Clone, Default)]
-pub(super) struct Leaving {
+pub(crate) struct Leaving {
     since: Option<Time>,
     /// All members know, or this node has waited long enough: it releases everything.
     announced: bool,
@@ -36,34 +34,34 @@ pub(super) struct Leaving {
 
 /// What a daemon waits for before it leaves.
 #[derive(Debug, Clone, Copy)]
-pub(super) struct Unfinished {
+pub(crate) struct Unfinished {
     /// Something has not stopped.
-    pub(super) resources: bool,
+    pub(crate) resources: bool,
     /// The group has not received a release.
-    pub(super) releases: bool,
+    pub(crate) releases: bool,
     /// A command has no answer.
-    pub(super) commands: bool,
+    pub(crate) commands: bool,
 }
 
 impl Leaving {
     /// For a node that has announced its end already.
-    pub(super) fn announced_at(since: Option<Time>) -> Self {
+    pub(crate) fn announced_at(since: Option<Time>) -> Self {
         Self { since, announced: since.is_some(), left: false }
     }
 
-    pub(super) fn has_begun(&self) -> bool {
+    pub(crate) fn has_begun(&self) -> bool {
         self.since.is_some()
     }
 
-    pub(super) fn is_announced(&self) -> bool {
+    pub(crate) fn is_announced(&self) -> bool {
         self.announced
     }
 
-    pub(super) fn has_left(&self) -> bool {
+    pub(crate) fn has_left(&self) -> bool {
         self.left
     }
 
-    pub(super) fn delivered(&mut self) {
+    pub(crate) fn delivered(&mut self) {
         self.announced = true;
     }
 
@@ -73,38 +71,31 @@ impl Leaving {
 }
 
 impl Cluster {
-    pub(super) fn shutdown(&mut self, now: Time) {
-        if !self.leaving.has_begun() {
-            self.begin_to_leave(now);
-            self.fail_requests(ErrorCode::NoDaemon, now);
-        }
-    }
-
     /// Ends this daemon once its node was removed. Requests continue: one of them may have asked for the removal.
-    pub(super) fn follow_own_removal(&mut self, now: Time) {
+    pub(crate) fn follow_own_removal(&mut self, now: Time) {
         if self.is_removed() && !self.leaving.has_begun() {
             self.begin_to_leave(now);
         }
     }
 
-    fn begin_to_leave(&mut self, now: Time) {
+    pub(crate) fn begin_to_leave(&mut self, now: Time) {
         self.leaving.since = Some(now);
         self.send(GroupMessage::Leaving);
     }
 
-    pub(super) fn check_leaving_timeout(&mut self, now: Time) {
+    pub(crate) fn check_leaving_timeout(&mut self, now: Time) {
         let connected = self.group.member().is_some();
         if self.leaving.announced_by().is_some_and(|at| at <= now || !connected) {
             self.leaving.announced = true;
         }
     }
 
-    fn has_stopped_everything(&self) -> bool {
+    pub(crate) fn has_stopped_everything(&self) -> bool {
         self.held.is_empty() && self.standby_units.are_stopped() && self.replication.are_stopped()
     }
 
     /// Until when a removed node that holds nothing any more waits for answers to its requests.
-    fn answers_until(&self, unfinished: Unfinished) -> Option<Time> {
+    pub(crate) fn answers_until(&self, unfinished: Unfinished) -> Option<Time> {
         let waits = self.is_removed()
             && self.group.member().is_some()
             && unfinished.commands
@@ -114,7 +105,7 @@ impl Cluster {
     }
 
     /// Leaves the group once everything is released and the group knows it.
-    pub(super) fn leave_when_done(&mut self, unfinished: Unfinished, now: Time) {
+    pub(crate) fn leave_when_done(&mut self, unfinished: Unfinished, now: Time) {
         let ready = !self.leaving.left && !unfinished.resources;
         let Some(since) = self.leaving.since.filter(|_| ready) else { return };
         if self.answers_until(unfinished).is_some_and(|until| until > now) {
@@ -127,7 +118,7 @@ impl Cluster {
         }
     }
 
-    pub(super) fn leaving_deadlines(
+    pub(crate) fn leaving_deadlines(
         &self,
         unfinished: Unfinished,
     ) -> impl Iterator<Item = (Time, &'static str)> + '_ {
@@ -138,7 +129,7 @@ impl Cluster {
         leave.into_iter().chain(announced).chain(answers.map(|at| (at, "farewell")))
     }
 
-    pub(super) fn unfinished(&self) -> Unfinished {
+    pub(crate) fn unfinished(&self) -> Unfinished {
         Unfinished {
             resources: !self.has_stopped_everything(),
             releases: self.held.has_releases_in_flight(),

@@ -7,12 +7,12 @@ use std::time::Duration;
 use sfha_proto::message::Moved;
 use sfha_proto::{ErrorCode, Failure};
 
-use super::proposals::timed_out;
-use super::{Cluster, REQUEST_TIMEOUT};
 use crate::action::Answered;
 use crate::agreement::ledger::{Ledger, Slot};
 use crate::agreement::message::{Asked, GroupMessage};
 use crate::agreement::placement::best_of;
+use crate::cluster::proposals::timed_out;
+use crate::cluster::{Cluster, REQUEST_TIMEOUT};
 use crate::ids::NodeId;
 use crate::refusal::not_found;
 use crate::time::Time;
@@ -22,11 +22,11 @@ const MAX_MOVE_TIMEOUT: Duration = Duration::from_secs(600);
 
 /// Moves that are not answered yet, by their request.
 #[derive(Debug, Clone, Default)]
-pub(super) struct Moves(BTreeMap<u64, Movement>);
+pub(crate) struct Moves(BTreeMap<u64, Movement>);
 
 /// What an operator wants to move.
 #[derive(Debug, Clone, Default)]
-pub(super) struct MoveRequest {
+pub(crate) struct MoveRequest {
     /// Only what this node holds.
     pub from: Option<NodeId>,
     /// The new node; if absent, the best other one for each resource.
@@ -62,7 +62,7 @@ impl Movement {
 }
 
 impl Moves {
-    pub(super) fn delivered(&mut self, names: &BTreeSet<String>, to: NodeId) {
+    pub(crate) fn delivered(&mut self, names: &BTreeSet<String>, to: NodeId) {
         for movement in self.0.values_mut() {
             if movement.by_target().get(&to) == Some(names) {
                 movement.delivered.insert(to);
@@ -79,7 +79,7 @@ fn stays_alone(failure: &Failure) -> bool {
 
 impl Cluster {
     /// Moves what an operator wants. Each new node gets its own message: that is all that 0.1.0 understands.
-    pub(super) fn begin_move(&mut self, request: u64, wanted: &MoveRequest, now: Time) {
+    pub(crate) fn begin_move(&mut self, request: u64, wanted: &MoveRequest, now: Time) {
         match self.movement(wanted, now) {
             Err(failure) => self.outbox.answer(request, Err(failure)),
             Ok(movement) => {
@@ -264,7 +264,7 @@ impl Cluster {
     }
 
     /// Answers moves that are done, have failed or are too late.
-    pub(super) fn answer_moves(&mut self, now: Time) {
+    pub(crate) fn answer_moves(&mut self, now: Time) {
         if self.moves.0.is_empty() {
             return;
         }
@@ -320,13 +320,13 @@ impl Cluster {
         });
     }
 
-    pub(super) fn fail_moves(&mut self, code: ErrorCode) {
+    pub(crate) fn fail_moves(&mut self, code: ErrorCode) {
         for request in std::mem::take(&mut self.moves.0).into_keys() {
             self.outbox.answer(request, Err(code.into()));
         }
     }
 
-    pub(super) fn move_deadlines(&self) -> impl Iterator<Item = (Time, &'static str)> + '_ {
+    pub(crate) fn move_deadlines(&self) -> impl Iterator<Item = (Time, &'static str)> + '_ {
         self.moves.0.values().map(|movement| (movement.deadline, "move"))
     }
 }

@@ -11,15 +11,15 @@ use std::time::Duration;
 
 use sfha_proto::carrier::Via;
 
-use super::Cluster;
-use super::holding::{Hold, Resource};
 use crate::agreement::ledger::{ResourceKey, Slot};
+use crate::cluster::Cluster;
+use crate::cluster::holding::{Hold, Resource};
 use crate::config::resources::Vip;
 use crate::time::Time;
 
 impl Cluster {
     /// Everything that must be active before this resource is.
-    pub(super) fn dependencies_are_active(&self, name: &str) -> bool {
+    pub(crate) fn dependencies_are_active(&self, name: &str) -> bool {
         let firsts = self.state.order().firsts(name);
         self.state.is_maintained(name)
             || firsts.iter().all(|first| self.is_active_with_dependencies(first, 0))
@@ -27,7 +27,7 @@ impl Cluster {
 
     /// A VIP beside this service that another machine has, or may have: that machine may run the service, too. In a
     /// cluster of one, which may be an old snapshot of a member, all VIPs count.
-    pub(super) fn doubted_vip(&self, service: &str) -> Option<&String> {
+    pub(crate) fn doubted_vip(&self, service: &str) -> Option<&String> {
         let order = self.state.order();
         let group = order.groups().find(|group| group.iter().any(|name| name == service));
         let is_beside =
@@ -43,7 +43,7 @@ impl Cluster {
         vips.find(|(name, vip)| is_refused(name) || is_to_be_probed(name, vip)).map(|(name, _)| name)
     }
 
-    fn is_active_with_dependencies(&self, name: &str, depth: usize) -> bool {
+    pub(crate) fn is_active_with_dependencies(&self, name: &str, depth: usize) -> bool {
         // An old state may contain a cycle, which was not refused then.
         if depth > self.state.vips.len() + self.state.services.len() {
             return false;
@@ -61,7 +61,7 @@ impl Cluster {
     }
 
     /// Everything that depends on this resource is gone, or it can wait no longer.
-    pub(super) fn may_release(&self, name: &str, now: Time) -> bool {
+    pub(crate) fn may_release(&self, name: &str, now: Time) -> bool {
         let mut thens = self.state.order().thens(name).iter();
         if self.held.without_quorum_since().is_none() {
             // Other nodes release what depends on it only while resources move at all.
@@ -82,7 +82,7 @@ impl Cluster {
     }
 
     /// Without quorum: the latest time to stop a service.
-    pub(super) fn must_release_at(&self, name: &str) -> Option<Time> {
+    pub(crate) fn must_release_at(&self, name: &str) -> Option<Time> {
         let since = self.held.without_quorum_since()?;
         match &self.held.get(name)?.what {
             Resource::Vip(_) => None,

@@ -7,13 +7,13 @@ use std::collections::{BTreeMap, BTreeSet};
 use sfha_proto::history::Author;
 use sfha_proto::{ErrorCode, Failure};
 
-use super::authors::{Authors, note};
-use super::outbox::Outbox;
-use super::removal::removed_node;
-use super::{Cluster, REQUEST_TIMEOUT};
 use crate::action::Answered;
 use crate::agreement::message::{Asked, GroupMessage, Unwritten};
-use crate::ids::{ActionId, Member, NodeId};
+use crate::cluster::authors::{Authors, note};
+use crate::cluster::outbox::Outbox;
+use crate::cluster::removal::removed_node;
+use crate::cluster::{Cluster, REQUEST_TIMEOUT};
+use crate::ids::{Member, NodeId};
 use crate::state::command::Command;
 use crate::state::fencing_command::FencingCommand;
 use crate::state::in_sync::CopyCommand;
@@ -21,8 +21,8 @@ use crate::time::Time;
 
 /// Commands of this node that are not answered yet, by their number.
 #[derive(Debug, Clone, Default)]
-pub(super) struct Proposals {
-    pub(super) authors: Authors,
+pub(crate) struct Proposals {
+    pub(crate) authors: Authors,
     last_seq: u64,
     open: BTreeMap<u64, Proposal>,
 }
@@ -57,7 +57,7 @@ struct Applied {
 }
 
 /// Commands of the fencing coordinator that have ended without being applied. It has to learn of them.
-pub(super) type Unapplied = Vec<FencingCommand>;
+pub(crate) type Unapplied = Vec<FencingCommand>;
 
 impl Proposal {
     /// Answers the operator, or returns the command if the fencing coordinator has proposed it.
@@ -73,45 +73,45 @@ impl Proposal {
 
 impl Proposals {
     /// Drops all commands; numbers are not used again.
-    pub(super) fn reset(&mut self) {
+    pub(crate) fn reset(&mut self) {
         self.open.clear();
     }
 
-    pub(super) fn is_empty(&self) -> bool {
+    pub(crate) fn is_empty(&self) -> bool {
         self.open.is_empty()
     }
 
     /// This node has sent, or is about to send, such a command.
-    pub(super) fn has_own(&self, such: impl Fn(&Command) -> bool) -> bool {
+    pub(crate) fn has_own(&self, such: impl Fn(&Command) -> bool) -> bool {
         self.open.values().any(|proposal| such(&proposal.command))
     }
 
     /// The same, and it has not been applied yet.
-    pub(super) fn has_unapplied(&self, such: impl Fn(&Command) -> bool) -> bool {
+    pub(crate) fn has_unapplied(&self, such: impl Fn(&Command) -> bool) -> bool {
         self.open.values().any(|proposal| proposal.applied.is_none() && such(&proposal.command))
     }
 
     /// Own commands that are on enough disks, whatever the other disks do.
-    pub(super) fn stored(&self) -> impl Iterator<Item = &Command> {
+    pub(crate) fn stored(&self) -> impl Iterator<Item = &Command> {
         let is_stored = |applied: &Applied| applied.written.len() >= applied.needed;
         let proposals = self.open.values();
         proposals.filter(move |own| own.applied.as_ref().is_some_and(is_stored)).map(|own| &own.command)
     }
 
     /// Drops such commands without an answer: only for those that the daemon proposes by itself.
-    pub(super) fn drop_own(&mut self, such: impl Fn(&Command) -> bool) {
+    pub(crate) fn drop_own(&mut self, such: impl Fn(&Command) -> bool) {
         self.open.retain(|_, proposal| !such(&proposal.command));
     }
 
     /// The group did not apply a command because its members did not agree: it is sent again when they do.
-    pub(super) fn rejected(&mut self, seq: u64) {
+    pub(crate) fn rejected(&mut self, seq: u64) {
         if let Some(proposal) = self.open.get_mut(&seq) {
             proposal.sent = false;
         }
     }
 
     /// The members agree again. What was sent before and not applied is lost: each member sends its `Hello` after it.
-    pub(super) fn send_again(&mut self) {
+    pub(crate) fn send_again(&mut self) {
         // These were true of the last view only.
         self.drop_own(|command| matches!(command, Command::BeginEpoch { .. } | Command::RecordRun { .. }));
         self.open.retain(|_, own| own.request.is_some() || !matches!(own.command, Command::Copies { .. }));
@@ -121,14 +121,14 @@ impl Proposals {
     }
 
     /// Members that left will not acknowledge anything.
-    pub(super) fn forget_acks(&mut self, members: &BTreeSet<Member>) {
+    pub(crate) fn forget_acks(&mut self, members: &BTreeSet<Member>) {
         self.authors.keep_only(members);
         for applied in self.open.values_mut().filter_map(|proposal| proposal.applied.as_mut()) {
             applied.waiting.retain(|member| members.contains(member));
         }
     }
 
-    fn acknowledged(&mut self, by: Member, seq: u64, result: Result<(), Option<Unwritten>>) {
+    pub(crate) fn acknowledged(&mut self, by: Member, seq: u64, result: Result<(), Option<Unwritten>>) {
         if let Some(Proposal { applied: Some(applied), .. }) = self.open.get_mut(&seq) {
             applied.waiting.remove(&by);
             applied.heard.insert(by.node);
@@ -143,15 +143,8 @@ impl Proposals {
 }
 
 impl Cluster {
-    pub(super) fn command_requested(&mut self, request: u64, command: Command, now: Time) {
-        match self.refusal_of(&command) {
-            Some(failure) => self.outbox.answer(request, Err(failure)),
-            None => self.propose(Some(request), command, now),
-        }
-    }
-
     /// Why an operator's command is not even sent.
-    fn refusal_of(&self, command: &Command) -> Option<Failure> {
+    pub(crate) fn refusal_of(&self, command: &Command) -> Option<Failure> {
         self.refusal()
             .or_else(|| self.cannot_trust_disks(command))
             .or_else(|| self.cannot_be_kept(command))
@@ -161,7 +154,7 @@ impl Cluster {
             .or_else(|| self.outdated_node(self.state.format_for(command)))
     }
 
-    pub(super) fn propose(&mut self, request: Option<u64>, command: Command, now: Time) {
+    pub(crate) fn propose(&mut self, request: Option<u64>, command: Command, now: Time) {
         self.proposals.last_seq += 1;
         // This daemon may propose commands of its own in the turn of an operator's request.
         let by = request.and(self.proposals.authors.current());
@@ -172,14 +165,14 @@ impl Cluster {
     }
 
     /// A node that keeps other timeouts would notice a split at another time than the rest.
-    fn cannot_change_profile(&self, command: &Command) -> Option<Failure> {
+    pub(crate) fn cannot_change_profile(&self, command: &Command) -> Option<Failure> {
         let Command::SetProfile { .. } = command else { return None };
         self.nodes_away().map(|away| Failure { code: ErrorCode::NeedsAllNodes, ..away })
     }
 
     /// Why a request is refused that needs this format: a node reads only older ones. It would lose settings, and the
     /// members' states would differ. A node that is away counts with what it announced last.
-    pub(super) fn outdated_node(&self, format: u32) -> Option<Failure> {
+    pub(crate) fn outdated_node(&self, format: u32) -> Option<Failure> {
         self.state.nodes.iter().find_map(|(id, node)| {
             let old = self.rounds.version(*id).filter(|versions| versions.format < format)?;
             let failure = Failure::new(ErrorCode::NodeOutdated).with("name", node.name.clone());
@@ -188,7 +181,7 @@ impl Cluster {
     }
 
     /// Why this node accepts no request now.
-    pub(super) fn refusal(&self) -> Option<Failure> {
+    pub(crate) fn refusal(&self) -> Option<Failure> {
         if self.leaving.has_begun() {
             return Some(ErrorCode::NoDaemon.into());
         }
@@ -203,7 +196,7 @@ impl Cluster {
     }
 
     /// Sends waiting commands once the group can apply them.
-    pub(super) fn send_proposals(&mut self) {
+    pub(crate) fn send_proposals(&mut self) {
         let Some(me) = self.group.member().filter(|_| self.rounds.is_in_step()) else { return };
         let coordinates = self.is_coordinator();
         let unsent = self.proposals.open.iter().filter(|(_, own)| !own.sent && self.applies(&own.command));
@@ -225,7 +218,7 @@ impl Cluster {
     }
 
     /// The state refused a command.
-    pub(super) fn refused(&mut self, seq: u64, failure: Failure) -> Unapplied {
+    pub(crate) fn refused(&mut self, seq: u64, failure: Failure) -> Unapplied {
         self.proposals
             .open
             .remove(&seq)
@@ -234,20 +227,20 @@ impl Cluster {
             .collect()
     }
 
-    fn fail_commands(&mut self, code: ErrorCode) -> Unapplied {
+    pub(crate) fn fail_commands(&mut self, code: ErrorCode) -> Unapplied {
         let all = std::mem::take(&mut self.proposals.open).into_values();
         all.filter_map(|own| own.fail(code.into(), &mut self.outbox)).collect()
     }
 
     /// Fencing commands are not repeated after the situation has changed.
-    pub(super) fn drop_fencing_proposals(&mut self, code: ErrorCode, now: Time) {
+    pub(crate) fn drop_fencing_proposals(&mut self, code: ErrorCode, now: Time) {
         // The coordinator needs the new situation first: it may propose something else at once.
         self.report_to_fencing(now);
         let dropped = self.drop_unapplied_fencings(code);
         self.fencing.refused(dropped, &self.state, now);
     }
 
-    fn drop_unapplied_fencings(&mut self, code: ErrorCode) -> Unapplied {
+    pub(crate) fn drop_unapplied_fencings(&mut self, code: ErrorCode) -> Unapplied {
         let is_waiting = |proposal: &Proposal| {
             proposal.applied.is_none() && matches!(proposal.command, Command::Fencing { .. })
         };
@@ -256,7 +249,7 @@ impl Cluster {
     }
 
     /// A command of this node was applied.
-    pub(super) fn applied(&mut self, seq: u64, now: Time) {
+    pub(crate) fn applied(&mut self, seq: u64, now: Time) {
         let (all, needed) = (self.state.nodes.len(), self.disks_needed());
         let (version, waiting) = (self.state.version, self.own_members());
         if let Some(proposal) = self.proposals.open.get_mut(&seq) {
@@ -273,60 +266,18 @@ impl Cluster {
         }
     }
 
-    /// A member reports whether it has written a command's result.
-    pub(super) fn acknowledged(
-        &mut self,
-        from: Member,
-        (of, seq): (Member, u64),
-        result: Result<(), Option<Unwritten>>,
-        now: Time,
-    ) {
-        // A node that was just removed may still be in the group. Its disk does not count.
-        if !self.state.nodes.contains_key(&from.node) {
-            return;
-        }
-        if !self.is_from_me(from) {
-            self.disk.reported(from.node, result);
-        }
-        let needed = self.disks_needed();
-        let counts = result.is_ok() && self.restored.counts(from.node);
-        let establishes = self.rounds.acknowledged(from, (of, seq), counts, needed);
-        if self.rounds.lacks_disks(needed) && self.may_fence_provisionally() {
-            self.state.begin_provisional();
-        }
-        if result.is_ok() {
-            self.removal_written(from.node, (of, seq));
-            self.fencing.written(from.node, (of, seq), needed, establishes);
-            if establishes && self.state.keep_epoch() {
-                self.persist(Vec::new(), now);
-            }
-        }
-        if self.is_from_me(of) {
-            self.proposals.acknowledged(from, seq, result);
-        }
-    }
-
     /// Own commands that were applied here and that too few members have acknowledged. The last messages of a node that
     /// is cut off are delivered to that node alone.
-    pub(super) fn unheard(&self) -> impl Iterator<Item = &Command> {
+    pub(crate) fn unheard(&self) -> impl Iterator<Item = &Command> {
         let needed = self.disks_needed();
         let is_unheard = move |applied: &Applied| applied.heard.len() < needed;
         let proposals = self.proposals.open.values();
         proposals.filter(move |own| own.applied.as_ref().is_some_and(is_unheard)).map(|own| &own.command)
     }
 
-    pub(super) fn action_finished(&mut self, id: ActionId, outcome: Result<(), String>, now: Time) {
-        let is_done = self.standby_unit_finished(id, &outcome, now)
-            || self.holding_finished(id, &outcome, now)
-            || self.corosync_reloaded(id, outcome.is_ok(), now);
-        if !is_done {
-            self.write_finished(id, outcome.is_ok(), now);
-        }
-    }
-
     /// How many disks must have a command: those of most nodes. One of two nodes may continue alone (`two_node`), so
     /// there it is those of the nodes present.
-    fn disks_needed(&self) -> usize {
+    pub(crate) fn disks_needed(&self) -> usize {
         match self.state.nodes.len() {
             0..=2 if self.corosync_is_current() => self.own_members().len(),
             nodes => nodes / 2 + 1,
@@ -335,19 +286,19 @@ impl Cluster {
 
     /// Corosync counts the same nodes as the state. Before it is told of a removed one, one of two nodes may not
     /// continue alone: the other may have quorum with the removed one.
-    fn corosync_is_current(&self) -> bool {
+    pub(crate) fn corosync_is_current(&self) -> bool {
         self.state.removing.is_empty()
     }
 
     /// The members without those whose node was just removed.
-    fn own_members(&self) -> BTreeSet<Member> {
+    pub(crate) fn own_members(&self) -> BTreeSet<Member> {
         let members = self.rounds.members().iter();
         members.filter(|member| self.state.nodes.contains_key(&member.node)).copied().collect()
     }
 
     /// Enough nodes that know the newest state are here to begin an epoch: most of all nodes. Of two nodes one is
     /// enough if the other cannot know more: they were together before, or the other one is not running.
-    pub(super) fn may_begin(&self) -> bool {
+    pub(crate) fn may_begin(&self) -> bool {
         let daemons = self.daemons();
         let here = self.state.nodes.keys().filter(|id| daemons.contains(id)).count();
         let mut away = self.state.nodes.keys().filter(|id| !daemons.contains(id));
@@ -360,7 +311,7 @@ impl Cluster {
     }
 
     /// Why a command is refused before it is sent: too few nodes would know of it, or it would cost quorum.
-    fn cannot_be_kept(&self, command: &Command) -> Option<Failure> {
+    pub(crate) fn cannot_be_kept(&self, command: &Command) -> Option<Failure> {
         let (here, nodes) = (self.daemons().len(), self.state.nodes.len());
         let failure = |needed: usize| {
             Some(Failure::new(ErrorCode::NoQuorum).with("votes", here).with("needed", needed))
@@ -394,14 +345,14 @@ impl Cluster {
     }
 
     /// A member whose disk keeps the epoch from being established.
-    pub(super) fn failed_disk(&self) -> Option<NodeId> {
+    pub(crate) fn failed_disk(&self) -> Option<NodeId> {
         let (failed, working): (Vec<NodeId>, Vec<NodeId>) =
             self.daemons().into_iter().partition(|node| self.disk.fault(*node).is_some());
         let needed = self.disks_needed();
         failed.first().copied().filter(|_| self.rounds.lacks_disks(needed) && working.len() < needed)
     }
 
-    fn nodes_away(&self) -> Option<Failure> {
+    pub(crate) fn nodes_away(&self) -> Option<Failure> {
         let daemons = self.daemons();
         let away: Vec<&str> = (self.state.nodes.iter())
             .filter(|(id, _)| !daemons.contains(id))
@@ -410,17 +361,8 @@ impl Cluster {
         (!away.is_empty()).then(|| Failure::new(ErrorCode::NodesAway).with("nodes", away.join(", ")))
     }
 
-    pub(super) fn fail_requests(&mut self, code: ErrorCode, now: Time) {
-        self.report_to_fencing(now);
-        let failed = self.fail_commands(code);
-        self.fencing.refused(failed, &self.state, now);
-        self.fail_moves(code);
-        self.fail_announcements(code);
-        self.fail_service_requests(code);
-    }
-
     /// Answers commands that are done, have failed or are too late.
-    pub(super) fn answer_commands(&mut self, now: Time) -> Unapplied {
+    pub(crate) fn answer_commands(&mut self, now: Time) -> Unapplied {
         if self.proposals.is_empty() {
             return Unapplied::new();
         }
@@ -466,7 +408,7 @@ impl Cluster {
         late
     }
 
-    pub(super) fn request_deadlines(&self) -> impl Iterator<Item = (Time, &'static str)> + '_ {
+    pub(crate) fn request_deadlines(&self) -> impl Iterator<Item = (Time, &'static str)> + '_ {
         self.proposals.open.values().map(|proposal| (proposal.deadline, "request"))
     }
 }
@@ -475,6 +417,6 @@ fn not_written(node: String) -> Failure {
     Failure::new(ErrorCode::FileWrite).with("node", node)
 }
 
-pub(super) fn timed_out(what: &str) -> Failure {
+pub(crate) fn timed_out(what: &str) -> Failure {
     Failure::new(ErrorCode::TimedOut).with("what", what).with("seconds", REQUEST_TIMEOUT.as_secs())
 }

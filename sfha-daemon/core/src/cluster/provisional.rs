@@ -5,15 +5,14 @@
 //! they record holds as long as the members stay the same, since no other side can have quorum meanwhile. The next
 //! round discards the copy, and a node that is still missing is fenced again. If the disks recover first, it is stored.
 
-use super::Cluster;
+use crate::cluster::Cluster;
 use crate::ids::NodeId;
 use crate::state::LAST_RUN_FORMAT;
 use crate::state::command::Command;
-use crate::time::Time;
 
 impl Cluster {
     /// Whether the group applies such a command now. The same on all members at the same point of the order.
-    pub(super) fn applies(&self, command: &Command) -> bool {
+    pub(crate) fn applies(&self, command: &Command) -> bool {
         self.rounds.is_established()
             || match command {
                 Command::BeginEpoch { .. } => self.rounds.is_confirmed() && !self.state.is_provisional(),
@@ -22,19 +21,10 @@ impl Cluster {
             }
     }
 
-    pub(super) fn may_fence_provisionally(&self) -> bool {
+    pub(crate) fn may_fence_provisionally(&self) -> bool {
         // Older versions would not apply the commands.
         let knows_it =
             |node: &NodeId| self.rounds.version(*node).is_some_and(|it| it.format >= LAST_RUN_FORMAT);
         self.state.stonith.enabled && self.daemons().iter().all(knows_it)
-    }
-
-    pub(super) fn discard_provisional(&mut self, now: Time) {
-        let Some(discarded) = self.state.discard_provisional() else { return };
-        // A node that has left in order must not be fenced for it, as it would be at once with the other state.
-        for node in discarded.fencing.excused.difference(&self.state.fencing.excused) {
-            self.fencing.node_left(*node, &discarded, now);
-        }
-        self.fencing.state_replaced(&self.state, now);
     }
 }

@@ -5,10 +5,10 @@ use std::collections::{BTreeMap, BTreeSet};
 use sfha_proto::readiness::{NotReady, Obstacle};
 use sfha_proto::status::ClusterStatus;
 
-use super::Cluster;
 use crate::agreement::condition::Condition;
 use crate::agreement::impairments::Impairment;
 use crate::agreement::message::{GroupMessage, StandbyUnit};
+use crate::cluster::Cluster;
 use crate::ids::{Member, NodeId};
 
 /// A reason, and what it is about.
@@ -16,7 +16,7 @@ type Found = Option<(Obstacle, Option<String>)>;
 
 /// The conditions of this node and of the other members.
 #[derive(Debug, Clone, Default)]
-pub(super) struct Conditions {
+pub(crate) struct Conditions {
     own: Condition,
     /// Something was wrong since this daemon started. Until then it reports nothing.
     was_impaired: bool,
@@ -25,21 +25,21 @@ pub(super) struct Conditions {
 }
 
 impl Conditions {
-    pub(super) fn own(&self) -> &Condition {
+    pub(crate) fn own(&self) -> &Condition {
         &self.own
     }
 
     /// Takes what the daemon has found.
-    pub(super) fn set_own(&mut self, condition: Condition) {
+    pub(crate) fn set_own(&mut self, condition: Condition) {
         let Condition { stopped, exit_reasons, .. } = std::mem::take(&mut self.own);
         *self.change_own() = Condition { stopped, exit_reasons, ..condition };
     }
 
-    pub(super) fn set_exit_reason(&mut self, name: String, reason: String) {
+    pub(crate) fn set_exit_reason(&mut self, name: String, reason: String) {
         self.change_own().exit_reasons.insert(name, reason);
     }
 
-    pub(super) fn forget_exit_reason(&mut self, name: &str) {
+    pub(crate) fn forget_exit_reason(&mut self, name: &str) {
         if self.own.exit_reasons.contains_key(name) {
             self.change_own().exit_reasons.remove(name);
         }
@@ -51,23 +51,23 @@ impl Conditions {
     }
 
     /// Those of another member, which has reported `own`.
-    pub(super) fn as_member(&self, own: Option<&Condition>) -> Self {
+    pub(crate) fn as_member(&self, own: Option<&Condition>) -> Self {
         Self { own: own.cloned().unwrap_or_default(), reported: self.reported.clone(), ..Self::default() }
     }
 
-    pub(super) fn received(&mut self, from: Member, condition: Condition) {
+    pub(crate) fn received(&mut self, from: Member, condition: Condition) {
         self.reported.insert(from, condition);
     }
 
     /// New members know no reports, and one may have been lost.
-    pub(super) fn new_round(&mut self, members: &BTreeSet<Member>) {
+    pub(crate) fn new_round(&mut self, members: &BTreeSet<Member>) {
         self.reported.retain(|member, _| members.contains(member));
         self.is_unreported = self.was_impaired;
     }
 }
 
 impl Cluster {
-    pub(super) fn report_condition(&mut self) {
+    pub(crate) fn report_condition(&mut self) {
         let stopped = self.stopped_in_maintenance();
         if stopped != self.conditions.own.stopped {
             self.conditions.change_own().stopped = stopped;
@@ -79,7 +79,7 @@ impl Cluster {
         }
     }
 
-    pub(super) fn condition_of(&self, node: NodeId) -> Option<&Condition> {
+    pub(crate) fn condition_of(&self, node: NodeId) -> Option<&Condition> {
         if node == self.settings.me {
             return Some(&self.conditions.own);
         }
@@ -88,7 +88,7 @@ impl Cluster {
     }
 
     /// Fills in `ready_on` and `not_ready`. Without an agreed ledger nothing is known.
-    pub(super) fn add_readiness(&self, status: &mut ClusterStatus) {
+    pub(crate) fn add_readiness(&self, status: &mut ClusterStatus) {
         if !self.is_operational() {
             return;
         }
@@ -125,13 +125,13 @@ impl Cluster {
         }
     }
 
-    fn failing_check(&self, node: NodeId) -> Found {
+    pub(crate) fn failing_check(&self, node: NodeId) -> Found {
         let check = self.ledger.failing_check(&self.state, node)?;
         Some((Obstacle::CheckFailed, Some(check.clone())))
     }
 
     /// `is_refused`: the node's last call to the provider has failed.
-    fn vip_obstacle(&self, vip: &str, node: NodeId, is_refused: bool) -> Found {
+    pub(crate) fn vip_obstacle(&self, vip: &str, node: NodeId, is_refused: bool) -> Found {
         match self.ledger.impairment(self.state.order(), vip, node) {
             Some(Impairment::Interface) => {
                 Some((Obstacle::NoInterface, self.state.vips.get(vip).and_then(|vip| vip.interface.clone())))
@@ -152,7 +152,7 @@ impl Cluster {
         }
     }
 
-    fn service_obstacle(&self, name: &str, node: NodeId) -> Found {
+    pub(crate) fn service_obstacle(&self, name: &str, node: NodeId) -> Found {
         let service = self.state.services.get(name)?;
         let standby_unit = self.ledger.standby_units.get(name).and_then(|nodes| nodes.get(&node));
         if self.ledger.lacks_unit(name, node) {
@@ -169,7 +169,7 @@ impl Cluster {
     }
 
     /// What a takeover by that node would leave behind. Only the holder knows: a share may be mounted there alone.
-    fn data_left_behind(&self, name: &str, node: NodeId) -> Found {
+    pub(crate) fn data_left_behind(&self, name: &str, node: NodeId) -> Found {
         self.state.services.get(name).filter(|service| !service.local_data)?;
         let holder = self.ledger.holder(name).filter(|holder| *holder != node)?;
         Some((Obstacle::LocalData, Some(self.condition_of(holder)?.local_data.get(name)?.join(", "))))

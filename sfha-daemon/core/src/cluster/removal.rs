@@ -16,8 +16,8 @@ use std::time::Duration;
 
 use sfha_proto::{ErrorCode, Failure};
 
-use super::Cluster;
 use crate::action::Action;
+use crate::cluster::Cluster;
 use crate::ids::{ActionId, Member, NodeId};
 use crate::state::command::Command;
 use crate::time::Time;
@@ -28,7 +28,7 @@ const RELOAD_DELAY: Duration = Duration::from_secs(2);
 
 /// A removal that Corosync has not been told of.
 #[derive(Debug, Clone)]
-pub(super) struct Removal {
+pub(crate) struct Removal {
     /// The command, if it was applied in this epoch. Older ones are on disk with the begin of the epoch.
     command: Option<(Member, u64)>,
     /// Nodes that have it on disk.
@@ -51,7 +51,7 @@ pub fn may_stop_first(nodes_left: usize, others_online: usize) -> bool {
 }
 
 /// The node that a command removes.
-pub(super) fn removed_node(command: &Command) -> Option<NodeId> {
+pub(crate) fn removed_node(command: &Command) -> Option<NodeId> {
     if let Command::RemoveNode { node } = command { Some(*node) } else { None }
 }
 
@@ -68,7 +68,7 @@ impl Cluster {
 
     /// Why the others need that node. Depends only on what all members see alike, because all of them check it when
     /// the command is applied.
-    pub(super) fn cannot_go(&self, node: NodeId) -> Option<Failure> {
+    pub(crate) fn cannot_go(&self, node: NodeId) -> Option<Failure> {
         let name = self.state.nodes.get(&node)?.name.clone();
         let left = self.state.nodes.len() - 1;
         let daemons = self.daemons();
@@ -84,7 +84,7 @@ impl Cluster {
 
     /// One of two nodes whose Corosync runs without a daemon does not learn that it was removed. Alone it would have
     /// quorum (`two_node`).
-    pub(super) fn continues_alone(&self, node: NodeId) -> Option<Failure> {
+    pub(crate) fn continues_alone(&self, node: NodeId) -> Option<Failure> {
         let known = self.state.nodes.get(&node)?;
         let alone =
             self.state.nodes.len() == 2 && self.group.is_online(node) && !self.daemons().contains(&node);
@@ -92,7 +92,7 @@ impl Cluster {
     }
 
     /// All members have applied a command.
-    pub(super) fn follow_removal(&mut self, of: Member, seq: u64, command: &Command, now: Time) {
+    pub(crate) fn follow_removal(&mut self, of: Member, seq: u64, command: &Command, now: Time) {
         let begins = matches!(command, Command::BeginEpoch { .. });
         if begins {
             // The command names no node, and the others may have begun another removal without this one.
@@ -116,7 +116,7 @@ impl Cluster {
     }
 
     /// A node has the result of a command, and of all before it, on disk.
-    pub(super) fn removal_written(&mut self, by: NodeId, command: (Member, u64)) {
+    pub(crate) fn removal_written(&mut self, by: NodeId, command: (Member, u64)) {
         let begins = self.rounds.is_begin(command);
         if let Some(removal) = &mut self.removal
             && removal.command.map_or(begins, |removing| removing == command)
@@ -126,7 +126,7 @@ impl Cluster {
     }
 
     /// One member reloads Corosync on all nodes, once the removal is on most disks.
-    pub(super) fn reload_corosync(&mut self, now: Time) {
+    pub(crate) fn reload_corosync(&mut self, now: Time) {
         let Some(removal) = &mut self.removal else { return };
         let again = removal.next_check <= now;
         if again {
@@ -155,7 +155,7 @@ impl Cluster {
     }
 
     /// Handles the end of a reload. Returns false if it was another action.
-    pub(super) fn corosync_reloaded(&mut self, id: ActionId, done: bool, now: Time) -> bool {
+    pub(crate) fn corosync_reloaded(&mut self, id: ActionId, done: bool, now: Time) -> bool {
         if self.removal.as_ref().is_none_or(|removal| removal.reload != Some(id)) {
             return false;
         }
@@ -165,7 +165,7 @@ impl Cluster {
         true
     }
 
-    pub(super) fn removal_deadline(&self) -> Option<(Time, &'static str)> {
+    pub(crate) fn removal_deadline(&self) -> Option<(Time, &'static str)> {
         self.removal.as_ref().map(|removal| (removal.next_check, "removed"))
     }
 }

@@ -21,10 +21,10 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use sfha_proto::replication::CopyState;
 
-use super::Cluster;
 use crate::action::Action;
 use crate::agreement::message::GroupMessage;
 use crate::agreement::replication::{CopyReport, Question};
+use crate::cluster::Cluster;
 use crate::config::resources::Service;
 use crate::driver::{Answer, Context, Step};
 use crate::ids::{ActionId, NodeId};
@@ -38,7 +38,7 @@ use promotion::Candidate;
 
 /// The replicated services of this node, by name.
 #[derive(Debug, Clone, Default)]
-pub(super) struct Replication(BTreeMap<String, Database>);
+pub(crate) struct Replication(BTreeMap<String, Database>);
 
 #[derive(Debug, Clone)]
 struct Database {
@@ -100,19 +100,19 @@ impl Database {
 
 impl Replication {
     /// For [`Hello::copies`](crate::agreement::message::Hello::copies).
-    pub(super) fn reported(&self) -> BTreeMap<String, CopyReport> {
+    pub(crate) fn reported(&self) -> BTreeMap<String, CopyReport> {
         self.0
             .iter()
             .filter_map(|(name, database)| Some((name.clone(), database.reported.clone()?)))
             .collect()
     }
 
-    pub(super) fn are_stopped(&self) -> bool {
+    pub(crate) fn are_stopped(&self) -> bool {
         self.0.values().all(|database| database.copy.is_stopped())
     }
 
     /// systemd reports a change of the unit.
-    pub(super) fn look_again(&mut self, name: &str) {
+    pub(crate) fn look_again(&mut self, name: &str) {
         if let Some(database) =
             self.0.get_mut(name).filter(|database| database.copy.report.position.is_some())
         {
@@ -130,7 +130,7 @@ fn change_of<'a>(command: &'a Command, name: &str) -> Option<&'a CopyCommand> {
 
 impl Cluster {
     /// Learns what has become of this node's commands. Must come before everything in a turn that starts services.
-    pub(super) fn note_stored_copies(&mut self) {
+    pub(crate) fn note_stored_copies(&mut self) {
         for (name, database) in &mut self.replication.0 {
             let Some(Change::Proposed(proposed)) = database.change.clone() else { continue };
             let is_it = |command: &Command| change_of(command, name) == Some(&proposed);
@@ -144,7 +144,7 @@ impl Cluster {
     }
 
     /// Must follow everything in a turn that changes what this node holds.
-    pub(super) fn follow_copies(&mut self, now: Time) {
+    pub(crate) fn follow_copies(&mut self, now: Time) {
         let replicated =
             self.state.services.iter().filter(|(_, it)| it.replicas.is_some()).map(|(name, _)| name);
         let names = replicated.chain(self.state.retired.keys()).chain(self.replication.0.keys());
@@ -305,7 +305,7 @@ impl Cluster {
         })
     }
 
-    pub(super) fn copy_answered(&mut self, id: ActionId, name: &str, mut answer: Answer, now: Time) {
+    pub(crate) fn copy_answered(&mut self, id: ActionId, name: &str, mut answer: Answer, now: Time) {
         let Some(mut database) = self.replication.0.remove(name) else { return };
         if let Answer::At(position) = &mut answer {
             database.kept = Some(std::mem::take(&mut position.kept));
@@ -328,7 +328,7 @@ impl Cluster {
         self.propose(None, Command::Copies { service: database.name.clone(), command }, now);
     }
 
-    pub(super) fn copy_deadlines(&self) -> impl Iterator<Item = (Time, &'static str)> + '_ {
+    pub(crate) fn copy_deadlines(&self) -> impl Iterator<Item = (Time, &'static str)> + '_ {
         self.replication.0.iter().flat_map(|(name, database)| {
             let deadline = match &database.role {
                 Role::Replica => None,
@@ -355,7 +355,7 @@ impl Cluster {
     }
 
     /// What that node has reported.
-    pub(super) fn replication_of(&self, node: NodeId) -> Replication {
+    pub(crate) fn replication_of(&self, node: NodeId) -> Replication {
         let database = |(name, service): (&String, &Service)| {
             let report = self.ledger.copy(name, node)?;
             let leads = self.ledger.is_held_by(name, node) && self.ledger.is_active(name);

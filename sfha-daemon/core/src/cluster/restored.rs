@@ -8,9 +8,9 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use sfha_proto::{ErrorCode, Failure};
 
-use super::Cluster;
 use crate::action::Action;
 use crate::agreement::message::Hello;
+use crate::cluster::Cluster;
 use crate::ids::{Member, NodeId};
 use crate::state::ClusterState;
 use crate::state::command::Command;
@@ -18,9 +18,9 @@ use crate::state::format::RESTORED_FORMAT;
 use crate::state::in_sync::CopyCommand;
 
 #[derive(Debug, Clone, Default)]
-pub(super) struct Restored {
+pub(crate) struct Restored {
     /// This node is one of them.
-    pub(super) is_own: bool,
+    pub(crate) is_own: bool,
     /// Those among the members of the last round.
     members: BTreeSet<NodeId>,
     /// In that round, an operator has accepted the loss.
@@ -31,7 +31,7 @@ pub(super) struct Restored {
 
 impl Restored {
     /// Returns whether the round has to end with a snapshot. Older versions count every disk, and all must count alike.
-    pub(super) fn merge(&mut self, hellos: &BTreeMap<Member, Hello>) -> bool {
+    pub(crate) fn merge(&mut self, hellos: &BTreeMap<Member, Hello>) -> bool {
         let is_known = hellos.values().all(|hello| hello.reads() >= RESTORED_FORMAT);
         let restored = hellos.iter().filter(|(_, hello)| is_known && hello.restored);
         self.members = restored.map(|(member, _)| member.node).collect();
@@ -39,18 +39,18 @@ impl Restored {
         self.is_loss_accepted
     }
 
-    pub(super) fn counts(&self, node: NodeId) -> bool {
+    pub(crate) fn counts(&self, node: NodeId) -> bool {
         !self.doubted.contains(&node)
     }
 }
 
-pub(super) fn is_accept_loss(command: &Command) -> bool {
+pub(crate) fn is_accept_loss(command: &Command) -> bool {
     matches!(command, Command::Copies { command: CopyCommand::AcceptLoss(_), .. })
 }
 
 impl Cluster {
     /// Whether a missing node may have a record that no member has.
-    fn may_lack_records(&self) -> bool {
+    pub(crate) fn may_lack_records(&self) -> bool {
         let (daemons, nodes) = (self.daemons(), self.state.nodes.len());
         let here = || self.state.nodes.keys().filter(|node| daemons.contains(node));
         let intact = here().filter(|node| !self.restored.members.contains(node)).count();
@@ -58,39 +58,39 @@ impl Cluster {
     }
 
     /// The operator has chosen a copy of one service. Any other must not be promoted by its old record.
-    pub(super) fn distrust_if_accepted(&self, snapshot: &mut ClusterState) {
+    pub(crate) fn distrust_if_accepted(&self, snapshot: &mut ClusterState) {
         if self.restored.is_loss_accepted && self.may_lack_records() {
             snapshot.distrust_copies();
         }
     }
 
     /// The members have agreed on the state.
-    pub(super) fn judge_restored(&mut self) {
+    pub(crate) fn judge_restored(&mut self) {
         let is_doubted = !self.restored.is_loss_accepted && self.may_lack_records();
         self.restored.doubted = self.restored.members.iter().copied().filter(|_| is_doubted).collect();
     }
 
     /// The names of the restored nodes, while the group waits for more intact disks.
-    pub(super) fn doubted_nodes(&self) -> Option<String> {
+    pub(crate) fn doubted_nodes(&self) -> Option<String> {
         let names: Vec<String> =
             self.restored.doubted.iter().map(|node| self.state.node_name(*node)).collect();
         (!names.is_empty()).then(|| names.join(", "))
     }
 
-    pub(super) fn cannot_trust_disks(&self, command: &Command) -> Option<Failure> {
+    pub(crate) fn cannot_trust_disks(&self, command: &Command) -> Option<Failure> {
         let is_refused = !is_accept_loss(command) && !matches!(command, Command::Fencing { .. });
         let nodes = self.doubted_nodes().filter(|_| is_refused)?;
         Some(Failure::new(ErrorCode::DiskRestored).with("nodes", nodes))
     }
 
     /// An operator accepts the loss, which the members only learn in a round.
-    pub(super) fn needs_round(&self) -> bool {
+    pub(crate) fn needs_round(&self) -> bool {
         !self.restored.doubted.is_empty()
             && self.rounds.is_in_step()
             && self.proposals.has_unapplied(is_accept_loss)
     }
 
-    pub(super) fn end_restore(&mut self) {
+    pub(crate) fn end_restore(&mut self) {
         if self.restored.is_own && self.is_established() && self.disk.is_written(self.me()) {
             self.restored.is_own = false;
             self.outbox.push(Action::EndRestore);

@@ -6,11 +6,11 @@
 //!
 //! The messages also come back in a new ring without quorum, so the quorum service has to have reported the ring, too.
 
-use super::Cluster;
+use crate::cluster::Cluster;
 use crate::time::Time;
 
 #[derive(Debug, Clone, Default)]
-pub(super) struct RingCheck {
+pub(crate) struct RingCheck {
     is_running: bool,
     /// Messages that have to come back. One of them is under way.
     missing: u8,
@@ -24,7 +24,7 @@ impl Cluster {
         !self.group.ring_check.is_running
     }
 
-    pub(super) fn stood_still(&mut self, now: Time) {
+    pub(crate) fn stood_still(&mut self, now: Time) {
         // Without Corosync this node gives everything up, and nothing could come back.
         if self.group.member().is_none() {
             return;
@@ -37,7 +37,7 @@ impl Cluster {
     }
 
     /// A heartbeat has come back.
-    pub(super) fn continue_ring_check(&mut self, now: Time) {
+    pub(crate) fn continue_ring_check(&mut self, now: Time) {
         let check = &mut self.group.ring_check;
         check.missing = check.missing.saturating_sub(1);
         if check.missing > 0 {
@@ -45,7 +45,7 @@ impl Cluster {
         }
     }
 
-    pub(super) fn end_ring_check(&mut self) {
+    pub(crate) fn end_ring_check(&mut self) {
         if self.group.ring_check.missing == 0 && self.group.ring_agrees() {
             self.group.ring_check.is_running = false;
         }

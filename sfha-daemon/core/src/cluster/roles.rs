@@ -21,10 +21,10 @@ use std::time::Duration;
 
 use sfha_proto::status::ResourceProblem;
 
-use super::Cluster;
 use crate::action::Action;
 use crate::agreement::ledger::Ledger;
 use crate::agreement::message::{GroupMessage, StandbyUnit};
+use crate::cluster::Cluster;
 use crate::config::resources::Service;
 use crate::event::UnitState;
 use crate::ids::{ActionId, NodeId};
@@ -38,7 +38,7 @@ const MAX_RETRY: Duration = Duration::from_secs(60);
 
 /// The standby units of this node, by service.
 #[derive(Debug, Clone, Default)]
-pub(super) struct StandbyUnits {
+pub(crate) struct StandbyUnits {
     units: BTreeMap<String, LocalUnit>,
     reported: BTreeMap<String, StandbyUnit>,
 }
@@ -111,7 +111,7 @@ impl LocalUnit {
 
 impl StandbyUnits {
     /// What that node has reported.
-    pub(super) fn of(node: NodeId, ledger: &Ledger, state: &ClusterState) -> Self {
+    pub(crate) fn of(node: NodeId, ledger: &Ledger, state: &ClusterState) -> Self {
         let reported = ledger.standby_units.iter();
         let reported: BTreeMap<String, StandbyUnit> =
             reported.filter_map(|(name, nodes)| Some((name.clone(), nodes.get(&node)?.clone()))).collect();
@@ -123,12 +123,12 @@ impl StandbyUnits {
         Self { units: reported.iter().filter_map(unit).collect(), reported }
     }
 
-    pub(super) fn reported(&self) -> &BTreeMap<String, StandbyUnit> {
+    pub(crate) fn reported(&self) -> &BTreeMap<String, StandbyUnit> {
         &self.reported
     }
 
     /// None of them can run.
-    pub(super) fn are_stopped(&self) -> bool {
+    pub(crate) fn are_stopped(&self) -> bool {
         self.units.values().all(|unit| unit.phase == Phase::Stopped)
     }
 
@@ -145,7 +145,7 @@ impl StandbyUnits {
 
 impl Cluster {
     /// The standby unit of that service cannot run on this node, so the unit may start.
-    pub(super) fn standby_unit_is_stopped(&self, name: &str) -> bool {
+    pub(crate) fn standby_unit_is_stopped(&self, name: &str) -> bool {
         match self.standby_units.units.get(name) {
             Some(unit) => unit.phase == Phase::Stopped,
             None => self.state.services.get(name).is_none_or(|service| service.standby_unit.is_none()),
@@ -153,7 +153,7 @@ impl Cluster {
     }
 
     /// Starts and stops standby units. Must follow everything in a turn that changes what this node holds.
-    pub(super) fn follow_roles(&mut self, now: Time) {
+    pub(crate) fn follow_roles(&mut self, now: Time) {
         // One that was removed or replaced by another one is forgotten once it has stopped.
         let StandbyUnits { units, .. } = &mut self.standby_units;
         units.retain(|name, unit| unit.phase != Phase::Stopped || is_configured(&self.state, name, unit));
@@ -238,7 +238,7 @@ impl Cluster {
     }
 
     /// Handles the end of an action on a standby unit. Returns false if it was another action.
-    pub(super) fn standby_unit_finished(
+    pub(crate) fn standby_unit_finished(
         &mut self,
         id: ActionId,
         outcome: &Result<(), String>,
@@ -267,7 +267,7 @@ impl Cluster {
     }
 
     /// systemd reports the state of a standby unit.
-    pub(super) fn standby_unit_changed(&mut self, name: &str, state: UnitState, now: Time) {
+    pub(crate) fn standby_unit_changed(&mut self, name: &str, state: UnitState, now: Time) {
         let Some(service) = self.state.services.get(name).and_then(Service::standby) else { return };
         let is_dead = matches!(state, UnitState::Inactive | UnitState::Failed | UnitState::Missing);
         let Some(unit) = self.standby_units.units.get_mut(name) else {
@@ -312,7 +312,7 @@ impl Cluster {
         }
     }
 
-    pub(super) fn standby_unit_deadlines(&self) -> impl Iterator<Item = (Time, &'static str)> + '_ {
+    pub(crate) fn standby_unit_deadlines(&self) -> impl Iterator<Item = (Time, &'static str)> + '_ {
         self.standby_units.units.iter().filter_map(|(name, unit)| {
             let retry = unit.retry_at()?;
             let is_tried = match self.wanted_standby_unit(name) {

@@ -14,16 +14,15 @@ use std::time::Duration;
 
 use sfha_proto::status::StateVersion;
 
-use super::Cluster;
-use super::group::{Loss, Losses};
-use super::local_state::LocalState;
-use super::restored::is_accept_loss;
 use crate::agreement::ledger::Ledger;
 use crate::agreement::message::{GroupMessage, Hello};
 use crate::agreement::sync::{RoundResult, Sync, judge};
+use crate::cluster::Cluster;
+use crate::cluster::group::{Loss, Losses};
+use crate::cluster::restored::is_accept_loss;
 use crate::ids::{Member, NodeId, Ring, Round};
 use crate::state::command::Command;
-use crate::state::{Age, ClusterState, NEWEST_STATE_FORMAT};
+use crate::state::{Age, NEWEST_STATE_FORMAT};
 use crate::time::Time;
 use crate::timing::{STOP_MARGIN, millis};
 
@@ -51,7 +50,7 @@ enum Epoch {
 
 /// How far the members have agreed.
 #[derive(Debug, Clone, Default)]
-pub(super) struct Rounds {
+pub(crate) struct Rounds {
     /// The members that decide: after a round, those of the group that are daemons.
     members: BTreeSet<Member>,
     /// Members that a round continued without and that have sent nothing since.
@@ -79,53 +78,53 @@ pub(super) struct Rounds {
 
 /// What a node reported in its last `Hello`.
 #[derive(Debug, Clone)]
-pub(super) struct Versions {
-    pub(super) program: String,
+pub(crate) struct Versions {
+    pub(crate) program: String,
     /// The newest format of the state that it reads.
-    pub(super) format: u32,
-    pub(super) state: StateVersion,
+    pub(crate) format: u32,
+    pub(crate) state: StateVersion,
 }
 
 impl Rounds {
-    pub(super) fn members(&self) -> &BTreeSet<Member> {
+    pub(crate) fn members(&self) -> &BTreeSet<Member> {
         &self.members
     }
 
-    pub(super) fn first(&self) -> Option<Member> {
+    pub(crate) fn first(&self) -> Option<Member> {
         self.members.first().copied()
     }
 
-    pub(super) fn is_waiting(&self) -> bool {
+    pub(crate) fn is_waiting(&self) -> bool {
         self.sync == Sync::Waiting
     }
 
-    pub(super) fn is_in_step(&self) -> bool {
+    pub(crate) fn is_in_step(&self) -> bool {
         self.sync == Sync::InStep
     }
 
     /// Quorum was confirmed among the members, who agree on state and ledger.
-    pub(super) fn is_confirmed(&self) -> bool {
+    pub(crate) fn is_confirmed(&self) -> bool {
         self.epoch != Epoch::Unconfirmed
     }
 
-    pub(super) fn is_established(&self) -> bool {
+    pub(crate) fn is_established(&self) -> bool {
         matches!(self.epoch, Epoch::Established { .. })
     }
 
-    pub(super) fn was_established(&self) -> bool {
+    pub(crate) fn was_established(&self) -> bool {
         self.was_established
     }
 
-    pub(super) fn confirmed_ring(&self) -> Option<Ring> {
+    pub(crate) fn confirmed_ring(&self) -> Option<Ring> {
         self.confirmed
     }
 
-    pub(super) fn version(&self, node: NodeId) -> Option<&Versions> {
+    pub(crate) fn version(&self, node: NodeId) -> Option<&Versions> {
         self.versions.get(&node)
     }
 
     /// The command that began this epoch.
-    pub(super) fn is_begin(&self, command: (Member, u64)) -> bool {
+    pub(crate) fn is_begin(&self, command: (Member, u64)) -> bool {
         match &self.epoch {
             Epoch::Unconfirmed | Epoch::Confirmed => false,
             Epoch::Beginning { command: begin, .. } | Epoch::Established { command: begin } => {
@@ -135,36 +134,36 @@ impl Rounds {
     }
 
     /// Corosync is gone. What the nodes last reported stays until they report again.
-    pub(super) fn reset(&mut self) {
+    pub(crate) fn reset(&mut self) {
         let versions = std::mem::take(&mut self.versions);
         *self = Self { started: self.started, versions, ..Self::default() };
     }
 
     /// What this node has sent and not received back is sent again.
-    pub(super) fn send_again(&mut self) {
+    pub(crate) fn send_again(&mut self) {
         (self.confirming, self.asked) = (None, false);
         if let Epoch::Beginning { .. } = self.epoch {
             self.epoch = Epoch::Confirmed;
         }
     }
 
-    pub(super) fn set_members(&mut self, members: BTreeSet<Member>) {
+    pub(crate) fn set_members(&mut self, members: BTreeSet<Member>) {
         self.mute.retain(|member| members.contains(member));
         self.members = members;
     }
 
     /// A process that starts a round is a daemon, even if an earlier round continued without it.
-    pub(super) fn add_daemon(&mut self, member: Member) {
+    pub(crate) fn add_daemon(&mut self, member: Member) {
         self.mute.remove(&member);
         self.members.insert(member);
     }
 
-    pub(super) fn next_round(&mut self, by: Member) -> Round {
+    pub(crate) fn next_round(&mut self, by: Member) -> Round {
         self.started += 1;
         Round { by, count: self.started }
     }
 
-    pub(super) fn confirm(&mut self, ring: Ring) {
+    pub(crate) fn confirm(&mut self, ring: Ring) {
         self.confirmed = Some(ring);
         if self.epoch == Epoch::Unconfirmed {
             self.epoch = Epoch::Confirmed;
@@ -172,16 +171,16 @@ impl Rounds {
     }
 
     /// Quorum was lost in that ring after it had been confirmed.
-    pub(super) fn withdraw_confirmation(&mut self, ring: Ring) {
+    pub(crate) fn withdraw_confirmation(&mut self, ring: Ring) {
         self.confirmed = self.confirmed.filter(|confirmed| *confirmed != ring);
     }
 
-    pub(super) fn begin_epoch(&mut self, command: (Member, u64)) {
+    pub(crate) fn begin_epoch(&mut self, command: (Member, u64)) {
         self.epoch = Epoch::Beginning { command, written: BTreeMap::new() };
     }
 
     /// A member reports whether it has written a command. Returns true if that establishes the epoch.
-    pub(super) fn acknowledged(
+    pub(crate) fn acknowledged(
         &mut self,
         by: Member,
         command: (Member, u64),
@@ -202,12 +201,12 @@ impl Rounds {
     }
 
     /// Enough members have received the begin of the epoch, and too few have written it.
-    pub(super) fn lacks_disks(&self, needed: usize) -> bool {
+    pub(crate) fn lacks_disks(&self, needed: usize) -> bool {
         matches!(&self.epoch, Epoch::Beginning { written, .. } if written.len() >= needed)
     }
 
     /// While `Hello` messages are collected, later messages amend them: the ledger is about to be merged from them.
-    pub(super) fn amend_hello(&mut self, from: Member, message: &GroupMessage) {
+    pub(crate) fn amend_hello(&mut self, from: Member, message: &GroupMessage) {
         if let Sync::Collecting { hellos, .. } = &mut self.sync
             && let Some(hello) = hellos.get_mut(&from)
         {
@@ -227,22 +226,22 @@ impl Rounds {
         ring.or(group).filter(|_| self.sync == Sync::Waiting && !self.asked)
     }
 
-    pub(super) fn is_collecting(&self, round: Round) -> bool {
+    pub(crate) fn is_collecting(&self, round: Round) -> bool {
         matches!(&self.sync, Sync::Collecting { round: present, .. } if *present == round)
     }
 
-    pub(super) fn muted(&self) -> &BTreeSet<Member> {
+    pub(crate) fn muted(&self) -> &BTreeSet<Member> {
         &self.mute
     }
 
-    pub(super) fn new_view(&mut self, now: Time) {
+    pub(crate) fn new_view(&mut self, now: Time) {
         self.sync = Sync::Waiting;
         (self.silent_since, self.waits_since) = (None, Some(now));
         self.withdraw();
     }
 
     /// Returns the `Hello` messages once all members have sent theirs. Only the state remains to be agreed on.
-    pub(super) fn finish(&mut self) -> Option<(Round, RoundResult, BTreeMap<Member, Hello>)> {
+    pub(crate) fn finish(&mut self) -> Option<(Round, RoundResult, BTreeMap<Member, Hello>)> {
         let Sync::Collecting { round, hellos } = &mut self.sync else { return None };
         let verdict = judge(&self.members, hellos)?;
         let (round, hellos) = (*round, std::mem::take(hellos));
@@ -251,12 +250,12 @@ impl Rounds {
         Some((round, verdict, hellos))
     }
 
-    pub(super) fn awaits_snapshot(&self, round: Round, donor: Member) -> bool {
+    pub(crate) fn awaits_snapshot(&self, round: Round, donor: Member) -> bool {
         self.sync == Sync::AwaitingSnapshot { round, donor }
     }
 
     /// The members have the same state and the same ledger.
-    pub(super) fn agreed(&mut self) {
+    pub(crate) fn agreed(&mut self) {
         self.sync = Sync::InStep;
         (self.silent_since, self.waits_since) = (None, None);
     }
@@ -264,20 +263,11 @@ impl Rounds {
 
 impl Cluster {
     /// When this node proposes to continue the round without the members that have sent nothing.
-    fn hello_timeout(&self) -> Option<Time> {
+    pub(crate) fn hello_timeout(&self) -> Option<Time> {
         let Sync::Collecting { hellos, .. } = &self.rounds.sync else { return None };
         // One member proposes it for all.
         let is_first = hellos.keys().next().is_some_and(|first| self.is_from_me(*first));
         self.rounds.waits_since.filter(|_| is_first).map(|since| since + self.state.timing().hello_timeout())
-    }
-
-    /// The members must agree again before anything is given out.
-    pub(super) fn new_view(&mut self, now: Time) {
-        self.discard_provisional(now);
-        self.rounds.new_view(now);
-        self.takeovers.new_view();
-        self.invites.reset();
-        self.outbox.dirty.mark_all();
     }
 
     /// The ring changed. If the group reports no change of its members, they start a round all the same.
@@ -286,7 +276,7 @@ impl Cluster {
     /// and the others, who saw it leave and return, wait for a round. Seen with Corosync 3.1.7, when a second ring
     /// follows before the services of the first are synchronised. The `Hello` messages show whether other nodes had
     /// quorum meanwhile.
-    pub(super) fn restart_round(&mut self, now: Time) {
+    pub(crate) fn restart_round(&mut self, now: Time) {
         self.rounds.silent_since = Some(now);
         if self.is_coordinator() {
             self.ask_round();
@@ -295,7 +285,7 @@ impl Cluster {
 
     /// No round starts while the quorum device may still prove that this side has had quorum all the time. Its members
     /// would have to report that they lost it.
-    pub(super) fn ask_round(&mut self) {
+    pub(crate) fn ask_round(&mut self) {
         if let (false, Some(me)) = (self.rounds.asked || self.group.may_keep_quorum(), self.group.member()) {
             self.rounds.asked = true;
             let round = self.rounds.next_round(me);
@@ -304,7 +294,7 @@ impl Cluster {
     }
 
     /// Starts or continues a round that waits for members that send nothing.
-    pub(super) fn check_round_timeouts(&mut self, now: Time) {
+    pub(crate) fn check_round_timeouts(&mut self, now: Time) {
         if self.rounds.start_timeout().is_some_and(|at| at <= now) {
             self.ask_round();
         }
@@ -319,7 +309,7 @@ impl Cluster {
     }
 
     /// This node is about to send its `Hello`.
-    fn begin_round(&mut self, round: Round, now: Time) {
+    pub(crate) fn begin_round(&mut self, round: Round, now: Time) {
         self.rounds.sync = Sync::Collecting { round, hellos: BTreeMap::new() };
         self.rounds.waits_since = Some(now);
         self.rounds.withdraw();
@@ -328,16 +318,7 @@ impl Cluster {
         self.heartbeat.hello_sent(round, now);
     }
 
-    pub(super) fn say_hello(&mut self, round: Round, now: Time) {
-        self.discard_provisional(now);
-        self.begin_round(round, now);
-        self.outbox.dirty.mark_all();
-        let guarded = self.leases.report_all(&self.held);
-        let hello = self.hello(round, guarded, now);
-        self.outbox.multicast(GroupMessage::Hello(Box::new(hello)));
-    }
-
-    fn hello(&self, round: Round, guarded: BTreeMap<String, u64>, now: Time) -> Hello {
+    pub(crate) fn hello(&self, round: Round, guarded: BTreeMap<String, u64>, now: Time) -> Hello {
         let unfenced = self.unfenced();
         Hello {
             round,
@@ -378,14 +359,7 @@ impl Cluster {
         }
     }
 
-    pub(super) fn hello_received(&mut self, from: Member, hello: Hello, now: Time) {
-        if self.rounds.is_collecting(hello.round) {
-            self.add_hello(from, hello);
-            self.judge_round(now);
-        }
-    }
-
-    fn add_hello(&mut self, from: Member, hello: Hello) {
+    pub(crate) fn add_hello(&mut self, from: Member, hello: Hello) {
         let Sync::Collecting { hellos, .. } = &mut self.rounds.sync else { return };
         let Age { epoch, begun, version, .. } = hello.age;
         let epoch = epoch.max(begun);
@@ -402,7 +376,7 @@ impl Cluster {
     }
 
     /// The round no longer waits for those of these members that have sent no `Hello`.
-    fn exclude_silent(&mut self, members: &BTreeSet<Member>) {
+    pub(crate) fn exclude_silent(&mut self, members: &BTreeSet<Member>) {
         let Sync::Collecting { hellos, .. } = &self.rounds.sync else { return };
         let silent: Vec<Member> = members.iter().filter(|m| !hellos.contains_key(m)).copied().collect();
         if self.group.member().is_some_and(|me| silent.contains(&me)) {
@@ -416,16 +390,7 @@ impl Cluster {
         }
     }
 
-    /// A member reports that these have sent nothing for too long.
-    pub(super) fn mute_received(&mut self, round: Round, members: &BTreeSet<Member>, now: Time) {
-        if self.rounds.is_collecting(round) {
-            let losses = self.mute(members);
-            self.date_losses(&losses, now);
-            self.judge_round(now);
-        }
-    }
-
-    fn mute(&mut self, members: &BTreeSet<Member>) -> Losses {
+    pub(crate) fn mute(&mut self, members: &BTreeSet<Member>) -> Losses {
         self.exclude_silent(members);
         let here = self.daemons();
         members
@@ -436,7 +401,7 @@ impl Cluster {
     }
 
     /// After a change of the members.
-    pub(super) fn start_round_if_first(&mut self, me: Member) {
+    pub(crate) fn start_round_if_first(&mut self, me: Member) {
         // A node has one daemon: another process of this node with a lower id is none.
         if self.rounds.first().is_some_and(|first| first.node == me.node) && !self.group.may_keep_quorum() {
             let round = self.rounds.next_round(me);
@@ -444,25 +409,8 @@ impl Cluster {
         }
     }
 
-    /// Ends the round if every member has sent its `Hello`.
-    fn judge_round(&mut self, now: Time) {
-        let Some((round, verdict, hellos)) = self.rounds.finish() else { return };
-        self.merge_hellos(&hellos, now);
-        self.handovers.new_ledger(round, hellos.values().all(|hello| hello.hands_over));
-        let is_loss_accepted = self.restored.merge(&hellos);
-        self.outbox.dirty.mark_all();
-        if !verdict.snapshot_needed && !is_loss_accepted {
-            self.in_step(now);
-        } else if self.is_from_me(verdict.donor) {
-            let mut state = Box::new((*self.state).clone());
-            state.raise_epoch(hellos.values().map(|hello| hello.age.begun).max().unwrap_or_default());
-            self.distrust_if_accepted(&mut state);
-            self.outbox.multicast(GroupMessage::Snapshot { round, state });
-        }
-    }
-
     /// Replaces what this node knows by what all members have reported.
-    fn merge_hellos(&mut self, hellos: &BTreeMap<Member, Hello>, now: Time) {
+    pub(crate) fn merge_hellos(&mut self, hellos: &BTreeMap<Member, Hello>, now: Time) {
         self.ledger.merge(hellos, millis(STOP_MARGIN));
         // A member that comes from another ring knows less about when nodes were lost.
         let here = self.daemons();
@@ -474,51 +422,16 @@ impl Cluster {
     }
 
     /// The members have agreed anew, and some have missed this node's reports.
-    fn report_again(&mut self) {
+    pub(crate) fn report_again(&mut self) {
         self.carriers.new_round();
         self.conditions.new_round(self.rounds.members());
         self.runs.new_round();
         self.services.findings.new_round();
     }
 
-    pub(super) fn snapshot_received(&mut self, from: Member, round: Round, state: ClusterState, now: Time) {
-        if !self.rounds.awaits_snapshot(round, from) {
-            return;
-        }
-        if *self.state != state {
-            self.replace_state(state, now);
-        }
-        self.in_step(now);
-    }
-
-    /// A node that has missed a change of the node list cannot join the group before it has the new `corosync.conf`.
-    pub(super) fn state_fetched(&mut self, mut state: ClusterState, now: Time) {
-        if self.group.member().is_none() && state.age() > self.state.age() {
-            state.raise_epoch(self.state.epoch);
-            self.replace_state(state, now);
-            self.outbox.dirty.mark_all();
-        }
-    }
-
-    fn replace_state(&mut self, state: ClusterState, now: Time) {
-        self.state = LocalState::new(state);
-        self.fencing.state_replaced(&self.state, now);
-        self.persist(Vec::new(), now);
-    }
-
-    fn in_step(&mut self, now: Time) {
-        self.rounds.agreed();
-        self.takeovers.agreed();
-        self.ledger.agreed(&self.state, &self.daemons(), now);
-        self.judge_restored();
-        self.report_again();
-        self.proposals.send_again();
-        self.outbox.dirty.mark_all();
-    }
-
     /// After an interruption, quorum has to be confirmed for the present ring. If it was lost and returned without a
     /// change of the group, a round has to come first.
-    pub(super) fn end_interruption(&mut self) {
+    pub(crate) fn end_interruption(&mut self) {
         let ready = self.rounds.is_confirmed() && self.is_quorate() && self.group.ring_agrees();
         if !self.group.was_interrupted() || !ready {
             return;
@@ -531,7 +444,7 @@ impl Cluster {
     }
 
     /// The coordinator confirms quorum. Returns whether an epoch is to begin.
-    pub(super) fn confirm_quorum(&mut self) -> bool {
+    pub(crate) fn confirm_quorum(&mut self) -> bool {
         let quorate = self.is_quorate() && self.group.ring_agrees();
         let Some(ring) = self.group.quorum_ring().filter(|_| quorate) else { return false };
         let confirmed = self.rounds.is_confirmed();
@@ -548,14 +461,14 @@ impl Cluster {
     }
 
     /// Begins an epoch if most nodes are here.
-    pub(super) fn propose_epoch(&mut self, now: Time) {
+    pub(crate) fn propose_epoch(&mut self, now: Time) {
         let is_begin = |command: &Command| matches!(command, Command::BeginEpoch { .. });
         if !self.proposals.has_own(is_begin) && self.may_begin() {
             self.propose(None, Command::BeginEpoch { after: self.state.epoch }, now);
         }
     }
 
-    pub(super) fn round_deadlines(&self) -> impl Iterator<Item = (Time, &'static str)> + '_ {
+    pub(crate) fn round_deadlines(&self) -> impl Iterator<Item = (Time, &'static str)> + '_ {
         let start = self.rounds.start_timeout().filter(|_| !self.group.may_keep_quorum());
         let start = start.map(|at| (at, "silent-ring"));
         let hello = self.hello_timeout().map(|at| (at, "silent-member"));

@@ -14,9 +14,9 @@ use std::time::Duration;
 
 use sfha_proto::status::ResourceProblem;
 
-use super::Cluster;
 use crate::agreement::ledger::Ledger;
 use crate::agreement::message::{GroupMessage, Outcome, StandbyUnit};
+use crate::cluster::Cluster;
 use crate::ids::NodeId;
 use crate::state::command::Command;
 use crate::state::last_run::LastRun;
@@ -34,7 +34,7 @@ const RECORD_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// The services with two roles on this node, by name.
 #[derive(Debug, Clone, Default)]
-pub(super) struct Runs {
+pub(crate) struct Runs {
     /// Those that most disks name this node for.
     stored: BTreeSet<String>,
     /// When a start may be recorded again.
@@ -75,7 +75,7 @@ impl Run {
 
 impl Runs {
     /// What that node has reported.
-    pub(super) fn of(node: NodeId, ledger: &Ledger, state: &ClusterState) -> Self {
+    pub(crate) fn of(node: NodeId, ledger: &Ledger, state: &ClusterState) -> Self {
         let own = ledger.followers.iter().flatten().filter(|(name, _)| ledger.is_held_by(name, node));
         let run = |(name, nodes): (&String, &BTreeSet<NodeId>)| {
             (name.clone(), Run { followers: nodes.clone(), ..Run::after(state.last_runs.get(name)) })
@@ -84,7 +84,7 @@ impl Runs {
     }
 
     /// The members have agreed on a new ledger.
-    pub(super) fn new_round(&mut self) {
+    pub(crate) fn new_round(&mut self) {
         self.retries.clear();
         self.active.values_mut().for_each(|run| run.reported = None);
     }
@@ -100,7 +100,7 @@ impl Cluster {
     }
 
     /// Learns which starts are on most disks. Must come before everything in a turn that starts services.
-    pub(super) fn note_stored_runs(&mut self, now: Time) {
+    pub(crate) fn note_stored_runs(&mut self, now: Time) {
         let Runs { stored, retries, waiting, .. } = &mut self.runs;
         stored.extend(self.proposals.stored().filter_map(|command| match command {
             Command::RecordRun { service, .. } => Some(service.clone()),
@@ -120,7 +120,7 @@ impl Cluster {
     }
 
     /// Whether a resource may start as far as its record goes. If not, this node writes it.
-    pub(super) fn is_start_recorded(&mut self, name: &str, now: Time) -> bool {
+    pub(crate) fn is_start_recorded(&mut self, name: &str, now: Time) -> bool {
         if !self.records_runs(name) || self.runs.stored.contains(name) {
             self.runs.waiting.remove(name);
             return true;
@@ -138,7 +138,7 @@ impl Cluster {
     }
 
     /// Follows the other nodes of the services that are active here.
-    pub(super) fn follow_runs(&mut self, now: Time) {
+    pub(crate) fn follow_runs(&mut self, now: Time) {
         let here = |name: &String| self.held.is_active(name) && self.state.has_two_roles(name);
         let names: BTreeSet<String> =
             self.held.iter().map(|(name, _)| name).filter(|name| here(name)).cloned().collect();
@@ -188,7 +188,7 @@ impl Cluster {
     }
 
     /// The nodes that are recorded as behind.
-    pub(super) fn behind(&self, name: &str) -> impl Iterator<Item = NodeId> + '_ {
+    pub(crate) fn behind(&self, name: &str) -> impl Iterator<Item = NodeId> + '_ {
         let recorded = self.state.last_runs.get(name).into_iter().flat_map(|run| &run.behind);
         recorded.copied().filter(|node| self.state.nodes.contains_key(node))
     }
@@ -203,7 +203,7 @@ impl Cluster {
         self.propose(None, Command::RecordRun { service: name.to_owned(), run }, now);
     }
 
-    pub(super) fn run_deadlines(&self) -> impl Iterator<Item = (Time, &'static str)> + '_ {
+    pub(crate) fn run_deadlines(&self) -> impl Iterator<Item = (Time, &'static str)> + '_ {
         let catching_up = self.runs.active.values().flat_map(|run| run.catching_up.values());
         let records = self.runs.retries.values().chain(self.runs.waiting.values().flatten());
         catching_up.chain(records).map(|at| (*at, "two-roles"))

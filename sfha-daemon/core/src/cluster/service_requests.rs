@@ -4,19 +4,19 @@ use std::collections::BTreeMap;
 
 use sfha_proto::{ErrorCode, Failure};
 
-use super::Cluster;
-use super::holding::{Fault, Next};
 use crate::action::Answered;
 use crate::agreement::message::{Asked, GroupMessage, Outcome};
+use crate::cluster::Cluster;
+use crate::cluster::holding::{Fault, Next};
 use crate::refusal::{already, not_found};
 use crate::state::{EXTENDED_STATE_FORMAT, ONE_RESOURCE_FORMAT};
 
 /// The message of each request, until the group has received it.
 #[derive(Debug, Clone, Default)]
-pub(super) struct ServiceRequests(BTreeMap<u64, GroupMessage>);
+pub(crate) struct ServiceRequests(BTreeMap<u64, GroupMessage>);
 
 impl Cluster {
-    pub(super) fn begin_cleaning(&mut self, request: u64, name: String) {
+    pub(crate) fn begin_cleaning(&mut self, request: u64, name: String) {
         // A node with 0.1.0 would keep its failures, and know another ledger than the others.
         let refusal = self.cannot_ask(&name, EXTENDED_STATE_FORMAT);
         self.ask_group(
@@ -27,7 +27,7 @@ impl Cluster {
         );
     }
 
-    pub(super) fn begin_restart(&mut self, request: u64, name: String) {
+    pub(crate) fn begin_restart(&mut self, request: u64, name: String) {
         let refusal = (self.cannot_ask(&name, ONE_RESOURCE_FORMAT))
             .or_else(|| self.state.check_unmaintained(&name).err())
             .or_else(|| {
@@ -41,7 +41,13 @@ impl Cluster {
         );
     }
 
-    fn ask_group(&mut self, request: u64, refusal: Option<Failure>, asked: Asked, message: GroupMessage) {
+    pub(crate) fn ask_group(
+        &mut self,
+        request: u64,
+        refusal: Option<Failure>,
+        asked: Asked,
+        message: GroupMessage,
+    ) {
         if let Some(failure) = refusal {
             return self.outbox.answer(request, Err(failure));
         }
@@ -50,7 +56,7 @@ impl Cluster {
         self.of_services.0.insert(request, message);
     }
 
-    fn cannot_ask(&self, name: &str, format: u32) -> Option<Failure> {
+    pub(crate) fn cannot_ask(&self, name: &str, format: u32) -> Option<Failure> {
         if let Some(failure) = self.refusal() {
             return Some(failure);
         }
@@ -65,7 +71,7 @@ impl Cluster {
     }
 
     /// The holder restarts it as after a failure, but counts none.
-    pub(super) fn restart_on_request(&mut self, name: &str) {
+    pub(crate) fn restart_on_request(&mut self, name: &str) {
         if self.held.is_active(name) && !self.state.is_maintained(name) {
             self.held.fail(name, Fault { code: String::new(), next: Next::Restart });
             // Its report of the last start may still be under way.
@@ -74,7 +80,7 @@ impl Cluster {
     }
 
     /// All members have received it. Unless they agree, it changes nothing.
-    pub(super) fn service_request_delivered(&mut self, message: &GroupMessage, confirmed: bool) {
+    pub(crate) fn service_request_delivered(&mut self, message: &GroupMessage, confirmed: bool) {
         let found = self.of_services.0.iter().find(|(_, sent)| *sent == message);
         if let Some(request) = found.map(|(request, _)| *request) {
             self.of_services.0.remove(&request);
@@ -85,7 +91,7 @@ impl Cluster {
     }
 
     /// The group may never receive what was sent before a change of its members.
-    pub(super) fn fail_service_requests(&mut self, code: ErrorCode) {
+    pub(crate) fn fail_service_requests(&mut self, code: ErrorCode) {
         for request in std::mem::take(&mut self.of_services.0).into_keys() {
             self.outbox.answer(request, Err(code.into()));
         }

@@ -6,18 +6,18 @@ use sfha_proto::status::{
     HealthStatus, ResourceProblem, ServiceState, ServiceStatus, StandbyUnitState, StandbyUnitStatus,
 };
 
-use super::Cluster;
 use crate::agreement::ledger::Slot;
 use crate::agreement::message::StandbyUnit;
+use crate::cluster::Cluster;
 use crate::config::resources::Service;
 use crate::ids::NodeId;
 
 impl Cluster {
-    pub(super) fn service_statuses(&self) -> Vec<ServiceStatus> {
+    pub(crate) fn service_statuses(&self) -> Vec<ServiceStatus> {
         self.state.services.iter().map(|(name, service)| self.service_status(name, service)).collect()
     }
 
-    fn service_status(&self, name: &str, service: &Service) -> ServiceStatus {
+    pub(crate) fn service_status(&self, name: &str, service: &Service) -> ServiceStatus {
         let named = |id: NodeId| self.state.node_name(id);
         let without_unit: Vec<NodeId> =
             self.state.nodes.keys().copied().filter(|id| self.ledger.lacks_unit(name, *id)).collect();
@@ -95,13 +95,13 @@ impl Cluster {
     }
 
     /// Of the nodes whose failures have not expired.
-    fn exit_reasons(&self, service: &str) -> BTreeMap<String, String> {
+    pub(crate) fn exit_reasons(&self, service: &str) -> BTreeMap<String, String> {
         let failed = self.ledger.failures.get(service).into_iter().flat_map(BTreeMap::keys);
         let reason = |id: NodeId| self.condition_of(id)?.exit_reasons.get(service).cloned();
         failed.filter_map(|id| Some((self.state.node_name(*id), reason(*id)?))).collect()
     }
 
-    fn standby_unit_statuses(&self, service: &str) -> BTreeMap<String, StandbyUnitStatus> {
+    pub(crate) fn standby_unit_statuses(&self, service: &str) -> BTreeMap<String, StandbyUnitStatus> {
         let status = |(id, standby): (&NodeId, &StandbyUnit)| {
             let (state, problem) = match standby {
                 StandbyUnit::Active => (StandbyUnitState::Active, None),
@@ -113,12 +113,12 @@ impl Cluster {
     }
 
     /// The verdict of all checks of a service on the node where it runs.
-    fn healthy(&self, service: &str, holder: NodeId) -> Option<bool> {
+    pub(crate) fn healthy(&self, service: &str, holder: NodeId) -> Option<bool> {
         let verdict = |name: &String| self.ledger.verdicts.get(name)?.get(&holder)?.healthy;
         together(self.state.order().checks(service).iter().map(verdict))
     }
 
-    pub(super) fn health_statuses(&self) -> Vec<HealthStatus> {
+    pub(crate) fn health_statuses(&self) -> Vec<HealthStatus> {
         let check = |(name, check): (&String, &crate::config::resources::HealthCheck)| {
             // The check of a service runs on its holder, any other check on every node.
             let asked: Vec<NodeId> = match &check.service {

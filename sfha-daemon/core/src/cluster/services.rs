@@ -18,12 +18,12 @@ use std::time::Duration;
 
 use sfha_proto::status::ResourceProblem;
 
-use super::Cluster;
-use super::findings::Findings;
-use super::holding::{Fault, Hold, Next, Resource};
 use crate::action::Action;
 use crate::agreement::ledger::CheckVerdict;
 use crate::agreement::message::{Failures, GroupMessage, Outcome};
+use crate::cluster::Cluster;
+use crate::cluster::findings::Findings;
+use crate::cluster::holding::{Fault, Hold, Next, Resource};
 use crate::config::resources::{Elsewhere, Service};
 use crate::event::UnitState;
 use crate::ids::ActionId;
@@ -34,9 +34,9 @@ const STRAY_STOP_RETRY: Duration = Duration::from_secs(10);
 
 /// Failures of one service on this node.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub(super) struct RecentFailures {
-    pub(super) times: VecDeque<Time>,
-    pub(super) unable: bool,
+pub(crate) struct RecentFailures {
+    pub(crate) times: VecDeque<Time>,
+    pub(crate) unable: bool,
 }
 
 impl RecentFailures {
@@ -54,7 +54,7 @@ struct StrayStop {
 
 /// What this node knows about services and checks on itself.
 #[derive(Debug, Clone, Default)]
-pub(super) struct LocalServices {
+pub(crate) struct LocalServices {
     /// State of each service's unit in systemd.
     units: BTreeMap<String, UnitState>,
     verdicts: BTreeMap<String, CheckVerdict>,
@@ -70,7 +70,7 @@ pub(super) struct LocalServices {
     /// Services whose unit runs here and should not.
     strays: BTreeSet<String>,
     stray_stops: BTreeMap<String, StrayStop>,
-    pub(super) findings: Findings,
+    pub(crate) findings: Findings,
     /// Revision of the configuration for which all verdicts were checked.
     checked_revision: Option<u64>,
 }
@@ -78,7 +78,7 @@ pub(super) struct LocalServices {
 impl LocalServices {
     /// What another node has reported about itself: the units that run as they should, and those that should not.
     /// A failed check of a running service has been dealt with already.
-    pub(super) fn reported(
+    pub(crate) fn reported(
         running: BTreeSet<String>,
         strays: BTreeSet<String>,
         verdicts: BTreeMap<String, CheckVerdict>,
@@ -90,15 +90,15 @@ impl LocalServices {
         Self { units, verdicts, failures, resting, tolerated, strays, ..Self::default() }
     }
 
-    pub(super) fn names(&self) -> impl Iterator<Item = &String> {
+    pub(crate) fn names(&self) -> impl Iterator<Item = &String> {
         self.units.keys().chain(&self.strays)
     }
 
-    pub(super) fn rest(&mut self, name: &str) {
+    pub(crate) fn rest(&mut self, name: &str) {
         self.resting.insert(name.to_owned());
     }
 
-    pub(super) fn failures(&self) -> BTreeMap<String, Failures> {
+    pub(crate) fn failures(&self) -> BTreeMap<String, Failures> {
         let names = self.failures.keys().chain(&self.without_unit).chain(&self.blocked);
         names.map(|name| (name.clone(), self.summary(name))).collect()
     }
@@ -115,17 +115,17 @@ impl LocalServices {
     }
 
     /// This node does not have the service's unit.
-    pub(super) fn lacks_unit(&self, name: &str) -> bool {
+    pub(crate) fn lacks_unit(&self, name: &str) -> bool {
         self.without_unit.contains(name)
     }
 
     /// The service's standby unit cannot be stopped on this node.
-    pub(super) fn is_blocked(&self, name: &str) -> bool {
+    pub(crate) fn is_blocked(&self, name: &str) -> bool {
         self.blocked.contains(name)
     }
 
     /// A stray that could not be stopped is tried again at once.
-    pub(super) fn retry_stray_stop(&mut self, name: &str) {
+    pub(crate) fn retry_stray_stop(&mut self, name: &str) {
         if let Some(stop) = self.stray_stops.get_mut(name) {
             stop.retry = Time::BEGIN;
         }
@@ -143,17 +143,17 @@ impl LocalServices {
     }
 
     /// The service's unit is certain not to run on this node.
-    pub(super) fn is_stopped(&self, name: &str) -> bool {
+    pub(crate) fn is_stopped(&self, name: &str) -> bool {
         let state = self.units.get(name);
         matches!(state, Some(UnitState::Inactive | UnitState::Failed | UnitState::Missing | UnitState::Done))
             && !self.findings.is_found(name)
     }
 
-    pub(super) fn verdicts(&self) -> &BTreeMap<String, CheckVerdict> {
+    pub(crate) fn verdicts(&self) -> &BTreeMap<String, CheckVerdict> {
         &self.verdicts
     }
 
-    pub(super) fn strays(&self) -> &BTreeSet<String> {
+    pub(crate) fn strays(&self) -> &BTreeSet<String> {
         &self.strays
     }
 }
@@ -177,12 +177,12 @@ impl Cluster {
         checks.map(|(name, _)| name.clone()).collect()
     }
 
-    fn runs_here(&self, service: &str) -> bool {
+    pub(crate) fn runs_here(&self, service: &str) -> bool {
         self.held.get(service).is_some_and(|hold| !hold.is_vip() && hold.is_active())
     }
 
     /// The services of this node that are down, which nothing judges.
-    pub(super) fn stopped_in_maintenance(&self) -> BTreeSet<String> {
+    pub(crate) fn stopped_in_maintenance(&self) -> BTreeSet<String> {
         if !self.state.maintenance && self.state.maintained.is_empty() {
             return BTreeSet::new();
         }
@@ -195,7 +195,7 @@ impl Cluster {
     }
 
     /// systemd reports the state of a service's unit.
-    pub(super) fn unit_changed(&mut self, name: &str, state: UnitState) {
+    pub(crate) fn unit_changed(&mut self, name: &str, state: UnitState) {
         self.set_unit(name, state);
         self.replication.look_again(name);
         let missing = state == UnitState::Missing;
@@ -211,7 +211,7 @@ impl Cluster {
     }
 
     /// An operator has a service tried again on this node, whatever failed before.
-    pub(super) fn forget_failures(&mut self, name: &str) {
+    pub(crate) fn forget_failures(&mut self, name: &str) {
         self.outbox.dirty.mark(name);
         self.services.failures.remove(name);
         self.services.resting.remove(name);
@@ -221,7 +221,7 @@ impl Cluster {
     }
 
     /// The standby unit of a service cannot be stopped, so the unit cannot start here; or it has stopped after all.
-    pub(super) fn block_service(&mut self, name: &str, is_blocked: bool) {
+    pub(crate) fn block_service(&mut self, name: &str, is_blocked: bool) {
         let changed = match is_blocked {
             true => self.services.blocked.insert(name.to_owned()),
             false => self.services.blocked.remove(name),
@@ -233,13 +233,13 @@ impl Cluster {
         }
     }
 
-    fn set_unit(&mut self, name: &str, state: UnitState) {
+    pub(crate) fn set_unit(&mut self, name: &str, state: UnitState) {
         self.outbox.dirty.mark(name);
         self.services.units.insert(name.to_owned(), state);
     }
 
     /// An action has ended; systemd has yet to report the unit's new state.
-    pub(super) fn unit_runs(&mut self, name: &str, runs: bool) {
+    pub(crate) fn unit_runs(&mut self, name: &str, runs: bool) {
         self.services.findings.forget(name);
         if runs {
             self.conditions.forget_exit_reason(name);
@@ -249,7 +249,7 @@ impl Cluster {
         }
     }
 
-    pub(super) fn check_changed(&mut self, name: &str, verdict: CheckVerdict) {
+    pub(crate) fn check_changed(&mut self, name: &str, verdict: CheckVerdict) {
         let Some(check) = self.state.checks.get(name) else { return };
         if check.service.as_ref().is_some_and(|service| !self.runs_here(service)) {
             return;
@@ -264,7 +264,7 @@ impl Cluster {
     }
 
     /// Counts new failures, and forgets expired ones.
-    pub(super) fn judge_services(&mut self, names: &BTreeSet<String>, now: Time) {
+    pub(crate) fn judge_services(&mut self, names: &BTreeSet<String>, now: Time) {
         for name in names.iter().filter(|name| !self.state.services.contains_key(*name)) {
             self.services.units.remove(name);
             self.services.without_unit.remove(name);
@@ -289,14 +289,14 @@ impl Cluster {
         self.drop_verdicts(names);
     }
 
-    fn is_unhealthy(&self, service: &str) -> bool {
+    pub(crate) fn is_unhealthy(&self, service: &str) -> bool {
         let fails = |check: &String| {
             self.services.verdicts.get(check).is_some_and(|verdict| verdict.healthy == Some(false))
         };
         self.state.order().checks(service).iter().any(fails)
     }
 
-    pub(super) fn fail(&mut self, name: &str, code: &str, now: Time) {
+    pub(crate) fn fail(&mut self, name: &str, code: &str, now: Time) {
         self.outbox.dirty.mark(name);
         // While systemd restarts a unit, a failing check adds nothing: the unit's death has been counted.
         let counted = self.services.units.get(name) == Some(&UnitState::Changing)
@@ -313,7 +313,7 @@ impl Cluster {
 
     /// A unit has died, and systemd restarts it. Each death counts, and with too many of them the service moves. The
     /// first one never moves it.
-    pub(super) fn unit_died(&mut self, name: &str, now: Time) {
+    pub(crate) fn unit_died(&mut self, name: &str, now: Time) {
         if self.state.is_maintained(name) || !self.runs_here(name) {
             return;
         }
@@ -335,26 +335,26 @@ impl Cluster {
     }
 
     /// Reports that a resource is not active and why, then the count of its failures.
-    pub(super) fn report_failed(&mut self, name: &str, code: &str) {
+    pub(crate) fn report_failed(&mut self, name: &str, code: &str) {
         let outcome = Outcome::Idle(Some(code.to_owned()));
         self.send(GroupMessage::Report { name: name.to_owned(), outcome });
         self.report_failures(name);
     }
 
     /// Reports the failures of a service, if there are any.
-    fn report_failures(&mut self, name: &str) {
+    pub(crate) fn report_failures(&mut self, name: &str) {
         if self.services.summary(name) != Failures::default() {
             self.send_failures(name);
         }
     }
 
-    fn send_failures(&mut self, name: &str) {
+    pub(crate) fn send_failures(&mut self, name: &str) {
         let failures = self.services.summary(name);
         self.send(GroupMessage::Failures { name: name.to_owned(), failures });
     }
 
     /// Counts a `new` failure, if there is one, and returns what follows. A VIP that fails is given back.
-    pub(super) fn count_failure(&mut self, name: &str, new: Option<Time>) -> Next {
+    pub(crate) fn count_failure(&mut self, name: &str, new: Option<Time>) -> Next {
         let Some(Hold { what: Resource::Service { service: held, .. }, .. }) = self.held.get(name) else {
             return Next::GiveBack;
         };
@@ -371,7 +371,7 @@ impl Cluster {
         next
     }
 
-    fn expire_failures(&mut self, now: Time) {
+    pub(crate) fn expire_failures(&mut self, now: Time) {
         let LocalServices { failures, resting, .. } = &mut self.services;
         let mut changed = Vec::new();
         failures.retain(|name, record| {
@@ -399,7 +399,7 @@ impl Cluster {
     }
 
     /// The verdicts on a service are void once it no longer runs here.
-    fn drop_verdicts(&mut self, names: &BTreeSet<String>) {
+    pub(crate) fn drop_verdicts(&mut self, names: &BTreeSet<String>) {
         let stopped = names.iter().filter(|service| !self.runs_here(service));
         let checks = stopped.flat_map(|service| self.state.order().checks(service));
         let mut void: BTreeSet<String> =
@@ -419,13 +419,13 @@ impl Cluster {
     }
 
     /// Nothing on this node prevents the start of that service.
-    pub(super) fn may_start(&self, name: &str) -> bool {
+    pub(crate) fn may_start(&self, name: &str) -> bool {
         let stopping = self.services.is_stopping_stray(name);
         !self.state.is_maintained(name) && !self.services.resting.contains(name) && !stopping
     }
 
     /// Reports units that run here and should not, and stops them if configured.
-    pub(super) fn stop_strays(&mut self, names: &BTreeSet<String>, now: Time) {
+    pub(crate) fn stop_strays(&mut self, names: &BTreeSet<String>, now: Time) {
         let is_stray = |name: &&String| {
             let active = self.services.units.get(*name) == Some(&UnitState::Active);
             // It is one until its stop is proven.
@@ -455,12 +455,12 @@ impl Cluster {
         }
     }
 
-    fn is_about_to_start(&self, name: &str) -> bool {
+    pub(crate) fn is_about_to_start(&self, name: &str) -> bool {
         self.may_start(name) && self.may_be_taken(name) && self.dependencies_are_active(name)
     }
 
     /// Handles the end of an attempt to stop a stray unit. Returns false if it was another action.
-    pub(super) fn stray_stopped(&mut self, id: ActionId, done: bool, now: Time) -> bool {
+    pub(crate) fn stray_stopped(&mut self, id: ActionId, done: bool, now: Time) -> bool {
         let found = self.services.stray_stops.iter_mut().find(|(_, stop)| stop.id == Some(id));
         let Some((name, stop)) = found else { return false };
         (stop.id, stop.retry) = (None, now + STRAY_STOP_RETRY);
@@ -474,7 +474,7 @@ impl Cluster {
         true
     }
 
-    pub(super) fn service_deadlines(&self) -> impl Iterator<Item = (Time, &'static str)> + '_ {
+    pub(crate) fn service_deadlines(&self) -> impl Iterator<Item = (Time, &'static str)> + '_ {
         let expiry = self.services.failures.iter().filter_map(|(name, record)| {
             let expiry = Duration::from_secs(self.state.services.get(name)?.failure_expiry_s);
             Some((*record.times.front()? + expiry, "failure-expiry"))

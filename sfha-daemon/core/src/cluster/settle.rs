@@ -3,8 +3,8 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use super::Cluster;
 use crate::agreement::message::GroupMessage;
+use crate::cluster::Cluster;
 use crate::state::command::Command;
 use crate::time::Time;
 
@@ -13,64 +13,19 @@ const UNABLE_RETRY: Duration = Duration::from_secs(10);
 
 /// Invites that the coordinator has proposed to close in this view.
 #[derive(Debug, Clone, Default)]
-pub(super) struct Invites {
+pub(crate) struct Invites {
     closing: BTreeSet<String>,
 }
 
 impl Invites {
-    pub(super) fn reset(&mut self) {
+    pub(crate) fn reset(&mut self) {
         self.closing.clear();
     }
 }
 
 impl Cluster {
-    pub(super) fn settle(&mut self, now: Time) {
-        self.follow_notices(now);
-        if self.review_standing(now) {
-            self.step_out(now);
-        }
-        self.check_round_timeouts(now);
-        self.prepare(now);
-        self.reconcile(now);
-        self.follow_up(now);
-        self.repeat_announcements();
-        self.coordinate(now);
-        self.reload_corosync(now);
-        self.notify_excluded(now);
-        self.follow_losses(now);
-        if self.needs_round() {
-            self.ask_round();
-        }
-        self.follow_commands(now);
-        self.answer_moves(now);
-        let late = self.answer_commands(now);
-        self.fencing.refused(late, &self.state, now);
-        self.leave_when_done(self.unfinished(), now);
-        self.follow_survey(now);
-    }
-
-    /// When to send [`crate::Event::Tick`] if no other event comes before, and why.
-    #[must_use]
-    pub fn poll_timeout(&self) -> Option<(Time, &'static str)> {
-        self.deadlines().min()
-    }
-
-    /// Whether this node waits for nothing, holds nothing that others could take over, and has no watchdog. If its
-    /// daemon stood still, nothing would depend on it, so the daemon need not check itself as often.
-    #[must_use]
-    pub fn is_idle(&self) -> bool {
-        self.held.is_empty()
-            && !self.state.stonith.enabled
-            && !self.heartbeat.has_left()
-            && self.waits().next().is_none()
-    }
-
-    pub(crate) fn deadlines(&self) -> impl Iterator<Item = (Time, &'static str)> + '_ {
-        self.waits().chain(self.survey_deadlines())
-    }
-
     /// All deadlines but those of the survey, which gives no node a right to anything.
-    fn waits(&self) -> impl Iterator<Item = (Time, &'static str)> + '_ {
+    pub(crate) fn waits(&self) -> impl Iterator<Item = (Time, &'static str)> + '_ {
         let single = [
             self.takeover_deadline(),
             self.absence_deadline(),
@@ -98,31 +53,15 @@ impl Cluster {
             .chain(self.round_deadlines())
     }
 
-    /// The work that one member does for all.
-    fn coordinate(&mut self, now: Time) {
-        let active = self.is_coordinator()
-            && self.rounds.is_in_step()
-            && !self.leaving.has_left()
-            && !self.is_removed();
-        if active && self.confirm_quorum() {
-            self.propose_epoch(now);
-        }
-        let is_due = active && self.rounds.is_confirmed() && !self.leaving.has_begun();
-        if is_due && self.rounds.is_established() {
-            self.close_invites(now);
-        }
-        self.retry_unable(is_due, now);
-    }
-
     /// Sends and writes what is due.
-    fn follow_commands(&mut self, now: Time) {
+    pub(crate) fn follow_commands(&mut self, now: Time) {
         self.end_restore();
         self.send_proposals();
         self.check_writes(now);
     }
 
     /// The coordinator has VIPs tried again that no node could take.
-    fn retry_unable(&mut self, coordinates: bool, now: Time) {
+    pub(crate) fn retry_unable(&mut self, coordinates: bool, now: Time) {
         let waiting = coordinates && !self.ledger.waiting_for_a_node(&self.state).is_empty();
         self.retry_unable_at = match self.retry_unable_at.filter(|_| waiting) {
             Some(at) if at <= now => {
@@ -135,7 +74,7 @@ impl Cluster {
     }
 
     /// The key of an invite is no longer accepted once the node that used it is a member.
-    fn close_invites(&mut self, now: Time) {
+    pub(crate) fn close_invites(&mut self, now: Time) {
         let daemons = self.daemons();
         let invites = self.state.invites.iter().filter(|(id, invite)| {
             let joined = invite.redeemed.as_ref().is_some_and(|redeemed| daemons.contains(&redeemed.node));
@@ -148,7 +87,7 @@ impl Cluster {
     }
 
     /// Follows the passing of time. Returns whether this node has to step out.
-    fn review_standing(&mut self, now: Time) -> bool {
+    pub(crate) fn review_standing(&mut self, now: Time) -> bool {
         self.end_eviction(now);
         self.follow_own_removal(now);
         self.check_leaving_timeout(now);
@@ -158,7 +97,7 @@ impl Cluster {
     }
 
     /// What has to come before this node releases and takes resources in a turn.
-    fn prepare(&mut self, now: Time) {
+    pub(crate) fn prepare(&mut self, now: Time) {
         self.end_handovers();
         self.follow_carriers(now);
         self.note_stored_runs(now);
@@ -166,7 +105,7 @@ impl Cluster {
     }
 
     /// What follows from the resources that this node holds now.
-    fn follow_up(&mut self, now: Time) {
+    pub(crate) fn follow_up(&mut self, now: Time) {
         self.follow_roles(now);
         self.follow_runs(now);
         self.follow_copies(now);
@@ -176,7 +115,7 @@ impl Cluster {
     }
 
     /// Fences lost nodes, and asks for their resources once these are free.
-    fn follow_losses(&mut self, now: Time) {
+    pub(crate) fn follow_losses(&mut self, now: Time) {
         self.fence(now);
         self.take_lost(now);
         self.record_absences(now);

@@ -8,9 +8,9 @@ use sfha_proto::status::{
     ResourceProblem, StateVersion, VipState, VipStatus,
 };
 
-use super::Cluster;
 use crate::agreement::impairments::Impairment;
 use crate::agreement::ledger::{ResourceKey, Slot};
+use crate::cluster::Cluster;
 use crate::config::resources::{Constraint, Vip};
 use crate::ids::NodeId;
 use crate::state::mesh_vips::{Holders, is_mesh_vip};
@@ -107,13 +107,13 @@ impl Cluster {
 
     /// Nodes in the ring. The group reports a node that went down before the quorum service does. Without that report
     /// the node would seem to be online without its daemon for some milliseconds.
-    fn online(&self) -> BTreeSet<NodeId> {
+    pub(crate) fn online(&self) -> BTreeSet<NodeId> {
         let Some((_, members)) = self.online_ring() else { return BTreeSet::new() };
         let (down, daemons) = (self.group.down(), self.daemons());
         members.iter().copied().filter(|node| !down.contains(node) || daemons.contains(node)).collect()
     }
 
-    fn phase(&self) -> Phase {
+    pub(crate) fn phase(&self) -> Phase {
         if self.leaving.has_begun() {
             Phase::Leaving
         } else if self.group.member().is_none() {
@@ -128,7 +128,7 @@ impl Cluster {
     }
 
     /// What nodes lack to serve a VIP.
-    fn lacking(&self, name: &str) -> Vec<Lacking> {
+    pub(crate) fn lacking(&self, name: &str) -> Vec<Lacking> {
         let members = self.daemons().into_iter().filter(|_| self.is_quorate());
         let members = members.filter(|node| self.state.nodes.contains_key(node));
         let impairments =
@@ -137,7 +137,7 @@ impl Cluster {
     }
 
     /// No node has that VIP because none passes its check.
-    pub(super) fn is_unhealthy_everywhere(&self, vip: &str) -> bool {
+    pub(crate) fn is_unhealthy_everywhere(&self, vip: &str) -> bool {
         let barred = |node: &NodeId| self.ledger.is_barred(&self.state, self.state.order(), vip, *node);
         let candidates = self.candidates();
         self.is_operational()
@@ -146,7 +146,7 @@ impl Cluster {
             && candidates.iter().all(barred)
     }
 
-    fn vip_status(&self, name: &str, vip: &Vip) -> VipStatus {
+    pub(crate) fn vip_status(&self, name: &str, vip: &Vip) -> VipStatus {
         let named = |id: &NodeId| self.state.node_name(*id);
         let slot = self.ledger.slots.get(name);
         let (mut state, mut holder, mut target) = match slot {

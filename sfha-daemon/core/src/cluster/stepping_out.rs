@@ -10,10 +10,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use sfha_proto::ErrorCode;
-
-use super::Cluster;
 use crate::action::Action;
+use crate::cluster::Cluster;
 use crate::ids::NodeId;
 use crate::probing::clones::Clones;
 use crate::probing::survey::{Datagram, Pace, Report, Row, Survey};
@@ -39,7 +37,7 @@ const MAX_PROBATION: Duration = Duration::from_secs(64);
 const BACKOFF_RESET: Duration = Duration::from_mins(5);
 
 #[derive(Debug, Clone, Default)]
-pub(super) struct SteppingOut {
+pub(crate) struct SteppingOut {
     survey: Survey,
     clones: Clones,
     /// The clones that each other node has reported in this survey.
@@ -70,22 +68,22 @@ struct Eviction {
 }
 
 impl SteppingOut {
-    pub(super) fn is_evicted(&self) -> bool {
+    pub(crate) fn is_evicted(&self) -> bool {
         self.eviction.is_some()
     }
 
     /// The others wait for resources of this node, and it is not about to return.
-    pub(super) fn is_awaited_in_vain(&self) -> bool {
+    pub(crate) fn is_awaited_in_vain(&self) -> bool {
         self.is_corosync_stopped && self.was_holder
     }
 
-    pub(super) fn stay_out_until(&mut self, until: Time) {
+    pub(crate) fn stay_out_until(&mut self, until: Time) {
         self.absent_until = Some(until);
     }
 }
 
 impl Cluster {
-    fn pace(&self, now: Time) -> Pace {
+    pub(crate) fn pace(&self, now: Time) -> Pace {
         let nodes = u32::try_from(self.state.nodes.len()).unwrap_or(u32::MAX);
         Pace {
             interval: (INTERVAL_PER_NODE * nodes)
@@ -95,12 +93,12 @@ impl Cluster {
     }
 
     /// Of two nodes, neither can tell whose path is at fault.
-    fn can_survey(&self) -> bool {
+    pub(crate) fn can_survey(&self) -> bool {
         self.state.nodes.len() > 2 && !self.leaving.has_left() && !self.is_removed()
     }
 
     /// Returns whether this node has just been evicted.
-    pub(super) fn survey_received(&mut self, datagram: Datagram, now: Time) -> bool {
+    pub(crate) fn survey_received(&mut self, datagram: Datagram, now: Time) -> bool {
         let Datagram { mut report, instance, is_full } = datagram;
         let (me, pace) = (self.settings.me, self.pace(now));
         if !self.can_survey() || report.own.node == me || !self.state.nodes.contains_key(&report.own.node) {
@@ -131,20 +129,13 @@ impl Cluster {
         self.stepping_out.eviction.replace(Eviction { avoids, confirmed: now, probation }).is_none()
     }
 
-    /// Acts as if quorum were lost.
-    pub(super) fn step_out(&mut self, now: Time) {
-        self.stepped_out(self.ledger.gives_any_to(self.settings.me));
-        self.drop_fencing_proposals(ErrorCode::NoQuorum, now);
-        self.fail_requests(ErrorCode::NoQuorum, now);
-    }
-
-    fn stepped_out(&mut self, was_holder: bool) {
+    pub(crate) fn stepped_out(&mut self, was_holder: bool) {
         self.stepping_out.was_holder = was_holder;
         self.give_up_quorum();
     }
 
     /// Runs the survey while any node is in trouble, and keeps Corosync stopped while this one has to stay out.
-    pub(super) fn follow_survey(&mut self, now: Time) {
+    pub(crate) fn follow_survey(&mut self, now: Time) {
         self.note_trouble(now);
         if self.stepping_out.surveying.is_some_and(|(_, next)| next <= now) {
             self.survey_round(now);
@@ -158,7 +149,7 @@ impl Cluster {
         }
     }
 
-    fn note_trouble(&mut self, now: Time) {
+    pub(crate) fn note_trouble(&mut self, now: Time) {
         let can_survey = self.can_survey();
         let waits =
             self.heartbeat.is_under_way() || (self.group.member().is_some() && !self.is_operational());
@@ -173,7 +164,7 @@ impl Cluster {
     }
 
     /// The probation only protects a cluster that serves.
-    pub(super) fn end_eviction(&mut self, now: Time) {
+    pub(crate) fn end_eviction(&mut self, now: Time) {
         let pace = self.pace(now);
         let own = &mut self.stepping_out;
         let is_needed = !own.survey.has_quorate_node(pace);
@@ -185,7 +176,7 @@ impl Cluster {
         }
     }
 
-    fn survey_round(&mut self, now: Time) {
+    pub(crate) fn survey_round(&mut self, now: Time) {
         let (me, pace) = (self.settings.me, self.pace(now));
         let is_troubled = now < self.stepping_out.troubled_until;
         if !self.can_survey() || !(is_troubled || self.stepping_out.survey.rows().any(|row| row.is_troubled))
@@ -221,7 +212,7 @@ impl Cluster {
     }
 
     /// The nodes because of which that node stays out of the ring.
-    pub(super) fn avoided_by(&self, node: NodeId) -> BTreeSet<NodeId> {
+    pub(crate) fn avoided_by(&self, node: NodeId) -> BTreeSet<NodeId> {
         let avoids = match &self.stepping_out.eviction {
             Some(eviction) if node == self.settings.me => Some(&eviction.avoids),
             _ => self.stepping_out.survey.row(node).map(|row| &row.avoids),
@@ -230,12 +221,12 @@ impl Cluster {
     }
 
     /// Two machines run as that node. They learn it from the others.
-    pub(super) fn is_cloned(&self, node: NodeId) -> bool {
+    pub(crate) fn is_cloned(&self, node: NodeId) -> bool {
         let own = &self.stepping_out;
         own.clones.nodes().contains(&node) || own.reported_clones.values().any(|nodes| nodes.contains(&node))
     }
 
-    pub(super) fn survey_deadlines(&self) -> impl Iterator<Item = (Time, &'static str)> + '_ {
+    pub(crate) fn survey_deadlines(&self) -> impl Iterator<Item = (Time, &'static str)> + '_ {
         let own = &self.stepping_out;
         let round = own.surveying.map(|(_, next)| next).or(own.waits_since.map(|since| since + LATE_AFTER));
         let deadlines =

@@ -7,10 +7,10 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use super::Cluster;
-use super::group::Loss;
 use crate::agreement::ledger::{ResourceKey, Slot};
 use crate::agreement::message::{GroupMessage, Hello};
+use crate::cluster::Cluster;
+use crate::cluster::group::Loss;
 use crate::ids::NodeId;
 use crate::probing::silence::Lost;
 use crate::time::Time;
@@ -18,7 +18,7 @@ use crate::timing::{DAEMON_LOST_DELAY, STOP_MARGIN, Timing};
 
 /// Nodes that are missing, and takeovers in progress.
 #[derive(Debug, Clone, Default)]
-pub(super) struct Takeovers {
+pub(crate) struct Takeovers {
     /// When each missing node certainly holds nothing any more, fencing aside.
     lost: BTreeMap<NodeId, Time>,
     /// Until then a node that the ring lost may have VIPs that it took with a message only it received. The others may
@@ -35,87 +35,87 @@ pub(super) struct Takeovers {
     /// When this node may take the next resource.
     next: Option<Time>,
     /// When this node may [record](super::absent) that a missing one holds nothing.
-    pub(super) next_absence: Option<Time>,
+    pub(crate) next_absence: Option<Time>,
 }
 
 impl Takeovers {
     /// Corosync is gone. `strayed_until` stays: only time ends it.
-    pub(super) fn reset(&mut self) {
+    pub(crate) fn reset(&mut self) {
         *self = Self { strayed_until: self.strayed_until, next: self.next, ..Self::default() };
     }
 
-    pub(super) fn new_view(&mut self) {
+    pub(crate) fn new_view(&mut self) {
         self.requested.clear();
     }
 
     /// The members have agreed on a ledger.
-    pub(super) fn agreed(&mut self) {
+    pub(crate) fn agreed(&mut self) {
         self.unannounced.clear();
     }
 
-    pub(super) fn lost(&mut self, node: NodeId, until: Time) {
+    pub(crate) fn lost(&mut self, node: NodeId, until: Time) {
         let known = self.lost.entry(node).or_insert(until);
         *known = (*known).max(until);
     }
 
     /// The node is no longer in the ring.
-    pub(super) fn lost_with_ring(&mut self, node: NodeId, until: Time) {
+    pub(crate) fn lost_with_ring(&mut self, node: NodeId, until: Time) {
         self.strayed_until = self.strayed_until.max(Some(until));
         self.lost(node, until);
     }
 
-    pub(super) fn returned(&mut self, has_daemon: impl Fn(&NodeId) -> bool) {
+    pub(crate) fn returned(&mut self, has_daemon: impl Fn(&NodeId) -> bool) {
         self.lost.retain(|node, _| !has_daemon(node));
     }
 
-    pub(super) fn left_without_notice(&mut self, node: NodeId) {
+    pub(crate) fn left_without_notice(&mut self, node: NodeId) {
         self.unannounced.insert(node);
     }
 
-    pub(super) fn unannounced(&self) -> &BTreeSet<NodeId> {
+    pub(crate) fn unannounced(&self) -> &BTreeSet<NodeId> {
         &self.unannounced
     }
 
-    pub(super) fn strayed_until(&self) -> Option<Time> {
+    pub(crate) fn strayed_until(&self) -> Option<Time> {
         self.strayed_until
     }
 
     /// For [`Hello::waits`].
-    pub(super) fn waits(&self, now: Time) -> BTreeMap<NodeId, i64> {
+    pub(crate) fn waits(&self, now: Time) -> BTreeMap<NodeId, i64> {
         self.lost.iter().map(|(node, until)| (*node, until.ms_from(now))).collect()
     }
 
     /// Another member may know better when nodes were lost.
-    pub(super) fn add_waits(&mut self, hello: &Hello, is_here: impl Fn(NodeId) -> bool, now: Time) {
+    pub(crate) fn add_waits(&mut self, hello: &Hello, is_here: impl Fn(NodeId) -> bool, now: Time) {
         self.strayed_until = self.strayed_until.max(hello.strayed.map(|wait| now.offset_ms(wait)));
         for (node, wait) in hello.waits.iter().filter(|(node, _)| !is_here(**node)) {
             self.lost(*node, now.offset_ms(*wait));
         }
     }
 
-    pub(super) fn watch_from(&mut self, now: Time) {
+    pub(crate) fn watch_from(&mut self, now: Time) {
         self.watched_since.get_or_insert(now);
     }
 
-    pub(super) fn watched_since(&self) -> Option<Time> {
+    pub(crate) fn watched_since(&self) -> Option<Time> {
         self.watched_since
     }
 
-    pub(super) fn all_watched_since(&self) -> Option<Time> {
+    pub(crate) fn all_watched_since(&self) -> Option<Time> {
         self.all_watched_since
     }
 
-    pub(super) fn add_watches<'a>(&mut self, hellos: impl Iterator<Item = &'a Hello>, now: Time) {
+    pub(crate) fn add_watches<'a>(&mut self, hellos: impl Iterator<Item = &'a Hello>, now: Time) {
         let shortest = hellos.map(|hello| hello.watched_ms).min().flatten();
         self.all_watched_since = shortest.map(|ms| now.offset_ms(ms.saturating_neg()));
     }
 
-    pub(super) fn losses(&self) -> impl Iterator<Item = (NodeId, Time)> + '_ {
+    pub(crate) fn losses(&self) -> impl Iterator<Item = (NodeId, Time)> + '_ {
         self.lost.iter().map(|(node, at)| (*node, *at))
     }
 
     /// That missing node may have a resource of this lost holder: it is the holder, or was lost with or after it.
-    pub(super) fn may_have(&self, node: NodeId, holder: Option<NodeId>, timing: Timing) -> bool {
+    pub(crate) fn may_have(&self, node: NodeId, holder: Option<NodeId>, timing: Timing) -> bool {
         match holder.and_then(|holder| self.lost.get(&holder)) {
             Some(since) => {
                 Some(node) == holder
@@ -126,14 +126,14 @@ impl Takeovers {
     }
 
     /// This node's `Take` was delivered.
-    pub(super) fn delivered(&mut self, name: &str) {
+    pub(crate) fn delivered(&mut self, name: &str) {
         self.requested.remove(name);
     }
 }
 
 impl Cluster {
     /// Notes from when each of these nodes can no longer have a VIP.
-    pub(super) fn date_losses(&mut self, losses: &[(NodeId, Loss)], now: Time) {
+    pub(crate) fn date_losses(&mut self, losses: &[(NodeId, Loss)], now: Time) {
         let timing = self.state.timing();
         for &(node, loss) in losses {
             match loss {
@@ -153,7 +153,7 @@ impl Cluster {
     }
 
     /// A node whose daemon has left `in_order` is not fenced.
-    pub(super) fn daemon_left(&mut self, node: NodeId, loss: Loss, in_order: bool, now: Time) {
+    pub(crate) fn daemon_left(&mut self, node: NodeId, loss: Loss, in_order: bool, now: Time) {
         if in_order {
             self.fencing.node_left(node, &self.state, now);
         } else {
@@ -163,7 +163,7 @@ impl Cluster {
     }
 
     /// Sends `Take` for resources of lost nodes that belong on this node, as soon as it may have them.
-    pub(super) fn take_lost(&mut self, now: Time) {
+    pub(crate) fn take_lost(&mut self, now: Time) {
         let (due, later): (Vec<_>, Vec<_>) = self.own_takeovers().partition(|(_, at)| *at <= now);
         let due: Vec<String> = due.into_iter().map(|(name, _)| name.clone()).collect();
         self.takeovers.next = later.into_iter().map(|(_, at)| at).min();
@@ -173,7 +173,7 @@ impl Cluster {
         }
     }
 
-    fn own_takeovers(&self) -> impl Iterator<Item = (&String, Time)> + '_ {
+    pub(crate) fn own_takeovers(&self) -> impl Iterator<Item = (&String, Time)> + '_ {
         let may = self.may_acquire();
         let me = self.settings.me;
         let cleans_up = self.ledger.known.first() == Some(&me);
@@ -199,7 +199,7 @@ impl Cluster {
 
     /// When a resource of a lost node may be taken. Without fencing this follows the last loss of any node, since that
     /// node may have taken the resource with its last message.
-    pub(super) fn takeover_at(&self, name: &str, holder: Option<NodeId>) -> Option<Time> {
+    pub(crate) fn takeover_at(&self, name: &str, holder: Option<NodeId>) -> Option<Time> {
         // A node that was removed is not fenced any more: time decides.
         let configured = holder.is_none_or(|node| self.state.nodes.contains_key(&node));
         if self.state.stonith.gates() && configured {
@@ -226,7 +226,7 @@ impl Cluster {
 
     /// From when no missing node can have a VIP. If most nodes are here, it needed one of them for quorum, which then saw
     /// it go. If its Corosync did not notice, it gave up when its heartbeat did not come back.
-    pub(super) fn nothing_runs_elsewhere_from(&self) -> Option<Time> {
+    pub(crate) fn nothing_runs_elsewhere_from(&self) -> Option<Time> {
         let here = self.state.nodes.keys().filter(|node| self.daemons().contains(node)).count();
         let needs_a_member = here > self.state.nodes.len() / 2
             && self.state.corosync.qdevice.is_none()
@@ -239,7 +239,7 @@ impl Cluster {
 
     /// With fencing: neither the lost holder has the resource, nor a node lost with or after it, which may have taken
     /// it with its last message. If the holder or its loss is unknown, every missing node must be harmless.
-    fn is_free_of(&self, holder: Option<NodeId>) -> bool {
+    pub(crate) fn is_free_of(&self, holder: Option<NodeId>) -> bool {
         let here = self.daemons();
         let may_have_it = |node: &&NodeId| self.takeovers.may_have(**node, holder, self.state.timing());
         let mut away = self.state.nodes.keys().filter(|node| !here.contains(node)).filter(may_have_it);
@@ -247,7 +247,7 @@ impl Cluster {
     }
 
     /// How much longer than an address a service may run on a lost node.
-    pub(super) fn unit_delay(&self, name: &str) -> Duration {
+    pub(crate) fn unit_delay(&self, name: &str) -> Duration {
         match self.ledger.given.get(name) {
             Some(given) if matches!(given.key, ResourceKey::Unit(_)) => {
                 Duration::from_millis(given.gone_ms) + STOP_MARGIN
@@ -258,7 +258,7 @@ impl Cluster {
 
     /// Until when a lost node may have a resource that no member knows it has. The ledger that the members agreed on
     /// since the loss covers services, except those created since.
-    pub(super) fn may_stray_until(&self, name: &str) -> Option<Time> {
+    pub(crate) fn may_stray_until(&self, name: &str) -> Option<Time> {
         if self.state.vips.contains_key(name) {
             return self.strayed_until();
         }
@@ -267,7 +267,7 @@ impl Cluster {
     }
 
     /// Until when a missing node may have VIPs that no member knows it has.
-    fn strayed_until(&self) -> Option<Time> {
+    pub(crate) fn strayed_until(&self) -> Option<Time> {
         let here = self.daemons();
         let all_here = self.state.nodes.keys().all(|node| here.contains(node));
         // A node that was removed may have been lost a moment ago.
@@ -276,7 +276,7 @@ impl Cluster {
 
     /// Whether the kernel of a lost node may still have addresses. That of a node whose daemon alone died has not: the
     /// others waited for it.
-    pub(super) fn may_linger(&self, now: Time) -> Option<Lost> {
+    pub(crate) fn may_linger(&self, now: Time) -> Option<Lost> {
         let since = self.strayed_until()?;
         let lost = Lost { since, until: since + self.state.timing().address_lingers() };
         // A node that was fenced is off.
@@ -284,7 +284,7 @@ impl Cluster {
         (now < until).then_some(lost)
     }
 
-    pub(super) fn takeover_deadline(&self) -> Option<(Time, &'static str)> {
+    pub(crate) fn takeover_deadline(&self) -> Option<(Time, &'static str)> {
         self.takeovers.next.map(|at| (at, "takeover"))
     }
 }

@@ -2,14 +2,14 @@
 
 use sfha_proto::status::{ClusterStatus, LongerWait, WaitCause, WaitsFor};
 
-use super::Cluster;
 use crate::agreement::ledger::{ResourceKey, Slot};
+use crate::cluster::Cluster;
 use crate::ids::NodeId;
 use crate::time::Time;
 
 impl Cluster {
     /// What a resource waits for, if it does.
-    pub(super) fn waits_for(&self, name: &str) -> Option<WaitsFor> {
+    pub(crate) fn waits_for(&self, name: &str) -> Option<WaitsFor> {
         let waits = |code, name, longer| Some(WaitsFor { code, name, longer });
         if !self.is_operational() {
             return None;
@@ -40,7 +40,7 @@ impl Cluster {
     }
 
     /// Why the others wait until a service must have been stopped, instead of the end of its lease.
-    fn why_longer(&self, name: &str, holder: Option<NodeId>) -> Option<LongerWait> {
+    pub(crate) fn why_longer(&self, name: &str, holder: Option<NodeId>) -> Option<LongerWait> {
         let is_unit = matches!(self.ledger.given.get(name)?.key, ResourceKey::Unit(_));
         let Some(leases) = self.ledger.leases.as_ref().filter(|_| is_unit) else {
             return is_unit.then_some(LongerWait::OldVersion);
@@ -50,7 +50,7 @@ impl Cluster {
     }
 
     /// When a resource that waits may start; `None` if that does not depend on time.
-    fn waits_until(&self, name: &str, depth: usize) -> Option<Time> {
+    pub(crate) fn waits_until(&self, name: &str, depth: usize) -> Option<Time> {
         let waits = self.waits_for(name).filter(|_| depth <= self.state.constraints.len())?;
         match (waits.code, self.ledger.slots.get(name)) {
             (WaitCause::NodeMayStillRunIt, Some(Slot::Lost { node })) => self.takeover_at(name, *node),

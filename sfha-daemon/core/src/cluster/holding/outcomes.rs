@@ -20,12 +20,7 @@ const MAX_STOP_RETRY: Duration = Duration::from_secs(60);
 
 impl Cluster {
     /// Handles the end of an action on a held resource. Returns false if it was another action.
-    pub(in crate::cluster) fn holding_finished(
-        &mut self,
-        id: ActionId,
-        outcome: &Result<(), String>,
-        now: Time,
-    ) -> bool {
+    pub(crate) fn holding_finished(&mut self, id: ActionId, outcome: &Result<(), String>, now: Time) -> bool {
         for (name, hold) in &mut self.held.resources {
             let is_vip = hold.is_vip();
             if let Phase::Releasing { certain, acquiring, .. } = &mut hold.phase
@@ -71,7 +66,7 @@ impl Cluster {
         true
     }
 
-    fn release_failed(&mut self, name: &str, code: &str, now: Time) {
+    pub(crate) fn release_failed(&mut self, name: &str, code: &str, now: Time) {
         let Some(hold) = self.held.resources.get_mut(name) else { return };
         let is_vip = hold.is_vip();
         let Phase::Releasing { id, retry, tries, .. } = &mut hold.phase else { return };
@@ -87,7 +82,7 @@ impl Cluster {
         }
     }
 
-    pub(in crate::cluster) fn holding_deadlines(&self) -> impl Iterator<Item = (Time, &'static str)> + '_ {
+    pub(crate) fn holding_deadlines(&self) -> impl Iterator<Item = (Time, &'static str)> + '_ {
         let acquire = self.held.next_acquire.map(|at| (at, "strayed"));
         let held = self.held.iter().filter_map(|(name, hold)| match &hold.phase {
             Phase::Releasing { id: None, retry, certain, .. } => {

@@ -44,7 +44,7 @@ enum Choice {
 
 impl Cluster {
     /// Whether a resource may start as far as its copies go. If not, this node asks them.
-    pub(in crate::cluster) fn is_promotion_recorded(&mut self, name: &str, now: Time) -> bool {
+    pub(crate) fn is_promotion_recorded(&mut self, name: &str, now: Time) -> bool {
         let Some(max_lag) = self.state.replicas_of(name).map(|replicas| replicas.max_lag()) else {
             return true;
         };
@@ -60,12 +60,7 @@ impl Cluster {
     }
 
     /// The action that starts a service.
-    pub(in crate::cluster) fn start_or_promote(
-        &mut self,
-        id: ActionId,
-        name: String,
-        service: Service,
-    ) -> Action {
+    pub(crate) fn start_or_promote(&mut self, id: ActionId, name: String, service: Service) -> Action {
         let record = self.state.copies.get(&name);
         let Some((record, mut database)) =
             record.and_then(|record| Some((record, self.replication.0.remove(&name)?)))

@@ -16,13 +16,13 @@ use crate::state::command::Command;
 use crate::state::in_sync::CopyCommand;
 
 impl Cluster {
-    pub(in crate::cluster) fn in_sync(&self, name: &str) -> Option<Vec<String>> {
+    pub(crate) fn in_sync(&self, name: &str) -> Option<Vec<String>> {
         let is_known = self.doubted_nodes().is_none();
         let nodes = self.state.nodes.iter().filter(|(id, _)| is_known && self.state.is_in_sync(name, **id));
         self.state.is_replicated(name).then(|| nodes.map(|(_, node)| node.name.clone()).collect())
     }
 
-    pub(in crate::cluster) fn copy_statuses(&self, name: &str) -> Vec<CopyStatus> {
+    pub(crate) fn copy_statuses(&self, name: &str) -> Vec<CopyStatus> {
         if !self.state.is_replicated(name) {
             return Vec::new();
         }
@@ -49,7 +49,7 @@ impl Cluster {
     }
 
     /// Too few copies follow for `min_copies`, or the loss of one cannot be recorded.
-    pub(in crate::cluster) fn writes_wait(&self, name: &str) -> bool {
+    pub(crate) fn writes_wait(&self, name: &str) -> bool {
         let replicas =
             self.state.replicas_of(name).filter(|it| !it.is_asynchronous() && self.ledger.is_active(name));
         let Some(replicas) = replicas else { return false };
@@ -62,7 +62,7 @@ impl Cluster {
     }
 
     /// Either of two nodes can have quorum alone, so a record needs the disks of both.
-    pub(super) fn can_record_copies(&self) -> bool {
+    pub(crate) fn can_record_copies(&self) -> bool {
         let nodes = self.state.nodes.len();
         self.is_established() && (nodes >= MIN_NODES || self.daemons().len() >= nodes)
     }
@@ -73,7 +73,7 @@ impl Cluster {
             && (self.is_established() || !self.may_begin() || self.failed_disk().is_some())
     }
 
-    pub(in crate::cluster) fn releasing(&self) -> BTreeMap<String, Vec<String>> {
+    pub(crate) fn releasing(&self) -> BTreeMap<String, Vec<String>> {
         let named = |node: &NodeId| self.state.node_name(*node);
         self.state
             .retired
@@ -83,7 +83,7 @@ impl Cluster {
     }
 
     /// Why the copy of that node could not replace the primary.
-    pub(in crate::cluster) fn copy_obstacle(&self, name: &str, node: NodeId) -> Option<Obstacle> {
+    pub(crate) fn copy_obstacle(&self, name: &str, node: NodeId) -> Option<Obstacle> {
         let has_spare = self.state.replicas_of(name)?.min_copies < self.in_sync(name)?.len();
         let settings = |node| Some(&self.ledger.copy(name, node)?.position.as_ref()?.settings);
         let holder = self.ledger.holder(name).filter(|holder| *holder != node);
@@ -99,7 +99,7 @@ impl Cluster {
     }
 
     /// No node that is here may be promoted, or its promotion cannot be recorded.
-    pub(in crate::cluster) fn waits_for_copy(&self, name: &str) -> Option<WaitsFor> {
+    pub(crate) fn waits_for_copy(&self, name: &str) -> Option<WaitsFor> {
         let nodes = self
             .in_sync(name)
             .filter(|_| !self.state.stopped.contains(name) && !self.ledger.is_active(name))?;
@@ -119,7 +119,7 @@ impl Cluster {
     }
 
     /// Data is only given up for a copy that can start, and only if that helps.
-    pub(in crate::cluster) fn cannot_accept_loss(&self, command: &Command) -> Option<Failure> {
+    pub(crate) fn cannot_accept_loss(&self, command: &Command) -> Option<Failure> {
         let Command::Copies { service, command: CopyCommand::AcceptLoss(node) } = command else {
             return None;
         };
