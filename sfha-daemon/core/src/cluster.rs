@@ -25,43 +25,32 @@ mod agreed;
 mod announcing;
 mod apart;
 mod as_member;
-mod authors;
 mod carriers;
 mod delivery;
 mod dirty;
-mod disk;
-mod excluded;
 mod expecting;
 mod fencing;
 mod findings;
-mod group;
 mod handover;
-mod heartbeat;
 mod holding;
 mod impairments;
 mod last_leases;
 mod leases;
-mod leaving;
 mod local_state;
+mod log;
+mod membership;
 mod moves;
 mod order;
 mod outbox;
-mod proposals;
-mod provisional;
 mod readiness;
-mod removal;
 mod replication;
-mod restored;
-mod ring_check;
 mod roles;
-mod rounds;
 mod runs;
 mod service_requests;
 mod service_status;
 mod services;
 mod settle;
 mod status;
-mod stepping_out;
 mod takeover;
 mod waiting;
 
@@ -84,41 +73,41 @@ use crate::time::Time;
 
 use agreed::AgreedLedger;
 use announcing::Announcements;
-use authors::note;
 use carriers::Carriers;
 use dirty::{Circumstances, Names};
-use disk::Disk;
-use excluded::Excluded;
 use expecting::Expected;
 use fencing::ClusterFencing;
-use group::{GroupView, QuorumView, Votes};
 use handover::Handovers;
-use heartbeat::Heartbeat;
 use holding::{Held, Hold};
 use impairments::OwnImpairments;
 use last_leases::LastLeases;
 use leases::OwnLeases;
-use leaving::Leaving;
 use local_state::LocalState;
+use log::authors::note;
+use log::disk::Disk;
+use log::invites::Invites;
+use log::proposals::Proposals;
+use log::removal::Removal;
+use log::restored::Restored;
+use membership::excluded::Excluded;
+use membership::group::{GroupView, QuorumView, Votes};
+use membership::heartbeat::Heartbeat;
+use membership::leaving::Leaving;
+use membership::rounds::Rounds;
+use membership::stepping_out::SteppingOut;
 use moves::{MoveRequest, Moves};
 use outbox::Outbox;
-use proposals::Proposals;
 use readiness::Conditions;
-use removal::Removal;
 use replication::Replication;
-use restored::Restored;
 use roles::StandbyUnits;
-use rounds::Rounds;
 use runs::Runs;
 use service_requests::ServiceRequests;
 use services::LocalServices;
-use settle::Invites;
-use stepping_out::SteppingOut;
 use takeover::Takeovers;
 
-pub use group::Departures;
-pub use heartbeat::is_heartbeat;
-pub use removal::may_stop_first;
+pub use log::removal::may_stop_first;
+pub use membership::group::Departures;
+pub use membership::heartbeat::is_heartbeat;
 
 /// This node's identity.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -128,9 +117,6 @@ pub struct Settings {
     /// Version of the program.
     pub program: String,
 }
-
-/// A request without an answer fails after this time.
-const REQUEST_TIMEOUT: Duration = Duration::from_secs(15);
 
 /// One node's view of the cluster.
 #[derive(Debug, Clone)]
@@ -312,46 +298,10 @@ impl Cluster {
         self.settings.me
     }
 
-    /// The quorum service reports quorum, no ring without this node has it, and this node has not stepped out.
-    #[must_use]
-    pub fn is_quorate(&self) -> bool {
-        let is_out = self.heartbeat.is_out() || self.stepping_out.is_evicted();
-        self.group.has_quorum() && !self.excluded.is_excluded() && !is_out
-    }
-
-    /// This side has quorum and has had it without interruption since the members agreed.
-    pub(crate) fn is_quorate_throughout(&self) -> bool {
-        self.is_quorate() && !self.group.was_interrupted()
-    }
-
-    /// The members agree and quorum was confirmed among them: resources are given out.
-    #[must_use]
-    pub fn is_operational(&self) -> bool {
-        self.rounds.is_confirmed() && self.is_quorate_throughout()
-    }
-
-    /// Operational, and the begin of the epoch is on most disks: commands are applied.
-    #[must_use]
-    pub fn is_established(&self) -> bool {
-        self.is_operational() && self.rounds.is_established()
-    }
-
-    /// This node does the work that one member does for all: it is the member with the lowest id.
-    #[must_use]
-    pub fn is_coordinator(&self) -> bool {
-        self.group.member().is_some() && self.rounds.first() == self.group.member()
-    }
-
     /// The leader: the best node of those that may take resources.
     #[must_use]
     pub fn leader(&self) -> Option<NodeId> {
         self.ledger.plan().leader.filter(|_| self.is_operational())
-    }
-
-    /// Nodes whose daemon is in the group.
-    #[must_use]
-    pub fn daemons(&self) -> BTreeSet<NodeId> {
-        self.rounds.members().iter().map(|member| member.node).collect()
     }
 
     /// Names of the resources that this node has, or may have.
@@ -385,17 +335,6 @@ impl Cluster {
             && !self.leaving.has_begun()
             && self.watchdog_is_known()
             && self.fencing.is_return_written()
-    }
-
-    /// Sends a message if this node is in the group. A node that joins later reports everything in its `Hello`.
-    pub(crate) fn send(&mut self, message: GroupMessage) {
-        if self.group.member().is_some() {
-            self.outbox.multicast(message);
-        }
-    }
-
-    pub(crate) fn is_from_me(&self, member: Member) -> bool {
-        self.group.member() == Some(member)
     }
 
     pub(crate) fn settle(&mut self, now: Time) {

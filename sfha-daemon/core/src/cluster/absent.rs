@@ -3,8 +3,6 @@
 //! The record is the one that fencing keeps for a node that stopped in order. It outlasts a restart of all other nodes,
 //! which then need not wait again. A node that returns takes nothing until most disks have dropped the record.
 
-use std::collections::BTreeSet;
-
 use crate::agreement::ledger::Slot;
 use crate::cluster::Cluster;
 use crate::ids::NodeId;
@@ -13,11 +11,6 @@ use crate::state::fencing_command::FencingCommand;
 use crate::time::Time;
 
 impl Cluster {
-    pub(crate) fn missing_nodes(&self) -> BTreeSet<NodeId> {
-        let here = self.daemons();
-        self.state.nodes.keys().copied().filter(|node| !here.contains(node)).collect()
-    }
-
     /// Nodes are missing, and the state says of each that it holds nothing.
     pub(crate) fn are_absences_recorded(&self) -> bool {
         let is_excused =

@@ -11,34 +11,18 @@ use sfha_proto::status::ResourceProblem;
 
 use crate::agreement::condition::Condition;
 use crate::agreement::ledger::Slot;
-use crate::cluster::heartbeat::Heartbeat;
+use crate::cluster::Cluster;
 use crate::cluster::holding::{Held, Hold, Phase, Resource};
 use crate::cluster::impairments::OwnImpairments;
 use crate::cluster::leases::OwnLeases;
-use crate::cluster::leaving::Leaving;
+use crate::cluster::log::proposals::REQUEST_TIMEOUT;
 use crate::cluster::roles::StandbyUnits;
 use crate::cluster::runs::Runs;
 use crate::cluster::services::{LocalServices, RecentFailures};
-use crate::cluster::{Cluster, REQUEST_TIMEOUT};
-use crate::ids::{Member, NodeId, Ring};
+use crate::ids::NodeId;
 use crate::time::Time;
 
 impl Cluster {
-    /// This node's ring, and the nodes in it.
-    pub(crate) fn online_ring(&self) -> Option<(Ring, &BTreeSet<NodeId>)> {
-        let quorum = self.group.quorum().filter(|_| self.group.member().is_some())?;
-        Some((quorum.ring, &quorum.members))
-    }
-
-    /// For `sfha simulate`: sees the ring as that member does.
-    pub(crate) fn assume_member(&mut self, member: Member, is_leaving: bool, now: Time) {
-        self.group = self.group.seen_by(member);
-        (self.excluded, self.stepping_out) = Default::default();
-        self.heartbeat = Heartbeat::proven_at(now);
-        self.leaving = Leaving::announced_at(is_leaving.then_some(now));
-        self.rounds.send_again();
-    }
-
     /// Replaces resources, units and failures by what the node of the context has reported.
     pub(crate) fn assume_reported(&mut self, condition: Option<&Condition>, now: Time) {
         let me = self.settings.me;

@@ -9,9 +9,9 @@ use crate::action::{Action, OperatorAction};
 use crate::agreement::message::{GroupMessage, Hello, Outcome, Unwritten};
 use crate::cluster::Cluster;
 use crate::cluster::fencing::Before;
-use crate::cluster::group::QuorumView;
 use crate::cluster::local_state::LocalState;
-use crate::cluster::removal::removed_node;
+use crate::cluster::log::removal::removed_node;
+use crate::cluster::membership::group::QuorumView;
 use crate::event::LeaveReason;
 use crate::ids::{Member, NodeId, Ring, Round};
 use crate::state::ClusterState;
@@ -80,17 +80,6 @@ impl Cluster {
         }
         if !changes_nothing {
             self.place_marked();
-        }
-    }
-
-    /// The coordinator puts commands in order.
-    pub(crate) fn command_received(&mut self, from: Member, seq: u64, command: Command) {
-        if self.applies(&command) && !matches!(command, Command::BeginEpoch { .. }) {
-            if self.is_coordinator() {
-                self.outbox.multicast(GroupMessage::Apply { of: from, seq, command });
-            }
-        } else if self.is_from_me(from) {
-            self.proposals.rejected(seq);
         }
     }
 

@@ -10,7 +10,7 @@ use sfha_proto::{ErrorCode, Failure};
 use crate::action::Action;
 use crate::agreement::ledger::Slot;
 use crate::cluster::Cluster;
-use crate::cluster::proposals::Unapplied;
+use crate::cluster::log::proposals::Unapplied;
 use crate::config::fencing_settings::{FencingSettings, OnStopFailure};
 use crate::fencing::{Fencing, FencingAction, FencingEvent, FencingView, Outcome, Phase, RunId, phase_of};
 use crate::ids::{Member, NodeId};

@@ -1,27 +1,13 @@
 //! The second half of every turn: what follows from the present situation.
 
-use std::collections::BTreeSet;
 use std::time::Duration;
 
 use crate::agreement::message::GroupMessage;
 use crate::cluster::Cluster;
-use crate::state::command::Command;
 use crate::time::Time;
 
 /// Time between two attempts to take VIPs that no node could take.
 const UNABLE_RETRY: Duration = Duration::from_secs(10);
-
-/// Invites that the coordinator has proposed to close in this view.
-#[derive(Debug, Clone, Default)]
-pub(crate) struct Invites {
-    closing: BTreeSet<String>,
-}
-
-impl Invites {
-    pub(crate) fn reset(&mut self) {
-        self.closing.clear();
-    }
-}
 
 impl Cluster {
     /// All deadlines but those of the survey, which gives no node a right to anything.
@@ -53,13 +39,6 @@ impl Cluster {
             .chain(self.round_deadlines())
     }
 
-    /// Sends and writes what is due.
-    pub(crate) fn follow_commands(&mut self, now: Time) {
-        self.end_restore();
-        self.send_proposals();
-        self.check_writes(now);
-    }
-
     /// The coordinator has VIPs tried again that no node could take.
     pub(crate) fn retry_unable(&mut self, coordinates: bool, now: Time) {
         let waiting = coordinates && !self.ledger.waiting_for_a_node(&self.state).is_empty();
@@ -71,29 +50,6 @@ impl Cluster {
             Some(at) => Some(at),
             None => waiting.then(|| now + UNABLE_RETRY),
         };
-    }
-
-    /// The key of an invite is no longer accepted once the node that used it is a member.
-    pub(crate) fn close_invites(&mut self, now: Time) {
-        let daemons = self.daemons();
-        let invites = self.state.invites.iter().filter(|(id, invite)| {
-            let joined = invite.redeemed.as_ref().is_some_and(|redeemed| daemons.contains(&redeemed.node));
-            !invite.closed && joined && !self.invites.closing.contains(*id)
-        });
-        for id in invites.map(|(id, _)| id.clone()).collect::<Vec<_>>() {
-            self.invites.closing.insert(id.clone());
-            self.propose(None, Command::CloseInvite { id }, now);
-        }
-    }
-
-    /// Follows the passing of time. Returns whether this node has to step out.
-    pub(crate) fn review_standing(&mut self, now: Time) -> bool {
-        self.end_eviction(now);
-        self.follow_own_removal(now);
-        self.check_leaving_timeout(now);
-        self.end_ring_check();
-        self.end_interruption();
-        self.check_heartbeat(now)
     }
 
     /// What has to come before this node releases and takes resources in a turn.

@@ -1,7 +1,5 @@
 //! The status that `sfha status` and the socket report.
 
-use std::collections::BTreeSet;
-
 use sfha_proto::carrier::Via;
 use sfha_proto::status::{
     ClusterStatus, ConstraintStatus, Lacking, MeshSummary, NodeStatus, Phase, QuorumDevice, QuorumStatus,
@@ -103,14 +101,6 @@ impl Cluster {
             Some((name.clone(), self.ledger.holder(name).filter(|_| current)?))
         };
         Some(self.state.vips.iter().filter_map(holder).collect())
-    }
-
-    /// Nodes in the ring. The group reports a node that went down before the quorum service does. Without that report
-    /// the node would seem to be online without its daemon for some milliseconds.
-    pub(crate) fn online(&self) -> BTreeSet<NodeId> {
-        let Some((_, members)) = self.online_ring() else { return BTreeSet::new() };
-        let (down, daemons) = (self.group.down(), self.daemons());
-        members.iter().copied().filter(|node| !down.contains(node) || daemons.contains(node)).collect()
     }
 
     pub(crate) fn phase(&self) -> Phase {

@@ -10,7 +10,7 @@ use std::time::Duration;
 use crate::agreement::ledger::{ResourceKey, Slot};
 use crate::agreement::message::{GroupMessage, Hello};
 use crate::cluster::Cluster;
-use crate::cluster::group::Loss;
+use crate::cluster::membership::group::Loss;
 use crate::ids::NodeId;
 use crate::probing::silence::Lost;
 use crate::time::Time;

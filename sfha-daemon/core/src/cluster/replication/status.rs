@@ -61,12 +61,6 @@ impl Cluster {
         receiving.len() + 1 < replicas.min_copies || (!silent.is_empty() && self.lacks_disks_for_records())
     }
 
-    /// Either of two nodes can have quorum alone, so a record needs the disks of both.
-    pub(crate) fn can_record_copies(&self) -> bool {
-        let nodes = self.state.nodes.len();
-        self.is_established() && (nodes >= MIN_NODES || self.daemons().len() >= nodes)
-    }
-
     /// No record can be written, and not just because the epoch is about to begin.
     fn lacks_disks_for_records(&self) -> bool {
         !self.can_record_copies()

@@ -8,7 +8,7 @@ use sfha_proto::history::Author;
 use super::harness::{Lab, add_vip};
 use crate::action::OperatorAction;
 use crate::agreement::message::{Asked, Note};
-use crate::cluster::authors::note;
+use crate::cluster::log::authors::note;
 use crate::event::Event;
 use crate::ids::NodeId;
 

@@ -14,14 +14,13 @@ use std::time::Duration;
 
 use sfha_proto::status::StateVersion;
 
+use super::group::{Loss, Losses};
 use crate::agreement::ledger::Ledger;
 use crate::agreement::message::{GroupMessage, Hello};
 use crate::agreement::sync::{RoundResult, Sync, judge};
 use crate::cluster::Cluster;
-use crate::cluster::group::{Loss, Losses};
-use crate::cluster::restored::is_accept_loss;
+use crate::cluster::log::restored::is_accept_loss;
 use crate::ids::{Member, NodeId, Ring, Round};
-use crate::state::command::Command;
 use crate::state::{Age, NEWEST_STATE_FORMAT};
 use crate::time::Time;
 use crate::timing::{STOP_MARGIN, millis};
@@ -458,14 +457,6 @@ impl Cluster {
             self.outbox.multicast(GroupMessage::Quorate { ring });
         }
         self.rounds.epoch == Epoch::Confirmed
-    }
-
-    /// Begins an epoch if most nodes are here.
-    pub(crate) fn propose_epoch(&mut self, now: Time) {
-        let is_begin = |command: &Command| matches!(command, Command::BeginEpoch { .. });
-        if !self.proposals.has_own(is_begin) && self.may_begin() {
-            self.propose(None, Command::BeginEpoch { after: self.state.epoch }, now);
-        }
     }
 
     pub(crate) fn round_deadlines(&self) -> impl Iterator<Item = (Time, &'static str)> + '_ {

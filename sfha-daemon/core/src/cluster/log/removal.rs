@@ -60,12 +60,6 @@ fn is_told(command: &Command) -> bool {
 }
 
 impl Cluster {
-    /// This node was removed from the cluster.
-    #[must_use]
-    pub fn is_removed(&self) -> bool {
-        !self.state.nodes.contains_key(&self.settings.me)
-    }
-
     /// Why the others need that node. Depends only on what all members see alike, because all of them check it when
     /// the command is applied.
     pub(crate) fn cannot_go(&self, node: NodeId) -> Option<Failure> {

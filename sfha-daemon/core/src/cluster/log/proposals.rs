@@ -3,21 +3,24 @@
 //! A command is answered as done once it is on enough disks: those of most nodes. A minority could otherwise lose it.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
 
 use sfha_proto::history::Author;
 use sfha_proto::{ErrorCode, Failure};
 
+use super::authors::{Authors, note};
 use crate::action::Answered;
 use crate::agreement::message::{Asked, GroupMessage, Unwritten};
-use crate::cluster::authors::{Authors, note};
+use crate::cluster::Cluster;
 use crate::cluster::outbox::Outbox;
-use crate::cluster::removal::removed_node;
-use crate::cluster::{Cluster, REQUEST_TIMEOUT};
 use crate::ids::{Member, NodeId};
 use crate::state::command::Command;
 use crate::state::fencing_command::FencingCommand;
 use crate::state::in_sync::CopyCommand;
 use crate::time::Time;
+
+/// A request without an answer fails after this time.
+pub(crate) const REQUEST_TIMEOUT: Duration = Duration::from_secs(15);
 
 /// Commands of this node that are not answered yet, by their number.
 #[derive(Debug, Clone, Default)]
@@ -164,37 +167,6 @@ impl Cluster {
         self.send_proposals();
     }
 
-    /// A node that keeps other timeouts would notice a split at another time than the rest.
-    pub(crate) fn cannot_change_profile(&self, command: &Command) -> Option<Failure> {
-        let Command::SetProfile { .. } = command else { return None };
-        self.nodes_away().map(|away| Failure { code: ErrorCode::NeedsAllNodes, ..away })
-    }
-
-    /// Why a request is refused that needs this format: a node reads only older ones. It would lose settings, and the
-    /// members' states would differ. A node that is away counts with what it announced last.
-    pub(crate) fn outdated_node(&self, format: u32) -> Option<Failure> {
-        self.state.nodes.iter().find_map(|(id, node)| {
-            let old = self.rounds.version(*id).filter(|versions| versions.format < format)?;
-            let failure = Failure::new(ErrorCode::NodeOutdated).with("name", node.name.clone());
-            Some(failure.with("program", old.program.clone()))
-        })
-    }
-
-    /// Why this node accepts no request now.
-    pub(crate) fn refusal(&self) -> Option<Failure> {
-        if self.leaving.has_begun() {
-            return Some(ErrorCode::NoDaemon.into());
-        }
-        if self.is_quorate() {
-            return None;
-        }
-        let failure = Failure::new(ErrorCode::NoQuorum);
-        Some(match self.votes() {
-            Some(votes) => failure.with("votes", votes.present).with("needed", votes.needed),
-            None => failure,
-        })
-    }
-
     /// Sends waiting commands once the group can apply them.
     pub(crate) fn send_proposals(&mut self) {
         let Some(me) = self.group.member().filter(|_| self.rounds.is_in_step()) else { return };
@@ -275,92 +247,6 @@ impl Cluster {
         proposals.filter(move |own| own.applied.as_ref().is_some_and(is_unheard)).map(|own| &own.command)
     }
 
-    /// How many disks must have a command: those of most nodes. One of two nodes may continue alone (`two_node`), so
-    /// there it is those of the nodes present.
-    pub(crate) fn disks_needed(&self) -> usize {
-        match self.state.nodes.len() {
-            0..=2 if self.corosync_is_current() => self.own_members().len(),
-            nodes => nodes / 2 + 1,
-        }
-    }
-
-    /// Corosync counts the same nodes as the state. Before it is told of a removed one, one of two nodes may not
-    /// continue alone: the other may have quorum with the removed one.
-    pub(crate) fn corosync_is_current(&self) -> bool {
-        self.state.removing.is_empty()
-    }
-
-    /// The members without those whose node was just removed.
-    pub(crate) fn own_members(&self) -> BTreeSet<Member> {
-        let members = self.rounds.members().iter();
-        members.filter(|member| self.state.nodes.contains_key(&member.node)).copied().collect()
-    }
-
-    /// Enough nodes that know the newest state are here to begin an epoch: most of all nodes. Of two nodes one is
-    /// enough if the other cannot know more: they were together before, or the other one is not running.
-    pub(crate) fn may_begin(&self) -> bool {
-        let daemons = self.daemons();
-        let here = self.state.nodes.keys().filter(|id| daemons.contains(id)).count();
-        let mut away = self.state.nodes.keys().filter(|id| !daemons.contains(id));
-        match self.state.nodes.len() {
-            2 if self.corosync_is_current() => {
-                here == 2 || self.rounds.was_established() || !away.any(|id| self.group.is_online(*id))
-            }
-            nodes => here > nodes / 2,
-        }
-    }
-
-    /// Why a command is refused before it is sent: too few nodes would know of it, or it would cost quorum.
-    pub(crate) fn cannot_be_kept(&self, command: &Command) -> Option<Failure> {
-        let (here, nodes) = (self.daemons().len(), self.state.nodes.len());
-        let failure = |needed: usize| {
-            Some(Failure::new(ErrorCode::NoQuorum).with("votes", here).with("needed", needed))
-        };
-        if let Some(node) = self.failed_disk().filter(|_| !self.applies(command)) {
-            return Some(not_written(self.state.node_name(node)));
-        }
-        if self.is_operational() && !self.rounds.is_established() && !self.may_begin() {
-            return failure(nodes / 2 + 1);
-        }
-        // A node that does not know the new quorum device could get quorum with the old one.
-        let needs_all = match command {
-            Command::PrepareKey { .. } => true,
-            Command::Configure { configured, .. } => self.state.replaces_device(configured),
-            _ => false,
-        };
-        if needs_all && let Some(failure) = self.nodes_away() {
-            return Some(failure);
-        }
-        if let Some(node) = removed_node(command).filter(|_| self.is_operational()) {
-            return self.cannot_go(node).or_else(|| self.continues_alone(node));
-        }
-        if let Command::AddNode { invite, .. } = command {
-            let known = self.state.invites.get(invite).is_some_and(|invite| invite.redeemed.is_some());
-            // The new node counts before it has started.
-            if self.is_operational() && !known && nodes >= 2 && here <= nodes.div_ceil(2) {
-                return failure(nodes.div_ceil(2) + 1);
-            }
-        }
-        None
-    }
-
-    /// A member whose disk keeps the epoch from being established.
-    pub(crate) fn failed_disk(&self) -> Option<NodeId> {
-        let (failed, working): (Vec<NodeId>, Vec<NodeId>) =
-            self.daemons().into_iter().partition(|node| self.disk.fault(*node).is_some());
-        let needed = self.disks_needed();
-        failed.first().copied().filter(|_| self.rounds.lacks_disks(needed) && working.len() < needed)
-    }
-
-    pub(crate) fn nodes_away(&self) -> Option<Failure> {
-        let daemons = self.daemons();
-        let away: Vec<&str> = (self.state.nodes.iter())
-            .filter(|(id, _)| !daemons.contains(id))
-            .map(|(_, node)| node.name.as_str())
-            .collect();
-        (!away.is_empty()).then(|| Failure::new(ErrorCode::NodesAway).with("nodes", away.join(", ")))
-    }
-
     /// Answers commands that are done, have failed or are too late.
     pub(crate) fn answer_commands(&mut self, now: Time) -> Unapplied {
         if self.proposals.is_empty() {
@@ -411,9 +297,28 @@ impl Cluster {
     pub(crate) fn request_deadlines(&self) -> impl Iterator<Item = (Time, &'static str)> + '_ {
         self.proposals.open.values().map(|proposal| (proposal.deadline, "request"))
     }
+
+    /// Begins an epoch if most nodes are here.
+    pub(crate) fn propose_epoch(&mut self, now: Time) {
+        let is_begin = |command: &Command| matches!(command, Command::BeginEpoch { .. });
+        if !self.proposals.has_own(is_begin) && self.may_begin() {
+            self.propose(None, Command::BeginEpoch { after: self.state.epoch }, now);
+        }
+    }
+
+    /// The coordinator puts commands in order.
+    pub(crate) fn command_received(&mut self, from: Member, seq: u64, command: Command) {
+        if self.applies(&command) && !matches!(command, Command::BeginEpoch { .. }) {
+            if self.is_coordinator() {
+                self.outbox.multicast(GroupMessage::Apply { of: from, seq, command });
+            }
+        } else if self.is_from_me(from) {
+            self.proposals.rejected(seq);
+        }
+    }
 }
 
-fn not_written(node: String) -> Failure {
+pub(super) fn not_written(node: String) -> Failure {
     Failure::new(ErrorCode::FileWrite).with("node", node)
 }
 

@@ -9,9 +9,9 @@
 
 use std::collections::BTreeSet;
 
+use super::group::Votes;
 use crate::action::Action;
 use crate::cluster::Cluster;
-use crate::cluster::group::Votes;
 use crate::ids::{NodeId, Ring};
 use crate::probing::notice::{Presence, RingNotice};
 use crate::time::Time;

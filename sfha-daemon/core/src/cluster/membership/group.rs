@@ -5,8 +5,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use super::ring_check::RingCheck;
 use crate::cluster::Cluster;
-use crate::cluster::ring_check::RingCheck;
 use crate::event::LeaveReason;
 use crate::ids::{Member, NodeId, Ring};
 
@@ -212,22 +212,6 @@ impl Cluster {
             stopped: self.group.stopped.iter().map(name).collect(),
             unnoticed: self.group.unnoticed.iter().map(|(id, count)| (name(id), *count)).collect(),
         }
-    }
-
-    /// Corosync is gone.
-    pub(crate) fn forget_group(&mut self) {
-        self.group = GroupView::default();
-        self.excluded = Default::default();
-        self.heartbeat.reset();
-        self.rounds.reset();
-    }
-
-    /// Corosync is gone.
-    pub(crate) fn forget_commands(&mut self) {
-        self.disk.reset();
-        self.disk.keep_faults_of(|node| node == self.settings.me);
-        self.invites.reset();
-        self.removal = None;
     }
 
     /// Corosync is gone.
