@@ -20,39 +20,16 @@
 //! | `requests`, `moves`, `announcements`, `disk` | requests and commands in progress |
 //! | `invites`, `removal`, `fencing`, `leaving` | work for the whole cluster, and this node's own end |
 
-mod absent;
-mod agreed;
-mod announcing;
-mod apart;
-mod as_member;
-mod carriers;
 mod delivery;
 mod dirty;
-mod expecting;
-mod fencing;
-mod findings;
-mod handover;
-mod holding;
-mod impairments;
-mod last_leases;
-mod leases;
+mod grants;
+mod local;
 mod local_state;
 mod log;
 mod membership;
-mod moves;
-mod order;
 mod outbox;
-mod readiness;
-mod replication;
-mod roles;
-mod runs;
-mod service_requests;
-mod service_status;
-mod services;
-mod settle;
-mod status;
-mod takeover;
-mod waiting;
+mod requests;
+mod view;
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -71,17 +48,23 @@ use crate::state::ClusterState;
 use crate::state::command::Command;
 use crate::time::Time;
 
-use agreed::AgreedLedger;
-use announcing::Announcements;
-use carriers::Carriers;
-use dirty::{Circumstances, Names};
-use expecting::Expected;
-use fencing::ClusterFencing;
-use handover::Handovers;
-use holding::{Held, Hold};
-use impairments::OwnImpairments;
-use last_leases::LastLeases;
-use leases::OwnLeases;
+use dirty::Names;
+use grants::fencing::ClusterFencing;
+use grants::last_leases::LastLeases;
+use grants::ledger::AgreedLedger;
+use grants::takeover::Takeovers;
+use local::carriers::Carriers;
+use local::checking::Circumstances;
+use local::conditions::Conditions;
+use local::expecting::Expected;
+use local::handover::Handovers;
+use local::holding::{Held, Hold};
+use local::impairments::OwnImpairments;
+use local::leases::OwnLeases;
+use local::replication::Replication;
+use local::roles::StandbyUnits;
+use local::runs::Runs;
+use local::services::LocalServices;
 use local_state::LocalState;
 use log::authors::note;
 use log::disk::Disk;
@@ -95,15 +78,10 @@ use membership::heartbeat::Heartbeat;
 use membership::leaving::Leaving;
 use membership::rounds::Rounds;
 use membership::stepping_out::SteppingOut;
-use moves::{MoveRequest, Moves};
 use outbox::Outbox;
-use readiness::Conditions;
-use replication::Replication;
-use roles::StandbyUnits;
-use runs::Runs;
-use service_requests::ServiceRequests;
-use services::LocalServices;
-use takeover::Takeovers;
+use requests::announcing::Announcements;
+use requests::moves::{MoveRequest, Moves};
+use requests::services::ServiceRequests;
 
 pub use log::removal::may_stop_first;
 pub use membership::group::Departures;
@@ -298,12 +276,6 @@ impl Cluster {
         self.settings.me
     }
 
-    /// The leader: the best node of those that may take resources.
-    #[must_use]
-    pub fn leader(&self) -> Option<NodeId> {
-        self.ledger.plan().leader.filter(|_| self.is_operational())
-    }
-
     /// Names of the resources that this node has, or may have.
     #[must_use]
     pub fn held(&self) -> BTreeSet<String> {
@@ -321,20 +293,6 @@ impl Cluster {
     pub fn is_holder(&self) -> bool {
         (self.is_quorate_throughout() || self.group.may_keep_quorum())
             && self.ledger.gives_any_to(self.settings.me)
-    }
-
-    pub(crate) fn candidates(&self) -> BTreeSet<NodeId> {
-        self.ledger.candidates(self.rounds.members(), &self.state)
-    }
-
-    /// Whether this node may take anything now.
-    pub(crate) fn may_acquire(&self) -> bool {
-        self.is_operational()
-            && self.group.ring_agrees()
-            && self.has_passed_ring_check()
-            && !self.leaving.has_begun()
-            && self.watchdog_is_known()
-            && self.fencing.is_return_written()
     }
 
     pub(crate) fn settle(&mut self, now: Time) {

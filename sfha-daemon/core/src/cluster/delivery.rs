@@ -8,7 +8,7 @@ use sfha_proto::ErrorCode;
 use crate::action::{Action, OperatorAction};
 use crate::agreement::message::{GroupMessage, Hello, Outcome, Unwritten};
 use crate::cluster::Cluster;
-use crate::cluster::fencing::Before;
+use crate::cluster::grants::fencing::Before;
 use crate::cluster::local_state::LocalState;
 use crate::cluster::log::removal::removed_node;
 use crate::cluster::membership::group::QuorumView;
@@ -163,32 +163,6 @@ impl Cluster {
             }
             GroupMessage::Leaving => self.leaving.delivered(),
             _ => {}
-        }
-    }
-
-    /// A message is about to change the ledger. Returns the resources whose failures this node is to forget afterwards.
-    pub(crate) fn follow_message(
-        &mut self,
-        from: NodeId,
-        message: &GroupMessage,
-        confirmed: bool,
-    ) -> BTreeSet<String> {
-        if let GroupMessage::Move { names, to } = message
-            && confirmed
-            && *to == self.settings.me
-        {
-            names.iter().for_each(|name| self.impairments.recovered(name));
-        }
-        if let GroupMessage::Restart { name } = message
-            && confirmed
-        {
-            self.restart_on_request(name);
-        }
-        self.follow_findings(from, message, confirmed);
-        match message {
-            GroupMessage::Move { names, to } if confirmed && *to == self.settings.me => names.clone(),
-            GroupMessage::CleanUp { name } if confirmed => BTreeSet::from([name.clone()]),
-            _ => BTreeSet::new(),
         }
     }
 

@@ -146,17 +146,6 @@ impl Proposals {
 }
 
 impl Cluster {
-    /// Why an operator's command is not even sent.
-    pub(crate) fn refusal_of(&self, command: &Command) -> Option<Failure> {
-        self.refusal()
-            .or_else(|| self.cannot_trust_disks(command))
-            .or_else(|| self.cannot_be_kept(command))
-            .or_else(|| self.cannot_fence(command))
-            .or_else(|| self.cannot_accept_loss(command))
-            .or_else(|| self.cannot_change_profile(command))
-            .or_else(|| self.outdated_node(self.state.format_for(command)))
-    }
-
     pub(crate) fn propose(&mut self, request: Option<u64>, command: Command, now: Time) {
         self.proposals.last_seq += 1;
         // This daemon may propose commands of its own in the turn of an operator's request.
@@ -202,14 +191,6 @@ impl Cluster {
     pub(crate) fn fail_commands(&mut self, code: ErrorCode) -> Unapplied {
         let all = std::mem::take(&mut self.proposals.open).into_values();
         all.filter_map(|own| own.fail(code.into(), &mut self.outbox)).collect()
-    }
-
-    /// Fencing commands are not repeated after the situation has changed.
-    pub(crate) fn drop_fencing_proposals(&mut self, code: ErrorCode, now: Time) {
-        // The coordinator needs the new situation first: it may propose something else at once.
-        self.report_to_fencing(now);
-        let dropped = self.drop_unapplied_fencings(code);
-        self.fencing.refused(dropped, &self.state, now);
     }
 
     pub(crate) fn drop_unapplied_fencings(&mut self, code: ErrorCode) -> Unapplied {

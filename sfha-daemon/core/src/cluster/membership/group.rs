@@ -214,13 +214,6 @@ impl Cluster {
         }
     }
 
-    /// Corosync is gone.
-    pub(crate) fn forget_grants(&mut self) {
-        self.ledger.reset();
-        self.takeovers.reset();
-        self.fencing.reset();
-    }
-
     /// `had_ledger`: this daemon has agreed with the others at least once.
     pub(crate) fn set_quorum(&mut self, quorum: QuorumView, had_ledger: bool) -> Losses {
         let mut losses = Losses::new();

@@ -90,10 +90,6 @@ impl Cluster {
         }
     }
 
-    pub(crate) fn has_stopped_everything(&self) -> bool {
-        self.held.is_empty() && self.standby_units.are_stopped() && self.replication.are_stopped()
-    }
-
     /// Until when a removed node that holds nothing any more waits for answers to its requests.
     pub(crate) fn answers_until(&self, unfinished: Unfinished) -> Option<Time> {
         let waits = self.is_removed()
@@ -127,13 +123,5 @@ impl Cluster {
         let leave = self.leaving.since.filter(|_| leaves).map(|at| (at + LAST_MESSAGES_TIMEOUT, "leave"));
         let announced = self.leaving.announced_by().map(|at| (at, "notice"));
         leave.into_iter().chain(announced).chain(answers.map(|at| (at, "farewell")))
-    }
-
-    pub(crate) fn unfinished(&self) -> Unfinished {
-        Unfinished {
-            resources: !self.has_stopped_everything(),
-            releases: self.held.has_releases_in_flight(),
-            commands: !self.proposals.is_empty(),
-        }
     }
 }

@@ -15,15 +15,12 @@ use std::time::Duration;
 use sfha_proto::status::StateVersion;
 
 use super::group::{Loss, Losses};
-use crate::agreement::ledger::Ledger;
 use crate::agreement::message::{GroupMessage, Hello};
 use crate::agreement::sync::{RoundResult, Sync, judge};
 use crate::cluster::Cluster;
-use crate::cluster::log::restored::is_accept_loss;
 use crate::ids::{Member, NodeId, Ring, Round};
-use crate::state::{Age, NEWEST_STATE_FORMAT};
+use crate::state::Age;
 use crate::time::Time;
-use crate::timing::{STOP_MARGIN, millis};
 
 /// In a ring that was not reported, the member with the lowest id has this long to start a round before another member
 /// does: it may be frozen.
@@ -317,47 +314,6 @@ impl Cluster {
         self.heartbeat.hello_sent(round, now);
     }
 
-    pub(crate) fn hello(&self, round: Round, guarded: BTreeMap<String, u64>, now: Time) -> Hello {
-        let unfenced = self.unfenced();
-        Hello {
-            round,
-            program: self.settings.program.clone(),
-            format: Some(NEWEST_STATE_FORMAT),
-            age: self.state.age(),
-            hash: self.state.hash(),
-            holds: self.held_keys(now),
-            active: self.held.active(),
-            // Each member reports what its own node lacks.
-            ledger: self.ledger.is_agreed().then(|| Ledger {
-                impairments: None,
-                followers: None,
-                ..(*self.ledger).clone()
-            }),
-            unbroken: self.is_quorate_throughout()
-                && (self.group.ring_agrees() || self.group.ring_keeps_quorum()),
-            broken: self.group.was_interrupted(),
-            waits: self.takeovers.waits(now),
-            strayed: self.takeovers.strayed_until().map(|until| until.ms_from(now)),
-            watched_ms: self.takeovers.watched_since().map(|since| now.ms_from(since)),
-            last_leases: self.last_leases.report(),
-            gone: self.takeovers.unannounced().intersection(&unfenced).copied().collect(),
-            unfenced,
-            failures: self.services.failures(),
-            verdicts: self.services.verdicts().clone(),
-            strays: self.services.strays().clone(),
-            leaving: self.leaving.has_begun(),
-            hands_over: true,
-            impairments: Some(self.impairments.reported()),
-            guarded: Some(guarded),
-            standby_units: self.standby_units.reported().clone(),
-            weakness: self.conditions.own().weakness(),
-            copies: self.replication.reported(),
-            restored: self.restored.is_own,
-            accepts_loss: self.proposals.has_unapplied(is_accept_loss),
-            mute: self.rounds.muted().clone(),
-        }
-    }
-
     pub(crate) fn add_hello(&mut self, from: Member, hello: Hello) {
         let Sync::Collecting { hellos, .. } = &mut self.rounds.sync else { return };
         let Age { epoch, begun, version, .. } = hello.age;
@@ -406,26 +362,6 @@ impl Cluster {
             let round = self.rounds.next_round(me);
             self.outbox.multicast(GroupMessage::SyncStart { round });
         }
-    }
-
-    /// Replaces what this node knows by what all members have reported.
-    pub(crate) fn merge_hellos(&mut self, hellos: &BTreeMap<Member, Hello>, now: Time) {
-        self.ledger.merge(hellos, millis(STOP_MARGIN));
-        // A member that comes from another ring knows less about when nodes were lost.
-        let here = self.daemons();
-        for hello in hellos.values() {
-            self.takeovers.add_waits(hello, |node| here.contains(&node), now);
-        }
-        self.takeovers.add_watches(hellos.values(), now);
-        self.last_leases.merge(hellos.values());
-    }
-
-    /// The members have agreed anew, and some have missed this node's reports.
-    pub(crate) fn report_again(&mut self) {
-        self.carriers.new_round();
-        self.conditions.new_round(self.rounds.members());
-        self.runs.new_round();
-        self.services.findings.new_round();
     }
 
     /// After an interruption, quorum has to be confirmed for the present ring. If it was lost and returned without a

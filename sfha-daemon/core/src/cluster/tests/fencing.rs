@@ -407,8 +407,9 @@ fn what_was_fenced_before_the_daemon_started_counts_by_the_clock() {
 #[test]
 fn where_a_device_has_the_last_word_watchdogs_are_waited_for_longer() {
     let mut state = super::harness::state(2);
-    let margin =
-        |state: &crate::ClusterState| crate::cluster::fencing::settings(state).safety.watchdog_margin_ms;
+    let margin = |state: &crate::ClusterState| {
+        crate::cluster::grants::fencing::settings(state).safety.watchdog_margin_ms
+    };
     let without = margin(&state);
     let (algorithm, tls) = (crate::config::qdevice::Algorithm::Ffsplit, crate::config::qdevice::Tls::Off);
     state.corosync.qdevice =

@@ -13,14 +13,12 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use super::holding::{Held, Hold, Phase};
 use crate::action::Action;
-use crate::agreement::ledger::{Ledger, ResourceKey, Slot};
+use crate::agreement::ledger::Ledger;
 use crate::agreement::message::GroupMessage;
 use crate::cluster::Cluster;
-use crate::cluster::holding::{Held, Hold, Phase};
 use crate::ids::NodeId;
-use crate::time::Time;
-use crate::timing::GUARD_MARGIN;
 
 /// What this node's guard covers.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -123,45 +121,5 @@ impl Cluster {
             }
             self.send(GroupMessage::Guarded { name, lease_ms });
         }
-    }
-
-    /// When a service that the guard of its lost holder covers may be taken: once this is true of everything in its
-    /// chain on lost nodes, since a service runs with those that it depends on.
-    pub(crate) fn guarded_takeover_at(&self, name: &str) -> Option<Time> {
-        let holder = self.lost_holder(name)?;
-        self.lease_on(name, holder)?;
-        let chain = self.state.order().chain(name).iter().map(String::as_str).chain([name]);
-        let lost = chain.filter_map(|name| Some((name, self.lost_holder(name)?)));
-        lost.map(|(name, holder)| self.ended_at(name, holder)).max()
-    }
-
-    /// The lost node that had a service.
-    pub(crate) fn lost_holder(&self, name: &str) -> Option<NodeId> {
-        let is_unit = matches!(self.ledger.given.get(name)?.key, ResourceKey::Unit(_));
-        match self.ledger.slots.get(name)? {
-            Slot::Lost { node } if is_unit => *node,
-            _ => None,
-        }
-    }
-
-    /// When a service has certainly ended on its lost holder, and on any node that may have taken it with its last
-    /// messages. That node may not have been able to report that its guard covers the service.
-    pub(crate) fn ended_at(&self, name: &str, holder: NodeId) -> Time {
-        let ended = |(node, lost): (NodeId, Time)| {
-            let lease = self.lease_on(name, node).filter(|_| node == holder);
-            lost + lease.map_or_else(|| self.unit_delay(name), |lease| lease + GUARD_MARGIN)
-        };
-        let losses = self
-            .takeovers
-            .losses()
-            .filter(|(node, _)| self.takeovers.may_have(*node, Some(holder), self.state.timing()));
-        losses.map(ended).max().unwrap_or_default()
-    }
-
-    /// The lease of a service on a node that is not in the ring. On others, what stops the services of a dead daemon
-    /// renews their leases.
-    pub(crate) fn lease_on(&self, name: &str, node: NodeId) -> Option<Duration> {
-        let lease = self.ledger.leases.as_ref()?.get(name, node)?;
-        (!self.group.is_online(node)).then(|| Duration::from_millis(lease))
     }
 }

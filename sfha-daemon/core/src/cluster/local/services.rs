@@ -18,12 +18,12 @@ use std::time::Duration;
 
 use sfha_proto::status::ResourceProblem;
 
+use super::findings::Findings;
+use super::holding::{Fault, Hold, Next, Resource};
 use crate::action::Action;
 use crate::agreement::ledger::CheckVerdict;
 use crate::agreement::message::{Failures, GroupMessage, Outcome};
 use crate::cluster::Cluster;
-use crate::cluster::findings::Findings;
-use crate::cluster::holding::{Fault, Hold, Next, Resource};
 use crate::config::resources::{Elsewhere, Service};
 use crate::event::UnitState;
 use crate::ids::ActionId;
@@ -488,5 +488,14 @@ impl Cluster {
             waits && !self.state.is_maintained(name) && is_stopped(name)
         });
         expiry.chain(strays.map(|(_, stop)| (stop.retry, "stray"))).chain(self.probe_deadlines())
+    }
+
+    /// The holder restarts it as after a failure, but counts none.
+    pub(crate) fn restart_on_request(&mut self, name: &str) {
+        if self.held.is_active(name) && !self.state.is_maintained(name) {
+            self.held.fail(name, Fault { code: String::new(), next: Next::Restart });
+            // Its report of the last start may still be under way.
+            self.send(GroupMessage::Report { name: name.to_owned(), outcome: Outcome::Idle(None) });
+        }
     }
 }

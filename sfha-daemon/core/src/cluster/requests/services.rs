@@ -5,9 +5,8 @@ use std::collections::BTreeMap;
 use sfha_proto::{ErrorCode, Failure};
 
 use crate::action::Answered;
-use crate::agreement::message::{Asked, GroupMessage, Outcome};
+use crate::agreement::message::{Asked, GroupMessage};
 use crate::cluster::Cluster;
-use crate::cluster::holding::{Fault, Next};
 use crate::refusal::{already, not_found};
 use crate::state::{EXTENDED_STATE_FORMAT, ONE_RESOURCE_FORMAT};
 
@@ -68,15 +67,6 @@ impl Cluster {
             return Some(not_found("service", name));
         }
         self.outdated_node(format)
-    }
-
-    /// The holder restarts it as after a failure, but counts none.
-    pub(crate) fn restart_on_request(&mut self, name: &str) {
-        if self.held.is_active(name) && !self.state.is_maintained(name) {
-            self.held.fail(name, Fault { code: String::new(), next: Next::Restart });
-            // Its report of the last start may still be under way.
-            self.send(GroupMessage::Report { name: name.to_owned(), outcome: Outcome::Idle(None) });
-        }
     }
 
     /// All members have received it. Unless they agree, it changes nothing.

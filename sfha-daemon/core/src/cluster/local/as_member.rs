@@ -6,19 +6,15 @@
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::time::Duration;
 
-use sfha_proto::simulate::Unserved;
-use sfha_proto::status::ResourceProblem;
-
+use super::holding::{Held, Hold, Phase, Resource};
+use super::impairments::OwnImpairments;
+use super::leases::OwnLeases;
+use super::roles::StandbyUnits;
+use super::runs::Runs;
+use super::services::{LocalServices, RecentFailures};
 use crate::agreement::condition::Condition;
-use crate::agreement::ledger::Slot;
 use crate::cluster::Cluster;
-use crate::cluster::holding::{Held, Hold, Phase, Resource};
-use crate::cluster::impairments::OwnImpairments;
-use crate::cluster::leases::OwnLeases;
 use crate::cluster::log::proposals::REQUEST_TIMEOUT;
-use crate::cluster::roles::StandbyUnits;
-use crate::cluster::runs::Runs;
-use crate::cluster::services::{LocalServices, RecentFailures};
 use crate::ids::NodeId;
 use crate::time::Time;
 
@@ -87,46 +83,5 @@ impl Cluster {
             fault: None,
         };
         Some(Hold { what, phase: if stuck { releasing } else { Phase::Active } })
-    }
-
-    /// Why no node has that resource, as far as this member knows: a code, and the resource that it waits for.
-    pub(crate) fn why_not(&self, name: &str) -> (Option<Unserved>, Option<String>) {
-        let code = |code| (Some(code), None);
-        if !self.is_operational() {
-            return code(Unserved::NoQuorum);
-        }
-        if self.state.is_maintained(name) {
-            return code(Unserved::Maintenance);
-        }
-        if self.state.stopped.contains(name) {
-            return code(Unserved::Stopped);
-        }
-        if self.ledger.stuck.contains_key(name) {
-            return code(Unserved::Stuck);
-        }
-        if matches!(self.ledger.slots.get(name), Some(Slot::Lost { .. })) && self.state.stonith.gates() {
-            return code(Unserved::NotHarmless);
-        }
-        let mut firsts = self.state.order().firsts(name).iter();
-        if let Some(first) = firsts.find(|first| !self.ledger.is_active(first)) {
-            return (Some(Unserved::Waits), Some(first.clone()));
-        }
-        if let Some(nodes) = self.waits_for_copy(name).and_then(|waits| waits.name) {
-            return (Some(Unserved::Waits), Some(nodes));
-        }
-        if let Some(problem) = self.ledger.problems.get(name) {
-            return code(problem.as_str().into());
-        }
-        if self.is_unhealthy_everywhere(name) {
-            return code(ResourceProblem::Unhealthy.as_str().into());
-        }
-        let apart_from = self.apart_from(name);
-        if !apart_from.is_empty() {
-            return (Some(Unserved::Apart), Some(apart_from.join(", ")));
-        }
-        if self.ledger.target(name).is_none() {
-            return code(Unserved::NoCandidate);
-        }
-        (None, None)
     }
 }

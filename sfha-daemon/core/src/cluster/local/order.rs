@@ -11,9 +11,9 @@ use std::time::Duration;
 
 use sfha_proto::carrier::Via;
 
+use super::holding::{Hold, Resource};
 use crate::agreement::ledger::{ResourceKey, Slot};
 use crate::cluster::Cluster;
-use crate::cluster::holding::{Hold, Resource};
 use crate::config::resources::Vip;
 use crate::time::Time;
 

@@ -17,7 +17,7 @@ use crate::agreement::ledger::ResourceKey;
 use crate::agreement::message::{GroupMessage, Outcome};
 use crate::cluster::Cluster;
 use crate::config::resources::{Service, Vip};
-use crate::ids::{ActionId, NodeId};
+use crate::ids::ActionId;
 use crate::time::Time;
 use crate::timing::{DAEMON_LOST_DELAY, GUARD_MARGIN};
 
@@ -221,13 +221,6 @@ impl Cluster {
         };
         let given = self.ledger.given.get(name).is_some_and(|given| given.key == what.key());
         configured && given && (self.handovers.is_early(name) || self.is_given_to(name, self.settings.me))
-    }
-
-    /// The node holds that resource and need not release it.
-    pub(crate) fn is_given_to(&self, name: &str, node: NodeId) -> bool {
-        // Nothing moves in maintenance, or while the members do not agree.
-        let stays = self.state.is_maintained(name) || !self.is_operational();
-        self.ledger.is_held_by(name, node) && (stays || self.ledger.target(name) == Some(node))
     }
 
     /// This node is entitled to it, and everything it depends on is active.

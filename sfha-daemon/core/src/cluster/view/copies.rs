@@ -5,15 +5,11 @@ use std::collections::BTreeMap;
 use sfha_proto::readiness::Obstacle;
 use sfha_proto::replication::{CopyState, CopyStatus};
 use sfha_proto::status::{WaitCause, WaitsFor};
-use sfha_proto::{ErrorCode, Failure};
 
 use crate::cluster::Cluster;
 use crate::config::replicas::MIN_NODES;
 use crate::driver::{Answer, Position, Step};
 use crate::ids::NodeId;
-use crate::refusal::already;
-use crate::state::command::Command;
-use crate::state::in_sync::CopyCommand;
 
 impl Cluster {
     pub(crate) fn in_sync(&self, name: &str) -> Option<Vec<String>> {
@@ -110,22 +106,6 @@ impl Cluster {
         }
         let is_stuck = self.ledger.holder(name).is_some() && self.lacks_disks_for_records();
         is_stuck.then_some(WaitsFor { code: WaitCause::Record, name: None, longer: None })
-    }
-
-    /// Data is only given up for a copy that can start, and only if that helps.
-    pub(crate) fn cannot_accept_loss(&self, command: &Command) -> Option<Failure> {
-        let Command::Copies { service, command: CopyCommand::AcceptLoss(node) } = command else {
-            return None;
-        };
-        self.state.replicas_of(service)?;
-        let is_in_sync = self.state.is_in_sync(service, *node) && self.doubted_nodes().is_none();
-        if is_in_sync && self.ledger.may_lead(&self.state, service, *node) {
-            return Some(already("in-sync"));
-        }
-        let has_data = self.ledger.copy(service, *node).is_some_and(|copy| copy.position.is_some());
-        let is_able = has_data && self.candidates().contains(node) && !self.ledger.is_unable(service, *node);
-        let failure = Failure::new(ErrorCode::NoCandidate).with("name", self.state.node_name(*node));
-        (!is_able).then(|| failure.with("resource", service.as_str()))
     }
 
     /// For `sfha simulate`: a copy that works has everything, and any other stays as it is.

@@ -15,7 +15,6 @@
 mod copy;
 mod primary;
 mod promotion;
-mod status;
 
 use std::collections::{BTreeMap, BTreeSet};
 

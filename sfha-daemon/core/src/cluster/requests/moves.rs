@@ -329,4 +329,23 @@ impl Cluster {
     pub(crate) fn move_deadlines(&self) -> impl Iterator<Item = (Time, &'static str)> + '_ {
         self.moves.0.values().map(|movement| (movement.deadline, "move"))
     }
+
+    /// Refuses to move a group to a node where something is, or moves to, that it is kept apart from. `moves` returns the
+    /// new node of a resource that moves, too.
+    pub(crate) fn check_apart(
+        &self,
+        group: &[String],
+        node: NodeId,
+        moves: impl Fn(&String) -> Option<NodeId>,
+    ) -> Result<(), Failure> {
+        let place = |name: &String| moves(name).or(self.ledger.holder(name));
+        for name in group {
+            let mut others = self.state.order().never_with(name);
+            if let Some(other) = others.find(|other| place(other) == Some(node)) {
+                let failure = Failure::new(ErrorCode::KeptApart).with("name", name.as_str());
+                return Err(failure.with("by", other.as_str()).with("node", self.state.node_name(node)));
+            }
+        }
+        Ok(())
+    }
 }

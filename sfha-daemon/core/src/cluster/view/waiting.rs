@@ -1,6 +1,7 @@
 //! What resources wait for before they start, and until when: for the status.
 
-use sfha_proto::status::{ClusterStatus, LongerWait, WaitCause, WaitsFor};
+use sfha_proto::simulate::Unserved;
+use sfha_proto::status::{ClusterStatus, LongerWait, ResourceProblem, WaitCause, WaitsFor};
 
 use crate::agreement::ledger::{ResourceKey, Slot};
 use crate::cluster::Cluster;
@@ -70,5 +71,66 @@ impl Cluster {
         for service in status.services.iter_mut().filter(|service| service.waits_for.is_some()) {
             service.waits_until = until(&service.name);
         }
+    }
+
+    /// What has the nodes that this resource could use, if it has none for that reason alone.
+    pub(crate) fn apart_from(&self, name: &str) -> Vec<String> {
+        let order = self.state.order();
+        if order.never_with(name).next().is_none()
+            || !self.is_operational()
+            || self.state.is_maintained(name)
+            || self.state.stopped.contains(name)
+            || self.ledger.target(name).is_some()
+        {
+            return Vec::new();
+        }
+        let works = |node: &NodeId| self.ledger.can_take(&self.state, order, name, *node);
+        let nodes: Vec<NodeId> = self.candidates().into_iter().filter(works).collect();
+        let has_one = |other: &&String| {
+            let node = self.ledger.holder(other).or(self.ledger.target(other));
+            node.is_some_and(|node| nodes.contains(&node))
+        };
+        order.never_with(name).filter(has_one).cloned().collect()
+    }
+
+    /// Why no node has that resource, as far as this member knows: a code, and the resource that it waits for.
+    pub(crate) fn why_not(&self, name: &str) -> (Option<Unserved>, Option<String>) {
+        let code = |code| (Some(code), None);
+        if !self.is_operational() {
+            return code(Unserved::NoQuorum);
+        }
+        if self.state.is_maintained(name) {
+            return code(Unserved::Maintenance);
+        }
+        if self.state.stopped.contains(name) {
+            return code(Unserved::Stopped);
+        }
+        if self.ledger.stuck.contains_key(name) {
+            return code(Unserved::Stuck);
+        }
+        if matches!(self.ledger.slots.get(name), Some(Slot::Lost { .. })) && self.state.stonith.gates() {
+            return code(Unserved::NotHarmless);
+        }
+        let mut firsts = self.state.order().firsts(name).iter();
+        if let Some(first) = firsts.find(|first| !self.ledger.is_active(first)) {
+            return (Some(Unserved::Waits), Some(first.clone()));
+        }
+        if let Some(nodes) = self.waits_for_copy(name).and_then(|waits| waits.name) {
+            return (Some(Unserved::Waits), Some(nodes));
+        }
+        if let Some(problem) = self.ledger.problems.get(name) {
+            return code(problem.as_str().into());
+        }
+        if self.is_unhealthy_everywhere(name) {
+            return code(ResourceProblem::Unhealthy.as_str().into());
+        }
+        let apart_from = self.apart_from(name);
+        if !apart_from.is_empty() {
+            return (Some(Unserved::Apart), Some(apart_from.join(", ")));
+        }
+        if self.ledger.target(name).is_none() {
+            return code(Unserved::NoCandidate);
+        }
+        (None, None)
     }
 }

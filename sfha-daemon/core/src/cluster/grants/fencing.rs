@@ -348,4 +348,12 @@ impl Cluster {
             self.propose(None, command, now);
         }
     }
+
+    /// Fencing commands are not repeated after the situation has changed.
+    pub(crate) fn drop_fencing_proposals(&mut self, code: ErrorCode, now: Time) {
+        // The coordinator needs the new situation first: it may propose something else at once.
+        self.report_to_fencing(now);
+        let dropped = self.drop_unapplied_fencings(code);
+        self.fencing.refused(dropped, &self.state, now);
+    }
 }

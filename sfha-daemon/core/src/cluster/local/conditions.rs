@@ -1,0 +1,82 @@
+//! What each member has found out about its own node.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use crate::agreement::condition::Condition;
+use crate::agreement::message::GroupMessage;
+use crate::cluster::Cluster;
+use crate::ids::{Member, NodeId};
+
+/// The conditions of this node and of the other members.
+#[derive(Debug, Clone, Default)]
+pub(crate) struct Conditions {
+    own: Condition,
+    /// Something was wrong since this daemon started. Until then it reports nothing.
+    was_impaired: bool,
+    is_unreported: bool,
+    reported: BTreeMap<Member, Condition>,
+}
+
+impl Conditions {
+    pub(crate) fn own(&self) -> &Condition {
+        &self.own
+    }
+
+    /// Takes what the daemon has found.
+    pub(crate) fn set_own(&mut self, condition: Condition) {
+        let Condition { stopped, exit_reasons, .. } = std::mem::take(&mut self.own);
+        *self.change_own() = Condition { stopped, exit_reasons, ..condition };
+    }
+
+    pub(crate) fn set_exit_reason(&mut self, name: String, reason: String) {
+        self.change_own().exit_reasons.insert(name, reason);
+    }
+
+    pub(crate) fn forget_exit_reason(&mut self, name: &str) {
+        if self.own.exit_reasons.contains_key(name) {
+            self.change_own().exit_reasons.remove(name);
+        }
+    }
+
+    fn change_own(&mut self) -> &mut Condition {
+        (self.was_impaired, self.is_unreported) = (true, true);
+        &mut self.own
+    }
+
+    /// Those of another member, which has reported `own`.
+    pub(crate) fn as_member(&self, own: Option<&Condition>) -> Self {
+        Self { own: own.cloned().unwrap_or_default(), reported: self.reported.clone(), ..Self::default() }
+    }
+
+    pub(crate) fn received(&mut self, from: Member, condition: Condition) {
+        self.reported.insert(from, condition);
+    }
+
+    /// New members know no reports, and one may have been lost.
+    pub(crate) fn new_round(&mut self, members: &BTreeSet<Member>) {
+        self.reported.retain(|member, _| members.contains(member));
+        self.is_unreported = self.was_impaired;
+    }
+}
+
+impl Cluster {
+    pub(crate) fn report_condition(&mut self) {
+        let stopped = self.stopped_in_maintenance();
+        if stopped != self.conditions.own.stopped {
+            self.conditions.change_own().stopped = stopped;
+        }
+        // Only members from 0.3.0 on have followers, and know this message.
+        if self.conditions.is_unreported && self.rounds.is_in_step() && self.ledger.followers.is_some() {
+            self.conditions.is_unreported = false;
+            self.send(GroupMessage::Condition(Box::new(self.conditions.own.clone())));
+        }
+    }
+
+    pub(crate) fn condition_of(&self, node: NodeId) -> Option<&Condition> {
+        if node == self.settings.me {
+            return Some(&self.conditions.own);
+        }
+        let member = self.rounds.members().iter().find(|member| member.node == node)?;
+        self.conditions.reported.get(member)
+    }
+}

@@ -1,0 +1,44 @@
+//! What this node waits for.
+
+use crate::cluster::Cluster;
+use crate::cluster::membership::leaving::Unfinished;
+use crate::time::Time;
+
+impl Cluster {
+    /// All deadlines but those of the survey, which gives no node a right to anything.
+    pub(crate) fn waits(&self) -> impl Iterator<Item = (Time, &'static str)> + '_ {
+        let single = [
+            self.takeover_deadline(),
+            self.absence_deadline(),
+            self.last_lease_deadline(),
+            self.heartbeat_deadline(),
+            self.removal_deadline(),
+            self.fencing.deadline(),
+            self.carriers.deadline(),
+            self.retry_unable_at.map(|at| (at, "retry-unable")),
+        ];
+        single
+            .into_iter()
+            .flatten()
+            .chain(self.write_deadlines())
+            .chain(self.holding_deadlines())
+            .chain(self.impairment_deadlines())
+            .chain(self.service_deadlines())
+            .chain(self.standby_unit_deadlines())
+            .chain(self.run_deadlines())
+            .chain(self.copy_deadlines())
+            .chain(self.request_deadlines())
+            .chain(self.move_deadlines())
+            .chain(self.excluded_deadlines())
+            .chain(self.leaving_deadlines(self.unfinished()))
+            .chain(self.round_deadlines())
+    }
+
+    pub(crate) fn unfinished(&self) -> Unfinished {
+        Unfinished {
+            resources: !self.has_stopped_everything(),
+            releases: self.held.has_releases_in_flight(),
+            commands: !self.proposals.is_empty(),
+        }
+    }
+}

@@ -1,0 +1,54 @@
+//! What this node reports in a round.
+
+use std::collections::BTreeMap;
+
+use crate::agreement::ledger::Ledger;
+use crate::agreement::message::Hello;
+use crate::cluster::Cluster;
+use crate::cluster::log::restored::is_accept_loss;
+use crate::ids::Round;
+use crate::state::NEWEST_STATE_FORMAT;
+use crate::time::Time;
+
+impl Cluster {
+    pub(crate) fn hello(&self, round: Round, guarded: BTreeMap<String, u64>, now: Time) -> Hello {
+        let unfenced = self.unfenced();
+        Hello {
+            round,
+            program: self.settings.program.clone(),
+            format: Some(NEWEST_STATE_FORMAT),
+            age: self.state.age(),
+            hash: self.state.hash(),
+            holds: self.held_keys(now),
+            active: self.held.active(),
+            // Each member reports what its own node lacks.
+            ledger: self.ledger.is_agreed().then(|| Ledger {
+                impairments: None,
+                followers: None,
+                ..(*self.ledger).clone()
+            }),
+            unbroken: self.is_quorate_throughout()
+                && (self.group.ring_agrees() || self.group.ring_keeps_quorum()),
+            broken: self.group.was_interrupted(),
+            waits: self.takeovers.waits(now),
+            strayed: self.takeovers.strayed_until().map(|until| until.ms_from(now)),
+            watched_ms: self.takeovers.watched_since().map(|since| now.ms_from(since)),
+            last_leases: self.last_leases.report(),
+            gone: self.takeovers.unannounced().intersection(&unfenced).copied().collect(),
+            unfenced,
+            failures: self.services.failures(),
+            verdicts: self.services.verdicts().clone(),
+            strays: self.services.strays().clone(),
+            leaving: self.leaving.has_begun(),
+            hands_over: true,
+            impairments: Some(self.impairments.reported()),
+            guarded: Some(guarded),
+            standby_units: self.standby_units.reported().clone(),
+            weakness: self.conditions.own().weakness(),
+            copies: self.replication.reported(),
+            restored: self.restored.is_own,
+            accepts_loss: self.proposals.has_unapplied(is_accept_loss),
+            mute: self.rounds.muted().clone(),
+        }
+    }
+}

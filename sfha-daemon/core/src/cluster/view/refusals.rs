@@ -1,0 +1,37 @@
+//! Why an operator's command is refused. Each floor has its own reasons.
+
+use sfha_proto::{ErrorCode, Failure};
+
+use crate::cluster::Cluster;
+use crate::refusal::already;
+use crate::state::command::Command;
+use crate::state::in_sync::CopyCommand;
+
+impl Cluster {
+    /// Why an operator's command is not even sent.
+    pub(crate) fn refusal_of(&self, command: &Command) -> Option<Failure> {
+        self.refusal()
+            .or_else(|| self.cannot_trust_disks(command))
+            .or_else(|| self.cannot_be_kept(command))
+            .or_else(|| self.cannot_fence(command))
+            .or_else(|| self.cannot_accept_loss(command))
+            .or_else(|| self.cannot_change_profile(command))
+            .or_else(|| self.outdated_node(self.state.format_for(command)))
+    }
+
+    /// Data is only given up for a copy that can start, and only if that helps.
+    pub(crate) fn cannot_accept_loss(&self, command: &Command) -> Option<Failure> {
+        let Command::Copies { service, command: CopyCommand::AcceptLoss(node) } = command else {
+            return None;
+        };
+        self.state.replicas_of(service)?;
+        let is_in_sync = self.state.is_in_sync(service, *node) && self.doubted_nodes().is_none();
+        if is_in_sync && self.ledger.may_lead(&self.state, service, *node) {
+            return Some(already("in-sync"));
+        }
+        let has_data = self.ledger.copy(service, *node).is_some_and(|copy| copy.position.is_some());
+        let is_able = has_data && self.candidates().contains(node) && !self.ledger.is_unable(service, *node);
+        let failure = Failure::new(ErrorCode::NoCandidate).with("name", self.state.node_name(*node));
+        (!is_able).then(|| failure.with("resource", service.as_str()))
+    }
+}
