@@ -316,7 +316,8 @@ impl Cluster {
         self.answer_moves(now);
         let late = self.answer_commands(now);
         self.fencing.refused(late, &self.state, now);
-        self.leave_when_done(self.unfinished(), now);
+        let unfinished = self.unfinished();
+        self.leave_when_done(unfinished, now);
         self.follow_survey(now);
     }
 
@@ -485,7 +486,7 @@ impl Cluster {
     /// When to send [`crate::Event::Tick`] if no other event comes before, and why.
     #[must_use]
     pub fn poll_timeout(&self) -> Option<(Time, &'static str)> {
-        self.deadlines().min()
+        self.waits().chain(self.survey_deadlines()).min()
     }
 
     /// Whether this node waits for nothing, holds nothing that others could take over, and has no watchdog. If its
@@ -499,7 +500,7 @@ impl Cluster {
     }
 
     pub(crate) fn deadlines(&self) -> impl Iterator<Item = (Time, &'static str)> + '_ {
-        self.waits().chain(self.survey_deadlines())
+        self.waits().chain(self.survey_deadlines()).collect::<Vec<_>>().into_iter()
     }
 }
 

@@ -260,14 +260,14 @@ impl Cluster {
     /// since the loss covers services, except those created since.
     pub(crate) fn may_stray_until(&self, name: &str) -> Option<Time> {
         if self.state.vips.contains_key(name) {
-            return self.strayed_until();
+            return self.unknown_vips_until();
         }
-        let strayed = self.strayed_until().filter(|_| self.ledger.is_new(name))?;
+        let strayed = self.unknown_vips_until().filter(|_| self.ledger.is_new(name))?;
         Some(strayed + self.unit_delay(name))
     }
 
     /// Until when a missing node may have VIPs that no member knows it has.
-    pub(crate) fn strayed_until(&self) -> Option<Time> {
+    pub(crate) fn unknown_vips_until(&self) -> Option<Time> {
         let here = self.daemons();
         let all_here = self.state.nodes.keys().all(|node| here.contains(node));
         // A node that was removed may have been lost a moment ago.
@@ -277,7 +277,7 @@ impl Cluster {
     /// Whether the kernel of a lost node may still have addresses. That of a node whose daemon alone died has not: the
     /// others waited for it.
     pub(crate) fn may_linger(&self, now: Time) -> Option<Lost> {
-        let since = self.strayed_until()?;
+        let since = self.unknown_vips_until()?;
         let lost = Lost { since, until: since + self.state.timing().address_lingers() };
         // A node that was fenced is off.
         let until = if self.state.stonith.gates() { lost.until } else { lost.answers_until() };

@@ -142,8 +142,8 @@ impl Cluster {
 
     pub(crate) fn notify_others(&mut self, notice: RingNotice) {
         let me = self.settings.me;
-        let out = |node: &NodeId| *node != me && !notice.members.contains(node);
-        let nodes: BTreeSet<NodeId> = self.state.nodes.keys().copied().filter(out).collect();
+        let is_outside = |node: &NodeId| *node != me && !notice.members.contains(node);
+        let nodes: BTreeSet<NodeId> = self.state.nodes.keys().copied().filter(is_outside).collect();
         if !nodes.is_empty() {
             self.outbox.push(Action::Notify { nodes, notice });
         }

@@ -185,7 +185,7 @@ impl Cluster {
 
     /// The ledger in which these nodes have recovered.
     fn ledger_trusting<'a>(&self, nodes: impl Iterator<Item = &'a NodeId>) -> Ledger {
-        let mut ledger = (*self.ledger).clone();
+        let mut ledger = Ledger::clone(&self.ledger);
         if let Some(impairments) = &mut ledger.impairments {
             nodes.for_each(|node| self.state.vips.keys().for_each(|name| impairments.recovered(name, *node)));
         }

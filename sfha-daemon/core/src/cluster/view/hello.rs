@@ -25,7 +25,7 @@ impl Cluster {
             ledger: self.ledger.is_agreed().then(|| Ledger {
                 impairments: None,
                 followers: None,
-                ..(*self.ledger).clone()
+                ..Ledger::clone(&self.ledger)
             }),
             unbroken: self.is_quorate_throughout()
                 && (self.group.ring_agrees() || self.group.ring_keeps_quorum()),
