@@ -20,6 +20,13 @@
 //! | `requests`, `moves`, `announcements`, `disk` | requests and commands in progress |
 //! | `invites`, `removal`, `fencing`, `leaving` | work for the whole cluster, and this node's own end |
 
+// A context borrows only the lower floors, so that its own can be changed meanwhile. A method would borrow them all.
+macro_rules! node_context {
+    ($cluster:ident) => {
+        &crate::cluster::local_state::NodeContext { me: $cluster.settings.me, state: &$cluster.state }
+    };
+}
+
 mod delivery;
 mod dirty;
 mod grants;
@@ -43,7 +50,7 @@ use crate::action::Action;
 use crate::agreement::ledger::CheckVerdict;
 use crate::agreement::message::{Asked, GroupMessage};
 use crate::event::{Event, UnitState};
-use crate::ids::{ActionId, Member, NodeId};
+use crate::ids::{ActionId, Member, NodeId, Ring};
 use crate::state::ClusterState;
 use crate::state::command::Command;
 use crate::time::Time;
@@ -72,12 +79,8 @@ use log::invites::Invites;
 use log::proposals::Proposals;
 use log::removal::Removal;
 use log::restored::Restored;
-use membership::excluded::Excluded;
-use membership::group::{GroupView, QuorumView, Votes};
-use membership::heartbeat::Heartbeat;
-use membership::leaving::Leaving;
-use membership::rounds::Rounds;
-use membership::stepping_out::SteppingOut;
+use membership::group::{QuorumView, Votes};
+use membership::{Membership, is_removed};
 use outbox::Outbox;
 use requests::announcing::Announcements;
 use requests::moves::{MoveRequest, Moves};
@@ -102,12 +105,7 @@ pub struct Cluster {
     settings: Settings,
     outbox: Outbox,
     state: LocalState,
-    group: GroupView,
-    excluded: Excluded,
-    heartbeat: Heartbeat,
-    stepping_out: SteppingOut,
     conditions: Conditions,
-    rounds: Rounds,
     ledger: AgreedLedger,
     checked_in: Circumstances,
     takeovers: Takeovers,
@@ -132,7 +130,7 @@ pub struct Cluster {
     retry_unable_at: Option<Time>,
     removal: Option<Removal>,
     fencing: ClusterFencing,
-    leaving: Leaving,
+    membership: Membership,
 }
 
 impl Cluster {
@@ -142,15 +140,11 @@ impl Cluster {
     pub fn new(settings: Settings, state: ClusterState) -> Self {
         Self {
             fencing: ClusterFencing::new(settings.me, &state),
+            membership: Membership::default(),
             settings,
             outbox: Outbox::default(),
             state: LocalState::new(state),
-            group: GroupView::default(),
-            excluded: Excluded::default(),
-            heartbeat: Heartbeat::default(),
-            stepping_out: SteppingOut::default(),
             conditions: Conditions::default(),
-            rounds: Rounds::default(),
             ledger: AgreedLedger::default(),
             checked_in: Circumstances::default(),
             takeovers: Takeovers::default(),
@@ -174,7 +168,6 @@ impl Cluster {
             removal: None,
             of_services: ServiceRequests::default(),
             retry_unable_at: None,
-            leaving: Leaving::default(),
         }
     }
 
@@ -182,13 +175,13 @@ impl Cluster {
     pub fn handle_event(&mut self, event: Event, now: Time) {
         match event {
             Event::Connected { member } => {
-                self.group.connected(member);
-                self.heartbeat.come_back();
+                self.membership.group.connected(member);
+                self.membership.heartbeat.come_back();
             }
             Event::Disconnected => self.disconnected(now),
             Event::Fetched { state } => self.state_fetched(*state, now),
             Event::Surveyed { datagram } => {
-                if self.survey_received(*datagram, now) {
+                if self.membership.survey_received(node_context!(self), *datagram, now) {
                     self.step_out(now);
                 }
             }
@@ -196,16 +189,18 @@ impl Cluster {
                 self.quorum_changed(QuorumView { quorate, ring, members }, now);
             }
             Event::Votes { total, expected, needed } => {
-                self.group.set_votes(Votes { present: total, expected, needed });
+                self.membership.group.set_votes(Votes { present: total, expected, needed });
             }
-            Event::Device { votes } => self.group.set_device_vote(votes),
+            Event::Device { votes } => self.membership.group.set_device_vote(votes),
             Event::Ring { ring, members } => self.ring_changed(ring, members, now),
-            Event::Notice { notice } => self.notice_received(notice, now),
+            Event::Notice { notice } => {
+                self.membership.notice_received(node_context!(self), &mut self.outbox, notice, now)
+            }
             Event::Present { presence } => self.presence_reported(presence, now),
             Event::HandedOver { handover } => {
                 if self.handed_over(handover) {
                     // Its sender is in the same round, so it has not continued without this node.
-                    self.heartbeat.prove(now);
+                    self.membership.heartbeat.prove(now);
                 }
             }
             Event::Membership { members, left } => self.members_changed(members, &left, now),
@@ -221,10 +216,10 @@ impl Cluster {
             Event::Restart { request, name } => self.begin_restart(request, name),
             Event::Announce { request, names } => self.begin_announcement(request, &names),
             Event::By { author, request } => return self.handle_request_by(author, *request, now),
-            Event::MeshDown { by } => self.send(note(by, Asked::MeshDown)),
+            Event::MeshDown { by } => self.membership.send(&mut self.outbox, note(by, Asked::MeshDown)),
             Event::ActionFinished { id, outcome } => self.action_finished(id, outcome, now),
-            Event::StoodStill => self.stood_still(now),
-            Event::Heartbeat => self.send_heartbeat(now),
+            Event::StoodStill => self.membership.stood_still(&mut self.outbox, now),
+            Event::Heartbeat => self.membership.send_heartbeat(&mut self.outbox, now),
             Event::Vanished { name } => self.vanished(&name, now),
             Event::Impaired { name, impairment } => self.impairments.changed(name, impairment, now),
             Event::ExitReason { name, reason } => self.conditions.set_exit_reason(name, reason),
@@ -241,12 +236,16 @@ impl Cluster {
             Event::CheckChanged { name, healthy, error } => {
                 self.check_changed(&name, CheckVerdict { healthy, error });
             }
-            Event::Conflict { name, by } => self.send(GroupMessage::Conflict { name, by }),
+            Event::Conflict { name, by } => {
+                self.membership.send(&mut self.outbox, GroupMessage::Conflict { name, by })
+            }
             Event::Clock { wall } => self.fencing.set_clock(wall, &self.state, now),
             Event::Watchdog { timeout_ms } => self.fencing.set_watchdog(timeout_ms),
             Event::FenceFinished { id, outcome } => self.fencing.finished(id, outcome, &self.state, now),
             Event::CarrierAnswered { id, name, outcome } => self.carriers.answered(&name, id, outcome, now),
-            Event::TestCarrier { name, number } => self.send(GroupMessage::TestCarrier { name, number }),
+            Event::TestCarrier { name, number } => {
+                self.membership.send(&mut self.outbox, GroupMessage::TestCarrier { name, number })
+            }
             Event::Tick | Event::Timing {} => {}
             Event::Shutdown => self.shutdown(now),
         }
@@ -291,41 +290,41 @@ impl Cluster {
     /// Whether the quorum device should prefer this node's side of a split: it has resources, or had them until the split.
     #[must_use]
     pub fn is_holder(&self) -> bool {
-        (self.is_quorate_throughout() || self.group.may_keep_quorum())
+        (self.membership.is_quorate_throughout() || self.membership.group.may_keep_quorum())
             && self.ledger.gives_any_to(self.settings.me)
     }
 
     pub(crate) fn settle(&mut self, now: Time) {
         self.follow_notices(now);
-        if self.review_standing(now) {
+        if self.membership.review_standing(node_context!(self), self.held.len(), &mut self.outbox, now) {
             self.step_out(now);
         }
-        self.check_round_timeouts(now);
+        self.membership.check_round_timeouts(node_context!(self), &mut self.outbox, now);
         self.prepare(now);
         self.reconcile(now);
         self.follow_up(now);
         self.repeat_announcements();
         self.coordinate(now);
         self.reload_corosync(now);
-        self.notify_excluded(now);
+        self.membership.notify_excluded(node_context!(self), &mut self.outbox, now);
         self.follow_losses(now);
         if self.needs_round() {
-            self.ask_round();
+            self.membership.ask_round(&mut self.outbox);
         }
         self.follow_commands(now);
         self.answer_moves(now);
         let late = self.answer_commands(now);
         self.fencing.refused(late, &self.state, now);
         let unfinished = self.unfinished();
-        self.leave_when_done(unfinished, now);
-        self.follow_survey(now);
+        self.membership.leave_when_done(node_context!(self), &mut self.outbox, unfinished, now);
+        self.membership.follow_survey(node_context!(self), self.held.len(), &mut self.outbox, now);
     }
 
     /// Releases what this node may not keep, then takes what it may.
     pub(crate) fn reconcile(&mut self, now: Time) {
         let names = self.release_unwanted(now);
         if self.acquire(&names, now) {
-            self.send_heartbeat(now);
+            self.membership.send_heartbeat(&mut self.outbox, now);
         }
         self.remember_leases(&names, now);
     }
@@ -333,14 +332,14 @@ impl Cluster {
     /// The work that one member does for all.
     pub(crate) fn coordinate(&mut self, now: Time) {
         let active = self.is_coordinator()
-            && self.rounds.is_in_step()
-            && !self.leaving.has_left()
+            && self.membership.rounds.is_in_step()
+            && !self.membership.leaving.has_left()
             && !self.is_removed();
-        if active && self.confirm_quorum() {
+        if active && self.membership.confirm_quorum(&mut self.outbox) {
             self.propose_epoch(now);
         }
-        let is_due = active && self.rounds.is_confirmed() && !self.leaving.has_begun();
-        if is_due && self.rounds.is_established() {
+        let is_due = active && self.membership.rounds.is_confirmed() && !self.membership.leaving.has_begun();
+        if is_due && self.membership.rounds.is_established() {
             self.close_invites(now);
         }
         self.retry_unable(is_due, now);
@@ -351,21 +350,21 @@ impl Cluster {
     }
 
     pub(crate) fn follow_notices(&mut self, now: Time) {
-        if self.judge_excluded(now) {
+        if self.membership.judge_excluded(node_context!(self), now) {
             self.drop_fencing_proposals(ErrorCode::NoQuorum, now);
         }
     }
 
     /// Acts as if quorum were lost.
     pub(crate) fn step_out(&mut self, now: Time) {
-        self.stepped_out(self.ledger.gives_any_to(self.settings.me));
+        self.membership.stepped_out(self.ledger.gives_any_to(self.settings.me));
         self.drop_fencing_proposals(ErrorCode::NoQuorum, now);
         self.fail_requests(ErrorCode::NoQuorum, now);
     }
 
     pub(crate) fn shutdown(&mut self, now: Time) {
-        if !self.leaving.has_begun() {
-            self.begin_to_leave(now);
+        if !self.membership.leaving.has_begun() {
+            self.membership.begin_to_leave(&mut self.outbox, now);
             self.fail_requests(ErrorCode::NoDaemon, now);
         }
     }
@@ -412,7 +411,7 @@ impl Cluster {
     pub(crate) fn turn_into(&mut self, member: Member, now: Time) {
         let condition = self.condition_of(member.node).cloned();
         self.settings.me = member.node;
-        self.assume_member(member, self.ledger.leaving.contains(&member.node), now);
+        self.membership.assume_member(member, self.ledger.leaving.contains(&member.node), now);
         self.assume_reported(condition.as_ref(), now);
         self.fencing = self.fencing.as_member(member.node, &self.state, now);
         self.takeovers.new_view();
@@ -430,7 +429,7 @@ impl Cluster {
         let mut whole = self.clone();
         whole.outbox.dirty.plan = Names::All;
         whole.place_marked();
-        if self.rounds.is_in_step() && !whole.ledger.is_same(&quick.ledger) {
+        if self.membership.rounds.is_in_step() && !whole.ledger.is_same(&quick.ledger) {
             return Some(format!("placed again: {:?}; before: {:?}", whole.ledger, quick.ledger));
         }
         let (mut whole, mut quick) = (self.clone(), self.clone());
@@ -449,17 +448,17 @@ impl Cluster {
     /// How nodes have left, for the history.
     #[must_use]
     pub fn departures(&self) -> Departures {
-        self.departures_with(&self.ledger.leaving)
+        self.membership.group.departures_with(node_context!(self), &self.ledger.leaving)
     }
 
     /// Whether the watchdog may be fed: this node is entitled to its resources, or has none.
     #[must_use]
     pub fn is_trustworthy(&self) -> bool {
-        self.is_quorate_throughout() || self.held.is_empty()
+        self.membership.is_quorate_throughout() || self.held.is_empty()
     }
 
     pub(crate) fn members(&self) -> &BTreeSet<Member> {
-        self.rounds.members()
+        self.membership.rounds.members()
     }
 
     pub(crate) fn settings(&self) -> &Settings {
@@ -486,7 +485,7 @@ impl Cluster {
     /// When to send [`crate::Event::Tick`] if no other event comes before, and why.
     #[must_use]
     pub fn poll_timeout(&self) -> Option<(Time, &'static str)> {
-        self.waits().chain(self.survey_deadlines()).min()
+        self.waits().chain(self.membership.stepping_out.survey_deadlines()).min()
     }
 
     /// Whether this node waits for nothing, holds nothing that others could take over, and has no watchdog. If its
@@ -495,12 +494,60 @@ impl Cluster {
     pub fn is_idle(&self) -> bool {
         self.held.is_empty()
             && !self.state.stonith.enabled
-            && !self.heartbeat.has_left()
+            && !self.membership.heartbeat.has_left()
             && self.waits().next().is_none()
     }
 
     pub(crate) fn deadlines(&self) -> impl Iterator<Item = (Time, &'static str)> + '_ {
-        self.waits().chain(self.survey_deadlines()).collect::<Vec<_>>().into_iter()
+        self.waits().chain(self.membership.stepping_out.survey_deadlines()).collect::<Vec<_>>().into_iter()
+    }
+
+    #[must_use]
+    pub fn is_coordinator(&self) -> bool {
+        self.membership.is_coordinator()
+    }
+
+    #[must_use]
+    pub fn daemons(&self) -> BTreeSet<NodeId> {
+        self.membership.daemons()
+    }
+
+    pub(crate) fn online_ring(&self) -> Option<(Ring, &BTreeSet<NodeId>)> {
+        self.membership.online_ring()
+    }
+
+    #[must_use]
+    pub fn is_removed(&self) -> bool {
+        is_removed(node_context!(self))
+    }
+
+    /// Whether to send [`crate::Event::Heartbeat`]. Ask before each renewal.
+    #[must_use]
+    pub fn is_heartbeat_due(&self, now: Time) -> bool {
+        self.membership.is_heartbeat_due(node_context!(self), self.held.len(), now)
+    }
+
+    /// Whether this node has proved since its last standstill that it is in a working ring. Without that proof, its VIPs
+    /// and leases must not be renewed.
+    #[must_use]
+    pub fn has_passed_ring_check(&self) -> bool {
+        self.membership.group.has_passed_ring_check()
+    }
+
+    #[must_use]
+    pub fn is_quorate(&self) -> bool {
+        self.membership.is_quorate()
+    }
+
+    #[must_use]
+    pub fn is_operational(&self) -> bool {
+        self.membership.is_operational()
+    }
+
+    /// Operational, and the begin of the epoch is on most disks: commands are applied.
+    #[must_use]
+    pub fn is_established(&self) -> bool {
+        self.membership.is_established()
     }
 }
 

@@ -20,11 +20,11 @@ use crate::time::Time;
 
 impl Cluster {
     pub(crate) fn delivered(&mut self, from: Member, message: GroupMessage, now: Time) {
-        self.take_proof(from, &message, now);
-        if matches!(message, GroupMessage::SyncStart { .. }) && self.group.has_process(&from) {
-            self.rounds.add_daemon(from);
+        self.membership.take_proof(&mut self.outbox, from, &message, now);
+        if matches!(message, GroupMessage::SyncStart { .. }) && self.membership.group.has_process(&from) {
+            self.membership.rounds.add_daemon(from);
         }
-        if !self.rounds.members().contains(&from) {
+        if !self.membership.rounds.members().contains(&from) {
             return;
         }
         // These change neither the state nor the ledger.
@@ -39,8 +39,8 @@ impl Cluster {
         match message {
             GroupMessage::SyncStart { round } => self.say_hello(round, now),
             GroupMessage::Quorate { ring } => {
-                if self.rounds.is_in_step() && self.rounds.first() == Some(from) {
-                    self.rounds.confirm(ring);
+                if self.membership.rounds.is_in_step() && self.membership.rounds.first() == Some(from) {
+                    self.membership.rounds.confirm(ring);
                     self.outbox.dirty.mark_all();
                 }
             }
@@ -86,9 +86,9 @@ impl Cluster {
     /// Either all members apply a command or none does: they must agree, and the begin of the epoch must be on most
     /// disks. Every member sees both at the same point of the order.
     pub(crate) fn apply_command(&mut self, from: Member, of: Member, seq: u64, command: &Command, now: Time) {
-        let begins = self.rounds.is_confirmed() && matches!(command, Command::BeginEpoch { .. });
-        let mine = self.is_from_me(of);
-        let in_order = self.rounds.is_in_step() && self.rounds.first() == Some(from);
+        let begins = self.membership.rounds.is_confirmed() && matches!(command, Command::BeginEpoch { .. });
+        let mine = self.membership.is_from_me(of);
+        let in_order = self.membership.rounds.is_in_step() && self.membership.rounds.first() == Some(from);
         if !in_order || !self.applies(command) {
             if mine {
                 self.proposals.rejected(seq);
@@ -120,7 +120,7 @@ impl Cluster {
                     self.fencing.returned((of, seq));
                 }
                 if begins {
-                    self.rounds.begin_epoch((of, seq));
+                    self.membership.rounds.begin_epoch((of, seq));
                 }
                 self.follow_removal(of, seq, command, now);
                 if self.state.is_provisional() {
@@ -137,15 +137,15 @@ impl Cluster {
     }
 
     pub(crate) fn change_ledger(&mut self, from: Member, message: GroupMessage) {
-        self.rounds.amend_hello(from, &message);
+        self.membership.rounds.amend_hello(from, &message);
         self.handovers.count(&message);
         self.mark_changed(from, &message);
-        let confirmed = self.rounds.is_confirmed();
-        if self.is_from_me(from) {
+        let confirmed = self.membership.rounds.is_confirmed();
+        if self.membership.is_from_me(from) {
             self.own_message_delivered(&message, confirmed);
         }
         let forgotten = self.follow_message(from.node, &message, confirmed);
-        self.ledger.apply(from.node, message, &self.state, self.rounds.members(), confirmed);
+        self.ledger.apply(from.node, message, &self.state, self.membership.rounds.members(), confirmed);
         for name in forgotten {
             self.forget_failures(&name);
         }
@@ -161,7 +161,7 @@ impl Cluster {
             GroupMessage::CleanUp { .. } | GroupMessage::Restart { .. } => {
                 self.service_request_delivered(message, confirmed)
             }
-            GroupMessage::Leaving => self.leaving.delivered(),
+            GroupMessage::Leaving => self.membership.leaving.delivered(),
             _ => {}
         }
     }
@@ -178,13 +178,13 @@ impl Cluster {
         if !self.state.nodes.contains_key(&from.node) {
             return;
         }
-        if !self.is_from_me(from) {
+        if !self.membership.is_from_me(from) {
             self.disk.reported(from.node, result);
         }
         let needed = self.disks_needed();
         let counts = result.is_ok() && self.restored.counts(from.node);
-        let establishes = self.rounds.acknowledged(from, (of, seq), counts, needed);
-        if self.rounds.lacks_disks(needed) && self.may_fence_provisionally() {
+        let establishes = self.membership.rounds.acknowledged(from, (of, seq), counts, needed);
+        if self.membership.rounds.lacks_disks(needed) && self.may_fence_provisionally() {
             self.state.begin_provisional();
         }
         if result.is_ok() {
@@ -194,14 +194,14 @@ impl Cluster {
                 self.persist(Vec::new(), now);
             }
         }
-        if self.is_from_me(of) {
+        if self.membership.is_from_me(of) {
             self.proposals.acknowledged(from, seq, result);
         }
     }
 
     pub(crate) fn disconnected(&mut self, now: Time) {
         self.discard_provisional(now);
-        self.forget_group();
+        self.membership.forget_group();
         self.forget_commands();
         self.forget_grants();
         self.held.reset();
@@ -211,24 +211,24 @@ impl Cluster {
     }
 
     pub(crate) fn quorum_changed(&mut self, quorum: QuorumView, now: Time) {
-        let awaited_vote = self.group.may_keep_quorum();
-        let losses = self.set_quorum(quorum, self.ledger.is_agreed());
+        let awaited_vote = self.membership.group.may_keep_quorum();
+        let losses = self.membership.set_quorum(node_context!(self), quorum, self.ledger.is_agreed());
         self.date_losses(&losses, now);
         self.follow_notices(now);
         if !self.is_quorate() {
             self.drop_fencing_proposals(ErrorCode::NoQuorum, now);
         }
-        if awaited_vote && self.rounds.is_waiting() && self.is_coordinator() {
-            self.ask_round();
+        if awaited_vote && self.membership.rounds.is_waiting() && self.is_coordinator() {
+            self.membership.ask_round(&mut self.outbox);
         }
     }
 
     pub(crate) fn ring_changed(&mut self, ring: Ring, members: BTreeSet<NodeId>, now: Time) {
-        let losses = self.set_ring(ring, members, self.ledger.is_agreed());
+        let losses = self.membership.group.set_ring(ring, members, self.ledger.is_agreed());
         self.date_losses(&losses, now);
-        if self.group.member().is_some() && !self.rounds.is_waiting() {
+        if self.membership.group.member().is_some() && !self.membership.rounds.is_waiting() {
             self.new_view(now);
-            self.restart_round(now);
+            self.membership.restart_round(&mut self.outbox, now);
         }
     }
 
@@ -238,16 +238,16 @@ impl Cluster {
         left: &[(Member, LeaveReason)],
         now: Time,
     ) {
-        let Some(me) = self.group.member().filter(|me| members.contains(me)) else {
+        let Some(me) = self.membership.group.member().filter(|me| members.contains(me)) else {
             return;
         };
         for (member, reason) in left {
             let in_order = *reason == LeaveReason::Leave && self.has_released_all(member.node);
-            let loss = self.member_left(*member, *reason, in_order);
+            let loss = self.membership.group.member_left(*member, *reason, in_order);
             self.daemon_left(member.node, loss, in_order, now);
         }
-        let grew = self.group.grows_to(&members);
-        let losses = self.set_members(members, left, self.ledger.is_agreed());
+        let grew = self.membership.group.grows_to(&members);
+        let losses = self.membership.set_members(node_context!(self), members, left, self.ledger.is_agreed());
         self.date_losses(&losses, now);
         let daemons = self.daemons();
         self.takeovers.returned(|node| daemons.contains(node));
@@ -259,19 +259,19 @@ impl Cluster {
         }
         // Fencing commands were about the members of the last view.
         self.drop_fencing_proposals(ErrorCode::Synchronising, now);
-        self.proposals.forget_acks(self.rounds.members());
+        self.proposals.forget_acks(self.membership.rounds.members());
         self.fail_announcements(ErrorCode::Synchronising);
         self.fail_service_requests(ErrorCode::Synchronising);
         if grew {
             self.announcements.repeat();
         }
-        self.start_round_if_first(me);
+        self.membership.start_round_if_first(&mut self.outbox, me);
     }
 
     /// The members must agree again before anything is given out.
     pub(crate) fn new_view(&mut self, now: Time) {
         self.discard_provisional(now);
-        self.rounds.new_view(now);
+        self.membership.rounds.new_view(now);
         self.takeovers.new_view();
         self.invites.reset();
         self.outbox.dirty.mark_all();
@@ -288,7 +288,7 @@ impl Cluster {
 
     pub(crate) fn say_hello(&mut self, round: Round, now: Time) {
         self.discard_provisional(now);
-        self.begin_round(round, now);
+        self.membership.begin_round(round, now);
         self.outbox.dirty.mark_all();
         let guarded = self.leases.report_all(&self.held);
         let hello = self.hello(round, guarded, now);
@@ -296,16 +296,16 @@ impl Cluster {
     }
 
     pub(crate) fn hello_received(&mut self, from: Member, hello: Hello, now: Time) {
-        if self.rounds.is_collecting(hello.round) {
-            self.add_hello(from, hello);
+        if self.membership.rounds.is_collecting(hello.round) {
+            self.membership.add_hello(node_context!(self), &mut self.outbox, from, hello);
             self.judge_round(now);
         }
     }
 
     /// A member reports that these have sent nothing for too long.
     pub(crate) fn mute_received(&mut self, round: Round, members: &BTreeSet<Member>, now: Time) {
-        if self.rounds.is_collecting(round) {
-            let losses = self.mute(members);
+        if self.membership.rounds.is_collecting(round) {
+            let losses = self.membership.mute(&mut self.outbox, members);
             self.date_losses(&losses, now);
             self.judge_round(now);
         }
@@ -313,14 +313,14 @@ impl Cluster {
 
     /// Ends the round if every member has sent its `Hello`.
     pub(crate) fn judge_round(&mut self, now: Time) {
-        let Some((round, verdict, hellos)) = self.rounds.finish() else { return };
+        let Some((round, verdict, hellos)) = self.membership.rounds.finish() else { return };
         self.merge_hellos(&hellos, now);
         self.handovers.new_ledger(round, hellos.values().all(|hello| hello.hands_over));
         let is_loss_accepted = self.restored.merge(&hellos);
         self.outbox.dirty.mark_all();
         if !verdict.snapshot_needed && !is_loss_accepted {
             self.in_step(now);
-        } else if self.is_from_me(verdict.donor) {
+        } else if self.membership.is_from_me(verdict.donor) {
             let mut state = Box::new((*self.state).clone());
             state.raise_epoch(hellos.values().map(|hello| hello.age.begun).max().unwrap_or_default());
             self.distrust_if_accepted(&mut state);
@@ -329,7 +329,7 @@ impl Cluster {
     }
 
     pub(crate) fn snapshot_received(&mut self, from: Member, round: Round, state: ClusterState, now: Time) {
-        if !self.rounds.awaits_snapshot(round, from) {
+        if !self.membership.rounds.awaits_snapshot(round, from) {
             return;
         }
         if *self.state != state {
@@ -340,7 +340,7 @@ impl Cluster {
 
     /// A node that has missed a change of the node list cannot join the group before it has the new `corosync.conf`.
     pub(crate) fn state_fetched(&mut self, mut state: ClusterState, now: Time) {
-        if self.group.member().is_none() && state.age() > self.state.age() {
+        if self.membership.group.member().is_none() && state.age() > self.state.age() {
             state.raise_epoch(self.state.epoch);
             self.replace_state(state, now);
             self.outbox.dirty.mark_all();
@@ -354,7 +354,7 @@ impl Cluster {
     }
 
     pub(crate) fn in_step(&mut self, now: Time) {
-        self.rounds.agreed();
+        self.membership.rounds.agreed();
         self.takeovers.agreed();
         self.ledger.agreed(&self.state, &self.daemons(), now);
         self.judge_restored();

@@ -20,9 +20,9 @@ impl Cluster {
     /// Whether this node may take anything now.
     pub(crate) fn may_acquire(&self) -> bool {
         self.is_operational()
-            && self.group.ring_agrees()
+            && self.membership.group.ring_agrees()
             && self.has_passed_ring_check()
-            && !self.leaving.has_begun()
+            && !self.membership.leaving.has_begun()
             && self.watchdog_is_known()
             && self.fencing.is_return_written()
     }
@@ -35,7 +35,7 @@ impl Cluster {
     }
 
     pub(crate) fn candidates(&self) -> BTreeSet<NodeId> {
-        self.ledger.candidates(self.rounds.members(), &self.state)
+        self.ledger.candidates(self.membership.rounds.members(), &self.state)
     }
 
     /// The leader: the best node of those that may take resources.

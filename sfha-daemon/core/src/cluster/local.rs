@@ -71,7 +71,7 @@ impl Cluster {
     /// The members have agreed anew, and some have missed this node's reports.
     pub(crate) fn report_again(&mut self) {
         self.carriers.new_round();
-        self.conditions.new_round(self.rounds.members());
+        self.conditions.new_round(self.membership.rounds.members());
         self.runs.new_round();
         self.services.findings.new_round();
     }

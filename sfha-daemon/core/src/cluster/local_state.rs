@@ -9,6 +9,7 @@ use std::sync::{Arc, OnceLock};
 use sfha_proto::Failure;
 
 use crate::agreement::placement::Constraints;
+use crate::ids::NodeId;
 use crate::state::ClusterState;
 use crate::state::command::Command;
 
@@ -95,4 +96,11 @@ impl Deref for LocalState {
     fn deref(&self) -> &ClusterState {
         &self.state
     }
+}
+
+/// What every floor reads.
+#[derive(Clone, Copy)]
+pub(crate) struct NodeContext<'a> {
+    pub(crate) me: NodeId,
+    pub(crate) state: &'a LocalState,
 }

@@ -14,18 +14,31 @@ use std::collections::BTreeSet;
 use sfha_proto::{ErrorCode, Failure};
 
 use crate::agreement::message::GroupMessage;
-use crate::cluster::Cluster;
+use crate::cluster::local_state::NodeContext;
+use crate::cluster::outbox::Outbox;
 use crate::ids::{Member, NodeId, Ring};
 use crate::time::Time;
 
+use excluded::Excluded;
 use group::GroupView;
 use heartbeat::Heartbeat;
 use leaving::Leaving;
+use rounds::Rounds;
+use stepping_out::SteppingOut;
 
-impl Cluster {
+#[derive(Debug, Clone, Default)]
+pub(crate) struct Membership {
+    pub(crate) group: GroupView,
+    pub(crate) excluded: Excluded,
+    pub(crate) heartbeat: Heartbeat,
+    pub(crate) stepping_out: SteppingOut,
+    pub(crate) rounds: Rounds,
+    pub(crate) leaving: Leaving,
+}
+
+impl Membership {
     /// This node does the work that one member does for all: it is the member with the lowest id.
-    #[must_use]
-    pub fn is_coordinator(&self) -> bool {
+    pub(crate) fn is_coordinator(&self) -> bool {
         self.group.member().is_some() && self.rounds.first() == self.group.member()
     }
 
@@ -34,14 +47,13 @@ impl Cluster {
     }
 
     /// Nodes whose daemon is in the group.
-    #[must_use]
-    pub fn daemons(&self) -> BTreeSet<NodeId> {
+    pub(crate) fn daemons(&self) -> BTreeSet<NodeId> {
         self.rounds.members().iter().map(|member| member.node).collect()
     }
 
-    pub(crate) fn missing_nodes(&self) -> BTreeSet<NodeId> {
+    pub(crate) fn missing_nodes(&self, cx: &NodeContext<'_>) -> BTreeSet<NodeId> {
         let here = self.daemons();
-        self.state.nodes.keys().copied().filter(|node| !here.contains(node)).collect()
+        cx.state.nodes.keys().copied().filter(|node| !here.contains(node)).collect()
     }
 
     /// This node's ring, and the nodes in it.
@@ -60,24 +72,18 @@ impl Cluster {
 
     /// Why a request is refused that needs this format: a node reads only older ones. It would lose settings, and the
     /// members' states would differ. A node that is away counts with what it announced last.
-    pub(crate) fn outdated_node(&self, format: u32) -> Option<Failure> {
-        self.state.nodes.iter().find_map(|(id, node)| {
+    pub(crate) fn outdated_node(&self, cx: &NodeContext<'_>, format: u32) -> Option<Failure> {
+        cx.state.nodes.iter().find_map(|(id, node)| {
             let old = self.rounds.version(*id).filter(|versions| versions.format < format)?;
             let failure = Failure::new(ErrorCode::NodeOutdated).with("name", node.name.clone());
             Some(failure.with("program", old.program.clone()))
         })
     }
 
-    /// This node was removed from the cluster.
-    #[must_use]
-    pub fn is_removed(&self) -> bool {
-        !self.state.nodes.contains_key(&self.settings.me)
-    }
-
     /// Sends a message if this node is in the group. A node that joins later reports everything in its `Hello`.
-    pub(crate) fn send(&mut self, message: GroupMessage) {
+    pub(crate) fn send(&self, out: &mut Outbox, message: GroupMessage) {
         if self.group.member().is_some() {
-            self.outbox.multicast(message);
+            out.multicast(message);
         }
     }
 
@@ -97,4 +103,9 @@ impl Cluster {
         self.leaving = Leaving::announced_at(is_leaving.then_some(now));
         self.rounds.send_again();
     }
+}
+
+/// This node was removed from the cluster.
+pub(crate) fn is_removed(cx: &NodeContext<'_>) -> bool {
+    !cx.state.nodes.contains_key(&cx.me)
 }

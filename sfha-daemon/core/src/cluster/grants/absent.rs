@@ -15,13 +15,13 @@ impl Cluster {
     pub(crate) fn are_absences_recorded(&self) -> bool {
         let is_excused =
             |node: &NodeId| self.state.fencing.excused.contains(node) && self.fencing().is_harmless(*node);
-        let missing = self.missing_nodes();
+        let missing = self.membership.missing_nodes(node_context!(self));
         !missing.is_empty() && missing.iter().all(is_excused)
     }
 
     /// The next node to record, and when. VIPs alone wait too briefly to need it.
     pub(crate) fn next_absence(&self) -> Option<(NodeId, Time)> {
-        if self.rounds.members().len() >= self.state.nodes.len() || self.state.stonith.enabled {
+        if self.membership.rounds.members().len() >= self.state.nodes.len() || self.state.stonith.enabled {
             return None;
         }
         let is_fencing = |command: &Command| matches!(command, Command::Fencing { .. });
@@ -34,7 +34,7 @@ impl Cluster {
         let fencing = &self.state.fencing;
         let is_unrecorded =
             |node: &NodeId| !fencing.excused.contains(node) && !fencing.records.contains_key(node);
-        let node = self.missing_nodes().into_iter().find(is_unrecorded)?;
+        let node = self.membership.missing_nodes(node_context!(self)).into_iter().find(is_unrecorded)?;
         if self.ledger.slots.values().any(|slot| matches!(slot, Slot::Lost { .. })) {
             return None;
         }

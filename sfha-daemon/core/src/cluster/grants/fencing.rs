@@ -149,7 +149,7 @@ impl Cluster {
 
     /// A node outside a ring has answered its members.
     pub(crate) fn presence_reported(&mut self, presence: Presence, now: Time) {
-        if self.group.quorum_ring() == Some(presence.ring) {
+        if self.membership.group.quorum_ring() == Some(presence.ring) {
             self.fencing.handle(FencingEvent::Heard { node: presence.node }, &self.state, now);
         }
     }
@@ -202,18 +202,19 @@ impl Cluster {
     }
 
     pub(crate) fn report_view(&mut self, now: Time) {
-        let (members, quorate) = (self.daemons(), self.is_quorate_throughout());
+        let (members, quorate) = (self.daemons(), self.membership.is_quorate_throughout());
         // If no node may take resources, one must fence all the same. Not if its state may be old: a fencing that is in
         // progress there may be over.
         let may_fence = self.is_established() || (self.is_operational() && self.state.is_provisional());
-        let first = || self.rounds.first().map(|member| member.node);
+        let first = || self.membership.rounds.first().map(|member| member.node);
         let leader = self.leader().or_else(first).filter(|_| may_fence);
         let two_node = self.state.nodes.len() == 2 && self.state.corosync.qdevice.is_none();
-        let down = self.group.down();
+        let down = self.membership.group.down();
         let is_without_daemon =
-            |id: &NodeId| self.group.is_online(*id) && !down.contains(id) && !members.contains(id);
+            |id: &NodeId| self.membership.group.is_online(*id) && !down.contains(id) && !members.contains(id);
         // It answers no notices: no member knows whether it is only restarting.
-        let is_old = |id: &NodeId| self.rounds.version(*id).is_some_and(|it| it.program == FIRST_PROGRAM);
+        let is_old =
+            |id: &NodeId| self.membership.rounds.version(*id).is_some_and(|it| it.program == FIRST_PROGRAM);
         let may_restart = |id: &NodeId| is_without_daemon(id) || (!members.contains(id) && is_old(id));
         let without_daemon = self.state.nodes.keys().copied().filter(may_restart).collect();
         let known = self.fencing.coordinator.group();
@@ -308,7 +309,7 @@ impl Cluster {
 
     /// That node has announced its end, and no member knows of anything that it still holds.
     pub(crate) fn has_released_all(&self, node: NodeId) -> bool {
-        self.rounds.is_in_step()
+        self.membership.rounds.is_in_step()
             && self.ledger.leaving.contains(&node)
             && !self.ledger.gives_any_to(node)
             && !self.ledger.stale.iter().any(|(_, by)| *by == node)

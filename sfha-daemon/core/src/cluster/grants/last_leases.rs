@@ -100,7 +100,12 @@ impl Cluster {
             return None;
         }
         // What stops the services of a dead daemon renews their leases while its node is in the ring.
-        if self.missing_nodes().iter().any(|node| self.group.is_online(*node)) {
+        if self
+            .membership
+            .missing_nodes(node_context!(self))
+            .iter()
+            .any(|node| self.membership.group.is_online(*node))
+        {
             return None;
         }
         let chain = self.state.order().chain(name).iter().map(String::as_str).chain([name]);
@@ -115,7 +120,8 @@ impl Cluster {
     pub(crate) fn has_seen_last_runs(&self) -> bool {
         let corosync = &self.state.corosync;
         let Some(device) = &corosync.qdevice else { return self.nothing_runs_elsewhere_from().is_some() };
-        let needs_a_member = !device.gives_quorum(self.missing_nodes().len(), self.state.nodes.len())
+        let needs_a_member = !device
+            .gives_quorum(self.membership.missing_nodes(node_context!(self)).len(), self.state.nodes.len())
             && corosync.old_device.is_empty()
             && self.state.removing.is_empty();
         // If a member's last daemon stopped in order, a missing node does not wait for the device when it loses that

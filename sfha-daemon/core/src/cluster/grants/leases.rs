@@ -46,6 +46,6 @@ impl Cluster {
     /// renews their leases.
     pub(crate) fn lease_on(&self, name: &str, node: NodeId) -> Option<Duration> {
         let lease = self.ledger.leases.as_ref()?.get(name, node)?;
-        (!self.group.is_online(node)).then(|| Duration::from_millis(lease))
+        (!self.membership.group.is_online(node)).then(|| Duration::from_millis(lease))
     }
 }

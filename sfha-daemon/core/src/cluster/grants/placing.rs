@@ -75,12 +75,12 @@ impl Cluster {
 
     /// Decides where marked resources belong, and gives out what is free.
     pub(crate) fn place(&mut self) {
-        if !self.rounds.is_in_step() {
+        if !self.membership.rounds.is_in_step() {
             return;
         }
         match self.outbox.dirty.plan.take() {
             Names::All => {
-                self.ledger.place_all(&self.state, self.rounds.members());
+                self.ledger.place_all(&self.state, self.membership.rounds.members());
                 self.outbox.dirty.held = Names::All;
             }
             Names::These(names) if names.is_empty() => return,
@@ -90,7 +90,7 @@ impl Cluster {
                 }
             }
         }
-        if self.rounds.is_confirmed() {
+        if self.membership.rounds.is_confirmed() {
             // A resource that was just given out may draw colocated ones along.
             for name in self.ledger.give_out(&self.state) {
                 self.outbox.dirty.mark_misplaced(&name);

@@ -165,9 +165,15 @@ impl Cluster {
             // The holder may just have been lost.
             None => report.error.is_none() || self.ledger.holder(name).is_none(),
         };
-        self.send(GroupMessage::Carrier { name: name.to_owned(), report: Box::new(report.clone()) });
+        self.membership.send(
+            &mut self.outbox,
+            GroupMessage::Carrier { name: name.to_owned(), report: Box::new(report.clone()) },
+        );
         if may_try_again && self.ledger.is_unable(name, self.settings.me) {
-            self.send(GroupMessage::Failures { name: name.to_owned(), failures: Failures::default() });
+            self.membership.send(
+                &mut self.outbox,
+                GroupMessage::Failures { name: name.to_owned(), failures: Failures::default() },
+            );
         }
     }
 

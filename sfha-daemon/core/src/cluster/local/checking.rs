@@ -23,8 +23,8 @@ impl Cluster {
     pub(crate) fn take_dirty(&mut self, now: Time) -> BTreeSet<String> {
         let conditions = Circumstances {
             quorate: self.is_quorate(),
-            interrupted: self.group.was_interrupted(),
-            leaving: self.leaving.is_announced(),
+            interrupted: self.membership.group.was_interrupted(),
+            leaving: self.membership.leaving.is_announced(),
             operational: self.is_operational(),
             acquires: self.may_acquire(),
             maintenance: self.state.maintenance,

@@ -66,9 +66,13 @@ impl Cluster {
             self.conditions.change_own().stopped = stopped;
         }
         // Only members from 0.3.0 on have followers, and know this message.
-        if self.conditions.is_unreported && self.rounds.is_in_step() && self.ledger.followers.is_some() {
+        if self.conditions.is_unreported
+            && self.membership.rounds.is_in_step()
+            && self.ledger.followers.is_some()
+        {
             self.conditions.is_unreported = false;
-            self.send(GroupMessage::Condition(Box::new(self.conditions.own.clone())));
+            self.membership
+                .send(&mut self.outbox, GroupMessage::Condition(Box::new(self.conditions.own.clone())));
         }
     }
 
@@ -76,7 +80,7 @@ impl Cluster {
         if node == self.settings.me {
             return Some(&self.conditions.own);
         }
-        let member = self.rounds.members().iter().find(|member| member.node == node)?;
+        let member = self.membership.rounds.members().iter().find(|member| member.node == node)?;
         self.conditions.reported.get(member)
     }
 }

@@ -22,8 +22,8 @@ impl Cluster {
     pub(crate) fn expect_lost(&mut self, now: Time) {
         let here = self.daemons();
         let enough = |needed: u32| u32::try_from(here.len()).is_ok_and(|votes| votes >= needed);
-        let has_votes = self.group.votes().is_none_or(|votes| enough(votes.needed));
-        if !has_votes || !self.is_quorate() || self.leaving.has_begun() {
+        let has_votes = self.membership.group.votes().is_none_or(|votes| enough(votes.needed));
+        if !has_votes || !self.is_quorate() || self.membership.leaving.has_begun() {
             return;
         }
         let is_lost = |name: &String| match self.ledger.slots.get(name) {

@@ -148,14 +148,15 @@ impl Cluster {
 
     /// Must follow the search for strays: a result is sent together with whether it is one.
     pub(crate) fn report_findings(&mut self) {
-        if !self.rounds.is_in_step() {
+        if !self.membership.rounds.is_in_step() {
             return;
         }
         for name in std::mem::take(&mut self.services.findings.unreported) {
             let findings = &self.services.findings;
             let lacks_result = findings.agents.contains_key(&name) && !findings.probed.contains_key(&name);
             if !lacks_result || self.held.contains(&name) {
-                self.send(findings.message(&name, self.services.strays().contains(&name)));
+                self.membership
+                    .send(&mut self.outbox, findings.message(&name, self.services.strays().contains(&name)));
             }
         }
     }
@@ -185,7 +186,7 @@ impl Cluster {
     pub(crate) fn runs_nowhere_else(&self, name: &str) -> bool {
         let (findings, me) = (&self.services.findings, self.settings.me);
         let has_answered = |node: &NodeId| {
-            let version = self.rounds.version(*node);
+            let version = self.membership.rounds.version(*node);
             findings.reports.get(name).is_some_and(|reports| reports.contains_key(node))
                 || version.is_some_and(|version| is_before_third(&version.program))
         };

@@ -70,7 +70,7 @@ impl Cluster {
     /// Hands a VIP that this node has just released to its next holder, and returns that node.
     pub(crate) fn hand_over(&mut self, name: &str) -> Option<NodeId> {
         let me = self.settings.me;
-        let (ring, round) = (self.rounds.confirmed_ring()?, self.handovers.round?);
+        let (ring, round) = (self.membership.rounds.confirmed_ring()?, self.handovers.round?);
         let to = self.ledger.target(name).filter(|to| *to != me)?;
         let moves = self.is_operational() && !self.state.is_maintained(name);
         let mine = self.ledger.is_held_by(name, me) && !self.ledger.is_stale(name);
@@ -88,7 +88,7 @@ impl Cluster {
     /// Another node hands a VIP to this one. Returns whether this node accepts it.
     pub(crate) fn handed_over(&mut self, handover: Handover) -> bool {
         let may_take = self.may_acquire()
-            && self.rounds.confirmed_ring() == Some(handover.ring)
+            && self.membership.rounds.confirmed_ring() == Some(handover.ring)
             && self.candidates().contains(&self.settings.me)
             && !self.state.is_maintained(&handover.name);
         let accepts = may_take && !self.held.contains(&handover.name) && self.is_current(&handover);

@@ -207,7 +207,10 @@ impl Held {
 impl Cluster {
     /// The ledger gives that resource to this node, as it is configured now.
     pub(crate) fn is_entitled(&self, name: &str, what: &Resource) -> bool {
-        if !self.is_quorate_throughout() || self.leaving.is_announced() || self.held.is_given_back(name) {
+        if !self.membership.is_quorate_throughout()
+            || self.membership.leaving.is_announced()
+            || self.held.is_given_back(name)
+        {
             return false;
         }
         let configured = match what {
@@ -230,7 +233,7 @@ impl Cluster {
 
     /// Releases what this node may not keep. Returns the resources that this turn checks.
     pub(crate) fn release_unwanted(&mut self, now: Time) -> BTreeSet<String> {
-        if self.is_quorate_throughout() {
+        if self.membership.is_quorate_throughout() {
             self.held.without_quorum_since = None;
             self.held.stopped_alone.clear();
         } else if self.held.without_quorum_since.is_none() {
@@ -328,8 +331,11 @@ impl Cluster {
         for (name, what) in wanted {
             self.outbox.dirty.mark(&name);
             let is_doubted = matches!(what, Resource::Service { .. }) && self.doubted_vip(&name).is_some();
-            needs_proof |= !is_doubted && !self.has_fresh_proof(now);
-            if is_doubted || !self.has_fresh_proof(now) || !self.is_start_recorded(&name, now) {
+            needs_proof |= !is_doubted && !self.membership.heartbeat.has_fresh_proof(now);
+            if is_doubted
+                || !self.membership.heartbeat.has_fresh_proof(now)
+                || !self.is_start_recorded(&name, now)
+            {
                 continue;
             }
             if !self.is_promotion_recorded(&name, now) {
@@ -401,17 +407,18 @@ impl Cluster {
         if let Some(Fault { next: Next::Rest, .. }) = &fault {
             self.services.rest(name);
         }
-        if self.group.member().is_none() {
+        if self.membership.group.member().is_none() {
             return;
         }
         let name = name.to_owned();
         let is_vip = matches!(hold.what, Resource::Vip(_));
-        if !is_vip && self.group.is_alone_without_quorum() {
+        if !is_vip && self.membership.group.is_alone_without_quorum() {
             self.held.stopped_alone.insert(name.clone(), hold.what.key());
         }
         // Once it is given back, the group cannot tell whether the lost node has taken it.
-        let awaits_vote =
-            !is_vip && self.group.may_keep_quorum() && self.ledger.is_held_by(&name, self.settings.me);
+        let awaits_vote = !is_vip
+            && self.membership.group.may_keep_quorum()
+            && self.ledger.is_held_by(&name, self.settings.me);
         let stays = awaits_vote || self.is_entitled(&name, &hold.what);
         match fault {
             Some(Fault { code, next: Next::GiveBack }) => {
@@ -476,10 +483,10 @@ impl Cluster {
             self.report_failed(name, code);
         } else {
             self.held.given_back.insert(name.to_owned());
-            self.send(GroupMessage::Report {
-                name: name.to_owned(),
-                outcome: Outcome::Failed(code.to_owned()),
-            });
+            self.membership.send(
+                &mut self.outbox,
+                GroupMessage::Report { name: name.to_owned(), outcome: Outcome::Failed(code.to_owned()) },
+            );
         }
     }
 
@@ -503,7 +510,7 @@ impl Cluster {
         if self.held.without_quorum_since.is_some_and(|since| now < since + GUARD_MARGIN) {
             keys.extend(self.held.stopped_alone.clone());
         }
-        if self.is_quorate_throughout() || self.group.may_keep_quorum() {
+        if self.membership.is_quorate_throughout() || self.membership.group.may_keep_quorum() {
             for name in self.state.services.keys().filter(|name| !self.held.is_given_back(name)) {
                 if let Some(given) = self.ledger.given.get(name)
                     && self.ledger.is_held_by(name, self.settings.me)

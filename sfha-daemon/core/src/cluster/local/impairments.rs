@@ -97,10 +97,13 @@ impl Cluster {
                 lack.reported.clone_from(&impairment);
             }
             if impairment != Some(Impairment::Interface) && self.ledger.is_unable(&name, self.settings.me) {
-                self.send(GroupMessage::Failures { name: name.clone(), failures: Failures::default() });
+                self.membership.send(
+                    &mut self.outbox,
+                    GroupMessage::Failures { name: name.clone(), failures: Failures::default() },
+                );
             }
             if self.ledger.impairments.is_some() {
-                self.send(GroupMessage::Impaired { name, impairment });
+                self.membership.send(&mut self.outbox, GroupMessage::Impaired { name, impairment });
             }
         }
         self.impairments.0.retain(|_, lack| lack.impairment.is_some() || lack.reported.is_some());

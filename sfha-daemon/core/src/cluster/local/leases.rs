@@ -119,7 +119,7 @@ impl Cluster {
                 Some(ms) => drop(self.leases.reported.insert(name.clone(), ms)),
                 None => drop(self.leases.reported.remove(&name)),
             }
-            self.send(GroupMessage::Guarded { name, lease_ms });
+            self.membership.send(&mut self.outbox, GroupMessage::Guarded { name, lease_ms });
         }
     }
 }

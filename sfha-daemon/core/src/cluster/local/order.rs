@@ -69,8 +69,9 @@ impl Cluster {
             let is_elsewhere =
                 |name: &str| self.ledger.is_active(name) && !self.ledger.is_held_by(name, self.settings.me);
             // A VIP does not wait for a service that is left alone.
-            let stays =
-                |then: &str| self.state.order().maintained_by(then).is_some() && !self.leaving.is_announced();
+            let stays = |then: &str| {
+                self.state.order().maintained_by(then).is_some() && !self.membership.leaving.is_announced()
+            };
             let is_vip = self.held.get(name).is_some_and(Hold::is_vip);
             let mut thens = thens.filter(|then| !(is_vip && stays(then)));
             return !thens.any(|then| self.held.contains(then) || (others_release && is_elsewhere(then)));

@@ -163,7 +163,10 @@ impl Cluster {
             self.follow_copy(&mut database, now);
             let report = self.state.is_replicated(&name).then(|| database.report());
             if let Some(report) = report.clone().filter(|report| database.reported.as_ref() != Some(report)) {
-                self.send(GroupMessage::Copy { name: name.clone(), report: Box::new(report) });
+                self.membership.send(
+                    &mut self.outbox,
+                    GroupMessage::Copy { name: name.clone(), report: Box::new(report) },
+                );
             }
             database.reported = report;
             self.replication.0.insert(name, database);
@@ -234,7 +237,8 @@ impl Cluster {
             database.copy.report.state == CopyState::Stopped && database.copy.report.position.is_some();
         let wanted = match self.copy_here(name) {
             service
-                if service.is_none_or(|it| it.unit != database.service.unit) || self.leaving.has_begun() =>
+                if service.is_none_or(|it| it.unit != database.service.unit)
+                    || self.membership.leaving.has_begun() =>
             {
                 Wanted::Gone
             }

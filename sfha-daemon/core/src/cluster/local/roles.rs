@@ -172,7 +172,9 @@ impl Cluster {
     fn wanted_standby_unit(&self, name: &str) -> Wanted {
         let me = self.settings.me;
         let unit = self.standby_units.units.get(name);
-        if self.leaving.has_begun() || unit.is_some_and(|unit| !is_configured(&self.state, name, unit)) {
+        if self.membership.leaving.has_begun()
+            || unit.is_some_and(|unit| !is_configured(&self.state, name, unit))
+        {
             return Wanted::Stopped;
         }
         if self.state.is_maintained(name) || self.state.stopped.contains(name) || !self.may_acquire() {
@@ -307,7 +309,8 @@ impl Cluster {
             }
             // Members that know of lacks know this message, too.
             if self.ledger.impairments.is_some() {
-                self.send(GroupMessage::StandbyUnit { name: name.clone(), state: shown });
+                self.membership
+                    .send(&mut self.outbox, GroupMessage::StandbyUnit { name: name.clone(), state: shown });
             }
         }
     }

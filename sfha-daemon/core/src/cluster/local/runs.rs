@@ -96,7 +96,8 @@ fn records(command: &Command, name: &str) -> bool {
 
 impl Cluster {
     fn records_runs(&self, name: &str) -> bool {
-        self.state.has_two_roles(name) && self.outdated_node(LAST_RUN_FORMAT).is_none()
+        self.state.has_two_roles(name)
+            && self.membership.outdated_node(node_context!(self), LAST_RUN_FORMAT).is_none()
     }
 
     /// Learns which starts are on most disks. Must come before everything in a turn that starts services.
@@ -112,10 +113,13 @@ impl Cluster {
         let late =
             waiting.iter_mut().filter_map(|(name, at)| at.take_if(|at| *at <= now).map(|_| name.clone()));
         for name in late.collect::<Vec<_>>() {
-            self.send(GroupMessage::Report {
-                name,
-                outcome: Outcome::Idle(Some(ResourceProblem::NotRecorded.to_string())),
-            });
+            self.membership.send(
+                &mut self.outbox,
+                GroupMessage::Report {
+                    name,
+                    outcome: Outcome::Idle(Some(ResourceProblem::NotRecorded.to_string())),
+                },
+            );
         }
     }
 
@@ -164,7 +168,10 @@ impl Cluster {
             && run.reported.as_ref() != Some(&run.followers)
         {
             run.reported = Some(run.followers.clone());
-            self.send(GroupMessage::Followers { name: name.to_owned(), nodes: run.followers.clone() });
+            self.membership.send(
+                &mut self.outbox,
+                GroupMessage::Followers { name: name.to_owned(), nodes: run.followers.clone() },
+            );
         }
         let own = self.own_run(&run.behind);
         let is_due = self.state.last_runs.get(name) != Some(&own)

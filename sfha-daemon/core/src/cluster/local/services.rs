@@ -259,7 +259,10 @@ impl Cluster {
         }
         let before = self.services.verdicts.insert(name.to_owned(), verdict.clone());
         if before.as_ref() != Some(&verdict) {
-            self.send(GroupMessage::Checked { name: name.to_owned(), verdict: Some(verdict) });
+            self.membership.send(
+                &mut self.outbox,
+                GroupMessage::Checked { name: name.to_owned(), verdict: Some(verdict) },
+            );
         }
     }
 
@@ -337,7 +340,7 @@ impl Cluster {
     /// Reports that a resource is not active and why, then the count of its failures.
     pub(crate) fn report_failed(&mut self, name: &str, code: &str) {
         let outcome = Outcome::Idle(Some(code.to_owned()));
-        self.send(GroupMessage::Report { name: name.to_owned(), outcome });
+        self.membership.send(&mut self.outbox, GroupMessage::Report { name: name.to_owned(), outcome });
         self.report_failures(name);
     }
 
@@ -350,7 +353,7 @@ impl Cluster {
 
     pub(crate) fn send_failures(&mut self, name: &str) {
         let failures = self.services.summary(name);
-        self.send(GroupMessage::Failures { name: name.to_owned(), failures });
+        self.membership.send(&mut self.outbox, GroupMessage::Failures { name: name.to_owned(), failures });
     }
 
     /// Counts a `new` failure, if there is one, and returns what follows. A VIP that fails is given back.
@@ -414,7 +417,7 @@ impl Cluster {
         }
         for name in void {
             self.services.verdicts.remove(&name);
-            self.send(GroupMessage::Checked { name, verdict: None });
+            self.membership.send(&mut self.outbox, GroupMessage::Checked { name, verdict: None });
         }
     }
 
@@ -438,7 +441,8 @@ impl Cluster {
         let unchecked = self.services.strays.iter().filter(|name| !names.contains(*name));
         let strays: BTreeSet<String> = names.iter().filter(is_stray).chain(unchecked).cloned().collect();
         for name in strays.symmetric_difference(&self.services.strays.clone()) {
-            self.send(self.services.findings.message(name, strays.contains(name)));
+            self.membership
+                .send(&mut self.outbox, self.services.findings.message(name, strays.contains(name)));
         }
         self.services.stray_stops.retain(|name, stop| stop.id.is_some() || strays.contains(name));
         self.services.strays.clone_from(&strays);
@@ -495,7 +499,10 @@ impl Cluster {
         if self.held.is_active(name) && !self.state.is_maintained(name) {
             self.held.fail(name, Fault { code: String::new(), next: Next::Restart });
             // Its report of the last start may still be under way.
-            self.send(GroupMessage::Report { name: name.to_owned(), outcome: Outcome::Idle(None) });
+            self.membership.send(
+                &mut self.outbox,
+                GroupMessage::Report { name: name.to_owned(), outcome: Outcome::Idle(None) },
+            );
         }
     }
 }

@@ -123,12 +123,15 @@ impl Cluster {
         self.disk.retry.get_or_insert(now + WRITE_RETRY);
         self.disk.owed.extend(commands);
         let old = self.disk.owed.len().saturating_sub(MAX_OWED);
-        self.disk.owed.extract_if(..old, |command| !self.rounds.is_begin(*command)).for_each(drop);
+        self.disk.owed.extract_if(..old, |command| !self.membership.rounds.is_begin(*command)).for_each(drop);
     }
 
     /// Reports to the group whether a command is on disk. An error without a reason is a write that failed.
     pub(crate) fn acknowledge(&mut self, (of, seq): CommandId, result: Result<(), Option<Unwritten>>) {
-        self.send(GroupMessage::Ack { of, seq, written: result.is_ok(), reason: result.err().flatten() });
+        self.membership.send(
+            &mut self.outbox,
+            GroupMessage::Ack { of, seq, written: result.is_ok(), reason: result.err().flatten() },
+        );
     }
 
     pub(crate) fn write_deadlines(&self) -> impl Iterator<Item = (Time, &'static str)> + '_ {

@@ -29,7 +29,7 @@ impl Cluster {
 
     /// The members without those whose node was just removed.
     pub(crate) fn own_members(&self) -> BTreeSet<Member> {
-        let members = self.rounds.members().iter();
+        let members = self.membership.rounds.members().iter();
         members.filter(|member| self.state.nodes.contains_key(&member.node)).copied().collect()
     }
 
@@ -41,7 +41,9 @@ impl Cluster {
         let mut away = self.state.nodes.keys().filter(|id| !daemons.contains(id));
         match self.state.nodes.len() {
             2 if self.corosync_is_current() => {
-                here == 2 || self.rounds.was_established() || !away.any(|id| self.group.is_online(*id))
+                here == 2
+                    || self.membership.rounds.was_established()
+                    || !away.any(|id| self.membership.group.is_online(*id))
             }
             nodes => here > nodes / 2,
         }
@@ -58,7 +60,10 @@ impl Cluster {
         let (failed, working): (Vec<NodeId>, Vec<NodeId>) =
             self.daemons().into_iter().partition(|node| self.disk.fault(*node).is_some());
         let needed = self.disks_needed();
-        failed.first().copied().filter(|_| self.rounds.lacks_disks(needed) && working.len() < needed)
+        failed
+            .first()
+            .copied()
+            .filter(|_| self.membership.rounds.lacks_disks(needed) && working.len() < needed)
     }
 
     pub(crate) fn nodes_away(&self) -> Option<Failure> {
@@ -72,14 +77,14 @@ impl Cluster {
 
     /// Why this node accepts no request now.
     pub(crate) fn refusal(&self) -> Option<Failure> {
-        if self.leaving.has_begun() {
+        if self.membership.leaving.has_begun() {
             return Some(ErrorCode::NoDaemon.into());
         }
         if self.is_quorate() {
             return None;
         }
         let failure = Failure::new(ErrorCode::NoQuorum);
-        Some(match self.votes() {
+        Some(match self.membership.votes() {
             Some(votes) => failure.with("votes", votes.present).with("needed", votes.needed),
             None => failure,
         })
@@ -94,7 +99,7 @@ impl Cluster {
         if let Some(node) = self.failed_disk().filter(|_| !self.applies(command)) {
             return Some(not_written(self.state.node_name(node)));
         }
-        if self.is_operational() && !self.rounds.is_established() && !self.may_begin() {
+        if self.is_operational() && !self.membership.rounds.is_established() && !self.may_begin() {
             return failure(nodes / 2 + 1);
         }
         // A node that does not know the new quorum device could get quorum with the old one.

@@ -158,7 +158,9 @@ impl Cluster {
 
     /// Sends waiting commands once the group can apply them.
     pub(crate) fn send_proposals(&mut self) {
-        let Some(me) = self.group.member().filter(|_| self.rounds.is_in_step()) else { return };
+        let Some(me) = self.membership.group.member().filter(|_| self.membership.rounds.is_in_step()) else {
+            return;
+        };
         let coordinates = self.is_coordinator();
         let unsent = self.proposals.open.iter().filter(|(_, own)| !own.sent && self.applies(&own.command));
         let due: Vec<u64> = unsent.map(|(seq, _)| *seq).collect();
@@ -293,7 +295,7 @@ impl Cluster {
             if self.is_coordinator() {
                 self.outbox.multicast(GroupMessage::Apply { of: from, seq, command });
             }
-        } else if self.is_from_me(from) {
+        } else if self.membership.is_from_me(from) {
             self.proposals.rejected(seq);
         }
     }

@@ -13,9 +13,11 @@ use crate::state::command::Command;
 impl Cluster {
     /// Whether the group applies such a command now. The same on all members at the same point of the order.
     pub(crate) fn applies(&self, command: &Command) -> bool {
-        self.rounds.is_established()
+        self.membership.rounds.is_established()
             || match command {
-                Command::BeginEpoch { .. } => self.rounds.is_confirmed() && !self.state.is_provisional(),
+                Command::BeginEpoch { .. } => {
+                    self.membership.rounds.is_confirmed() && !self.state.is_provisional()
+                }
                 Command::Fencing { .. } => self.state.is_provisional(),
                 _ => false,
             }
@@ -23,8 +25,9 @@ impl Cluster {
 
     pub(crate) fn may_fence_provisionally(&self) -> bool {
         // Older versions would not apply the commands.
-        let knows_it =
-            |node: &NodeId| self.rounds.version(*node).is_some_and(|it| it.format >= LAST_RUN_FORMAT);
+        let knows_it = |node: &NodeId| {
+            self.membership.rounds.version(*node).is_some_and(|it| it.format >= LAST_RUN_FORMAT)
+        };
         self.state.stonith.enabled && self.daemons().iter().all(knows_it)
     }
 }

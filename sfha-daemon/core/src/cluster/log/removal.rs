@@ -80,8 +80,9 @@ impl Cluster {
     /// quorum (`two_node`).
     pub(crate) fn continues_alone(&self, node: NodeId) -> Option<Failure> {
         let known = self.state.nodes.get(&node)?;
-        let alone =
-            self.state.nodes.len() == 2 && self.group.is_online(node) && !self.daemons().contains(&node);
+        let alone = self.state.nodes.len() == 2
+            && self.membership.group.is_online(node)
+            && !self.daemons().contains(&node);
         alone.then(|| Failure::new(ErrorCode::DaemonMissing).with("name", known.name.clone()))
     }
 
@@ -111,7 +112,7 @@ impl Cluster {
 
     /// A node has the result of a command, and of all before it, on disk.
     pub(crate) fn removal_written(&mut self, by: NodeId, command: (Member, u64)) {
-        let begins = self.rounds.is_begin(command);
+        let begins = self.membership.rounds.is_begin(command);
         if let Some(removal) = &mut self.removal
             && removal.command.map_or(begins, |removing| removing == command)
         {
@@ -137,7 +138,11 @@ impl Cluster {
         let is_first = here.clone().next() == Some(&self.settings.me);
         let all_here = here.all(|id| written.contains(id));
         let known = self.state.nodes.keys().filter(|id| written.contains(id)).count();
-        let gone = !self.state.removing.iter().any(|id| daemons.contains(id) || self.group.is_online(*id));
+        let gone = !self
+            .state
+            .removing
+            .iter()
+            .any(|id| daemons.contains(id) || self.membership.group.is_online(*id));
         if !is_first || !all_here || known <= self.state.nodes.len() / 2 || !(gone || late) {
             return;
         }

@@ -86,7 +86,7 @@ impl Cluster {
     /// An operator accepts the loss, which the members only learn in a round.
     pub(crate) fn needs_round(&self) -> bool {
         !self.restored.doubted.is_empty()
-            && self.rounds.is_in_step()
+            && self.membership.rounds.is_in_step()
             && self.proposals.has_unapplied(is_accept_loss)
     }
 

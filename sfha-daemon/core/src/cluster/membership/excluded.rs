@@ -9,9 +9,11 @@
 
 use std::collections::BTreeSet;
 
+use super::Membership;
 use super::group::Votes;
 use crate::action::Action;
-use crate::cluster::Cluster;
+use crate::cluster::local_state::NodeContext;
+use crate::cluster::outbox::Outbox;
 use crate::ids::{NodeId, Ring};
 use crate::probing::notice::{Presence, RingNotice};
 use crate::time::Time;
@@ -39,15 +41,32 @@ impl Excluded {
     pub(crate) fn is_left_out(&self) -> bool {
         self.by.is_some()
     }
+
+    /// This node has missed a join, or was put back to a snapshot from before one.
+    pub(crate) fn is_outdated(&self, cx: &NodeContext<'_>) -> bool {
+        self.by.as_ref().is_some_and(|(notice, _)| names_later_nodes(cx, notice))
+    }
+
+    pub(crate) fn excluded_deadlines(&self) -> impl Iterator<Item = (Time, &'static str)> {
+        let notified = self.notified.map(|(_, _, again)| (again, "tell-excluded"));
+        let by = self.by.as_ref().map(|(_, until)| (*until, "excluded"));
+        notified.into_iter().chain(by)
+    }
 }
 
-impl Cluster {
+impl Membership {
     /// Another node reports the members of a ring that has quorum.
-    pub(crate) fn notice_received(&mut self, notice: RingNotice, now: Time) {
+    pub(crate) fn notice_received(
+        &mut self,
+        cx: &NodeContext<'_>,
+        out: &mut Outbox,
+        notice: RingNotice,
+        now: Time,
+    ) {
         let known = self.excluded.by.as_ref().map(|(known, _)| known.ring.seq);
         let old = known.is_some_and(|seq| notice.ring.seq < seq);
-        let counts = self.has_one_quorum() || self.names_later_nodes(&notice);
-        if old || !counts || notice.members.contains(&self.settings.me) {
+        let counts = has_one_quorum(cx) || names_later_nodes(cx, &notice);
+        if old || !counts || notice.members.contains(&cx.me) {
             return;
         }
         if known != Some(notice.ring.seq) {
@@ -57,34 +76,21 @@ impl Cluster {
         let (since, again) = self.excluded.passing;
         if now.since(since) < NEW_RING_TIME && again <= now {
             self.excluded.passing.1 = now + NEW_RING_NOTICE_INTERVAL;
-            self.notify_others(notice.clone());
+            notify_others(cx, out, notice.clone());
             if !self.stepping_out.is_awaited_in_vain() {
-                let presence = Presence { ring: notice.ring, node: self.settings.me };
-                self.outbox.push(Action::ReportPresence { nodes: notice.members.clone(), presence });
+                let presence = Presence { ring: notice.ring, node: cx.me };
+                out.push(Action::ReportPresence { nodes: notice.members.clone(), presence });
             }
         }
         self.excluded.by = Some((notice, now + NOTICE_LIFETIME));
     }
 
-    /// The ring has nodes that joined after this node's state was written.
-    pub(crate) fn names_later_nodes(&self, notice: &RingNotice) -> bool {
-        notice
-            .members
-            .iter()
-            .any(|node| *node >= self.state.next_node_id && !self.state.nodes.contains_key(node))
-    }
-
-    /// This node has missed a join, or was put back to a snapshot from before one.
-    pub(crate) fn is_outdated(&self) -> bool {
-        self.excluded.by.as_ref().is_some_and(|(notice, _)| self.names_later_nodes(notice))
-    }
-
     /// Compares the reported ring with this node's own. Returns whether this node has just lost quorum by it.
-    pub(crate) fn judge_excluded(&mut self, now: Time) -> bool {
+    pub(crate) fn judge_excluded(&mut self, cx: &NodeContext<'_>, now: Time) -> bool {
         self.excluded.by = self.excluded.by.take().filter(|(_, until)| *until > now);
         let own = self.group.quorum_ring();
         let here = match (&self.excluded.by, own) {
-            (Some((notice, _)), Some(own)) => notice.ring.seq > own.seq || self.names_later_nodes(notice),
+            (Some((notice, _)), Some(own)) => notice.ring.seq > own.seq || names_later_nodes(cx, notice),
             _ => false,
         };
         let is_news = !std::mem::replace(&mut self.excluded.here, here) && here;
@@ -115,15 +121,10 @@ impl Cluster {
         Some(Votes { present: votes.present.min(u32::try_from(left).unwrap_or(u32::MAX)), ..votes })
     }
 
-    /// Only one side of a split can have quorum.
-    pub(crate) fn has_one_quorum(&self) -> bool {
-        self.state.nodes.len() > 2 || self.state.corosync.qdevice.is_some()
-    }
-
     /// Notifies nodes outside this node's ring.
-    pub(crate) fn notify_excluded(&mut self, now: Time) {
-        let quorum = self.group.quorum().filter(|_| self.is_quorate() && self.has_one_quorum());
-        let missing = |members: &BTreeSet<NodeId>| self.state.nodes.keys().any(|id| !members.contains(id));
+    pub(crate) fn notify_excluded(&mut self, cx: &NodeContext<'_>, out: &mut Outbox, now: Time) {
+        let quorum = self.group.quorum().filter(|_| self.is_quorate() && has_one_quorum(cx));
+        let missing = |members: &BTreeSet<NodeId>| cx.state.nodes.keys().any(|id| !members.contains(id));
         let Some(quorum) = quorum.filter(|quorum| missing(&quorum.members)) else {
             self.excluded.notified = None;
             return;
@@ -137,21 +138,25 @@ impl Cluster {
             if now.since(since) < NEW_RING_TIME { NEW_RING_NOTICE_INTERVAL } else { NOTICE_INTERVAL };
         let notice = RingNotice { ring: quorum.ring, members: quorum.members.clone() };
         self.excluded.notified = Some((notice.ring, since, now + interval));
-        self.notify_others(notice);
+        notify_others(cx, out, notice);
     }
+}
 
-    pub(crate) fn notify_others(&mut self, notice: RingNotice) {
-        let me = self.settings.me;
-        let is_outside = |node: &NodeId| *node != me && !notice.members.contains(node);
-        let nodes: BTreeSet<NodeId> = self.state.nodes.keys().copied().filter(is_outside).collect();
-        if !nodes.is_empty() {
-            self.outbox.push(Action::Notify { nodes, notice });
-        }
-    }
+/// The ring has nodes that joined after this node's state was written.
+pub(crate) fn names_later_nodes(cx: &NodeContext<'_>, notice: &RingNotice) -> bool {
+    notice.members.iter().any(|node| *node >= cx.state.next_node_id && !cx.state.nodes.contains_key(node))
+}
 
-    pub(crate) fn excluded_deadlines(&self) -> impl Iterator<Item = (Time, &'static str)> + '_ {
-        let notified = self.excluded.notified.map(|(_, _, again)| (again, "tell-excluded"));
-        let by = self.excluded.by.as_ref().map(|(_, until)| (*until, "excluded"));
-        notified.into_iter().chain(by)
+/// Only one side of a split can have quorum.
+pub(crate) fn has_one_quorum(cx: &NodeContext<'_>) -> bool {
+    cx.state.nodes.len() > 2 || cx.state.corosync.qdevice.is_some()
+}
+
+pub(crate) fn notify_others(cx: &NodeContext<'_>, out: &mut Outbox, notice: RingNotice) {
+    let me = cx.me;
+    let is_outside = |node: &NodeId| *node != me && !notice.members.contains(node);
+    let nodes: BTreeSet<NodeId> = cx.state.nodes.keys().copied().filter(is_outside).collect();
+    if !nodes.is_empty() {
+        out.push(Action::Notify { nodes, notice });
     }
 }

@@ -5,8 +5,9 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use super::Membership;
 use super::ring_check::RingCheck;
-use crate::cluster::Cluster;
+use crate::cluster::local_state::NodeContext;
 use crate::event::LeaveReason;
 use crate::ids::{Member, NodeId, Ring};
 
@@ -202,20 +203,75 @@ impl GroupView {
     pub(crate) fn grows_to(&self, members: &BTreeSet<Member>) -> bool {
         !members.is_subset(&self.processes)
     }
-}
 
-impl Cluster {
-    pub(crate) fn departures_with(&self, stopping: &BTreeSet<NodeId>) -> Departures {
-        let name = |id: &NodeId| self.state.node_name(*id);
+    pub(crate) fn departures_with(&self, cx: &NodeContext<'_>, stopping: &BTreeSet<NodeId>) -> Departures {
+        let name = |id: &NodeId| cx.state.node_name(*id);
         Departures {
             stopping: stopping.iter().map(name).collect(),
-            stopped: self.group.stopped.iter().map(name).collect(),
-            unnoticed: self.group.unnoticed.iter().map(|(id, count)| (name(id), *count)).collect(),
+            stopped: self.stopped.iter().map(name).collect(),
+            unnoticed: self.unnoticed.iter().map(|(id, count)| (name(id), *count)).collect(),
         }
     }
 
+    pub(crate) fn set_ring(&mut self, ring: Ring, members: BTreeSet<NodeId>, had_ledger: bool) -> Losses {
+        self.ring = Some(ring);
+        self.ring_pending = false;
+        if let Some(quorum) = self.quorum()
+            && quorum.ring != ring
+            && !members.is_empty()
+        {
+            // The group does not report the loss of nodes without a daemon.
+            let gone = quorum.members.difference(&members).copied().collect();
+            self.await_device(&gone, had_ledger);
+        }
+        self.ring_members = members;
+        self.left_behind = std::mem::take(&mut self.gone);
+        self.judge_left_behind()
+    }
+
+    /// If a node that went down is in the next ring, it was only restarted. This side then formed the ring because of
+    /// that node, before it noticed the loss of the others.
+    pub(crate) fn judge_left_behind(&mut self) -> Losses {
+        // The group reports the nodes of its ring before the quorum service does, and `Hello` is sent in between.
+        let quorum = self.quorum().filter(|_| self.ring_agrees()).map(|quorum| &quorum.members);
+        let ring = Some(&self.ring_members).filter(|ring| !ring.is_empty()).or(quorum);
+        let Some(ring) = ring.cloned() else { return Losses::new() };
+        let gone = std::mem::take(&mut self.left_behind);
+        let (back, missing): (Vec<NodeId>, Vec<NodeId>) =
+            gone.iter().map(|member| member.node).partition(|node| ring.contains(node));
+        let early = missing.into_iter().filter(|_| !back.is_empty()).map(|node| (node, Loss::Early));
+        // The daemon of such a node may have died a moment ago in another ring. Its addresses last until their
+        // lifetime ends.
+        let dead = back.iter().filter(|node| !self.processes.iter().any(|member| member.node == **node));
+        early.chain(dead.map(|node| (*node, Loss::Daemon))).collect()
+    }
+
+    /// `in_order`: it has announced its end, and has released everything.
+    pub(crate) fn member_left(&mut self, member: Member, reason: LeaveReason, in_order: bool) -> Loss {
+        if in_order {
+            self.departed.insert(member.node);
+            self.stopped.insert(member.node);
+        } else {
+            self.stopped.remove(&member.node);
+        }
+        if reason != LeaveReason::NodeDown {
+            return Loss::Daemon;
+        }
+        // This may cost quorum. Nothing new is taken until the quorum service reports the next ring.
+        self.ring_pending = true;
+        self.gone.insert(member);
+        Loss::WithRing
+    }
+}
+
+impl Membership {
     /// `had_ledger`: this daemon has agreed with the others at least once.
-    pub(crate) fn set_quorum(&mut self, quorum: QuorumView, had_ledger: bool) -> Losses {
+    pub(crate) fn set_quorum(
+        &mut self,
+        cx: &NodeContext<'_>,
+        quorum: QuorumView,
+        had_ledger: bool,
+    ) -> Losses {
         let mut losses = Losses::new();
         let awaited = self.group.awaits_device.take();
         // Before its first agreement this daemon may be unknown to the others. If they lost its node, they did not wait
@@ -225,7 +281,7 @@ impl Cluster {
                 // The device would have refused this side before it voted for another one.
                 self.group.interrupted = false;
             } else {
-                losses = self.outvoted(&quorum.members);
+                losses = outvoted(cx, &quorum.members);
             }
         }
         if !quorum.quorate {
@@ -239,59 +295,13 @@ impl Cluster {
             losses.extend(before.members.difference(&members).map(|node| (*node, Loss::Early)));
         }
         self.group.departed.retain(|node| members.contains(node));
-        losses.extend(self.judge_left_behind());
+        losses.extend(self.group.judge_left_behind());
         losses
-    }
-
-    pub(crate) fn set_ring(&mut self, ring: Ring, members: BTreeSet<NodeId>, had_ledger: bool) -> Losses {
-        self.group.ring = Some(ring);
-        self.group.ring_pending = false;
-        if let Some(quorum) = self.group.quorum()
-            && quorum.ring != ring
-            && !members.is_empty()
-        {
-            // The group does not report the loss of nodes without a daemon.
-            let gone = quorum.members.difference(&members).copied().collect();
-            self.group.await_device(&gone, had_ledger);
-        }
-        self.group.ring_members = members;
-        self.group.left_behind = std::mem::take(&mut self.group.gone);
-        self.judge_left_behind()
-    }
-
-    /// This side has quorum by the vote of a device. Another side may have had that vote until a moment ago, and takes
-    /// longer than the device to notice that it lost it. That only matters if the vote is enough for the missing nodes.
-    pub(crate) fn outvoted(&self, members: &BTreeSet<NodeId>) -> Losses {
-        let Some(device) = &self.state.corosync.qdevice else { return Losses::new() };
-        let nodes = self.state.nodes.len();
-        let missing: Vec<NodeId> =
-            self.state.nodes.keys().copied().filter(|node| !members.contains(node)).collect();
-        if self.state.removing.is_empty() && !device.gives_quorum(missing.len(), nodes) {
-            return Losses::new();
-        }
-        missing.into_iter().map(|node| (node, Loss::Outvoted)).collect()
-    }
-
-    /// If a node that went down is in the next ring, it was only restarted. This side then formed the ring because of
-    /// that node, before it noticed the loss of the others.
-    pub(crate) fn judge_left_behind(&mut self) -> Losses {
-        // The group reports the nodes of its ring before the quorum service does, and `Hello` is sent in between.
-        let quorum = self.group.quorum().filter(|_| self.group.ring_agrees()).map(|quorum| &quorum.members);
-        let ring = Some(&self.group.ring_members).filter(|ring| !ring.is_empty()).or(quorum);
-        let Some(ring) = ring.cloned() else { return Losses::new() };
-        let gone = std::mem::take(&mut self.group.left_behind);
-        let (back, missing): (Vec<NodeId>, Vec<NodeId>) =
-            gone.iter().map(|member| member.node).partition(|node| ring.contains(node));
-        let early = missing.into_iter().filter(|_| !back.is_empty()).map(|node| (node, Loss::Early));
-        // The daemon of such a node may have died a moment ago in another ring. Its addresses last until their
-        // lifetime ends.
-        let dead =
-            back.iter().filter(|node| !self.group.processes.iter().any(|member| member.node == **node));
-        early.chain(dead.map(|node| (*node, Loss::Daemon))).collect()
     }
 
     pub(crate) fn set_members(
         &mut self,
+        cx: &NodeContext<'_>,
         members: BTreeSet<Member>,
         left: &[(Member, LeaveReason)],
         had_ledger: bool,
@@ -305,13 +315,13 @@ impl Cluster {
         // A member that left and is back before a ring without it was reported has been in another ring. If most nodes
         // went with it, this side was cut off, and is the last to be told.
         let stayed = members.difference(&self.group.gone).filter(|member| self.group.has_process(member));
-        let is_minority = 2 * stayed.count() < self.state.nodes.len();
+        let is_minority = 2 * stayed.count() < cx.state.nodes.len();
         self.group.interrupted |= is_minority && !self.group.gone.is_disjoint(&members);
         let is_news =
             |member: &&Member| left.iter().any(|(it, _)| it == *member) || !self.group.has_process(member);
         let back = self.group.gone.intersection(&members).filter(is_news);
         let cut_off: BTreeSet<NodeId> =
-            back.map(|member| if is_minority { self.settings.me } else { member.node }).collect();
+            back.map(|member| if is_minority { cx.me } else { member.node }).collect();
         for node in cut_off {
             *self.group.unnoticed.entry(node).or_default() += 1;
         }
@@ -320,21 +330,17 @@ impl Cluster {
         self.rounds.set_members(members);
         gone.into_iter().filter(|_| is_early).map(|node| (node, Loss::Early)).collect()
     }
+}
 
-    /// `in_order`: it has announced its end, and has released everything.
-    pub(crate) fn member_left(&mut self, member: Member, reason: LeaveReason, in_order: bool) -> Loss {
-        if in_order {
-            self.group.departed.insert(member.node);
-            self.group.stopped.insert(member.node);
-        } else {
-            self.group.stopped.remove(&member.node);
-        }
-        if reason != LeaveReason::NodeDown {
-            return Loss::Daemon;
-        }
-        // This may cost quorum. Nothing new is taken until the quorum service reports the next ring.
-        self.group.ring_pending = true;
-        self.group.gone.insert(member);
-        Loss::WithRing
+/// This side has quorum by the vote of a device. Another side may have had that vote until a moment ago, and takes
+/// longer than the device to notice that it lost it. That only matters if the vote is enough for the missing nodes.
+pub(crate) fn outvoted(cx: &NodeContext<'_>, members: &BTreeSet<NodeId>) -> Losses {
+    let Some(device) = &cx.state.corosync.qdevice else { return Losses::new() };
+    let nodes = cx.state.nodes.len();
+    let missing: Vec<NodeId> =
+        cx.state.nodes.keys().copied().filter(|node| !members.contains(node)).collect();
+    if cx.state.removing.is_empty() && !device.gives_quorum(missing.len(), nodes) {
+        return Losses::new();
     }
+    missing.into_iter().map(|node| (node, Loss::Outvoted)).collect()
 }

@@ -14,8 +14,10 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
+use super::Membership;
 use crate::agreement::message::GroupMessage;
-use crate::cluster::Cluster;
+use crate::cluster::local_state::NodeContext;
+use crate::cluster::outbox::Outbox;
 use crate::ids::{Member, Round};
 use crate::time::{SHORT_TICK, Time};
 use crate::timing::{FRESH_PROOF, HEARTBEAT_INTERVAL};
@@ -92,6 +94,11 @@ impl Heartbeat {
     fn is_younger_than(&self, age: Duration, now: Time) -> bool {
         self.proven.is_some_and(|proven| now < proven + age)
     }
+
+    /// Whether this node knows that its ledger is not old.
+    pub(crate) fn has_fresh_proof(&self, now: Time) -> bool {
+        self.is_younger_than(FRESH_PROOF, now)
+    }
 }
 
 /// Does nothing, on nodes with older versions too.
@@ -105,12 +112,12 @@ pub fn is_heartbeat(message: &GroupMessage) -> bool {
     *message == heartbeat()
 }
 
-impl Cluster {
-    /// Whether to send [`crate::Event::Heartbeat`]. Ask before each renewal.
-    #[must_use]
-    pub fn is_heartbeat_due(&self, now: Time) -> bool {
+impl Membership {
+    pub(crate) fn is_heartbeat_due(&self, cx: &NodeContext<'_>, holds: usize, now: Time) -> bool {
         let is_due = match self.heartbeat.stage {
-            Stage::In => self.needs_proof() && !self.heartbeat.is_younger_than(HEARTBEAT_INTERVAL, now),
+            Stage::In => {
+                self.needs_proof(cx, holds) && !self.heartbeat.is_younger_than(HEARTBEAT_INTERVAL, now)
+            }
             Stage::Out(_) => false,
             Stage::Returning(_) => {
                 self.group.member().is_some() && !self.heartbeat.is_younger_than(SHORT_TICK / 2, now)
@@ -120,23 +127,18 @@ impl Cluster {
     }
 
     /// This node has something that it means to keep, and others could take it.
-    pub(crate) fn needs_proof(&self) -> bool {
-        self.held.len() > 0 && self.is_quorate_throughout() && self.state.nodes.len() > 1
+    pub(crate) fn needs_proof(&self, cx: &NodeContext<'_>, holds: usize) -> bool {
+        holds > 0 && self.is_quorate_throughout() && cx.state.nodes.len() > 1
     }
 
-    pub(crate) fn send_heartbeat(&mut self, now: Time) {
+    pub(crate) fn send_heartbeat(&mut self, out: &mut Outbox, now: Time) {
         if !self.heartbeat.is_under_way() && self.group.member().is_some() {
             self.heartbeat.sent = Some(now);
-            self.outbox.multicast(heartbeat());
+            out.multicast(heartbeat());
         }
     }
 
-    /// Whether this node knows that its ledger is not old.
-    pub(crate) fn has_fresh_proof(&self, now: Time) -> bool {
-        self.heartbeat.is_younger_than(FRESH_PROOF, now)
-    }
-
-    pub(crate) fn take_proof(&mut self, from: Member, message: &GroupMessage, now: Time) {
+    pub(crate) fn take_proof(&mut self, out: &mut Outbox, from: Member, message: &GroupMessage, now: Time) {
         if !self.is_from_me(from) {
             return;
         }
@@ -151,18 +153,22 @@ impl Cluster {
         }
         // Corosync has not been stopped yet, or cannot be.
         self.heartbeat.come_back();
-        self.continue_ring_check(now);
+        self.continue_ring_check(out, now);
     }
 
     /// When this node stops waiting for its heartbeat.
-    pub(crate) fn heartbeat_deadline(&self) -> Option<(Time, &'static str)> {
+    pub(crate) fn heartbeat_deadline(
+        &self,
+        cx: &NodeContext<'_>,
+        holds: usize,
+    ) -> Option<(Time, &'static str)> {
         let sent = self.heartbeat.sent?;
-        let timing = self.state.timing();
+        let timing = cx.state.timing();
         let at = match self.heartbeat.stage {
             Stage::Out(_) => return None,
             // It may keep the others from agreeing, and has to go before their holders run out of proof.
             Stage::Returning(_) => sent + timing.return_timeout(),
-            Stage::In if self.needs_proof() => {
+            Stage::In if self.needs_proof(cx, holds) => {
                 let end = self.heartbeat.proven.unwrap_or(sent) + timing.proof_lifetime();
                 end.max(sent + HEARTBEAT_INTERVAL)
             }
@@ -173,11 +179,11 @@ impl Cluster {
 
     /// Without proof in time, this node acts as if it had lost quorum, and leaves the ring so that the others can agree.
     /// Returns whether it has to step out now.
-    pub(crate) fn check_heartbeat(&mut self, now: Time) -> bool {
+    pub(crate) fn check_heartbeat(&mut self, cx: &NodeContext<'_>, holds: usize, now: Time) -> bool {
         if self.is_operational() {
             self.heartbeat.stage = Stage::In;
         }
-        if self.heartbeat_deadline().is_none_or(|(at, _)| at > now) {
+        if self.heartbeat_deadline(cx, holds).is_none_or(|(at, _)| at > now) {
             return false;
         }
         let absence = match self.heartbeat.stage {

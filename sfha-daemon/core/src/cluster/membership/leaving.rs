@@ -6,9 +6,11 @@
 
 use std::time::Duration;
 
+use super::{Membership, is_removed};
 use crate::action::Action;
 use crate::agreement::message::GroupMessage;
-use crate::cluster::Cluster;
+use crate::cluster::local_state::NodeContext;
+use crate::cluster::outbox::Outbox;
 use crate::time::Time;
 
 /// A stopping daemon waits this long for its last messages to be delivered.
@@ -70,17 +72,17 @@ impl Leaving {
     }
 }
 
-impl Cluster {
+impl Membership {
     /// Ends this daemon once its node was removed. Requests continue: one of them may have asked for the removal.
-    pub(crate) fn follow_own_removal(&mut self, now: Time) {
-        if self.is_removed() && !self.leaving.has_begun() {
-            self.begin_to_leave(now);
+    pub(crate) fn follow_own_removal(&mut self, cx: &NodeContext<'_>, out: &mut Outbox, now: Time) {
+        if is_removed(cx) && !self.leaving.has_begun() {
+            self.begin_to_leave(out, now);
         }
     }
 
-    pub(crate) fn begin_to_leave(&mut self, now: Time) {
+    pub(crate) fn begin_to_leave(&mut self, out: &mut Outbox, now: Time) {
         self.leaving.since = Some(now);
-        self.send(GroupMessage::Leaving);
+        self.send(out, GroupMessage::Leaving);
     }
 
     pub(crate) fn check_leaving_timeout(&mut self, now: Time) {
@@ -91,8 +93,8 @@ impl Cluster {
     }
 
     /// Until when a removed node that holds nothing any more waits for answers to its requests.
-    pub(crate) fn answers_until(&self, unfinished: Unfinished) -> Option<Time> {
-        let waits = self.is_removed()
+    pub(crate) fn answers_until(&self, cx: &NodeContext<'_>, unfinished: Unfinished) -> Option<Time> {
+        let waits = is_removed(cx)
             && self.group.member().is_some()
             && unfinished.commands
             && !unfinished.resources
@@ -101,24 +103,31 @@ impl Cluster {
     }
 
     /// Leaves the group once everything is released and the group knows it.
-    pub(crate) fn leave_when_done(&mut self, unfinished: Unfinished, now: Time) {
+    pub(crate) fn leave_when_done(
+        &mut self,
+        cx: &NodeContext<'_>,
+        out: &mut Outbox,
+        unfinished: Unfinished,
+        now: Time,
+    ) {
         let ready = !self.leaving.left && !unfinished.resources;
         let Some(since) = self.leaving.since.filter(|_| ready) else { return };
-        if self.answers_until(unfinished).is_some_and(|until| until > now) {
+        if self.answers_until(cx, unfinished).is_some_and(|until| until > now) {
             return;
         }
         let delivered = !unfinished.releases || self.group.member().is_none();
         if delivered || now.since(since) >= LAST_MESSAGES_TIMEOUT {
             self.leaving.left = true;
-            self.outbox.push(Action::Leave);
+            out.push(Action::Leave);
         }
     }
 
     pub(crate) fn leaving_deadlines(
         &self,
+        cx: &NodeContext<'_>,
         unfinished: Unfinished,
-    ) -> impl Iterator<Item = (Time, &'static str)> + '_ {
-        let answers = self.answers_until(unfinished);
+    ) -> impl Iterator<Item = (Time, &'static str)> {
+        let answers = self.answers_until(cx, unfinished);
         let leaves = !self.leaving.left && !unfinished.resources && answers.is_none();
         let leave = self.leaving.since.filter(|_| leaves).map(|at| (at + LAST_MESSAGES_TIMEOUT, "leave"));
         let announced = self.leaving.announced_by().map(|at| (at, "notice"));

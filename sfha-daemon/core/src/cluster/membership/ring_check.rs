@@ -6,7 +6,9 @@
 //!
 //! The messages also come back in a new ring without quorum, so the quorum service has to have reported the ring, too.
 
-use crate::cluster::Cluster;
+use super::Membership;
+use super::group::GroupView;
+use crate::cluster::outbox::Outbox;
 use crate::time::Time;
 
 #[derive(Debug, Clone, Default)]
@@ -16,15 +18,20 @@ pub(crate) struct RingCheck {
     missing: u8,
 }
 
-impl Cluster {
-    /// Whether this node has proved since its last standstill that it is in a working ring. Without that proof, its VIPs
-    /// and leases must not be renewed.
-    #[must_use]
-    pub fn has_passed_ring_check(&self) -> bool {
-        !self.group.ring_check.is_running
+impl GroupView {
+    pub(crate) fn has_passed_ring_check(&self) -> bool {
+        !self.ring_check.is_running
     }
 
-    pub(crate) fn stood_still(&mut self, now: Time) {
+    pub(crate) fn end_ring_check(&mut self) {
+        if self.ring_check.missing == 0 && self.ring_agrees() {
+            self.ring_check.is_running = false;
+        }
+    }
+}
+
+impl Membership {
+    pub(crate) fn stood_still(&mut self, out: &mut Outbox, now: Time) {
         // Without Corosync this node gives everything up, and nothing could come back.
         if self.group.member().is_none() {
             return;
@@ -33,21 +40,15 @@ impl Cluster {
         let missing = 2 + u8::from(self.heartbeat.is_under_way());
         self.group.ring_check = RingCheck { is_running: true, missing };
         self.heartbeat.stood_still();
-        self.send_heartbeat(now);
+        self.send_heartbeat(out, now);
     }
 
     /// A heartbeat has come back.
-    pub(crate) fn continue_ring_check(&mut self, now: Time) {
+    pub(crate) fn continue_ring_check(&mut self, out: &mut Outbox, now: Time) {
         let check = &mut self.group.ring_check;
         check.missing = check.missing.saturating_sub(1);
         if check.missing > 0 {
-            self.send_heartbeat(now);
-        }
-    }
-
-    pub(crate) fn end_ring_check(&mut self) {
-        if self.group.ring_check.missing == 0 && self.group.ring_agrees() {
-            self.group.ring_check.is_running = false;
+            self.send_heartbeat(out, now);
         }
     }
 }

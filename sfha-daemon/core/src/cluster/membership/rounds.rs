@@ -14,10 +14,12 @@ use std::time::Duration;
 
 use sfha_proto::status::StateVersion;
 
+use super::Membership;
 use super::group::{Loss, Losses};
 use crate::agreement::message::{GroupMessage, Hello};
 use crate::agreement::sync::{RoundResult, Sync, judge};
-use crate::cluster::Cluster;
+use crate::cluster::local_state::NodeContext;
+use crate::cluster::outbox::Outbox;
 use crate::ids::{Member, NodeId, Ring, Round};
 use crate::state::Age;
 use crate::time::Time;
@@ -257,13 +259,13 @@ impl Rounds {
     }
 }
 
-impl Cluster {
+impl Membership {
     /// When this node proposes to continue the round without the members that have sent nothing.
-    pub(crate) fn hello_timeout(&self) -> Option<Time> {
+    pub(crate) fn hello_timeout(&self, cx: &NodeContext<'_>) -> Option<Time> {
         let Sync::Collecting { hellos, .. } = &self.rounds.sync else { return None };
         // One member proposes it for all.
         let is_first = hellos.keys().next().is_some_and(|first| self.is_from_me(*first));
-        self.rounds.waits_since.filter(|_| is_first).map(|since| since + self.state.timing().hello_timeout())
+        self.rounds.waits_since.filter(|_| is_first).map(|since| since + cx.state.timing().hello_timeout())
     }
 
     /// The ring changed. If the group reports no change of its members, they start a round all the same.
@@ -272,35 +274,35 @@ impl Cluster {
     /// and the others, who saw it leave and return, wait for a round. Seen with Corosync 3.1.7, when a second ring
     /// follows before the services of the first are synchronised. The `Hello` messages show whether other nodes had
     /// quorum meanwhile.
-    pub(crate) fn restart_round(&mut self, now: Time) {
+    pub(crate) fn restart_round(&mut self, out: &mut Outbox, now: Time) {
         self.rounds.silent_since = Some(now);
         if self.is_coordinator() {
-            self.ask_round();
+            self.ask_round(out);
         }
     }
 
     /// No round starts while the quorum device may still prove that this side has had quorum all the time. Its members
     /// would have to report that they lost it.
-    pub(crate) fn ask_round(&mut self) {
+    pub(crate) fn ask_round(&mut self, out: &mut Outbox) {
         if let (false, Some(me)) = (self.rounds.asked || self.group.may_keep_quorum(), self.group.member()) {
             self.rounds.asked = true;
             let round = self.rounds.next_round(me);
-            self.outbox.multicast(GroupMessage::SyncStart { round });
+            out.multicast(GroupMessage::SyncStart { round });
         }
     }
 
     /// Starts or continues a round that waits for members that send nothing.
-    pub(crate) fn check_round_timeouts(&mut self, now: Time) {
+    pub(crate) fn check_round_timeouts(&mut self, cx: &NodeContext<'_>, out: &mut Outbox, now: Time) {
         if self.rounds.start_timeout().is_some_and(|at| at <= now) {
-            self.ask_round();
+            self.ask_round(out);
         }
-        if self.hello_timeout().is_some_and(|at| at <= now)
+        if self.hello_timeout(cx).is_some_and(|at| at <= now)
             && let Sync::Collecting { round, hellos } = &self.rounds.sync
         {
             let silent = self.rounds.members.iter().filter(|member| !hellos.contains_key(member));
             let message = GroupMessage::Mute { round: *round, members: silent.copied().collect() };
             self.rounds.waits_since = Some(now);
-            self.outbox.multicast(message);
+            out.multicast(message);
         }
     }
 
@@ -314,12 +316,12 @@ impl Cluster {
         self.heartbeat.hello_sent(round, now);
     }
 
-    pub(crate) fn add_hello(&mut self, from: Member, hello: Hello) {
+    pub(crate) fn add_hello(&mut self, cx: &NodeContext<'_>, out: &mut Outbox, from: Member, hello: Hello) {
         let Sync::Collecting { hellos, .. } = &mut self.rounds.sync else { return };
         let Age { epoch, begun, version, .. } = hello.age;
         let epoch = epoch.max(begun);
         // Other nodes began an epoch while this one was in a ring that was not reported.
-        if self.rounds.silent_since.is_some() && epoch > self.state.epoch {
+        if self.rounds.silent_since.is_some() && epoch > cx.state.epoch {
             self.group.interrupt();
         }
         let state = StateVersion { epoch, version, hash: hello.hash.clone() };
@@ -327,16 +329,16 @@ impl Cluster {
         self.rounds.versions.insert(from.node, versions);
         let mute = hello.mute.clone();
         hellos.insert(from, hello);
-        self.exclude_silent(&mute);
+        self.exclude_silent(out, &mute);
     }
 
     /// The round no longer waits for those of these members that have sent no `Hello`.
-    pub(crate) fn exclude_silent(&mut self, members: &BTreeSet<Member>) {
+    pub(crate) fn exclude_silent(&mut self, out: &mut Outbox, members: &BTreeSet<Member>) {
         let Sync::Collecting { hellos, .. } = &self.rounds.sync else { return };
         let silent: Vec<Member> = members.iter().filter(|m| !hellos.contains_key(m)).copied().collect();
         if self.group.member().is_some_and(|me| silent.contains(&me)) {
             // This daemon runs and has to be let in again.
-            self.ask_round();
+            self.ask_round(out);
             return;
         }
         for member in silent {
@@ -345,8 +347,8 @@ impl Cluster {
         }
     }
 
-    pub(crate) fn mute(&mut self, members: &BTreeSet<Member>) -> Losses {
-        self.exclude_silent(members);
+    pub(crate) fn mute(&mut self, out: &mut Outbox, members: &BTreeSet<Member>) -> Losses {
+        self.exclude_silent(out, members);
         let here = self.daemons();
         members
             .iter()
@@ -356,17 +358,17 @@ impl Cluster {
     }
 
     /// After a change of the members.
-    pub(crate) fn start_round_if_first(&mut self, me: Member) {
+    pub(crate) fn start_round_if_first(&mut self, out: &mut Outbox, me: Member) {
         // A node has one daemon: another process of this node with a lower id is none.
         if self.rounds.first().is_some_and(|first| first.node == me.node) && !self.group.may_keep_quorum() {
             let round = self.rounds.next_round(me);
-            self.outbox.multicast(GroupMessage::SyncStart { round });
+            out.multicast(GroupMessage::SyncStart { round });
         }
     }
 
     /// After an interruption, quorum has to be confirmed for the present ring. If it was lost and returned without a
     /// change of the group, a round has to come first.
-    pub(crate) fn end_interruption(&mut self) {
+    pub(crate) fn end_interruption(&mut self, out: &mut Outbox) {
         let ready = self.rounds.is_confirmed() && self.is_quorate() && self.group.ring_agrees();
         if !self.group.was_interrupted() || !ready {
             return;
@@ -374,31 +376,31 @@ impl Cluster {
         if self.rounds.confirmed == self.group.quorum_ring() {
             self.group.resume();
         } else {
-            self.ask_round();
+            self.ask_round(out);
         }
     }
 
     /// The coordinator confirms quorum. Returns whether an epoch is to begin.
-    pub(crate) fn confirm_quorum(&mut self) -> bool {
+    pub(crate) fn confirm_quorum(&mut self, out: &mut Outbox) -> bool {
         let quorate = self.is_quorate() && self.group.ring_agrees();
         let Some(ring) = self.group.quorum_ring().filter(|_| quorate) else { return false };
         let confirmed = self.rounds.is_confirmed();
         if self.group.was_interrupted() && !confirmed && self.rounds.hello_ring != Some(ring) {
             // The members agreed on the ledger without quorum: others may have taken what it calls free.
-            self.ask_round();
+            self.ask_round(out);
             return false;
         }
         if !confirmed && self.rounds.confirming != Some(ring) {
             self.rounds.confirming = Some(ring);
-            self.outbox.multicast(GroupMessage::Quorate { ring });
+            out.multicast(GroupMessage::Quorate { ring });
         }
         self.rounds.epoch == Epoch::Confirmed
     }
 
-    pub(crate) fn round_deadlines(&self) -> impl Iterator<Item = (Time, &'static str)> + '_ {
+    pub(crate) fn round_deadlines(&self, cx: &NodeContext<'_>) -> impl Iterator<Item = (Time, &'static str)> {
         let start = self.rounds.start_timeout().filter(|_| !self.group.may_keep_quorum());
         let start = start.map(|at| (at, "silent-ring"));
-        let hello = self.hello_timeout().map(|at| (at, "silent-member"));
+        let hello = self.hello_timeout(cx).map(|at| (at, "silent-member"));
         start.into_iter().chain(hello)
     }
 }

@@ -10,8 +10,10 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
+use super::{Membership, is_removed};
 use crate::action::Action;
-use crate::cluster::Cluster;
+use crate::cluster::local_state::NodeContext;
+use crate::cluster::outbox::Outbox;
 use crate::ids::NodeId;
 use crate::probing::clones::Clones;
 use crate::probing::survey::{Datagram, Pace, Report, Row, Survey};
@@ -80,32 +82,59 @@ impl SteppingOut {
     pub(crate) fn stay_out_until(&mut self, until: Time) {
         self.absent_until = Some(until);
     }
-}
 
-impl Cluster {
-    pub(crate) fn pace(&self, now: Time) -> Pace {
-        let nodes = u32::try_from(self.state.nodes.len()).unwrap_or(u32::MAX);
-        Pace {
-            interval: (INTERVAL_PER_NODE * nodes)
-                .max(self.state.timing().with_few_nodes().detection() / ROUNDS_PER_DETECTION),
-            now,
+    /// The probation only protects a cluster that serves.
+    pub(crate) fn end_eviction(&mut self, cx: &NodeContext<'_>, now: Time) {
+        let pace = pace(cx, now);
+        let own = self;
+        let is_needed = !own.survey.has_quorate_node(pace);
+        let is_over = |eviction: &mut Eviction| {
+            eviction.confirmed + if is_needed { pace.time_to_judge() } else { eviction.probation } <= now
+        };
+        if let Some(eviction) = own.eviction.take_if(is_over) {
+            own.probation = Some((eviction.probation, now));
         }
     }
 
+    /// The nodes because of which that node stays out of the ring.
+    pub(crate) fn avoided_by(&self, cx: &NodeContext<'_>, node: NodeId) -> BTreeSet<NodeId> {
+        let avoids = match &self.eviction {
+            Some(eviction) if node == cx.me => Some(&eviction.avoids),
+            _ => self.survey.row(node).map(|row| &row.avoids),
+        };
+        avoids.cloned().unwrap_or_default()
+    }
+
+    /// Two machines run as that node. They learn it from the others.
+    pub(crate) fn is_cloned(&self, node: NodeId) -> bool {
+        let own = self;
+        own.clones.nodes().contains(&node) || own.reported_clones.values().any(|nodes| nodes.contains(&node))
+    }
+
+    pub(crate) fn survey_deadlines(&self) -> impl Iterator<Item = (Time, &'static str)> {
+        let own = self;
+        let round = own.surveying.map(|(_, next)| next).or(own.waits_since.map(|since| since + LATE_AFTER));
+        let deadlines =
+            [(round, "survey"), (own.absent_until, "return-to-ring"), (own.clones.next_expiry(), "clone")];
+        deadlines.into_iter().filter_map(|(at, why)| Some((at?, why)))
+    }
+}
+
+impl Membership {
     /// Of two nodes, neither can tell whose path is at fault.
-    pub(crate) fn can_survey(&self) -> bool {
-        self.state.nodes.len() > 2 && !self.leaving.has_left() && !self.is_removed()
+    pub(crate) fn can_survey(&self, cx: &NodeContext<'_>) -> bool {
+        cx.state.nodes.len() > 2 && !self.leaving.has_left() && !is_removed(cx)
     }
 
     /// Returns whether this node has just been evicted.
-    pub(crate) fn survey_received(&mut self, datagram: Datagram, now: Time) -> bool {
+    pub(crate) fn survey_received(&mut self, cx: &NodeContext<'_>, datagram: Datagram, now: Time) -> bool {
         let Datagram { mut report, instance, is_full } = datagram;
-        let (me, pace) = (self.settings.me, self.pace(now));
-        if !self.can_survey() || report.own.node == me || !self.state.nodes.contains_key(&report.own.node) {
+        let (me, pace) = (cx.me, pace(cx, now));
+        if !self.can_survey(cx) || report.own.node == me || !cx.state.nodes.contains_key(&report.own.node) {
             return false;
         }
         self.stepping_out.clones.heard(report.own.node, instance, now);
-        report.heard.retain(|row| self.state.nodes.contains_key(&row.node));
+        report.heard.retain(|row| cx.state.nodes.contains_key(&row.node));
         if report.heard.iter().chain([&report.own]).any(|row| row.is_troubled) {
             let (_, next) = self.stepping_out.surveying.get_or_insert((now, now));
             *next = (*next).min(now + pace.interval);
@@ -135,22 +164,22 @@ impl Cluster {
     }
 
     /// Runs the survey while any node is in trouble, and keeps Corosync stopped while this one has to stay out.
-    pub(crate) fn follow_survey(&mut self, now: Time) {
-        self.note_trouble(now);
+    pub(crate) fn follow_survey(&mut self, cx: &NodeContext<'_>, holds: usize, out: &mut Outbox, now: Time) {
+        self.note_trouble(cx, now);
         if self.stepping_out.surveying.is_some_and(|(_, next)| next <= now) {
-            self.survey_round(now);
+            self.survey_round(cx, holds, out, now);
         }
         let own = &mut self.stepping_out;
         own.clones.expire(now);
         own.absent_until.take_if(|until| *until <= now);
         let stays_out = own.eviction.is_some() || own.absent_until.is_some();
         if std::mem::replace(&mut own.is_corosync_stopped, stays_out) != stays_out {
-            self.outbox.push(if stays_out { Action::LeaveRing } else { Action::ReturnToRing });
+            out.push(if stays_out { Action::LeaveRing } else { Action::ReturnToRing });
         }
     }
 
-    pub(crate) fn note_trouble(&mut self, now: Time) {
-        let can_survey = self.can_survey();
+    pub(crate) fn note_trouble(&mut self, cx: &NodeContext<'_>, now: Time) {
+        let can_survey = self.can_survey(cx);
         let waits =
             self.heartbeat.is_under_way() || (self.group.member().is_some() && !self.is_operational());
         let own = &mut self.stepping_out;
@@ -163,23 +192,11 @@ impl Cluster {
         }
     }
 
-    /// The probation only protects a cluster that serves.
-    pub(crate) fn end_eviction(&mut self, now: Time) {
-        let pace = self.pace(now);
-        let own = &mut self.stepping_out;
-        let is_needed = !own.survey.has_quorate_node(pace);
-        let is_over = |eviction: &mut Eviction| {
-            eviction.confirmed + if is_needed { pace.time_to_judge() } else { eviction.probation } <= now
-        };
-        if let Some(eviction) = own.eviction.take_if(is_over) {
-            own.probation = Some((eviction.probation, now));
-        }
-    }
-
-    pub(crate) fn survey_round(&mut self, now: Time) {
-        let (me, pace) = (self.settings.me, self.pace(now));
+    pub(crate) fn survey_round(&mut self, cx: &NodeContext<'_>, holds: usize, out: &mut Outbox, now: Time) {
+        let (me, pace) = (cx.me, pace(cx, now));
         let is_troubled = now < self.stepping_out.troubled_until;
-        if !self.can_survey() || !(is_troubled || self.stepping_out.survey.rows().any(|row| row.is_troubled))
+        if !self.can_survey(cx)
+            || !(is_troubled || self.stepping_out.survey.rows().any(|row| row.is_troubled))
         {
             let own = &mut self.stepping_out;
             (own.survey, own.surveying, own.eviction, own.reported_clones) = Default::default();
@@ -189,48 +206,34 @@ impl Cluster {
             node: me,
             sent: now,
             ring: self.group.quorum_ring().filter(|_| self.is_quorate()).map(|ring| ring.seq),
-            holds: self.held.len(),
+            holds: holds,
             is_troubled,
-            avoids: self.avoided_by(me),
+            avoids: self.stepping_out.avoided_by(cx, me),
             ..Row::default()
         };
         let ring = self.group.quorum().map(|quorum| quorum.members.clone()).unwrap_or_default();
         let SteppingOut { survey, surveying, clones, reported_clones, .. } = &mut self.stepping_out;
         let report = Box::new(Report {
             clones: clones.nodes(),
-            ..survey.round(row, &ring, self.state.nodes.len(), pace)
+            ..survey.round(row, &ring, cx.state.nodes.len(), pace)
         });
         reported_clones.retain(|node, _| survey.row(*node).is_some());
         if let Some((since, next)) = surveying {
             let is_alone = survey.rows().next().is_none() && *since + TROUBLE_LINGERS <= now;
             *next = now + if is_alone { LONG_TICK } else { pace.interval };
         }
-        let nodes: BTreeSet<NodeId> = self.state.nodes.keys().copied().filter(|node| *node != me).collect();
+        let nodes: BTreeSet<NodeId> = cx.state.nodes.keys().copied().filter(|node| *node != me).collect();
         let hears_me = |node: &NodeId| survey.row(*node).is_some_and(|row| row.hears.contains(&me));
         let unconfirmed = nodes.iter().copied().filter(|node| !hears_me(node)).collect();
-        self.outbox.push(Action::Survey { report, nodes, unconfirmed });
+        out.push(Action::Survey { report, nodes, unconfirmed });
     }
+}
 
-    /// The nodes because of which that node stays out of the ring.
-    pub(crate) fn avoided_by(&self, node: NodeId) -> BTreeSet<NodeId> {
-        let avoids = match &self.stepping_out.eviction {
-            Some(eviction) if node == self.settings.me => Some(&eviction.avoids),
-            _ => self.stepping_out.survey.row(node).map(|row| &row.avoids),
-        };
-        avoids.cloned().unwrap_or_default()
-    }
-
-    /// Two machines run as that node. They learn it from the others.
-    pub(crate) fn is_cloned(&self, node: NodeId) -> bool {
-        let own = &self.stepping_out;
-        own.clones.nodes().contains(&node) || own.reported_clones.values().any(|nodes| nodes.contains(&node))
-    }
-
-    pub(crate) fn survey_deadlines(&self) -> impl Iterator<Item = (Time, &'static str)> + '_ {
-        let own = &self.stepping_out;
-        let round = own.surveying.map(|(_, next)| next).or(own.waits_since.map(|since| since + LATE_AFTER));
-        let deadlines =
-            [(round, "survey"), (own.absent_until, "return-to-ring"), (own.clones.next_expiry(), "clone")];
-        deadlines.into_iter().filter_map(|(at, why)| Some((at?, why)))
+pub(crate) fn pace(cx: &NodeContext<'_>, now: Time) -> Pace {
+    let nodes = u32::try_from(cx.state.nodes.len()).unwrap_or(u32::MAX);
+    Pace {
+        interval: (INTERVAL_PER_NODE * nodes)
+            .max(cx.state.timing().with_few_nodes().detection() / ROUNDS_PER_DETECTION),
+        now,
     }
 }

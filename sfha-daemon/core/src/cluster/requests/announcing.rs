@@ -66,7 +66,7 @@ impl Cluster {
 
     pub(crate) fn announcement_received(&mut self, from: Member, names: &BTreeSet<String>) {
         self.announce(names);
-        if !self.is_from_me(from) {
+        if !self.membership.is_from_me(from) {
             return;
         }
         let requested = self.announcements.requested.iter().find(|(_, requested)| *requested == names);

@@ -280,10 +280,11 @@ impl Cluster {
                 let has_failed = self.ledger.is_unable(name, leg.to)
                     || self.ledger.has_given_up(&self.state, name, leg.to);
                 (movement.delivered.contains(&leg.to) && has_failed)
-                    || (self.rounds.is_in_step() && !candidates.contains(&leg.to))
+                    || (self.membership.rounds.is_in_step() && !candidates.contains(&leg.to))
             };
             let is_passed_over = |(name, leg): &(&String, &Leg)| {
-                let is_elsewhere = self.rounds.is_in_step() && self.ledger.target(name) != Some(leg.to);
+                let is_elsewhere =
+                    self.membership.rounds.is_in_step() && self.ledger.target(name) != Some(leg.to);
                 self.state.is_replicated(name) && movement.delivered.contains(&leg.to) && is_elsewhere
             };
             let stuck = movement.legs.keys().find_map(|name| {

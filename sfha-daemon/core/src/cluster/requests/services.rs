@@ -66,7 +66,7 @@ impl Cluster {
         if !self.state.services.contains_key(name) && !self.ledger.stuck.contains_key(name) {
             return Some(not_found("service", name));
         }
-        self.outdated_node(format)
+        self.membership.outdated_node(node_context!(self), format)
     }
 
     /// All members have received it. Unless they agree, it changes nothing.

@@ -119,7 +119,7 @@ fn a_node_that_returns_deaf_leaves_sooner_and_for_longer_until_it_has_agreed() {
     let mut lab = lab(3, "lan");
     lab.deaf.insert(1, Vec::new());
     lab.pass(5000);
-    let member = lab.nodes[&1].group.member().unwrap();
+    let member = lab.nodes[&1].membership.group.member().unwrap();
     let stays_out_for = |lab: &mut Lab, seconds: u64| {
         leave_ring(lab, 1, &[2, 3]);
         // It has left in the last second.

@@ -354,7 +354,7 @@ fn a_node_that_missed_an_epoch_unawares_releases_before_the_round_ends() {
         lab.hold_messages = true;
         lab.form(&[1, 2, 3]);
         lab.nodes.insert(1, unaware);
-        let ring = lab.nodes[&2].group.quorum_ring().unwrap();
+        let ring = lab.nodes[&2].membership.group.quorum_ring().unwrap();
         lab.tell(1, Event::Ring { ring, members: [1, 2, 3].into() });
         lab.tell_quorum(1);
         // Without its `Hello` the round cannot end.

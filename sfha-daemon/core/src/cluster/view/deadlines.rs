@@ -11,7 +11,7 @@ impl Cluster {
             self.takeover_deadline(),
             self.absence_deadline(),
             self.last_lease_deadline(),
-            self.heartbeat_deadline(),
+            self.membership.heartbeat_deadline(node_context!(self), self.held.len()),
             self.removal_deadline(),
             self.fencing.deadline(),
             self.carriers.deadline(),
@@ -29,9 +29,11 @@ impl Cluster {
             .chain(self.copy_deadlines())
             .chain(self.request_deadlines())
             .chain(self.move_deadlines())
-            .chain(self.excluded_deadlines())
-            .chain(self.leaving_deadlines(self.unfinished()))
-            .chain(self.round_deadlines())
+            .chain(self.membership.excluded.excluded_deadlines())
+            .chain(self.membership.leaving_deadlines(node_context!(self), self.unfinished()))
+            .chain(self.membership.round_deadlines(node_context!(self)))
+            .collect::<Vec<_>>()
+            .into_iter()
     }
 
     pub(crate) fn unfinished(&self) -> Unfinished {

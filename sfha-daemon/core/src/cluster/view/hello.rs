@@ -27,9 +27,9 @@ impl Cluster {
                 followers: None,
                 ..Ledger::clone(&self.ledger)
             }),
-            unbroken: self.is_quorate_throughout()
-                && (self.group.ring_agrees() || self.group.ring_keeps_quorum()),
-            broken: self.group.was_interrupted(),
+            unbroken: self.membership.is_quorate_throughout()
+                && (self.membership.group.ring_agrees() || self.membership.group.ring_keeps_quorum()),
+            broken: self.membership.group.was_interrupted(),
             waits: self.takeovers.waits(now),
             strayed: self.takeovers.strayed_until().map(|until| until.ms_from(now)),
             watched_ms: self.takeovers.watched_since().map(|since| now.ms_from(since)),
@@ -39,7 +39,7 @@ impl Cluster {
             failures: self.services.failures(),
             verdicts: self.services.verdicts().clone(),
             strays: self.services.strays().clone(),
-            leaving: self.leaving.has_begun(),
+            leaving: self.membership.leaving.has_begun(),
             hands_over: true,
             impairments: Some(self.impairments.reported()),
             guarded: Some(guarded),
@@ -48,7 +48,7 @@ impl Cluster {
             copies: self.replication.reported(),
             restored: self.restored.is_own,
             accepts_loss: self.proposals.has_unapplied(is_accept_loss),
-            mute: self.rounds.muted().clone(),
+            mute: self.membership.rounds.muted().clone(),
         }
     }
 }

@@ -16,7 +16,7 @@ impl Cluster {
             .or_else(|| self.cannot_fence(command))
             .or_else(|| self.cannot_accept_loss(command))
             .or_else(|| self.cannot_change_profile(command))
-            .or_else(|| self.outdated_node(self.state.format_for(command)))
+            .or_else(|| self.membership.outdated_node(node_context!(self), self.state.format_for(command)))
     }
 
     /// Data is only given up for a copy that can start, and only if that helps.

@@ -19,11 +19,11 @@ impl Cluster {
     pub fn status(&self) -> ClusterStatus {
         let state = self.state();
         let leader = self.leader();
-        let online = self.online();
+        let online = self.membership.online();
         let daemons = self.daemons();
         let version = StateVersion { epoch: state.epoch, version: state.version, hash: self.state.hash() };
-        let agree = self.rounds.is_in_step();
-        let reported = |id: &NodeId| self.rounds.version(*id).filter(|_| daemons.contains(id));
+        let agree = self.membership.rounds.is_in_step();
+        let reported = |id: &NodeId| self.membership.rounds.version(*id).filter(|_| daemons.contains(id));
         let node = |(id, node): (&NodeId, &crate::state::Node)| NodeStatus {
             name: node.name.clone(),
             id: *id,
@@ -33,15 +33,21 @@ impl Cluster {
             leader: leader == Some(*id),
             address: node.address.to_string(),
             program: reported(id).map(|own| own.program.clone()),
-            stepped_out: self.avoided_by(*id).into_iter().map(|other| state.node_name(other)).collect(),
+            stepped_out: self
+                .membership
+                .stepping_out
+                .avoided_by(node_context!(self), *id)
+                .into_iter()
+                .map(|other| state.node_name(other))
+                .collect(),
             disk: self.disk.fault(*id).or_else(|| self.condition_of(*id)?.disk.clone()),
             relayed: self.condition_of(*id).map(|it| it.relayed.clone()).unwrap_or_default(),
             narrow_paths: self.condition_of(*id).map(|it| it.narrow_paths.clone()).unwrap_or_default(),
-            cloned: self.is_cloned(*id),
+            cloned: self.membership.stepping_out.is_cloned(*id),
             // A member that agrees has applied the same commands as this node.
             state: reported(id).map(|own| if agree { version.clone() } else { own.state.clone() }),
         };
-        let votes = self.votes();
+        let votes = self.membership.votes();
         let mut status = ClusterStatus {
             schema: sfha_proto::SCHEMA,
             cluster: state.cluster.clone(),
@@ -56,7 +62,7 @@ impl Cluster {
                 needed: votes.map(|votes| votes.needed),
                 device: state.corosync.qdevice.as_ref().map(|device| QuorumDevice {
                     host: device.host.clone(),
-                    votes: self.group.device_vote(),
+                    votes: self.membership.group.device_vote(),
                     problem: None,
                     without: Vec::new(),
                 }),
@@ -69,10 +75,10 @@ impl Cluster {
             mesh: MeshSummary { enabled: state.mesh.is_some(), peers: 0, connected: 0 },
             fencing: self.fencing().summary(None),
             phase: self.phase(),
-            left_ring: self.heartbeat.has_left(),
-            outdated: self.is_outdated(),
+            left_ring: self.membership.heartbeat.has_left(),
+            outdated: self.membership.excluded.is_outdated(node_context!(self)),
             releasing: self.releasing(),
-            rotating_secrets: (state.secret_waits_for(|id| self.group.is_online(id)))
+            rotating_secrets: (state.secret_waits_for(|id| self.membership.group.is_online(id)))
                 .map(|nodes| nodes.into_iter().map(|id| state.node_name(id)).collect()),
             detection: None,
             state: Some(version.clone()),
@@ -104,9 +110,9 @@ impl Cluster {
     }
 
     pub(crate) fn phase(&self) -> Phase {
-        if self.leaving.has_begun() {
+        if self.membership.leaving.has_begun() {
             Phase::Leaving
-        } else if self.group.member().is_none() {
+        } else if self.membership.group.member().is_none() {
             Phase::Disconnected
         } else if !self.is_quorate() {
             Phase::Inquorate

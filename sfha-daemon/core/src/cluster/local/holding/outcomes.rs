@@ -78,7 +78,7 @@ impl Cluster {
         (*id, *retry, *tries) = (None, now + wait, tries.saturating_add(1));
         if !is_vip {
             let outcome = Outcome::Stuck(code.to_owned());
-            self.send(GroupMessage::Report { name: name.to_owned(), outcome });
+            self.membership.send(&mut self.outbox, GroupMessage::Report { name: name.to_owned(), outcome });
         }
     }
 

@@ -129,8 +129,9 @@ impl Cluster {
         let Role::Primary(primary) = &mut database.role else { return };
         let name = database.name.as_str();
         primary.deadline = None;
-        let is_active =
-            self.held.is_active(name) && !self.leases.is_over(name) && self.is_quorate_throughout();
+        let is_active = self.held.is_active(name)
+            && !self.leases.is_over(name)
+            && self.membership.is_quorate_throughout();
         let Some(record) = self.state.copies.get(name).filter(|_| is_active) else { return };
         if record.generation != primary.generation {
             // An operator has chosen another copy.

@@ -116,7 +116,7 @@ impl Cluster {
             Choice::Lead if candidate.behind.is_some() => {}
             Choice::Move(message) => {
                 (candidate.has_moved_it, candidate.deadline) = (true, Some(now + MOVE_TIMEOUT));
-                self.send(message);
+                self.membership.send(&mut self.outbox, message);
             }
             Choice::Lead => {
                 let old =
@@ -170,7 +170,7 @@ impl Cluster {
         let group = self.state.order().groups().find(|group| group.iter().any(|other| other == name))?;
         let names: BTreeSet<String> = group.iter().cloned().collect();
         let (message, mut ledger) = (GroupMessage::Move { names: names.clone(), to }, self.ledger.clone());
-        ledger.apply(self.me(), message.clone(), &self.state, self.rounds.members(), true);
+        ledger.apply(self.me(), message.clone(), &self.state, self.membership.rounds.members(), true);
         ledger.place(&names, &self.state);
         (ledger.target(name) == Some(to)).then_some(message)
     }
