@@ -26,6 +26,14 @@ macro_rules! node_context {
         &crate::cluster::local_state::NodeContext { me: $cluster.settings.me, state: &$cluster.state }
     };
 }
+macro_rules! group_context {
+    ($cluster:ident) => {
+        &crate::cluster::membership::GroupContext {
+            node: *node_context!($cluster),
+            membership: &$cluster.membership,
+        }
+    };
+}
 
 mod delivery;
 mod dirty;
@@ -73,12 +81,8 @@ use local::roles::StandbyUnits;
 use local::runs::Runs;
 use local::services::LocalServices;
 use local_state::LocalState;
+use log::Log;
 use log::authors::note;
-use log::disk::Disk;
-use log::invites::Invites;
-use log::proposals::Proposals;
-use log::removal::Removal;
-use log::restored::Restored;
 use membership::group::{QuorumView, Votes};
 use membership::{Membership, is_removed};
 use outbox::Outbox;
@@ -120,17 +124,13 @@ pub struct Cluster {
     standby_units: StandbyUnits,
     runs: Runs,
     replication: Replication,
-    proposals: Proposals,
     moves: Moves,
     announcements: Announcements,
-    disk: Disk,
-    restored: Restored,
-    invites: Invites,
     of_services: ServiceRequests,
     retry_unable_at: Option<Time>,
-    removal: Option<Removal>,
     fencing: ClusterFencing,
     membership: Membership,
+    log: Log,
 }
 
 impl Cluster {
@@ -141,6 +141,7 @@ impl Cluster {
         Self {
             fencing: ClusterFencing::new(settings.me, &state),
             membership: Membership::default(),
+            log: Log::default(),
             settings,
             outbox: Outbox::default(),
             state: LocalState::new(state),
@@ -159,13 +160,8 @@ impl Cluster {
             standby_units: StandbyUnits::default(),
             runs: Runs::default(),
             replication: Replication::default(),
-            proposals: Proposals::default(),
             moves: Moves::default(),
             announcements: Announcements::default(),
-            disk: Disk::default(),
-            restored: Restored::default(),
-            invites: Invites::default(),
-            removal: None,
             of_services: ServiceRequests::default(),
             retry_unable_at: None,
         }
@@ -232,7 +228,7 @@ impl Cluster {
             Event::StopFailed { name, remains } => self.services.findings.set_remains(name, remains),
             Event::LeftBehind { name, service } => self.held.left_behind(name, *service, now),
             Event::LastLeases { leases } => self.last_leases.read(leases),
-            Event::Restored => self.restored.is_own = true,
+            Event::Restored => self.log.restored.is_own = true,
             Event::CheckChanged { name, healthy, error } => {
                 self.check_changed(&name, CheckVerdict { healthy, error });
             }
@@ -305,15 +301,15 @@ impl Cluster {
         self.follow_up(now);
         self.repeat_announcements();
         self.coordinate(now);
-        self.reload_corosync(now);
+        self.log.reload_corosync(group_context!(self), &mut self.outbox, now);
         self.membership.notify_excluded(node_context!(self), &mut self.outbox, now);
         self.follow_losses(now);
-        if self.needs_round() {
+        if self.log.needs_round(group_context!(self)) {
             self.membership.ask_round(&mut self.outbox);
         }
-        self.follow_commands(now);
+        self.log.follow_commands(group_context!(self), &mut self.outbox, now);
         self.answer_moves(now);
-        let late = self.answer_commands(now);
+        let late = self.log.proposals.answer_commands(group_context!(self), &mut self.outbox, now);
         self.fencing.refused(late, &self.state, now);
         let unfinished = self.unfinished();
         self.membership.leave_when_done(node_context!(self), &mut self.outbox, unfinished, now);
@@ -336,11 +332,11 @@ impl Cluster {
             && !self.membership.leaving.has_left()
             && !self.is_removed();
         if active && self.membership.confirm_quorum(&mut self.outbox) {
-            self.propose_epoch(now);
+            self.log.proposals.propose_epoch(group_context!(self), &mut self.outbox, now);
         }
         let is_due = active && self.membership.rounds.is_confirmed() && !self.membership.leaving.has_begun();
         if is_due && self.membership.rounds.is_established() {
-            self.close_invites(now);
+            self.log.close_invites(group_context!(self), &mut self.outbox, now);
         }
         self.retry_unable(is_due, now);
     }
@@ -371,7 +367,7 @@ impl Cluster {
 
     pub(crate) fn fail_requests(&mut self, code: ErrorCode, now: Time) {
         self.report_to_fencing(now);
-        let failed = self.fail_commands(code);
+        let failed = self.log.proposals.fail_commands(&mut self.outbox, code);
         self.fencing.refused(failed, &self.state, now);
         self.fail_moves(code);
         self.fail_announcements(code);
@@ -379,24 +375,30 @@ impl Cluster {
     }
 
     pub(crate) fn handle_request_by(&mut self, author: Author, request: Event, now: Time) {
-        self.proposals.authors.set_current(Some(author));
+        self.log.proposals.authors.set_current(Some(author));
         self.handle_event(request, now);
-        self.proposals.authors.set_current(None);
+        self.log.proposals.authors.set_current(None);
     }
 
     pub(crate) fn command_requested(&mut self, request: u64, command: Command, now: Time) {
         match self.refusal_of(&command) {
             Some(failure) => self.outbox.answer(request, Err(failure)),
-            None => self.propose(Some(request), command, now),
+            None => self.log.proposals.propose(
+                group_context!(self),
+                &mut self.outbox,
+                Some(request),
+                command,
+                now,
+            ),
         }
     }
 
     pub(crate) fn action_finished(&mut self, id: ActionId, outcome: Result<(), String>, now: Time) {
         let is_done = self.standby_unit_finished(id, &outcome, now)
             || self.holding_finished(id, &outcome, now)
-            || self.corosync_reloaded(id, outcome.is_ok(), now);
+            || self.log.corosync_reloaded(group_context!(self), &mut self.outbox, id, outcome.is_ok(), now);
         if !is_done {
-            self.write_finished(id, outcome.is_ok(), now);
+            self.log.disk.write_finished(group_context!(self), &mut self.outbox, id, outcome.is_ok(), now);
         }
     }
 
@@ -415,9 +417,9 @@ impl Cluster {
         self.assume_reported(condition.as_ref(), now);
         self.fencing = self.fencing.as_member(member.node, &self.state, now);
         self.takeovers.new_view();
-        (self.moves, self.disk) = Default::default();
-        self.proposals.reset();
-        self.invites.reset();
+        (self.moves, self.log.disk) = Default::default();
+        self.log.proposals.reset();
+        self.log.invites.reset();
         self.outbox.reset();
     }
 
@@ -544,7 +546,6 @@ impl Cluster {
         self.membership.is_operational()
     }
 
-    /// Operational, and the begin of the epoch is on most disks: commands are applied.
     #[must_use]
     pub fn is_established(&self) -> bool {
         self.membership.is_established()

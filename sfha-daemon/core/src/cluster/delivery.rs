@@ -10,7 +10,10 @@ use crate::agreement::message::{GroupMessage, Hello, Outcome, Unwritten};
 use crate::cluster::Cluster;
 use crate::cluster::grants::fencing::Before;
 use crate::cluster::local_state::LocalState;
-use crate::cluster::log::removal::removed_node;
+use crate::cluster::log::disk::acknowledge;
+use crate::cluster::log::majority::disks_needed;
+use crate::cluster::log::provisional::{applies, may_fence_provisionally};
+use crate::cluster::log::removal::{cannot_go, removed_node};
 use crate::cluster::membership::group::QuorumView;
 use crate::event::LeaveReason;
 use crate::ids::{Member, NodeId, Ring, Round};
@@ -47,12 +50,20 @@ impl Cluster {
             GroupMessage::Hello(hello) => self.hello_received(from, *hello, now),
             GroupMessage::Mute { round, members } => self.mute_received(round, &members, now),
             GroupMessage::Snapshot { round, state } => self.snapshot_received(from, round, *state, now),
-            GroupMessage::Command { seq, command } => self.command_received(from, seq, command),
+            GroupMessage::Command { seq, command } => self.log.proposals.command_received(
+                group_context!(self),
+                &mut self.outbox,
+                from,
+                seq,
+                command,
+            ),
             GroupMessage::Apply { of, seq, command } => self.apply_command(from, of, seq, &command, now),
             GroupMessage::Ack { of, seq, written, reason } => {
                 self.acknowledged(from, (of, seq), if written { Ok(()) } else { Err(reason) }, now);
             }
-            GroupMessage::Announce { note: Some(note), .. } => self.note_received(from, *note),
+            GroupMessage::Announce { note: Some(note), .. } => {
+                self.log.proposals.note_received(&mut self.outbox, from, *note)
+            }
             GroupMessage::Announce { names, note: None } => self.announcement_received(from, &names),
             GroupMessage::Carrier { name, report } => self.carrier_reported(from.node, &name, *report),
             GroupMessage::Condition(condition) => {
@@ -89,19 +100,20 @@ impl Cluster {
         let begins = self.membership.rounds.is_confirmed() && matches!(command, Command::BeginEpoch { .. });
         let mine = self.membership.is_from_me(of);
         let in_order = self.membership.rounds.is_in_step() && self.membership.rounds.first() == Some(from);
-        if !in_order || !self.applies(command) {
+        if !in_order || !applies(group_context!(self), command) {
             if mine {
-                self.proposals.rejected(seq);
+                self.log.proposals.rejected(seq);
             }
             return;
         }
-        let refusal = removed_node(command).and_then(|node| self.cannot_go(node));
+        let refusal = removed_node(command).and_then(|node| cannot_go(group_context!(self), node));
         let (before, inputs) = (Before::of(command, &self.state), self.plan_inputs());
-        let authored = self.proposals.authors.take(of, seq).map(|by| (by, Arc::clone(self.state.shared())));
+        let authored =
+            self.log.proposals.authors.take(of, seq).map(|by| (by, Arc::clone(self.state.shared())));
         let was_harmless = self.state.fencing.is_known_harmless(self.settings.me);
         match refusal.map_or_else(|| self.state.apply(command), Err) {
             Err(failure) if mine => {
-                let refused = self.refused(seq, failure);
+                let refused = self.log.proposals.refused(&mut self.outbox, seq, failure);
                 self.fencing.refused(refused, &self.state, now);
             }
             Err(_) => {}
@@ -113,7 +125,7 @@ impl Cluster {
                     self.outbox.dirty.mark_all();
                 }
                 if mine {
-                    self.applied(seq, now);
+                    self.log.proposals.applied(group_context!(self), seq, now);
                 }
                 self.fencing_applied(command, before, now);
                 if was_harmless && !self.state.fencing.is_known_harmless(self.settings.me) {
@@ -122,11 +134,16 @@ impl Cluster {
                 if begins {
                     self.membership.rounds.begin_epoch((of, seq));
                 }
-                self.follow_removal(of, seq, command, now);
+                self.log.follow_removal(group_context!(self), of, seq, command, now);
                 if self.state.is_provisional() {
-                    self.acknowledge((of, seq), Err(Some(Unwritten::Provisional)));
+                    acknowledge(
+                        group_context!(self),
+                        &mut self.outbox,
+                        (of, seq),
+                        Err(Some(Unwritten::Provisional)),
+                    );
                 } else {
-                    self.persist(vec![(of, seq)], now);
+                    self.log.disk.persist(group_context!(self), &mut self.outbox, vec![(of, seq)], now);
                 }
                 if let Some((by, before)) = authored {
                     let after = Arc::clone(self.state.shared());
@@ -179,30 +196,30 @@ impl Cluster {
             return;
         }
         if !self.membership.is_from_me(from) {
-            self.disk.reported(from.node, result);
+            self.log.disk.reported(from.node, result);
         }
-        let needed = self.disks_needed();
-        let counts = result.is_ok() && self.restored.counts(from.node);
+        let needed = disks_needed(group_context!(self));
+        let counts = result.is_ok() && self.log.restored.counts(from.node);
         let establishes = self.membership.rounds.acknowledged(from, (of, seq), counts, needed);
-        if self.membership.rounds.lacks_disks(needed) && self.may_fence_provisionally() {
+        if self.membership.rounds.lacks_disks(needed) && may_fence_provisionally(group_context!(self)) {
             self.state.begin_provisional();
         }
         if result.is_ok() {
-            self.removal_written(from.node, (of, seq));
+            self.log.removal_written(group_context!(self), from.node, (of, seq));
             self.fencing.written(from.node, (of, seq), needed, establishes);
             if establishes && self.state.keep_epoch() {
-                self.persist(Vec::new(), now);
+                self.log.disk.persist(group_context!(self), &mut self.outbox, Vec::new(), now);
             }
         }
         if self.membership.is_from_me(of) {
-            self.proposals.acknowledged(from, seq, result);
+            self.log.proposals.acknowledged(from, seq, result);
         }
     }
 
     pub(crate) fn disconnected(&mut self, now: Time) {
         self.discard_provisional(now);
         self.membership.forget_group();
-        self.forget_commands();
+        self.log.forget_commands(group_context!(self));
         self.forget_grants();
         self.held.reset();
         self.leases.reset();
@@ -252,14 +269,14 @@ impl Cluster {
         let daemons = self.daemons();
         self.takeovers.returned(|node| daemons.contains(node));
         self.takeovers.watch_from(now);
-        self.disk.keep_faults_of(|node| daemons.contains(&node));
+        self.log.disk.keep_faults_of(|node| daemons.contains(&node));
         self.new_view(now);
         if left.iter().any(|(_, reason)| *reason == LeaveReason::NodeDown) {
             self.expect_lost(now);
         }
         // Fencing commands were about the members of the last view.
         self.drop_fencing_proposals(ErrorCode::Synchronising, now);
-        self.proposals.forget_acks(self.membership.rounds.members());
+        self.log.proposals.forget_acks(self.membership.rounds.members());
         self.fail_announcements(ErrorCode::Synchronising);
         self.fail_service_requests(ErrorCode::Synchronising);
         if grew {
@@ -273,7 +290,7 @@ impl Cluster {
         self.discard_provisional(now);
         self.membership.rounds.new_view(now);
         self.takeovers.new_view();
-        self.invites.reset();
+        self.log.invites.reset();
         self.outbox.dirty.mark_all();
     }
 
@@ -316,14 +333,14 @@ impl Cluster {
         let Some((round, verdict, hellos)) = self.membership.rounds.finish() else { return };
         self.merge_hellos(&hellos, now);
         self.handovers.new_ledger(round, hellos.values().all(|hello| hello.hands_over));
-        let is_loss_accepted = self.restored.merge(&hellos);
+        let is_loss_accepted = self.log.restored.merge(&hellos);
         self.outbox.dirty.mark_all();
         if !verdict.snapshot_needed && !is_loss_accepted {
             self.in_step(now);
         } else if self.membership.is_from_me(verdict.donor) {
             let mut state = Box::new((*self.state).clone());
             state.raise_epoch(hellos.values().map(|hello| hello.age.begun).max().unwrap_or_default());
-            self.distrust_if_accepted(&mut state);
+            self.log.restored.distrust_if_accepted(group_context!(self), &mut state);
             self.outbox.multicast(GroupMessage::Snapshot { round, state });
         }
     }
@@ -350,16 +367,16 @@ impl Cluster {
     pub(crate) fn replace_state(&mut self, state: ClusterState, now: Time) {
         self.state = LocalState::new(state);
         self.fencing.state_replaced(&self.state, now);
-        self.persist(Vec::new(), now);
+        self.log.disk.persist(group_context!(self), &mut self.outbox, Vec::new(), now);
     }
 
     pub(crate) fn in_step(&mut self, now: Time) {
         self.membership.rounds.agreed();
         self.takeovers.agreed();
         self.ledger.agreed(&self.state, &self.daemons(), now);
-        self.judge_restored();
+        self.log.restored.judge_restored(group_context!(self));
         self.report_again();
-        self.proposals.send_again();
+        self.log.proposals.send_again();
         self.outbox.dirty.mark_all();
     }
 }

@@ -9,21 +9,37 @@ pub(super) mod provisional;
 pub(super) mod removal;
 pub(super) mod restored;
 
-use crate::cluster::Cluster;
+use crate::cluster::membership::GroupContext;
+use crate::cluster::outbox::Outbox;
 use crate::time::Time;
 
-impl Cluster {
+use disk::Disk;
+use invites::Invites;
+use proposals::Proposals;
+use removal::Removal;
+use restored::Restored;
+
+#[derive(Debug, Clone, Default)]
+pub(crate) struct Log {
+    pub(crate) proposals: Proposals,
+    pub(crate) disk: Disk,
+    pub(crate) restored: Restored,
+    pub(crate) invites: Invites,
+    pub(crate) removal: Option<Removal>,
+}
+
+impl Log {
     /// Sends and writes what is due.
-    pub(crate) fn follow_commands(&mut self, now: Time) {
-        self.end_restore();
-        self.send_proposals();
-        self.check_writes(now);
+    pub(crate) fn follow_commands(&mut self, cx: &GroupContext<'_>, out: &mut Outbox, now: Time) {
+        self.end_restore(cx, out);
+        self.proposals.send_proposals(cx, out);
+        self.disk.check_writes(cx, out, now);
     }
 
     /// Corosync is gone.
-    pub(crate) fn forget_commands(&mut self) {
+    pub(crate) fn forget_commands(&mut self, cx: &GroupContext<'_>) {
         self.disk.reset();
-        self.disk.keep_faults_of(|node| node == self.settings.me);
+        self.disk.keep_faults_of(|node| node == cx.me);
         self.invites.reset();
         self.removal = None;
     }

@@ -10,6 +10,7 @@ pub(super) mod standing;
 pub(super) mod stepping_out;
 
 use std::collections::BTreeSet;
+use std::ops::Deref;
 
 use sfha_proto::{ErrorCode, Failure};
 
@@ -34,6 +35,27 @@ pub(crate) struct Membership {
     pub(crate) stepping_out: SteppingOut,
     pub(crate) rounds: Rounds,
     pub(crate) leaving: Leaving,
+}
+
+/// What the log and the grants read of the floors below them.
+#[derive(Clone, Copy)]
+pub(crate) struct GroupContext<'a> {
+    pub(crate) node: NodeContext<'a>,
+    pub(crate) membership: &'a Membership,
+}
+
+impl<'a> Deref for GroupContext<'a> {
+    type Target = NodeContext<'a>;
+
+    fn deref(&self) -> &Self::Target {
+        &self.node
+    }
+}
+
+impl GroupContext<'_> {
+    pub(crate) fn send(&self, out: &mut Outbox, message: GroupMessage) {
+        self.membership.send(out, message);
+    }
 }
 
 impl Membership {

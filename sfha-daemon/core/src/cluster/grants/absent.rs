@@ -26,7 +26,7 @@ impl Cluster {
         }
         let is_fencing = |command: &Command| matches!(command, Command::Fencing { .. });
         let may_propose =
-            self.is_established() && self.is_coordinator() && !self.proposals.has_own(is_fencing);
+            self.is_established() && self.is_coordinator() && !self.log.proposals.has_own(is_fencing);
         // Older versions would give resources to such a node as soon as it is back.
         if !may_propose || self.ledger.followers.is_none() {
             return None;
@@ -46,7 +46,13 @@ impl Cluster {
         let next = self.next_absence();
         self.takeovers.next_absence = next.map(|(_, at)| at).filter(|at| now < *at);
         if let Some((node, _)) = next.filter(|(_, at)| *at <= now) {
-            self.propose(None, Command::Fencing { command: Box::new(FencingCommand::Excuse { node }) }, now);
+            self.log.proposals.propose(
+                group_context!(self),
+                &mut self.outbox,
+                None,
+                Command::Fencing { command: Box::new(FencingCommand::Excuse { node }) },
+                now,
+            );
         }
     }
 

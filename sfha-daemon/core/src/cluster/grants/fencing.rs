@@ -167,7 +167,13 @@ impl Cluster {
         while let Some(action) = self.fencing.coordinator.poll_action() {
             match action {
                 FencingAction::Propose(command) => {
-                    self.propose(None, Command::Fencing { command: Box::new(command) }, now);
+                    self.log.proposals.propose(
+                        group_context!(self),
+                        &mut self.outbox,
+                        None,
+                        Command::Fencing { command: Box::new(command) },
+                        now,
+                    );
                 }
                 FencingAction::Run { id, node, name, level, call, deadline_ms } => {
                     self.outbox.push(Action::Fence { id, node, name, level, call, deadline_ms });
@@ -234,7 +240,7 @@ impl Cluster {
             Command::Fencing { command } => Some(command.node()),
             _ => None,
         };
-        self.unheard().filter_map(node).collect()
+        self.log.proposals.unheard(group_context!(self)).filter_map(node).collect()
     }
 
     /// A missing node keeps its last count, so that both sides of a split compare the same numbers.
@@ -345,8 +351,8 @@ impl Cluster {
             return;
         }
         let command = Command::Fencing { command: Box::new(FencingCommand::Watchdog { node, timeout_ms }) };
-        if !self.proposals.has_own(|own| *own == command) {
-            self.propose(None, command, now);
+        if !self.log.proposals.has_own(|own| *own == command) {
+            self.log.proposals.propose(group_context!(self), &mut self.outbox, None, command, now);
         }
     }
 
@@ -354,7 +360,7 @@ impl Cluster {
     pub(crate) fn drop_fencing_proposals(&mut self, code: ErrorCode, now: Time) {
         // The coordinator needs the new situation first: it may propose something else at once.
         self.report_to_fencing(now);
-        let dropped = self.drop_unapplied_fencings(code);
+        let dropped = self.log.proposals.drop_unapplied_fencings(&mut self.outbox, code);
         self.fencing.refused(dropped, &self.state, now);
     }
 }

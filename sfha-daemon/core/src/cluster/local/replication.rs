@@ -133,10 +133,10 @@ impl Cluster {
         for (name, database) in &mut self.replication.0 {
             let Some(Change::Proposed(proposed)) = database.change.clone() else { continue };
             let is_it = |command: &Command| change_of(command, name) == Some(&proposed);
-            if self.proposals.stored().any(is_it) {
-                self.proposals.drop_own(is_it);
+            if self.log.proposals.stored().any(is_it) {
+                self.log.proposals.drop_own(is_it);
                 database.change = Some(Change::Stored(proposed));
-            } else if !self.proposals.has_own(is_it) {
+            } else if !self.log.proposals.has_own(is_it) {
                 database.change = None;
             }
         }
@@ -328,7 +328,13 @@ impl Cluster {
 
     fn propose_change(&mut self, database: &mut Database, command: CopyCommand, now: Time) {
         database.change = Some(Change::Proposed(command.clone()));
-        self.propose(None, Command::Copies { service: database.name.clone(), command }, now);
+        self.log.proposals.propose(
+            group_context!(self),
+            &mut self.outbox,
+            None,
+            Command::Copies { service: database.name.clone(), command },
+            now,
+        );
     }
 
     pub(crate) fn copy_deadlines(&self) -> impl Iterator<Item = (Time, &'static str)> + '_ {

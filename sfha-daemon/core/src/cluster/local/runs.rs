@@ -103,7 +103,7 @@ impl Cluster {
     /// Learns which starts are on most disks. Must come before everything in a turn that starts services.
     pub(crate) fn note_stored_runs(&mut self, now: Time) {
         let Runs { stored, retries, waiting, .. } = &mut self.runs;
-        stored.extend(self.proposals.stored().filter_map(|command| match command {
+        stored.extend(self.log.proposals.stored().filter_map(|command| match command {
             Command::RecordRun { service, .. } => Some(service.clone()),
             _ => None,
         }));
@@ -132,7 +132,7 @@ impl Cluster {
         self.runs.waiting.entry(name.to_owned()).or_insert(Some(now + RECORD_TIMEOUT));
         if self.is_established() && !self.runs.retries.contains_key(name) {
             self.runs.retries.insert(name.to_owned(), now + RECORD_RETRY);
-            if !self.proposals.has_own(|command| records(command, name)) {
+            if !self.log.proposals.has_own(|command| records(command, name)) {
                 let mut behind = Run::after(self.state.last_runs.get(name)).behind;
                 behind.extend(self.missing_writes(name));
                 self.record_run(name, self.own_run(&behind), now);
@@ -177,7 +177,7 @@ impl Cluster {
         let is_due = self.state.last_runs.get(name) != Some(&own)
             && self.is_established()
             && self.records_runs(name)
-            && !self.proposals.has_unapplied(|command| records(command, name));
+            && !self.log.proposals.has_unapplied(|command| records(command, name));
         if is_due {
             self.record_run(name, own, now);
         }
@@ -207,7 +207,13 @@ impl Cluster {
     }
 
     fn record_run(&mut self, name: &str, run: LastRun, now: Time) {
-        self.propose(None, Command::RecordRun { service: name.to_owned(), run }, now);
+        self.log.proposals.propose(
+            group_context!(self),
+            &mut self.outbox,
+            None,
+            Command::RecordRun { service: name.to_owned(), run },
+            now,
+        );
     }
 
     pub(crate) fn run_deadlines(&self) -> impl Iterator<Item = (Time, &'static str)> + '_ {

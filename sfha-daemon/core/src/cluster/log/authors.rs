@@ -8,9 +8,10 @@ use std::collections::{BTreeSet, VecDeque};
 
 use sfha_proto::history::Author;
 
+use super::proposals::Proposals;
 use crate::action::{Action, OperatorAction};
 use crate::agreement::message::{Asked, GroupMessage, Note};
-use crate::cluster::Cluster;
+use crate::cluster::outbox::Outbox;
 use crate::ids::Member;
 
 /// Commands whose author is kept. A command that timed out is never applied, and leaves its author behind.
@@ -49,19 +50,19 @@ pub(crate) fn note(by: Author, asked: Asked) -> GroupMessage {
     GroupMessage::Announce { names: BTreeSet::new(), note: Some(Box::new(Note { by, asked })) }
 }
 
-impl Cluster {
+impl Proposals {
     /// Tells all members who has sent the request that is being handled.
-    pub(crate) fn name_author(&mut self, asked: Asked) {
-        if let Some(by) = self.proposals.authors.current() {
-            self.outbox.multicast(note(by, asked));
+    pub(crate) fn name_author(&mut self, out: &mut Outbox, asked: Asked) {
+        if let Some(by) = self.authors.current() {
+            out.multicast(note(by, asked));
         }
     }
 
-    pub(crate) fn note_received(&mut self, from: Member, note: Note) {
+    pub(crate) fn note_received(&mut self, out: &mut Outbox, from: Member, note: Note) {
         let Asked::Command { seq } = note.asked else {
-            return self.outbox.push(Action::Record(OperatorAction::Asked(note)));
+            return out.push(Action::Record(OperatorAction::Asked(note)));
         };
-        let commands = &mut self.proposals.authors.commands;
+        let commands = &mut self.authors.commands;
         commands.push_back((from, seq, note.by));
         if commands.len() > MAX_COMMANDS {
             commands.pop_front();

@@ -8,7 +8,8 @@ use sfha_proto::status::DiskFault;
 
 use crate::action::Action;
 use crate::agreement::message::{GroupMessage, Unwritten};
-use crate::cluster::Cluster;
+use crate::cluster::membership::GroupContext;
+use crate::cluster::outbox::Outbox;
 use crate::ids::{ActionId, Member, NodeId};
 use crate::time::Time;
 
@@ -79,63 +80,76 @@ impl Disk {
             Err(Some(Unwritten::Provisional)) => {}
         }
     }
-}
 
-impl Cluster {
     /// Writes the state, and everything that an earlier write could not.
-    pub(crate) fn persist(&mut self, commands: Vec<CommandId>, now: Time) {
-        self.disk.retry = None;
-        let id = self.outbox.new_id();
-        self.disk.writing.insert(id, Write { commands, stalls_at: Some(now + STALLED_AFTER) });
-        self.outbox.push(Action::Persist { id, state: Arc::clone(self.state.shared()) });
+    pub(crate) fn persist(
+        &mut self,
+        cx: &GroupContext<'_>,
+        out: &mut Outbox,
+        commands: Vec<CommandId>,
+        now: Time,
+    ) {
+        self.retry = None;
+        let id = out.new_id();
+        self.writing.insert(id, Write { commands, stalls_at: Some(now + STALLED_AFTER) });
+        out.push(Action::Persist { id, state: Arc::clone(cx.state.shared()) });
     }
 
-    pub(crate) fn check_writes(&mut self, now: Time) {
-        if self.disk.retry.is_some_and(|at| at <= now) {
-            self.persist(Vec::new(), now);
+    pub(crate) fn check_writes(&mut self, cx: &GroupContext<'_>, out: &mut Outbox, now: Time) {
+        if self.retry.is_some_and(|at| at <= now) {
+            self.persist(cx, out, Vec::new(), now);
         }
         let mut stalled = Vec::new();
-        for write in self.disk.writing.values_mut() {
+        for write in self.writing.values_mut() {
             if write.stalls_at.take_if(|at| *at <= now).is_some() {
-                self.disk.faults.insert(self.settings.me, DiskFault::Stalled);
+                self.faults.insert(cx.me, DiskFault::Stalled);
                 stalled.extend(&write.commands);
             }
         }
         for command in stalled {
-            self.acknowledge(command, Err(Some(Unwritten::Stalled)));
+            acknowledge(cx, out, command, Err(Some(Unwritten::Stalled)));
         }
     }
 
-    pub(crate) fn write_finished(&mut self, id: ActionId, written: bool, now: Time) {
-        let Some(Write { commands, .. }) = self.disk.writing.remove(&id) else { return };
-        self.disk.set_fault(self.settings.me, (!written).then_some(DiskFault::WriteFailed));
+    pub(crate) fn write_finished(
+        &mut self,
+        cx: &GroupContext<'_>,
+        out: &mut Outbox,
+        id: ActionId,
+        written: bool,
+        now: Time,
+    ) {
+        let Some(Write { commands, .. }) = self.writing.remove(&id) else { return };
+        self.set_fault(cx.me, (!written).then_some(DiskFault::WriteFailed));
         if written {
             // Writes end in their order, so this state includes what earlier ones could not write.
-            self.disk.retry = None;
-            for command in std::mem::take(&mut self.disk.owed).into_iter().chain(commands) {
-                self.acknowledge(command, Ok(()));
+            self.retry = None;
+            for command in std::mem::take(&mut self.owed).into_iter().chain(commands) {
+                acknowledge(cx, out, command, Ok(()));
             }
             return;
         }
         for command in &commands {
-            self.acknowledge(*command, Err(None));
+            acknowledge(cx, out, *command, Err(None));
         }
-        self.disk.retry.get_or_insert(now + WRITE_RETRY);
-        self.disk.owed.extend(commands);
-        let old = self.disk.owed.len().saturating_sub(MAX_OWED);
-        self.disk.owed.extract_if(..old, |command| !self.membership.rounds.is_begin(*command)).for_each(drop);
+        self.retry.get_or_insert(now + WRITE_RETRY);
+        self.owed.extend(commands);
+        let old = self.owed.len().saturating_sub(MAX_OWED);
+        self.owed.extract_if(..old, |command| !cx.membership.rounds.is_begin(*command)).for_each(drop);
     }
 
-    /// Reports to the group whether a command is on disk. An error without a reason is a write that failed.
-    pub(crate) fn acknowledge(&mut self, (of, seq): CommandId, result: Result<(), Option<Unwritten>>) {
-        self.membership.send(
-            &mut self.outbox,
-            GroupMessage::Ack { of, seq, written: result.is_ok(), reason: result.err().flatten() },
-        );
+    pub(crate) fn write_deadlines(&self) -> impl Iterator<Item = (Time, &'static str)> {
+        let stalls = self.writing.values().find_map(|write| write.stalls_at);
+        stalls.map(|at| (at, "write-stalls")).into_iter().chain(self.retry.map(|at| (at, "write-again")))
     }
+}
 
-    pub(crate) fn write_deadlines(&self) -> impl Iterator<Item = (Time, &'static str)> + '_ {
-        let stalls = self.disk.writing.values().find_map(|write| write.stalls_at);
-        stalls.map(|at| (at, "write-stalls")).into_iter().chain(self.disk.retry.map(|at| (at, "write-again")))
-    }
+/// Reports to the group whether a command is on disk. An error without a reason is a write that failed.
+pub(crate) fn acknowledge(
+    cx: &GroupContext<'_>,
+    out: &mut Outbox,
+    (of, seq): CommandId,
+    result: Result<(), Option<Unwritten>>,
+) {
+    cx.send(out, GroupMessage::Ack { of, seq, written: result.is_ok(), reason: result.err().flatten() });
 }

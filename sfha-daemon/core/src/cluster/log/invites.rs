@@ -2,7 +2,9 @@
 
 use std::collections::BTreeSet;
 
-use crate::cluster::Cluster;
+use super::Log;
+use crate::cluster::membership::GroupContext;
+use crate::cluster::outbox::Outbox;
 use crate::state::command::Command;
 use crate::time::Time;
 
@@ -18,17 +20,17 @@ impl Invites {
     }
 }
 
-impl Cluster {
+impl Log {
     /// The key of an invite is no longer accepted once the node that used it is a member.
-    pub(crate) fn close_invites(&mut self, now: Time) {
-        let daemons = self.daemons();
-        let invites = self.state.invites.iter().filter(|(id, invite)| {
+    pub(crate) fn close_invites(&mut self, cx: &GroupContext<'_>, out: &mut Outbox, now: Time) {
+        let daemons = cx.membership.daemons();
+        let invites = cx.state.invites.iter().filter(|(id, invite)| {
             let joined = invite.redeemed.as_ref().is_some_and(|redeemed| daemons.contains(&redeemed.node));
             !invite.closed && joined && !self.invites.closing.contains(*id)
         });
         for id in invites.map(|(id, _)| id.clone()).collect::<Vec<_>>() {
             self.invites.closing.insert(id.clone());
-            self.propose(None, Command::CloseInvite { id }, now);
+            self.proposals.propose(cx, out, None, Command::CloseInvite { id }, now);
         }
     }
 }

@@ -9,9 +9,11 @@ use sfha_proto::history::Author;
 use sfha_proto::{ErrorCode, Failure};
 
 use super::authors::{Authors, note};
+use super::majority::{disks_needed, may_begin, nodes_away, own_members};
+use super::provisional::applies;
 use crate::action::Answered;
 use crate::agreement::message::{Asked, GroupMessage, Unwritten};
-use crate::cluster::Cluster;
+use crate::cluster::membership::GroupContext;
 use crate::cluster::outbox::Outbox;
 use crate::ids::{Member, NodeId};
 use crate::state::command::Command;
@@ -143,35 +145,40 @@ impl Proposals {
             }
         }
     }
-}
 
-impl Cluster {
-    pub(crate) fn propose(&mut self, request: Option<u64>, command: Command, now: Time) {
-        self.proposals.last_seq += 1;
+    pub(crate) fn propose(
+        &mut self,
+        cx: &GroupContext<'_>,
+        out: &mut Outbox,
+        request: Option<u64>,
+        command: Command,
+        now: Time,
+    ) {
+        self.last_seq += 1;
         // This daemon may propose commands of its own in the turn of an operator's request.
-        let by = request.and(self.proposals.authors.current());
+        let by = request.and(self.authors.current());
         let proposal =
             Proposal { request, by, command, sent: false, applied: None, deadline: now + REQUEST_TIMEOUT };
-        self.proposals.open.insert(self.proposals.last_seq, proposal);
-        self.send_proposals();
+        self.open.insert(self.last_seq, proposal);
+        self.send_proposals(cx, out);
     }
 
     /// Sends waiting commands once the group can apply them.
-    pub(crate) fn send_proposals(&mut self) {
-        let Some(me) = self.membership.group.member().filter(|_| self.membership.rounds.is_in_step()) else {
+    pub(crate) fn send_proposals(&mut self, cx: &GroupContext<'_>, out: &mut Outbox) {
+        let Some(me) = cx.membership.group.member().filter(|_| cx.membership.rounds.is_in_step()) else {
             return;
         };
-        let coordinates = self.is_coordinator();
-        let unsent = self.proposals.open.iter().filter(|(_, own)| !own.sent && self.applies(&own.command));
+        let coordinates = cx.membership.is_coordinator();
+        let unsent = self.open.iter().filter(|(_, own)| !own.sent && applies(cx, &own.command));
         let due: Vec<u64> = unsent.map(|(seq, _)| *seq).collect();
-        for (seq, proposal) in &mut self.proposals.open {
+        for (seq, proposal) in &mut self.open {
             if due.contains(seq) {
                 if let Some(by) = proposal.by.clone() {
-                    self.outbox.multicast(note(by, Asked::Command { seq: *seq }));
+                    out.multicast(note(by, Asked::Command { seq: *seq }));
                 }
                 proposal.sent = true;
                 let (seq, command) = (*seq, proposal.command.clone());
-                self.outbox.multicast(if coordinates {
+                out.multicast(if coordinates {
                     GroupMessage::Apply { of: me, seq, command }
                 } else {
                     GroupMessage::Command { seq, command }
@@ -181,33 +188,28 @@ impl Cluster {
     }
 
     /// The state refused a command.
-    pub(crate) fn refused(&mut self, seq: u64, failure: Failure) -> Unapplied {
-        self.proposals
-            .open
-            .remove(&seq)
-            .and_then(|own| own.fail(failure, &mut self.outbox))
-            .into_iter()
-            .collect()
+    pub(crate) fn refused(&mut self, out: &mut Outbox, seq: u64, failure: Failure) -> Unapplied {
+        self.open.remove(&seq).and_then(|own| own.fail(failure, out)).into_iter().collect()
     }
 
-    pub(crate) fn fail_commands(&mut self, code: ErrorCode) -> Unapplied {
-        let all = std::mem::take(&mut self.proposals.open).into_values();
-        all.filter_map(|own| own.fail(code.into(), &mut self.outbox)).collect()
+    pub(crate) fn fail_commands(&mut self, out: &mut Outbox, code: ErrorCode) -> Unapplied {
+        let all = std::mem::take(&mut self.open).into_values();
+        all.filter_map(|own| own.fail(code.into(), out)).collect()
     }
 
-    pub(crate) fn drop_unapplied_fencings(&mut self, code: ErrorCode) -> Unapplied {
+    pub(crate) fn drop_unapplied_fencings(&mut self, out: &mut Outbox, code: ErrorCode) -> Unapplied {
         let is_waiting = |proposal: &Proposal| {
             proposal.applied.is_none() && matches!(proposal.command, Command::Fencing { .. })
         };
-        let dropped = self.proposals.open.extract_if(.., |_, proposal| is_waiting(proposal));
-        dropped.filter_map(|(_, proposal)| proposal.fail(code.into(), &mut self.outbox)).collect()
+        let dropped = self.open.extract_if(.., |_, proposal| is_waiting(proposal));
+        dropped.filter_map(|(_, proposal)| proposal.fail(code.into(), out)).collect()
     }
 
     /// A command of this node was applied.
-    pub(crate) fn applied(&mut self, seq: u64, now: Time) {
-        let (all, needed) = (self.state.nodes.len(), self.disks_needed());
-        let (version, waiting) = (self.state.version, self.own_members());
-        if let Some(proposal) = self.proposals.open.get_mut(&seq) {
+    pub(crate) fn applied(&mut self, cx: &GroupContext<'_>, seq: u64, now: Time) {
+        let (all, needed) = (cx.state.nodes.len(), disks_needed(cx));
+        let (version, waiting) = (cx.state.version, own_members(cx));
+        if let Some(proposal) = self.open.get_mut(&seq) {
             // A node that does not know the next key could be locked out when it takes effect.
             let needed = if matches!(proposal.command, Command::PrepareKey { .. }) { all } else { needed };
             // Either of two nodes can continue alone, and must not find itself in an old record.
@@ -223,23 +225,28 @@ impl Cluster {
 
     /// Own commands that were applied here and that too few members have acknowledged. The last messages of a node that
     /// is cut off are delivered to that node alone.
-    pub(crate) fn unheard(&self) -> impl Iterator<Item = &Command> {
-        let needed = self.disks_needed();
+    pub(crate) fn unheard(&self, cx: &GroupContext<'_>) -> impl Iterator<Item = &Command> {
+        let needed = disks_needed(cx);
         let is_unheard = move |applied: &Applied| applied.heard.len() < needed;
-        let proposals = self.proposals.open.values();
+        let proposals = self.open.values();
         proposals.filter(move |own| own.applied.as_ref().is_some_and(is_unheard)).map(|own| &own.command)
     }
 
     /// Answers commands that are done, have failed or are too late.
-    pub(crate) fn answer_commands(&mut self, now: Time) -> Unapplied {
-        if self.proposals.is_empty() {
+    pub(crate) fn answer_commands(
+        &mut self,
+        cx: &GroupContext<'_>,
+        out: &mut Outbox,
+        now: Time,
+    ) -> Unapplied {
+        if self.is_empty() {
             return Unapplied::new();
         }
-        let away = self.nodes_away();
+        let away = nodes_away(cx);
         // One of two nodes may have gone meanwhile. The other then needs no disk but its own.
-        let alone = self.is_established() && self.disks_needed() == 1;
+        let alone = cx.membership.is_established() && disks_needed(cx) == 1;
         let mut ended = Vec::new();
-        self.proposals.open.retain(|_, proposal| {
+        self.open.retain(|_, proposal| {
             let prepares = matches!(proposal.command, Command::PrepareKey { .. });
             let enough = |applied: &Applied| {
                 applied.written.len() >= if alone && !prepares { 1 } else { applied.needed }
@@ -252,10 +259,10 @@ impl Cluster {
                     if now < proposal.deadline {
                         return true;
                     }
-                    Err(not_written(self.state.node_name(*node)))
+                    Err(not_written(cx.state.node_name(*node)))
                 }
                 Some(Applied { waiting, failed: Some(node), .. }) if waiting.is_empty() => {
-                    Err(not_written(self.state.node_name(*node)))
+                    Err(not_written(cx.state.node_name(*node)))
                 }
                 Some(Applied { waiting, .. }) if waiting.is_empty() && prepares => {
                     Err(away.clone().unwrap_or_else(|| timed_out("command")))
@@ -269,7 +276,7 @@ impl Cluster {
         let mut late = Unapplied::new();
         for (proposal, result) in ended {
             match (proposal.request, proposal.command) {
-                (Some(request), _) => self.outbox.answer(request, result),
+                (Some(request), _) => out.answer(request, result),
                 (None, Command::Fencing { command }) if proposal.applied.is_none() => late.push(*command),
                 (None, _) => {}
             }
@@ -277,26 +284,33 @@ impl Cluster {
         late
     }
 
-    pub(crate) fn request_deadlines(&self) -> impl Iterator<Item = (Time, &'static str)> + '_ {
-        self.proposals.open.values().map(|proposal| (proposal.deadline, "request"))
+    pub(crate) fn request_deadlines(&self) -> impl Iterator<Item = (Time, &'static str)> {
+        self.open.values().map(|proposal| (proposal.deadline, "request"))
     }
 
     /// Begins an epoch if most nodes are here.
-    pub(crate) fn propose_epoch(&mut self, now: Time) {
+    pub(crate) fn propose_epoch(&mut self, cx: &GroupContext<'_>, out: &mut Outbox, now: Time) {
         let is_begin = |command: &Command| matches!(command, Command::BeginEpoch { .. });
-        if !self.proposals.has_own(is_begin) && self.may_begin() {
-            self.propose(None, Command::BeginEpoch { after: self.state.epoch }, now);
+        if !self.has_own(is_begin) && may_begin(cx) {
+            self.propose(cx, out, None, Command::BeginEpoch { after: cx.state.epoch }, now);
         }
     }
 
     /// The coordinator puts commands in order.
-    pub(crate) fn command_received(&mut self, from: Member, seq: u64, command: Command) {
-        if self.applies(&command) && !matches!(command, Command::BeginEpoch { .. }) {
-            if self.is_coordinator() {
-                self.outbox.multicast(GroupMessage::Apply { of: from, seq, command });
+    pub(crate) fn command_received(
+        &mut self,
+        cx: &GroupContext<'_>,
+        out: &mut Outbox,
+        from: Member,
+        seq: u64,
+        command: Command,
+    ) {
+        if applies(cx, &command) && !matches!(command, Command::BeginEpoch { .. }) {
+            if cx.membership.is_coordinator() {
+                out.multicast(GroupMessage::Apply { of: from, seq, command });
             }
-        } else if self.membership.is_from_me(from) {
-            self.proposals.rejected(seq);
+        } else if cx.membership.is_from_me(from) {
+            self.rejected(seq);
         }
     }
 }

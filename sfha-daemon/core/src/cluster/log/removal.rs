@@ -16,8 +16,10 @@ use std::time::Duration;
 
 use sfha_proto::{ErrorCode, Failure};
 
+use super::Log;
 use crate::action::Action;
-use crate::cluster::Cluster;
+use crate::cluster::membership::{GroupContext, is_removed};
+use crate::cluster::outbox::Outbox;
 use crate::ids::{ActionId, Member, NodeId};
 use crate::state::command::Command;
 use crate::time::Time;
@@ -59,41 +61,22 @@ fn is_told(command: &Command) -> bool {
     matches!(command, Command::RemovalTold)
 }
 
-impl Cluster {
-    /// Why the others need that node. Depends only on what all members see alike, because all of them check it when
-    /// the command is applied.
-    pub(crate) fn cannot_go(&self, node: NodeId) -> Option<Failure> {
-        let name = self.state.nodes.get(&node)?.name.clone();
-        let left = self.state.nodes.len() - 1;
-        let daemons = self.daemons();
-        let here = self.state.nodes.keys().filter(|id| **id != node && daemons.contains(id)).count();
-        let needed = left / 2 + 1;
-        (left > 0 && here < needed).then(|| {
-            Failure::new(ErrorCode::WouldLoseQuorum)
-                .with("name", name)
-                .with("votes", here)
-                .with("needed", needed)
-        })
-    }
-
-    /// One of two nodes whose Corosync runs without a daemon does not learn that it was removed. Alone it would have
-    /// quorum (`two_node`).
-    pub(crate) fn continues_alone(&self, node: NodeId) -> Option<Failure> {
-        let known = self.state.nodes.get(&node)?;
-        let alone = self.state.nodes.len() == 2
-            && self.membership.group.is_online(node)
-            && !self.daemons().contains(&node);
-        alone.then(|| Failure::new(ErrorCode::DaemonMissing).with("name", known.name.clone()))
-    }
-
+impl Log {
     /// All members have applied a command.
-    pub(crate) fn follow_removal(&mut self, of: Member, seq: u64, command: &Command, now: Time) {
+    pub(crate) fn follow_removal(
+        &mut self,
+        cx: &GroupContext<'_>,
+        of: Member,
+        seq: u64,
+        command: &Command,
+        now: Time,
+    ) {
         let begins = matches!(command, Command::BeginEpoch { .. });
         if begins {
             // The command names no node, and the others may have begun another removal without this one.
             self.proposals.drop_own(is_told);
         }
-        if self.state.removing.is_empty() {
+        if cx.state.removing.is_empty() {
             self.removal = None;
             return;
         }
@@ -111,8 +94,8 @@ impl Cluster {
     }
 
     /// A node has the result of a command, and of all before it, on disk.
-    pub(crate) fn removal_written(&mut self, by: NodeId, command: (Member, u64)) {
-        let begins = self.membership.rounds.is_begin(command);
+    pub(crate) fn removal_written(&mut self, cx: &GroupContext<'_>, by: NodeId, command: (Member, u64)) {
+        let begins = cx.membership.rounds.is_begin(command);
         if let Some(removal) = &mut self.removal
             && removal.command.map_or(begins, |removing| removing == command)
         {
@@ -121,7 +104,7 @@ impl Cluster {
     }
 
     /// One member reloads Corosync on all nodes, once the removal is on most disks.
-    pub(crate) fn reload_corosync(&mut self, now: Time) {
+    pub(crate) fn reload_corosync(&mut self, cx: &GroupContext<'_>, out: &mut Outbox, now: Time) {
         let Some(removal) = &mut self.removal else { return };
         let again = removal.next_check <= now;
         if again {
@@ -130,36 +113,40 @@ impl Cluster {
         let late = now.since(removal.since) >= RELOAD_DELAY;
         let waits = removal.reload.is_some() && !again;
         let written = removal.written.clone();
-        if waits || !self.is_established() || self.is_removed() {
+        if waits || !cx.membership.is_established() || is_removed(cx) {
             return;
         }
-        let daemons = self.daemons();
-        let mut here = self.state.nodes.keys().filter(|id| daemons.contains(id));
-        let is_first = here.clone().next() == Some(&self.settings.me);
+        let daemons = cx.membership.daemons();
+        let mut here = cx.state.nodes.keys().filter(|id| daemons.contains(id));
+        let is_first = here.clone().next() == Some(&cx.me);
         let all_here = here.all(|id| written.contains(id));
-        let known = self.state.nodes.keys().filter(|id| written.contains(id)).count();
-        let gone = !self
-            .state
-            .removing
-            .iter()
-            .any(|id| daemons.contains(id) || self.membership.group.is_online(*id));
-        if !is_first || !all_here || known <= self.state.nodes.len() / 2 || !(gone || late) {
+        let known = cx.state.nodes.keys().filter(|id| written.contains(id)).count();
+        let gone =
+            !cx.state.removing.iter().any(|id| daemons.contains(id) || cx.membership.group.is_online(*id));
+        if !is_first || !all_here || known <= cx.state.nodes.len() / 2 || !(gone || late) {
             return;
         }
-        let id = self.outbox.new_id();
-        self.outbox.push(Action::ReloadCorosync { id });
+        let id = out.new_id();
+        out.push(Action::ReloadCorosync { id });
         if let Some(removal) = &mut self.removal {
             removal.reload = Some(id);
         }
     }
 
     /// Handles the end of a reload. Returns false if it was another action.
-    pub(crate) fn corosync_reloaded(&mut self, id: ActionId, done: bool, now: Time) -> bool {
+    pub(crate) fn corosync_reloaded(
+        &mut self,
+        cx: &GroupContext<'_>,
+        out: &mut Outbox,
+        id: ActionId,
+        done: bool,
+        now: Time,
+    ) -> bool {
         if self.removal.as_ref().is_none_or(|removal| removal.reload != Some(id)) {
             return false;
         }
         if done && !self.proposals.has_own(is_told) {
-            self.propose(None, Command::RemovalTold, now);
+            self.proposals.propose(cx, out, None, Command::RemovalTold, now);
         }
         true
     }
@@ -167,4 +154,27 @@ impl Cluster {
     pub(crate) fn removal_deadline(&self) -> Option<(Time, &'static str)> {
         self.removal.as_ref().map(|removal| (removal.next_check, "removed"))
     }
+}
+
+/// Why the others need that node. Depends only on what all members see alike, because all of them check it when
+/// the command is applied.
+pub(crate) fn cannot_go(cx: &GroupContext<'_>, node: NodeId) -> Option<Failure> {
+    let name = cx.state.nodes.get(&node)?.name.clone();
+    let left = cx.state.nodes.len() - 1;
+    let daemons = cx.membership.daemons();
+    let here = cx.state.nodes.keys().filter(|id| **id != node && daemons.contains(id)).count();
+    let needed = left / 2 + 1;
+    (left > 0 && here < needed).then(|| {
+        Failure::new(ErrorCode::WouldLoseQuorum).with("name", name).with("votes", here).with("needed", needed)
+    })
+}
+
+/// One of two nodes whose Corosync runs without a daemon does not learn that it was removed. Alone it would have
+/// quorum (`two_node`).
+pub(crate) fn continues_alone(cx: &GroupContext<'_>, node: NodeId) -> Option<Failure> {
+    let known = cx.state.nodes.get(&node)?;
+    let alone = cx.state.nodes.len() == 2
+        && cx.membership.group.is_online(node)
+        && !cx.membership.daemons().contains(&node);
+    alone.then(|| Failure::new(ErrorCode::DaemonMissing).with("name", known.name.clone()))
 }

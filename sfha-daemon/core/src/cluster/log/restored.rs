@@ -8,9 +8,11 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use sfha_proto::{ErrorCode, Failure};
 
+use super::Log;
 use crate::action::Action;
 use crate::agreement::message::Hello;
-use crate::cluster::Cluster;
+use crate::cluster::membership::GroupContext;
+use crate::cluster::outbox::Outbox;
 use crate::ids::{Member, NodeId};
 use crate::state::ClusterState;
 use crate::state::command::Command;
@@ -42,58 +44,57 @@ impl Restored {
     pub(crate) fn counts(&self, node: NodeId) -> bool {
         !self.doubted.contains(&node)
     }
+
+    /// Whether a missing node may have a record that no member has.
+    pub(crate) fn may_lack_records(&self, cx: &GroupContext<'_>) -> bool {
+        let (daemons, nodes) = (cx.membership.daemons(), cx.state.nodes.len());
+        let here = || cx.state.nodes.keys().filter(|node| daemons.contains(node));
+        let intact = here().filter(|node| !self.members.contains(node)).count();
+        !cx.state.copies.is_empty() && intact <= nodes / 2 && here().count() < nodes
+    }
+
+    /// The operator has chosen a copy of one service. Any other must not be promoted by its old record.
+    pub(crate) fn distrust_if_accepted(&self, cx: &GroupContext<'_>, snapshot: &mut ClusterState) {
+        if self.is_loss_accepted && self.may_lack_records(cx) {
+            snapshot.distrust_copies();
+        }
+    }
+
+    /// The members have agreed on the state.
+    pub(crate) fn judge_restored(&mut self, cx: &GroupContext<'_>) {
+        let is_doubted = !self.is_loss_accepted && self.may_lack_records(cx);
+        self.doubted = self.members.iter().copied().filter(|_| is_doubted).collect();
+    }
+
+    /// The names of the restored nodes, while the group waits for more intact disks.
+    pub(crate) fn doubted_nodes(&self, cx: &GroupContext<'_>) -> Option<String> {
+        let names: Vec<String> = self.doubted.iter().map(|node| cx.state.node_name(*node)).collect();
+        (!names.is_empty()).then(|| names.join(", "))
+    }
+
+    pub(crate) fn cannot_trust_disks(&self, cx: &GroupContext<'_>, command: &Command) -> Option<Failure> {
+        let is_refused = !is_accept_loss(command) && !matches!(command, Command::Fencing { .. });
+        let nodes = self.doubted_nodes(cx).filter(|_| is_refused)?;
+        Some(Failure::new(ErrorCode::DiskRestored).with("nodes", nodes))
+    }
 }
 
 pub(crate) fn is_accept_loss(command: &Command) -> bool {
     matches!(command, Command::Copies { command: CopyCommand::AcceptLoss(_), .. })
 }
 
-impl Cluster {
-    /// Whether a missing node may have a record that no member has.
-    pub(crate) fn may_lack_records(&self) -> bool {
-        let (daemons, nodes) = (self.daemons(), self.state.nodes.len());
-        let here = || self.state.nodes.keys().filter(|node| daemons.contains(node));
-        let intact = here().filter(|node| !self.restored.members.contains(node)).count();
-        !self.state.copies.is_empty() && intact <= nodes / 2 && here().count() < nodes
-    }
-
-    /// The operator has chosen a copy of one service. Any other must not be promoted by its old record.
-    pub(crate) fn distrust_if_accepted(&self, snapshot: &mut ClusterState) {
-        if self.restored.is_loss_accepted && self.may_lack_records() {
-            snapshot.distrust_copies();
-        }
-    }
-
-    /// The members have agreed on the state.
-    pub(crate) fn judge_restored(&mut self) {
-        let is_doubted = !self.restored.is_loss_accepted && self.may_lack_records();
-        self.restored.doubted = self.restored.members.iter().copied().filter(|_| is_doubted).collect();
-    }
-
-    /// The names of the restored nodes, while the group waits for more intact disks.
-    pub(crate) fn doubted_nodes(&self) -> Option<String> {
-        let names: Vec<String> =
-            self.restored.doubted.iter().map(|node| self.state.node_name(*node)).collect();
-        (!names.is_empty()).then(|| names.join(", "))
-    }
-
-    pub(crate) fn cannot_trust_disks(&self, command: &Command) -> Option<Failure> {
-        let is_refused = !is_accept_loss(command) && !matches!(command, Command::Fencing { .. });
-        let nodes = self.doubted_nodes().filter(|_| is_refused)?;
-        Some(Failure::new(ErrorCode::DiskRestored).with("nodes", nodes))
-    }
-
+impl Log {
     /// An operator accepts the loss, which the members only learn in a round.
-    pub(crate) fn needs_round(&self) -> bool {
+    pub(crate) fn needs_round(&self, cx: &GroupContext<'_>) -> bool {
         !self.restored.doubted.is_empty()
-            && self.membership.rounds.is_in_step()
+            && cx.membership.rounds.is_in_step()
             && self.proposals.has_unapplied(is_accept_loss)
     }
 
-    pub(crate) fn end_restore(&mut self) {
-        if self.restored.is_own && self.is_established() && self.disk.is_written(self.me()) {
+    pub(crate) fn end_restore(&mut self, cx: &GroupContext<'_>, out: &mut Outbox) {
+        if self.restored.is_own && cx.membership.is_established() && self.disk.is_written(cx.me) {
             self.restored.is_own = false;
-            self.outbox.push(Action::EndRestore);
+            out.push(Action::EndRestore);
         }
     }
 }

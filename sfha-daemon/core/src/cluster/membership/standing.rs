@@ -22,6 +22,7 @@ impl Membership {
         self.rounds.is_confirmed() && self.is_quorate_throughout()
     }
 
+    /// Operational, and the begin of the epoch is on most disks: commands are applied.
     pub(crate) fn is_established(&self) -> bool {
         self.is_operational() && self.rounds.is_established()
     }

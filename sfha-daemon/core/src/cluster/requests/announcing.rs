@@ -7,6 +7,7 @@ use sfha_proto::{ErrorCode, Failure};
 use crate::action::{Action, Answered};
 use crate::agreement::message::GroupMessage;
 use crate::cluster::Cluster;
+use crate::cluster::log::majority::refusal;
 use crate::ids::Member;
 use crate::refusal::not_found;
 
@@ -45,7 +46,7 @@ impl Cluster {
     }
 
     pub(crate) fn announceable(&self, names: &BTreeSet<String>) -> Result<BTreeSet<String>, Failure> {
-        if let Some(failure) = self.refusal() {
+        if let Some(failure) = refusal(group_context!(self)) {
             return Err(failure);
         }
         if !self.is_operational() {

@@ -12,6 +12,7 @@ use crate::agreement::ledger::{Ledger, Slot};
 use crate::agreement::message::{Asked, GroupMessage};
 use crate::agreement::placement::best_of;
 use crate::cluster::Cluster;
+use crate::cluster::log::majority::refusal;
 use crate::cluster::log::proposals::{REQUEST_TIMEOUT, timed_out};
 use crate::ids::NodeId;
 use crate::refusal::not_found;
@@ -84,7 +85,10 @@ impl Cluster {
             Err(failure) => self.outbox.answer(request, Err(failure)),
             Ok(movement) => {
                 for (to, names) in movement.by_target() {
-                    self.name_author(Asked::Move { names: names.clone(), to: self.state.node_name(to) });
+                    self.log.proposals.name_author(
+                        &mut self.outbox,
+                        Asked::Move { names: names.clone(), to: self.state.node_name(to) },
+                    );
                     self.outbox.multicast(GroupMessage::Move { names, to });
                 }
                 self.moves.0.insert(request, movement);
@@ -93,7 +97,7 @@ impl Cluster {
     }
 
     fn movement(&self, wanted: &MoveRequest, now: Time) -> Result<Movement, Failure> {
-        if let Some(failure) = self.refusal() {
+        if let Some(failure) = refusal(group_context!(self)) {
             return Err(failure);
         }
         if !self.is_operational() {

@@ -7,6 +7,7 @@ use sfha_proto::{ErrorCode, Failure};
 use crate::action::Answered;
 use crate::agreement::message::{Asked, GroupMessage};
 use crate::cluster::Cluster;
+use crate::cluster::log::majority::refusal;
 use crate::refusal::{already, not_found};
 use crate::state::{EXTENDED_STATE_FORMAT, ONE_RESOURCE_FORMAT};
 
@@ -50,13 +51,13 @@ impl Cluster {
         if let Some(failure) = refusal {
             return self.outbox.answer(request, Err(failure));
         }
-        self.name_author(asked);
+        self.log.proposals.name_author(&mut self.outbox, asked);
         self.outbox.multicast(message.clone());
         self.of_services.0.insert(request, message);
     }
 
     pub(crate) fn cannot_ask(&self, name: &str, format: u32) -> Option<Failure> {
-        if let Some(failure) = self.refusal() {
+        if let Some(failure) = refusal(group_context!(self)) {
             return Some(failure);
         }
         if !self.is_operational() {

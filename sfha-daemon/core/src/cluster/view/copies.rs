@@ -7,13 +7,14 @@ use sfha_proto::replication::{CopyState, CopyStatus};
 use sfha_proto::status::{WaitCause, WaitsFor};
 
 use crate::cluster::Cluster;
+use crate::cluster::log::majority::{can_record_copies, may_begin};
 use crate::config::replicas::MIN_NODES;
 use crate::driver::{Answer, Position, Step};
 use crate::ids::NodeId;
 
 impl Cluster {
     pub(crate) fn in_sync(&self, name: &str) -> Option<Vec<String>> {
-        let is_known = self.doubted_nodes().is_none();
+        let is_known = self.log.restored.doubted_nodes(group_context!(self)).is_none();
         let nodes = self.state.nodes.iter().filter(|(id, _)| is_known && self.state.is_in_sync(name, **id));
         self.state.is_replicated(name).then(|| nodes.map(|(_, node)| node.name.clone()).collect())
     }
@@ -59,8 +60,10 @@ impl Cluster {
 
     /// No record can be written, and not just because the epoch is about to begin.
     fn lacks_disks_for_records(&self) -> bool {
-        !self.can_record_copies()
-            && (self.is_established() || !self.may_begin() || self.failed_disk().is_some())
+        !can_record_copies(group_context!(self))
+            && (self.is_established()
+                || !may_begin(group_context!(self))
+                || self.log.failed_disk(group_context!(self)).is_some())
     }
 
     pub(crate) fn releasing(&self) -> BTreeMap<String, Vec<String>> {
@@ -79,7 +82,9 @@ impl Cluster {
         let holder = self.ledger.holder(name).filter(|holder| *holder != node);
         if self.state.stopped.contains(name) && self.state.is_in_sync(name, node) {
             None
-        } else if !self.ledger.may_lead(&self.state, name, node) || self.doubted_nodes().is_some() {
+        } else if !self.ledger.may_lead(&self.state, name, node)
+            || self.log.restored.doubted_nodes(group_context!(self)).is_some()
+        {
             Some(Obstacle::NotInSync)
         } else if holder.is_some() && (self.state.nodes.len() < MIN_NODES || !has_spare) {
             Some(Obstacle::TooFewNodes)
@@ -93,7 +98,7 @@ impl Cluster {
         let nodes = self
             .in_sync(name)
             .filter(|_| !self.state.stopped.contains(name) && !self.ledger.is_active(name))?;
-        if let Some(restored) = self.doubted_nodes() {
+        if let Some(restored) = self.log.restored.doubted_nodes(group_context!(self)) {
             return Some(WaitsFor { code: WaitCause::IntactDisks, name: Some(restored), longer: None });
         }
         if !self.candidates().iter().any(|node| self.ledger.may_lead(&self.state, name, *node)) {

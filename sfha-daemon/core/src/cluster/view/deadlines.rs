@@ -12,7 +12,7 @@ impl Cluster {
             self.absence_deadline(),
             self.last_lease_deadline(),
             self.membership.heartbeat_deadline(node_context!(self), self.held.len()),
-            self.removal_deadline(),
+            self.log.removal_deadline(),
             self.fencing.deadline(),
             self.carriers.deadline(),
             self.retry_unable_at.map(|at| (at, "retry-unable")),
@@ -20,14 +20,14 @@ impl Cluster {
         single
             .into_iter()
             .flatten()
-            .chain(self.write_deadlines())
+            .chain(self.log.disk.write_deadlines())
             .chain(self.holding_deadlines())
             .chain(self.impairment_deadlines())
             .chain(self.service_deadlines())
             .chain(self.standby_unit_deadlines())
             .chain(self.run_deadlines())
             .chain(self.copy_deadlines())
-            .chain(self.request_deadlines())
+            .chain(self.log.proposals.request_deadlines())
             .chain(self.move_deadlines())
             .chain(self.membership.excluded.excluded_deadlines())
             .chain(self.membership.leaving_deadlines(node_context!(self), self.unfinished()))
@@ -40,7 +40,7 @@ impl Cluster {
         Unfinished {
             resources: !self.has_stopped_everything(),
             releases: self.held.has_releases_in_flight(),
-            commands: !self.proposals.is_empty(),
+            commands: !self.log.proposals.is_empty(),
         }
     }
 }

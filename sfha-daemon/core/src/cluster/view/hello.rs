@@ -46,8 +46,8 @@ impl Cluster {
             standby_units: self.standby_units.reported().clone(),
             weakness: self.conditions.own().weakness(),
             copies: self.replication.reported(),
-            restored: self.restored.is_own,
-            accepts_loss: self.proposals.has_unapplied(is_accept_loss),
+            restored: self.log.restored.is_own,
+            accepts_loss: self.log.proposals.has_unapplied(is_accept_loss),
             mute: self.membership.rounds.muted().clone(),
         }
     }

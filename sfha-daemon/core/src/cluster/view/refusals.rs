@@ -3,6 +3,7 @@
 use sfha_proto::{ErrorCode, Failure};
 
 use crate::cluster::Cluster;
+use crate::cluster::log::majority::{cannot_change_profile, refusal};
 use crate::refusal::already;
 use crate::state::command::Command;
 use crate::state::in_sync::CopyCommand;
@@ -10,12 +11,12 @@ use crate::state::in_sync::CopyCommand;
 impl Cluster {
     /// Why an operator's command is not even sent.
     pub(crate) fn refusal_of(&self, command: &Command) -> Option<Failure> {
-        self.refusal()
-            .or_else(|| self.cannot_trust_disks(command))
-            .or_else(|| self.cannot_be_kept(command))
+        refusal(group_context!(self))
+            .or_else(|| self.log.restored.cannot_trust_disks(group_context!(self), command))
+            .or_else(|| self.log.cannot_be_kept(group_context!(self), command))
             .or_else(|| self.cannot_fence(command))
             .or_else(|| self.cannot_accept_loss(command))
-            .or_else(|| self.cannot_change_profile(command))
+            .or_else(|| cannot_change_profile(group_context!(self), command))
             .or_else(|| self.membership.outdated_node(node_context!(self), self.state.format_for(command)))
     }
 
@@ -25,7 +26,8 @@ impl Cluster {
             return None;
         };
         self.state.replicas_of(service)?;
-        let is_in_sync = self.state.is_in_sync(service, *node) && self.doubted_nodes().is_none();
+        let is_in_sync = self.state.is_in_sync(service, *node)
+            && self.log.restored.doubted_nodes(group_context!(self)).is_none();
         if is_in_sync && self.ledger.may_lead(&self.state, service, *node) {
             return Some(already("in-sync"));
         }

@@ -40,7 +40,7 @@ impl Cluster {
                 .into_iter()
                 .map(|other| state.node_name(other))
                 .collect(),
-            disk: self.disk.fault(*id).or_else(|| self.condition_of(*id)?.disk.clone()),
+            disk: self.log.disk.fault(*id).or_else(|| self.condition_of(*id)?.disk.clone()),
             relayed: self.condition_of(*id).map(|it| it.relayed.clone()).unwrap_or_default(),
             narrow_paths: self.condition_of(*id).map(|it| it.narrow_paths.clone()).unwrap_or_default(),
             cloned: self.membership.stepping_out.is_cloned(*id),

@@ -18,6 +18,7 @@ use sfha_proto::status::ResourceProblem;
 use super::{Change, Database, Role};
 use crate::agreement::replication::{CopyReport, Question};
 use crate::cluster::Cluster;
+use crate::cluster::log::majority::can_record_copies;
 use crate::config::replicas::Replicas;
 use crate::driver::{Answer, Step};
 use crate::ids::NodeId;
@@ -141,7 +142,7 @@ impl Cluster {
             primary.waits.retain(|_, stage| *stage != Stage::Leaving);
             database.change = None;
         }
-        let may_change = database.change.is_none() && self.can_record_copies();
+        let may_change = database.change.is_none() && can_record_copies(group_context!(self));
         self.judge_copies(name, primary, may_change, now);
         let next = self.next_record(record, primary, now).filter(|_| may_change);
         let wait_for = Some(self.wait_for(name, primary));

@@ -18,6 +18,7 @@ use crate::action::Action;
 use crate::agreement::message::GroupMessage;
 use crate::agreement::replication::Question;
 use crate::cluster::Cluster;
+use crate::cluster::log::majority::can_record_copies;
 use crate::config::resources::Service;
 use crate::ids::{ActionId, NodeId};
 use crate::state::in_sync::{CopyCommand, Record};
@@ -49,7 +50,7 @@ impl Cluster {
             return true;
         };
         let Some(mut database) = self.replication.0.remove(name) else { return false };
-        if matches!(database.role, Role::Replica) && self.can_record_copies() {
+        if matches!(database.role, Role::Replica) && can_record_copies(group_context!(self)) {
             let (question, deadline) = (self.new_question(), Some(now + max_lag));
             (database.role, database.change) =
                 (Role::Candidate(Candidate { question, deadline, behind: None, has_moved_it: false }), None);
@@ -79,7 +80,7 @@ impl Cluster {
         let Role::Candidate(candidate) = &database.role else { return false };
         let is_overtaken = matches!(&database.change, Some(Change::Stored(CopyCommand::Record(stored)))
             if self.state.copies.get(&database.name).is_none_or(|record| record.generation != stored.generation));
-        self.can_record_copies()
+        can_record_copies(group_context!(self))
             && self.may_be_taken(&database.name)
             && self.may_start(&database.name)
             && candidate.question.epoch == self.state.epoch
