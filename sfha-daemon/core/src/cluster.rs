@@ -58,16 +58,14 @@ use crate::action::Action;
 use crate::agreement::ledger::CheckVerdict;
 use crate::agreement::message::{Asked, GroupMessage};
 use crate::event::{Event, UnitState};
+use crate::fencing::FencingView;
 use crate::ids::{ActionId, Member, NodeId, Ring};
 use crate::state::ClusterState;
 use crate::state::command::Command;
 use crate::time::Time;
 
 use dirty::Names;
-use grants::fencing::ClusterFencing;
-use grants::last_leases::LastLeases;
-use grants::ledger::AgreedLedger;
-use grants::takeover::Takeovers;
+use grants::Grants;
 use local::carriers::Carriers;
 use local::checking::Circumstances;
 use local::conditions::Conditions;
@@ -110,10 +108,7 @@ pub struct Cluster {
     outbox: Outbox,
     state: LocalState,
     conditions: Conditions,
-    ledger: AgreedLedger,
     checked_in: Circumstances,
-    takeovers: Takeovers,
-    last_leases: LastLeases,
     held: Held,
     expected: Expected,
     carriers: Carriers,
@@ -127,10 +122,9 @@ pub struct Cluster {
     moves: Moves,
     announcements: Announcements,
     of_services: ServiceRequests,
-    retry_unable_at: Option<Time>,
-    fencing: ClusterFencing,
     membership: Membership,
     log: Log,
+    grants: Grants,
 }
 
 impl Cluster {
@@ -139,17 +133,14 @@ impl Cluster {
     #[must_use]
     pub fn new(settings: Settings, state: ClusterState) -> Self {
         Self {
-            fencing: ClusterFencing::new(settings.me, &state),
             membership: Membership::default(),
             log: Log::default(),
+            grants: Grants::new(settings.me, &state),
             settings,
             outbox: Outbox::default(),
             state: LocalState::new(state),
             conditions: Conditions::default(),
-            ledger: AgreedLedger::default(),
             checked_in: Circumstances::default(),
-            takeovers: Takeovers::default(),
-            last_leases: LastLeases::default(),
             held: Held::default(),
             expected: Expected::default(),
             carriers: Carriers::default(),
@@ -163,7 +154,6 @@ impl Cluster {
             moves: Moves::default(),
             announcements: Announcements::default(),
             of_services: ServiceRequests::default(),
-            retry_unable_at: None,
         }
     }
 
@@ -192,7 +182,9 @@ impl Cluster {
             Event::Notice { notice } => {
                 self.membership.notice_received(node_context!(self), &mut self.outbox, notice, now)
             }
-            Event::Present { presence } => self.presence_reported(presence, now),
+            Event::Present { presence } => {
+                self.grants.fencing.presence_reported(group_context!(self), presence, now)
+            }
             Event::HandedOver { handover } => {
                 if self.handed_over(handover) {
                     // Its sender is in the same round, so it has not continued without this node.
@@ -227,7 +219,7 @@ impl Cluster {
             Event::CopyAnswered { id, name, answer } => self.copy_answered(id, &name, answer, now),
             Event::StopFailed { name, remains } => self.services.findings.set_remains(name, remains),
             Event::LeftBehind { name, service } => self.held.left_behind(name, *service, now),
-            Event::LastLeases { leases } => self.last_leases.read(leases),
+            Event::LastLeases { leases } => self.grants.last_leases.read(leases),
             Event::Restored => self.log.restored.is_own = true,
             Event::CheckChanged { name, healthy, error } => {
                 self.check_changed(&name, CheckVerdict { healthy, error });
@@ -235,9 +227,11 @@ impl Cluster {
             Event::Conflict { name, by } => {
                 self.membership.send(&mut self.outbox, GroupMessage::Conflict { name, by })
             }
-            Event::Clock { wall } => self.fencing.set_clock(wall, &self.state, now),
-            Event::Watchdog { timeout_ms } => self.fencing.set_watchdog(timeout_ms),
-            Event::FenceFinished { id, outcome } => self.fencing.finished(id, outcome, &self.state, now),
+            Event::Clock { wall } => self.grants.fencing.set_clock(wall, &self.state, now),
+            Event::Watchdog { timeout_ms } => self.grants.fencing.set_watchdog(timeout_ms),
+            Event::FenceFinished { id, outcome } => {
+                self.grants.fencing.finished(id, outcome, &self.state, now)
+            }
             Event::CarrierAnswered { id, name, outcome } => self.carriers.answered(&name, id, outcome, now),
             Event::TestCarrier { name, number } => {
                 self.membership.send(&mut self.outbox, GroupMessage::TestCarrier { name, number })
@@ -287,7 +281,7 @@ impl Cluster {
     #[must_use]
     pub fn is_holder(&self) -> bool {
         (self.membership.is_quorate_throughout() || self.membership.group.may_keep_quorum())
-            && self.ledger.gives_any_to(self.settings.me)
+            && self.grants.ledger.gives_any_to(self.settings.me)
     }
 
     pub(crate) fn settle(&mut self, now: Time) {
@@ -303,14 +297,14 @@ impl Cluster {
         self.coordinate(now);
         self.log.reload_corosync(group_context!(self), &mut self.outbox, now);
         self.membership.notify_excluded(node_context!(self), &mut self.outbox, now);
-        self.follow_losses(now);
+        self.grants.follow_losses(group_context!(self), &mut self.log.proposals, &mut self.outbox, now);
         if self.log.needs_round(group_context!(self)) {
             self.membership.ask_round(&mut self.outbox);
         }
         self.log.follow_commands(group_context!(self), &mut self.outbox, now);
         self.answer_moves(now);
         let late = self.log.proposals.answer_commands(group_context!(self), &mut self.outbox, now);
-        self.fencing.refused(late, &self.state, now);
+        self.grants.fencing.refused(late, &self.state, now);
         let unfinished = self.unfinished();
         self.membership.leave_when_done(node_context!(self), &mut self.outbox, unfinished, now);
         self.membership.follow_survey(node_context!(self), self.held.len(), &mut self.outbox, now);
@@ -322,7 +316,7 @@ impl Cluster {
         if self.acquire(&names, now) {
             self.membership.send_heartbeat(&mut self.outbox, now);
         }
-        self.remember_leases(&names, now);
+        self.grants.remember_leases(group_context!(self), &mut self.outbox, &names, now);
     }
 
     /// The work that one member does for all.
@@ -338,23 +332,35 @@ impl Cluster {
         if is_due && self.membership.rounds.is_established() {
             self.log.close_invites(group_context!(self), &mut self.outbox, now);
         }
-        self.retry_unable(is_due, now);
+        self.grants.retry_unable(group_context!(self), &mut self.outbox, is_due, now);
     }
 
     pub(crate) fn place_marked(&mut self) {
-        self.place();
+        self.grants.place(group_context!(self), &mut self.outbox);
     }
 
     pub(crate) fn follow_notices(&mut self, now: Time) {
         if self.membership.judge_excluded(node_context!(self), now) {
-            self.drop_fencing_proposals(ErrorCode::NoQuorum, now);
+            self.grants.drop_fencing_proposals(
+                group_context!(self),
+                &mut self.log.proposals,
+                &mut self.outbox,
+                ErrorCode::NoQuorum,
+                now,
+            );
         }
     }
 
     /// Acts as if quorum were lost.
     pub(crate) fn step_out(&mut self, now: Time) {
-        self.membership.stepped_out(self.ledger.gives_any_to(self.settings.me));
-        self.drop_fencing_proposals(ErrorCode::NoQuorum, now);
+        self.membership.stepped_out(self.grants.ledger.gives_any_to(self.settings.me));
+        self.grants.drop_fencing_proposals(
+            group_context!(self),
+            &mut self.log.proposals,
+            &mut self.outbox,
+            ErrorCode::NoQuorum,
+            now,
+        );
         self.fail_requests(ErrorCode::NoQuorum, now);
     }
 
@@ -366,9 +372,9 @@ impl Cluster {
     }
 
     pub(crate) fn fail_requests(&mut self, code: ErrorCode, now: Time) {
-        self.report_to_fencing(now);
+        self.grants.report_to_fencing(group_context!(self), &self.log.proposals, now);
         let failed = self.log.proposals.fail_commands(&mut self.outbox, code);
-        self.fencing.refused(failed, &self.state, now);
+        self.grants.fencing.refused(failed, &self.state, now);
         self.fail_moves(code);
         self.fail_announcements(code);
         self.fail_service_requests(code);
@@ -413,10 +419,10 @@ impl Cluster {
     pub(crate) fn turn_into(&mut self, member: Member, now: Time) {
         let condition = self.condition_of(member.node).cloned();
         self.settings.me = member.node;
-        self.membership.assume_member(member, self.ledger.leaving.contains(&member.node), now);
+        self.membership.assume_member(member, self.grants.ledger.leaving.contains(&member.node), now);
         self.assume_reported(condition.as_ref(), now);
-        self.fencing = self.fencing.as_member(member.node, &self.state, now);
-        self.takeovers.new_view();
+        self.grants.fencing = self.grants.fencing.as_member(member.node, &self.state, now);
+        self.grants.takeovers.new_view();
         (self.moves, self.log.disk) = Default::default();
         self.log.proposals.reset();
         self.log.invites.reset();
@@ -431,8 +437,11 @@ impl Cluster {
         let mut whole = self.clone();
         whole.outbox.dirty.plan = Names::All;
         whole.place_marked();
-        if self.membership.rounds.is_in_step() && !whole.ledger.is_same(&quick.ledger) {
-            return Some(format!("placed again: {:?}; before: {:?}", whole.ledger, quick.ledger));
+        if self.membership.rounds.is_in_step() && !whole.grants.ledger.is_same(&quick.grants.ledger) {
+            return Some(format!(
+                "placed again: {:?}; before: {:?}",
+                whole.grants.ledger, quick.grants.ledger
+            ));
         }
         let (mut whole, mut quick) = (self.clone(), self.clone());
         whole.outbox.dirty.held = Names::All;
@@ -443,14 +452,14 @@ impl Cluster {
         };
         (!whole.outbox.has_same_actions(&quick.outbox)
             || held(&whole) != held(&quick)
-            || whole.last_leases != quick.last_leases)
+            || whole.grants.last_leases != quick.grants.last_leases)
             .then(|| format!("checked again: {:?}; before: {:?}", whole.outbox, quick.outbox))
     }
 
     /// How nodes have left, for the history.
     #[must_use]
     pub fn departures(&self) -> Departures {
-        self.membership.group.departures_with(node_context!(self), &self.ledger.leaving)
+        self.membership.group.departures_with(node_context!(self), &self.grants.ledger.leaving)
     }
 
     /// Whether the watchdog may be fed: this node is entitled to its resources, or has none.
@@ -469,12 +478,12 @@ impl Cluster {
 
     /// Services that their holders could not stop.
     pub(crate) fn stuck(&self) -> impl Iterator<Item = (NodeId, &String)> + '_ {
-        self.ledger.stuck.iter().map(|(name, node)| (*node, name))
+        self.grants.ledger.stuck.iter().map(|(name, node)| (*node, name))
     }
 
     /// Services that the guards of their holders cover, with their leases.
     pub(crate) fn leases(&self) -> impl Iterator<Item = (&String, Duration)> + '_ {
-        let leases = self.ledger.leases.iter().flat_map(|leases| leases.iter());
+        let leases = self.grants.ledger.leases.iter().flat_map(|leases| leases.iter());
         leases.map(|(name, ms)| (name, Duration::from_millis(ms)))
     }
 
@@ -505,6 +514,16 @@ impl Cluster {
     }
 
     #[must_use]
+    pub fn leader(&self) -> Option<NodeId> {
+        self.grants.leader(group_context!(self))
+    }
+
+    #[must_use]
+    pub fn fencing(&self) -> FencingView<'_> {
+        self.grants.fencing.view(group_context!(self))
+    }
+
+    #[must_use]
     pub fn is_coordinator(&self) -> bool {
         self.membership.is_coordinator()
     }
@@ -529,8 +548,6 @@ impl Cluster {
         self.membership.is_heartbeat_due(node_context!(self), self.held.len(), now)
     }
 
-    /// Whether this node has proved since its last standstill that it is in a working ring. Without that proof, its VIPs
-    /// and leases must not be renewed.
     #[must_use]
     pub fn has_passed_ring_check(&self) -> bool {
         self.membership.group.has_passed_ring_check()

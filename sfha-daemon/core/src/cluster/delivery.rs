@@ -9,6 +9,7 @@ use crate::action::{Action, OperatorAction};
 use crate::agreement::message::{GroupMessage, Hello, Outcome, Unwritten};
 use crate::cluster::Cluster;
 use crate::cluster::grants::fencing::Before;
+use crate::cluster::grants::placing::{mark_changed, plan_inputs};
 use crate::cluster::local_state::LocalState;
 use crate::cluster::log::disk::acknowledge;
 use crate::cluster::log::majority::disks_needed;
@@ -107,29 +108,35 @@ impl Cluster {
             return;
         }
         let refusal = removed_node(command).and_then(|node| cannot_go(group_context!(self), node));
-        let (before, inputs) = (Before::of(command, &self.state), self.plan_inputs());
+        let (before, inputs) = (Before::of(command, &self.state), plan_inputs(group_context!(self)));
         let authored =
             self.log.proposals.authors.take(of, seq).map(|by| (by, Arc::clone(self.state.shared())));
         let was_harmless = self.state.fencing.is_known_harmless(self.settings.me);
         match refusal.map_or_else(|| self.state.apply(command), Err) {
             Err(failure) if mine => {
                 let refused = self.log.proposals.refused(&mut self.outbox, seq, failure);
-                self.fencing.refused(refused, &self.state, now);
+                self.grants.fencing.refused(refused, &self.state, now);
             }
             Err(_) => {}
             Ok(configured) => {
                 if configured {
-                    self.ledger.add_resources(&self.state);
+                    self.grants.ledger.add_resources(&self.state);
                 }
-                if self.plan_inputs() != inputs {
+                if plan_inputs(group_context!(self)) != inputs {
                     self.outbox.dirty.mark_all();
                 }
                 if mine {
                     self.log.proposals.applied(group_context!(self), seq, now);
                 }
-                self.fencing_applied(command, before, now);
+                self.grants.fencing.fencing_applied(
+                    group_context!(self),
+                    &self.log.proposals,
+                    command,
+                    before,
+                    now,
+                );
                 if was_harmless && !self.state.fencing.is_known_harmless(self.settings.me) {
-                    self.fencing.returned((of, seq));
+                    self.grants.fencing.returned((of, seq));
                 }
                 if begins {
                     self.membership.rounds.begin_epoch((of, seq));
@@ -156,13 +163,19 @@ impl Cluster {
     pub(crate) fn change_ledger(&mut self, from: Member, message: GroupMessage) {
         self.membership.rounds.amend_hello(from, &message);
         self.handovers.count(&message);
-        self.mark_changed(from, &message);
+        mark_changed(group_context!(self), &mut self.outbox, from, &message);
         let confirmed = self.membership.rounds.is_confirmed();
         if self.membership.is_from_me(from) {
             self.own_message_delivered(&message, confirmed);
         }
         let forgotten = self.follow_message(from.node, &message, confirmed);
-        self.ledger.apply(from.node, message, &self.state, self.membership.rounds.members(), confirmed);
+        self.grants.ledger.apply(
+            from.node,
+            message,
+            &self.state,
+            self.membership.rounds.members(),
+            confirmed,
+        );
         for name in forgotten {
             self.forget_failures(&name);
         }
@@ -173,7 +186,7 @@ impl Cluster {
         match message {
             GroupMessage::Released { name, .. } => self.held.release_delivered(name),
             GroupMessage::Report { name, outcome: Outcome::Failed(_) } => self.held.failure_delivered(name),
-            GroupMessage::Take { name } => self.takeovers.delivered(name),
+            GroupMessage::Take { name } => self.grants.takeovers.delivered(name),
             GroupMessage::Move { names, to } if confirmed => self.moves.delivered(names, *to),
             GroupMessage::CleanUp { .. } | GroupMessage::Restart { .. } => {
                 self.service_request_delivered(message, confirmed)
@@ -206,7 +219,7 @@ impl Cluster {
         }
         if result.is_ok() {
             self.log.removal_written(group_context!(self), from.node, (of, seq));
-            self.fencing.written(from.node, (of, seq), needed, establishes);
+            self.grants.fencing.written(from.node, (of, seq), needed, establishes);
             if establishes && self.state.keep_epoch() {
                 self.log.disk.persist(group_context!(self), &mut self.outbox, Vec::new(), now);
             }
@@ -220,7 +233,7 @@ impl Cluster {
         self.discard_provisional(now);
         self.membership.forget_group();
         self.log.forget_commands(group_context!(self));
-        self.forget_grants();
+        self.grants.forget_grants();
         self.held.reset();
         self.leases.reset();
         self.outbox.dirty.mark_all();
@@ -229,11 +242,17 @@ impl Cluster {
 
     pub(crate) fn quorum_changed(&mut self, quorum: QuorumView, now: Time) {
         let awaited_vote = self.membership.group.may_keep_quorum();
-        let losses = self.membership.set_quorum(node_context!(self), quorum, self.ledger.is_agreed());
-        self.date_losses(&losses, now);
+        let losses = self.membership.set_quorum(node_context!(self), quorum, self.grants.ledger.is_agreed());
+        self.grants.date_losses(group_context!(self), &losses, now);
         self.follow_notices(now);
         if !self.is_quorate() {
-            self.drop_fencing_proposals(ErrorCode::NoQuorum, now);
+            self.grants.drop_fencing_proposals(
+                group_context!(self),
+                &mut self.log.proposals,
+                &mut self.outbox,
+                ErrorCode::NoQuorum,
+                now,
+            );
         }
         if awaited_vote && self.membership.rounds.is_waiting() && self.is_coordinator() {
             self.membership.ask_round(&mut self.outbox);
@@ -241,8 +260,8 @@ impl Cluster {
     }
 
     pub(crate) fn ring_changed(&mut self, ring: Ring, members: BTreeSet<NodeId>, now: Time) {
-        let losses = self.membership.group.set_ring(ring, members, self.ledger.is_agreed());
-        self.date_losses(&losses, now);
+        let losses = self.membership.group.set_ring(ring, members, self.grants.ledger.is_agreed());
+        self.grants.date_losses(group_context!(self), &losses, now);
         if self.membership.group.member().is_some() && !self.membership.rounds.is_waiting() {
             self.new_view(now);
             self.membership.restart_round(&mut self.outbox, now);
@@ -259,23 +278,31 @@ impl Cluster {
             return;
         };
         for (member, reason) in left {
-            let in_order = *reason == LeaveReason::Leave && self.has_released_all(member.node);
+            let in_order = *reason == LeaveReason::Leave
+                && self.grants.has_released_all(group_context!(self), member.node);
             let loss = self.membership.group.member_left(*member, *reason, in_order);
-            self.daemon_left(member.node, loss, in_order, now);
+            self.grants.daemon_left(group_context!(self), member.node, loss, in_order, now);
         }
         let grew = self.membership.group.grows_to(&members);
-        let losses = self.membership.set_members(node_context!(self), members, left, self.ledger.is_agreed());
-        self.date_losses(&losses, now);
+        let losses =
+            self.membership.set_members(node_context!(self), members, left, self.grants.ledger.is_agreed());
+        self.grants.date_losses(group_context!(self), &losses, now);
         let daemons = self.daemons();
-        self.takeovers.returned(|node| daemons.contains(node));
-        self.takeovers.watch_from(now);
+        self.grants.takeovers.returned(|node| daemons.contains(node));
+        self.grants.takeovers.watch_from(now);
         self.log.disk.keep_faults_of(|node| daemons.contains(&node));
         self.new_view(now);
         if left.iter().any(|(_, reason)| *reason == LeaveReason::NodeDown) {
             self.expect_lost(now);
         }
         // Fencing commands were about the members of the last view.
-        self.drop_fencing_proposals(ErrorCode::Synchronising, now);
+        self.grants.drop_fencing_proposals(
+            group_context!(self),
+            &mut self.log.proposals,
+            &mut self.outbox,
+            ErrorCode::Synchronising,
+            now,
+        );
         self.log.proposals.forget_acks(self.membership.rounds.members());
         self.fail_announcements(ErrorCode::Synchronising);
         self.fail_service_requests(ErrorCode::Synchronising);
@@ -289,7 +316,7 @@ impl Cluster {
     pub(crate) fn new_view(&mut self, now: Time) {
         self.discard_provisional(now);
         self.membership.rounds.new_view(now);
-        self.takeovers.new_view();
+        self.grants.takeovers.new_view();
         self.log.invites.reset();
         self.outbox.dirty.mark_all();
     }
@@ -298,9 +325,9 @@ impl Cluster {
         let Some(discarded) = self.state.discard_provisional() else { return };
         // A node that has left in order must not be fenced for it, as it would be at once with the other state.
         for node in discarded.fencing.excused.difference(&self.state.fencing.excused) {
-            self.fencing.node_left(*node, &discarded, now);
+            self.grants.fencing.node_left(*node, &discarded, now);
         }
-        self.fencing.state_replaced(&self.state, now);
+        self.grants.fencing.state_replaced(&self.state, now);
     }
 
     pub(crate) fn say_hello(&mut self, round: Round, now: Time) {
@@ -323,7 +350,7 @@ impl Cluster {
     pub(crate) fn mute_received(&mut self, round: Round, members: &BTreeSet<Member>, now: Time) {
         if self.membership.rounds.is_collecting(round) {
             let losses = self.membership.mute(&mut self.outbox, members);
-            self.date_losses(&losses, now);
+            self.grants.date_losses(group_context!(self), &losses, now);
             self.judge_round(now);
         }
     }
@@ -331,7 +358,7 @@ impl Cluster {
     /// Ends the round if every member has sent its `Hello`.
     pub(crate) fn judge_round(&mut self, now: Time) {
         let Some((round, verdict, hellos)) = self.membership.rounds.finish() else { return };
-        self.merge_hellos(&hellos, now);
+        self.grants.merge_hellos(group_context!(self), &hellos, now);
         self.handovers.new_ledger(round, hellos.values().all(|hello| hello.hands_over));
         let is_loss_accepted = self.log.restored.merge(&hellos);
         self.outbox.dirty.mark_all();
@@ -366,14 +393,14 @@ impl Cluster {
 
     pub(crate) fn replace_state(&mut self, state: ClusterState, now: Time) {
         self.state = LocalState::new(state);
-        self.fencing.state_replaced(&self.state, now);
+        self.grants.fencing.state_replaced(&self.state, now);
         self.log.disk.persist(group_context!(self), &mut self.outbox, Vec::new(), now);
     }
 
     pub(crate) fn in_step(&mut self, now: Time) {
         self.membership.rounds.agreed();
-        self.takeovers.agreed();
-        self.ledger.agreed(&self.state, &self.daemons(), now);
+        self.grants.takeovers.agreed();
+        self.grants.ledger.agreed(&self.state, &self.daemons(), now);
         self.log.restored.judge_restored(group_context!(self));
         self.report_again();
         self.log.proposals.send_again();

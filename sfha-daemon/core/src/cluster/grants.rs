@@ -11,44 +11,77 @@ pub(super) mod takeover;
 use std::collections::{BTreeMap, BTreeSet};
 
 use crate::agreement::message::Hello;
-use crate::cluster::Cluster;
+use crate::cluster::log::proposals::Proposals;
+use crate::cluster::membership::GroupContext;
+use crate::cluster::outbox::Outbox;
 use crate::ids::{Member, NodeId};
+use crate::state::ClusterState;
 use crate::time::Time;
 use crate::timing::{STOP_MARGIN, millis};
 
-impl Cluster {
+use fencing::ClusterFencing;
+use last_leases::LastLeases;
+use ledger::AgreedLedger;
+use takeover::Takeovers;
+
+#[derive(Debug, Clone)]
+pub(crate) struct Grants {
+    pub(crate) ledger: AgreedLedger,
+    pub(crate) takeovers: Takeovers,
+    pub(crate) last_leases: LastLeases,
+    pub(crate) fencing: ClusterFencing,
+    /// When VIPs that no node could take are tried again.
+    pub(crate) retry_unable_at: Option<Time>,
+}
+
+impl Grants {
+    pub(crate) fn new(me: NodeId, state: &ClusterState) -> Self {
+        let (ledger, takeovers, last_leases) = Default::default();
+        Self {
+            ledger,
+            takeovers,
+            last_leases,
+            fencing: ClusterFencing::new(me, state),
+            retry_unable_at: None,
+        }
+    }
+
     /// Whether this node may take anything now.
-    pub(crate) fn may_acquire(&self) -> bool {
-        self.is_operational()
-            && self.membership.group.ring_agrees()
-            && self.has_passed_ring_check()
-            && !self.membership.leaving.has_begun()
-            && self.watchdog_is_known()
+    pub(crate) fn may_acquire(&self, cx: &GroupContext<'_>) -> bool {
+        cx.membership.is_operational()
+            && cx.membership.group.ring_agrees()
+            && cx.membership.group.has_passed_ring_check()
+            && !cx.membership.leaving.has_begun()
+            && self.fencing.watchdog_is_known(cx)
             && self.fencing.is_return_written()
     }
 
     /// The node holds that resource and need not release it.
-    pub(crate) fn is_given_to(&self, name: &str, node: NodeId) -> bool {
+    pub(crate) fn is_given_to(&self, cx: &GroupContext<'_>, name: &str, node: NodeId) -> bool {
         // Nothing moves in maintenance, or while the members do not agree.
-        let stays = self.state.is_maintained(name) || !self.is_operational();
+        let stays = cx.state.is_maintained(name) || !cx.membership.is_operational();
         self.ledger.is_held_by(name, node) && (stays || self.ledger.target(name) == Some(node))
     }
 
-    pub(crate) fn candidates(&self) -> BTreeSet<NodeId> {
-        self.ledger.candidates(self.membership.rounds.members(), &self.state)
+    pub(crate) fn candidates(&self, cx: &GroupContext<'_>) -> BTreeSet<NodeId> {
+        self.ledger.candidates(cx.membership.rounds.members(), cx.state)
     }
 
     /// The leader: the best node of those that may take resources.
-    #[must_use]
-    pub fn leader(&self) -> Option<NodeId> {
-        self.ledger.plan().leader.filter(|_| self.is_operational())
+    pub(crate) fn leader(&self, cx: &GroupContext<'_>) -> Option<NodeId> {
+        self.ledger.plan().leader.filter(|_| cx.membership.is_operational())
     }
 
     /// Replaces what this node knows by what all members have reported.
-    pub(crate) fn merge_hellos(&mut self, hellos: &BTreeMap<Member, Hello>, now: Time) {
+    pub(crate) fn merge_hellos(
+        &mut self,
+        cx: &GroupContext<'_>,
+        hellos: &BTreeMap<Member, Hello>,
+        now: Time,
+    ) {
         self.ledger.merge(hellos, millis(STOP_MARGIN));
         // A member that comes from another ring knows less about when nodes were lost.
-        let here = self.daemons();
+        let here = cx.membership.daemons();
         for hello in hellos.values() {
             self.takeovers.add_waits(hello, |node| here.contains(&node), now);
         }
@@ -57,10 +90,16 @@ impl Cluster {
     }
 
     /// Fences lost nodes, and asks for their resources once these are free.
-    pub(crate) fn follow_losses(&mut self, now: Time) {
-        self.fence(now);
-        self.take_lost(now);
-        self.record_absences(now);
+    pub(crate) fn follow_losses(
+        &mut self,
+        cx: &GroupContext<'_>,
+        proposals: &mut Proposals,
+        out: &mut Outbox,
+        now: Time,
+    ) {
+        self.fence(cx, proposals, out, now);
+        self.take_lost(cx, out, now);
+        self.record_absences(cx, proposals, out, now);
     }
 
     /// Corosync is gone.

@@ -3,52 +3,67 @@
 //! The record is the one that fencing keeps for a node that stopped in order. It outlasts a restart of all other nodes,
 //! which then need not wait again. A node that returns takes nothing until most disks have dropped the record.
 
+use super::Grants;
 use crate::agreement::ledger::Slot;
-use crate::cluster::Cluster;
+use crate::cluster::log::proposals::Proposals;
+use crate::cluster::membership::GroupContext;
+use crate::cluster::outbox::Outbox;
 use crate::ids::NodeId;
 use crate::state::command::Command;
 use crate::state::fencing_command::FencingCommand;
 use crate::time::Time;
 
-impl Cluster {
+impl Grants {
     /// Nodes are missing, and the state says of each that it holds nothing.
-    pub(crate) fn are_absences_recorded(&self) -> bool {
-        let is_excused =
-            |node: &NodeId| self.state.fencing.excused.contains(node) && self.fencing().is_harmless(*node);
-        let missing = self.membership.missing_nodes(node_context!(self));
+    pub(crate) fn are_absences_recorded(&self, cx: &GroupContext<'_>) -> bool {
+        let is_excused = |node: &NodeId| {
+            cx.state.fencing.excused.contains(node) && self.fencing.view(cx).is_harmless(*node)
+        };
+        let missing = cx.membership.missing_nodes(cx);
         !missing.is_empty() && missing.iter().all(is_excused)
     }
 
     /// The next node to record, and when. VIPs alone wait too briefly to need it.
-    pub(crate) fn next_absence(&self) -> Option<(NodeId, Time)> {
-        if self.membership.rounds.members().len() >= self.state.nodes.len() || self.state.stonith.enabled {
+    pub(crate) fn next_absence(
+        &self,
+        cx: &GroupContext<'_>,
+        proposals: &Proposals,
+    ) -> Option<(NodeId, Time)> {
+        if cx.membership.rounds.members().len() >= cx.state.nodes.len() || cx.state.stonith.enabled {
             return None;
         }
         let is_fencing = |command: &Command| matches!(command, Command::Fencing { .. });
-        let may_propose =
-            self.is_established() && self.is_coordinator() && !self.log.proposals.has_own(is_fencing);
+        let may_propose = cx.membership.is_established()
+            && cx.membership.is_coordinator()
+            && !proposals.has_own(is_fencing);
         // Older versions would give resources to such a node as soon as it is back.
         if !may_propose || self.ledger.followers.is_none() {
             return None;
         }
-        let fencing = &self.state.fencing;
+        let fencing = &cx.state.fencing;
         let is_unrecorded =
             |node: &NodeId| !fencing.excused.contains(node) && !fencing.records.contains_key(node);
-        let node = self.membership.missing_nodes(node_context!(self)).into_iter().find(is_unrecorded)?;
+        let node = cx.membership.missing_nodes(cx).into_iter().find(is_unrecorded)?;
         if self.ledger.slots.values().any(|slot| matches!(slot, Slot::Lost { .. })) {
             return None;
         }
-        let longest = self.state.services.keys().map(|name| self.unit_delay(name)).max()?;
-        Some((node, self.nothing_runs_elsewhere_from()? + longest))
+        let longest = cx.state.services.keys().map(|name| self.unit_delay(name)).max()?;
+        Some((node, self.takeovers.nothing_runs_elsewhere_from(cx)? + longest))
     }
 
-    pub(crate) fn record_absences(&mut self, now: Time) {
-        let next = self.next_absence();
+    pub(crate) fn record_absences(
+        &mut self,
+        cx: &GroupContext<'_>,
+        proposals: &mut Proposals,
+        out: &mut Outbox,
+        now: Time,
+    ) {
+        let next = self.next_absence(cx, proposals);
         self.takeovers.next_absence = next.map(|(_, at)| at).filter(|at| now < *at);
         if let Some((node, _)) = next.filter(|(_, at)| *at <= now) {
-            self.log.proposals.propose(
-                group_context!(self),
-                &mut self.outbox,
+            proposals.propose(
+                cx,
+                out,
                 None,
                 Command::Fencing { command: Box::new(FencingCommand::Excuse { node }) },
                 now,

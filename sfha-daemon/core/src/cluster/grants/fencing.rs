@@ -7,10 +7,12 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use sfha_proto::{ErrorCode, Failure};
 
+use super::Grants;
 use crate::action::Action;
 use crate::agreement::ledger::Slot;
-use crate::cluster::Cluster;
-use crate::cluster::log::proposals::Unapplied;
+use crate::cluster::log::proposals::{Proposals, Unapplied};
+use crate::cluster::membership::{GroupContext, is_removed};
+use crate::cluster::outbox::Outbox;
 use crate::config::fencing_settings::{FencingSettings, OnStopFailure};
 use crate::fencing::{Fencing, FencingAction, FencingEvent, FencingView, Outcome, Phase, RunId, phase_of};
 use crate::ids::{Member, NodeId};
@@ -138,91 +140,177 @@ impl ClusterFencing {
     fn handle(&mut self, event: FencingEvent, state: &ClusterState, now: Time) {
         self.coordinator.handle(event, &state.fencing, now);
     }
-}
 
-impl Cluster {
     /// Fencings, as this node knows them.
-    #[must_use]
-    pub fn fencing(&self) -> FencingView<'_> {
-        self.fencing.coordinator.with(&self.state.fencing)
+    pub(crate) fn view<'a>(&'a self, cx: &GroupContext<'a>) -> FencingView<'a> {
+        self.coordinator.with(&cx.state.fencing)
     }
 
     /// A node outside a ring has answered its members.
-    pub(crate) fn presence_reported(&mut self, presence: Presence, now: Time) {
-        if self.membership.group.quorum_ring() == Some(presence.ring) {
-            self.fencing.handle(FencingEvent::Heard { node: presence.node }, &self.state, now);
+    pub(crate) fn presence_reported(&mut self, cx: &GroupContext<'_>, presence: Presence, now: Time) {
+        if cx.membership.group.quorum_ring() == Some(presence.ring) {
+            self.handle(FencingEvent::Heard { node: presence.node }, cx.state, now);
         }
     }
 
     /// Fencing is on, and that node is harmless.
-    pub(crate) fn is_fenced(&self, node: NodeId) -> bool {
-        self.state.stonith.gates() && self.fencing().is_harmless(node)
+    pub(crate) fn is_fenced(&self, cx: &GroupContext<'_>, node: NodeId) -> bool {
+        cx.state.stonith.gates() && self.view(cx).is_harmless(node)
     }
 
+    pub(crate) fn fencing_applied(
+        &mut self,
+        cx: &GroupContext<'_>,
+        proposals: &Proposals,
+        command: &Command,
+        before: Before,
+        now: Time,
+    ) {
+        let unheard = unheard_nodes(cx, proposals);
+        self.coordinator.set_unheard(unheard);
+        let applied = |command, before| FencingEvent::Applied { command, before };
+        match command {
+            Command::Fencing { command } => {
+                self.handle(applied((**command).clone(), before.phase), cx.state, now);
+            }
+            Command::RemoveNode { node } => {
+                let command = FencingCommand::Forget { node: *node };
+                self.handle(applied(command, before.phase), cx.state, now);
+            }
+            Command::AddNode { .. } => {
+                for node in cx.state.fencing.excused.difference(&before.excused) {
+                    let command = FencingCommand::Excuse { node: *node };
+                    self.handle(applied(command, None), cx.state, now);
+                }
+            }
+            Command::Configure { .. } => {
+                self.coordinator.configure(settings(cx.state), &cx.state.fencing, now);
+            }
+            _ => {}
+        }
+    }
+
+    /// Why a command of an operator that concerns fencing is refused.
+    pub(crate) fn cannot_fence(&self, cx: &GroupContext<'_>, command: &Command) -> Option<Failure> {
+        match command {
+            Command::Fencing { command } => self.view(cx).may_propose(command).err(),
+            // Once it is removed, nothing checks any more whether it is off.
+            Command::RemoveNode { node } => {
+                let known = cx.state.nodes.get(node)?;
+                let dangerous = cx.membership.is_quorate() && self.unfenced(cx).contains(node);
+                dangerous.then(|| Failure::new(ErrorCode::NotFenced).with("name", known.name.clone()))
+            }
+            _ => None,
+        }
+    }
+
+    /// With fencing on: nodes that are missing and may still hold resources.
+    pub(crate) fn unfenced(&self, cx: &GroupContext<'_>) -> BTreeSet<NodeId> {
+        if !cx.state.stonith.gates() {
+            return BTreeSet::new();
+        }
+        let here = cx.membership.daemons();
+        let away = cx.state.nodes.keys().filter(|node| !here.contains(*node));
+        away.filter(|node| !self.view(cx).is_harmless(**node)).copied().collect()
+    }
+
+    /// The group knows this node's watchdog timeout, or waits longer. Before that this node takes nothing: the others
+    /// would not wait for the watchdog.
+    pub(crate) fn watchdog_is_known(&self, cx: &GroupContext<'_>) -> bool {
+        let known = cx.state.fencing.watchdogs.get(&cx.me);
+        match (known, self.watchdog.flatten()) {
+            (Some(known), Some(timeout)) => timeout <= *known,
+            (Some(_), None) => false,
+            (None, _) => true,
+        }
+    }
+
+    pub(crate) fn report_watchdog(
+        &mut self,
+        cx: &GroupContext<'_>,
+        proposals: &mut Proposals,
+        out: &mut Outbox,
+        now: Time,
+    ) {
+        let node = cx.me;
+        let may = cx.membership.is_established() && !is_removed(cx);
+        let Some(timeout_ms) = self.watchdog.filter(|_| may) else { return };
+        if cx.state.fencing.watchdogs.get(&node).copied() == timeout_ms {
+            return;
+        }
+        let command = Command::Fencing { command: Box::new(FencingCommand::Watchdog { node, timeout_ms }) };
+        if !proposals.has_own(|own| *own == command) {
+            proposals.propose(cx, out, None, command, now);
+        }
+    }
+}
+
+impl Grants {
     /// Reports changes to the coordinator, and carries out its actions.
-    pub(crate) fn fence(&mut self, now: Time) {
-        self.count_holdings();
-        self.report_to_fencing(now);
-        self.report_watchdog(now);
+    pub(crate) fn fence(
+        &mut self,
+        cx: &GroupContext<'_>,
+        proposals: &mut Proposals,
+        out: &mut Outbox,
+        now: Time,
+    ) {
+        self.count_holdings(cx);
+        self.report_to_fencing(cx, proposals, now);
+        self.fencing.report_watchdog(cx, proposals, out, now);
         while let Some(action) = self.fencing.coordinator.poll_action() {
             match action {
                 FencingAction::Propose(command) => {
-                    self.log.proposals.propose(
-                        group_context!(self),
-                        &mut self.outbox,
-                        None,
-                        Command::Fencing { command: Box::new(command) },
-                        now,
-                    );
+                    proposals.propose(cx, out, None, Command::Fencing { command: Box::new(command) }, now);
                 }
                 FencingAction::Run { id, node, name, level, call, deadline_ms } => {
-                    self.outbox.push(Action::Fence { id, node, name, level, call, deadline_ms });
+                    out.push(Action::Fence { id, node, name, level, call, deadline_ms });
                 }
             }
         }
     }
 
-    pub(crate) fn report_to_fencing(&mut self, now: Time) {
+    pub(crate) fn report_to_fencing(&mut self, cx: &GroupContext<'_>, proposals: &Proposals, now: Time) {
         let known = &self.fencing.coordinator.group().nodes;
-        let nodes = &self.state.nodes;
+        let nodes = &cx.state.nodes;
         if known.len() != nodes.len() || !nodes.iter().all(|(id, node)| known.get(id) == Some(&node.name)) {
             let nodes = nodes.iter().map(|(id, node)| (*id, node.name.clone())).collect();
-            self.fencing.handle(FencingEvent::Nodes { nodes }, &self.state, now);
+            self.fencing.handle(FencingEvent::Nodes { nodes }, cx.state, now);
         }
-        let maintenance = self.state.maintenance;
+        let maintenance = cx.state.maintenance;
         if self.fencing.coordinator.group().maintenance != maintenance {
-            self.fencing.handle(FencingEvent::Maintenance { on: maintenance }, &self.state, now);
+            self.fencing.handle(FencingEvent::Maintenance { on: maintenance }, cx.state, now);
         }
-        self.report_view(now);
-        let stuck = self.stuck_members();
+        self.report_view(cx, now);
+        let stuck = self.stuck_members(cx);
         if self.fencing.coordinator.group().stuck != stuck {
-            self.fencing.handle(FencingEvent::Stuck { nodes: stuck }, &self.state, now);
+            self.fencing.handle(FencingEvent::Stuck { nodes: stuck }, cx.state, now);
         }
-        let unheard = self.unheard_nodes();
+        let unheard = unheard_nodes(cx, proposals);
         if self.fencing.coordinator.group().unheard != unheard {
-            self.fencing.handle(FencingEvent::Unheard { nodes: unheard }, &self.state, now);
+            self.fencing.handle(FencingEvent::Unheard { nodes: unheard }, cx.state, now);
         }
         if self.fencing.deadline().is_some_and(|(at, _)| at <= now) {
-            self.fencing.handle(FencingEvent::Tick, &self.state, now);
+            self.fencing.handle(FencingEvent::Tick, cx.state, now);
         }
     }
 
-    pub(crate) fn report_view(&mut self, now: Time) {
-        let (members, quorate) = (self.daemons(), self.membership.is_quorate_throughout());
+    pub(crate) fn report_view(&mut self, cx: &GroupContext<'_>, now: Time) {
+        let (members, quorate) = (cx.membership.daemons(), cx.membership.is_quorate_throughout());
         // If no node may take resources, one must fence all the same. Not if its state may be old: a fencing that is in
         // progress there may be over.
-        let may_fence = self.is_established() || (self.is_operational() && self.state.is_provisional());
-        let first = || self.membership.rounds.first().map(|member| member.node);
-        let leader = self.leader().or_else(first).filter(|_| may_fence);
-        let two_node = self.state.nodes.len() == 2 && self.state.corosync.qdevice.is_none();
-        let down = self.membership.group.down();
+        let may_fence =
+            cx.membership.is_established() || (cx.membership.is_operational() && cx.state.is_provisional());
+        let first = || cx.membership.rounds.first().map(|member| member.node);
+        let leader = self.leader(cx).or_else(first).filter(|_| may_fence);
+        let two_node = cx.state.nodes.len() == 2 && cx.state.corosync.qdevice.is_none();
+        let down = cx.membership.group.down();
         let is_without_daemon =
-            |id: &NodeId| self.membership.group.is_online(*id) && !down.contains(id) && !members.contains(id);
+            |id: &NodeId| cx.membership.group.is_online(*id) && !down.contains(id) && !members.contains(id);
         // It answers no notices: no member knows whether it is only restarting.
         let is_old =
-            |id: &NodeId| self.membership.rounds.version(*id).is_some_and(|it| it.program == FIRST_PROGRAM);
+            |id: &NodeId| cx.membership.rounds.version(*id).is_some_and(|it| it.program == FIRST_PROGRAM);
         let may_restart = |id: &NodeId| is_without_daemon(id) || (!members.contains(id) && is_old(id));
-        let without_daemon = self.state.nodes.keys().copied().filter(may_restart).collect();
+        let without_daemon = cx.state.nodes.keys().copied().filter(may_restart).collect();
         let known = self.fencing.coordinator.group();
         let same = (&known.members, known.quorate, known.leader, known.two_node, &known.holding)
             == (&members, quorate, leader, two_node, &self.fencing.holding)
@@ -230,25 +318,17 @@ impl Cluster {
         if !same {
             let holding = self.fencing.holding.clone();
             let view = FencingEvent::View { members, without_daemon, quorate, leader, two_node, holding };
-            self.fencing.handle(view, &self.state, now);
+            self.fencing.handle(view, cx.state, now);
         }
-    }
-
-    /// Nodes about which this one has applied fencing commands that too few other members have acknowledged.
-    pub(crate) fn unheard_nodes(&self) -> BTreeSet<NodeId> {
-        let node = |command: &Command| match command {
-            Command::Fencing { command } => Some(command.node()),
-            _ => None,
-        };
-        self.log.proposals.unheard(group_context!(self)).filter_map(node).collect()
     }
 
     /// A missing node keeps its last count, so that both sides of a split compare the same numbers.
-    pub(crate) fn count_holdings(&mut self) {
-        if !self.is_operational() || !self.state.stonith.enabled {
+    pub(crate) fn count_holdings(&mut self, cx: &GroupContext<'_>) {
+        if !cx.membership.is_operational() || !cx.state.stonith.enabled {
             return;
         }
-        let mut counts: BTreeMap<NodeId, u32> = self.daemons().into_iter().map(|node| (node, 0)).collect();
+        let mut counts: BTreeMap<NodeId, u32> =
+            cx.membership.daemons().into_iter().map(|node| (node, 0)).collect();
         for slot in self.ledger.slots.values() {
             if let Slot::Held { node, .. } = slot
                 && let Some(count) = counts.get_mut(node)
@@ -257,16 +337,16 @@ impl Cluster {
             }
         }
         self.fencing.holding.extend(counts);
-        self.fencing.holding.retain(|node, _| self.state.nodes.contains_key(node));
+        self.fencing.holding.retain(|node, _| cx.state.nodes.contains_key(node));
     }
 
     /// Members to be fenced because a resource on them does not stop, with that resource.
-    pub(crate) fn stuck_members(&self) -> BTreeMap<NodeId, String> {
-        if !self.is_operational() {
+    pub(crate) fn stuck_members(&self, cx: &GroupContext<'_>) -> BTreeMap<NodeId, String> {
+        if !cx.membership.is_operational() {
             return self.fencing.coordinator.group().stuck.clone();
         }
-        let is_critical = |name: &String| self.state.services.get(name).is_some_and(|found| found.critical);
-        let stuck = self.ledger.stuck.iter().filter(|(name, _)| match self.state.stonith.on_stop_failure {
+        let is_critical = |name: &String| cx.state.services.get(name).is_some_and(|found| found.critical);
+        let stuck = self.ledger.stuck.iter().filter(|(name, _)| match cx.state.stonith.on_stop_failure {
             OnStopFailure::Fence => true,
             OnStopFailure::FenceCritical => is_critical(name),
             OnStopFailure::Wait => false,
@@ -274,93 +354,36 @@ impl Cluster {
         stuck.map(|(name, node)| (*node, name.clone())).collect()
     }
 
-    pub(crate) fn fencing_applied(&mut self, command: &Command, before: Before, now: Time) {
-        let unheard = self.unheard_nodes();
-        self.fencing.coordinator.set_unheard(unheard);
-        let applied = |command, before| FencingEvent::Applied { command, before };
-        match command {
-            Command::Fencing { command } => {
-                self.fencing.handle(applied((**command).clone(), before.phase), &self.state, now);
-            }
-            Command::RemoveNode { node } => {
-                let command = FencingCommand::Forget { node: *node };
-                self.fencing.handle(applied(command, before.phase), &self.state, now);
-            }
-            Command::AddNode { .. } => {
-                for node in self.state.fencing.excused.difference(&before.excused) {
-                    let command = FencingCommand::Excuse { node: *node };
-                    self.fencing.handle(applied(command, None), &self.state, now);
-                }
-            }
-            Command::Configure { .. } => {
-                self.fencing.coordinator.configure(settings(&self.state), &self.state.fencing, now);
-            }
-            _ => {}
-        }
-    }
-
-    /// Why a command of an operator that concerns fencing is refused.
-    pub(crate) fn cannot_fence(&self, command: &Command) -> Option<Failure> {
-        match command {
-            Command::Fencing { command } => self.fencing().may_propose(command).err(),
-            // Once it is removed, nothing checks any more whether it is off.
-            Command::RemoveNode { node } => {
-                let known = self.state.nodes.get(node)?;
-                let dangerous = self.is_quorate() && self.unfenced().contains(node);
-                dangerous.then(|| Failure::new(ErrorCode::NotFenced).with("name", known.name.clone()))
-            }
-            _ => None,
-        }
-    }
-
     /// That node has announced its end, and no member knows of anything that it still holds.
-    pub(crate) fn has_released_all(&self, node: NodeId) -> bool {
-        self.membership.rounds.is_in_step()
+    pub(crate) fn has_released_all(&self, cx: &GroupContext<'_>, node: NodeId) -> bool {
+        cx.membership.rounds.is_in_step()
             && self.ledger.leaving.contains(&node)
             && !self.ledger.gives_any_to(node)
             && !self.ledger.stale.iter().any(|(_, by)| *by == node)
             && !self.ledger.stuck.values().any(|by| *by == node)
     }
 
-    /// With fencing on: nodes that are missing and may still hold resources.
-    pub(crate) fn unfenced(&self) -> BTreeSet<NodeId> {
-        if !self.state.stonith.gates() {
-            return BTreeSet::new();
-        }
-        let here = self.daemons();
-        let away = self.state.nodes.keys().filter(|node| !here.contains(*node));
-        away.filter(|node| !self.fencing().is_harmless(**node)).copied().collect()
-    }
-
-    /// The group knows this node's watchdog timeout, or waits longer. Before that this node takes nothing: the others
-    /// would not wait for the watchdog.
-    pub(crate) fn watchdog_is_known(&self) -> bool {
-        let known = self.state.fencing.watchdogs.get(&self.settings.me);
-        match (known, self.fencing.watchdog.flatten()) {
-            (Some(known), Some(timeout)) => timeout <= *known,
-            (Some(_), None) => false,
-            (None, _) => true,
-        }
-    }
-
-    pub(crate) fn report_watchdog(&mut self, now: Time) {
-        let node = self.settings.me;
-        let may = self.is_established() && !self.is_removed();
-        let Some(timeout_ms) = self.fencing.watchdog.filter(|_| may) else { return };
-        if self.state.fencing.watchdogs.get(&node).copied() == timeout_ms {
-            return;
-        }
-        let command = Command::Fencing { command: Box::new(FencingCommand::Watchdog { node, timeout_ms }) };
-        if !self.log.proposals.has_own(|own| *own == command) {
-            self.log.proposals.propose(group_context!(self), &mut self.outbox, None, command, now);
-        }
-    }
-
     /// Fencing commands are not repeated after the situation has changed.
-    pub(crate) fn drop_fencing_proposals(&mut self, code: ErrorCode, now: Time) {
+    pub(crate) fn drop_fencing_proposals(
+        &mut self,
+        cx: &GroupContext<'_>,
+        proposals: &mut Proposals,
+        out: &mut Outbox,
+        code: ErrorCode,
+        now: Time,
+    ) {
         // The coordinator needs the new situation first: it may propose something else at once.
-        self.report_to_fencing(now);
-        let dropped = self.log.proposals.drop_unapplied_fencings(&mut self.outbox, code);
-        self.fencing.refused(dropped, &self.state, now);
+        self.report_to_fencing(cx, proposals, now);
+        let dropped = proposals.drop_unapplied_fencings(out, code);
+        self.fencing.refused(dropped, cx.state, now);
     }
+}
+
+/// Nodes about which this one has applied fencing commands that too few other members have acknowledged.
+pub(crate) fn unheard_nodes(cx: &GroupContext<'_>, proposals: &Proposals) -> BTreeSet<NodeId> {
+    let node = |command: &Command| match command {
+        Command::Fencing { command } => Some(command.node()),
+        _ => None,
+    };
+    proposals.unheard(cx).filter_map(node).collect()
 }

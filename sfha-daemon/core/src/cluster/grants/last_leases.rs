@@ -7,11 +7,13 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
+use super::Grants;
 use crate::action::Action;
 use crate::agreement::leases::UnitLeases;
 use crate::agreement::ledger::Slot;
 use crate::agreement::message::Hello;
-use crate::cluster::Cluster;
+use crate::cluster::membership::GroupContext;
+use crate::cluster::outbox::Outbox;
 use crate::time::Time;
 use crate::timing::{GUARD_MARGIN, MAX_LEASE_GAP};
 
@@ -61,13 +63,23 @@ impl LastLeases {
         }
         is_news
     }
+
+    pub(crate) fn last_lease_deadline(&self) -> Option<(Time, &'static str)> {
+        self.doubted.values().min().map(|at| (*at, "unguarded"))
+    }
 }
 
-impl Cluster {
+impl Grants {
     /// Follows these resources in the ledger, and has what changes written.
-    pub(crate) fn remember_leases(&mut self, names: &BTreeSet<String>, now: Time) {
-        let is_operational = self.is_operational();
-        let (last, ledger, state) = (&mut self.last_leases, &self.ledger, &self.state);
+    pub(crate) fn remember_leases(
+        &mut self,
+        cx: &GroupContext<'_>,
+        out: &mut Outbox,
+        names: &BTreeSet<String>,
+        now: Time,
+    ) {
+        let is_operational = cx.membership.is_operational();
+        let (last, ledger, state) = (&mut self.last_leases, &self.ledger, cx.state);
         let mut has_changed = false;
         let services = names.iter().filter_map(|name| state.services.get_key_value(name));
         for (name, service) in services.filter(|_| is_operational) {
@@ -90,26 +102,21 @@ impl Cluster {
             last.own.retain(|unit, _| ledger.leases.is_some() && is_used(unit));
         }
         if has_changed || last.own.len() != remembered {
-            self.outbox.push(Action::StoreLeases { leases: self.last_leases.own.clone() });
+            out.push(Action::StoreLeases { leases: self.last_leases.own.clone() });
         }
     }
 
     /// How much longer than an address a service may run on a missing node, if the guard covered its whole chain.
-    pub(crate) fn remembered_delay(&self, name: &str) -> Option<Duration> {
-        if !self.has_seen_last_runs() {
+    pub(crate) fn remembered_delay(&self, cx: &GroupContext<'_>, name: &str) -> Option<Duration> {
+        if !self.has_seen_last_runs(cx) {
             return None;
         }
         // What stops the services of a dead daemon renews their leases while its node is in the ring.
-        if self
-            .membership
-            .missing_nodes(node_context!(self))
-            .iter()
-            .any(|node| self.membership.group.is_online(*node))
-        {
+        if cx.membership.missing_nodes(cx).iter().any(|node| cx.membership.group.is_online(*node)) {
             return None;
         }
-        let chain = self.state.order().chain(name).iter().map(String::as_str).chain([name]);
-        let mut services = chain.filter_map(|name| self.state.services.get(name));
+        let chain = cx.state.order().chain(name).iter().map(String::as_str).chain([name]);
+        let mut services = chain.filter_map(|name| cx.state.services.get(name));
         let longest = services.try_fold(0, |longest, service| {
             Some(service.cut_off_timeout_ms.max(longest).max(*self.last_leases.common.get(&service.unit)?))
         })?;
@@ -117,21 +124,19 @@ impl Cluster {
     }
 
     /// The missing nodes had no quorum without one of the members, which has therefore seen the last run of each service.
-    pub(crate) fn has_seen_last_runs(&self) -> bool {
-        let corosync = &self.state.corosync;
-        let Some(device) = &corosync.qdevice else { return self.nothing_runs_elsewhere_from().is_some() };
+    pub(crate) fn has_seen_last_runs(&self, cx: &GroupContext<'_>) -> bool {
+        let corosync = &cx.state.corosync;
+        let Some(device) = &corosync.qdevice else {
+            return self.takeovers.nothing_runs_elsewhere_from(cx).is_some();
+        };
         let needs_a_member = !device
-            .gives_quorum(self.membership.missing_nodes(node_context!(self)).len(), self.state.nodes.len())
+            .gives_quorum(cx.membership.missing_nodes(cx).len(), cx.state.nodes.len())
             && corosync.old_device.is_empty()
-            && self.state.removing.is_empty();
+            && cx.state.removing.is_empty();
         // If a member's last daemon stopped in order, a missing node does not wait for the device when it loses that
         // member. It keeps its services until its heartbeat does not come back.
         let Some(watched_since) = self.takeovers.all_watched_since() else { return false };
-        let gave_up = watched_since + self.state.timing().proof_lifetime();
+        let gave_up = watched_since + cx.state.timing().proof_lifetime();
         needs_a_member && gave_up <= self.ledger.agreed_at()
-    }
-
-    pub(crate) fn last_lease_deadline(&self) -> Option<(Time, &'static str)> {
-        self.last_leases.doubted.values().min().map(|at| (*at, "unguarded"))
     }
 }

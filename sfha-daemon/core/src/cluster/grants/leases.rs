@@ -2,21 +2,22 @@
 
 use std::time::Duration;
 
+use super::Grants;
 use crate::agreement::ledger::{ResourceKey, Slot};
-use crate::cluster::Cluster;
+use crate::cluster::membership::GroupContext;
 use crate::ids::NodeId;
 use crate::time::Time;
 use crate::timing::GUARD_MARGIN;
 
-impl Cluster {
+impl Grants {
     /// When a service that the guard of its lost holder covers may be taken: once this is true of everything in its
     /// chain on lost nodes, since a service runs with those that it depends on.
-    pub(crate) fn guarded_takeover_at(&self, name: &str) -> Option<Time> {
+    pub(crate) fn guarded_takeover_at(&self, cx: &GroupContext<'_>, name: &str) -> Option<Time> {
         let holder = self.lost_holder(name)?;
-        self.lease_on(name, holder)?;
-        let chain = self.state.order().chain(name).iter().map(String::as_str).chain([name]);
+        self.lease_on(cx, name, holder)?;
+        let chain = cx.state.order().chain(name).iter().map(String::as_str).chain([name]);
         let lost = chain.filter_map(|name| Some((name, self.lost_holder(name)?)));
-        lost.map(|(name, holder)| self.ended_at(name, holder)).max()
+        lost.map(|(name, holder)| self.ended_at(cx, name, holder)).max()
     }
 
     /// The lost node that had a service.
@@ -30,22 +31,22 @@ impl Cluster {
 
     /// When a service has certainly ended on its lost holder, and on any node that may have taken it with its last
     /// messages. That node may not have been able to report that its guard covers the service.
-    pub(crate) fn ended_at(&self, name: &str, holder: NodeId) -> Time {
+    pub(crate) fn ended_at(&self, cx: &GroupContext<'_>, name: &str, holder: NodeId) -> Time {
         let ended = |(node, lost): (NodeId, Time)| {
-            let lease = self.lease_on(name, node).filter(|_| node == holder);
+            let lease = self.lease_on(cx, name, node).filter(|_| node == holder);
             lost + lease.map_or_else(|| self.unit_delay(name), |lease| lease + GUARD_MARGIN)
         };
         let losses = self
             .takeovers
             .losses()
-            .filter(|(node, _)| self.takeovers.may_have(*node, Some(holder), self.state.timing()));
+            .filter(|(node, _)| self.takeovers.may_have(*node, Some(holder), cx.state.timing()));
         losses.map(ended).max().unwrap_or_default()
     }
 
     /// The lease of a service on a node that is not in the ring. On others, what stops the services of a dead daemon
     /// renews their leases.
-    pub(crate) fn lease_on(&self, name: &str, node: NodeId) -> Option<Duration> {
+    pub(crate) fn lease_on(&self, cx: &GroupContext<'_>, name: &str, node: NodeId) -> Option<Duration> {
         let lease = self.ledger.leases.as_ref()?.get(name, node)?;
-        (!self.membership.group.is_online(node)).then(|| Duration::from_millis(lease))
+        (!cx.membership.group.is_online(node)).then(|| Duration::from_millis(lease))
     }
 }

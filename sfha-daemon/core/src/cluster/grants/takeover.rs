@@ -7,10 +7,12 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
+use super::Grants;
 use crate::agreement::ledger::{ResourceKey, Slot};
 use crate::agreement::message::{GroupMessage, Hello};
-use crate::cluster::Cluster;
+use crate::cluster::membership::GroupContext;
 use crate::cluster::membership::group::Loss;
+use crate::cluster::outbox::Outbox;
 use crate::ids::NodeId;
 use crate::probing::silence::Lost;
 use crate::time::Time;
@@ -129,12 +131,47 @@ impl Takeovers {
     pub(crate) fn delivered(&mut self, name: &str) {
         self.requested.remove(name);
     }
+
+    /// From when no missing node can have a VIP. If most nodes are here, it needed one of them for quorum, which then saw
+    /// it go. If its Corosync did not notice, it gave up when its heartbeat did not come back.
+    pub(crate) fn nothing_runs_elsewhere_from(&self, cx: &GroupContext<'_>) -> Option<Time> {
+        let here = cx.state.nodes.keys().filter(|node| cx.membership.daemons().contains(node)).count();
+        let needs_a_member = here > cx.state.nodes.len() / 2
+            && cx.state.corosync.qdevice.is_none()
+            && cx.state.removing.is_empty();
+        let watched_since = self.all_watched_since.filter(|_| needs_a_member)?;
+        let last_seen = self.lost.values().copied().fold(watched_since, Time::max);
+        let gave_up = last_seen + cx.state.timing().proof_lifetime();
+        Some(gave_up + cx.state.timing().node_lost_delay() + DAEMON_LOST_DELAY)
+    }
+
+    /// Until when a missing node may have VIPs that no member knows it has.
+    pub(crate) fn unknown_vips_until(&self, cx: &GroupContext<'_>) -> Option<Time> {
+        let here = cx.membership.daemons();
+        let all_here = cx.state.nodes.keys().all(|node| here.contains(node));
+        // A node that was removed may have been lost a moment ago.
+        if all_here { self.lost.values().copied().max() } else { self.strayed_until }
+    }
+
+    /// Whether the kernel of a lost node may still have addresses. That of a node whose daemon alone died has not: the
+    /// others waited for it.
+    pub(crate) fn may_linger(&self, cx: &GroupContext<'_>, now: Time) -> Option<Lost> {
+        let since = self.unknown_vips_until(cx)?;
+        let lost = Lost { since, until: since + cx.state.timing().address_lingers() };
+        // A node that was fenced is off.
+        let until = if cx.state.stonith.gates() { lost.until } else { lost.answers_until() };
+        (now < until).then_some(lost)
+    }
+
+    pub(crate) fn takeover_deadline(&self) -> Option<(Time, &'static str)> {
+        self.next.map(|at| (at, "takeover"))
+    }
 }
 
-impl Cluster {
+impl Grants {
     /// Notes from when each of these nodes can no longer have a VIP.
-    pub(crate) fn date_losses(&mut self, losses: &[(NodeId, Loss)], now: Time) {
-        let timing = self.state.timing();
+    pub(crate) fn date_losses(&mut self, cx: &GroupContext<'_>, losses: &[(NodeId, Loss)], now: Time) {
+        let timing = cx.state.timing();
         for &(node, loss) in losses {
             match loss {
                 Loss::WithRing => self.takeovers.lost_with_ring(node, now + timing.node_lost_delay()),
@@ -153,97 +190,96 @@ impl Cluster {
     }
 
     /// A node whose daemon has left `in_order` is not fenced.
-    pub(crate) fn daemon_left(&mut self, node: NodeId, loss: Loss, in_order: bool, now: Time) {
+    pub(crate) fn daemon_left(
+        &mut self,
+        cx: &GroupContext<'_>,
+        node: NodeId,
+        loss: Loss,
+        in_order: bool,
+        now: Time,
+    ) {
         if in_order {
-            self.fencing.node_left(node, &self.state, now);
+            self.fencing.node_left(node, cx.state, now);
         } else {
             self.takeovers.left_without_notice(node);
         }
-        self.date_losses(&[(node, loss)], now);
+        self.date_losses(cx, &[(node, loss)], now);
     }
 
     /// Sends `Take` for resources of lost nodes that belong on this node, as soon as it may have them.
-    pub(crate) fn take_lost(&mut self, now: Time) {
-        let (due, later): (Vec<_>, Vec<_>) = self.own_takeovers().partition(|(_, at)| *at <= now);
+    pub(crate) fn take_lost(&mut self, cx: &GroupContext<'_>, out: &mut Outbox, now: Time) {
+        let (due, later): (Vec<_>, Vec<_>) = self.own_takeovers(cx).partition(|(_, at)| *at <= now);
         let due: Vec<String> = due.into_iter().map(|(name, _)| name.clone()).collect();
         self.takeovers.next = later.into_iter().map(|(_, at)| at).min();
         for name in due {
             self.takeovers.requested.insert(name.clone());
-            self.outbox.multicast(GroupMessage::Take { name });
+            out.multicast(GroupMessage::Take { name });
         }
     }
 
-    pub(crate) fn own_takeovers(&self) -> impl Iterator<Item = (&String, Time)> + '_ {
-        let may = self.may_acquire();
-        let me = self.settings.me;
+    pub(crate) fn own_takeovers(&self, cx: &GroupContext<'_>) -> impl Iterator<Item = (&String, Time)> {
+        let may = self.may_acquire(cx);
+        let me = cx.me;
         let cleans_up = self.ledger.known.first() == Some(&me);
         self.ledger.slots.iter().filter(move |_| may).filter_map(move |(name, slot)| {
             let Slot::Lost { node } = slot else { return None };
             // The slot of a resource that was removed is taken in order to delete it.
-            let mine = match self.state.has_resource(name) {
+            let mine = match cx.state.has_resource(name) {
                 true => self.ledger.target(name) == Some(me),
                 false => cleans_up,
             };
             if !mine
-                || self.state.is_maintained(name)
+                || cx.state.is_maintained(name)
                 || self.takeovers.requested.contains(name)
                 || self.ledger.is_stale(name)
             {
                 return None;
             }
-            let stuck = self.ledger.stuck.get(name).is_some_and(|by| !self.is_fenced(*by));
-            let at = self.takeover_at(name, *node).filter(|_| !stuck)?;
+            let stuck = self.ledger.stuck.get(name).is_some_and(|by| !self.fencing.is_fenced(cx, *by));
+            let at = self.takeover_at(cx, name, *node).filter(|_| !stuck)?;
             Some((name, at))
         })
     }
 
     /// When a resource of a lost node may be taken. Without fencing this follows the last loss of any node, since that
     /// node may have taken the resource with its last message.
-    pub(crate) fn takeover_at(&self, name: &str, holder: Option<NodeId>) -> Option<Time> {
+    pub(crate) fn takeover_at(
+        &self,
+        cx: &GroupContext<'_>,
+        name: &str,
+        holder: Option<NodeId>,
+    ) -> Option<Time> {
         // A node that was removed is not fenced any more: time decides.
-        let configured = holder.is_none_or(|node| self.state.nodes.contains_key(&node));
-        if self.state.stonith.gates() && configured {
-            return self.is_free_of(holder).then_some(self.ledger.agreed_at());
+        let configured = holder.is_none_or(|node| cx.state.nodes.contains_key(&node));
+        if cx.state.stonith.gates() && configured {
+            return self.is_free_of(cx, holder).then_some(self.ledger.agreed_at());
         }
         let unit_delay = self.unit_delay(name);
         let last_loss = self.takeovers.lost.values().copied().max().unwrap_or_default();
         if holder.is_some_and(|id| self.takeovers.lost.contains_key(&id)) {
             let at = last_loss + unit_delay;
-            return Some(self.guarded_takeover_at(name).map_or(at, |guarded| guarded.min(at)));
+            return Some(self.guarded_takeover_at(cx, name).map_or(at, |guarded| guarded.min(at)));
         }
-        if self.are_absences_recorded() {
+        if self.are_absences_recorded(cx) {
             // A node that was removed has no record.
-            let removed = self.takeovers.losses().filter(|(node, _)| !self.state.nodes.contains_key(node));
+            let removed = self.takeovers.losses().filter(|(node, _)| !cx.state.nodes.contains_key(node));
             return removed.map(|(_, lost)| lost + unit_delay).chain([self.ledger.agreed_at()]).max();
         }
         // No member saw the holder go. It may have had quorum until a moment ago, with members that have left it
         // behind; or its daemon died a moment ago.
-        let unseen = self.ledger.agreed_at() + self.state.timing().node_lost_delay() + DAEMON_LOST_DELAY;
-        let unseen = self.nothing_runs_elsewhere_from().map_or(unseen, |from| from.min(unseen));
-        let remembered = self.remembered_delay(name).filter(|_| holder.is_none());
+        let unseen = self.ledger.agreed_at() + cx.state.timing().node_lost_delay() + DAEMON_LOST_DELAY;
+        let unseen = self.takeovers.nothing_runs_elsewhere_from(cx).map_or(unseen, |from| from.min(unseen));
+        let remembered = self.remembered_delay(cx, name).filter(|_| holder.is_none());
         Some(last_loss.max(unseen) + remembered.map_or(unit_delay, |delay| delay.min(unit_delay)))
-    }
-
-    /// From when no missing node can have a VIP. If most nodes are here, it needed one of them for quorum, which then saw
-    /// it go. If its Corosync did not notice, it gave up when its heartbeat did not come back.
-    pub(crate) fn nothing_runs_elsewhere_from(&self) -> Option<Time> {
-        let here = self.state.nodes.keys().filter(|node| self.daemons().contains(node)).count();
-        let needs_a_member = here > self.state.nodes.len() / 2
-            && self.state.corosync.qdevice.is_none()
-            && self.state.removing.is_empty();
-        let watched_since = self.takeovers.all_watched_since.filter(|_| needs_a_member)?;
-        let last_seen = self.takeovers.lost.values().copied().fold(watched_since, Time::max);
-        let gave_up = last_seen + self.state.timing().proof_lifetime();
-        Some(gave_up + self.state.timing().node_lost_delay() + DAEMON_LOST_DELAY)
     }
 
     /// With fencing: neither the lost holder has the resource, nor a node lost with or after it, which may have taken
     /// it with its last message. If the holder or its loss is unknown, every missing node must be harmless.
-    pub(crate) fn is_free_of(&self, holder: Option<NodeId>) -> bool {
-        let here = self.daemons();
-        let may_have_it = |node: &&NodeId| self.takeovers.may_have(**node, holder, self.state.timing());
-        let mut away = self.state.nodes.keys().filter(|node| !here.contains(node)).filter(may_have_it);
-        away.all(|node| self.fencing().is_harmless(*node))
+    pub(crate) fn is_free_of(&self, cx: &GroupContext<'_>, holder: Option<NodeId>) -> bool {
+        let here = cx.membership.daemons();
+        let may_have_it = |node: &&NodeId| self.takeovers.may_have(**node, holder, cx.state.timing());
+        let mut away = cx.state.nodes.keys().filter(|node| !here.contains(node)).filter(may_have_it);
+        away.all(|node| self.fencing.view(cx).is_harmless(*node))
     }
 
     /// How much longer than an address a service may run on a lost node.
@@ -258,33 +294,11 @@ impl Cluster {
 
     /// Until when a lost node may have a resource that no member knows it has. The ledger that the members agreed on
     /// since the loss covers services, except those created since.
-    pub(crate) fn may_stray_until(&self, name: &str) -> Option<Time> {
-        if self.state.vips.contains_key(name) {
-            return self.unknown_vips_until();
+    pub(crate) fn may_stray_until(&self, cx: &GroupContext<'_>, name: &str) -> Option<Time> {
+        if cx.state.vips.contains_key(name) {
+            return self.takeovers.unknown_vips_until(cx);
         }
-        let strayed = self.unknown_vips_until().filter(|_| self.ledger.is_new(name))?;
+        let strayed = self.takeovers.unknown_vips_until(cx).filter(|_| self.ledger.is_new(name))?;
         Some(strayed + self.unit_delay(name))
-    }
-
-    /// Until when a missing node may have VIPs that no member knows it has.
-    pub(crate) fn unknown_vips_until(&self) -> Option<Time> {
-        let here = self.daemons();
-        let all_here = self.state.nodes.keys().all(|node| here.contains(node));
-        // A node that was removed may have been lost a moment ago.
-        if all_here { self.takeovers.lost.values().copied().max() } else { self.takeovers.strayed_until }
-    }
-
-    /// Whether the kernel of a lost node may still have addresses. That of a node whose daemon alone died has not: the
-    /// others waited for it.
-    pub(crate) fn may_linger(&self, now: Time) -> Option<Lost> {
-        let since = self.unknown_vips_until()?;
-        let lost = Lost { since, until: since + self.state.timing().address_lingers() };
-        // A node that was fenced is off.
-        let until = if self.state.stonith.gates() { lost.until } else { lost.answers_until() };
-        (now < until).then_some(lost)
-    }
-
-    pub(crate) fn takeover_deadline(&self) -> Option<(Time, &'static str)> {
-        self.takeovers.next.map(|at| (at, "takeover"))
     }
 }

@@ -28,22 +28,22 @@ impl Cluster {
         self.conditions = self.conditions.as_member(condition);
         self.services = self.services_of(me, &held, now);
         self.held = Held::new(held);
-        self.standby_units = StandbyUnits::of(me, &self.ledger, &self.state);
-        self.runs = Runs::of(me, &self.ledger, &self.state);
+        self.standby_units = StandbyUnits::of(me, &self.grants.ledger, &self.state);
+        self.runs = Runs::of(me, &self.grants.ledger, &self.state);
         self.replication = self.replication_of(me);
-        self.impairments = OwnImpairments::of(me, &self.ledger, now);
-        self.leases = OwnLeases::of(me, &self.ledger);
+        self.impairments = OwnImpairments::of(me, &self.grants.ledger, now);
+        self.leases = OwnLeases::of(me, &self.grants.ledger);
         (self.carriers, self.handovers) = Default::default();
     }
 
     pub(crate) fn services_of(&self, me: NodeId, held: &BTreeMap<String, Hold>, now: Time) -> LocalServices {
         let running = held.iter().filter(|(_, hold)| !hold.is_vip() && hold.is_active());
-        let strays = self.ledger.strays.iter().filter(|(_, node)| *node == me);
-        let verdicts = self.ledger.verdicts.iter();
+        let strays = self.grants.ledger.strays.iter().filter(|(_, node)| *node == me);
+        let verdicts = self.grants.ledger.verdicts.iter();
         let verdicts = verdicts.filter_map(|(name, all)| Some((name.clone(), all.get(&me)?.clone())));
         let mut failures = BTreeMap::new();
         let mut resting = BTreeSet::new();
-        for (name, reported) in &self.ledger.failures {
+        for (name, reported) in &self.grants.ledger.failures {
             let (Some(reported), Some(service)) = (reported.get(&me), self.state.services.get(name)) else {
                 continue;
             };
@@ -64,9 +64,9 @@ impl Cluster {
     }
 
     pub(crate) fn hold_of(&self, me: NodeId, name: &str, now: Time) -> Option<Hold> {
-        let stuck = self.ledger.stuck.get(name) == Some(&me);
-        let has = self.ledger.is_held_by(name, me) && self.ledger.is_active(name);
-        let given = self.ledger.given.get(name).filter(|_| has || stuck)?;
+        let stuck = self.grants.ledger.stuck.get(name) == Some(&me);
+        let has = self.grants.ledger.is_held_by(name, me) && self.grants.ledger.is_active(name);
+        let given = self.grants.ledger.given.get(name).filter(|_| has || stuck)?;
         let what = match self.state.vips.get(name) {
             Some(vip) => Resource::Vip(vip.clone()),
             None => Resource::Service {

@@ -117,7 +117,7 @@ impl Cluster {
     }
 
     fn follow_carrier(&mut self, name: &str, vip: &mut Carried, now: Time) {
-        let may_move = self.may_acquire() && !self.state.is_maintained(name);
+        let may_move = self.grants.may_acquire(group_context!(self)) && !self.state.is_maintained(name);
         if let Some((id, call)) =
             vip.own.call(may_move, &mut self.carriers.budgets, || self.outbox.new_id(), now)
         {
@@ -145,11 +145,15 @@ impl Cluster {
     fn has_better_node(&self, name: &str, vip: &Carried, kind: CarrierErrorKind) -> bool {
         let can_take = |node: &NodeId| {
             *node != self.settings.me
-                && !self.ledger.is_unable(name, *node)
-                && !self.ledger.is_barred(&self.state, self.state.order(), name, *node)
+                && !self.grants.ledger.is_unable(name, *node)
+                && !self.grants.ledger.is_barred(&self.state, self.state.order(), name, *node)
         };
-        let mut reports =
-            self.candidates().into_iter().filter(can_take).filter_map(|node| vip.reports.get(&node));
+        let mut reports = self
+            .grants
+            .candidates(group_context!(self))
+            .into_iter()
+            .filter(can_take)
+            .filter_map(|node| vip.reports.get(&node));
         reports.any(|report| {
             report.routed_here || (report.error.is_none() && kind != CarrierErrorKind::RateLimited)
         })
@@ -163,13 +167,13 @@ impl Cluster {
         let may_try_again = match vip.sent.replace(report.clone()) {
             Some(before) => before.error.is_some() && report.error.is_none(),
             // The holder may just have been lost.
-            None => report.error.is_none() || self.ledger.holder(name).is_none(),
+            None => report.error.is_none() || self.grants.ledger.holder(name).is_none(),
         };
         self.membership.send(
             &mut self.outbox,
             GroupMessage::Carrier { name: name.to_owned(), report: Box::new(report.clone()) },
         );
-        if may_try_again && self.ledger.is_unable(name, self.settings.me) {
+        if may_try_again && self.grants.ledger.is_unable(name, self.settings.me) {
             self.membership.send(
                 &mut self.outbox,
                 GroupMessage::Failures { name: name.to_owned(), failures: Failures::default() },
@@ -195,10 +199,10 @@ impl Cluster {
     }
 
     pub(crate) fn carrier_state(&self, name: &str) -> CarrierState {
-        match (self.ledger.holder(name).filter(|_| self.is_quorate()), self.carriers.vips.get(name)) {
+        match (self.grants.ledger.holder(name).filter(|_| self.is_quorate()), self.carriers.vips.get(name)) {
             (None, _) => CarrierState::Unknown,
             (Some(node), Some(vip)) => vip.reports.get(&node).and_then(|it| it.state).unwrap_or_default(),
-            (Some(_), None) if self.ledger.is_active(name) => CarrierState::Here,
+            (Some(_), None) if self.grants.ledger.is_active(name) => CarrierState::Here,
             (Some(_), None) => CarrierState::Moving,
         }
     }

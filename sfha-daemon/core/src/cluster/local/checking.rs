@@ -26,13 +26,13 @@ impl Cluster {
             interrupted: self.membership.group.was_interrupted(),
             leaving: self.membership.leaving.is_announced(),
             operational: self.is_operational(),
-            acquires: self.may_acquire(),
+            acquires: self.grants.may_acquire(group_context!(self)),
             maintenance: self.state.maintenance,
             revision: self.state.revision,
         };
         let same = std::mem::replace(&mut self.checked_in, conditions) == conditions;
         // Time alone changes what may be done without quorum, and after a split.
-        let timed = self.held.waits_for_time() || !self.ledger.stale.is_empty();
+        let timed = self.held.waits_for_time() || !self.grants.ledger.stale.is_empty();
         match self.outbox.dirty.held.take() {
             Names::These(mut names) if same && !timed => {
                 self.add_dependencies(&mut names);
@@ -61,6 +61,6 @@ impl Cluster {
     pub(crate) fn all_names(&self) -> BTreeSet<String> {
         let configured = self.state.vips.keys().chain(self.state.services.keys());
         let local = self.held.iter().map(|(name, _)| name).chain(self.services.names());
-        configured.chain(local).chain(self.ledger.slots.keys()).cloned().collect()
+        configured.chain(local).chain(self.grants.ledger.slots.keys()).cloned().collect()
     }
 }

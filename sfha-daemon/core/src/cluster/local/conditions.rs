@@ -68,7 +68,7 @@ impl Cluster {
         // Only members from 0.3.0 on have followers, and know this message.
         if self.conditions.is_unreported
             && self.membership.rounds.is_in_step()
-            && self.ledger.followers.is_some()
+            && self.grants.ledger.followers.is_some()
         {
             self.conditions.is_unreported = false;
             self.membership

@@ -26,13 +26,14 @@ impl Cluster {
         if !has_votes || !self.is_quorate() || self.membership.leaving.has_begun() {
             return;
         }
-        let is_lost = |name: &String| match self.ledger.slots.get(name) {
+        let is_lost = |name: &String| match self.grants.ledger.slots.get(name) {
             Some(Slot::Held { node, .. }) => !here.contains(node),
             Some(Slot::Lost { .. }) => true,
             Some(Slot::Free) | None => false,
         };
-        let ranks = Ranks::of(&self.state, &self.ledger, &self.candidates());
-        let plan = Plan::of(&self.state, self.state.order(), &self.ledger, &ranks);
+        let ranks =
+            Ranks::of(&self.state, &self.grants.ledger, &self.grants.candidates(group_context!(self)));
+        let plan = Plan::of(&self.state, self.state.order(), &self.grants.ledger, &ranks);
         let is_mine = |name: &String| plan.targets.get(name) == Some(&self.settings.me);
         let names = self
             .state
@@ -40,17 +41,17 @@ impl Cluster {
             .keys()
             .filter(|name| is_lost(name) && is_mine(name) && !self.state.is_maintained(name));
         let names: Vec<String> = names.cloned().collect();
-        let lost = self.may_linger(now);
+        let lost = self.grants.takeovers.may_linger(group_context!(self), now);
         for name in names {
             self.expect(name, lost);
         }
     }
 
     pub(crate) fn expect_moved(&mut self, names: &BTreeSet<String>) {
-        let (me, may) = (self.settings.me, self.may_acquire());
+        let (me, may) = (self.settings.me, self.grants.may_acquire(group_context!(self)));
         for name in names {
-            let elsewhere = self.ledger.holder(name).is_some_and(|holder| holder != me);
-            let mine = self.state.vips.contains_key(name) && self.ledger.target(name) == Some(me);
+            let elsewhere = self.grants.ledger.holder(name).is_some_and(|holder| holder != me);
+            let mine = self.state.vips.contains_key(name) && self.grants.ledger.target(name) == Some(me);
             if !elsewhere || !mine || !may {
                 self.expected.0.remove(name);
             } else if self.expected.0.insert(name.clone()) {

@@ -193,7 +193,7 @@ impl Cluster {
         let is_probed = !findings.agents.contains_key(name)
             || (!findings.probing.contains_key(name) && self.daemons().iter().all(has_answered));
         let is_tolerated = self.state.services.get(name).is_some_and(|it| it.elsewhere == Elsewhere::Report);
-        let is_stray = self.ledger.strays.iter().any(|(stray, node)| stray == name && *node != me);
+        let is_stray = self.grants.ledger.strays.iter().any(|(stray, node)| stray == name && *node != me);
         is_probed && (is_tolerated || !is_stray)
     }
 

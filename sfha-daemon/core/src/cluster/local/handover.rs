@@ -71,9 +71,9 @@ impl Cluster {
     pub(crate) fn hand_over(&mut self, name: &str) -> Option<NodeId> {
         let me = self.settings.me;
         let (ring, round) = (self.membership.rounds.confirmed_ring()?, self.handovers.round?);
-        let to = self.ledger.target(name).filter(|to| *to != me)?;
+        let to = self.grants.ledger.target(name).filter(|to| *to != me)?;
         let moves = self.is_operational() && !self.state.is_maintained(name);
-        let mine = self.ledger.is_held_by(name, me) && !self.ledger.is_stale(name);
+        let mine = self.grants.ledger.is_held_by(name, me) && !self.grants.ledger.is_stale(name);
         // Until the message is delivered, the next node can be given something that has to be elsewhere.
         let is_planned = self.state.order().never_with(name).next().is_some();
         if !moves || !mine || is_planned || !self.state.vips.contains_key(name) {
@@ -87,9 +87,9 @@ impl Cluster {
 
     /// Another node hands a VIP to this one. Returns whether this node accepts it.
     pub(crate) fn handed_over(&mut self, handover: Handover) -> bool {
-        let may_take = self.may_acquire()
+        let may_take = self.grants.may_acquire(group_context!(self))
             && self.membership.rounds.confirmed_ring() == Some(handover.ring)
-            && self.candidates().contains(&self.settings.me)
+            && self.grants.candidates(group_context!(self)).contains(&self.settings.me)
             && !self.state.is_maintained(&handover.name);
         let accepts = may_take && !self.held.contains(&handover.name) && self.is_current(&handover);
         if accepts {
@@ -104,7 +104,7 @@ impl Cluster {
     pub(crate) fn is_current(&self, Handover { round, from, name, count, .. }: &Handover) -> bool {
         self.handovers.round == Some(*round)
             && self.handovers.releases(name) == *count
-            && self.ledger.is_held_by(name, *from)
+            && self.grants.ledger.is_held_by(name, *from)
     }
 
     /// Reports a resource as active, once the other members know that it belongs to this node.

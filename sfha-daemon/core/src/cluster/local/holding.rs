@@ -222,8 +222,11 @@ impl Cluster {
                 (&wanted.unit, &wanted.parameters) == (&service.unit, &service.parameters)
             }),
         };
-        let given = self.ledger.given.get(name).is_some_and(|given| given.key == what.key());
-        configured && given && (self.handovers.is_early(name) || self.is_given_to(name, self.settings.me))
+        let given = self.grants.ledger.given.get(name).is_some_and(|given| given.key == what.key());
+        configured
+            && given
+            && (self.handovers.is_early(name)
+                || self.grants.is_given_to(group_context!(self), name, self.settings.me))
     }
 
     /// This node is entitled to it, and everything it depends on is active.
@@ -275,13 +278,16 @@ impl Cluster {
             Phase::Failed(fault) => {
                 let (fault, keeps) = (fault.clone(), self.may_keep(name, &hold.what));
                 // The other members must know first that it is not active.
-                let unreported = keeps && self.ledger.is_active(name);
+                let unreported = keeps && self.grants.ledger.is_active(name);
                 if (keeps && self.state.is_maintained(name)) || unreported || !self.may_release(name, now) {
                     return;
                 }
                 match fault.next {
                     // Others may have taken it over: the guard ended it because this node had stood still.
-                    Next::Restart if keeps && (!self.may_acquire() || self.ledger.is_stale(name)) => {}
+                    Next::Restart
+                        if keeps
+                            && (!self.grants.may_acquire(group_context!(self))
+                                || self.grants.ledger.is_stale(name)) => {}
                     // A replicated service stops, and is promoted like any copy.
                     Next::Restart if keeps && !self.state.is_replicated(name) => self.restart(name),
                     Next::Restart => self.release(name, None, now),
@@ -299,13 +305,13 @@ impl Cluster {
     /// Takes everything that is given to this node and that it does not have yet. Returns whether that needs fresh proof.
     pub(crate) fn acquire(&mut self, names: &BTreeSet<String>, now: Time) -> bool {
         self.held.next_acquire = None;
-        if !self.may_acquire() {
+        if !self.grants.may_acquire(group_context!(self)) {
             return false;
         }
         let mut needs_proof = false;
         let me = self.settings.me;
         let is_new = |name: &String| {
-            let given = self.ledger.is_held_by(name, me) || self.handovers.is_early(name);
+            let given = self.grants.ledger.is_held_by(name, me) || self.handovers.is_early(name);
             given && !self.held.contains(name) && !self.carriers.holds_back(name)
         };
         let new: Vec<&String> = names.iter().filter(|name| is_new(name)).collect();
@@ -313,7 +319,7 @@ impl Cluster {
             new.iter().filter_map(|name| Some((*name, Resource::Vip(self.state.vips.get(*name)?.clone()))));
         // Another node that took a service over may still have to stop it.
         let may_start = |name: &&&String| {
-            let is_alone = !self.ledger.is_stale(name) && self.runs_nowhere_else(name);
+            let is_alone = !self.grants.ledger.is_stale(name) && self.runs_nowhere_else(name);
             self.may_start(name) && self.standby_unit_is_stopped(name) && is_alone
         };
         let services = new.iter().filter(may_start);
@@ -321,13 +327,13 @@ impl Cluster {
         let mut next: Option<Time> = None;
         let mut wanted = Vec::new();
         for (name, what) in vips.chain(services).filter(|(name, what)| self.may_keep(name, what)) {
-            match self.may_stray_until(name).filter(|until| now < *until) {
+            match self.grants.may_stray_until(group_context!(self), name).filter(|until| now < *until) {
                 Some(until) => next = Some(next.map_or(until, |other| other.min(until))),
                 None => wanted.push((name.clone(), what)),
             }
         }
         self.held.next_acquire = next;
-        let lost = self.may_linger(now);
+        let lost = self.grants.takeovers.may_linger(group_context!(self), now);
         for (name, what) in wanted {
             self.outbox.dirty.mark(&name);
             let is_doubted = matches!(what, Resource::Service { .. }) && self.doubted_vip(&name).is_some();
@@ -348,7 +354,7 @@ impl Cluster {
             let action = match what {
                 Resource::Vip(vip) => {
                     // An address that a member has just released is free. Asking the network would delay the move.
-                    let probe = self.ledger.served.get(&name) != Some(&vip.address.addr());
+                    let probe = self.grants.ledger.served.get(&name) != Some(&vip.address.addr());
                     Action::Acquire { id, name, vip, probe, lost }
                 }
                 Resource::Service { service, .. } => self.start_or_promote(id, name, service),
@@ -359,7 +365,7 @@ impl Cluster {
     }
 
     pub(crate) fn service_to_start(&self, name: &str) -> Option<Resource> {
-        let given = self.ledger.given.get(name)?;
+        let given = self.grants.ledger.given.get(name)?;
         let mut service = self.state.services.get(name)?.clone();
         service.stop_timeout_ms = service.stop_timeout_ms.min(given.stop_ms);
         Some(Resource::Service { service, gone_within: Duration::from_millis(given.gone_ms) })
@@ -418,7 +424,7 @@ impl Cluster {
         // Once it is given back, the group cannot tell whether the lost node has taken it.
         let awaits_vote = !is_vip
             && self.membership.group.may_keep_quorum()
-            && self.ledger.is_held_by(&name, self.settings.me);
+            && self.grants.ledger.is_held_by(&name, self.settings.me);
         let stays = awaits_vote || self.is_entitled(&name, &hold.what);
         match fault {
             Some(Fault { code, next: Next::GiveBack }) => {
@@ -451,9 +457,9 @@ impl Cluster {
         }
         let me = self.settings.me;
         let here = |name: &String| self.held.contains(name) || self.held.is_given_back(name);
-        let given = names.iter().filter(|name| self.ledger.is_held_by(name, me));
+        let given = names.iter().filter(|name| self.grants.ledger.is_held_by(name, me));
         let unwanted = given.filter(|name| !here(name) && !self.may_be_taken(name));
-        let stale = self.ledger.stale.iter().filter(|(name, node)| *node == me && !here(name));
+        let stale = self.grants.ledger.stale.iter().filter(|(name, node)| *node == me && !here(name));
         let back: BTreeSet<String> = unwanted.chain(stale.map(|(name, _)| name)).cloned().collect();
         for name in back {
             self.send_released(name);
@@ -469,7 +475,7 @@ impl Cluster {
     /// All members know that the VIP is this node's, and it has it or waits for nothing but its provider.
     pub(crate) fn is_to_serve(&self, name: &str) -> bool {
         let is_ending = |hold: &Hold| matches!(hold.phase, Phase::Failed(_) | Phase::Releasing { .. });
-        self.ledger.is_held_by(name, self.settings.me)
+        self.grants.ledger.is_held_by(name, self.settings.me)
             && !self.held.get(name).is_some_and(is_ending)
             && self.may_be_taken(name)
             && self.dependencies_are_active(name)
@@ -512,8 +518,8 @@ impl Cluster {
         }
         if self.membership.is_quorate_throughout() || self.membership.group.may_keep_quorum() {
             for name in self.state.services.keys().filter(|name| !self.held.is_given_back(name)) {
-                if let Some(given) = self.ledger.given.get(name)
-                    && self.ledger.is_held_by(name, self.settings.me)
+                if let Some(given) = self.grants.ledger.given.get(name)
+                    && self.grants.ledger.is_held_by(name, self.settings.me)
                 {
                     keys.entry(name.clone()).or_insert_with(|| given.key.clone());
                 }

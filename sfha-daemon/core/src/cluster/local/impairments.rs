@@ -96,13 +96,15 @@ impl Cluster {
             if let Some(lack) = self.impairments.0.get_mut(&name) {
                 lack.reported.clone_from(&impairment);
             }
-            if impairment != Some(Impairment::Interface) && self.ledger.is_unable(&name, self.settings.me) {
+            if impairment != Some(Impairment::Interface)
+                && self.grants.ledger.is_unable(&name, self.settings.me)
+            {
                 self.membership.send(
                     &mut self.outbox,
                     GroupMessage::Failures { name: name.clone(), failures: Failures::default() },
                 );
             }
-            if self.ledger.impairments.is_some() {
+            if self.grants.ledger.impairments.is_some() {
                 self.membership.send(&mut self.outbox, GroupMessage::Impaired { name, impairment });
             }
         }
@@ -115,13 +117,14 @@ impl Cluster {
             return None;
         }
         let me = self.settings.me;
-        let holder = self.ledger.holder(name);
+        let holder = self.grants.ledger.holder(name);
         let is_mine = self.held.contains(name) || holder == Some(me);
         let (is, was) = (severity(lack.impairment.as_ref()), severity(lack.reported.as_ref()));
         let wait = match (is.cmp(&was), &lack.impairment, holder) {
             (Ordering::Greater, Some(impairment), _) if is_mine => patience(impairment),
             (Ordering::Less, _, Some(holder)) if !is_mine => {
-                let there = severity(self.ledger.impairment(self.state.order(), name, holder).as_ref());
+                let there =
+                    severity(self.grants.ledger.impairment(self.state.order(), name, holder).as_ref());
                 match (&lack.impairment, &lack.reported) {
                     _ if there > is => HOLDER_FIRST,
                     // A node that is recovering counts as ready.

@@ -105,7 +105,7 @@ impl Cluster {
         // Whatever ended the others was reported and ends their leases.
         let OwnLeases { guarded, reported, .. } = &mut self.leases;
         reported.retain(|name, _| self.held.get(name).is_some_and(runs));
-        if self.ledger.leases.is_none() || guarded == reported {
+        if self.grants.ledger.leases.is_none() || guarded == reported {
             return;
         }
         let new = guarded.iter().filter(|(name, ms)| {

@@ -33,13 +33,15 @@ impl Cluster {
         let is_beside =
             |vip: &String| self.state.nodes.len() == 1 || group.is_some_and(|it| it.contains(vip));
         let is_to_be_probed = |name: &String, vip: &Vip| {
-            let is_new = !self.ledger.served.contains_key(name) && !self.ledger.problems.contains_key(name);
-            let is_next = self.ledger.target(name) == Some(self.me()) && order.firsts(name).is_empty();
+            let is_new = !self.grants.ledger.served.contains_key(name)
+                && !self.grants.ledger.problems.contains_key(name);
+            let is_next = self.grants.ledger.target(name) == Some(self.me()) && order.firsts(name).is_empty();
             vip.via == Via::Lan && is_new && is_next
         };
         let mut vips = self.state.vips.iter().filter(|(name, _)| is_beside(name));
-        let is_refused =
-            |name: &String| self.ledger.conflicts.contains_key(name) && !self.ledger.is_active(name);
+        let is_refused = |name: &String| {
+            self.grants.ledger.conflicts.contains_key(name) && !self.grants.ledger.is_active(name)
+        };
         vips.find(|(name, vip)| is_refused(name) || is_to_be_probed(name, vip)).map(|(name, _)| name)
     }
 
@@ -48,15 +50,17 @@ impl Cluster {
         if depth > self.state.vips.len() + self.state.services.len() {
             return false;
         }
-        let Some(Slot::Held { node, active: true, .. }) = self.ledger.slots.get(name) else { return false };
+        let Some(Slot::Held { node, active: true, .. }) = self.grants.ledger.slots.get(name) else {
+            return false;
+        };
         // This node knows of its own failures before the group does.
         if *node == self.settings.me && (!self.held.is_active(name) || self.leases.is_over(name)) {
             return false;
         }
-        let given = self.ledger.given.get(name).map(|given| &given.key);
+        let given = self.grants.ledger.given.get(name).map(|given| &given.key);
         let mut firsts = self.state.order().firsts(name).iter();
         given == ResourceKey::of(&self.state, name).as_ref()
-            && self.is_given_to(name, *node)
+            && self.grants.is_given_to(group_context!(self), name, *node)
             && firsts.all(|first| self.is_active_with_dependencies(first, depth + 1))
     }
 
@@ -66,8 +70,9 @@ impl Cluster {
         if self.held.without_quorum_since().is_none() {
             // Other nodes release what depends on it only while resources move at all.
             let others_release = self.is_operational() && !self.state.maintenance;
-            let is_elsewhere =
-                |name: &str| self.ledger.is_active(name) && !self.ledger.is_held_by(name, self.settings.me);
+            let is_elsewhere = |name: &str| {
+                self.grants.ledger.is_active(name) && !self.grants.ledger.is_held_by(name, self.settings.me)
+            };
             // A VIP does not wait for a service that is left alone.
             let stays = |then: &str| {
                 self.state.order().maintained_by(then).is_some() && !self.membership.leaving.is_announced()

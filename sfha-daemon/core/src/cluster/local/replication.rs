@@ -224,15 +224,16 @@ impl Cluster {
     fn situation(&self, database: &Database) -> Situation {
         let (name, me) = (database.name.as_str(), self.me());
         let record = self.state.copies.get(name);
-        let holder = self.ledger.holder(name);
-        let of_holder = holder.and_then(|node| self.ledger.copy(name, node));
+        let holder = self.grants.ledger.holder(name);
+        let of_holder = holder.and_then(|node| self.grants.ledger.copy(name, node));
         let leads = |record: &&Record| {
-            holder == Some(record.primary) && record.primary != me && self.ledger.is_active(name)
+            holder == Some(record.primary) && record.primary != me && self.grants.ledger.is_active(name)
         };
         let primary = record.filter(leads).filter(|_| self.is_quorate());
-        let is_moving =
-            !self.ledger.is_active(name) && self.ledger.target(name).is_some_and(|node| node != me);
-        let is_leaving = self.ledger.is_held_by(name, me) && self.ledger.target(name) != Some(me);
+        let is_moving = !self.grants.ledger.is_active(name)
+            && self.grants.ledger.target(name).is_some_and(|node| node != me);
+        let is_leaving =
+            self.grants.ledger.is_held_by(name, me) && self.grants.ledger.target(name) != Some(me);
         let has_last_position =
             database.copy.report.state == CopyState::Stopped && database.copy.report.position.is_some();
         let wanted = match self.copy_here(name) {
@@ -264,7 +265,7 @@ impl Cluster {
             _ if (is_moving || is_leaving) && has_last_position => Wanted::Stopped,
             _ => Wanted::Running,
         };
-        let ahead = self.ledger.copies.get(name).into_iter().flatten();
+        let ahead = self.grants.ledger.copies.get(name).into_iter().flatten();
         let ahead = ahead.filter(|(node, copy)| match primary {
             Some(record) => **node == record.primary,
             None => holder == Some(me) && copy.state == CopyState::Stopped,
@@ -350,7 +351,7 @@ impl Cluster {
             };
             let admits = self.held.is_active(name)
                 && database.service.replicas.as_ref().is_some_and(|it| it.max_lag_ms > 0);
-            let why = if admits && self.ledger.copies.get(name).into_iter().flatten().any(joins) {
+            let why = if admits && self.grants.ledger.copies.get(name).into_iter().flatten().any(joins) {
                 "copy-joins"
             } else {
                 "copy-check"
@@ -366,8 +367,8 @@ impl Cluster {
     /// What that node has reported.
     pub(crate) fn replication_of(&self, node: NodeId) -> Replication {
         let database = |(name, service): (&String, &Service)| {
-            let report = self.ledger.copy(name, node)?;
-            let leads = self.ledger.is_held_by(name, node) && self.ledger.is_active(name);
+            let report = self.grants.ledger.copy(name, node)?;
+            let leads = self.grants.ledger.is_held_by(name, node) && self.grants.ledger.is_active(name);
             let record = self.state.copies.get(name).filter(|_| leads);
             let role = record.map_or(Role::Replica, |record| Role::Primary(Primary::new(record)));
             let (copy, reported) = (LocalCopy::reported(report), Some(report.clone()));

@@ -177,20 +177,24 @@ impl Cluster {
         {
             return Wanted::Stopped;
         }
-        if self.state.is_maintained(name) || self.state.stopped.contains(name) || !self.may_acquire() {
+        if self.state.is_maintained(name)
+            || self.state.stopped.contains(name)
+            || !self.grants.may_acquire(group_context!(self))
+        {
             return Wanted::AsItIs;
         }
-        let is_able =
-            self.candidates().contains(&me) && !self.services.lacks_unit(name) && self.state.allows(name, me);
-        let holder = self.ledger.holder(name);
+        let is_able = self.grants.candidates(group_context!(self)).contains(&me)
+            && !self.services.lacks_unit(name)
+            && self.state.allows(name, me);
+        let holder = self.grants.ledger.holder(name);
         if !is_able || self.held.contains(name) || holder == Some(me) {
             return Wanted::Stopped;
         }
-        let target = self.ledger.target(name);
-        let has_problem = self.ledger.problems.contains_key(name);
-        let comes_here = target == Some(me) && !self.ledger.stuck.contains_key(name);
+        let target = self.grants.ledger.target(name);
+        let has_problem = self.grants.ledger.problems.contains_key(name);
+        let comes_here = target == Some(me) && !self.grants.ledger.stuck.contains_key(name);
         // The service starts first: its standby units may need it.
-        let may_start = self.ledger.is_active(name) || has_problem || target.is_none();
+        let may_start = self.grants.ledger.is_active(name) || has_problem || target.is_none();
         // One that runs goes on until the service has ended: it has to receive the last writes.
         if !comes_here && may_start && self.services.is_stopped(name) {
             Wanted::Running
@@ -222,7 +226,7 @@ impl Cluster {
         if !self.standby_units.units.contains_key(name) {
             // This node does not know whether it runs.
             let me = Some(self.settings.me);
-            let comes_here = self.ledger.holder(name) == me || self.ledger.target(name) == me;
+            let comes_here = self.grants.ledger.holder(name) == me || self.grants.ledger.target(name) == me;
             let service = self.state.services.get(name).and_then(Service::standby);
             let Some(service) = service.filter(|_| comes_here) else { return };
             self.standby_units.units.insert(name.to_owned(), LocalUnit::new(service));
@@ -308,7 +312,7 @@ impl Cluster {
                 None => drop(self.standby_units.reported.remove(name)),
             }
             // Members that know of lacks know this message, too.
-            if self.ledger.impairments.is_some() {
+            if self.grants.ledger.impairments.is_some() {
                 self.membership
                     .send(&mut self.outbox, GroupMessage::StandbyUnit { name: name.clone(), state: shown });
             }

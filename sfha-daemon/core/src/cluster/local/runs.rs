@@ -109,7 +109,9 @@ impl Cluster {
         }));
         stored.retain(|name| self.state.last_runs.get(name).is_some_and(|run| run.node == self.settings.me));
         retries.retain(|name, at| *at > now && !stored.contains(name));
-        waiting.retain(|name, _| self.ledger.is_held_by(name, self.settings.me) && !self.held.contains(name));
+        waiting.retain(|name, _| {
+            self.grants.ledger.is_held_by(name, self.settings.me) && !self.held.contains(name)
+        });
         let late =
             waiting.iter_mut().filter_map(|(name, at)| at.take_if(|at| *at <= now).map(|_| name.clone()));
         for name in late.collect::<Vec<_>>() {
@@ -151,7 +153,7 @@ impl Cluster {
             let missing = self.missing_writes(&name);
             let follows = |node: &NodeId| {
                 !missing.contains(node)
-                    && self.ledger.standby_unit(&name, *node) == Some(&StandbyUnit::Active)
+                    && self.grants.ledger.standby_unit(&name, *node) == Some(&StandbyUnit::Active)
             };
             let following = self.state.nodes.keys().copied().filter(follows).collect();
             let last = self.state.last_runs.get(&name);
@@ -164,7 +166,7 @@ impl Cluster {
 
     fn report_run(&mut self, name: &str, run: &mut Run, now: Time) {
         if self.is_operational()
-            && self.ledger.followers.is_some()
+            && self.grants.ledger.followers.is_some()
             && run.reported.as_ref() != Some(&run.followers)
         {
             run.reported = Some(run.followers.clone());
@@ -185,11 +187,11 @@ impl Cluster {
 
     /// The other nodes that receive nothing of what the service writes now.
     fn missing_writes(&self, name: &str) -> BTreeSet<NodeId> {
-        let candidates = self.candidates();
+        let candidates = self.grants.candidates(group_context!(self));
         let misses = |node: &NodeId| {
             !candidates.contains(node)
-                || self.ledger.lacks_unit(name, *node)
-                || self.ledger.standby_unit_has_failed(name, *node)
+                || self.grants.ledger.lacks_unit(name, *node)
+                || self.grants.ledger.standby_unit_has_failed(name, *node)
         };
         self.state.nodes.keys().copied().filter(|node| *node != self.settings.me).filter(misses).collect()
     }

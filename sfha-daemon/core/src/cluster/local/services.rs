@@ -164,7 +164,7 @@ impl Cluster {
     pub fn local_services(&self) -> BTreeSet<String> {
         let held = self.held.iter().filter(|(_, hold)| !hold.is_vip()).map(|(name, _)| name);
         let given = self.state.services.keys();
-        let given = given.filter(|name| self.ledger.is_held_by(name, self.settings.me));
+        let given = given.filter(|name| self.grants.ledger.is_held_by(name, self.settings.me));
         held.chain(given).cloned().collect()
     }
 
@@ -226,7 +226,7 @@ impl Cluster {
             true => self.services.blocked.insert(name.to_owned()),
             false => self.services.blocked.remove(name),
         };
-        if changed && is_blocked && self.ledger.is_held_by(name, self.settings.me) {
+        if changed && is_blocked && self.grants.ledger.is_held_by(name, self.settings.me) {
             self.report_failed(name, ResourceProblem::StandbyUnitRuns.as_str());
         } else if changed {
             self.send_failures(name);

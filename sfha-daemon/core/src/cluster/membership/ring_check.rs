@@ -19,6 +19,8 @@ pub(crate) struct RingCheck {
 }
 
 impl GroupView {
+    /// Whether this node has proved since its last standstill that it is in a working ring. Without that proof, its VIPs
+    /// and leases must not be renewed.
     pub(crate) fn has_passed_ring_check(&self) -> bool {
         !self.ring_check.is_running
     }

@@ -54,12 +54,12 @@ impl Cluster {
         }
         if names.is_empty() {
             let vips = self.state.vips.keys();
-            return Ok(vips.filter(|name| self.ledger.is_active(name)).cloned().collect());
+            return Ok(vips.filter(|name| self.grants.ledger.is_active(name)).cloned().collect());
         }
         if let Some(name) = names.iter().find(|name| !self.state.vips.contains_key(*name)) {
             return Err(not_found("vip", name));
         }
-        match names.iter().find(|name| !self.ledger.is_active(name)) {
+        match names.iter().find(|name| !self.grants.ledger.is_active(name)) {
             Some(name) => Err(Failure::new(ErrorCode::NotServed).with("name", name.as_str())),
             None => Ok(names.clone()),
         }

@@ -106,7 +106,7 @@ impl Cluster {
         if self.state.maintenance {
             return Err(ErrorCode::Maintenance.into());
         }
-        if let Some(name) = wanted.names.iter().find(|name| !self.ledger.slots.contains_key(*name)) {
+        if let Some(name) = wanted.names.iter().find(|name| !self.grants.ledger.slots.contains_key(*name)) {
             return Err(not_found("resource", name));
         }
         let legs = self.legs(wanted)?;
@@ -126,8 +126,8 @@ impl Cluster {
     fn legs(&self, wanted: &MoveRequest) -> Result<BTreeMap<String, Leg>, Failure> {
         let MoveRequest { from, to, names } = wanted;
         let from = from.or_else(|| self.node_to_empty(*to).filter(|_| names.is_empty()));
-        let mut candidates = self.candidates();
-        let is_sound = |id: &NodeId| self.ledger.failing_check(&self.state, *id).is_none();
+        let mut candidates = self.grants.candidates(group_context!(self));
+        let is_sound = |id: &NodeId| self.grants.ledger.failing_check(&self.state, *id).is_none();
         if candidates.iter().any(is_sound) {
             candidates.retain(is_sound);
         }
@@ -145,7 +145,7 @@ impl Cluster {
                 continue;
             }
             // A resource that no node has is only moved if it is named.
-            let holder = |name: &String| match self.ledger.slots.get(name) {
+            let holder = |name: &String| match self.grants.ledger.slots.get(name) {
                 Some(Slot::Held { node, .. }) => from.is_none_or(|from| from == *node).then_some(Some(*node)),
                 Some(Slot::Free) => (!names.is_empty() && from.is_none()).then_some(None),
                 Some(Slot::Lost { .. }) | None => None,
@@ -158,7 +158,7 @@ impl Cluster {
             let present = moving.iter().find_map(|(_, node)| *node);
             let is_free = group.iter().try_for_each(|name| self.state.check_unmaintained(name));
             let choose = |ledger| self.destination(group, present, *to, &candidates, ledger, &legs);
-            let is_able = |node: &NodeId| !self.ledger.is_weak_for(&self.state, group, *node);
+            let is_able = |node: &NodeId| !self.grants.ledger.is_weak_for(&self.state, group, *node);
             // A link that has just come back is better than a node on which the start is known to fail.
             let able_instead = || choose(&trusting).ok().filter(is_able);
             let best = |node| if is_able(&node) { node } else { able_instead().unwrap_or(node) };
@@ -170,7 +170,7 @@ impl Cluster {
                 }
                 other => other?,
             };
-            let lacks_unit = |name: &String| self.ledger.lacks_unit(name, to);
+            let lacks_unit = |name: &String| self.grants.ledger.lacks_unit(name, to);
             if let Some(name) = group.iter().find(|name| lacks_unit(name)).filter(|_| !names.is_empty()) {
                 let failure = Failure::new(ErrorCode::UnitMissing).with("name", name.as_str());
                 return Err(failure.with("node", self.state.node_name(to)));
@@ -180,7 +180,7 @@ impl Cluster {
                 let is_elsewhere = *node != Some(to);
                 !lacks_unit(name)
                     && !self.state.stopped.contains(*name)
-                    && (is_elsewhere || self.ledger.has_failed(&self.state, name))
+                    && (is_elsewhere || self.grants.ledger.has_failed(&self.state, name))
             });
             legs.extend(moving.map(|(name, from)| (name.clone(), Leg { from, to })));
         }
@@ -189,7 +189,7 @@ impl Cluster {
 
     /// The ledger in which these nodes have recovered.
     fn ledger_trusting<'a>(&self, nodes: impl Iterator<Item = &'a NodeId>) -> Ledger {
-        let mut ledger = Ledger::clone(&self.ledger);
+        let mut ledger = Ledger::clone(&self.grants.ledger);
         if let Some(impairments) = &mut ledger.impairments {
             nodes.for_each(|node| self.state.vips.keys().for_each(|name| impairments.recovered(name, *node)));
         }
@@ -232,12 +232,11 @@ impl Cluster {
         let check = |id: &NodeId| self.check_apart(group, *id, |name| legs.get(name).map(|leg| leg.to));
         let kept_apart = able.iter().find_map(|id| check(id).err());
         able.retain(|id| check(id).is_ok());
-        best_of(able.into_iter(), &self.state, order, &self.ledger, self.ledger.ranks(), group).ok_or_else(
-            || {
+        best_of(able.into_iter(), &self.state, order, &self.grants.ledger, self.grants.ledger.ranks(), group)
+            .ok_or_else(|| {
                 let name = to.map(|to| self.state.node_name(to)).unwrap_or_default();
                 kept_apart.unwrap_or_else(|| Failure::new(ErrorCode::NoCandidate).with("name", name))
-            },
-        )
+            })
     }
 
     /// The node whose resources move if an operator names neither it nor them; `None`: those of all nodes.
@@ -246,8 +245,8 @@ impl Cluster {
     /// node that has most, or, if a target is given, every other node: that brings all resources back to the leader.
     fn node_to_empty(&self, to: Option<NodeId>) -> Option<NodeId> {
         let mut counts: BTreeMap<NodeId, usize> = BTreeMap::new();
-        for name in self.ledger.slots.keys() {
-            if let Some(node) = self.ledger.holder(name) {
+        for name in self.grants.ledger.slots.keys() {
+            if let Some(node) = self.grants.ledger.holder(name) {
                 *counts.entry(node).or_default() += 1;
             }
         }
@@ -272,27 +271,32 @@ impl Cluster {
         if self.moves.0.is_empty() {
             return;
         }
-        let candidates = self.candidates();
+        let candidates = self.grants.candidates(group_context!(self));
         // A move goes on once such a node is off.
-        let to_fence = if self.state.stonith.gates() { self.stuck_members() } else { BTreeMap::new() };
+        let to_fence = if self.state.stonith.gates() {
+            self.grants.stuck_members(group_context!(self))
+        } else {
+            BTreeMap::new()
+        };
         self.moves.0.retain(|request, movement| {
             let is_there = |(name, leg): &(&String, &Leg)| {
-                let active = self.ledger.is_held_by(name, leg.to) && self.ledger.is_active(name);
+                let active =
+                    self.grants.ledger.is_held_by(name, leg.to) && self.grants.ledger.is_active(name);
                 active || !self.state.has_resource(name)
             };
             let cannot = |(name, leg): &(&String, &Leg)| {
-                let has_failed = self.ledger.is_unable(name, leg.to)
-                    || self.ledger.has_given_up(&self.state, name, leg.to);
+                let has_failed = self.grants.ledger.is_unable(name, leg.to)
+                    || self.grants.ledger.has_given_up(&self.state, name, leg.to);
                 (movement.delivered.contains(&leg.to) && has_failed)
                     || (self.membership.rounds.is_in_step() && !candidates.contains(&leg.to))
             };
             let is_passed_over = |(name, leg): &(&String, &Leg)| {
                 let is_elsewhere =
-                    self.membership.rounds.is_in_step() && self.ledger.target(name) != Some(leg.to);
+                    self.membership.rounds.is_in_step() && self.grants.ledger.target(name) != Some(leg.to);
                 self.state.is_replicated(name) && movement.delivered.contains(&leg.to) && is_elsewhere
             };
             let stuck = movement.legs.keys().find_map(|name| {
-                let node = self.ledger.stuck.get(name).filter(|node| !to_fence.contains_key(*node))?;
+                let node = self.grants.ledger.stuck.get(name).filter(|node| !to_fence.contains_key(*node))?;
                 Some((name, *node))
             });
             let mut left = movement.legs.iter().filter(|leg| !is_there(leg)).peekable();
@@ -343,7 +347,7 @@ impl Cluster {
         node: NodeId,
         moves: impl Fn(&String) -> Option<NodeId>,
     ) -> Result<(), Failure> {
-        let place = |name: &String| moves(name).or(self.ledger.holder(name));
+        let place = |name: &String| moves(name).or(self.grants.ledger.holder(name));
         for name in group {
             let mut others = self.state.order().never_with(name);
             if let Some(other) = others.find(|other| place(other) == Some(node)) {

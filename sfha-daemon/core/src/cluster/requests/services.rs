@@ -31,7 +31,8 @@ impl Cluster {
         let refusal = (self.cannot_ask(&name, ONE_RESOURCE_FORMAT))
             .or_else(|| self.state.check_unmaintained(&name).err())
             .or_else(|| {
-                (!self.ledger.is_active(&name)).then(|| already("not-running").with("name", name.as_str()))
+                (!self.grants.ledger.is_active(&name))
+                    .then(|| already("not-running").with("name", name.as_str()))
             });
         self.ask_group(
             request,
@@ -64,7 +65,7 @@ impl Cluster {
             return Some(ErrorCode::Synchronising.into());
         }
         // A service that was removed can still fail to stop.
-        if !self.state.services.contains_key(name) && !self.ledger.stuck.contains_key(name) {
+        if !self.state.services.contains_key(name) && !self.grants.ledger.stuck.contains_key(name) {
             return Some(not_found("service", name));
         }
         self.membership.outdated_node(node_context!(self), format)

@@ -8,14 +8,14 @@ impl Cluster {
     /// All deadlines but those of the survey, which gives no node a right to anything.
     pub(crate) fn waits(&self) -> impl Iterator<Item = (Time, &'static str)> + '_ {
         let single = [
-            self.takeover_deadline(),
-            self.absence_deadline(),
-            self.last_lease_deadline(),
+            self.grants.takeovers.takeover_deadline(),
+            self.grants.absence_deadline(),
+            self.grants.last_leases.last_lease_deadline(),
             self.membership.heartbeat_deadline(node_context!(self), self.held.len()),
             self.log.removal_deadline(),
-            self.fencing.deadline(),
+            self.grants.fencing.deadline(),
             self.carriers.deadline(),
-            self.retry_unable_at.map(|at| (at, "retry-unable")),
+            self.grants.retry_unable_at.map(|at| (at, "retry-unable")),
         ];
         single
             .into_iter()

@@ -12,7 +12,7 @@ use crate::time::Time;
 
 impl Cluster {
     pub(crate) fn hello(&self, round: Round, guarded: BTreeMap<String, u64>, now: Time) -> Hello {
-        let unfenced = self.unfenced();
+        let unfenced = self.grants.fencing.unfenced(group_context!(self));
         Hello {
             round,
             program: self.settings.program.clone(),
@@ -22,19 +22,19 @@ impl Cluster {
             holds: self.held_keys(now),
             active: self.held.active(),
             // Each member reports what its own node lacks.
-            ledger: self.ledger.is_agreed().then(|| Ledger {
+            ledger: self.grants.ledger.is_agreed().then(|| Ledger {
                 impairments: None,
                 followers: None,
-                ..Ledger::clone(&self.ledger)
+                ..Ledger::clone(&self.grants.ledger)
             }),
             unbroken: self.membership.is_quorate_throughout()
                 && (self.membership.group.ring_agrees() || self.membership.group.ring_keeps_quorum()),
             broken: self.membership.group.was_interrupted(),
-            waits: self.takeovers.waits(now),
-            strayed: self.takeovers.strayed_until().map(|until| until.ms_from(now)),
-            watched_ms: self.takeovers.watched_since().map(|since| now.ms_from(since)),
-            last_leases: self.last_leases.report(),
-            gone: self.takeovers.unannounced().intersection(&unfenced).copied().collect(),
+            waits: self.grants.takeovers.waits(now),
+            strayed: self.grants.takeovers.strayed_until().map(|until| until.ms_from(now)),
+            watched_ms: self.grants.takeovers.watched_since().map(|since| now.ms_from(since)),
+            last_leases: self.grants.last_leases.report(),
+            gone: self.grants.takeovers.unannounced().intersection(&unfenced).copied().collect(),
             unfenced,
             failures: self.services.failures(),
             verdicts: self.services.verdicts().clone(),

@@ -51,13 +51,13 @@ impl Cluster {
     }
 
     pub(crate) fn failing_check(&self, node: NodeId) -> Found {
-        let check = self.ledger.failing_check(&self.state, node)?;
+        let check = self.grants.ledger.failing_check(&self.state, node)?;
         Some((Obstacle::CheckFailed, Some(check.clone())))
     }
 
     /// `is_refused`: the node's last call to the provider has failed.
     pub(crate) fn vip_obstacle(&self, vip: &str, node: NodeId, is_refused: bool) -> Found {
-        match self.ledger.impairment(self.state.order(), vip, node) {
+        match self.grants.ledger.impairment(self.state.order(), vip, node) {
             Some(Impairment::Interface) => {
                 Some((Obstacle::NoInterface, self.state.vips.get(vip).and_then(|vip| vip.interface.clone())))
             }
@@ -66,21 +66,21 @@ impl Cluster {
             Some(Impairment::Check(name)) => Some((Obstacle::CheckFailed, Some(name))),
             _ if is_refused => Some((Obstacle::Provider, None)),
             Some(Impairment::Unchecked(name))
-                if self.ledger.is_barred(&self.state, self.state.order(), vip, node) =>
+                if self.grants.ledger.is_barred(&self.state, self.state.order(), vip, node) =>
             {
                 Some((Obstacle::CheckPending, Some(name)))
             }
             // It would get the VIP if the holder failed.
             Some(Impairment::Unchecked(_) | Impairment::Recovering(_)) | None => {
-                self.ledger.is_unable(vip, node).then_some((Obstacle::Failed, None))
+                self.grants.ledger.is_unable(vip, node).then_some((Obstacle::Failed, None))
             }
         }
     }
 
     pub(crate) fn service_obstacle(&self, name: &str, node: NodeId) -> Found {
         let service = self.state.services.get(name)?;
-        let standby_unit = self.ledger.standby_units.get(name).and_then(|nodes| nodes.get(&node));
-        if self.ledger.lacks_unit(name, node) {
+        let standby_unit = self.grants.ledger.standby_units.get(name).and_then(|nodes| nodes.get(&node));
+        if self.grants.ledger.lacks_unit(name, node) {
             Some((Obstacle::NoUnit, Some(service.unit.clone())))
         } else if let Some(lack) = self.condition_of(node).and_then(|it| it.lacks.get(name)) {
             Some(lack.clone())
@@ -89,14 +89,14 @@ impl Cluster {
         } else if matches!(standby_unit, Some(StandbyUnit::Failed(_))) {
             Some((Obstacle::StandbyUnit, service.standby_unit.clone()))
         } else {
-            self.ledger.is_unable(name, node).then(|| (Obstacle::Failed, Some(name.to_owned())))
+            self.grants.ledger.is_unable(name, node).then(|| (Obstacle::Failed, Some(name.to_owned())))
         }
     }
 
     /// What a takeover by that node would leave behind. Only the holder knows: a share may be mounted there alone.
     pub(crate) fn data_left_behind(&self, name: &str, node: NodeId) -> Found {
         self.state.services.get(name).filter(|service| !service.local_data)?;
-        let holder = self.ledger.holder(name).filter(|holder| *holder != node)?;
+        let holder = self.grants.ledger.holder(name).filter(|holder| *holder != node)?;
         Some((Obstacle::LocalData, Some(self.condition_of(holder)?.local_data.get(name)?.join(", "))))
     }
 }

@@ -14,7 +14,7 @@ impl Cluster {
         refusal(group_context!(self))
             .or_else(|| self.log.restored.cannot_trust_disks(group_context!(self), command))
             .or_else(|| self.log.cannot_be_kept(group_context!(self), command))
-            .or_else(|| self.cannot_fence(command))
+            .or_else(|| self.grants.fencing.cannot_fence(group_context!(self), command))
             .or_else(|| self.cannot_accept_loss(command))
             .or_else(|| cannot_change_profile(group_context!(self), command))
             .or_else(|| self.membership.outdated_node(node_context!(self), self.state.format_for(command)))
@@ -28,11 +28,13 @@ impl Cluster {
         self.state.replicas_of(service)?;
         let is_in_sync = self.state.is_in_sync(service, *node)
             && self.log.restored.doubted_nodes(group_context!(self)).is_none();
-        if is_in_sync && self.ledger.may_lead(&self.state, service, *node) {
+        if is_in_sync && self.grants.ledger.may_lead(&self.state, service, *node) {
             return Some(already("in-sync"));
         }
-        let has_data = self.ledger.copy(service, *node).is_some_and(|copy| copy.position.is_some());
-        let is_able = has_data && self.candidates().contains(node) && !self.ledger.is_unable(service, *node);
+        let has_data = self.grants.ledger.copy(service, *node).is_some_and(|copy| copy.position.is_some());
+        let is_able = has_data
+            && self.grants.candidates(group_context!(self)).contains(node)
+            && !self.grants.ledger.is_unable(service, *node);
         let failure = Failure::new(ErrorCode::NoCandidate).with("name", self.state.node_name(*node));
         (!is_able).then(|| failure.with("resource", service.as_str()))
     }

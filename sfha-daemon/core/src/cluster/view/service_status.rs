@@ -20,20 +20,20 @@ impl Cluster {
     pub(crate) fn service_status(&self, name: &str, service: &Service) -> ServiceStatus {
         let named = |id: NodeId| self.state.node_name(id);
         let without_unit: Vec<NodeId> =
-            self.state.nodes.keys().copied().filter(|id| self.ledger.lacks_unit(name, *id)).collect();
-        let mut problem = self.ledger.problems.get(name).cloned().map(ResourceProblem::from);
+            self.state.nodes.keys().copied().filter(|id| self.grants.ledger.lacks_unit(name, *id)).collect();
+        let mut problem = self.grants.ledger.problems.get(name).cloned().map(ResourceProblem::from);
         let stopped = self.state.stopped.contains(name);
         let is_missing =
             without_unit.iter().any(|id| self.state.allows(name, *id)) && service.replicas.is_none();
-        if self.ledger.target(name).is_none() && is_missing && !stopped && self.is_operational() {
+        if self.grants.ledger.target(name).is_none() && is_missing && !stopped && self.is_operational() {
             problem = problem.or(Some(ResourceProblem::NoSuchUnit));
         }
         if self.is_operational() && self.writes_wait(name) {
             problem = problem.or(Some(ResourceProblem::WritesWait));
         }
-        let stuck = self.ledger.stuck.contains_key(name);
+        let stuck = self.grants.ledger.stuck.contains_key(name);
         let mut holder = None;
-        let state = match self.ledger.slots.get(name) {
+        let state = match self.grants.ledger.slots.get(name) {
             // Even without quorum this node knows what it is stopping.
             _ if !self.is_quorate() => {
                 let mine = self.held.contains(name);
@@ -42,7 +42,7 @@ impl Cluster {
             }
             Some(Slot::Held { node, active, .. }) => {
                 holder = (*active || stuck).then_some(*node);
-                match (self.is_given_to(name, *node), active) {
+                match (self.grants.is_given_to(group_context!(self), name, *node), active) {
                     _ if stuck => ServiceState::Failed,
                     (true, true) if self.condition_of(*node).is_some_and(|it| it.stopped.contains(name)) => {
                         ServiceState::Stopped
@@ -59,10 +59,10 @@ impl Cluster {
             Some(Slot::Lost { .. } | Slot::Free) => ServiceState::Stopped,
             None => ServiceState::Unknown,
         };
-        let target = self.ledger.target(name);
+        let target = self.grants.ledger.target(name);
         let target = target.filter(|target| self.is_operational() && Some(*target) != holder);
-        let failures = self.ledger.failures.get(name).into_iter().flatten();
-        let strays = self.ledger.strays.iter().filter(|(stray, _)| stray == name);
+        let failures = self.grants.ledger.failures.get(name).into_iter().flatten();
+        let strays = self.grants.ledger.strays.iter().filter(|(stray, _)| stray == name);
         let remains = self.services.findings.reported_remains(name);
         ServiceStatus {
             name: name.to_owned(),
@@ -96,7 +96,7 @@ impl Cluster {
 
     /// Of the nodes whose failures have not expired.
     pub(crate) fn exit_reasons(&self, service: &str) -> BTreeMap<String, String> {
-        let failed = self.ledger.failures.get(service).into_iter().flat_map(BTreeMap::keys);
+        let failed = self.grants.ledger.failures.get(service).into_iter().flat_map(BTreeMap::keys);
         let reason = |id: NodeId| self.condition_of(id)?.exit_reasons.get(service).cloned();
         failed.filter_map(|id| Some((self.state.node_name(*id), reason(*id)?))).collect()
     }
@@ -109,12 +109,12 @@ impl Cluster {
             };
             (self.state.node_name(*id), StandbyUnitStatus { state, problem })
         };
-        self.ledger.standby_units.get(service).into_iter().flatten().map(status).collect()
+        self.grants.ledger.standby_units.get(service).into_iter().flatten().map(status).collect()
     }
 
     /// The verdict of all checks of a service on the node where it runs.
     pub(crate) fn healthy(&self, service: &str, holder: NodeId) -> Option<bool> {
-        let verdict = |name: &String| self.ledger.verdicts.get(name)?.get(&holder)?.healthy;
+        let verdict = |name: &String| self.grants.ledger.verdicts.get(name)?.get(&holder)?.healthy;
         together(self.state.order().checks(service).iter().map(verdict))
     }
 
@@ -123,9 +123,9 @@ impl Cluster {
             // The check of a service runs on its holder, any other check on every node.
             let asked: Vec<NodeId> = match &check.service {
                 None => self.daemons().into_iter().filter(|id| self.state.nodes.contains_key(id)).collect(),
-                Some(service) => self.ledger.holder(service).into_iter().collect(),
+                Some(service) => self.grants.ledger.holder(service).into_iter().collect(),
             };
-            let verdicts = self.ledger.verdicts.get(name);
+            let verdicts = self.grants.ledger.verdicts.get(name);
             let verdict = |id: &NodeId| verdicts.and_then(|verdicts| verdicts.get(id));
             let healthy = |id: &NodeId| verdict(id).and_then(|verdict| verdict.healthy);
             let error = |id: &NodeId| verdict(id).and_then(|verdict| verdict.error.clone());

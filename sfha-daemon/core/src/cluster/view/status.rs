@@ -103,8 +103,8 @@ impl Cluster {
         let holder = |(name, vip): (&String, &Vip)| {
             // A VIP may have been removed and added again with another address.
             let key = ResourceKey::of_vip(vip);
-            let current = self.ledger.given.get(name).is_some_and(|given| given.key == key);
-            Some((name.clone(), self.ledger.holder(name).filter(|_| current)?))
+            let current = self.grants.ledger.given.get(name).is_some_and(|given| given.key == key);
+            Some((name.clone(), self.grants.ledger.holder(name).filter(|_| current)?))
         };
         Some(self.state.vips.iter().filter_map(holder).collect())
     }
@@ -127,24 +127,25 @@ impl Cluster {
     pub(crate) fn lacking(&self, name: &str) -> Vec<Lacking> {
         let members = self.daemons().into_iter().filter(|_| self.is_quorate());
         let members = members.filter(|node| self.state.nodes.contains_key(node));
-        let impairments =
-            members.filter_map(|node| Some((node, self.ledger.impairment(self.state.order(), name, node)?)));
+        let impairments = members
+            .filter_map(|node| Some((node, self.grants.ledger.impairment(self.state.order(), name, node)?)));
         impairments.map(|(node, impairment)| lacking_of(self.state.node_name(node), &impairment)).collect()
     }
 
     /// No node has that VIP because none passes its check.
     pub(crate) fn is_unhealthy_everywhere(&self, vip: &str) -> bool {
-        let barred = |node: &NodeId| self.ledger.is_barred(&self.state, self.state.order(), vip, *node);
-        let candidates = self.candidates();
+        let barred =
+            |node: &NodeId| self.grants.ledger.is_barred(&self.state, self.state.order(), vip, *node);
+        let candidates = self.grants.candidates(group_context!(self));
         self.is_operational()
-            && self.ledger.slots.get(vip) == Some(&Slot::Free)
+            && self.grants.ledger.slots.get(vip) == Some(&Slot::Free)
             && !candidates.is_empty()
             && candidates.iter().all(barred)
     }
 
     pub(crate) fn vip_status(&self, name: &str, vip: &Vip) -> VipStatus {
         let named = |id: &NodeId| self.state.node_name(*id);
-        let slot = self.ledger.slots.get(name);
+        let slot = self.grants.ledger.slots.get(name);
         let (mut state, mut holder, mut target) = match slot {
             _ if !self.is_quorate() => (VipState::Stopped, None, None),
             Some(Slot::Held { node, to: Some(to), .. }) => {
@@ -156,14 +157,14 @@ impl Cluster {
             Some(Slot::Free) => (VipState::Stopped, None, None),
             None => (VipState::Unknown, None, None),
         };
-        let mut problem = self.ledger.problems.get(name).cloned().map(ResourceProblem::from);
+        let mut problem = self.grants.ledger.problems.get(name).cloned().map(ResourceProblem::from);
         if state == VipState::Stopped && problem.is_some() && self.is_quorate() {
             state = VipState::Failed;
         }
         if state == VipState::Stopped && self.is_unhealthy_everywhere(name) {
             problem = Some(ResourceProblem::Unhealthy);
         }
-        let conflict_with = self.ledger.conflicts.get(name).filter(|_| self.is_quorate()).cloned();
+        let conflict_with = self.grants.ledger.conflicts.get(name).filter(|_| self.is_quorate()).cloned();
         if conflict_with.is_some() && matches!(state, VipState::Active | VipState::Failed) {
             state = VipState::Conflict;
         }

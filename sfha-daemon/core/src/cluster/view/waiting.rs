@@ -18,13 +18,13 @@ impl Cluster {
         if let Some(waits) = self.waits_for_copy(name).filter(|_| !self.state.is_maintained(name)) {
             return Some(waits);
         }
-        match self.ledger.slots.get(name)? {
+        match self.grants.ledger.slots.get(name)? {
             Slot::Lost { .. } | Slot::Held { active: false, .. } if self.state.is_maintained(name) => {
                 waits(WaitCause::Maintenance, None, None)
             }
             Slot::Lost { node } => {
                 let named = node.map(|node| self.state.node_name(node));
-                let is_gated = self.state.stonith.gates() || self.ledger.stuck.contains_key(name);
+                let is_gated = self.state.stonith.gates() || self.grants.ledger.stuck.contains_key(name);
                 match is_gated {
                     true => waits(WaitCause::Fencing, named, None),
                     false => waits(WaitCause::NodeMayStillRunIt, named, self.why_longer(name, *node)),
@@ -33,7 +33,7 @@ impl Cluster {
             Slot::Held { active: false, .. } => {
                 let mut firsts = self.state.order().firsts(name).iter();
                 let doubted = || self.doubted_vip(name).filter(|_| self.state.services.contains_key(name));
-                let first = firsts.find(|first| !self.ledger.is_active(first)).or_else(doubted)?;
+                let first = firsts.find(|first| !self.grants.ledger.is_active(first)).or_else(doubted)?;
                 waits(WaitCause::Dependency, Some(first.clone()), None)
             }
             Slot::Held { .. } | Slot::Free => None,
@@ -42,8 +42,8 @@ impl Cluster {
 
     /// Why the others wait until a service must have been stopped, instead of the end of its lease.
     pub(crate) fn why_longer(&self, name: &str, holder: Option<NodeId>) -> Option<LongerWait> {
-        let is_unit = matches!(self.ledger.given.get(name)?.key, ResourceKey::Unit(_));
-        let Some(leases) = self.ledger.leases.as_ref().filter(|_| is_unit) else {
+        let is_unit = matches!(self.grants.ledger.given.get(name)?.key, ResourceKey::Unit(_));
+        let Some(leases) = self.grants.ledger.leases.as_ref().filter(|_| is_unit) else {
             return is_unit.then_some(LongerWait::OldVersion);
         };
         let is_covered = holder.is_some_and(|holder| leases.get(name, holder).is_some());
@@ -53,8 +53,10 @@ impl Cluster {
     /// When a resource that waits may start; `None` if that does not depend on time.
     pub(crate) fn waits_until(&self, name: &str, depth: usize) -> Option<Time> {
         let waits = self.waits_for(name).filter(|_| depth <= self.state.constraints.len())?;
-        match (waits.code, self.ledger.slots.get(name)) {
-            (WaitCause::NodeMayStillRunIt, Some(Slot::Lost { node })) => self.takeover_at(name, *node),
+        match (waits.code, self.grants.ledger.slots.get(name)) {
+            (WaitCause::NodeMayStillRunIt, Some(Slot::Lost { node })) => {
+                self.grants.takeover_at(group_context!(self), name, *node)
+            }
             (WaitCause::Dependency, _) => self.waits_until(&waits.name?, depth + 1),
             _ => None,
         }
@@ -80,14 +82,15 @@ impl Cluster {
             || !self.is_operational()
             || self.state.is_maintained(name)
             || self.state.stopped.contains(name)
-            || self.ledger.target(name).is_some()
+            || self.grants.ledger.target(name).is_some()
         {
             return Vec::new();
         }
-        let works = |node: &NodeId| self.ledger.can_take(&self.state, order, name, *node);
-        let nodes: Vec<NodeId> = self.candidates().into_iter().filter(works).collect();
+        let works = |node: &NodeId| self.grants.ledger.can_take(&self.state, order, name, *node);
+        let nodes: Vec<NodeId> =
+            self.grants.candidates(group_context!(self)).into_iter().filter(works).collect();
         let has_one = |other: &&String| {
-            let node = self.ledger.holder(other).or(self.ledger.target(other));
+            let node = self.grants.ledger.holder(other).or(self.grants.ledger.target(other));
             node.is_some_and(|node| nodes.contains(&node))
         };
         order.never_with(name).filter(has_one).cloned().collect()
@@ -105,20 +108,21 @@ impl Cluster {
         if self.state.stopped.contains(name) {
             return code(Unserved::Stopped);
         }
-        if self.ledger.stuck.contains_key(name) {
+        if self.grants.ledger.stuck.contains_key(name) {
             return code(Unserved::Stuck);
         }
-        if matches!(self.ledger.slots.get(name), Some(Slot::Lost { .. })) && self.state.stonith.gates() {
+        if matches!(self.grants.ledger.slots.get(name), Some(Slot::Lost { .. })) && self.state.stonith.gates()
+        {
             return code(Unserved::NotHarmless);
         }
         let mut firsts = self.state.order().firsts(name).iter();
-        if let Some(first) = firsts.find(|first| !self.ledger.is_active(first)) {
+        if let Some(first) = firsts.find(|first| !self.grants.ledger.is_active(first)) {
             return (Some(Unserved::Waits), Some(first.clone()));
         }
         if let Some(nodes) = self.waits_for_copy(name).and_then(|waits| waits.name) {
             return (Some(Unserved::Waits), Some(nodes));
         }
-        if let Some(problem) = self.ledger.problems.get(name) {
+        if let Some(problem) = self.grants.ledger.problems.get(name) {
             return code(problem.as_str().into());
         }
         if self.is_unhealthy_everywhere(name) {
@@ -128,7 +132,7 @@ impl Cluster {
         if !apart_from.is_empty() {
             return (Some(Unserved::Apart), Some(apart_from.join(", ")));
         }
-        if self.ledger.target(name).is_none() {
+        if self.grants.ledger.target(name).is_none() {
             return code(Unserved::NoCandidate);
         }
         (None, None)

@@ -169,7 +169,8 @@ impl Cluster {
         let Some(replicas) = self.state.replicas_of(name) else { return };
         let others = self.state.data_nodes(name).filter(|node| *node != self.me());
         for node in others.chain(primary.waits.keys().copied()).collect::<BTreeSet<_>>() {
-            let copy = self.ledger.copy(name, node).filter(|_| !self.ledger.leaving.contains(&node));
+            let copy =
+                self.grants.ledger.copy(name, node).filter(|_| !self.grants.ledger.leaving.contains(&node));
             let reached = primary.observe(node, copy);
             if !may_change {
                 continue;
@@ -204,7 +205,7 @@ impl Cluster {
         }
         let since = |node: &NodeId| {
             let unsure = primary.lag(*node, now) + MAX_INTERVAL;
-            (*node, self.fencing.wall(now).saturating_sub_unsigned(unsure.as_secs()))
+            (*node, self.grants.fencing.wall(now).saturating_sub_unsigned(unsure.as_secs()))
         };
         let stale_since =
             old.stale_since.iter().copied().chain(old.in_sync.difference(&in_sync).map(since)).collect();
@@ -260,8 +261,9 @@ impl Cluster {
     }
 
     fn add_sample(&mut self, name: &str, primary: &mut Primary, number: u64, now: Time) {
-        let follows =
-            |node: &NodeId| self.ledger.copy(name, *node).is_some_and(|it| it.state == CopyState::Following);
+        let follows = |node: &NodeId| {
+            self.grants.ledger.copy(name, *node).is_some_and(|it| it.state == CopyState::Following)
+        };
         let lag = |node| (node, u64::try_from(primary.lag(node, now).as_millis()).unwrap_or(u64::MAX));
         primary.lags = self.state.data_nodes(name).filter(follows).map(lag).collect();
         primary.samples.drain(..primary.samples.len().saturating_sub(MAX_SAMPLES));

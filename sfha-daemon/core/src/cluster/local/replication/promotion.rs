@@ -100,6 +100,7 @@ impl Cluster {
         }
         // Placement has judged what the group was told.
         let told = self
+            .grants
             .ledger
             .copy(&database.name, self.me())
             .filter(|told| told.position == database.copy.report.position);
@@ -132,15 +133,15 @@ impl Cluster {
     fn choose(&self, name: &str, candidate: &Candidate, position: u64) -> Choice {
         let counts = |node: &NodeId| {
             let is_in_sync = self.state.is_in_sync(name, *node) || !self.state.copies.contains_key(name);
-            *node != self.me() && is_in_sync && !self.ledger.is_unable(name, *node)
+            *node != self.me() && is_in_sync && !self.grants.ledger.is_unable(name, *node)
         };
         let mut ahead = Vec::new();
         for node in self.state.data_nodes(name).filter(counts) {
-            let Some(copy) = self.ledger.copy(name, node) else { continue };
+            let Some(copy) = self.grants.ledger.copy(name, node) else { continue };
             let has_answered = copy.answers == Some(candidate.question);
             let (is_ahead, is_awaited) = match copy.state {
                 CopyState::Starting => (false, true),
-                _ if !self.ledger.may_lead(&self.state, name, node) => (false, false),
+                _ if !self.grants.ledger.may_lead(&self.state, name, node) => (false, false),
                 // The old primary has not read its last position yet.
                 CopyState::Primary => (true, true),
                 // Its last writes may still be on their way.
@@ -160,9 +161,9 @@ impl Cluster {
     fn copy_ahead(&self, name: &str, position: u64) -> Option<NodeId> {
         self.state.replicas_of(name).filter(|replicas| !replicas.is_durable())?;
         let others = self.state.data_nodes(name).filter(|node| *node != self.me());
-        let fit = others.filter(|node| self.ledger.may_lead(&self.state, name, *node));
+        let fit = others.filter(|node| self.grants.ledger.may_lead(&self.state, name, *node));
         let (number, node) =
-            fit.filter_map(|node| Some((self.ledger.copy(name, node)?.number()?, node))).max()?;
+            fit.filter_map(|node| Some((self.grants.ledger.copy(name, node)?.number()?, node))).max()?;
         (number > position).then_some(node)
     }
 
@@ -170,7 +171,8 @@ impl Cluster {
     fn move_to(&self, name: &str, to: NodeId) -> Option<GroupMessage> {
         let group = self.state.order().groups().find(|group| group.iter().any(|other| other == name))?;
         let names: BTreeSet<String> = group.iter().cloned().collect();
-        let (message, mut ledger) = (GroupMessage::Move { names: names.clone(), to }, self.ledger.clone());
+        let (message, mut ledger) =
+            (GroupMessage::Move { names: names.clone(), to }, self.grants.ledger.clone());
         ledger.apply(self.me(), message.clone(), &self.state, self.membership.rounds.members(), true);
         ledger.place(&names, &self.state);
         (ledger.target(name) == Some(to)).then_some(message)
