@@ -34,6 +34,15 @@ macro_rules! group_context {
         }
     };
 }
+macro_rules! grant_context {
+    ($cluster:ident) => {
+        &crate::cluster::grants::GrantContext {
+            group: *group_context!($cluster),
+            grants: &$cluster.grants,
+            ledger: &$cluster.grants.ledger,
+        }
+    };
+}
 
 mod delivery;
 mod dirty;
@@ -66,18 +75,8 @@ use crate::time::Time;
 
 use dirty::Names;
 use grants::Grants;
-use local::carriers::Carriers;
-use local::checking::Circumstances;
-use local::conditions::Conditions;
-use local::expecting::Expected;
-use local::handover::Handovers;
-use local::holding::{Held, Hold};
-use local::impairments::OwnImpairments;
-use local::leases::OwnLeases;
-use local::replication::Replication;
-use local::roles::StandbyUnits;
-use local::runs::Runs;
-use local::services::LocalServices;
+use local::Local;
+use local::holding::Hold;
 use local_state::LocalState;
 use log::Log;
 use log::authors::note;
@@ -107,24 +106,13 @@ pub struct Cluster {
     settings: Settings,
     outbox: Outbox,
     state: LocalState,
-    conditions: Conditions,
-    checked_in: Circumstances,
-    held: Held,
-    expected: Expected,
-    carriers: Carriers,
-    impairments: OwnImpairments,
-    leases: OwnLeases,
-    handovers: Handovers,
-    services: LocalServices,
-    standby_units: StandbyUnits,
-    runs: Runs,
-    replication: Replication,
     moves: Moves,
     announcements: Announcements,
     of_services: ServiceRequests,
     membership: Membership,
     log: Log,
     grants: Grants,
+    local: Local,
 }
 
 impl Cluster {
@@ -136,21 +124,10 @@ impl Cluster {
             membership: Membership::default(),
             log: Log::default(),
             grants: Grants::new(settings.me, &state),
+            local: Local::default(),
             settings,
             outbox: Outbox::default(),
             state: LocalState::new(state),
-            conditions: Conditions::default(),
-            checked_in: Circumstances::default(),
-            held: Held::default(),
-            expected: Expected::default(),
-            carriers: Carriers::default(),
-            impairments: OwnImpairments::default(),
-            leases: OwnLeases::default(),
-            handovers: Handovers::default(),
-            services: LocalServices::default(),
-            standby_units: StandbyUnits::default(),
-            runs: Runs::default(),
-            replication: Replication::default(),
             moves: Moves::default(),
             announcements: Announcements::default(),
             of_services: ServiceRequests::default(),
@@ -186,7 +163,12 @@ impl Cluster {
                 self.grants.fencing.presence_reported(group_context!(self), presence, now)
             }
             Event::HandedOver { handover } => {
-                if self.handed_over(handover) {
+                if self.local.handovers.handed_over(
+                    grant_context!(self),
+                    &self.local.held,
+                    &mut self.outbox,
+                    handover,
+                ) {
                     // Its sender is in the same round, so it has not continued without this node.
                     self.membership.heartbeat.prove(now);
                 }
@@ -208,21 +190,34 @@ impl Cluster {
             Event::ActionFinished { id, outcome } => self.action_finished(id, outcome, now),
             Event::StoodStill => self.membership.stood_still(&mut self.outbox, now),
             Event::Heartbeat => self.membership.send_heartbeat(&mut self.outbox, now),
-            Event::Vanished { name } => self.vanished(&name, now),
-            Event::Impaired { name, impairment } => self.impairments.changed(name, impairment, now),
-            Event::ExitReason { name, reason } => self.conditions.set_exit_reason(name, reason),
-            Event::Condition { condition } => self.conditions.set_own(*condition),
-            Event::Guarded { name, lease_ms } => self.guarded(&name, lease_ms),
-            Event::UnitChanged { name, state: UnitState::Died } => self.unit_died(&name, now),
-            Event::UnitChanged { name, state } => self.unit_changed(&name, state),
-            Event::StandbyUnitChanged { name, state } => self.standby_unit_changed(&name, state, now),
-            Event::CopyAnswered { id, name, answer } => self.copy_answered(id, &name, answer, now),
-            Event::StopFailed { name, remains } => self.services.findings.set_remains(name, remains),
-            Event::LeftBehind { name, service } => self.held.left_behind(name, *service, now),
+            Event::Vanished { name } => self.local.held.vanished(&mut self.outbox, &name, now),
+            Event::Impaired { name, impairment } => self.local.impairments.changed(name, impairment, now),
+            Event::ExitReason { name, reason } => self.local.conditions.set_exit_reason(name, reason),
+            Event::Condition { condition } => self.local.conditions.set_own(*condition),
+            Event::Guarded { name, lease_ms } => self.local.leases.guarded(&mut self.outbox, &name, lease_ms),
+            Event::UnitChanged { name, state: UnitState::Died } => {
+                self.local.unit_died(grant_context!(self), &mut self.outbox, &name, now)
+            }
+            Event::UnitChanged { name, state } => {
+                self.local.unit_changed(grant_context!(self), &mut self.outbox, &name, state)
+            }
+            Event::StandbyUnitChanged { name, state } => {
+                self.local.standby_units.standby_unit_changed(grant_context!(self), &name, state, now)
+            }
+            Event::CopyAnswered { id, name, answer } => {
+                self.local.copy_answered(grant_context!(self), &mut self.outbox, id, &name, answer, now)
+            }
+            Event::StopFailed { name, remains } => self.local.services.findings.set_remains(name, remains),
+            Event::LeftBehind { name, service } => self.local.held.left_behind(name, *service, now),
             Event::LastLeases { leases } => self.grants.last_leases.read(leases),
             Event::Restored => self.log.restored.is_own = true,
             Event::CheckChanged { name, healthy, error } => {
-                self.check_changed(&name, CheckVerdict { healthy, error });
+                self.local.check_changed(
+                    grant_context!(self),
+                    &mut self.outbox,
+                    &name,
+                    CheckVerdict { healthy, error },
+                );
             }
             Event::Conflict { name, by } => {
                 self.membership.send(&mut self.outbox, GroupMessage::Conflict { name, by })
@@ -232,7 +227,9 @@ impl Cluster {
             Event::FenceFinished { id, outcome } => {
                 self.grants.fencing.finished(id, outcome, &self.state, now)
             }
-            Event::CarrierAnswered { id, name, outcome } => self.carriers.answered(&name, id, outcome, now),
+            Event::CarrierAnswered { id, name, outcome } => {
+                self.local.carriers.answered(&name, id, outcome, now)
+            }
             Event::TestCarrier { name, number } => {
                 self.membership.send(&mut self.outbox, GroupMessage::TestCarrier { name, number })
             }
@@ -268,13 +265,13 @@ impl Cluster {
     /// Names of the resources that this node has, or may have.
     #[must_use]
     pub fn held(&self) -> BTreeSet<String> {
-        self.held.iter().map(|(name, _)| name.clone()).collect()
+        self.local.held.iter().map(|(name, _)| name.clone()).collect()
     }
 
     /// Names of the resources that are active on this node and not being released.
     #[must_use]
     pub fn active(&self) -> BTreeSet<String> {
-        self.held.active()
+        self.local.held.active()
     }
 
     /// Whether the quorum device should prefer this node's side of a split: it has resources, or had them until the split.
@@ -286,13 +283,14 @@ impl Cluster {
 
     pub(crate) fn settle(&mut self, now: Time) {
         self.follow_notices(now);
-        if self.membership.review_standing(node_context!(self), self.held.len(), &mut self.outbox, now) {
+        if self.membership.review_standing(node_context!(self), self.local.held.len(), &mut self.outbox, now)
+        {
             self.step_out(now);
         }
         self.membership.check_round_timeouts(node_context!(self), &mut self.outbox, now);
-        self.prepare(now);
+        self.local.prepare(grant_context!(self), &mut self.log.proposals, &mut self.outbox, now);
         self.reconcile(now);
-        self.follow_up(now);
+        self.local.follow_up(grant_context!(self), &mut self.log.proposals, &mut self.outbox, now);
         self.repeat_announcements();
         self.coordinate(now);
         self.log.reload_corosync(group_context!(self), &mut self.outbox, now);
@@ -307,13 +305,13 @@ impl Cluster {
         self.grants.fencing.refused(late, &self.state, now);
         let unfinished = self.unfinished();
         self.membership.leave_when_done(node_context!(self), &mut self.outbox, unfinished, now);
-        self.membership.follow_survey(node_context!(self), self.held.len(), &mut self.outbox, now);
+        self.membership.follow_survey(node_context!(self), self.local.held.len(), &mut self.outbox, now);
     }
 
     /// Releases what this node may not keep, then takes what it may.
     pub(crate) fn reconcile(&mut self, now: Time) {
-        let names = self.release_unwanted(now);
-        if self.acquire(&names, now) {
+        let names = self.local.release_unwanted(grant_context!(self), &mut self.outbox, now);
+        if self.local.acquire(grant_context!(self), &mut self.log.proposals, &mut self.outbox, &names, now) {
             self.membership.send_heartbeat(&mut self.outbox, now);
         }
         self.grants.remember_leases(group_context!(self), &mut self.outbox, &names, now);
@@ -400,9 +398,16 @@ impl Cluster {
     }
 
     pub(crate) fn action_finished(&mut self, id: ActionId, outcome: Result<(), String>, now: Time) {
-        let is_done = self.standby_unit_finished(id, &outcome, now)
-            || self.holding_finished(id, &outcome, now)
-            || self.log.corosync_reloaded(group_context!(self), &mut self.outbox, id, outcome.is_ok(), now);
+        let is_done =
+            self.local.standby_unit_finished(grant_context!(self), &mut self.outbox, id, &outcome, now)
+                || self.local.holding_finished(grant_context!(self), &mut self.outbox, id, &outcome, now)
+                || self.log.corosync_reloaded(
+                    group_context!(self),
+                    &mut self.outbox,
+                    id,
+                    outcome.is_ok(),
+                    now,
+                );
         if !is_done {
             self.log.disk.write_finished(group_context!(self), &mut self.outbox, id, outcome.is_ok(), now);
         }
@@ -417,10 +422,10 @@ impl Cluster {
     }
 
     pub(crate) fn turn_into(&mut self, member: Member, now: Time) {
-        let condition = self.condition_of(member.node).cloned();
+        let condition = self.local.conditions.condition_of(grant_context!(self), member.node).cloned();
         self.settings.me = member.node;
         self.membership.assume_member(member, self.grants.ledger.leaving.contains(&member.node), now);
-        self.assume_reported(condition.as_ref(), now);
+        self.local.assume_reported(grant_context!(self), condition.as_ref(), now);
         self.grants.fencing = self.grants.fencing.as_member(member.node, &self.state, now);
         self.grants.takeovers.new_view();
         (self.moves, self.log.disk) = Default::default();
@@ -448,7 +453,7 @@ impl Cluster {
         whole.reconcile(now);
         quick.reconcile(now);
         let held = |cluster: &Self| -> Vec<(String, Hold)> {
-            cluster.held.iter().map(|(name, hold)| (name.clone(), hold.clone())).collect()
+            cluster.local.held.iter().map(|(name, hold)| (name.clone(), hold.clone())).collect()
         };
         (!whole.outbox.has_same_actions(&quick.outbox)
             || held(&whole) != held(&quick)
@@ -465,7 +470,7 @@ impl Cluster {
     /// Whether the watchdog may be fed: this node is entitled to its resources, or has none.
     #[must_use]
     pub fn is_trustworthy(&self) -> bool {
-        self.membership.is_quorate_throughout() || self.held.is_empty()
+        self.membership.is_quorate_throughout() || self.local.held.is_empty()
     }
 
     pub(crate) fn members(&self) -> &BTreeSet<Member> {
@@ -503,7 +508,7 @@ impl Cluster {
     /// daemon stood still, nothing would depend on it, so the daemon need not check itself as often.
     #[must_use]
     pub fn is_idle(&self) -> bool {
-        self.held.is_empty()
+        self.local.held.is_empty()
             && !self.state.stonith.enabled
             && !self.membership.heartbeat.has_left()
             && self.waits().next().is_none()
@@ -521,6 +526,19 @@ impl Cluster {
     #[must_use]
     pub fn fencing(&self) -> FencingView<'_> {
         self.grants.fencing.view(group_context!(self))
+    }
+
+    /// Names of the services that this node has or may have now.
+    #[must_use]
+    pub fn local_services(&self) -> BTreeSet<String> {
+        self.local.held.local_services(grant_context!(self))
+    }
+
+    /// Names of the health checks that run on this node now: those of services that run here, and those without a
+    /// service.
+    #[must_use]
+    pub fn local_checks(&self) -> BTreeSet<String> {
+        self.local.held.local_checks(grant_context!(self))
     }
 
     #[must_use]
@@ -545,7 +563,7 @@ impl Cluster {
     /// Whether to send [`crate::Event::Heartbeat`]. Ask before each renewal.
     #[must_use]
     pub fn is_heartbeat_due(&self, now: Time) -> bool {
-        self.membership.is_heartbeat_due(node_context!(self), self.held.len(), now)
+        self.membership.is_heartbeat_due(node_context!(self), self.local.held.len(), now)
     }
 
     #[must_use]

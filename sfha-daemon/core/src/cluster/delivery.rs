@@ -10,6 +10,7 @@ use crate::agreement::message::{GroupMessage, Hello, Outcome, Unwritten};
 use crate::cluster::Cluster;
 use crate::cluster::grants::fencing::Before;
 use crate::cluster::grants::placing::{mark_changed, plan_inputs};
+use crate::cluster::local::expecting::expect_lost;
 use crate::cluster::local_state::LocalState;
 use crate::cluster::log::disk::acknowledge;
 use crate::cluster::log::majority::disks_needed;
@@ -66,12 +67,14 @@ impl Cluster {
                 self.log.proposals.note_received(&mut self.outbox, from, *note)
             }
             GroupMessage::Announce { names, note: None } => self.announcement_received(from, &names),
-            GroupMessage::Carrier { name, report } => self.carrier_reported(from.node, &name, *report),
+            GroupMessage::Carrier { name, report } => {
+                self.local.carriers.carrier_reported(grant_context!(self), from.node, &name, *report)
+            }
             GroupMessage::Condition(condition) => {
-                self.conditions.received(from, (*condition).clone());
+                self.local.conditions.received(from, (*condition).clone());
                 self.change_ledger(from, GroupMessage::Condition(condition));
             }
-            GroupMessage::TestCarrier { name, number } => self.carriers.test(&name, number),
+            GroupMessage::TestCarrier { name, number } => self.local.carriers.test(&name, number),
             GroupMessage::Released { .. }
             | GroupMessage::Take { .. }
             | GroupMessage::Report { .. }
@@ -162,13 +165,14 @@ impl Cluster {
 
     pub(crate) fn change_ledger(&mut self, from: Member, message: GroupMessage) {
         self.membership.rounds.amend_hello(from, &message);
-        self.handovers.count(&message);
+        self.local.handovers.count(&message);
         mark_changed(group_context!(self), &mut self.outbox, from, &message);
         let confirmed = self.membership.rounds.is_confirmed();
         if self.membership.is_from_me(from) {
             self.own_message_delivered(&message, confirmed);
         }
-        let forgotten = self.follow_message(from.node, &message, confirmed);
+        let forgotten =
+            self.local.follow_message(grant_context!(self), &mut self.outbox, from.node, &message, confirmed);
         self.grants.ledger.apply(
             from.node,
             message,
@@ -177,15 +181,17 @@ impl Cluster {
             confirmed,
         );
         for name in forgotten {
-            self.forget_failures(&name);
+            self.local.services.forget_failures(grant_context!(self), &mut self.outbox, &name);
         }
     }
 
     /// What this node was waiting for.
     pub(crate) fn own_message_delivered(&mut self, message: &GroupMessage, confirmed: bool) {
         match message {
-            GroupMessage::Released { name, .. } => self.held.release_delivered(name),
-            GroupMessage::Report { name, outcome: Outcome::Failed(_) } => self.held.failure_delivered(name),
+            GroupMessage::Released { name, .. } => self.local.held.release_delivered(name),
+            GroupMessage::Report { name, outcome: Outcome::Failed(_) } => {
+                self.local.held.failure_delivered(name)
+            }
             GroupMessage::Take { name } => self.grants.takeovers.delivered(name),
             GroupMessage::Move { names, to } if confirmed => self.moves.delivered(names, *to),
             GroupMessage::CleanUp { .. } | GroupMessage::Restart { .. } => {
@@ -234,8 +240,8 @@ impl Cluster {
         self.membership.forget_group();
         self.log.forget_commands(group_context!(self));
         self.grants.forget_grants();
-        self.held.reset();
-        self.leases.reset();
+        self.local.held.reset();
+        self.local.leases.reset();
         self.outbox.dirty.mark_all();
         self.fail_requests(ErrorCode::NoQuorum, now);
     }
@@ -293,7 +299,7 @@ impl Cluster {
         self.log.disk.keep_faults_of(|node| daemons.contains(&node));
         self.new_view(now);
         if left.iter().any(|(_, reason)| *reason == LeaveReason::NodeDown) {
-            self.expect_lost(now);
+            expect_lost(grant_context!(self), &mut self.outbox, now);
         }
         // Fencing commands were about the members of the last view.
         self.grants.drop_fencing_proposals(
@@ -334,7 +340,7 @@ impl Cluster {
         self.discard_provisional(now);
         self.membership.begin_round(round, now);
         self.outbox.dirty.mark_all();
-        let guarded = self.leases.report_all(&self.held);
+        let guarded = self.local.leases.report_all(&self.local.held);
         let hello = self.hello(round, guarded, now);
         self.outbox.multicast(GroupMessage::Hello(Box::new(hello)));
     }
@@ -359,7 +365,7 @@ impl Cluster {
     pub(crate) fn judge_round(&mut self, now: Time) {
         let Some((round, verdict, hellos)) = self.membership.rounds.finish() else { return };
         self.grants.merge_hellos(group_context!(self), &hellos, now);
-        self.handovers.new_ledger(round, hellos.values().all(|hello| hello.hands_over));
+        self.local.handovers.new_ledger(round, hellos.values().all(|hello| hello.hands_over));
         let is_loss_accepted = self.log.restored.merge(&hellos);
         self.outbox.dirty.mark_all();
         if !verdict.snapshot_needed && !is_loss_accepted {
@@ -402,7 +408,7 @@ impl Cluster {
         self.grants.takeovers.agreed();
         self.grants.ledger.agreed(&self.state, &self.daemons(), now);
         self.log.restored.judge_restored(group_context!(self));
-        self.report_again();
+        self.local.report_again(grant_context!(self));
         self.log.proposals.send_again();
         self.outbox.dirty.mark_all();
     }

@@ -9,6 +9,7 @@ pub(super) mod placing;
 pub(super) mod takeover;
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::ops::Deref;
 
 use crate::agreement::message::Hello;
 use crate::cluster::log::proposals::Proposals;
@@ -32,6 +33,22 @@ pub(crate) struct Grants {
     pub(crate) fencing: ClusterFencing,
     /// When VIPs that no node could take are tried again.
     pub(crate) retry_unable_at: Option<Time>,
+}
+
+/// What local resources and requests read of the floors below them.
+#[derive(Clone, Copy)]
+pub(crate) struct GrantContext<'a> {
+    pub(crate) group: GroupContext<'a>,
+    pub(crate) grants: &'a Grants,
+    pub(crate) ledger: &'a AgreedLedger,
+}
+
+impl<'a> Deref for GrantContext<'a> {
+    type Target = GroupContext<'a>;
+
+    fn deref(&self) -> &Self::Target {
+        &self.group
+    }
 }
 
 impl Grants {

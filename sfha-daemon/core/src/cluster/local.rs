@@ -19,59 +19,105 @@ pub(super) mod services;
 use std::collections::BTreeSet;
 
 use crate::agreement::message::GroupMessage;
-use crate::cluster::Cluster;
+use crate::cluster::grants::GrantContext;
+use crate::cluster::log::proposals::Proposals;
+use crate::cluster::outbox::Outbox;
 use crate::ids::NodeId;
 use crate::time::Time;
 
-impl Cluster {
+use carriers::Carriers;
+use checking::Circumstances;
+use conditions::Conditions;
+use expecting::Expected;
+use handover::Handovers;
+use holding::Held;
+use impairments::OwnImpairments;
+use leases::OwnLeases;
+use replication::Replication;
+use roles::StandbyUnits;
+use runs::Runs;
+use services::LocalServices;
+
+#[derive(Debug, Clone, Default)]
+pub(crate) struct Local {
+    pub(crate) held: Held,
+    pub(crate) expected: Expected,
+    pub(crate) carriers: Carriers,
+    pub(crate) impairments: OwnImpairments,
+    pub(crate) leases: OwnLeases,
+    pub(crate) handovers: Handovers,
+    pub(crate) services: LocalServices,
+    pub(crate) standby_units: StandbyUnits,
+    pub(crate) runs: Runs,
+    pub(crate) replication: Replication,
+    pub(crate) conditions: Conditions,
+    /// The circumstances in which all resources were checked last.
+    pub(crate) checked_in: Circumstances,
+}
+
+impl Local {
     /// What has to come before this node releases and takes resources in a turn.
-    pub(crate) fn prepare(&mut self, now: Time) {
-        self.end_handovers();
-        self.follow_carriers(now);
-        self.note_stored_runs(now);
-        self.note_stored_copies();
+    pub(crate) fn prepare(
+        &mut self,
+        cx: &GrantContext<'_>,
+        proposals: &mut Proposals,
+        out: &mut Outbox,
+        now: Time,
+    ) {
+        self.handovers.end_handovers(cx, &self.held, out);
+        self.follow_carriers(cx, out, now);
+        self.runs.note_stored_runs(cx, &self.held, proposals, out, now);
+        self.replication.note_stored_copies(proposals);
     }
 
     /// What follows from the resources that this node holds now.
-    pub(crate) fn follow_up(&mut self, now: Time) {
-        self.follow_roles(now);
-        self.follow_runs(now);
-        self.follow_copies(now);
-        self.report_impairments(now);
-        self.report_leases();
-        self.report_condition();
+    pub(crate) fn follow_up(
+        &mut self,
+        cx: &GrantContext<'_>,
+        proposals: &mut Proposals,
+        out: &mut Outbox,
+        now: Time,
+    ) {
+        self.follow_roles(cx, out, now);
+        self.runs.follow_runs(cx, &self.held, proposals, out, now);
+        self.follow_copies(cx, proposals, out, now);
+        self.impairments.report_impairments(cx, &self.held, out, now);
+        self.leases.report_leases(cx, &self.held, out);
+        self.report_condition(cx, out);
     }
 
     /// A message is about to change the ledger. Returns the resources whose failures this node is to forget afterwards.
     pub(crate) fn follow_message(
         &mut self,
+        cx: &GrantContext<'_>,
+        out: &mut Outbox,
         from: NodeId,
         message: &GroupMessage,
         confirmed: bool,
     ) -> BTreeSet<String> {
         if let GroupMessage::Move { names, to } = message
             && confirmed
-            && *to == self.settings.me
+            && *to == cx.me
         {
             names.iter().for_each(|name| self.impairments.recovered(name));
         }
         if let GroupMessage::Restart { name } = message
             && confirmed
         {
-            self.restart_on_request(name);
+            self.held.restart_on_request(cx, out, name);
         }
-        self.follow_findings(from, message, confirmed);
+        self.follow_findings(out, from, message, confirmed);
         match message {
-            GroupMessage::Move { names, to } if confirmed && *to == self.settings.me => names.clone(),
+            GroupMessage::Move { names, to } if confirmed && *to == cx.me => names.clone(),
             GroupMessage::CleanUp { name } if confirmed => BTreeSet::from([name.clone()]),
             _ => BTreeSet::new(),
         }
     }
 
     /// The members have agreed anew, and some have missed this node's reports.
-    pub(crate) fn report_again(&mut self) {
+    pub(crate) fn report_again(&mut self, cx: &GrantContext<'_>) {
         self.carriers.new_round();
-        self.conditions.new_round(self.membership.rounds.members());
+        self.conditions.new_round(cx.membership.rounds.members());
         self.runs.new_round();
         self.services.findings.new_round();
     }

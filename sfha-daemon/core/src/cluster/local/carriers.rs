@@ -8,12 +8,14 @@ use std::collections::BTreeMap;
 use sfha_proto::carrier::{CarrierErrorKind, CarrierReport, CarrierState};
 use sfha_proto::status::ResourceProblem;
 
+use super::Local;
 use crate::action::Action;
 use crate::agreement::ledger::ResourceKey;
 use crate::agreement::message::{Failures, GroupMessage};
 use crate::carrier::budget::Budgets;
 use crate::carrier::{Answer, Carrier, Outcome};
-use crate::cluster::Cluster;
+use crate::cluster::grants::GrantContext;
+use crate::cluster::outbox::Outbox;
 use crate::ids::{ActionId, NodeId};
 use crate::time::Time;
 
@@ -65,33 +67,11 @@ impl Carriers {
     pub(crate) fn deadline(&self) -> Option<(Time, &'static str)> {
         self.deadline.map(|at| (at, "carrier"))
     }
-}
 
-impl Cluster {
-    /// Must come before `reconcile`, which takes and releases VIPs according to it.
-    pub(crate) fn follow_carriers(&mut self, now: Time) {
-        if self.carriers.revision.replace(self.state.revision) != Some(self.state.revision) {
-            self.configure_carriers(now);
-        }
-        let mut vips = std::mem::take(&mut self.carriers.vips);
-        for (name, vip) in &mut vips {
-            self.follow_claim(name, vip, now);
-        }
-        self.carriers.budgets.share(vips.values().map(|vip| &vip.own), self.state.nodes.len(), now);
-        let mut in_turn: Vec<_> = vips.iter_mut().collect();
-        in_turn.sort_by_key(|(_, vip)| vip.own.rank());
-        for (name, vip) in in_turn {
-            self.follow_carrier(name, vip, now);
-            self.report_carrier(name, vip);
-        }
-        self.carriers.deadline = vips.values().map(|vip| vip.own.deadline(&self.carriers.budgets, now)).min();
-        self.carriers.vips = vips;
-    }
-
-    fn configure_carriers(&mut self, now: Time) {
-        let mut old = std::mem::take(&mut self.carriers.vips);
-        for (name, vip) in &self.state.vips {
-            let Some(target) = self.state.target(vip, self.settings.me) else { continue };
+    fn configure_carriers(&mut self, cx: &GrantContext<'_>, out: &mut Outbox, now: Time) {
+        let mut old = std::mem::take(&mut self.vips);
+        for (name, vip) in &cx.state.vips {
+            let Some(target) = cx.state.target(vip, cx.me) else { continue };
             let key = ResourceKey::of_vip(vip);
             let same = old.remove(name).filter(|old| old.key == key && old.own.target().via == vip.via);
             let mut carried = same.unwrap_or_else(|| {
@@ -101,109 +81,142 @@ impl Cluster {
             if *carried.own.target() != target {
                 carried.own.change_target(target, now);
             }
-            self.carriers.vips.insert(name.clone(), carried);
+            self.vips.insert(name.clone(), carried);
         }
-        old.into_keys().for_each(|name| self.outbox.push(Action::CancelCarrier { name }));
+        old.into_keys().for_each(|name| out.push(Action::CancelCarrier { name }));
     }
 
-    fn follow_claim(&mut self, name: &str, vip: &mut Carried, now: Time) {
-        let is_mine = self.is_to_serve(name);
-        if is_mine && !vip.own.is_claimed() {
-            vip.own.claim(now);
-        } else if !is_mine && vip.own.is_claimed() {
-            vip.own.let_go(now);
-            self.outbox.push(Action::CancelCarrier { name: name.to_owned() });
-        }
-    }
-
-    fn follow_carrier(&mut self, name: &str, vip: &mut Carried, now: Time) {
-        let may_move = self.grants.may_acquire(group_context!(self)) && !self.state.is_maintained(name);
-        if let Some((id, call)) =
-            vip.own.call(may_move, &mut self.carriers.budgets, || self.outbox.new_id(), now)
-        {
-            let target = Box::new(vip.own.target().clone());
-            self.outbox.push(Action::CallCarrier { id, name: name.to_owned(), target, call });
-        }
-        let is_acquiring = self.held.contains(name) && !self.held.is_active(name);
-        match vip.own.obstacle(now).filter(|_| may_move && !is_acquiring) {
-            Some(kind) if kind.is_temporary() && !self.has_better_node(name, vip, kind) => {
-                vip.own.serve_anyway()
-            }
-            Some(_) => {
-                vip.own.give_up(now);
-                self.give_up(name, ResourceProblem::CarrierFailed.as_str());
-            }
-            None => {}
-        }
-        if vip.own.may_serve() && !self.held.contains(name) {
-            self.outbox.dirty.mark(name);
-        }
-    }
-
-    /// Another node that could take the VIP has the address, or reached the provider when it tried last. A rate
-    /// limit is the same for all nodes.
-    fn has_better_node(&self, name: &str, vip: &Carried, kind: CarrierErrorKind) -> bool {
-        let can_take = |node: &NodeId| {
-            *node != self.settings.me
-                && !self.grants.ledger.is_unable(name, *node)
-                && !self.grants.ledger.is_barred(&self.state, self.state.order(), name, *node)
-        };
-        let mut reports = self
-            .grants
-            .candidates(group_context!(self))
-            .into_iter()
-            .filter(can_take)
-            .filter_map(|node| vip.reports.get(&node));
-        reports.any(|report| {
-            report.routed_here || (report.error.is_none() && kind != CarrierErrorKind::RateLimited)
-        })
-    }
-
-    fn report_carrier(&mut self, name: &str, vip: &mut Carried) {
-        let report = vip.own.report();
-        if !self.is_operational() || vip.sent.as_ref() == Some(report) {
-            return;
-        }
-        let may_try_again = match vip.sent.replace(report.clone()) {
-            Some(before) => before.error.is_some() && report.error.is_none(),
-            // The holder may just have been lost.
-            None => report.error.is_none() || self.grants.ledger.holder(name).is_none(),
-        };
-        self.membership.send(
-            &mut self.outbox,
-            GroupMessage::Carrier { name: name.to_owned(), report: Box::new(report.clone()) },
-        );
-        if may_try_again && self.grants.ledger.is_unable(name, self.settings.me) {
-            self.membership.send(
-                &mut self.outbox,
-                GroupMessage::Failures { name: name.to_owned(), failures: Failures::default() },
-            );
-        }
-    }
-
-    pub(crate) fn carrier_reported(&mut self, from: NodeId, name: &str, report: CarrierReport) {
-        let Some(vip) = self.carriers.vips.get_mut(name) else { return };
-        if from != self.settings.me && report.routed_here && report.state.is_some() {
+    pub(crate) fn carrier_reported(
+        &mut self,
+        cx: &GrantContext<'_>,
+        from: NodeId,
+        name: &str,
+        report: CarrierReport,
+    ) {
+        let Some(vip) = self.vips.get_mut(name) else { return };
+        if from != cx.me && report.routed_here && report.state.is_some() {
             vip.own.went_elsewhere();
         }
         vip.reports.insert(from, report);
     }
 
     /// What the members have reported about a VIP, by their names.
-    pub(crate) fn carrier_reports(&self, name: &str) -> BTreeMap<String, CarrierReport> {
-        let Some(vip) = self.carriers.vips.get(name).filter(|_| self.is_quorate()) else {
+    pub(crate) fn carrier_reports(
+        &self,
+        cx: &GrantContext<'_>,
+        name: &str,
+    ) -> BTreeMap<String, CarrierReport> {
+        let Some(vip) = self.vips.get(name).filter(|_| cx.membership.is_quorate()) else {
             return BTreeMap::new();
         };
-        let named = |node| Some((self.state.node_name(node), vip.reports.get(&node)?.clone()));
-        self.daemons().into_iter().filter_map(named).collect()
+        let named = |node| Some((cx.state.node_name(node), vip.reports.get(&node)?.clone()));
+        cx.membership.daemons().into_iter().filter_map(named).collect()
     }
 
-    pub(crate) fn carrier_state(&self, name: &str) -> CarrierState {
-        match (self.grants.ledger.holder(name).filter(|_| self.is_quorate()), self.carriers.vips.get(name)) {
+    pub(crate) fn carrier_state(&self, cx: &GrantContext<'_>, name: &str) -> CarrierState {
+        match (cx.ledger.holder(name).filter(|_| cx.membership.is_quorate()), self.vips.get(name)) {
             (None, _) => CarrierState::Unknown,
             (Some(node), Some(vip)) => vip.reports.get(&node).and_then(|it| it.state).unwrap_or_default(),
-            (Some(_), None) if self.grants.ledger.is_active(name) => CarrierState::Here,
+            (Some(_), None) if cx.ledger.is_active(name) => CarrierState::Here,
             (Some(_), None) => CarrierState::Moving,
         }
+    }
+}
+
+impl Local {
+    /// Must come before `reconcile`, which takes and releases VIPs according to it.
+    pub(crate) fn follow_carriers(&mut self, cx: &GrantContext<'_>, out: &mut Outbox, now: Time) {
+        if self.carriers.revision.replace(cx.state.revision) != Some(cx.state.revision) {
+            self.carriers.configure_carriers(cx, out, now);
+        }
+        let mut vips = std::mem::take(&mut self.carriers.vips);
+        for (name, vip) in &mut vips {
+            self.follow_claim(cx, out, name, vip, now);
+        }
+        self.carriers.budgets.share(vips.values().map(|vip| &vip.own), cx.state.nodes.len(), now);
+        let mut in_turn: Vec<_> = vips.iter_mut().collect();
+        in_turn.sort_by_key(|(_, vip)| vip.own.rank());
+        for (name, vip) in in_turn {
+            self.follow_carrier(cx, out, name, vip, now);
+            report_carrier(cx, out, name, vip);
+        }
+        self.carriers.deadline = vips.values().map(|vip| vip.own.deadline(&self.carriers.budgets, now)).min();
+        self.carriers.vips = vips;
+    }
+
+    fn follow_claim(
+        &mut self,
+        cx: &GrantContext<'_>,
+        out: &mut Outbox,
+        name: &str,
+        vip: &mut Carried,
+        now: Time,
+    ) {
+        let is_mine = self.is_to_serve(cx, name);
+        if is_mine && !vip.own.is_claimed() {
+            vip.own.claim(now);
+        } else if !is_mine && vip.own.is_claimed() {
+            vip.own.let_go(now);
+            out.push(Action::CancelCarrier { name: name.to_owned() });
+        }
+    }
+
+    fn follow_carrier(
+        &mut self,
+        cx: &GrantContext<'_>,
+        out: &mut Outbox,
+        name: &str,
+        vip: &mut Carried,
+        now: Time,
+    ) {
+        let may_move = cx.grants.may_acquire(cx) && !cx.state.is_maintained(name);
+        if let Some((id, call)) = vip.own.call(may_move, &mut self.carriers.budgets, || out.new_id(), now) {
+            let target = Box::new(vip.own.target().clone());
+            out.push(Action::CallCarrier { id, name: name.to_owned(), target, call });
+        }
+        let is_acquiring = self.held.contains(name) && !self.held.is_active(name);
+        match vip.own.obstacle(now).filter(|_| may_move && !is_acquiring) {
+            Some(kind) if kind.is_temporary() && !has_better_node(cx, name, vip, kind) => {
+                vip.own.serve_anyway()
+            }
+            Some(_) => {
+                vip.own.give_up(now);
+                self.give_up(cx, out, name, ResourceProblem::CarrierFailed.as_str());
+            }
+            None => {}
+        }
+        if vip.own.may_serve() && !self.held.contains(name) {
+            out.dirty.mark(name);
+        }
+    }
+}
+
+/// Another node that could take the VIP has the address, or reached the provider when it tried last. A rate
+/// limit is the same for all nodes.
+fn has_better_node(cx: &GrantContext<'_>, name: &str, vip: &Carried, kind: CarrierErrorKind) -> bool {
+    let can_take = |node: &NodeId| {
+        *node != cx.me
+            && !cx.ledger.is_unable(name, *node)
+            && !cx.ledger.is_barred(cx.state, cx.state.order(), name, *node)
+    };
+    let mut reports =
+        cx.grants.candidates(cx).into_iter().filter(can_take).filter_map(|node| vip.reports.get(&node));
+    reports
+        .any(|report| report.routed_here || (report.error.is_none() && kind != CarrierErrorKind::RateLimited))
+}
+
+fn report_carrier(cx: &GrantContext<'_>, out: &mut Outbox, name: &str, vip: &mut Carried) {
+    let report = vip.own.report();
+    if !cx.membership.is_operational() || vip.sent.as_ref() == Some(report) {
+        return;
+    }
+    let may_try_again = match vip.sent.replace(report.clone()) {
+        Some(before) => before.error.is_some() && report.error.is_none(),
+        // The holder may just have been lost.
+        None => report.error.is_none() || cx.ledger.holder(name).is_none(),
+    };
+    cx.send(out, GroupMessage::Carrier { name: name.to_owned(), report: Box::new(report.clone()) });
+    if may_try_again && cx.ledger.is_unable(name, cx.me) {
+        cx.send(out, GroupMessage::Failures { name: name.to_owned(), failures: Failures::default() });
     }
 }

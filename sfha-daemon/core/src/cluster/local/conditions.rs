@@ -2,9 +2,11 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use super::Local;
 use crate::agreement::condition::Condition;
 use crate::agreement::message::GroupMessage;
-use crate::cluster::Cluster;
+use crate::cluster::grants::GrantContext;
+use crate::cluster::outbox::Outbox;
 use crate::ids::{Member, NodeId};
 
 /// The conditions of this node and of the other members.
@@ -57,30 +59,27 @@ impl Conditions {
         self.reported.retain(|member, _| members.contains(member));
         self.is_unreported = self.was_impaired;
     }
+
+    pub(crate) fn condition_of(&self, cx: &GrantContext<'_>, node: NodeId) -> Option<&Condition> {
+        if node == cx.me {
+            return Some(&self.own);
+        }
+        let member = cx.membership.rounds.members().iter().find(|member| member.node == node)?;
+        self.reported.get(member)
+    }
 }
 
-impl Cluster {
-    pub(crate) fn report_condition(&mut self) {
-        let stopped = self.stopped_in_maintenance();
+impl Local {
+    pub(crate) fn report_condition(&mut self, cx: &GrantContext<'_>, out: &mut Outbox) {
+        let stopped = self.stopped_in_maintenance(cx);
         if stopped != self.conditions.own.stopped {
             self.conditions.change_own().stopped = stopped;
         }
         // Only members from 0.3.0 on have followers, and know this message.
-        if self.conditions.is_unreported
-            && self.membership.rounds.is_in_step()
-            && self.grants.ledger.followers.is_some()
+        if self.conditions.is_unreported && cx.membership.rounds.is_in_step() && cx.ledger.followers.is_some()
         {
             self.conditions.is_unreported = false;
-            self.membership
-                .send(&mut self.outbox, GroupMessage::Condition(Box::new(self.conditions.own.clone())));
+            cx.send(out, GroupMessage::Condition(Box::new(self.conditions.own.clone())));
         }
-    }
-
-    pub(crate) fn condition_of(&self, node: NodeId) -> Option<&Condition> {
-        if node == self.settings.me {
-            return Some(&self.conditions.own);
-        }
-        let member = self.membership.rounds.members().iter().find(|member| member.node == node)?;
-        self.conditions.reported.get(member)
     }
 }

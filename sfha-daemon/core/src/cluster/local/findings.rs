@@ -13,9 +13,11 @@ use std::time::Duration;
 
 use sfha_proto::status::Remains;
 
+use super::Local;
 use crate::action::Action;
 use crate::agreement::message::GroupMessage;
-use crate::cluster::Cluster;
+use crate::cluster::grants::GrantContext;
+use crate::cluster::outbox::Outbox;
 use crate::config::resources::{Elsewhere, Service};
 use crate::ids::{ActionId, NodeId};
 use crate::state::format::is_before_third;
@@ -89,26 +91,26 @@ impl Findings {
     }
 }
 
-impl Cluster {
+impl Local {
     /// Probes the resources that this node does not hold and knows nothing about, or has found before.
-    pub(crate) fn probe_services(&mut self, now: Time) {
-        self.refresh_probed_services();
+    pub(crate) fn probe_services(&mut self, cx: &GrantContext<'_>, out: &mut Outbox, now: Time) {
+        self.refresh_probed_services(cx);
         let findings = &mut self.services.findings;
         for (name, service) in &findings.agents {
             let is_new = !findings.probed.contains_key(name) && !findings.probing.contains_key(name);
             let is_due = is_new || findings.next_probe(name).is_some_and(|at| at <= now);
             if is_due && !self.held.contains(name) {
-                let id = self.outbox.new_id();
+                let id = out.new_id();
                 findings.probing.insert(name.clone(), id);
-                self.outbox.push(Action::ProbeService { id, name: name.clone(), service: service.clone() });
+                out.push(Action::ProbeService { id, name: name.clone(), service: service.clone() });
             }
         }
     }
 
     /// Results count only for the agent and the parameters that were probed.
-    pub(crate) fn refresh_probed_services(&mut self) {
-        let (findings, services) = (&mut self.services.findings, &self.state.services);
-        if findings.revision.replace(self.state.revision) == Some(self.state.revision) {
+    pub(crate) fn refresh_probed_services(&mut self, cx: &GrantContext<'_>) {
+        let (findings, services) = (&mut self.services.findings, &cx.state.services);
+        if findings.revision.replace(cx.state.revision) == Some(cx.state.revision) {
             return;
         }
         let with_agent = services.iter().filter(|(_, service)| crate::config::is_probed(&service.unit));
@@ -130,7 +132,13 @@ impl Cluster {
     }
 
     /// Handles the end of a probe. Returns false if it was another action.
-    pub(crate) fn probe_finished(&mut self, id: ActionId, is_stopped: bool, now: Time) -> bool {
+    pub(crate) fn probe_finished(
+        &mut self,
+        out: &mut Outbox,
+        id: ActionId,
+        is_stopped: bool,
+        now: Time,
+    ) -> bool {
         let findings = &mut self.services.findings;
         let probe = findings.probing.iter().find(|(_, own)| **own == id);
         let Some(name) = probe.map(|(name, _)| name.clone()) else { return false };
@@ -142,62 +150,67 @@ impl Cluster {
             true => findings.forget(&name),
             false => drop(findings.found.insert(name.clone())),
         }
-        self.outbox.dirty.mark(&name);
+        out.dirty.mark(&name);
         true
     }
 
     /// Must follow the search for strays: a result is sent together with whether it is one.
-    pub(crate) fn report_findings(&mut self) {
-        if !self.membership.rounds.is_in_step() {
+    pub(crate) fn report_findings(&mut self, cx: &GrantContext<'_>, out: &mut Outbox) {
+        if !cx.membership.rounds.is_in_step() {
             return;
         }
         for name in std::mem::take(&mut self.services.findings.unreported) {
             let findings = &self.services.findings;
             let lacks_result = findings.agents.contains_key(&name) && !findings.probed.contains_key(&name);
             if !lacks_result || self.held.contains(&name) {
-                self.membership
-                    .send(&mut self.outbox, findings.message(&name, self.services.strays().contains(&name)));
+                cx.send(out, findings.message(&name, self.services.strays().contains(&name)));
             }
         }
     }
 
     /// Takes note of a message that has changed the ledger.
-    pub(crate) fn follow_findings(&mut self, from: NodeId, message: &GroupMessage, confirmed: bool) {
+    pub(crate) fn follow_findings(
+        &mut self,
+        out: &mut Outbox,
+        from: NodeId,
+        message: &GroupMessage,
+        confirmed: bool,
+    ) {
         match message {
             GroupMessage::Stray { name, remains, .. } => {
                 self.services.findings.reports.entry(name.clone()).or_default().insert(from, remains.clone());
             }
-            GroupMessage::CleanUp { name } if confirmed => self.clean_up_findings(name),
+            GroupMessage::CleanUp { name } if confirmed => self.clean_up_findings(out, name),
             _ => {}
         }
     }
 
     /// An operator confirms that a failed stop has left nothing. What this node can check, it checks again.
-    pub(crate) fn clean_up_findings(&mut self, name: &str) {
+    pub(crate) fn clean_up_findings(&mut self, out: &mut Outbox, name: &str) {
         self.services.findings.probed.remove(name);
         if self.services.findings.remains.contains_key(name) || self.services.is_blocked(name) {
-            self.outbox.push(Action::ConfirmStopped { name: name.to_owned() });
+            out.push(Action::ConfirmStopped { name: name.to_owned() });
             self.held.retry_release(name);
             self.services.retry_stray_stop(name);
         }
     }
 
     /// No other member runs that service or may do so. With `elsewhere: report` the operator tolerates that.
-    pub(crate) fn runs_nowhere_else(&self, name: &str) -> bool {
-        let (findings, me) = (&self.services.findings, self.settings.me);
+    pub(crate) fn runs_nowhere_else(&self, cx: &GrantContext<'_>, name: &str) -> bool {
+        let (findings, me) = (&self.services.findings, cx.me);
         let has_answered = |node: &NodeId| {
-            let version = self.membership.rounds.version(*node);
+            let version = cx.membership.rounds.version(*node);
             findings.reports.get(name).is_some_and(|reports| reports.contains_key(node))
                 || version.is_some_and(|version| is_before_third(&version.program))
         };
         let is_probed = !findings.agents.contains_key(name)
-            || (!findings.probing.contains_key(name) && self.daemons().iter().all(has_answered));
-        let is_tolerated = self.state.services.get(name).is_some_and(|it| it.elsewhere == Elsewhere::Report);
-        let is_stray = self.grants.ledger.strays.iter().any(|(stray, node)| stray == name && *node != me);
+            || (!findings.probing.contains_key(name) && cx.membership.daemons().iter().all(has_answered));
+        let is_tolerated = cx.state.services.get(name).is_some_and(|it| it.elsewhere == Elsewhere::Report);
+        let is_stray = cx.ledger.strays.iter().any(|(stray, node)| stray == name && *node != me);
         is_probed && (is_tolerated || !is_stray)
     }
 
-    pub(crate) fn probe_deadlines(&self) -> impl Iterator<Item = (Time, &'static str)> + '_ {
+    pub(crate) fn probe_deadlines(&self) -> impl Iterator<Item = (Time, &'static str)> {
         let findings = &self.services.findings;
         let found = findings.found.iter().filter(|name| !self.held.contains(name));
         found.filter_map(|name| Some((findings.next_probe(name)?, "probe")))

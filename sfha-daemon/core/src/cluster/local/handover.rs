@@ -16,9 +16,11 @@
 
 use std::collections::BTreeMap;
 
+use super::holding::Held;
 use crate::action::Action;
 use crate::agreement::message::{GroupMessage, Outcome};
-use crate::cluster::Cluster;
+use crate::cluster::grants::GrantContext;
+use crate::cluster::outbox::Outbox;
 use crate::ids::{NodeId, Round};
 use crate::probing::notice::Handover;
 
@@ -64,67 +66,78 @@ impl Handovers {
     fn releases(&self, name: &str) -> u64 {
         self.releases.get(name).copied().unwrap_or_default()
     }
-}
 
-impl Cluster {
     /// Hands a VIP that this node has just released to its next holder, and returns that node.
-    pub(crate) fn hand_over(&mut self, name: &str) -> Option<NodeId> {
-        let me = self.settings.me;
-        let (ring, round) = (self.membership.rounds.confirmed_ring()?, self.handovers.round?);
-        let to = self.grants.ledger.target(name).filter(|to| *to != me)?;
-        let moves = self.is_operational() && !self.state.is_maintained(name);
-        let mine = self.grants.ledger.is_held_by(name, me) && !self.grants.ledger.is_stale(name);
+    pub(crate) fn hand_over(
+        &mut self,
+        cx: &GrantContext<'_>,
+        out: &mut Outbox,
+        name: &str,
+    ) -> Option<NodeId> {
+        let me = cx.me;
+        let (ring, round) = (cx.membership.rounds.confirmed_ring()?, self.round?);
+        let to = cx.ledger.target(name).filter(|to| *to != me)?;
+        let moves = cx.membership.is_operational() && !cx.state.is_maintained(name);
+        let mine = cx.ledger.is_held_by(name, me) && !cx.ledger.is_stale(name);
         // Until the message is delivered, the next node can be given something that has to be elsewhere.
-        let is_planned = self.state.order().never_with(name).next().is_some();
-        if !moves || !mine || is_planned || !self.state.vips.contains_key(name) {
+        let is_planned = cx.state.order().never_with(name).next().is_some();
+        if !moves || !mine || is_planned || !cx.state.vips.contains_key(name) {
             return None;
         }
-        let count = self.handovers.releases(name);
+        let count = self.releases(name);
         let handover = Handover { ring, round, from: me, name: name.to_owned(), count };
-        self.outbox.push(Action::HandOver { to, handover });
+        out.push(Action::HandOver { to, handover });
         Some(to)
     }
 
     /// Another node hands a VIP to this one. Returns whether this node accepts it.
-    pub(crate) fn handed_over(&mut self, handover: Handover) -> bool {
-        let may_take = self.grants.may_acquire(group_context!(self))
-            && self.membership.rounds.confirmed_ring() == Some(handover.ring)
-            && self.grants.candidates(group_context!(self)).contains(&self.settings.me)
-            && !self.state.is_maintained(&handover.name);
-        let accepts = may_take && !self.held.contains(&handover.name) && self.is_current(&handover);
+    pub(crate) fn handed_over(
+        &mut self,
+        cx: &GrantContext<'_>,
+        held: &Held,
+        out: &mut Outbox,
+        handover: Handover,
+    ) -> bool {
+        let may_take = cx.grants.may_acquire(cx)
+            && cx.membership.rounds.confirmed_ring() == Some(handover.ring)
+            && cx.grants.candidates(cx).contains(&cx.me)
+            && !cx.state.is_maintained(&handover.name);
+        let accepts = may_take && !held.contains(&handover.name) && self.is_current(cx, &handover);
         if accepts {
             let name = handover.name.clone();
-            self.outbox.dirty.mark(&name);
-            self.handovers.early.insert(name, Early { handover, unreported: false });
+            out.dirty.mark(&name);
+            self.early.insert(name, Early { handover, unreported: false });
         }
         accepts
     }
 
     /// The next change of that VIP in the ledger will be that it belongs to this node.
-    pub(crate) fn is_current(&self, Handover { round, from, name, count, .. }: &Handover) -> bool {
-        self.handovers.round == Some(*round)
-            && self.handovers.releases(name) == *count
-            && self.grants.ledger.is_held_by(name, *from)
+    pub(crate) fn is_current(
+        &self,
+        cx: &GrantContext<'_>,
+        Handover { round, from, name, count, .. }: &Handover,
+    ) -> bool {
+        self.round == Some(*round) && self.releases(name) == *count && cx.ledger.is_held_by(name, *from)
     }
 
     /// Reports a resource as active, once the other members know that it belongs to this node.
-    pub(crate) fn report_active(&mut self, name: String) {
-        match self.handovers.early.get_mut(&name) {
+    pub(crate) fn report_active(&mut self, out: &mut Outbox, name: String) {
+        match self.early.get_mut(&name) {
             Some(early) => early.unreported = true,
-            None => self.outbox.multicast(GroupMessage::Report { name, outcome: Outcome::Active }),
+            None => out.multicast(GroupMessage::Report { name, outcome: Outcome::Active }),
         }
     }
 
     /// Ends handovers that the group has delivered, or that a new round has replaced.
-    pub(crate) fn end_handovers(&mut self) {
-        let early = std::mem::take(&mut self.handovers.early);
+    pub(crate) fn end_handovers(&mut self, cx: &GrantContext<'_>, held: &Held, out: &mut Outbox) {
+        let early = std::mem::take(&mut self.early);
         let (current, over): (BTreeMap<_, _>, BTreeMap<_, _>) =
-            early.into_iter().partition(|(_, early)| self.is_current(&early.handover));
-        self.handovers.early = current;
+            early.into_iter().partition(|(_, early)| self.is_current(cx, &early.handover));
+        self.early = current;
         for (name, early) in over {
-            self.outbox.dirty.mark(&name);
-            if early.unreported && self.held.is_active(&name) {
-                self.report_active(name);
+            out.dirty.mark(&name);
+            if early.unreported && held.is_active(&name) {
+                self.report_active(out, name);
             }
         }
     }

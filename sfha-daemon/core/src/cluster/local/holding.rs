@@ -12,10 +12,15 @@ mod outcomes;
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
+use super::Local;
+use super::checking::extend_dirty;
+use super::order::doubted_vip;
 use crate::action::Action;
 use crate::agreement::ledger::ResourceKey;
 use crate::agreement::message::{GroupMessage, Outcome};
-use crate::cluster::Cluster;
+use crate::cluster::grants::GrantContext;
+use crate::cluster::log::proposals::Proposals;
+use crate::cluster::outbox::Outbox;
 use crate::config::resources::{Service, Vip};
 use crate::ids::ActionId;
 use crate::time::Time;
@@ -202,179 +207,11 @@ impl Held {
     pub(crate) fn active(&self) -> BTreeSet<String> {
         self.iter().filter(|(_, hold)| hold.is_active()).map(|(name, _)| name.clone()).collect()
     }
-}
 
-impl Cluster {
-    /// The ledger gives that resource to this node, as it is configured now.
-    pub(crate) fn is_entitled(&self, name: &str, what: &Resource) -> bool {
-        if !self.membership.is_quorate_throughout()
-            || self.membership.leaving.is_announced()
-            || self.held.is_given_back(name)
-        {
-            return false;
-        }
-        let configured = match what {
-            Resource::Vip(vip) => self.state.vips.get(name).is_some_and(|wanted| {
-                (wanted.address, &wanted.interface, wanted.via, wanted.record())
-                    == (vip.address, &vip.interface, vip.via, vip.record())
-            }),
-            Resource::Service { service, .. } => self.state.services.get(name).is_some_and(|wanted| {
-                (&wanted.unit, &wanted.parameters) == (&service.unit, &service.parameters)
-            }),
-        };
-        let given = self.grants.ledger.given.get(name).is_some_and(|given| given.key == what.key());
-        configured
-            && given
-            && (self.handovers.is_early(name)
-                || self.grants.is_given_to(group_context!(self), name, self.settings.me))
-    }
-
-    /// This node is entitled to it, and everything it depends on is active.
-    pub(crate) fn may_keep(&self, name: &str, what: &Resource) -> bool {
-        self.is_entitled(name, what) && self.dependencies_are_active(name)
-    }
-
-    /// Releases what this node may not keep. Returns the resources that this turn checks.
-    pub(crate) fn release_unwanted(&mut self, now: Time) -> BTreeSet<String> {
-        if self.membership.is_quorate_throughout() {
-            self.held.without_quorum_since = None;
-            self.held.stopped_alone.clear();
-        } else if self.held.without_quorum_since.is_none() {
-            self.held.without_quorum_since = Some(now);
-            self.end_leases();
-        }
-        let mut names = self.take_dirty(now);
-        self.judge_services(&names, now);
-        // VIPs first: clients depend on them.
-        let held = names.iter().filter_map(|name| Some((name, self.held.get(name)?.is_vip())));
-        let (vips, services): (Vec<_>, Vec<_>) = held.partition(|(_, is_vip)| *is_vip);
-        for (name, _) in vips.into_iter().chain(services) {
-            self.release_or_repair(name, now);
-        }
-        let is_gone = |hold: &Hold| matches!(&hold.phase, Phase::Releasing { certain: Some(certain), .. } if *certain <= now);
-        let gone = self.held.iter().filter(|(_, hold)| is_gone(hold)).map(|(name, _)| name.clone());
-        for name in gone.collect::<Vec<_>>() {
-            self.released(&name);
-        }
-        self.extend_dirty(&self.outbox.dirty, &mut names);
-        self.probe_services(now);
-        // The next holder must know of a stray before it gets the service.
-        self.stop_strays(&names, now);
-        self.report_findings();
-        self.give_back(&names);
-        self.expect_moved(&names);
-        names
-    }
-
-    pub(crate) fn release_or_repair(&mut self, name: &str, now: Time) {
-        let Some(hold) = self.held.get(name) else { return };
-        match &hold.phase {
-            Phase::Acquiring(_) | Phase::Active => {
-                let keeps = self.may_keep(name, &hold.what) && !self.leases.is_over(name);
-                if !keeps && self.may_release(name, now) {
-                    self.release(name, None, now);
-                }
-            }
-            Phase::Failed(fault) => {
-                let (fault, keeps) = (fault.clone(), self.may_keep(name, &hold.what));
-                // The other members must know first that it is not active.
-                let unreported = keeps && self.grants.ledger.is_active(name);
-                if (keeps && self.state.is_maintained(name)) || unreported || !self.may_release(name, now) {
-                    return;
-                }
-                match fault.next {
-                    // Others may have taken it over: the guard ended it because this node had stood still.
-                    Next::Restart
-                        if keeps
-                            && (!self.grants.may_acquire(group_context!(self))
-                                || self.grants.ledger.is_stale(name)) => {}
-                    // A replicated service stops, and is promoted like any copy.
-                    Next::Restart if keeps && !self.state.is_replicated(name) => self.restart(name),
-                    Next::Restart => self.release(name, None, now),
-                    Next::GiveBack | Next::Rest => self.release(name, Some(fault), now),
-                }
-            }
-            Phase::Releasing { id, retry, .. } => {
-                if id.is_none() && *retry <= now {
-                    self.release(name, None, now);
-                }
-            }
-        }
-    }
-
-    /// Takes everything that is given to this node and that it does not have yet. Returns whether that needs fresh proof.
-    pub(crate) fn acquire(&mut self, names: &BTreeSet<String>, now: Time) -> bool {
-        self.held.next_acquire = None;
-        if !self.grants.may_acquire(group_context!(self)) {
-            return false;
-        }
-        let mut needs_proof = false;
-        let me = self.settings.me;
-        let is_new = |name: &String| {
-            let given = self.grants.ledger.is_held_by(name, me) || self.handovers.is_early(name);
-            given && !self.held.contains(name) && !self.carriers.holds_back(name)
-        };
-        let new: Vec<&String> = names.iter().filter(|name| is_new(name)).collect();
-        let vips =
-            new.iter().filter_map(|name| Some((*name, Resource::Vip(self.state.vips.get(*name)?.clone()))));
-        // Another node that took a service over may still have to stop it.
-        let may_start = |name: &&&String| {
-            let is_alone = !self.grants.ledger.is_stale(name) && self.runs_nowhere_else(name);
-            self.may_start(name) && self.standby_unit_is_stopped(name) && is_alone
-        };
-        let services = new.iter().filter(may_start);
-        let services = services.filter_map(|name| Some((*name, self.service_to_start(name)?)));
-        let mut next: Option<Time> = None;
-        let mut wanted = Vec::new();
-        for (name, what) in vips.chain(services).filter(|(name, what)| self.may_keep(name, what)) {
-            match self.grants.may_stray_until(group_context!(self), name).filter(|until| now < *until) {
-                Some(until) => next = Some(next.map_or(until, |other| other.min(until))),
-                None => wanted.push((name.clone(), what)),
-            }
-        }
-        self.held.next_acquire = next;
-        let lost = self.grants.takeovers.may_linger(group_context!(self), now);
-        for (name, what) in wanted {
-            self.outbox.dirty.mark(&name);
-            let is_doubted = matches!(what, Resource::Service { .. }) && self.doubted_vip(&name).is_some();
-            needs_proof |= !is_doubted && !self.membership.heartbeat.has_fresh_proof(now);
-            if is_doubted
-                || !self.membership.heartbeat.has_fresh_proof(now)
-                || !self.is_start_recorded(&name, now)
-            {
-                continue;
-            }
-            if !self.is_promotion_recorded(&name, now) {
-                continue;
-            }
-            let id = self.outbox.new_id();
-            let hold = Hold { what: what.clone(), phase: Phase::Acquiring(id) };
-            self.held.resources.insert(name.clone(), hold);
-            self.leases.begin(&name);
-            let action = match what {
-                Resource::Vip(vip) => {
-                    // An address that a member has just released is free. Asking the network would delay the move.
-                    let probe = self.grants.ledger.served.get(&name) != Some(&vip.address.addr());
-                    Action::Acquire { id, name, vip, probe, lost }
-                }
-                Resource::Service { service, .. } => self.start_or_promote(id, name, service),
-            };
-            self.outbox.push(action);
-        }
-        needs_proof
-    }
-
-    pub(crate) fn service_to_start(&self, name: &str) -> Option<Resource> {
-        let given = self.grants.ledger.given.get(name)?;
-        let mut service = self.state.services.get(name)?.clone();
-        service.stop_timeout_ms = service.stop_timeout_ms.min(given.stop_ms);
-        Some(Resource::Service { service, gone_within: Duration::from_millis(given.gone_ms) })
-    }
-
-    pub(crate) fn release(&mut self, name: &str, fault: Option<Fault>, now: Time) {
-        self.outbox.dirty.mark(name);
-        let id = self.outbox.new_id();
-        let Some(hold) = self.held.resources.get_mut(name) else { return };
+    pub(crate) fn release(&mut self, out: &mut Outbox, name: &str, fault: Option<Fault>, now: Time) {
+        out.dirty.mark(name);
+        let id = out.new_id();
+        let Some(hold) = self.resources.get_mut(name) else { return };
         let expiry = hold.is_vip().then(|| now + DAEMON_LOST_DELAY);
         let (certain, acquiring, fault, tries) = match &hold.phase {
             Phase::Releasing { certain, acquiring, fault, tries, .. } => {
@@ -386,140 +223,36 @@ impl Cluster {
         };
         hold.phase = Phase::Releasing { id: Some(id), certain, acquiring, retry: now, tries, fault };
         let name = name.to_owned();
-        self.outbox.push(match hold.what.clone() {
+        out.push(match hold.what.clone() {
             Resource::Vip(vip) => Action::Release { id, name, vip },
             Resource::Service { service, .. } => Action::StopService { id, name, service },
         });
     }
 
-    pub(crate) fn restart(&mut self, name: &str) {
-        self.outbox.dirty.mark(name);
-        let id = self.outbox.new_id();
-        let Some(hold) = self.held.resources.get_mut(name) else { return };
-        let Resource::Service { service, .. } = hold.what.clone() else { return };
-        hold.phase = Phase::Acquiring(id);
-        self.leases.begin(name);
-        self.outbox.push(Action::RestartService { id, name: name.to_owned(), service });
-    }
-
-    /// The resource is certainly gone from this node: the others may be told.
-    pub(crate) fn released(&mut self, name: &str) {
-        let Some(hold) = self.held.resources.remove(name) else { return };
-        self.outbox.dirty.mark(name);
-        let fault = match hold.phase {
-            Phase::Releasing { fault, .. } => fault,
-            Phase::Acquiring(_) | Phase::Active | Phase::Failed(_) => None,
-        };
-        if let Some(Fault { next: Next::Rest, .. }) = &fault {
-            self.services.rest(name);
-        }
-        if self.membership.group.member().is_none() {
-            return;
-        }
-        let name = name.to_owned();
-        let is_vip = matches!(hold.what, Resource::Vip(_));
-        if !is_vip && self.membership.group.is_alone_without_quorum() {
-            self.held.stopped_alone.insert(name.clone(), hold.what.key());
-        }
-        // Once it is given back, the group cannot tell whether the lost node has taken it.
-        let awaits_vote = !is_vip
-            && self.membership.group.may_keep_quorum()
-            && self.grants.ledger.is_held_by(&name, self.settings.me);
-        let stays = awaits_vote || self.is_entitled(&name, &hold.what);
-        match fault {
-            Some(Fault { code, next: Next::GiveBack }) => {
-                self.held.given_back.insert(name.clone());
-                self.outbox.multicast(GroupMessage::Report { name, outcome: Outcome::Failed(code) });
-            }
-            Some(Fault { code, next: Next::Rest }) if stays => {
-                self.outbox.multicast(GroupMessage::Report { name, outcome: Outcome::Idle(Some(code)) });
-            }
-            // It was given to this node again meanwhile.
-            _ if stays && is_vip && self.dependencies_are_active(&name) => {}
-            _ if stays => self.outbox.multicast(GroupMessage::Report { name, outcome: Outcome::Idle(None) }),
-            _ => self.send_released(name),
-        }
-    }
-
-    /// Until all members have received this, no node has the resource, including this one.
-    pub(crate) fn send_released(&mut self, name: String) {
-        self.outbox.dirty.mark(&name);
-        self.held.given_back.insert(name.clone());
-        self.held.releases_in_flight += 1;
-        let to = self.hand_over(&name);
-        self.outbox.multicast(GroupMessage::Released { name, to });
-    }
-
-    /// Gives back what this node neither has nor may take, and what others wait for although it is not here.
-    pub(crate) fn give_back(&mut self, names: &BTreeSet<String>) {
-        if !self.is_operational() {
-            return;
-        }
-        let me = self.settings.me;
-        let here = |name: &String| self.held.contains(name) || self.held.is_given_back(name);
-        let given = names.iter().filter(|name| self.grants.ledger.is_held_by(name, me));
-        let unwanted = given.filter(|name| !here(name) && !self.may_be_taken(name));
-        let stale = self.grants.ledger.stale.iter().filter(|(name, node)| *node == me && !here(name));
-        let back: BTreeSet<String> = unwanted.chain(stale.map(|(name, _)| name)).cloned().collect();
-        for name in back {
-            self.send_released(name);
-        }
-    }
-
-    /// This node is entitled to it as it is configured now.
-    pub(crate) fn may_be_taken(&self, name: &str) -> bool {
-        let vip = self.state.vips.get(name).map(|vip| Resource::Vip(vip.clone()));
-        vip.or_else(|| self.service_to_start(name)).is_some_and(|what| self.is_entitled(name, &what))
-    }
-
-    /// All members know that the VIP is this node's, and it has it or waits for nothing but its provider.
-    pub(crate) fn is_to_serve(&self, name: &str) -> bool {
-        let is_ending = |hold: &Hold| matches!(hold.phase, Phase::Failed(_) | Phase::Releasing { .. });
-        self.grants.ledger.is_held_by(name, self.settings.me)
-            && !self.held.get(name).is_some_and(is_ending)
-            && self.may_be_taken(name)
-            && self.dependencies_are_active(name)
-    }
-
-    /// Leaves a VIP to another node, whether this one has it already or not.
-    pub(crate) fn give_up(&mut self, name: &str, code: &str) {
-        self.outbox.dirty.mark(name);
-        if self.held.contains(name) {
-            self.held.fail(name, Fault { code: code.to_owned(), next: Next::GiveBack });
-            self.report_failed(name, code);
-        } else {
-            self.held.given_back.insert(name.to_owned());
-            self.membership.send(
-                &mut self.outbox,
-                GroupMessage::Report { name: name.to_owned(), outcome: Outcome::Failed(code.to_owned()) },
-            );
-        }
-    }
-
     /// The kernel removed an address because this daemon had stood still. Others may have it. This node takes it again
     /// only when the group gives it out again.
-    pub(crate) fn vanished(&mut self, name: &str, now: Time) {
-        if self.held.get(name).is_some_and(|hold| !matches!(hold.phase, Phase::Releasing { .. })) {
-            self.held.given_back.insert(name.to_owned());
-            self.release(name, None, now);
+    pub(crate) fn vanished(&mut self, out: &mut Outbox, name: &str, now: Time) {
+        if self.get(name).is_some_and(|hold| !matches!(hold.phase, Phase::Releasing { .. })) {
+            self.given_back.insert(name.to_owned());
+            self.release(out, name, None, now);
         }
     }
 
     /// What this node has or may have, and services that are given to it and not started yet: no other node can have
     /// those.
-    pub(crate) fn held_keys(&self, now: Time) -> BTreeMap<String, ResourceKey> {
-        let held = self.held.iter();
+    pub(crate) fn held_keys(&self, cx: &GrantContext<'_>, now: Time) -> BTreeMap<String, ResourceKey> {
+        let held = self.iter();
         let mut keys: BTreeMap<String, ResourceKey> =
             held.map(|(name, hold)| (name.clone(), hold.what.key())).collect();
         // Back so soon, it claims them as if they were still stopping. Otherwise the others would wait for any node that
         // they lost at the same moment, which cannot have them.
-        if self.held.without_quorum_since.is_some_and(|since| now < since + GUARD_MARGIN) {
-            keys.extend(self.held.stopped_alone.clone());
+        if self.without_quorum_since.is_some_and(|since| now < since + GUARD_MARGIN) {
+            keys.extend(self.stopped_alone.clone());
         }
-        if self.membership.is_quorate_throughout() || self.membership.group.may_keep_quorum() {
-            for name in self.state.services.keys().filter(|name| !self.held.is_given_back(name)) {
-                if let Some(given) = self.grants.ledger.given.get(name)
-                    && self.grants.ledger.is_held_by(name, self.settings.me)
+        if cx.membership.is_quorate_throughout() || cx.membership.group.may_keep_quorum() {
+            for name in cx.state.services.keys().filter(|name| !self.is_given_back(name)) {
+                if let Some(given) = cx.ledger.given.get(name)
+                    && cx.ledger.is_held_by(name, cx.me)
                 {
                     keys.entry(name.clone()).or_insert_with(|| given.key.clone());
                 }
@@ -527,4 +260,289 @@ impl Cluster {
         }
         keys
     }
+}
+
+impl Local {
+    /// The ledger gives that resource to this node, as it is configured now.
+    pub(crate) fn is_entitled(&self, cx: &GrantContext<'_>, name: &str, what: &Resource) -> bool {
+        if !cx.membership.is_quorate_throughout()
+            || cx.membership.leaving.is_announced()
+            || self.held.is_given_back(name)
+        {
+            return false;
+        }
+        let configured = match what {
+            Resource::Vip(vip) => cx.state.vips.get(name).is_some_and(|wanted| {
+                (wanted.address, &wanted.interface, wanted.via, wanted.record())
+                    == (vip.address, &vip.interface, vip.via, vip.record())
+            }),
+            Resource::Service { service, .. } => cx.state.services.get(name).is_some_and(|wanted| {
+                (&wanted.unit, &wanted.parameters) == (&service.unit, &service.parameters)
+            }),
+        };
+        let given = cx.ledger.given.get(name).is_some_and(|given| given.key == what.key());
+        configured && given && (self.handovers.is_early(name) || cx.grants.is_given_to(cx, name, cx.me))
+    }
+
+    /// This node is entitled to it, and everything it depends on is active.
+    pub(crate) fn may_keep(&self, cx: &GrantContext<'_>, name: &str, what: &Resource) -> bool {
+        self.is_entitled(cx, name, what) && self.dependencies_are_active(cx, name)
+    }
+
+    /// Releases what this node may not keep. Returns the resources that this turn checks.
+    pub(crate) fn release_unwanted(
+        &mut self,
+        cx: &GrantContext<'_>,
+        out: &mut Outbox,
+        now: Time,
+    ) -> BTreeSet<String> {
+        if cx.membership.is_quorate_throughout() {
+            self.held.without_quorum_since = None;
+            self.held.stopped_alone.clear();
+        } else if self.held.without_quorum_since.is_none() {
+            self.held.without_quorum_since = Some(now);
+            self.leases.end_leases(&self.held, out);
+        }
+        let mut names = self.take_dirty(cx, out, now);
+        self.judge_services(cx, out, &names, now);
+        // VIPs first: clients depend on them.
+        let held = names.iter().filter_map(|name| Some((name, self.held.get(name)?.is_vip())));
+        let (vips, services): (Vec<_>, Vec<_>) = held.partition(|(_, is_vip)| *is_vip);
+        for (name, _) in vips.into_iter().chain(services) {
+            self.release_or_repair(cx, out, name, now);
+        }
+        let is_gone = |hold: &Hold| matches!(&hold.phase, Phase::Releasing { certain: Some(certain), .. } if *certain <= now);
+        let gone = self.held.iter().filter(|(_, hold)| is_gone(hold)).map(|(name, _)| name.clone());
+        for name in gone.collect::<Vec<_>>() {
+            self.released(cx, out, &name);
+        }
+        extend_dirty(cx, &out.dirty, &mut names);
+        self.probe_services(cx, out, now);
+        // The next holder must know of a stray before it gets the service.
+        self.stop_strays(cx, out, &names, now);
+        self.report_findings(cx, out);
+        self.give_back(cx, out, &names);
+        self.expected.expect_moved(cx, out, &names);
+        names
+    }
+
+    pub(crate) fn release_or_repair(
+        &mut self,
+        cx: &GrantContext<'_>,
+        out: &mut Outbox,
+        name: &str,
+        now: Time,
+    ) {
+        let Some(hold) = self.held.get(name) else { return };
+        match &hold.phase {
+            Phase::Acquiring(_) | Phase::Active => {
+                let keeps = self.may_keep(cx, name, &hold.what) && !self.leases.is_over(name);
+                if !keeps && self.may_release(cx, name, now) {
+                    self.held.release(out, name, None, now);
+                }
+            }
+            Phase::Failed(fault) => {
+                let (fault, keeps) = (fault.clone(), self.may_keep(cx, name, &hold.what));
+                // The other members must know first that it is not active.
+                let unreported = keeps && cx.ledger.is_active(name);
+                if (keeps && cx.state.is_maintained(name)) || unreported || !self.may_release(cx, name, now) {
+                    return;
+                }
+                match fault.next {
+                    // Others may have taken it over: the guard ended it because this node had stood still.
+                    Next::Restart if keeps && (!cx.grants.may_acquire(cx) || cx.ledger.is_stale(name)) => {}
+                    // A replicated service stops, and is promoted like any copy.
+                    Next::Restart if keeps && !cx.state.is_replicated(name) => self.restart(out, name),
+                    Next::Restart => self.held.release(out, name, None, now),
+                    Next::GiveBack | Next::Rest => self.held.release(out, name, Some(fault), now),
+                }
+            }
+            Phase::Releasing { id, retry, .. } => {
+                if id.is_none() && *retry <= now {
+                    self.held.release(out, name, None, now);
+                }
+            }
+        }
+    }
+
+    /// Takes everything that is given to this node and that it does not have yet. Returns whether that needs fresh proof.
+    pub(crate) fn acquire(
+        &mut self,
+        cx: &GrantContext<'_>,
+        proposals: &mut Proposals,
+        out: &mut Outbox,
+        names: &BTreeSet<String>,
+        now: Time,
+    ) -> bool {
+        self.held.next_acquire = None;
+        if !cx.grants.may_acquire(cx) {
+            return false;
+        }
+        let mut needs_proof = false;
+        let me = cx.me;
+        let is_new = |name: &String| {
+            let given = cx.ledger.is_held_by(name, me) || self.handovers.is_early(name);
+            given && !self.held.contains(name) && !self.carriers.holds_back(name)
+        };
+        let new: Vec<&String> = names.iter().filter(|name| is_new(name)).collect();
+        let vips =
+            new.iter().filter_map(|name| Some((*name, Resource::Vip(cx.state.vips.get(*name)?.clone()))));
+        // Another node that took a service over may still have to stop it.
+        let may_start = |name: &&&String| {
+            let is_alone = !cx.ledger.is_stale(name) && self.runs_nowhere_else(cx, name);
+            self.services.may_start(cx, name)
+                && self.standby_units.standby_unit_is_stopped(cx, name)
+                && is_alone
+        };
+        let services = new.iter().filter(may_start);
+        let services = services.filter_map(|name| Some((*name, service_to_start(cx, name)?)));
+        let mut next: Option<Time> = None;
+        let mut wanted = Vec::new();
+        for (name, what) in vips.chain(services).filter(|(name, what)| self.may_keep(cx, name, what)) {
+            match cx.grants.may_stray_until(cx, name).filter(|until| now < *until) {
+                Some(until) => next = Some(next.map_or(until, |other| other.min(until))),
+                None => wanted.push((name.clone(), what)),
+            }
+        }
+        self.held.next_acquire = next;
+        let lost = cx.grants.takeovers.may_linger(cx, now);
+        for (name, what) in wanted {
+            out.dirty.mark(&name);
+            let is_doubted = matches!(what, Resource::Service { .. }) && doubted_vip(cx, &name).is_some();
+            needs_proof |= !is_doubted && !cx.membership.heartbeat.has_fresh_proof(now);
+            if is_doubted
+                || !cx.membership.heartbeat.has_fresh_proof(now)
+                || !self.runs.is_start_recorded(cx, proposals, out, &name, now)
+            {
+                continue;
+            }
+            if !self.is_promotion_recorded(cx, out, &name, now) {
+                continue;
+            }
+            let id = out.new_id();
+            let hold = Hold { what: what.clone(), phase: Phase::Acquiring(id) };
+            self.held.resources.insert(name.clone(), hold);
+            self.leases.begin(&name);
+            let action = match what {
+                Resource::Vip(vip) => {
+                    // An address that a member has just released is free. Asking the network would delay the move.
+                    let probe = cx.ledger.served.get(&name) != Some(&vip.address.addr());
+                    Action::Acquire { id, name, vip, probe, lost }
+                }
+                Resource::Service { service, .. } => self.replication.start_or_promote(cx, id, name, service),
+            };
+            out.push(action);
+        }
+        needs_proof
+    }
+
+    pub(crate) fn restart(&mut self, out: &mut Outbox, name: &str) {
+        out.dirty.mark(name);
+        let id = out.new_id();
+        let Some(hold) = self.held.resources.get_mut(name) else { return };
+        let Resource::Service { service, .. } = hold.what.clone() else { return };
+        hold.phase = Phase::Acquiring(id);
+        self.leases.begin(name);
+        out.push(Action::RestartService { id, name: name.to_owned(), service });
+    }
+
+    /// The resource is certainly gone from this node: the others may be told.
+    pub(crate) fn released(&mut self, cx: &GrantContext<'_>, out: &mut Outbox, name: &str) {
+        let Some(hold) = self.held.resources.remove(name) else { return };
+        out.dirty.mark(name);
+        let fault = match hold.phase {
+            Phase::Releasing { fault, .. } => fault,
+            Phase::Acquiring(_) | Phase::Active | Phase::Failed(_) => None,
+        };
+        if let Some(Fault { next: Next::Rest, .. }) = &fault {
+            self.services.rest(name);
+        }
+        if cx.membership.group.member().is_none() {
+            return;
+        }
+        let name = name.to_owned();
+        let is_vip = matches!(hold.what, Resource::Vip(_));
+        if !is_vip && cx.membership.group.is_alone_without_quorum() {
+            self.held.stopped_alone.insert(name.clone(), hold.what.key());
+        }
+        // Once it is given back, the group cannot tell whether the lost node has taken it.
+        let awaits_vote =
+            !is_vip && cx.membership.group.may_keep_quorum() && cx.ledger.is_held_by(&name, cx.me);
+        let stays = awaits_vote || self.is_entitled(cx, &name, &hold.what);
+        match fault {
+            Some(Fault { code, next: Next::GiveBack }) => {
+                self.held.given_back.insert(name.clone());
+                out.multicast(GroupMessage::Report { name, outcome: Outcome::Failed(code) });
+            }
+            Some(Fault { code, next: Next::Rest }) if stays => {
+                out.multicast(GroupMessage::Report { name, outcome: Outcome::Idle(Some(code)) });
+            }
+            // It was given to this node again meanwhile.
+            _ if stays && is_vip && self.dependencies_are_active(cx, &name) => {}
+            _ if stays => out.multicast(GroupMessage::Report { name, outcome: Outcome::Idle(None) }),
+            _ => self.send_released(cx, out, name),
+        }
+    }
+
+    /// Until all members have received this, no node has the resource, including this one.
+    pub(crate) fn send_released(&mut self, cx: &GrantContext<'_>, out: &mut Outbox, name: String) {
+        out.dirty.mark(&name);
+        self.held.given_back.insert(name.clone());
+        self.held.releases_in_flight += 1;
+        let to = self.handovers.hand_over(cx, out, &name);
+        out.multicast(GroupMessage::Released { name, to });
+    }
+
+    /// Gives back what this node neither has nor may take, and what others wait for although it is not here.
+    pub(crate) fn give_back(&mut self, cx: &GrantContext<'_>, out: &mut Outbox, names: &BTreeSet<String>) {
+        if !cx.membership.is_operational() {
+            return;
+        }
+        let me = cx.me;
+        let here = |name: &String| self.held.contains(name) || self.held.is_given_back(name);
+        let given = names.iter().filter(|name| cx.ledger.is_held_by(name, me));
+        let unwanted = given.filter(|name| !here(name) && !self.may_be_taken(cx, name));
+        let stale = cx.ledger.stale.iter().filter(|(name, node)| *node == me && !here(name));
+        let back: BTreeSet<String> = unwanted.chain(stale.map(|(name, _)| name)).cloned().collect();
+        for name in back {
+            self.send_released(cx, out, name);
+        }
+    }
+
+    /// This node is entitled to it as it is configured now.
+    pub(crate) fn may_be_taken(&self, cx: &GrantContext<'_>, name: &str) -> bool {
+        let vip = cx.state.vips.get(name).map(|vip| Resource::Vip(vip.clone()));
+        vip.or_else(|| service_to_start(cx, name)).is_some_and(|what| self.is_entitled(cx, name, &what))
+    }
+
+    /// All members know that the VIP is this node's, and it has it or waits for nothing but its provider.
+    pub(crate) fn is_to_serve(&self, cx: &GrantContext<'_>, name: &str) -> bool {
+        let is_ending = |hold: &Hold| matches!(hold.phase, Phase::Failed(_) | Phase::Releasing { .. });
+        cx.ledger.is_held_by(name, cx.me)
+            && !self.held.get(name).is_some_and(is_ending)
+            && self.may_be_taken(cx, name)
+            && self.dependencies_are_active(cx, name)
+    }
+
+    /// Leaves a VIP to another node, whether this one has it already or not.
+    pub(crate) fn give_up(&mut self, cx: &GrantContext<'_>, out: &mut Outbox, name: &str, code: &str) {
+        out.dirty.mark(name);
+        if self.held.contains(name) {
+            self.held.fail(name, Fault { code: code.to_owned(), next: Next::GiveBack });
+            self.services.report_failed(cx, out, name, code);
+        } else {
+            self.held.given_back.insert(name.to_owned());
+            cx.send(
+                out,
+                GroupMessage::Report { name: name.to_owned(), outcome: Outcome::Failed(code.to_owned()) },
+            );
+        }
+    }
+}
+
+pub(crate) fn service_to_start(cx: &GrantContext<'_>, name: &str) -> Option<Resource> {
+    let given = cx.ledger.given.get(name)?;
+    let mut service = cx.state.services.get(name)?.clone();
+    service.stop_timeout_ms = service.stop_timeout_ms.min(given.stop_ms);
+    Some(Resource::Service { service, gone_within: Duration::from_millis(given.gone_ms) })
 }

@@ -17,10 +17,12 @@ use std::cmp::Ordering;
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use super::holding::Held;
 use crate::agreement::impairments::{Impairment, severity};
 use crate::agreement::ledger::Ledger;
 use crate::agreement::message::{Failures, GroupMessage};
-use crate::cluster::Cluster;
+use crate::cluster::grants::GrantContext;
+use crate::cluster::outbox::Outbox;
 use crate::ids::NodeId;
 use crate::time::Time;
 
@@ -83,48 +85,61 @@ impl OwnImpairments {
     pub(crate) fn reported(&self) -> BTreeMap<String, Impairment> {
         self.0.iter().filter_map(|(name, lack)| Some((name.clone(), lack.reported.clone()?))).collect()
     }
-}
 
-impl Cluster {
     /// Reports what is due. Must follow everything in a turn that changes what this node holds.
-    pub(crate) fn report_impairments(&mut self, now: Time) {
+    pub(crate) fn report_impairments(
+        &mut self,
+        cx: &GrantContext<'_>,
+        held: &Held,
+        out: &mut Outbox,
+        now: Time,
+    ) {
         let due = |(name, lack): (&String, &Lack)| {
-            let (at, impairment) = self.next_report(name, lack)?;
+            let (at, impairment) = held.next_report(cx, name, lack)?;
             (at <= now).then(|| (name.clone(), impairment))
         };
-        for (name, impairment) in self.impairments.0.iter().filter_map(due).collect::<Vec<_>>() {
-            if let Some(lack) = self.impairments.0.get_mut(&name) {
+        for (name, impairment) in self.0.iter().filter_map(due).collect::<Vec<_>>() {
+            if let Some(lack) = self.0.get_mut(&name) {
                 lack.reported.clone_from(&impairment);
             }
-            if impairment != Some(Impairment::Interface)
-                && self.grants.ledger.is_unable(&name, self.settings.me)
-            {
-                self.membership.send(
-                    &mut self.outbox,
-                    GroupMessage::Failures { name: name.clone(), failures: Failures::default() },
-                );
+            if impairment != Some(Impairment::Interface) && cx.ledger.is_unable(&name, cx.me) {
+                cx.send(out, GroupMessage::Failures { name: name.clone(), failures: Failures::default() });
             }
-            if self.grants.ledger.impairments.is_some() {
-                self.membership.send(&mut self.outbox, GroupMessage::Impaired { name, impairment });
+            if cx.ledger.impairments.is_some() {
+                cx.send(out, GroupMessage::Impaired { name, impairment });
             }
         }
-        self.impairments.0.retain(|_, lack| lack.impairment.is_some() || lack.reported.is_some());
+        self.0.retain(|_, lack| lack.impairment.is_some() || lack.reported.is_some());
     }
 
+    pub(crate) fn impairment_deadlines(
+        &self,
+        cx: &GrantContext<'_>,
+        held: &Held,
+    ) -> impl Iterator<Item = (Time, &'static str)> {
+        self.0.iter().filter_map(|(name, lack)| Some((held.next_report(cx, name, lack)?.0, "lack")))
+    }
+}
+
+impl Held {
     /// What this node reports next about a VIP, and when.
-    fn next_report(&self, name: &str, lack: &Lack) -> Option<(Time, Option<Impairment>)> {
+    fn next_report(
+        &self,
+        cx: &GrantContext<'_>,
+        name: &str,
+        lack: &Lack,
+    ) -> Option<(Time, Option<Impairment>)> {
         if lack.impairment == lack.reported {
             return None;
         }
-        let me = self.settings.me;
-        let holder = self.grants.ledger.holder(name);
-        let is_mine = self.held.contains(name) || holder == Some(me);
+        let me = cx.me;
+        let holder = cx.ledger.holder(name);
+        let is_mine = self.contains(name) || holder == Some(me);
         let (is, was) = (severity(lack.impairment.as_ref()), severity(lack.reported.as_ref()));
         let wait = match (is.cmp(&was), &lack.impairment, holder) {
             (Ordering::Greater, Some(impairment), _) if is_mine => patience(impairment),
             (Ordering::Less, _, Some(holder)) if !is_mine => {
-                let there =
-                    severity(self.grants.ledger.impairment(self.state.order(), name, holder).as_ref());
+                let there = severity(cx.ledger.impairment(cx.state.order(), name, holder).as_ref());
                 match (&lack.impairment, &lack.reported) {
                     _ if there > is => HOLDER_FIRST,
                     // A node that is recovering counts as ready.
@@ -139,9 +154,5 @@ impl Cluster {
             return Some((lack.since, recovering));
         }
         Some((lack.since + wait, lack.impairment.clone()))
-    }
-
-    pub(crate) fn impairment_deadlines(&self) -> impl Iterator<Item = (Time, &'static str)> + '_ {
-        self.impairments.0.iter().filter_map(|(name, lack)| Some((self.next_report(name, lack)?.0, "lack")))
     }
 }

@@ -17,7 +17,8 @@ use super::holding::{Held, Hold, Phase};
 use crate::action::Action;
 use crate::agreement::ledger::Ledger;
 use crate::agreement::message::GroupMessage;
-use crate::cluster::Cluster;
+use crate::cluster::grants::GrantContext;
+use crate::cluster::outbox::Outbox;
 use crate::ids::NodeId;
 
 /// What this node's guard covers.
@@ -67,18 +68,11 @@ impl OwnLeases {
         self.reported.retain(|name, _| runs(name));
         self.reported.clone()
     }
-}
 
-/// It runs, and the group knows that.
-fn runs(hold: &Hold) -> bool {
-    !hold.is_vip() && matches!(hold.phase, Phase::Active | Phase::Releasing { acquiring: None, .. })
-}
-
-impl Cluster {
     /// The guard of this node covers a service, or no longer does.
-    pub(crate) fn guarded(&mut self, name: &str, lease_ms: Option<u64>) {
-        self.outbox.dirty.mark(name);
-        let OwnLeases { guarded, over, .. } = &mut self.leases;
+    pub(crate) fn guarded(&mut self, out: &mut Outbox, name: &str, lease_ms: Option<u64>) {
+        out.dirty.mark(name);
+        let OwnLeases { guarded, over, .. } = self;
         match lease_ms {
             Some(ms) => {
                 guarded.insert(name.to_owned(), ms);
@@ -89,37 +83,42 @@ impl Cluster {
     }
 
     /// This node may have lost quorum.
-    pub(crate) fn end_leases(&mut self) {
-        let services = self.held.iter().filter(|(_, hold)| !hold.is_vip());
-        let guarded = &self.leases.guarded;
+    pub(crate) fn end_leases(&mut self, held: &Held, out: &mut Outbox) {
+        let services = held.iter().filter(|(_, hold)| !hold.is_vip());
+        let guarded = &self.guarded;
         let services: BTreeMap<String, bool> =
             services.map(|(name, _)| (name.clone(), guarded.contains_key(name))).collect();
         if !services.is_empty() {
-            self.leases.over = services;
-            self.outbox.push(Action::EndLeases);
+            self.over = services;
+            out.push(Action::EndLeases);
         }
     }
 
     /// Tells the group what has changed. Must follow everything in a turn that changes what this node holds.
-    pub(crate) fn report_leases(&mut self) {
+    pub(crate) fn report_leases(&mut self, cx: &GrantContext<'_>, held: &Held, out: &mut Outbox) {
         // Whatever ended the others was reported and ends their leases.
-        let OwnLeases { guarded, reported, .. } = &mut self.leases;
-        reported.retain(|name, _| self.held.get(name).is_some_and(runs));
-        if self.grants.ledger.leases.is_none() || guarded == reported {
+        let OwnLeases { guarded, reported, .. } = self;
+        reported.retain(|name, _| held.get(name).is_some_and(runs));
+        if cx.ledger.leases.is_none() || guarded == reported {
             return;
         }
         let new = guarded.iter().filter(|(name, ms)| {
-            reported.get(*name) != Some(*ms) && self.held.get(name).is_some_and(Hold::is_active)
+            reported.get(*name) != Some(*ms) && held.get(name).is_some_and(Hold::is_active)
         });
         let new = new.map(|(name, ms)| (name.clone(), Some(*ms)));
         let old = reported.keys().filter(|name| !guarded.contains_key(*name));
         let changes: Vec<(String, Option<u64>)> = new.chain(old.map(|name| (name.clone(), None))).collect();
         for (name, lease_ms) in changes {
             match lease_ms {
-                Some(ms) => drop(self.leases.reported.insert(name.clone(), ms)),
-                None => drop(self.leases.reported.remove(&name)),
+                Some(ms) => drop(self.reported.insert(name.clone(), ms)),
+                None => drop(self.reported.remove(&name)),
             }
-            self.membership.send(&mut self.outbox, GroupMessage::Guarded { name, lease_ms });
+            cx.send(out, GroupMessage::Guarded { name, lease_ms });
         }
     }
+}
+
+/// It runs, and the group knows that.
+fn runs(hold: &Hold) -> bool {
+    !hold.is_vip() && matches!(hold.phase, Phase::Active | Phase::Releasing { acquiring: None, .. })
 }

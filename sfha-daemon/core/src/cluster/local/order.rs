@@ -11,71 +11,53 @@ use std::time::Duration;
 
 use sfha_proto::carrier::Via;
 
+use super::Local;
 use super::holding::{Hold, Resource};
 use crate::agreement::ledger::{ResourceKey, Slot};
-use crate::cluster::Cluster;
+use crate::cluster::grants::GrantContext;
 use crate::config::resources::Vip;
 use crate::time::Time;
 
-impl Cluster {
+impl Local {
     /// Everything that must be active before this resource is.
-    pub(crate) fn dependencies_are_active(&self, name: &str) -> bool {
-        let firsts = self.state.order().firsts(name);
-        self.state.is_maintained(name)
-            || firsts.iter().all(|first| self.is_active_with_dependencies(first, 0))
+    pub(crate) fn dependencies_are_active(&self, cx: &GrantContext<'_>, name: &str) -> bool {
+        let firsts = cx.state.order().firsts(name);
+        cx.state.is_maintained(name)
+            || firsts.iter().all(|first| self.is_active_with_dependencies(cx, first, 0))
     }
 
-    /// A VIP beside this service that another machine has, or may have: that machine may run the service, too. In a
-    /// cluster of one, which may be an old snapshot of a member, all VIPs count.
-    pub(crate) fn doubted_vip(&self, service: &str) -> Option<&String> {
-        let order = self.state.order();
-        let group = order.groups().find(|group| group.iter().any(|name| name == service));
-        let is_beside =
-            |vip: &String| self.state.nodes.len() == 1 || group.is_some_and(|it| it.contains(vip));
-        let is_to_be_probed = |name: &String, vip: &Vip| {
-            let is_new = !self.grants.ledger.served.contains_key(name)
-                && !self.grants.ledger.problems.contains_key(name);
-            let is_next = self.grants.ledger.target(name) == Some(self.me()) && order.firsts(name).is_empty();
-            vip.via == Via::Lan && is_new && is_next
-        };
-        let mut vips = self.state.vips.iter().filter(|(name, _)| is_beside(name));
-        let is_refused = |name: &String| {
-            self.grants.ledger.conflicts.contains_key(name) && !self.grants.ledger.is_active(name)
-        };
-        vips.find(|(name, vip)| is_refused(name) || is_to_be_probed(name, vip)).map(|(name, _)| name)
-    }
-
-    pub(crate) fn is_active_with_dependencies(&self, name: &str, depth: usize) -> bool {
+    pub(crate) fn is_active_with_dependencies(
+        &self,
+        cx: &GrantContext<'_>,
+        name: &str,
+        depth: usize,
+    ) -> bool {
         // An old state may contain a cycle, which was not refused then.
-        if depth > self.state.vips.len() + self.state.services.len() {
+        if depth > cx.state.vips.len() + cx.state.services.len() {
             return false;
         }
-        let Some(Slot::Held { node, active: true, .. }) = self.grants.ledger.slots.get(name) else {
-            return false;
-        };
+        let Some(Slot::Held { node, active: true, .. }) = cx.ledger.slots.get(name) else { return false };
         // This node knows of its own failures before the group does.
-        if *node == self.settings.me && (!self.held.is_active(name) || self.leases.is_over(name)) {
+        if *node == cx.me && (!self.held.is_active(name) || self.leases.is_over(name)) {
             return false;
         }
-        let given = self.grants.ledger.given.get(name).map(|given| &given.key);
-        let mut firsts = self.state.order().firsts(name).iter();
-        given == ResourceKey::of(&self.state, name).as_ref()
-            && self.grants.is_given_to(group_context!(self), name, *node)
-            && firsts.all(|first| self.is_active_with_dependencies(first, depth + 1))
+        let given = cx.ledger.given.get(name).map(|given| &given.key);
+        let mut firsts = cx.state.order().firsts(name).iter();
+        given == ResourceKey::of(cx.state, name).as_ref()
+            && cx.grants.is_given_to(cx, name, *node)
+            && firsts.all(|first| self.is_active_with_dependencies(cx, first, depth + 1))
     }
 
     /// Everything that depends on this resource is gone, or it can wait no longer.
-    pub(crate) fn may_release(&self, name: &str, now: Time) -> bool {
-        let mut thens = self.state.order().thens(name).iter();
+    pub(crate) fn may_release(&self, cx: &GrantContext<'_>, name: &str, now: Time) -> bool {
+        let mut thens = cx.state.order().thens(name).iter();
         if self.held.without_quorum_since().is_none() {
             // Other nodes release what depends on it only while resources move at all.
-            let others_release = self.is_operational() && !self.state.maintenance;
-            let is_elsewhere = |name: &str| {
-                self.grants.ledger.is_active(name) && !self.grants.ledger.is_held_by(name, self.settings.me)
-            };
+            let others_release = cx.membership.is_operational() && !cx.state.maintenance;
+            let is_elsewhere = |name: &str| cx.ledger.is_active(name) && !cx.ledger.is_held_by(name, cx.me);
             // A VIP does not wait for a service that is left alone.
             let stays = |then: &str| {
-                self.state.order().maintained_by(then).is_some() && !self.membership.leaving.is_announced()
+                cx.state.order().maintained_by(then).is_some() && !cx.membership.leaving.is_announced()
             };
             let is_vip = self.held.get(name).is_some_and(Hold::is_vip);
             let mut thens = thens.filter(|then| !(is_vip && stays(then)));
@@ -100,4 +82,20 @@ impl Cluster {
             }
         }
     }
+}
+
+/// A VIP beside this service that another machine has, or may have: that machine may run the service, too. In a
+/// cluster of one, which may be an old snapshot of a member, all VIPs count.
+pub(crate) fn doubted_vip<'a>(cx: &GrantContext<'a>, service: &str) -> Option<&'a String> {
+    let order = cx.state.order();
+    let group = order.groups().find(|group| group.iter().any(|name| name == service));
+    let is_beside = |vip: &String| cx.state.nodes.len() == 1 || group.is_some_and(|it| it.contains(vip));
+    let is_to_be_probed = |name: &String, vip: &Vip| {
+        let is_new = !cx.ledger.served.contains_key(name) && !cx.ledger.problems.contains_key(name);
+        let is_next = cx.ledger.target(name) == Some(cx.me) && order.firsts(name).is_empty();
+        vip.via == Via::Lan && is_new && is_next
+    };
+    let mut vips = cx.state.vips.iter().filter(|(name, _)| is_beside(name));
+    let is_refused = |name: &String| cx.ledger.conflicts.contains_key(name) && !cx.ledger.is_active(name);
+    vips.find(|(name, vip)| is_refused(name) || is_to_be_probed(name, vip)).map(|(name, _)| name)
 }

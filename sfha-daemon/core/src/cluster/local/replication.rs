@@ -20,10 +20,13 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use sfha_proto::replication::CopyState;
 
+use super::Local;
 use crate::action::Action;
 use crate::agreement::message::GroupMessage;
 use crate::agreement::replication::{CopyReport, Question};
-use crate::cluster::Cluster;
+use crate::cluster::grants::GrantContext;
+use crate::cluster::log::proposals::Proposals;
+use crate::cluster::outbox::Outbox;
 use crate::config::resources::Service;
 use crate::driver::{Answer, Context, Step};
 use crate::ids::{ActionId, NodeId};
@@ -32,7 +35,7 @@ use crate::state::in_sync::{CopyCommand, Record};
 use crate::time::Time;
 
 use copy::{LocalCopy, Situation, Wanted};
-use primary::Primary;
+use primary::{Primary, wait_for};
 use promotion::Candidate;
 
 /// The replicated services of this node, by name.
@@ -118,6 +121,20 @@ impl Replication {
             database.copy.look_again();
         }
     }
+
+    /// Learns what has become of this node's commands. Must come before everything in a turn that starts services.
+    pub(crate) fn note_stored_copies(&mut self, proposals: &mut Proposals) {
+        for (name, database) in &mut self.0 {
+            let Some(Change::Proposed(proposed)) = database.change.clone() else { continue };
+            let is_it = |command: &Command| change_of(command, name) == Some(&proposed);
+            if proposals.stored().any(is_it) {
+                proposals.drop_own(is_it);
+                database.change = Some(Change::Stored(proposed));
+            } else if !proposals.has_own(is_it) {
+                database.change = None;
+            }
+        }
+    }
 }
 
 fn change_of<'a>(command: &'a Command, name: &str) -> Option<&'a CopyCommand> {
@@ -127,28 +144,20 @@ fn change_of<'a>(command: &'a Command, name: &str) -> Option<&'a CopyCommand> {
     }
 }
 
-impl Cluster {
-    /// Learns what has become of this node's commands. Must come before everything in a turn that starts services.
-    pub(crate) fn note_stored_copies(&mut self) {
-        for (name, database) in &mut self.replication.0 {
-            let Some(Change::Proposed(proposed)) = database.change.clone() else { continue };
-            let is_it = |command: &Command| change_of(command, name) == Some(&proposed);
-            if self.log.proposals.stored().any(is_it) {
-                self.log.proposals.drop_own(is_it);
-                database.change = Some(Change::Stored(proposed));
-            } else if !self.log.proposals.has_own(is_it) {
-                database.change = None;
-            }
-        }
-    }
-
+impl Local {
     /// Must follow everything in a turn that changes what this node holds.
-    pub(crate) fn follow_copies(&mut self, now: Time) {
+    pub(crate) fn follow_copies(
+        &mut self,
+        cx: &GrantContext<'_>,
+        proposals: &mut Proposals,
+        out: &mut Outbox,
+        now: Time,
+    ) {
         let replicated =
-            self.state.services.iter().filter(|(_, it)| it.replicas.is_some()).map(|(name, _)| name);
-        let names = replicated.chain(self.state.retired.keys()).chain(self.replication.0.keys());
+            cx.state.services.iter().filter(|(_, it)| it.replicas.is_some()).map(|(name, _)| name);
+        let names = replicated.chain(cx.state.retired.keys()).chain(self.replication.0.keys());
         for name in names.cloned().collect::<BTreeSet<String>>() {
-            let configured = self.copy_here(&name).cloned();
+            let configured = copy_here(cx, &name).cloned();
             let is_over = |database: &Database| {
                 configured.as_ref().is_none_or(|service| service.unit != database.service.unit)
                     && database.copy.is_stopped()
@@ -160,166 +169,64 @@ impl Cluster {
             if let Some(service) = configured.filter(|service| service.unit == database.service.unit) {
                 database.service = service;
             }
-            self.follow_copy(&mut database, now);
-            let report = self.state.is_replicated(&name).then(|| database.report());
+            self.follow_copy(cx, proposals, out, &mut database, now);
+            let report = cx.state.is_replicated(&name).then(|| database.report());
             if let Some(report) = report.clone().filter(|report| database.reported.as_ref() != Some(report)) {
-                self.membership.send(
-                    &mut self.outbox,
-                    GroupMessage::Copy { name: name.clone(), report: Box::new(report) },
-                );
+                cx.send(out, GroupMessage::Copy { name: name.clone(), report: Box::new(report) });
             }
             database.reported = report;
             self.replication.0.insert(name, database);
         }
     }
 
-    /// The service, if this node is to have a copy of it, or has to release one.
-    fn copy_here(&self, name: &str) -> Option<&Service> {
-        match self.state.retired.get(name) {
-            Some(retired) => retired.nodes.contains(&self.me()).then_some(&retired.service),
-            None => self
-                .state
-                .services
-                .get(name)
-                .filter(|it| it.replicas.is_some() && self.state.allows(name, self.me())),
-        }
-    }
-
-    fn follow_copy(&mut self, database: &mut Database, now: Time) {
+    fn follow_copy(
+        &mut self,
+        cx: &GrantContext<'_>,
+        proposals: &mut Proposals,
+        out: &mut Outbox,
+        database: &mut Database,
+        now: Time,
+    ) {
         database.copy.due.take_if(|at| *at <= now);
         if self.held.contains(&database.name) {
-            return self.lead(database, now);
+            return self.lead(cx, proposals, out, database, now);
         }
         if matches!(database.role, Role::Primary(_)) {
             (database.role, database.change) = (Role::Replica, None);
             database.copy.demoted();
         }
-        self.stand_for_primary(database, now);
-        if self.state.retired.contains_key(&database.name) {
-            self.retire(database, now);
+        self.stand_for_primary(cx, proposals, out, database, now);
+        if cx.state.retired.contains_key(&database.name) {
+            retire(cx, proposals, out, database, now);
         } else if database.change.is_some() && !database.copy.is_busy() {
             // It is promoted as it was read.
             return;
         }
-        let situation = self.situation(database);
+        let situation = situation(cx, database);
         if let Some(step) = database.copy.next_step(&situation, now) {
-            self.begin_step(database, step);
+            begin_step(cx, out, database, step);
         }
     }
 
-    /// The removal has to be on most disks before a node makes its copy a plain server.
-    fn retire(&mut self, database: &mut Database, now: Time) {
-        let command = if database.copy.is_released() {
-            CopyCommand::Released(self.me())
-        } else {
-            CopyCommand::ConfirmRemoval
-        };
-        let is_sent =
-            matches!(&database.change, Some(Change::Proposed(it) | Change::Stored(it)) if *it == command);
-        if !is_sent && self.is_established() && self.copy_here(&database.name).is_some() {
-            self.propose_change(database, command, now);
-        }
-    }
-
-    fn situation(&self, database: &Database) -> Situation {
-        let (name, me) = (database.name.as_str(), self.me());
-        let record = self.state.copies.get(name);
-        let holder = self.grants.ledger.holder(name);
-        let of_holder = holder.and_then(|node| self.grants.ledger.copy(name, node));
-        let leads = |record: &&Record| {
-            holder == Some(record.primary) && record.primary != me && self.grants.ledger.is_active(name)
-        };
-        let primary = record.filter(leads).filter(|_| self.is_quorate());
-        let is_moving = !self.grants.ledger.is_active(name)
-            && self.grants.ledger.target(name).is_some_and(|node| node != me);
-        let is_leaving =
-            self.grants.ledger.is_held_by(name, me) && self.grants.ledger.target(name) != Some(me);
-        let has_last_position =
-            database.copy.report.state == CopyState::Stopped && database.copy.report.position.is_some();
-        let wanted = match self.copy_here(name) {
-            service
-                if service.is_none_or(|it| it.unit != database.service.unit)
-                    || self.membership.leaving.has_begun() =>
-            {
-                Wanted::Gone
-            }
-            _ if matches!(database.change, Some(Change::Stored(CopyCommand::ConfirmRemoval))) => {
-                Wanted::Released
-            }
-            // The state on this node's disk may be old.
-            _ if !self.state.is_replicated(name)
-                || !self.is_operational()
-                || self.state.is_maintained(name) =>
-            {
-                Wanted::AsItIs
-            }
-            // The replicas stop last, so that they receive everything.
-            _ if self.state.stopped.contains(name) => {
-                if holder.is_none() {
-                    Wanted::Stopped
-                } else {
-                    Wanted::AsItIs
-                }
-            }
-            // The next primary asks for its last position, and would have to wait for its start.
-            _ if (is_moving || is_leaving) && has_last_position => Wanted::Stopped,
-            _ => Wanted::Running,
-        };
-        let ahead = self.grants.ledger.copies.get(name).into_iter().flatten();
-        let ahead = ahead.filter(|(node, copy)| match primary {
-            Some(record) => **node == record.primary,
-            None => holder == Some(me) && copy.state == CopyState::Stopped,
-        });
-        Situation {
-            wanted,
-            generation: primary.map(|record| record.generation),
-            question: of_holder.and_then(|copy| copy.asks),
-            goal: ahead.filter_map(|(_, copy)| copy.number()).max(),
-            data_id: record.and_then(|record| record.data_id.clone()),
-            is_in_sync: self.state.is_in_sync(name, me),
-            may_replace: record.is_some_and(|record| record.replace.contains(&me)),
-        }
-    }
-
-    fn begin_step(&mut self, database: &mut Database, step: Step) {
-        let id = self.outbox.new_id();
-        database.copy.begun(id, step);
-        let (name, service, context) =
-            (database.name.clone(), database.service.clone(), self.context(database));
-        self.outbox.push(Action::Copy { id, name, service, step, context });
-    }
-
-    fn context(&self, database: &Database) -> Box<Context> {
-        let (name, me) = (database.name.as_str(), self.me());
-        let record = self.state.copies.get(name).or_else(|| Some(&self.state.retired.get(name)?.record));
-        let address = |node: NodeId| self.state.nodes.get(&node).map(|node| node.address);
-        Box::new(Context {
-            node: self.state.node_name(me),
-            address: address(me),
-            addresses: self.state.data_nodes(name).filter_map(address).collect(),
-            generation: record.map_or(0, |record| record.generation),
-            primary_address: record.and_then(|record| address(record.primary)),
-            data_id: record.and_then(|record| record.data_id.clone()),
-            wait_for: match &database.role {
-                Role::Primary(primary) => self.wait_for(name, primary),
-                Role::Replica | Role::Candidate(_) => Vec::new(),
-            },
-            replace: record.is_some_and(|record| record.replace.contains(&me)),
-            keep: record.is_none_or(|record| record.must_keep(me)),
-        })
-    }
-
-    pub(crate) fn copy_answered(&mut self, id: ActionId, name: &str, mut answer: Answer, now: Time) {
+    pub(crate) fn copy_answered(
+        &mut self,
+        cx: &GrantContext<'_>,
+        out: &mut Outbox,
+        id: ActionId,
+        name: &str,
+        mut answer: Answer,
+        now: Time,
+    ) {
         let Some(mut database) = self.replication.0.remove(name) else { return };
         if let Answer::At(position) = &mut answer {
             database.kept = Some(std::mem::take(&mut position.kept));
         }
         match database.copy.step_of(id, &answer) {
             Some(_) if matches!(database.role, Role::Primary(_)) => {
-                self.primary_answered(&mut database, answer, now)
+                self.primary_answered(cx, out, &mut database, answer, now)
             }
             Some(step) => {
-                let situation = self.situation(&database);
+                let situation = situation(cx, &database);
                 database.copy.answered(step, answer, &situation, now);
             }
             None => {}
@@ -327,18 +234,7 @@ impl Cluster {
         self.replication.0.insert(name.to_owned(), database);
     }
 
-    fn propose_change(&mut self, database: &mut Database, command: CopyCommand, now: Time) {
-        database.change = Some(Change::Proposed(command.clone()));
-        self.log.proposals.propose(
-            group_context!(self),
-            &mut self.outbox,
-            None,
-            Command::Copies { service: database.name.clone(), command },
-            now,
-        );
-    }
-
-    pub(crate) fn copy_deadlines(&self) -> impl Iterator<Item = (Time, &'static str)> + '_ {
+    pub(crate) fn copy_deadlines(&self, cx: &GrantContext<'_>) -> impl Iterator<Item = (Time, &'static str)> {
         self.replication.0.iter().flat_map(|(name, database)| {
             let deadline = match &database.role {
                 Role::Replica => None,
@@ -347,11 +243,11 @@ impl Cluster {
             };
             let joins = |(node, copy): (&NodeId, &CopyReport)| {
                 matches!(copy.state, CopyState::Waiting | CopyState::Following)
-                    && !self.state.is_in_sync(name, *node)
+                    && !cx.state.is_in_sync(name, *node)
             };
             let admits = self.held.is_active(name)
                 && database.service.replicas.as_ref().is_some_and(|it| it.max_lag_ms > 0);
-            let why = if admits && self.grants.ledger.copies.get(name).into_iter().flatten().any(joins) {
+            let why = if admits && cx.ledger.copies.get(name).into_iter().flatten().any(joins) {
                 "copy-joins"
             } else {
                 "copy-check"
@@ -359,21 +255,143 @@ impl Cluster {
             deadline.map(|at| (at, "max-lag")).into_iter().chain(database.copy.due.map(|at| (at, why)))
         })
     }
+}
 
-    fn new_question(&mut self) -> Question {
-        Question { by: self.me(), epoch: self.state.epoch, id: self.outbox.new_id() }
+/// The service, if this node is to have a copy of it, or has to release one.
+fn copy_here<'a>(cx: &GrantContext<'a>, name: &str) -> Option<&'a Service> {
+    match cx.state.retired.get(name) {
+        Some(retired) => retired.nodes.contains(&cx.me).then_some(&retired.service),
+        None => {
+            cx.state.services.get(name).filter(|it| it.replicas.is_some() && cx.state.allows(name, cx.me))
+        }
     }
+}
 
-    /// What that node has reported.
-    pub(crate) fn replication_of(&self, node: NodeId) -> Replication {
-        let database = |(name, service): (&String, &Service)| {
-            let report = self.grants.ledger.copy(name, node)?;
-            let leads = self.grants.ledger.is_held_by(name, node) && self.grants.ledger.is_active(name);
-            let record = self.state.copies.get(name).filter(|_| leads);
-            let role = record.map_or(Role::Replica, |record| Role::Primary(Primary::new(record)));
-            let (copy, reported) = (LocalCopy::reported(report), Some(report.clone()));
-            Some((name.clone(), Database { copy, role, reported, ..Database::new(name, service.clone()) }))
-        };
-        Replication(self.state.services.iter().filter_map(database).collect())
+/// The removal has to be on most disks before a node makes its copy a plain server.
+fn retire(
+    cx: &GrantContext<'_>,
+    proposals: &mut Proposals,
+    out: &mut Outbox,
+    database: &mut Database,
+    now: Time,
+) {
+    let command =
+        if database.copy.is_released() { CopyCommand::Released(cx.me) } else { CopyCommand::ConfirmRemoval };
+    let is_sent =
+        matches!(&database.change, Some(Change::Proposed(it) | Change::Stored(it)) if *it == command);
+    if !is_sent && cx.membership.is_established() && copy_here(cx, &database.name).is_some() {
+        propose_change(cx, proposals, out, database, command, now);
     }
+}
+
+fn situation(cx: &GrantContext<'_>, database: &Database) -> Situation {
+    let (name, me) = (database.name.as_str(), cx.me);
+    let record = cx.state.copies.get(name);
+    let holder = cx.ledger.holder(name);
+    let of_holder = holder.and_then(|node| cx.ledger.copy(name, node));
+    let leads = |record: &&Record| {
+        holder == Some(record.primary) && record.primary != me && cx.ledger.is_active(name)
+    };
+    let primary = record.filter(leads).filter(|_| cx.membership.is_quorate());
+    let is_moving = !cx.ledger.is_active(name) && cx.ledger.target(name).is_some_and(|node| node != me);
+    let is_leaving = cx.ledger.is_held_by(name, me) && cx.ledger.target(name) != Some(me);
+    let has_last_position =
+        database.copy.report.state == CopyState::Stopped && database.copy.report.position.is_some();
+    let wanted = match copy_here(cx, name) {
+        service
+            if service.is_none_or(|it| it.unit != database.service.unit)
+                || cx.membership.leaving.has_begun() =>
+        {
+            Wanted::Gone
+        }
+        _ if matches!(database.change, Some(Change::Stored(CopyCommand::ConfirmRemoval))) => Wanted::Released,
+        // The state on this node's disk may be old.
+        _ if !cx.state.is_replicated(name)
+            || !cx.membership.is_operational()
+            || cx.state.is_maintained(name) =>
+        {
+            Wanted::AsItIs
+        }
+        // The replicas stop last, so that they receive everything.
+        _ if cx.state.stopped.contains(name) => {
+            if holder.is_none() {
+                Wanted::Stopped
+            } else {
+                Wanted::AsItIs
+            }
+        }
+        // The next primary asks for its last position, and would have to wait for its start.
+        _ if (is_moving || is_leaving) && has_last_position => Wanted::Stopped,
+        _ => Wanted::Running,
+    };
+    let ahead = cx.ledger.copies.get(name).into_iter().flatten();
+    let ahead = ahead.filter(|(node, copy)| match primary {
+        Some(record) => **node == record.primary,
+        None => holder == Some(me) && copy.state == CopyState::Stopped,
+    });
+    Situation {
+        wanted,
+        generation: primary.map(|record| record.generation),
+        question: of_holder.and_then(|copy| copy.asks),
+        goal: ahead.filter_map(|(_, copy)| copy.number()).max(),
+        data_id: record.and_then(|record| record.data_id.clone()),
+        is_in_sync: cx.state.is_in_sync(name, me),
+        may_replace: record.is_some_and(|record| record.replace.contains(&me)),
+    }
+}
+
+fn begin_step(cx: &GrantContext<'_>, out: &mut Outbox, database: &mut Database, step: Step) {
+    let id = out.new_id();
+    database.copy.begun(id, step);
+    let (name, service, context) = (database.name.clone(), database.service.clone(), context(cx, database));
+    out.push(Action::Copy { id, name, service, step, context });
+}
+
+fn context(cx: &GrantContext<'_>, database: &Database) -> Box<Context> {
+    let (name, me) = (database.name.as_str(), cx.me);
+    let record = cx.state.copies.get(name).or_else(|| Some(&cx.state.retired.get(name)?.record));
+    let address = |node: NodeId| cx.state.nodes.get(&node).map(|node| node.address);
+    Box::new(Context {
+        node: cx.state.node_name(me),
+        address: address(me),
+        addresses: cx.state.data_nodes(name).filter_map(address).collect(),
+        generation: record.map_or(0, |record| record.generation),
+        primary_address: record.and_then(|record| address(record.primary)),
+        data_id: record.and_then(|record| record.data_id.clone()),
+        wait_for: match &database.role {
+            Role::Primary(primary) => wait_for(cx, name, primary),
+            Role::Replica | Role::Candidate(_) => Vec::new(),
+        },
+        replace: record.is_some_and(|record| record.replace.contains(&me)),
+        keep: record.is_none_or(|record| record.must_keep(me)),
+    })
+}
+
+fn propose_change(
+    cx: &GrantContext<'_>,
+    proposals: &mut Proposals,
+    out: &mut Outbox,
+    database: &mut Database,
+    command: CopyCommand,
+    now: Time,
+) {
+    database.change = Some(Change::Proposed(command.clone()));
+    proposals.propose(cx, out, None, Command::Copies { service: database.name.clone(), command }, now);
+}
+
+fn new_question(cx: &GrantContext<'_>, out: &mut Outbox) -> Question {
+    Question { by: cx.me, epoch: cx.state.epoch, id: out.new_id() }
+}
+
+/// What that node has reported.
+pub(crate) fn replication_of(cx: &GrantContext<'_>, node: NodeId) -> Replication {
+    let database = |(name, service): (&String, &Service)| {
+        let report = cx.ledger.copy(name, node)?;
+        let leads = cx.ledger.is_held_by(name, node) && cx.ledger.is_active(name);
+        let record = cx.state.copies.get(name).filter(|_| leads);
+        let role = record.map_or(Role::Replica, |record| Role::Primary(Primary::new(record)));
+        let (copy, reported) = (LocalCopy::reported(report), Some(report.clone()));
+        Some((name.clone(), Database { copy, role, reported, ..Database::new(name, service.clone()) }))
+    };
+    Replication(cx.state.services.iter().filter_map(database).collect())
 }

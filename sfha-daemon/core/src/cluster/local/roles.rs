@@ -21,10 +21,12 @@ use std::time::Duration;
 
 use sfha_proto::status::ResourceProblem;
 
+use super::Local;
 use crate::action::Action;
 use crate::agreement::ledger::Ledger;
 use crate::agreement::message::{GroupMessage, StandbyUnit};
-use crate::cluster::Cluster;
+use crate::cluster::grants::GrantContext;
+use crate::cluster::outbox::Outbox;
 use crate::config::resources::Service;
 use crate::event::UnitState;
 use crate::ids::{ActionId, NodeId};
@@ -141,144 +143,64 @@ impl StandbyUnits {
             Phase::Unknown | Phase::Stopped => None,
         }
     }
-}
 
-impl Cluster {
     /// The standby unit of that service cannot run on this node, so the unit may start.
-    pub(crate) fn standby_unit_is_stopped(&self, name: &str) -> bool {
-        match self.standby_units.units.get(name) {
+    pub(crate) fn standby_unit_is_stopped(&self, cx: &GrantContext<'_>, name: &str) -> bool {
+        match self.units.get(name) {
             Some(unit) => unit.phase == Phase::Stopped,
-            None => self.state.services.get(name).is_none_or(|service| service.standby_unit.is_none()),
+            None => cx.state.services.get(name).is_none_or(|service| service.standby_unit.is_none()),
         }
     }
 
-    /// Starts and stops standby units. Must follow everything in a turn that changes what this node holds.
-    pub(crate) fn follow_roles(&mut self, now: Time) {
-        // One that was removed or replaced by another one is forgotten once it has stopped.
-        let StandbyUnits { units, .. } = &mut self.standby_units;
-        units.retain(|name, unit| unit.phase != Phase::Stopped || is_configured(&self.state, name, unit));
-        let configured = self.state.services.iter().filter(|(_, service)| service.standby_unit.is_some());
-        let names: BTreeSet<String> = configured.map(|(name, _)| name).chain(units.keys()).cloned().collect();
-        for name in &names {
-            match self.wanted_standby_unit(name) {
-                Wanted::Running => self.start_standby_unit(name, now),
-                Wanted::Stopped => self.stop_standby_unit(name, now),
-                Wanted::AsItIs => {}
-            }
-        }
-        self.report_standby_units(&names);
-    }
-
-    fn wanted_standby_unit(&self, name: &str) -> Wanted {
-        let me = self.settings.me;
-        let unit = self.standby_units.units.get(name);
-        if self.membership.leaving.has_begun()
-            || unit.is_some_and(|unit| !is_configured(&self.state, name, unit))
-        {
-            return Wanted::Stopped;
-        }
-        if self.state.is_maintained(name)
-            || self.state.stopped.contains(name)
-            || !self.grants.may_acquire(group_context!(self))
-        {
-            return Wanted::AsItIs;
-        }
-        let is_able = self.grants.candidates(group_context!(self)).contains(&me)
-            && !self.services.lacks_unit(name)
-            && self.state.allows(name, me);
-        let holder = self.grants.ledger.holder(name);
-        if !is_able || self.held.contains(name) || holder == Some(me) {
-            return Wanted::Stopped;
-        }
-        let target = self.grants.ledger.target(name);
-        let has_problem = self.grants.ledger.problems.contains_key(name);
-        let comes_here = target == Some(me) && !self.grants.ledger.stuck.contains_key(name);
-        // The service starts first: its standby units may need it.
-        let may_start = self.grants.ledger.is_active(name) || has_problem || target.is_none();
-        // One that runs goes on until the service has ended: it has to receive the last writes.
-        if !comes_here && may_start && self.services.is_stopped(name) {
-            Wanted::Running
-        } else {
-            Wanted::AsItIs
-        }
-    }
-
-    fn start_standby_unit(&mut self, name: &str, now: Time) {
-        let Some(service) = self.state.services.get(name).and_then(Service::standby) else { return };
-        let unit = self
-            .standby_units
-            .units
-            .entry(name.to_owned())
-            .or_insert_with(|| LocalUnit::new(service.clone()));
+    fn start_standby_unit(&mut self, cx: &GrantContext<'_>, out: &mut Outbox, name: &str, now: Time) {
+        let Some(service) = cx.state.services.get(name).and_then(Service::standby) else { return };
+        let unit = self.units.entry(name.to_owned()).or_insert_with(|| LocalUnit::new(service.clone()));
         match &unit.phase {
             Phase::Unknown | Phase::Stopped => {}
             Phase::Failed { retry, .. } if *retry <= now => {}
             // It is not used again before it has stopped once.
-            Phase::Stuck { .. } => return self.stop_standby_unit(name, now),
+            Phase::Stuck { .. } => return self.stop_standby_unit(cx, out, name, now),
             _ => return,
         }
-        let id = self.outbox.new_id();
+        let id = out.new_id();
         (unit.phase, unit.service) = (Phase::Starting(id), service.clone());
-        self.outbox.push(Action::StartStandbyUnit { id, name: name.to_owned(), service });
+        out.push(Action::StartStandbyUnit { id, name: name.to_owned(), service });
     }
 
-    fn stop_standby_unit(&mut self, name: &str, now: Time) {
-        if !self.standby_units.units.contains_key(name) {
+    fn stop_standby_unit(&mut self, cx: &GrantContext<'_>, out: &mut Outbox, name: &str, now: Time) {
+        if !self.units.contains_key(name) {
             // This node does not know whether it runs.
-            let me = Some(self.settings.me);
-            let comes_here = self.grants.ledger.holder(name) == me || self.grants.ledger.target(name) == me;
-            let service = self.state.services.get(name).and_then(Service::standby);
+            let me = Some(cx.me);
+            let comes_here = cx.ledger.holder(name) == me || cx.ledger.target(name) == me;
+            let service = cx.state.services.get(name).and_then(Service::standby);
             let Some(service) = service.filter(|_| comes_here) else { return };
-            self.standby_units.units.insert(name.to_owned(), LocalUnit::new(service));
+            self.units.insert(name.to_owned(), LocalUnit::new(service));
         }
-        let Some(unit) = self.standby_units.units.get_mut(name) else { return };
+        let Some(unit) = self.units.get_mut(name) else { return };
         match &unit.phase {
             Phase::Stopping(_) | Phase::Stopped => return,
             Phase::Stuck { retry, .. } if *retry > now => return,
             _ => {}
         }
-        let id = self.outbox.new_id();
+        let id = out.new_id();
         unit.phase = Phase::Stopping(id);
         let service = unit.service.clone();
-        self.outbox.push(Action::StopStandbyUnit { id, name: name.to_owned(), service });
-    }
-
-    /// Handles the end of an action on a standby unit. Returns false if it was another action.
-    pub(crate) fn standby_unit_finished(
-        &mut self,
-        id: ActionId,
-        outcome: &Result<(), String>,
-        now: Time,
-    ) -> bool {
-        let is_mine =
-            |unit: &LocalUnit| matches!(unit.phase, Phase::Starting(of) | Phase::Stopping(of) if of == id);
-        let found = self.standby_units.units.iter_mut().find(|(_, unit)| is_mine(unit));
-        let Some((name, unit)) = found else { return false };
-        let name = name.clone();
-        match (&unit.phase, outcome) {
-            (Phase::Starting(_), Ok(())) => unit.phase = Phase::Running,
-            (Phase::Starting(_), Err(code)) => unit.fail(code, now),
-            (_, Ok(())) => {
-                unit.phase = Phase::Stopped;
-                self.outbox.dirty.mark(&name);
-                self.block_service(&name, false);
-            }
-            (_, Err(code)) => {
-                let retry = unit.count_failure(now);
-                unit.phase = Phase::Stuck { code: code.clone(), retry };
-                self.block_service(&name, true);
-            }
-        }
-        true
+        out.push(Action::StopStandbyUnit { id, name: name.to_owned(), service });
     }
 
     /// systemd reports the state of a standby unit.
-    pub(crate) fn standby_unit_changed(&mut self, name: &str, state: UnitState, now: Time) {
-        let Some(service) = self.state.services.get(name).and_then(Service::standby) else { return };
+    pub(crate) fn standby_unit_changed(
+        &mut self,
+        cx: &GrantContext<'_>,
+        name: &str,
+        state: UnitState,
+        now: Time,
+    ) {
+        let Some(service) = cx.state.services.get(name).and_then(Service::standby) else { return };
         let is_dead = matches!(state, UnitState::Inactive | UnitState::Failed | UnitState::Missing);
-        let Some(unit) = self.standby_units.units.get_mut(name) else {
+        let Some(unit) = self.units.get_mut(name) else {
             if state == UnitState::Active {
-                self.standby_units.units.insert(name.to_owned(), LocalUnit::new(service));
+                self.units.insert(name.to_owned(), LocalUnit::new(service));
             }
             return;
         };
@@ -300,29 +222,111 @@ impl Cluster {
         }
     }
 
-    fn report_standby_units(&mut self, names: &BTreeSet<String>) {
-        let gone = self.standby_units.reported.keys().filter(|name| !names.contains(*name));
+    fn report_standby_units(&mut self, cx: &GrantContext<'_>, out: &mut Outbox, names: &BTreeSet<String>) {
+        let gone = self.reported.keys().filter(|name| !names.contains(*name));
         for name in names.iter().chain(gone.cloned().collect::<Vec<_>>().iter()) {
-            let shown = self.standby_units.shown(name);
-            if self.standby_units.reported.get(name) == shown.as_ref() {
+            let shown = self.shown(name);
+            if self.reported.get(name) == shown.as_ref() {
                 continue;
             }
             match shown.clone() {
-                Some(shown) => drop(self.standby_units.reported.insert(name.clone(), shown)),
-                None => drop(self.standby_units.reported.remove(name)),
+                Some(shown) => drop(self.reported.insert(name.clone(), shown)),
+                None => drop(self.reported.remove(name)),
             }
             // Members that know of lacks know this message, too.
-            if self.grants.ledger.impairments.is_some() {
-                self.membership
-                    .send(&mut self.outbox, GroupMessage::StandbyUnit { name: name.clone(), state: shown });
+            if cx.ledger.impairments.is_some() {
+                cx.send(out, GroupMessage::StandbyUnit { name: name.clone(), state: shown });
             }
         }
     }
+}
 
-    pub(crate) fn standby_unit_deadlines(&self) -> impl Iterator<Item = (Time, &'static str)> + '_ {
+impl Local {
+    /// Starts and stops standby units. Must follow everything in a turn that changes what this node holds.
+    pub(crate) fn follow_roles(&mut self, cx: &GrantContext<'_>, out: &mut Outbox, now: Time) {
+        // One that was removed or replaced by another one is forgotten once it has stopped.
+        let StandbyUnits { units, .. } = &mut self.standby_units;
+        units.retain(|name, unit| unit.phase != Phase::Stopped || is_configured(cx.state, name, unit));
+        let configured = cx.state.services.iter().filter(|(_, service)| service.standby_unit.is_some());
+        let names: BTreeSet<String> = configured.map(|(name, _)| name).chain(units.keys()).cloned().collect();
+        for name in &names {
+            match self.wanted_standby_unit(cx, name) {
+                Wanted::Running => self.standby_units.start_standby_unit(cx, out, name, now),
+                Wanted::Stopped => self.standby_units.stop_standby_unit(cx, out, name, now),
+                Wanted::AsItIs => {}
+            }
+        }
+        self.standby_units.report_standby_units(cx, out, &names);
+    }
+
+    fn wanted_standby_unit(&self, cx: &GrantContext<'_>, name: &str) -> Wanted {
+        let me = cx.me;
+        let unit = self.standby_units.units.get(name);
+        if cx.membership.leaving.has_begun() || unit.is_some_and(|unit| !is_configured(cx.state, name, unit))
+        {
+            return Wanted::Stopped;
+        }
+        if cx.state.is_maintained(name) || cx.state.stopped.contains(name) || !cx.grants.may_acquire(cx) {
+            return Wanted::AsItIs;
+        }
+        let is_able = cx.grants.candidates(cx).contains(&me)
+            && !self.services.lacks_unit(name)
+            && cx.state.allows(name, me);
+        let holder = cx.ledger.holder(name);
+        if !is_able || self.held.contains(name) || holder == Some(me) {
+            return Wanted::Stopped;
+        }
+        let target = cx.ledger.target(name);
+        let has_problem = cx.ledger.problems.contains_key(name);
+        let comes_here = target == Some(me) && !cx.ledger.stuck.contains_key(name);
+        // The service starts first: its standby units may need it.
+        let may_start = cx.ledger.is_active(name) || has_problem || target.is_none();
+        // One that runs goes on until the service has ended: it has to receive the last writes.
+        if !comes_here && may_start && self.services.is_stopped(name) {
+            Wanted::Running
+        } else {
+            Wanted::AsItIs
+        }
+    }
+
+    /// Handles the end of an action on a standby unit. Returns false if it was another action.
+    pub(crate) fn standby_unit_finished(
+        &mut self,
+        cx: &GrantContext<'_>,
+        out: &mut Outbox,
+        id: ActionId,
+        outcome: &Result<(), String>,
+        now: Time,
+    ) -> bool {
+        let is_mine =
+            |unit: &LocalUnit| matches!(unit.phase, Phase::Starting(of) | Phase::Stopping(of) if of == id);
+        let found = self.standby_units.units.iter_mut().find(|(_, unit)| is_mine(unit));
+        let Some((name, unit)) = found else { return false };
+        let name = name.clone();
+        match (&unit.phase, outcome) {
+            (Phase::Starting(_), Ok(())) => unit.phase = Phase::Running,
+            (Phase::Starting(_), Err(code)) => unit.fail(code, now),
+            (_, Ok(())) => {
+                unit.phase = Phase::Stopped;
+                out.dirty.mark(&name);
+                self.services.block_service(cx, out, &name, false);
+            }
+            (_, Err(code)) => {
+                let retry = unit.count_failure(now);
+                unit.phase = Phase::Stuck { code: code.clone(), retry };
+                self.services.block_service(cx, out, &name, true);
+            }
+        }
+        true
+    }
+
+    pub(crate) fn standby_unit_deadlines(
+        &self,
+        cx: &GrantContext<'_>,
+    ) -> impl Iterator<Item = (Time, &'static str)> {
         self.standby_units.units.iter().filter_map(|(name, unit)| {
             let retry = unit.retry_at()?;
-            let is_tried = match self.wanted_standby_unit(name) {
+            let is_tried = match self.wanted_standby_unit(cx, name) {
                 Wanted::Running => true,
                 // A dead one is stopped for certain at once.
                 Wanted::Stopped => matches!(unit.phase, Phase::Stuck { .. }),

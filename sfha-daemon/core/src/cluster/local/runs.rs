@@ -14,9 +14,12 @@ use std::time::Duration;
 
 use sfha_proto::status::ResourceProblem;
 
+use super::holding::Held;
 use crate::agreement::ledger::Ledger;
 use crate::agreement::message::{GroupMessage, Outcome, StandbyUnit};
-use crate::cluster::Cluster;
+use crate::cluster::grants::GrantContext;
+use crate::cluster::log::proposals::Proposals;
+use crate::cluster::outbox::Outbox;
 use crate::ids::NodeId;
 use crate::state::command::Command;
 use crate::state::last_run::LastRun;
@@ -88,35 +91,29 @@ impl Runs {
         self.retries.clear();
         self.active.values_mut().for_each(|run| run.reported = None);
     }
-}
-
-fn records(command: &Command, name: &str) -> bool {
-    matches!(command, Command::RecordRun { service, .. } if service == name)
-}
-
-impl Cluster {
-    fn records_runs(&self, name: &str) -> bool {
-        self.state.has_two_roles(name)
-            && self.membership.outdated_node(node_context!(self), LAST_RUN_FORMAT).is_none()
-    }
 
     /// Learns which starts are on most disks. Must come before everything in a turn that starts services.
-    pub(crate) fn note_stored_runs(&mut self, now: Time) {
-        let Runs { stored, retries, waiting, .. } = &mut self.runs;
-        stored.extend(self.log.proposals.stored().filter_map(|command| match command {
+    pub(crate) fn note_stored_runs(
+        &mut self,
+        cx: &GrantContext<'_>,
+        held: &Held,
+        proposals: &Proposals,
+        out: &mut Outbox,
+        now: Time,
+    ) {
+        let Runs { stored, retries, waiting, .. } = self;
+        stored.extend(proposals.stored().filter_map(|command| match command {
             Command::RecordRun { service, .. } => Some(service.clone()),
             _ => None,
         }));
-        stored.retain(|name| self.state.last_runs.get(name).is_some_and(|run| run.node == self.settings.me));
+        stored.retain(|name| cx.state.last_runs.get(name).is_some_and(|run| run.node == cx.me));
         retries.retain(|name, at| *at > now && !stored.contains(name));
-        waiting.retain(|name, _| {
-            self.grants.ledger.is_held_by(name, self.settings.me) && !self.held.contains(name)
-        });
+        waiting.retain(|name, _| cx.ledger.is_held_by(name, cx.me) && !held.contains(name));
         let late =
             waiting.iter_mut().filter_map(|(name, at)| at.take_if(|at| *at <= now).map(|_| name.clone()));
         for name in late.collect::<Vec<_>>() {
-            self.membership.send(
-                &mut self.outbox,
+            cx.send(
+                out,
                 GroupMessage::Report {
                     name,
                     outcome: Outcome::Idle(Some(ResourceProblem::NotRecorded.to_string())),
@@ -126,101 +123,127 @@ impl Cluster {
     }
 
     /// Whether a resource may start as far as its record goes. If not, this node writes it.
-    pub(crate) fn is_start_recorded(&mut self, name: &str, now: Time) -> bool {
-        if !self.records_runs(name) || self.runs.stored.contains(name) {
-            self.runs.waiting.remove(name);
+    pub(crate) fn is_start_recorded(
+        &mut self,
+        cx: &GrantContext<'_>,
+        proposals: &mut Proposals,
+        out: &mut Outbox,
+        name: &str,
+        now: Time,
+    ) -> bool {
+        if !records_runs(cx, name) || self.stored.contains(name) {
+            self.waiting.remove(name);
             return true;
         }
-        self.runs.waiting.entry(name.to_owned()).or_insert(Some(now + RECORD_TIMEOUT));
-        if self.is_established() && !self.runs.retries.contains_key(name) {
-            self.runs.retries.insert(name.to_owned(), now + RECORD_RETRY);
-            if !self.log.proposals.has_own(|command| records(command, name)) {
-                let mut behind = Run::after(self.state.last_runs.get(name)).behind;
-                behind.extend(self.missing_writes(name));
-                self.record_run(name, self.own_run(&behind), now);
+        self.waiting.entry(name.to_owned()).or_insert(Some(now + RECORD_TIMEOUT));
+        if cx.membership.is_established() && !self.retries.contains_key(name) {
+            self.retries.insert(name.to_owned(), now + RECORD_RETRY);
+            if !proposals.has_own(|command| records(command, name)) {
+                let mut behind = Run::after(cx.state.last_runs.get(name)).behind;
+                behind.extend(missing_writes(cx, name));
+                record_run(cx, proposals, out, name, own_run(cx, &behind), now);
             }
         }
         false
     }
 
     /// Follows the other nodes of the services that are active here.
-    pub(crate) fn follow_runs(&mut self, now: Time) {
-        let here = |name: &String| self.held.is_active(name) && self.state.has_two_roles(name);
+    pub(crate) fn follow_runs(
+        &mut self,
+        cx: &GrantContext<'_>,
+        held: &Held,
+        proposals: &mut Proposals,
+        out: &mut Outbox,
+        now: Time,
+    ) {
+        let here = |name: &String| held.is_active(name) && cx.state.has_two_roles(name);
         let names: BTreeSet<String> =
-            self.held.iter().map(|(name, _)| name).filter(|name| here(name)).cloned().collect();
-        self.runs.active.retain(|name, _| names.contains(name));
+            held.iter().map(|(name, _)| name).filter(|name| here(name)).cloned().collect();
+        self.active.retain(|name, _| names.contains(name));
         for name in names {
-            let missing = self.missing_writes(&name);
+            let missing = missing_writes(cx, &name);
             let follows = |node: &NodeId| {
-                !missing.contains(node)
-                    && self.grants.ledger.standby_unit(&name, *node) == Some(&StandbyUnit::Active)
+                !missing.contains(node) && cx.ledger.standby_unit(&name, *node) == Some(&StandbyUnit::Active)
             };
-            let following = self.state.nodes.keys().copied().filter(follows).collect();
-            let last = self.state.last_runs.get(&name);
-            let mut run = self.runs.active.remove(&name).unwrap_or_else(|| Run::after(last));
+            let following = cx.state.nodes.keys().copied().filter(follows).collect();
+            let last = cx.state.last_runs.get(&name);
+            let mut run = self.active.remove(&name).unwrap_or_else(|| Run::after(last));
             run.observe(&following, missing, now);
-            self.report_run(&name, &mut run, now);
-            self.runs.active.insert(name, run);
+            report_run(cx, proposals, out, &name, &mut run, now);
+            self.active.insert(name, run);
         }
     }
 
-    fn report_run(&mut self, name: &str, run: &mut Run, now: Time) {
-        if self.is_operational()
-            && self.grants.ledger.followers.is_some()
-            && run.reported.as_ref() != Some(&run.followers)
-        {
-            run.reported = Some(run.followers.clone());
-            self.membership.send(
-                &mut self.outbox,
-                GroupMessage::Followers { name: name.to_owned(), nodes: run.followers.clone() },
-            );
-        }
-        let own = self.own_run(&run.behind);
-        let is_due = self.state.last_runs.get(name) != Some(&own)
-            && self.is_established()
-            && self.records_runs(name)
-            && !self.log.proposals.has_unapplied(|command| records(command, name));
-        if is_due {
-            self.record_run(name, own, now);
-        }
-    }
-
-    /// The other nodes that receive nothing of what the service writes now.
-    fn missing_writes(&self, name: &str) -> BTreeSet<NodeId> {
-        let candidates = self.grants.candidates(group_context!(self));
-        let misses = |node: &NodeId| {
-            !candidates.contains(node)
-                || self.grants.ledger.lacks_unit(name, *node)
-                || self.grants.ledger.standby_unit_has_failed(name, *node)
-        };
-        self.state.nodes.keys().copied().filter(|node| *node != self.settings.me).filter(misses).collect()
-    }
-
-    /// The nodes that are recorded as behind.
-    pub(crate) fn behind(&self, name: &str) -> impl Iterator<Item = NodeId> + '_ {
-        let recorded = self.state.last_runs.get(name).into_iter().flat_map(|run| &run.behind);
-        recorded.copied().filter(|node| self.state.nodes.contains_key(node))
-    }
-
-    fn own_run(&self, behind: &BTreeSet<NodeId>) -> LastRun {
-        let node = self.settings.me;
-        let others = behind.iter().copied().filter(|id| *id != node && self.state.nodes.contains_key(id));
-        LastRun { node, behind: others.collect() }
-    }
-
-    fn record_run(&mut self, name: &str, run: LastRun, now: Time) {
-        self.log.proposals.propose(
-            group_context!(self),
-            &mut self.outbox,
-            None,
-            Command::RecordRun { service: name.to_owned(), run },
-            now,
-        );
-    }
-
-    pub(crate) fn run_deadlines(&self) -> impl Iterator<Item = (Time, &'static str)> + '_ {
-        let catching_up = self.runs.active.values().flat_map(|run| run.catching_up.values());
-        let records = self.runs.retries.values().chain(self.runs.waiting.values().flatten());
+    pub(crate) fn run_deadlines(&self) -> impl Iterator<Item = (Time, &'static str)> {
+        let catching_up = self.active.values().flat_map(|run| run.catching_up.values());
+        let records = self.retries.values().chain(self.waiting.values().flatten());
         catching_up.chain(records).map(|at| (*at, "two-roles"))
     }
+}
+
+fn records(command: &Command, name: &str) -> bool {
+    matches!(command, Command::RecordRun { service, .. } if service == name)
+}
+
+fn records_runs(cx: &GrantContext<'_>, name: &str) -> bool {
+    cx.state.has_two_roles(name) && cx.membership.outdated_node(cx, LAST_RUN_FORMAT).is_none()
+}
+
+fn report_run(
+    cx: &GrantContext<'_>,
+    proposals: &mut Proposals,
+    out: &mut Outbox,
+    name: &str,
+    run: &mut Run,
+    now: Time,
+) {
+    if cx.membership.is_operational()
+        && cx.ledger.followers.is_some()
+        && run.reported.as_ref() != Some(&run.followers)
+    {
+        run.reported = Some(run.followers.clone());
+        cx.send(out, GroupMessage::Followers { name: name.to_owned(), nodes: run.followers.clone() });
+    }
+    let own = own_run(cx, &run.behind);
+    let is_due = cx.state.last_runs.get(name) != Some(&own)
+        && cx.membership.is_established()
+        && records_runs(cx, name)
+        && !proposals.has_unapplied(|command| records(command, name));
+    if is_due {
+        record_run(cx, proposals, out, name, own, now);
+    }
+}
+
+/// The other nodes that receive nothing of what the service writes now.
+fn missing_writes(cx: &GrantContext<'_>, name: &str) -> BTreeSet<NodeId> {
+    let candidates = cx.grants.candidates(cx);
+    let misses = |node: &NodeId| {
+        !candidates.contains(node)
+            || cx.ledger.lacks_unit(name, *node)
+            || cx.ledger.standby_unit_has_failed(name, *node)
+    };
+    cx.state.nodes.keys().copied().filter(|node| *node != cx.me).filter(misses).collect()
+}
+
+/// The nodes that are recorded as behind.
+pub(crate) fn behind(cx: &GrantContext<'_>, name: &str) -> impl Iterator<Item = NodeId> {
+    let recorded = cx.state.last_runs.get(name).into_iter().flat_map(|run| &run.behind);
+    recorded.copied().filter(|node| cx.state.nodes.contains_key(node))
+}
+
+fn own_run(cx: &GrantContext<'_>, behind: &BTreeSet<NodeId>) -> LastRun {
+    let node = cx.me;
+    let others = behind.iter().copied().filter(|id| *id != node && cx.state.nodes.contains_key(id));
+    LastRun { node, behind: others.collect() }
+}
+
+fn record_run(
+    cx: &GrantContext<'_>,
+    proposals: &mut Proposals,
+    out: &mut Outbox,
+    name: &str,
+    run: LastRun,
+    now: Time,
+) {
+    proposals.propose(cx, out, None, Command::RecordRun { service: name.to_owned(), run }, now);
 }

@@ -87,7 +87,7 @@ impl Cluster {
 
     /// Announces those of these VIPs that are active on this node.
     pub(crate) fn announce(&mut self, names: &BTreeSet<String>) {
-        let is_ours = |name: &&String| self.held.is_active(name) && self.state.vips.contains_key(*name);
+        let is_ours = |name: &&String| self.local.held.is_active(name) && self.state.vips.contains_key(*name);
         for name in names.iter().filter(is_ours) {
             self.outbox.push(Action::Announce { name: name.clone() });
         }

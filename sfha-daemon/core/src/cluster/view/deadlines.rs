@@ -11,22 +11,22 @@ impl Cluster {
             self.grants.takeovers.takeover_deadline(),
             self.grants.absence_deadline(),
             self.grants.last_leases.last_lease_deadline(),
-            self.membership.heartbeat_deadline(node_context!(self), self.held.len()),
+            self.membership.heartbeat_deadline(node_context!(self), self.local.held.len()),
             self.log.removal_deadline(),
             self.grants.fencing.deadline(),
-            self.carriers.deadline(),
+            self.local.carriers.deadline(),
             self.grants.retry_unable_at.map(|at| (at, "retry-unable")),
         ];
         single
             .into_iter()
             .flatten()
             .chain(self.log.disk.write_deadlines())
-            .chain(self.holding_deadlines())
-            .chain(self.impairment_deadlines())
-            .chain(self.service_deadlines())
-            .chain(self.standby_unit_deadlines())
-            .chain(self.run_deadlines())
-            .chain(self.copy_deadlines())
+            .chain(self.local.holding_deadlines())
+            .chain(self.local.impairments.impairment_deadlines(grant_context!(self), &self.local.held))
+            .chain(self.local.service_deadlines(grant_context!(self)))
+            .chain(self.local.standby_unit_deadlines(grant_context!(self)))
+            .chain(self.local.runs.run_deadlines())
+            .chain(self.local.copy_deadlines(grant_context!(self)))
             .chain(self.log.proposals.request_deadlines())
             .chain(self.move_deadlines())
             .chain(self.membership.excluded.excluded_deadlines())
@@ -38,8 +38,8 @@ impl Cluster {
 
     pub(crate) fn unfinished(&self) -> Unfinished {
         Unfinished {
-            resources: !self.has_stopped_everything(),
-            releases: self.held.has_releases_in_flight(),
+            resources: !self.local.has_stopped_everything(),
+            releases: self.local.held.has_releases_in_flight(),
             commands: !self.log.proposals.is_empty(),
         }
     }

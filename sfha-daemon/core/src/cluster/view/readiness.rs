@@ -25,7 +25,7 @@ impl Cluster {
                 (.., true) => Some((Obstacle::Standby, None)),
                 _ => self.failing_check(node.id),
             };
-            let of_services = match self.condition_of(node.id) {
+            let of_services = match self.local.conditions.condition_of(grant_context!(self), node.id) {
                 _ if node.disk.is_some() => Some((Obstacle::Disk, None)),
                 Some(condition) if condition.is_guard_down => Some((Obstacle::NoGuard, None)),
                 _ => None,
@@ -82,7 +82,9 @@ impl Cluster {
         let standby_unit = self.grants.ledger.standby_units.get(name).and_then(|nodes| nodes.get(&node));
         if self.grants.ledger.lacks_unit(name, node) {
             Some((Obstacle::NoUnit, Some(service.unit.clone())))
-        } else if let Some(lack) = self.condition_of(node).and_then(|it| it.lacks.get(name)) {
+        } else if let Some(lack) =
+            self.local.conditions.condition_of(grant_context!(self), node).and_then(|it| it.lacks.get(name))
+        {
             Some(lack.clone())
         } else if let Some(obstacle) = self.copy_obstacle(name, node) {
             Some((obstacle, None))
@@ -97,6 +99,16 @@ impl Cluster {
     pub(crate) fn data_left_behind(&self, name: &str, node: NodeId) -> Found {
         self.state.services.get(name).filter(|service| !service.local_data)?;
         let holder = self.grants.ledger.holder(name).filter(|holder| *holder != node)?;
-        Some((Obstacle::LocalData, Some(self.condition_of(holder)?.local_data.get(name)?.join(", "))))
+        Some((
+            Obstacle::LocalData,
+            Some(
+                self.local
+                    .conditions
+                    .condition_of(grant_context!(self), holder)?
+                    .local_data
+                    .get(name)?
+                    .join(", "),
+            ),
+        ))
     }
 }

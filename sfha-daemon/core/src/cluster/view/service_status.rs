@@ -9,6 +9,7 @@ use sfha_proto::status::{
 use crate::agreement::ledger::Slot;
 use crate::agreement::message::StandbyUnit;
 use crate::cluster::Cluster;
+use crate::cluster::local::runs::behind;
 use crate::config::resources::Service;
 use crate::ids::NodeId;
 
@@ -36,7 +37,7 @@ impl Cluster {
         let state = match self.grants.ledger.slots.get(name) {
             // Even without quorum this node knows what it is stopping.
             _ if !self.is_quorate() => {
-                let mine = self.held.contains(name);
+                let mine = self.local.held.contains(name);
                 holder = mine.then_some(self.settings.me);
                 if mine { ServiceState::Stopping } else { ServiceState::Stopped }
             }
@@ -44,13 +45,21 @@ impl Cluster {
                 holder = (*active || stuck).then_some(*node);
                 match (self.grants.is_given_to(group_context!(self), name, *node), active) {
                     _ if stuck => ServiceState::Failed,
-                    (true, true) if self.condition_of(*node).is_some_and(|it| it.stopped.contains(name)) => {
+                    (true, true)
+                        if self
+                            .local
+                            .conditions
+                            .condition_of(grant_context!(self), *node)
+                            .is_some_and(|it| it.stopped.contains(name)) =>
+                    {
                         ServiceState::Stopped
                     }
                     (true, true) => ServiceState::Active,
                     (false, true) => ServiceState::Stopping,
                     (true, false) if problem.is_some() => ServiceState::Failed,
-                    (true, false) if !self.dependencies_are_active(name) => ServiceState::Stopped,
+                    (true, false) if !self.local.dependencies_are_active(grant_context!(self), name) => {
+                        ServiceState::Stopped
+                    }
                     (true, false) => ServiceState::Starting,
                     (false, false) => ServiceState::Stopped,
                 }
@@ -63,7 +72,7 @@ impl Cluster {
         let target = target.filter(|target| self.is_operational() && Some(*target) != holder);
         let failures = self.grants.ledger.failures.get(name).into_iter().flatten();
         let strays = self.grants.ledger.strays.iter().filter(|(stray, _)| stray == name);
-        let remains = self.services.findings.reported_remains(name);
+        let remains = self.local.services.findings.reported_remains(name);
         ServiceStatus {
             name: name.to_owned(),
             unit: service.unit.clone(),
@@ -86,7 +95,7 @@ impl Cluster {
             apart_from: self.apart_from(name),
             standby_unit: service.standby_unit.clone(),
             standby: self.standby_unit_statuses(name),
-            behind: self.behind(name).map(named).collect(),
+            behind: behind(grant_context!(self), name).map(named).collect(),
             in_sync: self.in_sync(name),
             copies: self.copy_statuses(name),
             waits_for: self.waits_for(name),
@@ -97,7 +106,9 @@ impl Cluster {
     /// Of the nodes whose failures have not expired.
     pub(crate) fn exit_reasons(&self, service: &str) -> BTreeMap<String, String> {
         let failed = self.grants.ledger.failures.get(service).into_iter().flat_map(BTreeMap::keys);
-        let reason = |id: NodeId| self.condition_of(id)?.exit_reasons.get(service).cloned();
+        let reason = |id: NodeId| {
+            self.local.conditions.condition_of(grant_context!(self), id)?.exit_reasons.get(service).cloned()
+        };
         failed.filter_map(|id| Some((self.state.node_name(*id), reason(*id)?))).collect()
     }
 

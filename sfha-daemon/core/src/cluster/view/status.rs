@@ -40,9 +40,23 @@ impl Cluster {
                 .into_iter()
                 .map(|other| state.node_name(other))
                 .collect(),
-            disk: self.log.disk.fault(*id).or_else(|| self.condition_of(*id)?.disk.clone()),
-            relayed: self.condition_of(*id).map(|it| it.relayed.clone()).unwrap_or_default(),
-            narrow_paths: self.condition_of(*id).map(|it| it.narrow_paths.clone()).unwrap_or_default(),
+            disk: self
+                .log
+                .disk
+                .fault(*id)
+                .or_else(|| self.local.conditions.condition_of(grant_context!(self), *id)?.disk.clone()),
+            relayed: self
+                .local
+                .conditions
+                .condition_of(grant_context!(self), *id)
+                .map(|it| it.relayed.clone())
+                .unwrap_or_default(),
+            narrow_paths: self
+                .local
+                .conditions
+                .condition_of(grant_context!(self), *id)
+                .map(|it| it.narrow_paths.clone())
+                .unwrap_or_default(),
             cloned: self.membership.stepping_out.is_cloned(*id),
             // A member that agrees has applied the same commands as this node.
             state: reported(id).map(|own| if agree { version.clone() } else { own.state.clone() }),
@@ -168,7 +182,7 @@ impl Cluster {
         if conflict_with.is_some() && matches!(state, VipState::Active | VipState::Failed) {
             state = VipState::Conflict;
         }
-        if self.held.contains(name) && holder.is_none() && target.is_none() {
+        if self.local.held.contains(name) && holder.is_none() && target.is_none() {
             // Even without quorum this node knows what it is releasing.
             (state, holder, target) = (VipState::Releasing, Some(named(&self.me())), None);
         }
@@ -176,8 +190,8 @@ impl Cluster {
             name: name.to_owned(),
             address: vip.record().cloned().unwrap_or_else(|| vip.address.to_string()),
             via: if is_mesh_vip(&self.state, vip) { Via::Mesh } else { vip.via },
-            carrier_state: self.carrier_state(name),
-            carrier: self.carrier_reports(name),
+            carrier_state: self.local.carriers.carrier_state(grant_context!(self), name),
+            carrier: self.local.carriers.carrier_reports(grant_context!(self), name),
             interface: vip.interface.clone(),
             state,
             holder,

@@ -5,6 +5,7 @@ use sfha_proto::status::{ClusterStatus, LongerWait, ResourceProblem, WaitCause, 
 
 use crate::agreement::ledger::{ResourceKey, Slot};
 use crate::cluster::Cluster;
+use crate::cluster::local::order::doubted_vip;
 use crate::ids::NodeId;
 use crate::time::Time;
 
@@ -32,7 +33,9 @@ impl Cluster {
             }
             Slot::Held { active: false, .. } => {
                 let mut firsts = self.state.order().firsts(name).iter();
-                let doubted = || self.doubted_vip(name).filter(|_| self.state.services.contains_key(name));
+                let doubted = || {
+                    doubted_vip(grant_context!(self), name).filter(|_| self.state.services.contains_key(name))
+                };
                 let first = firsts.find(|first| !self.grants.ledger.is_active(first)).or_else(doubted)?;
                 waits(WaitCause::Dependency, Some(first.clone()), None)
             }

@@ -2,9 +2,11 @@
 
 use std::time::Duration;
 
-use super::{Fault, Phase};
+use super::{Fault, Held, Phase};
 use crate::agreement::message::{GroupMessage, Outcome};
-use crate::cluster::Cluster;
+use crate::cluster::grants::GrantContext;
+use crate::cluster::local::Local;
+use crate::cluster::outbox::Outbox;
 use crate::ids::ActionId;
 use crate::time::Time;
 use crate::timing::DAEMON_LOST_DELAY;
@@ -18,56 +20,16 @@ const STOP_RETRY: Duration = Duration::from_secs(1);
 /// Longest time between two attempts to stop a service.
 const MAX_STOP_RETRY: Duration = Duration::from_secs(60);
 
-impl Cluster {
-    /// Handles the end of an action on a held resource. Returns false if it was another action.
-    pub(crate) fn holding_finished(&mut self, id: ActionId, outcome: &Result<(), String>, now: Time) -> bool {
-        for (name, hold) in &mut self.held.resources {
-            let is_vip = hold.is_vip();
-            if let Phase::Releasing { certain, acquiring, .. } = &mut hold.phase
-                && *acquiring == Some(id)
-            {
-                (*certain, *acquiring) = (is_vip.then(|| now + DAEMON_LOST_DELAY), None);
-                let name = name.clone();
-                self.outbox.dirty.mark(&name);
-                return true;
-            }
-        }
-        let found = self.held.iter().find_map(|(name, hold)| match &hold.phase {
-            Phase::Acquiring(own) if *own == id => Some((name.clone(), true)),
-            Phase::Releasing { id: Some(own), .. } if *own == id => Some((name.clone(), false)),
-            _ => None,
-        });
-        let Some((name, acquiring)) = found else {
-            return self.stray_stopped(id, outcome.is_ok(), now)
-                || self.probe_finished(id, outcome.is_ok(), now);
-        };
-        self.outbox.dirty.mark(&name);
-        match (acquiring, outcome) {
-            (true, Ok(())) => {
-                if let Some(hold) = self.held.resources.get_mut(&name) {
-                    hold.phase = Phase::Active;
-                }
-                self.unit_runs(&name, true);
-                self.report_active(name);
-            }
-            (true, Err(code)) => {
-                let next = self.count_failure(&name, Some(now));
-                if self.held.get(&name).is_some_and(|hold| !hold.is_vip()) {
-                    self.report_failed(&name, code);
-                }
-                self.release(&name, Some(Fault { code: code.clone(), next }), now);
-            }
-            (false, Ok(())) => {
-                self.unit_runs(&name, false);
-                self.released(&name);
-            }
-            (false, Err(code)) => self.release_failed(&name, code, now),
-        }
-        true
-    }
-
-    pub(crate) fn release_failed(&mut self, name: &str, code: &str, now: Time) {
-        let Some(hold) = self.held.resources.get_mut(name) else { return };
+impl Held {
+    pub(crate) fn release_failed(
+        &mut self,
+        cx: &GrantContext<'_>,
+        out: &mut Outbox,
+        name: &str,
+        code: &str,
+        now: Time,
+    ) {
+        let Some(hold) = self.resources.get_mut(name) else { return };
         let is_vip = hold.is_vip();
         let Phase::Releasing { id, retry, tries, .. } = &mut hold.phase else { return };
         let wait = if is_vip {
@@ -78,11 +40,67 @@ impl Cluster {
         (*id, *retry, *tries) = (None, now + wait, tries.saturating_add(1));
         if !is_vip {
             let outcome = Outcome::Stuck(code.to_owned());
-            self.membership.send(&mut self.outbox, GroupMessage::Report { name: name.to_owned(), outcome });
+            cx.send(out, GroupMessage::Report { name: name.to_owned(), outcome });
         }
     }
+}
 
-    pub(crate) fn holding_deadlines(&self) -> impl Iterator<Item = (Time, &'static str)> + '_ {
+impl Local {
+    /// Handles the end of an action on a held resource. Returns false if it was another action.
+    pub(crate) fn holding_finished(
+        &mut self,
+        cx: &GrantContext<'_>,
+        out: &mut Outbox,
+        id: ActionId,
+        outcome: &Result<(), String>,
+        now: Time,
+    ) -> bool {
+        for (name, hold) in &mut self.held.resources {
+            let is_vip = hold.is_vip();
+            if let Phase::Releasing { certain, acquiring, .. } = &mut hold.phase
+                && *acquiring == Some(id)
+            {
+                (*certain, *acquiring) = (is_vip.then(|| now + DAEMON_LOST_DELAY), None);
+                let name = name.clone();
+                out.dirty.mark(&name);
+                return true;
+            }
+        }
+        let found = self.held.iter().find_map(|(name, hold)| match &hold.phase {
+            Phase::Acquiring(own) if *own == id => Some((name.clone(), true)),
+            Phase::Releasing { id: Some(own), .. } if *own == id => Some((name.clone(), false)),
+            _ => None,
+        });
+        let Some((name, acquiring)) = found else {
+            return self.stray_stopped(cx, out, id, outcome.is_ok(), now)
+                || self.probe_finished(out, id, outcome.is_ok(), now);
+        };
+        out.dirty.mark(&name);
+        match (acquiring, outcome) {
+            (true, Ok(())) => {
+                if let Some(hold) = self.held.resources.get_mut(&name) {
+                    hold.phase = Phase::Active;
+                }
+                self.unit_runs(cx, out, &name, true);
+                self.handovers.report_active(out, name);
+            }
+            (true, Err(code)) => {
+                let next = self.count_failure(cx, &name, Some(now));
+                if self.held.get(&name).is_some_and(|hold| !hold.is_vip()) {
+                    self.services.report_failed(cx, out, &name, code);
+                }
+                self.held.release(out, &name, Some(Fault { code: code.clone(), next }), now);
+            }
+            (false, Ok(())) => {
+                self.unit_runs(cx, out, &name, false);
+                self.released(cx, out, &name);
+            }
+            (false, Err(code)) => self.held.release_failed(cx, out, &name, code, now),
+        }
+        true
+    }
+
+    pub(crate) fn holding_deadlines(&self) -> impl Iterator<Item = (Time, &'static str)> {
         let acquire = self.held.next_acquire.map(|at| (at, "strayed"));
         let held = self.held.iter().filter_map(|(name, hold)| match &hold.phase {
             Phase::Releasing { id: None, retry, certain, .. } => {

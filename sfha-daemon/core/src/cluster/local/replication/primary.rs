@@ -15,10 +15,13 @@ use std::time::Duration;
 use sfha_proto::replication::{CopyState, DriverProblem};
 use sfha_proto::status::ResourceProblem;
 
-use super::{Change, Database, Role};
+use super::{Change, Database, Role, begin_step, new_question, propose_change};
 use crate::agreement::replication::{CopyReport, Question};
-use crate::cluster::Cluster;
+use crate::cluster::grants::GrantContext;
+use crate::cluster::local::Local;
 use crate::cluster::log::majority::can_record_copies;
+use crate::cluster::log::proposals::Proposals;
+use crate::cluster::outbox::Outbox;
 use crate::config::replicas::Replicas;
 use crate::driver::{Answer, Step};
 use crate::ids::NodeId;
@@ -124,28 +127,34 @@ fn interval(replicas: &Replicas) -> Duration {
     if replicas.max_lag_ms == 0 { MAX_INTERVAL } else { MAX_INTERVAL.min(replicas.max_lag() / 2) }
 }
 
-impl Cluster {
+impl Local {
     /// This node holds the service.
-    pub(super) fn lead(&mut self, database: &mut Database, now: Time) {
+    pub(super) fn lead(
+        &mut self,
+        cx: &GrantContext<'_>,
+        proposals: &mut Proposals,
+        out: &mut Outbox,
+        database: &mut Database,
+        now: Time,
+    ) {
         let Role::Primary(primary) = &mut database.role else { return };
         let name = database.name.as_str();
         primary.deadline = None;
-        let is_active = self.held.is_active(name)
-            && !self.leases.is_over(name)
-            && self.membership.is_quorate_throughout();
-        let Some(record) = self.state.copies.get(name).filter(|_| is_active) else { return };
+        let is_active =
+            self.held.is_active(name) && !self.leases.is_over(name) && cx.membership.is_quorate_throughout();
+        let Some(record) = cx.state.copies.get(name).filter(|_| is_active) else { return };
         if record.generation != primary.generation {
             // An operator has chosen another copy.
-            return self.restart_on_request(name);
+            return self.held.restart_on_request(cx, out, name);
         }
         if let Some(Change::Stored(_)) = database.change {
             primary.waits.retain(|_, stage| *stage != Stage::Leaving);
             database.change = None;
         }
-        let may_change = database.change.is_none() && can_record_copies(group_context!(self));
-        self.judge_copies(name, primary, may_change, now);
-        let next = self.next_record(record, primary, now).filter(|_| may_change);
-        let wait_for = Some(self.wait_for(name, primary));
+        let may_change = database.change.is_none() && can_record_copies(cx);
+        judge_copies(cx, name, primary, may_change, now);
+        let next = next_record(cx, record, primary, now).filter(|_| may_change);
+        let wait_for = Some(wait_for(cx, name, primary));
         let step = if database.copy.is_busy() {
             None
         } else if primary.is_read {
@@ -158,70 +167,21 @@ impl Cluster {
             (is_urgent || database.copy.due.is_none()).then_some(Step::Position)
         };
         if let Some(record) = next {
-            self.propose_change(database, CopyCommand::Record(record), now);
+            propose_change(cx, proposals, out, database, CopyCommand::Record(record), now);
         }
         if let Some(step) = step {
-            self.begin_step(database, step);
+            begin_step(cx, out, database, step);
         }
     }
 
-    fn judge_copies(&self, name: &str, primary: &mut Primary, may_change: bool, now: Time) {
-        let Some(replicas) = self.state.replicas_of(name) else { return };
-        let others = self.state.data_nodes(name).filter(|node| *node != self.me());
-        for node in others.chain(primary.waits.keys().copied()).collect::<BTreeSet<_>>() {
-            let copy =
-                self.grants.ledger.copy(name, node).filter(|_| !self.grants.ledger.leaving.contains(&node));
-            let reached = primary.observe(node, copy);
-            if !may_change {
-                continue;
-            }
-            let (state, lag) = (copy.map(|copy| &copy.state), primary.lag(node, now));
-            let is_unfit = !self.state.data_nodes(name).any(|other| other == node)
-                || matches!(state, Some(CopyState::Outdated | CopyState::Foreign | CopyState::Rebuilding));
-            let is_late = !matches!(state, Some(CopyState::Following | CopyState::Waiting))
-                || lag >= replicas.max_lag();
-            let stage = match primary.waits.get(&node) {
-                None if reached.is_some() && !is_unfit && lag < replicas.max_lag() / 2 => Stage::Wanted,
-                None => continue,
-                // Writes wait anyway, so it misses nothing.
-                Some(Stage::InSync) if !is_unfit && primary.in_sync().count() < replicas.min_copies => {
-                    Stage::InSync
-                }
-                Some(_) if is_unfit || is_late => Stage::Leaving,
-                Some(Stage::Reaching(at)) if reached >= Some(*at) => Stage::InSync,
-                Some(stage) => *stage,
-            };
-            primary.waits.insert(node, stage);
-        }
-        let behind = primary.waits.keys().filter_map(|node| primary.behind_since.get(node));
-        primary.deadline = behind.map(|since| *since + replicas.max_lag()).filter(|at| *at > now).min();
-    }
-
-    /// The record, if it has to be written. One that a failed attempt has left may not be on most disks.
-    fn next_record(&self, old: &Record, primary: &Primary, now: Time) -> Option<Record> {
-        let in_sync: BTreeSet<NodeId> = primary.in_sync().chain([self.me()]).collect();
-        if in_sync == old.in_sync && !primary.waits.values().any(|stage| *stage == Stage::Leaving) {
-            return None;
-        }
-        let since = |node: &NodeId| {
-            let unsure = primary.lag(*node, now) + MAX_INTERVAL;
-            (*node, self.grants.fencing.wall(now).saturating_sub_unsigned(unsure.as_secs()))
-        };
-        let stale_since =
-            old.stale_since.iter().copied().chain(old.in_sync.difference(&in_sync).map(since)).collect();
-        Some(Record { in_sync, stale_since, ..old.clone() })
-    }
-
-    /// The names of the nodes that have to receive a write before it is acknowledged.
-    pub(super) fn wait_for(&self, name: &str, primary: &Primary) -> Vec<String> {
-        let needed = self.state.replicas_of(name).map_or(0, |replicas| replicas.min_copies.saturating_sub(1));
-        let named = |node: NodeId| self.state.nodes.get(&node).map_or(NO_NODE, |node| &node.name).to_owned();
-        let mut names: Vec<String> = primary.waits.keys().copied().map(named).collect();
-        names.extend((names.len() < needed).then(|| NO_NODE.to_owned()));
-        names
-    }
-
-    pub(super) fn primary_answered(&mut self, database: &mut Database, answer: Answer, now: Time) {
+    pub(super) fn primary_answered(
+        &mut self,
+        cx: &GrantContext<'_>,
+        out: &mut Outbox,
+        database: &mut Database,
+        answer: Answer,
+        now: Time,
+    ) {
         let (Role::Primary(primary), Some(replicas)) = (&mut database.role, &database.service.replicas)
         else {
             return;
@@ -232,7 +192,7 @@ impl Cluster {
         (primary.is_read, database.copy.due) = (false, Some(now + interval(replicas)));
         let (problem, patience_ms) = match answer {
             Answer::At(position) if Some(&position.data_id) == data_id && position.number >= last => {
-                self.add_sample(name, primary, position.number, now);
+                add_sample(cx, out, name, primary, position.number, now);
                 database.copy.report.position = Some(position);
                 return;
             }
@@ -255,20 +215,81 @@ impl Cluster {
         database.copy.report.problem = Some(problem);
         let has_failed =
             now.since(*primary.failing_since.get_or_insert(now)) >= Duration::from_millis(patience_ms);
-        if has_failed && self.held.is_active(name) && !self.state.is_maintained(name) {
-            self.fail(name, ResourceProblem::Unhealthy.as_str(), now);
+        if has_failed && self.held.is_active(name) && !cx.state.is_maintained(name) {
+            self.fail(cx, out, name, ResourceProblem::Unhealthy.as_str(), now);
         }
     }
+}
 
-    fn add_sample(&mut self, name: &str, primary: &mut Primary, number: u64, now: Time) {
-        let follows = |node: &NodeId| {
-            self.grants.ledger.copy(name, *node).is_some_and(|it| it.state == CopyState::Following)
+fn judge_copies(cx: &GrantContext<'_>, name: &str, primary: &mut Primary, may_change: bool, now: Time) {
+    let Some(replicas) = cx.state.replicas_of(name) else { return };
+    let others = cx.state.data_nodes(name).filter(|node| *node != cx.me);
+    for node in others.chain(primary.waits.keys().copied()).collect::<BTreeSet<_>>() {
+        let copy = cx.ledger.copy(name, node).filter(|_| !cx.ledger.leaving.contains(&node));
+        let reached = primary.observe(node, copy);
+        if !may_change {
+            continue;
+        }
+        let (state, lag) = (copy.map(|copy| &copy.state), primary.lag(node, now));
+        let is_unfit = !cx.state.data_nodes(name).any(|other| other == node)
+            || matches!(state, Some(CopyState::Outdated | CopyState::Foreign | CopyState::Rebuilding));
+        let is_late =
+            !matches!(state, Some(CopyState::Following | CopyState::Waiting)) || lag >= replicas.max_lag();
+        let stage = match primary.waits.get(&node) {
+            None if reached.is_some() && !is_unfit && lag < replicas.max_lag() / 2 => Stage::Wanted,
+            None => continue,
+            // Writes wait anyway, so it misses nothing.
+            Some(Stage::InSync) if !is_unfit && primary.in_sync().count() < replicas.min_copies => {
+                Stage::InSync
+            }
+            Some(_) if is_unfit || is_late => Stage::Leaving,
+            Some(Stage::Reaching(at)) if reached >= Some(*at) => Stage::InSync,
+            Some(stage) => *stage,
         };
-        let lag = |node| (node, u64::try_from(primary.lag(node, now).as_millis()).unwrap_or(u64::MAX));
-        primary.lags = self.state.data_nodes(name).filter(follows).map(lag).collect();
-        primary.samples.drain(..primary.samples.len().saturating_sub(MAX_SAMPLES));
-        primary.samples.push_back(Sample { question: self.new_question(), at: now, number });
-        primary.advance(Stage::Awaited, Stage::Reaching(now));
-        primary.is_read = true;
+        primary.waits.insert(node, stage);
     }
+    let behind = primary.waits.keys().filter_map(|node| primary.behind_since.get(node));
+    primary.deadline = behind.map(|since| *since + replicas.max_lag()).filter(|at| *at > now).min();
+}
+
+/// The record, if it has to be written. One that a failed attempt has left may not be on most disks.
+fn next_record(cx: &GrantContext<'_>, old: &Record, primary: &Primary, now: Time) -> Option<Record> {
+    let in_sync: BTreeSet<NodeId> = primary.in_sync().chain([cx.me]).collect();
+    if in_sync == old.in_sync && !primary.waits.values().any(|stage| *stage == Stage::Leaving) {
+        return None;
+    }
+    let since = |node: &NodeId| {
+        let unsure = primary.lag(*node, now) + MAX_INTERVAL;
+        (*node, cx.grants.fencing.wall(now).saturating_sub_unsigned(unsure.as_secs()))
+    };
+    let stale_since =
+        old.stale_since.iter().copied().chain(old.in_sync.difference(&in_sync).map(since)).collect();
+    Some(Record { in_sync, stale_since, ..old.clone() })
+}
+
+/// The names of the nodes that have to receive a write before it is acknowledged.
+pub(super) fn wait_for(cx: &GrantContext<'_>, name: &str, primary: &Primary) -> Vec<String> {
+    let needed = cx.state.replicas_of(name).map_or(0, |replicas| replicas.min_copies.saturating_sub(1));
+    let named = |node: NodeId| cx.state.nodes.get(&node).map_or(NO_NODE, |node| &node.name).to_owned();
+    let mut names: Vec<String> = primary.waits.keys().copied().map(named).collect();
+    names.extend((names.len() < needed).then(|| NO_NODE.to_owned()));
+    names
+}
+
+fn add_sample(
+    cx: &GrantContext<'_>,
+    out: &mut Outbox,
+    name: &str,
+    primary: &mut Primary,
+    number: u64,
+    now: Time,
+) {
+    let follows =
+        |node: &NodeId| cx.ledger.copy(name, *node).is_some_and(|it| it.state == CopyState::Following);
+    let lag = |node| (node, u64::try_from(primary.lag(node, now).as_millis()).unwrap_or(u64::MAX));
+    primary.lags = cx.state.data_nodes(name).filter(follows).map(lag).collect();
+    primary.samples.drain(..primary.samples.len().saturating_sub(MAX_SAMPLES));
+    primary.samples.push_back(Sample { question: new_question(cx, out), at: now, number });
+    primary.advance(Stage::Awaited, Stage::Reaching(now));
+    primary.is_read = true;
 }

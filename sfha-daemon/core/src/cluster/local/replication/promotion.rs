@@ -13,12 +13,15 @@ use std::time::Duration;
 use sfha_proto::replication::CopyState;
 
 use super::primary::Primary;
-use super::{Change, Database, Role};
+use super::{Change, Database, Replication, Role, context, new_question, propose_change};
 use crate::action::Action;
 use crate::agreement::message::GroupMessage;
 use crate::agreement::replication::Question;
-use crate::cluster::Cluster;
+use crate::cluster::grants::GrantContext;
+use crate::cluster::local::Local;
 use crate::cluster::log::majority::can_record_copies;
+use crate::cluster::log::proposals::Proposals;
+use crate::cluster::outbox::Outbox;
 use crate::config::resources::Service;
 use crate::ids::{ActionId, NodeId};
 use crate::state::in_sync::{CopyCommand, Record};
@@ -43,66 +46,86 @@ enum Choice {
     Move(GroupMessage),
 }
 
-impl Cluster {
-    /// Whether a resource may start as far as its copies go. If not, this node asks them.
-    pub(crate) fn is_promotion_recorded(&mut self, name: &str, now: Time) -> bool {
-        let Some(max_lag) = self.state.replicas_of(name).map(|replicas| replicas.max_lag()) else {
-            return true;
-        };
-        let Some(mut database) = self.replication.0.remove(name) else { return false };
-        if matches!(database.role, Role::Replica) && can_record_copies(group_context!(self)) {
-            let (question, deadline) = (self.new_question(), Some(now + max_lag));
-            (database.role, database.change) =
-                (Role::Candidate(Candidate { question, deadline, behind: None, has_moved_it: false }), None);
-        }
-        let is_recorded = self.is_candidate(&database) && matches!(database.change, Some(Change::Stored(_)));
-        self.replication.0.insert(name.to_owned(), database);
-        is_recorded
-    }
-
+impl Replication {
     /// The action that starts a service.
-    pub(crate) fn start_or_promote(&mut self, id: ActionId, name: String, service: Service) -> Action {
-        let record = self.state.copies.get(&name);
-        let Some((record, mut database)) =
-            record.and_then(|record| Some((record, self.replication.0.remove(&name)?)))
+    pub(crate) fn start_or_promote(
+        &mut self,
+        cx: &GrantContext<'_>,
+        id: ActionId,
+        name: String,
+        service: Service,
+    ) -> Action {
+        let record = cx.state.copies.get(&name);
+        let Some((record, mut database)) = record.and_then(|record| Some((record, self.0.remove(&name)?)))
         else {
             return Action::StartService { id, name, service };
         };
         (database.role, database.change) = (Role::Primary(Primary::new(record)), None);
         (database.copy.report.state, database.copy.report.problem, database.copy.due) =
             (CopyState::Primary, None, None);
-        let context = self.context(&database);
-        self.replication.0.insert(name.clone(), database);
+        let context = context(cx, &database);
+        self.0.insert(name.clone(), database);
         Action::Promote { id, name, service, context }
     }
+}
 
-    fn is_candidate(&self, database: &Database) -> bool {
+impl Local {
+    /// Whether a resource may start as far as its copies go. If not, this node asks them.
+    pub(crate) fn is_promotion_recorded(
+        &mut self,
+        cx: &GrantContext<'_>,
+        out: &mut Outbox,
+        name: &str,
+        now: Time,
+    ) -> bool {
+        let Some(max_lag) = cx.state.replicas_of(name).map(|replicas| replicas.max_lag()) else {
+            return true;
+        };
+        let Some(mut database) = self.replication.0.remove(name) else { return false };
+        if matches!(database.role, Role::Replica) && can_record_copies(cx) {
+            let (question, deadline) = (new_question(cx, out), Some(now + max_lag));
+            (database.role, database.change) =
+                (Role::Candidate(Candidate { question, deadline, behind: None, has_moved_it: false }), None);
+        }
+        let is_recorded =
+            self.is_candidate(cx, &database) && matches!(database.change, Some(Change::Stored(_)));
+        self.replication.0.insert(name.to_owned(), database);
+        is_recorded
+    }
+
+    fn is_candidate(&self, cx: &GrantContext<'_>, database: &Database) -> bool {
         let Role::Candidate(candidate) = &database.role else { return false };
         let is_overtaken = matches!(&database.change, Some(Change::Stored(CopyCommand::Record(stored)))
-            if self.state.copies.get(&database.name).is_none_or(|record| record.generation != stored.generation));
-        can_record_copies(group_context!(self))
-            && self.may_be_taken(&database.name)
-            && self.may_start(&database.name)
-            && candidate.question.epoch == self.state.epoch
+            if cx.state.copies.get(&database.name).is_none_or(|record| record.generation != stored.generation));
+        can_record_copies(cx)
+            && self.may_be_taken(cx, &database.name)
+            && self.services.may_start(cx, &database.name)
+            && candidate.question.epoch == cx.state.epoch
             && !is_overtaken
     }
 
-    pub(super) fn stand_for_primary(&mut self, database: &mut Database, now: Time) {
-        let is_candidate = self.is_candidate(database);
+    pub(super) fn stand_for_primary(
+        &mut self,
+        cx: &GrantContext<'_>,
+        proposals: &mut Proposals,
+        out: &mut Outbox,
+        database: &mut Database,
+        now: Time,
+    ) {
+        let is_candidate = self.is_candidate(cx, database);
         let Role::Candidate(candidate) = &mut database.role else {
-            database.change.take_if(|_| self.state.is_replicated(&database.name));
+            database.change.take_if(|_| cx.state.is_replicated(&database.name));
             return;
         };
         candidate.deadline.take_if(|at| *at <= now);
         if !is_candidate || (candidate.has_moved_it && candidate.deadline.is_none()) {
             (database.role, database.change) = (Role::Replica, None);
-            return self.outbox.dirty.mark(&database.name);
+            return out.dirty.mark(&database.name);
         }
         // Placement has judged what the group was told.
-        let told = self
-            .grants
+        let told = cx
             .ledger
-            .copy(&database.name, self.me())
+            .copy(&database.name, cx.me)
             .filter(|told| told.position == database.copy.report.position);
         let fresh = told.filter(|told| told.answers == Some(candidate.question));
         let is_idle = database.copy.is_started()
@@ -110,71 +133,68 @@ impl Cluster {
             && database.change.is_none()
             && !candidate.has_moved_it;
         let Some(position) = fresh.and_then(|told| told.position.clone()).filter(|_| is_idle) else { return };
-        let choice = self.choose(&database.name, candidate, position.number);
+        let choice = choose(cx, &database.name, candidate, position.number);
         let may_be_behind = matches!(choice, Choice::Lead) && !database.copy.has_followed;
-        candidate.behind = self.copy_ahead(&database.name, position.number).filter(|_| may_be_behind);
+        candidate.behind = copy_ahead(cx, &database.name, position.number).filter(|_| may_be_behind);
         match choice {
             Choice::Wait => {}
             Choice::Lead if candidate.behind.is_some() => {}
             Choice::Move(message) => {
                 (candidate.has_moved_it, candidate.deadline) = (true, Some(now + MOVE_TIMEOUT));
-                self.membership.send(&mut self.outbox, message);
+                cx.send(out, message);
             }
             Choice::Lead => {
-                let old =
-                    self.state.copies.get(&database.name).cloned().unwrap_or_else(|| Record::only(self.me()));
+                let old = cx.state.copies.get(&database.name).cloned().unwrap_or_else(|| Record::only(cx.me));
                 let (generation, data_id) = (old.generation + 1, Some(position.data_id));
-                let record = Record { generation, primary: self.me(), data_id, ..old };
-                self.propose_change(database, CopyCommand::Record(record), now);
+                let record = Record { generation, primary: cx.me, data_id, ..old };
+                propose_change(cx, proposals, out, database, CopyCommand::Record(record), now);
             }
         }
     }
+}
 
-    fn choose(&self, name: &str, candidate: &Candidate, position: u64) -> Choice {
-        let counts = |node: &NodeId| {
-            let is_in_sync = self.state.is_in_sync(name, *node) || !self.state.copies.contains_key(name);
-            *node != self.me() && is_in_sync && !self.grants.ledger.is_unable(name, *node)
+fn choose(cx: &GrantContext<'_>, name: &str, candidate: &Candidate, position: u64) -> Choice {
+    let counts = |node: &NodeId| {
+        let is_in_sync = cx.state.is_in_sync(name, *node) || !cx.state.copies.contains_key(name);
+        *node != cx.me && is_in_sync && !cx.ledger.is_unable(name, *node)
+    };
+    let mut ahead = Vec::new();
+    for node in cx.state.data_nodes(name).filter(counts) {
+        let Some(copy) = cx.ledger.copy(name, node) else { continue };
+        let has_answered = copy.answers == Some(candidate.question);
+        let (is_ahead, is_awaited) = match copy.state {
+            CopyState::Starting => (false, true),
+            _ if !cx.ledger.may_lead(cx.state, name, node) => (false, false),
+            // The old primary has not read its last position yet.
+            CopyState::Primary => (true, true),
+            // Its last writes may still be on their way.
+            CopyState::Stopped => (copy.number() > Some(position), copy.number() > Some(position)),
+            _ => (has_answered && copy.number() > Some(position), !has_answered),
         };
-        let mut ahead = Vec::new();
-        for node in self.state.data_nodes(name).filter(counts) {
-            let Some(copy) = self.grants.ledger.copy(name, node) else { continue };
-            let has_answered = copy.answers == Some(candidate.question);
-            let (is_ahead, is_awaited) = match copy.state {
-                CopyState::Starting => (false, true),
-                _ if !self.grants.ledger.may_lead(&self.state, name, node) => (false, false),
-                // The old primary has not read its last position yet.
-                CopyState::Primary => (true, true),
-                // Its last writes may still be on their way.
-                CopyState::Stopped => (copy.number() > Some(position), copy.number() > Some(position)),
-                _ => (has_answered && copy.number() > Some(position), !has_answered),
-            };
-            if is_awaited && candidate.deadline.is_some() {
-                return Choice::Wait;
-            }
-            ahead.extend(is_ahead.then_some((copy.number(), node)));
+        if is_awaited && candidate.deadline.is_some() {
+            return Choice::Wait;
         }
-        ahead.sort_unstable();
-        ahead.iter().rev().find_map(|(_, node)| self.move_to(name, *node)).map_or(Choice::Lead, Choice::Move)
+        ahead.extend(is_ahead.then_some((copy.number(), node)));
     }
+    ahead.sort_unstable();
+    ahead.iter().rev().find_map(|(_, node)| move_to(cx, name, *node)).map_or(Choice::Lead, Choice::Move)
+}
 
-    /// A node in sync that is known to have more, unless a restart cannot cost an acknowledged write.
-    fn copy_ahead(&self, name: &str, position: u64) -> Option<NodeId> {
-        self.state.replicas_of(name).filter(|replicas| !replicas.is_durable())?;
-        let others = self.state.data_nodes(name).filter(|node| *node != self.me());
-        let fit = others.filter(|node| self.grants.ledger.may_lead(&self.state, name, *node));
-        let (number, node) =
-            fit.filter_map(|node| Some((self.grants.ledger.copy(name, node)?.number()?, node))).max()?;
-        (number > position).then_some(node)
-    }
+/// A node in sync that is known to have more, unless a restart cannot cost an acknowledged write.
+fn copy_ahead(cx: &GrantContext<'_>, name: &str, position: u64) -> Option<NodeId> {
+    cx.state.replicas_of(name).filter(|replicas| !replicas.is_durable())?;
+    let others = cx.state.data_nodes(name).filter(|node| *node != cx.me);
+    let fit = others.filter(|node| cx.ledger.may_lead(cx.state, name, *node));
+    let (number, node) = fit.filter_map(|node| Some((cx.ledger.copy(name, node)?.number()?, node))).max()?;
+    (number > position).then_some(node)
+}
 
-    /// The message that moves the service and what goes with it, unless they would not go to that node.
-    fn move_to(&self, name: &str, to: NodeId) -> Option<GroupMessage> {
-        let group = self.state.order().groups().find(|group| group.iter().any(|other| other == name))?;
-        let names: BTreeSet<String> = group.iter().cloned().collect();
-        let (message, mut ledger) =
-            (GroupMessage::Move { names: names.clone(), to }, self.grants.ledger.clone());
-        ledger.apply(self.me(), message.clone(), &self.state, self.membership.rounds.members(), true);
-        ledger.place(&names, &self.state);
-        (ledger.target(name) == Some(to)).then_some(message)
-    }
+/// The message that moves the service and what goes with it, unless they would not go to that node.
+fn move_to(cx: &GrantContext<'_>, name: &str, to: NodeId) -> Option<GroupMessage> {
+    let group = cx.state.order().groups().find(|group| group.iter().any(|other| other == name))?;
+    let names: BTreeSet<String> = group.iter().cloned().collect();
+    let (message, mut ledger) = (GroupMessage::Move { names: names.clone(), to }, cx.ledger.clone());
+    ledger.apply(cx.me, message.clone(), cx.state, cx.membership.rounds.members(), true);
+    ledger.place(&names, cx.state);
+    (ledger.target(name) == Some(to)).then_some(message)
 }
