@@ -83,9 +83,8 @@ use log::authors::note;
 use membership::group::{QuorumView, Votes};
 use membership::{Membership, is_removed};
 use outbox::Outbox;
-use requests::announcing::Announcements;
-use requests::moves::{MoveRequest, Moves};
-use requests::services::ServiceRequests;
+use requests::Requests;
+use requests::moves::MoveRequest;
 
 pub use log::removal::may_stop_first;
 pub use membership::group::Departures;
@@ -106,13 +105,11 @@ pub struct Cluster {
     settings: Settings,
     outbox: Outbox,
     state: LocalState,
-    moves: Moves,
-    announcements: Announcements,
-    of_services: ServiceRequests,
     membership: Membership,
     log: Log,
     grants: Grants,
     local: Local,
+    requests: Requests,
 }
 
 impl Cluster {
@@ -125,12 +122,10 @@ impl Cluster {
             log: Log::default(),
             grants: Grants::new(settings.me, &state),
             local: Local::default(),
+            requests: Requests::default(),
             settings,
             outbox: Outbox::default(),
             state: LocalState::new(state),
-            moves: Moves::default(),
-            announcements: Announcements::default(),
-            of_services: ServiceRequests::default(),
         }
     }
 
@@ -177,14 +172,45 @@ impl Cluster {
             Event::Delivered { from, message } => self.delivered(from, message, now),
             Event::Propose { request, command } => self.command_requested(request, command, now),
             Event::Move { request, to, names } => {
-                self.begin_move(request, &MoveRequest { from: None, to, names }, now);
+                self.requests.moves.begin_move(
+                    grant_context!(self),
+                    &mut self.log.proposals,
+                    &mut self.outbox,
+                    request,
+                    &MoveRequest { from: None, to, names },
+                    now,
+                );
             }
             Event::MoveFrom { request, from, to, names } => {
-                self.begin_move(request, &MoveRequest { from: Some(from), to, names }, now);
+                self.requests.moves.begin_move(
+                    grant_context!(self),
+                    &mut self.log.proposals,
+                    &mut self.outbox,
+                    request,
+                    &MoveRequest { from: Some(from), to, names },
+                    now,
+                );
             }
-            Event::CleanUp { request, name } => self.begin_cleaning(request, name),
-            Event::Restart { request, name } => self.begin_restart(request, name),
-            Event::Announce { request, names } => self.begin_announcement(request, &names),
+            Event::CleanUp { request, name } => self.requests.of_services.begin_cleaning(
+                grant_context!(self),
+                &mut self.log.proposals,
+                &mut self.outbox,
+                request,
+                name,
+            ),
+            Event::Restart { request, name } => self.requests.of_services.begin_restart(
+                grant_context!(self),
+                &mut self.log.proposals,
+                &mut self.outbox,
+                request,
+                name,
+            ),
+            Event::Announce { request, names } => self.requests.announcements.begin_announcement(
+                grant_context!(self),
+                &mut self.outbox,
+                request,
+                &names,
+            ),
             Event::By { author, request } => return self.handle_request_by(author, *request, now),
             Event::MeshDown { by } => self.membership.send(&mut self.outbox, note(by, Asked::MeshDown)),
             Event::ActionFinished { id, outcome } => self.action_finished(id, outcome, now),
@@ -291,7 +317,11 @@ impl Cluster {
         self.local.prepare(grant_context!(self), &mut self.log.proposals, &mut self.outbox, now);
         self.reconcile(now);
         self.local.follow_up(grant_context!(self), &mut self.log.proposals, &mut self.outbox, now);
-        self.repeat_announcements();
+        self.requests.announcements.repeat_announcements(
+            grant_context!(self),
+            &self.local.held,
+            &mut self.outbox,
+        );
         self.coordinate(now);
         self.log.reload_corosync(group_context!(self), &mut self.outbox, now);
         self.membership.notify_excluded(node_context!(self), &mut self.outbox, now);
@@ -300,7 +330,7 @@ impl Cluster {
             self.membership.ask_round(&mut self.outbox);
         }
         self.log.follow_commands(group_context!(self), &mut self.outbox, now);
-        self.answer_moves(now);
+        self.requests.moves.answer_moves(grant_context!(self), &mut self.outbox, now);
         let late = self.log.proposals.answer_commands(group_context!(self), &mut self.outbox, now);
         self.grants.fencing.refused(late, &self.state, now);
         let unfinished = self.unfinished();
@@ -373,9 +403,9 @@ impl Cluster {
         self.grants.report_to_fencing(group_context!(self), &self.log.proposals, now);
         let failed = self.log.proposals.fail_commands(&mut self.outbox, code);
         self.grants.fencing.refused(failed, &self.state, now);
-        self.fail_moves(code);
-        self.fail_announcements(code);
-        self.fail_service_requests(code);
+        self.requests.moves.fail_moves(&mut self.outbox, code);
+        self.requests.announcements.fail_announcements(&mut self.outbox, code);
+        self.requests.of_services.fail_service_requests(&mut self.outbox, code);
     }
 
     pub(crate) fn handle_request_by(&mut self, author: Author, request: Event, now: Time) {
@@ -428,7 +458,7 @@ impl Cluster {
         self.local.assume_reported(grant_context!(self), condition.as_ref(), now);
         self.grants.fencing = self.grants.fencing.as_member(member.node, &self.state, now);
         self.grants.takeovers.new_view();
-        (self.moves, self.log.disk) = Default::default();
+        (self.requests.moves, self.log.disk) = Default::default();
         self.log.proposals.reset();
         self.log.invites.reset();
         self.outbox.reset();

@@ -66,7 +66,15 @@ impl Cluster {
             GroupMessage::Announce { note: Some(note), .. } => {
                 self.log.proposals.note_received(&mut self.outbox, from, *note)
             }
-            GroupMessage::Announce { names, note: None } => self.announcement_received(from, &names),
+            GroupMessage::Announce { names, note: None } => {
+                self.requests.announcements.announcement_received(
+                    grant_context!(self),
+                    &self.local.held,
+                    &mut self.outbox,
+                    from,
+                    &names,
+                )
+            }
             GroupMessage::Carrier { name, report } => {
                 self.local.carriers.carrier_reported(grant_context!(self), from.node, &name, *report)
             }
@@ -193,9 +201,9 @@ impl Cluster {
                 self.local.held.failure_delivered(name)
             }
             GroupMessage::Take { name } => self.grants.takeovers.delivered(name),
-            GroupMessage::Move { names, to } if confirmed => self.moves.delivered(names, *to),
+            GroupMessage::Move { names, to } if confirmed => self.requests.moves.delivered(names, *to),
             GroupMessage::CleanUp { .. } | GroupMessage::Restart { .. } => {
-                self.service_request_delivered(message, confirmed)
+                self.requests.of_services.service_request_delivered(&mut self.outbox, message, confirmed)
             }
             GroupMessage::Leaving => self.membership.leaving.delivered(),
             _ => {}
@@ -310,10 +318,10 @@ impl Cluster {
             now,
         );
         self.log.proposals.forget_acks(self.membership.rounds.members());
-        self.fail_announcements(ErrorCode::Synchronising);
-        self.fail_service_requests(ErrorCode::Synchronising);
+        self.requests.announcements.fail_announcements(&mut self.outbox, ErrorCode::Synchronising);
+        self.requests.of_services.fail_service_requests(&mut self.outbox, ErrorCode::Synchronising);
         if grew {
-            self.announcements.repeat();
+            self.requests.announcements.repeat();
         }
         self.membership.start_round_if_first(&mut self.outbox, me);
     }

@@ -1,5 +1,16 @@
 //! Requests of operators that change no state, until they are answered: moves, restarts, cleanups and announcements.
 
+use announcing::Announcements;
+use moves::Moves;
+use services::ServiceRequests;
+
 pub(super) mod announcing;
 pub(super) mod moves;
 pub(super) mod services;
+
+#[derive(Debug, Clone, Default)]
+pub(crate) struct Requests {
+    pub(crate) moves: Moves,
+    pub(crate) announcements: Announcements,
+    pub(crate) of_services: ServiceRequests,
+}

@@ -11,9 +11,10 @@ use crate::action::Answered;
 use crate::agreement::ledger::{Ledger, Slot};
 use crate::agreement::message::{Asked, GroupMessage};
 use crate::agreement::placement::best_of;
-use crate::cluster::Cluster;
+use crate::cluster::grants::GrantContext;
 use crate::cluster::log::majority::refusal;
-use crate::cluster::log::proposals::{REQUEST_TIMEOUT, timed_out};
+use crate::cluster::log::proposals::{Proposals, REQUEST_TIMEOUT, timed_out};
+use crate::cluster::outbox::Outbox;
 use crate::ids::NodeId;
 use crate::refusal::not_found;
 use crate::time::Time;
@@ -70,245 +71,68 @@ impl Moves {
             }
         }
     }
-}
 
-/// The refusal is about one group of resources, and not about the nodes.
-fn stays_alone(failure: &Failure) -> bool {
-    matches!(failure.code, ErrorCode::KeptApart | ErrorCode::Maintenance)
-        || failure.details.contains_key("resource")
-}
-
-impl Cluster {
     /// Moves what an operator wants. Each new node gets its own message: that is all that 0.1.0 understands.
-    pub(crate) fn begin_move(&mut self, request: u64, wanted: &MoveRequest, now: Time) {
-        match self.movement(wanted, now) {
-            Err(failure) => self.outbox.answer(request, Err(failure)),
+    pub(crate) fn begin_move(
+        &mut self,
+        cx: &GrantContext<'_>,
+        proposals: &mut Proposals,
+        out: &mut Outbox,
+        request: u64,
+        wanted: &MoveRequest,
+        now: Time,
+    ) {
+        match movement(cx, wanted, now) {
+            Err(failure) => out.answer(request, Err(failure)),
             Ok(movement) => {
                 for (to, names) in movement.by_target() {
-                    self.log.proposals.name_author(
-                        &mut self.outbox,
-                        Asked::Move { names: names.clone(), to: self.state.node_name(to) },
-                    );
-                    self.outbox.multicast(GroupMessage::Move { names, to });
+                    proposals
+                        .name_author(out, Asked::Move { names: names.clone(), to: cx.state.node_name(to) });
+                    out.multicast(GroupMessage::Move { names, to });
                 }
-                self.moves.0.insert(request, movement);
+                self.0.insert(request, movement);
             }
-        }
-    }
-
-    fn movement(&self, wanted: &MoveRequest, now: Time) -> Result<Movement, Failure> {
-        if let Some(failure) = refusal(group_context!(self)) {
-            return Err(failure);
-        }
-        if !self.is_operational() {
-            return Err(ErrorCode::Synchronising.into());
-        }
-        if self.state.maintenance {
-            return Err(ErrorCode::Maintenance.into());
-        }
-        if let Some(name) = wanted.names.iter().find(|name| !self.grants.ledger.slots.contains_key(*name)) {
-            return Err(not_found("resource", name));
-        }
-        let legs = self.legs(wanted)?;
-        if legs.is_empty() {
-            return Err(self.nothing_to_move(wanted));
-        }
-        let services = legs.keys().filter_map(|name| self.state.services.get(name));
-        let times = services.map(|service| {
-            let stops = 1 + u64::from(service.standby_unit.is_some());
-            service.stop_timeout_ms.saturating_mul(stops).saturating_add(service.start_timeout_ms)
-        });
-        let services = Duration::from_millis(times.fold(0, u64::saturating_add));
-        let timeout = (REQUEST_TIMEOUT + services).min(MAX_MOVE_TIMEOUT);
-        Ok(Movement { legs, delivered: BTreeSet::new(), timeout, deadline: now + timeout })
-    }
-
-    fn legs(&self, wanted: &MoveRequest) -> Result<BTreeMap<String, Leg>, Failure> {
-        let MoveRequest { from, to, names } = wanted;
-        let from = from.or_else(|| self.node_to_empty(*to).filter(|_| names.is_empty()));
-        let mut candidates = self.grants.candidates(group_context!(self));
-        let is_sound = |id: &NodeId| self.grants.ledger.failing_check(&self.state, *id).is_none();
-        if candidates.iter().any(is_sound) {
-            candidates.retain(is_sound);
-        }
-        let order = self.state.order();
-        // An operator need not wait until a link that is back has proven stable.
-        let (ledger, trusting) = (self.ledger_trusting(to.iter()), self.ledger_trusting(candidates.iter()));
-        let no_candidate = |name: String| Failure::new(ErrorCode::NoCandidate).with("name", name);
-        if let Some(to) = to.filter(|to| !candidates.contains(to)) {
-            return Err(no_candidate(self.state.node_name(to)));
-        }
-        let mut legs = BTreeMap::new();
-        let mut stays = None;
-        for group in order.groups() {
-            if !names.is_empty() && !group.iter().any(|name| names.contains(name)) {
-                continue;
-            }
-            // A resource that no node has is only moved if it is named.
-            let holder = |name: &String| match self.grants.ledger.slots.get(name) {
-                Some(Slot::Held { node, .. }) => from.is_none_or(|from| from == *node).then_some(Some(*node)),
-                Some(Slot::Free) => (!names.is_empty() && from.is_none()).then_some(None),
-                Some(Slot::Lost { .. }) | None => None,
-            };
-            let moving: Vec<(&String, Option<NodeId>)> =
-                group.iter().filter_map(|name| Some((name, holder(name)?))).collect();
-            if moving.is_empty() {
-                continue;
-            }
-            let present = moving.iter().find_map(|(_, node)| *node);
-            let is_free = group.iter().try_for_each(|name| self.state.check_unmaintained(name));
-            let choose = |ledger| self.destination(group, present, *to, &candidates, ledger, &legs);
-            let is_able = |node: &NodeId| !self.grants.ledger.is_weak_for(&self.state, group, *node);
-            // A link that has just come back is better than a node on which the start is known to fail.
-            let able_instead = || choose(&trusting).ok().filter(is_able);
-            let best = |node| if is_able(&node) { node } else { able_instead().unwrap_or(node) };
-            let to = match is_free.and_then(|()| choose(&ledger)).map(best) {
-                // What else the node has can still move.
-                Err(failure) if names.is_empty() && stays_alone(&failure) => {
-                    stays = Some(failure);
-                    continue;
-                }
-                other => other?,
-            };
-            let lacks_unit = |name: &String| self.grants.ledger.lacks_unit(name, to);
-            if let Some(name) = group.iter().find(|name| lacks_unit(name)).filter(|_| !names.is_empty()) {
-                let failure = Failure::new(ErrorCode::UnitMissing).with("name", name.as_str());
-                return Err(failure.with("node", self.state.node_name(to)));
-            }
-            // A service that has failed where it is wanted is started again there.
-            let moving = moving.into_iter().filter(|(name, node)| {
-                let is_elsewhere = *node != Some(to);
-                !lacks_unit(name)
-                    && !self.state.stopped.contains(*name)
-                    && (is_elsewhere || self.grants.ledger.has_failed(&self.state, name))
-            });
-            legs.extend(moving.map(|(name, from)| (name.clone(), Leg { from, to })));
-        }
-        stays.filter(|_| legs.is_empty()).map_or(Ok(legs), Err)
-    }
-
-    /// The ledger in which these nodes have recovered.
-    fn ledger_trusting<'a>(&self, nodes: impl Iterator<Item = &'a NodeId>) -> Ledger {
-        let mut ledger = Ledger::clone(&self.grants.ledger);
-        if let Some(impairments) = &mut ledger.impairments {
-            nodes.for_each(|node| self.state.vips.keys().for_each(|name| impairments.recovered(name, *node)));
-        }
-        ledger
-    }
-
-    /// The new node of a group that is on `present`.
-    fn destination(
-        &self,
-        group: &[String],
-        present: Option<NodeId>,
-        to: Option<NodeId>,
-        candidates: &BTreeSet<NodeId>,
-        ledger: &Ledger,
-        legs: &BTreeMap<String, Leg>,
-    ) -> Result<NodeId, Failure> {
-        let order = self.state.order();
-        let is_wanted = |id: &NodeId| to.map_or(Some(*id) != present, |to| to == *id);
-        let excludes = |id: &NodeId| group.iter().find(|name| !self.state.allows(name, *id));
-        let excluding: Option<Vec<&String>> =
-            candidates.iter().filter(|id| is_wanted(id)).map(excludes).collect();
-        if let Some(name) = excluding.iter().flatten().next() {
-            return Err(Failure::new(ErrorCode::NoCandidate)
-                .with("resource", name.as_str())
-                .with("what", "only"));
-        }
-        let mut able: BTreeSet<NodeId> =
-            candidates.iter().copied().filter(|id| excludes(id).is_none()).collect();
-        for name in group.iter().filter(|name| self.state.is_replicated(name)) {
-            let had_one = able.iter().any(is_wanted);
-            able.retain(|id| ledger.may_lead(&self.state, name, *id));
-            if had_one && !able.iter().any(is_wanted) {
-                return Err(Failure::new(ErrorCode::NotInSync).with("resource", name.as_str()));
-            }
-        }
-        let leading = group.first().map_or("", String::as_str);
-        able.retain(|id| !ledger.is_barred(&self.state, order, leading, *id));
-        ledger.keep_best(order, group, &mut able);
-        able.retain(is_wanted);
-        let check = |id: &NodeId| self.check_apart(group, *id, |name| legs.get(name).map(|leg| leg.to));
-        let kept_apart = able.iter().find_map(|id| check(id).err());
-        able.retain(|id| check(id).is_ok());
-        best_of(able.into_iter(), &self.state, order, &self.grants.ledger, self.grants.ledger.ranks(), group)
-            .ok_or_else(|| {
-                let name = to.map(|to| self.state.node_name(to)).unwrap_or_default();
-                kept_apart.unwrap_or_else(|| Failure::new(ErrorCode::NoCandidate).with("name", name))
-            })
-    }
-
-    /// The node whose resources move if an operator names neither it nor them; `None`: those of all nodes.
-    ///
-    /// It is the leader. The leader can have nothing, because an operator moved its resources before. Then it is the
-    /// node that has most, or, if a target is given, every other node: that brings all resources back to the leader.
-    fn node_to_empty(&self, to: Option<NodeId>) -> Option<NodeId> {
-        let mut counts: BTreeMap<NodeId, usize> = BTreeMap::new();
-        for name in self.grants.ledger.slots.keys() {
-            if let Some(node) = self.grants.ledger.holder(name) {
-                *counts.entry(node).or_default() += 1;
-            }
-        }
-        let leader = self.leader().filter(|leader| counts.contains_key(leader) && Some(*leader) != to);
-        let fullest = || counts.iter().max_by_key(|(id, count)| (**count, Reverse(**id))).map(|(id, _)| *id);
-        leader.or_else(|| fullest().filter(|_| to.is_none()))
-    }
-
-    fn nothing_to_move(&self, wanted: &MoveRequest) -> Failure {
-        let failure = Failure::new(ErrorCode::AlreadySo);
-        match (wanted.to, wanted.from) {
-            (_, Some(from)) if wanted.to != Some(from) => {
-                failure.with("what", "nothing-held").with("name", self.state.node_name(from))
-            }
-            (Some(to), _) => failure.with("what", "failover").with("name", self.state.node_name(to)),
-            (None, _) => failure.with("what", "nothing-held"),
         }
     }
 
     /// Answers moves that are done, have failed or are too late.
-    pub(crate) fn answer_moves(&mut self, now: Time) {
-        if self.moves.0.is_empty() {
+    pub(crate) fn answer_moves(&mut self, cx: &GrantContext<'_>, out: &mut Outbox, now: Time) {
+        if self.0.is_empty() {
             return;
         }
-        let candidates = self.grants.candidates(group_context!(self));
+        let candidates = cx.grants.candidates(cx);
         // A move goes on once such a node is off.
-        let to_fence = if self.state.stonith.gates() {
-            self.grants.stuck_members(group_context!(self))
-        } else {
-            BTreeMap::new()
-        };
-        self.moves.0.retain(|request, movement| {
+        let to_fence = if cx.state.stonith.gates() { cx.grants.stuck_members(cx) } else { BTreeMap::new() };
+        self.0.retain(|request, movement| {
             let is_there = |(name, leg): &(&String, &Leg)| {
-                let active =
-                    self.grants.ledger.is_held_by(name, leg.to) && self.grants.ledger.is_active(name);
-                active || !self.state.has_resource(name)
+                let active = cx.ledger.is_held_by(name, leg.to) && cx.ledger.is_active(name);
+                active || !cx.state.has_resource(name)
             };
             let cannot = |(name, leg): &(&String, &Leg)| {
-                let has_failed = self.grants.ledger.is_unable(name, leg.to)
-                    || self.grants.ledger.has_given_up(&self.state, name, leg.to);
+                let has_failed =
+                    cx.ledger.is_unable(name, leg.to) || cx.ledger.has_given_up(cx.state, name, leg.to);
                 (movement.delivered.contains(&leg.to) && has_failed)
-                    || (self.membership.rounds.is_in_step() && !candidates.contains(&leg.to))
+                    || (cx.membership.rounds.is_in_step() && !candidates.contains(&leg.to))
             };
             let is_passed_over = |(name, leg): &(&String, &Leg)| {
                 let is_elsewhere =
-                    self.membership.rounds.is_in_step() && self.grants.ledger.target(name) != Some(leg.to);
-                self.state.is_replicated(name) && movement.delivered.contains(&leg.to) && is_elsewhere
+                    cx.membership.rounds.is_in_step() && cx.ledger.target(name) != Some(leg.to);
+                cx.state.is_replicated(name) && movement.delivered.contains(&leg.to) && is_elsewhere
             };
             let stuck = movement.legs.keys().find_map(|name| {
-                let node = self.grants.ledger.stuck.get(name).filter(|node| !to_fence.contains_key(*node))?;
+                let node = cx.ledger.stuck.get(name).filter(|node| !to_fence.contains_key(*node))?;
                 Some((name, *node))
             });
             let mut left = movement.legs.iter().filter(|leg| !is_there(leg)).peekable();
             let result = if left.peek().is_none() {
                 let moved = |(name, leg): (&String, &Leg)| Moved {
                     name: name.clone(),
-                    from: leg.from.map(|from| self.state.node_name(from)),
-                    to: self.state.node_name(leg.to),
+                    from: leg.from.map(|from| cx.state.node_name(from)),
+                    to: cx.state.node_name(leg.to),
                 };
                 Ok(Answered::Moved { moves: movement.legs.iter().map(moved).collect() })
             } else if let Some((name, leg)) = left.find(cannot) {
-                let failure = Failure::new(ErrorCode::NoCandidate).with("name", self.state.node_name(leg.to));
+                let failure = Failure::new(ErrorCode::NoCandidate).with("name", cx.state.node_name(leg.to));
                 Err(if candidates.contains(&leg.to) {
                     failure.with("resource", name.as_str())
                 } else {
@@ -318,43 +142,217 @@ impl Cluster {
                 Err(Failure::new(ErrorCode::NotInSync).with("resource", name.as_str()))
             } else if let Some((name, node)) = stuck {
                 let failure = Failure::new(ErrorCode::StopFailed).with("name", name.as_str());
-                Err(failure.with("node", self.state.node_name(node)))
+                Err(failure.with("node", cx.state.node_name(node)))
             } else if movement.deadline <= now {
                 Err(timed_out("failover").with("seconds", movement.timeout.as_secs()))
             } else {
                 return true;
             };
-            self.outbox.answer(*request, result);
+            out.answer(*request, result);
             false
         });
     }
 
-    pub(crate) fn fail_moves(&mut self, code: ErrorCode) {
-        for request in std::mem::take(&mut self.moves.0).into_keys() {
-            self.outbox.answer(request, Err(code.into()));
+    pub(crate) fn fail_moves(&mut self, out: &mut Outbox, code: ErrorCode) {
+        for request in std::mem::take(&mut self.0).into_keys() {
+            out.answer(request, Err(code.into()));
         }
     }
 
-    pub(crate) fn move_deadlines(&self) -> impl Iterator<Item = (Time, &'static str)> + '_ {
-        self.moves.0.values().map(|movement| (movement.deadline, "move"))
+    pub(crate) fn move_deadlines(&self) -> impl Iterator<Item = (Time, &'static str)> {
+        self.0.values().map(|movement| (movement.deadline, "move"))
     }
+}
 
-    /// Refuses to move a group to a node where something is, or moves to, that it is kept apart from. `moves` returns the
-    /// new node of a resource that moves, too.
-    pub(crate) fn check_apart(
-        &self,
-        group: &[String],
-        node: NodeId,
-        moves: impl Fn(&String) -> Option<NodeId>,
-    ) -> Result<(), Failure> {
-        let place = |name: &String| moves(name).or(self.grants.ledger.holder(name));
-        for name in group {
-            let mut others = self.state.order().never_with(name);
-            if let Some(other) = others.find(|other| place(other) == Some(node)) {
-                let failure = Failure::new(ErrorCode::KeptApart).with("name", name.as_str());
-                return Err(failure.with("by", other.as_str()).with("node", self.state.node_name(node)));
+/// The refusal is about one group of resources, and not about the nodes.
+fn stays_alone(failure: &Failure) -> bool {
+    matches!(failure.code, ErrorCode::KeptApart | ErrorCode::Maintenance)
+        || failure.details.contains_key("resource")
+}
+
+fn movement(cx: &GrantContext<'_>, wanted: &MoveRequest, now: Time) -> Result<Movement, Failure> {
+    if let Some(failure) = refusal(cx) {
+        return Err(failure);
+    }
+    if !cx.membership.is_operational() {
+        return Err(ErrorCode::Synchronising.into());
+    }
+    if cx.state.maintenance {
+        return Err(ErrorCode::Maintenance.into());
+    }
+    if let Some(name) = wanted.names.iter().find(|name| !cx.ledger.slots.contains_key(*name)) {
+        return Err(not_found("resource", name));
+    }
+    let legs = legs(cx, wanted)?;
+    if legs.is_empty() {
+        return Err(nothing_to_move(cx, wanted));
+    }
+    let services = legs.keys().filter_map(|name| cx.state.services.get(name));
+    let times = services.map(|service| {
+        let stops = 1 + u64::from(service.standby_unit.is_some());
+        service.stop_timeout_ms.saturating_mul(stops).saturating_add(service.start_timeout_ms)
+    });
+    let services = Duration::from_millis(times.fold(0, u64::saturating_add));
+    let timeout = (REQUEST_TIMEOUT + services).min(MAX_MOVE_TIMEOUT);
+    Ok(Movement { legs, delivered: BTreeSet::new(), timeout, deadline: now + timeout })
+}
+
+fn legs(cx: &GrantContext<'_>, wanted: &MoveRequest) -> Result<BTreeMap<String, Leg>, Failure> {
+    let MoveRequest { from, to, names } = wanted;
+    let from = from.or_else(|| node_to_empty(cx, *to).filter(|_| names.is_empty()));
+    let mut candidates = cx.grants.candidates(cx);
+    let is_sound = |id: &NodeId| cx.ledger.failing_check(cx.state, *id).is_none();
+    if candidates.iter().any(is_sound) {
+        candidates.retain(is_sound);
+    }
+    let order = cx.state.order();
+    // An operator need not wait until a link that is back has proven stable.
+    let (ledger, trusting) = (ledger_trusting(cx, to.iter()), ledger_trusting(cx, candidates.iter()));
+    let no_candidate = |name: String| Failure::new(ErrorCode::NoCandidate).with("name", name);
+    if let Some(to) = to.filter(|to| !candidates.contains(to)) {
+        return Err(no_candidate(cx.state.node_name(to)));
+    }
+    let mut legs = BTreeMap::new();
+    let mut stays = None;
+    for group in order.groups() {
+        if !names.is_empty() && !group.iter().any(|name| names.contains(name)) {
+            continue;
+        }
+        // A resource that no node has is only moved if it is named.
+        let holder = |name: &String| match cx.ledger.slots.get(name) {
+            Some(Slot::Held { node, .. }) => from.is_none_or(|from| from == *node).then_some(Some(*node)),
+            Some(Slot::Free) => (!names.is_empty() && from.is_none()).then_some(None),
+            Some(Slot::Lost { .. }) | None => None,
+        };
+        let moving: Vec<(&String, Option<NodeId>)> =
+            group.iter().filter_map(|name| Some((name, holder(name)?))).collect();
+        if moving.is_empty() {
+            continue;
+        }
+        let present = moving.iter().find_map(|(_, node)| *node);
+        let is_free = group.iter().try_for_each(|name| cx.state.check_unmaintained(name));
+        let choose = |ledger| destination(cx, group, present, *to, &candidates, ledger, &legs);
+        let is_able = |node: &NodeId| !cx.ledger.is_weak_for(cx.state, group, *node);
+        // A link that has just come back is better than a node on which the start is known to fail.
+        let able_instead = || choose(&trusting).ok().filter(is_able);
+        let best = |node| if is_able(&node) { node } else { able_instead().unwrap_or(node) };
+        let to = match is_free.and_then(|()| choose(&ledger)).map(best) {
+            // What else the node has can still move.
+            Err(failure) if names.is_empty() && stays_alone(&failure) => {
+                stays = Some(failure);
+                continue;
             }
+            other => other?,
+        };
+        let lacks_unit = |name: &String| cx.ledger.lacks_unit(name, to);
+        if let Some(name) = group.iter().find(|name| lacks_unit(name)).filter(|_| !names.is_empty()) {
+            let failure = Failure::new(ErrorCode::UnitMissing).with("name", name.as_str());
+            return Err(failure.with("node", cx.state.node_name(to)));
         }
-        Ok(())
+        // A service that has failed where it is wanted is started again there.
+        let moving = moving.into_iter().filter(|(name, node)| {
+            let is_elsewhere = *node != Some(to);
+            !lacks_unit(name)
+                && !cx.state.stopped.contains(*name)
+                && (is_elsewhere || cx.ledger.has_failed(cx.state, name))
+        });
+        legs.extend(moving.map(|(name, from)| (name.clone(), Leg { from, to })));
     }
+    stays.filter(|_| legs.is_empty()).map_or(Ok(legs), Err)
+}
+
+/// The ledger in which these nodes have recovered.
+fn ledger_trusting<'a>(cx: &GrantContext<'_>, nodes: impl Iterator<Item = &'a NodeId>) -> Ledger {
+    let mut ledger = Ledger::clone(cx.ledger);
+    if let Some(impairments) = &mut ledger.impairments {
+        nodes.for_each(|node| cx.state.vips.keys().for_each(|name| impairments.recovered(name, *node)));
+    }
+    ledger
+}
+
+/// The new node of a group that is on `present`.
+fn destination(
+    cx: &GrantContext<'_>,
+    group: &[String],
+    present: Option<NodeId>,
+    to: Option<NodeId>,
+    candidates: &BTreeSet<NodeId>,
+    ledger: &Ledger,
+    legs: &BTreeMap<String, Leg>,
+) -> Result<NodeId, Failure> {
+    let order = cx.state.order();
+    let is_wanted = |id: &NodeId| to.map_or(Some(*id) != present, |to| to == *id);
+    let excludes = |id: &NodeId| group.iter().find(|name| !cx.state.allows(name, *id));
+    let excluding: Option<Vec<&String>> =
+        candidates.iter().filter(|id| is_wanted(id)).map(excludes).collect();
+    if let Some(name) = excluding.iter().flatten().next() {
+        return Err(Failure::new(ErrorCode::NoCandidate)
+            .with("resource", name.as_str())
+            .with("what", "only"));
+    }
+    let mut able: BTreeSet<NodeId> = candidates.iter().copied().filter(|id| excludes(id).is_none()).collect();
+    for name in group.iter().filter(|name| cx.state.is_replicated(name)) {
+        let had_one = able.iter().any(is_wanted);
+        able.retain(|id| ledger.may_lead(cx.state, name, *id));
+        if had_one && !able.iter().any(is_wanted) {
+            return Err(Failure::new(ErrorCode::NotInSync).with("resource", name.as_str()));
+        }
+    }
+    let leading = group.first().map_or("", String::as_str);
+    able.retain(|id| !ledger.is_barred(cx.state, order, leading, *id));
+    ledger.keep_best(order, group, &mut able);
+    able.retain(is_wanted);
+    let check = |id: &NodeId| check_apart(cx, group, *id, |name| legs.get(name).map(|leg| leg.to));
+    let kept_apart = able.iter().find_map(|id| check(id).err());
+    able.retain(|id| check(id).is_ok());
+    best_of(able.into_iter(), cx.state, order, cx.ledger, cx.ledger.ranks(), group).ok_or_else(|| {
+        let name = to.map(|to| cx.state.node_name(to)).unwrap_or_default();
+        kept_apart.unwrap_or_else(|| Failure::new(ErrorCode::NoCandidate).with("name", name))
+    })
+}
+
+/// The node whose resources move if an operator names neither it nor them; `None`: those of all nodes.
+///
+/// It is the leader. The leader can have nothing, because an operator moved its resources before. Then it is the
+/// node that has most, or, if a target is given, every other node: that brings all resources back to the leader.
+fn node_to_empty(cx: &GrantContext<'_>, to: Option<NodeId>) -> Option<NodeId> {
+    let mut counts: BTreeMap<NodeId, usize> = BTreeMap::new();
+    for name in cx.ledger.slots.keys() {
+        if let Some(node) = cx.ledger.holder(name) {
+            *counts.entry(node).or_default() += 1;
+        }
+    }
+    let leader = cx.grants.leader(cx).filter(|leader| counts.contains_key(leader) && Some(*leader) != to);
+    let fullest = || counts.iter().max_by_key(|(id, count)| (**count, Reverse(**id))).map(|(id, _)| *id);
+    leader.or_else(|| fullest().filter(|_| to.is_none()))
+}
+
+fn nothing_to_move(cx: &GrantContext<'_>, wanted: &MoveRequest) -> Failure {
+    let failure = Failure::new(ErrorCode::AlreadySo);
+    match (wanted.to, wanted.from) {
+        (_, Some(from)) if wanted.to != Some(from) => {
+            failure.with("what", "nothing-held").with("name", cx.state.node_name(from))
+        }
+        (Some(to), _) => failure.with("what", "failover").with("name", cx.state.node_name(to)),
+        (None, _) => failure.with("what", "nothing-held"),
+    }
+}
+
+/// Refuses to move a group to a node where something is, or moves to, that it is kept apart from. `moves` returns the
+/// new node of a resource that moves, too.
+pub(crate) fn check_apart(
+    cx: &GrantContext<'_>,
+    group: &[String],
+    node: NodeId,
+    moves: impl Fn(&String) -> Option<NodeId>,
+) -> Result<(), Failure> {
+    let place = |name: &String| moves(name).or(cx.ledger.holder(name));
+    for name in group {
+        let mut others = cx.state.order().never_with(name);
+        if let Some(other) = others.find(|other| place(other) == Some(node)) {
+            let failure = Failure::new(ErrorCode::KeptApart).with("name", name.as_str());
+            return Err(failure.with("by", other.as_str()).with("node", cx.state.node_name(node)));
+        }
+    }
+    Ok(())
 }

@@ -28,7 +28,7 @@ impl Cluster {
             .chain(self.local.runs.run_deadlines())
             .chain(self.local.copy_deadlines(grant_context!(self)))
             .chain(self.log.proposals.request_deadlines())
-            .chain(self.move_deadlines())
+            .chain(self.requests.moves.move_deadlines())
             .chain(self.membership.excluded.excluded_deadlines())
             .chain(self.membership.leaving_deadlines(node_context!(self), self.unfinished()))
             .chain(self.membership.round_deadlines(node_context!(self)))
