@@ -62,15 +62,19 @@ use std::time::Duration;
 use serde::{Deserialize, Serialize};
 use sfha_proto::ErrorCode;
 use sfha_proto::history::Author;
+use sfha_proto::simulate::Unserved;
+use sfha_proto::status::ClusterStatus;
 
 use crate::action::Action;
 use crate::agreement::ledger::CheckVerdict;
 use crate::agreement::message::{Asked, GroupMessage};
+use crate::driver::{Answer, Step};
 use crate::event::{Event, UnitState};
 use crate::fencing::FencingView;
 use crate::ids::{ActionId, Member, NodeId, Ring};
 use crate::state::ClusterState;
 use crate::state::command::Command;
+use crate::state::mesh_vips::Holders;
 use crate::time::Time;
 
 use dirty::Names;
@@ -85,6 +89,7 @@ use membership::{Membership, is_removed};
 use outbox::Outbox;
 use requests::Requests;
 use requests::moves::MoveRequest;
+use view::View;
 
 pub use log::removal::may_stop_first;
 pub use membership::group::Departures;
@@ -333,7 +338,7 @@ impl Cluster {
         self.requests.moves.answer_moves(grant_context!(self), &mut self.outbox, now);
         let late = self.log.proposals.answer_commands(group_context!(self), &mut self.outbox, now);
         self.grants.fencing.refused(late, &self.state, now);
-        let unfinished = self.unfinished();
+        let unfinished = self.view().unfinished();
         self.membership.leave_when_done(node_context!(self), &mut self.outbox, unfinished, now);
         self.membership.follow_survey(node_context!(self), self.local.held.len(), &mut self.outbox, now);
     }
@@ -415,7 +420,7 @@ impl Cluster {
     }
 
     pub(crate) fn command_requested(&mut self, request: u64, command: Command, now: Time) {
-        match self.refusal_of(&command) {
+        match self.view().refusal_of(&command) {
             Some(failure) => self.outbox.answer(request, Err(failure)),
             None => self.log.proposals.propose(
                 group_context!(self),
@@ -531,7 +536,7 @@ impl Cluster {
     /// When to send [`crate::Event::Tick`] if no other event comes before, and why.
     #[must_use]
     pub fn poll_timeout(&self) -> Option<(Time, &'static str)> {
-        self.waits().chain(self.membership.stepping_out.survey_deadlines()).min()
+        self.view().waits().chain(self.membership.stepping_out.survey_deadlines()).min()
     }
 
     /// Whether this node waits for nothing, holds nothing that others could take over, and has no watchdog. If its
@@ -541,11 +546,15 @@ impl Cluster {
         self.local.held.is_empty()
             && !self.state.stonith.enabled
             && !self.membership.heartbeat.has_left()
-            && self.waits().next().is_none()
+            && self.view().waits().next().is_none()
     }
 
     pub(crate) fn deadlines(&self) -> impl Iterator<Item = (Time, &'static str)> + '_ {
-        self.waits().chain(self.membership.stepping_out.survey_deadlines()).collect::<Vec<_>>().into_iter()
+        self.view()
+            .waits()
+            .chain(self.membership.stepping_out.survey_deadlines())
+            .collect::<Vec<_>>()
+            .into_iter()
     }
 
     #[must_use]
@@ -614,6 +623,40 @@ impl Cluster {
     #[must_use]
     pub fn is_established(&self) -> bool {
         self.membership.is_established()
+    }
+
+    /// For `sfha simulate`: a copy that works has everything, and any other stays as it is.
+    pub(crate) fn assumed_answer(&self, name: &str, step: Step) -> Option<Answer> {
+        self.view().assumed_answer(name, step)
+    }
+
+    /// The status of the cluster. The daemon adds what it knows about the mesh.
+    #[must_use]
+    pub fn status(&self) -> ClusterStatus {
+        self.view().status()
+    }
+
+    /// The holder of each VIP; `None` while the members do not agree. Nothing is given out then, and the last holders
+    /// stay valid.
+    #[must_use]
+    pub fn holders(&self) -> Option<Holders> {
+        self.view().holders()
+    }
+
+    /// Adds these times to a status of this node. `began` is the Unix time in milliseconds at which the core's clock was
+    /// zero.
+    pub fn add_waits(&self, status: &mut ClusterStatus, began: i64) {
+        self.view().add_waits(status, began)
+    }
+
+    /// Why no node has that resource, as far as this member knows: a code, and the resource that it waits for.
+    pub(crate) fn why_not(&self, name: &str) -> (Option<Unserved>, Option<String>) {
+        self.view().why_not(name)
+    }
+
+    fn view(&self) -> View<'_> {
+        let Self { settings, log, local, requests, .. } = self;
+        View { context: *grant_context!(self), program: &settings.program, log, local, requests }
     }
 }
 

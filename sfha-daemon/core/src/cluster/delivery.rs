@@ -349,7 +349,7 @@ impl Cluster {
         self.membership.begin_round(round, now);
         self.outbox.dirty.mark_all();
         let guarded = self.local.leases.report_all(&self.local.held);
-        let hello = self.hello(round, guarded, now);
+        let hello = self.view().hello(round, guarded, now);
         self.outbox.multicast(GroupMessage::Hello(Box::new(hello)));
     }
 

@@ -1,10 +1,33 @@
 //! What this node reports to operators, to the other members and to its daemon. It reads all floors, and changes none.
 
-pub(super) mod copies;
-pub(super) mod deadlines;
-pub(super) mod hello;
-pub(super) mod readiness;
-pub(super) mod refusals;
-pub(super) mod service_status;
-pub(super) mod status;
-pub(super) mod waiting;
+use std::ops::Deref;
+
+use crate::cluster::grants::GrantContext;
+use crate::cluster::local::Local;
+use crate::cluster::log::Log;
+use crate::cluster::requests::Requests;
+
+mod copies;
+mod deadlines;
+mod hello;
+mod readiness;
+mod refusals;
+mod service_status;
+mod status;
+mod waiting;
+
+pub(crate) struct View<'a> {
+    pub(crate) context: GrantContext<'a>,
+    pub(crate) program: &'a str,
+    pub(crate) log: &'a Log,
+    pub(crate) local: &'a Local,
+    pub(crate) requests: &'a Requests,
+}
+
+impl<'a> Deref for View<'a> {
+    type Target = GrantContext<'a>;
+
+    fn deref(&self) -> &Self::Target {
+        &self.context
+    }
+}

@@ -6,15 +6,15 @@ use sfha_proto::readiness::Obstacle;
 use sfha_proto::replication::{CopyState, CopyStatus};
 use sfha_proto::status::{WaitCause, WaitsFor};
 
-use crate::cluster::Cluster;
+use super::View;
 use crate::cluster::log::majority::{can_record_copies, may_begin};
 use crate::config::replicas::MIN_NODES;
 use crate::driver::{Answer, Position, Step};
 use crate::ids::NodeId;
 
-impl Cluster {
+impl View<'_> {
     pub(crate) fn in_sync(&self, name: &str) -> Option<Vec<String>> {
-        let is_known = self.log.restored.doubted_nodes(group_context!(self)).is_none();
+        let is_known = self.log.restored.doubted_nodes(self).is_none();
         let nodes = self.state.nodes.iter().filter(|(id, _)| is_known && self.state.is_in_sync(name, **id));
         self.state.is_replicated(name).then(|| nodes.map(|(_, node)| node.name.clone()).collect())
     }
@@ -23,10 +23,10 @@ impl Cluster {
         if !self.state.is_replicated(name) {
             return Vec::new();
         }
-        let primary = self.grants.ledger.holder(name).and_then(|node| self.grants.ledger.copy(name, node));
+        let primary = self.ledger.holder(name).and_then(|node| self.ledger.copy(name, node));
         let record = self.state.copies.get(name);
         let status = |node: NodeId| {
-            let copy = self.grants.ledger.copy(name, node);
+            let copy = self.ledger.copy(name, node);
             let is_replaced = record.is_some_and(|record| record.replace.contains(&node));
             CopyStatus {
                 node: self.state.node_name(node),
@@ -47,26 +47,21 @@ impl Cluster {
 
     /// Too few copies follow for `min_copies`, or the loss of one cannot be recorded.
     pub(crate) fn writes_wait(&self, name: &str) -> bool {
-        let replicas = self
-            .state
-            .replicas_of(name)
-            .filter(|it| !it.is_asynchronous() && self.grants.ledger.is_active(name));
+        let replicas =
+            self.state.replicas_of(name).filter(|it| !it.is_asynchronous() && self.ledger.is_active(name));
         let Some(replicas) = replicas else { return false };
-        let receives = |node: &NodeId| {
-            self.grants.ledger.copy(name, *node).is_some_and(|it| it.state == CopyState::Following)
-        };
+        let receives =
+            |node: &NodeId| self.ledger.copy(name, *node).is_some_and(|it| it.state == CopyState::Following);
         let in_sync = self.state.data_nodes(name).filter(|node| self.state.is_in_sync(name, *node));
         let (receiving, silent): (Vec<NodeId>, Vec<NodeId>) =
-            in_sync.filter(|node| !self.grants.ledger.is_held_by(name, *node)).partition(receives);
+            in_sync.filter(|node| !self.ledger.is_held_by(name, *node)).partition(receives);
         receiving.len() + 1 < replicas.min_copies || (!silent.is_empty() && self.lacks_disks_for_records())
     }
 
     /// No record can be written, and not just because the epoch is about to begin.
     fn lacks_disks_for_records(&self) -> bool {
-        !can_record_copies(group_context!(self))
-            && (self.is_established()
-                || !may_begin(group_context!(self))
-                || self.log.failed_disk(group_context!(self)).is_some())
+        !can_record_copies(self)
+            && (self.membership.is_established() || !may_begin(self) || self.log.failed_disk(self).is_some())
     }
 
     pub(crate) fn releasing(&self) -> BTreeMap<String, Vec<String>> {
@@ -81,12 +76,12 @@ impl Cluster {
     /// Why the copy of that node could not replace the primary.
     pub(crate) fn copy_obstacle(&self, name: &str, node: NodeId) -> Option<Obstacle> {
         let has_spare = self.state.replicas_of(name)?.min_copies < self.in_sync(name)?.len();
-        let settings = |node| Some(&self.grants.ledger.copy(name, node)?.position.as_ref()?.settings);
-        let holder = self.grants.ledger.holder(name).filter(|holder| *holder != node);
+        let settings = |node| Some(&self.ledger.copy(name, node)?.position.as_ref()?.settings);
+        let holder = self.ledger.holder(name).filter(|holder| *holder != node);
         if self.state.stopped.contains(name) && self.state.is_in_sync(name, node) {
             None
-        } else if !self.grants.ledger.may_lead(&self.state, name, node)
-            || self.log.restored.doubted_nodes(group_context!(self)).is_some()
+        } else if !self.ledger.may_lead(self.state, name, node)
+            || self.log.restored.doubted_nodes(self).is_some()
         {
             Some(Obstacle::NotInSync)
         } else if holder.is_some() && (self.state.nodes.len() < MIN_NODES || !has_spare) {
@@ -100,30 +95,22 @@ impl Cluster {
     pub(crate) fn waits_for_copy(&self, name: &str) -> Option<WaitsFor> {
         let nodes = self
             .in_sync(name)
-            .filter(|_| !self.state.stopped.contains(name) && !self.grants.ledger.is_active(name))?;
-        if let Some(restored) = self.log.restored.doubted_nodes(group_context!(self)) {
+            .filter(|_| !self.state.stopped.contains(name) && !self.ledger.is_active(name))?;
+        if let Some(restored) = self.log.restored.doubted_nodes(self) {
             return Some(WaitsFor { code: WaitCause::IntactDisks, name: Some(restored), longer: None });
         }
-        if !self
-            .grants
-            .candidates(group_context!(self))
-            .iter()
-            .any(|node| self.grants.ledger.may_lead(&self.state, name, *node))
-        {
+        if !self.grants.candidates(self).iter().any(|node| self.ledger.may_lead(self.state, name, *node)) {
             let name = (!nodes.is_empty()).then(|| nodes.join(", "));
             return Some(WaitsFor { code: WaitCause::CurrentCopy, name, longer: None });
         }
-        if let Some(ahead) =
-            self.grants.ledger.holder(name).and_then(|node| self.grants.ledger.copy(name, node)?.behind)
-        {
+        if let Some(ahead) = self.ledger.holder(name).and_then(|node| self.ledger.copy(name, node)?.behind) {
             let name = Some(self.state.node_name(ahead));
             return Some(WaitsFor { code: WaitCause::CopyAhead, name, longer: None });
         }
-        let is_stuck = self.grants.ledger.holder(name).is_some() && self.lacks_disks_for_records();
+        let is_stuck = self.ledger.holder(name).is_some() && self.lacks_disks_for_records();
         is_stuck.then_some(WaitsFor { code: WaitCause::Record, name: None, longer: None })
     }
 
-    /// For `sfha simulate`: a copy that works has everything, and any other stays as it is.
     pub(crate) fn assumed_answer(&self, name: &str, step: Step) -> Option<Answer> {
         let data_id = self.state.copies.get(name).and_then(|record| record.data_id.clone());
         let is_well = |state: &CopyState| {
@@ -132,7 +119,7 @@ impl Cluster {
         };
         match step {
             Step::Stop => Some(Answer::Done),
-            _ if !self.grants.ledger.copy(name, self.me()).is_none_or(|copy| is_well(&copy.state)) => None,
+            _ if !self.ledger.copy(name, self.me).is_none_or(|copy| is_well(&copy.state)) => None,
             Step::Position => Some(Answer::At(Position::new(data_id?, u64::MAX))),
             _ => Some(Answer::Done),
         }

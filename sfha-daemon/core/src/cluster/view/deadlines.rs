@@ -1,17 +1,17 @@
 //! What this node waits for.
 
-use crate::cluster::Cluster;
+use super::View;
 use crate::cluster::membership::leaving::Unfinished;
 use crate::time::Time;
 
-impl Cluster {
+impl View<'_> {
     /// All deadlines but those of the survey, which gives no node a right to anything.
-    pub(crate) fn waits(&self) -> impl Iterator<Item = (Time, &'static str)> + '_ {
+    pub(crate) fn waits(&self) -> impl Iterator<Item = (Time, &'static str)> {
         let single = [
             self.grants.takeovers.takeover_deadline(),
             self.grants.absence_deadline(),
             self.grants.last_leases.last_lease_deadline(),
-            self.membership.heartbeat_deadline(node_context!(self), self.local.held.len()),
+            self.membership.heartbeat_deadline(self, self.local.held.len()),
             self.log.removal_deadline(),
             self.grants.fencing.deadline(),
             self.local.carriers.deadline(),
@@ -22,18 +22,16 @@ impl Cluster {
             .flatten()
             .chain(self.log.disk.write_deadlines())
             .chain(self.local.holding_deadlines())
-            .chain(self.local.impairments.impairment_deadlines(grant_context!(self), &self.local.held))
-            .chain(self.local.service_deadlines(grant_context!(self)))
-            .chain(self.local.standby_unit_deadlines(grant_context!(self)))
+            .chain(self.local.impairments.impairment_deadlines(self, &self.local.held))
+            .chain(self.local.service_deadlines(self))
+            .chain(self.local.standby_unit_deadlines(self))
             .chain(self.local.runs.run_deadlines())
-            .chain(self.local.copy_deadlines(grant_context!(self)))
+            .chain(self.local.copy_deadlines(self))
             .chain(self.log.proposals.request_deadlines())
             .chain(self.requests.moves.move_deadlines())
             .chain(self.membership.excluded.excluded_deadlines())
-            .chain(self.membership.leaving_deadlines(node_context!(self), self.unfinished()))
-            .chain(self.membership.round_deadlines(node_context!(self)))
-            .collect::<Vec<_>>()
-            .into_iter()
+            .chain(self.membership.leaving_deadlines(self, self.unfinished()))
+            .chain(self.membership.round_deadlines(self))
     }
 
     pub(crate) fn unfinished(&self) -> Unfinished {

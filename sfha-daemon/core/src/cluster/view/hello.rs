@@ -2,30 +2,30 @@
 
 use std::collections::BTreeMap;
 
+use super::View;
 use crate::agreement::ledger::Ledger;
 use crate::agreement::message::Hello;
-use crate::cluster::Cluster;
 use crate::cluster::log::restored::is_accept_loss;
 use crate::ids::Round;
 use crate::state::NEWEST_STATE_FORMAT;
 use crate::time::Time;
 
-impl Cluster {
+impl View<'_> {
     pub(crate) fn hello(&self, round: Round, guarded: BTreeMap<String, u64>, now: Time) -> Hello {
-        let unfenced = self.grants.fencing.unfenced(group_context!(self));
+        let unfenced = self.grants.fencing.unfenced(self);
         Hello {
             round,
-            program: self.settings.program.clone(),
+            program: self.program.to_owned(),
             format: Some(NEWEST_STATE_FORMAT),
             age: self.state.age(),
             hash: self.state.hash(),
-            holds: self.local.held.held_keys(grant_context!(self), now),
+            holds: self.local.held.held_keys(self, now),
             active: self.local.held.active(),
             // Each member reports what its own node lacks.
-            ledger: self.grants.ledger.is_agreed().then(|| Ledger {
+            ledger: self.ledger.is_agreed().then(|| Ledger {
                 impairments: None,
                 followers: None,
-                ..Ledger::clone(&self.grants.ledger)
+                ..Ledger::clone(self.ledger)
             }),
             unbroken: self.membership.is_quorate_throughout()
                 && (self.membership.group.ring_agrees() || self.membership.group.ring_keeps_quorum()),

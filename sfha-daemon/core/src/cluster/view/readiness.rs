@@ -3,18 +3,18 @@
 use sfha_proto::readiness::{NotReady, Obstacle};
 use sfha_proto::status::ClusterStatus;
 
+use super::View;
 use crate::agreement::impairments::Impairment;
 use crate::agreement::message::StandbyUnit;
-use crate::cluster::Cluster;
 use crate::ids::NodeId;
 
 /// A reason, and what it is about.
 type Found = Option<(Obstacle, Option<String>)>;
 
-impl Cluster {
+impl View<'_> {
     /// Fills in `ready_on` and `not_ready`. Without an agreed ledger nothing is known.
     pub(crate) fn add_readiness(&self, status: &mut ClusterStatus) {
-        if !self.is_operational() {
+        if !self.membership.is_operational() {
             return;
         }
         let ClusterStatus { nodes, vips, services, .. } = status;
@@ -25,7 +25,7 @@ impl Cluster {
                 (.., true) => Some((Obstacle::Standby, None)),
                 _ => self.failing_check(node.id),
             };
-            let of_services = match self.local.conditions.condition_of(grant_context!(self), node.id) {
+            let of_services = match self.local.conditions.condition_of(self, node.id) {
                 _ if node.disk.is_some() => Some((Obstacle::Disk, None)),
                 Some(condition) if condition.is_guard_down => Some((Obstacle::NoGuard, None)),
                 _ => None,
@@ -51,13 +51,13 @@ impl Cluster {
     }
 
     pub(crate) fn failing_check(&self, node: NodeId) -> Found {
-        let check = self.grants.ledger.failing_check(&self.state, node)?;
+        let check = self.ledger.failing_check(self.state, node)?;
         Some((Obstacle::CheckFailed, Some(check.clone())))
     }
 
     /// `is_refused`: the node's last call to the provider has failed.
     pub(crate) fn vip_obstacle(&self, vip: &str, node: NodeId, is_refused: bool) -> Found {
-        match self.grants.ledger.impairment(self.state.order(), vip, node) {
+        match self.ledger.impairment(self.state.order(), vip, node) {
             Some(Impairment::Interface) => {
                 Some((Obstacle::NoInterface, self.state.vips.get(vip).and_then(|vip| vip.interface.clone())))
             }
@@ -66,24 +66,24 @@ impl Cluster {
             Some(Impairment::Check(name)) => Some((Obstacle::CheckFailed, Some(name))),
             _ if is_refused => Some((Obstacle::Provider, None)),
             Some(Impairment::Unchecked(name))
-                if self.grants.ledger.is_barred(&self.state, self.state.order(), vip, node) =>
+                if self.ledger.is_barred(self.state, self.state.order(), vip, node) =>
             {
                 Some((Obstacle::CheckPending, Some(name)))
             }
             // It would get the VIP if the holder failed.
             Some(Impairment::Unchecked(_) | Impairment::Recovering(_)) | None => {
-                self.grants.ledger.is_unable(vip, node).then_some((Obstacle::Failed, None))
+                self.ledger.is_unable(vip, node).then_some((Obstacle::Failed, None))
             }
         }
     }
 
     pub(crate) fn service_obstacle(&self, name: &str, node: NodeId) -> Found {
         let service = self.state.services.get(name)?;
-        let standby_unit = self.grants.ledger.standby_units.get(name).and_then(|nodes| nodes.get(&node));
-        if self.grants.ledger.lacks_unit(name, node) {
+        let standby_unit = self.ledger.standby_units.get(name).and_then(|nodes| nodes.get(&node));
+        if self.ledger.lacks_unit(name, node) {
             Some((Obstacle::NoUnit, Some(service.unit.clone())))
         } else if let Some(lack) =
-            self.local.conditions.condition_of(grant_context!(self), node).and_then(|it| it.lacks.get(name))
+            self.local.conditions.condition_of(self, node).and_then(|it| it.lacks.get(name))
         {
             Some(lack.clone())
         } else if let Some(obstacle) = self.copy_obstacle(name, node) {
@@ -91,24 +91,17 @@ impl Cluster {
         } else if matches!(standby_unit, Some(StandbyUnit::Failed(_))) {
             Some((Obstacle::StandbyUnit, service.standby_unit.clone()))
         } else {
-            self.grants.ledger.is_unable(name, node).then(|| (Obstacle::Failed, Some(name.to_owned())))
+            self.ledger.is_unable(name, node).then(|| (Obstacle::Failed, Some(name.to_owned())))
         }
     }
 
     /// What a takeover by that node would leave behind. Only the holder knows: a share may be mounted there alone.
     pub(crate) fn data_left_behind(&self, name: &str, node: NodeId) -> Found {
         self.state.services.get(name).filter(|service| !service.local_data)?;
-        let holder = self.grants.ledger.holder(name).filter(|holder| *holder != node)?;
+        let holder = self.ledger.holder(name).filter(|holder| *holder != node)?;
         Some((
             Obstacle::LocalData,
-            Some(
-                self.local
-                    .conditions
-                    .condition_of(grant_context!(self), holder)?
-                    .local_data
-                    .get(name)?
-                    .join(", "),
-            ),
+            Some(self.local.conditions.condition_of(self, holder)?.local_data.get(name)?.join(", ")),
         ))
     }
 }

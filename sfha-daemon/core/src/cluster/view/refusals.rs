@@ -2,22 +2,22 @@
 
 use sfha_proto::{ErrorCode, Failure};
 
-use crate::cluster::Cluster;
+use super::View;
 use crate::cluster::log::majority::{cannot_change_profile, refusal};
 use crate::refusal::already;
 use crate::state::command::Command;
 use crate::state::in_sync::CopyCommand;
 
-impl Cluster {
+impl View<'_> {
     /// Why an operator's command is not even sent.
     pub(crate) fn refusal_of(&self, command: &Command) -> Option<Failure> {
-        refusal(group_context!(self))
-            .or_else(|| self.log.restored.cannot_trust_disks(group_context!(self), command))
-            .or_else(|| self.log.cannot_be_kept(group_context!(self), command))
-            .or_else(|| self.grants.fencing.cannot_fence(group_context!(self), command))
+        refusal(self)
+            .or_else(|| self.log.restored.cannot_trust_disks(self, command))
+            .or_else(|| self.log.cannot_be_kept(self, command))
+            .or_else(|| self.grants.fencing.cannot_fence(self, command))
             .or_else(|| self.cannot_accept_loss(command))
-            .or_else(|| cannot_change_profile(group_context!(self), command))
-            .or_else(|| self.membership.outdated_node(node_context!(self), self.state.format_for(command)))
+            .or_else(|| cannot_change_profile(self, command))
+            .or_else(|| self.membership.outdated_node(self, self.state.format_for(command)))
     }
 
     /// Data is only given up for a copy that can start, and only if that helps.
@@ -26,15 +26,14 @@ impl Cluster {
             return None;
         };
         self.state.replicas_of(service)?;
-        let is_in_sync = self.state.is_in_sync(service, *node)
-            && self.log.restored.doubted_nodes(group_context!(self)).is_none();
-        if is_in_sync && self.grants.ledger.may_lead(&self.state, service, *node) {
+        let is_in_sync =
+            self.state.is_in_sync(service, *node) && self.log.restored.doubted_nodes(self).is_none();
+        if is_in_sync && self.ledger.may_lead(self.state, service, *node) {
             return Some(already("in-sync"));
         }
-        let has_data = self.grants.ledger.copy(service, *node).is_some_and(|copy| copy.position.is_some());
-        let is_able = has_data
-            && self.grants.candidates(group_context!(self)).contains(node)
-            && !self.grants.ledger.is_unable(service, *node);
+        let has_data = self.ledger.copy(service, *node).is_some_and(|copy| copy.position.is_some());
+        let is_able =
+            has_data && self.grants.candidates(self).contains(node) && !self.ledger.is_unable(service, *node);
         let failure = Failure::new(ErrorCode::NoCandidate).with("name", self.state.node_name(*node));
         (!is_able).then(|| failure.with("resource", service.as_str()))
     }

@@ -6,14 +6,14 @@ use sfha_proto::status::{
     HealthStatus, ResourceProblem, ServiceState, ServiceStatus, StandbyUnitState, StandbyUnitStatus,
 };
 
+use super::View;
 use crate::agreement::ledger::Slot;
 use crate::agreement::message::StandbyUnit;
-use crate::cluster::Cluster;
 use crate::cluster::local::runs::behind;
 use crate::config::resources::Service;
 use crate::ids::NodeId;
 
-impl Cluster {
+impl View<'_> {
     pub(crate) fn service_statuses(&self) -> Vec<ServiceStatus> {
         self.state.services.iter().map(|(name, service)| self.service_status(name, service)).collect()
     }
@@ -21,35 +21,35 @@ impl Cluster {
     pub(crate) fn service_status(&self, name: &str, service: &Service) -> ServiceStatus {
         let named = |id: NodeId| self.state.node_name(id);
         let without_unit: Vec<NodeId> =
-            self.state.nodes.keys().copied().filter(|id| self.grants.ledger.lacks_unit(name, *id)).collect();
-        let mut problem = self.grants.ledger.problems.get(name).cloned().map(ResourceProblem::from);
+            self.state.nodes.keys().copied().filter(|id| self.ledger.lacks_unit(name, *id)).collect();
+        let mut problem = self.ledger.problems.get(name).cloned().map(ResourceProblem::from);
         let stopped = self.state.stopped.contains(name);
         let is_missing =
             without_unit.iter().any(|id| self.state.allows(name, *id)) && service.replicas.is_none();
-        if self.grants.ledger.target(name).is_none() && is_missing && !stopped && self.is_operational() {
+        if self.ledger.target(name).is_none() && is_missing && !stopped && self.membership.is_operational() {
             problem = problem.or(Some(ResourceProblem::NoSuchUnit));
         }
-        if self.is_operational() && self.writes_wait(name) {
+        if self.membership.is_operational() && self.writes_wait(name) {
             problem = problem.or(Some(ResourceProblem::WritesWait));
         }
-        let stuck = self.grants.ledger.stuck.contains_key(name);
+        let stuck = self.ledger.stuck.contains_key(name);
         let mut holder = None;
-        let state = match self.grants.ledger.slots.get(name) {
+        let state = match self.ledger.slots.get(name) {
             // Even without quorum this node knows what it is stopping.
-            _ if !self.is_quorate() => {
+            _ if !self.membership.is_quorate() => {
                 let mine = self.local.held.contains(name);
-                holder = mine.then_some(self.settings.me);
+                holder = mine.then_some(self.me);
                 if mine { ServiceState::Stopping } else { ServiceState::Stopped }
             }
             Some(Slot::Held { node, active, .. }) => {
                 holder = (*active || stuck).then_some(*node);
-                match (self.grants.is_given_to(group_context!(self), name, *node), active) {
+                match (self.grants.is_given_to(self, name, *node), active) {
                     _ if stuck => ServiceState::Failed,
                     (true, true)
                         if self
                             .local
                             .conditions
-                            .condition_of(grant_context!(self), *node)
+                            .condition_of(self, *node)
                             .is_some_and(|it| it.stopped.contains(name)) =>
                     {
                         ServiceState::Stopped
@@ -57,9 +57,7 @@ impl Cluster {
                     (true, true) => ServiceState::Active,
                     (false, true) => ServiceState::Stopping,
                     (true, false) if problem.is_some() => ServiceState::Failed,
-                    (true, false) if !self.local.dependencies_are_active(grant_context!(self), name) => {
-                        ServiceState::Stopped
-                    }
+                    (true, false) if !self.local.dependencies_are_active(self, name) => ServiceState::Stopped,
                     (true, false) => ServiceState::Starting,
                     (false, false) => ServiceState::Stopped,
                 }
@@ -68,10 +66,10 @@ impl Cluster {
             Some(Slot::Lost { .. } | Slot::Free) => ServiceState::Stopped,
             None => ServiceState::Unknown,
         };
-        let target = self.grants.ledger.target(name);
-        let target = target.filter(|target| self.is_operational() && Some(*target) != holder);
-        let failures = self.grants.ledger.failures.get(name).into_iter().flatten();
-        let strays = self.grants.ledger.strays.iter().filter(|(stray, _)| stray == name);
+        let target = self.ledger.target(name);
+        let target = target.filter(|target| self.membership.is_operational() && Some(*target) != holder);
+        let failures = self.ledger.failures.get(name).into_iter().flatten();
+        let strays = self.ledger.strays.iter().filter(|(stray, _)| stray == name);
         let remains = self.local.services.findings.reported_remains(name);
         ServiceStatus {
             name: name.to_owned(),
@@ -95,7 +93,7 @@ impl Cluster {
             apart_from: self.apart_from(name),
             standby_unit: service.standby_unit.clone(),
             standby: self.standby_unit_statuses(name),
-            behind: behind(grant_context!(self), name).map(named).collect(),
+            behind: behind(self, name).map(named).collect(),
             in_sync: self.in_sync(name),
             copies: self.copy_statuses(name),
             waits_for: self.waits_for(name),
@@ -105,10 +103,9 @@ impl Cluster {
 
     /// Of the nodes whose failures have not expired.
     pub(crate) fn exit_reasons(&self, service: &str) -> BTreeMap<String, String> {
-        let failed = self.grants.ledger.failures.get(service).into_iter().flat_map(BTreeMap::keys);
-        let reason = |id: NodeId| {
-            self.local.conditions.condition_of(grant_context!(self), id)?.exit_reasons.get(service).cloned()
-        };
+        let failed = self.ledger.failures.get(service).into_iter().flat_map(BTreeMap::keys);
+        let reason =
+            |id: NodeId| self.local.conditions.condition_of(self, id)?.exit_reasons.get(service).cloned();
         failed.filter_map(|id| Some((self.state.node_name(*id), reason(*id)?))).collect()
     }
 
@@ -120,12 +117,12 @@ impl Cluster {
             };
             (self.state.node_name(*id), StandbyUnitStatus { state, problem })
         };
-        self.grants.ledger.standby_units.get(service).into_iter().flatten().map(status).collect()
+        self.ledger.standby_units.get(service).into_iter().flatten().map(status).collect()
     }
 
     /// The verdict of all checks of a service on the node where it runs.
     pub(crate) fn healthy(&self, service: &str, holder: NodeId) -> Option<bool> {
-        let verdict = |name: &String| self.grants.ledger.verdicts.get(name)?.get(&holder)?.healthy;
+        let verdict = |name: &String| self.ledger.verdicts.get(name)?.get(&holder)?.healthy;
         together(self.state.order().checks(service).iter().map(verdict))
     }
 
@@ -133,10 +130,15 @@ impl Cluster {
         let check = |(name, check): (&String, &crate::config::resources::HealthCheck)| {
             // The check of a service runs on its holder, any other check on every node.
             let asked: Vec<NodeId> = match &check.service {
-                None => self.daemons().into_iter().filter(|id| self.state.nodes.contains_key(id)).collect(),
-                Some(service) => self.grants.ledger.holder(service).into_iter().collect(),
+                None => self
+                    .membership
+                    .daemons()
+                    .into_iter()
+                    .filter(|id| self.state.nodes.contains_key(id))
+                    .collect(),
+                Some(service) => self.ledger.holder(service).into_iter().collect(),
             };
-            let verdicts = self.grants.ledger.verdicts.get(name);
+            let verdicts = self.ledger.verdicts.get(name);
             let verdict = |id: &NodeId| verdicts.and_then(|verdicts| verdicts.get(id));
             let healthy = |id: &NodeId| verdict(id).and_then(|verdict| verdict.healthy);
             let error = |id: &NodeId| verdict(id).and_then(|verdict| verdict.error.clone());

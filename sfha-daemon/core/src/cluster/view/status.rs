@@ -6,21 +6,19 @@ use sfha_proto::status::{
     ResourceProblem, StateVersion, VipState, VipStatus,
 };
 
+use super::View;
 use crate::agreement::impairments::Impairment;
 use crate::agreement::ledger::{ResourceKey, Slot};
-use crate::cluster::Cluster;
 use crate::config::resources::{Constraint, Vip};
 use crate::ids::NodeId;
 use crate::state::mesh_vips::{Holders, is_mesh_vip};
 
-impl Cluster {
-    /// The status of the cluster. The daemon adds what it knows about the mesh.
-    #[must_use]
-    pub fn status(&self) -> ClusterStatus {
-        let state = self.state();
-        let leader = self.leader();
+impl View<'_> {
+    pub(crate) fn status(&self) -> ClusterStatus {
+        let state = &**self.state;
+        let leader = self.grants.leader(self);
         let online = self.membership.online();
-        let daemons = self.daemons();
+        let daemons = self.membership.daemons();
         let version = StateVersion { epoch: state.epoch, version: state.version, hash: self.state.hash() };
         let agree = self.membership.rounds.is_in_step();
         let reported = |id: &NodeId| self.membership.rounds.version(*id).filter(|_| daemons.contains(id));
@@ -36,7 +34,7 @@ impl Cluster {
             stepped_out: self
                 .membership
                 .stepping_out
-                .avoided_by(node_context!(self), *id)
+                .avoided_by(self, *id)
                 .into_iter()
                 .map(|other| state.node_name(other))
                 .collect(),
@@ -44,17 +42,17 @@ impl Cluster {
                 .log
                 .disk
                 .fault(*id)
-                .or_else(|| self.local.conditions.condition_of(grant_context!(self), *id)?.disk.clone()),
+                .or_else(|| self.local.conditions.condition_of(self, *id)?.disk.clone()),
             relayed: self
                 .local
                 .conditions
-                .condition_of(grant_context!(self), *id)
+                .condition_of(self, *id)
                 .map(|it| it.relayed.clone())
                 .unwrap_or_default(),
             narrow_paths: self
                 .local
                 .conditions
-                .condition_of(grant_context!(self), *id)
+                .condition_of(self, *id)
                 .map(|it| it.narrow_paths.clone())
                 .unwrap_or_default(),
             cloned: self.membership.stepping_out.is_cloned(*id),
@@ -65,12 +63,12 @@ impl Cluster {
         let mut status = ClusterStatus {
             schema: sfha_proto::SCHEMA,
             cluster: state.cluster.clone(),
-            node: state.node_name(self.me()),
-            version: self.settings.program.clone(),
+            node: state.node_name(self.me),
+            version: self.program.to_owned(),
             maintenance: state.maintenance,
             maintenance_until: state.maintenance_until,
             quorum: QuorumStatus {
-                quorate: self.is_quorate(),
+                quorate: self.membership.is_quorate(),
                 votes: votes.map(|votes| votes.present),
                 expected: votes.map(|votes| votes.expected),
                 needed: votes.map(|votes| votes.needed),
@@ -87,10 +85,10 @@ impl Cluster {
             services: self.service_statuses(),
             health: self.health_statuses(),
             mesh: MeshSummary { enabled: state.mesh.is_some(), peers: 0, connected: 0 },
-            fencing: self.fencing().summary(None),
+            fencing: self.grants.fencing.view(self).summary(None),
             phase: self.phase(),
             left_ring: self.membership.heartbeat.has_left(),
-            outdated: self.membership.excluded.is_outdated(node_context!(self)),
+            outdated: self.membership.excluded.is_outdated(self),
             releasing: self.releasing(),
             rotating_secrets: (state.secret_waits_for(|id| self.membership.group.is_online(id)))
                 .map(|nodes| nodes.into_iter().map(|id| state.node_name(id)).collect()),
@@ -107,18 +105,15 @@ impl Cluster {
         status
     }
 
-    /// The holder of each VIP; `None` while the members do not agree. Nothing is given out then, and the last holders
-    /// stay valid.
-    #[must_use]
-    pub fn holders(&self) -> Option<Holders> {
-        if !self.is_operational() {
+    pub(crate) fn holders(&self) -> Option<Holders> {
+        if !self.membership.is_operational() {
             return None;
         }
         let holder = |(name, vip): (&String, &Vip)| {
             // A VIP may have been removed and added again with another address.
             let key = ResourceKey::of_vip(vip);
-            let current = self.grants.ledger.given.get(name).is_some_and(|given| given.key == key);
-            Some((name.clone(), self.grants.ledger.holder(name).filter(|_| current)?))
+            let current = self.ledger.given.get(name).is_some_and(|given| given.key == key);
+            Some((name.clone(), self.ledger.holder(name).filter(|_| current)?))
         };
         Some(self.state.vips.iter().filter_map(holder).collect())
     }
@@ -128,9 +123,9 @@ impl Cluster {
             Phase::Leaving
         } else if self.membership.group.member().is_none() {
             Phase::Disconnected
-        } else if !self.is_quorate() {
+        } else if !self.membership.is_quorate() {
             Phase::Inquorate
-        } else if self.is_operational() {
+        } else if self.membership.is_operational() {
             Phase::Operational
         } else {
             Phase::Synchronising
@@ -139,29 +134,28 @@ impl Cluster {
 
     /// What nodes lack to serve a VIP.
     pub(crate) fn lacking(&self, name: &str) -> Vec<Lacking> {
-        let members = self.daemons().into_iter().filter(|_| self.is_quorate());
+        let members = self.membership.daemons().into_iter().filter(|_| self.membership.is_quorate());
         let members = members.filter(|node| self.state.nodes.contains_key(node));
-        let impairments = members
-            .filter_map(|node| Some((node, self.grants.ledger.impairment(self.state.order(), name, node)?)));
+        let impairments =
+            members.filter_map(|node| Some((node, self.ledger.impairment(self.state.order(), name, node)?)));
         impairments.map(|(node, impairment)| lacking_of(self.state.node_name(node), &impairment)).collect()
     }
 
     /// No node has that VIP because none passes its check.
     pub(crate) fn is_unhealthy_everywhere(&self, vip: &str) -> bool {
-        let barred =
-            |node: &NodeId| self.grants.ledger.is_barred(&self.state, self.state.order(), vip, *node);
-        let candidates = self.grants.candidates(group_context!(self));
-        self.is_operational()
-            && self.grants.ledger.slots.get(vip) == Some(&Slot::Free)
+        let barred = |node: &NodeId| self.ledger.is_barred(self.state, self.state.order(), vip, *node);
+        let candidates = self.grants.candidates(self);
+        self.membership.is_operational()
+            && self.ledger.slots.get(vip) == Some(&Slot::Free)
             && !candidates.is_empty()
             && candidates.iter().all(barred)
     }
 
     pub(crate) fn vip_status(&self, name: &str, vip: &Vip) -> VipStatus {
         let named = |id: &NodeId| self.state.node_name(*id);
-        let slot = self.grants.ledger.slots.get(name);
+        let slot = self.ledger.slots.get(name);
         let (mut state, mut holder, mut target) = match slot {
-            _ if !self.is_quorate() => (VipState::Stopped, None, None),
+            _ if !self.membership.is_quorate() => (VipState::Stopped, None, None),
             Some(Slot::Held { node, to: Some(to), .. }) => {
                 (VipState::Releasing, Some(named(node)), Some(named(to)))
             }
@@ -171,27 +165,27 @@ impl Cluster {
             Some(Slot::Free) => (VipState::Stopped, None, None),
             None => (VipState::Unknown, None, None),
         };
-        let mut problem = self.grants.ledger.problems.get(name).cloned().map(ResourceProblem::from);
-        if state == VipState::Stopped && problem.is_some() && self.is_quorate() {
+        let mut problem = self.ledger.problems.get(name).cloned().map(ResourceProblem::from);
+        if state == VipState::Stopped && problem.is_some() && self.membership.is_quorate() {
             state = VipState::Failed;
         }
         if state == VipState::Stopped && self.is_unhealthy_everywhere(name) {
             problem = Some(ResourceProblem::Unhealthy);
         }
-        let conflict_with = self.grants.ledger.conflicts.get(name).filter(|_| self.is_quorate()).cloned();
+        let conflict_with = self.ledger.conflicts.get(name).filter(|_| self.membership.is_quorate()).cloned();
         if conflict_with.is_some() && matches!(state, VipState::Active | VipState::Failed) {
             state = VipState::Conflict;
         }
         if self.local.held.contains(name) && holder.is_none() && target.is_none() {
             // Even without quorum this node knows what it is releasing.
-            (state, holder, target) = (VipState::Releasing, Some(named(&self.me())), None);
+            (state, holder, target) = (VipState::Releasing, Some(named(&self.me)), None);
         }
         VipStatus {
             name: name.to_owned(),
             address: vip.record().cloned().unwrap_or_else(|| vip.address.to_string()),
-            via: if is_mesh_vip(&self.state, vip) { Via::Mesh } else { vip.via },
-            carrier_state: self.local.carriers.carrier_state(grant_context!(self), name),
-            carrier: self.local.carriers.carrier_reports(grant_context!(self), name),
+            via: if is_mesh_vip(self.state, vip) { Via::Mesh } else { vip.via },
+            carrier_state: self.local.carriers.carrier_state(self, name),
+            carrier: self.local.carriers.carrier_reports(self, name),
             interface: vip.interface.clone(),
             state,
             holder,

@@ -3,29 +3,29 @@
 use sfha_proto::simulate::Unserved;
 use sfha_proto::status::{ClusterStatus, LongerWait, ResourceProblem, WaitCause, WaitsFor};
 
+use super::View;
 use crate::agreement::ledger::{ResourceKey, Slot};
-use crate::cluster::Cluster;
 use crate::cluster::local::order::doubted_vip;
 use crate::ids::NodeId;
 use crate::time::Time;
 
-impl Cluster {
+impl View<'_> {
     /// What a resource waits for, if it does.
     pub(crate) fn waits_for(&self, name: &str) -> Option<WaitsFor> {
         let waits = |code, name, longer| Some(WaitsFor { code, name, longer });
-        if !self.is_operational() {
+        if !self.membership.is_operational() {
             return None;
         }
         if let Some(waits) = self.waits_for_copy(name).filter(|_| !self.state.is_maintained(name)) {
             return Some(waits);
         }
-        match self.grants.ledger.slots.get(name)? {
+        match self.ledger.slots.get(name)? {
             Slot::Lost { .. } | Slot::Held { active: false, .. } if self.state.is_maintained(name) => {
                 waits(WaitCause::Maintenance, None, None)
             }
             Slot::Lost { node } => {
                 let named = node.map(|node| self.state.node_name(node));
-                let is_gated = self.state.stonith.gates() || self.grants.ledger.stuck.contains_key(name);
+                let is_gated = self.state.stonith.gates() || self.ledger.stuck.contains_key(name);
                 match is_gated {
                     true => waits(WaitCause::Fencing, named, None),
                     false => waits(WaitCause::NodeMayStillRunIt, named, self.why_longer(name, *node)),
@@ -33,10 +33,8 @@ impl Cluster {
             }
             Slot::Held { active: false, .. } => {
                 let mut firsts = self.state.order().firsts(name).iter();
-                let doubted = || {
-                    doubted_vip(grant_context!(self), name).filter(|_| self.state.services.contains_key(name))
-                };
-                let first = firsts.find(|first| !self.grants.ledger.is_active(first)).or_else(doubted)?;
+                let doubted = || doubted_vip(self, name).filter(|_| self.state.services.contains_key(name));
+                let first = firsts.find(|first| !self.ledger.is_active(first)).or_else(doubted)?;
                 waits(WaitCause::Dependency, Some(first.clone()), None)
             }
             Slot::Held { .. } | Slot::Free => None,
@@ -45,8 +43,8 @@ impl Cluster {
 
     /// Why the others wait until a service must have been stopped, instead of the end of its lease.
     pub(crate) fn why_longer(&self, name: &str, holder: Option<NodeId>) -> Option<LongerWait> {
-        let is_unit = matches!(self.grants.ledger.given.get(name)?.key, ResourceKey::Unit(_));
-        let Some(leases) = self.grants.ledger.leases.as_ref().filter(|_| is_unit) else {
+        let is_unit = matches!(self.ledger.given.get(name)?.key, ResourceKey::Unit(_));
+        let Some(leases) = self.ledger.leases.as_ref().filter(|_| is_unit) else {
             return is_unit.then_some(LongerWait::OldVersion);
         };
         let is_covered = holder.is_some_and(|holder| leases.get(name, holder).is_some());
@@ -56,18 +54,16 @@ impl Cluster {
     /// When a resource that waits may start; `None` if that does not depend on time.
     pub(crate) fn waits_until(&self, name: &str, depth: usize) -> Option<Time> {
         let waits = self.waits_for(name).filter(|_| depth <= self.state.constraints.len())?;
-        match (waits.code, self.grants.ledger.slots.get(name)) {
+        match (waits.code, self.ledger.slots.get(name)) {
             (WaitCause::NodeMayStillRunIt, Some(Slot::Lost { node })) => {
-                self.grants.takeover_at(group_context!(self), name, *node)
+                self.grants.takeover_at(self, name, *node)
             }
             (WaitCause::Dependency, _) => self.waits_until(&waits.name?, depth + 1),
             _ => None,
         }
     }
 
-    /// Adds these times to a status of this node. `began` is the Unix time in milliseconds at which the core's clock was
-    /// zero.
-    pub fn add_waits(&self, status: &mut ClusterStatus, began: i64) {
+    pub(crate) fn add_waits(&self, status: &mut ClusterStatus, began: i64) {
         let until =
             |name: &str| Some(self.waits_until(name, 0)?.ms_from(Time::default()).saturating_add(began));
         for vip in status.vips.iter_mut().filter(|vip| vip.waits_for.is_some()) {
@@ -82,27 +78,25 @@ impl Cluster {
     pub(crate) fn apart_from(&self, name: &str) -> Vec<String> {
         let order = self.state.order();
         if order.never_with(name).next().is_none()
-            || !self.is_operational()
+            || !self.membership.is_operational()
             || self.state.is_maintained(name)
             || self.state.stopped.contains(name)
-            || self.grants.ledger.target(name).is_some()
+            || self.ledger.target(name).is_some()
         {
             return Vec::new();
         }
-        let works = |node: &NodeId| self.grants.ledger.can_take(&self.state, order, name, *node);
-        let nodes: Vec<NodeId> =
-            self.grants.candidates(group_context!(self)).into_iter().filter(works).collect();
+        let works = |node: &NodeId| self.ledger.can_take(self.state, order, name, *node);
+        let nodes: Vec<NodeId> = self.grants.candidates(self).into_iter().filter(works).collect();
         let has_one = |other: &&String| {
-            let node = self.grants.ledger.holder(other).or(self.grants.ledger.target(other));
+            let node = self.ledger.holder(other).or(self.ledger.target(other));
             node.is_some_and(|node| nodes.contains(&node))
         };
         order.never_with(name).filter(has_one).cloned().collect()
     }
 
-    /// Why no node has that resource, as far as this member knows: a code, and the resource that it waits for.
     pub(crate) fn why_not(&self, name: &str) -> (Option<Unserved>, Option<String>) {
         let code = |code| (Some(code), None);
-        if !self.is_operational() {
+        if !self.membership.is_operational() {
             return code(Unserved::NoQuorum);
         }
         if self.state.is_maintained(name) {
@@ -111,21 +105,20 @@ impl Cluster {
         if self.state.stopped.contains(name) {
             return code(Unserved::Stopped);
         }
-        if self.grants.ledger.stuck.contains_key(name) {
+        if self.ledger.stuck.contains_key(name) {
             return code(Unserved::Stuck);
         }
-        if matches!(self.grants.ledger.slots.get(name), Some(Slot::Lost { .. })) && self.state.stonith.gates()
-        {
+        if matches!(self.ledger.slots.get(name), Some(Slot::Lost { .. })) && self.state.stonith.gates() {
             return code(Unserved::NotHarmless);
         }
         let mut firsts = self.state.order().firsts(name).iter();
-        if let Some(first) = firsts.find(|first| !self.grants.ledger.is_active(first)) {
+        if let Some(first) = firsts.find(|first| !self.ledger.is_active(first)) {
             return (Some(Unserved::Waits), Some(first.clone()));
         }
         if let Some(nodes) = self.waits_for_copy(name).and_then(|waits| waits.name) {
             return (Some(Unserved::Waits), Some(nodes));
         }
-        if let Some(problem) = self.grants.ledger.problems.get(name) {
+        if let Some(problem) = self.ledger.problems.get(name) {
             return code(problem.as_str().into());
         }
         if self.is_unhealthy_everywhere(name) {
@@ -135,7 +128,7 @@ impl Cluster {
         if !apart_from.is_empty() {
             return (Some(Unserved::Apart), Some(apart_from.join(", ")));
         }
-        if self.grants.ledger.target(name).is_none() {
+        if self.ledger.target(name).is_none() {
             return code(Unserved::NoCandidate);
         }
         (None, None)
