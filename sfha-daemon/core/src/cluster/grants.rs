@@ -14,6 +14,7 @@ use std::ops::Deref;
 use crate::agreement::message::Hello;
 use crate::cluster::log::proposals::Proposals;
 use crate::cluster::membership::GroupContext;
+use crate::cluster::membership::standing::Standing;
 use crate::cluster::outbox::Outbox;
 use crate::ids::{Member, NodeId};
 use crate::state::ClusterState;
@@ -65,10 +66,7 @@ impl Grants {
 
     /// Whether this node may take anything now.
     pub(crate) fn may_acquire(&self, cx: &GroupContext<'_>) -> bool {
-        cx.membership.is_operational()
-            && cx.membership.group.ring_agrees()
-            && cx.membership.group.has_passed_ring_check()
-            && !cx.membership.leaving.has_begun()
+        cx.membership.standing() == Standing::Take
             && self.fencing.watchdog_is_known(cx)
             && self.fencing.is_return_written()
     }

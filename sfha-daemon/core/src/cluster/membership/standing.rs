@@ -1,25 +1,90 @@
 //! What this node may do with resources, from all that it knows of its ring and its group.
 
 use super::Membership;
+use super::excluded::Excluded;
+use super::leaving::Leaving;
 use crate::cluster::local_state::NodeContext;
 use crate::cluster::outbox::Outbox;
+use crate::ids::Round;
 use crate::time::Time;
 
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Standing {
+    /// Others may take its resources: it releases them in this turn.
+    Out(Cause),
+    /// It keeps what it has, and takes nothing.
+    Keep(Doubt),
+    /// It takes what the ledger gives it.
+    Take,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Cause {
+    /// Corosync cannot be reached.
+    Disconnected,
+    NoQuorum,
+    /// A newer ring has quorum [without it](super::excluded).
+    Excluded,
+    /// Its [heartbeat](super::heartbeat) has not come back.
+    NoProof,
+    /// It [stays out](super::stepping_out) because of a broken path.
+    Evicted,
+    /// It has quorum again, and no round has shown yet what the others took meanwhile.
+    Interrupted,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Doubt {
+    /// The members have not [agreed](super::rounds), or not confirmed quorum.
+    Round,
+    /// The quorum service has yet to report the ring of the group.
+    NewRing,
+    /// The daemon has [stood still](super::ring_check).
+    StoodStill,
+    /// The daemon is about to stop.
+    Leaving,
+}
+
 impl Membership {
-    /// The quorum service reports quorum, no ring without this node has it, and this node has not stepped out.
-    pub(crate) fn is_quorate(&self) -> bool {
-        let is_out = self.heartbeat.is_out() || self.stepping_out.is_evicted();
-        self.group.has_quorum() && !self.excluded.is_excluded() && !is_out
+    pub(crate) fn standing(&self) -> Standing {
+        if self.group.member().is_none() {
+            Standing::Out(Cause::Disconnected)
+        } else if !self.group.has_quorum() {
+            Standing::Out(Cause::NoQuorum)
+        } else if self.excluded.is_excluded() {
+            Standing::Out(Cause::Excluded)
+        } else if self.heartbeat.is_out() {
+            Standing::Out(Cause::NoProof)
+        } else if self.stepping_out.is_evicted() {
+            Standing::Out(Cause::Evicted)
+        } else if self.group.was_interrupted() {
+            Standing::Out(Cause::Interrupted)
+        } else if !self.rounds.is_confirmed() {
+            Standing::Keep(Doubt::Round)
+        } else if !self.group.ring_agrees() {
+            Standing::Keep(Doubt::NewRing)
+        } else if !self.group.has_passed_ring_check() {
+            Standing::Keep(Doubt::StoodStill)
+        } else if self.leaving.has_begun() {
+            Standing::Keep(Doubt::Leaving)
+        } else {
+            Standing::Take
+        }
     }
 
-    /// This side has quorum and has had it without interruption since the members agreed.
+    /// This node has quorum now, whatever happened before.
+    pub(crate) fn is_quorate(&self) -> bool {
+        !matches!(self.standing(), Standing::Out(cause) if cause != Cause::Interrupted)
+    }
+
+    /// This node has had quorum without interruption since the members agreed.
     pub(crate) fn is_quorate_throughout(&self) -> bool {
-        self.is_quorate() && !self.group.was_interrupted()
+        !matches!(self.standing(), Standing::Out(_))
     }
 
     /// The members agree and quorum was confirmed among them: resources are given out.
     pub(crate) fn is_operational(&self) -> bool {
-        self.rounds.is_confirmed() && self.is_quorate_throughout()
+        !matches!(self.standing(), Standing::Out(_) | Standing::Keep(Doubt::Round))
     }
 
     /// Operational, and the begin of the epoch is on most disks: commands are applied.

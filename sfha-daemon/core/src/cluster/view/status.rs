@@ -9,6 +9,7 @@ use sfha_proto::status::{
 use super::View;
 use crate::agreement::impairments::Impairment;
 use crate::agreement::ledger::{ResourceKey, Slot};
+use crate::cluster::membership::standing::{Cause, Doubt, Standing};
 use crate::config::resources::{Constraint, Vip};
 use crate::ids::NodeId;
 use crate::state::mesh_vips::{Holders, is_mesh_vip};
@@ -118,17 +119,13 @@ impl View<'_> {
         Some(self.state.vips.iter().filter_map(holder).collect())
     }
 
-    pub(crate) fn phase(&self) -> Phase {
-        if self.membership.leaving.has_begun() {
-            Phase::Leaving
-        } else if self.membership.group.member().is_none() {
-            Phase::Disconnected
-        } else if !self.membership.is_quorate() {
-            Phase::Inquorate
-        } else if self.membership.is_operational() {
-            Phase::Operational
-        } else {
-            Phase::Synchronising
+    fn phase(&self) -> Phase {
+        match self.membership.standing() {
+            _ if self.membership.leaving.has_begun() => Phase::Leaving,
+            Standing::Out(Cause::Disconnected) => Phase::Disconnected,
+            Standing::Out(Cause::Interrupted) | Standing::Keep(Doubt::Round) => Phase::Synchronising,
+            Standing::Out(_) => Phase::Inquorate,
+            Standing::Keep(_) | Standing::Take => Phase::Operational,
         }
     }
 
