@@ -1,11 +1,8 @@
 //! What this node may do with resources, from all that it knows of its ring and its group.
 
 use super::Membership;
-use super::excluded::Excluded;
-use super::leaving::Leaving;
 use crate::cluster::local_state::NodeContext;
 use crate::cluster::outbox::Outbox;
-use crate::ids::Round;
 use crate::time::Time;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
