@@ -320,7 +320,13 @@ impl Ledger {
     /// A node that is not entitled to the resource has not released it.
     #[must_use]
     pub fn is_stale(&self, resource: &str) -> bool {
-        self.stale.iter().any(|(name, _)| name == resource)
+        self.stale_holder(resource).is_some()
+    }
+
+    /// Such a node.
+    #[must_use]
+    pub fn stale_holder(&self, resource: &str) -> Option<NodeId> {
+        self.stale.iter().find(|(name, _)| name == resource).map(|(_, node)| *node)
     }
 
     fn is_able(&self, name: &str, node: NodeId, candidates: &BTreeSet<NodeId>) -> bool {

@@ -89,6 +89,20 @@ impl Findings {
         let last = self.probed.get(name).filter(|_| self.is_found(name) && !self.probing.contains_key(name));
         last.map(|last| *last + PROBE_INTERVAL)
     }
+
+    /// A member that has yet to report whether the service runs there.
+    pub(crate) fn unprobed_node(&self, cx: &GrantContext<'_>, name: &str) -> Option<NodeId> {
+        self.agents.get(name)?;
+        if self.probing.contains_key(name) {
+            return Some(cx.me);
+        }
+        let has_answered = |node: &NodeId| {
+            let version = cx.membership.rounds.version(*node);
+            self.reports.get(name).is_some_and(|reports| reports.contains_key(node))
+                || version.is_some_and(|version| is_before_third(&version.program))
+        };
+        cx.membership.daemons().into_iter().find(|node| !has_answered(node))
+    }
 }
 
 impl Local {
@@ -195,24 +209,15 @@ impl Local {
         }
     }
 
-    /// No other member runs that service or may do so. With `elsewhere: report` the operator tolerates that.
-    pub(crate) fn runs_nowhere_else(&self, cx: &GrantContext<'_>, name: &str) -> bool {
-        let (findings, me) = (&self.services.findings, cx.me);
-        let has_answered = |node: &NodeId| {
-            let version = cx.membership.rounds.version(*node);
-            findings.reports.get(name).is_some_and(|reports| reports.contains_key(node))
-                || version.is_some_and(|version| is_before_third(&version.program))
-        };
-        let is_probed = !findings.agents.contains_key(name)
-            || (!findings.probing.contains_key(name) && cx.membership.daemons().iter().all(has_answered));
-        let is_tolerated = cx.state.services.get(name).is_some_and(|it| it.elsewhere == Elsewhere::Report);
-        let is_stray = cx.ledger.strays.iter().any(|(stray, node)| stray == name && *node != me);
-        is_probed && (is_tolerated || !is_stray)
-    }
-
     pub(crate) fn probe_deadlines(&self) -> impl Iterator<Item = (Time, &'static str)> {
         let findings = &self.services.findings;
         let found = findings.found.iter().filter(|name| !self.held.contains(name));
         found.filter_map(|name| Some((findings.next_probe(name)?, "probe")))
     }
+}
+
+/// Another member than `holder` on which the service runs, unless the operator tolerates that (`elsewhere: report`).
+pub(crate) fn stray_node(cx: &GrantContext<'_>, name: &str, holder: NodeId) -> Option<NodeId> {
+    cx.state.services.get(name).filter(|service| service.elsewhere != Elsewhere::Report)?;
+    cx.ledger.strays.iter().find(|(stray, node)| stray == name && *node != holder).map(|(_, node)| *node)
 }

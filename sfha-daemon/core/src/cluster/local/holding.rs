@@ -443,8 +443,7 @@ impl Local {
 
     /// This node is entitled to it as it is configured now.
     pub(crate) fn may_be_taken(&self, cx: &GrantContext<'_>, name: &str) -> bool {
-        let vip = cx.state.vips.get(name).map(|vip| Resource::Vip(vip.clone()));
-        vip.or_else(|| service_to_start(cx, name)).is_some_and(|what| self.is_entitled(cx, name, &what))
+        resource_to_start(cx, name).is_some_and(|what| self.is_entitled(cx, name, &what))
     }
 
     /// All members know that the VIP is this node's, and it has it or waits for nothing but its provider.
@@ -472,7 +471,10 @@ impl Local {
     }
 }
 
-pub(crate) fn service_to_start(cx: &GrantContext<'_>, name: &str) -> Option<Resource> {
+fn resource_to_start(cx: &GrantContext<'_>, name: &str) -> Option<Resource> {
+    if let Some(vip) = cx.state.vips.get(name) {
+        return Some(Resource::Vip(vip.clone()));
+    }
     let given = cx.ledger.given.get(name)?;
     let mut service = cx.state.services.get(name)?.clone();
     service.stop_timeout_ms = service.stop_timeout_ms.min(given.stop_ms);

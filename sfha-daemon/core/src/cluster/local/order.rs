@@ -19,11 +19,17 @@ use crate::config::resources::Vip;
 use crate::time::Time;
 
 impl Local {
-    /// Everything that must be active before this resource is.
     pub(crate) fn dependencies_are_active(&self, cx: &GrantContext<'_>, name: &str) -> bool {
-        let firsts = cx.state.order().firsts(name);
-        cx.state.is_maintained(name)
-            || firsts.iter().all(|first| self.is_active_with_dependencies(cx, first, 0))
+        self.inactive_dependency(cx, name).is_none()
+    }
+
+    /// A resource that must be active before this one, and is not.
+    pub(crate) fn inactive_dependency<'a>(&self, cx: &GrantContext<'a>, name: &str) -> Option<&'a str> {
+        if cx.state.is_maintained(name) {
+            return None;
+        }
+        let mut firsts = cx.state.order().firsts(name).iter().map(String::as_str);
+        firsts.find(|first| !self.is_active_with_dependencies(cx, first, 0))
     }
 
     pub(crate) fn is_active_with_dependencies(

@@ -122,19 +122,23 @@ impl Runs {
         }
     }
 
-    /// Whether a resource may start as far as its record goes. If not, this node writes it.
-    pub(crate) fn is_start_recorded(
+    /// Whether a resource may start as far as its record goes.
+    pub(crate) fn is_start_recorded(&self, cx: &GrantContext<'_>, name: &str) -> bool {
+        !records_runs(cx, name) || self.stored.contains(name)
+    }
+
+    pub(crate) fn started(&mut self, name: &str) {
+        self.waiting.remove(name);
+    }
+
+    pub(crate) fn record_start(
         &mut self,
         cx: &GrantContext<'_>,
         proposals: &mut Proposals,
         out: &mut Outbox,
         name: &str,
         now: Time,
-    ) -> bool {
-        if !records_runs(cx, name) || self.stored.contains(name) {
-            self.waiting.remove(name);
-            return true;
-        }
+    ) {
         self.waiting.entry(name.to_owned()).or_insert(Some(now + RECORD_TIMEOUT));
         if cx.membership.is_established() && !self.retries.contains_key(name) {
             self.retries.insert(name.to_owned(), now + RECORD_RETRY);
@@ -144,7 +148,6 @@ impl Runs {
                 record_run(cx, proposals, out, name, own_run(cx, &behind), now);
             }
         }
-        false
     }
 
     /// Follows the other nodes of the services that are active here.

@@ -131,7 +131,11 @@ impl LocalServices {
         }
     }
 
-    fn is_stopping_stray(&self, name: &str) -> bool {
+    pub(crate) fn is_resting(&self, name: &str) -> bool {
+        self.resting.contains(name)
+    }
+
+    pub(crate) fn is_stopping_stray(&self, name: &str) -> bool {
         self.stray_stops.get(name).is_some_and(|stop| stop.id.is_some())
     }
 

@@ -1,18 +1,119 @@
-//! When this node starts a resource that the ledger has given to it.
+//! When this node starts a resource that the ledger has given to it. The status shows the same reasons.
 
 use std::collections::BTreeSet;
 
-use super::{Hold, Phase, Resource, service_to_start};
+use super::{Hold, Phase, Resource, resource_to_start};
 use crate::action::Action;
 use crate::cluster::grants::GrantContext;
 use crate::cluster::local::Local;
+use crate::cluster::local::findings::stray_node;
 use crate::cluster::local::order::doubted_vip;
 use crate::cluster::log::proposals::Proposals;
+use crate::cluster::membership::standing::Standing;
 use crate::cluster::outbox::Outbox;
+use crate::ids::NodeId;
 use crate::time::Time;
 
+/// What keeps a resource from starting on the node that it is given to.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Blocked<'a> {
+    Maintenance,
+    /// That resource has to be active first.
+    Dependency(&'a str),
+    /// That member has yet to stop the service.
+    StillRuns(NodeId),
+    /// That member has not reported whether the service runs there.
+    Probe(NodeId),
+    /// The [`Standing`] of the node allows no start.
+    Standing,
+    /// Most disks have yet to record the node's return, or its watchdog.
+    NodeRecord,
+    /// It belongs elsewhere or was changed, and the node gives it back.
+    NotEntitled,
+    /// The provider has not accepted to route the VIP to the node.
+    Provider,
+    /// The service has failed too often.
+    Resting,
+    /// Its standby unit may still run on the node.
+    StandbyUnit,
+    /// Until then a lost node may have it without any member knowing.
+    LostNode(Time),
+    /// Another machine may have that VIP, and the service with it.
+    DoubtedVip(&'a str),
+    /// The node's ledger may be old.
+    Proof,
+    /// Most disks have yet to record where a service with two roles runs.
+    RunRecord,
+    /// The copies have yet to be compared, or the promotion to be recorded.
+    Promotion,
+}
+
 impl Local {
-    /// Takes everything that is given to this node and that it does not have yet. Returns whether that needs fresh proof.
+    /// The first condition of a start on `node` that is not met. For another node than this one, only the conditions that
+    /// all members know are checked.
+    pub(crate) fn blocked<'a>(
+        &self,
+        cx: &GrantContext<'a>,
+        name: &str,
+        node: NodeId,
+        now: Time,
+    ) -> Option<Blocked<'a>> {
+        let is_service = cx.state.services.contains_key(name);
+        let is_here = node == cx.me && !self.held.contains(name);
+        (is_service && cx.state.is_maintained(name))
+            .then_some(Blocked::Maintenance)
+            .or_else(|| self.inactive_dependency(cx, name).map(Blocked::Dependency))
+            .or_else(|| is_service.then(|| self.blocked_by_members(cx, name, node))?)
+            .or_else(|| is_here.then(|| self.blocked_here(cx, name, is_service))?)
+            .or_else(|| {
+                cx.grants.may_stray_until(cx, name).filter(|until| now < *until).map(Blocked::LostNode)
+            })
+            .or_else(|| is_service.then(|| doubted_vip(cx, name))?.map(|vip| Blocked::DoubtedVip(vip)))
+            .or_else(|| is_here.then(|| self.next_preparation(cx, name, now))?)
+    }
+
+    fn blocked_by_members(
+        &self,
+        cx: &GrantContext<'_>,
+        service: &str,
+        node: NodeId,
+    ) -> Option<Blocked<'static>> {
+        let runs_on = cx.ledger.stale_holder(service).or_else(|| stray_node(cx, service, node));
+        runs_on
+            .map(Blocked::StillRuns)
+            .or_else(|| self.services.findings.unprobed_node(cx, service).map(Blocked::Probe))
+    }
+
+    fn blocked_here(&self, cx: &GrantContext<'_>, name: &str, is_service: bool) -> Option<Blocked<'static>> {
+        if cx.membership.standing() != Standing::Take {
+            Some(Blocked::Standing)
+        } else if !cx.grants.may_acquire(cx) {
+            Some(Blocked::NodeRecord)
+        } else if !self.may_be_taken(cx, name) {
+            Some(Blocked::NotEntitled)
+        } else if !is_service {
+            self.carriers.holds_back(name).then_some(Blocked::Provider)
+        } else if self.services.is_resting(name) {
+            Some(Blocked::Resting)
+        } else if self.services.is_stopping_stray(name) {
+            Some(Blocked::StillRuns(cx.me))
+        } else {
+            (!self.standby_units.standby_unit_is_stopped(cx, name)).then_some(Blocked::StandbyUnit)
+        }
+    }
+
+    /// What this node has to obtain once nothing else is in the way.
+    fn next_preparation(&self, cx: &GrantContext<'_>, name: &str, now: Time) -> Option<Blocked<'static>> {
+        if !cx.membership.heartbeat.has_fresh_proof(now) {
+            Some(Blocked::Proof)
+        } else if !self.runs.is_start_recorded(cx, name) {
+            Some(Blocked::RunRecord)
+        } else {
+            (!self.is_promotion_recorded(cx, name)).then_some(Blocked::Promotion)
+        }
+    }
+
+    /// Starts or prepares what is given to this node, VIPs first. Returns whether a start needs a heartbeat.
     pub(crate) fn acquire(
         &mut self,
         cx: &GrantContext<'_>,
@@ -22,64 +123,48 @@ impl Local {
         now: Time,
     ) -> bool {
         self.held.next_acquire = None;
-        if !cx.grants.may_acquire(cx) {
-            return false;
-        }
+        let is_new = |name: &&String| self.is_granted(cx, name) && !self.held.contains(name);
+        let (vips, services): (Vec<_>, Vec<_>) =
+            names.iter().filter(is_new).partition(|name| cx.state.vips.contains_key(*name));
         let mut needs_proof = false;
-        let me = cx.me;
-        let is_new = |name: &String| {
-            let given = cx.ledger.is_held_by(name, me) || self.handovers.is_early(name);
-            given && !self.held.contains(name) && !self.carriers.holds_back(name)
-        };
-        let new: Vec<&String> = names.iter().filter(|name| is_new(name)).collect();
-        let vips =
-            new.iter().filter_map(|name| Some((*name, Resource::Vip(cx.state.vips.get(*name)?.clone()))));
-        // Another node that took a service over may still have to stop it.
-        let may_start = |name: &&&String| {
-            let is_alone = !cx.ledger.is_stale(name) && self.runs_nowhere_else(cx, name);
-            self.services.may_start(cx, name)
-                && self.standby_units.standby_unit_is_stopped(cx, name)
-                && is_alone
-        };
-        let services = new.iter().filter(may_start);
-        let services = services.filter_map(|name| Some((*name, service_to_start(cx, name)?)));
-        let mut next: Option<Time> = None;
-        let mut wanted = Vec::new();
-        for (name, what) in vips.chain(services).filter(|(name, what)| self.may_keep(cx, name, what)) {
-            match cx.grants.may_stray_until(cx, name).filter(|until| now < *until) {
-                Some(until) => next = Some(next.map_or(until, |other| other.min(until))),
-                None => wanted.push((name.clone(), what)),
-            }
-        }
-        self.held.next_acquire = next;
-        let lost = cx.grants.takeovers.may_linger(cx, now);
-        for (name, what) in wanted {
-            out.dirty.mark(&name);
-            let is_doubted = matches!(what, Resource::Service { .. }) && doubted_vip(cx, &name).is_some();
-            needs_proof |= !is_doubted && !cx.membership.heartbeat.has_fresh_proof(now);
-            if is_doubted
-                || !cx.membership.heartbeat.has_fresh_proof(now)
-                || !self.runs.is_start_recorded(cx, proposals, out, &name, now)
-            {
-                continue;
-            }
-            if !self.is_promotion_recorded(cx, out, &name, now) {
-                continue;
-            }
-            let id = out.new_id();
-            let hold = Hold { what: what.clone(), phase: Phase::Acquiring(id) };
-            self.held.resources.insert(name.clone(), hold);
-            self.leases.begin(&name);
-            let action = match what {
-                Resource::Vip(vip) => {
-                    // An address that a member has just released is free. Asking the network would delay the move.
-                    let probe = cx.ledger.served.get(&name) != Some(&vip.address.addr());
-                    Action::Acquire { id, name, vip, probe, lost }
+        for name in vips.into_iter().chain(services) {
+            match self.blocked(cx, name, cx.me, now) {
+                None => self.start(cx, out, name, now),
+                Some(Blocked::Promotion) => self.replication.ask_copies(cx, out, name, now),
+                Some(Blocked::RunRecord) => self.runs.record_start(cx, proposals, out, name, now),
+                Some(Blocked::Proof) => needs_proof = true,
+                Some(Blocked::DoubtedVip(_)) => {}
+                Some(Blocked::LostNode(until)) => {
+                    self.held.next_acquire =
+                        Some(self.held.next_acquire.map_or(until, |other| other.min(until)));
+                    continue;
                 }
-                Resource::Service { service, .. } => self.replication.start_or_promote(cx, id, name, service),
-            };
-            out.push(action);
+                // The event that ends such a wait marks the resource.
+                Some(_) => continue,
+            }
+            out.dirty.mark(name);
         }
         needs_proof
+    }
+
+    /// The ledger gives it to this node, or is about to after a direct handover.
+    fn is_granted(&self, cx: &GrantContext<'_>, name: &str) -> bool {
+        cx.ledger.is_held_by(name, cx.me) || self.handovers.is_early(name)
+    }
+
+    fn start(&mut self, cx: &GrantContext<'_>, out: &mut Outbox, name: &str, now: Time) {
+        let Some(what) = resource_to_start(cx, name) else { return };
+        let (id, name) = (out.new_id(), name.to_owned());
+        self.held.resources.insert(name.clone(), Hold { what: what.clone(), phase: Phase::Acquiring(id) });
+        self.leases.begin(&name);
+        self.runs.started(&name);
+        out.push(match what {
+            Resource::Vip(vip) => {
+                // An address that a member has just released is free. Asking the network would delay the move.
+                let probe = cx.ledger.served.get(&name) != Some(&vip.address.addr());
+                Action::Acquire { id, name, vip, probe, lost: cx.grants.takeovers.may_linger(cx, now) }
+            }
+            Resource::Service { service, .. } => self.replication.start_or_promote(cx, id, name, service),
+        });
     }
 }

@@ -67,30 +67,28 @@ impl Replication {
         self.0.insert(name.clone(), database);
         Action::Promote { id, name, service, context }
     }
+
+    /// Asks all copies for their positions, unless this node has done so.
+    pub(crate) fn ask_copies(&mut self, cx: &GrantContext<'_>, out: &mut Outbox, name: &str, now: Time) {
+        let (Some(replicas), Some(database)) = (cx.state.replicas_of(name), self.0.get_mut(name)) else {
+            return;
+        };
+        if matches!(database.role, Role::Replica) && can_record_copies(cx) {
+            let (question, deadline) = (new_question(cx, out), Some(now + replicas.max_lag()));
+            database.role =
+                Role::Candidate(Candidate { question, deadline, behind: None, has_moved_it: false });
+            database.change = None;
+        }
+    }
 }
 
 impl Local {
-    /// Whether a resource may start as far as its copies go. If not, this node asks them.
-    pub(crate) fn is_promotion_recorded(
-        &mut self,
-        cx: &GrantContext<'_>,
-        out: &mut Outbox,
-        name: &str,
-        now: Time,
-    ) -> bool {
-        let Some(max_lag) = cx.state.replicas_of(name).map(|replicas| replicas.max_lag()) else {
-            return true;
+    /// Whether a resource may start as far as its copies go.
+    pub(crate) fn is_promotion_recorded(&self, cx: &GrantContext<'_>, name: &str) -> bool {
+        let is_recorded = |database: &Database| {
+            self.is_candidate(cx, database) && matches!(database.change, Some(Change::Stored(_)))
         };
-        let Some(mut database) = self.replication.0.remove(name) else { return false };
-        if matches!(database.role, Role::Replica) && can_record_copies(cx) {
-            let (question, deadline) = (new_question(cx, out), Some(now + max_lag));
-            (database.role, database.change) =
-                (Role::Candidate(Candidate { question, deadline, behind: None, has_moved_it: false }), None);
-        }
-        let is_recorded =
-            self.is_candidate(cx, &database) && matches!(database.change, Some(Change::Stored(_)));
-        self.replication.0.insert(name.to_owned(), database);
-        is_recorded
+        cx.state.replicas_of(name).is_none() || self.replication.0.get(name).is_some_and(is_recorded)
     }
 
     fn is_candidate(&self, cx: &GrantContext<'_>, database: &Database) -> bool {
