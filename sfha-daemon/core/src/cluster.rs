@@ -108,6 +108,7 @@ pub struct Settings {
 #[derive(Debug, Clone)]
 pub struct Cluster {
     settings: Settings,
+    last_turn: Time,
     outbox: Outbox,
     state: LocalState,
     membership: Membership,
@@ -129,6 +130,7 @@ impl Cluster {
             local: Local::default(),
             requests: Requests::default(),
             settings,
+            last_turn: Time::BEGIN,
             outbox: Outbox::default(),
             state: LocalState::new(state),
         }
@@ -136,6 +138,7 @@ impl Cluster {
 
     /// Handles one event. Take out every action before the next one.
     pub fn handle_event(&mut self, event: Event, now: Time) {
+        self.last_turn = now;
         match event {
             Event::Connected { member } => {
                 self.membership.group.connected(member);
@@ -656,7 +659,14 @@ impl Cluster {
 
     fn view(&self) -> View<'_> {
         let Self { settings, log, local, requests, .. } = self;
-        View { context: *grant_context!(self), program: &settings.program, log, local, requests }
+        View {
+            context: *grant_context!(self),
+            program: &settings.program,
+            now: self.last_turn,
+            log,
+            local,
+            requests,
+        }
     }
 }
 

@@ -91,7 +91,7 @@ codes! {
 codes! {
     /// What a resource waits for.
     WaitCause {
-        /// A lost node, which is not fenced.
+        /// A lost node that is not fenced, or a member that has yet to stop it.
         NodeMayStillRunIt = "node-may-still-run-it",
         /// A lost node has to be off.
         Fencing = "fencing",
@@ -106,6 +106,20 @@ codes! {
         /// The named nodes were restored from a backup, and too few other nodes are here to know which copies are in sync.
         IntactDisks = "intact-disks",
         Maintenance = "maintenance",
+        /// The named node has yet to report whether the service runs there.
+        Probe = "probe",
+        /// The named node has yet to hear back from the other members.
+        Agreement = "agreement",
+        /// The return of the named node, or its watchdog, has to be on the disks of most nodes.
+        NodeRecord = "node-record",
+        /// The provider has yet to accept to route the address.
+        Provider = "provider",
+        /// The standby unit has to stop on the named node.
+        StandbyUnit = "standby-unit",
+        /// The copies are being compared, or the promotion is being recorded.
+        Promotion = "promotion",
+        /// The service has failed too often on the named node.
+        FailureExpiry = "failure-expiry",
     }
 }
 

@@ -6,6 +6,7 @@ use crate::cluster::grants::GrantContext;
 use crate::cluster::local::Local;
 use crate::cluster::log::Log;
 use crate::cluster::requests::Requests;
+use crate::time::Time;
 
 mod copies;
 mod deadlines;
@@ -19,6 +20,8 @@ mod waiting;
 pub(crate) struct View<'a> {
     pub(crate) context: GrantContext<'a>,
     pub(crate) program: &'a str,
+    /// The time of the last turn.
+    pub(crate) now: Time,
     pub(crate) log: &'a Log,
     pub(crate) local: &'a Local,
     pub(crate) requests: &'a Requests,

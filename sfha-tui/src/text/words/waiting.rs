@@ -52,6 +52,13 @@ fn reason(code: &WaitCause, name: &str) -> String {
         WaitCause::CopyAhead => t!("waits-copy-ahead", node = name),
         WaitCause::Record => t!("waits-record"),
         WaitCause::IntactDisks => t!("waits-intact-disks", nodes = name),
+        WaitCause::Probe => t!("waits-probe", node = name),
+        WaitCause::Agreement => t!("waits-agreement", node = name),
+        WaitCause::NodeRecord => t!("waits-node-record", node = name),
+        WaitCause::Provider => t!("waits-provider"),
+        WaitCause::StandbyUnit => t!("waits-standby-unit", node = name),
+        WaitCause::Promotion => t!("waits-promotion"),
+        WaitCause::FailureExpiry => t!("waits-failure-expiry", node = name),
         WaitCause::Other(code) => code.clone(),
     }
 }

@@ -229,15 +229,10 @@ impl Grants {
                 true => self.ledger.target(name) == Some(me),
                 false => cleans_up,
             };
-            if !mine
-                || cx.state.is_maintained(name)
-                || self.takeovers.requested.contains(name)
-                || self.ledger.is_stale(name)
-            {
+            if !mine || self.takeovers.requested.contains(name) {
                 return None;
             }
-            let stuck = self.ledger.stuck.get(name).is_some_and(|by| !self.fencing.is_fenced(cx, *by));
-            let at = self.takeover_at(cx, name, *node).filter(|_| !stuck)?;
+            let (at, _) = self.free_at(cx, name, *node).ok()?;
             Some((name, at))
         })
     }

@@ -1,4 +1,5 @@
-//! The status of services and health checks. It is the same on all members that agree.
+//! The status of services and health checks. It is the same on all members that agree, but for some reasons to wait,
+//! which only the holder knows.
 
 use std::collections::BTreeMap;
 

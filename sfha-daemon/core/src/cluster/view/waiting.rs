@@ -1,65 +1,89 @@
-//! What resources wait for before they start, and until when: for the status.
+//! What resources wait for before they start, and until when: the answers of the functions that decide, as codes.
 
 use sfha_proto::simulate::Unserved;
 use sfha_proto::status::{ClusterStatus, LongerWait, ResourceProblem, WaitCause, WaitsFor};
 
 use super::View;
-use crate::agreement::ledger::{ResourceKey, Slot};
-use crate::cluster::local::order::doubted_vip;
+use crate::agreement::ledger::Slot;
+use crate::cluster::grants::takeover::free::{Basis, Gate};
+use crate::cluster::local::holding::start::Blocked;
 use crate::ids::NodeId;
 use crate::time::Time;
 
+/// What a resource waits for, and until when if time ends the wait.
+type Wait = (WaitsFor, Option<Time>);
+
+fn wait_for(code: WaitCause, name: Option<String>) -> Wait {
+    (WaitsFor { code, name, longer: None }, None)
+}
+
 impl View<'_> {
-    /// What a resource waits for, if it does.
     pub(crate) fn waits_for(&self, name: &str) -> Option<WaitsFor> {
-        let waits = |code, name, longer| Some(WaitsFor { code, name, longer });
+        self.wait(name).map(|(waits, _)| waits)
+    }
+
+    fn wait(&self, name: &str) -> Option<Wait> {
         if !self.membership.is_operational() {
             return None;
         }
         if let Some(waits) = self.waits_for_copy(name).filter(|_| !self.state.is_maintained(name)) {
-            return Some(waits);
+            return Some((waits, None));
         }
         match self.ledger.slots.get(name)? {
-            Slot::Lost { .. } | Slot::Held { active: false, .. } if self.state.is_maintained(name) => {
-                waits(WaitCause::Maintenance, None, None)
-            }
-            Slot::Lost { node } => {
-                let named = node.map(|node| self.state.node_name(node));
-                let is_gated = self.state.stonith.gates() || self.ledger.stuck.contains_key(name);
-                match is_gated {
-                    true => waits(WaitCause::Fencing, named, None),
-                    false => waits(WaitCause::NodeMayStillRunIt, named, self.why_longer(name, *node)),
-                }
-            }
-            Slot::Held { active: false, .. } => {
-                let mut firsts = self.state.order().firsts(name).iter();
-                let doubted = || doubted_vip(self, name).filter(|_| self.state.services.contains_key(name));
-                let first = firsts.find(|first| !self.ledger.is_active(first)).or_else(doubted)?;
-                waits(WaitCause::Dependency, Some(first.clone()), None)
-            }
+            Slot::Lost { node } => Some(self.wait_for_lost_node(name, *node)),
+            Slot::Held { node, active: false, .. } => self.wait_for_start(name, *node),
             Slot::Held { .. } | Slot::Free => None,
         }
     }
 
-    /// Why the others wait until a service must have been stopped, instead of the end of its lease.
-    pub(crate) fn why_longer(&self, name: &str, holder: Option<NodeId>) -> Option<LongerWait> {
-        let is_unit = matches!(self.ledger.given.get(name)?.key, ResourceKey::Unit(_));
-        let Some(leases) = self.ledger.leases.as_ref().filter(|_| is_unit) else {
-            return is_unit.then_some(LongerWait::OldVersion);
-        };
-        let is_covered = holder.is_some_and(|holder| leases.get(name, holder).is_some());
-        (!is_covered).then_some(LongerWait::NotCovered)
+    fn wait_for_lost_node(&self, name: &str, holder: Option<NodeId>) -> Wait {
+        let lost = holder.map(|node| self.state.node_name(node));
+        match self.grants.free_at(self, name, holder) {
+            Err(Gate::Maintenance) => wait_for(WaitCause::Maintenance, None),
+            Err(Gate::Release(node)) => {
+                wait_for(WaitCause::NodeMayStillRunIt, Some(self.state.node_name(node)))
+            }
+            Err(Gate::Fencing) | Ok((_, Basis::Fenced)) => wait_for(WaitCause::Fencing, lost),
+            Ok((at, basis)) => {
+                let why = if self.ledger.leases.is_some() {
+                    LongerWait::NotCovered
+                } else {
+                    LongerWait::OldVersion
+                };
+                let longer =
+                    (basis == Basis::Timeout && self.state.services.contains_key(name)).then_some(why);
+                (WaitsFor { code: WaitCause::NodeMayStillRunIt, name: lost, longer }, Some(at))
+            }
+        }
+    }
+
+    fn wait_for_start(&self, name: &str, holder: NodeId) -> Option<Wait> {
+        let on = |code, node| wait_for(code, Some(self.state.node_name(node)));
+        Some(match self.local.blocked(self, name, holder, self.now)? {
+            Blocked::Maintenance => wait_for(WaitCause::Maintenance, None),
+            Blocked::Dependency(first) | Blocked::DoubtedVip(first) => {
+                wait_for(WaitCause::Dependency, Some(first.to_owned()))
+            }
+            Blocked::StillRuns(node) => on(WaitCause::NodeMayStillRunIt, node),
+            Blocked::LostNode(until) => (wait_for(WaitCause::NodeMayStillRunIt, None).0, Some(until)),
+            Blocked::Probe(node) => on(WaitCause::Probe, node),
+            Blocked::Standing | Blocked::NotEntitled | Blocked::Proof => on(WaitCause::Agreement, holder),
+            Blocked::NodeRecord => on(WaitCause::NodeRecord, holder),
+            Blocked::Provider => wait_for(WaitCause::Provider, None),
+            Blocked::StandbyUnit => on(WaitCause::StandbyUnit, holder),
+            Blocked::RunRecord => wait_for(WaitCause::Record, None),
+            Blocked::Promotion => wait_for(WaitCause::Promotion, None),
+            // The status shows it as failed, with its problem.
+            Blocked::Resting if self.ledger.problems.contains_key(name) => return None,
+            Blocked::Resting => on(WaitCause::FailureExpiry, holder),
+        })
     }
 
     /// When a resource that waits may start; `None` if that does not depend on time.
-    pub(crate) fn waits_until(&self, name: &str, depth: usize) -> Option<Time> {
-        let waits = self.waits_for(name).filter(|_| depth <= self.state.constraints.len())?;
-        match (waits.code, self.ledger.slots.get(name)) {
-            (WaitCause::NodeMayStillRunIt, Some(Slot::Lost { node })) => {
-                self.grants.takeover_at(self, name, *node)
-            }
-            (WaitCause::Dependency, _) => self.waits_until(&waits.name?, depth + 1),
-            _ => None,
+    fn waits_until(&self, name: &str, depth: usize) -> Option<Time> {
+        match self.wait(name).filter(|_| depth <= self.state.constraints.len())? {
+            (WaitsFor { code: WaitCause::Dependency, name, .. }, _) => self.waits_until(&name?, depth + 1),
+            (_, until) => until,
         }
     }
 
@@ -108,12 +132,13 @@ impl View<'_> {
         if self.ledger.stuck.contains_key(name) {
             return code(Unserved::Stuck);
         }
-        if matches!(self.ledger.slots.get(name), Some(Slot::Lost { .. })) && self.state.stonith.gates() {
+        if let Some(Slot::Lost { node }) = self.ledger.slots.get(name)
+            && self.grants.free_at(self, name, *node) == Err(Gate::Fencing)
+        {
             return code(Unserved::NotHarmless);
         }
-        let mut firsts = self.state.order().firsts(name).iter();
-        if let Some(first) = firsts.find(|first| !self.ledger.is_active(first)) {
-            return (Some(Unserved::Waits), Some(first.clone()));
+        if let Some(first) = self.local.inactive_dependency(self, name) {
+            return (Some(Unserved::Waits), Some(first.to_owned()));
         }
         if let Some(nodes) = self.waits_for_copy(name).and_then(|waits| waits.name) {
             return (Some(Unserved::Waits), Some(nodes));

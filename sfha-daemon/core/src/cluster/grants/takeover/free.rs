@@ -9,37 +9,72 @@ use crate::ids::NodeId;
 use crate::time::Time;
 use crate::timing::{DAEMON_LOST_DELAY, STOP_MARGIN};
 
+/// Why a resource of a lost node is free at a certain time.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Basis {
+    /// All nodes that may have had it are harmless.
+    Fenced,
+    /// The state [records](crate::cluster::grants::absent) that the missing nodes hold nothing.
+    Absent,
+    /// The guard has ended it.
+    Lease,
+    /// The node has noticed the loss, and has had the time to release or stop it.
+    Timeout,
+}
+
+/// What has to end first, if time alone does not free it.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Gate {
+    Maintenance,
+    /// That member has yet to release it.
+    Release(NodeId),
+    Fencing,
+}
+
 impl Grants {
     /// When a resource of a lost node may be taken. Without fencing this follows the last loss of any node, since that
     /// node may have taken the resource with its last message.
-    pub(crate) fn takeover_at(
+    pub(crate) fn free_at(
         &self,
         cx: &GroupContext<'_>,
         name: &str,
         holder: Option<NodeId>,
-    ) -> Option<Time> {
+    ) -> Result<(Time, Basis), Gate> {
+        if cx.state.is_maintained(name) {
+            return Err(Gate::Maintenance);
+        }
+        if self.ledger.stuck.get(name).is_some_and(|by| !self.fencing.is_fenced(cx, *by)) {
+            return Err(Gate::Fencing);
+        }
+        if let Some(node) = self.ledger.stale_holder(name) {
+            return Err(Gate::Release(node));
+        }
         // A node that was removed is not fenced any more: time decides.
         let configured = holder.is_none_or(|node| cx.state.nodes.contains_key(&node));
         if cx.state.stonith.gates() && configured {
-            return self.is_free_of(cx, holder).then_some(self.ledger.agreed_at());
+            return self
+                .is_free_of(cx, holder)
+                .then_some((self.ledger.agreed_at(), Basis::Fenced))
+                .ok_or(Gate::Fencing);
         }
         let unit_delay = self.unit_delay(name);
         let last_loss = self.takeovers.lost.values().copied().max().unwrap_or_default();
         if holder.is_some_and(|id| self.takeovers.lost.contains_key(&id)) {
-            let at = last_loss + unit_delay;
-            return Some(self.guarded_takeover_at(cx, name).map_or(at, |guarded| guarded.min(at)));
+            return Ok(earlier(last_loss + unit_delay, self.guarded_takeover_at(cx, name)));
         }
         if self.are_absences_recorded(cx) {
             // A node that was removed has no record.
             let removed = self.takeovers.losses().filter(|(node, _)| !cx.state.nodes.contains_key(node));
-            return removed.map(|(_, lost)| lost + unit_delay).chain([self.ledger.agreed_at()]).max();
+            let at = removed.map(|(_, lost)| lost + unit_delay).fold(self.ledger.agreed_at(), Time::max);
+            return Ok((at, Basis::Absent));
         }
         // No member saw the holder go. It may have had quorum until a moment ago, with members that have left it
         // behind; or its daemon died a moment ago.
         let unseen = self.ledger.agreed_at() + cx.state.timing().node_lost_delay() + DAEMON_LOST_DELAY;
         let unseen = self.takeovers.nothing_runs_elsewhere_from(cx).map_or(unseen, |from| from.min(unseen));
         let remembered = self.remembered_delay(cx, name).filter(|_| holder.is_none());
-        Some(last_loss.max(unseen) + remembered.map_or(unit_delay, |delay| delay.min(unit_delay)))
+        let since = last_loss.max(unseen);
+        Ok(earlier(since + unit_delay, remembered.map(|delay| since + delay)))
     }
 
     /// With fencing: neither the lost holder has the resource, nor a node lost with or after it, which may have taken
@@ -70,4 +105,8 @@ impl Grants {
         let strayed = self.takeovers.unknown_vips_until(cx).filter(|_| self.ledger.is_new(name))?;
         Some(strayed + self.unit_delay(name))
     }
+}
+
+fn earlier(timeout: Time, lease_end: Option<Time>) -> (Time, Basis) {
+    lease_end.map_or((timeout, Basis::Timeout), |end| (end.min(timeout), Basis::Lease))
 }
