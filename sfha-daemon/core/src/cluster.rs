@@ -3,22 +3,19 @@
 //! Every turn has the same order: the event is handled, then [`Cluster::settle`] releases what this node may no longer
 //! hold, takes what it may, does the coordinator's work and answers finished requests.
 //!
-//! [`Cluster`] consists of parts. Only the file that defines a part changes its fields; other files call its methods.
+//! [`Cluster`] only connects its floors, here and in [`delivery`]. Each floor answers one question. It reads those before
+//! it through a context, cannot change them except by proposing a command, and returns what a later one has to learn.
 //!
-//! | part | what it knows |
-//! |---|---|
-//! | `state` | the replicated state |
-//! | `group`, `excluded` | what Corosync and nodes of other rings report |
-//! | `heartbeat` | whether the group still delivers to this node |
-//! | `stepping_out` | which paths are broken, and whether this node stays out of the ring |
-//! | `conditions` | what the members have found out about their own nodes |
-//! | `rounds` | how far the members have agreed |
-//! | `ledger` | who may hold which resource |
-//! | `dirty` | resources that have to be checked again |
-//! | `takeovers`, `last_leases` | lost nodes, and when their resources may be taken |
-//! | `held`, `expected`, `carriers`, `impairments`, `leases`, `handovers`, `services`, `standby_units`, `runs`, `replication` | resources on this node |
-//! | `requests`, `moves`, `announcements`, `disk` | requests and commands in progress |
-//! | `invites`, `removal`, `fencing`, `leaving` | work for the whole cluster, and this node's own end |
+//! | floor | question | answer |
+//! |---|---|---|
+//! | [`membership`] | may this node keep or take anything? | [`Membership::standing`] |
+//! | [`log`] | is a command on enough disks? | [`Proposals::stored`](log::proposals::Proposals::stored) |
+//! | [`grants`] | from when is the resource of a lost node free? | [`Grants::free_at`] |
+//! | [`local`] | what keeps a resource from starting? | [`Local::blocked`] |
+//! | [`requests`] | is an operator's request done? | [`Action::Answer`] |
+//! | [`view`] | what does this node report? | [`Cluster::status`] |
+//!
+//! `docs/safety.md` lists the rules, and why they suffice.
 
 // A context borrows only the lower floors, so that its own can be changed meanwhile. A method would borrow them all.
 macro_rules! node_context {
@@ -180,7 +177,7 @@ impl Cluster {
             Event::Delivered { from, message } => self.delivered(from, message, now),
             Event::Propose { request, command } => self.command_requested(request, command, now),
             Event::Move { request, to, names } => {
-                self.requests.moves.begin_move(
+                self.requests.moves.begin(
                     grant_context!(self),
                     &mut self.log.proposals,
                     &mut self.outbox,
@@ -190,7 +187,7 @@ impl Cluster {
                 );
             }
             Event::MoveFrom { request, from, to, names } => {
-                self.requests.moves.begin_move(
+                self.requests.moves.begin(
                     grant_context!(self),
                     &mut self.log.proposals,
                     &mut self.outbox,
@@ -199,26 +196,23 @@ impl Cluster {
                     now,
                 );
             }
-            Event::CleanUp { request, name } => self.requests.of_services.begin_cleaning(
+            Event::CleanUp { request, name } => self.requests.services.begin_cleaning(
                 grant_context!(self),
                 &mut self.log.proposals,
                 &mut self.outbox,
                 request,
                 name,
             ),
-            Event::Restart { request, name } => self.requests.of_services.begin_restart(
+            Event::Restart { request, name } => self.requests.services.begin_restart(
                 grant_context!(self),
                 &mut self.log.proposals,
                 &mut self.outbox,
                 request,
                 name,
             ),
-            Event::Announce { request, names } => self.requests.announcements.begin_announcement(
-                grant_context!(self),
-                &mut self.outbox,
-                request,
-                &names,
-            ),
+            Event::Announce { request, names } => {
+                self.requests.announcements.begin(grant_context!(self), &mut self.outbox, request, &names)
+            }
             Event::By { author, request } => return self.handle_request_by(author, *request, now),
             Event::MeshDown { by } => self.membership.send(&mut self.outbox, note(by, Asked::MeshDown)),
             Event::ActionFinished { id, outcome } => self.action_finished(id, outcome, now),
@@ -315,7 +309,7 @@ impl Cluster {
             && self.grants.ledger.gives_any_to(self.settings.me)
     }
 
-    pub(crate) fn settle(&mut self, now: Time) {
+    fn settle(&mut self, now: Time) {
         self.follow_notices(now);
         if self.membership.review_standing(node_context!(self), self.local.held.len(), &mut self.outbox, now)
         {
@@ -325,11 +319,7 @@ impl Cluster {
         self.local.prepare(grant_context!(self), &mut self.log.proposals, &mut self.outbox, now);
         self.reconcile(now);
         self.local.follow_up(grant_context!(self), &mut self.log.proposals, &mut self.outbox, now);
-        self.requests.announcements.repeat_announcements(
-            grant_context!(self),
-            &self.local.held,
-            &mut self.outbox,
-        );
+        self.requests.announcements.repeat_if_due(grant_context!(self), &self.local.held, &mut self.outbox);
         self.coordinate(now);
         self.log.reload_corosync(group_context!(self), &mut self.outbox, now);
         self.membership.notify_excluded(node_context!(self), &mut self.outbox, now);
@@ -338,8 +328,8 @@ impl Cluster {
             self.membership.ask_round(&mut self.outbox);
         }
         self.log.follow_commands(group_context!(self), &mut self.outbox, now);
-        self.requests.moves.answer_moves(grant_context!(self), &mut self.outbox, now);
-        let late = self.log.proposals.answer_commands(group_context!(self), &mut self.outbox, now);
+        self.requests.moves.answer(grant_context!(self), &mut self.outbox, now);
+        let late = self.log.proposals.answer(group_context!(self), &mut self.outbox, now);
         self.grants.fencing.refused(late, &self.state, now);
         let unfinished = self.view().unfinished();
         self.membership.leave_when_done(node_context!(self), &mut self.outbox, unfinished, now);
@@ -347,7 +337,7 @@ impl Cluster {
     }
 
     /// Releases what this node may not keep, then takes what it may.
-    pub(crate) fn reconcile(&mut self, now: Time) {
+    fn reconcile(&mut self, now: Time) {
         let names = self.local.release_unwanted(grant_context!(self), &mut self.outbox, now);
         if self.local.acquire(grant_context!(self), &mut self.log.proposals, &mut self.outbox, &names, now) {
             self.membership.send_heartbeat(&mut self.outbox, now);
@@ -356,7 +346,7 @@ impl Cluster {
     }
 
     /// The work that one member does for all.
-    pub(crate) fn coordinate(&mut self, now: Time) {
+    fn coordinate(&mut self, now: Time) {
         let active = self.is_coordinator()
             && self.membership.rounds.is_in_step()
             && !self.membership.leaving.has_left()
@@ -371,11 +361,11 @@ impl Cluster {
         self.grants.retry_unable(group_context!(self), &mut self.outbox, is_due, now);
     }
 
-    pub(crate) fn place_marked(&mut self) {
+    fn place_marked(&mut self) {
         self.grants.place(group_context!(self), &mut self.outbox);
     }
 
-    pub(crate) fn follow_notices(&mut self, now: Time) {
+    fn follow_notices(&mut self, now: Time) {
         if self.membership.judge_excluded(node_context!(self), now) {
             self.grants.drop_fencing_proposals(
                 group_context!(self),
@@ -388,7 +378,7 @@ impl Cluster {
     }
 
     /// Acts as if quorum were lost.
-    pub(crate) fn step_out(&mut self, now: Time) {
+    fn step_out(&mut self, now: Time) {
         self.membership.stepped_out(self.grants.ledger.gives_any_to(self.settings.me));
         self.grants.drop_fencing_proposals(
             group_context!(self),
@@ -400,29 +390,29 @@ impl Cluster {
         self.fail_requests(ErrorCode::NoQuorum, now);
     }
 
-    pub(crate) fn shutdown(&mut self, now: Time) {
+    fn shutdown(&mut self, now: Time) {
         if !self.membership.leaving.has_begun() {
             self.membership.begin_to_leave(&mut self.outbox, now);
             self.fail_requests(ErrorCode::NoDaemon, now);
         }
     }
 
-    pub(crate) fn fail_requests(&mut self, code: ErrorCode, now: Time) {
+    fn fail_requests(&mut self, code: ErrorCode, now: Time) {
         self.grants.report_to_fencing(group_context!(self), &self.log.proposals, now);
-        let failed = self.log.proposals.fail_commands(&mut self.outbox, code);
+        let failed = self.log.proposals.fail(&mut self.outbox, code);
         self.grants.fencing.refused(failed, &self.state, now);
-        self.requests.moves.fail_moves(&mut self.outbox, code);
-        self.requests.announcements.fail_announcements(&mut self.outbox, code);
-        self.requests.of_services.fail_service_requests(&mut self.outbox, code);
+        self.requests.moves.fail(&mut self.outbox, code);
+        self.requests.announcements.fail(&mut self.outbox, code);
+        self.requests.services.fail(&mut self.outbox, code);
     }
 
-    pub(crate) fn handle_request_by(&mut self, author: Author, request: Event, now: Time) {
+    fn handle_request_by(&mut self, author: Author, request: Event, now: Time) {
         self.log.proposals.authors.set_current(Some(author));
         self.handle_event(request, now);
         self.log.proposals.authors.set_current(None);
     }
 
-    pub(crate) fn command_requested(&mut self, request: u64, command: Command, now: Time) {
+    fn command_requested(&mut self, request: u64, command: Command, now: Time) {
         match self.view().refusal_of(&command) {
             Some(failure) => self.outbox.answer(request, Err(failure)),
             None => self.log.proposals.propose(
@@ -435,7 +425,7 @@ impl Cluster {
         }
     }
 
-    pub(crate) fn action_finished(&mut self, id: ActionId, outcome: Result<(), String>, now: Time) {
+    fn action_finished(&mut self, id: ActionId, outcome: Result<(), String>, now: Time) {
         let is_done =
             self.local.standby_unit_finished(grant_context!(self), &mut self.outbox, id, &outcome, now)
                 || self.local.holding_finished(grant_context!(self), &mut self.outbox, id, &outcome, now)
@@ -459,7 +449,7 @@ impl Cluster {
         other
     }
 
-    pub(crate) fn turn_into(&mut self, member: Member, now: Time) {
+    fn turn_into(&mut self, member: Member, now: Time) {
         let condition = self.local.conditions.condition_of(grant_context!(self), member.node).cloned();
         self.settings.me = member.node;
         self.membership.assume_member(member, self.grants.ledger.leaving.contains(&member.node), now);
@@ -502,7 +492,7 @@ impl Cluster {
     /// How nodes have left, for the history.
     #[must_use]
     pub fn departures(&self) -> Departures {
-        self.membership.group.departures_with(node_context!(self), &self.grants.ledger.leaving)
+        self.membership.group.departures(node_context!(self), &self.grants.ledger.leaving)
     }
 
     /// Whether the watchdog may be fed: this node is entitled to its resources, or has none.

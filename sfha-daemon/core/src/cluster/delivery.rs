@@ -24,7 +24,7 @@ use crate::state::command::Command;
 use crate::time::Time;
 
 impl Cluster {
-    pub(crate) fn delivered(&mut self, from: Member, message: GroupMessage, now: Time) {
+    pub(super) fn delivered(&mut self, from: Member, message: GroupMessage, now: Time) {
         self.membership.take_proof(&mut self.outbox, from, &message, now);
         if matches!(message, GroupMessage::SyncStart { .. }) && self.membership.group.has_process(&from) {
             self.membership.rounds.add_daemon(from);
@@ -66,15 +66,13 @@ impl Cluster {
             GroupMessage::Announce { note: Some(note), .. } => {
                 self.log.proposals.note_received(&mut self.outbox, from, *note)
             }
-            GroupMessage::Announce { names, note: None } => {
-                self.requests.announcements.announcement_received(
-                    grant_context!(self),
-                    &self.local.held,
-                    &mut self.outbox,
-                    from,
-                    &names,
-                )
-            }
+            GroupMessage::Announce { names, note: None } => self.requests.announcements.received(
+                grant_context!(self),
+                &self.local.held,
+                &mut self.outbox,
+                from,
+                &names,
+            ),
             GroupMessage::Carrier { name, report } => {
                 self.local.carriers.carrier_reported(grant_context!(self), from.node, &name, *report)
             }
@@ -108,7 +106,7 @@ impl Cluster {
 
     /// Either all members apply a command or none does: they must agree, and the begin of the epoch must be on most
     /// disks. Every member sees both at the same point of the order.
-    pub(crate) fn apply_command(&mut self, from: Member, of: Member, seq: u64, command: &Command, now: Time) {
+    fn apply_command(&mut self, from: Member, of: Member, seq: u64, command: &Command, now: Time) {
         let begins = self.membership.rounds.is_confirmed() && matches!(command, Command::BeginEpoch { .. });
         let mine = self.membership.is_from_me(of);
         let in_order = self.membership.rounds.is_in_step() && self.membership.rounds.first() == Some(from);
@@ -139,13 +137,7 @@ impl Cluster {
                 if mine {
                     self.log.proposals.applied(group_context!(self), seq, now);
                 }
-                self.grants.fencing.fencing_applied(
-                    group_context!(self),
-                    &self.log.proposals,
-                    command,
-                    before,
-                    now,
-                );
+                self.grants.fencing.applied(group_context!(self), &self.log.proposals, command, before, now);
                 if was_harmless && !self.state.fencing.is_known_harmless(self.settings.me) {
                     self.grants.fencing.returned((of, seq));
                 }
@@ -171,7 +163,7 @@ impl Cluster {
         }
     }
 
-    pub(crate) fn change_ledger(&mut self, from: Member, message: GroupMessage) {
+    fn change_ledger(&mut self, from: Member, message: GroupMessage) {
         self.membership.rounds.amend_hello(from, &message);
         self.local.handovers.count(&message);
         mark_changed(group_context!(self), &mut self.outbox, from, &message);
@@ -194,7 +186,7 @@ impl Cluster {
     }
 
     /// What this node was waiting for.
-    pub(crate) fn own_message_delivered(&mut self, message: &GroupMessage, confirmed: bool) {
+    fn own_message_delivered(&mut self, message: &GroupMessage, confirmed: bool) {
         match message {
             GroupMessage::Released { name, .. } => self.local.held.release_delivered(name),
             GroupMessage::Report { name, outcome: Outcome::Failed(_) } => {
@@ -203,7 +195,7 @@ impl Cluster {
             GroupMessage::Take { name } => self.grants.takeovers.delivered(name),
             GroupMessage::Move { names, to } if confirmed => self.requests.moves.delivered(names, *to),
             GroupMessage::CleanUp { .. } | GroupMessage::Restart { .. } => {
-                self.requests.of_services.service_request_delivered(&mut self.outbox, message, confirmed)
+                self.requests.services.delivered(&mut self.outbox, message, confirmed)
             }
             GroupMessage::Leaving => self.membership.leaving.delivered(),
             _ => {}
@@ -211,7 +203,7 @@ impl Cluster {
     }
 
     /// A member reports whether it has written a command's result.
-    pub(crate) fn acknowledged(
+    pub(super) fn acknowledged(
         &mut self,
         from: Member,
         (of, seq): (Member, u64),
@@ -243,18 +235,18 @@ impl Cluster {
         }
     }
 
-    pub(crate) fn disconnected(&mut self, now: Time) {
+    pub(super) fn disconnected(&mut self, now: Time) {
         self.discard_provisional(now);
-        self.membership.forget_group();
-        self.log.forget_commands(group_context!(self));
-        self.grants.forget_grants();
+        self.membership.disconnected();
+        self.log.disconnected(group_context!(self));
+        self.grants.disconnected();
         self.local.held.reset();
         self.local.leases.reset();
         self.outbox.dirty.mark_all();
         self.fail_requests(ErrorCode::NoQuorum, now);
     }
 
-    pub(crate) fn quorum_changed(&mut self, quorum: QuorumView, now: Time) {
+    pub(super) fn quorum_changed(&mut self, quorum: QuorumView, now: Time) {
         let awaited_vote = self.membership.group.may_keep_quorum();
         let losses = self.membership.set_quorum(node_context!(self), quorum, self.grants.ledger.is_agreed());
         self.grants.date_losses(group_context!(self), &losses, now);
@@ -273,7 +265,7 @@ impl Cluster {
         }
     }
 
-    pub(crate) fn ring_changed(&mut self, ring: Ring, members: BTreeSet<NodeId>, now: Time) {
+    pub(super) fn ring_changed(&mut self, ring: Ring, members: BTreeSet<NodeId>, now: Time) {
         let losses = self.membership.group.set_ring(ring, members, self.grants.ledger.is_agreed());
         self.grants.date_losses(group_context!(self), &losses, now);
         if self.membership.group.member().is_some() && !self.membership.rounds.is_waiting() {
@@ -282,7 +274,7 @@ impl Cluster {
         }
     }
 
-    pub(crate) fn members_changed(
+    pub(super) fn members_changed(
         &mut self,
         members: BTreeSet<Member>,
         left: &[(Member, LeaveReason)],
@@ -318,8 +310,8 @@ impl Cluster {
             now,
         );
         self.log.proposals.forget_acks(self.membership.rounds.members());
-        self.requests.announcements.fail_announcements(&mut self.outbox, ErrorCode::Synchronising);
-        self.requests.of_services.fail_service_requests(&mut self.outbox, ErrorCode::Synchronising);
+        self.requests.announcements.fail(&mut self.outbox, ErrorCode::Synchronising);
+        self.requests.services.fail(&mut self.outbox, ErrorCode::Synchronising);
         if grew {
             self.requests.announcements.repeat();
         }
@@ -327,7 +319,7 @@ impl Cluster {
     }
 
     /// The members must agree again before anything is given out.
-    pub(crate) fn new_view(&mut self, now: Time) {
+    pub(super) fn new_view(&mut self, now: Time) {
         self.discard_provisional(now);
         self.membership.rounds.new_view(now);
         self.grants.takeovers.new_view();
@@ -335,7 +327,7 @@ impl Cluster {
         self.outbox.dirty.mark_all();
     }
 
-    pub(crate) fn discard_provisional(&mut self, now: Time) {
+    pub(super) fn discard_provisional(&mut self, now: Time) {
         let Some(discarded) = self.state.discard_provisional() else { return };
         // A node that has left in order must not be fenced for it, as it would be at once with the other state.
         for node in discarded.fencing.excused.difference(&self.state.fencing.excused) {
@@ -344,7 +336,7 @@ impl Cluster {
         self.grants.fencing.state_replaced(&self.state, now);
     }
 
-    pub(crate) fn say_hello(&mut self, round: Round, now: Time) {
+    fn say_hello(&mut self, round: Round, now: Time) {
         self.discard_provisional(now);
         self.membership.begin_round(round, now);
         self.outbox.dirty.mark_all();
@@ -353,7 +345,7 @@ impl Cluster {
         self.outbox.multicast(GroupMessage::Hello(Box::new(hello)));
     }
 
-    pub(crate) fn hello_received(&mut self, from: Member, hello: Hello, now: Time) {
+    fn hello_received(&mut self, from: Member, hello: Hello, now: Time) {
         if self.membership.rounds.is_collecting(hello.round) {
             self.membership.add_hello(node_context!(self), &mut self.outbox, from, hello);
             self.judge_round(now);
@@ -361,7 +353,7 @@ impl Cluster {
     }
 
     /// A member reports that these have sent nothing for too long.
-    pub(crate) fn mute_received(&mut self, round: Round, members: &BTreeSet<Member>, now: Time) {
+    fn mute_received(&mut self, round: Round, members: &BTreeSet<Member>, now: Time) {
         if self.membership.rounds.is_collecting(round) {
             let losses = self.membership.mute(&mut self.outbox, members);
             self.grants.date_losses(group_context!(self), &losses, now);
@@ -370,7 +362,7 @@ impl Cluster {
     }
 
     /// Ends the round if every member has sent its `Hello`.
-    pub(crate) fn judge_round(&mut self, now: Time) {
+    fn judge_round(&mut self, now: Time) {
         let Some((round, verdict, hellos)) = self.membership.rounds.finish() else { return };
         self.grants.merge_hellos(group_context!(self), &hellos, now);
         self.local.handovers.new_ledger(round, hellos.values().all(|hello| hello.hands_over));
@@ -386,7 +378,7 @@ impl Cluster {
         }
     }
 
-    pub(crate) fn snapshot_received(&mut self, from: Member, round: Round, state: ClusterState, now: Time) {
+    fn snapshot_received(&mut self, from: Member, round: Round, state: ClusterState, now: Time) {
         if !self.membership.rounds.awaits_snapshot(round, from) {
             return;
         }
@@ -397,7 +389,7 @@ impl Cluster {
     }
 
     /// A node that has missed a change of the node list cannot join the group before it has the new `corosync.conf`.
-    pub(crate) fn state_fetched(&mut self, mut state: ClusterState, now: Time) {
+    pub(super) fn state_fetched(&mut self, mut state: ClusterState, now: Time) {
         if self.membership.group.member().is_none() && state.age() > self.state.age() {
             state.raise_epoch(self.state.epoch);
             self.replace_state(state, now);
@@ -405,17 +397,17 @@ impl Cluster {
         }
     }
 
-    pub(crate) fn replace_state(&mut self, state: ClusterState, now: Time) {
+    fn replace_state(&mut self, state: ClusterState, now: Time) {
         self.state = LocalState::new(state);
         self.grants.fencing.state_replaced(&self.state, now);
         self.log.disk.persist(group_context!(self), &mut self.outbox, Vec::new(), now);
     }
 
-    pub(crate) fn in_step(&mut self, now: Time) {
+    fn in_step(&mut self, now: Time) {
         self.membership.rounds.agreed();
         self.grants.takeovers.agreed();
         self.grants.ledger.agreed(&self.state, &self.daemons(), now);
-        self.log.restored.judge_restored(group_context!(self));
+        self.log.restored.judge(group_context!(self));
         self.local.report_again(grant_context!(self));
         self.log.proposals.send_again();
         self.outbox.dirty.mark_all();

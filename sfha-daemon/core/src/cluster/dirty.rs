@@ -38,23 +38,23 @@ impl Names {
         }
     }
 
-    pub(crate) fn take(&mut self) -> Self {
+    pub(super) fn take(&mut self) -> Self {
         std::mem::replace(self, Self::These(BTreeSet::new()))
     }
 }
 
 impl Dirty {
-    pub(crate) fn mark(&mut self, name: &str) {
+    pub(super) fn mark(&mut self, name: &str) {
         self.held.add(name);
     }
 
     /// The resource may also belong on another node now.
-    pub(crate) fn mark_misplaced(&mut self, name: &str) {
+    pub(super) fn mark_misplaced(&mut self, name: &str) {
         self.plan.add(name);
         self.held.add(name);
     }
 
-    pub(crate) fn mark_all(&mut self) {
+    pub(super) fn mark_all(&mut self) {
         self.plan = Names::All;
         self.held = Names::All;
     }

@@ -53,7 +53,7 @@ impl<'a> Deref for GrantContext<'a> {
 }
 
 impl Grants {
-    pub(crate) fn new(me: NodeId, state: &ClusterState) -> Self {
+    pub(super) fn new(me: NodeId, state: &ClusterState) -> Self {
         let (ledger, takeovers, last_leases) = Default::default();
         Self {
             ledger,
@@ -65,30 +65,30 @@ impl Grants {
     }
 
     /// Whether this node may take anything now.
-    pub(crate) fn may_acquire(&self, cx: &GroupContext<'_>) -> bool {
+    pub(super) fn may_acquire(&self, cx: &GroupContext<'_>) -> bool {
         cx.membership.standing() == Standing::Take
             && self.fencing.watchdog_is_known(cx)
             && self.fencing.is_return_written()
     }
 
     /// The node holds that resource and need not release it.
-    pub(crate) fn is_given_to(&self, cx: &GroupContext<'_>, name: &str, node: NodeId) -> bool {
+    pub(super) fn is_given_to(&self, cx: &GroupContext<'_>, name: &str, node: NodeId) -> bool {
         // Nothing moves in maintenance, or while the members do not agree.
         let stays = cx.state.is_maintained(name) || !cx.membership.is_operational();
         self.ledger.is_held_by(name, node) && (stays || self.ledger.target(name) == Some(node))
     }
 
-    pub(crate) fn candidates(&self, cx: &GroupContext<'_>) -> BTreeSet<NodeId> {
+    pub(super) fn candidates(&self, cx: &GroupContext<'_>) -> BTreeSet<NodeId> {
         self.ledger.candidates(cx.membership.rounds.members(), cx.state)
     }
 
     /// The leader: the best node of those that may take resources.
-    pub(crate) fn leader(&self, cx: &GroupContext<'_>) -> Option<NodeId> {
+    pub(super) fn leader(&self, cx: &GroupContext<'_>) -> Option<NodeId> {
         self.ledger.plan().leader.filter(|_| cx.membership.is_operational())
     }
 
     /// Replaces what this node knows by what all members have reported.
-    pub(crate) fn merge_hellos(
+    pub(super) fn merge_hellos(
         &mut self,
         cx: &GroupContext<'_>,
         hellos: &BTreeMap<Member, Hello>,
@@ -105,7 +105,7 @@ impl Grants {
     }
 
     /// Fences lost nodes, and asks for their resources once these are free.
-    pub(crate) fn follow_losses(
+    pub(super) fn follow_losses(
         &mut self,
         cx: &GroupContext<'_>,
         proposals: &mut Proposals,
@@ -118,7 +118,7 @@ impl Grants {
     }
 
     /// Corosync is gone.
-    pub(crate) fn forget_grants(&mut self) {
+    pub(super) fn disconnected(&mut self) {
         self.ledger.reset();
         self.takeovers.reset();
         self.fencing.reset();

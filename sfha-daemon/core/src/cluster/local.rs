@@ -57,21 +57,21 @@ pub(crate) struct Local {
 
 impl Local {
     /// What has to come before this node releases and takes resources in a turn.
-    pub(crate) fn prepare(
+    pub(super) fn prepare(
         &mut self,
         cx: &GrantContext<'_>,
         proposals: &mut Proposals,
         out: &mut Outbox,
         now: Time,
     ) {
-        self.handovers.end_handovers(cx, &self.held, out);
+        self.handovers.end(cx, &self.held, out);
         self.follow_carriers(cx, out, now);
-        self.runs.note_stored_runs(cx, &self.held, proposals, out, now);
-        self.replication.note_stored_copies(proposals);
+        self.runs.note_stored(cx, &self.held, proposals, out, now);
+        self.replication.note_stored(proposals);
     }
 
     /// What follows from the resources that this node holds now.
-    pub(crate) fn follow_up(
+    pub(super) fn follow_up(
         &mut self,
         cx: &GrantContext<'_>,
         proposals: &mut Proposals,
@@ -79,15 +79,15 @@ impl Local {
         now: Time,
     ) {
         self.follow_roles(cx, out, now);
-        self.runs.follow_runs(cx, &self.held, proposals, out, now);
+        self.runs.follow(cx, &self.held, proposals, out, now);
         self.follow_copies(cx, proposals, out, now);
-        self.impairments.report_impairments(cx, &self.held, out, now);
-        self.leases.report_leases(cx, &self.held, out);
+        self.impairments.report(cx, &self.held, out, now);
+        self.leases.report(cx, &self.held, out);
         self.report_condition(cx, out);
     }
 
     /// A message is about to change the ledger. Returns the resources whose failures this node is to forget afterwards.
-    pub(crate) fn follow_message(
+    pub(super) fn follow_message(
         &mut self,
         cx: &GrantContext<'_>,
         out: &mut Outbox,
@@ -115,14 +115,14 @@ impl Local {
     }
 
     /// The members have agreed anew, and some have missed this node's reports.
-    pub(crate) fn report_again(&mut self, cx: &GrantContext<'_>) {
+    pub(super) fn report_again(&mut self, cx: &GrantContext<'_>) {
         self.carriers.new_round();
         self.conditions.new_round(cx.membership.rounds.members());
         self.runs.new_round();
         self.services.findings.new_round();
     }
 
-    pub(crate) fn has_stopped_everything(&self) -> bool {
+    pub(super) fn has_stopped_everything(&self) -> bool {
         self.held.is_empty() && self.standby_units.are_stopped() && self.replication.are_stopped()
     }
 }

@@ -25,51 +25,51 @@ pub(crate) struct LocalState {
 }
 
 impl LocalState {
-    pub(crate) fn new(state: ClusterState) -> Self {
+    pub(super) fn new(state: ClusterState) -> Self {
         Self { order: Constraints::of(&state), state: Arc::new(state), lasting: None, hash: OnceLock::new() }
     }
 
     /// The state without provisional changes.
-    pub(crate) fn shared(&self) -> &Arc<ClusterState> {
+    pub(super) fn shared(&self) -> &Arc<ClusterState> {
         self.lasting.as_ref().unwrap_or(&self.state)
     }
 
-    pub(crate) fn is_provisional(&self) -> bool {
+    pub(super) fn is_provisional(&self) -> bool {
         self.lasting.is_some()
     }
 
-    pub(crate) fn begin_provisional(&mut self) {
+    pub(super) fn begin_provisional(&mut self) {
         self.lasting.get_or_insert_with(|| Arc::clone(&self.state));
     }
 
     /// Returns the provisional state, if there was one.
-    pub(crate) fn discard_provisional(&mut self) -> Option<Arc<ClusterState>> {
+    pub(super) fn discard_provisional(&mut self) -> Option<Arc<ClusterState>> {
         let lasting = self.lasting.take()?;
         self.hash.take();
         Some(std::mem::replace(&mut self.state, lasting))
     }
 
     /// In which order resources start and stop.
-    pub(crate) fn order(&self) -> &Constraints {
+    pub(super) fn order(&self) -> &Constraints {
         &self.order
     }
 
-    pub(crate) fn has_resource(&self, name: &str) -> bool {
+    pub(super) fn has_resource(&self, name: &str) -> bool {
         self.state.vips.contains_key(name) || self.state.services.contains_key(name)
     }
 
     /// Nothing starts, stops or moves that resource, unless its node loses quorum or its daemon stops.
-    pub(crate) fn is_maintained(&self, name: &str) -> bool {
+    pub(super) fn is_maintained(&self, name: &str) -> bool {
         self.state.maintenance || self.order.maintained_by(name).is_some()
     }
 
     /// As [`ClusterState::hash`].
-    pub(crate) fn hash(&self) -> String {
+    pub(super) fn hash(&self) -> String {
         self.hash.get_or_init(|| self.state.hash()).clone()
     }
 
     /// Applies a command. Returns whether the configured resources changed.
-    pub(crate) fn apply(&mut self, command: &Command) -> Result<bool, Failure> {
+    pub(super) fn apply(&mut self, command: &Command) -> Result<bool, Failure> {
         let revision = self.state.revision;
         Arc::make_mut(&mut self.state).apply(command)?;
         self.hash.take();
@@ -81,7 +81,7 @@ impl LocalState {
     }
 
     /// The begin of the epoch is on most disks. Returns whether there is a new state to write.
-    pub(crate) fn keep_epoch(&mut self) -> bool {
+    pub(super) fn keep_epoch(&mut self) -> bool {
         let changed = Arc::make_mut(&mut self.state).keep_epoch();
         if changed {
             self.hash.take();

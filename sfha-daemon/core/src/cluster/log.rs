@@ -30,14 +30,14 @@ pub(crate) struct Log {
 
 impl Log {
     /// Sends and writes what is due.
-    pub(crate) fn follow_commands(&mut self, cx: &GroupContext<'_>, out: &mut Outbox, now: Time) {
+    pub(super) fn follow_commands(&mut self, cx: &GroupContext<'_>, out: &mut Outbox, now: Time) {
         self.end_restore(cx, out);
-        self.proposals.send_proposals(cx, out);
+        self.proposals.send(cx, out);
         self.disk.check_writes(cx, out, now);
     }
 
     /// Corosync is gone.
-    pub(crate) fn forget_commands(&mut self, cx: &GroupContext<'_>) {
+    pub(super) fn disconnected(&mut self, cx: &GroupContext<'_>) {
         self.disk.reset();
         self.disk.keep_faults_of(|node| node == cx.me);
         self.invites.reset();

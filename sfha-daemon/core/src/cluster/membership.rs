@@ -53,40 +53,40 @@ impl<'a> Deref for GroupContext<'a> {
 }
 
 impl GroupContext<'_> {
-    pub(crate) fn send(&self, out: &mut Outbox, message: GroupMessage) {
+    pub(super) fn send(&self, out: &mut Outbox, message: GroupMessage) {
         self.membership.send(out, message);
     }
 }
 
 impl Membership {
     /// This node does the work that one member does for all: it is the member with the lowest id.
-    pub(crate) fn is_coordinator(&self) -> bool {
+    pub(super) fn is_coordinator(&self) -> bool {
         self.group.member().is_some() && self.rounds.first() == self.group.member()
     }
 
-    pub(crate) fn is_from_me(&self, member: Member) -> bool {
+    pub(super) fn is_from_me(&self, member: Member) -> bool {
         self.group.member() == Some(member)
     }
 
     /// Nodes whose daemon is in the group.
-    pub(crate) fn daemons(&self) -> BTreeSet<NodeId> {
+    pub(super) fn daemons(&self) -> BTreeSet<NodeId> {
         self.rounds.members().iter().map(|member| member.node).collect()
     }
 
-    pub(crate) fn missing_nodes(&self, cx: &NodeContext<'_>) -> BTreeSet<NodeId> {
+    pub(super) fn missing_nodes(&self, cx: &NodeContext<'_>) -> BTreeSet<NodeId> {
         let here = self.daemons();
         cx.state.nodes.keys().copied().filter(|node| !here.contains(node)).collect()
     }
 
     /// This node's ring, and the nodes in it.
-    pub(crate) fn online_ring(&self) -> Option<(Ring, &BTreeSet<NodeId>)> {
+    pub(super) fn online_ring(&self) -> Option<(Ring, &BTreeSet<NodeId>)> {
         let quorum = self.group.quorum().filter(|_| self.group.member().is_some())?;
         Some((quorum.ring, &quorum.members))
     }
 
     /// Nodes in the ring. The group reports a node that went down before the quorum service does. Without that report
     /// the node would seem to be online without its daemon for some milliseconds.
-    pub(crate) fn online(&self) -> BTreeSet<NodeId> {
+    pub(super) fn online(&self) -> BTreeSet<NodeId> {
         let Some((_, members)) = self.online_ring() else { return BTreeSet::new() };
         let (down, daemons) = (self.group.down(), self.daemons());
         members.iter().copied().filter(|node| !down.contains(node) || daemons.contains(node)).collect()
@@ -94,7 +94,7 @@ impl Membership {
 
     /// Why a request is refused that needs this format: a node reads only older ones. It would lose settings, and the
     /// members' states would differ. A node that is away counts with what it announced last.
-    pub(crate) fn outdated_node(&self, cx: &NodeContext<'_>, format: u32) -> Option<Failure> {
+    pub(super) fn outdated_node(&self, cx: &NodeContext<'_>, format: u32) -> Option<Failure> {
         cx.state.nodes.iter().find_map(|(id, node)| {
             let old = self.rounds.version(*id).filter(|versions| versions.format < format)?;
             let failure = Failure::new(ErrorCode::NodeOutdated).with("name", node.name.clone());
@@ -103,14 +103,14 @@ impl Membership {
     }
 
     /// Sends a message if this node is in the group. A node that joins later reports everything in its `Hello`.
-    pub(crate) fn send(&self, out: &mut Outbox, message: GroupMessage) {
+    pub(super) fn send(&self, out: &mut Outbox, message: GroupMessage) {
         if self.group.member().is_some() {
             out.multicast(message);
         }
     }
 
     /// Corosync is gone.
-    pub(crate) fn forget_group(&mut self) {
+    pub(super) fn disconnected(&mut self) {
         self.group = GroupView::default();
         self.excluded = Default::default();
         self.heartbeat.reset();
@@ -118,7 +118,7 @@ impl Membership {
     }
 
     /// For `sfha simulate`: sees the ring as that member does.
-    pub(crate) fn assume_member(&mut self, member: Member, is_leaving: bool, now: Time) {
+    pub(super) fn assume_member(&mut self, member: Member, is_leaving: bool, now: Time) {
         self.group = self.group.seen_by(member);
         (self.excluded, self.stepping_out) = Default::default();
         self.heartbeat = Heartbeat::proven_at(now);
@@ -128,6 +128,6 @@ impl Membership {
 }
 
 /// This node was removed from the cluster.
-pub(crate) fn is_removed(cx: &NodeContext<'_>) -> bool {
+pub(super) fn is_removed(cx: &NodeContext<'_>) -> bool {
     !cx.state.nodes.contains_key(&cx.me)
 }

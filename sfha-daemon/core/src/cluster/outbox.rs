@@ -17,34 +17,34 @@ pub(crate) struct Outbox {
 }
 
 impl Outbox {
-    pub(crate) fn new_id(&mut self) -> ActionId {
+    pub(super) fn new_id(&mut self) -> ActionId {
         self.last_id += 1;
         ActionId(self.last_id)
     }
 
-    pub(crate) fn push(&mut self, action: Action) {
+    pub(super) fn push(&mut self, action: Action) {
         self.actions.push_back(action);
     }
 
-    pub(crate) fn multicast(&mut self, message: GroupMessage) {
+    pub(super) fn multicast(&mut self, message: GroupMessage) {
         self.push(Action::Multicast(message));
     }
 
-    pub(crate) fn answer(&mut self, request: u64, result: Result<Answered, Failure>) {
+    pub(super) fn answer(&mut self, request: u64, result: Result<Answered, Failure>) {
         self.push(Action::Answer { request, result });
     }
 
-    pub(crate) fn pop(&mut self) -> Option<Action> {
+    pub(super) fn pop(&mut self) -> Option<Action> {
         self.actions.pop_front()
     }
 
     /// Drops all actions; ids are not used again.
-    pub(crate) fn reset(&mut self) {
+    pub(super) fn reset(&mut self) {
         self.actions.clear();
         self.dirty.mark_all();
     }
 
-    pub(crate) fn has_same_actions(&self, other: &Self) -> bool {
+    pub(super) fn has_same_actions(&self, other: &Self) -> bool {
         (self.last_id, &self.actions) == (other.last_id, &other.actions)
     }
 }

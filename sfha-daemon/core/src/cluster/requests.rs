@@ -12,5 +12,5 @@ pub(super) mod services;
 pub(crate) struct Requests {
     pub(crate) moves: Moves,
     pub(crate) announcements: Announcements,
-    pub(crate) of_services: ServiceRequests,
+    pub(crate) services: ServiceRequests,
 }

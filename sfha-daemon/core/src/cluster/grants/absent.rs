@@ -15,7 +15,7 @@ use crate::time::Time;
 
 impl Grants {
     /// Nodes are missing, and the state says of each that it holds nothing.
-    pub(crate) fn are_absences_recorded(&self, cx: &GroupContext<'_>) -> bool {
+    pub(super) fn are_absences_recorded(&self, cx: &GroupContext<'_>) -> bool {
         let is_excused = |node: &NodeId| {
             cx.state.fencing.excused.contains(node) && self.fencing.view(cx).is_harmless(*node)
         };
@@ -24,11 +24,7 @@ impl Grants {
     }
 
     /// The next node to record, and when. VIPs alone wait too briefly to need it.
-    pub(crate) fn next_absence(
-        &self,
-        cx: &GroupContext<'_>,
-        proposals: &Proposals,
-    ) -> Option<(NodeId, Time)> {
+    fn next_absence(&self, cx: &GroupContext<'_>, proposals: &Proposals) -> Option<(NodeId, Time)> {
         if cx.membership.rounds.members().len() >= cx.state.nodes.len() || cx.state.stonith.enabled {
             return None;
         }
@@ -51,7 +47,7 @@ impl Grants {
         Some((node, self.takeovers.nothing_runs_elsewhere_from(cx)? + longest))
     }
 
-    pub(crate) fn record_absences(
+    pub(super) fn record_absences(
         &mut self,
         cx: &GroupContext<'_>,
         proposals: &mut Proposals,

@@ -101,7 +101,7 @@ impl ClusterFencing {
         });
     }
 
-    pub(crate) fn is_return_written(&self) -> bool {
+    pub(super) fn is_return_written(&self) -> bool {
         self.unwritten_return.is_none()
     }
 
@@ -154,11 +154,11 @@ impl ClusterFencing {
     }
 
     /// Fencing is on, and that node is harmless.
-    pub(crate) fn is_fenced(&self, cx: &GroupContext<'_>, node: NodeId) -> bool {
+    pub(super) fn is_fenced(&self, cx: &GroupContext<'_>, node: NodeId) -> bool {
         cx.state.stonith.gates() && self.view(cx).is_harmless(node)
     }
 
-    pub(crate) fn fencing_applied(
+    pub(crate) fn applied(
         &mut self,
         cx: &GroupContext<'_>,
         proposals: &Proposals,
@@ -216,7 +216,7 @@ impl ClusterFencing {
 
     /// The group knows this node's watchdog timeout, or waits longer. Before that this node takes nothing: the others
     /// would not wait for the watchdog.
-    pub(crate) fn watchdog_is_known(&self, cx: &GroupContext<'_>) -> bool {
+    pub(super) fn watchdog_is_known(&self, cx: &GroupContext<'_>) -> bool {
         let known = cx.state.fencing.watchdogs.get(&cx.me);
         match (known, self.watchdog.flatten()) {
             (Some(known), Some(timeout)) => timeout <= *known,
@@ -225,7 +225,7 @@ impl ClusterFencing {
         }
     }
 
-    pub(crate) fn report_watchdog(
+    fn report_watchdog(
         &mut self,
         cx: &GroupContext<'_>,
         proposals: &mut Proposals,
@@ -247,7 +247,7 @@ impl ClusterFencing {
 
 impl Grants {
     /// Reports changes to the coordinator, and carries out its actions.
-    pub(crate) fn fence(
+    pub(super) fn fence(
         &mut self,
         cx: &GroupContext<'_>,
         proposals: &mut Proposals,
@@ -294,7 +294,7 @@ impl Grants {
         }
     }
 
-    pub(crate) fn report_view(&mut self, cx: &GroupContext<'_>, now: Time) {
+    fn report_view(&mut self, cx: &GroupContext<'_>, now: Time) {
         let (members, quorate) = (cx.membership.daemons(), cx.membership.is_quorate_throughout());
         // If no node may take resources, one must fence all the same. Not if its state may be old: a fencing that is in
         // progress there may be over.
@@ -323,7 +323,7 @@ impl Grants {
     }
 
     /// A missing node keeps its last count, so that both sides of a split compare the same numbers.
-    pub(crate) fn count_holdings(&mut self, cx: &GroupContext<'_>) {
+    fn count_holdings(&mut self, cx: &GroupContext<'_>) {
         if !cx.membership.is_operational() || !cx.state.stonith.enabled {
             return;
         }
@@ -380,7 +380,7 @@ impl Grants {
 }
 
 /// Nodes about which this one has applied fencing commands that too few other members have acknowledged.
-pub(crate) fn unheard_nodes(cx: &GroupContext<'_>, proposals: &Proposals) -> BTreeSet<NodeId> {
+fn unheard_nodes(cx: &GroupContext<'_>, proposals: &Proposals) -> BTreeSet<NodeId> {
     let node = |command: &Command| match command {
         Command::Fencing { command } => Some(command.node()),
         _ => None,

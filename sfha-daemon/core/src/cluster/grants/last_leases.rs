@@ -64,7 +64,7 @@ impl LastLeases {
         is_news
     }
 
-    pub(crate) fn last_lease_deadline(&self) -> Option<(Time, &'static str)> {
+    pub(crate) fn deadline(&self) -> Option<(Time, &'static str)> {
         self.doubted.values().min().map(|at| (*at, "unguarded"))
     }
 }
@@ -107,7 +107,7 @@ impl Grants {
     }
 
     /// How much longer than an address a service may run on a missing node, if the guard covered its whole chain.
-    pub(crate) fn remembered_delay(&self, cx: &GroupContext<'_>, name: &str) -> Option<Duration> {
+    pub(super) fn remembered_delay(&self, cx: &GroupContext<'_>, name: &str) -> Option<Duration> {
         if !self.has_seen_last_runs(cx) {
             return None;
         }
@@ -124,7 +124,7 @@ impl Grants {
     }
 
     /// The missing nodes had no quorum without one of the members, which has therefore seen the last run of each service.
-    pub(crate) fn has_seen_last_runs(&self, cx: &GroupContext<'_>) -> bool {
+    fn has_seen_last_runs(&self, cx: &GroupContext<'_>) -> bool {
         let corosync = &cx.state.corosync;
         let Some(device) = &corosync.qdevice else {
             return self.takeovers.nothing_runs_elsewhere_from(cx).is_some();

@@ -12,7 +12,7 @@ use crate::timing::GUARD_MARGIN;
 impl Grants {
     /// When a service that the guard of its lost holder covers may be taken: once this is true of everything in its
     /// chain on lost nodes, since a service runs with those that it depends on.
-    pub(crate) fn guarded_takeover_at(&self, cx: &GroupContext<'_>, name: &str) -> Option<Time> {
+    pub(super) fn guarded_takeover_at(&self, cx: &GroupContext<'_>, name: &str) -> Option<Time> {
         let holder = self.lost_holder(name)?;
         self.lease_on(cx, name, holder)?;
         let chain = cx.state.order().chain(name).iter().map(String::as_str).chain([name]);
@@ -21,7 +21,7 @@ impl Grants {
     }
 
     /// The lost node that had a service.
-    pub(crate) fn lost_holder(&self, name: &str) -> Option<NodeId> {
+    fn lost_holder(&self, name: &str) -> Option<NodeId> {
         let is_unit = matches!(self.ledger.given.get(name)?.key, ResourceKey::Unit(_));
         match self.ledger.slots.get(name)? {
             Slot::Lost { node } if is_unit => *node,
@@ -31,7 +31,7 @@ impl Grants {
 
     /// When a service has certainly ended on its lost holder, and on any node that may have taken it with its last
     /// messages. That node may not have been able to report that its guard covers the service.
-    pub(crate) fn ended_at(&self, cx: &GroupContext<'_>, name: &str, holder: NodeId) -> Time {
+    fn ended_at(&self, cx: &GroupContext<'_>, name: &str, holder: NodeId) -> Time {
         let ended = |(node, lost): (NodeId, Time)| {
             let lease = self.lease_on(cx, name, node).filter(|_| node == holder);
             lost + lease.map_or_else(|| self.unit_delay(name), |lease| lease + GUARD_MARGIN)
@@ -45,7 +45,7 @@ impl Grants {
 
     /// The lease of a service on a node that is not in the ring. On others, what stops the services of a dead daemon
     /// renews their leases.
-    pub(crate) fn lease_on(&self, cx: &GroupContext<'_>, name: &str, node: NodeId) -> Option<Duration> {
+    fn lease_on(&self, cx: &GroupContext<'_>, name: &str, node: NodeId) -> Option<Duration> {
         let lease = self.ledger.leases.as_ref()?.get(name, node)?;
         (!cx.membership.group.is_online(node)).then(|| Duration::from_millis(lease))
     }

@@ -44,7 +44,7 @@ impl AgreedLedger {
         self.is_agreed
     }
 
-    pub(crate) fn agreed_at(&self) -> Time {
+    pub(super) fn agreed_at(&self) -> Time {
         self.agreed_at
     }
 
@@ -79,7 +79,7 @@ impl AgreedLedger {
     }
 
     /// The daemon of that node has died. What stops its services there also renews their leases.
-    pub(crate) fn daemon_died(&mut self, node: NodeId) {
+    pub(super) fn daemon_died(&mut self, node: NodeId) {
         if let Some(leases) = &mut self.ledger.leases {
             leases.end_all_of(node);
         }
@@ -98,7 +98,7 @@ impl AgreedLedger {
     }
 
     /// Decides where every resource belongs.
-    pub(crate) fn place_all(&mut self, state: &LocalState, members: &BTreeSet<Member>) {
+    pub(super) fn place_all(&mut self, state: &LocalState, members: &BTreeSet<Member>) {
         let candidates = self.ledger.candidates(members, state);
         self.ledger.tidy(state, &candidates);
         self.ranks = Ranks::of(state, &self.ledger, &candidates);
@@ -111,7 +111,7 @@ impl AgreedLedger {
     }
 
     /// Gives out what is free. Returns what it gave out.
-    pub(crate) fn give_out(&mut self, state: &LocalState) -> Vec<String> {
+    pub(super) fn give_out(&mut self, state: &LocalState) -> Vec<String> {
         self.ledger.assign(state, state.order(), &self.plan)
     }
 

@@ -62,7 +62,7 @@ impl Takeovers {
     }
 
     /// The node is no longer in the ring.
-    pub(crate) fn lost_with_ring(&mut self, node: NodeId, until: Time) {
+    fn lost_with_ring(&mut self, node: NodeId, until: Time) {
         self.strayed_until = self.strayed_until.max(Some(until));
         self.lost(node, until);
     }
@@ -71,7 +71,7 @@ impl Takeovers {
         self.lost.retain(|node, _| !has_daemon(node));
     }
 
-    pub(crate) fn left_without_notice(&mut self, node: NodeId) {
+    fn left_without_notice(&mut self, node: NodeId) {
         self.unannounced.insert(node);
     }
 
@@ -104,21 +104,21 @@ impl Takeovers {
         self.watched_since
     }
 
-    pub(crate) fn all_watched_since(&self) -> Option<Time> {
+    pub(super) fn all_watched_since(&self) -> Option<Time> {
         self.all_watched_since
     }
 
-    pub(crate) fn add_watches<'a>(&mut self, hellos: impl Iterator<Item = &'a Hello>, now: Time) {
+    pub(super) fn add_watches<'a>(&mut self, hellos: impl Iterator<Item = &'a Hello>, now: Time) {
         let shortest = hellos.map(|hello| hello.watched_ms).min().flatten();
         self.all_watched_since = shortest.map(|ms| now.offset_ms(ms.saturating_neg()));
     }
 
-    pub(crate) fn losses(&self) -> impl Iterator<Item = (NodeId, Time)> + '_ {
+    pub(super) fn losses(&self) -> impl Iterator<Item = (NodeId, Time)> + '_ {
         self.lost.iter().map(|(node, at)| (*node, *at))
     }
 
     /// That missing node may have a resource of this lost holder: it is the holder, or was lost with or after it.
-    pub(crate) fn may_have(&self, node: NodeId, holder: Option<NodeId>, timing: Timing) -> bool {
+    pub(super) fn may_have(&self, node: NodeId, holder: Option<NodeId>, timing: Timing) -> bool {
         match holder.and_then(|holder| self.lost.get(&holder)) {
             Some(since) => {
                 Some(node) == holder
@@ -135,7 +135,7 @@ impl Takeovers {
 
     /// From when no missing node can have a VIP. If most nodes are here, it needed one of them for quorum, which then saw
     /// it go. If its Corosync did not notice, it gave up when its heartbeat did not come back.
-    pub(crate) fn nothing_runs_elsewhere_from(&self, cx: &GroupContext<'_>) -> Option<Time> {
+    pub(super) fn nothing_runs_elsewhere_from(&self, cx: &GroupContext<'_>) -> Option<Time> {
         let here = cx.state.nodes.keys().filter(|node| cx.membership.daemons().contains(node)).count();
         let needs_a_member = here > cx.state.nodes.len() / 2
             && cx.state.corosync.qdevice.is_none()
@@ -147,7 +147,7 @@ impl Takeovers {
     }
 
     /// Until when a missing node may have VIPs that no member knows it has.
-    pub(crate) fn unknown_vips_until(&self, cx: &GroupContext<'_>) -> Option<Time> {
+    fn unknown_vips_until(&self, cx: &GroupContext<'_>) -> Option<Time> {
         let here = cx.membership.daemons();
         let all_here = cx.state.nodes.keys().all(|node| here.contains(node));
         // A node that was removed may have been lost a moment ago.
@@ -164,7 +164,7 @@ impl Takeovers {
         (now < until).then_some(lost)
     }
 
-    pub(crate) fn takeover_deadline(&self) -> Option<(Time, &'static str)> {
+    pub(crate) fn deadline(&self) -> Option<(Time, &'static str)> {
         self.next.map(|at| (at, "takeover"))
     }
 }
@@ -208,7 +208,7 @@ impl Grants {
     }
 
     /// Sends `Take` for resources of lost nodes that belong on this node, as soon as it may have them.
-    pub(crate) fn take_lost(&mut self, cx: &GroupContext<'_>, out: &mut Outbox, now: Time) {
+    pub(super) fn take_lost(&mut self, cx: &GroupContext<'_>, out: &mut Outbox, now: Time) {
         let (due, later): (Vec<_>, Vec<_>) = self.own_takeovers(cx).partition(|(_, at)| *at <= now);
         let due: Vec<String> = due.into_iter().map(|(name, _)| name.clone()).collect();
         self.takeovers.next = later.into_iter().map(|(_, at)| at).min();
@@ -218,7 +218,7 @@ impl Grants {
         }
     }
 
-    pub(crate) fn own_takeovers(&self, cx: &GroupContext<'_>) -> impl Iterator<Item = (&String, Time)> {
+    fn own_takeovers(&self, cx: &GroupContext<'_>) -> impl Iterator<Item = (&String, Time)> {
         let may = self.may_acquire(cx);
         let me = cx.me;
         let cleans_up = self.ledger.known.first() == Some(&me);

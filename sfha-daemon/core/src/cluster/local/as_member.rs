@@ -44,12 +44,7 @@ impl Local {
     }
 }
 
-pub(crate) fn services_of(
-    cx: &GrantContext<'_>,
-    me: NodeId,
-    held: &BTreeMap<String, Hold>,
-    now: Time,
-) -> LocalServices {
+fn services_of(cx: &GrantContext<'_>, me: NodeId, held: &BTreeMap<String, Hold>, now: Time) -> LocalServices {
     let running = held.iter().filter(|(_, hold)| !hold.is_vip() && hold.is_active());
     let strays = cx.ledger.strays.iter().filter(|(_, node)| *node == me);
     let verdicts = cx.ledger.verdicts.iter();
@@ -76,7 +71,7 @@ pub(crate) fn services_of(
     )
 }
 
-pub(crate) fn hold_of(cx: &GrantContext<'_>, me: NodeId, name: &str, now: Time) -> Option<Hold> {
+fn hold_of(cx: &GrantContext<'_>, me: NodeId, name: &str, now: Time) -> Option<Hold> {
     let stuck = cx.ledger.stuck.get(name) == Some(&me);
     let has = cx.ledger.is_held_by(name, me) && cx.ledger.is_active(name);
     let given = cx.ledger.given.get(name).filter(|_| has || stuck)?;

@@ -39,7 +39,7 @@ struct Carried {
 
 impl Carriers {
     /// The members have agreed, perhaps on another state. New ones know no reports.
-    pub(crate) fn new_round(&mut self) {
+    pub(super) fn new_round(&mut self) {
         self.revision = None;
         self.vips.values_mut().for_each(|vip| vip.sent = None);
     }
@@ -60,7 +60,7 @@ impl Carriers {
     }
 
     /// The provider has not accepted to route that VIP to this node.
-    pub(crate) fn holds_back(&self, name: &str) -> bool {
+    pub(super) fn holds_back(&self, name: &str) -> bool {
         self.vips.get(name).is_some_and(|vip| !vip.own.may_serve())
     }
 
@@ -125,7 +125,7 @@ impl Carriers {
 
 impl Local {
     /// Must come before `reconcile`, which takes and releases VIPs according to it.
-    pub(crate) fn follow_carriers(&mut self, cx: &GrantContext<'_>, out: &mut Outbox, now: Time) {
+    pub(super) fn follow_carriers(&mut self, cx: &GrantContext<'_>, out: &mut Outbox, now: Time) {
         if self.carriers.revision.replace(cx.state.revision) != Some(cx.state.revision) {
             self.carriers.configure_carriers(cx, out, now);
         }

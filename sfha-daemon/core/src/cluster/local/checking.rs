@@ -22,7 +22,7 @@ pub(crate) struct Circumstances {
 
 impl Local {
     /// The resources that this turn checks.
-    pub(crate) fn take_dirty(
+    pub(super) fn take_dirty(
         &mut self,
         cx: &GrantContext<'_>,
         out: &mut Outbox,
@@ -51,7 +51,7 @@ impl Local {
         }
     }
 
-    pub(crate) fn all_names(&self, cx: &GrantContext<'_>) -> BTreeSet<String> {
+    fn all_names(&self, cx: &GrantContext<'_>) -> BTreeSet<String> {
         let configured = cx.state.vips.keys().chain(cx.state.services.keys());
         let local = self.held.iter().map(|(name, _)| name).chain(self.services.names());
         configured.chain(local).chain(cx.ledger.slots.keys()).cloned().collect()
@@ -59,14 +59,14 @@ impl Local {
 }
 
 /// Adds the resources that were marked during this turn. They stay marked for the next one.
-pub(crate) fn extend_dirty(cx: &GrantContext<'_>, dirty: &Dirty, names: &mut BTreeSet<String>) {
+pub(super) fn extend_dirty(cx: &GrantContext<'_>, dirty: &Dirty, names: &mut BTreeSet<String>) {
     if let Names::These(more) = &dirty.held {
         names.extend(more.iter().cloned());
         add_dependencies(cx, names);
     }
 }
 
-pub(crate) fn add_dependencies(cx: &GrantContext<'_>, names: &mut BTreeSet<String>) {
+fn add_dependencies(cx: &GrantContext<'_>, names: &mut BTreeSet<String>) {
     let chains = names.iter().flat_map(|name| cx.state.order().chain(name));
     let more: Vec<String> = chains.filter(|name| !names.contains(*name)).cloned().collect();
     names.extend(more);

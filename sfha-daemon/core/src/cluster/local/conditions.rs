@@ -34,7 +34,7 @@ impl Conditions {
         self.change_own().exit_reasons.insert(name, reason);
     }
 
-    pub(crate) fn forget_exit_reason(&mut self, name: &str) {
+    pub(super) fn forget_exit_reason(&mut self, name: &str) {
         if self.own.exit_reasons.contains_key(name) {
             self.change_own().exit_reasons.remove(name);
         }
@@ -55,7 +55,7 @@ impl Conditions {
     }
 
     /// New members know no reports, and one may have been lost.
-    pub(crate) fn new_round(&mut self, members: &BTreeSet<Member>) {
+    pub(super) fn new_round(&mut self, members: &BTreeSet<Member>) {
         self.reported.retain(|member, _| members.contains(member));
         self.is_unreported = self.was_impaired;
     }
@@ -70,7 +70,7 @@ impl Conditions {
 }
 
 impl Local {
-    pub(crate) fn report_condition(&mut self, cx: &GrantContext<'_>, out: &mut Outbox) {
+    pub(super) fn report_condition(&mut self, cx: &GrantContext<'_>, out: &mut Outbox) {
         let stopped = self.stopped_in_maintenance(cx);
         if stopped != self.conditions.own.stopped {
             self.conditions.change_own().stopped = stopped;

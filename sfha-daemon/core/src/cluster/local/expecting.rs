@@ -18,7 +18,7 @@ use crate::time::Time;
 pub(crate) struct Expected(BTreeSet<String>);
 
 impl Expected {
-    pub(crate) fn expect_moved(&mut self, cx: &GrantContext<'_>, out: &mut Outbox, names: &BTreeSet<String>) {
+    pub(super) fn expect_moved(&mut self, cx: &GrantContext<'_>, out: &mut Outbox, names: &BTreeSet<String>) {
         let (me, may) = (cx.me, cx.grants.may_acquire(cx));
         for name in names {
             let elsewhere = cx.ledger.holder(name).is_some_and(|holder| holder != me);
@@ -58,7 +58,7 @@ pub(crate) fn expect_lost(cx: &GrantContext<'_>, out: &mut Outbox, now: Time) {
     }
 }
 
-pub(crate) fn expect(cx: &GrantContext<'_>, out: &mut Outbox, name: String, lost: Option<Lost>) {
+fn expect(cx: &GrantContext<'_>, out: &mut Outbox, name: String, lost: Option<Lost>) {
     if let Some(vip) = cx.state.vips.get(&name).cloned() {
         out.push(Action::Expect { name, vip, lost });
     }

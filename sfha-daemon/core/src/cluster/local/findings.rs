@@ -47,17 +47,17 @@ pub(crate) struct Findings {
 
 impl Findings {
     /// The members have agreed anew. Some may have missed earlier reports.
-    pub(crate) fn new_round(&mut self) {
+    pub(super) fn new_round(&mut self) {
         self.revision = None;
         self.reports.clear();
         self.unreported = self.agents.keys().chain(self.remains.keys()).cloned().collect();
     }
 
-    pub(crate) fn is_found(&self, name: &str) -> bool {
+    pub(super) fn is_found(&self, name: &str) -> bool {
         self.found.contains(name)
     }
 
-    pub(crate) fn stop_failed(&mut self, name: &str) {
+    pub(super) fn stop_failed(&mut self, name: &str) {
         self.found.insert(name.to_owned());
     }
 
@@ -68,7 +68,7 @@ impl Findings {
     }
 
     /// This node has started or stopped the service: earlier findings are void.
-    pub(crate) fn forget(&mut self, name: &str) {
+    pub(super) fn forget(&mut self, name: &str) {
         self.found.remove(name);
         if self.remains.remove(name).is_some() {
             self.unreported.insert(name.to_owned());
@@ -91,7 +91,7 @@ impl Findings {
     }
 
     /// A member that has yet to report whether the service runs there.
-    pub(crate) fn unprobed_node(&self, cx: &GrantContext<'_>, name: &str) -> Option<NodeId> {
+    pub(super) fn unprobed_node(&self, cx: &GrantContext<'_>, name: &str) -> Option<NodeId> {
         self.agents.get(name)?;
         if self.probing.contains_key(name) {
             return Some(cx.me);
@@ -107,7 +107,7 @@ impl Findings {
 
 impl Local {
     /// Probes the resources that this node does not hold and knows nothing about, or has found before.
-    pub(crate) fn probe_services(&mut self, cx: &GrantContext<'_>, out: &mut Outbox, now: Time) {
+    pub(super) fn probe_services(&mut self, cx: &GrantContext<'_>, out: &mut Outbox, now: Time) {
         self.refresh_probed_services(cx);
         let findings = &mut self.services.findings;
         for (name, service) in &findings.agents {
@@ -122,7 +122,7 @@ impl Local {
     }
 
     /// Results count only for the agent and the parameters that were probed.
-    pub(crate) fn refresh_probed_services(&mut self, cx: &GrantContext<'_>) {
+    fn refresh_probed_services(&mut self, cx: &GrantContext<'_>) {
         let (findings, services) = (&mut self.services.findings, &cx.state.services);
         if findings.revision.replace(cx.state.revision) == Some(cx.state.revision) {
             return;
@@ -146,7 +146,7 @@ impl Local {
     }
 
     /// Handles the end of a probe. Returns false if it was another action.
-    pub(crate) fn probe_finished(
+    pub(super) fn probe_finished(
         &mut self,
         out: &mut Outbox,
         id: ActionId,
@@ -169,7 +169,7 @@ impl Local {
     }
 
     /// Must follow the search for strays: a result is sent together with whether it is one.
-    pub(crate) fn report_findings(&mut self, cx: &GrantContext<'_>, out: &mut Outbox) {
+    pub(super) fn report_findings(&mut self, cx: &GrantContext<'_>, out: &mut Outbox) {
         if !cx.membership.rounds.is_in_step() {
             return;
         }
@@ -183,7 +183,7 @@ impl Local {
     }
 
     /// Takes note of a message that has changed the ledger.
-    pub(crate) fn follow_findings(
+    pub(super) fn follow_findings(
         &mut self,
         out: &mut Outbox,
         from: NodeId,
@@ -200,7 +200,7 @@ impl Local {
     }
 
     /// An operator confirms that a failed stop has left nothing. What this node can check, it checks again.
-    pub(crate) fn clean_up_findings(&mut self, out: &mut Outbox, name: &str) {
+    fn clean_up_findings(&mut self, out: &mut Outbox, name: &str) {
         self.services.findings.probed.remove(name);
         if self.services.findings.remains.contains_key(name) || self.services.is_blocked(name) {
             out.push(Action::ConfirmStopped { name: name.to_owned() });
@@ -209,7 +209,7 @@ impl Local {
         }
     }
 
-    pub(crate) fn probe_deadlines(&self) -> impl Iterator<Item = (Time, &'static str)> {
+    pub(super) fn probe_deadlines(&self) -> impl Iterator<Item = (Time, &'static str)> {
         let findings = &self.services.findings;
         let found = findings.found.iter().filter(|name| !self.held.contains(name));
         found.filter_map(|name| Some((findings.next_probe(name)?, "probe")))
@@ -217,7 +217,7 @@ impl Local {
 }
 
 /// Another member than `holder` on which the service runs, unless the operator tolerates that (`elsewhere: report`).
-pub(crate) fn stray_node(cx: &GrantContext<'_>, name: &str, holder: NodeId) -> Option<NodeId> {
+pub(super) fn stray_node(cx: &GrantContext<'_>, name: &str, holder: NodeId) -> Option<NodeId> {
     cx.state.services.get(name).filter(|service| service.elsewhere != Elsewhere::Report)?;
     cx.ledger.strays.iter().find(|(stray, node)| stray == name && *node != holder).map(|(_, node)| *node)
 }

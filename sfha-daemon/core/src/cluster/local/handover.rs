@@ -68,7 +68,7 @@ impl Handovers {
     }
 
     /// Hands a VIP that this node has just released to its next holder, and returns that node.
-    pub(crate) fn hand_over(
+    pub(super) fn hand_over(
         &mut self,
         cx: &GrantContext<'_>,
         out: &mut Outbox,
@@ -112,7 +112,7 @@ impl Handovers {
     }
 
     /// The next change of that VIP in the ledger will be that it belongs to this node.
-    pub(crate) fn is_current(
+    fn is_current(
         &self,
         cx: &GrantContext<'_>,
         Handover { round, from, name, count, .. }: &Handover,
@@ -121,7 +121,7 @@ impl Handovers {
     }
 
     /// Reports a resource as active, once the other members know that it belongs to this node.
-    pub(crate) fn report_active(&mut self, out: &mut Outbox, name: String) {
+    pub(super) fn report_active(&mut self, out: &mut Outbox, name: String) {
         match self.early.get_mut(&name) {
             Some(early) => early.unreported = true,
             None => out.multicast(GroupMessage::Report { name, outcome: Outcome::Active }),
@@ -129,7 +129,7 @@ impl Handovers {
     }
 
     /// Ends handovers that the group has delivered, or that a new round has replaced.
-    pub(crate) fn end_handovers(&mut self, cx: &GrantContext<'_>, held: &Held, out: &mut Outbox) {
+    pub(crate) fn end(&mut self, cx: &GrantContext<'_>, held: &Held, out: &mut Outbox) {
         let early = std::mem::take(&mut self.early);
         let (current, over): (BTreeMap<_, _>, BTreeMap<_, _>) =
             early.into_iter().partition(|(_, early)| self.is_current(cx, &early.handover));

@@ -90,7 +90,7 @@ impl Resource {
 }
 
 impl Hold {
-    pub(crate) fn is_vip(&self) -> bool {
+    pub(super) fn is_vip(&self) -> bool {
         matches!(self.what, Resource::Vip(_))
     }
 
@@ -99,7 +99,7 @@ impl Hold {
     }
 
     /// The next attempt to release it is due.
-    pub(crate) fn is_release_due(&self, now: Time) -> bool {
+    pub(super) fn is_release_due(&self, now: Time) -> bool {
         matches!(&self.phase, Phase::Releasing { id: None, retry, .. } if *retry <= now)
     }
 }
@@ -151,7 +151,7 @@ impl Held {
         self.get(name).is_some_and(Hold::is_active)
     }
 
-    pub(crate) fn is_given_back(&self, name: &str) -> bool {
+    fn is_given_back(&self, name: &str) -> bool {
         self.given_back.contains(name)
     }
 
@@ -159,12 +159,12 @@ impl Held {
         self.releases_in_flight > 0
     }
 
-    pub(crate) fn without_quorum_since(&self) -> Option<Time> {
+    pub(super) fn without_quorum_since(&self) -> Option<Time> {
         self.without_quorum_since
     }
 
     /// What this node may do changes with time alone.
-    pub(crate) fn waits_for_time(&self) -> bool {
+    pub(super) fn waits_for_time(&self) -> bool {
         self.without_quorum_since.is_some() || self.next_acquire.is_some()
     }
 
@@ -183,7 +183,7 @@ impl Held {
     }
 
     /// A release that has failed is tried again at once.
-    pub(crate) fn retry_release(&mut self, name: &str) {
+    pub(super) fn retry_release(&mut self, name: &str) {
         if let Some(Hold { phase: Phase::Releasing { retry, tries, .. }, .. }) = self.resources.get_mut(name)
         {
             (*retry, *tries) = (Time::BEGIN, 0);
@@ -207,7 +207,7 @@ impl Held {
         self.iter().filter(|(_, hold)| hold.is_active()).map(|(name, _)| name.clone()).collect()
     }
 
-    pub(crate) fn release(&mut self, out: &mut Outbox, name: &str, fault: Option<Fault>, now: Time) {
+    fn release(&mut self, out: &mut Outbox, name: &str, fault: Option<Fault>, now: Time) {
         out.dirty.mark(name);
         let id = out.new_id();
         let Some(hold) = self.resources.get_mut(name) else { return };
@@ -239,7 +239,7 @@ impl Held {
 
     /// What this node has or may have, and services that are given to it and not started yet: no other node can have
     /// those.
-    pub(crate) fn held_keys(&self, cx: &GrantContext<'_>, now: Time) -> BTreeMap<String, ResourceKey> {
+    pub(crate) fn keys(&self, cx: &GrantContext<'_>, now: Time) -> BTreeMap<String, ResourceKey> {
         let held = self.iter();
         let mut keys: BTreeMap<String, ResourceKey> =
             held.map(|(name, hold)| (name.clone(), hold.what.key())).collect();
@@ -260,14 +260,14 @@ impl Held {
         keys
     }
 
-    pub(crate) fn runs_here(&self, service: &str) -> bool {
+    pub(super) fn runs_here(&self, service: &str) -> bool {
         self.get(service).is_some_and(|hold| !hold.is_vip() && hold.is_active())
     }
 }
 
 impl Local {
     /// The ledger gives that resource to this node, as it is configured now.
-    pub(crate) fn is_entitled(&self, cx: &GrantContext<'_>, name: &str, what: &Resource) -> bool {
+    fn is_entitled(&self, cx: &GrantContext<'_>, name: &str, what: &Resource) -> bool {
         if !cx.membership.is_quorate_throughout()
             || cx.membership.leaving.is_announced()
             || self.held.is_given_back(name)
@@ -288,7 +288,7 @@ impl Local {
     }
 
     /// This node is entitled to it, and everything it depends on is active.
-    pub(crate) fn may_keep(&self, cx: &GrantContext<'_>, name: &str, what: &Resource) -> bool {
+    fn may_keep(&self, cx: &GrantContext<'_>, name: &str, what: &Resource) -> bool {
         self.is_entitled(cx, name, what) && self.dependencies_are_active(cx, name)
     }
 
@@ -304,7 +304,7 @@ impl Local {
             self.held.stopped_alone.clear();
         } else if self.held.without_quorum_since.is_none() {
             self.held.without_quorum_since = Some(now);
-            self.leases.end_leases(&self.held, out);
+            self.leases.end_all(&self.held, out);
         }
         let mut names = self.take_dirty(cx, out, now);
         self.judge_services(cx, out, &names, now);
@@ -329,13 +329,7 @@ impl Local {
         names
     }
 
-    pub(crate) fn release_or_repair(
-        &mut self,
-        cx: &GrantContext<'_>,
-        out: &mut Outbox,
-        name: &str,
-        now: Time,
-    ) {
+    fn release_or_repair(&mut self, cx: &GrantContext<'_>, out: &mut Outbox, name: &str, now: Time) {
         let Some(hold) = self.held.get(name) else { return };
         match &hold.phase {
             Phase::Acquiring(_) | Phase::Active => {
@@ -368,7 +362,7 @@ impl Local {
         }
     }
 
-    pub(crate) fn restart(&mut self, out: &mut Outbox, name: &str) {
+    fn restart(&mut self, out: &mut Outbox, name: &str) {
         out.dirty.mark(name);
         let id = out.new_id();
         let Some(hold) = self.held.resources.get_mut(name) else { return };
@@ -417,7 +411,7 @@ impl Local {
     }
 
     /// Until all members have received this, no node has the resource, including this one.
-    pub(crate) fn send_released(&mut self, cx: &GrantContext<'_>, out: &mut Outbox, name: String) {
+    fn send_released(&mut self, cx: &GrantContext<'_>, out: &mut Outbox, name: String) {
         out.dirty.mark(&name);
         self.held.given_back.insert(name.clone());
         self.held.releases_in_flight += 1;
@@ -426,7 +420,7 @@ impl Local {
     }
 
     /// Gives back what this node neither has nor may take, and what others wait for although it is not here.
-    pub(crate) fn give_back(&mut self, cx: &GrantContext<'_>, out: &mut Outbox, names: &BTreeSet<String>) {
+    fn give_back(&mut self, cx: &GrantContext<'_>, out: &mut Outbox, names: &BTreeSet<String>) {
         if !cx.membership.is_operational() {
             return;
         }
@@ -442,12 +436,12 @@ impl Local {
     }
 
     /// This node is entitled to it as it is configured now.
-    pub(crate) fn may_be_taken(&self, cx: &GrantContext<'_>, name: &str) -> bool {
+    pub(super) fn may_be_taken(&self, cx: &GrantContext<'_>, name: &str) -> bool {
         resource_to_start(cx, name).is_some_and(|what| self.is_entitled(cx, name, &what))
     }
 
     /// All members know that the VIP is this node's, and it has it or waits for nothing but its provider.
-    pub(crate) fn is_to_serve(&self, cx: &GrantContext<'_>, name: &str) -> bool {
+    pub(super) fn is_to_serve(&self, cx: &GrantContext<'_>, name: &str) -> bool {
         let is_ending = |hold: &Hold| matches!(hold.phase, Phase::Failed(_) | Phase::Releasing { .. });
         cx.ledger.is_held_by(name, cx.me)
             && !self.held.get(name).is_some_and(is_ending)
@@ -456,7 +450,7 @@ impl Local {
     }
 
     /// Leaves a VIP to another node, whether this one has it already or not.
-    pub(crate) fn give_up(&mut self, cx: &GrantContext<'_>, out: &mut Outbox, name: &str, code: &str) {
+    pub(super) fn give_up(&mut self, cx: &GrantContext<'_>, out: &mut Outbox, name: &str, code: &str) {
         out.dirty.mark(name);
         if self.held.contains(name) {
             self.held.fail(name, Fault { code: code.to_owned(), next: Next::GiveBack });

@@ -87,13 +87,7 @@ impl OwnImpairments {
     }
 
     /// Reports what is due. Must follow everything in a turn that changes what this node holds.
-    pub(crate) fn report_impairments(
-        &mut self,
-        cx: &GrantContext<'_>,
-        held: &Held,
-        out: &mut Outbox,
-        now: Time,
-    ) {
+    pub(crate) fn report(&mut self, cx: &GrantContext<'_>, held: &Held, out: &mut Outbox, now: Time) {
         let due = |(name, lack): (&String, &Lack)| {
             let (at, impairment) = held.next_report(cx, name, lack)?;
             (at <= now).then(|| (name.clone(), impairment))
@@ -112,7 +106,7 @@ impl OwnImpairments {
         self.0.retain(|_, lack| lack.impairment.is_some() || lack.reported.is_some());
     }
 
-    pub(crate) fn impairment_deadlines(
+    pub(crate) fn deadlines(
         &self,
         cx: &GrantContext<'_>,
         held: &Held,

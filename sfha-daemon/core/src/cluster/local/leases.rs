@@ -52,7 +52,7 @@ impl OwnLeases {
         self.over.remove(name);
     }
 
-    pub(crate) fn of_service(&self, name: &str) -> Option<Duration> {
+    pub(super) fn of_service(&self, name: &str) -> Option<Duration> {
         self.guarded.get(name).copied().map(Duration::from_millis)
     }
 
@@ -83,7 +83,7 @@ impl OwnLeases {
     }
 
     /// This node may have lost quorum.
-    pub(crate) fn end_leases(&mut self, held: &Held, out: &mut Outbox) {
+    pub(super) fn end_all(&mut self, held: &Held, out: &mut Outbox) {
         let services = held.iter().filter(|(_, hold)| !hold.is_vip());
         let guarded = &self.guarded;
         let services: BTreeMap<String, bool> =
@@ -95,7 +95,7 @@ impl OwnLeases {
     }
 
     /// Tells the group what has changed. Must follow everything in a turn that changes what this node holds.
-    pub(crate) fn report_leases(&mut self, cx: &GrantContext<'_>, held: &Held, out: &mut Outbox) {
+    pub(crate) fn report(&mut self, cx: &GrantContext<'_>, held: &Held, out: &mut Outbox) {
         // Whatever ended the others was reported and ends their leases.
         let OwnLeases { guarded, reported, .. } = self;
         reported.retain(|name, _| held.get(name).is_some_and(runs));

@@ -32,12 +32,7 @@ impl Local {
         firsts.find(|first| !self.is_active_with_dependencies(cx, first, 0))
     }
 
-    pub(crate) fn is_active_with_dependencies(
-        &self,
-        cx: &GrantContext<'_>,
-        name: &str,
-        depth: usize,
-    ) -> bool {
+    fn is_active_with_dependencies(&self, cx: &GrantContext<'_>, name: &str, depth: usize) -> bool {
         // An old state may contain a cycle, which was not refused then.
         if depth > cx.state.vips.len() + cx.state.services.len() {
             return false;
@@ -55,7 +50,7 @@ impl Local {
     }
 
     /// Everything that depends on this resource is gone, or it can wait no longer.
-    pub(crate) fn may_release(&self, cx: &GrantContext<'_>, name: &str, now: Time) -> bool {
+    pub(super) fn may_release(&self, cx: &GrantContext<'_>, name: &str, now: Time) -> bool {
         let mut thens = cx.state.order().thens(name).iter();
         if self.held.without_quorum_since().is_none() {
             // Other nodes release what depends on it only while resources move at all.
@@ -76,7 +71,7 @@ impl Local {
     }
 
     /// Without quorum: the latest time to stop a service.
-    pub(crate) fn must_release_at(&self, name: &str) -> Option<Time> {
+    pub(super) fn must_release_at(&self, name: &str) -> Option<Time> {
         let since = self.held.without_quorum_since()?;
         match &self.held.get(name)?.what {
             Resource::Vip(_) => None,
@@ -92,7 +87,7 @@ impl Local {
 
 /// A VIP beside this service that another machine has, or may have: that machine may run the service, too. In a
 /// cluster of one, which may be an old snapshot of a member, all VIPs count.
-pub(crate) fn doubted_vip<'a>(cx: &GrantContext<'a>, service: &str) -> Option<&'a String> {
+pub(super) fn doubted_vip<'a>(cx: &GrantContext<'a>, service: &str) -> Option<&'a String> {
     let order = cx.state.order();
     let group = order.groups().find(|group| group.iter().any(|name| name == service));
     let is_beside = |vip: &String| cx.state.nodes.len() == 1 || group.is_some_and(|it| it.contains(vip));

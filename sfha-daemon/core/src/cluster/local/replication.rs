@@ -109,12 +109,12 @@ impl Replication {
             .collect()
     }
 
-    pub(crate) fn are_stopped(&self) -> bool {
+    pub(super) fn are_stopped(&self) -> bool {
         self.0.values().all(|database| database.copy.is_stopped())
     }
 
     /// systemd reports a change of the unit.
-    pub(crate) fn look_again(&mut self, name: &str) {
+    pub(super) fn look_again(&mut self, name: &str) {
         if let Some(database) =
             self.0.get_mut(name).filter(|database| database.copy.report.position.is_some())
         {
@@ -123,7 +123,7 @@ impl Replication {
     }
 
     /// Learns what has become of this node's commands. Must come before everything in a turn that starts services.
-    pub(crate) fn note_stored_copies(&mut self, proposals: &mut Proposals) {
+    pub(super) fn note_stored(&mut self, proposals: &mut Proposals) {
         for (name, database) in &mut self.0 {
             let Some(Change::Proposed(proposed)) = database.change.clone() else { continue };
             let is_it = |command: &Command| change_of(command, name) == Some(&proposed);
@@ -146,7 +146,7 @@ fn change_of<'a>(command: &'a Command, name: &str) -> Option<&'a CopyCommand> {
 
 impl Local {
     /// Must follow everything in a turn that changes what this node holds.
-    pub(crate) fn follow_copies(
+    pub(super) fn follow_copies(
         &mut self,
         cx: &GrantContext<'_>,
         proposals: &mut Proposals,
@@ -384,7 +384,7 @@ fn new_question(cx: &GrantContext<'_>, out: &mut Outbox) -> Question {
 }
 
 /// What that node has reported.
-pub(crate) fn replication_of(cx: &GrantContext<'_>, node: NodeId) -> Replication {
+pub(super) fn replication_of(cx: &GrantContext<'_>, node: NodeId) -> Replication {
     let database = |(name, service): (&String, &Service)| {
         let report = cx.ledger.copy(name, node)?;
         let leads = cx.ledger.is_held_by(name, node) && cx.ledger.is_active(name);

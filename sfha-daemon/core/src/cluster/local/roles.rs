@@ -130,7 +130,7 @@ impl StandbyUnits {
     }
 
     /// None of them can run.
-    pub(crate) fn are_stopped(&self) -> bool {
+    pub(super) fn are_stopped(&self) -> bool {
         self.units.values().all(|unit| unit.phase == Phase::Stopped)
     }
 
@@ -145,7 +145,7 @@ impl StandbyUnits {
     }
 
     /// The standby unit of that service cannot run on this node, so the unit may start.
-    pub(crate) fn standby_unit_is_stopped(&self, cx: &GrantContext<'_>, name: &str) -> bool {
+    pub(super) fn is_stopped(&self, cx: &GrantContext<'_>, name: &str) -> bool {
         match self.units.get(name) {
             Some(unit) => unit.phase == Phase::Stopped,
             None => cx.state.services.get(name).is_none_or(|service| service.standby_unit.is_none()),
@@ -243,7 +243,7 @@ impl StandbyUnits {
 
 impl Local {
     /// Starts and stops standby units. Must follow everything in a turn that changes what this node holds.
-    pub(crate) fn follow_roles(&mut self, cx: &GrantContext<'_>, out: &mut Outbox, now: Time) {
+    pub(super) fn follow_roles(&mut self, cx: &GrantContext<'_>, out: &mut Outbox, now: Time) {
         // One that was removed or replaced by another one is forgotten once it has stopped.
         let StandbyUnits { units, .. } = &mut self.standby_units;
         units.retain(|name, unit| unit.phase != Phase::Stopped || is_configured(cx.state, name, unit));

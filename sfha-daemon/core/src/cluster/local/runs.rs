@@ -87,13 +87,13 @@ impl Runs {
     }
 
     /// The members have agreed on a new ledger.
-    pub(crate) fn new_round(&mut self) {
+    pub(super) fn new_round(&mut self) {
         self.retries.clear();
         self.active.values_mut().for_each(|run| run.reported = None);
     }
 
     /// Learns which starts are on most disks. Must come before everything in a turn that starts services.
-    pub(crate) fn note_stored_runs(
+    pub(super) fn note_stored(
         &mut self,
         cx: &GrantContext<'_>,
         held: &Held,
@@ -123,15 +123,15 @@ impl Runs {
     }
 
     /// Whether a resource may start as far as its record goes.
-    pub(crate) fn is_start_recorded(&self, cx: &GrantContext<'_>, name: &str) -> bool {
+    pub(super) fn is_start_recorded(&self, cx: &GrantContext<'_>, name: &str) -> bool {
         !records_runs(cx, name) || self.stored.contains(name)
     }
 
-    pub(crate) fn started(&mut self, name: &str) {
+    pub(super) fn started(&mut self, name: &str) {
         self.waiting.remove(name);
     }
 
-    pub(crate) fn record_start(
+    pub(super) fn record_start(
         &mut self,
         cx: &GrantContext<'_>,
         proposals: &mut Proposals,
@@ -151,7 +151,7 @@ impl Runs {
     }
 
     /// Follows the other nodes of the services that are active here.
-    pub(crate) fn follow_runs(
+    pub(super) fn follow(
         &mut self,
         cx: &GrantContext<'_>,
         held: &Held,
@@ -177,7 +177,7 @@ impl Runs {
         }
     }
 
-    pub(crate) fn run_deadlines(&self) -> impl Iterator<Item = (Time, &'static str)> {
+    pub(crate) fn deadlines(&self) -> impl Iterator<Item = (Time, &'static str)> {
         let catching_up = self.active.values().flat_map(|run| run.catching_up.values());
         let records = self.retries.values().chain(self.waiting.values().flatten());
         catching_up.chain(records).map(|at| (*at, "two-roles"))

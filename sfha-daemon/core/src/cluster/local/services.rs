@@ -120,22 +120,22 @@ impl LocalServices {
     }
 
     /// The service's standby unit cannot be stopped on this node.
-    pub(crate) fn is_blocked(&self, name: &str) -> bool {
+    pub(super) fn is_blocked(&self, name: &str) -> bool {
         self.blocked.contains(name)
     }
 
     /// A stray that could not be stopped is tried again at once.
-    pub(crate) fn retry_stray_stop(&mut self, name: &str) {
+    pub(super) fn retry_stray_stop(&mut self, name: &str) {
         if let Some(stop) = self.stray_stops.get_mut(name) {
             stop.retry = Time::BEGIN;
         }
     }
 
-    pub(crate) fn is_resting(&self, name: &str) -> bool {
+    pub(super) fn is_resting(&self, name: &str) -> bool {
         self.resting.contains(name)
     }
 
-    pub(crate) fn is_stopping_stray(&self, name: &str) -> bool {
+    pub(super) fn is_stopping_stray(&self, name: &str) -> bool {
         self.stray_stops.get(name).is_some_and(|stop| stop.id.is_some())
     }
 
@@ -147,7 +147,7 @@ impl LocalServices {
     }
 
     /// The service's unit is certain not to run on this node.
-    pub(crate) fn is_stopped(&self, name: &str) -> bool {
+    pub(super) fn is_stopped(&self, name: &str) -> bool {
         let state = self.units.get(name);
         matches!(state, Some(UnitState::Inactive | UnitState::Failed | UnitState::Missing | UnitState::Done))
             && !self.findings.is_found(name)
@@ -172,7 +172,7 @@ impl LocalServices {
     }
 
     /// The standby unit of a service cannot be stopped, so the unit cannot start here; or it has stopped after all.
-    pub(crate) fn block_service(
+    pub(super) fn block_service(
         &mut self,
         cx: &GrantContext<'_>,
         out: &mut Outbox,
@@ -190,37 +190,37 @@ impl LocalServices {
         }
     }
 
-    pub(crate) fn set_unit(&mut self, out: &mut Outbox, name: &str, state: UnitState) {
+    fn set_unit(&mut self, out: &mut Outbox, name: &str, state: UnitState) {
         out.dirty.mark(name);
         self.units.insert(name.to_owned(), state);
     }
 
-    pub(crate) fn is_unhealthy(&self, cx: &GrantContext<'_>, service: &str) -> bool {
+    fn is_unhealthy(&self, cx: &GrantContext<'_>, service: &str) -> bool {
         let fails =
             |check: &String| self.verdicts.get(check).is_some_and(|verdict| verdict.healthy == Some(false));
         cx.state.order().checks(service).iter().any(fails)
     }
 
     /// Reports that a resource is not active and why, then the count of its failures.
-    pub(crate) fn report_failed(&mut self, cx: &GrantContext<'_>, out: &mut Outbox, name: &str, code: &str) {
+    pub(super) fn report_failed(&mut self, cx: &GrantContext<'_>, out: &mut Outbox, name: &str, code: &str) {
         let outcome = Outcome::Idle(Some(code.to_owned()));
         cx.send(out, GroupMessage::Report { name: name.to_owned(), outcome });
         self.report_failures(cx, out, name);
     }
 
     /// Reports the failures of a service, if there are any.
-    pub(crate) fn report_failures(&mut self, cx: &GrantContext<'_>, out: &mut Outbox, name: &str) {
+    fn report_failures(&mut self, cx: &GrantContext<'_>, out: &mut Outbox, name: &str) {
         if self.summary(name) != Failures::default() {
             self.send_failures(cx, out, name);
         }
     }
 
-    pub(crate) fn send_failures(&mut self, cx: &GrantContext<'_>, out: &mut Outbox, name: &str) {
+    fn send_failures(&mut self, cx: &GrantContext<'_>, out: &mut Outbox, name: &str) {
         let failures = self.summary(name);
         cx.send(out, GroupMessage::Failures { name: name.to_owned(), failures });
     }
 
-    pub(crate) fn expire_failures(&mut self, cx: &GrantContext<'_>, out: &mut Outbox, now: Time) {
+    fn expire_failures(&mut self, cx: &GrantContext<'_>, out: &mut Outbox, now: Time) {
         let LocalServices { failures, resting, .. } = self;
         let mut changed = Vec::new();
         failures.retain(|name, record| {
@@ -248,7 +248,7 @@ impl LocalServices {
     }
 
     /// Nothing on this node prevents the start of that service.
-    pub(crate) fn may_start(&self, cx: &GrantContext<'_>, name: &str) -> bool {
+    pub(super) fn may_start(&self, cx: &GrantContext<'_>, name: &str) -> bool {
         let stopping = self.is_stopping_stray(name);
         !cx.state.is_maintained(name) && !self.resting.contains(name) && !stopping
     }
@@ -269,7 +269,7 @@ impl Held {
     }
 
     /// The holder restarts it as after a failure, but counts none.
-    pub(crate) fn restart_on_request(&mut self, cx: &GrantContext<'_>, out: &mut Outbox, name: &str) {
+    pub(super) fn restart_on_request(&mut self, cx: &GrantContext<'_>, out: &mut Outbox, name: &str) {
         if self.is_active(name) && !cx.state.is_maintained(name) {
             self.fail(name, Fault { code: String::new(), next: Next::Restart });
             // Its report of the last start may still be under way.
@@ -280,7 +280,7 @@ impl Held {
 
 impl Local {
     /// The services of this node that are down, which nothing judges.
-    pub(crate) fn stopped_in_maintenance(&self, cx: &GrantContext<'_>) -> BTreeSet<String> {
+    pub(super) fn stopped_in_maintenance(&self, cx: &GrantContext<'_>) -> BTreeSet<String> {
         if !cx.state.maintenance && cx.state.maintained.is_empty() {
             return BTreeSet::new();
         }
@@ -315,7 +315,7 @@ impl Local {
     }
 
     /// An action has ended; systemd has yet to report the unit's new state.
-    pub(crate) fn unit_runs(&mut self, cx: &GrantContext<'_>, out: &mut Outbox, name: &str, runs: bool) {
+    pub(super) fn unit_runs(&mut self, cx: &GrantContext<'_>, out: &mut Outbox, name: &str, runs: bool) {
         self.services.findings.forget(name);
         if runs {
             self.conditions.forget_exit_reason(name);
@@ -346,7 +346,7 @@ impl Local {
     }
 
     /// Counts new failures, and forgets expired ones.
-    pub(crate) fn judge_services(
+    pub(super) fn judge_services(
         &mut self,
         cx: &GrantContext<'_>,
         out: &mut Outbox,
@@ -423,7 +423,7 @@ impl Local {
     }
 
     /// Counts a `new` failure, if there is one, and returns what follows. A VIP that fails is given back.
-    pub(crate) fn count_failure(&mut self, cx: &GrantContext<'_>, name: &str, new: Option<Time>) -> Next {
+    pub(super) fn count_failure(&mut self, cx: &GrantContext<'_>, name: &str, new: Option<Time>) -> Next {
         let Some(Hold { what: Resource::Service { service: held, .. }, .. }) = self.held.get(name) else {
             return Next::GiveBack;
         };
@@ -441,12 +441,7 @@ impl Local {
     }
 
     /// The verdicts on a service are void once it no longer runs here.
-    pub(crate) fn drop_verdicts(
-        &mut self,
-        cx: &GrantContext<'_>,
-        out: &mut Outbox,
-        names: &BTreeSet<String>,
-    ) {
+    fn drop_verdicts(&mut self, cx: &GrantContext<'_>, out: &mut Outbox, names: &BTreeSet<String>) {
         let stopped = names.iter().filter(|service| !self.held.runs_here(service));
         let checks = stopped.flat_map(|service| cx.state.order().checks(service));
         let mut void: BTreeSet<String> =

@@ -31,7 +31,7 @@ impl Authors {
     }
 
     /// After a boot, a daemon can have the same process id and use the same numbers.
-    pub(crate) fn keep_only(&mut self, members: &BTreeSet<Member>) {
+    pub(super) fn keep_only(&mut self, members: &BTreeSet<Member>) {
         self.commands.retain(|(member, ..)| members.contains(member));
     }
 

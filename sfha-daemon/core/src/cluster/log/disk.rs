@@ -60,7 +60,7 @@ impl Disk {
         self.writing.is_empty() && self.fault(me).is_none()
     }
 
-    pub(crate) fn set_fault(&mut self, node: NodeId, fault: Option<DiskFault>) {
+    fn set_fault(&mut self, node: NodeId, fault: Option<DiskFault>) {
         match fault {
             Some(fault) => drop(self.faults.insert(node, fault)),
             None => drop(self.faults.remove(&node)),
@@ -95,7 +95,7 @@ impl Disk {
         out.push(Action::Persist { id, state: Arc::clone(cx.state.shared()) });
     }
 
-    pub(crate) fn check_writes(&mut self, cx: &GroupContext<'_>, out: &mut Outbox, now: Time) {
+    pub(super) fn check_writes(&mut self, cx: &GroupContext<'_>, out: &mut Outbox, now: Time) {
         if self.retry.is_some_and(|at| at <= now) {
             self.persist(cx, out, Vec::new(), now);
         }
@@ -138,7 +138,7 @@ impl Disk {
         self.owed.extract_if(..old, |command| !cx.membership.rounds.is_begin(*command)).for_each(drop);
     }
 
-    pub(crate) fn write_deadlines(&self) -> impl Iterator<Item = (Time, &'static str)> {
+    pub(crate) fn deadlines(&self) -> impl Iterator<Item = (Time, &'static str)> {
         let stalls = self.writing.values().find_map(|write| write.stalls_at);
         stalls.map(|at| (at, "write-stalls")).into_iter().chain(self.retry.map(|at| (at, "write-again")))
     }

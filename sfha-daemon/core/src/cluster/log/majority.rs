@@ -68,12 +68,12 @@ pub(crate) fn disks_needed(cx: &GroupContext<'_>) -> usize {
 
 /// Corosync counts the same nodes as the state. Before it is told of a removed one, one of two nodes may not
 /// continue alone: the other may have quorum with the removed one.
-pub(crate) fn corosync_is_current(cx: &GroupContext<'_>) -> bool {
+fn corosync_is_current(cx: &GroupContext<'_>) -> bool {
     cx.state.removing.is_empty()
 }
 
 /// The members without those whose node was just removed.
-pub(crate) fn own_members(cx: &GroupContext<'_>) -> BTreeSet<Member> {
+pub(super) fn own_members(cx: &GroupContext<'_>) -> BTreeSet<Member> {
     let members = cx.membership.rounds.members().iter();
     members.filter(|member| cx.state.nodes.contains_key(&member.node)).copied().collect()
 }
@@ -100,7 +100,7 @@ pub(crate) fn can_record_copies(cx: &GroupContext<'_>) -> bool {
     cx.membership.is_established() && (nodes >= MIN_NODES || cx.membership.daemons().len() >= nodes)
 }
 
-pub(crate) fn nodes_away(cx: &GroupContext<'_>) -> Option<Failure> {
+pub(super) fn nodes_away(cx: &GroupContext<'_>) -> Option<Failure> {
     let daemons = cx.membership.daemons();
     let away: Vec<&str> = (cx.state.nodes.iter())
         .filter(|(id, _)| !daemons.contains(id))

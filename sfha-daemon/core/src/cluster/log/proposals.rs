@@ -160,11 +160,11 @@ impl Proposals {
         let proposal =
             Proposal { request, by, command, sent: false, applied: None, deadline: now + REQUEST_TIMEOUT };
         self.open.insert(self.last_seq, proposal);
-        self.send_proposals(cx, out);
+        self.send(cx, out);
     }
 
     /// Sends waiting commands once the group can apply them.
-    pub(crate) fn send_proposals(&mut self, cx: &GroupContext<'_>, out: &mut Outbox) {
+    pub(crate) fn send(&mut self, cx: &GroupContext<'_>, out: &mut Outbox) {
         let Some(me) = cx.membership.group.member().filter(|_| cx.membership.rounds.is_in_step()) else {
             return;
         };
@@ -192,7 +192,7 @@ impl Proposals {
         self.open.remove(&seq).and_then(|own| own.fail(failure, out)).into_iter().collect()
     }
 
-    pub(crate) fn fail_commands(&mut self, out: &mut Outbox, code: ErrorCode) -> Unapplied {
+    pub(crate) fn fail(&mut self, out: &mut Outbox, code: ErrorCode) -> Unapplied {
         let all = std::mem::take(&mut self.open).into_values();
         all.filter_map(|own| own.fail(code.into(), out)).collect()
     }
@@ -233,12 +233,7 @@ impl Proposals {
     }
 
     /// Answers commands that are done, have failed or are too late.
-    pub(crate) fn answer_commands(
-        &mut self,
-        cx: &GroupContext<'_>,
-        out: &mut Outbox,
-        now: Time,
-    ) -> Unapplied {
+    pub(crate) fn answer(&mut self, cx: &GroupContext<'_>, out: &mut Outbox, now: Time) -> Unapplied {
         if self.is_empty() {
             return Unapplied::new();
         }
@@ -284,7 +279,7 @@ impl Proposals {
         late
     }
 
-    pub(crate) fn request_deadlines(&self) -> impl Iterator<Item = (Time, &'static str)> {
+    pub(crate) fn deadlines(&self) -> impl Iterator<Item = (Time, &'static str)> {
         self.open.values().map(|proposal| (proposal.deadline, "request"))
     }
 

@@ -171,7 +171,7 @@ pub(crate) fn cannot_go(cx: &GroupContext<'_>, node: NodeId) -> Option<Failure> 
 
 /// One of two nodes whose Corosync runs without a daemon does not learn that it was removed. Alone it would have
 /// quorum (`two_node`).
-pub(crate) fn continues_alone(cx: &GroupContext<'_>, node: NodeId) -> Option<Failure> {
+pub(super) fn continues_alone(cx: &GroupContext<'_>, node: NodeId) -> Option<Failure> {
     let known = cx.state.nodes.get(&node)?;
     let alone = cx.state.nodes.len() == 2
         && cx.membership.group.is_online(node)

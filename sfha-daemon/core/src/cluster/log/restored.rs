@@ -46,7 +46,7 @@ impl Restored {
     }
 
     /// Whether a missing node may have a record that no member has.
-    pub(crate) fn may_lack_records(&self, cx: &GroupContext<'_>) -> bool {
+    fn may_lack_records(&self, cx: &GroupContext<'_>) -> bool {
         let (daemons, nodes) = (cx.membership.daemons(), cx.state.nodes.len());
         let here = || cx.state.nodes.keys().filter(|node| daemons.contains(node));
         let intact = here().filter(|node| !self.members.contains(node)).count();
@@ -61,7 +61,7 @@ impl Restored {
     }
 
     /// The members have agreed on the state.
-    pub(crate) fn judge_restored(&mut self, cx: &GroupContext<'_>) {
+    pub(crate) fn judge(&mut self, cx: &GroupContext<'_>) {
         let is_doubted = !self.is_loss_accepted && self.may_lack_records(cx);
         self.doubted = self.members.iter().copied().filter(|_| is_doubted).collect();
     }
@@ -91,7 +91,7 @@ impl Log {
             && self.proposals.has_unapplied(is_accept_loss)
     }
 
-    pub(crate) fn end_restore(&mut self, cx: &GroupContext<'_>, out: &mut Outbox) {
+    pub(super) fn end_restore(&mut self, cx: &GroupContext<'_>, out: &mut Outbox) {
         if self.restored.is_own && cx.membership.is_established() && self.disk.is_written(cx.me) {
             self.restored.is_own = false;
             out.push(Action::EndRestore);

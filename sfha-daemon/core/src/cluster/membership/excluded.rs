@@ -33,12 +33,12 @@ pub(crate) struct Excluded {
 }
 
 impl Excluded {
-    pub(crate) fn is_excluded(&self) -> bool {
+    pub(super) fn is_excluded(&self) -> bool {
         self.here
     }
 
     /// Another node has just reported a ring without this one.
-    pub(crate) fn is_left_out(&self) -> bool {
+    pub(super) fn is_left_out(&self) -> bool {
         self.by.is_some()
     }
 
@@ -47,7 +47,7 @@ impl Excluded {
         self.by.as_ref().is_some_and(|(notice, _)| names_later_nodes(cx, notice))
     }
 
-    pub(crate) fn excluded_deadlines(&self) -> impl Iterator<Item = (Time, &'static str)> {
+    pub(crate) fn deadlines(&self) -> impl Iterator<Item = (Time, &'static str)> {
         let notified = self.notified.map(|(_, _, again)| (again, "tell-excluded"));
         let by = self.by.as_ref().map(|(_, until)| (*until, "excluded"));
         notified.into_iter().chain(by)
@@ -101,7 +101,7 @@ impl Membership {
     }
 
     /// Others may have quorum without this node, whatever its Corosync reports.
-    pub(crate) fn give_up_quorum(&mut self) {
+    pub(super) fn give_up_quorum(&mut self) {
         self.group.interrupt();
         if let Some(own) = self.group.quorum_ring() {
             self.rounds.withdraw_confirmation(own);
@@ -143,16 +143,16 @@ impl Membership {
 }
 
 /// The ring has nodes that joined after this node's state was written.
-pub(crate) fn names_later_nodes(cx: &NodeContext<'_>, notice: &RingNotice) -> bool {
+fn names_later_nodes(cx: &NodeContext<'_>, notice: &RingNotice) -> bool {
     notice.members.iter().any(|node| *node >= cx.state.next_node_id && !cx.state.nodes.contains_key(node))
 }
 
 /// Only one side of a split can have quorum.
-pub(crate) fn has_one_quorum(cx: &NodeContext<'_>) -> bool {
+fn has_one_quorum(cx: &NodeContext<'_>) -> bool {
     cx.state.nodes.len() > 2 || cx.state.corosync.qdevice.is_some()
 }
 
-pub(crate) fn notify_others(cx: &NodeContext<'_>, out: &mut Outbox, notice: RingNotice) {
+fn notify_others(cx: &NodeContext<'_>, out: &mut Outbox, notice: RingNotice) {
     let me = cx.me;
     let is_outside = |node: &NodeId| *node != me && !notice.members.contains(node);
     let nodes: BTreeSet<NodeId> = cx.state.nodes.keys().copied().filter(is_outside).collect();

@@ -104,16 +104,16 @@ impl GroupView {
         self.device = votes;
     }
 
-    pub(crate) fn interrupt(&mut self) {
+    pub(super) fn interrupt(&mut self) {
         self.interrupted = true;
     }
 
-    pub(crate) fn resume(&mut self) {
+    pub(super) fn resume(&mut self) {
         self.interrupted = false;
     }
 
     /// As another member of this ring sees it. `sfha simulate` has no quorum device: its quorum includes the vote.
-    pub(crate) fn seen_by(&self, member: Member) -> Self {
+    pub(super) fn seen_by(&self, member: Member) -> Self {
         let ring_check = RingCheck::default();
         Self { member: Some(member), device: None, awaits_device: None, ring_check, ..self.clone() }
     }
@@ -126,7 +126,7 @@ impl GroupView {
         self.quorum.as_ref()
     }
 
-    pub(crate) fn has_quorum(&self) -> bool {
+    pub(super) fn has_quorum(&self) -> bool {
         self.member.is_some() && self.quorum.as_ref().is_some_and(|quorum| quorum.quorate)
     }
 
@@ -204,7 +204,7 @@ impl GroupView {
         !members.is_subset(&self.processes)
     }
 
-    pub(crate) fn departures_with(&self, cx: &NodeContext<'_>, stopping: &BTreeSet<NodeId>) -> Departures {
+    pub(crate) fn departures(&self, cx: &NodeContext<'_>, stopping: &BTreeSet<NodeId>) -> Departures {
         let name = |id: &NodeId| cx.state.node_name(*id);
         Departures {
             stopping: stopping.iter().map(name).collect(),
@@ -231,7 +231,7 @@ impl GroupView {
 
     /// If a node that went down is in the next ring, it was only restarted. This side then formed the ring because of
     /// that node, before it noticed the loss of the others.
-    pub(crate) fn judge_left_behind(&mut self) -> Losses {
+    fn judge_left_behind(&mut self) -> Losses {
         // The group reports the nodes of its ring before the quorum service does, and `Hello` is sent in between.
         let quorum = self.quorum().filter(|_| self.ring_agrees()).map(|quorum| &quorum.members);
         let ring = Some(&self.ring_members).filter(|ring| !ring.is_empty()).or(quorum);
@@ -334,7 +334,7 @@ impl Membership {
 
 /// This side has quorum by the vote of a device. Another side may have had that vote until a moment ago, and takes
 /// longer than the device to notice that it lost it. That only matters if the vote is enough for the missing nodes.
-pub(crate) fn outvoted(cx: &NodeContext<'_>, members: &BTreeSet<NodeId>) -> Losses {
+fn outvoted(cx: &NodeContext<'_>, members: &BTreeSet<NodeId>) -> Losses {
     let Some(device) = &cx.state.corosync.qdevice else { return Losses::new() };
     let nodes = cx.state.nodes.len();
     let missing: Vec<NodeId> =

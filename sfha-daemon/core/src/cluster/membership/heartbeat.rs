@@ -47,7 +47,7 @@ enum Stage {
 }
 
 impl Heartbeat {
-    pub(crate) fn proven_at(now: Time) -> Self {
+    pub(super) fn proven_at(now: Time) -> Self {
         Self { proven: Some(now), ..Self::default() }
     }
 
@@ -63,7 +63,7 @@ impl Heartbeat {
     }
 
     /// This node has given up on its ring.
-    pub(crate) fn is_out(&self) -> bool {
+    pub(super) fn is_out(&self) -> bool {
         matches!(self.stage, Stage::Out(_))
     }
 
@@ -72,11 +72,11 @@ impl Heartbeat {
         self.stage != Stage::In
     }
 
-    pub(crate) fn is_under_way(&self) -> bool {
+    pub(super) fn is_under_way(&self) -> bool {
         self.sent.is_some()
     }
 
-    pub(crate) fn hello_sent(&mut self, round: Round, now: Time) {
+    pub(super) fn hello_sent(&mut self, round: Round, now: Time) {
         self.hello = Some((round, now));
     }
 
@@ -127,7 +127,7 @@ impl Membership {
     }
 
     /// This node has something that it means to keep, and others could take it.
-    pub(crate) fn needs_proof(&self, cx: &NodeContext<'_>, holds: usize) -> bool {
+    fn needs_proof(&self, cx: &NodeContext<'_>, holds: usize) -> bool {
         holds > 0 && self.is_quorate_throughout() && cx.state.nodes.len() > 1
     }
 
@@ -179,7 +179,7 @@ impl Membership {
 
     /// Without proof in time, this node acts as if it had lost quorum, and leaves the ring so that the others can agree.
     /// Returns whether it has to step out now.
-    pub(crate) fn check_heartbeat(&mut self, cx: &NodeContext<'_>, holds: usize, now: Time) -> bool {
+    pub(super) fn check_heartbeat(&mut self, cx: &NodeContext<'_>, holds: usize, now: Time) -> bool {
         if self.is_operational() {
             self.heartbeat.stage = Stage::In;
         }

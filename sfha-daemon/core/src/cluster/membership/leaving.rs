@@ -47,7 +47,7 @@ pub(crate) struct Unfinished {
 
 impl Leaving {
     /// For a node that has announced its end already.
-    pub(crate) fn announced_at(since: Option<Time>) -> Self {
+    pub(super) fn announced_at(since: Option<Time>) -> Self {
         Self { since, announced: since.is_some(), left: false }
     }
 
@@ -74,7 +74,7 @@ impl Leaving {
 
 impl Membership {
     /// Ends this daemon once its node was removed. Requests continue: one of them may have asked for the removal.
-    pub(crate) fn follow_own_removal(&mut self, cx: &NodeContext<'_>, out: &mut Outbox, now: Time) {
+    pub(super) fn follow_own_removal(&mut self, cx: &NodeContext<'_>, out: &mut Outbox, now: Time) {
         if is_removed(cx) && !self.leaving.has_begun() {
             self.begin_to_leave(out, now);
         }
@@ -85,7 +85,7 @@ impl Membership {
         self.send(out, GroupMessage::Leaving);
     }
 
-    pub(crate) fn check_leaving_timeout(&mut self, now: Time) {
+    pub(super) fn check_leaving_timeout(&mut self, now: Time) {
         let connected = self.group.member().is_some();
         if self.leaving.announced_by().is_some_and(|at| at <= now || !connected) {
             self.leaving.announced = true;

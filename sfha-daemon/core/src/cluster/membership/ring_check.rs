@@ -25,7 +25,7 @@ impl GroupView {
         !self.ring_check.is_running
     }
 
-    pub(crate) fn end_ring_check(&mut self) {
+    pub(super) fn end_ring_check(&mut self) {
         if self.ring_check.missing == 0 && self.ring_agrees() {
             self.ring_check.is_running = false;
         }
@@ -46,7 +46,7 @@ impl Membership {
     }
 
     /// A heartbeat has come back.
-    pub(crate) fn continue_ring_check(&mut self, out: &mut Outbox, now: Time) {
+    pub(super) fn continue_ring_check(&mut self, out: &mut Outbox, now: Time) {
         let check = &mut self.group.ring_check;
         check.missing = check.missing.saturating_sub(1);
         if check.missing > 0 {

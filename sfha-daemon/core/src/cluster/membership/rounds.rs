@@ -156,7 +156,7 @@ impl Rounds {
         self.members.insert(member);
     }
 
-    pub(crate) fn next_round(&mut self, by: Member) -> Round {
+    fn next_round(&mut self, by: Member) -> Round {
         self.started += 1;
         Round { by, count: self.started }
     }
@@ -169,7 +169,7 @@ impl Rounds {
     }
 
     /// Quorum was lost in that ring after it had been confirmed.
-    pub(crate) fn withdraw_confirmation(&mut self, ring: Ring) {
+    pub(super) fn withdraw_confirmation(&mut self, ring: Ring) {
         self.confirmed = self.confirmed.filter(|confirmed| *confirmed != ring);
     }
 
@@ -261,7 +261,7 @@ impl Rounds {
 
 impl Membership {
     /// When this node proposes to continue the round without the members that have sent nothing.
-    pub(crate) fn hello_timeout(&self, cx: &NodeContext<'_>) -> Option<Time> {
+    fn hello_timeout(&self, cx: &NodeContext<'_>) -> Option<Time> {
         let Sync::Collecting { hellos, .. } = &self.rounds.sync else { return None };
         // One member proposes it for all.
         let is_first = hellos.keys().next().is_some_and(|first| self.is_from_me(*first));
@@ -333,7 +333,7 @@ impl Membership {
     }
 
     /// The round no longer waits for those of these members that have sent no `Hello`.
-    pub(crate) fn exclude_silent(&mut self, out: &mut Outbox, members: &BTreeSet<Member>) {
+    fn exclude_silent(&mut self, out: &mut Outbox, members: &BTreeSet<Member>) {
         let Sync::Collecting { hellos, .. } = &self.rounds.sync else { return };
         let silent: Vec<Member> = members.iter().filter(|m| !hellos.contains_key(m)).copied().collect();
         if self.group.member().is_some_and(|me| silent.contains(&me)) {
@@ -368,7 +368,7 @@ impl Membership {
 
     /// After an interruption, quorum has to be confirmed for the present ring. If it was lost and returned without a
     /// change of the group, a round has to come first.
-    pub(crate) fn end_interruption(&mut self, out: &mut Outbox) {
+    pub(super) fn end_interruption(&mut self, out: &mut Outbox) {
         let ready = self.rounds.is_confirmed() && self.is_quorate() && self.group.ring_agrees();
         if !self.group.was_interrupted() || !ready {
             return;

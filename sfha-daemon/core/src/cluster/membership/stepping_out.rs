@@ -70,29 +70,28 @@ struct Eviction {
 }
 
 impl SteppingOut {
-    pub(crate) fn is_evicted(&self) -> bool {
+    pub(super) fn is_evicted(&self) -> bool {
         self.eviction.is_some()
     }
 
     /// The others wait for resources of this node, and it is not about to return.
-    pub(crate) fn is_awaited_in_vain(&self) -> bool {
+    pub(super) fn is_awaited_in_vain(&self) -> bool {
         self.is_corosync_stopped && self.was_holder
     }
 
-    pub(crate) fn stay_out_until(&mut self, until: Time) {
+    pub(super) fn stay_out_until(&mut self, until: Time) {
         self.absent_until = Some(until);
     }
 
     /// The probation only protects a cluster that serves.
-    pub(crate) fn end_eviction(&mut self, cx: &NodeContext<'_>, now: Time) {
+    pub(super) fn end_eviction(&mut self, cx: &NodeContext<'_>, now: Time) {
         let pace = pace(cx, now);
-        let own = self;
-        let is_needed = !own.survey.has_quorate_node(pace);
+        let is_needed = !self.survey.has_quorate_node(pace);
         let is_over = |eviction: &mut Eviction| {
             eviction.confirmed + if is_needed { pace.time_to_judge() } else { eviction.probation } <= now
         };
-        if let Some(eviction) = own.eviction.take_if(is_over) {
-            own.probation = Some((eviction.probation, now));
+        if let Some(eviction) = self.eviction.take_if(is_over) {
+            self.probation = Some((eviction.probation, now));
         }
     }
 
@@ -107,22 +106,21 @@ impl SteppingOut {
 
     /// Two machines run as that node. They learn it from the others.
     pub(crate) fn is_cloned(&self, node: NodeId) -> bool {
-        let own = self;
-        own.clones.nodes().contains(&node) || own.reported_clones.values().any(|nodes| nodes.contains(&node))
+        self.clones.nodes().contains(&node)
+            || self.reported_clones.values().any(|nodes| nodes.contains(&node))
     }
 
     pub(crate) fn survey_deadlines(&self) -> impl Iterator<Item = (Time, &'static str)> {
-        let own = self;
-        let round = own.surveying.map(|(_, next)| next).or(own.waits_since.map(|since| since + LATE_AFTER));
+        let round = self.surveying.map(|(_, next)| next).or(self.waits_since.map(|since| since + LATE_AFTER));
         let deadlines =
-            [(round, "survey"), (own.absent_until, "return-to-ring"), (own.clones.next_expiry(), "clone")];
+            [(round, "survey"), (self.absent_until, "return-to-ring"), (self.clones.next_expiry(), "clone")];
         deadlines.into_iter().filter_map(|(at, why)| Some((at?, why)))
     }
 }
 
 impl Membership {
     /// Of two nodes, neither can tell whose path is at fault.
-    pub(crate) fn can_survey(&self, cx: &NodeContext<'_>) -> bool {
+    fn can_survey(&self, cx: &NodeContext<'_>) -> bool {
         cx.state.nodes.len() > 2 && !self.leaving.has_left() && !is_removed(cx)
     }
 
@@ -178,7 +176,7 @@ impl Membership {
         }
     }
 
-    pub(crate) fn note_trouble(&mut self, cx: &NodeContext<'_>, now: Time) {
+    fn note_trouble(&mut self, cx: &NodeContext<'_>, now: Time) {
         let can_survey = self.can_survey(cx);
         let waits =
             self.heartbeat.is_under_way() || (self.group.member().is_some() && !self.is_operational());
@@ -192,7 +190,7 @@ impl Membership {
         }
     }
 
-    pub(crate) fn survey_round(&mut self, cx: &NodeContext<'_>, holds: usize, out: &mut Outbox, now: Time) {
+    fn survey_round(&mut self, cx: &NodeContext<'_>, holds: usize, out: &mut Outbox, now: Time) {
         let (me, pace) = (cx.me, pace(cx, now));
         let is_troubled = now < self.stepping_out.troubled_until;
         if !self.can_survey(cx)
@@ -229,7 +227,7 @@ impl Membership {
     }
 }
 
-pub(crate) fn pace(cx: &NodeContext<'_>, now: Time) -> Pace {
+fn pace(cx: &NodeContext<'_>, now: Time) -> Pace {
     let nodes = u32::try_from(cx.state.nodes.len()).unwrap_or(u32::MAX);
     Pace {
         interval: (INTERVAL_PER_NODE * nodes)

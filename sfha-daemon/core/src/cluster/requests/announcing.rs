@@ -27,7 +27,7 @@ impl Announcements {
     }
 
     /// Once the members agree after the group has grown.
-    pub(crate) fn repeat_announcements(&mut self, cx: &GrantContext<'_>, held: &Held, out: &mut Outbox) {
+    pub(crate) fn repeat_if_due(&mut self, cx: &GrantContext<'_>, held: &Held, out: &mut Outbox) {
         if self.repeat && cx.membership.is_operational() {
             self.repeat = false;
             announce(cx, held, out, &cx.state.vips.keys().cloned().collect());
@@ -35,7 +35,7 @@ impl Announcements {
     }
 
     /// An operator wants VIPs announced, all active ones if none are named. Every holder announces its own.
-    pub(crate) fn begin_announcement(
+    pub(crate) fn begin(
         &mut self,
         cx: &GrantContext<'_>,
         out: &mut Outbox,
@@ -51,7 +51,7 @@ impl Announcements {
         }
     }
 
-    pub(crate) fn announcement_received(
+    pub(crate) fn received(
         &mut self,
         cx: &GrantContext<'_>,
         held: &Held,
@@ -72,17 +72,14 @@ impl Announcements {
     }
 
     /// The group may never receive what was sent before a change of its members.
-    pub(crate) fn fail_announcements(&mut self, out: &mut Outbox, code: ErrorCode) {
+    pub(crate) fn fail(&mut self, out: &mut Outbox, code: ErrorCode) {
         for request in std::mem::take(&mut self.requested).into_keys() {
             out.answer(request, Err(code.into()));
         }
     }
 }
 
-pub(crate) fn announceable(
-    cx: &GrantContext<'_>,
-    names: &BTreeSet<String>,
-) -> Result<BTreeSet<String>, Failure> {
+fn announceable(cx: &GrantContext<'_>, names: &BTreeSet<String>) -> Result<BTreeSet<String>, Failure> {
     if let Some(failure) = refusal(cx) {
         return Err(failure);
     }

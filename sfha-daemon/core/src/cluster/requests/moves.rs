@@ -73,7 +73,7 @@ impl Moves {
     }
 
     /// Moves what an operator wants. Each new node gets its own message: that is all that 0.1.0 understands.
-    pub(crate) fn begin_move(
+    pub(crate) fn begin(
         &mut self,
         cx: &GrantContext<'_>,
         proposals: &mut Proposals,
@@ -96,7 +96,7 @@ impl Moves {
     }
 
     /// Answers moves that are done, have failed or are too late.
-    pub(crate) fn answer_moves(&mut self, cx: &GrantContext<'_>, out: &mut Outbox, now: Time) {
+    pub(crate) fn answer(&mut self, cx: &GrantContext<'_>, out: &mut Outbox, now: Time) {
         if self.0.is_empty() {
             return;
         }
@@ -153,13 +153,13 @@ impl Moves {
         });
     }
 
-    pub(crate) fn fail_moves(&mut self, out: &mut Outbox, code: ErrorCode) {
+    pub(crate) fn fail(&mut self, out: &mut Outbox, code: ErrorCode) {
         for request in std::mem::take(&mut self.0).into_keys() {
             out.answer(request, Err(code.into()));
         }
     }
 
-    pub(crate) fn move_deadlines(&self) -> impl Iterator<Item = (Time, &'static str)> {
+    pub(crate) fn deadlines(&self) -> impl Iterator<Item = (Time, &'static str)> {
         self.0.values().map(|movement| (movement.deadline, "move"))
     }
 }
@@ -340,7 +340,7 @@ fn nothing_to_move(cx: &GrantContext<'_>, wanted: &MoveRequest) -> Failure {
 
 /// Refuses to move a group to a node where something is, or moves to, that it is kept apart from. `moves` returns the
 /// new node of a resource that moves, too.
-pub(crate) fn check_apart(
+fn check_apart(
     cx: &GrantContext<'_>,
     group: &[String],
     node: NodeId,

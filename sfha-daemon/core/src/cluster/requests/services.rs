@@ -61,7 +61,7 @@ impl ServiceRequests {
         );
     }
 
-    pub(crate) fn ask_group(
+    fn ask_group(
         &mut self,
         proposals: &mut Proposals,
         out: &mut Outbox,
@@ -79,12 +79,7 @@ impl ServiceRequests {
     }
 
     /// All members have received it. Unless they agree, it changes nothing.
-    pub(crate) fn service_request_delivered(
-        &mut self,
-        out: &mut Outbox,
-        message: &GroupMessage,
-        confirmed: bool,
-    ) {
+    pub(crate) fn delivered(&mut self, out: &mut Outbox, message: &GroupMessage, confirmed: bool) {
         let found = self.0.iter().find(|(_, sent)| *sent == message);
         if let Some(request) = found.map(|(request, _)| *request) {
             self.0.remove(&request);
@@ -95,14 +90,14 @@ impl ServiceRequests {
     }
 
     /// The group may never receive what was sent before a change of its members.
-    pub(crate) fn fail_service_requests(&mut self, out: &mut Outbox, code: ErrorCode) {
+    pub(crate) fn fail(&mut self, out: &mut Outbox, code: ErrorCode) {
         for request in std::mem::take(&mut self.0).into_keys() {
             out.answer(request, Err(code.into()));
         }
     }
 }
 
-pub(crate) fn cannot_ask(cx: &GrantContext<'_>, name: &str, format: u32) -> Option<Failure> {
+fn cannot_ask(cx: &GrantContext<'_>, name: &str, format: u32) -> Option<Failure> {
     if let Some(failure) = refusal(cx) {
         return Some(failure);
     }

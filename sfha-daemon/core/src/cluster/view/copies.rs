@@ -19,7 +19,7 @@ impl View<'_> {
         self.state.is_replicated(name).then(|| nodes.map(|(_, node)| node.name.clone()).collect())
     }
 
-    pub(crate) fn copy_statuses(&self, name: &str) -> Vec<CopyStatus> {
+    pub(super) fn copy_statuses(&self, name: &str) -> Vec<CopyStatus> {
         if !self.state.is_replicated(name) {
             return Vec::new();
         }
@@ -46,7 +46,7 @@ impl View<'_> {
     }
 
     /// Too few copies follow for `min_copies`, or the loss of one cannot be recorded.
-    pub(crate) fn writes_wait(&self, name: &str) -> bool {
+    pub(super) fn writes_wait(&self, name: &str) -> bool {
         let replicas =
             self.state.replicas_of(name).filter(|it| !it.is_asynchronous() && self.ledger.is_active(name));
         let Some(replicas) = replicas else { return false };
@@ -64,7 +64,7 @@ impl View<'_> {
             && (self.membership.is_established() || !may_begin(self) || self.log.failed_disk(self).is_some())
     }
 
-    pub(crate) fn releasing(&self) -> BTreeMap<String, Vec<String>> {
+    pub(super) fn releasing(&self) -> BTreeMap<String, Vec<String>> {
         let named = |node: &NodeId| self.state.node_name(*node);
         self.state
             .retired
@@ -74,7 +74,7 @@ impl View<'_> {
     }
 
     /// Why the copy of that node could not replace the primary.
-    pub(crate) fn copy_obstacle(&self, name: &str, node: NodeId) -> Option<Obstacle> {
+    pub(super) fn copy_obstacle(&self, name: &str, node: NodeId) -> Option<Obstacle> {
         let has_spare = self.state.replicas_of(name)?.min_copies < self.in_sync(name)?.len();
         let settings = |node| Some(&self.ledger.copy(name, node)?.position.as_ref()?.settings);
         let holder = self.ledger.holder(name).filter(|holder| *holder != node);
@@ -92,7 +92,7 @@ impl View<'_> {
     }
 
     /// No node that is here may be promoted, or its promotion cannot be recorded.
-    pub(crate) fn waits_for_copy(&self, name: &str) -> Option<WaitsFor> {
+    pub(super) fn waits_for_copy(&self, name: &str) -> Option<WaitsFor> {
         let nodes = self
             .in_sync(name)
             .filter(|_| !self.state.stopped.contains(name) && !self.ledger.is_active(name))?;

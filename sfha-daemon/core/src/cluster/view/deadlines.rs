@@ -8,9 +8,9 @@ impl View<'_> {
     /// All deadlines but those of the survey, which gives no node a right to anything.
     pub(crate) fn waits(&self) -> impl Iterator<Item = (Time, &'static str)> {
         let single = [
-            self.grants.takeovers.takeover_deadline(),
+            self.grants.takeovers.deadline(),
             self.grants.absence_deadline(),
-            self.grants.last_leases.last_lease_deadline(),
+            self.grants.last_leases.deadline(),
             self.membership.heartbeat_deadline(self, self.local.held.len()),
             self.log.removal_deadline(),
             self.grants.fencing.deadline(),
@@ -20,16 +20,16 @@ impl View<'_> {
         single
             .into_iter()
             .flatten()
-            .chain(self.log.disk.write_deadlines())
+            .chain(self.log.disk.deadlines())
             .chain(self.local.holding_deadlines())
-            .chain(self.local.impairments.impairment_deadlines(self, &self.local.held))
+            .chain(self.local.impairments.deadlines(self, &self.local.held))
             .chain(self.local.service_deadlines(self))
             .chain(self.local.standby_unit_deadlines(self))
-            .chain(self.local.runs.run_deadlines())
+            .chain(self.local.runs.deadlines())
             .chain(self.local.copy_deadlines(self))
-            .chain(self.log.proposals.request_deadlines())
-            .chain(self.requests.moves.move_deadlines())
-            .chain(self.membership.excluded.excluded_deadlines())
+            .chain(self.log.proposals.deadlines())
+            .chain(self.requests.moves.deadlines())
+            .chain(self.membership.excluded.deadlines())
             .chain(self.membership.leaving_deadlines(self, self.unfinished()))
             .chain(self.membership.round_deadlines(self))
     }

@@ -19,7 +19,7 @@ impl View<'_> {
             format: Some(NEWEST_STATE_FORMAT),
             age: self.state.age(),
             hash: self.state.hash(),
-            holds: self.local.held.held_keys(self, now),
+            holds: self.local.held.keys(self, now),
             active: self.local.held.active(),
             // Each member reports what its own node lacks.
             ledger: self.ledger.is_agreed().then(|| Ledger {

@@ -13,7 +13,7 @@ type Found = Option<(Obstacle, Option<String>)>;
 
 impl View<'_> {
     /// Fills in `ready_on` and `not_ready`. Without an agreed ledger nothing is known.
-    pub(crate) fn add_readiness(&self, status: &mut ClusterStatus) {
+    pub(super) fn add_readiness(&self, status: &mut ClusterStatus) {
         if !self.membership.is_operational() {
             return;
         }
@@ -56,7 +56,7 @@ impl View<'_> {
     }
 
     /// `is_refused`: the node's last call to the provider has failed.
-    pub(crate) fn vip_obstacle(&self, vip: &str, node: NodeId, is_refused: bool) -> Found {
+    fn vip_obstacle(&self, vip: &str, node: NodeId, is_refused: bool) -> Found {
         match self.ledger.impairment(self.state.order(), vip, node) {
             Some(Impairment::Interface) => {
                 Some((Obstacle::NoInterface, self.state.vips.get(vip).and_then(|vip| vip.interface.clone())))
@@ -77,7 +77,7 @@ impl View<'_> {
         }
     }
 
-    pub(crate) fn service_obstacle(&self, name: &str, node: NodeId) -> Found {
+    fn service_obstacle(&self, name: &str, node: NodeId) -> Found {
         let service = self.state.services.get(name)?;
         let standby_unit = self.ledger.standby_units.get(name).and_then(|nodes| nodes.get(&node));
         if self.ledger.lacks_unit(name, node) {
@@ -96,7 +96,7 @@ impl View<'_> {
     }
 
     /// What a takeover by that node would leave behind. Only the holder knows: a share may be mounted there alone.
-    pub(crate) fn data_left_behind(&self, name: &str, node: NodeId) -> Found {
+    fn data_left_behind(&self, name: &str, node: NodeId) -> Found {
         self.state.services.get(name).filter(|service| !service.local_data)?;
         let holder = self.ledger.holder(name).filter(|holder| *holder != node)?;
         Some((

@@ -21,7 +21,7 @@ impl View<'_> {
     }
 
     /// Data is only given up for a copy that can start, and only if that helps.
-    pub(crate) fn cannot_accept_loss(&self, command: &Command) -> Option<Failure> {
+    fn cannot_accept_loss(&self, command: &Command) -> Option<Failure> {
         let Command::Copies { service, command: CopyCommand::AcceptLoss(node) } = command else {
             return None;
         };

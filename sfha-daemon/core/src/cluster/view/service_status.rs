@@ -15,11 +15,11 @@ use crate::config::resources::Service;
 use crate::ids::NodeId;
 
 impl View<'_> {
-    pub(crate) fn service_statuses(&self) -> Vec<ServiceStatus> {
+    pub(super) fn service_statuses(&self) -> Vec<ServiceStatus> {
         self.state.services.iter().map(|(name, service)| self.service_status(name, service)).collect()
     }
 
-    pub(crate) fn service_status(&self, name: &str, service: &Service) -> ServiceStatus {
+    pub(super) fn service_status(&self, name: &str, service: &Service) -> ServiceStatus {
         let named = |id: NodeId| self.state.node_name(id);
         let without_unit: Vec<NodeId> =
             self.state.nodes.keys().copied().filter(|id| self.ledger.lacks_unit(name, *id)).collect();
@@ -110,7 +110,7 @@ impl View<'_> {
         failed.filter_map(|id| Some((self.state.node_name(*id), reason(*id)?))).collect()
     }
 
-    pub(crate) fn standby_unit_statuses(&self, service: &str) -> BTreeMap<String, StandbyUnitStatus> {
+    fn standby_unit_statuses(&self, service: &str) -> BTreeMap<String, StandbyUnitStatus> {
         let status = |(id, standby): (&NodeId, &StandbyUnit)| {
             let (state, problem) = match standby {
                 StandbyUnit::Active => (StandbyUnitState::Active, None),
@@ -127,7 +127,7 @@ impl View<'_> {
         together(self.state.order().checks(service).iter().map(verdict))
     }
 
-    pub(crate) fn health_statuses(&self) -> Vec<HealthStatus> {
+    pub(super) fn health_statuses(&self) -> Vec<HealthStatus> {
         let check = |(name, check): (&String, &crate::config::resources::HealthCheck)| {
             // The check of a service runs on its holder, any other check on every node.
             let asked: Vec<NodeId> = match &check.service {

@@ -139,7 +139,7 @@ impl View<'_> {
     }
 
     /// No node has that VIP because none passes its check.
-    pub(crate) fn is_unhealthy_everywhere(&self, vip: &str) -> bool {
+    pub(super) fn is_unhealthy_everywhere(&self, vip: &str) -> bool {
         let barred = |node: &NodeId| self.ledger.is_barred(self.state, self.state.order(), vip, *node);
         let candidates = self.grants.candidates(self);
         self.membership.is_operational()
@@ -148,7 +148,7 @@ impl View<'_> {
             && candidates.iter().all(barred)
     }
 
-    pub(crate) fn vip_status(&self, name: &str, vip: &Vip) -> VipStatus {
+    fn vip_status(&self, name: &str, vip: &Vip) -> VipStatus {
         let named = |id: &NodeId| self.state.node_name(*id);
         let slot = self.ledger.slots.get(name);
         let (mut state, mut holder, mut target) = match slot {

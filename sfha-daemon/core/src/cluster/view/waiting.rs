@@ -99,7 +99,7 @@ impl View<'_> {
     }
 
     /// What has the nodes that this resource could use, if it has none for that reason alone.
-    pub(crate) fn apart_from(&self, name: &str) -> Vec<String> {
+    pub(super) fn apart_from(&self, name: &str) -> Vec<String> {
         let order = self.state.order();
         if order.never_with(name).next().is_none()
             || !self.membership.is_operational()

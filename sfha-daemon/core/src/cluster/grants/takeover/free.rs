@@ -79,7 +79,7 @@ impl Grants {
 
     /// With fencing: neither the lost holder has the resource, nor a node lost with or after it, which may have taken
     /// it with its last message. If the holder or its loss is unknown, every missing node must be harmless.
-    pub(crate) fn is_free_of(&self, cx: &GroupContext<'_>, holder: Option<NodeId>) -> bool {
+    fn is_free_of(&self, cx: &GroupContext<'_>, holder: Option<NodeId>) -> bool {
         let here = cx.membership.daemons();
         let may_have_it = |node: &&NodeId| self.takeovers.may_have(**node, holder, cx.state.timing());
         let mut away = cx.state.nodes.keys().filter(|node| !here.contains(node)).filter(may_have_it);

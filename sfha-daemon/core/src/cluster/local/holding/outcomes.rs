@@ -21,14 +21,7 @@ const STOP_RETRY: Duration = Duration::from_secs(1);
 const MAX_STOP_RETRY: Duration = Duration::from_secs(60);
 
 impl Held {
-    pub(crate) fn release_failed(
-        &mut self,
-        cx: &GrantContext<'_>,
-        out: &mut Outbox,
-        name: &str,
-        code: &str,
-        now: Time,
-    ) {
+    fn release_failed(&mut self, cx: &GrantContext<'_>, out: &mut Outbox, name: &str, code: &str, now: Time) {
         let Some(hold) = self.resources.get_mut(name) else { return };
         let is_vip = hold.is_vip();
         let Phase::Releasing { id, retry, tries, .. } = &mut hold.phase else { return };

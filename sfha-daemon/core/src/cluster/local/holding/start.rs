@@ -98,7 +98,7 @@ impl Local {
         } else if self.services.is_stopping_stray(name) {
             Some(Blocked::StillRuns(cx.me))
         } else {
-            (!self.standby_units.standby_unit_is_stopped(cx, name)).then_some(Blocked::StandbyUnit)
+            (!self.standby_units.is_stopped(cx, name)).then_some(Blocked::StandbyUnit)
         }
     }
 

@@ -54,7 +54,7 @@ impl Local {
         }
     }
 
-    pub(crate) fn is_about_to_start(&self, cx: &GrantContext<'_>, name: &str) -> bool {
+    fn is_about_to_start(&self, cx: &GrantContext<'_>, name: &str) -> bool {
         self.services.may_start(cx, name)
             && self.may_be_taken(cx, name)
             && self.dependencies_are_active(cx, name)
