@@ -1276,6 +1276,7 @@ not-ready-remedy = { $reason ->
         [standby-unit] Read its log there: journalctl -u { $name }
         [disk] Free some space, or repair the disk.
         [no-guard] Start it there: systemctl restart sfha-guard
+        [not-recorded] Repair the disks that sfha status reports.
        *[other] { $name ->
             [no-value] Read the log there: sfha logs
            *[other] Fix the cause, then run: sfha service cleanup { $name }
@@ -1288,6 +1289,7 @@ lacks-standby-unit = standby unit { $name } failed
 lacks-success = it has failed there
 lacks-disk = disk full or faulty
 lacks-guard = sfha-guard not running
+lacks-record = its return is not recorded
 lacks-copy = copy not in sync
 lacks-settings = access rules differ from the primary's
 lacks-nodes = too few nodes or copies would be left

@@ -1289,6 +1289,7 @@ not-ready-remedy = { $reason ->
         [standby-unit] Lisez son journal sur place : journalctl -u { $name }
         [disk] Libérez de la place, ou réparez le disque.
         [no-guard] Démarrez-le sur place : systemctl restart sfha-guard
+        [not-recorded] Réparez les disques que signale sfha status.
        *[other] { $name ->
             [no-value] Lisez le journal sur place : sfha logs
            *[other] Corrigez la cause, puis lancez : sfha service cleanup { $name }
@@ -1301,6 +1302,7 @@ lacks-standby-unit = unité secondaire { $name } en échec
 lacks-success = échec récent
 lacks-disk = disque plein ou défaillant
 lacks-guard = sfha-guard arrêté
+lacks-record = son retour n’est pas enregistré
 lacks-copy = copie non à jour
 lacks-settings = règles d’accès différentes de celles du primaire
 lacks-nodes = il resterait trop peu de nœuds ou de copies

@@ -60,6 +60,8 @@ codes! {
         Disk = "disk",
         /// `sfha-guard` does not run.
         NoGuard = "no-guard",
+        /// It was away, and too few disks work to record its return.
+        NotRecorded = "not-recorded",
     }
 }
 

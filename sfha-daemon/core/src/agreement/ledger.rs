@@ -19,6 +19,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
 
 use serde::{Deserialize, Serialize};
+use sfha_proto::readiness::Obstacle;
 
 use crate::agreement::condition::Weakness;
 use crate::agreement::impairments::Impairments;
@@ -192,10 +193,27 @@ impl Ledger {
     /// Nothing rules that node out for the resource.
     #[must_use]
     pub fn can_take(&self, state: &ClusterState, order: &Constraints, name: &str, node: NodeId) -> bool {
-        state.allows(name, node)
-            && !self.is_unable(name, node)
-            && !self.is_barred(state, order, name, node)
-            && (!state.is_replicated(name) || self.may_lead(state, name, node))
+        self.obstacle(state, order, name, node).is_none()
+    }
+
+    /// What rules that node out for the resource, in placement and in the status alike.
+    #[must_use]
+    pub fn obstacle(
+        &self,
+        state: &ClusterState,
+        order: &Constraints,
+        name: &str,
+        node: NodeId,
+    ) -> Option<Obstacle> {
+        if !state.allows(name, node) {
+            Some(Obstacle::Excluded)
+        } else if self.is_barred(state, order, name, node) {
+            Some(Obstacle::CheckFailed)
+        } else if self.is_unable(name, node) {
+            Some(Obstacle::Failed)
+        } else {
+            (state.is_replicated(name) && !self.may_lead(state, name, node)).then_some(Obstacle::NotInSync)
+        }
     }
 
     /// The node to which an operator moves a resource.

@@ -225,6 +225,12 @@ impl Ranks {
         sound.retain(may);
         Self { leader, ranked, sound }
     }
+
+    /// Resources may be placed on that node.
+    #[must_use]
+    pub fn contains(&self, node: NodeId) -> bool {
+        self.ranked.contains(&node)
+    }
 }
 
 impl Plan {

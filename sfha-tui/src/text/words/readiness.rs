@@ -40,6 +40,7 @@ pub fn why(reason: &Obstacle, name: Option<&str>) -> String {
         Obstacle::Failed => t!("lacks-success"),
         Obstacle::Disk => t!("lacks-disk"),
         Obstacle::NoGuard => t!("lacks-guard"),
+        Obstacle::NotRecorded => t!("lacks-record"),
         Obstacle::Other(code) => code.clone(),
     }
 }

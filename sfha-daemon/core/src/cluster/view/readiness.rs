@@ -1,4 +1,6 @@
 //! Which nodes could take each resource now, from all that the members report about themselves.
+//!
+//! A node that placement rules out is not ready. This file adds the details, and what placement only avoids.
 
 use sfha_proto::readiness::{NotReady, Obstacle};
 use sfha_proto::status::ClusterStatus;
@@ -23,7 +25,7 @@ impl View<'_> {
                 (false, ..) => Some((Obstacle::Offline, None)),
                 (_, false, _) => Some((Obstacle::NoDaemon, None)),
                 (.., true) => Some((Obstacle::Standby, None)),
-                _ => self.failing_check(node.id),
+                _ => self.unranked(node.id).or_else(|| self.failing_check(node.id)),
             };
             let of_services = match self.local.conditions.condition_of(self, node.id) {
                 _ if node.disk.is_some() => Some((Obstacle::Disk, None)),
@@ -34,23 +36,47 @@ impl View<'_> {
                 Some((reason, name)) => not_ready.push(NotReady { node: node.name.clone(), reason, name }),
                 None => ready_on.push(node.name.clone()),
             };
-            let excluded =
-                |name: &str| (!self.state.allows(name, node.id)).then_some((Obstacle::Excluded, None));
+
             for vip in vips.iter_mut() {
                 let is_refused = vip.carrier.get(&node.name).is_some_and(|report| report.error.is_some());
-                let found = general.clone().or_else(|| self.vip_obstacle(&vip.name, node.id, is_refused));
-                note(excluded(&vip.name).or(found), &mut vip.ready_on, &mut vip.not_ready);
+                let detail = general.clone().or_else(|| self.vip_obstacle(&vip.name, node.id, is_refused));
+                note(self.obstacle(&vip.name, node.id, detail), &mut vip.ready_on, &mut vip.not_ready);
             }
             for service in services.iter_mut() {
-                let found = general.clone().or_else(|| self.service_obstacle(&service.name, node.id));
-                let found = excluded(&service.name).or(found).or_else(|| of_services.clone());
+                let detail = general.clone().or_else(|| self.service_obstacle(&service.name, node.id));
+                let found = self.obstacle(&service.name, node.id, detail).or_else(|| of_services.clone());
                 let found = found.or_else(|| self.data_left_behind(&service.name, node.id));
                 note(found, &mut service.ready_on, &mut service.not_ready);
             }
         }
     }
 
-    pub(crate) fn failing_check(&self, node: NodeId) -> Found {
+    /// The verdict of placement, unless `detail` says more.
+    fn obstacle(&self, name: &str, node: NodeId, detail: Found) -> Found {
+        match self.ledger.obstacle(self.state, self.state.order(), name, node) {
+            Some(Obstacle::Excluded) => Some((Obstacle::Excluded, None)),
+            // The copies of a stopped service report no position.
+            Some(Obstacle::NotInSync) if self.state.stopped.contains(name) => detail,
+            Some(Obstacle::Failed) if self.state.services.contains_key(name) => {
+                detail.or_else(|| Some((Obstacle::Failed, Some(name.to_owned()))))
+            }
+            verdict => detail.or(verdict.map(|obstacle| (obstacle, None))),
+        }
+    }
+
+    /// Why placement gives nothing to a member that is not in standby.
+    fn unranked(&self, node: NodeId) -> Found {
+        if self.ledger.ranks().contains(node) {
+            None
+        } else if self.ledger.leaving.contains(&node) {
+            Some((Obstacle::NoDaemon, None))
+        } else {
+            // With working disks, its return is recorded within moments.
+            self.log.failed_disk(self).map(|_| (Obstacle::NotRecorded, None))
+        }
+    }
+
+    fn failing_check(&self, node: NodeId) -> Found {
         let check = self.ledger.failing_check(self.state, node)?;
         Some((Obstacle::CheckFailed, Some(check.clone())))
     }
@@ -71,9 +97,7 @@ impl View<'_> {
                 Some((Obstacle::CheckPending, Some(name)))
             }
             // It would get the VIP if the holder failed.
-            Some(Impairment::Unchecked(_) | Impairment::Recovering(_)) | None => {
-                self.ledger.is_unable(vip, node).then_some((Obstacle::Failed, None))
-            }
+            Some(Impairment::Unchecked(_) | Impairment::Recovering(_)) | None => None,
         }
     }
 
@@ -91,7 +115,7 @@ impl View<'_> {
         } else if matches!(standby_unit, Some(StandbyUnit::Failed(_))) {
             Some((Obstacle::StandbyUnit, service.standby_unit.clone()))
         } else {
-            self.ledger.is_unable(name, node).then(|| (Obstacle::Failed, Some(name.to_owned())))
+            None
         }
     }
 
