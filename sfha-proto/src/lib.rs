@@ -15,6 +15,7 @@ pub mod bootstrap;
 pub mod carrier;
 mod code;
 pub mod codec;
+pub mod compat;
 pub mod config;
 pub mod credit;
 pub mod doctor;

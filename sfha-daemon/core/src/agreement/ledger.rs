@@ -19,6 +19,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
 
 use serde::{Deserialize, Serialize};
+use sfha_proto::compat::{Feature, Release};
 use sfha_proto::readiness::Obstacle;
 
 use crate::agreement::condition::Weakness;
@@ -36,6 +37,9 @@ pub use given::{Given, ResourceKey};
 /// Which node may hold which resource, and what the members have reported about them.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Ledger {
+    /// The release of the oldest member. Each round determines it anew.
+    #[serde(skip)]
+    pub oldest: Release,
     /// Slots by name of the resource.
     pub slots: BTreeMap<String, Slot>,
     /// Nodes whose daemon is about to stop.
@@ -98,7 +102,7 @@ pub struct Ledger {
     #[serde(skip)]
     pub copies: BTreeMap<String, BTreeMap<NodeId, CopyReport>>,
     /// What each node should only get if no other can take it. Every member reports its own, and all ignore it while
-    /// [`Self::followers`] is `None`.
+    /// one lacks [`Feature::Conditions`].
     #[serde(skip)]
     pub weak: BTreeMap<NodeId, Weakness>,
     /// The services with two roles that have run since the members agreed, and the nodes that they may fail back to.
@@ -147,6 +151,12 @@ impl Slot {
 }
 
 impl Ledger {
+    /// All members have that feature.
+    #[must_use]
+    pub fn all_have(&self, feature: Feature) -> bool {
+        self.oldest.has(feature)
+    }
+
     /// Nodes that may take resources: in the group, not in standby, not about to stop.
     #[must_use]
     pub fn candidates(&self, view: &BTreeSet<Member>, state: &ClusterState) -> BTreeSet<NodeId> {
@@ -239,7 +249,9 @@ impl Ledger {
     /// That node should not get the services of this group.
     #[must_use]
     pub fn is_weak_for(&self, state: &ClusterState, group: &[String], node: NodeId) -> bool {
-        let Some(weak) = self.weak.get(&node).filter(|_| self.followers.is_some()) else { return false };
+        let Some(weak) = self.weak.get(&node).filter(|_| self.all_have(Feature::Conditions)) else {
+            return false;
+        };
         group
             .iter()
             .any(|name| weak.services.contains(name) || (weak.all && state.services.contains_key(name)))

@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 use sfha_proto::carrier::CarrierReport;
+use sfha_proto::compat::Release;
 use sfha_proto::history::Author;
 use sfha_proto::status::Remains;
 
@@ -14,7 +15,7 @@ use crate::agreement::ledger::{CheckVerdict, Ledger, ResourceKey};
 use crate::agreement::replication::CopyReport;
 use crate::ids::{Member, NodeId, Ring, Round};
 use crate::state::command::Command;
-use crate::state::{Age, ClusterState, format};
+use crate::state::{Age, ClusterState};
 
 /// One message.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -104,7 +105,7 @@ pub enum GroupMessage {
         /// The node.
         to: NodeId,
     },
-    /// An operator has the failures of a service forgotten on all nodes. Version 0.1.0 does not know this message.
+    /// An operator has the failures of a service forgotten on all nodes. Sent only if all members know this message.
     CleanUp {
         /// Name of the service.
         name: String,
@@ -115,7 +116,7 @@ pub enum GroupMessage {
     Announce {
         /// Their names.
         names: BTreeSet<String>,
-        /// Only without names. It has no message of its own because version 0.1.0 skips unknown fields, but reports
+        /// Only without names. It has no message of its own because an older version skips unknown fields, but reports
         /// unknown messages as faults.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         note: Option<Box<Note>>,
@@ -288,7 +289,7 @@ pub struct Hello {
     pub round: Round,
     /// Version of the program.
     pub program: String,
-    /// The newest format of the state that it reads; `None` before 0.3.0.
+    /// The newest format of the state that it reads; `None` from an older version.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub format: Option<u32>,
     /// Age of its state.
@@ -312,10 +313,10 @@ pub struct Hello {
     /// Milliseconds for which a node that the ring lost may have VIPs that no member knows of; as [`Hello::waits`].
     #[serde(default)]
     pub strayed: Option<i64>,
-    /// Milliseconds for which it has seen every change of its node's group; `None` before 0.3.0.
+    /// Milliseconds for which it has seen every change of its node's group; `None` from an older version.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub watched_ms: Option<i64>,
-    /// The units that the guard covered when it last saw them run; none before 0.3.0.
+    /// The units that the guard covered when it last saw them run; none from an older version.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub last_leases: UnitLeases,
     /// With fencing on: nodes that were lost since it agreed on that ledger and are not known to be harmless. They may
@@ -367,10 +368,9 @@ pub struct Hello {
 }
 
 impl Hello {
-    /// The newest format of the state that its sender reads.
     #[must_use]
-    pub fn reads(&self) -> u32 {
-        format::read_by(&self.program, self.format)
+    pub fn release(&self) -> Release {
+        Release::announced(&self.program, self.format)
     }
 
     /// Adds what a member reports after its `Hello`.
@@ -454,6 +454,12 @@ impl Hello {
             Outcome::Active | Outcome::Idle(None) => {}
         }
     }
+}
+
+/// The release whose features all of these members have.
+#[must_use]
+pub fn oldest_release(hellos: &BTreeMap<Member, Hello>) -> Release {
+    hellos.values().map(Hello::release).min().unwrap_or_default()
 }
 
 #[cfg(test)]

@@ -27,6 +27,8 @@
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 
+use sfha_proto::compat::Feature;
+
 use crate::agreement::ledger::Ledger;
 use crate::config::resources::{Constraint, Service};
 use crate::ids::NodeId;
@@ -218,8 +220,7 @@ impl Ranks {
         // A node that was fenced takes nothing before all members have recorded its return.
         let may = |id: &NodeId| match state.stonith.gates() {
             true => !state.fencing.is_known_harmless(*id),
-            // Members before 0.3.0 place without this rule.
-            false => ledger.followers.is_none() || !state.fencing.excused.contains(id),
+            false => !ledger.all_have(Feature::Absences) || !state.fencing.excused.contains(id),
         };
         ranked.retain(may);
         sound.retain(may);

@@ -14,9 +14,8 @@
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::agreement::message::Hello;
+use crate::agreement::message::{Hello, oldest_release};
 use crate::ids::{Member, NodeId, Round};
-use crate::state::EXTENDED_STATE_FORMAT;
 
 /// Phase of a member.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -65,10 +64,9 @@ pub fn judge(view: &BTreeSet<Member>, hellos: &BTreeMap<Member, Hello>) -> Optio
     let candidates = || hellos.iter().filter(|(_, hello)| hello.age == newest);
     let first = candidates().next()?;
     // An older version has a state of the same age without the newer settings. All members have to choose the same
-    // donor, and 0.2.0 takes later versions for its equals.
-    let all_announce = hellos.values().all(|hello| hello.format.is_some());
-    let reads =
-        |hello: &Hello| if all_announce { hello.reads() } else { hello.reads().min(EXTENDED_STATE_FORMAT) };
+    // donor.
+    let oldest = oldest_release(hellos);
+    let reads = |hello: &Hello| hello.release().as_seen_by(oldest);
     let has_more = |hello: &Hello| hello.hash != first.1.hash && reads(hello) > reads(first.1);
     let complete =
         candidates().filter(|(_, hello)| has_more(hello)).min_by_key(|(_, hello)| Reverse(reads(hello)));

@@ -220,7 +220,9 @@ impl Cluster {
         let needed = disks_needed(group_context!(self));
         let counts = result.is_ok() && self.log.restored.counts(from.node);
         let establishes = self.membership.rounds.acknowledged(from, (of, seq), counts, needed);
-        if self.membership.rounds.lacks_disks(needed) && may_fence_provisionally(group_context!(self)) {
+        if self.membership.rounds.lacks_disks(needed)
+            && may_fence_provisionally(&self.state, self.grants.ledger.oldest)
+        {
             self.state.begin_provisional();
         }
         if result.is_ok() {
@@ -366,7 +368,7 @@ impl Cluster {
         let Some((round, verdict, hellos)) = self.membership.rounds.finish() else { return };
         self.grants.merge_hellos(group_context!(self), &hellos, now);
         self.local.handovers.new_ledger(round, hellos.values().all(|hello| hello.hands_over));
-        let is_loss_accepted = self.log.restored.merge(&hellos);
+        let is_loss_accepted = self.log.restored.merge(&hellos, self.grants.ledger.oldest);
         self.outbox.dirty.mark_all();
         if !verdict.snapshot_needed && !is_loss_accepted {
             self.in_step(now);

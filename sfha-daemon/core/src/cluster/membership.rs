@@ -96,7 +96,7 @@ impl Membership {
     /// members' states would differ. A node that is away counts with what it announced last.
     pub(super) fn outdated_node(&self, cx: &NodeContext<'_>, format: u32) -> Option<Failure> {
         cx.state.nodes.iter().find_map(|(id, node)| {
-            let old = self.rounds.version(*id).filter(|versions| versions.format < format)?;
+            let old = self.rounds.version(*id).filter(|versions| versions.release.format() < format)?;
             let failure = Failure::new(ErrorCode::NodeOutdated).with("name", node.name.clone());
             Some(failure.with("program", old.program.clone()))
         })

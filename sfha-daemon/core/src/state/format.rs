@@ -47,9 +47,6 @@ const REPLICAS_FORMAT: u32 = 3;
 /// The format of a state with `local_data`, from 0.4.0.
 const LOCAL_DATA_FORMAT: u32 = 4;
 
-/// A node that reads this format knows that a restored disk does not count at once.
-pub const RESTORED_FORMAT: u32 = 4;
-
 /// The newest format that this version reads.
 pub const NEWEST_STATE_FORMAT: u32 = LOCAL_DATA_FORMAT;
 
@@ -57,12 +54,6 @@ pub const NEWEST_STATE_FORMAT: u32 = LOCAL_DATA_FORMAT;
 #[must_use]
 pub fn is_before_third(program: &str) -> bool {
     [FIRST_PROGRAM, "0.2.0"].contains(&program)
-}
-
-/// The newest format that a node reads. Versions before 0.3.0 announce none.
-#[must_use]
-pub fn read_by(program: &str, announced: Option<u32>) -> u32 {
-    announced.unwrap_or(if program == FIRST_PROGRAM { STATE_FORMAT } else { EXTENDED_STATE_FORMAT })
 }
 
 impl ClusterState {

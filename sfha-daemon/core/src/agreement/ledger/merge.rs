@@ -2,12 +2,14 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use sfha_proto::compat::Feature;
+
 use super::{Given, Ledger, ResourceKey, Slot};
 use crate::agreement::impairments::Impairments;
 use crate::agreement::leases::Leases;
-use crate::agreement::message::Hello;
+use crate::agreement::message::{Hello, oldest_release};
 use crate::ids::{Member, NodeId};
-use crate::state::{Age, LAST_RUN_FORMAT};
+use crate::state::Age;
 
 impl Ledger {
     /// Merges what all members report.
@@ -50,7 +52,7 @@ impl Ledger {
         };
         let (gone_unfenced, unfenced) = (away(|hello| &hello.gone), away(|hello| &hello.unfenced));
 
-        let mut merged = Self::default();
+        let mut merged = Self { oldest: oldest_release(hellos), ..Self::default() };
         for name in names {
             let opinions: Vec<(Rank, &Slot)> =
                 ledgers.iter().filter_map(|(rank, ledger)| Some((*rank, ledger.slots.get(name)?))).collect();
@@ -186,9 +188,8 @@ impl Ledger {
             self.weak.extend(hello.weakness.clone().map(|weakness| (member.node, weakness)));
             self.strays.extend(hello.strays.iter().map(|name| (name.clone(), member.node)));
         }
-        self.followers = hellos.values().all(|hello| hello.reads() >= LAST_RUN_FORMAT).then(BTreeMap::new);
-        self.impairments =
-            hellos.values().all(|hello| hello.impairments.is_some()).then(Impairments::default);
+        self.followers = self.all_have(Feature::LastRuns).then(BTreeMap::new);
+        self.impairments = self.all_have(Feature::Impairments).then(Impairments::default);
         if let Some(impairments) = &mut self.impairments {
             for (member, hello) in hellos {
                 for (name, impairment) in hello.impairments.iter().flatten() {

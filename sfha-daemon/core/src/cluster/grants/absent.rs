@@ -3,6 +3,8 @@
 //! The record is the one that fencing keeps for a node that stopped in order. It outlasts a restart of all other nodes,
 //! which then need not wait again. A node that returns takes nothing until most disks have dropped the record.
 
+use sfha_proto::compat::Feature;
+
 use super::Grants;
 use crate::agreement::ledger::Slot;
 use crate::cluster::log::proposals::Proposals;
@@ -33,7 +35,7 @@ impl Grants {
             && cx.membership.is_coordinator()
             && !proposals.has_own(is_fencing);
         // Older versions would give resources to such a node as soon as it is back.
-        if !may_propose || self.ledger.followers.is_none() {
+        if !may_propose || !self.ledger.all_have(Feature::Absences) {
             return None;
         }
         let fencing = &cx.state.fencing;

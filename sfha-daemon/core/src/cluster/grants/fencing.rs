@@ -5,6 +5,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use sfha_proto::compat::Feature;
 use sfha_proto::{ErrorCode, Failure};
 
 use super::Grants;
@@ -17,9 +18,9 @@ use crate::config::fencing_settings::{FencingSettings, OnStopFailure};
 use crate::fencing::{Fencing, FencingAction, FencingEvent, FencingView, Outcome, Phase, RunId, phase_of};
 use crate::ids::{Member, NodeId};
 use crate::probing::notice::Presence;
+use crate::state::ClusterState;
 use crate::state::command::Command;
 use crate::state::fencing_command::FencingCommand;
-use crate::state::{ClusterState, FIRST_PROGRAM};
 use crate::time::Time;
 use crate::timing::millis;
 
@@ -307,8 +308,7 @@ impl Grants {
         let is_without_daemon =
             |id: &NodeId| cx.membership.group.is_online(*id) && !down.contains(id) && !members.contains(id);
         // It answers no notices: no member knows whether it is only restarting.
-        let is_old =
-            |id: &NodeId| cx.membership.rounds.version(*id).is_some_and(|it| it.program == FIRST_PROGRAM);
+        let is_old = |id: &NodeId| cx.membership.rounds.lacks(*id, Feature::Presence);
         let may_restart = |id: &NodeId| is_without_daemon(id) || (!members.contains(id) && is_old(id));
         let without_daemon = cx.state.nodes.keys().copied().filter(may_restart).collect();
         let known = self.fencing.coordinator.group();

@@ -7,6 +7,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
+use sfha_proto::compat::Feature;
+
 use super::Grants;
 use crate::action::Action;
 use crate::agreement::leases::UnitLeases;
@@ -97,9 +99,9 @@ impl Grants {
             last.own.remove(&unit);
         }
         // A member without a guard may get any service.
-        if is_operational && (ledger.leases.is_none() || last.own.len() > state.services.len()) {
+        if is_operational && (!ledger.all_have(Feature::Guard) || last.own.len() > state.services.len()) {
             let is_used = |unit: &String| state.services.values().any(|service| service.unit == *unit);
-            last.own.retain(|unit, _| ledger.leases.is_some() && is_used(unit));
+            last.own.retain(|unit, _| ledger.all_have(Feature::Guard) && is_used(unit));
         }
         if has_changed || last.own.len() != remembered {
             out.push(Action::StoreLeases { leases: self.last_leases.own.clone() });

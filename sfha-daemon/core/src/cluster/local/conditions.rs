@@ -2,6 +2,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use sfha_proto::compat::Feature;
+
 use super::Local;
 use crate::agreement::condition::Condition;
 use crate::agreement::message::GroupMessage;
@@ -75,8 +77,9 @@ impl Local {
         if stopped != self.conditions.own.stopped {
             self.conditions.change_own().stopped = stopped;
         }
-        // Only members from 0.3.0 on have followers, and know this message.
-        if self.conditions.is_unreported && cx.membership.rounds.is_in_step() && cx.ledger.followers.is_some()
+        if self.conditions.is_unreported
+            && cx.membership.rounds.is_in_step()
+            && cx.ledger.all_have(Feature::Conditions)
         {
             self.conditions.is_unreported = false;
             cx.send(out, GroupMessage::Condition(Box::new(self.conditions.own.clone())));

@@ -11,6 +11,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
+use sfha_proto::compat::Feature;
 use sfha_proto::status::Remains;
 
 use super::Local;
@@ -20,7 +21,6 @@ use crate::cluster::grants::GrantContext;
 use crate::cluster::outbox::Outbox;
 use crate::config::resources::{Elsewhere, Service};
 use crate::ids::{ActionId, NodeId};
-use crate::state::format::is_before_third;
 use crate::time::Time;
 
 /// Time between two probes of a resource that was found where it should not run.
@@ -97,9 +97,8 @@ impl Findings {
             return Some(cx.me);
         }
         let has_answered = |node: &NodeId| {
-            let version = cx.membership.rounds.version(*node);
             self.reports.get(name).is_some_and(|reports| reports.contains_key(node))
-                || version.is_some_and(|version| is_before_third(&version.program))
+                || cx.membership.rounds.lacks(*node, Feature::Probes)
         };
         cx.membership.daemons().into_iter().find(|node| !has_answered(node))
     }

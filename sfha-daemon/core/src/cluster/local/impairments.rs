@@ -17,6 +17,8 @@ use std::cmp::Ordering;
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use sfha_proto::compat::Feature;
+
 use super::holding::Held;
 use crate::agreement::impairments::{Impairment, severity};
 use crate::agreement::ledger::Ledger;
@@ -99,7 +101,7 @@ impl OwnImpairments {
             if impairment != Some(Impairment::Interface) && cx.ledger.is_unable(&name, cx.me) {
                 cx.send(out, GroupMessage::Failures { name: name.clone(), failures: Failures::default() });
             }
-            if cx.ledger.impairments.is_some() {
+            if cx.ledger.all_have(Feature::Impairments) {
                 cx.send(out, GroupMessage::Impaired { name, impairment });
             }
         }

@@ -13,6 +13,8 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use sfha_proto::compat::Feature;
+
 use super::holding::{Held, Hold, Phase};
 use crate::action::Action;
 use crate::agreement::ledger::Ledger;
@@ -99,7 +101,7 @@ impl OwnLeases {
         // Whatever ended the others was reported and ends their leases.
         let OwnLeases { guarded, reported, .. } = self;
         reported.retain(|name, _| held.get(name).is_some_and(runs));
-        if cx.ledger.leases.is_none() || guarded == reported {
+        if !cx.ledger.all_have(Feature::Guard) || guarded == reported {
             return;
         }
         let new = guarded.iter().filter(|(name, ms)| {

@@ -19,6 +19,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
+use sfha_proto::compat::Feature;
 use sfha_proto::status::ResourceProblem;
 
 use super::Local;
@@ -233,8 +234,7 @@ impl StandbyUnits {
                 Some(shown) => drop(self.reported.insert(name.clone(), shown)),
                 None => drop(self.reported.remove(name)),
             }
-            // Members that know of lacks know this message, too.
-            if cx.ledger.impairments.is_some() {
+            if cx.ledger.all_have(Feature::StandbyUnits) {
                 cx.send(out, GroupMessage::StandbyUnit { name: name.clone(), state: shown });
             }
         }

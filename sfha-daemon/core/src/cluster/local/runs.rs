@@ -7,11 +7,12 @@
 //! | which nodes are behind | on most disks | when one is away, is in standby, or its standby unit fails |
 //! | which nodes follow, and are no longer behind | in the ledger | when their standby unit has been active for [`CATCH_UP_TIME`] |
 //!
-//! Nothing is recorded while a node runs a version before 0.3.0.
+//! Nothing is recorded while a node lacks [`Feature::LastRuns`].
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
+use sfha_proto::compat::Feature;
 use sfha_proto::status::ResourceProblem;
 
 use super::holding::Held;
@@ -21,9 +22,9 @@ use crate::cluster::grants::GrantContext;
 use crate::cluster::log::proposals::Proposals;
 use crate::cluster::outbox::Outbox;
 use crate::ids::NodeId;
+use crate::state::ClusterState;
 use crate::state::command::Command;
 use crate::state::last_run::LastRun;
-use crate::state::{ClusterState, LAST_RUN_FORMAT};
 use crate::time::Time;
 
 /// A standby unit has to be active beside the service for this long before the service fails back to its node.
@@ -189,7 +190,7 @@ fn records(command: &Command, name: &str) -> bool {
 }
 
 fn records_runs(cx: &GrantContext<'_>, name: &str) -> bool {
-    cx.state.has_two_roles(name) && cx.membership.outdated_node(cx, LAST_RUN_FORMAT).is_none()
+    cx.state.has_two_roles(name) && cx.membership.outdated_node(cx, Feature::LastRuns.format()).is_none()
 }
 
 fn report_run(
@@ -201,7 +202,7 @@ fn report_run(
     now: Time,
 ) {
     if cx.membership.is_operational()
-        && cx.ledger.followers.is_some()
+        && cx.ledger.all_have(Feature::LastRuns)
         && run.reported.as_ref() != Some(&run.followers)
     {
         run.reported = Some(run.followers.clone());

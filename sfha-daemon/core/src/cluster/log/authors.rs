@@ -1,7 +1,7 @@
 //! Which operator asked for what.
 //!
 //! A node sends a [`Note`] just before the message that carries out a request, so every member has it in time. The
-//! author is neither in the command, which a coordinator with version 0.1.0 would pass on without it, nor in the state,
+//! author is neither in the command, which a coordinator with an older version would pass on without it, nor in the state,
 //! whose hash has to be the same in all versions.
 
 use std::collections::{BTreeSet, VecDeque};

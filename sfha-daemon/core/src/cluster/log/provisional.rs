@@ -5,9 +5,10 @@
 //! they record holds as long as the members stay the same, since no other side can have quorum meanwhile. The next
 //! round discards the copy, and a node that is still missing is fenced again. If the disks recover first, it is stored.
 
+use sfha_proto::compat::{Feature, Release};
+
 use crate::cluster::membership::GroupContext;
-use crate::ids::NodeId;
-use crate::state::LAST_RUN_FORMAT;
+use crate::state::ClusterState;
 use crate::state::command::Command;
 
 /// Whether the group applies such a command now. The same on all members at the same point of the order.
@@ -20,9 +21,7 @@ pub(crate) fn applies(cx: &GroupContext<'_>, command: &Command) -> bool {
         }
 }
 
-pub(crate) fn may_fence_provisionally(cx: &GroupContext<'_>) -> bool {
-    // Older versions would not apply the commands.
-    let knows_it =
-        |node: &NodeId| cx.membership.rounds.version(*node).is_some_and(|it| it.format >= LAST_RUN_FORMAT);
-    cx.state.stonith.enabled && cx.membership.daemons().iter().all(knows_it)
+/// `oldest`: the release of the oldest member, which has to apply the commands like all others.
+pub(crate) fn may_fence_provisionally(state: &ClusterState, oldest: Release) -> bool {
+    state.stonith.enabled && oldest.has(Feature::ProvisionalFencing)
 }

@@ -6,6 +6,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use sfha_proto::compat::{Feature, Release};
 use sfha_proto::{ErrorCode, Failure};
 
 use super::Log;
@@ -16,7 +17,6 @@ use crate::cluster::outbox::Outbox;
 use crate::ids::{Member, NodeId};
 use crate::state::ClusterState;
 use crate::state::command::Command;
-use crate::state::format::RESTORED_FORMAT;
 use crate::state::in_sync::CopyCommand;
 
 #[derive(Debug, Clone, Default)]
@@ -33,8 +33,8 @@ pub(crate) struct Restored {
 
 impl Restored {
     /// Returns whether the round has to end with a snapshot. Older versions count every disk, and all must count alike.
-    pub(crate) fn merge(&mut self, hellos: &BTreeMap<Member, Hello>) -> bool {
-        let is_known = hellos.values().all(|hello| hello.reads() >= RESTORED_FORMAT);
+    pub(crate) fn merge(&mut self, hellos: &BTreeMap<Member, Hello>, oldest: Release) -> bool {
+        let is_known = oldest.has(Feature::RestoredDisks);
         let restored = hellos.iter().filter(|(_, hello)| is_known && hello.restored);
         self.members = restored.map(|(member, _)| member.node).collect();
         self.is_loss_accepted = !self.members.is_empty() && hellos.values().any(|hello| hello.accepts_loss);

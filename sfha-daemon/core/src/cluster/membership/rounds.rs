@@ -12,6 +12,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
+use sfha_proto::compat::{Feature, Release};
 use sfha_proto::status::StateVersion;
 
 use super::Membership;
@@ -78,8 +79,7 @@ pub(crate) struct Rounds {
 #[derive(Debug, Clone)]
 pub(crate) struct Versions {
     pub(crate) program: String,
-    /// The newest format of the state that it reads.
-    pub(crate) format: u32,
+    pub(crate) release: Release,
     pub(crate) state: StateVersion,
 }
 
@@ -257,6 +257,11 @@ impl Rounds {
         self.sync = Sync::InStep;
         (self.silent_since, self.waits_since) = (None, None);
     }
+
+    /// That node ran a release without this feature when it last reported.
+    pub(crate) fn lacks(&self, node: NodeId, feature: Feature) -> bool {
+        self.version(node).is_some_and(|it| !it.release.has(feature))
+    }
 }
 
 impl Membership {
@@ -325,7 +330,7 @@ impl Membership {
             self.group.interrupt();
         }
         let state = StateVersion { epoch, version, hash: hello.hash.clone() };
-        let versions = Versions { program: hello.program.clone(), format: hello.reads(), state };
+        let versions = Versions { program: hello.program.clone(), release: hello.release(), state };
         self.rounds.versions.insert(from.node, versions);
         let mute = hello.mute.clone();
         hellos.insert(from, hello);

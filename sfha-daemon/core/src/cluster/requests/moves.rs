@@ -72,7 +72,7 @@ impl Moves {
         }
     }
 
-    /// Moves what an operator wants. Each new node gets its own message: that is all that 0.1.0 understands.
+    /// Moves what an operator wants. Each new node gets its own message: that is all that older versions understand.
     pub(crate) fn begin(
         &mut self,
         cx: &GrantContext<'_>,

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use sfha_proto::compat::Feature;
 use sfha_proto::{ErrorCode, Failure};
 
 use crate::action::Answered;
@@ -11,7 +12,6 @@ use crate::cluster::log::majority::refusal;
 use crate::cluster::log::proposals::Proposals;
 use crate::cluster::outbox::Outbox;
 use crate::refusal::{already, not_found};
-use crate::state::{EXTENDED_STATE_FORMAT, ONE_RESOURCE_FORMAT};
 
 /// The message of each request, until the group has received it.
 #[derive(Debug, Clone, Default)]
@@ -26,8 +26,8 @@ impl ServiceRequests {
         request: u64,
         name: String,
     ) {
-        // A node with 0.1.0 would keep its failures, and know another ledger than the others.
-        let refusal = cannot_ask(cx, &name, EXTENDED_STATE_FORMAT);
+        // An older node would keep its failures, and know another ledger than the others.
+        let refusal = cannot_ask(cx, &name, Feature::CleanUp);
         self.ask_group(
             proposals,
             out,
@@ -46,7 +46,7 @@ impl ServiceRequests {
         request: u64,
         name: String,
     ) {
-        let refusal = (cannot_ask(cx, &name, ONE_RESOURCE_FORMAT))
+        let refusal = (cannot_ask(cx, &name, Feature::OneResource))
             .or_else(|| cx.state.check_unmaintained(&name).err())
             .or_else(|| {
                 (!cx.ledger.is_active(&name)).then(|| already("not-running").with("name", name.as_str()))
@@ -97,7 +97,7 @@ impl ServiceRequests {
     }
 }
 
-fn cannot_ask(cx: &GrantContext<'_>, name: &str, format: u32) -> Option<Failure> {
+fn cannot_ask(cx: &GrantContext<'_>, name: &str, feature: Feature) -> Option<Failure> {
     if let Some(failure) = refusal(cx) {
         return Some(failure);
     }
@@ -108,5 +108,5 @@ fn cannot_ask(cx: &GrantContext<'_>, name: &str, format: u32) -> Option<Failure>
     if !cx.state.services.contains_key(name) && !cx.ledger.stuck.contains_key(name) {
         return Some(not_found("service", name));
     }
-    cx.membership.outdated_node(cx, format)
+    cx.membership.outdated_node(cx, feature.format())
 }

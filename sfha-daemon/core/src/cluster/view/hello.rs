@@ -2,12 +2,13 @@
 
 use std::collections::BTreeMap;
 
+use sfha_proto::compat::Release;
+
 use super::View;
 use crate::agreement::ledger::Ledger;
 use crate::agreement::message::Hello;
 use crate::cluster::log::restored::is_accept_loss;
 use crate::ids::Round;
-use crate::state::NEWEST_STATE_FORMAT;
 use crate::time::Time;
 
 impl View<'_> {
@@ -16,7 +17,7 @@ impl View<'_> {
         Hello {
             round,
             program: self.program.to_owned(),
-            format: Some(NEWEST_STATE_FORMAT),
+            format: Some(Release::CURRENT.format()),
             age: self.state.age(),
             hash: self.state.hash(),
             holds: self.local.held.keys(self, now),
@@ -25,6 +26,7 @@ impl View<'_> {
             ledger: self.ledger.is_agreed().then(|| Ledger {
                 impairments: None,
                 followers: None,
+                oldest: Release::default(),
                 ..Ledger::clone(self.ledger)
             }),
             unbroken: self.membership.is_quorate_throughout()

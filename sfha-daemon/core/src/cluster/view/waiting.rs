@@ -1,5 +1,6 @@
 //! What resources wait for before they start, and until when: the answers of the functions that decide, as codes.
 
+use sfha_proto::compat::Feature;
 use sfha_proto::simulate::Unserved;
 use sfha_proto::status::{ClusterStatus, LongerWait, ResourceProblem, WaitCause, WaitsFor};
 
@@ -45,7 +46,7 @@ impl View<'_> {
             }
             Err(Gate::Fencing) | Ok((_, Basis::Fenced)) => wait_for(WaitCause::Fencing, lost),
             Ok((at, basis)) => {
-                let why = if self.ledger.leases.is_some() {
+                let why = if self.ledger.all_have(Feature::Guard) {
                     LongerWait::NotCovered
                 } else {
                     LongerWait::OldVersion

@@ -1,0 +1,150 @@
+//! What each release of sfha understands. No other file of the programs names a version: it asks for a [`Feature`].
+//!
+//! All releases mix while a cluster is upgraded. An older one drops the fields that it does not know, skips such commands,
+//! and reports such messages as faults. So the members only use what the oldest of them has.
+
+pub const V0_1: &str = "0.1.0";
+pub const V0_2: &str = "0.2.0";
+pub const V0_3: &str = "0.3.0";
+pub const V0_4: &str = "0.4.0";
+
+/// A release, known by the newest format of the state that it reads. A release that adds a feature raises the format.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub struct Release(u32);
+
+/// What the first release lacks.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Feature {
+    /// The settings that `docs/architecture.md` lists for format 2, and the change of the profile.
+    ExtendedSettings,
+    /// It reports the links and gateways that it lacks, and places VIPs by them.
+    Impairments,
+    StandbyUnits,
+    /// `sfha-guard` ends its services, and it reports their leases.
+    Guard,
+    /// It forgets the failures of a service on request.
+    CleanUp,
+    /// Outside the ring, it answers the notices of the members.
+    Presence,
+    /// It announces its format. Members without this take all later releases for their equals.
+    AnnouncedFormat,
+    /// It records where a service with two roles last ran, and places it by that.
+    LastRuns,
+    /// It gives nothing to a node that is recorded as absent, also without fencing.
+    Absences,
+    /// It reports the condition of its node, and places services by it.
+    Conditions,
+    /// It looks for OCF resources and Compose projects that run outside sfha.
+    Probes,
+    /// It fences while too few disks work.
+    ProvisionalFencing,
+    /// `only`, and the stop, restart and maintenance of one resource.
+    OneResource,
+    /// OpenStack, Cloudflare, Route 53, private addresses at AWS and blocks at Hetzner Robot.
+    MoreProviders,
+    /// An MTU for all nodes, names in `/etc/hosts`, and renewed secrets.
+    MeshSettings,
+    Compose,
+    Replicas,
+    /// `local_data` of a Compose project.
+    LocalData,
+    /// The disk of a restored node does not count at once.
+    RestoredDisks,
+}
+
+impl Feature {
+    /// The first release that has it.
+    #[must_use]
+    pub const fn since(self) -> Release {
+        match self {
+            Self::ExtendedSettings
+            | Self::Impairments
+            | Self::StandbyUnits
+            | Self::Guard
+            | Self::CleanUp
+            | Self::Presence => Release::V0_2,
+            Self::AnnouncedFormat
+            | Self::LastRuns
+            | Self::Absences
+            | Self::Conditions
+            | Self::Probes
+            | Self::ProvisionalFencing
+            | Self::OneResource
+            | Self::MoreProviders
+            | Self::MeshSettings
+            | Self::Compose
+            | Self::Replicas => Release::V0_3,
+            Self::LocalData | Self::RestoredDisks => Release::V0_4,
+        }
+    }
+
+    /// The format of a state that uses it.
+    #[must_use]
+    pub const fn format(self) -> u32 {
+        self.since().format()
+    }
+}
+
+impl Release {
+    pub const FIRST: Self = Self(1);
+    const V0_2: Self = Self(2);
+    const V0_3: Self = Self(3);
+    const V0_4: Self = Self(4);
+    pub const CURRENT: Self = Self::V0_4;
+
+    /// The release of a program with this version. One that is not older has all that this one knows.
+    #[must_use]
+    pub fn named(program: &str) -> Self {
+        match program {
+            V0_1 => Self::FIRST,
+            V0_2 => Self::V0_2,
+            V0_3 => Self::V0_3,
+            _ => Self::CURRENT,
+        }
+    }
+
+    /// The release of a member, from what it reports in a round.
+    #[must_use]
+    pub fn announced(program: &str, format: Option<u32>) -> Self {
+        format.map_or_else(|| Self::named(program).min(Self::V0_2), Self)
+    }
+
+    /// What `other` takes this release for.
+    #[must_use]
+    pub fn as_seen_by(self, other: Self) -> Self {
+        if other.has(Feature::AnnouncedFormat) { self } else { self.min(Self::V0_2) }
+    }
+
+    #[must_use]
+    pub fn has(self, feature: Feature) -> bool {
+        self >= feature.since()
+    }
+
+    /// The newest format of the state that it reads.
+    #[must_use]
+    pub const fn format(self) -> u32 {
+        self.0
+    }
+}
+
+/// Until the members are known, nothing new is used.
+impl Default for Release {
+    fn default() -> Self {
+        Self::FIRST
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_member_counts_with_the_format_that_it_announces_or_else_with_its_version() {
+        let members =
+            [("0.1.0", None), ("0.2.0", None), ("0.2.1", None), ("0.3.0", Some(3)), ("9.0.0", Some(7))];
+        assert_eq!(
+            members.map(|(program, format)| Release::announced(program, format).format()),
+            [1, 2, 2, 3, 7]
+        );
+    }
+}
