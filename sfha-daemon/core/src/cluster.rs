@@ -265,6 +265,7 @@ impl Cluster {
             Event::Shutdown => self.shutdown(now),
         }
         self.settle(now);
+        self.view().assert_invariants();
     }
 
     /// The next action, in order; `None` when the turn is over.

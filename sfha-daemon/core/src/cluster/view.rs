@@ -11,6 +11,7 @@ use crate::time::Time;
 mod copies;
 mod deadlines;
 mod hello;
+mod invariants;
 mod readiness;
 mod refusals;
 mod service_status;

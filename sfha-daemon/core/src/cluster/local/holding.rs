@@ -412,6 +412,7 @@ impl Local {
 
     /// Until all members have received this, no node has the resource, including this one.
     fn send_released(&mut self, cx: &GrantContext<'_>, out: &mut Outbox, name: String) {
+        assert!(!self.held.contains(&name), "{name} is reported as released while it may be here");
         out.dirty.mark(&name);
         self.held.given_back.insert(name.clone());
         self.held.releases_in_flight += 1;

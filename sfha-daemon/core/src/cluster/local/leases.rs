@@ -58,6 +58,11 @@ impl OwnLeases {
         self.guarded.get(name).copied().map(Duration::from_millis)
     }
 
+    /// Its lease is not renewed any more.
+    pub(crate) fn has_ended(&self, name: &str) -> bool {
+        self.over.contains_key(name)
+    }
+
     /// The guard is about to end that service, or has done so.
     pub(crate) fn is_over(&self, name: &str) -> bool {
         self.over.get(name) == Some(&true)

@@ -251,7 +251,10 @@ impl Local {
         let names: BTreeSet<String> = configured.map(|(name, _)| name).chain(units.keys()).cloned().collect();
         for name in &names {
             match self.wanted_standby_unit(cx, name) {
-                Wanted::Running => self.standby_units.start_standby_unit(cx, out, name, now),
+                Wanted::Running => {
+                    assert!(!self.held.contains(name), "{name} gets both roles on one node");
+                    self.standby_units.start_standby_unit(cx, out, name, now);
+                }
                 Wanted::Stopped => self.standby_units.stop_standby_unit(cx, out, name, now),
                 Wanted::AsItIs => {}
             }

@@ -153,6 +153,8 @@ impl Local {
     }
 
     fn start(&mut self, cx: &GrantContext<'_>, out: &mut Outbox, name: &str, now: Time) {
+        assert!(cx.membership.is_operational() && self.is_granted(cx, name), "{name} starts without a grant");
+        assert!(!self.held.contains(name), "{name} starts twice");
         let Some(what) = resource_to_start(cx, name) else { return };
         let (id, name) = (out.new_id(), name.to_owned());
         self.held.resources.insert(name.clone(), Hold { what: what.clone(), phase: Phase::Acquiring(id) });
