@@ -65,7 +65,7 @@ fn what_cannot_be_announced_is_refused() {
 #[test]
 fn a_request_that_the_group_may_never_hear_is_answered() {
     let mut lab = Lab::new(3);
-    lab.hold_messages = true;
+    lab.net.hold_messages = true;
     lab.announce(3, 1, &["a"]);
     assert!(lab.answers.is_empty());
     lab.kill(2);

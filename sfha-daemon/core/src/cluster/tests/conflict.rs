@@ -77,14 +77,14 @@ fn whoever_will_take_a_vip_on_is_told_before_it_may() {
     lab.finish(Slow::Release, Ok(()));
     assert!(lab.holders("a").contains(&2));
 
-    lab.hold_messages = true;
+    lab.net.hold_messages = true;
     lab.form(&[1, 3]);
     assert_eq!(
         std::mem::take(&mut lab.vips.expected),
         both(1, true),
         "no round has begun, and the one cut off expects nothing"
     );
-    lab.hold_messages = false;
+    lab.net.hold_messages = false;
     lab.pass(NODE_LOST);
     assert!(lab.holders("a").contains(&1));
     assert_eq!(lab.vips.expected, []);

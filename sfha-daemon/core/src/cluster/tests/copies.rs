@@ -46,9 +46,9 @@ fn lose_all_power(lab: &mut Lab, back: &[NodeId]) {
     lab.nodes.clear();
     lab.on.clear();
     lab.form(back);
-    lab.hold_messages = true;
+    lab.net.hold_messages = true;
     back.iter().for_each(|id| lab.start(*id));
-    lab.hold_messages = false;
+    lab.net.hold_messages = false;
     report_units(lab);
 }
 

@@ -268,9 +268,9 @@ fn an_answer_for_a_node_does_not_outlive_a_change_of_members() {
     lab.slow.insert((3, Slow::Persist));
     lab.propose(2, 1, confirm(2));
     assert_eq!(lab.code(1), Some(ErrorCode::NodeOnline));
-    lab.hold_messages = true;
+    lab.net.hold_messages = true;
     lab.propose(3, 2, confirm(1));
-    lab.hold_messages = false;
+    lab.net.hold_messages = false;
     lab.form(&[1, 2, 3]);
     cut_off(&mut lab, 1, &[2, 3]);
     assert_eq!(
@@ -479,7 +479,7 @@ fn a_fenced_node_takes_nothing_before_its_return_is_on_most_disks() {
     cut_off(&mut lab, 1, &[2, 3]);
     answer(&mut lab, DELAY + 5, off);
     assert_eq!(lab.holders("a"), [2]);
-    lab.hold_messages = true;
+    lab.net.hold_messages = true;
     lab.form(&[1, 2, 3]);
     while !lab.nodes.values().all(|node| node.is_established()) {
         lab.pass_token();
@@ -487,7 +487,7 @@ fn a_fenced_node_takes_nothing_before_its_return_is_on_most_disks() {
     }
     assert!(phase(&lab, 1, 1).is_some());
     lab.slow.extend([(2, Slow::Persist), (3, Slow::Persist)]);
-    lab.hold_messages = false;
+    lab.net.hold_messages = false;
     lab.pass(1000);
     assert_eq!((phase(&lab, 1, 1), lab.on[&1].len()), (None, 0));
     lab.finish(Slow::Persist, Ok(()));

@@ -14,7 +14,7 @@ fn moving() -> (Lab, Vec<Handover>) {
     lab.settle();
     assert_eq!(lab.direct.handovers, [], "it still has them");
     lab.on.clear();
-    lab.hold_messages = true;
+    lab.net.hold_messages = true;
     lab.finish(Slow::Release, Ok(()));
     let told = std::mem::take(&mut lab.direct.handovers);
     assert!(told.iter().all(|(to, _)| *to == 2), "{told:?}");
@@ -32,7 +32,7 @@ fn hand(lab: &mut Lab, to: u32, handovers: &[Handover]) {
 }
 
 fn hear(lab: &mut Lab) {
-    lab.hold_messages = false;
+    lab.net.hold_messages = false;
     lab.settle();
 }
 
@@ -130,7 +130,7 @@ fn whoever_was_named_has_it_whatever_belongs_where_by_then() {
         lab.tell(3, Event::Move { request: 1, to: Some(2), names: BTreeSet::new() });
         lab.settle();
         lab.on.clear();
-        lab.hold_messages = true;
+        lab.net.hold_messages = true;
         // In order, this comes before the release.
         lab.tell(3, Event::Move { request: 2, to: Some(3), names: BTreeSet::new() });
         lab.finish(Slow::Release, Ok(()));
@@ -151,7 +151,7 @@ fn whoever_was_named_has_it_whatever_belongs_where_by_then() {
 fn a_node_that_may_take_nothing_on_waits_for_the_group() {
     let cases: [(&str, Change); 3] = [
         ("standby", |lab| {
-            lab.hold_messages = false;
+            lab.net.hold_messages = false;
             lab.propose(3, 9, Command::SetStandby { node: 2, standby: true });
         }),
         ("without quorum", |lab| {
@@ -199,7 +199,7 @@ fn what_somebody_else_still_has_is_handed_to_nobody() {
 fn a_vip_that_was_taken_early_stays_when_another_node_is_lost() {
     let (mut lab, told) = moving();
     hand(&mut lab, 2, &told);
-    lab.hold_messages = false;
+    lab.net.hold_messages = false;
     lab.form(&[1, 2]);
     assert_eq!(lab.holders("a"), [2]);
     assert_eq!(&lab.done[2..], ["1 release a", "1 release b", "2 acquire a", "2 acquire b"]);
@@ -210,7 +210,7 @@ fn a_vip_that_was_taken_early_stays_when_another_node_is_lost() {
 fn a_vip_that_a_lost_node_may_have_been_handed_is_not_free() {
     let (mut lab, told) = moving();
     hand(&mut lab, 2, &told);
-    lab.hold_messages = false;
+    lab.net.hold_messages = false;
     lab.form(&[1, 3]);
     lab.pass(NODE_LOST - 1);
     assert_eq!(lab.holders("a"), [2]);

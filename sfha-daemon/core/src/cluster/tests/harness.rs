@@ -70,15 +70,30 @@ pub(super) struct DirectMessages {
     pub(super) handovers: Vec<(NodeId, Handover)>,
 }
 
+/// What passes between the nodes.
+#[derive(Default)]
+pub(super) struct Network {
+    sent: VecDeque<(Member, GroupMessage)>,
+    /// Nothing is delivered.
+    pub(super) hold_messages: bool,
+    /// Nodes that stay in their ring and are delivered nothing, and the events that wait for them.
+    pub(super) deaf: BTreeMap<NodeId, Vec<Event>>,
+    /// Pairs of nodes, the lower id first, between which the datagrams of the survey pass.
+    pub(super) paths: Option<BTreeSet<(NodeId, NodeId)>>,
+    datagrams: VecDeque<(NodeId, Event)>,
+    /// Nodes whose daemon is in the group, as far as the others are told, whether there is one or not.
+    pub(super) ghosts: BTreeSet<NodeId>,
+    /// Which nodes are in a ring with which.
+    rings: BTreeMap<NodeId, (Ring, BTreeSet<NodeId>)>,
+    seq: u64,
+}
+
 pub(super) struct Lab {
+    pub(super) net: Network,
     pub(super) nodes: BTreeMap<NodeId, Cluster>,
     pub(super) now_ms: u64,
     /// When each daemon was started: its own clock began then.
     began_ms: BTreeMap<NodeId, u64>,
-    /// Which nodes are in a ring with which.
-    rings: BTreeMap<NodeId, (Ring, BTreeSet<NodeId>)>,
-    seq: u64,
-    sent: VecDeque<(Member, GroupMessage)>,
     pub(super) slow: BTreeSet<(NodeId, Slow)>,
     pub(super) waiting: Vec<(NodeId, Slow, ActionId)>,
     /// What is on each node's interface.
@@ -107,17 +122,8 @@ pub(super) struct Lab {
     pub(super) previous: BTreeSet<NodeId>,
     pub(super) provider: super::carriers::Provider,
     pub(super) copies: super::replication::Copies,
-    /// Nothing is delivered.
-    pub(super) hold_messages: bool,
-    /// Nodes that stay in their ring and are delivered nothing, and the events that wait for them.
-    pub(super) deaf: BTreeMap<NodeId, Vec<Event>>,
-    /// Pairs of nodes, the lower id first, between which the datagrams of the survey pass.
-    pub(super) paths: Option<BTreeSet<(NodeId, NodeId)>>,
-    datagrams: VecDeque<(NodeId, Event)>,
     /// Holders send heartbeats while time passes.
     pub(super) heartbeats: bool,
-    /// Nodes whose daemon is in the group, as far as the others are told, whether there is one or not.
-    pub(super) ghosts: BTreeSet<NodeId>,
 }
 
 pub(super) fn node(id: NodeId) -> Node {
@@ -162,10 +168,8 @@ impl Lab {
         Self {
             nodes: BTreeMap::new(),
             now_ms: 1000,
+            net: Network::default(),
             began_ms: BTreeMap::new(),
-            rings: BTreeMap::new(),
-            seq: 0,
-            sent: VecDeque::new(),
             slow: BTreeSet::new(),
             waiting: Vec::new(),
             on: BTreeMap::new(),
@@ -185,12 +189,7 @@ impl Lab {
             previous: BTreeSet::new(),
             provider: Default::default(),
             copies: Default::default(),
-            hold_messages: false,
-            deaf: BTreeMap::new(),
-            paths: None,
-            datagrams: VecDeque::new(),
             heartbeats: false,
-            ghosts: BTreeSet::new(),
         }
     }
 
@@ -199,8 +198,8 @@ impl Lab {
     }
 
     fn group(&self, id: NodeId) -> BTreeSet<Member> {
-        let ring = self.rings.get(&id).map(|(_, nodes)| nodes.clone()).unwrap_or_default();
-        let known = |id: &NodeId| self.nodes.contains_key(id) || self.ghosts.contains(id);
+        let ring = self.net.rings.get(&id).map(|(_, nodes)| nodes.clone()).unwrap_or_default();
+        let known = |id: &NodeId| self.nodes.contains_key(id) || self.net.ghosts.contains(id);
         ring.into_iter().filter(known).map(Self::member).collect()
     }
 
@@ -261,7 +260,7 @@ impl Lab {
     }
 
     pub(super) fn tell_quorum(&mut self, id: NodeId) {
-        let (ring, members) = self.rings[&id].clone();
+        let (ring, members) = self.net.rings[&id].clone();
         let all = self.disks.len();
         let quorate = members.len() > all / 2 || (all == 2 && !members.is_empty());
         self.tell(id, Event::Quorum { quorate, ring, members });
@@ -270,14 +269,14 @@ impl Lab {
     /// These nodes form a ring; the quorum service is told before the group when `quorum_first`.
     pub(super) fn form(&mut self, ids: &[NodeId]) {
         let members: BTreeSet<NodeId> = ids.iter().copied().collect();
-        self.seq += 4;
-        let ring = Ring { node: ids[0], seq: self.seq };
+        self.net.seq += 4;
+        let ring = Ring { node: ids[0], seq: self.net.seq };
         let before: BTreeMap<NodeId, BTreeSet<NodeId>> = ids
             .iter()
-            .map(|id| (*id, self.rings.get(id).map(|(_, ids)| ids.clone()).unwrap_or_default()))
+            .map(|id| (*id, self.net.rings.get(id).map(|(_, ids)| ids.clone()).unwrap_or_default()))
             .collect();
         for id in ids {
-            self.rings.insert(*id, (ring, members.clone()));
+            self.net.rings.insert(*id, (ring, members.clone()));
         }
         for id in ids.iter().filter(|id| self.nodes.contains_key(id)).copied().collect::<Vec<_>>() {
             let stay: BTreeSet<Member> = before[&id]
@@ -329,7 +328,7 @@ impl Lab {
 
     pub(super) fn tell(&mut self, id: NodeId, event: Event) {
         if let (Some(backlog), Event::Delivered { .. } | Event::Membership { .. }) =
-            (self.deaf.get_mut(&id), &event)
+            (self.net.deaf.get_mut(&id), &event)
         {
             return backlog.push(event);
         }
@@ -352,10 +351,10 @@ impl Lab {
                 let (id, _, action) = self.waiting.remove(index);
                 self.end(id, action, Ok(()));
             } else if let Some((id, answer)) =
-                self.provider.answers.pop_front().or_else(|| self.datagrams.pop_front())
+                self.provider.answers.pop_front().or_else(|| self.net.datagrams.pop_front())
             {
                 self.tell(id, answer);
-            } else if self.hold_messages || !self.deliver_next() {
+            } else if self.net.hold_messages || !self.deliver_next() {
                 return;
             }
         }
@@ -364,7 +363,7 @@ impl Lab {
 
     /// Delivers the oldest message. Returns whether there was one.
     fn deliver_next(&mut self) -> bool {
-        let Some((from, message)) = self.sent.pop_front() else { return false };
+        let Some((from, message)) = self.net.sent.pop_front() else { return false };
         for to in self.group(from.node) {
             self.tell(to.node, Event::Delivered { from, message: message.clone() });
         }
@@ -373,7 +372,7 @@ impl Lab {
 
     /// A deaf node is delivered what it has missed.
     pub(super) fn catch_up(&mut self, id: NodeId) {
-        for event in self.deaf.remove(&id).unwrap_or_default() {
+        for event in self.net.deaf.remove(&id).unwrap_or_default() {
             self.tell(id, event);
         }
         self.settle();
@@ -381,7 +380,7 @@ impl Lab {
 
     /// The token comes round once: what has been sent so far is delivered, and nothing that follows from it.
     pub(super) fn pass_token(&mut self) {
-        for _ in 0..self.sent.len() {
+        for _ in 0..self.net.sent.len() {
             self.deliver_next();
         }
     }

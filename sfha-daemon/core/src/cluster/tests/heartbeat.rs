@@ -27,7 +27,7 @@ fn departures(lab: &Lab) -> Vec<&str> {
 
 /// Its Corosync is stopped.
 fn leave_ring(lab: &mut Lab, id: NodeId, others: &[NodeId]) {
-    lab.deaf.remove(&id);
+    lab.net.deaf.remove(&id);
     lab.tell(id, Event::Disconnected);
     lab.form(others);
 }
@@ -36,7 +36,7 @@ fn leave_ring(lab: &mut Lab, id: NodeId, others: &[NodeId]) {
 fn a_holder_releases_and_leaves_before_the_others_continue_without_it() {
     for (nodes, profile, lifetime) in [(3, "lan", 5000), (3, "wan", 8000), (9, "lan", 5950)] {
         let mut lab = lab(nodes, profile);
-        lab.deaf.insert(1, Vec::new());
+        lab.net.deaf.insert(1, Vec::new());
         lab.kill(3);
         lab.pass(lifetime - 1);
         assert_eq!(lab.done, [] as [&str; 0], "{profile}");
@@ -55,7 +55,7 @@ fn a_holder_releases_and_leaves_before_the_others_continue_without_it() {
 fn the_watchdog_is_not_fed_until_everything_is_released() {
     let mut lab = lab(3, "lan");
     lab.slow.insert((1, Slow::Stop));
-    lab.deaf.insert(1, Vec::new());
+    lab.net.deaf.insert(1, Vec::new());
     lab.pass(4999);
     assert!(lab.nodes[&1].is_trustworthy());
     lab.pass(1);
@@ -67,11 +67,11 @@ fn the_watchdog_is_not_fed_until_everything_is_released() {
 #[test]
 fn proof_counts_from_when_the_heartbeat_was_sent() {
     let mut lab = lab(3, "lan");
-    lab.deaf.insert(1, Vec::new());
+    lab.net.deaf.insert(1, Vec::new());
     // The heartbeat is sent after one second, and takes three.
     lab.pass(4000);
     lab.catch_up(1);
-    lab.deaf.insert(1, Vec::new());
+    lab.net.deaf.insert(1, Vec::new());
     lab.pass(1999);
     assert_eq!(lab.holders("a"), [1]);
     lab.pass(1);
@@ -81,7 +81,7 @@ fn proof_counts_from_when_the_heartbeat_was_sent() {
 #[test]
 fn a_node_takes_nothing_on_messages_that_it_gets_late() {
     let mut lab = lab(3, "lan");
-    lab.deaf.insert(2, Vec::new());
+    lab.net.deaf.insert(2, Vec::new());
     lab.tell(1, Event::Move { request: 1, to: Some(2), names: ["db".to_owned()].into() });
     lab.settle();
     lab.kill(3);
@@ -97,7 +97,7 @@ fn a_node_takes_nothing_on_messages_that_it_gets_late() {
 #[test]
 fn a_node_that_holds_nothing_sends_no_heartbeats_and_stays() {
     let mut lab = lab(3, "lan");
-    lab.deaf.insert(2, Vec::new());
+    lab.net.deaf.insert(2, Vec::new());
     lab.pass(20_000);
     assert_eq!(lab.done, [] as [&str; 0]);
     assert!(!lab.nodes[&2].is_heartbeat_due(lab.clock(2)));
@@ -107,7 +107,7 @@ fn a_node_that_holds_nothing_sends_no_heartbeats_and_stays() {
 fn a_standstill_of_the_daemon_does_not_count_against_the_group() {
     let mut lab = lab(3, "lan");
     lab.now_ms += 4900;
-    lab.deaf.insert(1, Vec::new());
+    lab.net.deaf.insert(1, Vec::new());
     lab.tell(1, Event::StoodStill);
     lab.pass(3000);
     lab.catch_up(1);
@@ -117,7 +117,7 @@ fn a_standstill_of_the_daemon_does_not_count_against_the_group() {
 #[test]
 fn a_node_that_returns_deaf_leaves_sooner_and_for_longer_until_it_has_agreed() {
     let mut lab = lab(3, "lan");
-    lab.deaf.insert(1, Vec::new());
+    lab.net.deaf.insert(1, Vec::new());
     lab.pass(5000);
     let member = lab.nodes[&1].membership.group.member().unwrap();
     let stays_out_for = |lab: &mut Lab, seconds: u64| {
@@ -131,7 +131,7 @@ fn a_node_that_returns_deaf_leaves_sooner_and_for_longer_until_it_has_agreed() {
     };
     for seconds in [10, 20, 40] {
         stays_out_for(&mut lab, seconds);
-        lab.deaf.insert(1, Vec::new());
+        lab.net.deaf.insert(1, Vec::new());
         lab.tell(1, Event::Connected { member });
         lab.pass(1251);
     }
@@ -141,7 +141,7 @@ fn a_node_that_returns_deaf_leaves_sooner_and_for_longer_until_it_has_agreed() {
     lab.pass(2000);
     lab.tell(1, Event::Move { request: 1, to: Some(1), names: ["a".to_owned()].into() });
     lab.pass(1000);
-    lab.deaf.insert(1, Vec::new());
+    lab.net.deaf.insert(1, Vec::new());
     lab.pass(5000);
     stays_out_for(&mut lab, 10);
 }

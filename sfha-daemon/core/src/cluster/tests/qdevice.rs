@@ -107,10 +107,10 @@ fn a_daemon_that_nobody_knew_of_waits_until_the_others_must_have_missed_the_devi
     // Cut off from node 1, it is started before the quorum service has heard the device.
     lab.nodes.remove(&1);
     lab.on.remove(&1);
-    lab.hold_messages = true;
+    lab.net.hold_messages = true;
     lab.start(2);
     quorum(&mut lab, 2, true, &[2]);
-    lab.hold_messages = false;
+    lab.net.hold_messages = false;
     lab.pass(3999);
     assert!(lab.holders("a").is_empty());
     lab.pass(2);
@@ -160,10 +160,10 @@ fn a_guarded_service_waits_for_its_lease_alone() {
     assert_eq!(lab.holders("app"), [1]);
     lab.tell(1, Event::Guarded { name: "app".into(), lease_ms: Some(1500) });
     lab.settle();
-    lab.hold_messages = true;
+    lab.net.hold_messages = true;
     cut_power(&mut lab, 1, 2);
     quorum(&mut lab, 2, true, &[2]);
-    lab.hold_messages = false;
+    lab.net.hold_messages = false;
     lab.pass(1700);
     assert!(lab.holders("app").is_empty());
     lab.pass(300);
@@ -174,12 +174,12 @@ fn a_guarded_service_waits_for_its_lease_alone() {
 fn a_yes_that_is_the_first_word_costs_no_further_wait() {
     let mut lab = with_device(2, 2);
     // Corosync lets nobody send before it has synchronised, which the device's word is a part of.
-    lab.hold_messages = true;
+    lab.net.hold_messages = true;
     cut_power(&mut lab, 1, 2);
     lab.pass(2000);
     assert!(lab.holders("a").is_empty());
     quorum(&mut lab, 2, true, &[2]);
-    lab.hold_messages = false;
+    lab.net.hold_messages = false;
     lab.pass(1);
     assert_eq!(lab.holders("a"), [2]);
 }

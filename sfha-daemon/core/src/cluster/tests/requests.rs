@@ -245,7 +245,7 @@ fn a_stopping_node_hands_over_and_leaves() {
 #[test]
 fn a_stopping_node_keeps_its_vips_until_that_was_heard_but_not_for_long() {
     let mut lab = Lab::new(3);
-    lab.hold_messages = true;
+    lab.net.hold_messages = true;
     lab.tell(1, Event::Shutdown);
     lab.pass(99);
     assert_eq!(lab.holders("a"), [1]);

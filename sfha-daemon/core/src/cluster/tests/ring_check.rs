@@ -17,7 +17,7 @@ fn after_a_standstill() -> Lab {
     lab.propose(1, 900, Command::Configure { revision: state.revision, configured });
     assert_eq!(lab.holders("db"), [1]);
     lab.done.clear();
-    lab.hold_messages = true;
+    lab.net.hold_messages = true;
     lab.tell(1, Event::StoodStill);
     lab
 }

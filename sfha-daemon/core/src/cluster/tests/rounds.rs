@@ -293,7 +293,7 @@ fn a_member_that_is_none_holds_nothing_up_for_good() {
     lab.kill(3);
     lab.on.remove(&3);
     lab.propose(1, 3, Command::SetStandby { node: 1, standby: false });
-    lab.ghosts.insert(3);
+    lab.net.ghosts.insert(3);
     lab.form(&[1, 2, 3]);
     lab.pass(9990);
     assert!(!lab.nodes[&1].is_operational(), "a daemon that hangs is killed first");
@@ -318,7 +318,7 @@ fn a_member_that_is_none_holds_nothing_up_for_good() {
 #[test]
 fn who_was_taken_for_silent_comes_in_again() {
     let mut lab = Lab::new(3);
-    lab.hold_messages = true;
+    lab.net.hold_messages = true;
     let member = |id| Member { node: id, pid: 100 + id };
     let left = vec![(Member { node: 3, pid: 7 }, LeaveReason::ProcessDown)];
     for id in [1, 2, 3] {
@@ -332,7 +332,7 @@ fn who_was_taken_for_silent_comes_in_again() {
         let message = GroupMessage::Mute { round, members: [member(3)].into() };
         lab.tell(id, Event::Delivered { from: member(1), message });
     }
-    lab.hold_messages = false;
+    lab.net.hold_messages = false;
     lab.settle();
     assert!([1, 2, 3].iter().all(|id| lab.nodes[id].is_established()));
     assert_eq!(lab.nodes[&3].status(), {
@@ -351,7 +351,7 @@ fn a_node_that_missed_an_epoch_unawares_releases_before_the_round_ends() {
         }
         // Corosync tells node 1 of the new ring, but of no change of the group.
         let unaware = lab.nodes[&1].clone();
-        lab.hold_messages = true;
+        lab.net.hold_messages = true;
         lab.form(&[1, 2, 3]);
         lab.nodes.insert(1, unaware);
         let ring = lab.nodes[&2].membership.group.quorum_ring().unwrap();
@@ -359,7 +359,7 @@ fn a_node_that_missed_an_epoch_unawares_releases_before_the_round_ends() {
         lab.tell_quorum(1);
         // Without its `Hello` the round cannot end.
         lab.nodes.remove(&3);
-        lab.hold_messages = false;
+        lab.net.hold_messages = false;
         lab.settle();
         assert!(!lab.nodes[&1].is_operational());
         assert_eq!(lab.nodes[&1].active().contains("a"), keeps, "{:?}", lab.done);

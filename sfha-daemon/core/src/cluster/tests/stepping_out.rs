@@ -8,13 +8,13 @@ use crate::{Event, NodeId};
 /// Node 1 has the VIPs. Only the paths to node 3 work, and nothing is delivered.
 fn broken_pair() -> Lab {
     let mut lab = Lab::new(3);
-    (lab.heartbeats, lab.paths) = (true, Some([(1, 3), (2, 3)].into()));
+    (lab.heartbeats, lab.net.paths) = (true, Some([(1, 3), (2, 3)].into()));
     lab.pass(3000);
     assert_eq!(departures(&mut lab), [] as [&str; 0], "a path that harms nothing is not tested");
-    lab.hold_messages = true;
+    lab.net.hold_messages = true;
     lab.pass(2000);
     assert_eq!(departures(&mut lab), ["2 leave the ring"]);
-    lab.hold_messages = false;
+    lab.net.hold_messages = false;
     lab.tell(2, Event::Disconnected);
     lab.form(&[1, 3]);
     lab
@@ -25,7 +25,7 @@ fn departures(lab: &mut Lab) -> Vec<String> {
 }
 
 fn set_paths(lab: &mut Lab, paths: &[(NodeId, NodeId)]) {
-    lab.paths = Some(paths.iter().copied().collect());
+    lab.net.paths = Some(paths.iter().copied().collect());
 }
 
 #[test]
@@ -75,9 +75,9 @@ fn an_evicted_holder_releases_before_its_corosync_is_ended() {
     let mut lab = Lab::new(5);
     lab.heartbeats = true;
     let all = (1..=5).flat_map(|a| (a + 1..=5).map(move |b| (a, b)));
-    lab.paths = Some(all.filter(|pair| ![(1, 2), (1, 3)].contains(pair)).collect());
+    lab.net.paths = Some(all.filter(|pair| ![(1, 2), (1, 3)].contains(pair)).collect());
     lab.done.clear();
-    lab.hold_messages = true;
+    lab.net.hold_messages = true;
     lab.pass(3000);
     assert_eq!(lab.done, ["1 release a", "1 release b", "1 leave the ring"]);
 }
@@ -104,7 +104,7 @@ fn only_an_idle_node_that_is_out_answers_the_notices_of_the_others() {
     assert_eq!(lab.direct.presences.len(), 1);
 
     let mut lab = Lab::new(3);
-    (lab.heartbeats, lab.hold_messages) = (true, true);
+    (lab.heartbeats, lab.net.hold_messages) = (true, true);
     lab.pass(7000);
     assert_eq!(departures(&mut lab), ["1 leave the ring"]);
     lab.tell(1, Event::Notice { notice: notice([2, 3]) });

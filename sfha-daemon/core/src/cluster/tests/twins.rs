@@ -12,17 +12,17 @@ use crate::{Command, Event, NodeId};
 #[test]
 fn a_clone_is_reported_by_all_nodes_that_take_part_in_the_survey() {
     let mut lab = Lab::new(3);
-    lab.paths = Some([(1, 2), (1, 3), (2, 3)].into());
+    lab.net.paths = Some([(1, 2), (1, 3), (2, 3)].into());
     let cloned =
         |lab: &Lab| -> Vec<bool> { lab.nodes.values().map(|node| node.status().nodes[1].cloned).collect() };
-    (lab.heartbeats, lab.hold_messages) = (true, true);
+    (lab.heartbeats, lab.net.hold_messages) = (true, true);
     lab.pass(2000);
     assert_eq!(cloned(&lab), [false; 3]);
     let report = Report { own: Row { node: 2, ..Row::default() }, heard: Vec::new(), clones: [].into() };
     lab.tell(1, Event::Surveyed { datagram: Box::new(Datagram { report, instance: 7, is_full: true }) });
     lab.pass(500);
     assert_eq!(cloned(&lab), [true; 3]);
-    lab.hold_messages = false;
+    lab.net.hold_messages = false;
     lab.pass(61_000);
     assert_eq!(cloned(&lab), [false; 3]);
 }

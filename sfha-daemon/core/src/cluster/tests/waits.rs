@@ -184,14 +184,14 @@ fn third_node_returns_with_failing_disks() -> Lab {
     lab.propose(1, 901, Command::Configure { revision: state.revision, configured });
     lab.form(&[3]);
     lab.start(3);
-    lab.hold_messages = true;
+    lab.net.hold_messages = true;
     lab.form(&[1, 2, 3]);
     while !lab.nodes.values().all(|node| node.is_established()) {
         lab.pass_token();
         lab.settle();
     }
     lab.slow.extend([(1, Slow::Persist), (2, Slow::Persist), (3, Slow::Stop)]);
-    lab.hold_messages = false;
+    lab.net.hold_messages = false;
     lab.pass(1000);
     assert!(lab.nodes.values().all(|node| node.state().fencing.excused.is_empty()));
     assert_eq!([1, 2, 3].map(|node| lab.disks[&node].fencing.excused.contains(&3)), [true, true, false]);

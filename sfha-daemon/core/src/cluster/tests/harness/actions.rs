@@ -17,7 +17,7 @@ impl Lab {
                 {
                     (hello.program, hello.format) = ("0.2.0".to_owned(), None);
                 }
-                return self.sent.push_back((Self::member(id), message));
+                return self.net.sent.push_back((Self::member(id), message));
             }
             Action::Persist { id: action, state } => {
                 if !self.slow.contains(&(id, Slow::Persist)) {
@@ -69,7 +69,7 @@ impl Lab {
             Action::Copy { id: action, name, step, context, .. } => {
                 self.done.push(format!("{id} {step:?} {name}"));
                 let answer = self.copies.answer(id, step, *context);
-                return self.datagrams.push_back((id, Event::CopyAnswered { id: action, name, answer }));
+                return self.net.datagrams.push_back((id, Event::CopyAnswered { id: action, name, answer }));
             }
             Action::RestartService { id: action, name, service } => {
                 self.unit_starts(id, &service.unit, &name);
@@ -127,12 +127,12 @@ impl Lab {
             Action::Record(operator_action) => return self.operator_actions.push((id, operator_action)),
             Action::Survey { report, nodes, .. } => {
                 let reaches = |to: &NodeId| {
-                    self.paths.as_ref().is_some_and(|paths| paths.contains(&(id.min(*to), id.max(*to))))
+                    self.net.paths.as_ref().is_some_and(|paths| paths.contains(&(id.min(*to), id.max(*to))))
                 };
                 let nodes: Vec<NodeId> = nodes.into_iter().filter(reaches).collect();
                 let datagram = Box::new(Datagram { report: *report, instance: 0, is_full: true });
                 let event = Event::Surveyed { datagram };
-                return self.datagrams.extend(nodes.into_iter().map(|to| (to, event.clone())));
+                return self.net.datagrams.extend(nodes.into_iter().map(|to| (to, event.clone())));
             }
             Action::LeaveRing => return self.done.push(format!("{id} leave the ring")),
             Action::ReturnToRing => return self.done.push(format!("{id} return to the ring")),
