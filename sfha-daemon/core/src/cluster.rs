@@ -581,7 +581,7 @@ impl Cluster {
 
     #[must_use]
     pub fn daemons(&self) -> BTreeSet<NodeId> {
-        self.membership.daemons()
+        self.membership.daemons().clone()
     }
 
     pub(crate) fn online_ring(&self) -> Option<(Ring, &BTreeSet<NodeId>)> {

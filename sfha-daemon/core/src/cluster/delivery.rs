@@ -295,7 +295,7 @@ impl Cluster {
         let losses =
             self.membership.set_members(node_context!(self), members, left, self.grants.ledger.is_agreed());
         self.grants.date_losses(group_context!(self), &losses, now);
-        let daemons = self.daemons();
+        let daemons = self.membership.daemons();
         self.grants.takeovers.returned(|node| daemons.contains(node));
         self.grants.takeovers.watch_from(now);
         self.log.disk.keep_faults_of(|node| daemons.contains(&node));
@@ -408,7 +408,7 @@ impl Cluster {
     fn in_step(&mut self, now: Time) {
         self.membership.rounds.agreed();
         self.grants.takeovers.agreed();
-        self.grants.ledger.agreed(&self.state, &self.daemons(), now);
+        self.grants.ledger.agreed(&self.state, self.membership.daemons(), now);
         self.log.restored.judge(group_context!(self));
         self.local.report_again(grant_context!(self));
         self.log.proposals.send_again();

@@ -69,8 +69,8 @@ impl Membership {
     }
 
     /// Nodes whose daemon is in the group.
-    pub(super) fn daemons(&self) -> BTreeSet<NodeId> {
-        self.rounds.members().iter().map(|member| member.node).collect()
+    pub(super) fn daemons(&self) -> &BTreeSet<NodeId> {
+        self.rounds.daemons()
     }
 
     pub(super) fn missing_nodes(&self, cx: &NodeContext<'_>) -> BTreeSet<NodeId> {

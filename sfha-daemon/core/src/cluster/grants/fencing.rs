@@ -305,18 +305,17 @@ impl Grants {
         let leader = self.leader(cx).or_else(first).filter(|_| may_fence);
         let two_node = cx.state.nodes.len() == 2 && cx.state.corosync.qdevice.is_none();
         let down = cx.membership.group.down();
-        let is_without_daemon =
-            |id: &NodeId| cx.membership.group.is_online(*id) && !down.contains(id) && !members.contains(id);
+        let is_in_ring = |id: &NodeId| cx.membership.group.is_online(*id) && !down.contains(id);
         // It answers no notices: no member knows whether it is only restarting.
         let is_old = |id: &NodeId| cx.membership.rounds.lacks(*id, Feature::Presence);
-        let may_restart = |id: &NodeId| is_without_daemon(id) || (!members.contains(id) && is_old(id));
+        let may_restart = |id: &NodeId| !members.contains(id) && (is_in_ring(id) || is_old(id));
         let without_daemon = cx.state.nodes.keys().copied().filter(may_restart).collect();
         let known = self.fencing.coordinator.group();
         let same = (&known.members, known.quorate, known.leader, known.two_node, &known.holding)
-            == (&members, quorate, leader, two_node, &self.fencing.holding)
+            == (members, quorate, leader, two_node, &self.fencing.holding)
             && known.without_daemon == without_daemon;
         if !same {
-            let holding = self.fencing.holding.clone();
+            let (members, holding) = (members.clone(), self.fencing.holding.clone());
             let view = FencingEvent::View { members, without_daemon, quorate, leader, two_node, holding };
             self.fencing.handle(view, cx.state, now);
         }
@@ -328,7 +327,7 @@ impl Grants {
             return;
         }
         let mut counts: BTreeMap<NodeId, u32> =
-            cx.membership.daemons().into_iter().map(|node| (node, 0)).collect();
+            cx.membership.daemons().iter().copied().map(|node| (node, 0)).collect();
         for slot in self.ledger.slots.values() {
             if let Slot::Held { node, .. } = slot
                 && let Some(count) = counts.get_mut(node)

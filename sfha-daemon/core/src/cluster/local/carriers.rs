@@ -110,7 +110,7 @@ impl Carriers {
             return BTreeMap::new();
         };
         let named = |node| Some((cx.state.node_name(node), vip.reports.get(&node)?.clone()));
-        cx.membership.daemons().into_iter().filter_map(named).collect()
+        cx.membership.daemons().iter().copied().filter_map(named).collect()
     }
 
     pub(crate) fn carrier_state(&self, cx: &GrantContext<'_>, name: &str) -> CarrierState {

@@ -100,7 +100,7 @@ impl Findings {
             self.reports.get(name).is_some_and(|reports| reports.contains_key(node))
                 || cx.membership.rounds.lacks(*node, Feature::Probes)
         };
-        cx.membership.daemons().into_iter().find(|node| !has_answered(node))
+        cx.membership.daemons().iter().copied().find(|node| !has_answered(node))
     }
 }
 

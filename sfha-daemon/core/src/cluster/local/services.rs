@@ -442,6 +442,9 @@ impl Local {
 
     /// The verdicts on a service are void once it no longer runs here.
     fn drop_verdicts(&mut self, cx: &GrantContext<'_>, out: &mut Outbox, names: &BTreeSet<String>) {
+        if names.is_empty() && self.services.checked_revision == Some(cx.state.revision) {
+            return;
+        }
         let stopped = names.iter().filter(|service| !self.held.runs_here(service));
         let checks = stopped.flat_map(|service| cx.state.order().checks(service));
         let mut void: BTreeSet<String> =

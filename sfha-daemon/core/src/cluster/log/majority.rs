@@ -17,7 +17,7 @@ impl Log {
     /// A member whose disk keeps the epoch from being established.
     pub(crate) fn failed_disk(&self, cx: &GroupContext<'_>) -> Option<NodeId> {
         let (failed, working): (Vec<NodeId>, Vec<NodeId>) =
-            cx.membership.daemons().into_iter().partition(|node| self.disk.fault(*node).is_some());
+            cx.membership.daemons().iter().copied().partition(|node| self.disk.fault(*node).is_some());
         let needed = disks_needed(cx);
         failed.first().copied().filter(|_| cx.membership.rounds.lacks_disks(needed) && working.len() < needed)
     }

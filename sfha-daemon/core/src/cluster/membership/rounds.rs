@@ -52,6 +52,8 @@ enum Epoch {
 pub(crate) struct Rounds {
     /// The members that decide: after a round, those of the group that are daemons.
     members: BTreeSet<Member>,
+    /// Their nodes.
+    daemons: BTreeSet<NodeId>,
     /// Members that a round continued without and that have sent nothing since.
     mute: BTreeSet<Member>,
     sync: Sync,
@@ -84,6 +86,15 @@ pub(crate) struct Versions {
 }
 
 impl Rounds {
+    pub(super) fn daemons(&self) -> &BTreeSet<NodeId> {
+        &self.daemons
+    }
+
+    fn change_members(&mut self, change: impl FnOnce(&mut BTreeSet<Member>)) {
+        change(&mut self.members);
+        self.daemons = self.members.iter().map(|member| member.node).collect();
+    }
+
     pub(crate) fn members(&self) -> &BTreeSet<Member> {
         &self.members
     }
@@ -147,13 +158,13 @@ impl Rounds {
 
     pub(crate) fn set_members(&mut self, members: BTreeSet<Member>) {
         self.mute.retain(|member| members.contains(member));
-        self.members = members;
+        self.change_members(|old| *old = members);
     }
 
     /// A process that starts a round is a daemon, even if an earlier round continued without it.
     pub(crate) fn add_daemon(&mut self, member: Member) {
         self.mute.remove(&member);
-        self.members.insert(member);
+        self.change_members(|members| members.extend([member]));
     }
 
     fn next_round(&mut self, by: Member) -> Round {
@@ -243,7 +254,7 @@ impl Rounds {
         let Sync::Collecting { round, hellos } = &mut self.sync else { return None };
         let verdict = judge(&self.members, hellos)?;
         let (round, hellos) = (*round, std::mem::take(hellos));
-        self.members.retain(|member| hellos.contains_key(member));
+        self.change_members(|members| members.retain(|member| hellos.contains_key(member)));
         self.sync = Sync::AwaitingSnapshot { round, donor: verdict.donor };
         Some((round, verdict, hellos))
     }
@@ -347,7 +358,7 @@ impl Membership {
             return;
         }
         for member in silent {
-            self.rounds.members.remove(&member);
+            self.rounds.change_members(|members| members.retain(|other| *other != member));
             self.rounds.mute.insert(member);
         }
     }

@@ -134,7 +134,8 @@ impl View<'_> {
                 None => self
                     .membership
                     .daemons()
-                    .into_iter()
+                    .iter()
+                    .copied()
                     .filter(|id| self.state.nodes.contains_key(id))
                     .collect(),
                 Some(service) => self.ledger.holder(service).into_iter().collect(),

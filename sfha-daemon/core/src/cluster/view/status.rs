@@ -131,7 +131,7 @@ impl View<'_> {
 
     /// What nodes lack to serve a VIP.
     pub(crate) fn lacking(&self, name: &str) -> Vec<Lacking> {
-        let members = self.membership.daemons().into_iter().filter(|_| self.membership.is_quorate());
+        let members = self.membership.daemons().iter().copied().filter(|_| self.membership.is_quorate());
         let members = members.filter(|node| self.state.nodes.contains_key(node));
         let impairments =
             members.filter_map(|node| Some((node, self.ledger.impairment(self.state.order(), name, node)?)));
