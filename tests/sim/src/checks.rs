@@ -139,6 +139,7 @@ impl World {
         let wait = if busy.is_some() { 500 * MS } else { 3000 * MS };
         if let Some((node, command)) = busy {
             self.command(Some(node), command);
+            self.upgrade_outdated_nodes();
         }
         self.heal_checks();
         if self.now + QUIET_TIME + 15_000 * MS < self.observer.end {

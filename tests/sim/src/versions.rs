@@ -5,7 +5,7 @@
 
 use sfha_core::agreement::message::Hello;
 use sfha_core::config::resources::{Configured, Constraint};
-use sfha_core::{Action, Command, Event, GroupMessage, NodeId};
+use sfha_core::{Action, ClusterState, Command, Event, GroupMessage, NodeId};
 
 use super::world::World;
 
@@ -24,6 +24,7 @@ pub enum Version {
     V0_2,
     /// Commit 44b3d124.
     V0_3,
+    /// This commit.
     #[default]
     Current,
 }
@@ -53,6 +54,12 @@ impl Version {
             Event::Surveyed { .. } => Self::V0_3,
             _ => Self::V0_1,
         }
+    }
+
+    /// Goes by what the core requires for any command.
+    fn first_with_state(state: &ClusterState) -> Self {
+        let format = state.format_for(&Command::SetMaintenance { on: !state.maintenance, until: None });
+        Self::ALL.get(format as usize - 1).copied().unwrap_or_default()
     }
 
     fn first_with_action(action: &Action) -> Self {
@@ -164,16 +171,30 @@ impl World {
     /// The daemon of that node has ended. Sometimes the next one is newer.
     pub(super) fn draw_upgrade(&mut self, node: NodeId) {
         let newer = Version::ALL.into_iter().find(|version| *version > self.version(node));
-        if let Some(newer) = newer.filter(|_| self.rng.chance(UPGRADES_PER_MILLE)) {
+        if let Some(newer) = newer.filter(|_| self.is_outdated(node) || self.rng.chance(UPGRADES_PER_MILLE)) {
             self.install(node, newer);
         }
     }
 
+    /// A daemon that has never met an absent node accepts settings that are too new for it. Once that node is back,
+    /// commands are refused until the operator has upgraded it.
+    pub(super) fn upgrade_outdated_nodes(&mut self) {
+        for node in self.nodes() {
+            if self.is_outdated(node) && self.daemon(node).is_some() {
+                self.shut_down(node);
+            }
+        }
+    }
+
+    fn is_outdated(&self, node: NodeId) -> bool {
+        let older = self.machines.get(&node).filter(|machine| machine.version < Version::Current);
+        older.is_some_and(|machine| machine.version < Version::first_with_state(&machine.disk))
+    }
+
     fn install(&mut self, node: NodeId, oldest: Version) {
         let Some(machine) = self.machines.get_mut(&node) else { return };
-        let format = machine.disk.format_for(&Command::SetMaintenance { on: true, until: None });
-        let readers = Version::ALL.into_iter().skip(format as usize - 1);
-        let choice: Vec<Version> = readers.filter(|version| *version >= oldest).collect();
+        let oldest = oldest.max(Version::first_with_state(&machine.disk));
+        let choice: Vec<Version> = Version::ALL.into_iter().filter(|version| *version >= oldest).collect();
         let version = self.rng.pick(&choice).unwrap_or_default();
         machine.version = version;
         self.log(|| format!("-- node {node} has {}", version.program()));
@@ -190,6 +211,8 @@ impl World {
         }
         match &mut action {
             Action::Multicast(GroupMessage::Hello(hello)) => own.strip(hello),
+            // The end of a lease cannot wait for the round in which a new member names its release.
+            Action::Multicast(GroupMessage::Guarded { .. }) if !self.daemon(node)?.core.is_operational() => {}
             Action::Multicast(message) if needed > Version::V0_1 => {
                 let members = self.daemon(node)?.core.daemons();
                 if let Some(old) = members.into_iter().find(|member| self.version(*member) < needed) {
