@@ -53,9 +53,13 @@ impl Local {
     pub(super) fn may_release(&self, cx: &GrantContext<'_>, name: &str, now: Time) -> bool {
         let mut thens = cx.state.order().thens(name).iter();
         if self.held.without_quorum_since().is_none() {
-            // Other nodes release what depends on it only while resources move at all.
-            let others_release = cx.membership.is_operational() && !cx.state.maintenance;
-            let is_elsewhere = |name: &str| cx.ledger.is_active(name) && !cx.ledger.is_held_by(name, cx.me);
+            // Other nodes release what depends on it only while maintenance covers neither.
+            let others_release = cx.membership.is_operational() && !cx.state.is_maintained(name);
+            let is_elsewhere = |then: &str| {
+                cx.ledger.is_active(then)
+                    && !cx.ledger.is_held_by(then, cx.me)
+                    && !cx.state.is_maintained(then)
+            };
             // A VIP does not wait for a service that is left alone.
             let stays = |then: &str| {
                 cx.state.order().maintained_by(then).is_some() && !cx.membership.leaving.is_announced()
