@@ -19,6 +19,7 @@ use crate::action::Action;
 use crate::agreement::ledger::ResourceKey;
 use crate::agreement::message::{GroupMessage, Outcome};
 use crate::cluster::grants::GrantContext;
+use crate::cluster::membership::standing::{Cause, Standing};
 use crate::cluster::outbox::Outbox;
 use crate::config::resources::{Service, Vip};
 use crate::ids::ActionId;
@@ -403,6 +404,8 @@ impl Local {
             Some(Fault { code, next: Next::Rest }) if stays => {
                 out.multicast(GroupMessage::Report { name, outcome: Outcome::Idle(Some(code)) });
             }
+            // The ledger would give it back to this node, without a lease: the others would wait for its stop timeout.
+            _ if !is_vip && cx.membership.standing() == Standing::Out(Cause::Evicted) => {}
             // It was given to this node again meanwhile.
             _ if stays && is_vip && self.dependencies_are_active(cx, &name) => {}
             _ if stays => out.multicast(GroupMessage::Report { name, outcome: Outcome::Idle(None) }),
