@@ -171,6 +171,15 @@ impl Proposals {
         let coordinates = cx.membership.is_coordinator();
         let unsent = self.open.iter().filter(|(_, own)| !own.sent && applies(cx, &own.command));
         let due: Vec<u64> = unsent.map(|(seq, _)| *seq).collect();
+        for seq in &due {
+            // An older node may have joined since the operator asked.
+            if let Some(Proposal { request: Some(request), command, .. }) = self.open.get(seq)
+                && let Some(failure) = cx.membership.outdated_node(cx, cx.state.format_for(command))
+            {
+                out.answer(*request, Err(failure));
+                self.open.remove(seq);
+            }
+        }
         for (seq, proposal) in &mut self.open {
             if due.contains(seq) {
                 if let Some(by) = proposal.by.clone() {
