@@ -6,6 +6,7 @@ mod device;
 mod fencing;
 mod handover;
 mod leases;
+mod leaving;
 mod proof;
 mod races;
 mod rings;

@@ -1,0 +1,46 @@
+//! Nodes that stop or step out, and nodes that return with an older release.
+
+use sfha_core::config::resources::Constraint;
+use sfha_sim::script::Version;
+
+use super::*;
+
+fn order(s: &mut Run, first: &str, then: &str) {
+    s.configure(1, |it| it.constraints.push(Constraint::Order { first: first.into(), then: then.into() }));
+    s.wait(secs(1));
+}
+
+#[test]
+fn a_stopping_daemon_does_not_wait_for_what_maintenance_keeps_on_another_node() {
+    for (first, then, node) in [("app", "vip", 1), ("vip", "app", 2)] {
+        Script::nodes(3).app_on(1).vip_on(2).seeds(1).run(|s| {
+            order(s, first, then);
+            s.command(1, Command::SetMaintained { name: "app".to_owned(), on: true });
+            s.throughout(secs(1), |s| s.holds(1, "app") && s.holds(2, "vip"));
+            s.stop_daemon(node);
+        });
+    }
+}
+
+#[test]
+fn a_service_that_stops_at_once_on_an_evicted_node_waits_only_for_its_lease() {
+    Script::nodes(3).app_on(1).with(|app| app.stop_timeout_ms = 2).guarded().seeds(20).run(|s| {
+        // Its last messages may still be delivered when the others form their ring.
+        s.lose_large_packets(1);
+        s.within(secs(7), |s| s.holds(2, "app") || s.holds(3, "app"));
+    });
+}
+
+#[test]
+fn a_waiting_command_is_refused_if_a_node_joins_that_is_too_old_for_it() {
+    Script::nodes(3).app_on(1).seeds(2).run(|s| {
+        s.stop_daemon(3);
+        s.install(3, Version::V0_2);
+        s.delay(Delay::Ordering);
+        s.start_daemon(3);
+        s.wait(ms(100));
+        s.command(2, Command::SetStopped { name: "app".to_owned(), stopped: true });
+        s.allow(Delay::Ordering);
+        s.throughout(secs(3), |s| s.holds(1, "app") && s.core(1, |core| core.state().stopped.is_empty()));
+    });
+}
