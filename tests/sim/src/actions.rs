@@ -116,7 +116,7 @@ impl World {
                     self.push(to, 3, lag, Event::Notice { notice: notice.clone() });
                 }
             }
-            Action::ProbeService { name, .. } => self.violate(|| format!("node {node}: {name} has no agent")),
+            Action::ProbeService { id, service, .. } => self.probe(node, id, &service.unit),
             Action::ConfirmStopped { .. } => {}
             Action::EndLeases => self.end_leases(node),
             Action::EndRestore => drop(self.database.restored.remove(&node)),
@@ -419,6 +419,7 @@ impl World {
             self.feed(node, Event::Heartbeat);
         }
         self.feed_watchdog(node);
+        self.check_waits_are_explained(node);
         if self.daemon(node).is_some_and(|daemon| daemon.core.has_passed_ring_check()) {
             self.renew_leases(node);
         }

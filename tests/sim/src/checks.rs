@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
 
 use sfha_core::{Command, NodeId};
-use sfha_proto::status::ClusterStatus;
+use sfha_proto::status::{ClusterStatus, ServiceState, VipState};
 
 use super::machine::Machine;
 use super::world::{MS, Scheduled, World};
@@ -73,6 +73,32 @@ impl World {
         for node in nodes {
             self.push_quorum(node);
         }
+    }
+
+    /// At each renewal: the status of a node names a reason for each resource that it was given and has not started.
+    pub(super) fn check_waits_are_explained(&mut self, node: NodeId) {
+        let Some(core) = self.daemon(node).map(|daemon| &daemon.core) else { return };
+        if !core.is_operational() || !core.is_holder() || self.is_all_served(core.state()) {
+            return;
+        }
+        let (status, held) = (core.status(), core.held());
+        let vips = status.vips.iter().filter(|it| it.target.as_ref() == Some(&status.node));
+        let vips = vips.filter(|it| it.state == VipState::Acquiring);
+        let vips = vips.map(|it| (&it.name, it.waits_for.is_some() || it.problem.is_some()));
+        let services = status.services.iter().filter(|it| it.target.as_ref() == Some(&status.node));
+        let services = services.filter(|it| it.state == ServiceState::Starting);
+        let services = services.map(|it| (&it.name, it.waits_for.is_some() || it.problem.is_some()));
+        if let Some((name, _)) =
+            vips.chain(services).find(|(name, has_reason)| !has_reason && !held.contains(*name))
+        {
+            self.violate(|| format!("node {node} does not start {name}, and its status names no reason"));
+        }
+    }
+
+    fn is_all_served(&self, state: &sfha_core::ClusterState) -> bool {
+        let machines = || self.machines.values();
+        state.vips.values().all(|vip| machines().any(|it| it.answers(vip.address.addr(), self.now).is_some()))
+            && state.services.values().all(|service| machines().any(|it| it.units.contains(&service.unit)))
     }
 
     /// A node is about to take a resource.

@@ -83,7 +83,7 @@ impl World {
                 let Some(node) = self.some_node(is_on) else { return };
                 self.kill_guard(node);
             }
-            Fault::Pause => self.pause(),
+            Fault::Pause => self.pause_some_daemon(),
             Fault::Freeze => {
                 let Some(node) = self.some_node(is_on) else { return };
                 self.freeze_for(node, (100, 6000));
@@ -246,15 +246,20 @@ impl World {
         }
     }
 
-    fn pause(&mut self) {
+    fn pause_some_daemon(&mut self) {
         let Some(node) = self.some_node(runs) else { return };
+        let wait = self.rng.millis(100, 6000);
+        self.after(wait, Scheduled::Resume(node));
+        self.pause(node);
+    }
+
+    pub(super) fn pause(&mut self, node: NodeId) {
         self.log(|| format!("-- node {node}'s daemon stands still"));
         self.note_stall(node);
         let Some(daemon) = self.daemon_mut(node) else { return };
         daemon.paused = true;
         let pid = daemon.pid;
-        let wait = self.rng.millis(100, 6000);
-        self.after(wait, Scheduled::Resume(node));
+
         self.after(micros(DAEMON_WATCHDOG), Scheduled::WatchdogKill(node, pid));
     }
 

@@ -3,7 +3,7 @@
 //! The service writes all the time, so data is counted in microseconds. A standby unit that reaches it copies twice as
 //! fast.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
 use sfha_core::config::resources::Service;
 use sfha_core::{ActionId, Event, NodeId, UnitState};
@@ -17,8 +17,8 @@ const MAX_LOSS: u64 = 2000 * MS;
 pub(super) struct Roles {
     /// The unit of the service, once it has run.
     unit: Option<String>,
-    /// The nodes on which the standby unit runs.
-    standbys: BTreeSet<NodeId>,
+    /// The nodes on which the standby unit runs, and until when.
+    standbys: BTreeMap<NodeId, u64>,
     data: BTreeMap<NodeId, u64>,
     /// When `data` was last brought up to date.
     updated: u64,
@@ -36,13 +36,17 @@ impl World {
 
     /// Starts or stops the standby unit.
     pub(super) fn set_standby_unit(&mut self, node: NodeId, id: ActionId, runs: bool) {
+        let lag = self.hang_of_units(node) + self.rng.millis(1, 50);
         let roles = &mut self.units.roles;
-        roles.standbys.remove(&node);
-        roles.standbys.extend(runs.then_some(node));
+        if runs {
+            roles.standbys.insert(node, u64::MAX);
+        } else {
+            roles.standbys.entry(node).and_modify(|until| *until = self.now + lag);
+        }
         if runs && roles.unit.as_ref().is_some_and(|unit| self.machines[&node].units.contains(unit)) {
             self.violate(|| format!("node {node} starts the standby unit beside the service"));
         }
-        let lag = self.rng.millis(1, 50);
+
         self.push(node, 2, lag, Event::ActionFinished { id, outcome: Ok(()) });
     }
 
@@ -52,7 +56,7 @@ impl World {
             return;
         }
         self.units.roles.unit = Some(service.unit.clone());
-        if self.units.roles.standbys.contains(&node) {
+        if self.units.roles.standbys.contains_key(&node) {
             self.violate(|| format!("node {node} starts the service beside its standby unit"));
         }
         let data = |node: &NodeId| self.units.roles.data.get(node).copied().unwrap_or_default();
@@ -67,10 +71,12 @@ impl World {
         let Roles { unit, standbys, data, updated } = &mut self.units.roles;
         let elapsed = self.now - std::mem::replace(updated, self.now);
         let Some(unit) = unit else { return };
-        standbys.retain(|node| self.machines.get(node).is_some_and(|machine| machine.powered));
+        standbys.retain(|node, until| {
+            self.now < *until && self.machines.get(node).is_some_and(|machine| machine.powered)
+        });
         let Some(holder) = self.machines.values().find(|it| it.runs_unit(unit, self.now)) else { return };
         let written = *data.entry(holder.id).and_modify(|own| *own += elapsed).or_default();
-        for node in standbys.iter().copied() {
+        for node in standbys.keys().copied() {
             if self.net.reach(node, holder.id) && !self.database.is_lagging(node, self.now) {
                 data.entry(node).and_modify(|own| *own = written.min(*own + 2 * elapsed)).or_default();
             }

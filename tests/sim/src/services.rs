@@ -181,8 +181,16 @@ impl World {
         self.after(wait, Scheduled::Done(node, pid, id, Work::Stop { name, unit: service.unit, fails }));
     }
 
+    /// Asks an OCF agent whether its service runs.
+    pub(super) fn probe(&mut self, node: NodeId, id: ActionId, unit: &str) {
+        let runs = self.machines.get(&node).is_some_and(|machine| machine.foreign.contains(unit));
+        let outcome = if runs { Err("failed".into()) } else { Ok(()) };
+        let lag = self.hang_of_units(node) + self.rng.millis(1, 50);
+        self.push(node, 2, lag, Event::ActionFinished { id, outcome });
+    }
+
     /// How long systemd does nothing yet.
-    fn hang_of_units(&self, node: NodeId) -> u64 {
+    pub(super) fn hang_of_units(&self, node: NodeId) -> u64 {
         self.machines.get(&node).map_or(0, |machine| machine.hangs.units.saturating_sub(self.now))
     }
 

@@ -30,6 +30,8 @@ pub enum Delay {
     Release(NodeId),
     /// The processes that the node's guard has killed end.
     Exit(NodeId),
+    /// The node's watchdog resets it.
+    Reset(NodeId),
     /// The node notices that it has lost the quorum device.
     DeviceTimeout(NodeId),
 }
@@ -41,6 +43,7 @@ impl Delay {
             Scheduled::Order(_) => Self::Ordering,
             Scheduled::HandedOver(..) => Self::Handovers,
             Scheduled::Done(.., Work::Reload { .. }) => Self::Reloads,
+            Scheduled::WatchdogReset(node, _) => Self::Reset(*node),
             Scheduled::Boot(node) => Self::Boot(*node),
             Scheduled::DaemonStart(node) => Self::Daemon(*node),
             Scheduled::CorosyncStart(node) => Self::Corosync(*node),

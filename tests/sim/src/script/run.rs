@@ -2,8 +2,9 @@
 
 use std::time::Duration;
 
+use sfha_core::timing::Timing;
 use sfha_core::{Cluster, NodeId};
-use sfha_proto::status::ClusterStatus;
+use sfha_proto::status::{ClusterStatus, WaitCause};
 
 use super::delays::{Delay, Delays};
 use crate::machine::Machine;
@@ -142,6 +143,12 @@ impl Run {
         }
     }
 
+    /// The safety times of this cluster.
+    #[must_use]
+    pub fn timing(&self) -> Timing {
+        self.world.net.timing()
+    }
+
     /// Some node holds it.
     #[must_use]
     pub fn is_served(&self, name: &str) -> bool {
@@ -156,6 +163,14 @@ impl Run {
     /// The node has a daemon, and this is true of its status.
     pub fn shows(&self, node: NodeId, is_true: impl FnOnce(ClusterStatus) -> bool) -> bool {
         self.core(node, |core| is_true(core.status()))
+    }
+
+    /// The status of that node names this reason for the wait of a service.
+    #[must_use]
+    pub fn waits_for(&self, node: NodeId, cause: WaitCause) -> bool {
+        self.shows(node, |status| {
+            status.services.iter().flat_map(|it| &it.waits_for).any(|it| it.code == cause)
+        })
     }
 
     pub(super) fn machine(&mut self, node: NodeId) -> &mut Machine {

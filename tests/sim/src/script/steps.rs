@@ -74,6 +74,13 @@ impl Run {
         }
     }
 
+    /// The messages that its daemon has not read were lost when the ring broke.
+    pub fn lose_unread_messages(&mut self, node: NodeId) {
+        if let Some(daemon) = self.world.daemon_mut(node) {
+            daemon.inbox.retain(|_, event| !matches!(event, Event::Delivered { .. }));
+        }
+    }
+
     /// Its Corosync crashes.
     pub fn crash_corosync(&mut self, node: NodeId) {
         self.world.corosync_crash(node);
@@ -122,6 +129,21 @@ impl Run {
     pub fn start_daemon(&mut self, node: NodeId) {
         self.allow(Delay::Daemon(node));
         self.world.daemon_start(node);
+    }
+
+    /// Its daemon stands still until systemd kills it.
+    pub fn hang_daemon(&mut self, node: NodeId) {
+        self.world.pause(node);
+    }
+
+    /// The unit of the service dies on its holder.
+    pub fn kill_unit(&mut self) {
+        self.world.kill_unit();
+    }
+
+    /// No job of its systemd ends.
+    pub fn hang_systemd(&mut self, node: NodeId, time: Duration) {
+        self.machine(node).hangs.units = self.after(time);
     }
 
     /// All its processes stand still.
@@ -190,6 +212,17 @@ impl Run {
     /// Installs a release on a node whose daemon is down.
     pub fn install(&mut self, node: NodeId, version: Version) {
         self.machine(node).version = version;
+    }
+
+    /// Starts the unit of the service outside sfha.
+    pub fn start_by_hand(&mut self, node: NodeId) {
+        self.world.start_by_hand(node);
+    }
+
+    /// Starts the service without systemd. Only its agent can find it.
+    pub fn start_without_systemd(&mut self, node: NodeId) {
+        let machine = self.machine(node);
+        machine.foreign.extend(machine.disk.services.values().map(|service| service.unit.clone()));
     }
 
     /// `sfha backup`.

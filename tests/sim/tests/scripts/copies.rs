@@ -64,3 +64,15 @@ fn a_primary_that_refuses_the_login_keeps_serving() {
         s.throughout(secs(12), |s| s.holds(1, "db"));
     });
 }
+
+#[test]
+fn the_primary_waits_for_a_lost_copy_until_most_disks_have_dropped_it() {
+    two_copies().run(|s| {
+        s.fill_disks(&[3], secs(9));
+        s.power_off(&[2]);
+        s.wait(secs(8));
+        s.power_off(&[1, 3]);
+        s.start_together(&[2, 3]);
+        s.until(|s| s.holds(2, "db"));
+    });
+}

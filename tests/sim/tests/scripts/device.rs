@@ -1,6 +1,8 @@
 //! The vote of a quorum device changes sides.
 
 use sfha_core::config::qdevice::Algorithm;
+use sfha_core::config::resources::Service;
+use sfha_core::timing::Profile;
 
 use super::*;
 
@@ -8,13 +10,13 @@ use super::*;
 fn cut_node_1_from_the_device(s: &mut Run) {
     s.delay(Delay::DeviceTimeout(1));
     s.cut_from_device(1);
-    s.wait(secs(4));
+    s.wait(s.timing().device_skew());
     s.allow(Delay::DeviceTimeout(1));
 }
 
 #[test]
 fn a_node_that_gets_the_vote_waits_until_the_other_has_noticed() {
-    Script::nodes(2).device().vip_on(1).seeds(12).run(|s| {
+    Script::nodes(2).device().profile(Profile::Wan).vip_on(1).run(|s| {
         s.isolate(&[1]);
         s.wait(secs(8));
         cut_node_1_from_the_device(s);
@@ -93,5 +95,22 @@ fn the_last_lease_does_not_count_while_a_node_may_use_another_device() {
         s.wait(secs(5));
         s.heal();
         s.throughout(secs(15), |s| !s.is_served("app"));
+    });
+}
+
+#[test]
+fn a_new_service_waits_for_a_lost_node_that_may_have_it_too() {
+    Script::nodes(2).device().slow_stops().run(|s| {
+        s.isolate(&[1]);
+        s.wait(secs(8));
+        // An operator adds it on each side while that has the vote.
+        for (node, other) in [(1, 2), (2, 1)] {
+            s.cut_from_device(other);
+            s.until(|s| s.core(node, Cluster::is_established));
+            let service = Box::new(Service { stop_timeout_ms: 15_000, ..Service::new("app.service") });
+            s.command(node, Command::AddService { name: "app".to_owned(), service, check: None });
+            s.wait(secs(1));
+            s.until(|s| s.holds(node, "app"));
+        }
     });
 }

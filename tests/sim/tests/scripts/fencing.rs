@@ -21,3 +21,24 @@ fn the_others_wait_for_the_watchdog_of_a_frozen_holder() {
             s.until(|s| s.holds(2, "app"));
         });
 }
+
+#[test]
+fn a_node_starts_nothing_while_the_others_rely_on_a_watchdog_that_it_has_lost() {
+    Script::nodes(3)
+        .vip_on(2)
+        .app_on(1)
+        .slow_stops()
+        .fencing(Fencing { watchdog: Some(3_000_000), ..Fencing::with(Drivers::None) })
+        .run(|s| {
+            s.move_to(2, "app");
+            s.until(|s| !s.holds(1, "app"));
+            // Node 2 reads that the service is its own when it can no longer report anything.
+            s.deafen(2, ms(700));
+            s.wait(ms(650));
+            s.isolate(&[2]);
+            s.delay(Delay::Reset(2));
+            s.observe(2, Event::Watchdog { timeout_ms: None });
+            s.until(|s| s.waits_for(2, WaitCause::NodeRecord));
+            s.until(|s| s.holds(1, "app"));
+        });
+}

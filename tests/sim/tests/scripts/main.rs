@@ -9,13 +9,16 @@ mod leases;
 mod leaving;
 mod proof;
 mod races;
+mod removal;
 mod rings;
 mod roles;
 mod status;
+mod strays;
 mod twins;
 
 use sfha_core::agreement::impairments::Impairment;
 use sfha_core::{Cluster, Command, Event};
+use sfha_proto::status::WaitCause;
 use sfha_sim::script::{Delay, Run, Script, ms, secs};
 use sfha_sim::{Drivers, Excuse, Fencing};
 

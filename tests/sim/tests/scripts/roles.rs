@@ -78,3 +78,13 @@ fn it_waits_until_the_return_of_its_fenced_node_is_recorded() {
         s.until(|s| s.holds(1, "app"));
     });
 }
+
+#[test]
+fn it_starts_once_its_standby_unit_has_stopped() {
+    two_roles().run(|s| {
+        s.hang_systemd(2, secs(3));
+        s.move_to(2, "app");
+        s.until(|s| s.waits_for(2, WaitCause::StandbyUnit));
+        s.until(|s| s.holds(2, "app"));
+    });
+}

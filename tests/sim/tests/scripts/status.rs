@@ -1,6 +1,7 @@
 //! The status does not promise a takeover by a node that is not ready.
 
 use sfha_core::agreement::condition::Condition;
+use sfha_proto::readiness::Obstacle;
 use sfha_sim::script::Version;
 
 use super::*;
@@ -43,5 +44,34 @@ fn a_condition_is_only_sent_once_all_members_can_read_it() {
         s.install(2, Version::Current);
         s.start_daemon(2);
         s.within(secs(3), |s| s.shows(2, |status| status.services[0].ready_on == ["node1", "node2"]));
+    });
+}
+
+#[test]
+fn a_node_whose_return_cannot_be_written_is_not_ready() {
+    Script::nodes(3).app_on(1).run(|s| {
+        s.power_off(&[3]);
+        s.wait(secs(40));
+        s.fill_disks(&[1, 2], secs(10));
+        s.power_on(3);
+        s.within(secs(8), |s| {
+            s.shows(1, |status| {
+                status.services[0]
+                    .not_ready
+                    .iter()
+                    .any(|it| it.node == "node3" && it.reason == Obstacle::NotRecorded)
+            })
+        });
+    });
+}
+
+#[test]
+fn a_node_whose_heartbeat_is_late_shows_why_it_starts_nothing() {
+    Script::nodes(3).app_on(1).run(|s| {
+        s.move_to(2, "app");
+        s.until(|s| s.core(2, Cluster::is_holder));
+        s.deafen(2, secs(3));
+        s.throughout(secs(2), |s| s.waits_for(2, WaitCause::Agreement));
+        s.until(|s| s.holds(2, "app"));
     });
 }
