@@ -32,18 +32,15 @@ fn a_service_waits_until_all_members_have_asked_its_agent() {
 
 #[test]
 fn a_service_waits_for_a_former_holder_that_returns_with_it() {
-    Script::nodes(3)
-        .app_on(1)
-        .with(|app| app.standby_unit = Some("standby.service".to_owned()))
-        .slow_stops()
-        .run(|s| {
-            // Node 2 takes the service over, and is slow to stop its standby unit.
-            s.freeze(1);
-            s.hang_systemd(2, secs(28));
-            s.until(|s| s.waits_for(2, WaitCause::StandbyUnit));
-            s.command(2, Command::SetStandby { node: 1, standby: true });
-            s.wait(secs(1));
-            s.thaw(1);
-            s.throughout(secs(14), |s| !s.holds(2, "app"));
-        });
+    Script::nodes(3).app_on(1).slow_stops().run(|s| {
+        // Node 2 takes the service over, and a unit on node 3 delays its start.
+        s.freeze(1);
+        s.wait(secs(12));
+        s.start_by_hand(3);
+        s.until(|s| s.core(2, Cluster::is_holder));
+        s.command(2, Command::SetStandby { node: 1, standby: true });
+        s.wait(secs(1));
+        s.thaw(1);
+        s.throughout(secs(14), |s| !s.holds(2, "app"));
+    });
 }
