@@ -60,7 +60,7 @@ use serde::{Deserialize, Serialize};
 use sfha_proto::ErrorCode;
 use sfha_proto::history::Author;
 use sfha_proto::simulate::Unserved;
-use sfha_proto::status::ClusterStatus;
+use sfha_proto::status::{ClusterStatus, ResourceProblem};
 
 use crate::action::Action;
 use crate::agreement::ledger::CheckVerdict;
@@ -426,7 +426,7 @@ impl Cluster {
         }
     }
 
-    fn action_finished(&mut self, id: ActionId, outcome: Result<(), String>, now: Time) {
+    fn action_finished(&mut self, id: ActionId, outcome: Result<(), ResourceProblem>, now: Time) {
         let is_done =
             self.local.standby_unit_finished(grant_context!(self), &mut self.outbox, id, &outcome, now)
                 || self.local.holding_finished(grant_context!(self), &mut self.outbox, id, &outcome, now)

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use serde::{Deserialize, Serialize};
 use sfha_proto::history::Author;
-use sfha_proto::status::Remains;
+use sfha_proto::status::{Remains, ResourceProblem};
 
 use crate::agreement::condition::Condition;
 use crate::agreement::impairments::Impairment;
@@ -150,8 +150,8 @@ pub enum Event {
     MeshDown { by: Author },
     ActionFinished {
         id: ActionId,
-        /// On failure, the error code.
-        outcome: Result<(), String>,
+        /// The core ignores why a write, a reload or a probe has failed.
+        outcome: Result<(), ResourceProblem>,
     },
     /// This daemon has not run for so long that the others may have formed a ring without its node.
     StoodStill,

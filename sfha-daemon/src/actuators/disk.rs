@@ -42,11 +42,11 @@ impl Disk {
                     Ok(Ok(())) => Ok(()),
                     Ok(Err(failure)) => {
                         error!(%failure, "state not written");
-                        Err(failure.code.as_str())
+                        Err(failure.code.as_str().into())
                     }
                     Err(error) => {
                         error!(%error, "writing the state failed");
-                        Err("internal".to_owned())
+                        Err("internal".into())
                     }
                 };
                 for id in ids {

@@ -273,7 +273,6 @@ impl Task {
     }
 
     fn finish(&self, id: ActionId, outcome: Result<(), ResourceProblem>) {
-        let outcome = outcome.map_err(|error| error.to_string());
         // Fails once the event loop has ended.
         let _ = self.events.send(Event::ActionFinished { id, outcome });
     }

@@ -451,7 +451,7 @@ async fn reload_corosync(corosync: Arc<Corosync>, id: ActionId, events: mpsc::Un
         }
         Err(error) => {
             warn!(error = crate::error::describe(&error), "corosync not reloaded");
-            Err("corosync-failed".to_owned())
+            Err("corosync-failed".into())
         }
     };
     // Fails once the event loop has ended.

@@ -89,7 +89,7 @@ impl World {
                 if self.net.single == Some(node) && self.a_neighbour_answers(node, vip.address.addr()) =>
             {
                 self.push(node, 2, MS, Event::Conflict { name, by: Some("02:00:00:00:00:02".to_owned()) });
-                let outcome = Err("duplicate-address".to_owned());
+                let outcome = Err("duplicate-address".into());
                 self.push(node, 2, MS, Event::ActionFinished { id, outcome });
             }
             Action::Acquire { id, name, vip, lost, .. } => self.acquire(node, pid, id, name, vip, lost),
@@ -333,7 +333,7 @@ impl World {
             }
         }
         if let Some(failed) = self.finish(node, id, work) {
-            let outcome = if failed { Err("failed".to_owned()) } else { Ok(()) };
+            let outcome = if failed { Err("failed".into()) } else { Ok(()) };
             self.feed(node, Event::ActionFinished { id, outcome });
         }
     }

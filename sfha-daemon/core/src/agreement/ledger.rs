@@ -21,6 +21,7 @@ use std::net::IpAddr;
 use serde::{Deserialize, Serialize};
 use sfha_proto::compat::{Feature, Release};
 use sfha_proto::readiness::Obstacle;
+use sfha_proto::status::ResourceProblem;
 
 use crate::agreement::condition::Weakness;
 use crate::agreement::impairments::Impairments;
@@ -47,7 +48,7 @@ pub struct Ledger {
     /// Nodes that could not take or keep a resource.
     pub unable: BTreeMap<String, BTreeSet<NodeId>>,
     /// Code of the last failure to take or release a resource.
-    pub problems: BTreeMap<String, String>,
+    pub problems: BTreeMap<String, ResourceProblem>,
     /// The address or unit that each slot was given out for. While a node may have it under one name, it is not given
     /// out under another.
     pub given: BTreeMap<String, Given>,

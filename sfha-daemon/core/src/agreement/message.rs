@@ -6,7 +6,7 @@ use serde::{Deserialize, Serialize};
 use sfha_proto::carrier::CarrierReport;
 use sfha_proto::compat::Release;
 use sfha_proto::history::Author;
-use sfha_proto::status::Remains;
+use sfha_proto::status::{Remains, ResourceProblem};
 
 use crate::agreement::condition::{Condition, Weakness};
 use crate::agreement::impairments::Impairment;
@@ -242,11 +242,11 @@ pub enum Outcome {
     /// The address is on the interface, or the unit runs.
     Active,
     /// It is not active and stays with the holder: it waits for another resource, or has failed with this code.
-    Idle(Option<String>),
-    /// The holder could not take or keep it, and gives it back: a code.
-    Failed(String),
-    /// The holder cannot release it, so no other node may take it: a code.
-    Stuck(String),
+    Idle(Option<ResourceProblem>),
+    /// The holder could not take or keep it, and gives it back.
+    Failed(ResourceProblem),
+    /// The holder cannot release it, so no other node may take it.
+    Stuck(ResourceProblem),
 }
 
 /// State of a service's standby unit on a node where it should run, or cannot be stopped.
@@ -254,8 +254,7 @@ pub enum Outcome {
 #[serde(rename_all = "kebab-case")]
 pub enum StandbyUnit {
     Active,
-    /// An error code.
-    Failed(String),
+    Failed(ResourceProblem),
 }
 
 /// Failures of a service on a node.

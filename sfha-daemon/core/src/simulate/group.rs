@@ -60,7 +60,7 @@ enum Scheduled {
     /// The process leaves the group.
     Left(Member),
     /// An action ends. On success, the resource is in the given state.
-    Ended(Member, ActionId, Option<(String, ResourceState)>, Result<(), String>),
+    Ended(Member, ActionId, Option<(String, ResourceState)>, Result<(), ResourceProblem>),
     /// A driver call ends.
     Fenced(Member, RunId, NodeId, PowerCall),
     /// Corosync reloads its configuration on all nodes, according to this node's state.

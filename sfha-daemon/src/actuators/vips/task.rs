@@ -184,7 +184,6 @@ impl Task {
     }
 
     fn finish(&mut self, id: ActionId, outcome: Result<(), ResourceProblem>) {
-        let outcome = outcome.map_err(|error| error.to_string());
         self.pending_events.push(Event::ActionFinished { id, outcome });
     }
 

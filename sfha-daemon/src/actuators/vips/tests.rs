@@ -6,6 +6,7 @@ use sfha_core::agreement::impairments::Impairment;
 use sfha_core::config::resources::{Gateway, Vip};
 use sfha_core::timing::{ADDRESS_LIFETIME, RENEWAL_INTERVAL};
 use sfha_proto::carrier::Via;
+use sfha_proto::status::ResourceProblem;
 use tokio::sync::mpsc;
 use tokio::time::{sleep, timeout};
 
@@ -26,7 +27,7 @@ fn vip(host: u8) -> Vip {
     Vip { interface: Some("v0".into()), ..Vip::new(address) }
 }
 
-fn finished(id: u64, outcome: Result<(), String>) -> Event {
+fn finished(id: u64, outcome: Result<(), ResourceProblem>) -> Event {
     Event::ActionFinished { id: ActionId(id), outcome }
 }
 
@@ -175,7 +176,7 @@ fn what_a_node_lacks_is_reported_for_every_configured_vip() {
         vips.watch(&all.map(|(name, vip)| (name.to_owned(), vip)).into());
         assert_eq!(next().await, impairments("nowhere", Some(Impairment::Interface)));
         vips.acquire(ActionId(1), "nowhere".into(), nowhere, NOT_ASKED);
-        assert_eq!(next().await, finished(1, Err("no-interface".to_owned())));
+        assert_eq!(next().await, finished(1, Err("no-interface".into())));
 
         vips.acquire(ActionId(2), "web".into(), vip(1), NOT_ASKED);
         assert_eq!(next().await, finished(2, Ok(())));

@@ -181,7 +181,7 @@ impl Local {
             }
             Some(_) => {
                 vip.own.give_up(now);
-                self.give_up(cx, out, name, ResourceProblem::CarrierFailed.as_str());
+                self.give_up(cx, out, name, &ResourceProblem::CarrierFailed);
             }
             None => {}
         }

@@ -13,6 +13,8 @@ pub(crate) mod start;
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
+use sfha_proto::status::ResourceProblem;
+
 use super::Local;
 use super::checking::extend_dirty;
 use crate::action::Action;
@@ -66,7 +68,7 @@ pub(crate) enum Phase {
 /// A failure of a resource.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct Fault {
-    pub(crate) code: String,
+    pub(crate) code: ResourceProblem,
     pub(crate) next: Next,
 }
 
@@ -454,16 +456,22 @@ impl Local {
     }
 
     /// Leaves a VIP to another node, whether this one has it already or not.
-    pub(super) fn give_up(&mut self, cx: &GrantContext<'_>, out: &mut Outbox, name: &str, code: &str) {
+    pub(super) fn give_up(
+        &mut self,
+        cx: &GrantContext<'_>,
+        out: &mut Outbox,
+        name: &str,
+        code: &ResourceProblem,
+    ) {
         out.dirty.mark(name);
         if self.held.contains(name) {
-            self.held.fail(name, Fault { code: code.to_owned(), next: Next::GiveBack });
+            self.held.fail(name, Fault { code: code.clone(), next: Next::GiveBack });
             self.services.report_failed(cx, out, name, code);
         } else {
             self.held.given_back.insert(name.to_owned());
             cx.send(
                 out,
-                GroupMessage::Report { name: name.to_owned(), outcome: Outcome::Failed(code.to_owned()) },
+                GroupMessage::Report { name: name.to_owned(), outcome: Outcome::Failed(code.clone()) },
             );
         }
     }

@@ -64,13 +64,13 @@ enum Phase {
     Running,
     /// It has died or did not start.
     Failed {
-        code: String,
+        code: ResourceProblem,
         retry: Time,
     },
     Stopping(ActionId),
     /// It may still run.
     Stuck {
-        code: String,
+        code: ResourceProblem,
         retry: Time,
     },
     Stopped,
@@ -99,9 +99,9 @@ impl LocalUnit {
         now + wait
     }
 
-    fn fail(&mut self, code: &str, now: Time) {
+    fn fail(&mut self, code: &ResourceProblem, now: Time) {
         let retry = self.count_failure(now);
-        self.phase = Phase::Failed { code: code.to_owned(), retry };
+        self.phase = Phase::Failed { code: code.clone(), retry };
     }
 
     fn retry_at(&self) -> Option<Time> {
@@ -208,14 +208,14 @@ impl StandbyUnits {
         match &mut unit.phase {
             // One that systemd restarts has missed something, too.
             Phase::Running if is_dead || state == UnitState::Died => {
-                unit.fail(ResourceProblem::UnitFailed.as_str(), now)
+                unit.fail(&ResourceProblem::UnitFailed, now)
             }
             // It was started by something other than sfha.
             Phase::Stopped if state == UnitState::Active => unit.phase = Phase::Unknown,
             Phase::Failed { .. } if state == UnitState::Active => unit.phase = Phase::Running,
             // It has been installed.
             Phase::Failed { code, retry }
-                if code == ResourceProblem::NoSuchUnit.as_str() && state == UnitState::Inactive =>
+                if *code == ResourceProblem::NoSuchUnit && state == UnitState::Inactive =>
             {
                 *retry = now;
             }
@@ -298,7 +298,7 @@ impl Local {
         cx: &GrantContext<'_>,
         out: &mut Outbox,
         id: ActionId,
-        outcome: &Result<(), String>,
+        outcome: &Result<(), ResourceProblem>,
         now: Time,
     ) -> bool {
         let is_mine =

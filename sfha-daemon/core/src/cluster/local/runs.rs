@@ -115,10 +115,7 @@ impl Runs {
         for name in late.collect::<Vec<_>>() {
             cx.send(
                 out,
-                GroupMessage::Report {
-                    name,
-                    outcome: Outcome::Idle(Some(ResourceProblem::NotRecorded.to_string())),
-                },
+                GroupMessage::Report { name, outcome: Outcome::Idle(Some(ResourceProblem::NotRecorded)) },
             );
         }
     }

@@ -184,7 +184,7 @@ impl LocalServices {
             false => self.blocked.remove(name),
         };
         if changed && is_blocked && cx.ledger.is_held_by(name, cx.me) {
-            self.report_failed(cx, out, name, ResourceProblem::StandbyUnitRuns.as_str());
+            self.report_failed(cx, out, name, &ResourceProblem::StandbyUnitRuns);
         } else if changed {
             self.send_failures(cx, out, name);
         }
@@ -202,8 +202,14 @@ impl LocalServices {
     }
 
     /// Reports that a resource is not active and why, then the count of its failures.
-    pub(super) fn report_failed(&mut self, cx: &GrantContext<'_>, out: &mut Outbox, name: &str, code: &str) {
-        let outcome = Outcome::Idle(Some(code.to_owned()));
+    pub(super) fn report_failed(
+        &mut self,
+        cx: &GrantContext<'_>,
+        out: &mut Outbox,
+        name: &str,
+        code: &ResourceProblem,
+    ) {
+        let outcome = Outcome::Idle(Some(code.clone()));
         cx.send(out, GroupMessage::Report { name: name.to_owned(), outcome });
         self.report_failures(cx, out, name);
     }
@@ -271,7 +277,8 @@ impl Held {
     /// The holder restarts it as after a failure, but counts none.
     pub(super) fn restart_on_request(&mut self, cx: &GrantContext<'_>, out: &mut Outbox, name: &str) {
         if self.is_active(name) && !cx.state.is_maintained(name) {
-            self.fail(name, Fault { code: String::new(), next: Next::Restart });
+            // The code of a restart is never reported.
+            self.fail(name, Fault { code: ResourceProblem::UnitFailed, next: Next::Restart });
             // Its report of the last start may still be under way.
             cx.send(out, GroupMessage::Report { name: name.to_owned(), outcome: Outcome::Idle(None) });
         }
@@ -369,9 +376,9 @@ impl Local {
                 self.services.tolerated.remove(name);
             }
             if dead {
-                self.fail(cx, out, name, ResourceProblem::UnitFailed.as_str(), now);
+                self.fail(cx, out, name, &ResourceProblem::UnitFailed, now);
             } else if unhealthy && !self.services.tolerated.contains(name) {
-                self.fail(cx, out, name, ResourceProblem::Unhealthy.as_str(), now);
+                self.fail(cx, out, name, &ResourceProblem::Unhealthy, now);
             }
         }
         self.drop_verdicts(cx, out, names);
@@ -382,7 +389,7 @@ impl Local {
         cx: &GrantContext<'_>,
         out: &mut Outbox,
         name: &str,
-        code: &str,
+        code: &ResourceProblem,
         now: Time,
     ) {
         out.dirty.mark(name);
@@ -390,12 +397,12 @@ impl Local {
         let counted = self.services.units.get(name) == Some(&UnitState::Changing)
             && self.services.failures.contains_key(name);
         let next = self.count_failure(cx, name, (!counted).then_some(now));
-        if next == Next::Rest && code == ResourceProblem::Unhealthy.as_str() {
+        if next == Next::Rest && *code == ResourceProblem::Unhealthy {
             // It keeps running as well as it can.
             self.services.tolerated.insert(name.to_owned());
             return self.services.report_failures(cx, out, name);
         }
-        self.held.fail(name, Fault { code: code.to_owned(), next });
+        self.held.fail(name, Fault { code: code.clone(), next });
         self.services.report_failed(cx, out, name, code);
     }
 
@@ -407,14 +414,13 @@ impl Local {
         }
         if cx.state.is_replicated(name) {
             // It comes back read-only, and perhaps with less data.
-            return self.fail(cx, out, name, ResourceProblem::UnitFailed.as_str(), now);
+            return self.fail(cx, out, name, &ResourceProblem::UnitFailed, now);
         }
         out.dirty.mark(name);
         let first = !self.services.failures.contains_key(name);
         if self.count_failure(cx, name, Some(now)) == Next::GiveBack && !first {
-            self.held
-                .fail(name, Fault { code: ResourceProblem::UnitFailed.to_string(), next: Next::GiveBack });
-            return self.services.report_failed(cx, out, name, ResourceProblem::UnitFailed.as_str());
+            self.held.fail(name, Fault { code: ResourceProblem::UnitFailed, next: Next::GiveBack });
+            return self.services.report_failed(cx, out, name, &ResourceProblem::UnitFailed);
         }
         if let Some(record) = self.services.failures.get_mut(name) {
             record.unable = false;

@@ -30,7 +30,7 @@ fn a_command_on_most_disks_succeeds_and_the_other_disk_is_reported_until_it_has_
 
 #[test]
 fn a_command_waits_for_slow_disks_that_it_needs_and_names_one_that_fails() {
-    for (outcome, code) in [(Ok(()), None), (Err("no-space".to_owned()), Some(ErrorCode::FileWrite))] {
+    for (outcome, code) in [(Ok(()), None), (Err("no-space".into()), Some(ErrorCode::FileWrite))] {
         let mut lab = Lab::new(3);
         lab.slow.extend([(2, Slow::Persist), (3, Slow::Persist)]);
         lab.propose(1, 1, add_vip("c", 102));

@@ -10,6 +10,7 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::Arc;
 use std::time::Duration;
 
+use sfha_proto::status::ResourceProblem;
 use sfha_proto::{ErrorCode, Failure};
 
 use crate::action::{Answered, OperatorAction};
@@ -311,7 +312,7 @@ impl Lab {
     }
 
     /// An action has ended.
-    fn end(&mut self, id: NodeId, action: ActionId, outcome: Result<(), String>) {
+    fn end(&mut self, id: NodeId, action: ActionId, outcome: Result<(), ResourceProblem>) {
         if let Some(unit) = self.stops.remove(&(id, action))
             && outcome.is_ok()
             && let Some(units) = self.units.get_mut(&id)
@@ -386,7 +387,7 @@ impl Lab {
     }
 
     /// What was held back ends so; nothing more is held back.
-    pub(super) fn finish(&mut self, slow: Slow, outcome: Result<(), String>) {
+    pub(super) fn finish(&mut self, slow: Slow, outcome: Result<(), ResourceProblem>) {
         self.slow.retain(|(_, other)| *other != slow);
         let (over, rest) = std::mem::take(&mut self.waiting).into_iter().partition(|(_, s, _)| *s == slow);
         self.waiting = rest;

@@ -23,7 +23,7 @@ impl View<'_> {
         let named = |id: NodeId| self.state.node_name(id);
         let without_unit: Vec<NodeId> =
             self.state.nodes.keys().copied().filter(|id| self.ledger.lacks_unit(name, *id)).collect();
-        let mut problem = self.ledger.problems.get(name).cloned().map(ResourceProblem::from);
+        let mut problem = self.ledger.problems.get(name).cloned();
         let stopped = self.state.stopped.contains(name);
         let is_missing =
             without_unit.iter().any(|id| self.state.allows(name, *id)) && service.replicas.is_none();
@@ -114,7 +114,7 @@ impl View<'_> {
         let status = |(id, standby): (&NodeId, &StandbyUnit)| {
             let (state, problem) = match standby {
                 StandbyUnit::Active => (StandbyUnitState::Active, None),
-                StandbyUnit::Failed(code) => (StandbyUnitState::Failed, Some(code.as_str().into())),
+                StandbyUnit::Failed(code) => (StandbyUnitState::Failed, Some(code.clone())),
             };
             (self.state.node_name(*id), StandbyUnitStatus { state, problem })
         };

@@ -162,7 +162,7 @@ impl View<'_> {
             Some(Slot::Free) => (VipState::Stopped, None, None),
             None => (VipState::Unknown, None, None),
         };
-        let mut problem = self.ledger.problems.get(name).cloned().map(ResourceProblem::from);
+        let mut problem = self.ledger.problems.get(name).cloned();
         if state == VipState::Stopped && problem.is_some() && self.membership.is_quorate() {
             state = VipState::Failed;
         }

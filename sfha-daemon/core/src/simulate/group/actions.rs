@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use sfha_proto::carrier::Routed;
+use sfha_proto::status::ResourceProblem;
 
 use super::{ADDRESS_TIME, DISK_TIME, Group, MESSAGE_TIME, PROBE_TIME, ResourceState, Scheduled, ms};
 use crate::action::Action;
@@ -21,7 +22,7 @@ impl Group {
                 self.expected.extend(lost.map(|_| ((node, name), self.now)));
             }
             Action::Acquire { id, name, probe, lost, .. } => {
-                if let Some(problem) = self.refused.get(&(node, name.clone())).map(ToString::to_string) {
+                if let Some(problem) = self.refused.get(&(node, name.clone())).cloned() {
                     return self.after(ADDRESS_TIME, Scheduled::Ended(member, id, None, Err(problem)));
                 }
                 let expected = self.expected.remove(&(node, name.clone())).unwrap_or(self.now);
@@ -112,7 +113,7 @@ impl Group {
             }
             _ => (ResourceState::Active, false),
         };
-        let outcome = if stuck { Err("stop-failed".to_owned()) } else { Ok(()) };
+        let outcome = if stuck { Err(ResourceProblem::StopFailed) } else { Ok(()) };
         self.after(takes, Scheduled::Ended(member, id, Some((name, end)), outcome));
     }
 }

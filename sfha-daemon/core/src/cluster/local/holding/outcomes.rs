@@ -2,6 +2,8 @@
 
 use std::time::Duration;
 
+use sfha_proto::status::ResourceProblem;
+
 use super::{Fault, Held, Phase};
 use crate::agreement::message::{GroupMessage, Outcome};
 use crate::cluster::grants::GrantContext;
@@ -21,7 +23,14 @@ const STOP_RETRY: Duration = Duration::from_secs(1);
 const MAX_STOP_RETRY: Duration = Duration::from_secs(60);
 
 impl Held {
-    fn release_failed(&mut self, cx: &GrantContext<'_>, out: &mut Outbox, name: &str, code: &str, now: Time) {
+    fn release_failed(
+        &mut self,
+        cx: &GrantContext<'_>,
+        out: &mut Outbox,
+        name: &str,
+        code: &ResourceProblem,
+        now: Time,
+    ) {
         let Some(hold) = self.resources.get_mut(name) else { return };
         let is_vip = hold.is_vip();
         let Phase::Releasing { id, retry, tries, .. } = &mut hold.phase else { return };
@@ -32,7 +41,7 @@ impl Held {
         };
         (*id, *retry, *tries) = (None, now + wait, tries.saturating_add(1));
         if !is_vip {
-            let outcome = Outcome::Stuck(code.to_owned());
+            let outcome = Outcome::Stuck(code.clone());
             cx.send(out, GroupMessage::Report { name: name.to_owned(), outcome });
         }
     }
@@ -45,7 +54,7 @@ impl Local {
         cx: &GrantContext<'_>,
         out: &mut Outbox,
         id: ActionId,
-        outcome: &Result<(), String>,
+        outcome: &Result<(), ResourceProblem>,
         now: Time,
     ) -> bool {
         for (name, hold) in &mut self.held.resources {

@@ -216,7 +216,7 @@ impl Local {
         let has_failed =
             now.since(*primary.failing_since.get_or_insert(now)) >= Duration::from_millis(patience_ms);
         if has_failed && self.held.is_active(name) && !cx.state.is_maintained(name) {
-            self.fail(cx, out, name, ResourceProblem::Unhealthy.as_str(), now);
+            self.fail(cx, out, name, &ResourceProblem::Unhealthy, now);
         }
     }
 }
