@@ -26,6 +26,14 @@ pub enum Feature {
     CleanUp,
     /// Outside the ring, it answers the notices of the members.
     Presence,
+    /// Its daemon authenticates itself in the mesh, and proves its probes of paths.
+    Authentication,
+    /// It sends the events that another node has missed.
+    SharedHistory,
+    /// It moves the resources of one named node.
+    MoveFrom,
+    /// It answers the probes for the largest packet.
+    SizeProbes,
     /// It announces its format. Members without this take all later releases for their equals.
     AnnouncedFormat,
     /// It records where a service with two roles last ran, and places it by that.
@@ -62,8 +70,12 @@ impl Feature {
             | Self::StandbyUnits
             | Self::Guard
             | Self::CleanUp
-            | Self::Presence => Release::V0_2,
-            Self::AnnouncedFormat
+            | Self::Presence
+            | Self::Authentication
+            | Self::SharedHistory
+            | Self::MoveFrom => Release::V0_2,
+            Self::SizeProbes
+            | Self::AnnouncedFormat
             | Self::LastRuns
             | Self::Absences
             | Self::Conditions
@@ -76,6 +88,12 @@ impl Feature {
             | Self::Replicas => Release::V0_3,
             Self::LocalData | Self::RestoredDisks => Release::V0_4,
         }
+    }
+
+    /// The program with this version has it.
+    #[must_use]
+    pub fn is_in(self, program: &str) -> bool {
+        Release::named(program).has(self)
     }
 
     /// The format of a state that uses it.
@@ -94,7 +112,7 @@ impl Release {
 
     /// The release of a program with this version. One that is not older has all that this one knows.
     #[must_use]
-    pub fn named(program: &str) -> Self {
+    fn named(program: &str) -> Self {
         match program {
             V0_1 => Self::FIRST,
             V0_2 => Self::V0_2,

@@ -233,7 +233,7 @@ pub enum Symptom {
     MeshIsolationFails,
     /// The cluster's names in the hosts file are missing or outdated. Details: `path`.
     NamesOutdated,
-    /// Requests without authentication are accepted from these nodes, which may run 0.1.0. Details: `names`.
+    /// Requests without authentication are accepted from these nodes, which may run the first release. Details: `names`.
     OldNodes,
     /// This node's endpoint is one of its own addresses. Details: `endpoint`.
     EndpointOwn,

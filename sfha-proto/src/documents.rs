@@ -100,7 +100,7 @@ pub struct Resources<'a> {
     /// By name.
     pub services: &'a [ServiceStatus],
     /// What keeps VIPs and services together or apart.
-    #[schemars(extend("since" = "0.2.0"))]
+    #[schemars(extend("since" = crate::compat::V0_2))]
     pub constraints: &'a [ConstraintStatus],
 }
 
@@ -194,10 +194,10 @@ pub struct ReloadWarning {
     #[serde(flatten)]
     pub finding: Finding,
     /// A sentence in the language of `--lang`.
-    #[schemars(extend("since" = "0.4.0"))]
+    #[schemars(extend("since" = crate::compat::V0_4))]
     pub message: String,
     /// What to do, in the same language.
-    #[schemars(extend("since" = "0.4.0"))]
+    #[schemars(extend("since" = crate::compat::V0_4))]
     pub next: Option<String>,
 }
 
@@ -245,7 +245,7 @@ pub struct Import<'a> {
 #[derive(Debug, Serialize, JsonSchema)]
 pub struct NotImported<'a> {
     /// The given file, or one that it includes.
-    #[schemars(extend("since" = "0.2.0"))]
+    #[schemars(extend("since" = crate::compat::V0_2))]
     pub file: &'a str,
     #[schemars(range(min = 1))]
     pub line: usize,
@@ -254,7 +254,7 @@ pub struct NotImported<'a> {
     /// Stable; new codes may be added.
     pub reason: String,
     /// Worst first: `unread`, `traffic`, `failover`, `behaviour`, `nothing`. Stable; new codes may be added.
-    #[schemars(extend("since" = "0.2.0"))]
+    #[schemars(extend("since" = crate::compat::V0_2))]
     pub cost: String,
     /// The reason as a sentence in the language of `--lang`.
     pub message: String,

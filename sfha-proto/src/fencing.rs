@@ -35,7 +35,7 @@ pub struct FencingSummary {
     pub nodes: Vec<NodeFencing>,
     /// What happens if the fencing of a node fails, for every node and each failure that concerns it.
     #[serde(default)]
-    #[schemars(extend("since" = "0.2.0"))]
+    #[schemars(extend("since" = crate::compat::V0_2))]
     pub outlook: Vec<FencingOutlook>,
     /// Failures of the last tests.
     #[serde(default)]

@@ -378,7 +378,7 @@ pub struct ServiceAddParams {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub with: Vec<String>,
     /// Whether it moves to another node after repeated failures; default: yes.
-    // Version 0.1.0 does not accept `null`.
+    // The first release does not accept `null`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub critical: Option<bool>,
     /// Restarts on the same node before it moves; default: 2.
@@ -394,7 +394,7 @@ pub struct ServiceAddParams {
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub parameters: BTreeMap<String, String>,
     /// Longest time that it runs on a node that is cut off, in milliseconds.
-    // Version 0.1.0 does not know it.
+    // The first release does not know it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub cut_off_timeout_ms: Option<u64>,
     /// A unit for all other nodes.
@@ -469,7 +469,7 @@ impl FailoverParams {
             .chain(self.names.iter().map(|name| format!("name={name}")))
             .collect();
         match &self.to {
-            // 0.1.0 knows only these two forms.
+            // The first release knows only these two forms.
             None if parts.is_empty() => "failover".to_owned(),
             Some(to) if parts.len() == 1 => format!("failover:{to}"),
             _ => format!("failover:{}", parts.join(",")),
@@ -489,9 +489,9 @@ pub struct FailoverDone {
     pub to: String,
     /// Duration, in milliseconds.
     pub elapsed_ms: u64,
-    /// The move of each resource; empty from a daemon of 0.1.0.
+    /// The move of each resource; empty from a daemon of the first release.
     #[serde(default)]
-    #[schemars(extend("since" = "0.2.0"))]
+    #[schemars(extend("since" = crate::compat::V0_2))]
     pub moves: Vec<Moved>,
 }
 

@@ -91,7 +91,7 @@ pub struct Readiness<'a> {
 }
 
 impl Readiness<'_> {
-    /// False without quorum, and in the status of a version before 0.3.0.
+    /// False without quorum, and in the status of an older version.
     #[must_use]
     pub fn is_known(&self) -> bool {
         !self.ready_on.is_empty() || !self.not_ready.is_empty()

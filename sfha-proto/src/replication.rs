@@ -22,7 +22,7 @@ pub struct CopyStatus {
     pub problem: Option<DriverProblem>,
     /// The paths on that node under which rebuilds have kept earlier data: the last eight, the oldest first. `null` until
     /// its daemon has read the copy.
-    #[schemars(extend("since" = "0.4.0"))]
+    #[schemars(extend("since" = crate::compat::V0_4))]
     pub kept: Option<Vec<String>>,
 }
 

@@ -203,11 +203,11 @@ pub struct VipStatus {
     /// `ADDRESS/PREFIX`; or the name of a DNS record.
     pub address: String,
     #[serde(default)]
-    #[schemars(extend("since" = "0.2.0"))]
+    #[schemars(extend("since" = crate::compat::V0_2))]
     pub via: Via,
     /// Whether the address is routed to the holder.
     #[serde(default)]
-    #[schemars(extend("since" = "0.2.0"))]
+    #[schemars(extend("since" = crate::compat::V0_2))]
     pub carrier_state: CarrierState,
     /// What the nodes have learned from its provider, by node.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
@@ -240,11 +240,11 @@ pub struct VipStatus {
     pub lacking: Vec<Lacking>,
     /// The nodes that could run it now; empty without quorum.
     #[serde(default)]
-    #[schemars(extend("since" = "0.3.0"))]
+    #[schemars(extend("since" = crate::compat::V0_3))]
     pub ready_on: Vec<String>,
     /// The other nodes, each with its reason; empty without quorum.
     #[serde(default)]
-    #[schemars(extend("since" = "0.3.0"))]
+    #[schemars(extend("since" = crate::compat::V0_3))]
     pub not_ready: Vec<NotReady>,
     /// It has no node because these resources, from which it is kept apart, have all that it could use.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
@@ -341,11 +341,11 @@ pub struct ServiceStatus {
     pub without_unit: Vec<String>,
     /// The nodes that could run it now; empty without quorum.
     #[serde(default)]
-    #[schemars(extend("since" = "0.3.0"))]
+    #[schemars(extend("since" = crate::compat::V0_3))]
     pub ready_on: Vec<String>,
     /// The other nodes, each with its reason; empty without quorum.
     #[serde(default)]
-    #[schemars(extend("since" = "0.3.0"))]
+    #[schemars(extend("since" = crate::compat::V0_3))]
     pub not_ready: Vec<NotReady>,
     /// Preferred nodes, best first.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]

@@ -59,8 +59,8 @@ pub fn is_secret_key(key: &str) -> bool {
 
 /// Whether a header or parameter with this name is moved from `config.yml` to a file of the node.
 ///
-/// These are fewer than the secret ones: 0.1.0 stored the others in the replicated state. If they were moved, too,
-/// fencing would need a new file on each node after an upgrade.
+/// These are fewer than the secret ones: the first release stored the others in the replicated state. If they were
+/// moved, too, fencing would need a new file on each node after an upgrade.
 #[must_use]
 pub fn is_kept_apart(name: &str) -> bool {
     let name = name.to_ascii_lowercase();

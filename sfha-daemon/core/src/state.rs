@@ -48,10 +48,7 @@ pub mod rotation;
 pub mod secrets;
 pub mod token;
 
-pub use format::{
-    EXTENDED_STATE_FORMAT, FIRST_PROGRAM, LAST_RUN_FORMAT, NEWEST_STATE_FORMAT, ONE_RESOURCE_FORMAT,
-    STATE_FORMAT, is_before_third,
-};
+pub use format::{EXTENDED_STATE_FORMAT, NEWEST_STATE_FORMAT, STATE_FORMAT};
 
 pub const MAX_NODES: usize = 16;
 
@@ -271,7 +268,7 @@ pub struct Invite {
     pub ip: Option<IpAddr>,
     /// Expiry, in seconds since 1970.
     pub expires: i64,
-    /// The node that has made the token. Before 0.3.0, no other accepts the one-time key.
+    /// The node that has made the token. In older versions, no other accepts the one-time key.
     pub initiator: NodeId,
     pub redeemed: Option<Redeemed>,
     /// The new node has become a member: the one-time key is no longer accepted.

@@ -32,7 +32,7 @@ use crate::storage::config_file::ConfigFile;
 use crate::storage::files;
 use crate::storage::store::Node;
 
-/// A request. sfha 0.1.0 sends the first two on LANs, in the same format.
+/// A request. The first release sends the first two on LANs, in the same format.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Request {

@@ -38,7 +38,7 @@ pub struct Server {
     pub address: SocketAddr,
     /// Its key. During a rotation it may use any of several.
     pub keys: Vec<PublicKey>,
-    /// It may run sfha 0.1.0, which cannot authenticate itself in a mesh.
+    /// It may run the first release, which cannot authenticate itself in a mesh.
     pub may_be_old: bool,
 }
 
@@ -70,12 +70,12 @@ impl NotOpened {
 pub enum Connection {
     /// To a daemon that has authenticated itself.
     Channel(Box<Channel<TcpStream>>),
-    /// To a node that runs sfha 0.1.0.
+    /// To a node that runs the first release.
     Http(TcpStream),
 }
 
 impl Server {
-    /// A node of the cluster. `old`: the nodes that run sfha 0.1.0.
+    /// A node of the cluster. `old`: the nodes that run the first release.
     #[must_use]
     pub fn node(id: NodeId, node: &StateNode, old: &BTreeSet<NodeId>) -> Self {
         let keys = [&node.public_key, &node.rotation.next_key, &node.rotation.old_key];

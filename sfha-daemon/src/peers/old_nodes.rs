@@ -1,7 +1,7 @@
-//! Nodes that run sfha 0.1.0. In a mesh, that version sends and answers requests as plain HTTP, which any program on its
-//! machine could do. This is allowed with these nodes only, and to admit a new one.
+//! Nodes without [`Feature::Authentication`]. In a mesh, such a node sends and answers requests as plain HTTP, which
+//! any program on its machine could do. This is allowed with these nodes only, and to admit a new one.
 //!
-//! To remove this module once no 0.1.0 is left, also remove `Connection::Http` and `Token::channel`, and let `sfha
+//! To remove this module once no such node is left, also remove `Connection::Http` and `Token::channel`, and let `sfha
 //! doctor` read the clocks of other nodes in another way: it uses the `Date` header of an HTTP response.
 
 use std::collections::BTreeSet;
@@ -10,6 +10,7 @@ use serde::{Deserialize, Serialize};
 use sfha_core::state::token::{is_proven, prove};
 use sfha_core::{ClusterState, NodeId};
 use sfha_proto::Failure;
+use sfha_proto::compat::Feature;
 use sfha_proto::message::RotateStep;
 use sfha_proto::status::NodeStatus;
 use tokio::sync::watch;
@@ -23,7 +24,6 @@ pub mod client;
 pub mod server;
 
 /// The only version that speaks plain HTTP.
-pub use sfha_core::state::FIRST_PROGRAM as OLD;
 
 /// `POST /v1/rotate-key`. The answer is the node's new public key.
 #[derive(Debug, Clone, Serialize, Deserialize)]
@@ -50,7 +50,7 @@ impl RotateRequest {
     }
 }
 
-/// The other nodes that run version 0.1.0, as far as known. Without the file, this node was just upgraded, and all
+/// The other nodes that run the first release, as far as known. Without the file, this node was just upgraded, and all
 /// other nodes count as old.
 #[must_use]
 pub fn load(paths: &Paths, state: &ClusterState, me: NodeId) -> BTreeSet<NodeId> {
@@ -104,7 +104,7 @@ fn update(old: &mut BTreeSet<NodeId>, nodes: &[NodeStatus]) {
     old.retain(|id| nodes.iter().any(|node| node.id == *id));
     for node in nodes {
         match node.program.as_deref() {
-            Some(OLD) => _ = old.insert(node.id),
+            Some(program) if !Feature::Authentication.is_in(program) => _ = old.insert(node.id),
             Some(_) => _ = old.remove(&node.id),
             None => {}
         }
@@ -139,10 +139,10 @@ mod tests {
         let mut old = BTreeSet::from([1, 3, 4, 5]);
         update(
             &mut old,
-            &[seen(1, Some("0.2.0")), seen(2, Some("0.2.0")), seen(3, Some(OLD)), seen(4, None)],
+            &[seen(1, Some("0.2.0")), seen(2, Some("0.2.0")), seen(3, Some("0.1.0")), seen(4, None)],
         );
         assert_eq!(old, BTreeSet::from([3, 4]), "4 is away, 5 was removed");
-        update(&mut old, &[seen(1, Some(OLD)), seen(2, None), seen(3, Some("0.3.0")), seen(4, None)]);
+        update(&mut old, &[seen(1, Some("0.1.0")), seen(2, None), seen(3, Some("0.3.0")), seen(4, None)]);
         assert_eq!(old, BTreeSet::from([1, 4]), "1 was downgraded");
     }
 }

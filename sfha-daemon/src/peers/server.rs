@@ -57,10 +57,10 @@ pub trait Service: Send + Sync + 'static {
     /// Carries out a permitted request and returns the answer.
     fn carry_out(&self, request: Request) -> impl Future<Output = Zeroizing<Vec<u8>>> + Send;
 
-    /// Whether a node with this address may send requests in the form of sfha 0.1.0.
+    /// Whether a node with this address may send requests in the form of the first release.
     fn accepts_http(&self, from: IpAddr) -> bool;
 
-    /// Answers a request in the form of sfha 0.1.0.
+    /// Answers a request in the form of the first release.
     fn answer_http(&self, stream: TcpStream, from: SocketAddr) -> impl Future<Output = ()> + Send;
 }
 

@@ -13,6 +13,7 @@ use jiff::Timestamp;
 use serde::{Deserialize, Serialize};
 use sfha_core::Command;
 use sfha_core::fencing::FencingSettings;
+use sfha_proto::compat::Feature;
 use sfha_proto::fencing::SECRETS_DIR;
 use sfha_proto::secret::{self, Secret};
 use sfha_proto::{ErrorCode, Failure};
@@ -191,9 +192,9 @@ pub async fn restore(
         }
     }
     // The cluster of an old archive may still run the old version.
-    match archive.sfha == old_nodes::OLD {
-        true => files::remove(&paths.old_nodes())?,
-        false => old_nodes::save(paths, &BTreeSet::new())?,
+    match Feature::Authentication.is_in(&archive.sfha) {
+        false => files::remove(&paths.old_nodes())?,
+        true => old_nodes::save(paths, &BTreeSet::new())?,
     }
     Marker::clear(paths)?;
     info!(cluster = archive.cluster, node = archive.node, made = archive.made, alone, "restored");

@@ -137,7 +137,7 @@ requests! {
     QDEVICE_SET "qdevice.set" QdeviceSet(QdeviceParams) -> "{}"
     QDEVICE_REMOVE "qdevice.remove" QdeviceRemove -> "{}"
     VIP_ADD "vip.add" VipAdd(VipAddParams) -> "{}"
-    /// A method of its own, because version 0.1.0 would ignore `via` and add the VIP to the LAN.
+    /// A method of its own, because the first release would ignore `via` and add the VIP to the LAN.
     VIP_ADD_VIA "vip.add-via" VipAddVia(VipAddViaParams) -> "{}"
     /// Every node tests its access to the provider. Nothing moves.
     VIP_TEST "vip.test" VipTest(NameParams) -> "VipTested"

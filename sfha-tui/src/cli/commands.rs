@@ -7,7 +7,7 @@ use jiff::Timestamp;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
-use sfha_core::state::is_before_third;
+use sfha_proto::compat::Feature;
 use sfha_proto::documents::{self, Health, Nodes, Resources, Version, versioned};
 use sfha_proto::history::HistoryParams;
 use sfha_proto::message::{FailoverParams, MaintenanceParams, NodeParams, ResourceMaintenanceParams, method};
@@ -270,14 +270,14 @@ async fn maintenance(global: &Global, on: bool, lasts: Option<Duration>) -> Resu
     change(global, method::MAINTENANCE, &MaintenanceParams { on, until }, done).await
 }
 
-/// A daemon before 0.3.0 ignores `only`, and would put the resource on any node.
+/// An older daemon ignores `only`, and would put the resource on any node.
 async fn check_only(global: &Global, only: &[String]) -> Result<(), Problem> {
-    if only.is_empty() { Ok(()) } else { check_version(global, "--only").await }
+    if only.is_empty() { Ok(()) } else { check_version(global, "--only", Feature::OneResource).await }
 }
 
-/// Refuses an option that a daemon before 0.3.0 would misread.
-async fn check_version(global: &Global, option: &str) -> Result<(), Problem> {
-    if is_before_third(&Connection::open(&global.socket).await?.greeting.sfha) {
+/// Refuses an option that a daemon without that feature would misread.
+async fn check_version(global: &Global, option: &str, feature: Feature) -> Result<(), Problem> {
+    if !feature.is_in(&Connection::open(&global.socket).await?.greeting.sfha) {
         let (text, next) = (t!("daemon-outdated", option = option), t!("daemon-restart"));
         return Err(Problem::local("daemon-outdated", 1, text, Some(next)));
     }

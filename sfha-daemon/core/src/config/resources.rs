@@ -513,7 +513,7 @@ impl Constraint {
         }
     }
 
-    /// Whether version 0.1.0 knows this type.
+    /// Whether the first release knows this type.
     #[must_use]
     pub fn is_old(&self) -> bool {
         matches!(self, Self::Colocation { .. } | Self::Order { .. })

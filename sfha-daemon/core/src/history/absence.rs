@@ -10,11 +10,11 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
+use sfha_proto::compat::Feature;
 use sfha_proto::history::{EventKind, HistoryEvent, Missed};
 use sfha_proto::status::{ClusterStatus, Phase};
 
 use super::{Condition, MAX_RECENT_EVENTS, Tracker};
-use crate::state::FIRST_PROGRAM;
 use crate::time::Time;
 
 /// Most events that a node fetches after an absence: the newest.
@@ -185,7 +185,10 @@ impl Witnesses {
         }
         let stayed = std::mem::replace(&mut self.stayed, present(status));
         self.epoch = epoch(status);
-        let can_answer = status.nodes.iter().filter(|node| node.program.as_deref() != Some(FIRST_PROGRAM));
+        let can_answer = status
+            .nodes
+            .iter()
+            .filter(|node| node.program.as_deref().is_none_or(|it| Feature::SharedHistory.is_in(it)));
         can_answer.map(|node| node.id).filter(|id| self.stayed.contains(id) && !stayed.contains(id)).collect()
     }
 }

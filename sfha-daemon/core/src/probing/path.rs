@@ -200,7 +200,7 @@ impl Paths {
     }
 
     /// Handles a datagram from the node's mesh address. `proven`: it has a valid [`proof`]; others are for nodes that
-    /// run sfha 0.1.0 only.
+    /// run the first release only.
     pub fn receive(&mut self, from: NodeId, datagram: &Datagram, proven: bool, now: Time) {
         match datagram.kind {
             Kind::Probe => {

@@ -7,9 +7,10 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
 use std::time::Duration;
 
+use sfha_proto::compat::Feature;
+
 use super::packet::MAX_PACKET;
 use crate::ids::NodeId;
-use crate::state::format::is_before_third;
 use crate::time::{LONG_TICK, Time};
 
 const INTERVAL: Duration = Duration::from_secs(4);
@@ -65,7 +66,7 @@ impl Datagram {
 /// Whether that version of sfha answers. Older ones would log the probes as forged.
 #[must_use]
 pub fn is_answered_by(program: &str) -> bool {
-    !is_before_third(program)
+    Feature::SizeProbes.is_in(program)
 }
 
 /// Bytes of the headers of IP and UDP in a packet to that address.

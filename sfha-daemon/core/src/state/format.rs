@@ -6,6 +6,7 @@
 //! The types are taken apart without `..` here, so that a new field does not compile before it has a format.
 
 use sfha_proto::carrier::{Options, Via};
+use sfha_proto::compat::{Feature, Release};
 
 use super::ClusterState;
 use super::command::Command;
@@ -14,54 +15,28 @@ use crate::config::fencing_settings::Trust;
 use crate::config::provider::{BLOCK, PRIVATE_IPS};
 use crate::config::resources::{Constraint, HealthCheck, Probe, Service, Vip, default_cut_off_timeout_ms};
 
-/// The version of sfha that only reads [`STATE_FORMAT`].
-pub const FIRST_PROGRAM: &str = "0.1.0";
-
-/// The profiles that it knows.
+/// The profiles that all versions know.
 const FIRST_PROFILES: [&str; 3] = ["fast", "lan", "wan"];
 
 /// The format that all versions read.
-pub const STATE_FORMAT: u32 = 1;
+pub const STATE_FORMAT: u32 = Release::FIRST.format();
 
-/// The format of a state with settings that came with 0.2.0.
-pub const EXTENDED_STATE_FORMAT: u32 = 2;
-
-/// The format of a state that records where a service last ran, from 0.3.0.
-pub const LAST_RUN_FORMAT: u32 = 3;
-
-/// The format of a state with providers or their options that came with 0.3.0.
-const NEW_PROVIDERS_FORMAT: u32 = 3;
-
-/// The format of a state with an MTU for all nodes, names in `/etc/hosts` or a renewed secret.
-const MESH_SETTINGS_FORMAT: u32 = 3;
-
-/// The format of a state with `only`, a stopped service or the maintenance of one resource.
-pub const ONE_RESOURCE_FORMAT: u32 = 3;
-
-/// The format of a state with a Compose project.
-const COMPOSE_FORMAT: u32 = 3;
-
-/// The format of a state with a replicated service.
-const REPLICAS_FORMAT: u32 = 3;
-
-/// The format of a state with `local_data`, from 0.4.0.
-const LOCAL_DATA_FORMAT: u32 = 4;
+/// The format of a state with [`Feature::ExtendedSettings`].
+pub const EXTENDED_STATE_FORMAT: u32 = Feature::ExtendedSettings.format();
 
 /// The newest format that this version reads.
-pub const NEWEST_STATE_FORMAT: u32 = LOCAL_DATA_FORMAT;
-
-/// Whether that version of sfha is older than 0.3.0.
-#[must_use]
-pub fn is_before_third(program: &str) -> bool {
-    [FIRST_PROGRAM, "0.2.0"].contains(&program)
-}
+pub const NEWEST_STATE_FORMAT: u32 = Release::CURRENT.format();
 
 impl ClusterState {
     /// The oldest format that holds this state.
     pub(super) fn needed_format(&self) -> u32 {
-        let records = if self.last_runs.is_empty() { STATE_FORMAT } else { LAST_RUN_FORMAT };
+        let records = if self.last_runs.is_empty() { STATE_FORMAT } else { Feature::LastRuns.format() };
         let is_plain = self.mesh_mtu.is_none() && !self.hosts && self.secrets.is_default();
-        self.format_of_settings().max(records).max(if is_plain { STATE_FORMAT } else { MESH_SETTINGS_FORMAT })
+        self.format_of_settings().max(records).max(if is_plain {
+            STATE_FORMAT
+        } else {
+            Feature::MeshSettings.format()
+        })
     }
 
     /// The format that a node has to read in order to apply this command like all others. Earlier records do not
@@ -70,12 +45,12 @@ impl ClusterState {
     pub fn format_for(&self, command: &Command) -> u32 {
         let own = match command {
             Command::SetProfile { .. } => EXTENDED_STATE_FORMAT,
-            Command::RecordRun { .. } => LAST_RUN_FORMAT,
-            Command::Copies { .. } => REPLICAS_FORMAT,
+            Command::RecordRun { .. } => Feature::LastRuns.format(),
+            Command::Copies { .. } => Feature::Replicas.format(),
             Command::SetMtu { .. } | Command::SetHosts { .. } | Command::Secret { .. } => {
-                MESH_SETTINGS_FORMAT
+                Feature::MeshSettings.format()
             }
-            Command::SetMaintained { .. } | Command::SetStopped { .. } => ONE_RESOURCE_FORMAT,
+            Command::SetMaintained { .. } | Command::SetStopped { .. } => Feature::OneResource.format(),
             _ => STATE_FORMAT,
         };
         let mut next = self.clone();
@@ -83,7 +58,7 @@ impl ClusterState {
             (Err(_), _) => own,
             // Earlier versions refuse it.
             (Ok(()), Command::Configure { .. }) if !next.removed_but_named().is_empty() => {
-                ONE_RESOURCE_FORMAT
+                Feature::OneResource.format()
             }
             (Ok(()), _) => own.max(next.format_of_settings()),
         }
@@ -91,23 +66,23 @@ impl ClusterState {
 
     fn format_of_settings(&self) -> u32 {
         if self.services.values().any(|service| service.local_data) {
-            return LOCAL_DATA_FORMAT;
+            return Feature::LocalData.format();
         }
         if self.vips.values().any(|vip| is_new_provider(vip.via, &vip.via_options))
             || self.providers.iter().any(|(via, provider)| is_new_provider(*via, &provider.options))
         {
-            return NEW_PROVIDERS_FORMAT;
+            return Feature::MoreProviders.format();
         }
         let mut only =
             self.vips.values().map(|vip| &vip.only).chain(self.services.values().map(|it| &it.only));
         if only.any(|nodes| !nodes.is_empty()) || !self.stopped.is_empty() || !self.maintained.is_empty() {
-            return ONE_RESOURCE_FORMAT;
+            return Feature::OneResource.format();
         }
         if self.services.values().any(|service| ServiceKind::of(&service.unit).project().is_some()) {
-            return COMPOSE_FORMAT;
+            return Feature::Compose.format();
         }
         if !self.retired.is_empty() || self.services.values().any(|service| service.replicas.is_some()) {
-            return REPLICAS_FORMAT;
+            return Feature::Replicas.format();
         }
         let is_extended = self.vips.values().any(|vip| is_extended_vip(vip) || self.is_on_several_links(vip))
             || self.services.values().any(is_extended_service)

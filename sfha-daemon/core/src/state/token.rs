@@ -73,8 +73,8 @@ pub struct Token {
     pub signature: String,
     /// First 8 hexadecimal digits of the SHA-256 of the fields above.
     pub checksum: String,
-    /// The initiator's daemon authenticates itself to the new node in the mesh, too. sfha 0.1.0 does not, reads such
-    /// tokens nevertheless, and computes the checksum without this field.
+    /// The initiator's daemon authenticates itself to the new node in the mesh, too. The first release does not, reads
+    /// such tokens nevertheless, and computes the checksum without this field.
     #[serde(default)]
     pub channel: bool,
     /// Members that admit the new node if the initiator cannot be reached. The checksum leaves them out, too.

@@ -36,7 +36,7 @@ impl Server<'_> {
     pub(super) fn lead(&self) -> Result<()> {
         ensure!(self.data_id()?.as_ref() == Some(&self.call.data_id), DriverProblem::OtherData);
         let (own, address, user) = (self.info()?, &self.call.address, self.user());
-        // One that 0.3.0 has promoted has no note.
+        // One that an older version has promoted has no note.
         if !own.is_primary() || !self.promoted().exists() {
             system::write(&self.promoted(), self.history(&own)?.to_string(), 0o600)?;
         }
@@ -95,7 +95,7 @@ impl Server<'_> {
         Ok(setting.is_some_and(|it| it.ends_with(&self.user())))
     }
 
-    /// A primary without sfha's users, as under 0.3.0, takes the password of its clients.
+    /// A primary without sfha's users, as under an older version, takes the password of its clients.
     fn log_in_to_primary(&self, has_users: bool) -> Result<()> {
         let (user, password) = match has_users {
             true => (self.user(), self.call.password.as_str()),

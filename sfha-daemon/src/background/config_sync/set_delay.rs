@@ -1,5 +1,5 @@
-//! sfha 0.1.0 did not store whether `fence_delay_on_node_left` was set to its default value. A node whose `config.yml`
-//! sets it reports that to the cluster as soon as every member can store it.
+//! The first release did not store whether `fence_delay_on_node_left` was set to its default value. A node whose
+//! `config.yml` sets it reports that to the cluster as soon as every member can store it.
 
 use sfha_config::{Context, Shared};
 use sfha_core::Command;
@@ -23,8 +23,8 @@ impl ConfigSync {
         propose(&self.core, command, Instant::now() + SYNC_DEADLINE).await.is_ok()
     }
 
-    /// Sends new settings to the cluster. If a member runs 0.1.0, without the fact that the delay was set: such a member
-    /// delays every fencing.
+    /// Sends new settings to the cluster. If a member runs the first release, without the fact that the delay was set:
+    /// such a member delays every fencing.
     pub(super) async fn configure(
         &self,
         wanted: &Shared,

@@ -24,7 +24,7 @@ const ANSWER_DEADLINE: Duration = Duration::from_millis(1500);
 #[derive(Debug, Clone)]
 struct Answer {
     state: ClusterState,
-    /// Whether the node's daemon has authenticated itself; 0.1.0 cannot do that in a mesh.
+    /// Whether the node's daemon has authenticated itself; the first release cannot do that in a mesh.
     authenticated: bool,
 }
 
@@ -55,7 +55,7 @@ async fn newer_state(
     is_asked: impl Fn(NodeId) -> bool,
 ) -> Option<ClusterState> {
     let deadline = Instant::now() + ANSWER_DEADLINE;
-    // On a LAN, 0.1.0 authenticates itself as well.
+    // On a LAN, the first release authenticates itself as well.
     let old = match &node.mesh {
         Some(_) => old_nodes::load(&node.paths, state, node.me),
         None => Default::default(),

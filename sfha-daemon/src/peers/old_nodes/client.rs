@@ -1,4 +1,4 @@
-//! Sends requests to nodes that run sfha 0.1.0.
+//! Sends requests to nodes that run the first release.
 
 use http_body_util::{BodyExt as _, Full, Limited};
 use hyper::body::Bytes;

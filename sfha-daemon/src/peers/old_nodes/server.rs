@@ -1,4 +1,4 @@
-//! Answers requests of nodes that run sfha 0.1.0. The source address identifies the node, but not its daemon.
+//! Answers requests of nodes that run the first release. The source address identifies the node, but not its daemon.
 
 use std::convert::Infallible;
 use std::net::IpAddr;
@@ -23,7 +23,7 @@ use crate::peers::api::{Api, JoinRequest, find_invite, not_permitted, token_used
 use crate::peers::server::MAX_REQUEST_BYTES;
 use crate::storage::store::Node;
 
-/// Whether a node that runs 0.1.0 has this address, or a new node may get it.
+/// Whether a node that runs the first release has this address, or a new node may get it.
 pub fn accepts(node: &Node, state: &ClusterState, from: IpAddr) -> bool {
     let is_reserved =
         state.invites.values().any(|invite| invite.ip == Some(from) && invite.redeemed.is_none());

@@ -65,7 +65,7 @@ pub struct Facts {
 pub struct Peers {
     /// The ports of the other nodes that answer.
     pub reached: Vec<Reached>,
-    /// Names of the nodes from which the requests of 0.1.0 are accepted.
+    /// Names of the nodes from which the requests of the first release are accepted.
     pub old_nodes: Vec<String>,
     /// MTU of the path to each peer's endpoint.
     pub path_mtus: Vec<(String, u32)>,

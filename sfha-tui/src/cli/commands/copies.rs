@@ -6,6 +6,7 @@ use std::time::Duration;
 use jiff::Timestamp;
 use serde_json::Value;
 use sfha_core::config::replicas::{Driver, MIN_NODES};
+use sfha_proto::compat::Feature;
 use sfha_proto::message::{FailoverDone, FailoverParams, Moved, ServiceAddParams, method};
 use sfha_proto::replication::{CopyParams, CopyState, CopyStatus};
 use sfha_proto::status::{ServiceState, ServiceStatus};
@@ -33,7 +34,7 @@ pub async fn confirm_takeover(
     params: &ServiceAddParams,
     driver: &Driver,
 ) -> Result<(), Problem> {
-    check_version(global, &params.unit).await?;
+    check_version(global, &params.unit, Feature::Replicas).await?;
     let status = status(global).await?;
     if status.nodes.len() < MIN_NODES {
         return Err(Failure::new(ErrorCode::NeedsThreeNodes).with("name", params.name.as_str()).into());

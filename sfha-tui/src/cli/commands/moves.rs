@@ -3,8 +3,8 @@
 use std::time::Duration;
 
 use serde_json::Value;
-use sfha_core::state::FIRST_PROGRAM;
 use sfha_proto::ErrorCode;
+use sfha_proto::compat::Feature;
 use sfha_proto::documents;
 use sfha_proto::message::{FailoverDone, FailoverParams, NodeParams, method};
 use sfha_proto::status::{ClusterStatus, Phase, ResourceProblem};
@@ -25,7 +25,9 @@ const STATUS_INTERVAL: Duration = Duration::from_millis(200);
 
 pub async fn failover(global: &Global, params: FailoverParams) -> Result<(), Problem> {
     // A daemon of that version ignores `from`, and would move the resources of all nodes.
-    if params.from.is_some() && Connection::open(&global.socket).await?.greeting.sfha == FIRST_PROGRAM {
+    if params.from.is_some()
+        && !Feature::MoveFrom.is_in(&Connection::open(&global.socket).await?.greeting.sfha)
+    {
         let (text, next) = (t!("daemon-outdated", option = "--from"), t!("daemon-restart"));
         return Err(Problem::local("daemon-outdated", 1, text, Some(next)));
     }

@@ -5,8 +5,8 @@ use std::time::Duration;
 use serde_json::Value;
 use sfha_core::config::replicas::Driver;
 use sfha_core::config::{ServiceKind, compose};
-use sfha_core::state::FIRST_PROGRAM;
 use sfha_proto::ErrorCode;
+use sfha_proto::compat::Feature;
 use sfha_proto::documents::{self, Services, versioned};
 use sfha_proto::message::{NameParams, ServiceAddParams, ServiceChecked, method};
 use sfha_proto::replication::CopyParams;
@@ -48,7 +48,9 @@ pub async fn run(global: &Global, task: ServiceTask) -> Result<(), Problem> {
             check_only(global, &only).await?;
             let millis = |time: Duration| u64::try_from(time.as_millis()).unwrap_or(u64::MAX);
             // A daemon of that version ignores `with`, and would run the service anywhere.
-            if !with.is_empty() && Connection::open(&global.socket).await?.greeting.sfha == FIRST_PROGRAM {
+            if !with.is_empty()
+                && !Feature::ExtendedSettings.is_in(&Connection::open(&global.socket).await?.greeting.sfha)
+            {
                 let (text, next) = (t!("daemon-outdated", option = "--with"), t!("daemon-restart"));
                 return Err(Problem::local("daemon-outdated", 1, text, Some(next)));
             }

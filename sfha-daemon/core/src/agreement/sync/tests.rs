@@ -1,6 +1,6 @@
 use super::*;
 use crate::ids::Round;
-use crate::state::{Age, FIRST_PROGRAM};
+use crate::state::Age;
 
 fn hello(epoch: u64, commands: u64, hash: &str) -> Hello {
     Hello {
@@ -53,7 +53,7 @@ fn the_newest_state_wins_and_is_sent_to_the_others() {
 
 #[test]
 fn a_state_without_newer_settings_does_not_win() {
-    let old = Hello { program: FIRST_PROGRAM.to_owned(), ..hello(1, 1, "x") };
+    let old = Hello { program: "0.1.0".to_owned(), ..hello(1, 1, "x") };
     assert_eq!(judged(&[old.clone(), hello(1, 1, "y"), hello(1, 1, "y")]), Some((2, true)));
     assert_eq!(
         judged(&[old.clone(), hello(1, 1, "x"), hello(0, 9, "z")]),

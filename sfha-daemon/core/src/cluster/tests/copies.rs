@@ -9,8 +9,8 @@ use crate::agreement::impairments::Impairment;
 use crate::config::fencing_settings::{FencingSettings, Level};
 use crate::config::resources::Configured;
 use crate::ids::NodeId;
+use crate::state::EXTENDED_STATE_FORMAT;
 use crate::state::last_run::LastRun;
-use crate::state::{EXTENDED_STATE_FORMAT, LAST_RUN_FORMAT};
 use crate::{Command, Event, UnitState};
 
 /// Longer than any wait for a lost node, shorter than a standby unit needs to catch up.
@@ -222,7 +222,7 @@ fn nothing_is_recorded_until_every_node_reads_it() {
     assert_eq!(lab.disks[&1].format, EXTENDED_STATE_FORMAT, "while it is away");
     lab.previous.clear();
     lab.start(3);
-    assert_eq!((lab.disks[&3].format, lab.disks[&3].last_runs["app"].node), (LAST_RUN_FORMAT, 1));
+    assert_eq!((lab.disks[&3].format, lab.disks[&3].last_runs["app"].node), (3, 1));
     lab.propose(1, 3, Command::RemoveService { name: "app".into() });
     assert!(lab.disks[&3].last_runs.is_empty());
 }

@@ -20,7 +20,7 @@ use crate::ids::Ring;
 use crate::probing::notice::{Handover, Presence, RingNotice};
 use crate::probing::silence::Lost;
 use crate::probing::survey::Datagram;
-use crate::state::{FIRST_PROGRAM, Node};
+use crate::state::Node;
 use crate::timing::{DAEMON_LOST_DELAY, Profile, STOP_MARGIN, Timing, millis};
 use crate::{
     Action, ActionId, Cluster, ClusterState, Command, Event, GroupMessage, LeaveReason, Member, NodeId,
@@ -228,7 +228,7 @@ impl Lab {
 
     fn begin(&mut self, id: NodeId) {
         let settings =
-            Settings { me: id, program: if self.old.contains(&id) { FIRST_PROGRAM } else { "test" }.into() };
+            Settings { me: id, program: if self.old.contains(&id) { "0.1.0" } else { "test" }.into() };
         self.nodes.insert(id, Cluster::new(settings, self.disks[&id].clone()));
         self.began_ms.insert(id, self.now_ms);
         self.on.insert(id, BTreeSet::new());

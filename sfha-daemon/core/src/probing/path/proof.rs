@@ -6,7 +6,7 @@
 //! ```
 //!
 //! The proof is made with the cluster's secret, comes last, and covers the sender, the receiver and all bytes before
-//! it. sfha 0.1.0 ignores it and sends none.
+//! it. The first release ignores it and sends none.
 
 use super::wire::{Datagram, MAX_DATAGRAM, Malformed};
 use crate::ids::NodeId;
@@ -42,7 +42,7 @@ impl Ends {
     /// Parses a received datagram. The flag is true if it has a valid proof.
     ///
     /// # Errors
-    /// [`Malformed`]; without a proof always, unless the sender is `old`: it runs sfha 0.1.0.
+    /// [`Malformed`]; without a proof always, unless the sender is `old`: it runs the first release.
     pub fn open(self, bytes: &[u8], old: bool, secret: &[u8]) -> Result<(Datagram, bool), Malformed> {
         if bytes.len() > MAX_DATAGRAM {
             return Err(Malformed::TooLong);

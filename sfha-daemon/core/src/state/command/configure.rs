@@ -179,7 +179,7 @@ impl ClusterState {
     pub(super) fn remove_constraints_of(&mut self, name: &str) {
         let mut left: Vec<Constraint> = Vec::new();
         for constraint in std::mem::take(&mut self.constraints) {
-            // Two groups can become the same. 0.1.0 keeps duplicates of the types that it knows.
+            // Two groups can become the same. The first release keeps duplicates of the types that it knows.
             let is_new = |constraint: &Constraint| constraint.is_old() || !left.contains(constraint);
             if let Some(constraint) = constraint.without(name).filter(is_new) {
                 left.push(constraint);

@@ -1,6 +1,6 @@
 //! Moves the resources of a node, or a single one with what is colocated with it.
 
-use sfha_core::state::FIRST_PROGRAM;
+use sfha_proto::compat::Feature;
 use sfha_proto::message::{FailoverDone, FailoverParams};
 
 use super::*;
@@ -33,7 +33,7 @@ pub static OPERATION: Operation = Operation {
 fn resources(app: &App) -> Vec<Choice> {
     let mut choices = vec![Choice { value: None, label: t!("choice-of-leader") }];
     // A daemon of the first version does not know `from`.
-    let status = app.feed.status.iter().filter(|status| status.version != FIRST_PROGRAM);
+    let status = app.feed.status.iter().filter(|status| Feature::MoveFrom.is_in(&status.version));
     let others = status.flat_map(|status| &status.nodes).filter(|node| !node.leader);
     choices.extend(others.map(|node| {
         let name = node.name.as_str();

@@ -1,6 +1,6 @@
 //! Has the cluster run a systemd unit.
 
-use sfha_core::state::FIRST_PROGRAM;
+use sfha_proto::compat::Feature;
 use sfha_proto::message::ServiceAddParams;
 
 use super::*;
@@ -11,7 +11,8 @@ pub static OPERATION: Operation = Operation {
     fields: |app, _| {
         let mut with = vec![Choice { value: None, label: t!("choice-alone") }];
         // A daemon of the first version does not know `with`.
-        let is_old = app.feed.status.as_ref().is_some_and(|status| status.version == FIRST_PROGRAM);
+        let is_old =
+            app.feed.status.as_ref().is_some_and(|status| !Feature::ExtendedSettings.is_in(&status.version));
         with.extend(names(resources(app)).into_iter().filter(|_| !is_old));
         let choices = vec![Choice::new("yes", t!("critical-yes")), Choice::new("no", t!("critical-no"))];
         vec![
