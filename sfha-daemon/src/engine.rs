@@ -2,6 +2,7 @@
 
 pub mod author;
 pub mod event_loop;
+mod fatal;
 pub mod history;
 pub mod recorder;
 pub mod turns;

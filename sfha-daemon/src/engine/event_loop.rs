@@ -29,6 +29,7 @@ use crate::actuators::probes::Probes;
 use crate::actuators::services::{Services, kept};
 use crate::actuators::vips::{Ask, Vips};
 use crate::clock::{self, unix_now};
+use crate::engine::fatal::ExitOnPanic;
 use crate::engine::history::Observer;
 use crate::engine::recorder::Recorder;
 use crate::engine::turns::Turns;
@@ -142,6 +143,7 @@ impl EventLoop {
 
     /// Runs until this node has left the group. Once the loop is dropped, VIPs are not renewed and expire.
     pub async fn run(mut self) {
+        let _exit = ExitOnPanic;
         let (mut renewal, mut wall_clock) =
             (clock::every(RENEWAL_INTERVAL), clock::every(WALL_CLOCK_INTERVAL));
         // The first tick was due before the loop began, and would count as late.
