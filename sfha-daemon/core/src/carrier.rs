@@ -224,7 +224,7 @@ impl Carrier {
     }
 
     /// The VIP is not this node's any more. The caller breaks off a call that is running.
-    pub fn let_go(&mut self, now: Time) {
+    pub fn drop_claim(&mut self, now: Time) {
         (self.claim, self.running) = (None, None);
         (self.report.state, self.report.moved_in_ms) = (None, None);
         let is_well = self.report.error.is_none() && self.report.server.is_some();
@@ -234,7 +234,7 @@ impl Carrier {
     /// The same because of an obstacle.
     pub fn give_up(&mut self, now: Time) {
         self.is_refused |= self.claim.as_ref().is_some_and(|claim| claim.attempts > 0);
-        self.let_go(now);
+        self.drop_claim(now);
     }
 
     /// Why this node should leave the VIP to another one.

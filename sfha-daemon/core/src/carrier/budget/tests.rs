@@ -57,7 +57,7 @@ impl Account {
                 if node == holder {
                     carrier.claim(self.now);
                 } else if carrier.is_claimed() {
-                    carrier.let_go(self.now);
+                    carrier.drop_claim(self.now);
                 }
             }
             budgets.share(carriers.iter(), NODES, self.now);

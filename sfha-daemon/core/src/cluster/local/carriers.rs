@@ -156,7 +156,7 @@ impl Local {
         if is_mine && !vip.own.is_claimed() {
             vip.own.claim(now);
         } else if !is_mine && vip.own.is_claimed() {
-            vip.own.let_go(now);
+            vip.own.drop_claim(now);
             out.push(Action::CancelCarrier { name: name.to_owned() });
         }
     }
