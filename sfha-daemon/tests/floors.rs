@@ -1,5 +1,6 @@
 //! Checks that the folders of the daemon, the core and the console import in one direction: from folders earlier in
-//! these lists only. In all other crates, imports must not lead from one folder to another and back.
+//! these lists only. In all other crates, imports must not lead from one folder to another and back. Also checks the limits
+//! that keep these floors small.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
@@ -46,28 +47,95 @@ const CORE: &[&str] = &[
     "simulate",
 ];
 
+/// Modules of `sfha-daemon/core/src/cluster`, lowest first. Only the last one may name `Cluster`.
+const CLUSTER: &[&str] = &[
+    "dirty",
+    "outbox",
+    "local_state",
+    "membership",
+    "log",
+    "grants",
+    "local",
+    "requests",
+    "view",
+    "Cluster",
+    "delivery",
+];
+
+/// Structs whose fields are those of a released file, message or output.
+const DOCUMENTS: &[&str] = &["ClusterState", "Hello", "ClusterStatus", "ServiceStatus"];
+
 /// Modules of `sfha-tui/src`, lowest first.
 const CONSOLE: &[&str] = &["text", "client", "demo", "model", "console", "cli"];
+
+const PROGRAMS: [&str; 3] = ["sfha-daemon", "sfha-proto", "sfha-tui"];
+const EVERYTHING: [&str; 4] = ["sfha-daemon", "sfha-proto", "sfha-tui", "tests"];
 
 /// For each module at the top of a crate, the modules from which it imports.
 type Imports = BTreeMap<String, BTreeSet<String>>;
 
 #[test]
 fn the_daemon_imports_from_lower_folders_only() {
-    let errors = wrong_imports(&source("src"), DAEMON);
+    let errors = wrong_imports(&source("src"), "crate::", DAEMON);
     assert!(errors.is_empty(), "{}", errors.join("\n"));
 }
 
 #[test]
 fn the_core_imports_from_lower_folders_only() {
-    let errors = wrong_imports(&source("core/src"), CORE);
+    let errors = wrong_imports(&source("core/src"), "crate::", CORE);
     assert!(errors.is_empty(), "{}", errors.join("\n"));
 }
 
 #[test]
 fn the_console_imports_from_lower_folders_only() {
-    let errors = wrong_imports(&source("../sfha-tui/src"), CONSOLE);
+    let errors = wrong_imports(&source("../sfha-tui/src"), "crate::", CONSOLE);
     assert!(errors.is_empty(), "{}", errors.join("\n"));
+}
+
+#[test]
+fn the_floors_of_the_cluster_import_from_lower_ones_only() {
+    let errors = wrong_imports(&source("core/src/cluster"), "crate::cluster::", CLUSTER);
+    assert!(errors.is_empty(), "{}", errors.join("\n"));
+}
+
+#[test]
+fn the_cluster_only_connects_its_floors() {
+    let wiring: Vec<_> = sources(&["sfha-daemon/core"])
+        .filter(|(_, text)| text.contains("impl Cluster {"))
+        .map(|(path, _)| path)
+        .collect();
+    assert_eq!(wiring.len(), 2, "{wiring:?}");
+    let text = fs::read_to_string(source("core/src/cluster.rs")).unwrap();
+    let (_, fields) = structs(&text).find(|(name, _)| *name == "Cluster").unwrap();
+    assert!((1..=10).contains(&fields), "{fields}");
+}
+
+#[test]
+fn only_a_released_document_has_more_than_25_fields() {
+    let mut large = BTreeSet::new();
+    for (_, text) in sources(&EVERYTHING) {
+        large.extend(structs(&text).filter(|(_, fields)| *fields > 25).map(|(name, _)| name.to_owned()));
+    }
+    assert_eq!(large, DOCUMENTS.iter().map(ToString::to_string).collect());
+}
+
+#[test]
+fn a_function_that_is_named_like_a_question_changes_nothing() {
+    for (path, text) in sources(&EVERYTHING) {
+        for signature in text.split("fn ").skip(1).filter_map(|rest| rest.split(['{', ';']).next()) {
+            let is_question = ["is_", "has_", "may_"].iter().any(|prefix| signature.starts_with(prefix));
+            assert!(!is_question || !signature.contains("&mut "), "{}: {signature}", path.display());
+        }
+    }
+}
+
+#[test]
+fn one_file_of_the_programs_names_versions() {
+    let is_version = |word: &str| matches!(word.trim_end_matches('.').split('.').collect::<Vec<_>>()[..], ["0", minor, _] if minor != "0" && !minor.is_empty());
+    let names_one = |text: &str| text.split(|c: char| !c.is_ascii_digit() && c != '.').any(is_version);
+    let is_test = |path: &Path| path.iter().any(|part| part == "tests" || part == "tests.rs");
+    let naming = sources(&PROGRAMS).filter(|(path, text)| !is_test(path) && names_one(without_tests(text)));
+    assert_eq!(naming.map(|(path, _)| path).collect::<Vec<_>>(), [Path::new("sfha-proto/src/compat.rs")]);
 }
 
 #[test]
@@ -102,7 +170,7 @@ fn imports_are_found_in_all_forms() {
         ("fn f() {}\n#[cfg(test)]\nmod tests {\n    use crate::tools;\n}", &[]),
     ];
     for (text, expected) in table {
-        assert_eq!(imports(text).collect::<Vec<_>>(), expected, "{text}");
+        assert_eq!(imports(text, "crate::").collect::<Vec<_>>(), expected, "{text}");
     }
 }
 
@@ -111,7 +179,7 @@ fn source(folder: &str) -> PathBuf {
 }
 
 /// All imports from higher modules, and all modules missing in the list.
-fn wrong_imports(root: &Path, order: &[&str]) -> Vec<String> {
+fn wrong_imports(root: &Path, prefix: &str, order: &[&str]) -> Vec<String> {
     let position = |name: &str| order.iter().position(|module| *module == name);
     let mut errors = Vec::new();
     for file in files(root) {
@@ -125,7 +193,9 @@ fn wrong_imports(root: &Path, order: &[&str]) -> Vec<String> {
             continue;
         };
         let text = fs::read_to_string(&file).expect("a source file");
-        for import in imports(&text) {
+        // As many `super::` as the file is deep lead to the same root.
+        let text = text.replace(&"super::".repeat(inside.iter().count()), prefix);
+        for import in imports(&text, prefix) {
             if position(import).is_none_or(|other| other > own) {
                 errors.push(format!("{}: {name} must not import from {import}", inside.display()));
             }
@@ -143,7 +213,7 @@ fn imports_by_module(root: &Path) -> Imports {
     for file in files(root) {
         let name = top_module(file.strip_prefix(root).expect("a file in the folder"));
         let text = fs::read_to_string(&file).expect("a source file");
-        all.entry(name.to_owned()).or_default().extend(imports(&text).map(str::to_owned));
+        all.entry(name.to_owned()).or_default().extend(imports(&text, "crate::").map(str::to_owned));
     }
     all
 }
@@ -165,11 +235,10 @@ fn circles(imports: &Imports, is_folder: impl Fn(&str) -> bool) -> Vec<(String, 
         .collect()
 }
 
-/// The modules named after `crate::` in a file, without comments and tests.
-fn imports(text: &str) -> impl Iterator<Item = &str> {
-    let without_tests = text.split("#[cfg(test)]\nmod tests {").next().unwrap_or_default();
-    let code = without_tests.lines().filter(|line| !line.trim_start().starts_with("//"));
-    code.flat_map(|line| line.split("crate::").skip(1)).flat_map(|after| {
+/// The modules named after `prefix` in a file, without comments and tests.
+fn imports<'a>(text: &'a str, prefix: &'a str) -> impl Iterator<Item = &'a str> {
+    let code = without_tests(text).lines().filter(|line| !line.trim_start().starts_with("//"));
+    code.flat_map(move |line| line.split(prefix).skip(1)).flat_map(|after| {
         let group = after.strip_prefix('{').and_then(|group| group.split('}').next());
         group.unwrap_or(after).split(if group.is_some() { ',' } else { '\0' }).map(first_word)
     })
@@ -185,4 +254,36 @@ fn files(folder: &Path) -> Vec<PathBuf> {
     let entries = fs::read_dir(folder).expect("a folder of sources").flatten().map(|entry| entry.path());
     let sources = entries.filter(|path| path.file_stem().is_some_and(|name| name != "tests"));
     sources.flat_map(|path| if path.is_dir() { files(&path) } else { vec![path] }).collect()
+}
+
+fn without_tests(text: &str) -> &str {
+    text.split("#[cfg(test)]\nmod tests {").next().unwrap_or_default()
+}
+
+/// All Rust files in these folders of the workspace, tests included, with their text.
+fn sources(folders: &[&str]) -> impl Iterator<Item = (PathBuf, String)> {
+    let (mut open, mut found): (Vec<PathBuf>, _) = (folders.iter().map(PathBuf::from).collect(), Vec::new());
+    while let Some(path) = open.pop() {
+        let whole = source("..").join(&path);
+        if let Ok(entries) = fs::read_dir(&whole) {
+            open.extend(entries.flatten().map(|entry| path.join(entry.file_name())));
+        } else if path.extension().is_some_and(|extension| extension == "rs") {
+            found.push((path, fs::read_to_string(whole).expect("a source file")));
+        }
+    }
+    found.into_iter()
+}
+
+/// The names of the structs in a formatted file, and how many named fields each has.
+fn structs(text: &str) -> impl Iterator<Item = (&str, usize)> {
+    text.split("struct ")
+        .skip(1)
+        .filter(|rest| rest.lines().next().is_some_and(|line| line.ends_with('{')))
+        .map(|rest| {
+            let body = rest.lines().skip(1).map(str::trim).take_while(|line| *line != "}");
+            (
+                first_word(rest),
+                body.filter(|line| !line.starts_with(['/', '#']) && line.contains(": ")).count(),
+            )
+        })
 }
