@@ -16,7 +16,7 @@ pub const FEW_NODES: usize = 8;
 
 /// The worst times that were measured. The waits cover them, and the simulation draws them.
 pub mod measured {
-    use super::{Duration, ms};
+    use crate::timing::{Duration, ms};
 
     /// From the last renewal until the kernel removes an address. It rounds the timer to a full second if that costs
     /// less than 250 ms (`check_lifetime` in Linux's net/ipv4/devinet.c).

@@ -23,8 +23,6 @@ use crate::storage::paths::Paths;
 pub mod client;
 pub mod server;
 
-/// The only version that speaks plain HTTP.
-
 /// `POST /v1/rotate-key`. The answer is the node's new public key.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub struct RotateRequest {

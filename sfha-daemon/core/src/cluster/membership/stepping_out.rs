@@ -204,7 +204,7 @@ impl Membership {
             node: me,
             sent: now,
             ring: self.group.quorum_ring().filter(|_| self.is_quorate()).map(|ring| ring.seq),
-            holds: holds,
+            holds,
             is_troubled,
             avoids: self.stepping_out.avoided_by(cx, me),
             ..Row::default()
