@@ -1,7 +1,7 @@
 //! Whether a gateway answers.
 //!
 //! A busy router answers late or not every time, so only several unanswered questions in a row count as its loss. The
-//! VIP then leaves the node after another second (`cluster::impairments`), less than four seconds after the last answer.
+//! VIP then leaves the node after another second (`local::impairments`), less than four seconds after the last answer.
 
 use std::time::Duration;
 
