@@ -249,7 +249,8 @@ impl World {
 
     pub(super) fn unit_gone(&mut self, node: NodeId, unit: &str) {
         let Some(machine) = self.machines.get_mut(&node) else { return };
-        if machine.daemon.is_none() && machine.units.remove(unit) {
+        if machine.daemon.is_none() {
+            machine.units.remove(unit);
             machine.guard.leases.remove(unit);
             self.log(|| format!("node {node} no longer runs {unit}: its daemon is dead"));
         }
