@@ -101,6 +101,8 @@ pub(super) struct Overlaps {
     pub(super) longest: BTreeMap<Excuse, u64>,
     /// Some nodes do not reach each other.
     partition: Period,
+    /// Some paths are broken while further nodes reach both ends.
+    partial: Period,
     /// Each of two nodes has quorum, in different rings.
     split: Period,
 }
@@ -219,7 +221,11 @@ impl World {
 
     fn excuse_for_address(&self, machine: &Machine, ip: IpAddr) -> Option<Excuse> {
         let node = machine.id;
-        let has_no_ring = self.is_left_out(node) && !self.can_be_notified(node) && !machine.frozen;
+        let has_no_ring =
+            self.overlaps.partial.was_within(micros(self.net.timing().proof_lifetime()), self.now)
+                && self.is_left_out(node)
+                && !self.can_be_notified(node)
+                && !machine.frozen;
         // `ExecStopPost=` has yet to remove its addresses, or has failed.
         if machine.left_over && machine.daemon.is_none() && self.is_cut(node) {
             return Some(Excuse::NotReleased);
@@ -252,6 +258,7 @@ impl World {
         let nodes = || self.machines.keys().copied();
         let lasts = nodes().any(|one| nodes().any(|other| !self.net.reach(one, other)));
         self.overlaps.partition.note(lasts, self.now);
+        self.overlaps.partial.note(self.net.is_partial(), self.now);
         let is_split = self.scenario.two_node
             && self.machines.len() == 2
             && nodes().all(|node| self.net.votes(node).0)
