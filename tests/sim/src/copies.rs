@@ -40,6 +40,8 @@ pub(super) struct Database {
     pub restored: BTreeSet<NodeId>,
     /// Until when a primary refuses the login of its driver.
     pub refuses_until: u64,
+    /// Until then no copy starts.
+    pub starts_fail_until: u64,
 }
 
 impl Database {
@@ -221,6 +223,9 @@ impl World {
         let source = primary.and_then(|primary| self.log_of_primary(*node, primary));
         if *step == Step::Lead && matches!(self.data(*node).server, Server::Replica(_)) {
             self.violate(|| format!("node {node} leads without a lease"));
+        }
+        if *step == Step::Start && self.now < self.database.starts_fail_until {
+            return None;
         }
         if self.now < self.database.refuses_until && matches!(self.data(*node).server, Server::Primary(_)) {
             return Some(Answer::Failed(DriverProblem::PrimaryRefusesLogin));

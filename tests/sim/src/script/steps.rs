@@ -273,4 +273,9 @@ impl Run {
     pub fn refuse_logins(&mut self, time: Duration) {
         self.world.database.refuses_until = self.after(time);
     }
+
+    /// No copy of the database starts.
+    pub fn fail_starts(&mut self, time: Duration) {
+        self.world.database.starts_fail_until = self.after(time);
+    }
 }

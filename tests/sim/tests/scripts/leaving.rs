@@ -1,4 +1,4 @@
-//! Nodes that stop or step out, and nodes that return with an older release.
+//! Nodes that stop, step out or step down, and nodes that return with an older release.
 
 use sfha_core::config::resources::Constraint;
 use sfha_sim::script::Version;
@@ -42,5 +42,16 @@ fn a_waiting_command_is_refused_if_a_node_joins_that_is_too_old_for_it() {
         s.command(2, Command::SetStopped { name: "app".to_owned(), stopped: true });
         s.allow(Delay::Ordering);
         s.throughout(secs(3), |s| s.holds(1, "app") && s.core(1, |core| core.state().stopped.is_empty()));
+    });
+}
+
+#[test]
+fn an_old_primary_whose_start_has_failed_is_started_again() {
+    Script::nodes(3).db_on(1, sfha_sim::Commit::Synchronous).seeds(1).run(|s| {
+        s.fail_starts(secs(20));
+        s.move_to(2, "db");
+        s.until(|s| s.holds(2, "db"));
+        s.until(|s| s.core(2, |core| !core.state().is_in_sync("db", 1)));
+        s.until(|s| s.core(2, |core| core.state().is_in_sync("db", 1)));
     });
 }

@@ -58,7 +58,7 @@ enum Unit {
     Unknown,
     Stopped,
     Started,
-    /// It was started, and gives no position.
+    /// It was started, and does not seem to run.
     Silent,
     Released,
 }
@@ -71,6 +71,8 @@ pub(super) struct LocalCopy {
     /// It has followed a primary since it last started. A restart may have cost it any part of its data.
     pub has_followed: bool,
     unit: Unit,
+    /// Its last start has failed, and it has not followed since. A copy that does not run may still give a position.
+    has_start_failed: bool,
     running: Option<(ActionId, Step)>,
     planned: VecDeque<Step>,
     /// When these steps were planned.
@@ -89,6 +91,7 @@ impl Default for LocalCopy {
             due: None,
             has_followed: false,
             unit: Unit::Unknown,
+            has_start_failed: false,
             running: None,
             planned: VecDeque::new(),
             seen: None,
@@ -237,6 +240,8 @@ impl LocalCopy {
             }
             (step, answer) => {
                 self.unit = Unit::Started;
+                self.has_start_failed =
+                    matches!(answer, Answer::Failed(_)) && (step == Step::Start || self.has_start_failed);
                 self.last = Some((step, answer));
             }
         }
@@ -245,6 +250,7 @@ impl LocalCopy {
     fn was_read(&mut self, position: Result<Position, DriverProblem>, situation: &Situation, now: Time) {
         let last = self.last.take();
         let was_started = matches!(last, Some((Step::Start, _)));
+        let is_silent = position.is_err() || (self.has_start_failed && last.is_some());
         let state = match (&position, &last) {
             (Ok(position), _) if situation.is_foreign(position) => CopyState::Foreign,
             (Err(_), _) if self.unit == Unit::Stopped && situation.wanted != Wanted::Stopped => {
@@ -263,7 +269,7 @@ impl LocalCopy {
             _ => position.clone().err().filter(|_| state == CopyState::Failed),
         };
         // After a start, the driver is asked first whether a rebuild would help.
-        if position.is_err() && self.unit == Unit::Started && !was_started && state != CopyState::Rebuilding {
+        if is_silent && self.unit == Unit::Started && !was_started && state != CopyState::Rebuilding {
             self.unit = Unit::Silent;
         }
         if state != self.report.state && position.is_ok() {
