@@ -368,27 +368,20 @@ impl Cluster {
 
     fn follow_notices(&mut self, now: Time) {
         if self.membership.judge_excluded(node_context!(self), now) {
-            self.grants.drop_fencing_proposals(
-                group_context!(self),
-                &mut self.log.proposals,
-                &mut self.outbox,
-                ErrorCode::NoQuorum,
-                now,
-            );
+            self.drop_fencing_proposals(ErrorCode::NoQuorum, now);
         }
     }
 
     /// Acts as if quorum were lost.
     fn step_out(&mut self, now: Time) {
         self.membership.stepped_out(self.grants.ledger.gives_any_to(self.settings.me));
-        self.grants.drop_fencing_proposals(
-            group_context!(self),
-            &mut self.log.proposals,
-            &mut self.outbox,
-            ErrorCode::NoQuorum,
-            now,
-        );
+        self.drop_fencing_proposals(ErrorCode::NoQuorum, now);
         self.fail_requests(ErrorCode::NoQuorum, now);
+    }
+
+    fn drop_fencing_proposals(&mut self, code: ErrorCode, now: Time) {
+        let (proposals, out) = (&mut self.log.proposals, &mut self.outbox);
+        self.grants.drop_fencing_proposals(group_context!(self), proposals, out, code, now);
     }
 
     fn shutdown(&mut self, now: Time) {

@@ -254,13 +254,7 @@ impl Cluster {
         self.grants.date_losses(group_context!(self), &losses, now);
         self.follow_notices(now);
         if !self.is_quorate() {
-            self.grants.drop_fencing_proposals(
-                group_context!(self),
-                &mut self.log.proposals,
-                &mut self.outbox,
-                ErrorCode::NoQuorum,
-                now,
-            );
+            self.drop_fencing_proposals(ErrorCode::NoQuorum, now);
         }
         if awaited_vote && self.membership.rounds.is_waiting() && self.is_coordinator() {
             self.membership.ask_round(&mut self.outbox);
@@ -304,13 +298,7 @@ impl Cluster {
             expect_lost(grant_context!(self), &mut self.outbox, now);
         }
         // Fencing commands were about the members of the last view.
-        self.grants.drop_fencing_proposals(
-            group_context!(self),
-            &mut self.log.proposals,
-            &mut self.outbox,
-            ErrorCode::Synchronising,
-            now,
-        );
+        self.drop_fencing_proposals(ErrorCode::Synchronising, now);
         self.log.proposals.forget_acks(self.membership.rounds.members());
         self.requests.announcements.fail(&mut self.outbox, ErrorCode::Synchronising);
         self.requests.services.fail(&mut self.outbox, ErrorCode::Synchronising);

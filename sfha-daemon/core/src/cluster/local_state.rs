@@ -17,7 +17,7 @@ use crate::state::command::Command;
 pub(crate) struct LocalState {
     /// Shared with a write to disk in progress: a change then copies it.
     state: Arc<ClusterState>,
-    /// While the state is [provisional](super::provisional): the one to write and to return to.
+    /// While the state is [provisional](super::log::provisional): the one to write and to return to.
     lasting: Option<Arc<ClusterState>>,
     order: Constraints,
     /// Hash of the state, once it was needed.

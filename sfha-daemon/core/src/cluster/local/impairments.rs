@@ -91,7 +91,7 @@ impl OwnImpairments {
     /// Reports what is due. Must follow everything in a turn that changes what this node holds.
     pub(crate) fn report(&mut self, cx: &GrantContext<'_>, held: &Held, out: &mut Outbox, now: Time) {
         let due = |(name, lack): (&String, &Lack)| {
-            let (at, impairment) = held.next_report(cx, name, lack)?;
+            let (at, impairment) = lack.next_report(cx, held, name)?;
             (at <= now).then(|| (name.clone(), impairment))
         };
         for (name, impairment) in self.0.iter().filter_map(due).collect::<Vec<_>>() {
@@ -113,30 +113,30 @@ impl OwnImpairments {
         cx: &GrantContext<'_>,
         held: &Held,
     ) -> impl Iterator<Item = (Time, &'static str)> {
-        self.0.iter().filter_map(|(name, lack)| Some((held.next_report(cx, name, lack)?.0, "lack")))
+        self.0.iter().filter_map(|(name, lack)| Some((lack.next_report(cx, held, name)?.0, "lack")))
     }
 }
 
-impl Held {
+impl Lack {
     /// What this node reports next about a VIP, and when.
     fn next_report(
         &self,
         cx: &GrantContext<'_>,
+        held: &Held,
         name: &str,
-        lack: &Lack,
     ) -> Option<(Time, Option<Impairment>)> {
-        if lack.impairment == lack.reported {
+        if self.impairment == self.reported {
             return None;
         }
         let me = cx.me;
         let holder = cx.ledger.holder(name);
-        let is_mine = self.contains(name) || holder == Some(me);
-        let (is, was) = (severity(lack.impairment.as_ref()), severity(lack.reported.as_ref()));
-        let wait = match (is.cmp(&was), &lack.impairment, holder) {
+        let is_mine = held.contains(name) || holder == Some(me);
+        let (is, was) = (severity(self.impairment.as_ref()), severity(self.reported.as_ref()));
+        let wait = match (is.cmp(&was), &self.impairment, holder) {
             (Ordering::Greater, Some(impairment), _) if is_mine => patience(impairment),
             (Ordering::Less, _, Some(holder)) if !is_mine => {
                 let there = severity(cx.ledger.impairment(cx.state.order(), name, holder).as_ref());
-                match (&lack.impairment, &lack.reported) {
+                match (&self.impairment, &self.reported) {
                     _ if there > is => HOLDER_FIRST,
                     // A node that is recovering counts as ready.
                     (Some(_), Some(Impairment::Recovering(_))) => Duration::ZERO,
@@ -146,9 +146,9 @@ impl Held {
             _ => Duration::ZERO,
         };
         let recovering = Some(Impairment::Recovering(was));
-        if lack.impairment.is_none() && !wait.is_zero() && lack.reported != recovering {
-            return Some((lack.since, recovering));
+        if self.impairment.is_none() && !wait.is_zero() && self.reported != recovering {
+            return Some((self.since, recovering));
         }
-        Some((lack.since + wait, lack.impairment.clone()))
+        Some((self.since + wait, self.impairment.clone()))
     }
 }

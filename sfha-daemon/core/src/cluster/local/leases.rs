@@ -8,7 +8,7 @@
 //! ```
 //!
 //! The group knows which services the guard of their holder covers. All others may run on a lost node until they must
-//! have been stopped ([`Cluster::unit_delay`]).
+//! have been stopped.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
