@@ -179,7 +179,7 @@ impl Cluster {
             Event::Move { request, to, names } => {
                 self.requests.moves.begin(
                     grant_context!(self),
-                    &mut self.log.proposals,
+                    &self.log.proposals,
                     &mut self.outbox,
                     request,
                     &MoveRequest { from: None, to, names },
@@ -189,7 +189,7 @@ impl Cluster {
             Event::MoveFrom { request, from, to, names } => {
                 self.requests.moves.begin(
                     grant_context!(self),
-                    &mut self.log.proposals,
+                    &self.log.proposals,
                     &mut self.outbox,
                     request,
                     &MoveRequest { from: Some(from), to, names },
@@ -198,14 +198,14 @@ impl Cluster {
             }
             Event::CleanUp { request, name } => self.requests.services.begin_cleaning(
                 grant_context!(self),
-                &mut self.log.proposals,
+                &self.log.proposals,
                 &mut self.outbox,
                 request,
                 name,
             ),
             Event::Restart { request, name } => self.requests.services.begin_restart(
                 grant_context!(self),
-                &mut self.log.proposals,
+                &self.log.proposals,
                 &mut self.outbox,
                 request,
                 name,

@@ -226,13 +226,7 @@ impl ClusterFencing {
         }
     }
 
-    fn report_watchdog(
-        &mut self,
-        cx: &GroupContext<'_>,
-        proposals: &mut Proposals,
-        out: &mut Outbox,
-        now: Time,
-    ) {
+    fn report_watchdog(&self, cx: &GroupContext<'_>, proposals: &mut Proposals, out: &mut Outbox, now: Time) {
         let node = cx.me;
         let may = cx.membership.is_established() && !is_removed(cx);
         let Some(timeout_ms) = self.watchdog.filter(|_| may) else { return };

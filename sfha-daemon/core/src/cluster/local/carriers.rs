@@ -145,7 +145,7 @@ impl Local {
     }
 
     fn follow_claim(
-        &mut self,
+        &self,
         cx: &GrantContext<'_>,
         out: &mut Outbox,
         name: &str,

@@ -68,12 +68,7 @@ impl Handovers {
     }
 
     /// Hands a VIP that this node has just released to its next holder, and returns that node.
-    pub(super) fn hand_over(
-        &mut self,
-        cx: &GrantContext<'_>,
-        out: &mut Outbox,
-        name: &str,
-    ) -> Option<NodeId> {
+    pub(super) fn hand_over(&self, cx: &GrantContext<'_>, out: &mut Outbox, name: &str) -> Option<NodeId> {
         let me = cx.me;
         let (ring, round) = (cx.membership.rounds.confirmed_ring()?, self.round?);
         let to = cx.ledger.target(name).filter(|to| *to != me)?;

@@ -203,7 +203,7 @@ impl LocalServices {
 
     /// Reports that a resource is not active and why, then the count of its failures.
     pub(super) fn report_failed(
-        &mut self,
+        &self,
         cx: &GrantContext<'_>,
         out: &mut Outbox,
         name: &str,
@@ -215,13 +215,13 @@ impl LocalServices {
     }
 
     /// Reports the failures of a service, if there are any.
-    fn report_failures(&mut self, cx: &GrantContext<'_>, out: &mut Outbox, name: &str) {
+    fn report_failures(&self, cx: &GrantContext<'_>, out: &mut Outbox, name: &str) {
         if self.summary(name) != Failures::default() {
             self.send_failures(cx, out, name);
         }
     }
 
-    fn send_failures(&mut self, cx: &GrantContext<'_>, out: &mut Outbox, name: &str) {
+    fn send_failures(&self, cx: &GrantContext<'_>, out: &mut Outbox, name: &str) {
         let failures = self.summary(name);
         cx.send(out, GroupMessage::Failures { name: name.to_owned(), failures });
     }

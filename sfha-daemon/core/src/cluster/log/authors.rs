@@ -52,7 +52,7 @@ pub(crate) fn note(by: Author, asked: Asked) -> GroupMessage {
 
 impl Proposals {
     /// Tells all members who has sent the request that is being handled.
-    pub(crate) fn name_author(&mut self, out: &mut Outbox, asked: Asked) {
+    pub(crate) fn name_author(&self, out: &mut Outbox, asked: Asked) {
         if let Some(by) = self.authors.current() {
             out.multicast(note(by, asked));
         }

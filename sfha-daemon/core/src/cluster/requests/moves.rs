@@ -76,7 +76,7 @@ impl Moves {
     pub(crate) fn begin(
         &mut self,
         cx: &GrantContext<'_>,
-        proposals: &mut Proposals,
+        proposals: &Proposals,
         out: &mut Outbox,
         request: u64,
         wanted: &MoveRequest,

@@ -21,7 +21,7 @@ impl ServiceRequests {
     pub(crate) fn begin_cleaning(
         &mut self,
         cx: &GrantContext<'_>,
-        proposals: &mut Proposals,
+        proposals: &Proposals,
         out: &mut Outbox,
         request: u64,
         name: String,
@@ -41,7 +41,7 @@ impl ServiceRequests {
     pub(crate) fn begin_restart(
         &mut self,
         cx: &GrantContext<'_>,
-        proposals: &mut Proposals,
+        proposals: &Proposals,
         out: &mut Outbox,
         request: u64,
         name: String,
@@ -63,7 +63,7 @@ impl ServiceRequests {
 
     fn ask_group(
         &mut self,
-        proposals: &mut Proposals,
+        proposals: &Proposals,
         out: &mut Outbox,
         request: u64,
         refusal: Option<Failure>,

@@ -103,7 +103,7 @@ impl Local {
     }
 
     pub(super) fn stand_for_primary(
-        &mut self,
+        &self,
         cx: &GrantContext<'_>,
         proposals: &mut Proposals,
         out: &mut Outbox,
