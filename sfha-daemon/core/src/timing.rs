@@ -184,7 +184,7 @@ impl Timing {
     /// A daemon whose renewal is later than this has stood still.
     #[must_use]
     pub const fn standstill(self) -> Duration {
-        ms(millis(self.token()) / 2)
+        shorter(ms(millis(self.token()) / 2), ADDRESS_LAPSE.saturating_sub(RENEWAL_INTERVAL))
     }
 
     /// Heartbeat timeout of a quorum device.
@@ -272,6 +272,10 @@ const fn longer(one: Duration, other: Duration) -> Duration {
     if millis(one) < millis(other) { other } else { one }
 }
 
+const fn shorter(one: Duration, other: Duration) -> Duration {
+    if millis(one) < millis(other) { one } else { other }
+}
+
 /// Asserts that these times, one after the other, are over within `limit`.
 const fn assert_within(times: &[Duration], limit: Duration, why: &str) {
     assert!(millis(sum(times)) <= millis(limit), "{}", why);
@@ -303,6 +307,7 @@ const fn assert_timing(it: Timing) {
     assert_within(&[it.token_hold(), it.answer_deadline()], it.token(), "a hung Corosync is noticed first");
     assert_within(&[it.token_hold(), it.standstill()], it.token(), "a standstill is shorter than the token");
     assert_within(&[MAX_RENEWAL_DELAY], it.standstill(), "no lease is renewed after a standstill");
+    assert_within(&[RENEWAL_INTERVAL, it.standstill()], MIN_LEASE, "a freeze as long as a lease is noticed");
     let next_heartbeat = sum(&[HEARTBEAT_INTERVAL, RENEWAL_INTERVAL]);
     assert_within(&[next_heartbeat, it.detection(), it.device_skew()], proof, "proof outlasts a new ring");
     assert_within(&[next_heartbeat, it.return_timeout()], proof, "a deaf node leaves before the holders do");

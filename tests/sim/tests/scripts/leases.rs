@@ -1,5 +1,6 @@
 //! When a resource has ended on a holder that is lost.
 
+use sfha_core::timing::Profile;
 use sfha_core::timing::measured;
 
 use super::*;
@@ -103,5 +104,23 @@ fn time_does_not_free_a_service_whose_stop_has_failed() {
         s.wait(secs(7));
         s.isolate(&[1]);
         s.throughout(secs(13), |s| !s.holds(2, "app"));
+    });
+}
+
+#[test]
+fn with_wan_a_freeze_of_a_second_is_a_standstill() {
+    Script::nodes(3).profile(Profile::Wan).app_on(1).guarded().slow_stops().seeds(6).run(|s| {
+        // The ring has stalled long before, so the next one forms during the freeze.
+        s.delay(Delay::Rings);
+        s.freeze(1);
+        s.isolate(&[1]);
+        s.wait(ms(500));
+        s.form_ring(&[2, 3]);
+        s.wait(ms(500));
+        s.thaw(1);
+        s.wait(s.timing().consensus());
+        s.form_ring(&[1]);
+        s.allow(Delay::Rings);
+        s.until(|s| s.holds(2, "app"));
     });
 }
