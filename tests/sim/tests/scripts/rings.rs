@@ -49,3 +49,17 @@ fn a_holder_that_has_missed_an_epoch_releases_before_the_round_ends() {
         s.within(secs(1), |s| !s.holds(1, "vip"));
     });
 }
+
+#[test]
+fn a_service_starts_beside_a_vip_that_has_first_become_active_during_a_round() {
+    Script::nodes(3).vip_on(1).app_on(1).with(|app| app.with = vec!["vip".to_owned()]).seeds(6).run(|s| {
+        s.power_off(&[1, 2, 3]);
+        s.start_together(&[1, 2, 3]);
+        s.until(|s| s.core(1, |core| core.held().contains("vip")));
+        s.delay(Delay::Ordering);
+        s.form_ring(&[1, 2, 3]);
+        s.until(|s| s.holds(1, "vip"));
+        s.allow(Delay::Ordering);
+        s.within(secs(3), |s| s.holds(1, "app"));
+    });
+}

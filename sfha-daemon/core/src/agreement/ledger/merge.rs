@@ -165,6 +165,12 @@ impl Ledger {
                 given
                     .and_modify(|given| given.key.clone_from(key))
                     .or_insert_with(|| Given::unknown(key.clone()));
+                // Its report may have been delivered during the round, to a ledger that is replaced now.
+                if let ResourceKey::Address(ip) = key
+                    && hello.active.contains(name)
+                {
+                    self.served.insert(name.clone(), *ip);
+                }
             }
         }
         // Each node counts its own failures of services: other reports are void.
