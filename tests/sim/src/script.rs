@@ -35,7 +35,11 @@ pub struct Script {
 impl Script {
     /// Nodes 1 to `count`, with the profile `lan` and no resources.
     pub fn nodes(count: u64) -> Self {
-        let scenario = Scenario { bad_release_after_death: false, ..Scenario::strict((count, count), &[]) };
+        let scenario = Scenario {
+            bad_release_after_death: false,
+            two_node: count == 2,
+            ..Scenario::strict((count, count), &[])
+        };
         let mut state = initial_state::draw(count, (0, 0), &mut Rng::new(0));
         state.vips.clear();
         Self { scenario, state, places: Vec::new(), has_slow_stops: false, excuse: None, seeds: 6 }
@@ -93,7 +97,7 @@ impl Script {
 
     /// There is a quorum device.
     pub fn device(mut self) -> Self {
-        self.scenario.device = true;
+        (self.scenario.device, self.scenario.two_node) = (true, false);
         self
     }
 

@@ -186,7 +186,13 @@ impl Ledger {
     /// That node may have the resource, or has not released it yet.
     #[must_use]
     pub fn may_be_on(&self, name: &str, node: NodeId) -> bool {
-        self.is_held_by(name, node) || self.stale.iter().any(|(stale, by)| stale == name && *by == node)
+        self.is_held_by(name, node) || self.is_stale_on(name, node)
+    }
+
+    /// That node still has the resource, and is not its holder.
+    #[must_use]
+    pub fn is_stale_on(&self, name: &str, node: NodeId) -> bool {
+        self.stale.iter().any(|(stale, by)| stale == name && *by == node)
     }
 
     /// Its holder has reported it as active.

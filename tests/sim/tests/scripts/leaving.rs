@@ -1,6 +1,7 @@
 //! Nodes that stop, step out or step down, and nodes that return with an older release.
 
 use sfha_core::config::resources::Constraint;
+use sfha_core::timing::Profile;
 use sfha_sim::script::Version;
 
 use super::*;
@@ -54,4 +55,45 @@ fn an_old_primary_whose_start_has_failed_is_started_again() {
         s.until(|s| s.core(2, |core| !core.state().is_in_sync("db", 1)));
         s.until(|s| s.core(2, |core| core.state().is_in_sync("db", 1)));
     });
+}
+
+#[test]
+fn a_holder_that_was_replaced_releases_its_vip_although_it_keeps_what_depends_on_it() {
+    let script = Script::nodes(3).profile(Profile::Metal).vip_on(1).app_on(1);
+    script.excusing(Excuse::NotReleased).seeds(30).run(|s| {
+        order(s, "vip", "app");
+        // Otherwise the VIP would end by moving back.
+        s.configure(1, |it| it.policy.failback = false);
+        s.wait(secs(1));
+        s.isolate(&[2]);
+        s.wait(secs(2));
+        s.freeze(1);
+        s.isolate(&[1]);
+        s.until(|s| s.holds(2, "vip") || s.holds(3, "vip"));
+        // If node 2 is reported before node 3, node 1 never sees that it was in the minority.
+        s.heal();
+        s.thaw(1);
+        s.form_ring(&[1, 2, 3]);
+        s.within(secs(1), |s| !s.holds(1, "vip"));
+    });
+}
+
+#[test]
+fn after_a_split_one_of_two_nodes_stops_the_service_wherever_its_dependent_vip_is() {
+    for node in ["node1", "node2"] {
+        let script = Script::nodes(2).app_on(1).vip_on(1).with(|app| app.stop_timeout_ms = 200);
+        script.excusing(Excuse::TwoNodes).seeds(16).run(|s| {
+            order(s, "app", "vip");
+            s.configure(1, |it| {
+                it.policy.failback = false;
+                it.vips.values_mut().for_each(|vip| vip.only = vec![node.to_owned()]);
+            });
+            s.wait(secs(1));
+            s.isolate(&[1]);
+            s.until(|s| s.holds(1, "app") && s.holds(2, "app"));
+            s.wait(secs(1));
+            s.heal();
+            s.within(secs(2), |s| s.holds(1, "app") != s.holds(2, "app") && s.is_served("vip"));
+        });
+    }
 }

@@ -6,6 +6,9 @@
 //!
 //! Without quorum a node knows only its own resources. It releases addresses at once. A service waits for those that
 //! depend on it only as long as it can still be stopped within the time that the other nodes wait.
+//!
+//! A node may find in a round that it has what is given to another one. The other members see that resource as active, and
+//! release nothing for it. So this node releases such a VIP at once, and stops such a service after its own dependents only.
 
 use std::time::Duration;
 
@@ -16,6 +19,7 @@ use super::holding::{Hold, Resource};
 use crate::agreement::ledger::{ResourceKey, Slot};
 use crate::cluster::grants::GrantContext;
 use crate::config::resources::Vip;
+use crate::ids::NodeId;
 use crate::time::Time;
 
 impl Local {
@@ -42,6 +46,9 @@ impl Local {
         if *node == cx.me && (!self.held.is_active(name) || self.leases.is_over(name)) {
             return false;
         }
+        if cx.ledger.is_stale_on(name, cx.me) && cx.state.services.contains_key(name) {
+            return false;
+        }
         let given = cx.ledger.given.get(name).map(|given| &given.key);
         let mut firsts = cx.state.order().firsts(name).iter();
         given == ResourceKey::of(cx.state, name).as_ref()
@@ -53,6 +60,12 @@ impl Local {
     pub(super) fn may_release(&self, cx: &GrantContext<'_>, name: &str, now: Time) -> bool {
         let mut thens = cx.state.order().thens(name).iter();
         if self.held.without_quorum_since().is_none() {
+            let is_vip = self.held.get(name).is_some_and(Hold::is_vip);
+            let is_stale = |name: &str| cx.ledger.is_stale_on(name, cx.me);
+            if cx.state.order().chain(name).iter().any(|other| is_stale(other)) || is_stale(name) {
+                let is_awaited = |then: &String| self.held.contains(then) && !cx.state.is_maintained(then);
+                return is_vip || !thens.any(is_awaited);
+            }
             // Other nodes release what depends on it only while maintenance covers neither.
             let others_release = cx.membership.is_operational() && !cx.state.is_maintained(name);
             let is_elsewhere = |then: &str| {
@@ -64,7 +77,6 @@ impl Local {
             let stays = |then: &str| {
                 cx.state.order().maintained_by(then).is_some() && !cx.membership.leaving.is_announced()
             };
-            let is_vip = self.held.get(name).is_some_and(Hold::is_vip);
             let mut thens = thens.filter(|then| !(is_vip && stays(then)));
             return !thens.any(|then| self.held.contains(then) || (others_release && is_elsewhere(then)));
         }
@@ -91,13 +103,13 @@ impl Local {
 
 /// A VIP beside this service that another machine has, or may have: that machine may run the service, too. In a
 /// cluster of one, which may be an old snapshot of a member, all VIPs count.
-pub(super) fn doubted_vip<'a>(cx: &GrantContext<'a>, service: &str) -> Option<&'a String> {
+pub(super) fn doubted_vip<'a>(cx: &GrantContext<'a>, service: &str, holder: NodeId) -> Option<&'a String> {
     let order = cx.state.order();
     let group = order.groups().find(|group| group.iter().any(|name| name == service));
     let is_beside = |vip: &String| cx.state.nodes.len() == 1 || group.is_some_and(|it| it.contains(vip));
     let is_to_be_probed = |name: &String, vip: &Vip| {
         let is_new = !cx.ledger.served.contains_key(name) && !cx.ledger.problems.contains_key(name);
-        let is_next = cx.ledger.target(name) == Some(cx.me) && order.firsts(name).is_empty();
+        let is_next = cx.ledger.target(name) == Some(holder) && order.firsts(name).is_empty();
         vip.via == Via::Lan && is_new && is_next
     };
     let mut vips = cx.state.vips.iter().filter(|(name, _)| is_beside(name));

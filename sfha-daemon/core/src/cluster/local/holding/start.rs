@@ -68,7 +68,7 @@ impl Local {
             .or_else(|| {
                 cx.grants.may_stray_until(cx, name).filter(|until| now < *until).map(Blocked::LostNode)
             })
-            .or_else(|| is_service.then(|| doubted_vip(cx, name))?.map(|vip| Blocked::DoubtedVip(vip)))
+            .or_else(|| is_service.then(|| doubted_vip(cx, name, node))?.map(|vip| Blocked::DoubtedVip(vip)))
             .or_else(|| is_here.then(|| self.next_preparation(cx, name, now))?)
     }
 
