@@ -160,6 +160,12 @@ impl Timing {
         sum(&[self.detection(), self.node_lost_delay()])
     }
 
+    /// The wait for a node whose loss no member has seen. It may have yet to miss the token, or its daemon has just died.
+    #[must_use]
+    pub const fn unseen_loss_delay(self) -> Duration {
+        sum(&[longer(self.detection(), DAEMON_LOST_DELAY), self.node_lost_delay()])
+    }
+
     /// How much longer than [`Self::node_lost_delay`] the kernel of a frozen node may keep its addresses. Until then
     /// they are taken over only if no neighbour answers for them (docs/decisions/0011).
     #[must_use]
@@ -314,6 +320,7 @@ const fn assert_timing(it: Timing) {
     assert_within(&[FRESH_PROOF, next_heartbeat], proof, "a new holder has time for its first heartbeat");
     assert_within(&[proof, HEARTBEAT_INTERVAL], hello, "a deaf holder releases before it is ignored");
     assert_within(&[DAEMON_WATCHDOG], hello, "a hung daemon is killed before it is ignored");
+    assert_within(&[it.early_loss_delay()], it.unseen_loss_delay(), "an unseen loss may be an early one");
     let latest_date = longer(DAEMON_LOST_DELAY, longer(it.early_loss_delay(), it.device_skew()));
     assert_within(&[latest_date], it.same_loss(), "two losses at once count as one, however they are dated");
 }

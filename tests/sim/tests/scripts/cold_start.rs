@@ -102,3 +102,16 @@ fn a_lease_that_was_lost_a_moment_ago_does_not_count() {
         s.until(|s| s.holds(1, "app"));
     });
 }
+
+#[test]
+fn with_wan_new_daemons_wait_until_a_node_that_they_have_never_seen_has_missed_the_token() {
+    Script::nodes(3).profile(sfha_core::timing::Profile::Wan).vip_on(1).run(|s| {
+        s.isolate(&[1]);
+        s.form_ring(&[2, 3]);
+        for node in [2, 3] {
+            s.kill_daemon(node);
+            s.start_daemon(node);
+        }
+        s.until(|s| s.holds(2, "vip"));
+    });
+}

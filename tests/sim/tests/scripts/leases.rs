@@ -109,7 +109,8 @@ fn time_does_not_free_a_service_whose_stop_has_failed() {
 
 #[test]
 fn with_wan_a_freeze_of_a_second_is_a_standstill() {
-    Script::nodes(3).profile(Profile::Wan).app_on(1).guarded().slow_stops().seeds(6).run(|s| {
+    let script = Script::nodes(3).profile(Profile::Wan).app_on(1).with(|app| app.restarts = 1);
+    script.guarded().slow_stops().run(|s| {
         // The ring has stalled long before, so the next one forms during the freeze.
         s.delay(Delay::Rings);
         s.freeze(1);

@@ -7,7 +7,7 @@ use crate::cluster::grants::Grants;
 use crate::cluster::membership::GroupContext;
 use crate::ids::NodeId;
 use crate::time::Time;
-use crate::timing::{DAEMON_LOST_DELAY, STOP_MARGIN};
+use crate::timing::STOP_MARGIN;
 
 /// Why a resource of a lost node is free at a certain time.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -70,7 +70,7 @@ impl Grants {
         }
         // No member saw the holder go. It may have had quorum until a moment ago, with members that have left it
         // behind; or its daemon died a moment ago.
-        let unseen = self.ledger.agreed_at() + cx.state.timing().node_lost_delay() + DAEMON_LOST_DELAY;
+        let unseen = self.ledger.agreed_at() + cx.state.timing().unseen_loss_delay();
         let unseen = self.takeovers.nothing_runs_elsewhere_from(cx).map_or(unseen, |from| from.min(unseen));
         let remembered = self.remembered_delay(cx, name).filter(|_| holder.is_none());
         let since = last_loss.max(unseen);
