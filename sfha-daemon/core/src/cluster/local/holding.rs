@@ -401,7 +401,10 @@ impl Local {
         match fault {
             Some(Fault { code, next: Next::GiveBack }) => {
                 self.held.given_back.insert(name.clone());
-                out.multicast(GroupMessage::Report { name, outcome: Outcome::Failed(code) });
+                out.multicast(GroupMessage::Report { name: name.clone(), outcome: Outcome::Failed(code) });
+                if !is_vip {
+                    self.services.report_if_able(cx, out, &name);
+                }
             }
             Some(Fault { code, next: Next::Rest }) if stays => {
                 out.multicast(GroupMessage::Report { name, outcome: Outcome::Idle(Some(code)) });

@@ -214,6 +214,13 @@ impl LocalServices {
         self.report_failures(cx, out, name);
     }
 
+    /// A service that is given back rules this node out, although its failures may have ended while it stopped.
+    pub(super) fn report_if_able(&self, cx: &GrantContext<'_>, out: &mut Outbox, name: &str) {
+        if !self.summary(name).unable {
+            self.send_failures(cx, out, name);
+        }
+    }
+
     /// Reports the failures of a service, if there are any.
     fn report_failures(&self, cx: &GrantContext<'_>, out: &mut Outbox, name: &str) {
         if self.summary(name) != Failures::default() {
