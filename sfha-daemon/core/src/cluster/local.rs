@@ -117,7 +117,7 @@ impl Local {
     /// The members have agreed anew, and some have missed this node's reports.
     pub(super) fn report_again(&mut self, cx: &GrantContext<'_>) {
         self.carriers.new_round();
-        self.conditions.new_round(cx.membership.rounds.members());
+        self.conditions.new_round(cx);
         self.runs.new_round();
         self.services.findings.new_round();
     }

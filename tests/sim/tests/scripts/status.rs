@@ -75,3 +75,34 @@ fn a_node_whose_heartbeat_is_late_shows_why_it_starts_nothing() {
         s.until(|s| s.holds(2, "app"));
     });
 }
+
+#[test]
+fn a_service_is_tried_again_if_its_failure_expires_while_it_stops() {
+    let script = Script::nodes(3).app_on(1).slow_stops().seeds(1).with(|app| {
+        (app.critical, app.restarts, app.failure_expiry_s) = (true, 0, 2);
+        app.only = vec!["node1".to_owned()];
+    });
+    script.run(|s| {
+        s.kill_unit();
+        s.within(secs(20), |s| s.holds(1, "app"));
+    });
+}
+
+#[test]
+fn a_condition_is_forgotten_when_a_member_joins_that_keeps_it_from_being_updated() {
+    Script::nodes(3).app_on(1).with(|app| app.restarts = 1).seeds(1).run(|s| {
+        let is_stopped = |s: &Run| s.shows(2, |status| status.services[0].state.as_str() == "stopped");
+        s.command(1, Command::SetMaintenance { on: true, until: None });
+        s.wait(secs(1));
+        s.kill_unit();
+        s.until(is_stopped);
+        s.stop_daemon(3);
+        s.install(3, Version::V0_2);
+        s.start_daemon(3);
+        s.wait(secs(2));
+        s.command(1, Command::SetMaintenance { on: false, until: None });
+        s.until(|s| s.holds(1, "app"));
+        s.wait(secs(1));
+        s.throughout(secs(1), |s| !is_stopped(s));
+    });
+}

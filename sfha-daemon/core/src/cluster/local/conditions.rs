@@ -1,6 +1,6 @@
 //! What each member has found out about its own node.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
 use sfha_proto::compat::Feature;
 
@@ -56,9 +56,10 @@ impl Conditions {
         self.reported.insert(from, condition);
     }
 
-    /// New members know no reports, and one may have been lost.
-    pub(super) fn new_round(&mut self, members: &BTreeSet<Member>) {
-        self.reported.retain(|member, _| members.contains(member));
+    /// New members know no reports, and one may have been lost. Beside an older member, none is updated.
+    pub(super) fn new_round(&mut self, cx: &GrantContext<'_>) {
+        let (members, are_sent) = (cx.membership.rounds.members(), cx.ledger.all_have(Feature::Conditions));
+        self.reported.retain(|member, _| are_sent && members.contains(member));
         self.is_unreported = self.was_impaired;
     }
 
