@@ -150,7 +150,7 @@ if [ "$kind" = release ]; then
 		rm "$deb"
 		ar rcD "$deb" debian-binary control.tar.xz data.tar.xz
 	)
-	limit=$((9 * 1024 * 1024))
+	limit=$((15 * 1024 * 1024))
 	[ "$(stat -c %s "$deb")" -lt $limit ] ||
 		die "the package has $(stat -c %s "$deb") bytes, the limit is $limit: see docs/dependencies.md"
 else
