@@ -259,7 +259,7 @@ fn a_stopping_node_waits_for_its_addresses_without_spinning() {
     lab.slow.insert((1, Slow::Release));
     lab.tell(1, Event::Shutdown);
     lab.settle();
-    lab.pass(1000);
+    lab.pass(super::harness::DAEMON_LOST - 200);
     assert!(lab.left.is_empty());
     lab.pass(200);
     assert!(lab.left.contains(&1));

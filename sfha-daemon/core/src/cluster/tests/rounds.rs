@@ -61,7 +61,7 @@ fn quorum_that_comes_back_in_the_same_group_is_agreed_on_anew() {
     assert!(lab.holders("a").is_empty());
     lab.form(&[1, 3]);
     assert!(lab.holders("a").is_empty());
-    lab.pass(1500);
+    lab.pass(DAEMON_LOST + 300);
     assert_eq!(lab.holders("a"), [1]);
 }
 
