@@ -10,7 +10,7 @@ mod steps;
 
 use std::panic::{AssertUnwindSafe, catch_unwind};
 
-use sfha_core::config::resources::Service;
+use sfha_core::config::resources::{Constraint, Service};
 use sfha_core::timing::Profile;
 use sfha_core::{ClusterState, Command, NodeId};
 
@@ -57,6 +57,12 @@ impl Script {
     /// The service `app`, which prefers that node. Its stop timeout is 15 s.
     pub fn app_on(self, node: NodeId) -> Self {
         self.service("app", node, Service { stop_timeout_ms: 15_000, ..Service::new("app.service") })
+    }
+
+    /// The service `web`, which prefers that node and starts after `app`.
+    pub fn web_on(mut self, node: NodeId) -> Self {
+        self.state.constraints.push(Constraint::Order { first: "app".to_owned(), then: "web".to_owned() });
+        self.service("web", node, Service::new("web.service"))
     }
 
     /// The replicated service `db`, whose first primary is that node.

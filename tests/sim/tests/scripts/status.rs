@@ -106,3 +106,21 @@ fn a_condition_is_forgotten_when_a_member_joins_that_keeps_it_from_being_updated
         s.throughout(secs(1), |s| !is_stopped(s));
     });
 }
+
+#[test]
+fn a_service_waits_for_a_dependency_that_has_died_in_maintenance() {
+    for node in [1, 2] {
+        Script::nodes(3).app_on(1).web_on(node).with(|it| it.restarts = 1).seeds(1).run(|s| {
+            s.command(1, Command::SetStopped { name: "web".to_owned(), stopped: true });
+            s.until(|s| !s.is_served("web"));
+            s.command(1, Command::SetMaintained { name: "app".to_owned(), on: true });
+            s.wait(secs(1));
+            s.kill_unit();
+            s.wait(secs(1));
+            s.command(1, Command::SetStopped { name: "web".to_owned(), stopped: false });
+            s.throughout(secs(5), |s| !s.is_served("web"));
+            s.command(1, Command::SetMaintained { name: "app".to_owned(), on: false });
+            s.until(|s| s.is_served("web"));
+        });
+    }
+}

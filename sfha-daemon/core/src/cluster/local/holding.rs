@@ -351,6 +351,9 @@ impl Local {
                 match fault.next {
                     // Others may have taken it over: the guard ended it because this node had stood still.
                     Next::Restart if keeps && (!cx.grants.may_acquire(cx) || cx.ledger.is_stale(name)) => {}
+                    Next::Restart if self.awaited_dependency(cx, name).is_some() => {
+                        self.held.release(out, name, None, now)
+                    }
                     // A replicated service stops, and is promoted like any copy.
                     Next::Restart if keeps && !cx.state.is_replicated(name) => self.restart(out, name),
                     Next::Restart => self.held.release(out, name, None, now),

@@ -27,8 +27,15 @@ impl Local {
         self.inactive_dependency(cx, name).is_none()
     }
 
-    /// A resource that must be active before this one, and is not.
-    pub(crate) fn inactive_dependency<'a>(&self, cx: &GrantContext<'a>, name: &str) -> Option<&'a str> {
+    /// A resource that has to become active before this one starts.
+    pub(crate) fn awaited_dependency<'a>(&self, cx: &GrantContext<'a>, name: &str) -> Option<&'a str> {
+        let mut firsts = cx.state.order().firsts(name).iter().map(String::as_str);
+        self.inactive_dependency(cx, name)
+            .or_else(|| firsts.find(|first| self.is_down_in_maintenance(cx, first)))
+    }
+
+    /// A resource that must be active before this one, and is not. One that is down in maintenance stops nothing.
+    fn inactive_dependency<'a>(&self, cx: &GrantContext<'a>, name: &str) -> Option<&'a str> {
         if cx.state.is_maintained(name) {
             return None;
         }

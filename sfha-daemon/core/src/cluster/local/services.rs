@@ -299,11 +299,20 @@ impl Local {
             return BTreeSet::new();
         }
         let held = self.held.iter().map(|(name, _)| name);
-        held.filter(|name| {
-            cx.state.is_maintained(name) && self.held.runs_here(name) && self.services.is_dead(name)
-        })
-        .cloned()
-        .collect()
+        held.filter(|name| self.held.runs_here(name) && self.is_down_in_maintenance(cx, name))
+            .cloned()
+            .collect()
+    }
+
+    /// The ledger calls that service active, and its holder knows better.
+    pub(super) fn is_down_in_maintenance(&self, cx: &GrantContext<'_>, name: &str) -> bool {
+        let reported =
+            || self.conditions.condition_of(cx, cx.ledger.holder(name).filter(|node| *node != cx.me)?);
+        cx.state.is_maintained(name)
+            && match self.held.runs_here(name) {
+                true => self.services.is_dead(name),
+                false => reported().is_some_and(|condition| condition.stopped.contains(name)),
+            }
     }
 
     /// systemd reports the state of a service's unit.

@@ -138,7 +138,7 @@ impl View<'_> {
         {
             return code(Unserved::NotHarmless);
         }
-        if let Some(first) = self.local.inactive_dependency(self, name) {
+        if let Some(first) = self.local.awaited_dependency(self, name) {
             return (Some(Unserved::Waits), Some(first.to_owned()));
         }
         if let Some(nodes) = self.waits_for_copy(name).and_then(|waits| waits.name) {

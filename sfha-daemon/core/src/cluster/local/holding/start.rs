@@ -62,7 +62,7 @@ impl Local {
         let is_here = node == cx.me && !self.held.contains(name);
         (is_service && cx.state.is_maintained(name))
             .then_some(Blocked::Maintenance)
-            .or_else(|| self.inactive_dependency(cx, name).map(Blocked::Dependency))
+            .or_else(|| self.awaited_dependency(cx, name).map(Blocked::Dependency))
             .or_else(|| is_service.then(|| self.blocked_by_members(cx, name, node))?)
             .or_else(|| is_here.then(|| self.blocked_here(cx, name, is_service))?)
             .or_else(|| {
