@@ -33,6 +33,7 @@ const CORE: &[&str] = &[
     "refusal",
     "config",
     "state",
+    "lease",
     "probing",
     "carrier",
     "driver",

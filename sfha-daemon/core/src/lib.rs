@@ -42,6 +42,7 @@ pub mod fencing;
 pub mod health;
 pub mod history;
 pub mod ids;
+pub mod lease;
 pub mod probing;
 pub mod record;
 pub mod refusal;

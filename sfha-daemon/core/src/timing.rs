@@ -8,7 +8,7 @@ use std::time::Duration;
 use serde::{Deserialize, Serialize};
 use sfha_proto::status::Detection;
 
-use crate::time::SHORT_TICK;
+use crate::time::{LONG_TICK, SHORT_TICK};
 
 /// Up to this many nodes agree on a new ring almost at once. With more, every node has to relay what it received from
 /// all others, which takes longer; their timeouts are longer accordingly (docs/decisions/0012).
@@ -57,6 +57,10 @@ pub const STOP_MARGIN: Duration = ms(6000);
 
 /// Time between two heartbeats of a holder.
 pub const HEARTBEAT_INTERVAL: Duration = ms(1000);
+/// The same while its lease suffices. A late one then only starts the search for broken paths.
+pub const RARE_HEARTBEAT_INTERVAL: Duration = ms(3000);
+/// A holder that is heard keeps its lease for this long outside a group with quorum.
+pub const MAX_OUTSIDE: Duration = ms(10_000);
 /// A node takes a resource only if a message that it sent within this time has come back.
 pub const FRESH_PROOF: Duration = ms(2000);
 
@@ -163,7 +167,7 @@ impl Timing {
     /// The wait for a node whose loss no member has seen. It may have yet to miss the token, or its daemon has just died.
     #[must_use]
     pub const fn unseen_loss_delay(self) -> Duration {
-        sum(&[longer(self.detection(), DAEMON_LOST_DELAY), self.node_lost_delay()])
+        sum(&[longer(self.detection(), self.daemon_lost_delay()), self.node_lost_delay()])
     }
 
     /// How much longer than [`Self::node_lost_delay`] the kernel of a frozen node may keep its addresses. Until then
@@ -221,6 +225,54 @@ impl Timing {
     #[must_use]
     pub const fn hello_timeout(self) -> Duration {
         sum(&[ms(10_000), self.slow_ring()])
+    }
+
+    /// Time between two asks of a holder for its [lease](crate::lease).
+    #[must_use]
+    pub const fn ask_interval(self) -> Duration {
+        self.by_profile([40, 75, 150, 500])
+    }
+
+    /// A vote counts for this long from when it was asked for.
+    #[must_use]
+    pub const fn lease(self) -> Duration {
+        self.by_profile([240, 380, 1000, 3500])
+    }
+
+    /// A voter keeps the others waiting for this long from when it answered.
+    #[must_use]
+    pub const fn loan(self) -> Duration {
+        self.by_profile([265, 420, 1120, 3840])
+    }
+
+    /// [`Self::lease`] for a vote that came through Corosync's ring.
+    #[must_use]
+    pub const fn ring_lease(self) -> Duration {
+        self.proof_lifetime()
+    }
+
+    /// [`Self::loan`] for such a vote.
+    #[must_use]
+    pub const fn ring_loan(self) -> Duration {
+        ms(millis(self.ring_lease()) * 11 / 10)
+    }
+
+    /// A daemon that hangs or has lost its Corosync asks and votes for this long.
+    #[must_use]
+    pub const fn unattended(self) -> Duration {
+        self.usual_proof_lifetime().saturating_sub(self.lease())
+    }
+
+    /// How much longer the lifetimes of VIPs and the leases of services may be, so that they outlast a pause that the ring does.
+    #[must_use]
+    pub const fn max_grace(self) -> Duration {
+        self.by_profile([0, 0, 0, 2000])
+    }
+
+    /// This long after its last renewal, a VIP is gone whatever its lifetime was.
+    #[must_use]
+    pub const fn daemon_lost_delay(self) -> Duration {
+        sum(&[DAEMON_LOST_DELAY, self.max_grace()])
     }
 
     /// The same cluster with the timeouts of at most [`FEW_NODES`].
@@ -309,7 +361,11 @@ const fn assert_timing(it: Timing) {
     assert_within(&[NEW_RING_NOTICE_INTERVAL; 3], delay, "three notices come before a takeover");
     assert_within(&[delay], NEW_RING_TIME, "notices are frequent until the takeover");
     let unasked = sum(&[it.early_loss_delay(), it.address_lingers()]);
-    assert_within(&[it.token_hold(), ADDRESS_GONE], unasked, "a frozen node's VIPs end without neighbours");
+    assert_within(
+        &[it.token_hold(), ADDRESS_GONE, it.max_grace()],
+        unasked,
+        "a frozen node's VIPs end without neighbours",
+    );
     assert_within(&[it.token_hold(), it.answer_deadline()], it.token(), "a hung Corosync is noticed first");
     assert_within(&[it.token_hold(), it.standstill()], it.token(), "a standstill is shorter than the token");
     assert_within(&[MAX_RENEWAL_DELAY], it.standstill(), "no lease is renewed after a standstill");
@@ -321,8 +377,24 @@ const fn assert_timing(it: Timing) {
     assert_within(&[proof, HEARTBEAT_INTERVAL], hello, "a deaf holder releases before it is ignored");
     assert_within(&[DAEMON_WATCHDOG], hello, "a hung daemon is killed before it is ignored");
     assert_within(&[it.early_loss_delay()], it.unseen_loss_delay(), "an unseen loss may be an early one");
-    let latest_date = longer(DAEMON_LOST_DELAY, longer(it.early_loss_delay(), it.device_skew()));
+    assert_lease(it);
+    let latest_date = longer(it.daemon_lost_delay(), longer(it.early_loss_delay(), it.device_skew()));
     assert_within(&[latest_date], it.same_loss(), "two losses at once count as one, however they are dated");
+}
+
+const fn assert_lease(it: Timing) {
+    // chrony may slow a clock by a twelfth.
+    let (slow, slow_ring) = (ms(millis(it.lease()) / 11), ms(millis(it.ring_lease()) / 11));
+    assert_within(&[it.lease(), slow], it.loan(), "a lease ends before its promises");
+    assert_within(&[it.ring_lease(), slow_ring], it.ring_loan(), "a lease of the ring does, too");
+    assert_within(&[it.ask_interval(), it.token()], it.lease(), "a lease survives what the ring survives");
+    assert_within(&[it.loan()], it.early_loss_delay(), "promises do not delay a takeover after a power cut");
+    assert_within(
+        &[it.unattended(), it.loan()],
+        it.ring_loan(),
+        "a daemon outside the group promises no more",
+    );
+    assert_within(&[LONG_TICK, it.token()], it.unattended(), "an idle daemon votes after a pause");
 }
 
 const _: () = {
