@@ -149,7 +149,7 @@ concern-offline = { $count ->
     }
 concern-unreachable = This node cannot reach { $names }.
 concern-left-ring = Messages are lost: this node has left the ring and retries. Check the MTU.
-concern-stepped-out = { $node } stays out of the ring: its path to { $names } loses packets.
+concern-stepped-out = { $node } stays out of the ring: its path to { $names } loses or delays packets.
 concern-cloned = Two machines are running as { $node }. Switch the clone off.
 concern-outdated = Nodes unknown to this one have quorum. If it was restored from a snapshot, it must join again.
 concern-alone-in-conflict = No service will start. If this server was restored from a snapshot, its cluster may still be running.
@@ -1754,8 +1754,9 @@ event-node-lost = { $how ->
     }
 event-node-online = { $node } is online.
 event-node-back = { $node } is back.
-event-node-stepped-out = { $node } left the ring: its path to { $names } loses packets.
+event-node-stepped-out = { $node } left the ring: its path to { $names } loses or delays packets.
 event-node-cloned = Two machines are running as { $node }.
+event-node-paused = { $node } stood still for at least { $time }: a snapshot, a migration or overload.
 event-node-outdated = The state of { $node } predates other nodes, which have quorum.
 event-disk-failed = { $node } cannot write the cluster state.
 event-disk-stalled = The disk of { $node } is not responding.

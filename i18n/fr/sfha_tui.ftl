@@ -151,7 +151,7 @@ concern-offline = { $count ->
     }
 concern-unreachable = Ce nœud ne joint pas { $names }.
 concern-left-ring = Messages perdus : ce nœud a quitté l’anneau et réessaie. Vérifiez la MTU.
-concern-stepped-out = { $node } reste hors de l’anneau : paquets perdus avec { $names }.
+concern-stepped-out = { $node } reste hors de l’anneau : paquets perdus ou retardés avec { $names }.
 concern-cloned = Deux machines se présentent comme { $node }. Éteignez le clone.
 concern-outdated = Des nœuds inconnus de celui-ci ont le quorum. S’il vient d’un snapshot, il doit rejoindre à nouveau le cluster.
 concern-alone-in-conflict = Aucun service ne démarrera. Si ce serveur vient d’un snapshot, son cluster tourne peut-être encore.
@@ -1768,8 +1768,9 @@ event-node-lost = { $how ->
     }
 event-node-online = { $node } est en ligne.
 event-node-back = { $node } est de retour.
-event-node-stepped-out = { $node } a quitté l’anneau : paquets perdus avec { $names }.
+event-node-stepped-out = { $node } a quitté l’anneau : paquets perdus ou retardés avec { $names }.
 event-node-cloned = Deux machines se présentent comme { $node }.
+event-node-paused = { $node } est resté figé au moins { $time } : snapshot, migration ou surcharge.
 event-node-outdated = L’état de { $node } date d’avant l’arrivée d’autres nœuds, qui ont le quorum.
 event-disk-failed = { $node } ne peut pas enregistrer l’état du cluster.
 event-disk-stalled = Le disque de { $node } ne répond plus.

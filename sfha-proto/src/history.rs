@@ -199,6 +199,8 @@ event_kinds! {
     NodeSteppedOut: Critical,
     /// Two machines run as this node.
     NodeCloned: Critical,
+    /// A node that held something has stood still for at least `duration_ms`.
+    NodePaused: Warning,
     /// This node's state is from before other nodes joined, and these have quorum.
     NodeOutdated: Critical,
     /// A node's disk is bad. `detail`: `write-failed`, `stalled`, `full` or `read-only`.

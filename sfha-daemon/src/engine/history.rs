@@ -11,6 +11,7 @@
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex};
+use std::time::Duration;
 
 use jiff::Timestamp;
 use sfha_core::action::OperatorAction;
@@ -59,6 +60,7 @@ enum Seen {
     /// A published status, the state it was made from, and the nodes whose daemon is about to stop.
     Status(Arc<ClusterStatus>, Arc<ClusterState>, Departures),
     OperatorAction(OperatorAction),
+    Pause(Duration),
 }
 
 /// For each node that was asked, the events that this node has missed.
@@ -80,6 +82,11 @@ impl Observer {
     /// Queues what an operator has done, likewise.
     pub fn record(&self, operator_action: OperatorAction) {
         self.send(Seen::OperatorAction(operator_action));
+    }
+
+    /// Queues that this daemon has stood still, likewise.
+    pub fn paused(&self, length: Duration) {
+        self.send(Seen::Pause(length));
     }
 
     fn send(&self, seen: Seen) {
@@ -304,6 +311,7 @@ impl Follower {
                         Seen::Status(status, state, departures) => {
                             self.tracker.observe(&status, &state, departures, now)
                         }
+                        Seen::Pause(length) => self.tracker.paused(length, now),
                         Seen::OperatorAction(operator_action) => self.tracker.operator_action(operator_action, now),
                     };
                     self.keep(events);

@@ -80,6 +80,7 @@ fn values(event: &HistoryEvent) -> [String; 5] {
 
 fn fact(event: &HistoryEvent) -> String {
     let [node, name, from, to, detail] = values(event);
+    let time = format::millis(event.duration_ms.unwrap_or_default());
     match event.kind {
         EventKind::DaemonStarted => t!("event-daemon-started", node = node),
         EventKind::NodeAdded => t!("event-node-added", node = node),
@@ -90,6 +91,7 @@ fn fact(event: &HistoryEvent) -> String {
         EventKind::NodeBack => t!("event-node-back", node = node),
         EventKind::NodeSteppedOut => t!("event-node-stepped-out", node = node, names = detail),
         EventKind::NodeCloned => t!("event-node-cloned", node = node),
+        EventKind::NodePaused => t!("event-node-paused", node = node, time = time),
         EventKind::NodeOutdated => t!("event-node-outdated", node = node),
         EventKind::DiskFailed if detail == "stalled" => t!("event-disk-stalled", node = node),
         EventKind::DiskFailed if detail == "full" => t!("concern-disk-full", names = node),
@@ -134,7 +136,6 @@ fn fact(event: &HistoryEvent) -> String {
         EventKind::VipConflict => t!("event-vip-conflict", name = name, by = detail),
         EventKind::VipConflictOver => t!("event-vip-conflict-over", name = name),
         EventKind::CarrierMoved => {
-            let time = format::millis(event.duration_ms.unwrap_or_default());
             t!("event-carrier-moved", name = name, node = node, driver = carrier::title(&detail), time = time)
         }
         EventKind::CarrierDiverted => {
@@ -210,7 +211,9 @@ fn fact_of_nodes(event: &HistoryEvent) -> String {
 
 /// How long the state lasted that the event ends.
 pub fn lasted(event: &HistoryEvent) -> Option<String> {
-    let ms = event.duration_ms.filter(|_| event.kind != EventKind::CarrierMoved)?;
+    let ms = event
+        .duration_ms
+        .filter(|_| !matches!(event.kind, EventKind::CarrierMoved | EventKind::NodePaused))?;
     let time = match i64::try_from(ms / 1000) {
         Ok(seconds @ 60..) => format::age(seconds),
         _ => format::millis(ms),

@@ -1,11 +1,13 @@
 //! Events about nodes that run and are impaired: a broken path, a bad disk, a clone, an old state, no other node to
 //! replace them.
 
-use sfha_proto::history::EventKind;
+use std::time::Duration;
+
+use sfha_proto::history::{EventKind, HistoryEvent};
 use sfha_proto::safety::SinglePointCause;
 use sfha_proto::status::ClusterStatus;
 
-use super::{Condition, Draft, Tracker};
+use super::{Condition, Draft, Moment, Tracker};
 
 impl Tracker {
     pub(super) fn machines(&mut self, status: &ClusterStatus) {
@@ -32,6 +34,13 @@ impl Tracker {
         }
         let outdated = Draft::new(EventKind::NodeOutdated);
         self.report_once(Condition::Outdated, &status.node, status.outdated, outdated);
+    }
+
+    /// This node has stood still while it held something.
+    pub fn paused(&mut self, length: Duration, now: Moment) -> Vec<HistoryEvent> {
+        self.now = now;
+        self.emit(Draft { duration: Some(length), ..Draft::new(EventKind::NodePaused).node(&self.me) });
+        std::mem::take(&mut self.events)
     }
 
     pub(super) fn single_points(&mut self, status: &ClusterStatus) {

@@ -53,6 +53,7 @@ impl Topic {
             | E::NodeBack
             | E::NodeSteppedOut
             | E::NodeCloned
+            | E::NodePaused
             | E::NodeOutdated
             | E::DiskFailed
             | E::DiskRecovered
