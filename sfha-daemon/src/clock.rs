@@ -24,6 +24,12 @@ pub fn since_boot() -> Duration {
     clock_gettime(ClockId::CLOCK_BOOTTIME).map_or(Duration::ZERO, Duration::from)
 }
 
+/// A time that no time service speeds up, and that stands still while the machine is suspended (`CLOCK_MONOTONIC_RAW`).
+#[must_use]
+pub fn raw() -> Duration {
+    clock_gettime(ClockId::CLOCK_MONOTONIC_RAW).map_or(Duration::ZERO, Duration::from)
+}
+
 /// Notices that the machine was suspended. No timer is late then: [`Instant`] stands still meanwhile.
 #[derive(Debug)]
 pub struct Suspends {

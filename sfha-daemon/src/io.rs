@@ -14,6 +14,7 @@ pub mod netlink;
 pub(crate) mod ownership;
 mod packet;
 pub(crate) mod program;
+pub(crate) mod realtime;
 pub mod sockets;
 pub mod systemd;
 pub mod wireguard;

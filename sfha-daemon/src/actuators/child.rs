@@ -7,6 +7,7 @@ use std::ffi::{CStr, CString, OsStr};
 use std::io;
 
 use nix::fcntl::{OFlag, open};
+use nix::sys::resource::{Resource, setrlimit};
 use nix::sys::signal::{Signal, killpg};
 use nix::sys::stat::Mode;
 use nix::unistd::{Gid, Pid, Uid, User, getgrouplist, setgid, setgroups, setuid, write};
@@ -77,6 +78,7 @@ fn give_up_privileges() {
         libc::setpriority(libc::PRIO_PROCESS, 0, 0);
         libc::prctl(libc::PR_CAP_AMBIENT, libc::PR_CAP_AMBIENT_CLEAR_ALL, 0, 0, 0);
     }
+    let _ = setrlimit(Resource::RLIMIT_RTPRIO, 0, 0);
     if let Ok(file) = open(c"/proc/self/oom_score_adj", OFlag::O_WRONLY | OFlag::O_CLOEXEC, Mode::empty()) {
         let _ = write(&file, b"0");
     }

@@ -10,14 +10,15 @@ use std::time::{Duration, Instant};
 use sfha_core::ids::Ring;
 use sfha_core::probing::notice::{Handover, Presence, RingNotice};
 use sfha_core::probing::packet::MAX_UDP_PAYLOAD;
-use sfha_core::probing::path::wire::MAX_DATAGRAM;
 use sfha_core::probing::size;
 use sfha_core::probing::survey::{Datagram, Report};
 use sfha_core::{ClusterState, Event};
-use socket2::Type;
+use socket2::{Socket, Type};
 use tokio::sync::{mpsc, watch};
 use tracing::{debug, warn};
 
+use super::keeper::SharedKeeper;
+use super::port::Port;
 use crate::io::freebind;
 use crate::lock::lock;
 use crate::storage::keyring::Keyring;
@@ -43,6 +44,7 @@ pub struct Notices {
     /// This node's address, in the mesh or on the LAN.
     address: IpAddr,
     secret: Keyring,
+    keeper: Arc<SharedKeeper>,
     events: mpsc::UnboundedSender<Event>,
     /// For sending; opened when it is first needed.
     socket: Mutex<Option<UdpSocket>>,
@@ -54,9 +56,14 @@ pub struct Notices {
 
 impl Notices {
     /// Received notices are sent to `events`.
-    pub fn new(address: IpAddr, secret: Keyring, events: mpsc::UnboundedSender<Event>) -> Arc<Self> {
+    pub fn new(
+        address: IpAddr,
+        secret: Keyring,
+        keeper: Arc<SharedKeeper>,
+        events: mpsc::UnboundedSender<Event>,
+    ) -> Arc<Self> {
         let (socket, rings, handovers) = Default::default();
-        Arc::new(Self { address, secret, events, socket, rings, handovers })
+        Arc::new(Self { address, secret, keeper, events, socket, rings, handovers })
     }
 
     /// The cluster's secret, which also proves probes.
@@ -142,21 +149,28 @@ impl Notices {
         true
     }
 
+    /// Begins to read a socket that is bound to the port.
+    ///
+    /// # Errors
+    /// The process may have no more threads.
+    pub fn open_port(&self, socket: Socket) -> std::io::Result<Port> {
+        Port::open(socket, Arc::clone(&self.keeper))
+    }
+
     /// Receives notices on a LAN.
     pub async fn listen(self: Arc<Self>, state: watch::Receiver<Arc<ClusterState>>) {
-        let mut buffer = [0; MAX_DATAGRAM + 1];
         let mut logged = false;
         loop {
             let open = freebind::bind(SocketAddr::new(self.address, MESH_API_PORT), Type::DGRAM)
-                .and_then(|socket| tokio::net::UdpSocket::from_std(socket.into()));
+                .and_then(|socket| self.open_port(socket));
             match open {
-                Ok(socket) => {
+                Ok(mut port) => {
                     logged = false;
-                    while let Ok((length, from)) = socket.recv_from(&mut buffer).await {
-                        let (bytes, may_notify) = (&buffer[..length], state.borrow().may_notify(from.ip()));
+                    while let Some((bytes, from)) = port.receive().await {
+                        let (bytes, may_notify) = (&bytes, state.borrow().may_notify(from.ip()));
                         if let Some(answer) = size::Datagram::answer(bytes) {
                             // An answer that cannot be sent counts as lost.
-                            let _ = socket.try_send_to(&answer, from);
+                            let _ = port.send(&answer, from);
                         } else if !may_notify || !self.receive(bytes) {
                             debug!(%from, "datagram is not a notice of a member");
                         }
@@ -180,7 +194,15 @@ mod tests {
 
     fn notices(secret: &[u8], address: &str) -> (Arc<Notices>, mpsc::UnboundedReceiver<Event>) {
         let (sender, events) = mpsc::unbounded_channel();
-        (Notices::new(address.parse().unwrap(), secret.to_vec().into(), sender), events)
+        (
+            Notices::new(
+                address.parse().unwrap(),
+                secret.to_vec().into(),
+                SharedKeeper::new(1, secret.to_vec().into()),
+                sender,
+            ),
+            events,
+        )
     }
 
     #[tokio::test]

@@ -13,15 +13,14 @@ use std::sync::Arc;
 use std::time::{Duration, SystemTime};
 
 use sfha_core::probing::path::proof::Ends;
-use sfha_core::probing::path::wire::{Datagram, MAX_DATAGRAM, Malformed};
+use sfha_core::probing::path::wire::{Datagram, Malformed};
 use sfha_core::probing::path::{Action, Health, Member, Observation, Paths, ReportedPath, Route, View};
 use sfha_core::probing::size::{self, Sizes};
 use sfha_core::state::rotation::keys_of;
 use sfha_core::{ClusterState, NodeId, Time};
 use sfha_proto::mesh::EndpointProblem;
 use sfha_proto::status::ClusterStatus;
-use socket2::{Domain, Protocol, SockRef, Socket, Type};
-use tokio::net::UdpSocket;
+use socket2::{Domain, Protocol, Socket, Type};
 use tokio::sync::watch;
 use tokio::time::Instant;
 use tracing::{debug, info, warn};
@@ -29,6 +28,7 @@ use tracing::{debug, info, warn};
 use super::Followed;
 use super::endpoints::Endpoints;
 use crate::actuators::notices::Notices;
+use crate::actuators::port::Port;
 use crate::clock::{self, unix_now};
 use crate::error::describe;
 use crate::io::wireguard::{Device, DeviceStatus, PublicKey, WireguardError};
@@ -111,7 +111,7 @@ pub struct PathTask {
     started: Instant,
     device: Arc<Device>,
     address: IpAddr,
-    socket: Option<UdpSocket>,
+    socket: Option<Port>,
     /// Index of the interface that the socket is bound to.
     index: Option<u32>,
     /// Time of the last attempt to bind the socket.
@@ -191,18 +191,17 @@ impl PathTask {
     }
 
     async fn run(mut self) {
-        let mut buffer = [0; MAX_DATAGRAM + 1];
         loop {
             self.ensure_socket();
             let mut received_datagram = false;
             let due = self.core.poll_timeout().map(|at| self.started + Duration::from_micros(at.as_micros()));
             tokio::select! {
-                result = receive(self.socket.as_ref(), &mut buffer) => match result {
-                    Ok((length, from)) => {
+                result = receive(self.socket.as_mut()) => match result {
+                    Some((bytes, from)) => {
                         received_datagram = true;
-                        self.received(&buffer[..length], from);
+                        self.received(&bytes, from);
                     }
-                    Err(error) => self.drop_socket(&error),
+                    None => self.drop_socket("it cannot be read"),
                 },
                 changed = self.state.changed() => {
                     if changed.is_err() {
@@ -233,7 +232,7 @@ impl PathTask {
         }
         self.bound = Some(Instant::now());
         self.index = interface_index();
-        match bind(self.address) {
+        match bind(self.address).and_then(|socket| self.notices.open_port(socket)) {
             Ok(socket) => {
                 self.socket = Some(socket);
                 self.bind_failed = false;
@@ -245,7 +244,7 @@ impl PathTask {
         }
     }
 
-    fn drop_socket(&mut self, reason: &dyn std::fmt::Display) {
+    fn drop_socket(&mut self, reason: &str) {
         debug!(%reason, "closing the probe socket");
         self.socket = None;
     }
@@ -254,7 +253,7 @@ impl PathTask {
         // Also for a node that is about to join.
         if let (Some(answer), Some(socket)) = (size::Datagram::answer(bytes), &self.socket) {
             // An answer that cannot be sent counts as lost.
-            let _ = SockRef::from(socket).send_to(&answer, &from.into());
+            let _ = socket.send(&answer, from);
             return;
         }
         let state = self.state.borrow().clone();
@@ -290,7 +289,7 @@ impl PathTask {
 
     fn observe(&mut self) {
         if self.socket.is_some() && self.index != interface_index() {
-            self.drop_socket(&"the interface was created again");
+            self.drop_socket("the interface was created again");
         }
         let status = self.observed.borrow_and_update().clone();
         let state = self.state.borrow().clone();
@@ -359,9 +358,7 @@ impl PathTask {
         let Some(address) = self.state.borrow().nodes.get(&node).map(|node| node.address) else { return };
         let Some(socket) = &self.socket else { return };
         let to = SocketAddr::new(address, MESH_API_PORT);
-        // `UdpSocket::try_send_to` would fail on a new socket, which tokio does not consider ready yet. A daemon that
-        // has just started waits for the results of these first probes.
-        match SockRef::from(socket).send_to(bytes, &to.into()) {
+        match socket.send(bytes, to) {
             Ok(_) => {}
             Err(error) => debug!(node, %error, "cannot send a probe"),
         }
@@ -458,18 +455,17 @@ fn interface_index() -> Option<u32> {
     nix::net::if_::if_nametoindex(INTERFACE).ok()
 }
 
-fn bind(address: IpAddr) -> io::Result<UdpSocket> {
+fn bind(address: IpAddr) -> io::Result<Socket> {
     let socket =
         Socket::new(Domain::for_address(SocketAddr::new(address, 0)), Type::DGRAM, Some(Protocol::UDP))?;
-    socket.set_nonblocking(true)?;
     socket.bind_device(Some(INTERFACE.as_bytes()))?;
     socket.bind(&SocketAddr::new(address, MESH_API_PORT).into())?;
-    UdpSocket::from_std(socket.into())
+    Ok(socket)
 }
 
-async fn receive(socket: Option<&UdpSocket>, buffer: &mut [u8]) -> io::Result<(usize, SocketAddr)> {
+async fn receive(socket: Option<&mut Port>) -> Option<(Vec<u8>, SocketAddr)> {
     match socket {
-        Some(socket) => socket.recv_from(buffer).await,
+        Some(socket) => socket.receive().await,
         None => std::future::pending().await,
     }
 }
@@ -490,7 +486,7 @@ mod tests {
         let socket = bind([127, 7, 7, 9].into());
         match interface_index() {
             Some(_) => {
-                assert_eq!(SockRef::from(&socket.unwrap()).device().unwrap().unwrap(), INTERFACE.as_bytes());
+                assert_eq!(socket.unwrap().device().unwrap().unwrap(), INTERFACE.as_bytes());
             }
             // Without the tunnel there is no socket.
             None => assert_eq!(socket.unwrap_err().raw_os_error(), Some(libc::ENODEV)),

@@ -18,6 +18,7 @@ use super::catch_up::{catch_up, newer_outside_group};
 use crate::actuators::carriers::Carriers;
 use crate::actuators::compose;
 use crate::actuators::disk::Disk;
+use crate::actuators::keeper::SharedKeeper;
 use crate::actuators::notices::Notices;
 use crate::actuators::ocf;
 use crate::actuators::probes::Probes;
@@ -208,10 +209,13 @@ impl Engine {
         let (alerts, alerts_rx) = watch::channel(Vec::new());
         let (device_seen, device) = watch::channel(DeviceSeen::default());
         let (history, observer, follower) = History::start(&node.paths, &node.config.node.name);
-        let notices = Notices::new(own_address(node), node.secret.clone(), events_tx.clone());
+        let keeper = SharedKeeper::new(node.me, node.secret.clone());
+        let notices_at =
+            |address| Notices::new(address, node.secret.clone(), Arc::clone(&keeper), events_tx.clone());
+        let notices = notices_at(own_address(node));
         // Corosync may have a link on the LAN beside the mesh. A node may be reachable there alone.
         let lan = node.mesh.as_ref().and(node.state.nodes.get(&node.me)).and_then(|me| me.lan_address);
-        let lan = lan.map(|address| Notices::new(address, node.secret.clone(), events_tx.clone()));
+        let lan = lan.map(notices_at);
         let leases = Leases::open(&node.paths.leases(), events_tx.clone());
         let mut tasks = JoinSet::new();
         let actuators = Actuators {
