@@ -203,6 +203,15 @@ impl Table {
         }
     }
 
+    /// Takes back what renewals have added to the lengths of the leases.
+    pub fn end_extras(&self, now: Duration) {
+        for slot in &self.data().slots {
+            let length = Duration::from_nanos(slot.length.load(Ordering::Relaxed));
+            let shortened = |end| End(end).renewed(now, length).map(|new| new.0.min(end));
+            let _ = slot.end.fetch_update(Ordering::AcqRel, Ordering::Acquire, shortened);
+        }
+    }
+
     /// Lets all leases run out: from now on none of them is renewed.
     pub fn end_all(&self) {
         for slot in &self.data().slots {
@@ -309,6 +318,11 @@ mod tests {
         assert_eq!(table.first_end(), Some(ms(62_600)));
         table.renew(ms(50_000), Duration::ZERO);
         assert_eq!(table.first_end(), Some(ms(51_500)));
+        table.renew(ms(51_000), ms(2000));
+        for now in [51_100, 51_200] {
+            table.end_extras(ms(now));
+            assert_eq!(table.first_end(), Some(ms(52_600)));
+        }
     }
 
     #[test]
