@@ -17,6 +17,7 @@ use crate::config::resources::{Service, Vip};
 use crate::driver::{Context, Step};
 use crate::fencing::{PowerCall, RunId};
 use crate::ids::{ActionId, NodeId};
+use crate::lease::{Closing, Terms};
 use crate::probing::notice::{Handover, Presence, RingNotice};
 use crate::probing::silence::Lost;
 use crate::probing::survey::Report;
@@ -90,8 +91,12 @@ pub enum Action {
     Promote { id: ActionId, name: String, service: Service, context: Box<Context> },
     /// Carry out a step on this node's copy of a replicated service. Answered by `CopyAnswered`, unless a stop ends it.
     Copy { id: ActionId, name: String, service: Service, step: Step, context: Box<Context> },
-    /// This node has lost quorum: renew no lease of a service any more. Services started later get new ones.
+    /// This node may no longer hold: renew no lease of a service any more. Services started later get new ones.
     EndLeases,
+    /// Pass these to the keeper of the holder's lease.
+    SetLeaseTerms(Terms),
+    /// Have the keeper close nodes. Answered by `Closed`.
+    Close(Closing),
     /// Write to disk which units the guard covered when they last ran. Nothing waits for it.
     StoreLeases { leases: UnitLeases },
     /// The disk of this restored node counts again. Nothing waits for it.

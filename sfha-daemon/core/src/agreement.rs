@@ -9,3 +9,4 @@ pub mod message;
 pub mod placement;
 pub mod replication;
 pub mod sync;
+pub mod vouching;

@@ -8,7 +8,7 @@
 //!
 //! | floor | question | answer |
 //! |---|---|---|
-//! | [`membership`] | may this node keep or take anything? | [`Membership::standing`] |
+//! | [`membership`] | may this node keep or take anything? | [`Membership::may_hold`], [`Membership::standing`] |
 //! | [`log`] | is a command on enough disks? | [`Proposals::stored`](log::proposals::Proposals::stored) |
 //! | [`grants`] | from when is the resource of a lost node free? | [`Grants::free_at`] |
 //! | [`local`] | what keeps a resource from starting? | [`Local::blocked`] |
@@ -137,10 +137,7 @@ impl Cluster {
     pub fn handle_event(&mut self, event: Event, now: Time) {
         self.last_turn = now;
         match event {
-            Event::Connected { member } => {
-                self.membership.group.connected(member);
-                self.membership.heartbeat.come_back();
-            }
+            Event::Connected { member } => self.membership.connected(member),
             Event::Disconnected => self.disconnected(now),
             Event::Fetched { state } => self.state_fetched(*state, now),
             Event::Surveyed { datagram } => {
@@ -217,8 +214,16 @@ impl Cluster {
             Event::MeshDown { by } => self.membership.send(&mut self.outbox, note(by, Asked::MeshDown)),
             Event::ActionFinished { id, outcome } => self.action_finished(id, outcome, now),
             Event::StoodStill => self.membership.stood_still(&mut self.outbox, now),
+            Event::KeeperStarted { seed } => self.membership.lease.keeper_started(seed),
+            Event::Leased { until } => self.membership.lease.set_end(until),
+            Event::Closed { round, promises } => {
+                self.membership.report_closed(&mut self.outbox, round, promises, now)
+            }
+            Event::LeaseOver { name } => self.local.leases.ran_out(&mut self.outbox, name),
             Event::Heartbeat => self.membership.send_heartbeat(&mut self.outbox, now),
-            Event::Vanished { name } => self.local.held.vanished(&mut self.outbox, &name, now),
+            Event::Vanished { name } => {
+                self.local.held.vanished(grant_context!(self), &mut self.outbox, &name, now)
+            }
             Event::Impaired { name, impairment } => self.local.impairments.changed(name, impairment, now),
             Event::ExitReason { name, reason } => self.local.conditions.set_exit_reason(name, reason),
             Event::Condition { condition } => self.local.conditions.set_own(*condition),
@@ -317,10 +322,13 @@ impl Cluster {
             self.step_out(now);
         }
         self.membership.check_round_timeouts(node_context!(self), &mut self.outbox, now);
+        self.grants.await_last_promises(group_context!(self), now);
         self.local.prepare(grant_context!(self), &mut self.log.proposals, &mut self.outbox, now);
         self.reconcile(now);
         self.local.follow_up(grant_context!(self), &mut self.log.proposals, &mut self.outbox, now);
         self.requests.announcements.repeat_if_due(grant_context!(self), &self.local.held, &mut self.outbox);
+        let needs_lease = !self.local.held.is_empty() || self.grants.expects_any(group_context!(self));
+        self.membership.follow_lease(node_context!(self), &mut self.outbox, needs_lease, now);
         self.coordinate(now);
         self.log.reload_corosync(group_context!(self), &mut self.outbox, now);
         self.membership.notify_excluded(node_context!(self), &mut self.outbox, now);
@@ -450,6 +458,7 @@ impl Cluster {
         self.local.assume_reported(grant_context!(self), condition.as_ref(), now);
         self.grants.fencing = self.grants.fencing.as_member(member.node, &self.state, now);
         self.grants.takeovers.new_view();
+        self.grants.missing_leases = Default::default();
         (self.requests.moves, self.log.disk) = Default::default();
         self.log.proposals.reset();
         self.log.invites.reset();
@@ -492,7 +501,7 @@ impl Cluster {
     /// Whether the watchdog may be fed: this node is entitled to its resources, or has none.
     #[must_use]
     pub fn is_trustworthy(&self) -> bool {
-        self.membership.is_quorate_throughout() || self.local.held.is_empty()
+        self.membership.may_hold() || self.local.held.is_empty()
     }
 
     pub(crate) fn members(&self) -> &BTreeSet<Member> {
@@ -592,9 +601,32 @@ impl Cluster {
         self.membership.is_heartbeat_due(node_context!(self), self.local.held.len(), now)
     }
 
+    /// Whether VIPs and the leases of services may be renewed. After a standstill, that needs a lease or a working ring.
     #[must_use]
-    pub fn has_passed_ring_check(&self) -> bool {
-        self.membership.group.has_passed_ring_check()
+    pub fn may_renew(&self) -> bool {
+        self.has_lease() || self.membership.group.has_passed_ring_check()
+    }
+
+    /// This node may hold by its lease alone.
+    #[must_use]
+    pub fn has_lease(&self) -> bool {
+        self.membership.lease.suffices()
+    }
+
+    #[must_use]
+    pub fn holds_any(&self) -> bool {
+        !self.local.held.is_empty()
+    }
+
+    /// How much longer than usual a renewal lasts now.
+    #[must_use]
+    pub fn grace(&self, now: Time) -> Duration {
+        self.membership.grace(node_context!(self), now)
+    }
+
+    #[must_use]
+    pub fn is_in_group(&self) -> bool {
+        self.membership.group.member().is_some_and(|me| self.membership.group.has_process(&me))
     }
 
     #[must_use]

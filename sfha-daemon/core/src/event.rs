@@ -15,10 +15,12 @@ use crate::config::resources::Service;
 use crate::driver;
 use crate::fencing::{Outcome as FencingOutcome, RunId};
 use crate::ids::{ActionId, Member, NodeId, Ring};
+use crate::lease::Promises;
 use crate::probing::notice::{Handover, Presence, RingNotice};
 use crate::probing::survey::Datagram;
 use crate::state::ClusterState;
 use crate::state::command::Command;
+use crate::time::Time;
 
 /// Why a process is no longer in the group (cpg_initialize(3)).
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
@@ -155,6 +157,14 @@ pub enum Event {
     },
     /// This daemon has not run for so long that the others may have formed a ring without its node.
     StoodStill,
+    /// This daemon has a [`Keeper`](crate::lease::Keeper). Sent before `Connected`, with a random number.
+    KeeperStarted { seed: u64 },
+    /// The end of this node's lease.
+    Leased { until: Time },
+    /// The answer to [`Close`](crate::Action::Close).
+    Closed { round: u64, promises: Promises },
+    /// The lease of a service was not renewed in time, and the guard ends it. Sent before what follows from that.
+    LeaseOver { name: String },
     /// A renewal is due, and so is a heartbeat ([`Cluster::is_heartbeat_due`](crate::Cluster::is_heartbeat_due)).
     Heartbeat,
     /// An acquired VIP is no longer on its interface, and the daemon did not remove it: its lifetime expired in the

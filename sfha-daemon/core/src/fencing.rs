@@ -10,6 +10,7 @@
 //! * A node counts as harmless ([`FencingView::is_harmless`]) only if it was seen off, if the answer of its driver is
 //!   configured as proof, if an operator confirmed that it is off, or if its watchdog must have reset it.
 //! * A member is fenced only if an operator asks for it or if a service on it does not stop.
+//! * Neither is a node that may still have a lease, until a majority has closed it.
 //! * No more fencings start in five minutes than configured: a flapping network must not take the cluster down.
 //!
 //! A node without a sign of life is fenced at once. One that may return by itself has time to do so
@@ -67,6 +68,8 @@ pub(crate) struct GroupReport {
     pub(crate) maintenance: bool,
     pub(crate) stuck: BTreeMap<NodeId, String>,
     pub(crate) unheard: BTreeSet<NodeId>,
+    /// Where leases are in use: their ends on missing nodes; `None` if no majority has closed that node.
+    lease_ends: BTreeMap<NodeId, Option<Time>>,
 }
 
 /// The fencing coordinator of one node: what this node has seen and started itself. What all members know is in
@@ -175,6 +178,16 @@ impl Fencing {
     /// As [`FencingEvent::Unheard`], just before a command is reported as applied.
     pub(crate) fn set_unheard(&mut self, nodes: BTreeSet<NodeId>) {
         self.group.unheard = nodes;
+    }
+
+    /// Returns whether they have changed. They count from the next event on.
+    pub(crate) fn set_lease_ends(&mut self, ends: BTreeMap<NodeId, Option<Time>>) -> bool {
+        std::mem::replace(&mut self.group.lease_ends, ends) != self.group.lease_ends
+    }
+
+    /// `None` while that node may still serve outside the group.
+    fn lease_end(&self, node: NodeId) -> Option<Time> {
+        self.group.lease_ends.get(&node).copied().unwrap_or(Some(Time::default()))
     }
 
     /// Handles one event. `state` is the replicated state after it.
@@ -391,7 +404,7 @@ impl Fencing {
         }
         let timeout = *state.watchdogs.get(&node)?;
         let wait = timeout.saturating_add(self.settings.safety.watchdog_margin_ms);
-        Some(*self.lost_at.get(&node)? + Duration::from_millis(wait))
+        Some(self.lease_end(node)?.max(*self.lost_at.get(&node)?) + Duration::from_millis(wait))
     }
 }
 

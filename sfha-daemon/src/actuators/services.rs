@@ -139,9 +139,14 @@ impl Services {
             .for_each(|(_, (task, _))| task.driver.dismiss());
     }
 
-    /// Renews the leases of all services. `delay` is how late this happens.
-    pub fn renew(&self, delay: Duration) {
-        self.leases.renew(delay);
+    /// Renews the leases of all services. `delay` is how late this happens, `grace` how much longer they last.
+    pub fn renew(&self, delay: Duration, grace: Duration) {
+        self.leases.renew(delay, grace);
+    }
+
+    /// The units that the guard ends, or has ended.
+    pub fn lost_leases(&self) -> Vec<String> {
+        self.leases.over()
     }
 
     /// Renews no lease of a service any more that was asked to start before this.

@@ -35,7 +35,7 @@ enum VipRequest {
     Release { id: ActionId, name: String, vip: Vip },
     Announce { name: String },
     Watch { vips: BTreeMap<String, Vip> },
-    Renew { in_ring_at: Option<Duration> },
+    Renew { in_ring_at: Option<Duration>, grace: Duration },
 }
 
 /// Sends requests to the task. Outcomes arrive as events.
@@ -89,9 +89,9 @@ impl Vips {
     }
 
     /// Renews the lifetime of every VIP. `in_ring_at` is the time since the boot at which this node was in its ring, if
-    /// that is known. After a standstill, the VIPs stay silent until such a time follows it.
-    pub fn renew(&self, in_ring_at: Option<Duration>) {
-        self.send(VipRequest::Renew { in_ring_at });
+    /// that is known. After a standstill, the VIPs stay silent until such a time follows it. `grace` lengthens the lifetimes.
+    pub fn renew(&self, in_ring_at: Option<Duration>, grace: Duration) {
+        self.send(VipRequest::Renew { in_ring_at, grace });
     }
 
     fn send(&self, request: VipRequest) {

@@ -4,6 +4,7 @@
 mod changes;
 mod handle;
 mod publisher;
+mod renewal;
 mod services;
 mod translate;
 
@@ -24,6 +25,7 @@ use crate::actuators::carriers::Carriers;
 use crate::actuators::disk::Disk;
 use crate::actuators::fencing::calls::{self, DriverCall};
 use crate::actuators::fencing::own_watchdog::OwnWatchdog;
+use crate::actuators::keeper::SharedKeeper;
 use crate::actuators::notices::Notices;
 use crate::actuators::probes::Probes;
 use crate::actuators::services::{Services, kept};
@@ -67,6 +69,8 @@ pub struct EventLoop {
     standby_units: watch::Sender<BTreeMap<String, String>>,
     service_starts: ServiceStarts,
     suspends: clock::Suspends,
+    /// The last renewal, counted from the boot, if this node held something then.
+    held_at: Option<Duration>,
     /// The times of the current state.
     timing: Timing,
     publisher: Publisher,
@@ -83,6 +87,7 @@ pub(crate) struct Actuators {
     pub carriers: Carriers,
     pub services: Services,
     pub probes: Probes,
+    pub keeper: Arc<SharedKeeper>,
     pub notices: Arc<Notices>,
     /// For the LAN, if the cluster has a mesh and a second link.
     pub lan_notices: Option<Arc<Notices>>,
@@ -132,6 +137,7 @@ impl EventLoop {
             standby_units: parts.standby_units,
             service_starts: ServiceStarts::default(),
             suspends: clock::Suspends::from_now(),
+            held_at: None,
             publisher,
             recorder: parts.recorder,
             turns: Arc::clone(&handle.turns),
@@ -148,6 +154,7 @@ impl EventLoop {
             (clock::every(RENEWAL_INTERVAL), clock::every(WALL_CLOCK_INTERVAL));
         // The first tick was due before the loop began, and would count as late.
         renewal.tick().await;
+        let _asking = self.start_keeper();
         self.handle(Event::LastLeases { leases: self.actuators.disk.last_leases() });
         if self.actuators.disk.is_restored() {
             self.handle(Event::Restored);
@@ -160,12 +167,16 @@ impl EventLoop {
             let deadline = self.core.poll_timeout().map(|(at, _)| self.instant(at));
             if std::mem::replace(&mut idle, self.core.is_idle()) && !idle {
                 renewal.reset_at(clock::after(RENEWAL_INTERVAL));
-                if self.core.has_passed_ring_check() {
+                if self.core.may_renew() {
                     self.actuators.carriers.permit(RENEWAL_INTERVAL * 2);
                 }
             }
             let event = tokio::select! {
                 biased;
+                () = self.actuators.keeper.news() => {
+                    self.catch_up();
+                    None
+                }
                 Some(event) = self.corosync_events.recv() => translate(event, self.core.me(), &mut self.unparsable),
                 Some(event) = self.events.recv() => {
                     self.service_starts.observe(&event);
@@ -211,32 +222,15 @@ impl EventLoop {
     }
 
     fn take_turn(&mut self, event: Event) {
-        if self.suspends.happened() {
-            self.handle(Event::StoodStill);
-        }
-        let (begun, was_checking) = (Instant::now(), !self.core.has_passed_ring_check());
+        self.catch_up();
+        self.report_lost_leases(&event);
+        let (begun, was_checking) = (Instant::now(), !self.core.may_renew());
         self.handle(event);
-        if was_checking && self.core.has_passed_ring_check() {
+        if was_checking && self.core.may_renew() {
             self.renew(clock::since_boot(), Duration::ZERO);
         }
         self.update_timing();
         self.turns.record(begun.elapsed());
-    }
-
-    /// Renews what this node has. `at` is the time since the boot, `delay` how late that is.
-    fn renew(&mut self, at: Duration, delay: Duration) {
-        if self.suspends.happened() || delay > self.timing.standstill() {
-            self.handle(Event::StoodStill);
-        }
-        if self.core.is_heartbeat_due(self.now()) {
-            self.handle(Event::Heartbeat);
-        }
-        let in_ring = self.core.has_passed_ring_check();
-        self.actuators.vips.renew(in_ring.then_some(at));
-        if in_ring {
-            self.actuators.services.renew(delay);
-            self.actuators.carriers.permit(RENEWAL_INTERVAL * 2);
-        }
     }
 
     fn update_timing(&mut self) {
@@ -304,10 +298,10 @@ impl EventLoop {
         }
     }
 
-    /// Whether the event is a heartbeat or a datagram of the survey, and nothing else is due.
+    /// Whether the event is a heartbeat, a longer lease or a datagram of the survey, and nothing else is due.
     fn is_routine(&self, event: &Event, now: Time) -> bool {
         let is_frequent = match event {
-            Event::Heartbeat => self.core.is_operational(),
+            Event::Heartbeat | Event::Leased { .. } => self.core.is_operational(),
             Event::Delivered { message, .. } => is_heartbeat(message) && self.core.is_operational(),
             // The next round of the survey publishes what it has changed.
             Event::Surveyed { .. } => true,
@@ -359,6 +353,12 @@ impl EventLoop {
             Action::ProbeService { id, name, service } => services.probe(id, name, service),
             Action::ConfirmStopped { name } => services.confirm_stopped(&name),
             Action::EndLeases => services.end_leases(),
+            Action::SetLeaseTerms(terms) => self.actuators.keeper.set_terms(terms, self.core.state()),
+            Action::Close(closing) => {
+                let promises = self.actuators.keeper.close(&closing);
+                // The receiver is part of this loop.
+                let _ = self.events_tx.send(Event::Closed { round: closing.round, promises });
+            }
             Action::EndRestore => disk.end_restore(),
             Action::StoreLeases { leases } => self.actuators.disk.store_leases(leases),
             Action::StartStandbyUnit { id, name, service } => {
@@ -405,9 +405,7 @@ impl EventLoop {
                 }
             }
             Action::LeaveRing => {
-                warn!(
-                    "packets between this node and others are lost; releasing everything and leaving the ring"
-                );
+                warn!("packets between this node and others are lost or late; leaving the ring");
                 self.publisher.out_of_ring.send_replace(true);
             }
             Action::ReturnToRing => {

@@ -111,9 +111,8 @@ impl World {
             Action::CancelCarrier { .. } | Action::Announce { .. } => {}
             Action::Notify { mut nodes, notice } => {
                 nodes.retain(|to| self.net.unnotified != Some(*to));
-                for to in nodes.into_iter().filter(|to| self.net.reach(node, *to)).collect::<Vec<_>>() {
-                    let lag = self.rng.range(100, 5 * MS);
-                    self.push(to, 3, lag, Event::Notice { notice: notice.clone() });
+                for to in nodes {
+                    self.send_datagram(node, to, Event::Notice { notice: notice.clone() });
                 }
             }
             Action::ProbeService { id, service, .. } => self.probe(node, id, &service.unit),
@@ -124,9 +123,8 @@ impl World {
             Action::StartStandbyUnit { id, .. } => self.set_standby_unit(node, id, true),
             Action::StopStandbyUnit { id, .. } => self.set_standby_unit(node, id, false),
             Action::ReportPresence { nodes, presence } => {
-                for to in nodes.into_iter().filter(|to| self.net.reach(node, *to)).collect::<Vec<_>>() {
-                    let lag = self.rng.range(100, 5 * MS);
-                    self.push(to, 3, lag, Event::Present { presence });
+                for to in nodes {
+                    self.send_datagram(node, to, Event::Present { presence });
                 }
             }
             Action::HandOver { to, handover } => self.hand_over(node, to, &handover),
@@ -144,6 +142,8 @@ impl World {
             }
             Action::Fence { id, node: target, call, .. } => self.call_driver(node, pid, id, target, call),
             Action::Record(_) => {}
+            Action::SetLeaseTerms(terms) => self.set_terms(node, terms),
+            Action::Close(closing) => self.close(node, &closing),
             Action::Survey { .. } if self.net.drops_surveys => {}
             Action::Survey { report, nodes, unconfirmed } => self.survey(node, &report, &nodes, &unconfirmed),
             Action::LeaveRing => self.set_stays_out(node, true),
@@ -168,10 +168,9 @@ impl World {
     ) {
         for to in nodes {
             let is_full = self.net.narrow.is_none_or(|narrow| narrow != node && narrow != *to);
-            if self.net.reach(node, *to) && (is_full || unconfirmed.contains(to)) {
-                let lag = self.rng.range(100, 5 * MS);
+            if is_full || unconfirmed.contains(to) {
                 let datagram = Box::new(Datagram { report: report.clone(), instance: 0, is_full });
-                self.push(*to, 3, lag, Event::Surveyed { datagram });
+                self.send_datagram(node, *to, Event::Surveyed { datagram });
             }
         }
     }
@@ -415,12 +414,16 @@ impl World {
             self.after(10 * MS, Scheduled::Renew(node, pid));
             return;
         }
+        self.attend_keeper(node);
+        if self.daemon(node).is_some_and(|daemon| daemon.tick.is_some_and(|due| due <= self.now)) {
+            self.feed(node, Event::Tick);
+        }
         if self.daemon(node).is_some_and(|daemon| daemon.core.is_heartbeat_due(daemon.clock(self.now))) {
             self.feed(node, Event::Heartbeat);
         }
         self.feed_watchdog(node);
         self.check_waits_are_explained(node);
-        if self.daemon(node).is_some_and(|daemon| daemon.core.has_passed_ring_check()) {
+        if self.daemon(node).is_some_and(|daemon| daemon.core.may_renew()) {
             self.renew_leases(node);
         }
         let now = self.now;
@@ -438,7 +441,11 @@ impl World {
             let ip = vip.address.addr();
             match machine.addresses.get_mut(&ip) {
                 Some(address) if now < address.renewed + micros(ADDRESS_LAPSE) => {
-                    *address = Address::new(name.clone(), now, &mut self.rng);
+                    *address = Address::new(
+                        name.clone(),
+                        now + daemon.grace(now).as_secs() * 1000 * MS,
+                        &mut self.rng,
+                    );
                     renewed.push(ip);
                 }
                 // The kernel may have removed it: the daemon gives it up.

@@ -72,6 +72,8 @@ pub struct Net {
     cuts: BTreeSet<(NodeId, NodeId)>,
     /// A node whose large packets are lost: rings with it form, and deliver nothing.
     pub narrow: Option<NodeId>,
+    /// Lines that are not perfect.
+    pub lines: BTreeMap<NodeId, crate::Line>,
     /// A node whose `corosync.conf` has no other node: it forms rings alone, with quorum.
     pub single: Option<NodeId>,
     /// A node that gets no notices.
@@ -116,6 +118,7 @@ impl Net {
         self.sides.clear();
         self.cuts.clear();
         self.narrow = None;
+        self.lines.clear();
         self.unnotified = None;
         self.first.clear();
     }

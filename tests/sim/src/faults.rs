@@ -103,6 +103,7 @@ impl World {
                 self.cut(BTreeMap::from([(node, 9)]));
             }
             Fault::Partial => self.cut_some_pairs(),
+            Fault::Line => self.draw_line(),
             Fault::Deaf => self.deafen_some_node(),
             Fault::DiskFull => self.fill_disk(),
             Fault::Hang => self.hang(),

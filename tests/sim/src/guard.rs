@@ -84,7 +84,9 @@ impl World {
 
     pub(super) fn end_leases(&mut self, node: NodeId) {
         if let Some(machine) = self.machines.get_mut(&node) {
-            machine.guard.leases.values_mut().for_each(|lease| lease.is_renewed = false);
+            for lease in machine.guard.leases.values_mut() {
+                (lease.end, lease.is_renewed) = (lease.end.min(self.now + lease.length), false);
+            }
         }
     }
 
@@ -100,13 +102,15 @@ impl World {
         let now = self.now;
         let due = micros(RENEWAL_INTERVAL + MAX_RENEWAL_DELAY);
         let Some(machine) = self.machines.get_mut(&node) else { return };
-        let is_late = now > machine.guard.renewed + due;
+        let is_late = now > machine.guard.renewed + due
+            && !machine.daemon.as_ref().is_some_and(|it| it.core.has_lease());
         machine.guard.renewed = now;
+        let grace = machine.daemon.as_ref().map_or(0, |daemon| micros(daemon.grace(now)));
         let mut renewed = Vec::new();
         for (unit, lease) in &mut machine.guard.leases {
             let is_valid = lease.end > now && !is_late;
             if is_valid && lease.is_renewed {
-                lease.end = now + lease.length;
+                lease.end = now + lease.length + grace;
                 renewed.push(unit.clone());
             }
         }
@@ -163,7 +167,8 @@ impl World {
             return;
         }
         if next > now {
-            return self.after(next - now, Scheduled::LeaseOver(node, unit));
+            // Its end may be brought forward.
+            return self.after((next - now).min(lease.length), Scheduled::LeaseOver(node, unit));
         }
         // Large processes take longer to end, but none that has just stood still runs on meanwhile.
         let is_large = machine.thawed.is_none() && self.rng.chance(50);
@@ -185,14 +190,21 @@ impl World {
         machine.stuck.remove(unit);
         if machine.units.remove(unit) {
             machine.died.insert(unit.to_owned(), now);
+            self.services_of(node, unit)
+                .into_iter()
+                .for_each(|name| self.report_unit(node, Event::LeaseOver { name }));
             self.observer.guarded += 1;
             self.log(|| format!("node {node}'s guard ends {unit}"));
             self.unit_changed(node, unit, UnitState::Failed);
         }
-        let services = self.daemon(node).map(|daemon| daemon.core.state().services.clone());
-        for (name, _) in services.into_iter().flatten().filter(|(_, service)| service.unit == unit) {
+        for name in self.services_of(node, unit) {
             self.report_guard(node, &name, unit);
         }
+    }
+
+    fn services_of(&self, node: NodeId, unit: &str) -> Vec<String> {
+        let services = self.daemon(node).into_iter().flat_map(|daemon| &daemon.core.state().services);
+        services.filter(|(_, service)| service.unit == unit).map(|(name, _)| name.clone()).collect()
     }
 
     /// A unit starts on a node: how long ago its last holder lost power.

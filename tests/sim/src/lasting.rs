@@ -4,7 +4,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use sfha_core::NodeId;
-use sfha_core::timing::{FEW_NODES, Profile, STOP_MARGIN, Timing};
+use sfha_core::timing::{FEW_NODES, Profile, RARE_HEARTBEAT_INTERVAL, STOP_MARGIN, Timing};
 
 use super::world::{MS, Scheduled, World, micros};
 
@@ -51,6 +51,10 @@ pub enum Lasting {
     StalledDisk,
     /// An idle node loses power.
     IdleNodeOff,
+    /// The round trip of an idle node is too long for the ring.
+    IdleNodeSlow,
+    /// An idle node is cut off and returns, again and again.
+    IdleNodeFlaps,
     /// One of three nodes is off, and the others lose each other for a moment, again and again.
     Glitches,
 }
@@ -62,6 +66,7 @@ pub(super) enum Step {
     Sample,
     GlitchBegins,
     GlitchEnds,
+    Flap(NodeId, bool),
 }
 
 /// What was served since the fault began.
@@ -71,6 +76,8 @@ pub(super) struct Availability {
     disturbed_at: Option<u64>,
     /// The last node on which each address or unit was active.
     places: BTreeMap<String, NodeId>,
+    /// When each was last seen there.
+    away_since: BTreeMap<String, u64>,
     moved: BTreeSet<String>,
     /// The nodes that a broken path has separated from the majority, if only for a moment.
     left_out: BTreeSet<NodeId>,
@@ -91,6 +98,11 @@ impl World {
                 self.sample();
             }
             Step::Sample => self.sample(),
+            Step::Flap(node, is_cut) => {
+                self.split([(node, is_cut.into())].into());
+                let wait = self.rng.range(50 * MS, 2 * micros(timing.detection()));
+                self.after(wait, Scheduled::Lasting(Step::Flap(node, !is_cut)));
+            }
             Step::GlitchBegins => {
                 self.net.partition(self.machines.keys().map(|node| (*node, u64::from(*node))).collect());
                 self.change_glitch(micros(timing.detection()) + GLITCH, Step::GlitchEnds);
@@ -119,7 +131,21 @@ impl World {
         let (holders, idle): (Vec<NodeId>, Vec<NodeId>) = nodes.iter().partition(holds);
         let pair = |a: usize, b: usize| (nodes[a].min(nodes[b]), nodes[a].max(nodes[b]));
         match fault {
-            Lasting::BrokenPair => self.break_paths(vec![pair(0, 1)]),
+            Lasting::BrokenPair => {
+                let is_harmless = self.has_leases() && nodes[..2].iter().any(|node| idle.contains(node));
+                self.availability.disturbed_at.take_if(|_| is_harmless);
+                self.break_paths(vec![pair(0, 1)]);
+            }
+            Lasting::IdleNodeSlow => {
+                self.availability.disturbed_at = None;
+                let [down, up] =
+                    [(); 2].map(|()| std::time::Duration::from_millis(self.rng.range(1000, 2000)));
+                self.set_line(idle[0], crate::Line { down, up, ..crate::Line::default() });
+            }
+            Lasting::IdleNodeFlaps => {
+                self.availability.disturbed_at = None;
+                self.lasting_step(Step::Flap(idle[0], true));
+            }
             Lasting::BrokenTriple => self.break_paths(vec![pair(0, 1), pair(0, 2), pair(1, 2)]),
             Lasting::LargePacketsLost => {
                 (self.net.narrow, self.net.drops_surveys) = (Some(nodes[0]), false);
@@ -181,7 +207,14 @@ impl World {
     fn sample(&mut self) {
         let (now, active) = (self.now, self.active_places());
         let unguarded_wait = self.longest_stop() + micros(STOP_MARGIN);
-        let Availability { disturbed_at, places, moved, left_out } = &mut self.availability;
+        // A holder that has to leave the ring serves on by its lease for a while.
+        let timing = self.net.timing();
+        let served_on = if self.has_leases() {
+            micros(RARE_HEARTBEAT_INTERVAL + timing.unattended() + timing.lease())
+        } else {
+            0
+        };
+        let Availability { away_since, disturbed_at, places, moved, left_out } = &mut self.availability;
         let mut violation = None;
         // The second node that goes may have taken a service with its last message, and not have reported a lease.
         let service_time = SERVICE_START + if left_out.len() > 1 { unguarded_wait } else { 0 };
@@ -189,8 +222,16 @@ impl World {
             let limit = VIP_RECOVERY
                 + if name.ends_with(".service") { service_time } else { 0 }
                 + slowness(self.net.timing());
-            let may_change = disturbed_at.is_some_and(|at| now <= at + limit);
             let place = active.get(name);
+            let since = *away_since
+                .entry(name.clone())
+                .and_modify(|at| {
+                    if place == Some(last) {
+                        *at = now
+                    }
+                })
+                .or_insert(now);
+            let may_change = disturbed_at.is_some_and(|at| now <= since.clamp(at, at + served_on) + limit);
             if place != Some(last) && !may_change {
                 violation =
                     Some(format!("{name} was on node {last} and is on {place:?}, although a majority lives"));

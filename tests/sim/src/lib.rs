@@ -3,6 +3,8 @@
 //! ```text
 //! scenario ──▶ world ──▶ corosync   rings, quorum, ordered messages, their semantics under faults
 //!   (faults)    (time)   reports    when daemons learn of rings and quorum
+//!                        lines      delay, jitter and loss
+//!                        keeper     asks and votes for the holder's lease
 //!                        device     the quorum device, its vote, and nodes that still claim it
 //!                        machine    power, disk, the kernel's addresses with their lease
 //!                        power      nodes that are switched on and off, crash or freeze
@@ -41,8 +43,10 @@ mod fencing;
 mod fingerprint;
 mod guard;
 mod initial_state;
+mod keeper;
 mod keys;
 mod lasting;
+mod lines;
 mod machine;
 mod observer;
 mod overlaps;
@@ -70,6 +74,7 @@ use sfha_core::timing::Timing;
 pub use copies::Commit;
 pub use fencing::{Drivers, Fencing};
 pub use lasting::Lasting;
+pub use lines::Line;
 pub use overlaps::Excuse;
 pub use rng::Rng;
 pub use scenario::{Fault, Scenario};

@@ -16,6 +16,7 @@ use super::guard::Lease;
 use super::rng::Rng;
 use super::versions::Version;
 use super::world::{MS, micros};
+use crate::keeper::KeeperThread;
 
 /// One address on an interface.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -24,7 +25,7 @@ pub struct Address {
     pub name: String,
     /// When the kernel removes it.
     pub expiry: u64,
-    /// When it was added or last renewed.
+    /// When it was added or last renewed, and later by the whole seconds of its grace.
     pub renewed: u64,
 }
 
@@ -149,6 +150,8 @@ pub struct Daemon {
     pub began: u64,
     /// The core under test.
     pub core: Cluster,
+    /// What keeps its lease.
+    pub thread: KeeperThread,
     /// It is frozen.
     pub paused: bool,
     /// Since when it stands still, alone or with its node.
@@ -270,6 +273,7 @@ impl Daemon {
         Self {
             pid,
             began,
+            thread: KeeperThread::new(core.me()),
             core,
             paused: false,
             stalled: None,

@@ -49,6 +49,12 @@ impl Excuse {
         Self::FrozenTwice,
     ];
 
+    /// It can also happen where holders have leases.
+    #[must_use]
+    pub fn remains_with_leases(self) -> bool {
+        !matches!(self, Self::TwoNodes | Self::Unnoticed | Self::NoRing)
+    }
+
     /// Its name in the manual.
     #[must_use]
     pub fn name(self) -> &'static str {
@@ -99,6 +105,8 @@ pub(super) struct Overlaps {
     open: BTreeMap<(Resource, [NodeId; 2]), (Excuse, u64)>,
     /// The longest time that each limit has counted.
     pub(super) longest: BTreeMap<Excuse, u64>,
+    /// Holders have needed a lease from the start of the run.
+    pub(super) has_only_leases: bool,
     /// Some nodes do not reach each other.
     partition: Period,
     /// Some paths are broken while further nodes reach both ends.
@@ -154,7 +162,10 @@ impl World {
                 continue;
             }
             let excuse = self.excuse(other, resource).or_else(|| self.excuse(node, resource));
-            match excuse.filter(|_| self.scenario.fencing.is_none()) {
+            let is_open = |it: &Excuse| {
+                it.remains_with_leases() || !self.overlaps.has_only_leases || self.net.configured.len() < 3
+            };
+            match excuse.filter(is_open).filter(|_| self.scenario.fencing.is_none()) {
                 Some(excuse) => {
                     self.log(|| format!("-- {resource:?} is on node {other} too: {excuse:?}"));
                     self.overlaps.longest.entry(excuse).or_default();
@@ -238,7 +249,7 @@ impl World {
             let was_cut = self.overlaps.partition.was_within(micros(ADDRESS_EXPIRY_BESIDE_OTHERS), self.now);
             return was_cut.then_some(Excuse::NotReleased);
         }
-        if has_no_ring {
+        if has_no_ring && !self.overlaps.has_only_leases {
             return Some(Excuse::NoRing);
         }
         if machine.thawed.is_some_and(|at| self.now - at < THAW_TIME) {

@@ -167,6 +167,7 @@ impl World {
         };
         let pid = daemon.pid;
         let deadline = daemon.tick;
+        self.ask(node);
         self.after(0, Scheduled::Wake(node, pid));
         let ready: BTreeSet<u64> = self
             .daemon(node)

@@ -42,6 +42,10 @@ impl World {
         if !leases.is_empty() {
             self.push(node, 0, 0, Event::LastLeases { leases });
         }
+        if self.scenario.leased && self.version(node).has_leases() {
+            let seed = self.rng.below(u64::MAX);
+            self.push(node, 0, 0, Event::KeeperStarted { seed });
+        }
         self.report_inactive_roles(node);
         if self.database.restored.contains(&node) {
             self.push(node, 0, 0, Event::Restored);

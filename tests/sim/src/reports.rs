@@ -44,7 +44,7 @@ impl World {
                 Out::Group(to, event) => {
                     let listens = |daemon: &Daemon| daemon.connected && daemon.pid == to.pid;
                     if self.daemon(to.node).is_some_and(listens) {
-                        let lag = self.rng.range(50, 2000);
+                        let lag = self.rng.range(50, 2000) + micros(self.net.line(to.node).down);
                         self.push(to.node, 0, lag, event);
                     }
                 }
@@ -100,7 +100,7 @@ impl World {
 
     fn send_quorum(&mut self, node: NodeId, [quorum, votes]: [Event; 2]) {
         if self.daemon(node).is_some_and(|daemon| daemon.connected) {
-            let lag = self.rng.range(50, self.scenario.quorum_lag);
+            let lag = self.rng.range(50, self.scenario.quorum_lag) + micros(self.net.line(node).down);
             self.push(node, 1, lag, quorum);
             self.push(node, 1, 10, votes);
         }

@@ -37,6 +37,8 @@ pub enum Fault {
     Partial,
     /// A node stays in its ring, and its daemon gets the events of the group up to 25 s late.
     Deaf,
+    /// The line of a node or a site delays packets, or loses some.
+    Line,
     /// All nodes can reach each other again.
     Heal,
     /// Corosync crashes and restarts.
@@ -120,6 +122,10 @@ pub struct Scenario {
     pub impaired_may_overlap: bool,
     /// Each node has a guard that ends its services once it is cut off.
     pub guarded: bool,
+    /// Daemons of this release keep a holder's lease. Without it, the rules for quorum are tested alone.
+    pub leased: bool,
+    /// Some runs have nodes with older releases.
+    pub may_mix_releases: bool,
     /// A provider routes the VIPs.
     pub provider: bool,
     /// There is a replicated service.
@@ -151,6 +157,8 @@ impl Scenario {
             bad_disks: false,
             impaired_may_overlap: false,
             guarded: false,
+            leased: true,
+            may_mix_releases: true,
             provider: false,
             database: None,
             fencing: None,

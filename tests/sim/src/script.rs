@@ -37,6 +37,7 @@ impl Script {
     pub fn nodes(count: u64) -> Self {
         let scenario = Scenario {
             bad_release_after_death: false,
+            leased: false,
             two_node: count == 2,
             ..Scenario::strict((count, count), &[])
         };
@@ -92,6 +93,12 @@ impl Script {
     /// The guards cover the services.
     pub fn guarded(mut self) -> Self {
         self.scenario.guarded = true;
+        self
+    }
+
+    /// Holders have leases. Otherwise they hold by quorum, as beside an older release.
+    pub fn leased(mut self) -> Self {
+        self.scenario.leased = true;
         self
     }
 

@@ -294,7 +294,10 @@ impl World {
         let services = &daemon.core.state().services;
         let name = services.iter().find(|(_, service)| service.unit == unit).map(|(name, _)| name.clone());
         let Some(name) = name else { return };
-        let event = Event::UnitChanged { name, state };
+        self.report_unit(node, Event::UnitChanged { name, state });
+    }
+
+    pub(super) fn report_unit(&mut self, node: NodeId, event: Event) {
         if self.stands_still(node) {
             self.push(node, 1, 10, event);
         } else {

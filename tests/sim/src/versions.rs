@@ -46,6 +46,10 @@ impl Version {
         self >= Self::V0_2
     }
 
+    pub(super) fn has_leases(self) -> bool {
+        self > Self::V0_3
+    }
+
     /// Whether its daemon passes this event to its core.
     pub(super) fn reads(self, event: &Event) -> bool {
         self >= match event {
@@ -99,6 +103,7 @@ impl Version {
             | M::Carrier { .. }
             | M::TestCarrier { .. } => Self::V0_2,
             M::Restart { .. } | M::Followers { .. } | M::Copy { .. } | M::Condition(_) => Self::V0_3,
+            M::Lease(_) => Self::Current,
         }
     }
 
@@ -158,7 +163,7 @@ impl World {
 
     /// Sometimes gives each node any release that can read its state.
     pub(super) fn draw_versions(&mut self) {
-        if !self.rng.chance(MIXED_PER_MILLE) {
+        if !self.scenario.may_mix_releases || !self.rng.chance(MIXED_PER_MILLE) {
             return;
         }
         // What is promised during lasting faults needs the survey.

@@ -59,6 +59,10 @@ pub(super) enum Scheduled {
     Wake(NodeId, u32),
     /// A datagram reaches the daemon that runs then.
     HandedOver(NodeId, Handover),
+    Datagram(NodeId, Box<Event>),
+    ForKeeper(sfha_core::lease::Datagram),
+    WakeKeeper(NodeId),
+    Line(NodeId, crate::Line),
     Tick(NodeId, u32, u64),
     Done(NodeId, u32, ActionId, Work),
     Renew(NodeId, u32),
@@ -222,6 +226,7 @@ impl World {
     }
 
     pub(super) fn switch_on(&mut self) {
+        self.overlaps.has_only_leases = self.has_leases();
         if self.scenario.database.is_some() {
             self.after(0, Scheduled::Write);
         }
@@ -241,8 +246,8 @@ impl World {
         while let Some(scheduled) = self.advance(u64::MAX) {
             self.step(scheduled)?;
             steps += 1;
-            if steps > 400_000 {
-                return Err("more than 400,000 steps".to_owned());
+            if steps > 1_000_000 {
+                return Err("more than 1,000,000 steps".to_owned());
             }
             if !self.settling {
                 continue;
@@ -352,6 +357,11 @@ impl World {
             Scheduled::Lasting(step) => self.lasting_step(step),
             Scheduled::FindEachOther => self.find_each_other(),
             Scheduled::Settle => self.settle(),
+            Scheduled::Datagram(node, event) => self.push(node, 3, 10, *event),
+            Scheduled::ForKeeper(datagram) => self.keeper_receives(datagram),
+            Scheduled::WakeKeeper(node) => self.wake_keeper(node),
+            Scheduled::Line(..) if self.settling => {}
+            Scheduled::Line(node, line) => self.set_line(node, line),
             Scheduled::Fence(call) => self.driver_answers(call),
             Scheduled::Provider(request) => self.provider_answers(*request),
             Scheduled::Driver(call) => self.end_step(*call),

@@ -181,6 +181,10 @@ fn kind(event: &Event) -> &'static str {
         Event::Watchdog { .. } => "watchdog",
         Event::FenceFinished { .. } => "fence finished",
         Event::Tick => "tick",
+        Event::KeeperStarted { .. }
+        | Event::Leased { .. }
+        | Event::Closed { .. }
+        | Event::LeaseOver { .. } => "lease",
         Event::StoodStill => "stood still",
         Event::Heartbeat => "heartbeat",
         Event::CopyAnswered { .. } => "copy",

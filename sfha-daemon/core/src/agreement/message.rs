@@ -13,6 +13,7 @@ use crate::agreement::impairments::Impairment;
 use crate::agreement::leases::UnitLeases;
 use crate::agreement::ledger::{CheckVerdict, Ledger, ResourceKey};
 use crate::agreement::replication::CopyReport;
+use crate::agreement::vouching::{LeaseMessage, LeaseReport};
 use crate::ids::{Member, NodeId, Ring, Round};
 use crate::state::command::Command;
 use crate::state::{Age, ClusterState};
@@ -199,6 +200,8 @@ pub enum GroupMessage {
     },
     /// The condition of the sender's node. Sent again after each round, only if all members know this message.
     Condition(Box<Condition>),
+    /// About the leases of holders.
+    Lease(LeaseMessage),
     /// The sender is about to stop: it takes nothing and releases everything.
     Leaving,
 }
@@ -364,6 +367,9 @@ pub struct Hello {
     /// Members that a round continued without and that have sent nothing since.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub mute: BTreeSet<Member>,
+    /// `None` from an older version.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub lease: Option<LeaseReport>,
 }
 
 impl Hello {
@@ -419,6 +425,7 @@ impl Hello {
             | GroupMessage::Apply { .. }
             | GroupMessage::Ack { .. }
             | GroupMessage::Take { .. }
+            | GroupMessage::Lease(_)
             | GroupMessage::Retry
             | GroupMessage::Move { .. }
             | GroupMessage::CleanUp { .. }

@@ -7,7 +7,9 @@ use sfha_proto::ErrorCode;
 
 use crate::action::{Action, OperatorAction};
 use crate::agreement::message::{GroupMessage, Hello, Outcome, Unwritten};
+use crate::agreement::vouching::LeaseMessage;
 use crate::cluster::Cluster;
+use crate::cluster::dirty::Names;
 use crate::cluster::grants::fencing::Before;
 use crate::cluster::grants::placing::{mark_changed, plan_inputs};
 use crate::cluster::local::expecting::expect_lost;
@@ -40,15 +42,16 @@ impl Cluster {
                 | GroupMessage::Announce { .. }
                 | GroupMessage::Carrier { .. }
                 | GroupMessage::TestCarrier { .. }
+                | GroupMessage::Lease(_)
         );
         match message {
             GroupMessage::SyncStart { round } => self.say_hello(round, now),
             GroupMessage::Quorate { ring } => {
                 if self.membership.rounds.is_in_step() && self.membership.rounds.first() == Some(from) {
-                    self.membership.rounds.confirm(ring);
-                    self.outbox.dirty.mark_all();
+                    self.quorum_confirmed(ring, now);
                 }
             }
+            GroupMessage::Lease(message) => self.lease_message(from, message, now),
             GroupMessage::Hello(hello) => self.hello_received(from, *hello, now),
             GroupMessage::Mute { round, members } => self.mute_received(round, &members, now),
             GroupMessage::Snapshot { round, state } => self.snapshot_received(from, round, *state, now),
@@ -101,6 +104,26 @@ impl Cluster {
         }
         if !changes_nothing {
             self.place_marked();
+        }
+    }
+
+    fn quorum_confirmed(&mut self, ring: Ring, now: Time) {
+        self.membership.rounds.confirm(ring);
+        if self.membership.accept_tickets(node_context!(self), self.local.held.len(), now) {
+            self.grants.count_promises(group_context!(self));
+            self.local.held.accept_round(grant_context!(self), now);
+        }
+        self.outbox.dirty.mark_all();
+    }
+
+    fn lease_message(&mut self, from: Member, message: LeaseMessage, now: Time) {
+        match message {
+            LeaseMessage::Closed { round, promises } if self.membership.is_in_round(round) => {
+                self.grants.missing_leases.reported(from.node, promises, now);
+                self.grants.count_promises(group_context!(self));
+                self.outbox.dirty.held = Names::All;
+            }
+            _ => self.membership.lease_message(node_context!(self), &mut self.outbox, from, &message, now),
         }
     }
 
@@ -168,6 +191,11 @@ impl Cluster {
         self.local.handovers.count(&message);
         mark_changed(group_context!(self), &mut self.outbox, from, &message);
         let confirmed = self.membership.rounds.is_confirmed();
+        if let GroupMessage::Take { name } = &message
+            && confirmed
+        {
+            self.grants.missing_leases.taken(name);
+        }
         if self.membership.is_from_me(from) {
             self.own_message_delivered(&message, confirmed);
         }
@@ -249,6 +277,9 @@ impl Cluster {
     }
 
     pub(super) fn quorum_changed(&mut self, quorum: QuorumView, now: Time) {
+        let was_idle = self.membership.group.has_quorum()
+            && !self.holds_any()
+            && !self.grants.ledger.gives_any_to(self.me());
         let awaited_vote = self.membership.group.may_keep_quorum();
         let losses = self.membership.set_quorum(node_context!(self), quorum, self.grants.ledger.is_agreed());
         self.grants.date_losses(group_context!(self), &losses, now);
@@ -256,12 +287,17 @@ impl Cluster {
         if !self.is_quorate() {
             self.drop_fencing_proposals(ErrorCode::NoQuorum, now);
         }
+        if was_idle {
+            self.membership.stay_out_if_flapping(node_context!(self), now);
+        }
         if awaited_vote && self.membership.rounds.is_waiting() && self.is_coordinator() {
             self.membership.ask_round(&mut self.outbox);
         }
     }
 
     pub(super) fn ring_changed(&mut self, ring: Ring, members: BTreeSet<NodeId>, now: Time) {
+        self.membership.lease.keep_stayed(|node| members.contains(node));
+        self.grants.missing_leases.new_ring(group_context!(self));
         let losses = self.membership.group.set_ring(ring, members, self.grants.ledger.is_agreed());
         self.grants.date_losses(group_context!(self), &losses, now);
         if self.membership.group.member().is_some() && !self.membership.rounds.is_waiting() {
@@ -282,6 +318,9 @@ impl Cluster {
         for (member, reason) in left {
             let in_order = *reason == LeaveReason::Leave
                 && self.grants.has_released_all(group_context!(self), member.node);
+            self.membership
+                .lease
+                .keep_stayed(|node| *node != member.node || *reason != LeaveReason::NodeDown);
             let loss = self.membership.group.member_left(*member, *reason, in_order);
             self.grants.daemon_left(group_context!(self), member.node, loss, in_order, now);
         }
@@ -329,6 +368,7 @@ impl Cluster {
     fn say_hello(&mut self, round: Round, now: Time) {
         self.discard_provisional(now);
         self.membership.begin_round(round, now);
+        self.grants.missing_leases.new_round();
         self.outbox.dirty.mark_all();
         let guarded = self.local.leases.report_all(&self.local.held);
         let hello = self.view().hello(round, guarded, now);
@@ -337,7 +377,7 @@ impl Cluster {
 
     fn hello_received(&mut self, from: Member, hello: Hello, now: Time) {
         if self.membership.rounds.is_collecting(hello.round) {
-            self.membership.add_hello(node_context!(self), &mut self.outbox, from, hello);
+            self.membership.add_hello(node_context!(self), &mut self.outbox, from, hello, now);
             self.judge_round(now);
         }
     }
@@ -354,6 +394,7 @@ impl Cluster {
     /// Ends the round if every member has sent its `Hello`.
     fn judge_round(&mut self, now: Time) {
         let Some((round, verdict, hellos)) = self.membership.rounds.finish() else { return };
+        self.membership.lease.merge(self.settings.me, &hellos);
         self.grants.merge_hellos(group_context!(self), &hellos, now);
         self.local.handovers.new_ledger(round, hellos.values().all(|hello| hello.hands_over));
         let is_loss_accepted = self.log.restored.merge(&hellos, self.grants.ledger.oldest);

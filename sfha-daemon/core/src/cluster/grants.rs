@@ -6,6 +6,7 @@ pub(super) mod last_leases;
 pub(super) mod leases;
 pub(super) mod ledger;
 pub(super) mod placing;
+pub(super) mod promises;
 pub(super) mod takeover;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -31,6 +32,7 @@ pub(crate) struct Grants {
     pub(crate) ledger: AgreedLedger,
     pub(crate) takeovers: Takeovers,
     pub(crate) last_leases: LastLeases,
+    pub(crate) missing_leases: promises::MissingLeases,
     pub(crate) fencing: ClusterFencing,
     /// When VIPs that no node could take are tried again.
     pub(crate) retry_unable_at: Option<Time>,
@@ -54,11 +56,12 @@ impl<'a> Deref for GrantContext<'a> {
 
 impl Grants {
     pub(super) fn new(me: NodeId, state: &ClusterState) -> Self {
-        let (ledger, takeovers, last_leases) = Default::default();
+        let (ledger, takeovers, last_leases, missing_leases) = Default::default();
         Self {
             ledger,
             takeovers,
             last_leases,
+            missing_leases,
             fencing: ClusterFencing::new(me, state),
             retry_unable_at: None,
         }
@@ -76,6 +79,13 @@ impl Grants {
         // Nothing moves in maintenance, or while the members do not agree.
         let stays = cx.state.is_maintained(name) || !cx.membership.is_operational();
         self.ledger.is_held_by(name, node) && (stays || self.ledger.target(name) == Some(node))
+    }
+
+    /// This node is given something, or is about to be.
+    pub(super) fn expects_any(&self, cx: &GroupContext<'_>) -> bool {
+        cx.membership.is_operational()
+            && (self.ledger.plan().targets.values().any(|node| *node == cx.me)
+                || self.ledger.gives_any_to(cx.me))
     }
 
     pub(super) fn candidates(&self, cx: &GroupContext<'_>) -> BTreeSet<NodeId> {
@@ -102,6 +112,7 @@ impl Grants {
         }
         self.takeovers.add_watches(hellos.values(), now);
         self.last_leases.merge(hellos.values());
+        self.missing_leases.merge(cx, hellos, &self.ledger, now);
     }
 
     /// Fences lost nodes, and asks for their resources once these are free.
@@ -121,6 +132,7 @@ impl Grants {
     pub(super) fn disconnected(&mut self) {
         self.ledger.reset();
         self.takeovers.reset();
+        self.missing_leases = Default::default();
         self.fencing.reset();
     }
 }

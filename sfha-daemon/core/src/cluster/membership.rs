@@ -3,6 +3,7 @@
 pub(super) mod excluded;
 pub(super) mod group;
 pub(super) mod heartbeat;
+pub(super) mod lease;
 pub(super) mod leaving;
 pub(super) mod ring_check;
 pub(super) mod rounds;
@@ -35,6 +36,7 @@ pub(crate) struct Membership {
     pub(crate) stepping_out: SteppingOut,
     pub(crate) rounds: Rounds,
     pub(crate) leaving: Leaving,
+    pub(crate) lease: lease::Lease,
 }
 
 /// What the log and the grants read of the floors below them.
@@ -109,6 +111,12 @@ impl Membership {
         }
     }
 
+    pub(super) fn connected(&mut self, member: Member) {
+        self.group.connected(member);
+        self.heartbeat.come_back();
+        self.lease.connected();
+    }
+
     /// Corosync is gone.
     pub(super) fn disconnected(&mut self) {
         self.group = GroupView::default();
@@ -117,10 +125,10 @@ impl Membership {
         self.rounds.reset();
     }
 
-    /// For `sfha simulate`: sees the ring as that member does.
+    /// For `sfha simulate`: sees the ring as that member does. It plays no delay, so quorum alone gives the same result.
     pub(super) fn assume_member(&mut self, member: Member, is_leaving: bool, now: Time) {
         self.group = self.group.seen_by(member);
-        (self.excluded, self.stepping_out) = Default::default();
+        (self.excluded, self.stepping_out, self.lease) = Default::default();
         self.heartbeat = Heartbeat::proven_at(now);
         self.leaving = Leaving::announced_at(is_leaving.then_some(now));
         self.rounds.send_again();

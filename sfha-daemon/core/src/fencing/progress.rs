@@ -154,6 +154,7 @@ impl Fencing {
         if excused {
             return;
         }
+        let acts = acts && self.lease_end(node).is_some();
         if self.left.contains(&node) {
             // Every member proposes this: the acting one may stop in the next moment.
             self.propose(FencingCommand::Excuse { node });

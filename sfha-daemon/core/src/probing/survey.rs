@@ -1,6 +1,6 @@
 //! Finds the nodes that keep the others from forming a ring: those that some members reach and others do not.
 //!
-//! Corosync needs a path between any two members, for packets of full size. While the group is in trouble, the daemons
+//! Corosync needs a path between any two members, for packets of full size and in time. While the group is in trouble, the daemons
 //! test these paths with datagrams of their own (docs/decisions/0018). Each sends its [`Row`] to all others, with the
 //! rows that it has received: the ends of a broken path learn of each other through a third node.
 //!
@@ -31,13 +31,16 @@ const BROKEN_ROUNDS: u32 = VALID_ROUNDS + 2;
 /// A row is forgotten after this many rounds.
 const KEPT_ROUNDS: u32 = 16;
 
+/// A verdict counts if it repeats a row of the evicted node that is no older. It has to cross the slow line.
+const MAX_VERDICT_AGE: Duration = Duration::from_secs(10);
+
 /// What a node reports about itself.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Row {
     pub node: NodeId,
     /// The time on its own clock.
     pub sent: Time,
-    /// The nodes whose datagrams of full size it receives.
+    /// The nodes whose datagrams of full size it receives in time.
     pub hears: BTreeSet<NodeId>,
     /// The number of its ring, if that has quorum.
     pub ring: Option<u64>,
@@ -81,17 +84,19 @@ pub struct Survey {
     rows: BTreeMap<NodeId, (Row, Time)>,
     /// When the last datagram of each node arrived.
     heard: BTreeMap<NodeId, Time>,
-    /// The same for datagrams of full size.
+    /// The same for datagrams of full size that came in time.
     heard_full: BTreeMap<NodeId, Time>,
     /// Paths that do not work, and for how many rounds in a row.
     failing: BTreeMap<Pair, u32>,
     evicts: BTreeSet<NodeId>,
 }
 
-/// The time between two rounds, and the present.
+/// The time between two rounds, the limit for a path, and the present.
 #[derive(Debug, Clone, Copy)]
 pub struct Pace {
     pub interval: Duration,
+    /// Corosync forms no ring over a path with a longer round trip.
+    pub round_trip: Duration,
     pub now: Time,
 }
 
@@ -112,11 +117,14 @@ impl Survey {
     /// and does not.
     pub fn receive(&mut self, me: NodeId, report: Report, is_full: bool, pace: Pace) -> bool {
         let Report { own, heard, .. } = report;
-        let is_recent = |row: &Row| row.sent <= pace.now && pace.is_within(KEPT_ROUNDS, row.sent);
-        let is_current = heard.iter().any(|row| row.node == me && is_recent(row));
+        let echo = heard.iter().find(|row| row.node == me && row.sent <= pace.now);
+        let age = echo.map(|row| pace.now.since(row.sent));
+        let is_current = age.is_some_and(|age| age < MAX_VERDICT_AGE);
+        // The sender has kept that row until its next round, or the one after if a datagram was lost.
+        let is_slow = age.is_some_and(|age| age > pace.round_trip + pace.interval * 2);
         let evicts = is_current && heard.iter().chain([&own]).any(|row| row.evicts.contains(&me));
         self.heard.insert(own.node, pace.now);
-        if is_full {
+        if is_full && !is_slow {
             self.heard_full.insert(own.node, pace.now);
         }
         self.rows.insert(own.node, (own, pace.now));
@@ -130,9 +138,22 @@ impl Survey {
         evicts
     }
 
+    /// This daemon was kept from running. What it has missed or read late says nothing about the paths, so it starts anew.
+    pub fn forget(&mut self, pace: Pace) {
+        self.heard_full = self.rows.keys().map(|node| (*node, pace.now)).collect();
+        self.heard.clear();
+        self.failing.clear();
+    }
+
     /// Judges the paths, and returns what to send. Fills in `hears` and `evicts` of this node's row. `ring` has the
-    /// members of this node's ring.
-    pub fn round(&mut self, mut own: Row, ring: &BTreeSet<NodeId>, nodes: usize, pace: Pace) -> Report {
+    /// members of this node's ring; `None` if a holder outside of it keeps its resources, so that it does not matter.
+    pub fn round(
+        &mut self,
+        mut own: Row,
+        ring: Option<&BTreeSet<NodeId>>,
+        nodes: usize,
+        pace: Pace,
+    ) -> Report {
         self.rows.retain(|_, (_, at)| pace.is_within(KEPT_ROUNDS, *at));
         self.heard.retain(|_, at| pace.is_within(VALID_ROUNDS, *at));
         self.heard_full.retain(|_, at| pace.is_within(VALID_ROUNDS, *at));
@@ -160,7 +181,7 @@ impl Survey {
     fn verdict(
         &self,
         own: &Row,
-        ring: &BTreeSet<NodeId>,
+        ring: Option<&BTreeSet<NodeId>>,
         rows: &BTreeMap<NodeId, &Row>,
         nodes: usize,
     ) -> BTreeSet<NodeId> {
@@ -176,11 +197,11 @@ impl Survey {
         }
         let newest_ring = rows.values().filter_map(|row| row.ring).max();
         // Other rows may be older than this node's ring. A ring with both ends of a broken path is about to end.
-        let is_sound = !broken.iter().any(|(a, b)| ring.contains(a) && ring.contains(b));
-        let is_in_ring = |row: &Row| match newest_ring {
-            Some(_) if own.ring == newest_ring && is_sound => ring.contains(&row.node),
-            Some(_) => row.ring == newest_ring,
-            None => false,
+        let sound = ring.filter(|ring| !broken.iter().any(|(a, b)| ring.contains(a) && ring.contains(b)));
+        let is_in_ring = |row: &Row| match (newest_ring, sound) {
+            (Some(_), Some(ring)) if own.ring == newest_ring => ring.contains(&row.node),
+            (Some(_), _) => row.ring == newest_ring,
+            (None, _) => false,
         };
         // The largest group. Of equal ones, that which changes least and moves least.
         let rank = |group: &BTreeSet<NodeId>| {
@@ -188,7 +209,8 @@ impl Survey {
             let staying = members().filter(|row| row.avoids.is_empty() && !self.evicts.contains(&row.node));
             let in_ring = members().filter(|row| is_in_ring(row));
             let holds: usize = members().map(|row| row.holds).sum();
-            (group.len(), staying.count(), in_ring.count(), holds, Reverse(group.clone()))
+            let leased = if ring.is_none() { holds } else { 0 };
+            (group.len(), staying.count(), leased, in_ring.count(), holds, Reverse(group.clone()))
         };
         let all: BTreeSet<NodeId> = rows.keys().copied().collect();
         let best = groups(all.clone(), &broken, nodes / 2 + 1).into_iter().max_by_key(rank);
@@ -213,10 +235,14 @@ impl Survey {
         self.rows.values().map(|(row, _)| row)
     }
 
-    /// Whether another node has quorum.
+    /// Whether another node has quorum; `None` if none is heard.
     #[must_use]
-    pub fn has_quorate_node(&self, pace: Pace) -> bool {
-        self.rows.values().any(|(row, at)| row.ring.is_some() && pace.is_within(VALID_ROUNDS, *at))
+    pub fn have_others_quorum(&self, pace: Pace) -> Option<bool> {
+        self.rows
+            .values()
+            .filter(|(_, at)| pace.is_within(VALID_ROUNDS, *at))
+            .map(|(row, _)| row.ring.is_some())
+            .max()
     }
 }
 

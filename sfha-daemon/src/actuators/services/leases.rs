@@ -129,14 +129,14 @@ impl Leases {
         }
     }
 
-    /// Renews all leases. `delay` is how late this happens.
-    pub fn renew(&self, delay: Duration) {
+    /// Renews all leases. `delay` is how late this happens, `grace` how much longer they last.
+    pub fn renew(&self, delay: Duration, grace: Duration) {
         let Some(table) = &self.0.table else { return };
         let now = since_boot();
         if self.0.alone.load(Ordering::Acquire) {
             table.renew(now, SINGLE_NODE_EXTENSION);
         } else if delay <= MAX_RENEWAL_DELAY {
-            table.renew(now, Duration::ZERO);
+            table.renew(now, grace);
         }
         let mut reported = lock(&self.0.reported);
         let runs = table.is_guarded(now);
@@ -151,10 +151,19 @@ impl Leases {
         }
     }
 
+    /// The units whose lease is over.
+    pub fn over(&self) -> Vec<String> {
+        self.0.table.iter().flat_map(|table| table.over(since_boot())).map(|leased| leased.unit).collect()
+    }
+
     /// Renews none of the current leases any more.
     pub fn end_all(&self) {
         self.0.ends.fetch_add(1, Ordering::AcqRel);
         if let Some(table) = &self.0.table {
+            // A single node keeps its extension: no other one waits.
+            if !self.0.alone.load(Ordering::Acquire) {
+                table.end_extras(since_boot());
+            }
             table.end_all();
         }
     }
@@ -208,17 +217,17 @@ mod tests {
         let all = vec!["/g/app".into()];
         leases.grant(&app(), all.clone(), leases.ends());
         leases.set_guarded("app", &app(), all.clone());
-        leases.renew(Duration::ZERO);
+        leases.renew(Duration::ZERO, Duration::ZERO);
         assert_eq!(lab.reported(), []);
         table.beat(1, since_boot());
-        leases.renew(Duration::ZERO);
+        leases.renew(Duration::ZERO, Duration::ZERO);
         leases.set_guarded("app", &app(), all.clone());
         assert_eq!(lab.reported(), [("app".to_owned(), Some(3_600_000))]);
         table.beat(1, Duration::from_nanos(1));
-        leases.renew(Duration::ZERO);
+        leases.renew(Duration::ZERO, Duration::ZERO);
         assert_eq!(lab.reported(), [("app".to_owned(), None)]);
         table.beat(0, since_boot());
-        leases.renew(Duration::ZERO);
+        leases.renew(Duration::ZERO, Duration::ZERO);
         leases.clear("app", "app.service");
         // Without a lease there is nothing that the guard could end.
         leases.set_guarded("app", &app(), all);
@@ -231,24 +240,24 @@ mod tests {
         let (leases, table) = (&lab.leases, lab.table());
         leases.grant(&app(), Vec::new(), leases.ends());
         let granted = table.first_end();
-        leases.renew(MAX_RENEWAL_DELAY + Duration::from_millis(1));
+        leases.renew(MAX_RENEWAL_DELAY + Duration::from_millis(1), Duration::ZERO);
         assert_eq!(table.first_end(), granted);
-        leases.renew(MAX_RENEWAL_DELAY);
+        leases.renew(MAX_RENEWAL_DELAY, Duration::ZERO);
         let renewed = table.first_end();
         assert!(renewed > granted);
         let before = leases.ends();
         leases.end_all();
         let ended = table.first_end();
-        leases.renew(Duration::ZERO);
+        leases.renew(Duration::ZERO, Duration::ZERO);
         assert_eq!(table.first_end(), ended);
         // Ordered before the loss, begun after it.
         leases.grant(&app(), Vec::new(), before);
         let late = table.first_end();
-        leases.renew(Duration::ZERO);
+        leases.renew(Duration::ZERO, Duration::ZERO);
         assert_eq!(table.first_end(), late);
         leases.grant(&app(), Vec::new(), leases.ends());
         let new = table.first_end();
-        leases.renew(Duration::ZERO);
+        leases.renew(Duration::ZERO, Duration::ZERO);
         assert!(table.first_end() > new);
     }
 
@@ -258,10 +267,10 @@ mod tests {
         let (leases, table) = (&lab.leases, lab.table());
         leases.grant(&app(), Vec::new(), leases.ends());
         leases.set_alone(true);
-        leases.renew(MAX_RENEWAL_DELAY * 10);
+        leases.renew(MAX_RENEWAL_DELAY * 10, Duration::ZERO);
         assert!(table.first_end() > Some(since_boot() + SINGLE_NODE_EXTENSION));
         leases.set_alone(false);
-        leases.renew(Duration::ZERO);
+        leases.renew(Duration::ZERO, Duration::ZERO);
         assert!(table.first_end() < Some(since_boot() + SINGLE_NODE_EXTENSION));
     }
 }

@@ -23,7 +23,7 @@ impl Lifetime {
         Self(Arc::new(Mutex::new(since_boot())))
     }
 
-    /// Sets the time of the last renewal, counted from the boot.
+    /// Sets the time of the last renewal, counted from the boot. A longer lifetime counts as a later renewal.
     pub fn renew(&self, at: Duration) {
         *lock(&self.0) = at;
     }

@@ -11,7 +11,7 @@ use std::time::Duration;
 use ipnet::IpNet;
 use sfha_core::config::resources::Vip;
 use sfha_core::config::route::Route;
-use sfha_core::timing::ADDRESS_LIFETIME;
+use sfha_core::timing::{ADDRESS_LIFETIME, RENEWAL_INTERVAL};
 use sfha_core::{ActionId, Event};
 use sfha_proto::carrier::Via;
 use sfha_proto::status::ResourceProblem;
@@ -97,6 +97,8 @@ pub(super) struct Task {
     claims: mpsc::Receiver<Heard>,
     speaker: Option<Speaker>,
     silencer: Silencer,
+    /// The grace of the last renewal, and when that was asked for.
+    grace: (Duration, Duration),
     /// The last dump of this node's addresses.
     dump: Option<Seen>,
     /// VIPs that were added and not logged yet.
@@ -129,6 +131,7 @@ impl Task {
             claims,
             speaker: None,
             silencer: Silencer::default(),
+            grace: Default::default(),
             dump: None,
             acquired: Vec::new(),
             removed: Vec::new(),
@@ -170,7 +173,8 @@ impl Task {
             }
             VipRequest::Announce { name } => self.announce(&name),
             VipRequest::Watch { vips } => self.watch(vips).await,
-            VipRequest::Renew { in_ring_at } => {
+            VipRequest::Renew { in_ring_at, grace } => {
+                self.grace = (grace, in_ring_at.unwrap_or_default());
                 self.expected.retain(|_, expected| expected.until > Instant::now());
                 if let Some(at) = in_ring_at {
                     self.silencer.renew(at);
@@ -213,16 +217,19 @@ impl Task {
     /// Adds or renews an address, given a dump that is not older than `age`. `None`: the system has configured it.
     async fn put(&mut self, vip: &mut Placement, age: Duration) -> Result<Option<VipPut>, NetlinkError> {
         let netlink = self.netlink.clone();
+        let (grace, granted) = self.grace;
         let dump = self.dump(age).await?;
         let renewed = since_boot();
-        let seconds = u32::try_from(ADDRESS_LIFETIME.as_secs()).unwrap_or(1);
+        let grace = if renewed <= granted + RENEWAL_INTERVAL { grace } else { Duration::ZERO };
+        let extra = Duration::from_secs(grace.as_secs());
+        let seconds = u32::try_from((ADDRESS_LIFETIME + extra).as_secs()).unwrap_or(1);
         let put =
             match netlink.vip_put(dump, &vip.interface, vip.address, vip.label.as_deref(), seconds).await {
                 // The provider decides who gets the traffic, so any node may have the address. Many images add it.
                 Err(NetlinkError::AddressTaken { .. }) if vip.via.has_provider() => None,
                 put => Some(put?),
             };
-        vip.lifetime.renew(renewed);
+        vip.lifetime.renew(renewed + extra);
         Ok(put)
     }
 

@@ -50,7 +50,7 @@ fn each_address_has_a_lifetime_of_its_own_and_one_that_lapsed_is_given_up() {
         sleep(LONGER_THAN_LIFETIME).await;
         // The first was not renewed and has lapsed. It must not be added again; the second stays.
         vips.acquire(ActionId(2), "second".into(), vip(2), NOT_ASKED);
-        vips.renew(Some(since_boot()));
+        vips.renew(Some(since_boot()), Duration::ZERO);
         let (one, other) = (next().await, next().await);
         let mut seen = [one.unwrap(), other.unwrap()];
         seen.sort_by_key(|event| matches!(event, Event::ActionFinished { .. }));
@@ -74,7 +74,7 @@ fn an_address_that_the_system_has_configured_serves_a_vip_of_a_provider_and_is_l
         assert_eq!(events.recv().await, Some(finished(1, Err("own-address".into()))));
         vips.acquire(ActionId(2), "web".into(), routed.clone(), NOT_ASKED);
         assert_eq!(events.recv().await, Some(finished(2, Ok(()))));
-        vips.renew(Some(since_boot()));
+        vips.renew(Some(since_boot()), Duration::ZERO);
         vips.release(ActionId(3), "web".into(), routed.clone());
         assert_eq!(events.recv().await, Some(finished(3, Ok(()))));
         assert_eq!(addresses("v0"), before);
@@ -144,7 +144,7 @@ fn an_address_that_another_program_removes_is_logged_even_if_a_renewal_was_faste
         assert_eq!(logged().await, 0);
         for _ in 0..3 {
             ip("addr del 192.0.2.1/32 dev v0");
-            vips.renew(Some(since_boot()));
+            vips.renew(Some(since_boot()), Duration::ZERO);
             assert_eq!(logged().await, 1);
         }
         // Removals by this node are not logged, even if it adds the address again at once.
@@ -165,7 +165,7 @@ fn what_a_node_lacks_is_reported_for_every_configured_vip() {
         tokio::spawn(async move {
             loop {
                 sleep(RENEWAL_INTERVAL).await;
-                renewed.renew(Some(since_boot()));
+                renewed.renew(Some(since_boot()), Duration::ZERO);
             }
         });
         let mut next = async || timeout(Duration::from_secs(9), events.recv()).await.ok().flatten().unwrap();
@@ -216,7 +216,7 @@ fn a_holder_that_loses_its_own_address_reports_it_and_still_answers_its_neighbou
             tokio::spawn(async move {
                 loop {
                     sleep(RENEWAL_INTERVAL).await;
-                    renewed.renew(Some(since_boot()));
+                    renewed.renew(Some(since_boot()), Duration::ZERO);
                 }
             });
             let mut next = async || timeout(Duration::from_secs(9), events.recv()).await.ok().flatten();

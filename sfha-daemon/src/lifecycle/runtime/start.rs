@@ -233,6 +233,7 @@ impl Engine {
             probes: Probes::start(node.me, systemd.clone(), events_tx.clone()),
             notices: Arc::clone(&notices),
             lan_notices: lan.clone(),
+            keeper,
         };
         let parts = Parts {
             recorder: start_recorder(node, &settings),

@@ -143,10 +143,11 @@ impl Net {
     }
 
     fn delivers(&self, ring: Ring) -> bool {
-        let has_narrow_path = |state: &RingState| {
-            state.members.len() > 1 && self.narrow.is_some_and(|node| state.members.contains(&node))
+        let has_bad_path = |state: &RingState| {
+            state.members.len() > 1
+                && state.members.iter().any(|node| self.narrow == Some(*node) || self.is_too_slow(*node))
         };
-        self.is_whole(ring) && !self.rings.get(&ring).is_some_and(has_narrow_path)
+        self.is_whole(ring) && !self.rings.get(&ring).is_some_and(has_bad_path)
     }
 }
 

@@ -23,6 +23,16 @@ impl Run {
         self.world.replan();
     }
 
+    /// Changes the line of a node.
+    pub fn set_line(&mut self, node: NodeId, line: crate::Line) {
+        self.world.set_line(node, line);
+    }
+
+    /// No node is evicted, until the next path breaks.
+    pub fn lose_surveys(&mut self) {
+        self.world.net.drops_surveys = true;
+    }
+
     /// Rings with that node form, and deliver nothing.
     pub fn lose_large_packets(&mut self, node: NodeId) {
         self.world.net.narrow = Some(node);

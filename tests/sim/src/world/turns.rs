@@ -52,14 +52,15 @@ impl World {
         if !self.version(node).reads(&event) {
             return;
         }
+        self.attend_keeper(node);
         let now = self.now;
         self.log(|| format!("node {node} <- {}", brief(&event)));
         let Some(daemon) = self.daemon_mut(node) else { return };
         let record = daemon.log.is_some().then(|| event.clone());
         let clock = daemon.clock(now);
-        let was_checking = !daemon.core.has_passed_ring_check();
+        let was_checking = !daemon.core.may_renew();
         daemon.core.handle_event(event, clock);
-        let has_just_passed = was_checking && daemon.core.has_passed_ring_check();
+        let has_just_passed = was_checking && daemon.core.may_renew();
         let actions: Vec<_> = std::iter::from_fn(|| daemon.core.poll_action()).collect();
         if let (Some(event), Some(log)) = (record, &mut daemon.log) {
             log.turns.push(Turn::new(clock, event, &actions));

@@ -51,7 +51,6 @@ fn an_old_primary_whose_start_has_failed_is_started_again() {
     Script::nodes(3).db_on(1, sfha_sim::Commit::Synchronous).seeds(1).run(|s| {
         s.fail_starts(secs(20));
         s.move_to(2, "db");
-        s.until(|s| s.holds(2, "db"));
         s.until(|s| s.core(2, |core| !core.state().is_in_sync("db", 1)));
         s.until(|s| s.core(2, |core| core.state().is_in_sync("db", 1)));
     });

@@ -8,13 +8,15 @@ use super::{Given, Ledger, ResourceKey, Slot};
 use crate::agreement::impairments::Impairments;
 use crate::agreement::leases::Leases;
 use crate::agreement::message::{Hello, oldest_release};
+use crate::agreement::vouching::{Verdict, verdict};
 use crate::ids::{Member, NodeId};
 use crate::state::Age;
 
 impl Ledger {
     /// Merges what all members report.
     ///
-    /// - A resource that a member holds stays with it if the newest ledger that knows the resource names that member,
+    /// - A resource stays with a member that a majority [vouches](crate::agreement::vouching) for.
+    /// - Otherwise, one that a member holds stays with it if the newest ledger that knows the resource names that member,
     ///   or if no ledger names a node.
     /// - If the newest ledger names a missing node, the resource is lost.
     /// - Other holders release it because they are not entitled. Until then it is not given out again.
@@ -52,6 +54,7 @@ impl Ledger {
         };
         let (gone_unfenced, unfenced) = (away(|hello| &hello.gone), away(|hello| &hello.unfenced));
 
+        let verdicts = verdicts(hellos);
         let mut merged = Self { oldest: oldest_release(hellos), ..Self::default() };
         for name in names {
             let opinions: Vec<(Rank, &Slot)> =
@@ -80,6 +83,7 @@ impl Ledger {
                 },
                 Slot::Lost { .. } => slot,
             };
+            let slot = by_leases(name, slot, &verdicts);
             let holder = if let Slot::Held { node, .. } = &slot { Some(*node) } else { None };
             let others = claims.on(name).keys().filter(|node| Some(**node) != holder);
             merged.stale.extend(others.map(|node| (name.clone(), *node)));
@@ -236,6 +240,24 @@ impl<'a> Claims<'a> {
     fn on(&self, name: &String) -> &BTreeMap<NodeId, bool> {
         const NONE: &BTreeMap<NodeId, bool> = &BTreeMap::new();
         self.0.get(name).unwrap_or(NONE)
+    }
+}
+
+/// The members that hold something.
+fn verdicts(hellos: &BTreeMap<Member, Hello>) -> Vec<(NodeId, Verdict, &Hello)> {
+    let holders = hellos.iter().filter(|(_, hello)| !hello.holds.is_empty());
+    holders.map(|(member, hello)| (member.node, verdict(member.node, hellos), hello)).collect()
+}
+
+/// Leases outrank the ledgers, which may be old or lost.
+fn by_leases(name: &str, slot: Slot, verdicts: &[(NodeId, Verdict, &Hello)]) -> Slot {
+    let owner = verdicts.iter().find(|(_, verdict, hello)| *verdict == Verdict::Vouched && hello.owns(name));
+    let is_closed = |node| verdicts.iter().any(|it| (it.0, it.1) == (node, Verdict::Closed));
+    match (owner, &slot) {
+        (Some((owner, ..)), Slot::Held { node, .. }) if owner == node => slot,
+        (Some(&(node, _, hello)), _) => Slot::Held { node, to: None, active: hello.active.contains(name) },
+        (None, Slot::Held { node, active: true, .. }) if is_closed(*node) => Slot::Lost { node: None },
+        (None, _) => slot,
     }
 }
 

@@ -41,6 +41,7 @@ fn hello(version: u64, holds: &[&str], slot: Option<Slot>) -> Hello {
         guarded: Some(BTreeMap::new()),
         standby_units: BTreeMap::new(),
         mute: BTreeSet::new(),
+        lease: None,
     }
 }
 

@@ -33,6 +33,7 @@ fn hello(epoch: u64, commands: u64, hash: &str) -> Hello {
         guarded: Some(BTreeMap::new()),
         standby_units: BTreeMap::new(),
         mute: BTreeSet::new(),
+        lease: None,
     }
 }
 

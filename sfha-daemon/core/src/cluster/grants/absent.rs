@@ -46,7 +46,8 @@ impl Grants {
             return None;
         }
         let longest = cx.state.services.keys().map(|name| self.unit_delay(name)).max()?;
-        Some((node, self.takeovers.nothing_runs_elsewhere_from(cx)? + longest))
+        let lease_end = self.last_lease_end(cx).ok()?.unwrap_or_default();
+        Some((node, self.takeovers.nothing_runs_elsewhere_from(cx)?.max(lease_end) + longest))
     }
 
     pub(super) fn record_absences(

@@ -275,6 +275,10 @@ impl Grants {
         if self.fencing.coordinator.group().maintenance != maintenance {
             self.fencing.handle(FencingEvent::Maintenance { on: maintenance }, cx.state, now);
         }
+        // First: the view may name a node that has just gone.
+        let ends = cx.membership.outside_nodes(cx).map(|node| (node, self.missing_leases.end_of(cx, node)));
+        let ends = ends.filter(|_| cx.membership.lease.is_in_use()).collect();
+        let has_changed = self.fencing.coordinator.set_lease_ends(ends);
         self.report_view(cx, now);
         let stuck = self.stuck_members(cx);
         if self.fencing.coordinator.group().stuck != stuck {
@@ -284,7 +288,7 @@ impl Grants {
         if self.fencing.coordinator.group().unheard != unheard {
             self.fencing.handle(FencingEvent::Unheard { nodes: unheard }, cx.state, now);
         }
-        if self.fencing.deadline().is_some_and(|(at, _)| at <= now) {
+        if has_changed || self.fencing.deadline().is_some_and(|(at, _)| at <= now) {
             self.fencing.handle(FencingEvent::Tick, cx.state, now);
         }
     }

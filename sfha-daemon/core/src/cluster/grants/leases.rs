@@ -36,10 +36,7 @@ impl Grants {
             let lease = self.lease_on(cx, name, node).filter(|_| node == holder);
             lost + lease.map_or_else(|| self.unit_delay(name), |lease| lease + GUARD_MARGIN)
         };
-        let losses = self
-            .takeovers
-            .losses()
-            .filter(|(node, _)| self.takeovers.may_have(*node, Some(holder), cx.state.timing()));
+        let losses = self.losses(cx).into_iter().filter(|(node, _)| self.may_have_taken(cx, *node, holder));
         losses.map(ended).max().unwrap_or_default()
     }
 

@@ -200,6 +200,7 @@ impl AgreedLedger {
             GroupMessage::Stray { name, runs: false, .. } => drop(self.ledger.strays.remove(&(name, from))),
             GroupMessage::SyncStart { .. }
             | GroupMessage::Hello(_)
+            | GroupMessage::Lease(_)
             | GroupMessage::Mute { .. }
             | GroupMessage::Quorate { .. }
             | GroupMessage::Snapshot { .. }

@@ -113,10 +113,6 @@ impl Takeovers {
         self.all_watched_since = shortest.map(|ms| now.offset_ms(ms.saturating_neg()));
     }
 
-    pub(super) fn losses(&self) -> impl Iterator<Item = (NodeId, Time)> + '_ {
-        self.lost.iter().map(|(node, at)| (*node, *at))
-    }
-
     /// That missing node may have a resource of this lost holder: it is the holder, or was lost with or after it.
     pub(super) fn may_have(&self, node: NodeId, holder: Option<NodeId>, timing: Timing) -> bool {
         match holder.and_then(|holder| self.lost.get(&holder)) {
@@ -154,16 +150,6 @@ impl Takeovers {
         if all_here { self.lost.values().copied().max() } else { self.strayed_until }
     }
 
-    /// Whether the kernel of a lost node may still have addresses. That of a node whose daemon alone died has not: the
-    /// others waited for it.
-    pub(crate) fn may_linger(&self, cx: &GroupContext<'_>, now: Time) -> Option<Lost> {
-        let since = self.unknown_vips_until(cx)?;
-        let lost = Lost { since, until: since + cx.state.timing().address_lingers() };
-        // A node that was fenced is off.
-        let until = if cx.state.stonith.gates() { lost.until } else { lost.answers_until() };
-        (now < until).then_some(lost)
-    }
-
     pub(crate) fn deadline(&self) -> Option<(Time, &'static str)> {
         self.next.map(|at| (at, "takeover"))
     }
@@ -180,11 +166,11 @@ impl Grants {
                 Loss::Outvoted => self.takeovers.lost_with_ring(node, now + timing.device_skew()),
                 Loss::Daemon => {
                     self.ledger.daemon_died(node);
-                    self.takeovers.lost(node, now + DAEMON_LOST_DELAY);
+                    self.takeovers.lost(node, now + timing.daemon_lost_delay());
                 }
                 Loss::Mute => {
                     self.takeovers.left_without_notice(node);
-                    self.takeovers.lost(node, now + DAEMON_LOST_DELAY);
+                    self.takeovers.lost(node, now + timing.daemon_lost_delay());
                 }
             }
         }
@@ -204,6 +190,7 @@ impl Grants {
         } else {
             self.takeovers.left_without_notice(node);
         }
+        self.missing_leases.daemon_left(node, &self.ledger, loss, in_order);
         self.date_losses(cx, &[(node, loss)], now);
     }
 
@@ -235,5 +222,45 @@ impl Grants {
             let (at, _) = self.free_at(cx, name, *node).ok()?;
             Some((name, at))
         })
+    }
+
+    /// Whether the kernel of a lost node may still have addresses. That of a node whose daemon alone died has not: the
+    /// others waited for it.
+    pub(crate) fn may_linger(&self, cx: &GroupContext<'_>, now: Time) -> Option<Lost> {
+        // A lease that has yet to end is of no concern to a VIP that may start now.
+        let lease_end = self.last_lease_end(cx).ok().flatten().filter(|end| *end <= now);
+        let since = self.takeovers.unknown_vips_until(cx).max(lease_end)?;
+        let lost = Lost { since, until: since + cx.state.timing().address_lingers() };
+        // A node that was fenced is off.
+        let until = if cx.state.stonith.gates() { lost.until } else { lost.answers_until() };
+        (now < until).then_some(lost)
+    }
+
+    /// From when each missing node can no longer have a VIP, by its loss and by its lease.
+    pub(super) fn losses(&self, cx: &GroupContext<'_>) -> BTreeMap<NodeId, Time> {
+        let mut losses = self.takeovers.lost.clone();
+        for (node, end) in self.lease_ends(cx).into_iter().filter_map(|(node, end)| Some((node, end?))) {
+            losses.entry(node).and_modify(|lost| *lost = end.max(*lost)).or_insert(end);
+        }
+        losses
+    }
+
+    /// That missing node may have taken a resource of this lost holder with its last messages. It needed a lease for that.
+    pub(super) fn may_have_taken(&self, cx: &GroupContext<'_>, node: NodeId, holder: NodeId) -> bool {
+        let (timing, end) = (cx.state.timing(), |node| self.missing_leases.end_of(cx, node));
+        match (end(node), end(holder).min(self.takeovers.lost.get(&holder).copied())) {
+            (Some(end), Some(lost)) => end + timing.same_loss() >= lost,
+            _ => self.takeovers.may_have(node, Some(holder), timing),
+        }
+    }
+
+    /// Leases are no longer in use, and the missing nodes do not know.
+    pub(crate) fn await_last_promises(&mut self, cx: &GroupContext<'_>, now: Time) {
+        let until = cx.membership.lease.last_promise();
+        for node in cx.membership.outside_nodes(cx).filter(|_| now < until) {
+            if self.missing_leases.may_last(node, now) {
+                self.takeovers.lost_with_ring(node, until);
+            }
+        }
     }
 }

@@ -169,7 +169,8 @@ impl Local {
         vip: &mut Carried,
         now: Time,
     ) {
-        let may_move = cx.grants.may_acquire(cx) && !cx.state.is_maintained(name);
+        let may_move =
+            cx.grants.may_acquire(cx) && cx.membership.lease.allows_start() && !cx.state.is_maintained(name);
         if let Some((id, call)) = vip.own.call(may_move, &mut self.carriers.budgets, || out.new_id(), now) {
             let target = Box::new(vip.own.target().clone());
             out.push(Action::CallCarrier { id, name: name.to_owned(), target, call });

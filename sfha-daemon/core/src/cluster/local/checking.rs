@@ -12,6 +12,8 @@ use crate::time::Time;
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub(crate) struct Circumstances {
     quorate: bool,
+    holds: bool,
+    between_rounds: bool,
     interrupted: bool,
     leaving: bool,
     operational: bool,
@@ -30,6 +32,8 @@ impl Local {
     ) -> BTreeSet<String> {
         let conditions = Circumstances {
             quorate: cx.membership.is_quorate(),
+            holds: cx.membership.may_hold(),
+            between_rounds: cx.membership.is_between_rounds(),
             interrupted: cx.membership.group.was_interrupted(),
             leaving: cx.membership.leaving.is_announced(),
             operational: cx.membership.is_operational(),

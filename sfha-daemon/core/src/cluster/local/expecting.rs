@@ -52,7 +52,7 @@ pub(crate) fn expect_lost(cx: &GrantContext<'_>, out: &mut Outbox, now: Time) {
     let names =
         cx.state.vips.keys().filter(|name| is_lost(name) && is_mine(name) && !cx.state.is_maintained(name));
     let names: Vec<String> = names.cloned().collect();
-    let lost = cx.grants.takeovers.may_linger(cx, now);
+    let lost = cx.grants.may_linger(cx, now);
     for name in names {
         expect(cx, out, name, lost);
     }

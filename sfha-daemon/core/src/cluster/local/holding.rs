@@ -5,7 +5,7 @@
 //!       └───────────┴─────────────────┴──▶ Releasing ──▶ (gone: the group is told)
 //! ```
 //!
-//! The ledger gives this node a resource; the node still needs quorum to take it and to keep it.
+//! The ledger gives this node a resource; the node still needs its standing to take it and to keep it.
 
 mod outcomes;
 pub(crate) mod start;
@@ -24,9 +24,9 @@ use crate::cluster::grants::GrantContext;
 use crate::cluster::membership::standing::{Cause, Standing};
 use crate::cluster::outbox::Outbox;
 use crate::config::resources::{Service, Vip};
-use crate::ids::ActionId;
+use crate::ids::{ActionId, NodeId};
 use crate::time::Time;
-use crate::timing::{DAEMON_LOST_DELAY, GUARD_MARGIN};
+use crate::timing::GUARD_MARGIN;
 
 /// A resource that this node has, or may have.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -121,6 +121,10 @@ pub(crate) struct Held {
     stopped_alone: BTreeMap<String, ResourceKey>,
     /// When a resource can be taken that a lost node may still have.
     next_acquire: Option<Time>,
+    /// What was given to this node while no missing node could have it.
+    owned: BTreeSet<String>,
+    /// VIPs that stay until their next holder has a lease, and until when at most.
+    moving: BTreeMap<String, Time>,
 }
 
 impl Held {
@@ -168,7 +172,7 @@ impl Held {
 
     /// What this node may do changes with time alone.
     pub(super) fn waits_for_time(&self) -> bool {
-        self.without_quorum_since.is_some() || self.next_acquire.is_some()
+        self.without_quorum_since.is_some() || self.next_acquire.is_some() || !self.moving.is_empty()
     }
 
     pub(crate) fn fail(&mut self, name: &str, fault: Fault) {
@@ -202,6 +206,41 @@ impl Held {
         self.given_back.remove(name);
     }
 
+    pub(crate) fn owned(&self) -> &BTreeSet<String> {
+        &self.owned
+    }
+
+    /// This node has got the tickets of a round. They cover nothing from before that the round has not given to it.
+    pub(crate) fn accept_round(&mut self, cx: &GrantContext<'_>, now: Time) {
+        self.owned = cx
+            .ledger
+            .slots
+            .keys()
+            .filter(|name| {
+                cx.ledger.is_held_by(name, cx.me) && start::blocked_by_leases(cx, name, now).is_none()
+            })
+            .cloned()
+            .collect();
+    }
+
+    /// Returns whether a VIP stays for now: its next holder could not take it at once.
+    fn await_next_holder(
+        &mut self,
+        cx: &GrantContext<'_>,
+        name: &str,
+        until: Option<Time>,
+        now: Time,
+    ) -> bool {
+        let moves = cx.membership.is_operational()
+            && cx.ledger.is_held_by(name, cx.me)
+            && self.get(name).is_some_and(|hold| hold.is_vip() && hold.is_active());
+        let lacks_lease = |next: NodeId| next != cx.me && !cx.membership.lease.is_ready(next);
+        let until = until.unwrap_or(now + cx.state.timing().lease());
+        let stays = moves && now < until && cx.ledger.target(name).is_some_and(lacks_lease);
+        self.moving.extend(stays.then(|| (name.to_owned(), until)));
+        stays
+    }
+
     pub(crate) fn len(&self) -> usize {
         self.resources.len()
     }
@@ -210,11 +249,19 @@ impl Held {
         self.iter().filter(|(_, hold)| hold.is_active()).map(|(name, _)| name.clone()).collect()
     }
 
-    fn release(&mut self, out: &mut Outbox, name: &str, fault: Option<Fault>, now: Time) {
+    fn release(
+        &mut self,
+        cx: &GrantContext<'_>,
+        out: &mut Outbox,
+        name: &str,
+        fault: Option<Fault>,
+        now: Time,
+    ) {
         out.dirty.mark(name);
         let id = out.new_id();
         let Some(hold) = self.resources.get_mut(name) else { return };
-        let expiry = hold.is_vip().then(|| now + DAEMON_LOST_DELAY);
+        let expiry = hold.is_vip().then(|| now + cx.state.timing().daemon_lost_delay());
+        self.moving.remove(name);
         let (certain, acquiring, fault, tries) = match &hold.phase {
             Phase::Releasing { certain, acquiring, fault, tries, .. } => {
                 (*certain, *acquiring, fault.clone(), *tries)
@@ -233,10 +280,10 @@ impl Held {
 
     /// The kernel removed an address because this daemon had stood still. Others may have it. This node takes it again
     /// only when the group gives it out again.
-    pub(crate) fn vanished(&mut self, out: &mut Outbox, name: &str, now: Time) {
+    pub(crate) fn vanished(&mut self, cx: &GrantContext<'_>, out: &mut Outbox, name: &str, now: Time) {
         if self.get(name).is_some_and(|hold| !matches!(hold.phase, Phase::Releasing { .. })) {
             self.given_back.insert(name.to_owned());
-            self.release(out, name, None, now);
+            self.release(cx, out, name, None, now);
         }
     }
 
@@ -302,7 +349,7 @@ impl Local {
         out: &mut Outbox,
         now: Time,
     ) -> BTreeSet<String> {
-        if cx.membership.is_quorate_throughout() {
+        if cx.membership.may_hold() {
             self.held.without_quorum_since = None;
             self.held.stopped_alone.clear();
         } else if self.held.without_quorum_since.is_none() {
@@ -333,12 +380,17 @@ impl Local {
     }
 
     fn release_or_repair(&mut self, cx: &GrantContext<'_>, out: &mut Outbox, name: &str, now: Time) {
+        let moving = self.held.moving.remove(name);
         let Some(hold) = self.held.get(name) else { return };
         match &hold.phase {
             Phase::Acquiring(_) | Phase::Active => {
-                let keeps = self.may_keep(cx, name, &hold.what) && !self.leases.is_over(name);
-                if !keeps && self.may_release(cx, name, now) {
-                    self.held.release(out, name, None, now);
+                let stays = cx.membership.is_between_rounds() && !cx.membership.leaving.is_announced();
+                let keeps = (stays || self.may_keep(cx, name, &hold.what)) && !self.leases.is_over(name);
+                if !keeps
+                    && self.may_release(cx, name, now)
+                    && !self.held.await_next_holder(cx, name, moving, now)
+                {
+                    self.held.release(cx, out, name, None, now);
                 }
             }
             Phase::Failed(fault) => {
@@ -352,17 +404,17 @@ impl Local {
                     // Others may have taken it over: the guard ended it because this node had stood still.
                     Next::Restart if keeps && (!cx.grants.may_acquire(cx) || cx.ledger.is_stale(name)) => {}
                     Next::Restart if self.awaited_dependency(cx, name).is_some() => {
-                        self.held.release(out, name, None, now)
+                        self.held.release(cx, out, name, None, now)
                     }
                     // A replicated service stops, and is promoted like any copy.
                     Next::Restart if keeps && !cx.state.is_replicated(name) => self.restart(out, name),
-                    Next::Restart => self.held.release(out, name, None, now),
-                    Next::GiveBack | Next::Rest => self.held.release(out, name, Some(fault), now),
+                    Next::Restart => self.held.release(cx, out, name, None, now),
+                    Next::GiveBack | Next::Rest => self.held.release(cx, out, name, Some(fault), now),
                 }
             }
             Phase::Releasing { id, retry, .. } => {
                 if id.is_none() && *retry <= now {
-                    self.held.release(out, name, None, now);
+                    self.held.release(cx, out, name, None, now);
                 }
             }
         }

@@ -89,7 +89,13 @@ impl OwnLeases {
         }
     }
 
-    /// This node may have lost quorum.
+    /// The daemon has not renewed that lease in time.
+    pub(crate) fn ran_out(&mut self, out: &mut Outbox, name: String) {
+        out.dirty.mark(&name);
+        self.over.insert(name, true);
+    }
+
+    /// This node may no longer hold.
     pub(super) fn end_all(&mut self, held: &Held, out: &mut Outbox) {
         let services = held.iter().filter(|(_, hold)| !hold.is_vip());
         let guarded = &self.guarded;

@@ -48,7 +48,9 @@ impl Local {
         if depth > cx.state.vips.len() + cx.state.services.len() {
             return false;
         }
-        let Some(Slot::Held { node, active: true, .. }) = cx.ledger.slots.get(name) else { return false };
+        let Some(Slot::Held { node, active: true, .. }) = cx.ledger.slots.get(name) else {
+            return cx.grants.outside_holder(name).is_some();
+        };
         // This node knows of its own failures before the group does.
         if *node == cx.me && (!self.held.is_active(name) || self.leases.is_over(name)) {
             return false;

@@ -308,6 +308,7 @@ fn situation(cx: &GrantContext<'_>, database: &Database) -> Situation {
         // The state on this node's disk may be old.
         _ if !cx.state.is_replicated(name)
             || !cx.membership.is_operational()
+            || cx.grants.outside_holder(name).is_some()
             || cx.state.is_maintained(name) =>
         {
             Wanted::AsItIs

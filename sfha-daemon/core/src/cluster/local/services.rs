@@ -368,6 +368,11 @@ impl Local {
         }
     }
 
+    /// What the guard does to a service is no failure of that service.
+    fn is_judged(&self, cx: &GrantContext<'_>, name: &str) -> bool {
+        self.held.runs_here(name) && !cx.state.is_maintained(name) && !self.leases.is_over(name)
+    }
+
     /// Counts new failures, and forgets expired ones.
     pub(super) fn judge_services(
         &mut self,
@@ -383,7 +388,7 @@ impl Local {
         }
         self.services.expire_failures(cx, out, now);
         self.drop_verdicts(cx, out, names);
-        let is_judged = |name: &&String| self.held.runs_here(name) && !cx.state.is_maintained(name);
+        let is_judged = |name: &&String| self.is_judged(cx, name);
         let running: Vec<&String> = names.iter().filter(is_judged).collect();
         for name in running {
             let dead = self.services.is_dead(name);
@@ -425,7 +430,7 @@ impl Local {
     /// A unit has died, and systemd restarts it. Each death counts, and with too many of them the service moves. The
     /// first one never moves it.
     pub(crate) fn unit_died(&mut self, cx: &GrantContext<'_>, out: &mut Outbox, name: &str, now: Time) {
-        if cx.state.is_maintained(name) || !self.held.runs_here(name) {
+        if !self.is_judged(cx, name) {
             return;
         }
         if cx.state.is_replicated(name) {

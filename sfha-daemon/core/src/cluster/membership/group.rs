@@ -126,7 +126,7 @@ impl GroupView {
         self.quorum.as_ref()
     }
 
-    pub(super) fn has_quorum(&self) -> bool {
+    pub(crate) fn has_quorum(&self) -> bool {
         self.member.is_some() && self.quorum.as_ref().is_some_and(|quorum| quorum.quorate)
     }
 
@@ -261,6 +261,19 @@ impl GroupView {
         self.ring_pending = true;
         self.gone.insert(member);
         Loss::WithRing
+    }
+
+    /// The nodes of the group's ring.
+    pub(super) fn ring_nodes(&self) -> BTreeSet<NodeId> {
+        match &self.quorum {
+            Some(quorum) if self.ring_members.is_empty() && self.ring_agrees() => quorum.members.clone(),
+            _ => self.ring_members.clone(),
+        }
+    }
+
+    /// Those of them without any process in the group.
+    pub(crate) fn without_daemon(&self) -> BTreeSet<NodeId> {
+        &self.ring_nodes() - &self.processes.iter().map(|member| member.node).collect()
     }
 }
 

@@ -2,8 +2,8 @@
 //!
 //! A node can stay in the ring, with quorum, and be delivered nothing: the token is small and passes where large packets
 //! are lost. The others then continue without it and take its resources over (docs/decisions/0017). So a node needs
-//! recent proof to take a resource and to keep it. Proof counts from when the message was sent, since it may have
-//! waited long for its delivery.
+//! recent proof to take a resource, and to keep it unless its lease suffices. Proof counts from when the message was sent,
+//! since it may have waited long for its delivery.
 //!
 //! ```text
 //!   In ──a holder has no proof in time──▶ Out ──Corosync is started again──▶ Returning ──the members agree──▶ In
@@ -20,7 +20,7 @@ use crate::cluster::local_state::NodeContext;
 use crate::cluster::outbox::Outbox;
 use crate::ids::{Member, Round};
 use crate::time::{SHORT_TICK, Time};
-use crate::timing::{FRESH_PROOF, HEARTBEAT_INTERVAL};
+use crate::timing::{FRESH_PROOF, HEARTBEAT_INTERVAL, RARE_HEARTBEAT_INTERVAL};
 
 /// How long a node stays out of the ring. Doubles while the fault lasts.
 const FIRST_ABSENCE: Duration = Duration::from_secs(10);
@@ -91,6 +91,10 @@ impl Heartbeat {
         self.proven = self.proven.filter(|_| self.is_under_way());
     }
 
+    pub(super) fn proven(&self) -> Option<Time> {
+        self.proven
+    }
+
     fn is_younger_than(&self, age: Duration, now: Time) -> bool {
         self.proven.is_some_and(|proven| now < proven + age)
     }
@@ -116,7 +120,9 @@ impl Membership {
     pub(crate) fn is_heartbeat_due(&self, cx: &NodeContext<'_>, holds: usize, now: Time) -> bool {
         let is_due = match self.heartbeat.stage {
             Stage::In => {
-                self.needs_proof(cx, holds) && !self.heartbeat.is_younger_than(HEARTBEAT_INTERVAL, now)
+                let interval =
+                    if self.lease.suffices() { RARE_HEARTBEAT_INTERVAL } else { HEARTBEAT_INTERVAL };
+                self.needs_proof(cx, holds) && !self.heartbeat.is_younger_than(interval, now)
             }
             Stage::Out(_) => false,
             Stage::Returning(_) => {
@@ -168,7 +174,7 @@ impl Membership {
             Stage::Out(_) => return None,
             // It may keep the others from agreeing, and has to go before their holders run out of proof.
             Stage::Returning(_) => sent + timing.return_timeout(),
-            Stage::In if self.needs_proof(cx, holds) => {
+            Stage::In if self.needs_proof(cx, holds) && !self.lease.suffices() => {
                 let end = self.heartbeat.proven.unwrap_or(sent) + timing.proof_lifetime();
                 end.max(sent + HEARTBEAT_INTERVAL)
             }

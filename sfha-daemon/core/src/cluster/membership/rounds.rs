@@ -330,9 +330,17 @@ impl Membership {
         let has_quorum = self.is_quorate() && self.group.ring_agrees();
         self.rounds.hello_ring = self.group.quorum_ring().filter(|_| has_quorum);
         self.heartbeat.hello_sent(round, now);
+        self.lease.begin_round(round);
     }
 
-    pub(crate) fn add_hello(&mut self, cx: &NodeContext<'_>, out: &mut Outbox, from: Member, hello: Hello) {
+    pub(crate) fn add_hello(
+        &mut self,
+        cx: &NodeContext<'_>,
+        out: &mut Outbox,
+        from: Member,
+        hello: Hello,
+        now: Time,
+    ) {
         let Sync::Collecting { hellos, .. } = &mut self.rounds.sync else { return };
         let Age { epoch, begun, version, .. } = hello.age;
         let epoch = epoch.max(begun);
@@ -343,6 +351,9 @@ impl Membership {
         let state = StateVersion { epoch, version, hash: hello.hash.clone() };
         let versions = Versions { program: hello.program.clone(), release: hello.release(), state };
         self.rounds.versions.insert(from.node, versions);
+        if epoch > cx.state.epoch && self.rounds.was_established {
+            self.stepping_out.returned(cx.state.epoch, now);
+        }
         let mute = hello.mute.clone();
         hellos.insert(from, hello);
         self.exclude_silent(out, &mute);

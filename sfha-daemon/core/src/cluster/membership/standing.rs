@@ -7,7 +7,7 @@ use crate::time::Time;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Standing {
-    /// Others may take its resources: it releases them in this turn.
+    /// Others may have quorum. Unless its [lease](super::lease) suffices, it releases everything in this turn.
     Out(Cause),
     /// It keeps what it has, and takes nothing.
     Keep(Doubt),
@@ -69,6 +69,11 @@ impl Membership {
         }
     }
 
+    /// This node may keep what it has. The end of a lease that it needs counts as a loss of quorum.
+    pub(crate) fn may_hold(&self) -> bool {
+        self.lease.suffices() || self.is_quorate_throughout()
+    }
+
     /// This node has quorum now, whatever happened before.
     pub(crate) fn is_quorate(&self) -> bool {
         !matches!(self.standing(), Standing::Out(cause) if cause != Cause::Interrupted)
@@ -102,6 +107,7 @@ impl Membership {
         self.check_leaving_timeout(now);
         self.group.end_ring_check();
         self.end_interruption(out);
+        self.review_lease(cx, holds, now);
         self.check_heartbeat(cx, holds, now)
     }
 }

@@ -1,7 +1,7 @@
-//! A node that harms the group stays out of the ring: it releases everything, and its Corosync is stopped.
+//! A node that harms the group stays out of the ring: it has no quorum, and its Corosync is stopped.
 //!
-//! There are two reasons: the [survey](crate::probing::survey) evicts it, or the group delivers nothing to it
-//! ([`super::heartbeat`]).
+//! There are three reasons: the [survey](crate::probing::survey) evicts it, it keeps coming and going, or the group delivers
+//! nothing to it ([`super::heartbeat`]).
 //!
 //! ```text
 //!   In ──the group is late──▶ surveying ──evicted──▶ Out ──no verdict for a while, or the others lack quorum──▶ In
@@ -38,6 +38,11 @@ const MAX_PROBATION: Duration = Duration::from_secs(64);
 /// After this time in the ring, the next probation is the first one again.
 const BACKOFF_RESET: Duration = Duration::from_mins(5);
 
+/// An idle node flaps if it is cut off again after it has returned this often within this time. It then stays out for a while.
+const FLAPS: usize = 3;
+const FLAP_WINDOW: Duration = Duration::from_mins(1);
+const FLAP_PROBATION: Duration = Duration::from_secs(20);
+
 #[derive(Debug, Clone, Default)]
 pub(crate) struct SteppingOut {
     survey: Survey,
@@ -58,6 +63,8 @@ pub(crate) struct SteppingOut {
     is_corosync_stopped: bool,
     /// It had resources when it stepped out.
     was_holder: bool,
+    /// When it found that the others had gone on without it, by its last epoch.
+    returns: BTreeMap<u64, Time>,
 }
 
 #[derive(Debug, Clone)]
@@ -67,6 +74,8 @@ struct Eviction {
     /// When the verdict arrived last.
     confirmed: Time,
     probation: Duration,
+    /// It is no verdict: the node flaps, so it has to expect to hear nothing.
+    flaps: bool,
 }
 
 impl SteppingOut {
@@ -79,6 +88,11 @@ impl SteppingOut {
         self.is_corosync_stopped && self.was_holder
     }
 
+    pub(super) fn returned(&mut self, epoch: u64, now: Time) {
+        self.returns.retain(|_, at| now < *at + FLAP_WINDOW);
+        self.returns.insert(epoch, now);
+    }
+
     pub(super) fn stay_out_until(&mut self, until: Time) {
         self.absent_until = Some(until);
     }
@@ -86,8 +100,9 @@ impl SteppingOut {
     /// The probation only protects a cluster that serves.
     pub(super) fn end_eviction(&mut self, cx: &NodeContext<'_>, now: Time) {
         let pace = pace(cx, now);
-        let is_needed = !self.survey.has_quorate_node(pace);
+        let has_quorum = self.survey.have_others_quorum(pace);
         let is_over = |eviction: &mut Eviction| {
+            let is_needed = !has_quorum.unwrap_or(eviction.flaps);
             eviction.confirmed + if is_needed { pace.time_to_judge() } else { eviction.probation } <= now
         };
         if let Some(eviction) = self.eviction.take_if(is_over) {
@@ -153,7 +168,29 @@ impl Membership {
             (None, Some((last, ended))) if now < ended + BACKOFF_RESET => (last * 2).min(MAX_PROBATION),
             (None, _) => FIRST_PROBATION,
         };
-        self.stepping_out.eviction.replace(Eviction { avoids, confirmed: now, probation }).is_none()
+        self.stepping_out
+            .eviction
+            .replace(Eviction { avoids, confirmed: now, probation, flaps: false })
+            .is_none()
+    }
+
+    /// This node holds nothing, and has just lost quorum. Each return stalls commands and synchronous copies, and may draw
+    /// resources back. With fencing, the others deal with it.
+    pub(crate) fn stay_out_if_flapping(&mut self, cx: &NodeContext<'_>, now: Time) {
+        let returns = self.stepping_out.returns.values().filter(|at| now < **at + FLAP_WINDOW).count();
+        if returns >= FLAPS
+            && self.group.is_alone_without_quorum()
+            && self.can_survey(cx)
+            && !cx.state.stonith.enabled
+        {
+            let avoids = cx.state.nodes.keys().copied().filter(|node| *node != cx.me).collect();
+            self.stepping_out.eviction.get_or_insert(Eviction {
+                avoids,
+                confirmed: now,
+                probation: FLAP_PROBATION,
+                flaps: true,
+            });
+        }
     }
 
     pub(crate) fn stepped_out(&mut self, was_holder: bool) {
@@ -210,10 +247,14 @@ impl Membership {
             ..Row::default()
         };
         let ring = self.group.quorum().map(|quorum| quorum.members.clone()).unwrap_or_default();
+        let ring = Some(&ring).filter(|_| !self.lease.is_in_use() || !self.lease.are_all_upgraded(cx));
         let SteppingOut { survey, surveying, clones, reported_clones, .. } = &mut self.stepping_out;
+        if surveying.is_some_and(|(_, due)| due + pace.interval < now) {
+            survey.forget(pace);
+        }
         let report = Box::new(Report {
             clones: clones.nodes(),
-            ..survey.round(row, &ring, cx.state.nodes.len(), pace)
+            ..survey.round(row, ring, cx.state.nodes.len(), pace)
         });
         reported_clones.retain(|node, _| survey.row(*node).is_some());
         if let Some((since, next)) = surveying {
@@ -232,6 +273,7 @@ fn pace(cx: &NodeContext<'_>, now: Time) -> Pace {
     Pace {
         interval: (INTERVAL_PER_NODE * nodes)
             .max(cx.state.timing().with_few_nodes().detection() / ROUNDS_PER_DETECTION),
+        round_trip: cx.state.timing().consensus(),
         now,
     }
 }

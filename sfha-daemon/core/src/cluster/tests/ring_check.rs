@@ -25,7 +25,7 @@ fn after_a_standstill() -> Lab {
 /// How often the token has to come round until node 1 has passed the check.
 fn tokens_needed(lab: &mut Lab) -> Option<usize> {
     (0..10).find(|_| {
-        let has_passed = lab.nodes[&1].has_passed_ring_check();
+        let has_passed = lab.nodes[&1].may_renew();
         lab.pass_token();
         has_passed
     })
@@ -63,14 +63,14 @@ fn messages_in_a_new_ring_prove_nothing_before_its_quorum_is_known() {
     assert_eq!(tokens_needed(&mut lab), None);
     lab.tell(1, Event::Quorum { quorate: false, ring, members });
     assert_eq!(lab.leases_ended, [(lab.now_ms, 1)]);
-    assert!(lab.nodes[&1].has_passed_ring_check());
+    assert!(lab.nodes[&1].may_renew());
 }
 
 #[test]
 fn without_corosync_there_is_nothing_to_wait_for() {
     let mut lab = after_a_standstill();
     lab.tell(1, Event::Disconnected);
-    assert!(lab.nodes[&1].has_passed_ring_check());
+    assert!(lab.nodes[&1].may_renew());
     lab.tell(1, Event::StoodStill);
-    assert!(lab.nodes[&1].has_passed_ring_check());
+    assert!(lab.nodes[&1].may_renew());
 }

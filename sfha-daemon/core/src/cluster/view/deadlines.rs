@@ -21,6 +21,7 @@ impl View<'_> {
             .into_iter()
             .flatten()
             .chain(self.log.disk.deadlines())
+            .chain(self.membership.lease.deadlines())
             .chain(self.local.holding_deadlines())
             .chain(self.local.impairments.deadlines(self, &self.local.held))
             .chain(self.local.service_deadlines(self))

@@ -51,6 +51,11 @@ impl View<'_> {
             restored: self.log.restored.is_own,
             accepts_loss: self.log.proposals.has_unapplied(is_accept_loss),
             mute: self.membership.rounds.muted().clone(),
+            lease: self.membership.lease.report(
+                self,
+                self.local.held.owned().clone(),
+                self.grants.missing_leases.report(now),
+            ),
         }
     }
 }

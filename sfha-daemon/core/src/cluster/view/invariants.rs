@@ -16,7 +16,9 @@ impl View<'_> {
             !rounds.is_established() || !self.state.is_provisional(),
             "commands change a state that no disk gets"
         );
-        if let Standing::Out(cause) = self.membership.standing() {
+        if let Standing::Out(cause) = self.membership.standing()
+            && !self.membership.may_hold()
+        {
             for (name, hold) in self.local.held.iter() {
                 let is_ending =
                     matches!(hold.phase, Phase::Releasing { .. }) || self.local.leases.has_ended(name);

@@ -34,8 +34,9 @@ impl View<'_> {
             problem = problem.or(Some(ResourceProblem::WritesWait));
         }
         let stuck = self.ledger.stuck.contains_key(name);
-        let mut holder = None;
+        let mut holder = self.served_by_lease(name);
         let state = match self.ledger.slots.get(name) {
+            _ if holder.is_some() => ServiceState::Active,
             // Even without quorum this node knows what it is stopping.
             _ if !self.membership.is_quorate() => {
                 let mine = self.local.held.contains(name);

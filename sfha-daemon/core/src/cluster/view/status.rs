@@ -114,9 +114,20 @@ impl View<'_> {
             // A VIP may have been removed and added again with another address.
             let key = ResourceKey::of_vip(vip);
             let current = self.ledger.given.get(name).is_some_and(|given| given.key == key);
-            Some((name.clone(), self.ledger.holder(name).filter(|_| current)?))
+            Some((
+                name.clone(),
+                self.ledger.holder(name).or(self.grants.outside_holder(name)).filter(|_| current)?,
+            ))
         };
         Some(self.state.vips.iter().filter_map(holder).collect())
+    }
+
+    /// The node that serves a resource although the ledger does not show it.
+    pub(super) fn served_by_lease(&self, name: &str) -> Option<NodeId> {
+        let is_here = self.membership.is_between_rounds() && self.local.held.is_active(name);
+        is_here
+            .then_some(self.me)
+            .or(self.grants.outside_holder(name).filter(|_| self.membership.is_quorate()))
     }
 
     fn phase(&self) -> Phase {
@@ -150,8 +161,9 @@ impl View<'_> {
 
     fn vip_status(&self, name: &str, vip: &Vip) -> VipStatus {
         let named = |id: &NodeId| self.state.node_name(*id);
-        let slot = self.ledger.slots.get(name);
+        let (slot, leased) = (self.ledger.slots.get(name), self.served_by_lease(name));
         let (mut state, mut holder, mut target) = match slot {
+            _ if leased.is_some() => (VipState::Active, leased.as_ref().map(named), None),
             _ if !self.membership.is_quorate() => (VipState::Stopped, None, None),
             Some(Slot::Held { node, to: Some(to), .. }) => {
                 (VipState::Releasing, Some(named(node)), Some(named(to)))

@@ -24,7 +24,7 @@ impl View<'_> {
     }
 
     fn wait(&self, name: &str) -> Option<Wait> {
-        if !self.membership.is_operational() {
+        if !self.membership.is_operational() || self.grants.outside_holder(name).is_some() {
             return None;
         }
         if let Some(waits) = self.waits_for_copy(name).filter(|_| !self.state.is_maintained(name)) {
@@ -41,7 +41,7 @@ impl View<'_> {
         let lost = holder.map(|node| self.state.node_name(node));
         match self.grants.free_at(self, name, holder) {
             Err(Gate::Maintenance) => wait_for(WaitCause::Maintenance, None),
-            Err(Gate::Release(node)) => {
+            Err(Gate::Release(node) | Gate::Lease(node)) => {
                 wait_for(WaitCause::NodeMayStillRunIt, Some(self.state.node_name(node)))
             }
             Err(Gate::Fencing) | Ok((_, Basis::Fenced)) => wait_for(WaitCause::Fencing, lost),
@@ -65,10 +65,12 @@ impl View<'_> {
             Blocked::Dependency(first) | Blocked::DoubtedVip(first) => {
                 wait_for(WaitCause::Dependency, Some(first.to_owned()))
             }
-            Blocked::StillRuns(node) => on(WaitCause::NodeMayStillRunIt, node),
+            Blocked::StillRuns(node) | Blocked::OpenNode(node) => on(WaitCause::NodeMayStillRunIt, node),
             Blocked::LostNode(until) => (wait_for(WaitCause::NodeMayStillRunIt, None).0, Some(until)),
             Blocked::Probe(node) => on(WaitCause::Probe, node),
-            Blocked::Standing | Blocked::NotEntitled | Blocked::Proof => on(WaitCause::Agreement, holder),
+            Blocked::Standing | Blocked::NotEntitled | Blocked::Proof | Blocked::Lease => {
+                on(WaitCause::Agreement, holder)
+            }
             Blocked::NodeRecord => on(WaitCause::NodeRecord, holder),
             Blocked::Provider => wait_for(WaitCause::Provider, None),
             Blocked::StandbyUnit => on(WaitCause::StandbyUnit, holder),

@@ -37,13 +37,14 @@ impl Net {
     fn run(&mut self, rounds: u32) -> Vec<NodeId> {
         for _ in 0..rounds {
             self.now = self.now + INTERVAL;
-            let pace = Pace { interval: INTERVAL, now: self.now };
+            let pace = Pace { round_trip: Duration::from_millis(250), interval: INTERVAL, now: self.now };
             for from in self.nodes.keys().copied().collect::<Vec<_>>() {
                 let own_ring = self.nodes[&from].1.ring;
                 let members = self.nodes.values().filter(|(_, row)| row.ring == own_ring);
                 let ring = members.map(|(_, row)| row.node).collect();
                 let (survey, row) = self.nodes.get_mut(&from).unwrap();
-                let report = survey.round(Row { sent: self.now, ..row.clone() }, &ring, self.size, pace);
+                let report =
+                    survey.round(Row { sent: self.now, ..row.clone() }, Some(&ring), self.size, pace);
                 for (to, (survey, _)) in self.nodes.iter_mut().filter(|(to, _)| **to != from) {
                     let is_full = !self.narrow.contains(&(from, *to));
                     if !self.cut.contains(&(from, *to)) && survey.receive(*to, report.clone(), is_full, pace)
@@ -140,7 +141,14 @@ fn a_replayed_verdict_evicts_no_node() {
     let (then, evicts) = (Time::BEGIN, BTreeSet::from([2]));
     let heard = vec![Row { node: 2, sent: then, ..Row::default() }];
     let report = Report { own: Row { node: 3, evicts, ..Row::default() }, heard, clones: BTreeSet::new() };
-    let obeys = |now| Survey::default().receive(2, report.clone(), true, Pace { interval: INTERVAL, now });
+    let obeys = |now| {
+        Survey::default().receive(
+            2,
+            report.clone(),
+            true,
+            Pace { round_trip: Duration::from_millis(250), interval: INTERVAL, now },
+        )
+    };
     assert!(obeys(then + INTERVAL));
     assert!(!obeys(then + INTERVAL * KEPT_ROUNDS));
     assert!(!obeys(then.offset_ms(-1)), "sent by an earlier process");
@@ -184,5 +192,25 @@ proptest! {
         if size >= 5 && !evicted.is_empty() {
             prop_assert!(!pairs.iter().any(|(a, b)| a != b && stays(a) && stays(b)), "{evicted:?}");
         }
+    }
+}
+
+#[test]
+fn a_datagram_that_repeats_an_old_report_shows_a_slow_path_unless_the_daemon_was_busy() {
+    for (age_ms, was_busy, is_heard) in [(450, false, true), (451, false, false), (2000, true, true)] {
+        let now = Time::BEGIN + Duration::from_millis(age_ms);
+        let pace = Pace { round_trip: Duration::from_millis(250), interval: INTERVAL, now };
+        let own = Row { node: 1, sent: Time::BEGIN, ..Row::default() };
+        let report = Report {
+            own: Row { node: 2, ..Row::default() },
+            heard: vec![own.clone()],
+            clones: BTreeSet::new(),
+        };
+        let mut survey = Survey::default();
+        survey.receive(1, report, true, pace);
+        if was_busy {
+            survey.forget(pace);
+        }
+        assert_eq!(survey.round(own, None, 3, pace).own.hears.contains(&2), is_heard, "{age_ms} ms");
     }
 }

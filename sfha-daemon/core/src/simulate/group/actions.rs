@@ -74,6 +74,8 @@ impl Group {
             }
             Action::Announce { .. }
             | Action::CancelCarrier { .. }
+            | Action::SetLeaseTerms(_)
+            | Action::Close(_)
             | Action::LeaveRing
             | Action::ReturnToRing
             | Action::Survey { .. }

@@ -28,6 +28,8 @@ pub(crate) enum Gate {
     Maintenance,
     /// That member has yet to release it.
     Release(NodeId),
+    /// No majority has closed that missing node.
+    Lease(NodeId),
     Fencing,
 }
 
@@ -57,14 +59,15 @@ impl Grants {
                 .then_some((self.ledger.agreed_at(), Basis::Fenced))
                 .ok_or(Gate::Fencing);
         }
-        let unit_delay = self.unit_delay(name);
-        let last_loss = self.takeovers.lost.values().copied().max().unwrap_or_default();
+        self.last_lease_end(cx).map_err(Gate::Lease)?;
+        let (unit_delay, losses) = (self.unit_delay(name), self.losses(cx));
+        let last_loss = losses.values().copied().max().unwrap_or_default();
         if holder.is_some_and(|id| self.takeovers.lost.contains_key(&id)) {
             return Ok(earlier(last_loss + unit_delay, self.guarded_takeover_at(cx, name)));
         }
         if self.are_absences_recorded(cx) {
             // A node that was removed has no record.
-            let removed = self.takeovers.losses().filter(|(node, _)| !cx.state.nodes.contains_key(node));
+            let removed = losses.into_iter().filter(|(node, _)| !cx.state.nodes.contains_key(node));
             let at = removed.map(|(_, lost)| lost + unit_delay).fold(self.ledger.agreed_at(), Time::max);
             return Ok((at, Basis::Absent));
         }

@@ -11,7 +11,6 @@ use crate::cluster::local::Local;
 use crate::cluster::outbox::Outbox;
 use crate::ids::ActionId;
 use crate::time::Time;
-use crate::timing::DAEMON_LOST_DELAY;
 
 /// Time between two attempts to release an address.
 const VIP_RELEASE_RETRY: Duration = Duration::from_millis(200);
@@ -62,7 +61,7 @@ impl Local {
             if let Phase::Releasing { certain, acquiring, .. } = &mut hold.phase
                 && *acquiring == Some(id)
             {
-                (*certain, *acquiring) = (is_vip.then(|| now + DAEMON_LOST_DELAY), None);
+                (*certain, *acquiring) = (is_vip.then(|| now + cx.state.timing().daemon_lost_delay()), None);
                 let name = name.clone();
                 out.dirty.mark(&name);
                 return true;
@@ -86,12 +85,13 @@ impl Local {
                 self.unit_runs(cx, out, &name, true);
                 self.handovers.report_active(out, name);
             }
+            (true, Err(_)) if self.leases.is_over(&name) => self.held.release(cx, out, &name, None, now),
             (true, Err(code)) => {
                 let next = self.count_failure(cx, &name, Some(now));
                 if self.held.get(&name).is_some_and(|hold| !hold.is_vip()) {
                     self.services.report_failed(cx, out, &name, code);
                 }
-                self.held.release(out, &name, Some(Fault { code: code.clone(), next }), now);
+                self.held.release(cx, out, &name, Some(Fault { code: code.clone(), next }), now);
             }
             (false, Ok(())) => {
                 self.unit_runs(cx, out, &name, false);
@@ -113,6 +113,6 @@ impl Local {
                 self.must_release_at(name).map(|at| (at, "stop"))
             }
         });
-        held.chain(acquire)
+        held.chain(acquire).chain(self.held.moving.values().map(|until| (*until, "next-holder")))
     }
 }

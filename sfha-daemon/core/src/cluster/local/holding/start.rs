@@ -38,10 +38,14 @@ pub(crate) enum Blocked<'a> {
     StandbyUnit,
     /// Until then a lost node may have it without any member knowing.
     LostNode(Time),
+    /// No majority has closed that missing node, which may have it without any member knowing.
+    OpenNode(NodeId),
     /// Another machine may have that VIP, and the service with it.
     DoubtedVip(&'a str),
     /// The node's ledger may be old.
     Proof,
+    /// The node has no lease yet.
+    Lease,
     /// Most disks have yet to record where a service with two roles runs.
     RunRecord,
     /// The copies have yet to be compared, or the promotion to be recorded.
@@ -68,6 +72,7 @@ impl Local {
             .or_else(|| {
                 cx.grants.may_stray_until(cx, name).filter(|until| now < *until).map(Blocked::LostNode)
             })
+            .or_else(|| blocked_by_leases(cx, name, now))
             .or_else(|| is_service.then(|| doubted_vip(cx, name, node))?.map(|vip| Blocked::DoubtedVip(vip)))
             .or_else(|| is_here.then(|| self.next_preparation(cx, name, now))?)
     }
@@ -106,6 +111,8 @@ impl Local {
     fn next_preparation(&self, cx: &GrantContext<'_>, name: &str, now: Time) -> Option<Blocked<'static>> {
         if !cx.membership.heartbeat.has_fresh_proof(now) {
             Some(Blocked::Proof)
+        } else if !cx.membership.lease.allows_start() {
+            Some(Blocked::Lease)
         } else if !self.runs.is_start_recorded(cx, name) {
             Some(Blocked::RunRecord)
         } else {
@@ -128,12 +135,15 @@ impl Local {
             names.iter().filter(is_new).partition(|name| cx.state.vips.contains_key(*name));
         let mut needs_proof = false;
         for name in vips.into_iter().chain(services) {
+            if cx.membership.is_operational() && blocked_by_leases(cx, name, now).is_none() {
+                self.held.owned.insert(name.clone());
+            }
             match self.blocked(cx, name, cx.me, now) {
                 None => self.start(cx, out, name, now),
                 Some(Blocked::Promotion) => self.replication.ask_copies(cx, out, name, now),
                 Some(Blocked::RunRecord) => self.runs.record_start(cx, proposals, out, name, now),
                 Some(Blocked::Proof) => needs_proof = true,
-                Some(Blocked::DoubtedVip(_)) => {}
+                Some(Blocked::DoubtedVip(_) | Blocked::OpenNode(_) | Blocked::Lease) => {}
                 Some(Blocked::LostNode(until)) => {
                     self.held.next_acquire =
                         Some(self.held.next_acquire.map_or(until, |other| other.min(until)));
@@ -164,9 +174,16 @@ impl Local {
             Resource::Vip(vip) => {
                 // An address that a member has just released is free. Asking the network would delay the move.
                 let probe = cx.ledger.served.get(&name) != Some(&vip.address.addr());
-                Action::Acquire { id, name, vip, probe, lost: cx.grants.takeovers.may_linger(cx, now) }
+                Action::Acquire { id, name, vip, probe, lost: cx.grants.may_linger(cx, now) }
             }
             Resource::Service { service, .. } => self.replication.start_or_promote(cx, id, name, service),
         });
+    }
+}
+
+pub(super) fn blocked_by_leases(cx: &GrantContext<'_>, name: &str, now: Time) -> Option<Blocked<'static>> {
+    match cx.grants.leased_until(cx, name) {
+        Ok(until) => until.filter(|until| now < *until).map(Blocked::LostNode),
+        Err(node) => Some(Blocked::OpenNode(node)),
     }
 }
