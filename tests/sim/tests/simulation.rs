@@ -141,6 +141,32 @@ fn a_node_that_is_delivered_nothing_holds_nothing_beside_another() {
         .includes(|summary| summary.rings_left > 0);
 }
 
+const LINES: &[(Fault, u64)] = &[
+    (Fault::Line, 8),
+    (Fault::Isolate, 3),
+    (Fault::Partition, 2),
+    (Fault::Partial, 2),
+    (Fault::Heal, 5),
+    (Fault::PowerCut, 1),
+    (Fault::Shutdown, 2),
+    (Fault::CorosyncCrash, 1),
+    (Fault::Move, 3),
+    (Fault::Command, 1),
+];
+
+/// Without any excuse.
+#[test]
+fn no_delay_puts_a_resource_on_two_nodes() {
+    let scenario = Scenario {
+        services: (0, 2),
+        guarded: true,
+        may_mix_releases: false,
+        duration: 30_000_000,
+        ..Scenario::strict((3, 5), LINES)
+    };
+    check("no_delay_puts_a_resource_on_two_nodes", 3_100_000, 1000, &scenario).no_overlap();
+}
+
 const STRANGERS: &[(Fault, u64)] = &[
     (Fault::ForeignProcess, 10),
     (Fault::Command, 5),

@@ -5,6 +5,7 @@ mod copies;
 mod device;
 mod fencing;
 mod handover;
+mod holders;
 mod leases;
 mod leaving;
 mod proof;

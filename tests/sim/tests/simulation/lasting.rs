@@ -56,3 +56,12 @@ fn two_nodes_do_not_wait_for_a_third_that_is_long_dead() {
     let scenario = Scenario { duration: 50_000_000, ..scenario((3, 3), &[Lasting::Glitches]) };
     check("two_nodes_do_not_wait_for_a_third_that_is_long_dead", 1_800_000, 300, &scenario).no_overlap();
 }
+
+#[test]
+fn an_idle_node_that_is_slow_or_flaps_interrupts_nothing() {
+    let faults = &[Lasting::IdleNodeSlow, Lasting::IdleNodeFlaps];
+    let scenario = Scenario { may_mix_releases: false, ..scenario((3, 5), faults) };
+    check("an_idle_node_that_is_slow_or_flaps_interrupts_nothing", 3_000_000, 200, &scenario)
+        .no_overlap()
+        .includes(|runs| runs.rings_left > 0);
+}
