@@ -61,7 +61,7 @@ for what in "$@"; do
 			python3 python3-venv bind9 bind9-utils bind9-dnsutils knot zsh fish"
 		;;
 	lab)
-		packages="$packages corosync-qdevice vde-switch vde-wirefilter tcpdump busybox-static curl lintian
+		packages="$packages corosync-qdevice tcpdump busybox-static curl lintian
 			libpam-systemd resource-agents nginx haproxy postgresql patroni python3-pysyncobj
 			conntrack conntrackd bird2 frr e2fsprogs kmod ansible-core python3-apt"
 		;;

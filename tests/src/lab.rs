@@ -54,6 +54,7 @@ pub use address::Address;
 pub use bare::{Debian, bare_debian, debian_13_with_services};
 pub use client::Client;
 pub use exec::Task;
+pub use line::{Lane, Line};
 pub use nat::Nat;
 pub use node::Node;
 pub use probe_report::{AnswerRun, ProbeReport, Silence};
@@ -67,7 +68,7 @@ pub use watch_report::{Holding, WatchReport};
 pub use watcher::AddressWatcher;
 
 use image::Image;
-use line::Line;
+use line::{Outlet, Wire};
 use nat::Router;
 use place::Place;
 use reap::GlobalLock;
@@ -83,7 +84,7 @@ pub struct LabOptions {
     nodes: usize,
     packages: Vec<PathBuf>,
     routers: Vec<(usize, Nat)>,
-    lines: Vec<(usize, Duration)>,
+    sites: Vec<(Vec<usize>, Line)>,
     boot: bool,
     base: PathBuf,
     disk: Option<(String, u64)>,
@@ -98,7 +99,7 @@ impl LabOptions {
             nodes: 3,
             packages: Vec::new(),
             routers: Vec::new(),
-            lines: Vec::new(),
+            sites: Vec::new(),
             boot: true,
             base: PathBuf::from("/"),
             disk: None,
@@ -131,10 +132,15 @@ impl LabOptions {
         self
     }
 
-    /// Adds this delay in each direction between a node (counted from 0) and the switch.
-    pub fn away(mut self, node: usize, delay: Duration) -> Self {
-        self.lines.push((node, delay));
+    /// Puts these nodes (counted from 0) behind one line to the switch; [`Lab::set_line`] changes it.
+    pub fn site(mut self, nodes: &[usize], line: Line) -> Self {
+        self.sites.push((nodes.to_vec(), line));
         self
+    }
+
+    /// Makes each node a site whose line does nothing yet. Set the number of nodes first.
+    pub fn with_lines(self) -> Self {
+        (0..self.nodes).fold(self, |options, node| options.site(&[node], Line::default()))
     }
 
     /// Nodes of another system than this machine's, by its root: [`bare_debian`].
@@ -168,6 +174,7 @@ pub struct Lab {
     place: Place,
     nodes: Vec<Node>,
     client: Client,
+    wires: Vec<Wire>,
     owned: bool,
 }
 
@@ -180,7 +187,7 @@ impl Lab {
         claim(&place)?;
         // From here on dropping the value cleans up, even if a later step fails.
         let nodes = (0..options.nodes).map(|index| Node::new(&place, index)).collect();
-        let lab = Self { client: Client::of(&place), place, nodes, owned: true };
+        let mut lab = Self { client: Client::of(&place), place, nodes, wires: Vec::new(), owned: true };
         lab.build(options).with_context(|| format!("cannot build the lab {}", options.name))?;
         if options.boot {
             lab.boot_all()?;
@@ -194,16 +201,18 @@ impl Lab {
         ensure!(reap::owner(&place).is_some(), "there is no lab {name}: sfha-lab list shows those there are");
         let exists = |index: &usize| place.dir().join(format!("node{}", index + 1)).is_dir();
         let nodes = (0..MAX_NODES).take_while(exists).map(|index| Node::new(&place, index)).collect();
-        Ok(Self { client: Client::of(&place), place, nodes, owned: false })
+        Ok(Self { client: Client::of(&place), place, nodes, wires: Vec::new(), owned: false })
     }
 
-    fn build(&self, options: &LabOptions) -> Result<()> {
+    fn build(&mut self, options: &LabOptions) -> Result<()> {
         let lock = GlobalLock::take()?;
         self.switch().create(&lock)?;
         self.client.create(&lock)?;
-        for (node, delay) in &options.lines {
-            ensure!(*node < self.nodes.len(), "no node {node} to be far away");
-            Line::new(&self.place, Endpoint::Node(*node)).create(*delay)?;
+        let mut placed = BTreeSet::new();
+        for (nodes, line) in &options.sites {
+            let is_free = |node: &usize| *node < self.nodes.len() && placed.insert(*node);
+            ensure!(nodes.iter().all(is_free), "a node of a site does not exist, or is named twice");
+            self.wires.push(line::create(&self.place, nodes, *line)?);
         }
         for (node, nat) in &options.routers {
             ensure!(*node < self.nodes.len(), "no node {node} to be behind a router");
@@ -334,7 +343,13 @@ impl Lab {
         self.switch().duplicate(self.nodes.len(), percent)
     }
 
-    /// Ends all partitions, blocks, losses and duplications. Pulled cables stay pulled.
+    /// Changes the line of this node's site. Frames that are on their way still arrive.
+    pub fn set_line(&self, node: usize, line: Line) -> Result<()> {
+        let outlet = Outlet::of(&self.place, Endpoint::Node(node));
+        outlet.with_context(|| format!("node{} is in no site, so it has no line", node + 1))?.set(line)
+    }
+
+    /// Ends all partitions, blocks, losses and duplications. Cables and lines stay as they are.
     pub fn heal(&self) -> Result<()> {
         self.switch().heal()
     }

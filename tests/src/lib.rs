@@ -18,7 +18,6 @@ pub mod pages;
 #[cfg(feature = "tools")]
 pub mod recipe;
 // The simulation's generator, without compiling the simulation.
-#[cfg(feature = "tools")]
 #[path = "../sim/src/rng.rs"]
 pub mod rng;
 #[cfg(feature = "tools")]

@@ -10,7 +10,9 @@ use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 use std::time::Duration;
 
-use sfha_tests::lab::{Endpoint, Lab, LabOptions, MAX_WAIT, Nat, Node, reap, wait_for, wait_until};
+use sfha_tests::lab::{
+    Endpoint, Lab, LabOptions, Lane, Line, MAX_WAIT, Nat, Node, reap, wait_for, wait_until,
+};
 
 const VIP: &str = "10.77.0.100";
 
@@ -132,6 +134,36 @@ fn cables_and_partitions_separate_only_the_intended_nodes() {
     lab.heal().unwrap();
     assert_eq!(copies(), 0);
     assert!(lab.partition(&[&[0], &[0]]).is_err());
+}
+
+#[test]
+fn a_line_is_shared_by_a_site_and_changes_while_it_runs() {
+    let delay = Duration::from_millis(100);
+    let lab = Lab::up(&LabOptions::unique("line").site(&[0, 1], Line::round_trip(delay))).unwrap();
+    let [one, neighbour, far] = lab.nodes() else { panic!() };
+    let round_trip = |node: &Node| {
+        let output = node.exec(&["ping", "-c1", "-s1250", &far.ip().to_string()]).unwrap();
+        assert!(output.success(), "{output:?}");
+        output.elapsed
+    };
+    for (node, target) in [(one, neighbour), (one, far), (neighbour, far)] {
+        await_ping(node, target);
+    }
+    assert!(round_trip(one) >= delay);
+
+    let narrow = Lane { kbit: 50, queue: MAX_WAIT, ..Lane::default() };
+    Lab::attach(lab.name()).unwrap().set_line(0, Line { down: narrow, ..Line::default() }).unwrap();
+    assert!(round_trip(neighbour) >= delay * 2);
+
+    lab.set_line(1, Line::broken()).unwrap();
+    await_ping(one, neighbour);
+    assert!(!pings(one, far) && carrier(one));
+
+    lab.set_line(0, Line::default()).unwrap();
+    lab.block(Endpoint::Node(0), Endpoint::Node(1)).unwrap();
+    await_ping(one, far);
+    assert!(!pings(one, neighbour));
+    assert!(lab.set_line(2, Line::broken()).is_err());
 }
 
 #[test]

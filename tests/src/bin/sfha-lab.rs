@@ -14,7 +14,7 @@ use clap::{Parser, Subcommand};
 use nix::sys::signal::{SaFlags, SigAction, SigHandler, SigSet, Signal, kill, sigaction};
 use nix::unistd::Pid;
 use sfha_tests::lab::place::Place;
-use sfha_tests::lab::{Endpoint, Lab, LabOptions, Nat, ProcessId, reap, require, wait_until};
+use sfha_tests::lab::{Endpoint, Lab, LabOptions, Lane, Line, Nat, ProcessId, reap, require, wait_until};
 
 /// A whole sfha cluster on this machine: nodes are Debian systems in containers on a switch of their own.
 #[derive(Debug, Parser)]
@@ -70,6 +70,15 @@ enum Verb {
         #[arg(value_parser = clap::value_parser!(u8).range(0..=100))]
         percent: u8,
     },
+    /// Set the line of a node's site
+    Line {
+        name: String,
+        node: String,
+        /// From the site: `delay=20ms,jitter=5ms,loss=3,kbit=10000,queue=1s`, a part of that, or `clear`
+        up: Lane,
+        /// To the site, if that differs
+        down: Option<Lane>,
+    },
     /// End partitions, blocks and losses
     Heal { name: String },
     /// Print the journal of a node, also of one that is off; further arguments are journalctl's
@@ -107,9 +116,9 @@ struct Up {
     /// The same with a router that takes another port for each destination
     #[arg(long, value_name = "NODE")]
     symmetric_nat: Vec<usize>,
-    /// Add a delay in each direction for a node, as in `--away 3=20ms`; may be repeated
-    #[arg(long, value_name = "NODE=TIME", value_parser = away)]
-    away: Vec<(usize, Duration)>,
+    /// Put these nodes behind one line, as in `--site 1,2`, which `line` then sets; may be repeated
+    #[arg(long, value_name = "NODES")]
+    site: Vec<String>,
     /// Return when it is up; `down` ends it
     #[arg(long, short)]
     detach: bool,
@@ -121,11 +130,6 @@ struct Nodes {
     /// `node1` or `1`
     #[arg(required = true)]
     nodes: Vec<String>,
-}
-
-fn away(text: &str) -> Result<(usize, Duration)> {
-    let (node, time) = text.split_once('=').context("NODE=TIME")?;
-    Ok((node.parse()?, humantime::parse_duration(time)?))
 }
 
 fn main() -> ExitCode {
@@ -163,6 +167,10 @@ fn run(verb: Verb) -> Result<ExitCode> {
             lab.block(endpoint(&lab, &one)?, endpoint(&lab, &other)?)?;
         }
         Verb::Lose { name, percent } => Lab::attach(&name)?.lose(percent)?,
+        Verb::Line { name, node, up, down } => {
+            let lab = Lab::attach(&name)?;
+            lab.set_line(lab.find_node(&node)?.index(), Line { up, down: down.unwrap_or(up) })?;
+        }
         Verb::Heal { name } => Lab::attach(&name)?.heal()?,
         Verb::Journal { name, node, arguments } => {
             let arguments: Vec<_> = arguments.iter().map(String::as_str).collect();
@@ -207,8 +215,10 @@ fn hold(up: &Up) -> Result<()> {
             options = options.behind_nat(node.checked_sub(1).context("nodes count from 1")?, nat);
         }
     }
-    for (node, delay) in &up.away {
-        options = options.away(node.checked_sub(1).context("nodes count from 1")?, *delay);
+    for site in &up.site {
+        let nodes: Option<Vec<_>> =
+            site.split(',').map(|node| node.parse::<usize>().ok()?.checked_sub(1)).collect();
+        options = options.site(&nodes.context("a site is a list of numbers from 1")?, Line::default());
     }
     let lab = Lab::up(&options)?;
     let (name, nodes, ms) = (&up.name, up.nodes, start.elapsed().as_millis());

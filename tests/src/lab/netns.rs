@@ -61,14 +61,20 @@ pub(crate) fn set_link(name: &str, link: &str, up: bool) -> Result<()> {
     within(name, move || change_flags(&link, up)).context(label)
 }
 
-fn change_flags(link: &str, up: bool) -> Result<()> {
-    let socket = socket(AddressFamily::Inet, SockType::Datagram, SockFlag::SOCK_CLOEXEC, None)?;
+/// The argument of an ioctl about this link.
+pub(crate) fn link_request(link: &str) -> Result<libc::ifreq> {
     // SAFETY: an all-zero ifreq is a valid one.
     let mut request: libc::ifreq = unsafe { std::mem::zeroed() };
     ensure!(link.len() < libc::IFNAMSIZ, "a link's name is shorter than {}", libc::IFNAMSIZ);
     for (to, from) in request.ifr_name.iter_mut().zip(link.bytes()) {
         *to = from as libc::c_char;
     }
+    Ok(request)
+}
+
+fn change_flags(link: &str, up: bool) -> Result<()> {
+    let socket = socket(AddressFamily::Inet, SockType::Datagram, SockFlag::SOCK_CLOEXEC, None)?;
+    let mut request = link_request(link)?;
     // SAFETY: both calls get a whole ifreq, of which the kernel writes and reads the flags.
     unsafe {
         Errno::result(libc::ioctl(socket.as_raw_fd(), libc::SIOCGIFFLAGS, &mut request))?;

@@ -6,7 +6,7 @@ use std::fmt::Write as _;
 use anyhow::Result;
 
 use super::address;
-use super::line::Line;
+use super::line::Outlet;
 use super::netns;
 use super::place::Place;
 use super::reap::GlobalLock;
@@ -74,7 +74,8 @@ impl Switch {
     /// is removed first.
     pub(crate) fn connect(&self, endpoint: Endpoint, netns: &str, mac: &str, plugged: bool) -> Result<()> {
         let cable = self.cable(endpoint);
-        let bridge = Line::of(&self.place, endpoint).map_or_else(|| BRIDGE.to_owned(), |line| line.bridge());
+        let bridge =
+            Outlet::of(&self.place, endpoint).map_or_else(|| BRIDGE.to_owned(), |outlet| outlet.bridge());
         // There is none the first time.
         let _ = netns::ip(&self.netns, &format!("link del {cable}"));
         let state = if plugged { "up" } else { "down" };
@@ -89,7 +90,7 @@ impl Switch {
 
     /// This end of an endpoint's cable: its port, unless there is a line in between.
     fn cable(&self, endpoint: Endpoint) -> String {
-        Line::of(&self.place, endpoint).map_or_else(|| endpoint.port(), |line| line.cable())
+        Outlet::of(&self.place, endpoint).map_or_else(|| endpoint.port(), |outlet| outlet.cable())
     }
 
     /// Plugs the cable of an endpoint in or pulls it: the other end gains or loses its carrier.

@@ -3,16 +3,17 @@
 use std::time::Duration;
 
 use sfha_tests::cluster::{Cluster, MAX_WAIT};
-use sfha_tests::lab::LabOptions;
+use sfha_tests::lab::{LabOptions, Line};
 
 use crate::common::{WEB, Watched};
 
-/// From the switch to each of two nodes, one way: 40 ms there and back, and 80 between the two.
-const ONE_WAY_DELAY: Duration = Duration::from_millis(20);
+/// From the switch to each of two nodes and back, which makes 80 ms between the two.
+const ROUND_TRIP: Duration = Duration::from_millis(40);
 
 #[test]
 fn a_cluster_of_distant_sites_moves_rotates_and_survives_a_loss() {
-    let options = LabOptions::unique("sites").away(1, ONE_WAY_DELAY).away(2, ONE_WAY_DELAY);
+    let line = Line::round_trip(ROUND_TRIP);
+    let options = LabOptions::unique("sites").site(&[1], line).site(&[2], line);
     let watched = Watched::over(Cluster::formed_in(options).unwrap());
     let cluster = &watched.cluster;
     let text = cluster.node(0).exec_ok(&["ping", "-n", "-c", "1", "-W", "2", "10.100.0.2"]).unwrap();
