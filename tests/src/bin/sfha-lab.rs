@@ -55,6 +55,16 @@ enum Verb {
     Pause(Nodes),
     /// Resume the processes
     Resume(Nodes),
+    /// Leave nodes only a little processor time
+    Starve {
+        #[command(flatten)]
+        nodes: Nodes,
+        /// The share of one processor for each
+        #[arg(long, default_value_t = 1, value_parser = clap::value_parser!(u8).range(1..=100))]
+        percent: u8,
+    },
+    /// Give them their processor time back
+    Feed(Nodes),
     /// Split the network into groups, as in `partition demo 1 2,3`; the client reaches all nodes
     Partition {
         name: String,
@@ -161,6 +171,8 @@ fn run(verb: Verb) -> Result<ExitCode> {
         Verb::Plug(nodes) => each(&nodes, |node| node.plug())?,
         Verb::Pause(nodes) => each(&nodes, |node| node.pause())?,
         Verb::Resume(nodes) => each(&nodes, |node| node.resume())?,
+        Verb::Starve { nodes, percent } => each(&nodes, |node| node.limit_cpu(Some(percent)))?,
+        Verb::Feed(nodes) => each(&nodes, |node| node.limit_cpu(None))?,
         Verb::Partition { name, groups } => partition(&Lab::attach(&name)?, &groups)?,
         Verb::Block { name, one, other } => {
             let lab = Lab::attach(&name)?;

@@ -17,6 +17,8 @@ struct Hierarchies {
     named: Option<PathBuf>,
     /// The memory controller, if it is of version 1.
     memory: Option<PathBuf>,
+    /// Likewise the controller of processor time.
+    cpu: Option<PathBuf>,
 }
 
 fn hierarchies() -> Option<Hierarchies> {
@@ -29,6 +31,7 @@ fn hierarchies() -> Option<Hierarchies> {
         unified: mounted(&|row| row[2] == "cgroup2")?,
         named: mounted(&|row| row[2] == "cgroup" && row[3].split(',').any(|option| option == "name=systemd")),
         memory: mounted(&|row| row[2] == "cgroup" && row[3].split(',').any(|option| option == "memory")),
+        cpu: mounted(&|row| row[2] == "cgroup" && row[3].split(',').any(|option| option == "cpu")),
     })
 }
 
@@ -47,6 +50,8 @@ pub(crate) struct Cgroup {
     unified: PathBuf,
     named: Option<PathBuf>,
     memory: Option<PathBuf>,
+    /// Has members only during a limit: the kernel may refuse real-time priority to them.
+    cpu: Option<PathBuf>,
 }
 
 impl Cgroup {
@@ -54,13 +59,23 @@ impl Cgroup {
     pub(crate) fn at(path: &Path) -> Result<Self> {
         let found = hierarchies().context("no cgroup2 file system is mounted")?;
         let below = |root: Option<PathBuf>| root.map(|root| root.join(path));
-        Ok(Self { unified: found.unified.join(path), named: below(found.named), memory: below(found.memory) })
+        Ok(Self {
+            unified: found.unified.join(path),
+            named: below(found.named),
+            memory: below(found.memory),
+            cpu: below(found.cpu),
+        })
     }
 
     /// A group inside this one.
     pub(crate) fn child(&self, name: &str) -> Self {
         let below = |path: &Option<PathBuf>| path.as_ref().map(|path| path.join(name));
-        Self { unified: self.unified.join(name), named: below(&self.named), memory: below(&self.memory) }
+        Self {
+            unified: self.unified.join(name),
+            named: below(&self.named),
+            memory: below(&self.memory),
+            cpu: below(&self.cpu),
+        }
     }
 
     fn paths(&self) -> impl Iterator<Item = &PathBuf> {
@@ -137,9 +152,22 @@ impl Cgroup {
         Ok(count.trim().parse()?)
     }
 
+    /// Limits the group to that share of one processor; `None` removes the limit.
+    pub(crate) fn limit_cpu(&self, percent: Option<u8>) -> Result<()> {
+        // Microseconds in the kernel's default period of 100 ms.
+        let quota = percent.map(|percent| (u32::from(percent) * 1000).to_string());
+        let Some(group) = &self.cpu else { return self.write("cpu.max", quota.as_deref().unwrap_or("max")) };
+        fs::create_dir_all(group)?;
+        fs::write(group.join("cpu.cfs_quota_us"), quota.as_deref().unwrap_or("-1"))
+            .context("cannot set a quota")?;
+        let root = hierarchies().and_then(|found| found.cpu).context("no controller of processor time")?;
+        move_threads(&self.unified, if quota.is_some() { group } else { &root });
+        Ok(())
+    }
+
     /// Removes the group and those inside it as far as they are empty.
     pub(crate) fn remove(&self) {
-        for path in self.paths() {
+        for path in self.paths().chain(&self.cpu) {
             remove_tree(path);
         }
     }
@@ -168,6 +196,17 @@ fn folders(path: &Path) -> Vec<String> {
         .filter(|entry| entry.file_type().is_ok_and(|kind| kind.is_dir()))
         .map(|entry| entry.file_name().to_string_lossy().into_owned())
         .collect()
+}
+
+/// Puts the threads of a group of version 2, and of those inside it, into a group of version 1.
+fn move_threads(from: &Path, to: &Path) {
+    for thread in fs::read_to_string(from.join("cgroup.threads")).unwrap_or_default().lines() {
+        // It may have ended, or have real-time priority, to which no quota applies.
+        let _ = fs::write(to.join("tasks"), thread);
+    }
+    for name in folders(from) {
+        move_threads(&from.join(name), to);
+    }
 }
 
 fn remove_tree(path: &Path) {

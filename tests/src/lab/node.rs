@@ -279,6 +279,12 @@ impl Node {
         self.cgroup()?.freeze(false)
     }
 
+    /// Starves what runs in the node: it gets that many percent of one processor; `None` removes the limit. Threads
+    /// that have real-time priority are not limited.
+    pub fn limit_cpu(&self, percent: Option<u8>) -> Result<()> {
+        self.cgroup()?.limit_cpu(percent)
+    }
+
     /// Limits the node's memory to its current use plus that many bytes; `None` removes the limit.
     ///
     /// # Errors
