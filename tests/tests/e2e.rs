@@ -67,6 +67,8 @@ mod internet;
 mod interrupted;
 #[path = "e2e/lan.rs"]
 mod lan;
+#[path = "e2e/lines.rs"]
+mod lines;
 #[path = "e2e/links.rs"]
 mod links;
 #[path = "e2e/mesh_vip.rs"]
