@@ -91,7 +91,7 @@ pub fn run(options: Options) -> Result<Summary> {
     let rounds = seeds.map(|(seed, round)| {
         (format!("seed {seed}"), Schedule::new(&mut Rng::new(seed), options.nodes, round))
     });
-    run_rounds(options.nodes, options.time, rounds, true)
+    run_rounds(lab_of(options.nodes).with_lines(), options.time, rounds, true)
 }
 
 /// Runs these rounds, each named.
@@ -99,16 +99,24 @@ pub fn run(options: Options) -> Result<Summary> {
 /// # Errors
 /// As [`run`].
 pub fn replay(nodes: usize, rounds: Vec<(String, Schedule)>) -> Result<Summary> {
-    run_rounds(nodes, Duration::MAX, rounds.into_iter(), false)
+    // Even a good line changes the timing a little, on which a recorded race may depend.
+    let needs_lines =
+        rounds.iter().flat_map(|(_, round)| &round.steps).any(|step| step.fault.line().is_some());
+    let lab = if needs_lines { lab_of(nodes).with_lines() } else { lab_of(nodes) };
+    run_rounds(lab, Duration::MAX, rounds.into_iter(), false)
+}
+
+fn lab_of(nodes: usize) -> LabOptions {
+    LabOptions::unique("chaos").nodes(nodes).disk(faults::STATE, DISK)
 }
 
 fn run_rounds(
-    nodes: usize,
+    lab: LabOptions,
     time: Duration,
     rounds: impl Iterator<Item = (String, Schedule)>,
     tests_promise: bool,
 ) -> Result<Summary> {
-    let cluster = Cluster::formed_in(LabOptions::unique("chaos").nodes(nodes).disk(faults::STATE, DISK))?;
+    let cluster = Cluster::formed_in(lab)?;
     let chaos = Chaos { tests_promise, ..Chaos::new(cluster)? };
     let start = Instant::now();
     let mut summary = Summary::default();

@@ -15,7 +15,7 @@ use nix::sys::signal::Signal;
 use super::schedule::DAEMON;
 use super::{Chaos, Fault, Step, Story};
 use crate::cluster::{VIP, now};
-use crate::lab::{Endpoint, Node, run, wait_for, wait_until};
+use crate::lab::{Endpoint, Lane, Line, Node, run, wait_for, wait_until};
 
 /// Timeout of an operator's command.
 const COMMAND_DEADLINE: Duration = Duration::from_secs(40);
@@ -44,7 +44,8 @@ impl Chaos {
 
     fn begin(&self, fault: &Fault, step: &Step, start: Instant, story: &Story) -> Result<Outcome> {
         let lab = self.cluster.lab();
-        let last = || thread::sleep((step.at + step.lasts).saturating_sub(start.elapsed()));
+        let end = start + step.at + step.lasts;
+        let last = || thread::sleep(end.saturating_duration_since(Instant::now()));
         let apart = |one: &[usize], other: &[usize], cut: Result<()>| {
             cut?;
             let since = Instant::now();
@@ -88,6 +89,15 @@ impl Chaos {
                 lab.duplicate(*percent)?;
                 last();
                 lab.heal()?;
+            }
+            Fault::BadLine(node, line) => self.change_line(*node, [(*line, step.lasts)], end)?,
+            Fault::LateThenBroken(node, ms) => {
+                let late = Line { down: Lane::delayed(Duration::from_millis(*ms)), ..Line::default() };
+                self.change_line(*node, [(late, step.lasts / 3), (Line::broken(), step.lasts)], end)?;
+            }
+            Fault::Flapping(node, ms) => {
+                let turns = [Line::broken(), Line::default()].map(|line| (line, Duration::from_millis(*ms)));
+                self.change_line(*node, turns.into_iter().cycle(), end)?;
             }
             Fault::Clock(node, seconds) => {
                 let place = self.cluster.node(*node);
@@ -191,6 +201,25 @@ impl Chaos {
             }
         }
         Ok(Outcome::Done)
+    }
+
+    /// Gives a node these lines, each for its time, and a good one at `end`.
+    fn change_line(
+        &self,
+        node: usize,
+        lines: impl IntoIterator<Item = (Line, Duration)>,
+        end: Instant,
+    ) -> Result<()> {
+        let (lab, since) = (self.cluster.lab(), Instant::now());
+        for (line, time) in lines {
+            let Some(left) = end.checked_duration_since(Instant::now()) else { break };
+            lab.set_line(node, line)?;
+            thread::sleep(time.min(left));
+        }
+        lab.set_line(node, Line::default())?;
+        // This excuses only a holder that also stood still.
+        self.ends.permitted().were_apart(&[node], &self.cluster.all(), since);
+        Ok(())
     }
 
     fn command(&self, node: usize, words: &[&str], story: &Story) -> Outcome {

@@ -3,6 +3,7 @@
 use std::fmt;
 use std::time::Duration;
 
+use crate::lab::{Lane, Line};
 use crate::rng::Rng;
 
 /// The unit of `sfhad`.
@@ -41,6 +42,12 @@ pub enum Fault {
     Loss(u8),
     /// So many frames of a hundred arrive twice.
     Twice(u8),
+    /// The line of a node is slow, lossy or narrow.
+    BadLine(usize, Line),
+    /// Packets reach a node that many milliseconds late; after a third of the time, its line breaks.
+    LateThenBroken(usize, u64),
+    /// The line of a node breaks and works in turns, each of that many milliseconds.
+    Flapping(usize, u64),
     /// The clock of the daemon jumps by that many seconds, and back again.
     Clock(usize, i64),
     /// Something on the node takes all memory but that many MiB, and more, again and again.
@@ -78,6 +85,16 @@ pub enum Fault {
     Maintenance(usize),
     /// An operator there has all keys changed.
     RotateKeys(usize),
+}
+
+impl Fault {
+    /// The node whose line it changes.
+    pub(super) fn line(&self) -> Option<usize> {
+        match self {
+            Self::BadLine(node, _) | Self::LateThenBroken(node, _) | Self::Flapping(node, _) => Some(*node),
+            _ => None,
+        }
+    }
 }
 
 /// A fault and its time.
@@ -143,11 +160,12 @@ impl Plan<'_> {
     fn lasting(&mut self) -> Vec<Step> {
         let node = self.node();
         let other = (node + 1 + usize::from(self.rng.chance(500))) % self.nodes;
-        let (fault, then) = match self.rng.below(5) {
+        let (fault, then) = match self.rng.below(6) {
             0 => (Fault::BrokenPair(node, other), None),
             1 => (Fault::OneWay(node, other), None),
             2 => (Fault::LargePacketsLost(node), Some(Fault::Add(node, self.next + 1))),
             3 => (Fault::ReadOnly(node), Some(Fault::PowerCut(other))),
+            4 => (Fault::BadLine(node, Line::round_trip(self.millis(1500, 2000))), None),
             _ => (Fault::DiskFull(node), Some(Fault::PowerCut(other))),
         };
         let (lasts, later) = (Duration::from_millis(ROUND_MS), Duration::from_secs(1));
@@ -179,7 +197,7 @@ impl Plan<'_> {
     fn fault(&mut self) -> Fault {
         let node = self.node();
         let unit = UNITS[usize::try_from(self.rng.below(3)).unwrap_or(0)];
-        match self.rng.below(30) {
+        match self.rng.below(35) {
             0 | 1 => Fault::PowerCut(node),
             2 | 3 => Fault::Unplug(node),
             4 | 5 => self.partition(),
@@ -206,8 +224,30 @@ impl Plan<'_> {
             22 => Fault::Memory(node, u8::try_from(self.rng.range(2, 12)).unwrap_or(2)),
             23 => Fault::BrokenPair(node, (node + 1) % self.nodes),
             24 => Fault::LargePacketsLost(node),
+            25 | 26 => Fault::BadLine(node, Line { up: self.lane(), down: self.lane() }),
+            27 => Fault::LateThenBroken(node, self.rng.range(100, 1500)),
+            28 => Fault::Flapping(node, self.rng.range(200, 2000)),
             _ => self.operator(),
         }
+    }
+
+    fn lane(&mut self) -> Lane {
+        let near = Lane::delayed(self.millis(0, 50));
+        match self.rng.below(5) {
+            0 => near,
+            1 => Lane::delayed(self.millis(100, 1500)),
+            2 => Lane { jitter: self.millis(20, 800), ..near },
+            3 => Lane { loss_percent: u8::try_from(self.rng.range(1, 30)).unwrap_or(1), ..near },
+            // So narrow that the cluster's own packets fill the queue.
+            _ => {
+                let kbit = u32::try_from(self.rng.range(30, 300)).unwrap_or(30);
+                Lane { kbit, queue: self.millis(100, 2000), ..near }
+            }
+        }
+    }
+
+    fn millis(&mut self, low: u64, high: u64) -> Duration {
+        Duration::from_millis(self.rng.range(low, high))
     }
 
     fn node(&mut self) -> usize {
@@ -285,8 +325,13 @@ fn clash(one: &Fault, other: &Fault) -> bool {
         Fault::Maintenance(_) => Some(usize::MAX),
         _ => None,
     };
+    // The watcher asks a paused node over its line whether it still answers for an address.
+    let line = |fault: &Fault| match fault {
+        Fault::Pause(node) => Some(*node),
+        _ => fault.line(),
+    };
     let same = |of: &dyn Fn(&Fault) -> Option<usize>| of(one).is_some() && of(one) == of(other);
-    (network(one) && network(other)) || same(&whole) || same(&process) || same(&flag)
+    (network(one) && network(other)) || same(&whole) || same(&process) || same(&flag) || same(&line)
 }
 
 impl fmt::Display for Step {
@@ -328,6 +373,6 @@ mod tests {
                 }
             }
         }
-        assert_eq!(kinds.len(), 26, "{kinds:?}");
+        assert_eq!(kinds.len(), 29, "{kinds:?}");
     }
 }
