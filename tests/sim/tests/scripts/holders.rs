@@ -340,3 +340,24 @@ fn a_node_that_flaps_stays_out_until_it_is_needed() {
         s.within(secs(10), |s| s.is_served("vip"));
     });
 }
+
+#[test]
+fn a_minority_gives_no_lease() {
+    cluster(5).run(|s| {
+        s.isolate(&[1, 2]);
+        s.within(secs(4), is_taken_over);
+    });
+}
+
+#[test]
+fn a_holder_keeps_serving_through_a_ring_without_quorum() {
+    cluster(5).run(|s| {
+        s.power_off(&[5]);
+        s.throughout(secs(3), serves);
+        s.delay(Delay::Rings);
+        (1..=4).for_each(|node| s.form_ring(&[node]));
+        s.throughout(secs(15), serves);
+        s.allow(Delay::Rings);
+        s.throughout(secs(10), serves);
+    });
+}
