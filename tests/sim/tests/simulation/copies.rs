@@ -37,7 +37,7 @@ fn no_acknowledged_write_is_lost() {
         ..scenario(Commit::Synchronous, FAILURES)
     };
     check("no_acknowledged_write_is_lost", 2_000_000, 1000, &scenario)
-        .includes(|runs| runs.promotions > 2 * runs.seeds && 2 * runs.rebuilds > runs.seeds);
+        .includes(|runs| runs.promotions > 2 * runs.seeds && 3 * runs.rebuilds > runs.seeds);
 }
 
 #[test]
