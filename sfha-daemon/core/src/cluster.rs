@@ -454,11 +454,11 @@ impl Cluster {
     fn turn_into(&mut self, member: Member, now: Time) {
         let condition = self.local.conditions.condition_of(grant_context!(self), member.node).cloned();
         self.settings.me = member.node;
+        self.grants.assume_leases(group_context!(self));
         self.membership.assume_member(member, self.grants.ledger.leaving.contains(&member.node), now);
         self.local.assume_reported(grant_context!(self), condition.as_ref(), now);
         self.grants.fencing = self.grants.fencing.as_member(member.node, &self.state, now);
         self.grants.takeovers.new_view();
-        self.grants.missing_leases = Default::default();
         (self.requests.moves, self.log.disk) = Default::default();
         self.log.proposals.reset();
         self.log.invites.reset();

@@ -39,8 +39,10 @@ pub struct Terms {
     pub nodes: usize,
     /// The version of the list of nodes. A node with an older one may count on too few votes, and gets none.
     pub config: u64,
-    /// This node only votes for tickets of this issuer.
+    /// This node only votes for tickets of this issuer,
     pub issuer: Option<u64>,
+    /// and of later rounds than this, the last one without leases.
+    pub unleased_round: u64,
     /// Those of the other nodes.
     pub tickets: BTreeMap<NodeId, Ticket>,
     /// This node holds something, or is about to.

@@ -70,9 +70,8 @@ impl World {
             daemon.connected = true;
         }
         self.push(node, 0, 10, Event::Connected { member });
-        let now = self.now;
         if let Some(daemon) = self.daemon_mut(node) {
-            daemon.newest[1] = now + 20;
+            daemon.newest[1] = daemon.newest[0] + 10;
         }
         self.send(member, Item::Join);
         self.push_first_device_vote(node);

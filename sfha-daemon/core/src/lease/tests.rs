@@ -10,8 +10,15 @@ fn at(ms: u64) -> Clocks {
 /// One of five nodes. Node 1 wants a lease.
 fn keeper(me: NodeId) -> Keeper {
     let tickets = (1..=5).filter(|node| *node != me).map(|node| (node, TICKET)).collect();
-    let terms =
-        Terms { profile: Profile::Lan, nodes: 5, config: 5, issuer: Some(7), tickets, is_wanted: me == 1 };
+    let terms = Terms {
+        profile: Profile::Lan,
+        nodes: 5,
+        config: 5,
+        issuer: Some(7),
+        unleased_round: 2,
+        tickets,
+        is_wanted: me == 1,
+    };
     let mut keeper = Keeper::new(me);
     keeper.set_terms(terms, at(0));
     keeper.attend(at(0));
@@ -51,6 +58,7 @@ fn a_voter_refuses_other_issuers_older_node_lists_and_all_while_it_is_unattended
         (Ask { config: 6, ..ask(2, 0) }, 0, true),
         (Ask { config: 4, ..ask(2, 0) }, 0, false),
         (Ask { ticket: Ticket { issuer: 8, ..TICKET }, ..ask(2, 0) }, 0, false),
+        (Ask { ticket: Ticket { round: 2, ..TICKET }, ..ask(2, 0) }, 0, false),
         (ask(3, 0), 0, false),
         (ask(2, 0), 4000, false),
     ] {

@@ -29,7 +29,7 @@ impl Voter {
 
     /// Returns whether the asker gets the vote.
     pub(super) fn vote(&mut self, terms: &Terms, ask: &Ask, now: Time) -> bool {
-        let is_own = terms.issuer == Some(ask.ticket.issuer);
+        let is_own = terms.issuer == Some(ask.ticket.issuer) && ask.ticket.round > terms.unleased_round;
         let is_closed = self.closed.get(&ask.from).is_some_and(|round| ask.ticket.round <= *round);
         if !is_own || is_closed || ask.config < terms.config {
             return false;

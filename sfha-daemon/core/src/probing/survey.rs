@@ -124,7 +124,10 @@ impl Survey {
         let is_slow = age.is_some_and(|age| age > pace.round_trip + pace.interval * 2);
         let evicts = is_current && heard.iter().chain([&own]).any(|row| row.evicts.contains(&me));
         self.heard.insert(own.node, pace.now);
-        if is_full && !is_slow {
+        if is_slow {
+            // At once: the paths of a slow node have to be found broken together, or the wrong end may go.
+            self.heard_full.remove(&own.node);
+        } else if is_full {
             self.heard_full.insert(own.node, pace.now);
         }
         self.rows.insert(own.node, (own, pace.now));

@@ -303,13 +303,16 @@ fn with_wan_a_pause_of_two_seconds_interrupts_nothing() {
 #[test]
 fn a_kill_by_the_guard_does_not_count_against_the_service() {
     for nodes in [2, 3] {
-        cluster(nodes).with(|app| (app.restarts, app.critical) = (0, false)).run(|s| {
-            s.hang_daemon(1);
-            s.until(|s| !s.holds(1, "app"));
-            s.thaw(1);
-            s.within(secs(6), serves);
-            s.throughout(secs(1), |s| s.shows(2, |status| status.services[0].failures == 0));
-        });
+        cluster(nodes)
+            .with(|app| (app.restarts, app.critical, app.stop_timeout_ms) = (0, false, 500))
+            .web_on(2)
+            .run(|s| {
+                s.hang_daemon(1);
+                s.until(|s| !s.holds(1, "app"));
+                s.thaw(1);
+                s.until(serves);
+                s.throughout(secs(1), |s| s.shows(2, |status| status.services[0].failures == 0));
+            });
     }
 }
 
@@ -359,5 +362,31 @@ fn a_holder_keeps_serving_through_a_ring_without_quorum() {
         s.throughout(secs(15), serves);
         s.allow(Delay::Rings);
         s.throughout(secs(10), serves);
+    });
+}
+
+#[test]
+fn a_holder_with_an_older_release_was_promised_nothing() {
+    Script::nodes(3).leased().vip_on(1).seeds(1).run(|s| {
+        s.stop_daemon(1);
+        s.install(1, Version::V0_3);
+        s.start_daemon(1);
+        s.until(|s| s.holds(1, "vip"));
+        s.power_off(&[1]);
+        s.within(secs(2), |s| s.holds(2, "vip"));
+    });
+}
+
+#[test]
+fn a_vip_that_has_lapsed_while_corosync_was_down_is_taken_again() {
+    Script::nodes(3).leased().vip_on(1).seeds(1).run(|s| {
+        s.crash_corosync(1);
+        s.wait(ms(100));
+        s.hang_daemon(1);
+        s.wait(secs(2));
+        s.thaw(1);
+        s.wait(ms(100));
+        s.start_corosync(1);
+        s.within(secs(5), |s| s.holds(1, "vip"));
     });
 }

@@ -26,6 +26,8 @@ pub(crate) struct MissingLeases {
     heard: BTreeSet<(NodeId, NodeId)>,
     /// Resources that were active on a node when it went missing, unless its daemon has ended.
     served: BTreeMap<String, NodeId>,
+    /// Only in `sfha simulate`, which runs no keepers: the nodes that would have no lease.
+    pub(super) assumed_idle: BTreeSet<NodeId>,
 }
 
 impl MissingLeases {
@@ -107,6 +109,13 @@ impl MissingLeases {
 }
 
 impl Grants {
+    /// For `sfha simulate`.
+    pub(crate) fn assume_leases(&mut self, cx: &GroupContext<'_>) {
+        let is_idle = |node: &NodeId| cx.membership.lease.is_in_use() && !self.ledger.gives_any_to(*node);
+        let assumed_idle = cx.membership.daemons().iter().copied().filter(is_idle).collect();
+        self.missing_leases = MissingLeases { assumed_idle, ..MissingLeases::default() };
+    }
+
     /// A node in the ring without a daemon has closed all missing nodes, and may have promised them a lease of the ring.
     pub(crate) fn count_promises(&mut self, cx: &GroupContext<'_>) {
         if !cx.membership.rounds.is_confirmed() || !cx.membership.lease.is_in_use() {

@@ -250,6 +250,7 @@ impl Grants {
         let (timing, end) = (cx.state.timing(), |node| self.missing_leases.end_of(cx, node));
         match (end(node), end(holder).min(self.takeovers.lost.get(&holder).copied())) {
             (Some(end), Some(lost)) => end + timing.same_loss() >= lost,
+            _ if node != holder && self.missing_leases.assumed_idle.contains(&node) => false,
             _ => self.takeovers.may_have(node, Some(holder), timing),
         }
     }

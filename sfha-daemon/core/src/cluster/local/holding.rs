@@ -391,6 +391,9 @@ impl Local {
                     && !self.held.await_next_holder(cx, name, moving, now)
                 {
                     self.held.release(cx, out, name, None, now);
+                } else if self.leases.is_over(name) && cx.membership.is_operational() {
+                    // Other nodes have to learn of its end, and stop what depends on it.
+                    self.held.restart_on_request(cx, out, name);
                 }
             }
             Phase::Failed(fault) => {
@@ -403,7 +406,11 @@ impl Local {
                 match fault.next {
                     // Others may have taken it over: the guard ended it because this node had stood still.
                     Next::Restart if keeps && (!cx.grants.may_acquire(cx) || cx.ledger.is_stale(name)) => {}
-                    Next::Restart if self.awaited_dependency(cx, name).is_some() => {
+                    Next::Restart
+                        if self.leases.is_over(name)
+                            || !cx.membership.lease.allows_start()
+                            || self.awaited_dependency(cx, name).is_some() =>
+                    {
                         self.held.release(cx, out, name, None, now)
                     }
                     // A replicated service stops, and is promoted like any copy.
@@ -442,6 +449,8 @@ impl Local {
             self.services.rest(name);
         }
         if cx.membership.group.member().is_none() {
+            // No message will end that. The next `Hello` does not name it.
+            self.held.given_back.remove(name);
             return;
         }
         let name = name.to_owned();

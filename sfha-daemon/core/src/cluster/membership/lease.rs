@@ -54,6 +54,7 @@ pub(crate) struct Lease {
     is_reported_ready: bool,
     /// Leases are no longer in use. A node that has missed that may have one until then.
     last_promise: Time,
+    unleased_round: u64,
     terms: Terms,
     closings: Closings,
     ring: RingLease,
@@ -164,7 +165,7 @@ impl Lease {
         if self.tickets.take().is_some() {
             self.last_promise = now + cx.state.timing().loan();
         }
-        self.own = None;
+        self.unleased_round = self.closings.close_all(cx);
     }
 
     fn follow_terms(&mut self, cx: &NodeContext<'_>, out: &mut Outbox, is_wanted: bool) {
@@ -178,6 +179,7 @@ impl Lease {
             nodes: cx.state.nodes.len(),
             config: cx.state.corosync.config_version,
             issuer: self.own.map(|ticket| ticket.issuer),
+            unleased_round: self.unleased_round,
             tickets: tickets.map(|(node, ticket)| (*node, *ticket)).collect(),
             is_wanted,
         };

@@ -37,6 +37,12 @@ impl Closings {
         self.count
     }
 
+    /// A group without leases may take anything. Returns the number of the round.
+    pub(super) fn close_all(&mut self, cx: &NodeContext<'_>) -> u64 {
+        self.closed = cx.state.nodes.keys().map(|node| (*node, self.count)).collect();
+        self.count
+    }
+
     pub(super) fn met(&mut self, nodes: &BTreeSet<NodeId>) {
         self.outside_since.retain(|node, _| !nodes.contains(node));
     }
