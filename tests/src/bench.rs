@@ -20,6 +20,7 @@ mod scale;
 mod series;
 mod services;
 mod sfha;
+mod sites;
 mod wireguard;
 
 use std::net::IpAddr;
@@ -34,7 +35,7 @@ use nix::unistd::Pid;
 use crate::cluster::{Cluster, MAX_WAIT, Usage, usage};
 use crate::lab::{AddressWatcher, Lab, ProbeReport, Prober, WatchReport};
 
-pub use page::{write, write_databases};
+pub use page::{write, write_part};
 pub use report::{Limit, Report};
 pub use series::Series;
 
@@ -60,6 +61,8 @@ pub enum Part {
     Services,
     /// PostgreSQL, beside Patroni.
     Databases,
+    /// Three sites on lines, beside keepalived, Pacemaker and Patroni.
+    Sites,
     /// Planned moves of one and of many addresses, and a holder that is cut off and lives.
     Holding,
     /// Sixteen nodes: joins and new keys.
@@ -83,6 +86,7 @@ pub fn run(plan: Plan, parts: &[Part]) -> (Report, Result<()>) {
         Part::Faults => faults(plan, &mut report),
         Part::Services => services::run(plan, &mut report),
         Part::Databases => databases::run(plan, &mut report),
+        Part::Sites => sites::run(plan, &mut report),
         Part::Holding => holding::run(plan, &mut report),
         Part::Scale => scale::run(plan, &mut report),
         Part::Peers => peers::run(plan, &mut report),

@@ -53,13 +53,32 @@ fn silence(writer: &Writer, fault: impl FnOnce() -> Result<()>) -> Result<Durati
     Ok(writer.longest_silence(begun))
 }
 
-fn with_sfha(plan: Plan, report: &mut Report) -> Result<()> {
-    progress("PostgreSQL with sfha");
-    let cluster = Cluster::formed("bench-pg", 3)?;
+fn under_sfha(lab: LabOptions) -> Result<(Cluster, Writer)> {
+    let cluster = Cluster::formed_in(lab)?;
     on_each(cluster.lab().nodes(), |node| database::install(node, ""))?;
     database::admit_client(cluster.node(0))?;
     database::replicate(&cluster, "")?;
     let writer = Writer::start(cluster.lab(), &[VIP.parse()?])?;
+    Ok((cluster, writer))
+}
+
+/// One power cut of the primary in a new cluster.
+pub(super) fn cut_under_sfha(lab: LabOptions) -> Result<Duration> {
+    let (cluster, writer) = under_sfha(lab)?;
+    let primary = cluster.node(wait_in_sync(&cluster, &cluster.all())?);
+    silence(&writer, || primary.cut())
+}
+
+/// The same with Patroni's default times.
+pub(super) fn cut_under_patroni(lab: LabOptions) -> Result<Duration> {
+    let (cluster, writer) = under_patroni(lab, PATRONI[0].2)?;
+    let primary = patronis_primary(cluster.lab().nodes())?;
+    silence(&writer, || primary.cut())
+}
+
+fn with_sfha(plan: Plan, report: &mut Report) -> Result<()> {
+    progress("PostgreSQL with sfha");
+    let (cluster, writer) = under_sfha(LabOptions::unique("bench-pg"))?;
     let primary = || wait_in_sync(&cluster, &cluster.all());
     for _ in 0..plan.runs {
         for (series, step) in [("cut_gap", 0), ("replica_gap", 1)] {
@@ -96,24 +115,33 @@ fn commits(primary: &Node, plan: Plan, report: &mut Report) -> Result<()> {
     Ok(())
 }
 
+fn start_patroni(node: &Node, nodes: &[Node], settings: &str) -> Result<()> {
+    node.write_file("/etc/patroni/config.yml", &database::patroni(node, nodes, settings))?;
+    node.sh("install -d -o postgres /run/postgresql; systemctl start patroni").map(drop)
+}
+
+fn patronis_primary(nodes: &[Node]) -> Result<&Node> {
+    let streaming = "select count(*) from pg_stat_replication where state = 'streaming' and application_name like 'node%'";
+    wait_for("two replicas", 3 * MAX_WAIT, || {
+        nodes.iter().find(|node| sql(node, streaming).is_ok_and(|it| it == "2"))
+    })
+}
+
 /// Its client tries all nodes at once, so no VIP or proxy adds to its times.
+fn under_patroni(lab: LabOptions, settings: &str) -> Result<(Cluster, Writer)> {
+    let cluster = Cluster::fresh(lab)?;
+    let nodes = cluster.lab().nodes();
+    on_each(nodes, |node| start_patroni(node, nodes, settings))?;
+    sql(patronis_primary(nodes)?, TABLE)?;
+    let writer = Writer::start(cluster.lab(), &nodes.iter().map(Node::ip).collect::<Vec<Ipv4Addr>>())?;
+    Ok((cluster, writer))
+}
+
 fn with_patroni(system: &str, settings: &str, plan: Plan, report: &mut Report) -> Result<()> {
     progress(system);
-    let cluster = Cluster::fresh(LabOptions::unique("bench-patroni"))?;
+    let (cluster, writer) = under_patroni(LabOptions::unique("bench-patroni"), settings)?;
     let nodes = cluster.lab().nodes();
-    let start = |node: &Node| {
-        node.write_file("/etc/patroni/config.yml", &database::patroni(node, nodes, settings))?;
-        node.sh("install -d -o postgres /run/postgresql; systemctl start patroni").map(drop)
-    };
-    on_each(nodes, start)?;
-    let primary = || {
-        let streaming = "select count(*) from pg_stat_replication where state = 'streaming' and application_name like 'node%'";
-        wait_for("two replicas", 3 * MAX_WAIT, || {
-            nodes.iter().find(|node| sql(node, streaming).is_ok_and(|it| it == "2"))
-        })
-    };
-    sql(primary()?, TABLE)?;
-    let writer = Writer::start(cluster.lab(), &nodes.iter().map(Node::ip).collect::<Vec<Ipv4Addr>>())?;
+    let primary = || patronis_primary(nodes);
     for _ in 0..plan.runs {
         let node = primary()?;
         let switch = || {
@@ -127,7 +155,7 @@ fn with_patroni(system: &str, settings: &str, plan: Plan, report: &mut Report) -
         let lost = primary()?;
         report.add_ms(system, "cut_gap", silence(&writer, || lost.cut())?);
         lost.boot()?;
-        start(lost)?;
+        start_patroni(lost, nodes, settings)?;
     }
     cluster.down()
 }

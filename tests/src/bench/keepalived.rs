@@ -20,20 +20,24 @@ const STALE_ADDRESS_TIME: Duration = Duration::from_secs(4);
 pub(super) struct Settings {
     pub(super) name: &'static str,
     advertisement: &'static str,
+    is_unicast: bool,
 }
 
 /// With its defaults, and tuned for speed.
 pub(super) const SETTINGS: &[Settings] = &[
-    Settings { name: "keepalived", advertisement: "1" },
-    Settings { name: "keepalived-0.1", advertisement: "0.1" },
+    Settings { name: "keepalived", advertisement: "1", is_unicast: false },
+    Settings { name: "keepalived-0.1", advertisement: "0.1", is_unicast: false },
 ];
 
-fn configuration(node: usize, settings: &Settings) -> String {
+fn configuration(lab: &Lab, node: usize, settings: &Settings) -> String {
     let priority = 150 - 20 * node;
+    let others = lab.nodes().iter().filter(|other| other.ip() != lab.node(node).ip());
+    let peers = others.map(|other| other.ip().to_string()).collect::<Vec<_>>().join("\n");
+    let unicast = if settings.is_unicast { format!("unicast_peer {{\n{peers}\n}}\n") } else { String::new() };
     format!(
         "global_defs {{\n  vrrp_version 3\n  router_id node{node}\n}}\n\
          vrrp_instance web {{\n  state BACKUP\n  nopreempt\n  interface eth0\n  virtual_router_id 51\n  \
-         priority {priority}\n  advert_int {}\n  virtual_ipaddress {{\n    {ADDRESS}/32\n  }}\n}}\n",
+         priority {priority}\n  advert_int {}\n  {unicast}virtual_ipaddress {{\n    {ADDRESS}/32\n  }}\n}}\n",
         settings.advertisement
     )
 }
@@ -48,7 +52,7 @@ impl<'a> Group<'a> {
     fn start(lab: &'a Lab, settings: &Settings) -> Result<Self> {
         let mut group = Self { lab, running: lab.nodes().iter().map(|_| None).collect() };
         for (index, node) in lab.nodes().iter().enumerate() {
-            node.write_file("/etc/keepalived/keepalived.conf", &configuration(index, settings))?;
+            node.write_file("/etc/keepalived/keepalived.conf", &configuration(lab, index, settings))?;
             group.start_on(index)?;
         }
         Ok(group)
@@ -75,6 +79,14 @@ impl<'a> Group<'a> {
         }
         Ok(())
     }
+}
+
+/// Runs it with its defaults but without multicast, as across sites, while its address is measured.
+pub(super) fn by_unicast(lab: &Lab, measure: impl FnOnce(IpAddr) -> Result<()>) -> Result<()> {
+    let settings = Settings { is_unicast: true, ..SETTINGS[0] };
+    let group = Group::start(lab, &settings)?;
+    group.settle(&settings)?;
+    measure(ADDRESS.parse()?)
 }
 
 /// Every fault, as many times as planned.

@@ -8,14 +8,10 @@ use std::process::Command;
 use anyhow::{Context, Result, anyhow, ensure};
 use sfha_daemon::storage::files::write_atomic;
 
-use super::Report;
+use super::{Part, Report};
 
 const BEGIN: &str = "<!-- Written by `make bench`. -->\n";
 const END: &str = "<!-- End of what `make bench` writes. -->\n";
-
-/// Around the figures of PostgreSQL.
-const DATABASES: [&str; 2] =
-    ["<!-- PostgreSQL: written by `make bench`. -->\n", "<!-- End of PostgreSQL. -->\n"];
 
 /// Beside the page.
 const PICTURE: &str = "pictures/benchmarks.svg";
@@ -41,19 +37,22 @@ pub fn write(page: &Path, report: &Report) -> Result<()> {
     put(page, &text)
 }
 
-/// The same for the figures of PostgreSQL, which may come from a run of that part alone.
+/// The same for a part that has a place of its own, and may have run alone. Does nothing for any other.
 ///
 /// # Errors
 /// As [`write()`].
-pub fn write_databases(page: &Path, report: &Report) -> Result<()> {
+pub fn write_part(page: &Path, report: &Report, part: Part) -> Result<()> {
+    let (title, packages, tables): (_, &[&str], _) = match part {
+        Part::Databases => ("PostgreSQL", &["postgresql-15", "patroni"], super::databases::tables(report)),
+        Part::Sites => ("Sites", &["keepalived", "pacemaker", "patroni"], super::sites::table(report)),
+        _ => return Ok(()),
+    };
     let text = fs::read_to_string(page).with_context(|| page.display().to_string())?;
-    let (day, machine) = (jiff::Zoned::now().date(), machine(&["postgresql-15", "patroni"]));
-    let body = format!(
-        "\n{day}: {machine}\n\n{} runs: median (worst), milliseconds\n{}\n",
-        report.runs,
-        super::databases::tables(report)
-    );
-    put(page, &replaced(&text, &body, DATABASES).with_context(|| page.display().to_string())?)
+    let (day, machine, runs) = (jiff::Zoned::now().date(), machine(packages), report.runs);
+    let body = format!("\n{day}: {machine}\n\n{runs} runs: median (worst), milliseconds\n{tables}\n");
+    let (begin, end) =
+        (format!("<!-- {title}: written by `make bench`. -->\n"), format!("<!-- End of {title}. -->\n"));
+    put(page, &replaced(&text, &body, [&begin, &end]).with_context(|| page.display().to_string())?)
 }
 
 fn replaced(text: &str, body: &str, [begin, end]: [&str; 2]) -> Result<String> {

@@ -5,7 +5,7 @@ use std::process::ExitCode;
 use std::time::Duration;
 
 use clap::{Parser, ValueEnum as _};
-use sfha_tests::bench::{Part, Plan, run, write, write_databases};
+use sfha_tests::bench::{Part, Plan, run, write, write_part};
 
 /// Measures sfha in labs of its own, and keepalived and Pacemaker on the same nodes
 #[derive(Debug, Parser)]
@@ -57,10 +57,11 @@ fn main() -> ExitCode {
     } else {
         println!("{}", report.table());
     }
+    let write_parts = |page| parts.iter().try_for_each(|part| write_part(page, &report, *part));
     let written = outcome.and_then(|()| match &arguments.write {
-        Some(page) if whole => write(page, &report).and_then(|()| write_databases(page, &report)),
-        Some(page) if peers && !arguments.quick && parts == [Part::Databases] => {
-            write_databases(page, &report)
+        Some(page) if whole => write(page, &report).and_then(|()| write_parts(page)),
+        Some(page) if peers && !arguments.quick && matches!(parts, [Part::Databases | Part::Sites]) => {
+            write_parts(page)
         }
         Some(page) => {
             eprintln!("bench: {} stays as it is: this was no whole run", page.display());
