@@ -170,6 +170,11 @@ advice-two-votes = Two nodes and no third vote: if the link between them fails, 
     To prevent it: sfha qdevice setup HOST
 advice-even-votes = { $count } nodes: if the network splits them into two halves, both halves stop.
     To prevent it: sfha qdevice setup HOST
+advice-site-quorum = If site { $site } is lost, everything stops: too few votes are left.
+    To prevent it, spread the votes over three sites (nodes or a qdevice).
+advice-site-relay = If site { $site } is lost, everything stops: it relays between the others.
+advice-site-resource = If site { $site } is lost, too few nodes are left for { $names }.
+advice-site-fencing = If site { $site } is lost, { $names } cannot be fenced: no takeover.
 advice-fencing-gap = One failure can leave the resources of { $names } stopped.
     Details: sfha stonith status
 device-no-program = corosync-qdevice is not installed here ({ PACKAGE_MANAGER() } install corosync-qdevice)
@@ -214,6 +219,7 @@ col-node = NODE
 col-id = ID
 col-state = STATE
 col-address = ADDRESS
+col-site = SITE
 col-role = ROLE
 col-vip = VIP
 col-interface = INTERFACE
@@ -249,6 +255,7 @@ survives = Tolerates { $count ->
         [one] { $count } node failure
        *[other] { $count } node failures
     }
+survives-site = { $nodes } or the loss of a site
 survives-more = Tolerates { $count ->
         [0] no further node failure
         [one] { $count } more node failure
@@ -305,6 +312,10 @@ fencing-by = on ({ $provider })
 done-start = Daemon started.
 done-init = Cluster { $cluster } created; { $node } is its first node.
 done-join = { $node } joined cluster { $cluster } (id { $id }, { $ip }) in { $time }.
+done-site = { $node } is at site { $site }.
+done-no-site = { $node } has no site.
+site-not-set = { $node } is a member, but its site was not set.
+    To try again: sfha node set { $node } --site { $site }
 done-revoked = Token { $id } revoked.
 done-vip-added = VIP { $name } ({ $address }) added on all nodes.
 done-vip-removed = VIP { $name } removed from all nodes.
@@ -558,6 +569,7 @@ error-invalid-parameter = Invalid value for “{ $parameter }”{ $value ->
         [agent-parameter] no agent can have this parameter, or its value is too long.
         [unknown-resource] no VIP or service has this name.
         [unknown-node] no node has this name.
+        [unknown-site] no node is at this site.
         [unknown-service] no service has this name.
         [unknown-check] no health check has this name.
         [unknown-interface] no VIP names this interface (keys interface and track).
@@ -1013,6 +1025,7 @@ cmd-mesh-auto-remove = Remove offline nodes automatically
 cmd-mesh-up = Restore the mesh on this node
 cmd-mesh-down = Take down the mesh and Corosync on this node
 cmd-node = Manage the cluster nodes
+cmd-node-set = Set the site of a node
 cmd-node-remove = Permanently remove a node from the cluster
 cmd-leave = Permanently leave the cluster
 cmd-secret = Secrets for sfha bootstrap
@@ -1112,6 +1125,9 @@ arg-rotate-commit = Only switch to the announced key
 arg-rotate-cleanup = Only remove the old key
 arg-rotate-all = Change the key of every node, one at a time
 arg-token-id = Token id
+arg-node-set = Node to change
+arg-site = Site of the node, such as its datacenter
+arg-no-site = Remove the node's site
 arg-node-remove = Node to remove
 arg-leave-force = Leave without the other nodes' agreement
 arg-peer-name = Peer name
@@ -1353,6 +1369,7 @@ no = no
 ago = { $age } ago
 traffic = { $total }, { $rate }
 pair-state = State
+pair-site = Site
 pair-role = Role
 pair-id = Corosync id
 pair-address = Address
@@ -2834,6 +2851,7 @@ arg-events = Events to simulate, one after another
 simulate-events =
     Events:
       node-lost:NODE        the node powers off or stops responding
+      site-lost:SITE        all nodes of the site are lost at once
       node-back:NODE        it returns, with its daemon
       daemon-dead:NODE      its daemon stops and is not restarted
       quorum-lost           all nodes lose quorum
@@ -2895,6 +2913,7 @@ arg-vip-option = Setting of the provider; repeatable
 arg-vip-force = Add the VIP without testing the provider
 value-node-id = NODE=ID
 value-key-value = KEY=VALUE
+value-not-site = expected a name without spaces or accents, like paris-1
 value-not-via = expected one of { $names }
 vip-bad-address = Invalid address “{ $value }”: { $why }.
 vip-unconfirmed = unconfirmed

@@ -172,6 +172,11 @@ advice-two-votes = Deux nœuds sans troisième vote : si leur liaison est coup�
     Pour l’éviter : sfha qdevice setup HÔTE
 advice-even-votes = { $count } nœuds : si le réseau les coupe en deux moitiés, les deux s’arrêtent.
     Pour l’éviter : sfha qdevice setup HÔTE
+advice-site-quorum = Si le site { $site } tombe, tout s’arrête : le quorum est perdu.
+    Pour l’éviter, répartissez les votes sur trois sites (nœuds ou qdevice).
+advice-site-relay = Si le site { $site } tombe, tout s’arrête : il sert de relais aux autres.
+advice-site-resource = Si le site { $site } tombe, il reste trop peu de nœuds pour { $names }.
+advice-site-fencing = Si le site { $site } tombe, le fencing de { $names } échoue : aucune reprise.
 advice-fencing-gap = Une panne peut laisser arrêtées les ressources de { $names }.
     Détails : sfha stonith status
 device-no-program = corosync-qdevice n’est pas installé ici ({ PACKAGE_MANAGER() } install corosync-qdevice)
@@ -219,6 +224,7 @@ col-node = NŒUD
 col-id = ID
 col-state = ÉTAT
 col-address = ADRESSE
+col-site = SITE
 col-role = RÔLE
 col-vip = VIP
 col-interface = INTERFACE
@@ -254,6 +260,7 @@ survives = Tolérance : { $count ->
         [one] { $count } panne de nœud
        *[other] { $count } pannes de nœud
     }
+survives-site = { $nodes } ou la perte d’un site
 survives-more = Tolérance : { $count ->
         [0] aucune autre panne de nœud
         [one] { $count } autre panne de nœud
@@ -321,6 +328,10 @@ fencing-by = actif ({ $provider })
 done-start = Démon démarré.
 done-init = Cluster { $cluster } créé ; { $node } en est le premier nœud.
 done-join = { $node } a rejoint le cluster { $cluster } (id { $id }, { $ip }) en { $time }.
+done-site = { $node } appartient au site { $site }.
+done-no-site = { $node } n’appartient à aucun site.
+site-not-set = { $node } est membre du cluster, mais son site n’a pas été enregistré.
+    Pour réessayer : sfha node set { $node } --site { $site }
 done-revoked = Jeton { $id } révoqué.
 done-vip-added = VIP { $name } ({ $address }) ajoutée sur tous les nœuds.
 done-vip-removed = VIP { $name } supprimée de tous les nœuds.
@@ -574,6 +585,7 @@ error-invalid-parameter = Valeur refusée pour « { $parameter } »{ $value ->
         [agent-parameter] aucun agent ne peut avoir ce paramètre, ou sa valeur est trop longue.
         [unknown-resource] aucune VIP ni aucun service ne porte ce nom.
         [unknown-node] aucun nœud ne porte ce nom.
+        [unknown-site] aucun nœud n’appartient à ce site.
         [unknown-service] aucun service ne porte ce nom.
         [unknown-check] aucun contrôle de santé ne porte ce nom.
         [unknown-interface] aucune VIP ne nomme cette interface (clés interface et track).
@@ -1029,6 +1041,7 @@ cmd-mesh-auto-remove = Retirer automatiquement les nœuds absents
 cmd-mesh-up = Rétablir le maillage de ce nœud
 cmd-mesh-down = Couper le maillage et Corosync sur ce nœud
 cmd-node = Gérer les nœuds du cluster
+cmd-node-set = Définir le site d’un nœud
 cmd-node-remove = Retirer définitivement un nœud du cluster
 cmd-leave = Quitter définitivement le cluster
 cmd-secret = Secrets pour sfha bootstrap
@@ -1128,6 +1141,9 @@ arg-rotate-prepare = Créer la clé et l’annoncer à tous les nœuds, sans plu
 arg-rotate-commit = Passer à la clé annoncée, sans plus
 arg-rotate-cleanup = Supprimer l’ancienne clé, sans plus
 arg-rotate-all = Changer la clé de tous les nœuds, l’un après l’autre
+arg-node-set = Nœud à modifier
+arg-site = Site du nœud, par exemple son centre de données
+arg-no-site = Retirer le nœud de son site
 arg-node-remove = Nœud à retirer
 arg-leave-force = Quitter sans l’accord des autres nœuds
 arg-peer-name = Nom du pair
@@ -1366,6 +1382,7 @@ no = non
 ago = il y a { $age }
 traffic = { $total }, { $rate }
 pair-state = État
+pair-site = Site
 pair-role = Rôle
 pair-id = Id Corosync
 pair-address = Adresse
@@ -2849,6 +2866,7 @@ arg-events = Événements simulés l’un après l’autre
 simulate-events =
     Événements :
       node-lost:NŒUD        le nœud s’éteint ou ne répond plus
+      site-lost:SITE        tous les nœuds du site tombent en même temps
       node-back:NŒUD        il revient, avec son démon
       daemon-dead:NŒUD      son démon s’arrête et n’est pas relancé
       quorum-lost           tous les nœuds perdent le quorum
@@ -2910,6 +2928,7 @@ arg-vip-option = Réglage de l’hébergeur ; répétable
 arg-vip-force = Ajouter la VIP sans tester l’hébergeur
 value-node-id = NŒUD=ID
 value-key-value = CLÉ=VALEUR
+value-not-site = nom sans espace ni accent attendu, comme paris-1
 value-not-via = les valeurs possibles sont { $names }
 vip-bad-address = Adresse « { $value } » invalide : { $why }.
 vip-unconfirmed = à confirmer

@@ -40,7 +40,7 @@ pub enum NextStep {
 /// The document of `sfha bootstrap --json`.
 #[derive(Debug, Serialize, JsonSchema)]
 pub struct Bootstrapped<'a> {
-    /// This host was not a member before.
+    /// This host was not a member before, or had another site.
     pub changed: bool,
     pub cluster: &'a str,
     pub node: &'a str,

@@ -56,6 +56,8 @@ pub enum Feature {
     Replicas,
     /// `local_data` of a Compose project.
     LocalData,
+    /// Nodes have sites, and a takeover prefers that of the lost holder.
+    Sites,
     /// The disk of a restored node does not count at once.
     RestoredDisks,
 }
@@ -86,7 +88,7 @@ impl Feature {
             | Self::MeshSettings
             | Self::Compose
             | Self::Replicas => Release::V0_3,
-            Self::LocalData | Self::RestoredDisks => Release::V0_4,
+            Self::LocalData | Self::Sites | Self::RestoredDisks => Release::V0_4,
         }
     }
 

@@ -237,6 +237,14 @@ pub struct NameParams {
     pub name: String,
 }
 
+/// Parameters of `node.set-site`.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct SiteParams {
+    pub node: String,
+    /// `null` removes its site.
+    pub site: Option<String>,
+}
+
 /// Parameters of `leave` and `mesh.down`.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]

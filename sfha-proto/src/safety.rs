@@ -4,7 +4,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use crate::code::codes;
-use crate::status::{ClusterStatus, MissingVote, Phase};
+use crate::status::{ClusterStatus, DeviceProblem, MissingVote, Phase};
 use crate::tolerance;
 
 /// How safe a cluster is now, even if nothing is wrong.
@@ -15,12 +15,43 @@ pub struct Safety {
     /// The nodes whose failure would not be survived although enough votes would be left.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub single_points: Vec<SinglePoint>,
+    /// Whether the loss of any one site is survived; `null` if unknown, as when nodes have no site. The quorum device is
+    /// taken to be at none of the sites.
+    #[serde(default)]
+    #[schemars(extend("since" = crate::compat::V0_4))]
+    pub site_loss_survived: Option<bool>,
+    /// The sites whose loss would not be survived.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub critical_sites: Vec<CriticalSite>,
     /// Whether nodes that cannot be trusted are switched off.
     pub fencing: bool,
     /// Whether one side has a majority if the network splits the nodes into two halves.
     pub third_voice: bool,
     /// What a single further failure could bring about.
     pub warnings: Vec<SafetyWarning>,
+}
+
+/// A site whose loss would not be survived.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct CriticalSite {
+    pub site: String,
+    pub cause: SiteCause,
+    /// The resources that no other site could run, or the nodes that could not be fenced.
+    pub names: Vec<String>,
+}
+
+codes! {
+    /// Why the loss of a site would not be survived.
+    SiteCause {
+        /// The other nodes would have too few votes.
+        Quorum = "quorum",
+        /// The other nodes reach each other only through it.
+        Relay = "relay",
+        /// The other nodes could not run some resources.
+        Resource = "resource",
+        /// Nothing would confirm that its nodes are off.
+        Fencing = "fencing",
+    }
 }
 
 /// A single point of failure.
@@ -71,7 +102,14 @@ impl ClusterStatus {
         ];
         let device = self.quorum.device.as_ref();
         let is_suspended = self.maintenance || self.maintained().next().is_some();
+        let critical_sites = tolerance::critical_sites(self);
+        let site_loss_survived = critical_sites.as_ref().and_then(|critical| {
+            let is_survived = critical.is_empty() && !is_suspended;
+            (!is_survived || self.nodes.iter().all(|node| node.site.is_some())).then_some(is_survived)
+        });
         Safety {
+            site_loss_survived,
+            critical_sites: critical_sites.unwrap_or_default(),
             failures_survived: spare.map(|_| if is_suspended { 0 } else { by_paths.min(by_resources) }),
             single_points: [relays, holders].concat(),
             fencing: self.fencing.enabled && !self.fencing.dry_run,
@@ -80,10 +118,20 @@ impl ClusterStatus {
         }
     }
 
+    /// The votes that every online node has: those of the quorum device only count if all get them.
+    pub(crate) fn common_votes(&self) -> Option<u32> {
+        match self.quorum.device.as_ref().and_then(|device| device.problem.as_ref()) {
+            Some(DeviceProblem::Elsewhere) => {
+                Some(self.nodes.iter().map(|node| u32::from(node.online)).sum())
+            }
+            _ => self.quorum.votes,
+        }
+    }
+
     /// How many nodes may fail so that quorum remains, and a node that is not on standby.
     #[must_use]
     pub fn spare_nodes(&self) -> Option<u32> {
-        let (votes, needed) = (self.quorum.votes?, self.quorum.needed?);
+        let (votes, needed) = (self.common_votes()?, self.quorum.needed?);
         if self.phase != Phase::Operational {
             return Some(0);
         }

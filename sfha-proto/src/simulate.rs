@@ -15,7 +15,7 @@ pub struct SimulateParams {
     /// `failover:from=NODE,to=NODE,name=NAME` (each part is optional, and `name` can be repeated),
     /// `maintenance:on|off[:NAME]`, `service-stop:NAME`, `service-start:NAME`,
     /// `service-failed:NAME`, `check-failed:NAME`, `link-lost:NODE[:INTERFACE]`,
-    /// `gateway-lost:NODE`, `partition:NODE,…/NODE,…`,
+    /// `gateway-lost:NODE`, `site-lost:NAME`, `partition:NODE,…/NODE,…`,
     /// `vip-add:NAME=ADDRESS/PREFIX`, `vip-remove:NAME`, `service-add:NAME=UNIT[,with=NAME]`, `service-remove:NAME`,
     /// `node-remove:NAME`, `fence:NAME`, `unfence:NAME`, `confirm:NAME`.
     pub events: Vec<String>,

@@ -174,6 +174,10 @@ pub struct NodeStatus {
     pub leader: bool,
     /// Address on Corosync's link 0.
     pub address: String,
+    /// `null` if it has none.
+    #[serde(default)]
+    #[schemars(extend("since" = crate::compat::V0_4))]
+    pub site: Option<String>,
     /// Version of its daemon; `null` if unknown.
     #[serde(default)]
     pub program: Option<String>,

@@ -160,6 +160,7 @@ impl Group {
 fn happen(group: &mut Group, sim_event: &SimEvent, request: u64, known: &ClusterState) {
     match sim_event {
         SimEvent::NodeLost(node) => group.cut_power(*node),
+        SimEvent::SiteLost(nodes) => nodes.iter().for_each(|node| group.cut_power(*node)),
         SimEvent::NodeBack(node) => {
             group.boot(*node, known.clone());
             for (name, _) in known.checks.iter().filter(|(_, check)| check.vip.is_some()) {

@@ -228,6 +228,9 @@ pub struct Node {
     /// Nodes with a higher priority are preferred.
     #[serde(default = "crate::state::default_priority")]
     pub priority: u32,
+    /// Nodes of one site may be lost together.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub site: Option<String>,
 }
 
 impl Node {
@@ -248,6 +251,7 @@ impl Node {
             rotation: Rotation::default(),
             lan_address: None,
             priority: DEFAULT_PRIORITY,
+            site: None,
         }
     }
 }

@@ -12,7 +12,7 @@ use sfha_proto::mesh::MeshStatus;
 use sfha_proto::message::{
     AutoRemoveParams, Credentials, EndpointParams, FailoverDone, FailoverParams, HostsParams, MtuParams,
     NodeParams, PeerAddParams, RotateDone, RotateParams, SecretsRotated, ServiceAddParams, ServiceChecked,
-    VipAddParams, VipAnnounceParams, VipsAnnounced,
+    SiteParams, VipAddParams, VipAnnounceParams, VipsAnnounced,
 };
 use sfha_proto::replication::CopyParams;
 use sfha_proto::status::ClusterStatus;
@@ -63,6 +63,10 @@ pub async fn rotate_secrets(runtime: &Runtime) -> Result<SecretsRotated, Failure
         away: status.nodes.into_iter().filter(|node| !node.online).map(|node| node.name).collect(),
         not_renewed: credentials.into_iter().filter_map(|(kind, is_used)| is_used.then_some(kind)).collect(),
     })
+}
+
+pub fn set_site(runtime: &Runtime, params: SiteParams) -> Result<Command, Failure> {
+    Ok(Command::SetSite { node: find_node(runtime, &params.node)?, site: params.site })
 }
 
 pub async fn set_hosts(runtime: &Runtime, params: HostsParams) -> Result<(), Failure> {

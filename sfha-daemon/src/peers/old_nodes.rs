@@ -115,6 +115,7 @@ mod tests {
 
     fn seen(id: NodeId, program: Option<&str>) -> NodeStatus {
         NodeStatus {
+            site: None,
             name: format!("node{id}"),
             id,
             online: program.is_some(),

@@ -76,6 +76,7 @@ mod tests {
     fn every_peer_is_listed_with_its_node() {
         let node = |name: &str, host: u8, rotation: Rotation| Node {
             priority: sfha_core::config::resources::DEFAULT_PRIORITY,
+            site: None,
             name: name.into(),
             address: [10, 100, 0, host].into(),
             public_key: Some(format!("key{host}")),

@@ -10,8 +10,8 @@ use serde_json::value::RawValue;
 use super::{
     AutoRemoveParams, EndpointParams, FailoverParams, ForceParams, HostsParams, InitParams, JoinParams,
     MaintenanceParams, MtuParams, NameParams, NodeParams, PeerAddParams, QdeviceParams,
-    ResourceMaintenanceParams, RotateParams, ServiceAddParams, SubscribeParams, TokenParams, VipAddParams,
-    VipAnnounceParams,
+    ResourceMaintenanceParams, RotateParams, ServiceAddParams, SiteParams, SubscribeParams, TokenParams,
+    VipAddParams, VipAnnounceParams,
 };
 use crate::carrier::VipAddViaParams;
 use crate::config::{ApplyParams, ReloadParams};
@@ -108,6 +108,7 @@ requests! {
     LEAVE "leave" Leave(ForceParams) -> "{}"
     /// Responds once every member has written it and Corosync has the new list.
     NODE_REMOVE "node.remove" NodeRemove(NameParams) -> "{}"
+    NODE_SET_SITE "node.set-site" NodeSetSite(SiteParams) -> "{}"
     RELOAD "reload" Reload(ReloadParams) -> "Reloaded"
     APPLY "apply" Apply(ApplyParams) -> "Applied"
     PROPAGATE "propagate" Propagate -> "Propagated"

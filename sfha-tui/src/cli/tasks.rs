@@ -198,6 +198,8 @@ pub struct InitArgs {
     pub cluster: String,
     #[arg(long, value_name = t!("value-node"), help = t!("arg-name"))]
     pub name: Option<String>,
+    #[arg(long, value_name = t!("value-name"), value_parser = values::site, help = t!("arg-site"))]
+    pub site: Option<String>,
     #[arg(long, requires = "ip", help = t!("arg-mesh"))]
     pub mesh: bool,
     #[arg(long, value_name = "IP/CIDR", requires = "mesh", value_parser = values::cidr, help = t!("arg-init-ip"))]
@@ -229,6 +231,8 @@ pub struct JoinArgs {
     pub token_file: Option<PathBuf>,
     #[arg(long, value_name = t!("value-node"), help = t!("arg-name"))]
     pub name: Option<String>,
+    #[arg(long, value_name = t!("value-name"), value_parser = values::site, help = t!("arg-site"))]
+    pub site: Option<String>,
     #[arg(long, value_name = t!("value-endpoint"), help = t!("arg-join-endpoint"))]
     pub endpoint: Option<String>,
     #[arg(long, value_name = "IP", value_parser = values::ip, help = t!("arg-join-lan-ip"))]
@@ -267,6 +271,8 @@ pub struct BootstrapArgs {
     pub port: Option<u16>,
     #[arg(long, value_name = t!("value-node"), help = t!("arg-name"))]
     pub name: Option<String>,
+    #[arg(long, value_name = t!("value-name"), value_parser = values::site, help = t!("arg-site"))]
+    pub site: Option<String>,
     #[arg(long, value_name = "metal|fast|lan|wan", value_parser = profiles(), help = t!("arg-profile"))]
     pub profile: Option<String>,
     #[arg(long, value_name = t!("value-duration"), default_value = "5m", value_parser = values::duration,
@@ -280,6 +286,15 @@ pub struct BootstrapArgs {
 
 #[derive(Debug, PartialEq, Eq, Subcommand)]
 pub enum NodeTask {
+    Set {
+        #[arg(value_name = t!("value-node"), help = t!("arg-node-set"))]
+        node: String,
+        #[arg(long, value_name = t!("value-name"), value_parser = values::site, required = true,
+              help = t!("arg-site"))]
+        site: Option<String>,
+        #[arg(long, conflicts_with = "site", help = t!("arg-no-site"))]
+        no_site: bool,
+    },
     Remove {
         #[arg(value_name = t!("value-node"), help = t!("arg-node-remove"))]
         node: String,

@@ -115,6 +115,9 @@ fn mesh_commands_are_read() {
         "sfha mesh auto-remove soon",
         "sfha mesh remove-peer",
         "sfha node remove",
+        "sfha node set node2",
+        "sfha node set node2 --site a --no-site",
+        "sfha join --site a/b",
         "sfha node",
     ]);
 }

@@ -60,7 +60,10 @@ pub fn risks(status: &ClusterStatus) -> Vec<String> {
         1 => Some(t!("advice-one-node")),
         _ => (status.spare_nodes() == Some(0)).then(|| t!("advice-last-node")),
     };
-    [last, advice(status), fencing_gap(status)].into_iter().flatten().collect()
+    // If any node is one too many, so is any site.
+    let sites = if last.is_some() { Vec::new() } else { status.assess_safety().critical_sites };
+    let sites = sites.iter().map(words::safety::critical_site);
+    [last, advice(status), fencing_gap(status)].into_iter().flatten().chain(sites).collect()
 }
 
 /// All problems, then the risks.

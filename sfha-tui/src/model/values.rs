@@ -23,6 +23,12 @@ pub fn ip(text: &str) -> Result<String, String> {
     values::ip(text).map(|ip| ip.to_string()).ok_or_else(|| t!("value-not-ip", example = "10.100.0.2"))
 }
 
+pub fn site(text: &str) -> Result<String, String> {
+    sfha_core::state::command::check_name("site", text)
+        .map(|()| text.to_owned())
+        .map_err(|_| t!("value-not-site"))
+}
+
 pub fn via(text: &str) -> Result<Via, String> {
     text.parse().map_err(|()| t!("value-not-via", names = Via::ALL.map(Via::as_str).join(", ")))
 }

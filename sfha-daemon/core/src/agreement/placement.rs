@@ -20,6 +20,7 @@
 //!     │  `failback` is off, or an operator has moved it, or
 //!     │  one of its resources is in maintenance ────────────────────▶ it stays
 //!     └─ the best: by `prefer`, then the leader, then priority and id
+//!          ─▶ in a takeover, a node at the lost holder's site, if `prefer` and priority rate it as high
 //! ```
 //!
 //! Groups that are kept apart from each other are placed one after the other ([`apart`]).
@@ -29,7 +30,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use sfha_proto::compat::Feature;
 
-use crate::agreement::ledger::Ledger;
+use crate::agreement::ledger::{Ledger, Slot};
 use crate::config::resources::{Constraint, Service};
 use crate::ids::NodeId;
 use crate::state::ClusterState;
@@ -415,7 +416,21 @@ impl<'a> Placing<'a, '_> {
         let is_as_good = |there: &NodeId| {
             able.contains(there) && self.preference(wishes, *there) == self.preference(wishes, best)
         };
-        there.filter(is_as_good).or(Some(best))
+        let near = || self.near_lost_holder(able.iter().copied().filter(is_as_good), best);
+        there.filter(is_as_good).or_else(near).or(Some(best))
+    }
+
+    /// The first of these nodes that is at the site of the group's lost holder, and has no lower priority than `best`.
+    fn near_lost_holder(&self, mut nodes: impl Iterator<Item = NodeId>, best: NodeId) -> Option<NodeId> {
+        let node = |id: &NodeId| self.state.nodes.get(id);
+        let site = self.group.iter().find_map(|name| match self.ledger.slots.get(name)? {
+            Slot::Lost { node: Some(lost) } if self.ledger.all_have(Feature::Sites) => {
+                node(lost)?.site.as_ref()
+            }
+            _ => None,
+        })?;
+        let priority = node(&best)?.priority;
+        nodes.find(|id| node(id).is_some_and(|it| it.site.as_ref() == Some(site) && it.priority >= priority))
     }
 
     /// Where an operator moves it.

@@ -37,6 +37,7 @@ const PUBLIC: &[&str] = &[
     "restart_unit",
     "routes",
     "service",
+    "site",
     "standby_unit",
     "tls",
     "track",

@@ -13,6 +13,8 @@ use crate::unit;
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum SimEvent {
     NodeLost(NodeId),
+    /// The nodes of a site are lost at once.
+    SiteLost(Vec<NodeId>),
     /// A node is booted or reachable again, and its daemon starts.
     NodeBack(NodeId),
     /// The daemon of a node dies and is not restarted.
@@ -61,8 +63,9 @@ const MOVE_FORM: &str = "failover:from=NODE,to=NODE,name=NAME";
 const SERVICE_FORM: &str = "service-add:NAME=UNIT[,with=NAME]";
 
 /// The textual forms.
-pub const FORMS: [&str; 24] = [
+pub const FORMS: [&str; 25] = [
     "node-lost:NODE",
+    "site-lost:SITE",
     "node-back:NODE",
     "daemon-dead:NODE",
     "quorum-lost",
@@ -101,6 +104,7 @@ impl SimEvent {
         let service = || parser.known(name, "unknown-service", &state.services);
         Ok(match (kind, argument) {
             ("node-lost", _) => Self::NodeLost(node()?),
+            ("site-lost", _) => Self::SiteLost(parser.site(name)?),
             ("node-back", _) => Self::NodeBack(node()?),
             ("daemon-dead", _) => Self::DaemonDead(node()?),
             ("quorum-lost", None) => Self::QuorumLost,
@@ -163,6 +167,14 @@ impl Parser<'_> {
     fn node(&self, name: &str) -> Result<NodeId, Failure> {
         let names = || self.state.nodes.values().map(|node| node.name.as_str()).collect();
         self.state.node_id(name).ok_or_else(|| self.refused(name, "unknown-node", names()))
+    }
+
+    fn site(&self, name: &str) -> Result<Vec<NodeId>, Failure> {
+        let mut sites: BTreeMap<&str, Vec<NodeId>> = BTreeMap::new();
+        for (id, site) in self.state.nodes.iter().filter_map(|(id, node)| Some((*id, node.site.as_ref()?))) {
+            sites.entry(site).or_default().push(id);
+        }
+        sites.remove(name).ok_or_else(|| self.refused(name, "unknown-site", sites.into_keys().collect()))
     }
 
     fn known<T>(&self, name: &str, reason: &str, all: &BTreeMap<String, T>) -> Result<String, Failure> {

@@ -112,6 +112,31 @@ fn no_takeover_is_promised_by_a_node_without_the_interface_or_after_the_loss_of_
 }
 
 #[test]
+fn the_loss_of_a_site_is_played_as_the_status_predicts_it() {
+    for (sites, event, next) in [
+        ("xyzyx", "node-lost:n1", Some("n5")),
+        ("xxyyz", "site-lost:x", Some("n3")),
+        ("xxxyz", "site-lost:x", None),
+    ] {
+        let mut state = state(5);
+        state.nodes.values_mut().zip(sites.chars()).for_each(|(node, site)| node.site = Some(site.into()));
+        let mut group = Group::off(&state, &settings(), Time::BEGIN + Duration::from_secs(1));
+        (1..=5).for_each(|id| group.boot(id, state.clone()));
+        assert!(settle(&mut group, &|| true).unwrap());
+        let seen = (group.core(1).unwrap().clone(), group.now());
+        let result = predict(&seen, &[event]);
+        assert_eq!(
+            ["v", "s"].map(|name| ends(of(&result.steps[0], name))),
+            [(Some("n1"), next); 2],
+            "{sites}"
+        );
+        assert_eq!(seen.0.status().assess_safety().site_loss_survived, Some(next.is_some()), "{sites}");
+        let unknown = SimEvent::read("site-lost:w", &state).unwrap_err();
+        assert_eq!(unknown.details["choices"], serde_json::json!(["x", "y", "z"]));
+    }
+}
+
+#[test]
 fn resources_of_a_lost_node_move_after_detection_and_a_delay() {
     let result = predict(&seen(3, &[1, 2, 3]), &["node-lost:n1"]);
     let step = &result.steps[0];

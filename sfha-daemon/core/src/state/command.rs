@@ -97,6 +97,10 @@ pub enum Command {
         node: NodeId,
         priority: u32,
     },
+    SetSite {
+        node: NodeId,
+        site: Option<String>,
+    },
     /// Changes the timeouts of failure detection.
     SetProfile {
         profile: String,
@@ -252,6 +256,7 @@ impl ClusterState {
             Command::SetPriority { node, priority } => {
                 change(&mut self.node_mut(*node)?.priority, priority, "priority")?;
             }
+            Command::SetSite { node, site } => self.set_site(*node, site.as_deref())?,
             Command::SetProfile { profile } => self.set_profile(profile)?,
             Command::SetStandby { node, standby } => {
                 change(&mut self.node_mut(*node)?.standby, standby, "standby")?;
@@ -326,6 +331,13 @@ impl ClusterState {
             return Err(already("maintenance"));
         }
         (self.maintenance, self.maintenance_until) = (on, until);
+        Ok(())
+    }
+
+    fn set_site(&mut self, node: NodeId, site: Option<&str>) -> Result<(), Failure> {
+        site.map_or(Ok(()), |site| check_name("site", site))?;
+        change(&mut self.node_mut(node)?.site, &site.map(str::to_owned), "site")?;
+        self.revision += 1;
         Ok(())
     }
 

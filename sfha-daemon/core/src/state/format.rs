@@ -45,6 +45,7 @@ impl ClusterState {
     pub fn format_for(&self, command: &Command) -> u32 {
         let own = match command {
             Command::SetProfile { .. } => EXTENDED_STATE_FORMAT,
+            Command::SetSite { .. } => Feature::Sites.format(),
             Command::RecordRun { .. } => Feature::LastRuns.format(),
             Command::Copies { .. } => Feature::Replicas.format(),
             Command::SetMtu { .. } | Command::SetHosts { .. } | Command::Secret { .. } => {
@@ -65,6 +66,9 @@ impl ClusterState {
     }
 
     fn format_of_settings(&self) -> u32 {
+        if self.nodes.values().any(|node| node.site.is_some()) {
+            return Feature::Sites.format();
+        }
         if self.services.values().any(|service| service.local_data) {
             return Feature::LocalData.format();
         }

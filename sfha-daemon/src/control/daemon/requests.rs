@@ -53,6 +53,7 @@ impl Daemon {
                 let node = cluster::find_node(&runtime, &decode(params)?.name)?;
                 answer(self.remove(runtime, node).await)
             }
+            Request::NodeSetSite(params) => self.propose(params, cluster::set_site).await,
             Request::MeshRemovePeer(params) => {
                 let runtime = self.running().await?;
                 match members::remove_peer(&runtime.core, decode(params)?.name).await? {

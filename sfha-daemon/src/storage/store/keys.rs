@@ -142,6 +142,7 @@ mod tests {
             let rotation = Rotation { next_key: public(next), known: true, old_key: public(old) };
             StateNode {
                 priority: sfha_core::config::resources::DEFAULT_PRIORITY,
+                site: None,
                 name: "node1".into(),
                 address: "10.100.0.1".parse().unwrap(),
                 public_key: Some(self.public(own)),

@@ -16,7 +16,7 @@ use sfha_proto::{ErrorCode, Failure};
 use wireguard_control::Key;
 
 use super::programs::{DAEMON, answer_to};
-use super::{CHANGE_TIMEOUT, call, firewall, input, setup, show};
+use super::{CHANGE_TIMEOUT, call, firewall, input, members, setup, show};
 use crate::cli::{BootstrapArgs, Global};
 use crate::client::user;
 use crate::text::problem::Problem;
@@ -100,10 +100,14 @@ pub async fn run(global: &Global, args: BootstrapArgs) -> Result<(), Problem> {
         firewall::complete();
     }
     let (cluster, node) = (args.cluster.as_str(), node.as_str());
-    show(global, &versioned(Bootstrapped { changed, cluster, node }), |_, _| match changed {
-        true => format!("{}\n", t!("done-bootstrap", node = node, cluster = cluster)),
-        false => format!("{}\n", t!("done-bootstrap-unchanged", node = node, cluster = cluster)),
-    })
+    let has_new_site = members::set_own_site(global, node, args.site.as_deref()).await?;
+    let done = match args.site.as_deref() {
+        _ if changed => t!("done-bootstrap", node = node, cluster = cluster),
+        Some(site) if has_new_site => t!("done-site", node = node, site = site),
+        _ => t!("done-bootstrap-unchanged", node = node, cluster = cluster),
+    };
+    let changed = changed || has_new_site;
+    show(global, &versioned(Bootstrapped { changed, cluster, node }), |_, _| format!("{done}\n"))
 }
 
 /// `10.100.0.1/24` for `10.100.0.0/24`.

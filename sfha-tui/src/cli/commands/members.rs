@@ -1,14 +1,14 @@
-//! `sfha node remove` and `sfha leave`
+//! `sfha node` and `sfha leave`
 
 use std::path::Path;
 use std::time::Duration;
 
 use serde_json::Value;
-use sfha_proto::SOCKET_PATH;
 use sfha_proto::documents;
-use sfha_proto::message::{ForceParams, NameParams, method};
+use sfha_proto::message::{ForceParams, NameParams, SiteParams, method};
+use sfha_proto::{ErrorCode, SOCKET_PATH};
 
-use super::{ask, call, change, show};
+use super::{CHANGE_TIMEOUT, ask, call, change, show};
 use crate::cli::Global;
 use crate::model::units;
 use crate::text::problem::Problem;
@@ -16,6 +16,41 @@ use crate::text::{paint, t};
 
 /// Time limit of leaving, the hand-over of the node's resources included.
 const LEAVE_TIMEOUT: Duration = Duration::from_secs(90);
+
+/// Quorum may be gone for a moment while the next node joins.
+const SITE_RETRIES: u32 = 20;
+const SITE_RETRY_INTERVAL: Duration = Duration::from_millis(500);
+
+pub async fn set_node(global: &Global, node: String, site: Option<String>) -> Result<(), Problem> {
+    let done = match &site {
+        Some(site) => t!("done-site", node = node.as_str(), site = site.as_str()),
+        None => t!("done-no-site", node = node.as_str()),
+    };
+    set_site(global, &SiteParams { node, site }).await?;
+    show(global, &documents::done(), |_, _| format!("{done}\n"))
+}
+
+/// Applies `--site` once this node is a member. Returns whether its site has changed.
+pub async fn set_own_site(global: &Global, node: &str, site: Option<&str>) -> Result<bool, Problem> {
+    let Some(site) = site else { return Ok(false) };
+    let params = SiteParams { node: node.to_owned(), site: Some(site.to_owned()) };
+    let mut outcome = set_site(global, &params).await;
+    for _ in 0..SITE_RETRIES {
+        if !outcome.as_ref().is_err_and(|it| it.is(ErrorCode::NoQuorum) || it.is(ErrorCode::Synchronising)) {
+            break;
+        }
+        tokio::time::sleep(SITE_RETRY_INTERVAL).await;
+        outcome = set_site(global, &params).await;
+    }
+    outcome.inspect_err(|_| paint::err(&t!("site-not-set", node = node, site = site)))
+}
+
+async fn set_site(global: &Global, params: &SiteParams) -> Result<bool, Problem> {
+    match call(global, method::NODE_SET_SITE, params, CHANGE_TIMEOUT).await {
+        Err(problem) if problem.is(ErrorCode::AlreadySo) => Ok(false),
+        outcome => outcome.map(|_: Value| true),
+    }
+}
 
 pub async fn remove_node(global: &Global, name: String) -> Result<(), Problem> {
     ask::destructive(global, &t!("ask-node-remove", node = name.as_str()))?;

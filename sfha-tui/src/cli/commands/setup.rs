@@ -16,7 +16,7 @@ use sfha_proto::message::{
 use sfha_proto::{ErrorCode, Failure, SOCKET_PATH};
 use tokio::time::{Instant, sleep};
 
-use super::{ask, firewall, show};
+use super::{ask, firewall, members, show};
 use crate::cli::{Global, InitArgs, JoinArgs};
 use crate::client::{ClientError, Connection, user};
 use crate::model::token;
@@ -42,6 +42,7 @@ pub async fn init(global: &Global, args: InitArgs) -> Result<(), Problem> {
     let InitArgs {
         cluster,
         name,
+        site,
         mesh,
         ip,
         port,
@@ -61,6 +62,7 @@ pub async fn init(global: &Global, args: InitArgs) -> Result<(), Problem> {
     if is_opened {
         firewall::complete();
     }
+    members::set_own_site(global, &done.node, site.as_deref()).await?;
     if !global.json {
         paint::out(&show::initialised(&done, Paint::stdout()));
         return Ok(());
@@ -107,6 +109,7 @@ pub async fn join(global: &Global, args: JoinArgs) -> Result<(), Problem> {
     if is_opened {
         firewall::complete();
     }
+    members::set_own_site(global, &done.node, args.site.as_deref()).await?;
     super::show(global, &done, show::joined)
 }
 

@@ -132,10 +132,11 @@ pub fn nodes(status: &ClusterStatus, paint: Paint) -> String {
         t!("col-id"),
         t!("col-state"),
         t!("col-address"),
+        t!("col-site"),
         t!("col-program"),
         t!("col-role"),
     ];
-    let mut table = Table::titled(&titles).right(&[2]).optional(&[5, 6]);
+    let mut table = Table::titled(&titles).right(&[2]).optional(&[5, 6, 7]);
     for node in &status.nodes {
         let (tone, state) = words::node(node, status);
         table.row(vec![
@@ -144,6 +145,7 @@ pub fn nodes(status: &ClusterStatus, paint: Paint) -> String {
             (Tone::Plain, node.id.to_string()),
             (tone, state),
             (Tone::Plain, node.address.clone()),
+            (Tone::Plain, node.site.clone().unwrap_or_default()),
             (Tone::Plain, node.program.clone().unwrap_or_else(|| words::none(paint.utf8))),
             (Tone::Plain, words::roles(node, status)),
         ]);

@@ -81,6 +81,7 @@ fn node(app: &App, status: &ClusterStatus, node: &NodeStatus) -> Vec<Pair> {
         plain(t!("pair-standby"), yes_no(node.standby)),
         plain(t!("pair-holds"), held),
     ];
+    pairs.extend(node.site.clone().map(|site| plain(t!("pair-site"), site)));
     let here = node.name == status.node;
     let program = node.program.clone().or_else(|| here.then(|| status.version.clone()));
     pairs.extend(program.map(|version| plain(t!("pair-version"), version)));

@@ -1,5 +1,6 @@
 //! The safety line: what the cluster still survives, and what protects it.
 
+use sfha_proto::safety::{CriticalSite, SiteCause};
 use sfha_proto::status::ClusterStatus;
 
 use super::Tone;
@@ -29,9 +30,24 @@ pub fn line(status: &ClusterStatus) -> Option<(Tone, String)> {
         true => t!("survives", count = count),
         false => t!("survives-more", count = count),
     };
+    let survives = match safety.site_loss_survived {
+        Some(true) => t!("survives-site", nodes = survives),
+        _ => survives,
+    };
     let parts: Vec<String> = [survives, fencing].into_iter().chain(vote).collect();
     let tone = if safety.warnings.is_empty() { Tone::Good } else { Tone::Warn };
     Some((tone, parts.join(", ")))
+}
+
+/// What the loss of that site would bring about.
+pub fn critical_site(critical: &CriticalSite) -> String {
+    let (site, names) = (critical.site.as_str(), critical.names.join(", "));
+    match critical.cause {
+        SiteCause::Quorum | SiteCause::Other(_) => t!("advice-site-quorum", site = site),
+        SiteCause::Relay => t!("advice-site-relay", site = site),
+        SiteCause::Resource => t!("advice-site-resource", site = site, names = names),
+        SiteCause::Fencing => t!("advice-site-fencing", site = site, names = names),
+    }
 }
 
 #[cfg(test)]
@@ -39,6 +55,23 @@ mod tests {
     use super::*;
     use crate::fixtures::fixture;
     use crate::text::i18n::{self, Lang};
+
+    #[test]
+    fn the_loss_of_a_site_is_tolerated_or_the_site_is_named() {
+        i18n::set(Lang::English);
+        let mut status = fixture("healthy");
+        status.nodes.iter_mut().zip(["x", "y", "z"]).for_each(|(node, site)| node.site = Some(site.into()));
+        assert_eq!(
+            line(&status).unwrap().1,
+            "Tolerates 1 node failure or the loss of a site, without fencing"
+        );
+        status.nodes[1].site = Some("x".into());
+        assert_eq!(line(&status).unwrap().1, "Tolerates 1 node failure, without fencing");
+        assert!(
+            critical_site(&status.assess_safety().critical_sites[0])
+                .starts_with("If site x is lost, everything")
+        );
+    }
 
     #[test]
     fn the_line_warns_where_one_failure_is_enough() {

@@ -31,6 +31,7 @@ impl View<'_> {
             standby: node.standby,
             leader: leader == Some(*id),
             address: node.address.to_string(),
+            site: node.site.clone(),
             program: reported(id).map(|own| own.program.clone()),
             stepped_out: self
                 .membership

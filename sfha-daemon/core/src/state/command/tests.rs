@@ -377,3 +377,23 @@ fn maintenance_ends_automatically_at_the_latest_scheduled_time() {
     state.apply(&Command::EndMaintenance { until: 20 }).unwrap();
     assert_eq!((state.maintenance, state.maintenance_until), (false, None));
 }
+
+#[test]
+fn a_site_has_a_valid_name_and_needs_format_4_until_it_is_removed() {
+    let mut state = ClusterState::new("c", "lan", None, Node::new("n1", [10, 0, 0, 1].into()));
+    for (node, site, refusal, format) in [
+        (1, Some("a b"), Some(ErrorCode::InvalidParameter), 1),
+        (2, Some("paris"), Some(ErrorCode::NotFound), 1),
+        (1, Some("paris"), None, 4),
+        (1, Some("paris"), Some(ErrorCode::AlreadySo), 4),
+        (1, None, None, 1),
+    ] {
+        let command = Command::SetSite { node, site: site.map(Into::into) };
+        assert_eq!(state.format_for(&command), 4);
+        assert_eq!(
+            (state.apply(&command).err().map(|it| it.code), state.format),
+            (refusal, format),
+            "{site:?}"
+        );
+    }
+}

@@ -13,6 +13,7 @@ fn key(byte: u8) -> String {
 fn node(name: &str, host: u8) -> Node {
     Node {
         priority: crate::config::resources::DEFAULT_PRIORITY,
+        site: None,
         name: name.into(),
         address: [10, 100, 0, host].into(),
         public_key: Some(key(host)),
