@@ -175,6 +175,13 @@ advice-site-quorum = If site { $site } is lost, everything stops: too few votes 
 advice-site-relay = If site { $site } is lost, everything stops: it relays between the others.
 advice-site-resource = If site { $site } is lost, too few nodes are left for { $names }.
 advice-site-fencing = If site { $site } is lost, { $names } cannot be fenced: no takeover.
+advice-sites = The round trips suggest { $count } sites: { $sites }.
+    To name them: sfha node set NODE --site NAME
+advice-latency = { $node } and { $other } are too far apart for the profile { $profile } (round trip: { $time }).
+advice-device-far = Qdevice { $host } is too far for the profile { $profile } (round trip: { $time }).
+latency-change = To prevent false failovers: sfha profile { $profile }
+latency-change-device = Run: sfha qdevice remove; sfha profile { $profile }; sfha qdevice setup HOST
+latency-no-profile = No profile is slower. Use a faster line, or a nearer machine.
 advice-fencing-gap = One failure can leave the resources of { $names } stopped.
     Details: sfha stonith status
 device-no-program = corosync-qdevice is not installed here ({ PACKAGE_MANAGER() } install corosync-qdevice)
@@ -182,6 +189,7 @@ device-no-certificate = this node has no certificate for it (sfha qdevice setup 
 device-certificate = it refuses the certificate (sfha qdevice setup HOST)
 device-refused = it refuses the connection without encryption (sfha qdevice setup HOST)
 device-unreachable = no response
+device-timed-out = it answers too late (check its line and its load)
 device-start-failed = corosync-qdevice does not start (journalctl -u corosync-qdevice)
 device-no-vote = it is connected, but has not voted
 device-changing = a node is still using the previous qdevice
@@ -272,6 +280,7 @@ safety-no-third-vote = without a third vote
 safety-casting-vote = with a tie-breaker
 safety-no-casting-vote = without a tie-breaker
 fact-leader = Leader
+fact-latency = Latency
 fact-detection = Detection
 fact-mesh = Mesh
 fact-links = Links
@@ -292,6 +301,7 @@ quorum-device-silent = qdevice { $host }: not voting for this side
 quorum-device-gone = qdevice { $host }: not responding to this node
 quorum-no = not reached: { $votes } of { $expected } votes (minimum { $needed })
 quorum-unknown = unknown
+latency = round trips of up to { $time } ({ $names })
 detection = { $time } ({ $profile } profile), takeover { $delay } later
 mesh-summary = { $connected } of { $peers } peers connected
 link-summary = { $name ->
@@ -465,6 +475,8 @@ concern-secrets = { $count ->
        *[other] The renewal of the secrets waits for { $names }
     }
 done-mtu = Mesh MTU set to { $mtu }.
+done-join-profile = Round trips take up to { $time }. The cluster uses the profile { $profile }.
+done-join-slow = Round trips take up to { $time }, too long for the profile { $profile }.
 done-join-narrow = Packets over { $mtu } bytes are lost in the mesh. Repair the path, or run: sfha mesh set-mtu { $mtu }
 done-auto-remove = Nodes offline for { $time } will be removed from the cluster automatically.
 done-auto-remove-off = Automatic removal of offline nodes disabled.
@@ -1113,7 +1125,7 @@ arg-mtu = MTU of wg-sfha [default: based on the network, up to 1420]
 arg-links = Corosync links; lan: the local network [default: mesh]
 arg-init-lan-ip = Address of this node on the LAN link [default: detected]
 arg-join-lan-ip = Address of this node on the LAN link [default: detected]
-arg-profile = Corosync detection profile [default: lan]
+arg-profile = Detection profile [default: lan, or wan by distance]
 arg-force = Replace an existing corosync.conf (a copy is kept)
 arg-token = Token; “-” or none: read from standard input
 arg-token-file = File containing the token
@@ -2121,6 +2133,7 @@ hint-with = On the same node: started after it, stopped before it.
 hint-critical = Use ← → to choose. The unit is first restarted in place.
 hint-interface = Empty: the one whose network contains the address.
 hint-choice = Use ← → to choose.
+profile-auto = automatic, by distance
 profile-lan = lan, local network
 profile-fast = fast, fast detection
 profile-metal = metal, physical machines only
@@ -2508,7 +2521,10 @@ doctor-path-lost = { $node } is unreachable.
 doctor-latency = Latency is fine: { $milliseconds } ms at most, for a detection timeout of { $token } ms.
 doctor-latency-high = High latency to { $node }: { $milliseconds } ms, for a detection timeout of { $token } ms ({ $profile } profile).
     .why = A network slowdown could cause a node to be declared lost.
-    .next = Between remote sites, create the cluster with sfha init --profile wan.
+    .next = { $profile ->
+        [wan] No profile is slower. Use a faster line, or a nearer node.
+       *[other] Change the profile; no resource stops: sfha profile wan
+    }
 doctor-loss = { $percent }% of packets to { $node } are lost.
     .why = Corosync resends them, but will eventually declare the node lost.
     .next = Look for the cause below the tunnel: saturated link, MTU, cable, overloaded host.

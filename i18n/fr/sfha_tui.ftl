@@ -177,6 +177,13 @@ advice-site-quorum = Si le site { $site } tombe, tout s’arrête : le quorum e
 advice-site-relay = Si le site { $site } tombe, tout s’arrête : il sert de relais aux autres.
 advice-site-resource = Si le site { $site } tombe, il reste trop peu de nœuds pour { $names }.
 advice-site-fencing = Si le site { $site } tombe, le fencing de { $names } échoue : aucune reprise.
+advice-sites = Les latences suggèrent { $count } sites : { $sites }.
+    Pour les nommer : sfha node set NŒUD --site NOM
+advice-latency = { $node } et { $other } sont trop éloignés pour le profil { $profile } (latence : { $time }).
+advice-device-far = Le qdevice { $host } est trop éloigné pour le profil { $profile } (latence : { $time }).
+latency-change = Pour éviter des bascules injustifiées : sfha profile { $profile }
+latency-change-device = Retirez le qdevice, lancez « sfha profile { $profile } », puis remettez-le en place.
+latency-no-profile = Aucun profil n’est plus tolérant. Améliorez la liaison, ou rapprochez la machine.
 advice-fencing-gap = Une panne peut laisser arrêtées les ressources de { $names }.
     Détails : sfha stonith status
 device-no-program = corosync-qdevice n’est pas installé ici ({ PACKAGE_MANAGER() } install corosync-qdevice)
@@ -184,6 +191,7 @@ device-no-certificate = ce nœud n’a pas de certificat pour lui (sfha qdevice 
 device-certificate = il refuse le certificat (sfha qdevice setup HÔTE)
 device-refused = il refuse la connexion sans chiffrement (sfha qdevice setup HÔTE)
 device-unreachable = sans réponse
+device-timed-out = il répond trop tard (vérifiez sa liaison et sa charge)
 device-start-failed = corosync-qdevice ne démarre pas (journalctl -u corosync-qdevice)
 device-no-vote = il est connecté, mais n’a pas voté
 device-changing = un nœud utilise encore le qdevice précédent
@@ -277,6 +285,7 @@ safety-no-third-vote = sans troisième vote
 safety-casting-vote = avec vote de départage
 safety-no-casting-vote = sans vote de départage
 fact-leader = Leader
+fact-latency = Latence
 fact-detection = Détection
 fact-mesh = Maillage
 fact-links = Liens
@@ -304,6 +313,7 @@ quorum-no = non atteint : { $votes ->
        *[other] { $votes } votes
     } sur { $expected } (minimum { $needed })
 quorum-unknown = inconnu
+latency = aller-retour de { $time } au plus ({ $names })
 detection = { $time } (profil { $profile }), reprise { $delay } plus tard
 mesh-summary = { $connected ->
         [0] aucun pair connecté
@@ -481,6 +491,8 @@ concern-secrets = { $count ->
        *[other] Le renouvellement des secrets attend { $names }
     }
 done-mtu = MTU du maillage fixée à { $mtu }.
+done-join-profile = La latence atteint { $time }. Le cluster utilise le profil { $profile }.
+done-join-slow = La latence atteint { $time } : c’est trop pour le profil { $profile }.
 done-join-narrow = Les paquets de plus de { $mtu } octets se perdent dans le maillage. Réparez le chemin, ou lancez : sfha mesh set-mtu { $mtu }
 done-auto-remove = Un nœud absent depuis { $time } sera retiré automatiquement du cluster.
 done-auto-remove-off = Retrait automatique des nœuds absents désactivé.
@@ -1129,7 +1141,7 @@ arg-mtu = MTU de wg-sfha [défaut : selon le réseau, 1420 au plus]
 arg-links = Liens Corosync ; lan : le réseau local [défaut : mesh]
 arg-init-lan-ip = Adresse de ce nœud sur le lien lan [défaut : détectée]
 arg-join-lan-ip = Adresse de ce nœud sur le lien lan [défaut : détectée]
-arg-profile = Profil de détection de Corosync [défaut : lan]
+arg-profile = Profil de détection [défaut : selon la distance]
 arg-force = Remplacer un corosync.conf existant (copie gardée)
 arg-token = Jeton ; « - » ou absent : lu sur l’entrée standard
 arg-token-file = Fichier qui contient le jeton
@@ -2135,6 +2147,7 @@ hint-with = Sur le même nœud : démarré après, arrêté avant.
 hint-critical = Flèches ← → pour choisir. L’unité est d’abord relancée sur place.
 hint-interface = Vide : celle dont le réseau contient l’adresse.
 hint-choice = Flèches ← → pour choisir.
+profile-auto = automatique, selon la distance
 profile-lan = lan, réseau local
 profile-fast = fast, détection rapide
 profile-metal = metal, machines physiques seulement
@@ -2522,7 +2535,10 @@ doctor-path-lost = { $node } est injoignable.
 doctor-latency = Latence correcte : { $milliseconds } ms au plus, pour un délai de détection de { $token } ms.
 doctor-latency-high = Latence élevée avec { $node } : { $milliseconds } ms, pour un délai de détection de { $token } ms (profil { $profile }).
     .why = Un ralentissement du réseau pourrait faire déclarer un nœud perdu.
-    .next = Entre sites distants, créez le cluster avec sfha init --profile wan.
+    .next = { $profile ->
+        [wan] Aucun profil n’est plus tolérant. Améliorez la liaison, ou rapprochez le nœud.
+       *[other] Changez de profil, sans arrêt des ressources : sfha profile wan
+    }
 doctor-loss = { $percent } % des paquets vers { $node } sont perdus.
     .why = Corosync les renvoie, mais finit par déclarer le nœud perdu.
     .next = Cherchez la cause sous le tunnel : lien saturé, MTU, câble, hôte surchargé.

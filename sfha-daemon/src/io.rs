@@ -5,6 +5,7 @@ pub(crate) mod cgroups;
 pub mod conflict;
 pub mod corosync;
 pub(crate) mod docker;
+pub(crate) mod echo;
 mod filter;
 pub(crate) mod freebind;
 pub mod gateway;

@@ -3,7 +3,6 @@
 pub mod api;
 pub mod channel;
 pub mod client;
-pub mod echo;
 pub mod join_turn;
 mod limits;
 pub mod missed;

@@ -58,6 +58,8 @@ pub enum Feature {
     LocalData,
     /// Nodes have sites, and a takeover prefers that of the lost holder.
     Sites,
+    /// It reports its round trips, and chooses the profile by them unless an operator has pinned it.
+    RoundTrips,
     /// The disk of a restored node does not count at once.
     RestoredDisks,
 }
@@ -88,7 +90,7 @@ impl Feature {
             | Self::MeshSettings
             | Self::Compose
             | Self::Replicas => Release::V0_3,
-            Self::LocalData | Self::Sites | Self::RestoredDisks => Release::V0_4,
+            Self::LocalData | Self::Sites | Self::RoundTrips | Self::RestoredDisks => Release::V0_4,
         }
     }
 

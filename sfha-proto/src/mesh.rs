@@ -229,4 +229,7 @@ pub struct Joined {
     /// The largest packet that reached the cluster, in bytes. Absent unless it is less than the MTU of the mesh.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub path_mtu: Option<u32>,
+    /// The longest round trip to a member, and the profile after the join. Absent below 5 ms.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub latency: Option<crate::status::RoundTrip>,
 }

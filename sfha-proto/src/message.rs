@@ -118,7 +118,7 @@ pub struct InitParams {
     /// Settings of the mesh; without them the cluster uses the LAN.
     #[serde(default)]
     pub mesh: Option<InitMesh>,
-    /// Corosync profile: `metal`, `fast`, `lan` (default) or `wan`.
+    /// Corosync profile: `metal`, `fast`, `lan` or `wan`. Default: `lan`, until a distant node joins.
     #[serde(default)]
     pub profile: Option<String>,
     /// Replaces a `corosync.conf` that sfha did not write, after a backup.

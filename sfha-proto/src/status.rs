@@ -68,6 +68,9 @@ pub struct ClusterStatus {
     /// Corosync's timeouts.
     #[serde(default)]
     pub detection: Option<Detection>,
+    /// Absent while no round trip between online nodes is known to take 5 ms or more.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub latency: Option<Latency>,
     /// Version of the replicated state on this node.
     #[serde(default)]
     pub state: Option<StateVersion>,
@@ -158,6 +161,9 @@ pub struct QuorumDevice {
     /// Names of the online nodes that do not have its vote now.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub without: Vec<String>,
+    /// The round trip from this node. Absent unless it is too long for the device's timeout.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub too_far: Option<RoundTrip>,
 }
 
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
@@ -509,6 +515,32 @@ pub struct Detection {
     pub detection_ms: u32,
     /// Further delay before the takeover if fencing is off, in milliseconds.
     pub takeover_delay_ms: u32,
+}
+
+/// The distance between the online nodes.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct Latency {
+    /// The two nodes with the longest round trip.
+    pub between: [String; 2],
+    #[serde(flatten)]
+    pub longest: RoundTrip,
+    /// An estimate of what the round trips add to a takeover, in milliseconds.
+    pub takeover_ms: u32,
+    /// Groups of nodes that are near each other. Absent once all nodes have a site.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub proposed_sites: Vec<Vec<String>>,
+}
+
+/// A round trip, compared with the timeouts of the cluster's profile.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct RoundTrip {
+    /// The shortest of several samples, in milliseconds.
+    pub round_trip_ms: u32,
+    pub profile: String,
+    pub fits: bool,
+    /// The profile to change to. Absent if the present one fits, or is the slowest.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub advised_profile: Option<String>,
 }
 
 /// Version of a node's replicated state.

@@ -2,6 +2,7 @@
 
 pub mod clones;
 pub mod gateway;
+pub mod latency;
 pub mod notice;
 pub mod packet;
 pub mod path;

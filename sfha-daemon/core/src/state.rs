@@ -189,6 +189,9 @@ pub struct MeshSettings {
 pub struct CorosyncSettings {
     /// `metal`, `fast`, `lan` or `wan`.
     pub profile: String,
+    /// An operator has named the default profile, so no join changes it.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_profile_pinned: bool,
     /// `config_version` of `corosync.conf`: incremented by every change of its node list and of the quorum device.
     pub config_version: u64,
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -204,7 +207,14 @@ pub struct CorosyncSettings {
 impl CorosyncSettings {
     fn new(profile: &str) -> Self {
         let (qdevice, certificate, old_device) = (None, None, BTreeSet::new());
-        Self { profile: profile.to_owned(), config_version: 1, qdevice, certificate, old_device }
+        Self {
+            profile: profile.to_owned(),
+            is_profile_pinned: false,
+            config_version: 1,
+            qdevice,
+            certificate,
+            old_device,
+        }
     }
 }
 

@@ -13,6 +13,7 @@ use tracing::info;
 
 use crate::actuators::compose::Findings;
 use crate::actuators::services::Leases;
+use crate::background::latency::RoundTrips;
 use crate::clock;
 use crate::engine::event_loop::CoreHandle;
 
@@ -32,6 +33,7 @@ pub async fn report(
     core: CoreHandle,
     leases: Leases,
     projects: watch::Receiver<Findings>,
+    round_trips: watch::Receiver<RoundTrips>,
     folder: PathBuf,
     mesh: Option<watch::Receiver<Arc<MeshStatus>>>,
 ) {
@@ -46,6 +48,7 @@ pub async fn report(
         }
         without_guard = if leases.lacks_guard() { without_guard.saturating_add(1) } else { 0 };
         found.is_guard_down = without_guard >= GUARD_ROUNDS;
+        found.round_trips.clone_from(&round_trips.borrow());
         if let Some(mesh) = &mesh {
             add_paths(&mut found, &mesh.borrow());
         }

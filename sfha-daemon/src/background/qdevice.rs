@@ -5,13 +5,14 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use sfha_carriers::resolver;
-use sfha_core::config::qdevice::Tls;
+use sfha_core::config::qdevice::{Qdevice, Tls};
+use sfha_core::probing::latency;
 use sfha_core::state::CorosyncSettings;
 use sfha_core::state::device::{Program, Step};
 use sfha_core::state::secrets::device_password;
 use sfha_core::{ClusterState, Command, NodeId};
 use sfha_proto::ErrorCode;
-use sfha_proto::status::{ClusterStatus, DeviceProblem, Phase};
+use sfha_proto::status::{ClusterStatus, DeviceProblem, Phase, RoundTrip};
 use tokio::net::TcpStream;
 use tokio::sync::watch;
 use tokio::time::{Duration, Instant, timeout};
@@ -21,6 +22,7 @@ use crate::clock;
 use crate::engine::event_loop::{CoreHandle, DeviceSeen};
 use crate::error::describe;
 use crate::io::corosync::Corosync;
+use crate::io::echo;
 use crate::io::systemd::Systemd;
 use crate::storage::store::Node;
 
@@ -47,6 +49,9 @@ const REPORT_DELAY: Duration = Duration::from_secs(6);
 /// Time for corosync-qdevice-tool(8), or the device, to answer.
 const ANSWER_TIMEOUT: Duration = Duration::from_secs(1);
 
+/// Time between two measurements of the round trip to the device.
+const MEASURE_INTERVAL: Duration = Duration::from_secs(300);
+
 /// Starts and stops the program as the state requires.
 pub async fn keep(
     node: Arc<Node>,
@@ -55,8 +60,16 @@ pub async fn keep(
     corosync: Arc<Corosync>,
     seen: watch::Sender<DeviceSeen>,
 ) {
-    let mut keeper =
-        Keeper { node, systemd, corosync, core, current: None, blocked: None, voteless: BTreeMap::new() };
+    let mut keeper = Keeper {
+        node,
+        systemd,
+        corosync,
+        core,
+        current: None,
+        blocked: None,
+        voteless: BTreeMap::new(),
+        measured: None,
+    };
     let mut states = keeper.core.watch_state();
     let mut known: Option<CorosyncSettings> = None;
     let mut changed = Instant::now();
@@ -111,6 +124,8 @@ struct Keeper {
     blocked: Option<DeviceProblem>,
     /// Since when these online nodes have not had the device's vote.
     voteless: BTreeMap<NodeId, Instant>,
+    /// The last measurement: of which device, when, and its round trip in milliseconds.
+    measured: Option<(Qdevice, Instant, Option<u32>)>,
 }
 
 impl Keeper {
@@ -232,7 +247,24 @@ impl Keeper {
             true if is_late(&self.node.me) => self.diagnose(state, status).await,
             is_elsewhere => (is_elsewhere && status.quorum.quorate).then_some(DeviceProblem::Elsewhere),
         };
-        DeviceSeen { problem, without: voteless.into_iter().map(|node| state.node_name(node)).collect() }
+        let is_reached = voteless.is_empty() || problem == Some(DeviceProblem::TimedOut);
+        let too_far = self.round_trip(state, is_reached).await.filter(|it| !it.fits);
+        DeviceSeen {
+            problem,
+            too_far,
+            without: voteless.into_iter().map(|node| state.node_name(node)).collect(),
+        }
+    }
+
+    /// Only a device that is reached is measured: waiting for another would delay the next step.
+    async fn round_trip(&mut self, state: &ClusterState, is_reached: bool) -> Option<RoundTrip> {
+        let device = state.corosync.qdevice.as_ref()?;
+        self.measured.take_if(|(measured, ..)| measured != device);
+        if is_reached && self.measured.as_ref().is_none_or(|(_, at, _)| at.elapsed() >= MEASURE_INTERVAL) {
+            self.measured = Some((device.clone(), Instant::now(), measure(device).await));
+        }
+        let (_, _, time) = self.measured.as_ref()?;
+        time.map(|time| latency::to_device(state.timing(), time))
     }
 
     /// Why this node does not get the vote; `None` if the device has decided so.
@@ -250,11 +282,19 @@ impl Keeper {
         }
         let reached = timeout(ANSWER_TIMEOUT, connect(&device.host, device.port)).await;
         Some(match (reached, device.tls) {
+            (Ok(Ok(_)), _) if client::has_timed_out().await => DeviceProblem::TimedOut,
             (Ok(Ok(_)), Tls::Off) => DeviceProblem::Refused,
             (Ok(Ok(_)), Tls::On | Tls::Required) => DeviceProblem::Certificate,
             _ => DeviceProblem::Unreachable,
         })
     }
+}
+
+/// The first connection finds the address, so that no lookup is timed.
+async fn measure(device: &Qdevice) -> Option<u32> {
+    let first = timeout(ANSWER_TIMEOUT, connect(&device.host, device.port)).await;
+    let address = first.ok()?.ok()?.peer_addr().ok()?;
+    echo::shortest(|| TcpStream::connect(address)).await
 }
 
 async fn connect(host: &str, port: u16) -> std::io::Result<TcpStream> {

@@ -7,12 +7,13 @@ use ipnet::IpNet;
 use sfha_core::refusal::invalid;
 use sfha_core::state::command::bare_interface;
 use sfha_core::state::in_sync::CopyCommand;
+use sfha_core::timing::Profile;
 use sfha_core::{Command, NodeId};
 use sfha_proto::mesh::MeshStatus;
 use sfha_proto::message::{
     AutoRemoveParams, Credentials, EndpointParams, FailoverDone, FailoverParams, HostsParams, MtuParams,
-    NodeParams, PeerAddParams, RotateDone, RotateParams, SecretsRotated, ServiceAddParams, ServiceChecked,
-    SiteParams, VipAddParams, VipAnnounceParams, VipsAnnounced,
+    NameParams, NodeParams, PeerAddParams, RotateDone, RotateParams, SecretsRotated, ServiceAddParams,
+    ServiceChecked, SiteParams, VipAddParams, VipAnnounceParams, VipsAnnounced,
 };
 use sfha_proto::replication::CopyParams;
 use sfha_proto::status::ClusterStatus;
@@ -63,6 +64,16 @@ pub async fn rotate_secrets(runtime: &Runtime) -> Result<SecretsRotated, Failure
         away: status.nodes.into_iter().filter(|node| !node.online).map(|node| node.name).collect(),
         not_renewed: credentials.into_iter().filter_map(|(kind, is_used)| is_used.then_some(kind)).collect(),
     })
+}
+
+pub async fn set_profile(runtime: &Runtime, params: NameParams) -> Result<(), Failure> {
+    let is_default = params.name == Profile::default().name();
+    runtime.core.propose(Command::SetProfile { profile: params.name }).await?;
+    // Older nodes cannot store the pin. The profile has changed all the same.
+    if is_default && let Err(failure) = runtime.core.propose(Command::PinProfile { on: true }).await {
+        tracing::warn!(%failure, "a distant node that joins may change the profile again");
+    }
+    Ok(())
 }
 
 pub fn set_site(runtime: &Runtime, params: SiteParams) -> Result<Command, Failure> {

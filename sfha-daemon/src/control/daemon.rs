@@ -238,6 +238,7 @@ fn blank_status(phase: Phase) -> ClusterStatus {
         fencing: FencingSummary::default(),
         phase,
         detection: None,
+        latency: None,
         state: None,
         config_file: None,
         safety: None,

@@ -4,12 +4,12 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use ipnet::IpNet;
-use sfha_core::ClusterState;
 use sfha_core::refusal::invalid;
 use sfha_core::state::command::check_name;
 use sfha_core::state::links::{self, Link};
 use sfha_core::state::{MeshSettings, Node as StateNode};
 use sfha_core::timing::Profile;
+use sfha_core::{ClusterState, Command};
 use sfha_proto::message::{InitParams, Initialised, Step, TokenParams};
 use sfha_proto::{ErrorCode, Failure};
 use tokio::time::Instant;
@@ -66,7 +66,8 @@ pub async fn init(
 
 struct Plan {
     cluster: String,
-    profile: String,
+    /// `None` unless the operator has named one.
+    profile: Option<Profile>,
     name: String,
     mesh: Option<MeshFile>,
     links: Vec<Link>,
@@ -78,10 +79,8 @@ impl Plan {
     async fn check(params: &InitParams, paths: &Paths) -> Result<Self, Failure> {
         check_name("cluster", &params.cluster)?;
         let name = node_name(params.name.as_deref())?;
-        let profile = params.profile.clone().unwrap_or_else(|| Profile::default().name().to_owned());
-        if Profile::named(&profile).is_none() {
-            return Err(invalid("profile", &profile, "profile"));
-        }
+        let named = |name| Profile::named(name).ok_or_else(|| invalid("profile", name, "profile"));
+        let profile = params.profile.as_deref().map(named).transpose()?;
         check_corosync(paths, params.force)?;
         check_prepared(paths, &params.cluster, &name, params.force)?;
         let (netlink, _) = Netlink::open().await.map_err(|error| internal("netlink", &error))?;
@@ -152,7 +151,11 @@ impl Plan {
             lan_address: self.lan_address,
             ..StateNode::new(self.name.clone(), self.address)
         };
-        let state = ClusterState::new(&self.cluster, &self.profile, settings, first);
+        let mut state =
+            ClusterState::new(&self.cluster, self.profile.unwrap_or_default().name(), settings, first);
+        if self.profile == Some(Profile::default()) {
+            state.apply(&Command::PinProfile { on: true })?;
+        }
 
         progress.step(Step::Files);
         undo.will_write(&written_files(paths))?;

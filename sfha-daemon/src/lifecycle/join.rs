@@ -17,6 +17,7 @@ use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use serde::{Deserialize, Serialize};
 use sfha_core::refusal::invalid;
+use sfha_core::state::NEWEST_STATE_FORMAT;
 use sfha_core::state::token::{Claims, Initiator, Token};
 use sfha_core::{ClusterState, NodeId};
 use sfha_proto::mesh::Joined;
@@ -26,9 +27,11 @@ use tokio::time::Instant;
 use tracing::{info, warn};
 use zeroize::Zeroizing;
 
+use crate::background::latency;
 use crate::clock::unix_now;
 use crate::engine::author;
 use crate::error::internal;
+use crate::io::echo;
 use crate::io::netlink::Netlink;
 use crate::io::systemd::Systemd;
 use crate::io::wireguard::PrivateKey;
@@ -41,7 +44,7 @@ use crate::mesh;
 use crate::mesh::{own_endpoint, underlay};
 use crate::peers::api::{Admission, JoinRequest};
 use crate::peers::client::{NotOpened, Server};
-use crate::peers::{echo, join_turn, old_nodes};
+use crate::peers::{join_turn, old_nodes};
 use crate::progress::Progress;
 use crate::storage::config_file::ConfigFile;
 use crate::storage::files;
@@ -175,6 +178,7 @@ pub async fn finish(
         ip: address_of(&runtime.core.state(), runtime.node.me),
         elapsed_ms: progress.elapsed_ms(),
         path_mtu: None,
+        latency: latency::after_join(&runtime.core).await,
     }))
 }
 
@@ -249,6 +253,7 @@ impl Attempt {
             ip: address_of(&node.state, id),
             elapsed_ms: 0,
             path_mtu: self.path_mtu.get().copied(),
+            latency: None,
         };
         let runtime = Runtime::start(node, systemd.clone(), Some(progress)).await?;
 
@@ -258,7 +263,9 @@ impl Attempt {
             return Err(failure);
         }
         files::remove(&paths.joining())?;
-        Ok((runtime, Joined { elapsed_ms: progress.elapsed_ms(), ..joined }))
+        let elapsed_ms = progress.elapsed_ms();
+        let latency = latency::after_join(&runtime.core).await;
+        Ok((runtime, Joined { elapsed_ms, latency, ..joined }))
     }
 
     /// Makes the tunnel and asks for admission, first with the invite's key. If that gets no answer, the own key is
@@ -314,12 +321,13 @@ impl Attempt {
         until: Instant,
         progress: &Progress,
     ) -> Result<Admission, Unanswered> {
-        let request = self.request(key);
         let connection = member.open(caller, contact).await.map_err(Unanswered::NotOpened)?;
-        if let Some(mesh) = &self.token.claims.mesh
-            && let Some(largest) = echo::narrow_path(member.address, mesh.mtu).await
-        {
-            warn!(largest, mtu = mesh.mtu, "large packets to the cluster are lost");
+        let mtu = self.token.claims.mesh.as_ref().map(|mesh| mesh.mtu);
+        let narrow = async { echo::narrow_path(member.address, mtu?).await };
+        let (narrow, round_trip_ms) = tokio::join!(narrow, echo::round_trip(member.address));
+        let request = self.request(key, round_trip_ms);
+        if let Some(largest) = narrow {
+            warn!(largest, mtu, "large packets to the cluster are lost");
             self.path_mtu.get_or_init(|| largest);
         }
         progress.step(Step::Admission);
@@ -344,7 +352,7 @@ impl Attempt {
         self.token.invite_key.reveal().parse().map_err(|_| damaged("inviteKey"))
     }
 
-    fn request(&self, key: &PrivateKey) -> JoinRequest {
+    fn request(&self, key: &PrivateKey, round_trip_ms: Option<u32>) -> JoinRequest {
         JoinRequest {
             claims: self.token.claims.clone(),
             signature: self.token.signature.clone(),
@@ -353,6 +361,8 @@ impl Attempt {
             endpoint: self.endpoint.clone(),
             lan_address: self.lan_address,
             by: author::current(&self.name),
+            round_trip_ms,
+            format: Some(NEWEST_STATE_FORMAT),
         }
     }
 

@@ -10,6 +10,7 @@ use serde::{Deserialize, Serialize};
 use sfha_core::state::Invite;
 use sfha_core::state::token::{Claims, verify};
 use sfha_core::{ClusterState, Command, NodeId};
+use sfha_proto::compat::Feature;
 use sfha_proto::history::Author;
 use sfha_proto::message::RotateStep;
 use sfha_proto::{ErrorCode, Failure, Secret, secret};
@@ -17,6 +18,7 @@ use tokio::net::TcpStream;
 use tracing::{info, warn};
 use zeroize::Zeroizing;
 
+use crate::background::latency;
 use crate::clock::unix_now;
 use crate::engine::author::{Operator, on_behalf_of};
 use crate::engine::event_loop::CoreHandle;
@@ -81,6 +83,12 @@ pub struct JoinRequest {
     /// The operator who ran `sfha join`, according to the joiner.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub by: Option<Author>,
+    /// From the joiner to this node, in milliseconds.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub round_trip_ms: Option<u32>,
+    /// The newest format of the state that the joiner reads; absent without [`Feature::RoundTrips`].
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub format: Option<u32>,
 }
 
 /// Everything a member needs.
@@ -181,6 +189,9 @@ impl Api {
             Some(_) => None,
             None => Some(join_turn::take().await?),
         };
+        if turn.is_some() {
+            self.prepare_for(request).await?;
+        }
         let add = Command::AddNode {
             invite: request.claims.invite.clone(),
             name: request.name.clone(),
@@ -215,6 +226,26 @@ impl Api {
             corosync_key: STANDARD.encode(&*key).into(),
             isolated: matches!(ConfigFile::load(&self.node.paths), Ok(Some(file)) if file.isolated == Some(true)),
         })
+    }
+
+    /// Adapts the cluster to a node before it counts: a distant one may never enter a ring with short timeouts.
+    async fn prepare_for(&self, request: &JoinRequest) -> Result<(), Failure> {
+        let state = self.core.state();
+        let format = request.format.unwrap_or(Feature::RoundTrips.format() - 1);
+        if state.format > format {
+            // A pinned profile alone is no reason to refuse an older node.
+            let (mut unpinned, unpin) = ((*state).clone(), Command::PinProfile { on: false });
+            if unpinned.apply(&unpin).is_err() || unpinned.format > format {
+                return Err(ErrorCode::NodeOutdated.into());
+            }
+            self.core.propose(unpin).await?;
+        }
+        if let Some(time) = request.round_trip_ms
+            && let Err(failure) = latency::choose_profile(&self.core, state.nodes.len() + 1, time).await
+        {
+            warn!(name = request.name, %failure, "profile not changed for a distant node");
+        }
+        Ok(())
     }
 
     /// Rotates this node's key for another node.

@@ -66,6 +66,8 @@ codes! {
         Certificate = "certificate",
         Refused = "refused",
         Unreachable = "unreachable",
+        /// It accepts connections, but answers too late.
+        TimedOut = "timed-out",
         StartFailed = "start-failed",
         NoVote = "no-vote",
         /// A node still uses the previous device.

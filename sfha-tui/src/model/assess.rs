@@ -63,7 +63,12 @@ pub fn risks(status: &ClusterStatus) -> Vec<String> {
     // If any node is one too many, so is any site.
     let sites = if last.is_some() { Vec::new() } else { status.assess_safety().critical_sites };
     let sites = sites.iter().map(words::safety::critical_site);
-    [last, advice(status), fencing_gap(status)].into_iter().flatten().chain(sites).collect()
+    [last, advice(status), fencing_gap(status)]
+        .into_iter()
+        .flatten()
+        .chain(sites)
+        .chain(words::latency::risks(status))
+        .collect()
 }
 
 /// All problems, then the risks.

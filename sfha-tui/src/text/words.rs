@@ -14,6 +14,7 @@ use crate::text::{format, t};
 
 pub mod carrier;
 pub mod copies;
+pub mod latency;
 mod problems;
 pub mod readiness;
 pub mod remains;

@@ -216,6 +216,8 @@ async fn api(token: &Token, at: SocketAddr, key: &str) -> Result<()> {
         endpoint: None,
         lan_address: None,
         by: None,
+        round_trip_ms: None,
+        format: None,
     }));
     for own in [&stranger, &invite] {
         for request in [&Request::State, &Request::RotateKey { step: None, by: None }, &join] {
@@ -243,6 +245,8 @@ fn joins(token: &Token) -> Result<Vec<Vec<u8>>> {
             endpoint: Some("10.77.0.1:51820".to_owned()),
             lan_address: None,
             by: None,
+            round_trip_ms: None,
+            format: None,
         };
         serde_json::to_vec(&request)
     };

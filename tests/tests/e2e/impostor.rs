@@ -91,6 +91,8 @@ fn asks_over_http(cluster: &Cluster, who: &[&str], server: usize, used: &str) {
         endpoint: None,
         lan_address: None,
         by: None,
+        round_trip_ms: None,
+        format: None,
     };
     let told = post("/v1/join", &serde_json::to_string(&request).unwrap());
     assert!(told.contains("token-used"), "{told}");

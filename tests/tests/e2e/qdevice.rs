@@ -29,7 +29,13 @@ fn wait_voted_by(cluster: &Cluster, witness: usize, nodes: &[usize]) {
         votes: Some(present),
         expected: Some(3),
         needed: Some(2),
-        device: Some(QuorumDevice { host, votes: Some(true), problem: None, without: Vec::new() }),
+        device: Some(QuorumDevice {
+            host,
+            votes: Some(true),
+            problem: None,
+            without: Vec::new(),
+            too_far: None,
+        }),
     };
     for node in nodes {
         wait_until("the device's vote", MAX_WAIT, || votes(cluster, *node).as_ref() == Some(&wanted))
@@ -252,7 +258,9 @@ fn wait_problem(cluster: &Cluster, node: usize, problem: Option<&str>) {
 /// Sets the device up with the command, as for a machine without SSH.
 fn set_up(cluster: &Cluster, witness: usize) {
     let witness = cluster.node(witness);
-    witness.write_file("/etc/default/corosync-qnetd", "").unwrap();
+    // A frozen device would soon fill the default backlog, and be unreachable.
+    let options = "COROSYNC_QNETD_OPTIONS=\"-S listen_backlog=128\"\n";
+    witness.write_file("/etc/default/corosync-qnetd", options).unwrap();
     witness.exec_ok(&["systemctl", "restart", "corosync-qnetd"]).unwrap();
     let asked: serde_json::Value = cluster.ask(0, &["qdevice", "setup"]).unwrap();
     witness.write_file("/root/sign.sh", asked["script"].as_str().unwrap()).unwrap();
@@ -288,6 +296,13 @@ fn with_two_nodes_and_a_device_shutting_down_the_idle_one_interrupts_nothing() {
     let report = prober.finish().unwrap();
     assert!(report.gap < Duration::from_millis(300), "{report:?}");
     assert_eq!(report.nodes(), [holder]);
+
+    // Its kernel accepts connections, and no certificate is refused.
+    let signal =
+        |name| cluster.node(WITNESS).exec_ok(&["systemctl", "kill", "-s", name, "corosync-qnetd"]).unwrap();
+    signal("STOP");
+    wait_problem(&cluster, 0, Some("timed-out"));
+    signal("KILL");
 
     // Without the device the next loss would stop everything: every node warns.
     cluster.node(WITNESS).exec_ok(&["systemctl", "stop", "corosync-qnetd"]).unwrap();

@@ -17,6 +17,9 @@ pub struct Condition {
     pub relayed: BTreeMap<String, String>,
     /// The largest packet that reaches a node, where that is less than the mesh's MTU.
     pub narrow_paths: BTreeMap<String, u32>,
+    /// The round trip to each distant node, in milliseconds.
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    pub round_trips: BTreeMap<String, u32>,
     /// What it lacks for a Compose project, by service: the reason, and what that is about.
     pub lacks: BTreeMap<String, (Obstacle, Option<String>)>,
     /// The volumes and folders that a Compose project would leave behind on this node, by service.

@@ -105,6 +105,10 @@ pub enum Command {
     SetProfile {
         profile: String,
     },
+    /// Keeps joins from changing the profile, or allows it again.
+    PinProfile {
+        on: bool,
+    },
     SetStandby {
         node: NodeId,
         standby: bool,
@@ -258,6 +262,7 @@ impl ClusterState {
             }
             Command::SetSite { node, site } => self.set_site(*node, site.as_deref())?,
             Command::SetProfile { profile } => self.set_profile(profile)?,
+            Command::PinProfile { on } => change(&mut self.corosync.is_profile_pinned, on, "profile")?,
             Command::SetStandby { node, standby } => {
                 change(&mut self.node_mut(*node)?.standby, standby, "standby")?;
             }
@@ -350,6 +355,7 @@ impl ClusterState {
             return Err(invalid("profile", profile, "has-qdevice"));
         }
         change(&mut self.corosync.profile, profile, "profile")?;
+        self.corosync.is_profile_pinned = false;
         self.corosync.config_version += 1;
         Ok(())
     }

@@ -46,6 +46,7 @@ impl ClusterState {
         let own = match command {
             Command::SetProfile { .. } => EXTENDED_STATE_FORMAT,
             Command::SetSite { .. } => Feature::Sites.format(),
+            Command::PinProfile { .. } => Feature::RoundTrips.format(),
             Command::RecordRun { .. } => Feature::LastRuns.format(),
             Command::Copies { .. } => Feature::Replicas.format(),
             Command::SetMtu { .. } | Command::SetHosts { .. } | Command::Secret { .. } => {
@@ -66,6 +67,9 @@ impl ClusterState {
     }
 
     fn format_of_settings(&self) -> u32 {
+        if self.corosync.is_profile_pinned {
+            return Feature::RoundTrips.format();
+        }
         if self.nodes.values().any(|node| node.site.is_some()) {
             return Feature::Sites.format();
         }

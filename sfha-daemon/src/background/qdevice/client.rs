@@ -6,7 +6,8 @@ use sfha_core::config::qdevice::{Algorithm, Qdevice, Tls};
 use tokio::process::Command;
 use tokio::time::timeout;
 
-use super::ANSWER_TIMEOUT;
+use super::{ANSWER_TIMEOUT, QDEVICE};
+use crate::io::program;
 
 /// The status that corosync-qdevice-tool(8) prints.
 pub(super) struct Client {
@@ -51,6 +52,20 @@ impl Client {
     }
 }
 
+/// Whether its last connection ended in a timeout. Only its log tells that from a refusal.
+pub(super) async fn has_timed_out() -> bool {
+    let words = ["journalctl", "--output=cat", "--lines=10", "--unit", QDEVICE];
+    program::output(&words, ANSWER_TIMEOUT).await.is_ok_and(|log| ends_in_timeout(&log))
+}
+
+fn ends_in_timeout(log: &str) -> bool {
+    let is_timeout =
+        |line: &str| line.contains("Connect timeout") || line.contains("echo reply message on time");
+    let is_refusal =
+        |line: &str| ["certificate", "Disconnecting", "closed connection"].iter().any(|it| line.contains(it));
+    log.lines().rfind(|line| is_timeout(line) || is_refusal(line)).is_some_and(is_timeout)
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -82,6 +97,19 @@ mod tests {
         }
         // Values of a later version.
         assert!(!client("Qdevice:\tfine\nTLS:\tsometimes\nAlgorithm:\tbest\n").has_other_settings(&device));
+    }
+
+    #[test]
+    fn the_last_cause_in_the_log_tells_a_timeout_from_a_refusal() {
+        for (log, expected) in [
+            ("", false),
+            ("Server didn't send echo reply message on time", true),
+            ("Server certificate is expired.\nConnect timeout\nCan't connect to qnetd host.", true),
+            ("Connect timeout\nServer certificate verification failure.", false),
+            ("Connect timeout\nUnhandled error when reading from server. Disconnecting from server", false),
+        ] {
+            assert_eq!(ends_in_timeout(log), expected, "{log}");
+        }
     }
 
     #[test]

@@ -66,9 +66,7 @@ impl Daemon {
             Request::Apply(params) => {
                 self.on_cluster(params, async |runtime, file| runtime.config.apply(file).await).await
             }
-            Request::Profile(params) => {
-                self.propose(params, |_, it| Ok(Command::SetProfile { profile: it.name })).await
-            }
+            Request::Profile(params) => self.on_cluster(params, cluster::set_profile).await,
             Request::MeshStatus => answer(cluster::mesh_status(&*self.running().await?).await),
             Request::MeshToken(params) => {
                 self.on_cluster(params, async |runtime, params| tokens::make(runtime, &params).await).await

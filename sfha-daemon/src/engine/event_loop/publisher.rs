@@ -7,7 +7,7 @@ use sfha_core::fencing::Level;
 use sfha_core::state::mesh_vips::Holders;
 use sfha_core::{Cluster, ClusterState, Time};
 use sfha_proto::fencing::{FencingAlert, FencingSummary, WatchdogStatus};
-use sfha_proto::status::{ClusterStatus, DeviceProblem};
+use sfha_proto::status::{ClusterStatus, DeviceProblem, RoundTrip};
 use tokio::sync::{mpsc, watch};
 use tokio::time::Instant;
 
@@ -30,6 +30,8 @@ pub struct DeviceSeen {
     pub problem: Option<DeviceProblem>,
     /// All nodes that are.
     pub without: Vec<String>,
+    /// The round trip to it, if that is too long.
+    pub too_far: Option<RoundTrip>,
 }
 
 /// The senders behind a [`CoreHandle`].
@@ -128,7 +130,7 @@ impl Publisher {
         }
         if let Some(device) = &mut status.quorum.device {
             let seen = self.device.borrow().clone();
-            (device.problem, device.without) = (seen.problem, seen.without);
+            (device.problem, device.without, device.too_far) = (seen.problem, seen.without, seen.too_far);
         }
         let state = Arc::clone(&self.state.borrow());
         self.status.send_if_modified(|old| {

@@ -27,8 +27,8 @@ use crate::actuators::vips::Vips;
 use crate::background::config_sync::ConfigSync;
 use crate::background::links::watch_links;
 use crate::background::{
-    boot, condition, corosync as corosync_tasks, endpoint, expiry, fencing_test, holder, members, qdevice,
-    shutdown, sysctl,
+    boot, condition, corosync as corosync_tasks, endpoint, expiry, fencing_test, holder, latency, members,
+    qdevice, shutdown, sysctl,
 };
 use crate::clock::unix_now;
 use crate::engine::event_loop::{Actuators, CoreHandle, DeviceSeen, EventLoop, Parts};
@@ -105,10 +105,13 @@ impl Runtime {
         let mesh = api.mesh.as_ref().map(MeshHandle::watch);
         let (found, projects) = watch::channel(compose::Findings::default());
         tasks.spawn(compose::watch_projects(core.watch_state(), found));
+        let (measured, round_trips) = watch::channel(BTreeMap::new());
+        tasks.spawn(latency::follow(core.clone(), measured));
         tasks.spawn(condition::report(
             core.clone(),
             leases,
             projects,
+            round_trips,
             node.paths.lib().to_owned(),
             mesh.clone(),
         ));

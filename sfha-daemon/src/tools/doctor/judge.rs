@@ -3,6 +3,8 @@
 use std::net::{IpAddr, SocketAddr};
 use std::path::Path;
 
+use sfha_core::probing::latency::between_nodes;
+use sfha_core::timing::{Profile, Timing};
 use sfha_proto::doctor::{Level, Observation, Symptom};
 use sfha_proto::mesh::{MeshStatus, PeerState, PeerStatus};
 use sfha_proto::status::{ClusterStatus, MissingVote};
@@ -28,10 +30,6 @@ const MIN_COROSYNC: (u32, u32) = (3, 1);
 const DISK_ERROR_MIB: u64 = 16;
 
 const DISK_WARNING_MIB: u64 = 256;
-
-/// Rotations of Corosync's token through all nodes that must fit into the token timeout: by default Corosync
-/// retransmits the token four times.
-const MIN_TOKEN_ROTATIONS: f64 = 4.0;
 
 /// Packet loss ratio that endangers Corosync.
 const MAX_LOSS_RATIO: f64 = 0.05;
@@ -441,9 +439,8 @@ fn latency(facts: &Facts, all: &mut Vec<Observation>) {
         None => facts.peers.lan_rtts.iter().map(|(node, rtt)| (node.as_str(), *rtt)).collect(),
     };
     let Some((node, rtt)) = measured.into_iter().max_by(|a, b| a.1.total_cmp(&b.1)) else { return };
-    // One hop for each node, each half a round trip.
-    let rotation = rtt / 2.0 * status.nodes.len() as f64;
-    let found = if rotation * MIN_TOKEN_ROTATIONS > f64::from(detection.token_ms) {
+    let timing = Timing::new(Profile::named(&detection.profile).unwrap_or_default(), status.nodes.len());
+    let found = if !between_nodes(timing, rtt as u32).fits {
         warning(Symptom::LatencyHigh).with("node", node).with("profile", detection.profile.as_str())
     } else {
         ok(Symptom::Latency)

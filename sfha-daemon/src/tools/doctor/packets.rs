@@ -9,7 +9,7 @@ use sfha_proto::doctor::{Level, Observation, Symptom};
 use sfha_proto::status::{ClusterStatus, NodeStatus};
 use tokio::net::TcpStream;
 
-use crate::peers::echo;
+use crate::io::echo;
 use crate::storage::paths::MESH_API_PORT;
 use crate::tools::firewall::needs::COROSYNC_PORT;
 

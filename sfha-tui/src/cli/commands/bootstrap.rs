@@ -74,7 +74,11 @@ pub async fn run(global: &Global, args: BootstrapArgs) -> Result<(), Problem> {
             let (token, timeout_ms) = (token.reveal().clone(), Some(millis(left().max(MIN_JOIN_TIMEOUT))));
             let params =
                 JoinParams { token, name, endpoint: Some(endpoint), lan_ip: None, timeout_ms, force };
-            (setup::request_join(global, &params).await?.node, true)
+            let done = setup::request_join(global, &params).await?;
+            if !global.json {
+                paint::out(&show::profile_after(&done, paint::Paint::stdout()));
+            }
+            (done.node, true)
         }
         NextStep::Init { endpoint } => {
             let (ip, port, endpoint) = (first_address, args.port, Some(endpoint));

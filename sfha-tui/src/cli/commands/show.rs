@@ -4,7 +4,7 @@ use jiff::Timestamp;
 use sfha_proto::mesh::{Joined, MeshStatus, TokenListed, TokenMade};
 use sfha_proto::message::{Initialised, VipsAnnounced};
 use sfha_proto::readiness::Readiness;
-use sfha_proto::status::{ClusterStatus, Phase, VipState};
+use sfha_proto::status::{ClusterStatus, Detection, Latency, Phase, VipState};
 
 use crate::cli::table::Table;
 use crate::model::assess;
@@ -25,6 +25,7 @@ pub fn status(status: &ClusterStatus, paint: Paint) -> String {
     for risk in assess::risks(status) {
         text.push_str(&format!("{} {}\n", paint.mark(Tone::Warn), paint.tone(Tone::Warn, &risk)));
     }
+    text.extend(words::latency::proposed_sites(status).map(|sites| sites + "\n"));
     text.push('\n');
     text.push_str(&facts(status, paint));
     let sections = [
@@ -67,7 +68,11 @@ fn facts(status: &ClusterStatus, paint: Paint) -> String {
     fact(t!("fact-quorum"), quorum(status));
     fact(t!("fact-leader"), status.leader.clone().unwrap_or_else(|| words::none(paint.utf8)));
     if let Some(detection) = &status.detection {
-        fact(t!("fact-detection"), self::detection(detection));
+        fact(t!("fact-detection"), self::detection(detection, status.latency.as_ref()));
+    }
+    if let Some(Latency { between, longest, .. }) = &status.latency {
+        let time = format::millis(longest.round_trip_ms.into());
+        fact(t!("fact-latency"), t!("latency", time = time, names = between.join(", ")));
     }
     if status.mesh.enabled {
         let (connected, peers) = (status.mesh.connected, status.mesh.peers);
@@ -107,12 +112,13 @@ pub fn quorum(status: &ClusterStatus) -> String {
 }
 
 /// How fast a lost node is detected.
-pub fn detection(detection: &sfha_proto::status::Detection) -> String {
+pub fn detection(detection: &Detection, latency: Option<&Latency>) -> String {
+    let delay = detection.takeover_delay_ms.saturating_add(latency.map_or(0, |it| it.takeover_ms));
     t!(
         "detection",
         time = format::millis(detection.detection_ms.into()),
         profile = detection.profile.as_str(),
-        delay = format::millis(detection.takeover_delay_ms.into())
+        delay = format::millis(delay.into())
     )
 }
 
@@ -401,7 +407,13 @@ pub fn joined(done: &Joined, paint: Paint) -> String {
     let narrow = done
         .path_mtu
         .map(|mtu| format!("{} {}\n", paint.mark(Tone::Warn), t!("done-join-narrow", mtu = mtu.to_string())));
-    format!("{} {text}\n{}", paint.mark(Tone::Good), narrow.unwrap_or_default())
+    format!("{} {text}\n{}{}", paint.mark(Tone::Good), narrow.unwrap_or_default(), profile_after(done, paint))
+}
+
+/// The profile after the join of a distant node.
+pub fn profile_after(done: &Joined, paint: Paint) -> String {
+    let line = done.latency.as_ref().map(words::latency::joined);
+    line.map(|(tone, text)| format!("{} {text}\n", paint.mark(tone))).unwrap_or_default()
 }
 
 /// `sfha vip announce`

@@ -53,6 +53,7 @@ pub fn device_problem(code: &DeviceProblem) -> String {
         DeviceProblem::Certificate => t!("device-certificate"),
         DeviceProblem::Refused => t!("device-refused"),
         DeviceProblem::Unreachable => t!("device-unreachable"),
+        DeviceProblem::TimedOut => t!("device-timed-out"),
         DeviceProblem::StartFailed => t!("device-start-failed"),
         DeviceProblem::NoVote => t!("device-no-vote"),
         DeviceProblem::Changing => t!("device-changing"),

@@ -12,6 +12,7 @@ use crate::agreement::ledger::{ResourceKey, Slot};
 use crate::cluster::membership::standing::{Cause, Doubt, Standing};
 use crate::config::resources::{Constraint, Vip};
 use crate::ids::NodeId;
+use crate::probing::latency;
 use crate::state::mesh_vips::{Holders, is_mesh_vip};
 
 impl View<'_> {
@@ -79,6 +80,7 @@ impl View<'_> {
                     votes: self.membership.group.device_vote(),
                     problem: None,
                     without: Vec::new(),
+                    too_far: None,
                 }),
             },
             leader: leader.map(|id| state.node_name(id)),
@@ -95,6 +97,7 @@ impl View<'_> {
             rotating_secrets: (state.secret_waits_for(|id| self.membership.group.is_online(id)))
                 .map(|nodes| nodes.into_iter().map(|id| state.node_name(id)).collect()),
             detection: None,
+            latency: None,
             state: Some(version.clone()),
             config_file: None,
             safety: None,
@@ -103,6 +106,9 @@ impl View<'_> {
             load: None,
             mesh_detail: None,
         };
+        status.latency = latency::summary(state.timing(), &status.nodes, |from, to| {
+            self.local.conditions.condition_of(self, from.id)?.round_trips.get(&to.name).copied()
+        });
         self.add_readiness(&mut status);
         status
     }

@@ -78,6 +78,8 @@ fn a_token_is_valid_once_over_http() {
         endpoint: None,
         lan_address: None,
         by: None,
+        round_trip_ms: None,
+        format: None,
     };
     let (_root, mut node) = node();
     runs_old(&node, &[]);

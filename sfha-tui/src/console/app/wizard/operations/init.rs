@@ -18,7 +18,7 @@ pub static OPERATION: Operation = Operation {
                 .filled("10.100.0.1/24")
                 .optional(),
             Field::text(Name::Endpoint, t!("field-endpoint"), t!("hint-init-endpoint")).optional(),
-            Field::choice(Name::Profile, t!("field-profile"), t!("hint-profile"), profiles(), Some("lan")),
+            Field::choice(Name::Profile, t!("field-profile"), t!("hint-profile"), profiles(), None),
         ]
     },
     plan: |_, wizard| {
@@ -53,6 +53,7 @@ pub static OPERATION: Operation = Operation {
 
 fn profiles() -> Vec<Choice> {
     vec![
+        Choice { value: None, label: t!("profile-auto") },
         Choice::new("lan", t!("profile-lan")),
         Choice::new("fast", t!("profile-fast")),
         Choice::new("metal", t!("profile-metal")),

@@ -31,11 +31,14 @@ pub static OPERATION: Operation = Operation {
         call(method::JOIN, params)
     },
     outcome: |_, result| {
-        let Ok(Joined { node, cluster, id, ip, elapsed_ms, .. }) = serde_json::from_value(result) else {
+        let Ok(Joined { node, cluster, id, ip, elapsed_ms, latency, .. }) = serde_json::from_value(result)
+        else {
             return Vec::new();
         };
         let time = format::millis(elapsed_ms);
-        vec![t!("done-join", node = node, cluster = cluster, id = id, ip = ip, time = time)]
+        let done = t!("done-join", node = node, cluster = cluster, id = id, ip = ip, time = time);
+        let profile = latency.map(|line| crate::text::words::latency::joined(&line).1.replace('\n', " "));
+        [done].into_iter().chain(profile).collect()
     },
     ..Operation::DEFAULT
 };
