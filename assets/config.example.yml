@@ -119,6 +119,7 @@ services:
     #   source: node1
     #   min_copies: 1
     #   max_lag: 5s
+    #   async: [node3]
     prefer: [node1]
     # true: after repeated failures the service moves to another node, together
     # with its colocated resources. false: failures are only reported.

@@ -47,7 +47,7 @@ groups:
         annotations:
           summary: "Cluster {{ $labels.cluster }} would not survive the failure of {{ $labels.node }}"
       - alert: SfhaCopyStale
-        expr: min by (cluster, service, node) (sfha_copy_in_sync) == 0
+        expr: min by (cluster, service, node) (sfha_copy_in_sync unless (sfha_copy_async == 1 and sfha_copy_lag_seconds < 60)) == 0
         for: 5m
         labels: {severity: warning}
         annotations:

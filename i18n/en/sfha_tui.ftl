@@ -571,6 +571,8 @@ error-invalid-parameter = Invalid value for “{ $parameter }”{ $value ->
         [driver-option] PostgreSQL has the options synchronous (true or false) and port; Redis has none.
         [max-lag] use 0, or 1s to 10min.
         [min-copies] it cannot exceed the number of nodes of the service, and above 1 it needs synchronous replication.
+        [async] name nodes that have a copy, and leave at least min_copies others.
+        [async-unit] --async is only for a database, such as postgresql:15/main.
         [source] “replicas.source” must name the node that has the data, and “only” must include it.
         [not-replicated] name one replicated service. To list them: sfha service list
         [replicas-changed] the name, unit and driver of a replicated service cannot change. Remove the service first.
@@ -722,7 +724,7 @@ error-disk-restored = After the restore of { $nodes }, the missing nodes may hav
     .next = Start them. If they cannot come back: sfha failover SERVICE --to NODE --accept-loss
 error-not-in-sync = { $resource } was not moved: the other copy may lack writes.
     .bare = The service was not moved: the other copy may lack writes.
-    .next = Try again once it is in sync: sfha service list
+    .next = If “replicas.async” names it, remove it there. Try again once it is in sync: sfha service list
 error-not-replicable = Cannot take over { $name } on this node: { $problem }.
     .bare = Cannot take over the database on this node.
     .next = Nothing was changed. The server must be running on the node where you type this command.
@@ -1166,6 +1168,7 @@ arg-service-stop-timeout = Stop timeout, before SIGKILL [default: 20s]
 arg-service-parameter = Parameter of the agent or driver, not secret
 arg-service-cut-off-timeout = Time before SIGKILL on a node cut off [default: 1500ms]
 arg-service-local-data = Compose: each node is meant to have its own data
+arg-service-async = Databases: copies that commits never wait for
 arg-wait = Wait at most this long until all is OK
 arg-mixed-versions = During an upgrade: nodes may run different versions
 arg-apply-file = File with the shared sections; - for standard input
@@ -1319,6 +1322,7 @@ lacks-disk = disk full or faulty
 lacks-guard = sfha-guard not running
 lacks-record = its return is not recorded
 lacks-copy = copy not in sync
+lacks-sync = asynchronous copy
 lacks-settings = access rules differ from the primary's
 lacks-nodes = too few nodes or copies would be left
 lacks-permission = not in “only”
@@ -3027,6 +3031,7 @@ copy-state = { $state ->
        *[unknown] no news
     }
 copy-in-sync = in sync
+copy-async = asynchronous
 copy-stale = { $since ->
         [none] not in sync
        *[other] not in sync since { $since }
@@ -3074,6 +3079,7 @@ plan-writable = Users other than root can change { $path }. They can become root
 ask-database = Replicate this database?
 ask-rebuild = Replace the data of { $name } on { $node } by a copy of the primary's? It will be moved aside, not deleted.
 ask-accept-loss = { $since ->
+        [async] The asynchronous copy of { $node } becomes the primary of { $name }. Writes that it has not received are lost.
         [none] The data of { $node } becomes that of { $name }. It may lack any write, or be another database.
        *[other] The copy of { $node } becomes the primary of { $name }. Writes since { $since } may be lost.
     } Other copies that differ will be moved aside.

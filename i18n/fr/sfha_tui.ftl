@@ -587,6 +587,8 @@ error-invalid-parameter = Valeur refusée pour « { $parameter } »{ $value ->
         [driver-option] PostgreSQL accepte les options synchronous (true ou false) et port ; Redis, aucune.
         [max-lag] indiquez 0, ou de 1s à 10min.
         [min-copies] elle ne peut pas dépasser le nombre de nœuds du service ; au-delà de 1, la réplication doit être synchrone.
+        [async] indiquez des nœuds qui ont une copie, et laissez-en au moins min_copies autres.
+        [async-unit] --async ne concerne qu’une base, par exemple postgresql:15/main.
         [source] « replicas.source » doit désigner le nœud qui détient les données, et « only » doit l’inclure.
         [not-replicated] indiquez un seul service répliqué. Pour les lister : sfha service list
         [replicas-changed] le nom, l’unité et le pilote d’un service répliqué ne sont pas modifiables. Retirez d’abord le service.
@@ -738,7 +740,7 @@ error-disk-restored = Après la restauration de { $nodes }, les nœuds absents o
     .next = Démarrez-les. S’ils ne peuvent pas revenir : sfha failover SERVICE --to NŒUD --accept-loss
 error-not-in-sync = { $resource } n’a pas basculé : il peut manquer des écritures à l’autre copie.
     .bare = Le service n’a pas basculé : il peut manquer des écritures à l’autre copie.
-    .next = Réessayez quand elle sera à jour : sfha service list
+    .next = Si elle figure dans « replicas.async », retirez-la. Réessayez quand elle sera à jour : sfha service list
 error-not-replicable = Prise en charge de { $name } impossible sur ce nœud : { $problem }.
     .bare = Prise en charge de la base impossible sur ce nœud.
     .next = Rien n’a été modifié. Le serveur doit tourner sur le nœud où vous lancez cette commande.
@@ -1182,6 +1184,7 @@ arg-service-stop-timeout = Délai maximal d’arrêt, avant SIGKILL [défaut : 
 arg-service-parameter = Paramètre de l’agent ou du pilote, non secret
 arg-service-cut-off-timeout = Délai avant SIGKILL sur un nœud isolé [défaut : 1500ms]
 arg-service-local-data = Compose : accepter des données propres à chaque nœud
+arg-service-async = Bases : copies que les commits n’attendent jamais
 arg-wait = Attendre au plus cette durée que tout aille bien
 arg-mixed-versions = Pendant une mise à jour : les versions peuvent différer
 arg-apply-file = Fichier des sections partagées ; - pour l’entrée standard
@@ -1332,6 +1335,7 @@ lacks-disk = disque plein ou défaillant
 lacks-guard = sfha-guard arrêté
 lacks-record = son retour n’est pas enregistré
 lacks-copy = copie non à jour
+lacks-sync = copie asynchrone
 lacks-settings = règles d’accès différentes de celles du primaire
 lacks-nodes = il resterait trop peu de nœuds ou de copies
 lacks-permission = absent de « only »
@@ -3042,6 +3046,7 @@ copy-state = { $state ->
        *[unknown] sans réponse
     }
 copy-in-sync = à jour
+copy-async = asynchrone
 copy-stale = { $since ->
         [none] pas à jour
        *[other] plus à jour depuis { $since }
@@ -3089,6 +3094,7 @@ plan-writable = D’autres utilisateurs que root peuvent modifier { $path }. Ce 
 ask-database = Répliquer cette base ?
 ask-rebuild = Remplacer les données de { $name } sur { $node } par une copie du primaire ? Elles seront mises de côté, sans être supprimées.
 ask-accept-loss = { $since ->
+        [async] La copie asynchrone de { $node } devient le primaire de { $name }. Les écritures qu’elle n’a pas reçues seront perdues.
         [none] Les données de { $node } deviennent celles de { $name }. Toute écriture peut y manquer, et il peut s’agir d’une autre base.
        *[other] La copie de { $node } devient le primaire de { $name }. Les écritures depuis { $since } peuvent être perdues.
     } Les autres copies qui diffèrent seront mises de côté.

@@ -54,6 +54,8 @@ pub enum Feature {
     MeshSettings,
     Compose,
     Replicas,
+    /// `replicas.async`.
+    AsyncCopies,
     /// `local_data` of a Compose project.
     LocalData,
     /// Nodes have sites, and a takeover prefers that of the lost holder.
@@ -90,7 +92,9 @@ impl Feature {
             | Self::MeshSettings
             | Self::Compose
             | Self::Replicas => Release::V0_3,
-            Self::LocalData | Self::Sites | Self::RoundTrips | Self::RestoredDisks => Release::V0_4,
+            Self::AsyncCopies | Self::LocalData | Self::Sites | Self::RoundTrips | Self::RestoredDisks => {
+                Release::V0_4
+            }
         }
     }
 

@@ -411,6 +411,9 @@ pub struct ServiceAddParams {
     /// Required for `postgresql:` and `redis:`: what the other nodes have of that database may be moved aside.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub replace_copies: bool,
+    /// For these two: nodes whose copies no commit waits for.
+    #[serde(default, rename = "async", skip_serializing_if = "Vec::is_empty")]
+    pub async_nodes: Vec<String>,
     /// For `compose:`: each node has its own volumes and folders, and that is meant.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub local_data: bool,

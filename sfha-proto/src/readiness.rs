@@ -50,6 +50,8 @@ codes! {
         StandbyUnit = "standby-unit",
         /// Its copy of a replicated service may lack writes, or does not work.
         NotInSync = "not-in-sync",
+        /// `replicas.async` names it: only an operator promotes its copy.
+        Async = "async",
         /// Its copy admits other clients than the primary does.
         OtherSettings = "other-settings",
         /// Without the primary, too few nodes would be left to record a promotion, or too few copies for `min_copies`.
@@ -69,7 +71,7 @@ impl Obstacle {
     /// The node is out of service, or is not meant to have the resource: there is nothing to repair for it.
     #[must_use]
     pub fn is_expected(&self) -> bool {
-        matches!(self, Self::Offline | Self::NoDaemon | Self::Standby | Self::Excluded)
+        matches!(self, Self::Offline | Self::NoDaemon | Self::Standby | Self::Excluded | Self::Async)
     }
 }
 

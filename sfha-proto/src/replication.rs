@@ -14,6 +14,10 @@ pub struct CopyStatus {
     pub position: Option<u64>,
     /// For how long it has lacked something that the primary has, in milliseconds.
     pub lag_ms: Option<u64>,
+    /// `replicas.async` names its node. Such a copy has no `stale_since`.
+    #[serde(default, rename = "async")]
+    #[schemars(extend("since" = crate::compat::V0_4))]
+    pub is_async: bool,
     /// It is not in sync, and may lack the writes since this Unix time in seconds: what `--accept-loss` would lose.
     pub stale_since: Option<i64>,
     /// Progress of its rebuild.

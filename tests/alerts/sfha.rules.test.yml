@@ -40,6 +40,9 @@ tests:
   - interval: 10s
     input_series:
       - {series: 'sfha_copy_in_sync{cluster="prod",instance="b",service="db",node="a"}', values: "1x5 0x60"}
+      - {series: 'sfha_copy_in_sync{cluster="prod",instance="b",service="db",node="far"}', values: "0x65"}
+      - {series: 'sfha_copy_async{cluster="prod",instance="b",service="db",node="far"}', values: "1x65"}
+      - {series: 'sfha_copy_lag_seconds{cluster="prod",instance="b",service="db",node="far"}', values: "8x65"}
       - {series: 'sfha_writes_wait{cluster="prod",instance="b",service="db"}', values: "0x5 1x60"}
     alert_rule_test:
       - {alertname: SfhaCopyStale, eval_time: 5m, exp_alerts: []}

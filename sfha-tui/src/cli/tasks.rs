@@ -416,6 +416,7 @@ pub struct CarrierArgs {
 }
 
 #[derive(Debug, PartialEq, Eq, Subcommand)]
+#[allow(clippy::large_enum_variant, reason = "there is one for each run")]
 pub enum ServiceTask {
     List,
     Add {
@@ -448,6 +449,9 @@ pub enum ServiceTask {
         #[arg(long, value_name = t!("value-duration"), value_parser = values::duration,
               help = t!("arg-service-cut-off-timeout"))]
         cut_off_timeout: Option<Duration>,
+        #[arg(long = "async", value_name = t!("value-nodes"), value_delimiter = ',', action = ArgAction::Set,
+              help = t!("arg-service-async"))]
+        async_nodes: Vec<String>,
         #[arg(long, help = t!("arg-service-local-data"))]
         local_data: bool,
         #[arg(long = "parameter", value_name = format!("{}=…", t!("value-name")), value_parser = values::pair,

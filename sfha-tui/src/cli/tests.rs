@@ -139,6 +139,7 @@ fn services_are_read_with_their_settings() {
         start_timeout: Some(Duration::from_secs(120)),
         stop_timeout: Some(Duration::from_secs(90)),
         cut_off_timeout: Some(Duration::from_secs(3)),
+        async_nodes: Vec::new(),
         local_data: false,
         parameters: Vec::new(),
     };

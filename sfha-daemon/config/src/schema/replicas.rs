@@ -7,6 +7,7 @@ use sfha_core::config::resources::Service;
 use sfha_core::state::MAX_NODES;
 use sfha_proto::config::FindingCode;
 
+use super::common::nodes;
 use super::services::parameters;
 use crate::reader::{Fields, Reader};
 use crate::reference::Kind;
@@ -23,6 +24,7 @@ pub static KEYS: LazyLock<Table<Replicas>> = LazyLock::new(|| {
         Row::field("options", texts_by_name(parameters), |it| &mut it.options),
         Row::field("min_copies", number(1..=MAX_NODES as u64), |it| &mut it.min_copies),
         Row::field("max_lag", duration(0..=*MAX_LAG_RANGE_MS.end()), |it| &mut it.max_lag_ms),
+        Row::field("async", nodes(), |it| &mut it.async_nodes),
     ];
     Table::new(Replicas::new(Driver::Postgresql), keys)
 });

@@ -70,6 +70,9 @@ impl Ledger {
     pub fn may_lead(&self, state: &ClusterState, name: &str, node: NodeId) -> bool {
         let Some(own) = self.copy(name, node).and_then(|copy| copy.position.as_ref()) else { return false };
         let Some(record) = state.copies.get(name) else {
+            if state.is_async(name, node) {
+                return false;
+            }
             // The service has never run, and has no `source`: all nodes that have data must have the same.
             let agrees = |copy: &CopyReport| {
                 copy.state != CopyState::Starting && copy.position.iter().all(|it| it.data_id == own.data_id)

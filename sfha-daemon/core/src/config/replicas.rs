@@ -30,6 +30,9 @@ pub struct Replicas {
     pub min_copies: usize,
     /// A copy that is behind for longer is not in sync. With 0 only the primary is.
     pub max_lag_ms: u64,
+    /// Nodes whose copies follow, but do not get in sync: no write waits for them, and only an operator promotes them.
+    #[serde(default, rename = "async", skip_serializing_if = "Vec::is_empty")]
+    pub async_nodes: Vec<String>,
 }
 
 /// What knows the database.
@@ -114,10 +117,25 @@ pub fn redis_instance(unit: &str) -> Option<&str> {
     if rest.is_empty() { Some(rest) } else { rest.strip_prefix('@').filter(is_name) }
 }
 
+impl Service {
+    /// Empty unless it is replicated.
+    #[must_use]
+    pub fn async_nodes(&self) -> &[String] {
+        self.replicas.as_ref().map_or(&[], |replicas| &replicas.async_nodes)
+    }
+}
+
 impl Replicas {
     #[must_use]
     pub fn new(driver: Driver) -> Self {
-        Self { driver, options: BTreeMap::new(), source: None, min_copies: 1, max_lag_ms: 5000 }
+        Self {
+            driver,
+            options: BTreeMap::new(),
+            source: None,
+            min_copies: 1,
+            max_lag_ms: 5000,
+            async_nodes: Vec::new(),
+        }
     }
 
     #[must_use]

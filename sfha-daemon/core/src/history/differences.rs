@@ -34,6 +34,7 @@ const PUBLIC: &[&str] = &[
     "probe.unit",
     "profile",
     "rebuild",
+    "replicas.async",
     "restart_unit",
     "routes",
     "service",

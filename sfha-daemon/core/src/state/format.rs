@@ -60,7 +60,7 @@ impl ClusterState {
             (Err(_), _) => own,
             // Earlier versions refuse it.
             (Ok(()), Command::Configure { .. }) if !next.removed_but_named().is_empty() => {
-                Feature::OneResource.format()
+                Feature::OneResource.format().max(next.format_of_settings())
             }
             (Ok(()), _) => own.max(next.format_of_settings()),
         }
@@ -75,6 +75,10 @@ impl ClusterState {
         }
         if self.services.values().any(|service| service.local_data) {
             return Feature::LocalData.format();
+        }
+        let retired = self.retired.values().map(|retired| &retired.service);
+        if self.services.values().chain(retired).any(|service| !service.async_nodes().is_empty()) {
+            return Feature::AsyncCopies.format();
         }
         if self.vips.values().any(|vip| is_new_provider(vip.via, &vip.via_options))
             || self.providers.iter().any(|(via, provider)| is_new_provider(*via, &provider.options))

@@ -23,7 +23,8 @@ pub struct Record {
     pub in_sync: BTreeSet<NodeId>,
     /// The identity of the data; `None`: that of the next primary.
     pub data_id: Option<String>,
-    /// Nodes whose data may be moved aside. An operator has agreed to that, until they are in sync.
+    /// Nodes whose data may be moved aside. An operator has agreed to that, until they are in sync or, if
+    /// they are in `async`, follow.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub replace: BTreeSet<NodeId>,
     /// Nodes that were in sync since the last accepted loss, and until when, in seconds since 1970.
@@ -96,6 +97,13 @@ impl ClusterState {
         self.copies.get(name).is_some_and(|record| record.in_sync.contains(&node))
     }
 
+    /// `replicas.async` names the node.
+    #[must_use]
+    pub fn is_async(&self, name: &str, node: NodeId) -> bool {
+        let both = self.services.get(name).zip(self.nodes.get(&node));
+        both.is_some_and(|(service, node)| service.async_nodes().contains(&node.name))
+    }
+
     /// The nodes that are to have a copy.
     pub fn data_nodes<'a>(&'a self, name: &'a str) -> impl Iterator<Item = NodeId> + 'a {
         self.nodes.keys().copied().filter(move |node| self.allows(name, *node))
@@ -163,6 +171,7 @@ impl ClusterState {
             if !(1..=self.data_nodes(name).count()).contains(&replicas.min_copies) {
                 return Err(invalid("min_copies", &replicas.min_copies.to_string(), "min-copies"));
             }
+            self.check_async(name, replicas, &before.removed_but_named())?;
             if old.is_none() {
                 new.extend(
                     self.first_record(name, replicas, may_replace)?.map(|record| (name.clone(), record)),
@@ -178,6 +187,20 @@ impl ClusterState {
             if !self.services.contains_key(name) {
                 self.retired.extend(before.as_retired(name));
             }
+        }
+        Ok(())
+    }
+
+    fn check_async(&self, name: &str, replicas: &Replicas, removed: &[String]) -> Result<(), Failure> {
+        for node in &replicas.async_nodes {
+            match self.node_id(node) {
+                None if !removed.contains(node) => return Err(invalid("async", node, "unknown-node")),
+                Some(id) if !self.allows(name, id) => return Err(invalid("async", node, "async")),
+                _ => {}
+            }
+        }
+        if self.data_nodes(name).filter(|node| !self.is_async(name, *node)).count() < replicas.min_copies {
+            return Err(invalid("async", &replicas.async_nodes.join(", "), "async"));
         }
         Ok(())
     }

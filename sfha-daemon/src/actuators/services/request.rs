@@ -23,6 +23,9 @@ pub async fn add(mut params: ServiceAddParams, here: &Node) -> Result<(Command, 
     if params.local_data && !params.unit.starts_with(compose::PREFIX) {
         return Err(invalid("unit", &params.unit, "local-data"));
     }
+    if !params.async_nodes.is_empty() && Driver::with_unit(&params.unit).is_none() {
+        return Err(invalid("unit", &params.unit, "async-unit"));
+    }
     let mut found = ServiceChecked::default();
     let replicas = take_over_database(&mut params, here, &mut found).await?;
     let (unit, described) = match (params.unit.strip_prefix(compose::PREFIX), ocf::agent_name(&params.unit)) {
@@ -66,7 +69,8 @@ async fn take_over_database(
         return Err(invalid("unit", &params.unit, "needs-consent"));
     }
     let (source, options) = (Some(here.name.clone()), std::mem::take(&mut params.parameters));
-    let mut replicas = Replicas { source, options, ..Replicas::new(driver) };
+    let mut replicas =
+        Replicas { source, options, async_nodes: params.async_nodes.clone(), ..Replicas::new(driver) };
     replicas.check(&Service::new(&unit))?;
     let checked = driver::check(&unit, &replicas, here.address).await.map_err(|problem| {
         Failure::new(ErrorCode::NotReplicable).with("name", unit.as_str()).with("problem", problem.as_str())
@@ -96,6 +100,12 @@ mod tests {
     #[tokio::test]
     async fn no_database_is_taken_over_without_consent() {
         assert_eq!(add(asked("postgresql:15/main")).await.unwrap_err().details["reason"], "needs-consent");
+    }
+
+    #[tokio::test]
+    async fn only_a_database_has_async_copies() {
+        let params = ServiceAddParams { async_nodes: vec!["node3".to_owned()], ..asked("nginx") };
+        assert_eq!(add(params).await.unwrap_err().details["reason"], "async-unit");
     }
 
     fn asked(unit: &str) -> ServiceAddParams {

@@ -114,6 +114,8 @@ fn put_copies(text: &mut Text, status: &ClusterStatus) {
     };
     let in_sync = copies().map(|(labels, service, copy)| (labels, flag(service.is_in_sync(&copy.node))));
     text.family("sfha_copy_in_sync", "Whether a copy of a replicated service may be promoted.", in_sync);
+    let is_async = copies().map(|(labels, _, copy)| (labels, flag(copy.is_async)));
+    text.family("sfha_copy_async", "Whether a copy is meant to follow without being in sync.", is_async);
     let lags = copies().filter_map(|(labels, _, copy)| Some((labels, copy.lag_ms? as f64 / 1000.0)));
     text.family(
         "sfha_copy_lag_seconds",

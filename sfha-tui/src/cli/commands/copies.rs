@@ -60,13 +60,18 @@ async fn find(global: &Global, name: &str) -> Result<ServiceStatus, Problem> {
     found.ok_or_else(|| sfha_core::refusal::invalid("name", name, "not-replicated").into())
 }
 
-/// Shows the progress until the service is active, and the copy of that node or of all is in sync.
-pub async fn wait_in_sync(global: &Global, name: &str, node: Option<&str>) -> Result<String, Problem> {
+/// Shows the progress until the service is active, and the copy of that node or of all is ready.
+pub async fn wait(
+    global: &Global,
+    name: &str,
+    node: Option<&str>,
+    is_ready: fn(&ServiceStatus, &CopyStatus) -> bool,
+) -> Result<String, Problem> {
     let (mut shown, mut hopeful) = (BTreeMap::new(), Instant::now());
     loop {
         let (service, now) = (find(global, name).await?, Timestamp::now());
         let watched = || service.copies.iter().filter(|copy| node.is_none_or(|node| node == copy.node));
-        let mut missing = watched().filter(|copy| !service.is_in_sync(&copy.node)).peekable();
+        let mut missing = watched().filter(|copy| !is_ready(&service, copy)).peekable();
         let is_active =
             service.state == ServiceState::Active && service.holder.iter().all(|it| service.is_in_sync(it));
         let lines = watched().map(|copy| copies::line(&service, copy, now));
@@ -103,7 +108,7 @@ pub async fn rebuild(global: &Global, params: CopyParams) -> Result<(), Problem>
     let (name, node) = (params.name.as_str(), params.node.as_str());
     ask::destructive(global, &t!("ask-rebuild", name = name, node = node))?;
     let _: Value = call(global, method::SERVICE_REBUILD, &params, CHANGE_TIMEOUT).await?;
-    let lines = wait_in_sync(global, name, Some(node)).await?;
+    let lines = wait(global, name, Some(node), copies::keeps_up).await?;
     show(global, &documents::done(), |_, _| lines.clone())
 }
 
@@ -117,6 +122,8 @@ pub async fn accept_loss(global: &Global, params: FailoverParams) -> Result<(), 
     };
     let since = if copy.state == CopyState::Foreign {
         "none".to_owned()
+    } else if copy.is_async {
+        "async".to_owned()
     } else {
         copies::stale_since(copy, Timestamp::now())
     };
@@ -127,7 +134,7 @@ pub async fn accept_loss(global: &Global, params: FailoverParams) -> Result<(), 
     )?;
     let (begun, params) = (Instant::now(), CopyParams { name: name.clone(), node: node.clone() });
     let _: Value = call(global, method::SERVICE_ACCEPT_LOSS, &params, CHANGE_TIMEOUT).await?;
-    let lines = wait_in_sync(global, &name, Some(&node)).await?;
+    let lines = wait(global, &name, Some(&node), |service, copy| service.is_in_sync(&copy.node)).await?;
     let elapsed_ms = u64::try_from(begun.elapsed().as_millis()).unwrap_or(u64::MAX);
     let moves = vec![Moved { name: name.clone(), from: service.holder, to: node.clone() }];
     show(global, &FailoverDone { schema: SCHEMA, moved: vec![name], to: node, elapsed_ms, moves }, |_, _| {

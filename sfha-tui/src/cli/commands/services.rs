@@ -12,7 +12,7 @@ use sfha_proto::message::{NameParams, ServiceAddParams, ServiceChecked, method};
 use sfha_proto::replication::CopyParams;
 use sfha_proto::status::ServiceStatus;
 
-use super::{CHANGE_TIMEOUT, ask, call, change, check_only, copies, show, start, status};
+use super::{CHANGE_TIMEOUT, ask, call, change, check_only, check_version, copies, show, start, status};
 use crate::cli::{Global, ServiceTask, spelling};
 use crate::client::Connection;
 use crate::text::escape::visible;
@@ -41,6 +41,7 @@ pub async fn run(global: &Global, task: ServiceTask) -> Result<(), Problem> {
             start_timeout,
             stop_timeout,
             cut_off_timeout,
+            async_nodes,
             local_data,
             parameters,
         } => {
@@ -70,6 +71,7 @@ pub async fn run(global: &Global, task: ServiceTask) -> Result<(), Problem> {
                 parameters: parameters.into_iter().collect(),
                 standby_unit,
                 replace_copies: driver.is_some(),
+                async_nodes,
                 local_data,
             };
             add(global, &params, driver).await
@@ -103,6 +105,9 @@ pub async fn run(global: &Global, task: ServiceTask) -> Result<(), Problem> {
 }
 
 async fn add(global: &Global, params: &ServiceAddParams, driver: Option<Driver>) -> Result<(), Problem> {
+    if !params.async_nodes.is_empty() {
+        check_version(global, "--async", Feature::AsyncCopies).await?;
+    }
     if let Some(driver) = &driver {
         copies::confirm_takeover(global, params, driver).await?;
     } else if params.unit.starts_with(compose::PREFIX) || params.local_data {
@@ -112,7 +117,7 @@ async fn add(global: &Global, params: &ServiceAddParams, driver: Option<Driver>)
     let (status, first) = start::wait(global, &params.name).await?;
     let service = status.iter().flat_map(|it| &it.services).find(|it| it.name == params.name);
     let more = match driver {
-        Some(_) => copies::wait_in_sync(global, &params.name, None).await?,
+        Some(_) => copies::wait(global, &params.name, None, words::copies::keeps_up).await?,
         None => service.map(|it| notes(it, Paint::stdout())).unwrap_or_default(),
     };
     let done = t!("done-service-added", name = params.name.as_str(), unit = params.unit.as_str());

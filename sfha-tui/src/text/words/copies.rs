@@ -9,6 +9,15 @@ use super::Tone;
 use crate::text::escape::visible;
 use crate::text::{format, t};
 
+/// An `async` copy that is this far behind is a concern, as in the alert `SfhaCopyStale`.
+const MAX_ASYNC_LAG_MS: u64 = 60_000;
+
+/// The copy is as current as it is meant to be.
+pub fn keeps_up(service: &ServiceStatus, copy: &CopyStatus) -> bool {
+    let follows = copy.state == CopyState::Following && copy.lag_ms.is_none_or(|ms| ms < MAX_ASYNC_LAG_MS);
+    service.is_in_sync(&copy.node) || (copy.is_async && (follows || service.stopped))
+}
+
 /// What is not one of sfha's codes is shown as it is.
 pub fn problem(problem: &DriverProblem) -> String {
     t!("driver-problem", problem = visible(problem.as_str()))
@@ -21,6 +30,8 @@ pub fn state(service: &ServiceStatus, copy: &CopyStatus, now: Timestamp) -> (Ton
     if copy.state != CopyState::Primary {
         parts.push(if is_in_sync {
             t!("copy-in-sync")
+        } else if copy.is_async {
+            t!("copy-async")
         } else {
             t!("copy-stale", since = stale_since(copy, now))
         });
@@ -30,7 +41,7 @@ pub fn state(service: &ServiceStatus, copy: &CopyStatus, now: Timestamp) -> (Ton
     let works = matches!(copy.state, CopyState::Primary | CopyState::Following) || service.stopped;
     match &copy.problem {
         Some(why) => (Tone::Warn, format!("{text} ({})", problem(why))),
-        None => (if is_in_sync && works { Tone::Good } else { Tone::Warn }, text),
+        None => (if keeps_up(service, copy) && works { Tone::Good } else { Tone::Warn }, text),
     }
 }
 
@@ -83,4 +94,25 @@ pub fn advice(service: &ServiceStatus) -> Vec<(Tone, String)> {
     }
     let foreign = service.copies.iter().filter(|copy| copy.state == CopyState::Foreign);
     foreign.map(|copy| (Tone::Warn, t!("copy-replace", name = name, node = copy.node.as_str()))).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn an_async_copy_is_a_concern_unless_it_follows_within_a_minute() {
+        let service: ServiceStatus = serde_json::from_value(serde_json::json!({
+            "name": "db", "unit": "db.service", "state": "active", "failures": 0, "in_sync": [],
+            "copies": [
+                {"node": "a", "state": "following", "lag_ms": 9000, "async": true},
+                {"node": "b", "state": "following", "lag_ms": 60_000, "async": true},
+                {"node": "c", "state": "waiting", "async": true},
+                {"node": "d", "state": "following"},
+            ],
+        }))
+        .unwrap();
+        let tones: Vec<Tone> = lines(&service, Timestamp::UNIX_EPOCH).iter().map(|(tone, _)| *tone).collect();
+        assert_eq!(tones, [Tone::Good, Tone::Warn, Tone::Warn, Tone::Warn]);
+    }
 }

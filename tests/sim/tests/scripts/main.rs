@@ -3,6 +3,7 @@
 mod cold_start;
 mod copies;
 mod device;
+mod far_copy;
 mod fencing;
 mod handover;
 mod holders;

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use sfha_proto::readiness::Obstacle;
-use sfha_proto::replication::{CopyState, CopyStatus};
+use sfha_proto::replication::{CopyState, CopyStatus, DriverProblem};
 use sfha_proto::status::{WaitCause, WaitsFor};
 
 use super::View;
@@ -28,6 +28,7 @@ impl View<'_> {
         let status = |node: NodeId| {
             let copy = self.ledger.copy(name, node);
             let is_replaced = record.is_some_and(|record| record.replace.contains(&node));
+            let is_async = self.state.is_async(name, node);
             CopyStatus {
                 node: self.state.node_name(node),
                 state: match copy.map(|copy| copy.state.clone()) {
@@ -36,7 +37,10 @@ impl View<'_> {
                 },
                 position: copy.and_then(|copy| copy.number()),
                 lag_ms: primary.and_then(|primary| of_node(&primary.lags, node)),
-                stale_since: record.and_then(|record| of_node(&record.stale_since, node)),
+                is_async,
+                stale_since: record
+                    .filter(|_| !is_async)
+                    .and_then(|record| of_node(&record.stale_since, node)),
                 percent: copy.and_then(|copy| copy.percent),
                 problem: copy.and_then(|copy| copy.problem.clone()),
                 kept: copy.and_then(|copy| copy.kept.clone()),
@@ -80,6 +84,8 @@ impl View<'_> {
         let holder = self.ledger.holder(name).filter(|holder| *holder != node);
         if self.state.stopped.contains(name) && self.state.is_in_sync(name, node) {
             None
+        } else if self.state.is_async(name, node) && !self.state.is_in_sync(name, node) {
+            Some(Obstacle::Async)
         } else if !self.ledger.may_lead(self.state, name, node)
             || self.log.restored.doubted_nodes(self).is_some()
         {
@@ -120,6 +126,10 @@ impl View<'_> {
         match step {
             Step::Stop => Some(Answer::Done),
             _ if !self.ledger.copy(name, self.me).is_none_or(|copy| is_well(&copy.state)) => None,
+            // It takes nothing over. As a follower, it would keep the simulation waiting for it to get in sync.
+            _ if self.copy_obstacle(name, self.me) == Some(Obstacle::Async) => {
+                Some(Answer::Failed(DriverProblem::NotConnected))
+            }
             Step::Position => Some(Answer::At(Position::new(data_id?, u64::MAX))),
             _ => Some(Answer::Done),
         }

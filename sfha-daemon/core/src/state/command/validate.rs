@@ -52,13 +52,15 @@ impl ClusterState {
         unknown.map_or(Ok(()), |(key, name)| Err(invalid(key, name, "unknown-node")))
     }
 
-    /// Nodes that were removed, and that `prefer` or `only` still name. They may stay there: a machine that is rebuilt
-    /// joins with its old name.
+    /// Nodes that were removed, and that `prefer`, `only` or `async` still name. They may stay there: a machine that is
+    /// rebuilt joins with its old name.
     #[must_use]
     pub fn removed_but_named(&self) -> Vec<String> {
         let of_vips = self.vips.values().flat_map(|vip| vip.prefer.iter().chain(&vip.only));
-        let of_services =
-            self.services.values().flat_map(|service| service.prefer.iter().chain(&service.only));
+        let of_services = self
+            .services
+            .values()
+            .flat_map(|service| service.prefer.iter().chain(&service.only).chain(service.async_nodes()));
         of_vips.chain(of_services).filter(|name| self.node_id(name).is_none()).cloned().collect()
     }
 

@@ -6,6 +6,7 @@
 //! ```
 //!
 //! It waits for a node in each of these stages, and so for all nodes of any record that some disk may have.
+//! A node in `async` counts as unfit: it enters no stage, and one that is in sync leaves like any other.
 //!
 //! Each `lead` comes after a `position`: it would promote a unit that was restarted with less data.
 
@@ -106,12 +107,16 @@ impl Primary {
         self.behind_since.get(&node).map_or(Duration::ZERO, |since| now.since(*since))
     }
 
+    /// The index of the newest sample that a copy has shown to have.
+    fn reached(&self, copy: Option<&CopyReport>) -> Option<usize> {
+        let copy = copy.filter(|copy| copy.state == CopyState::Following)?;
+        let asked = self.samples.iter().rposition(|sample| Some(sample.question) == copy.answers)?;
+        self.samples.range(..=asked).rposition(|sample| Some(sample.number) <= copy.number())
+    }
+
     /// Returns when the newest position was read that a node has shown to have.
     fn observe(&mut self, node: NodeId, copy: Option<&CopyReport>) -> Option<Time> {
-        let reached = copy.filter(|copy| copy.state == CopyState::Following).and_then(|copy| {
-            let asked = self.samples.iter().rposition(|sample| Some(sample.question) == copy.answers)?;
-            self.samples.range(..=asked).rposition(|sample| Some(sample.number) <= copy.number())
-        });
+        let reached = self.reached(copy);
         match reached.map(|index| self.samples.get(index + 1)) {
             Some(Some(next)) => drop(self.behind_since.insert(node, next.at)),
             Some(None) => drop(self.behind_since.remove(&node)),
@@ -153,7 +158,7 @@ impl Local {
         }
         let may_change = database.change.is_none() && can_record_copies(cx);
         judge_copies(cx, name, primary, may_change, now);
-        let next = next_record(cx, record, primary, now).filter(|_| may_change);
+        let next = next_record(cx, name, record, primary, now).filter(|_| may_change);
         let wait_for = Some(wait_for(cx, name, primary));
         let step = if database.copy.is_busy() {
             None
@@ -232,6 +237,7 @@ fn judge_copies(cx: &GrantContext<'_>, name: &str, primary: &mut Primary, may_ch
         }
         let (state, lag) = (copy.map(|copy| &copy.state), primary.lag(node, now));
         let is_unfit = !cx.state.data_nodes(name).any(|other| other == node)
+            || cx.state.is_async(name, node)
             || matches!(state, Some(CopyState::Outdated | CopyState::Foreign | CopyState::Rebuilding));
         let is_late =
             !matches!(state, Some(CopyState::Following | CopyState::Waiting)) || lag >= replicas.max_lag();
@@ -253,9 +259,23 @@ fn judge_copies(cx: &GrantContext<'_>, name: &str, primary: &mut Primary, may_ch
 }
 
 /// The record, if it has to be written. One that a failed attempt has left may not be on most disks.
-fn next_record(cx: &GrantContext<'_>, old: &Record, primary: &Primary, now: Time) -> Option<Record> {
+fn next_record(
+    cx: &GrantContext<'_>,
+    name: &str,
+    old: &Record,
+    primary: &Primary,
+    now: Time,
+) -> Option<Record> {
     let in_sync: BTreeSet<NodeId> = primary.in_sync().chain([cx.me]).collect();
-    if in_sync == old.in_sync && !primary.waits.values().any(|stage| *stage == Stage::Leaving) {
+    // An operator's consent is for one replacement, also of a copy that never gets in sync.
+    let is_replaced = |node: &NodeId| {
+        cx.state.is_async(name, *node) && primary.reached(cx.ledger.copy(name, *node)).is_some()
+    };
+    let replace: BTreeSet<NodeId> = old.replace.iter().copied().filter(|node| !is_replaced(node)).collect();
+    if in_sync == old.in_sync
+        && replace == old.replace
+        && !primary.waits.values().any(|stage| *stage == Stage::Leaving)
+    {
         return None;
     }
     let since = |node: &NodeId| {
@@ -264,7 +284,7 @@ fn next_record(cx: &GrantContext<'_>, old: &Record, primary: &Primary, now: Time
     };
     let stale_since =
         old.stale_since.iter().copied().chain(old.in_sync.difference(&in_sync).map(since)).collect();
-    Some(Record { in_sync, stale_since, ..old.clone() })
+    Some(Record { in_sync, replace, stale_since, ..old.clone() })
 }
 
 /// The names of the nodes that have to receive a write before it is acknowledged.
