@@ -50,6 +50,10 @@ const JOIN_OBSERVE_INTERVAL: Duration = Duration::from_millis(50);
 /// Interval while a node is about to switch to a new key: it is unreachable until this node notices the new key.
 const KEY_SWITCH_OBSERVE_INTERVAL: Duration = Duration::from_millis(5);
 
+/// Of TCP in the mesh. BBR sends at the rate that it measures. Cubic, Debian's default, fills the queue of a line, in which
+/// Corosync's token then waits behind the copy of a database.
+const CONGESTION_CONTROL: &str = "bbr";
+
 /// Brings the interface up with this node's key and address.
 ///
 /// # Errors
@@ -68,6 +72,12 @@ pub async fn bring_up(
     device.set_private_key(key, file.port).await.map_err(|error| failure(&error))?;
     netlink.ensure_address(INTERFACE, file.address).await.map_err(|error| internal("address", &error))?;
     netlink.link_up(INTERFACE, Some(file.mtu)).await.map_err(|error| internal("link", &error))?;
+    if let Err(error) = netlink.set_congestion_control(INTERFACE, file.address, CONGESTION_CONTROL).await {
+        warn!(
+            error = describe(&error),
+            "cannot use tcp_bbr in the mesh: a large transfer may fill a slow line"
+        );
+    }
     Ok(device)
 }
 

@@ -41,6 +41,8 @@ mod disaster;
 mod documented;
 #[path = "e2e/failover.rs"]
 mod failover;
+#[path = "e2e/far_copies.rs"]
+mod far_copies;
 #[path = "e2e/fencing.rs"]
 mod fencing;
 #[path = "e2e/firewall.rs"]

@@ -1,4 +1,4 @@
-//! Routes of VIPs. Their protocol number is [`TAG`], by which sfha knows its own.
+//! Routes of VIPs and of the mesh. Those of VIPs have the protocol number [`TAG`], by which sfha knows its own.
 //!
 //! The VIP is their source address. An IPv4 route of the main table goes with it by itself; the kernel keeps all others.
 
@@ -7,7 +7,8 @@ use std::net::IpAddr;
 use ipnet::IpNet;
 use netlink_packet_core::NLM_F_CREATE;
 use netlink_packet_route::route::{
-    RouteAddress, RouteAttribute, RouteFlags, RouteHeader, RouteMessage, RouteProtocol, RouteScope, RouteType,
+    RouteAddress, RouteAttribute, RouteFlags, RouteHeader, RouteMessage, RouteMetric, RouteProtocol,
+    RouteScope, RouteType,
 };
 use netlink_packet_route::{AddressFamily, RouteNetlinkMessage};
 use sfha_core::config::route::Route;
@@ -16,6 +17,9 @@ use super::{Netlink, NetlinkError, TAG};
 
 /// IPv6 routes have 1024 without a metric, and the first one would win.
 const IPV6_METRIC: u32 = 512;
+
+/// The kernel's route to the network of an IPv6 address has 256.
+const IPV6_NETWORK_METRIC: u32 = 255;
 
 impl Netlink {
     /// Adds a route of a VIP, unless it exists. It is preferred to others with the same destination and metric.
@@ -30,12 +34,29 @@ impl Netlink {
         let mut inner = self.lock().await;
         let mut message = message(inner.index(interface)?, vip, route, gateway);
         message.attributes.push(RouteAttribute::PrefSource(address(vip)));
-        match inner.requests.send("add route", RouteNetlinkMessage::NewRoute(message), NLM_F_CREATE) {
-            Err(NetlinkError::Request { source, .. }) if source.raw_os_error() == Some(libc::EEXIST) => {
-                Ok(())
-            }
-            added => added,
-        }
+        inner.add(message)
+    }
+
+    /// Has new TCP connections with the network of `own`, an address of that interface, use this congestion control.
+    ///
+    /// The route comes before the kernel's. It has no tag: it outlives the daemon, and goes with the interface.
+    ///
+    /// # Errors
+    /// [`NetlinkError::Request`]: `EINVAL` if the kernel neither has the algorithm nor can load it.
+    pub async fn set_congestion_control(
+        &self,
+        interface: &str,
+        own: IpNet,
+        algorithm: &str,
+    ) -> Result<(), NetlinkError> {
+        let (ip, mut inner) = (own.addr(), self.lock().await);
+        let metric = ip.is_ipv6().then_some(IPV6_NETWORK_METRIC);
+        let route = Route { to: Some(own.trunc()), via: None, table: None, metric };
+        let mut message = message(inner.index(interface)?, ip, &route, None);
+        message.header.protocol = RouteProtocol::Static;
+        message.attributes.extend(ip.is_ipv4().then(|| RouteAttribute::PrefSource(address(ip))));
+        message.attributes.push(RouteAttribute::Metrics(vec![RouteMetric::CcAlgo(algorithm.to_owned())]));
+        inner.add(message)
     }
 
     /// Removes a route of a VIP, if it exists.
@@ -75,6 +96,15 @@ impl Netlink {
 }
 
 impl super::Inner {
+    fn add(&mut self, message: RouteMessage) -> Result<(), NetlinkError> {
+        match self.requests.send("add route", RouteNetlinkMessage::NewRoute(message), NLM_F_CREATE) {
+            Err(NetlinkError::Request { source, .. }) if source.raw_os_error() == Some(libc::EEXIST) => {
+                Ok(())
+            }
+            added => added,
+        }
+    }
+
     fn delete(&mut self, message: RouteMessage) -> Result<(), NetlinkError> {
         match self.requests.send("remove route", RouteNetlinkMessage::DelRoute(message), 0) {
             Err(NetlinkError::Request { source, .. }) if source.raw_os_error() == Some(libc::ESRCH) => Ok(()),
@@ -158,6 +188,27 @@ mod tests {
             netlink.routes_remove_all().await.unwrap();
             assert_eq!(routes("-4"), Vec::<String>::new());
             assert!(ip("route get 203.0.113.1").contains("src 192.0.2.1"));
+        });
+    }
+
+    #[test]
+    fn a_network_keeps_its_congestion_control_when_the_vips_are_released() {
+        in_namespace(async || {
+            veth("v0", "v1");
+            let folder = tempfile::tempdir().unwrap();
+            let (netlink, _events) = Netlink::open_with(&folder.path().join("vips")).await.unwrap();
+            for (own, other) in [("192.0.2.1/24", "192.0.2.2"), ("2001:db8::1/64", "2001:db8::2")] {
+                let own = own.parse().unwrap();
+                netlink.ensure_address("v0", own).await.unwrap();
+                netlink.set_congestion_control("v0", own, "missing").await.unwrap_err();
+                for _ in 0..2 {
+                    netlink.set_congestion_control("v0", own, "reno").await.unwrap();
+                }
+                netlink.routes_remove_all().await.unwrap();
+                let chosen = ip(&format!("route get {other} fibmatch"));
+                assert!(chosen.contains("congctl reno"), "{chosen}");
+            }
+            assert_eq!(ip("route show table all").matches("congctl").count(), 2);
         });
     }
 
