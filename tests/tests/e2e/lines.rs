@@ -105,6 +105,7 @@ fn interrupts_nothing(watched: Watched, faults: &[(&str, Fault)]) {
             began.elapsed()
         );
         if losses > 0 || watched.watcher.holders() != [holder] || stopped || outcome.is_err() {
+            println!("{}", cluster.lab().diagnostics());
             failed.push(what);
         }
     }
@@ -264,6 +265,7 @@ fn a_pause_within_the_profile_leaves_the_service_running() {
     assert_eq!(invocation(cluster, holder), unit);
     let journal = cluster.node(holder).journal(&["-u", "sfha", "-o", "short-unix"]).unwrap();
     assert!(lapsed_at(&journal).is_empty(), "the VIP has lapsed");
+    assert!(cluster.sfha(holder, &["history", "--json"]).unwrap().stdout.contains("node-paused"));
     watched.finish();
 }
 
@@ -293,6 +295,7 @@ fn the_loss_of_the_holders_site_of_two_nodes_is_survived() {
         with_service(Cluster::formed_in(options).unwrap(), &["--with", WEB, "--stop-timeout", "5m"]);
     let cluster = &watched.cluster;
     assert!(lost.contains(&watched.holder()));
+    assert_eq!(name_sites(cluster, &["paris", "paris", "lyon", "lyon", "oslo"]), Some(true));
     // What was promised while the cluster formed is not to be measured.
     sleep(OUTLASTS_LEASES);
 
@@ -308,5 +311,32 @@ fn the_loss_of_the_holders_site_of_two_nodes_is_survived() {
     let runs = cluster.noted_runs(&[]).unwrap();
     assert_eq!(runs.len(), 2, "{runs:#?}");
     println!("the service is back after {} ms", (runs[1].from - cut_at) / 1_000_000);
+    watched.finish();
+}
+
+/// Returns whether the loss of any one of them is survived.
+fn name_sites(cluster: &Cluster, sites: &[&str]) -> Option<bool> {
+    for (node, site) in sites.iter().enumerate() {
+        let _: Value = cluster.ask(0, &["node", "set", &cluster.node(node).name(), "--site", site]).unwrap();
+    }
+    cluster.status(0).unwrap().safety.unwrap().site_loss_survived
+}
+
+#[test]
+fn two_nodes_at_home_outlast_the_line_to_a_rented_one_and_each_other() {
+    let line = Line::both("delay=15ms,jitter=5ms,kbit=10000,queue=1s".parse().unwrap());
+    let cluster = Cluster::formed_in(LabOptions::unique("home").site(&[2], line)).unwrap();
+    let watched = with_service(cluster, &["--with", WEB, "--only", "node1,node2"]);
+    let (cluster, holder) = (&watched.cluster, watched.holder());
+    assert_eq!(name_sites(cluster, &["home", "home", "rented"]), Some(false));
+    let unit = invocation(cluster, holder);
+    cluster.lab().set_line(2, Line::broken()).unwrap();
+    serving(cluster, &[0, 1]);
+    cluster.lab().set_line(2, line).unwrap();
+    serving(cluster, &cluster.all());
+    assert_eq!(invocation(cluster, holder), unit);
+    cluster.wait_path(1 - holder, 2, "direct", MAX_WAIT).unwrap();
+    cluster.node(holder).cut().unwrap();
+    assert_eq!(serving(cluster, &watched.others(holder)), 1 - holder);
     watched.finish();
 }
