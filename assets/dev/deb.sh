@@ -60,6 +60,11 @@ if [ "$architecture" != "$native" ]; then
 	strip=$tools-strip
 fi
 
+# Without LTO, many functions exist twice, and the daemon locks its code in memory. Rust brings LLD only for this processor.
+if [ "$kind $architecture $native" = "release amd64 amd64" ]; then
+	export RUSTFLAGS="${RUSTFLAGS:-} -Clink-arg=-Wl,--icf=all"
+fi
+
 say "programs ($kind, $architecture)"
 # shellcheck disable=SC2086 # empty, or one option
 case "$kind" in
