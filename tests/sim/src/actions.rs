@@ -196,11 +196,11 @@ impl World {
         let fails = full || (bad && self.rng.chance(60));
         let hangs = self.machines.get(&node).map_or(0, |machine| machine.hangs.disk);
         let Some(daemon) = self.daemon_mut(node) else { return };
-        let done = daemon.disk_busy.max(now).max(hangs) + takes;
-        daemon.disk_busy = done;
-        daemon.disk_order.push_back(id);
+        let done = daemon.writes.end.max(now).max(hangs) + takes;
+        daemon.writes.end = done;
+        daemon.writes.order.push_back(id);
         if !fails {
-            daemon.writing.push_back((id, state.clone()));
+            daemon.writes.states.push_back((id, state.clone()));
         }
         self.after(done - now, Scheduled::Done(node, pid, id, Work::Persist { state, fails }));
     }
@@ -301,11 +301,11 @@ impl World {
             return self.after(10 * MS, Scheduled::Done(node, pid, id, work));
         }
         if let (Work::Persist { .. }, Some(daemon)) = (&work, self.daemon_mut(node)) {
-            if daemon.disk_order.front() != Some(&id) {
+            if daemon.writes.order.front() != Some(&id) {
                 // A process that was frozen finishes an earlier action late.
                 return self.after(MS, Scheduled::Done(node, pid, id, work));
             }
-            daemon.disk_order.pop_front();
+            daemon.writes.order.pop_front();
         }
         if let Some(name) = work.resource().map(str::to_owned)
             && let Some(daemon) = self.daemon_mut(node)
@@ -346,7 +346,7 @@ impl World {
                 if !fails && let Some(machine) = self.machines.get_mut(&node) {
                     machine.disk = Arc::unwrap_or_clone(state);
                     if let Some(daemon) = &mut machine.daemon {
-                        daemon.writing.retain(|(other, _)| *other != id);
+                        daemon.writes.states.retain(|(other, _)| *other != id);
                     }
                 }
             }

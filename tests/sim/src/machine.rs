@@ -141,6 +141,17 @@ pub struct Hangs {
     pub disk: u64,
 }
 
+/// Writes in progress.
+#[derive(Debug, Default)]
+pub struct Writes {
+    /// When the last one ends.
+    pub end: u64,
+    /// All of them, in their order.
+    pub order: VecDeque<ActionId>,
+    /// Those that will succeed.
+    pub states: VecDeque<(ActionId, Arc<ClusterState>)>,
+}
+
 /// A running daemon.
 #[derive(Debug)]
 pub struct Daemon {
@@ -182,12 +193,8 @@ pub struct Daemon {
     pub orders: BTreeMap<String, BTreeSet<ActionId>>,
     /// Services that are being stopped.
     pub stopping_units: BTreeSet<String>,
-    /// When the last write ends.
-    pub disk_busy: u64,
-    /// Writes in progress, in their order.
-    pub disk_order: VecDeque<ActionId>,
-    /// Writes that have not ended.
-    pub writing: VecDeque<(ActionId, Arc<ClusterState>)>,
+    /// Its writes of the state.
+    pub writes: Writes,
     /// The last late or failed release of each VIP.
     pub bad_release: BTreeMap<String, ActionId>,
     /// The deadline that is scheduled.
@@ -290,9 +297,7 @@ impl Daemon {
             asking: BTreeMap::new(),
             orders: BTreeMap::new(),
             stopping_units: BTreeSet::new(),
-            disk_busy: 0,
-            disk_order: VecDeque::new(),
-            writing: VecDeque::new(),
+            writes: Writes::default(),
             bad_release: BTreeMap::new(),
             tick: None,
             checked: None,

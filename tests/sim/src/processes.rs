@@ -111,7 +111,7 @@ impl World {
         let Some(daemon) = machine.daemon.take() else { return };
         // A write in progress may or may not complete when its process dies.
         if self.rng.chance(500)
-            && let Some((_, state)) = daemon.writing.into_iter().next()
+            && let Some((_, state)) = daemon.writes.states.into_iter().next()
         {
             machine.disk = Arc::unwrap_or_clone(state);
         }

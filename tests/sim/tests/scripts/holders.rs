@@ -324,7 +324,7 @@ fn is_named(s: &Run) -> bool {
 fn a_slow_node_stays_out_and_is_named() {
     cluster(3).run(|s| {
         s.set_line(3, Line { down: ms(750), up: ms(750), ..Line::default() });
-        s.within(secs(10), is_named);
+        s.within(secs(10), |s| is_named(s) && s.core(1, Cluster::is_established));
         s.throughout(secs(10), |s| serves(s) && is_named(s));
     });
 }

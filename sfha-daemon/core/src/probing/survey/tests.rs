@@ -150,7 +150,7 @@ fn a_replayed_verdict_evicts_no_node() {
         )
     };
     assert!(obeys(then + INTERVAL));
-    assert!(!obeys(then + INTERVAL * KEPT_ROUNDS));
+    assert!(!obeys(then + MAX_VERDICT_AGE));
     assert!(!obeys(then.offset_ms(-1)), "sent by an earlier process");
 }
 
