@@ -14,6 +14,7 @@ fuzz_target!(|bytes: &[u8]| {
     assert_eq!(RingNotice::parse(bytes, b"an unknown secret"), None);
     assert_eq!(Handover::parse(bytes, b"an unknown secret"), None);
     assert_eq!(survey::Datagram::parse(bytes, b"an unknown secret"), None);
+    assert_eq!(sfha_core::lease::Datagram::parse(bytes, b"an unknown secret"), None);
     let Ok(datagram) = Datagram::parse(bytes) else { return };
     assert!(Datagram::parse(&datagram.encode()).is_ok());
     let member = |id: u32| Member { address: [10, 100, 0, id as u8].into(), endpoints: Vec::new() };

@@ -114,3 +114,16 @@ fn a_new_service_waits_for_a_lost_node_that_may_have_it_too() {
         }
     });
 }
+
+#[test]
+fn a_holder_releases_if_a_node_comes_and_goes_before_quorum_is_reported() {
+    Script::nodes(2).device().vip_on(2).run(|s| {
+        s.power_off(&[1]);
+        s.wait(secs(15));
+        s.delay_quorum_reports(2, secs(12));
+        s.power_on(1);
+        s.until(|s| s.core(1, Cluster::is_established));
+        s.isolate(&[2]);
+        s.within(ms(1300), |s| !s.holds(2, "vip"));
+    });
+}

@@ -192,7 +192,9 @@ impl GroupView {
             return;
         };
         let left = quorum.members.difference(gone).count();
-        let is_reported = quorum.members.is_disjoint(gone);
+        // While the device does not answer, the last report may be from before these nodes came.
+        let is_old = self.ring.is_some_and(|ring| quorum.ring.seq < ring.seq);
+        let is_reported = quorum.members.is_disjoint(gone) && !is_old;
         if quorum.quorate && !is_reported && u32::try_from(left).is_ok_and(|left| left < votes.needed) {
             quorum.quorate = false;
             self.awaits_device = Some(!self.interrupted && had_ledger);
