@@ -20,7 +20,8 @@ impl World {
     pub(super) fn check_turn(&mut self, node: NodeId) {
         let Some(daemon) = self.daemon(node) else { return };
         let core = &daemon.core;
-        if !core.is_quorate() && !daemon.wanted.is_empty() && !self.has_leases() {
+        if !core.is_quorate() && !daemon.wanted.is_empty() && !self.has_leases_among(core.state().nodes.len())
+        {
             let held: Vec<String> = daemon.wanted.keys().cloned().collect();
             self.violate(|| format!("node {node} has no quorum and keeps {held:?}"));
             return;

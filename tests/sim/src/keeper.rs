@@ -112,10 +112,15 @@ impl World {
 
     /// Holders need a lease, and nothing else.
     pub(super) fn has_leases(&self) -> bool {
+        self.has_leases_among(self.machines.len())
+    }
+
+    /// The same for a node that counts that many: it may have missed a removal.
+    pub(super) fn has_leases_among(&self, nodes: usize) -> bool {
         let are_upgraded = self
             .machines
             .values()
             .all(|machine| machine.version.has_leases() || !self.net.configured.contains(&machine.id));
-        self.scenario.leased && !self.scenario.device && self.machines.len() > 2 && are_upgraded
+        self.scenario.leased && !self.scenario.device && nodes > 2 && are_upgraded
     }
 }
