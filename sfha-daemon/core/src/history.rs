@@ -148,6 +148,8 @@ struct Recent {
     chain: u64,
     /// For the loss of a node the time of the loss, not of its detection.
     at: Time,
+    /// Its node has kept serving afterwards, by its lease.
+    is_outlived: bool,
     kind: EventKind,
     node: Option<String>,
     resource: Option<String>,
@@ -303,6 +305,7 @@ impl Tracker {
                 Some(before) => self.compare_resources(&before, status),
                 None => self.first_resources(status),
             }
+            self.note_outlived_losses(status);
             self.single_points(status);
             self.resources = Some(Arc::clone(status));
             self.compared_state.clone_from(&self.state);
@@ -461,7 +464,8 @@ impl Tracker {
         let event = self.recent.iter().find(|event| event.id == id)?;
         use EventKind::{CheckFailed, FailoverRequested, RestartRequested, ServiceFailed, StandbyOn};
         let orderly = [StandbyOn, FailoverRequested, RestartRequested, CheckFailed, ServiceFailed];
-        (!orderly.contains(&event.kind) && !self.is_unnoticed_loss(id)).then_some(event.at)
+        (!orderly.contains(&event.kind) && !event.is_outlived && !self.is_unnoticed_loss(id))
+            .then_some(event.at)
     }
 
     fn has_begun(&self, what: Condition, name: &str) -> bool {
@@ -506,6 +510,7 @@ impl Tracker {
             id,
             chain,
             at: self.now.at.offset_ms(-detected_after),
+            is_outlived: false,
             kind: draft.kind,
             node: draft.node.clone(),
             resource: draft.resource.clone(),

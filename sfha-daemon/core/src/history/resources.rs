@@ -3,6 +3,7 @@
 use sfha_proto::status::ServiceState;
 
 use super::{Arc, ClusterStatus, Condition, Draft, EventKind, ServiceStatus, Tracker, VipState, VipStatus};
+use std::collections::BTreeSet;
 
 /// The node that serves a VIP. A VIP with an address conflict is still served while its holder defends it.
 fn served_by(vip: &VipStatus) -> Option<&str> {
@@ -364,5 +365,16 @@ impl Tracker {
     fn interrupted_by(&self, draft: Draft, cause: Option<u64>) -> Draft {
         let since = cause.and_then(|cause| self.interruption(cause)).filter(|since| *since < self.now.at);
         Draft { duration: draft.duration.or(since.map(|since| self.now.at - since)), ..draft.cause(cause) }
+    }
+
+    /// An interruption does not count from the loss of a node that is seen serving after it.
+    pub(super) fn note_outlived_losses(&mut self, status: &ClusterStatus) {
+        let mut holders: BTreeSet<&str> = status.vips.iter().filter_map(served_by).collect();
+        holders.extend(status.services.iter().filter_map(run_by));
+        let outside = status.nodes.iter().filter(|node| !node.daemon && holders.contains(node.name.as_str()));
+        let losses: Vec<u64> = outside.filter_map(|node| self.loss_of_node(Some(&node.name))).collect();
+        for event in &mut self.recent {
+            event.is_outlived |= losses.contains(&event.id);
+        }
     }
 }

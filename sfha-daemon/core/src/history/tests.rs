@@ -140,6 +140,15 @@ fn a_power_cut_and_its_consequences_are_one_chain_with_durations() {
 }
 
 #[test]
+fn the_time_that_a_lost_node_keeps_serving_is_no_interruption() {
+    let mut scene = Scene::new();
+    let lost = scene.after(1000, &[("/nodes/1/online", json!(false)), ("/nodes/1/daemon", json!(false))]);
+    scene.after(10_000, &[("/vips/0/state", json!("waiting")), ("/vips/0/holder", json!(null))]);
+    let moved = scene.after(900, &[("/vips/0/state", json!("active")), ("/vips/0/holder", json!("n3"))]);
+    assert_eq!((moved[0].chain, moved[0].duration_ms), (lost[0].id, Some(900)));
+}
+
+#[test]
 fn a_loss_and_a_takeover_in_one_status_have_a_duration() {
     let changes = [
         ("/nodes/1/online", json!(false)),
