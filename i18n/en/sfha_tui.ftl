@@ -161,6 +161,7 @@ concern-narrow = Large packets from { $node } to { $other } are lost. Run: sfha 
 concern-too-narrow = Packets over { $mtu } bytes from { $node } to { $other } are lost: repair the path.
 concern-disk-stalled = The disk of { $names } is not responding.
 concern-cut-off = This node serves nothing. The resources may be active on the others.
+concern-serves-by-lease = This node keeps its resources while a majority still answers it.
 concern-no-daemon = The sfhad daemon is not responding on { $names }.
 concern-standby = In standby: { $names }.
 concern-device = Qdevice { $host } is not voting for { $nodes }: { $why }.
@@ -1939,7 +1940,7 @@ why-problem = Last attempt: { $why }.
 why-lacking = { $node }: { $why }. No other node is better.
 why-waits = Its node is lost. Takeover waits until the address has certainly been released.
 why-waits-fencing = Its node is lost. Takeover waits until fencing has powered it off.
-why-no-quorum = Without quorum, this node serves nothing and knows nothing of the others.
+why-no-quorum = Without quorum, this node starts nothing and knows nothing of the others.
 why-nobody = No node can activate it.
 why-releasing = Its holder is releasing it, before the takeover.
 why-acquiring = The new node is activating it.
@@ -2413,9 +2414,15 @@ doctor-daemon-silent = The daemon is not responding on { $socket }.
 doctor-daemon-old = The running daemon is version { $running }, the installed programs are { $version }.
     .why = An upgrade does not restart the daemon.
     .next = At a convenient time: systemctl try-restart sfha
-doctor-quorum = Quorum reached: { $votes } votes (minimum { $needed }).
-doctor-no-quorum = No quorum: { $votes } votes (minimum { $needed }).
-    .why = Without quorum, this node has no resources and refuses changes.
+doctor-quorum = Quorum reached: { $votes ->
+        [one] { $votes } vote
+       *[other] { $votes } votes
+    } (minimum { $needed }).
+doctor-no-quorum = No quorum: { $votes ->
+        [one] { $votes } vote
+       *[other] { $votes } votes
+    } (minimum { $needed }).
+    .why = Without quorum, this node starts nothing and refuses changes.
     .next = Start the missing nodes, or restore the network between them: sfha nodes, sfha mesh status
 doctor-qdevice = Qdevice { $host } is voting.
 doctor-qdevice-silent = Qdevice { $host } is not voting for { $nodes }: { $problem }.

@@ -163,6 +163,7 @@ concern-narrow = Gros paquets perdus de { $node } à { $other }. Lancez : sfha 
 concern-too-narrow = Paquets de plus de { $mtu } octets perdus de { $node } à { $other } : réparez le chemin.
 concern-disk-stalled = Le disque de { $names } ne répond plus.
 concern-cut-off = Ce nœud ne sert rien. Les ressources sont peut-être actives sur les autres.
+concern-serves-by-lease = Ce nœud garde ses ressources tant qu’une majorité lui répond encore.
 concern-no-daemon = Le démon sfhad ne répond pas sur { $names }.
 concern-standby = En veille : { $names }.
 concern-device = Le qdevice { $host } ne vote pas pour { $nodes } : { $why }.
@@ -1953,7 +1954,7 @@ why-problem = Dernière tentative : { $why }.
 why-lacking = { $node } : { $why }. Aucun autre nœud n’est en meilleur état.
 why-waits = Son nœud est perdu. La reprise attend qu’il ait libéré l’adresse à coup sûr.
 why-waits-fencing = Son nœud est perdu. La reprise attend son extinction par le fencing.
-why-no-quorum = Sans quorum, ce nœud ne sert rien et ne sait rien des autres.
+why-no-quorum = Sans quorum, ce nœud ne démarre rien et ne sait rien des autres.
 why-nobody = Aucun nœud ne peut l’activer.
 why-releasing = Libération par son détenteur, avant la reprise.
 why-acquiring = Activation en cours sur le nouveau nœud.
@@ -2427,9 +2428,15 @@ doctor-daemon-silent = Le démon ne répond pas sur { $socket }.
 doctor-daemon-old = Le démon actif est en version { $running }, les programmes installés en { $version }.
     .why = Une mise à jour ne relance pas le démon.
     .next = Au moment qui vous convient : systemctl try-restart sfha
-doctor-quorum = Quorum atteint : { $votes } votes (minimum { $needed }).
-doctor-no-quorum = Pas de quorum : { $votes } votes (minimum { $needed }).
-    .why = Sans quorum, ce nœud n’a aucune ressource et refuse les changements.
+doctor-quorum = Quorum atteint : { $votes ->
+        [one] { $votes } vote
+       *[other] { $votes } votes
+    } (minimum { $needed }).
+doctor-no-quorum = Pas de quorum : { $votes ->
+        [one] { $votes } vote
+       *[other] { $votes } votes
+    } (minimum { $needed }).
+    .why = Sans quorum, ce nœud ne démarre rien et refuse les changements.
     .next = Démarrez les nœuds absents, ou rétablissez le réseau entre eux : sfha nodes, sfha mesh status
 doctor-qdevice = Le qdevice { $host } vote.
 doctor-qdevice-silent = Le qdevice { $host } ne vote pas pour { $nodes } : { $problem }.

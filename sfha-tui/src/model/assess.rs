@@ -136,7 +136,10 @@ fn group(status: &ClusterStatus, found: &mut Vec<Concern>) {
         }
     }
     if words::is_cut_off(status) && !(status.vips.is_empty() && status.services.is_empty()) {
-        push(found, &About::Cluster, Tone::Bad, t!("concern-cut-off"));
+        let serves = status.vips.iter().any(|vip| vip.state == VipState::Active)
+            || status.services.iter().any(|service| service.state == ServiceState::Active);
+        let text = if serves { t!("concern-serves-by-lease") } else { t!("concern-cut-off") };
+        push(found, &About::Cluster, Tone::Bad, text);
     }
     if let Some(device) = &quorum.device
         && let Some(problem) = &device.problem
@@ -445,6 +448,18 @@ mod tests {
         assert!(found[1].contains("node2 (0.2.0)"), "{found:?}");
         status.nodes[1].program = Some("0.1.0".to_owned());
         assert_eq!(concerns(&status).len(), 1);
+    }
+
+    #[test]
+    fn a_holder_without_quorum_does_not_claim_to_serve_nothing() {
+        let mut status: ClusterStatus = crate::fixtures::fixture("no-quorum");
+        let says = |status: &ClusterStatus| {
+            [t!("concern-cut-off"), t!("concern-serves-by-lease")]
+                .map(|text| concerns(status).iter().any(|it| it.text == text))
+        };
+        assert_eq!(says(&status), [true, false]);
+        (status.vips[0].state, status.vips[0].holder) = (VipState::Active, Some(status.node.clone()));
+        assert_eq!(says(&status), [false, true]);
     }
 
     #[test]

@@ -31,7 +31,7 @@ pub fn line(status: &ClusterStatus) -> Option<(Tone, String)> {
         false => t!("survives-more", count = count),
     };
     let survives = match safety.site_loss_survived {
-        Some(true) => t!("survives-site", nodes = survives),
+        Some(true) if count > 0 => t!("survives-site", nodes = survives),
         _ => survives,
     };
     let parts: Vec<String> = [survives, fencing].into_iter().chain(vote).collect();
