@@ -1905,6 +1905,7 @@ event-service-stopped = { $node ->
        *[other] Service { $name } stopped on { $node }.
     }
 event-service-lost = Service { $name } was lost with { $node }.
+event-unseen = State of { $name } unknown: no quorum.
 event-service-failed-why = { $node ->
         [no-value] Service { $name } failed: { $why }.
        *[other] Service { $name } failed on { $node }: { $why }.

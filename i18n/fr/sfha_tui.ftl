@@ -1919,6 +1919,7 @@ event-service-stopped = { $node ->
        *[other] Service { $name } arrêté sur { $node }.
     }
 event-service-lost = Service { $name } perdu avec { $node }.
+event-unseen = État de { $name } inconnu : pas de quorum.
 event-service-failed-why = { $node ->
         [no-value] Service { $name } en échec : { $why }.
        *[other] Service { $name } en échec sur { $node } : { $why }.

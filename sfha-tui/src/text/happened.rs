@@ -124,6 +124,9 @@ fn fact(event: &HistoryEvent) -> String {
         EventKind::MeshDownRequested => t!("event-mesh-down-requested", node = node),
         EventKind::VipAdded => t!("event-vip-added", name = name),
         EventKind::VipRemoved => t!("event-vip-removed", name = name),
+        EventKind::VipLost | EventKind::ServiceStopped if detail == "no-quorum" => {
+            t!("event-unseen", name = name)
+        }
         EventKind::VipLost => t!("event-vip-lost", name = name, node = node),
         EventKind::VipServed => t!("event-vip-active", name = name, node = node),
         EventKind::VipMoved => t!("event-vip-moved", name = name, from = from, to = to),

@@ -23,6 +23,11 @@ fn run_by(service: &ServiceStatus) -> Option<&str> {
     (service.state == ServiceState::Active).then_some(service.holder.as_deref()).flatten()
 }
 
+/// The `detail` of a loss that this node only assumes: without quorum, it does not know what another one serves.
+fn unseen(status: &ClusterStatus, holder: Option<&String>) -> Option<String> {
+    (!status.quorum.quorate && holder != Some(&status.node)).then(|| "no-quorum".to_owned())
+}
+
 impl Tracker {
     /// Records conditions that already existed when this node first saw the resources.
     pub(super) fn first_resources(&mut self, status: &Arc<ClusterStatus>) {
@@ -191,6 +196,7 @@ impl Tracker {
             if let Ok(serde_json::Value::String(state)) = serde_json::to_value(vip.state) {
                 lost.detail = Some(state);
             }
+            lost.detail = unseen(status, begin.from.as_ref()).or(lost.detail);
             let id = self.emit(lost);
             if let Some(begin) = self.conditions.get_mut(&(Condition::VipAway, name.to_owned())) {
                 begin.event = Some(id);
@@ -336,7 +342,7 @@ impl Tracker {
             // No member has seen the resource stop.
             let is_away =
                 status.nodes.iter().any(|node| !node.online && begin.from.as_ref() == Some(&node.name));
-            stopped.detail = is_away.then(|| "node-lost".to_owned());
+            stopped.detail = unseen(status, begin.from.as_ref()).or(is_away.then(|| "node-lost".to_owned()));
             let id = self.emit(stopped);
             if let Some(begin) = self.conditions.get_mut(&(Condition::ServiceAway, name.to_owned())) {
                 begin.event = Some(id);

@@ -149,6 +149,24 @@ fn the_time_that_a_lost_node_keeps_serving_is_no_interruption() {
 }
 
 #[test]
+fn a_node_without_quorum_only_knows_that_its_own_resources_stop() {
+    for (holder, detail) in [("n1", "stopped"), ("n2", "no-quorum")] {
+        let mut scene = Scene::new();
+        scene.after(10, &[("/vips/0/holder", json!(holder))]);
+        let events = scene.after(
+            10,
+            &[
+                ("/phase", json!("inquorate")),
+                ("/quorum/quorate", json!(false)),
+                ("/vips/0/state", json!("stopped")),
+            ],
+        );
+        let lost = events.iter().find(|event| event.kind == EventKind::VipLost).unwrap();
+        assert_eq!(lost.detail.as_deref(), Some(detail));
+    }
+}
+
+#[test]
 fn a_loss_and_a_takeover_in_one_status_have_a_duration() {
     let changes = [
         ("/nodes/1/online", json!(false)),
