@@ -1078,6 +1078,7 @@ qdevice-silent-next = The setting is saved. To follow up: sfha qdevice status
 ask-qdevice-remove = Do without the qdevice? If the link between two nodes fails, both keep the VIPs.
 done-qdevice = Qdevice { $host } is voting.
 done-qdevice-odd = With an odd number of nodes, it adds nothing.
+done-qdevice-profile = Because of its distance, the cluster now uses the profile { $name }.
 done-qdevice-removed = Qdevice removed from all nodes.
 cmd-service = Manage the cluster's systemd services
 cmd-service-list = List services

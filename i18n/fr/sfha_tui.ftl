@@ -1094,6 +1094,7 @@ qdevice-silent-next = Le réglage est enregistré. Pour suivre : sfha qdevice s
 ask-qdevice-remove = Retirer le qdevice ? Si la liaison entre deux nœuds est coupée, les deux garderont les VIP.
 done-qdevice = Le qdevice { $host } vote.
 done-qdevice-odd = Avec un nombre impair de nœuds, il n’apporte rien.
+done-qdevice-profile = Vu sa latence, le cluster utilise désormais le profil { $name }.
 done-qdevice-removed = Qdevice retiré de tous les nœuds.
 cmd-service = Gérer les services systemd du cluster
 cmd-service-list = Lister les services

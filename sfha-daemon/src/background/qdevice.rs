@@ -290,6 +290,20 @@ impl Keeper {
     }
 }
 
+/// Changes the profile if its timeout is too short for a device that is about to be added. Later it cannot change.
+pub async fn choose_profile(core: &CoreHandle, device: &Qdevice) {
+    let Some(round_trip_ms) = measure(device).await else { return };
+    let state = core.state();
+    let Some(profile) = latency::profile_for(&state, latency::to_device(state.timing(), round_trip_ms))
+    else {
+        return;
+    };
+    match core.propose(Command::SetProfile { profile: profile.clone() }).await {
+        Ok(()) => info!(profile, round_trip_ms, "profile changed for a distant quorum device"),
+        Err(failure) => warn!(%failure, "profile not changed for a distant quorum device"),
+    }
+}
+
 /// The first connection finds the address, so that no lookup is timed.
 async fn measure(device: &Qdevice) -> Option<u32> {
     let first = timeout(ANSWER_TIMEOUT, connect(&device.host, device.port)).await;

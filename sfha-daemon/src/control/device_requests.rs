@@ -11,7 +11,7 @@ use sfha_core::state::secrets::device_password;
 use sfha_proto::message::{QdeviceParams, QdeviceRequest};
 use sfha_proto::{ErrorCode, Failure};
 
-use crate::background::qdevice::certificate;
+use crate::background::qdevice::{certificate, choose_profile};
 use crate::lifecycle::runtime::Runtime;
 
 /// How long a request waits until no node uses the previous device.
@@ -38,6 +38,7 @@ pub async fn set(runtime: &Runtime, params: QdeviceParams) -> Result<(), Failure
     let node = &runtime.node;
     let password = device_password(node.secret.own().reveal(), &[]);
     let certificate = certificate::accept(&node.paths, &password, &params.certificates).await?;
+    choose_profile(&runtime.core, &device).await;
     configure(runtime, Some(&device), Some(&certificate)).await?;
     certificate::forget_request(&node.paths)?;
     let mut state = runtime.core.watch_state();

@@ -5,7 +5,7 @@ use std::time::Duration;
 use sfha_proto::config::Reloaded;
 use sfha_proto::status::{DeviceProblem, Phase, QuorumDevice, QuorumStatus};
 use sfha_tests::cluster::{CLUSTER, Cluster, MAX_WAIT, NOTED_UNIT, VIP, now};
-use sfha_tests::lab::{Endpoint, LabOptions, wait_until};
+use sfha_tests::lab::{Endpoint, LabOptions, Line, wait_until};
 
 use crate::common::{WEB, Watched, stays, vip};
 
@@ -45,7 +45,11 @@ fn wait_voted_by(cluster: &Cluster, witness: usize, nodes: &[usize]) {
 
 /// Two nodes without a device yet; these machines of the lab are witnesses.
 fn two_nodes(label: &str, witnesses: &[usize]) -> Cluster {
-    let cluster = Cluster::fresh(LabOptions::unique(label).nodes(2 + witnesses.len())).unwrap();
+    two_nodes_in(LabOptions::unique(label).nodes(2 + witnesses.len()), witnesses)
+}
+
+fn two_nodes_in(options: LabOptions, witnesses: &[usize]) -> Cluster {
+    let cluster = Cluster::fresh(options).unwrap();
     for witness in witnesses {
         let witness = cluster.node(*witness);
         witness.write_file("/etc/default/corosync-qnetd", "COROSYNC_QNETD_OPTIONS=\"-s off\"\n").unwrap();
@@ -270,6 +274,19 @@ fn set_up(cluster: &Cluster, witness: usize) {
     let args = ["qdevice", "setup", &host, "--certificate", "/root/qdevice.pem"];
     let done: serde_json::Value = cluster.ask(0, &args).unwrap();
     assert_eq!(done["device"]["votes"], true, "{done}");
+}
+
+#[test]
+fn a_distant_device_gets_a_timeout_that_fits_its_line() {
+    let line = |lane: &str| Line::both(lane.parse().unwrap());
+    let cluster =
+        two_nodes_in(LabOptions::unique("far-device").site(&[WITNESS], line("delay=90ms")), &[WITNESS]);
+    set_up(&cluster, WITNESS);
+    assert_eq!(cluster.status(1).unwrap().detection.unwrap().profile, "wan");
+    cluster.node(1).cut().unwrap();
+    wait_voted(&cluster, &[0]);
+    cluster.lab().set_line(WITNESS, line("delay=90ms,loss=3")).unwrap();
+    stays("quorum", Duration::from_secs(30), || votes(&cluster, 0).is_some_and(|votes| votes.quorate));
 }
 
 #[test]

@@ -47,13 +47,17 @@ fn compare(timing: Timing, round_trip_ms: u32, limit: fn(Timing) -> u64) -> Roun
     }
 }
 
-/// The profile to change to for a new node at that distance, with which the cluster has `nodes`. Only the default is
-/// ever changed: an operator has named any other.
+/// The profile to change to for a new node at that distance, with which the cluster has `nodes`.
 #[must_use]
 pub fn profile_for_join(state: &ClusterState, nodes: usize, round_trip_ms: u32) -> Option<String> {
-    let timing = Timing { nodes, ..state.timing() };
-    let is_free = timing.profile == Profile::default() && !state.corosync.is_profile_pinned;
-    between_nodes(timing, round_trip_ms).advised_profile.filter(|_| is_free)
+    profile_for(state, between_nodes(Timing { nodes, ..state.timing() }, round_trip_ms))
+}
+
+/// The profile to change to for that line. Only the default is ever changed: an operator has named any other.
+#[must_use]
+pub fn profile_for(state: &ClusterState, line: RoundTrip) -> Option<String> {
+    line.advised_profile
+        .filter(|_| state.timing().profile == Profile::default() && !state.corosync.is_profile_pinned)
 }
 
 /// What to report after a measurement. Each change is a message to all members, so small ones are left out.

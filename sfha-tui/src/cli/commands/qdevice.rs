@@ -71,13 +71,17 @@ async fn set_up(global: &Global, args: &QdeviceArgs) -> Result<(), Problem> {
     };
     let host = args.host.clone().unwrap_or_default();
     let params = QdeviceParams { host: host.clone(), port: args.port, certificates };
+    let profile = |status: &ClusterStatus| Some(status.detection.as_ref()?.profile.clone());
+    let before = profile(&status(global).await?);
     let _: serde_json::Value = call(global, method::QDEVICE_SET, &params, CHANGE_TIMEOUT).await?;
     let status = wait_for_vote(global, &host).await?;
     let document = versioned(DeviceSetup { script: None, device: status.quorum.device.as_ref() });
     show(global, &document, |_, _| {
         let done = t!("done-qdevice", host = host.as_str());
         let odd = (status.nodes.len() % 2 == 1).then(|| format!("{}\n", t!("done-qdevice-odd")));
-        format!("{done}\n{}", odd.unwrap_or_default())
+        let changed = profile(&status).filter(|name| Some(name) != before.as_ref());
+        let changed = changed.map(|name| format!("{}\n", t!("done-qdevice-profile", name = name)));
+        format!("{done}\n{}{}", changed.unwrap_or_default(), odd.unwrap_or_default())
     })
 }
 
