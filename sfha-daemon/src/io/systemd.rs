@@ -3,7 +3,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use tokio::sync::Mutex;
+use tokio::sync::{Mutex, Semaphore, SemaphorePermit};
 use tokio::time::Instant;
 use zbus::proxy::CacheProperties;
 use zbus_systemd::systemd1::{ManagerProxy, ServiceProxy, UnitProxy};
@@ -44,6 +44,9 @@ const JOB_TIMEOUT: Duration = Duration::from_secs(20);
 
 /// Time limit for calls that start no job.
 const CALL_TIMEOUT: Duration = Duration::from_secs(5);
+
+/// Bounds the calls that wait for a reply. dbus-daemon refuses more than 128, and systemd answers one at a time.
+static CALLS: Semaphore = Semaphore::const_new(16);
 
 /// An error of a systemd operation.
 #[derive(Debug, thiserror::Error)]
@@ -154,6 +157,7 @@ impl Systemd {
 
     /// As [`Self::start`], with a time limit. The job continues after that.
     pub async fn start_within(&self, unit: &str, limit: Duration) -> Result<(), SystemdError> {
+        let turn = CALLS.acquire().await.ok();
         let deadline = Instant::now() + limit;
         // systemd does not start a unit that hit its start limit until this reset. The call fails for a unit that is
         // not loaded, which has nothing to reset.
@@ -163,7 +167,8 @@ impl Systemd {
             }
         };
         let _ = tokio::time::timeout_at(deadline, reset).await;
-        self.job("start", unit, deadline.saturating_duration_since(Instant::now())).await
+        self.job_in_turn("start", unit, "replace", deadline.saturating_duration_since(Instant::now()), turn)
+            .await
     }
 
     /// As [`Self::start`], but fails instead of cancelling a stop.
@@ -197,6 +202,18 @@ impl Systemd {
         mode: &str,
         limit: Duration,
     ) -> Result<(), SystemdError> {
+        self.job_in_turn(action, unit, mode, limit, CALLS.acquire().await.ok()).await
+    }
+
+    /// The turn ends once systemd has the job, so a slow unit delays no other.
+    async fn job_in_turn(
+        &self,
+        action: &'static str,
+        unit: &str,
+        mode: &str,
+        limit: Duration,
+        turn: Option<SemaphorePermit<'_>>,
+    ) -> Result<(), SystemdError> {
         let bus_error = |source| SystemdError::Bus { action, unit: unit.to_owned(), source };
         let work = async {
             let Bus { manager, jobs } = self.bus().await.map_err(bus_error)?;
@@ -206,6 +223,7 @@ impl Systemd {
                 "restart" => manager.restart_unit(name, mode).await,
                 _ => manager.start_unit(name, mode).await,
             };
+            drop(turn);
             let job = job.map_err(bus_error)?;
             let result = jobs.result_of(&job).await.ok_or_else(|| {
                 bus_error(zbus::Error::Failure("the connection ended before the job did".to_owned()))
@@ -387,6 +405,8 @@ async fn with_time_limit<T>(
     unit: &str,
     work: impl Future<Output = zbus::Result<T>>,
 ) -> Result<T, SystemdError> {
+    // The time begins with its turn.
+    let _turn = CALLS.acquire().await;
     match tokio::time::timeout(CALL_TIMEOUT, work).await {
         Ok(answer) => answer.map_err(|source| SystemdError::Bus { action, unit: unit.to_owned(), source }),
         Err(_) => Err(SystemdError::Deadline { action, unit: unit.to_owned(), limit: CALL_TIMEOUT }),
