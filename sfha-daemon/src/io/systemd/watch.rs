@@ -3,7 +3,8 @@
 //! The signals have a D-Bus connection of their own, on which no calls are made: while a call waits for its reply the
 //! signals are not read, and a zbus connection with one full stream reads no replies either.
 
-use std::collections::{BTreeMap, HashMap};
+use std::collections::{BTreeMap, BTreeSet, HashMap};
+use std::num::NonZeroUsize;
 use std::time::Duration;
 
 use futures_util::StreamExt as _;
@@ -22,6 +23,9 @@ const UNITS: &str = "/org/freedesktop/systemd1/unit";
 
 /// The interface that all unit objects have.
 const UNIT_INTERFACE: &str = "org.freedesktop.systemd1.Unit";
+
+/// So many signals are taken together.
+const MAX_SIGNALS: NonZeroUsize = NonZeroUsize::new(1024).unwrap();
 
 /// Pause before connecting to the bus again.
 const RECONNECT_DELAY: Duration = Duration::from_secs(1);
@@ -124,7 +128,9 @@ impl<T: Fn(String, UnitState)> Watcher<'_, T> {
             .arg(0, UNIT_INTERFACE)
             .build()
             .map_err(failed)?;
-        let mut changes = MessageStream::for_match_rule(rule, &connection, None).await.map_err(failed)?;
+        let changes =
+            MessageStream::for_match_rule(rule, &connection, Some(MAX_SIGNALS)).await.map_err(failed)?;
+        let mut changes = changes.ready_chunks(MAX_SIGNALS.get());
         manager.subscribe().await.map_err(failed)?;
         // Subscribe before reading, so that no change is missed.
         let units = wanted.borrow_and_update().clone();
@@ -132,8 +138,7 @@ impl<T: Fn(String, UnitState)> Watcher<'_, T> {
         loop {
             tokio::select! {
                 change = changes.next() => match change {
-                    Some(Ok(message)) => self.properties_changed(&message).await?,
-                    Some(Err(error)) => return Err(failure(&error)),
+                    Some(signals) => self.read_changed(signals).await?,
                     None => return Err(failure(&"the bus connection closed")),
                 },
                 reload = reloads.next() => {
@@ -199,31 +204,31 @@ impl<T: Fn(String, UnitState)> Watcher<'_, T> {
         Ok(())
     }
 
-    async fn properties_changed(&mut self, message: &zbus::Message) -> Result<(), Failure> {
-        let header = message.header();
-        let Some(path) = header.path() else { return Ok(()) };
-        let has_path = |(_, (_, it)): &(&String, &(String, String))| it == path.as_str();
-        let changed: Vec<(String, String)> = self
-            .units
-            .iter()
-            .filter(has_path)
-            .map(|(name, (unit, _))| (name.clone(), unit.clone()))
-            .collect();
-        if changed.is_empty() {
-            return Ok(());
-        }
-        let body = message.body();
-        let Ok((_, properties, _)) = body.deserialize::<(&str, HashMap<&str, Variant<'_>>, Vec<&str>)>()
-        else {
-            return Ok(());
-        };
-        if properties.contains_key("ActiveState") {
-            for (name, unit) in changed {
-                self.read(name, unit).await?;
+    /// A start or stop sends several signals. Those that have queued up cost one reading.
+    async fn read_changed(&mut self, signals: Vec<zbus::Result<zbus::Message>>) -> Result<(), Failure> {
+        let mut changed = BTreeSet::new();
+        for signal in signals {
+            let signal = signal.map_err(|error| failure(&error))?;
+            let header = signal.header();
+            let Some(path) = header.path() else { continue };
+            for (name, (unit, _)) in self.units.iter().filter(|(_, (_, it))| it == path.as_str()) {
+                let entry = (name.clone(), unit.clone());
+                if !changed.contains(&entry) && has_active_state(&signal) {
+                    changed.insert(entry);
+                }
             }
+        }
+        for (name, unit) in changed {
+            self.read(name, unit).await?;
         }
         Ok(())
     }
+}
+
+fn has_active_state(signal: &zbus::Message) -> bool {
+    let body = signal.body();
+    let changes = body.deserialize::<(&str, HashMap<&str, Variant<'_>>, Vec<&str>)>();
+    changes.is_ok_and(|(_, properties, _)| properties.contains_key("ActiveState"))
 }
 
 fn failure(cause: &dyn std::fmt::Display) -> Failure {
