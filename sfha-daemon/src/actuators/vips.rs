@@ -7,6 +7,7 @@ mod conflicts;
 mod gateways;
 mod lifetime;
 mod query;
+mod queue;
 mod silencer;
 mod task;
 #[cfg(test)]

@@ -13,6 +13,7 @@ use std::net::IpAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
+use futures_util::FutureExt as _;
 use sfha_core::cluster::is_heartbeat;
 use sfha_core::timing::{RENEWAL_INTERVAL, Timing};
 use sfha_core::{Action, ActionId, Cluster, ClusterState, Event, GroupMessage, Member, NodeId, Time};
@@ -49,6 +50,9 @@ const LEAVE_DEADLINE: Duration = Duration::from_secs(1);
 
 /// How often the core is given the time of day.
 const WALL_CLOCK_INTERVAL: Duration = Duration::from_secs(60);
+
+/// After turns of this length in all, other tasks run.
+const MAX_BUSY_TIME: Duration = Duration::from_millis(10);
 
 /// Runs the core.
 pub struct EventLoop {
@@ -162,8 +166,21 @@ impl EventLoop {
         for event in self.actuators.services.left_behind() {
             self.handle(event);
         }
-        let mut idle = false;
+        let (mut idle, mut busy) = (false, Duration::ZERO);
         while !self.left {
+            // Timers and the task of the VIPs share this thread.
+            if busy >= MAX_BUSY_TIME {
+                busy = Duration::ZERO;
+                tokio::task::yield_now().await;
+            }
+            // Without a lease, the loss of quorum may be among the events that wait, so they come first.
+            if self.core.has_lease()
+                && let Some(due) = renewal.tick().now_or_never()
+                && let Some(event) = self.renew_when_due(due, &mut renewal, idle)
+            {
+                self.take_turn(event);
+                continue;
+            }
             let deadline = self.core.poll_timeout().map(|(at, _)| self.instant(at));
             if std::mem::replace(&mut idle, self.core.is_idle()) && !idle {
                 renewal.reset_at(clock::after(RENEWAL_INTERVAL));
@@ -182,17 +199,7 @@ impl EventLoop {
                     self.service_starts.observe(&event);
                     Some(event)
                 }
-                due = renewal.tick() => {
-                    // In this order: a standstill then either comes after the time stamp, or counts as delay.
-                    let at = clock::since_boot();
-                    let delay = due.elapsed();
-                    self.late.record(delay);
-                    if idle {
-                        renewal.reset_at(clock::after(clock::LONG_TICK));
-                    }
-                    self.renew(at, delay);
-                    self.feed_watchdog()
-                }
+                due = renewal.tick() => self.renew_when_due(due, &mut renewal, idle),
                 _ = wall_clock.tick() => Some(Event::Clock { wall: unix_now() }),
                 Some(message) = self.messages.recv() => self.accept(message),
                 () = sleep_until(deadline) => Some(Event::Tick),
@@ -211,7 +218,9 @@ impl EventLoop {
                 }
             };
             if let Some(event) = event {
+                let begun = Instant::now();
                 self.take_turn(event);
+                busy += begun.elapsed();
             }
         }
         self.corosync.leave(LEAVE_DEADLINE).await;

@@ -25,6 +25,7 @@ use super::conflicts::{Conflicts, Heard};
 use super::gateways::{self, Gateways};
 use super::lifetime::Lifetime;
 use super::query::{Answers, Ethernet};
+use super::queue::Queue;
 use super::silencer::Silencer;
 use crate::clock::since_boot;
 use crate::error::describe;
@@ -141,9 +142,10 @@ impl Task {
     /// Runs until the sender of requests is dropped.
     pub async fn run(
         mut self,
-        mut requests: mpsc::UnboundedReceiver<VipRequest>,
+        requests: mpsc::UnboundedReceiver<VipRequest>,
         mut net_events: mpsc::Receiver<NetEvent>,
     ) {
+        let mut requests = Queue::new(requests);
         loop {
             tokio::select! {
                 biased;

@@ -4,11 +4,12 @@ use std::time::Duration;
 
 use sfha_core::Event;
 use sfha_core::timing::RENEWAL_INTERVAL;
+use tokio::time::{Instant, Interval};
 use tracing::warn;
 
 use super::EventLoop;
 use crate::actuators::keeper::Asking;
-use crate::clock::since_boot;
+use crate::clock::{self, since_boot};
 
 impl EventLoop {
     /// Without its thread, this node asks through Corosync's ring.
@@ -81,5 +82,23 @@ impl EventLoop {
                 .renew(if self.core.has_lease() { since_boot().saturating_sub(at) } else { delay }, grace);
             self.actuators.carriers.permit(RENEWAL_INTERVAL * 2);
         }
+    }
+
+    /// Renews and feeds the watchdog. Returns an event for the core.
+    pub(super) fn renew_when_due(
+        &mut self,
+        due: Instant,
+        renewal: &mut Interval,
+        idle: bool,
+    ) -> Option<Event> {
+        // In this order: a standstill then either comes after the time stamp, or counts as delay.
+        let at = since_boot();
+        let delay = due.elapsed();
+        self.late.record(delay);
+        if idle {
+            renewal.reset_at(clock::after(clock::LONG_TICK));
+        }
+        self.renew(at, delay);
+        self.feed_watchdog()
     }
 }
