@@ -20,6 +20,10 @@ use crate::engine::history::Observer;
 /// Shortest time between two publications of the status, unless a request was answered.
 const STATUS_INTERVAL: Duration = Duration::from_millis(5);
 
+/// A large status is published less often: its subscribers need several times as long as it took to build.
+const PAUSE_PER_COST: u32 = 20;
+const MAX_STATUS_INTERVAL: Duration = Duration::from_millis(500);
+
 /// If the wall clock moves further than this against the core's, it was set.
 const CLOCK_TOLERANCE_MS: i64 = 100;
 
@@ -53,6 +57,8 @@ pub(super) struct Publisher {
     pub status_pending: bool,
     /// Earliest time of the next publication of the status.
     pub next_status: Instant,
+    /// How long the last one took.
+    last_cost: Duration,
     /// [`Publisher::core_began`] when it was calculated last.
     began: i64,
 }
@@ -81,6 +87,7 @@ impl Publisher {
             device,
             history,
             began: 0,
+            last_cost: Duration::ZERO,
             state_pending: false,
             status_pending: false,
             next_status: Instant::now(),
@@ -116,12 +123,12 @@ impl Publisher {
 
     /// A VIP is moving. The status and its subscribers would run between two of its requests to the kernel.
     pub fn postpone_status(&mut self) {
-        self.next_status = Instant::now() + STATUS_INTERVAL;
+        self.next_status = self.next_status.max(Instant::now() + STATUS_INTERVAL);
     }
 
     /// Publishes the state, the status, and whether this node is the coordinator.
     pub fn publish_status(&mut self, core: &Cluster, watchdog: &OwnWatchdog, now: Time) {
-        (self.status_pending, self.next_status) = (false, Instant::now() + STATUS_INTERVAL);
+        let begun = Instant::now();
         self.publish_state(core);
         let mut status = status_of(core);
         core.add_waits(&mut status, self.core_began(now));
@@ -146,6 +153,10 @@ impl Publisher {
         self.is_holder.send_if_modified(|old| std::mem::replace(old, is_holder) != is_holder);
         let coordinator = core.is_coordinator() && core.is_operational();
         self.coordinator.send_if_modified(|old| std::mem::replace(old, coordinator) != coordinator);
+        // One long time alone may be the scheduler's doing.
+        let cost = std::mem::replace(&mut self.last_cost, begun.elapsed()).min(self.last_cost);
+        let pause = (cost * PAUSE_PER_COST).clamp(STATUS_INTERVAL, MAX_STATUS_INTERVAL);
+        (self.status_pending, self.next_status) = (false, Instant::now() + pause);
     }
 
     /// Whether the last test showed that this level reports the running node as off.
