@@ -36,6 +36,9 @@ const NOTICE_RETENTION: Duration = Duration::from_mins(1);
 /// By how many bytes the header of IPv4 is shorter than that of IPv6.
 const IPV4_SAVES: u16 = 20;
 
+/// Datagrams of the survey that can wait: one round of the largest cluster, on two links.
+pub const SURVEY_QUEUE: usize = 64;
+
 /// Distinguishes this daemon from that of a clone.
 static INSTANCE: LazyLock<u32> = LazyLock::new(|| getrandom::u32().unwrap_or_default());
 
@@ -46,6 +49,7 @@ pub struct Notices {
     secret: Keyring,
     keeper: Arc<SharedKeeper>,
     events: mpsc::UnboundedSender<Event>,
+    surveys: mpsc::Sender<Box<Datagram>>,
     /// For sending; opened when it is first needed.
     socket: Mutex<Option<UdpSocket>>,
     /// Rings, and when the core was last notified of each.
@@ -55,15 +59,16 @@ pub struct Notices {
 }
 
 impl Notices {
-    /// Received notices are sent to `events`.
+    /// Received notices are sent to `events`. Datagrams of the survey have their own queue: a wait would count as a slow path.
     pub fn new(
         address: IpAddr,
         secret: Keyring,
         keeper: Arc<SharedKeeper>,
         events: mpsc::UnboundedSender<Event>,
+        surveys: mpsc::Sender<Box<Datagram>>,
     ) -> Arc<Self> {
         let (socket, rings, handovers) = Default::default();
-        Arc::new(Self { address, secret, keeper, events, socket, rings, handovers })
+        Arc::new(Self { address, secret, keeper, events, surveys, socket, rings, handovers })
     }
 
     /// The cluster's secret, which also proves probes.
@@ -127,7 +132,8 @@ impl Notices {
             return true;
         }
         if let Some(datagram) = self.secret.open(|secret| Datagram::parse(bytes, secret)) {
-            let _ = self.events.send(Event::Surveyed { datagram: Box::new(datagram) });
+            // Lost if the queue is full.
+            let _ = self.surveys.try_send(Box::new(datagram));
             return true;
         }
         if let Some(presence) = self.secret.open(|secret| Presence::parse(bytes, secret)) {
@@ -200,6 +206,7 @@ mod tests {
                 secret.to_vec().into(),
                 SharedKeeper::new(1, secret.to_vec().into()),
                 sender,
+                mpsc::channel(1).0,
             ),
             events,
         )

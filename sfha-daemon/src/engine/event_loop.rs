@@ -15,6 +15,7 @@ use std::time::Duration;
 
 use futures_util::FutureExt as _;
 use sfha_core::cluster::is_heartbeat;
+use sfha_core::probing::survey::Datagram;
 use sfha_core::timing::{RENEWAL_INTERVAL, Timing};
 use sfha_core::{Action, ActionId, Cluster, ClusterState, Event, GroupMessage, Member, NodeId, Time};
 use sfha_proto::fencing::FencingAlert;
@@ -61,6 +62,7 @@ pub struct EventLoop {
     started: Instant,
     corosync: Arc<Corosync>,
     corosync_events: mpsc::UnboundedReceiver<CorosyncEvent>,
+    surveys: mpsc::Receiver<Box<Datagram>>,
     /// Members whose messages could not be parsed.
     unparsable: BTreeSet<Member>,
     messages: mpsc::Receiver<LoopMessage>,
@@ -102,6 +104,7 @@ pub(crate) struct Parts {
     pub core: Cluster,
     pub corosync: Arc<Corosync>,
     pub corosync_events: mpsc::UnboundedReceiver<CorosyncEvent>,
+    pub surveys: mpsc::Receiver<Box<Datagram>>,
     pub actuators: Actuators,
     /// Events from the actuators, for the core.
     pub events: mpsc::UnboundedReceiver<Event>,
@@ -130,6 +133,7 @@ impl EventLoop {
             started: Instant::now(),
             corosync: parts.corosync,
             corosync_events: parts.corosync_events,
+            surveys: parts.surveys,
             unparsable: BTreeSet::new(),
             messages,
             requests: Requests::default(),
@@ -194,6 +198,7 @@ impl EventLoop {
                     self.catch_up();
                     None
                 }
+                Some(datagram) = self.surveys.recv() => Some(Event::Surveyed { datagram }),
                 Some(event) = self.corosync_events.recv() => translate(event, self.core.me(), &mut self.unparsable),
                 Some(event) = self.events.recv() => {
                     self.service_starts.observe(&event);

@@ -88,6 +88,8 @@ pub struct Survey {
     heard_full: BTreeMap<NodeId, Time>,
     /// Paths that do not work, and for how many rounds in a row.
     failing: BTreeMap<Pair, u32>,
+    /// A verdict on an earlier row of this node is about its busy daemon, not about its paths.
+    judged_from: Time,
     evicts: BTreeSet<NodeId>,
 }
 
@@ -119,7 +121,8 @@ impl Survey {
         let Report { own, heard, .. } = report;
         let echo = heard.iter().find(|row| row.node == me && row.sent <= pace.now);
         let age = echo.map(|row| pace.now.since(row.sent));
-        let is_current = age.is_some_and(|age| age < MAX_VERDICT_AGE);
+        let is_current = age.is_some_and(|age| age < MAX_VERDICT_AGE)
+            && echo.is_some_and(|row| row.sent >= self.judged_from);
         // The sender has kept that row until its next round, or the one after if a datagram was lost.
         let is_slow = age.is_some_and(|age| age > pace.round_trip + pace.interval * 2);
         let evicts = is_current && heard.iter().chain([&own]).any(|row| row.evicts.contains(&me));
@@ -146,6 +149,7 @@ impl Survey {
         self.heard_full = self.rows.keys().map(|node| (*node, pace.now)).collect();
         self.heard.clear();
         self.failing.clear();
+        self.judged_from = pace.now + pace.interval * VALID_ROUNDS;
     }
 
     /// Judges the paths, and returns what to send. Fills in `hears` and `evicts` of this node's row. `ring` has the

@@ -19,7 +19,7 @@ use crate::actuators::carriers::Carriers;
 use crate::actuators::compose;
 use crate::actuators::disk::Disk;
 use crate::actuators::keeper::SharedKeeper;
-use crate::actuators::notices::Notices;
+use crate::actuators::notices::{Notices, SURVEY_QUEUE};
 use crate::actuators::ocf;
 use crate::actuators::probes::Probes;
 use crate::actuators::services::{Kept, Leases, Services};
@@ -213,8 +213,16 @@ impl Engine {
         let (device_seen, device) = watch::channel(DeviceSeen::default());
         let (history, observer, follower) = History::start(&node.paths, &node.config.node.name);
         let keeper = SharedKeeper::new(node.me, node.secret.clone());
-        let notices_at =
-            |address| Notices::new(address, node.secret.clone(), Arc::clone(&keeper), events_tx.clone());
+        let (surveys_tx, surveys) = mpsc::channel(SURVEY_QUEUE);
+        let notices_at = |address| {
+            Notices::new(
+                address,
+                node.secret.clone(),
+                Arc::clone(&keeper),
+                events_tx.clone(),
+                surveys_tx.clone(),
+            )
+        };
         let notices = notices_at(own_address(node));
         // Corosync may have a link on the LAN beside the mesh. A node may be reachable there alone.
         let lan = node.mesh.as_ref().and(node.state.nodes.get(&node.me)).and_then(|me| me.lan_address);
@@ -243,6 +251,7 @@ impl Engine {
             core: Cluster::new(settings, node.state.clone()),
             corosync: Arc::clone(corosync),
             corosync_events,
+            surveys,
             actuators,
             events,
             events_tx: events_tx.clone(),

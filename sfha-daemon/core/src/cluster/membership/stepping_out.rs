@@ -131,6 +131,12 @@ impl SteppingOut {
             [(round, "survey"), (self.absent_until, "return-to-ring"), (self.clones.next_expiry(), "clone")];
         deadlines.into_iter().filter_map(|(at, why)| Some((at?, why)))
     }
+
+    fn forget_if_late(&mut self, pace: Pace) {
+        if self.surveying.is_some_and(|(_, due)| due + pace.interval < pace.now) {
+            self.survey.forget(pace);
+        }
+    }
 }
 
 impl Membership {
@@ -156,6 +162,7 @@ impl Membership {
             return false;
         }
         self.stepping_out.reported_clones.insert(report.own.node, report.clones.clone());
+        self.stepping_out.forget_if_late(pace);
         if !self.stepping_out.survey.receive(me, report, is_full, pace) {
             return false;
         }
@@ -248,10 +255,9 @@ impl Membership {
         };
         let ring = self.group.quorum().map(|quorum| quorum.members.clone()).unwrap_or_default();
         let ring = Some(&ring).filter(|_| !self.lease.is_in_use() || !self.lease.are_all_upgraded(cx));
+        self.stepping_out.forget_if_late(pace);
         let SteppingOut { survey, surveying, clones, reported_clones, .. } = &mut self.stepping_out;
-        if surveying.is_some_and(|(_, due)| due + pace.interval < now) {
-            survey.forget(pace);
-        }
+
         let report = Box::new(Report {
             clones: clones.nodes(),
             ..survey.round(row, ring, cx.state.nodes.len(), pace)

@@ -137,6 +137,19 @@ fn the_death_of_a_node_evicts_no_other() {
 }
 
 #[test]
+fn a_daemon_that_was_busy_only_obeys_a_verdict_that_lasts() {
+    for (is_broken, evicted) in [(false, &[][..]), (true, &[2])] {
+        let mut net = Net::new(3);
+        net.cut(&[(1, 2)]);
+        net.run(30);
+        let pace = Pace { round_trip: INTERVAL, interval: INTERVAL, now: net.now };
+        net.nodes.get_mut(&2).unwrap().0.forget(pace);
+        net.cut.retain(|_| is_broken);
+        assert_eq!(net.run(30), evicted);
+    }
+}
+
+#[test]
 fn a_replayed_verdict_evicts_no_node() {
     let (then, evicts) = (Time::BEGIN, BTreeSet::from([2]));
     let heard = vec![Row { node: 2, sent: then, ..Row::default() }];
