@@ -73,6 +73,8 @@ mod lan;
 mod lines;
 #[path = "e2e/links.rs"]
 mod links;
+#[path = "e2e/many.rs"]
+mod many;
 #[path = "e2e/mesh_vip.rs"]
 mod mesh_vip;
 #[path = "e2e/nat.rs"]

@@ -39,13 +39,17 @@ fn in_mesh(label: &str, profile: &str, service: &[&str]) -> Watched {
 
 /// No relay mends a broken path here, and the packets of a starved node's Corosync wait for no other process.
 fn without_mesh(label: &str) -> Watched {
-    let cluster = Cluster::fresh(LabOptions::unique(label).with_lines()).unwrap();
+    with_service(formed_without_mesh(LabOptions::unique(label).with_lines()), WITH_THE_VIP)
+}
+
+pub fn formed_without_mesh(options: LabOptions) -> Cluster {
+    let cluster = Cluster::fresh(options).unwrap();
     let _: Value = cluster.ask(0, &["init", "--cluster", CLUSTER, "--profile", "lan"]).unwrap();
     for node in [1, 2] {
         cluster.join(node, &cluster.token(0).unwrap().token).unwrap();
     }
     cluster.wait_in_step(&cluster.all(), MAX_WAIT).unwrap();
-    with_service(cluster, WITH_THE_VIP)
+    cluster
 }
 
 /// Adds a VIP, and a guarded service on the same node.
