@@ -170,7 +170,8 @@ impl Inner {
         let is_same = |there: &&Address| {
             there.address.addr() == address && (!is_link_local || there.interface == interface)
         };
-        let same = || seen.addresses.iter().filter(is_same);
+        let found: Vec<&Address> = seen.addresses.iter().filter(is_same).collect();
+        let same = || found.iter();
         let index = match same().find(|there| there.interface == interface) {
             Some(there) => there.index,
             None => super::message::interface_index(interface)
