@@ -34,6 +34,7 @@ fn a_heartbeat_that_comes_back_late_gains_the_holder_no_time() {
         // One heartbeat is under way, and is the last message to arrive.
         s.deafen(3, secs(30));
         s.kill_daemon(2);
+        s.within(s.timing().proof_lifetime() + ms(100), |s| !s.holds(3, "vip"));
         s.until(|s| s.holds(1, "vip"));
     });
 }
