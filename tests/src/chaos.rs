@@ -232,6 +232,8 @@ impl Chaos {
              sfha reload --yes")?;
         let power = cluster.all().iter().map(|_| Mutex::default()).collect();
         let chaos = Self { cluster, watched, ends: Ends::default(), power, tests_promise: false };
+        // The daemons have just restarted.
+        chaos.healed(&Story::default())?;
         chaos.clocks_can_be_set()?;
         chaos.healed(&Story::default())?;
         Ok(chaos)
