@@ -3,10 +3,12 @@
 
 use std::io;
 use std::net::{Shutdown, SocketAddr, UdpSocket};
+use std::os::fd::AsRawFd as _;
 use std::sync::Arc;
 use std::thread::JoinHandle;
 use std::time::Duration;
 
+use nix::sys::socket::{SockaddrStorage, recvfrom};
 use sfha_core::lease::Datagram;
 use sfha_core::probing::path::wire::MAX_DATAGRAM;
 use socket2::{SockRef, Socket};
@@ -68,11 +70,19 @@ fn send(socket: &UdpSocket, bytes: &[u8], to: SocketAddr) -> io::Result<usize> {
     SockRef::from(socket).send_to_with_flags(bytes, &to.into(), libc::MSG_DONTWAIT)
 }
 
+/// After a shutdown the call succeeds without a sender, on which `UdpSocket::recv_from` may panic.
+fn receive<'a>(socket: &UdpSocket, buffer: &'a mut [u8]) -> io::Result<(&'a [u8], SocketAddr)> {
+    let (length, from) = recvfrom::<SockaddrStorage>(socket.as_raw_fd(), buffer)?;
+    let v4 = from.and_then(|from| from.as_sockaddr_in().copied()).map(SocketAddr::from);
+    let v6 = from.and_then(|from| from.as_sockaddr_in6().copied()).map(SocketAddr::from);
+    Ok((&buffer[..length], v4.or(v6).ok_or(io::ErrorKind::NotConnected)?))
+}
+
 fn read(socket: &UdpSocket, keeper: &SharedKeeper, queue: &mpsc::Sender<Received>) {
     let mut buffer = [0; MAX_DATAGRAM + 1];
     for count in (1..=BURST).cycle().take_while(|_| !queue.is_closed()) {
         // What cannot be sent or queued counts as lost.
-        match socket.recv_from(&mut buffer).map(|(length, from)| (&buffer[..length], from)) {
+        match receive(socket, &mut buffer) {
             Ok((bytes, from)) if bytes.starts_with(Datagram::PREFIX) => {
                 if let Some(vote) = keeper.receive(bytes, from.ip()) {
                     let _ = send(socket, &vote, SocketAddr::new(from.ip(), MESH_API_PORT));
@@ -113,6 +123,16 @@ mod tests {
         );
         keeper.attend();
         (Arc::clone(&keeper), Port::open(freebind::bind(address(me), Type::DGRAM).unwrap(), keeper).unwrap())
+    }
+
+    #[test]
+    fn a_shutdown_after_a_datagram_is_an_error() {
+        let (socket, mut buffer) = (UdpSocket::bind("127.0.0.1:0").unwrap(), [0; 8]);
+        let own = socket.local_addr().unwrap();
+        socket.send_to(b"x", own).unwrap();
+        assert_eq!(receive(&socket, &mut buffer).unwrap(), (&b"x"[..], own));
+        let _ = SockRef::from(&socket).shutdown(Shutdown::Read);
+        assert_eq!(receive(&socket, &mut buffer).unwrap_err().kind(), io::ErrorKind::NotConnected);
     }
 
     #[tokio::test]
