@@ -287,7 +287,9 @@ impl Chaos {
                 })
                 .collect();
             let end = schedule.steps.iter().map(|step| start + step.at + step.lasts).max();
-            let served = end.filter(|_| schedule.is_survivable).map(|end| self.watch_availability(end));
+            let served = end
+                .filter(|_| schedule.is_survivable)
+                .map(|end| self.watch_availability(end, schedule.longest_round_trip()));
             (served, steps.into_iter().map(|step| step.join()).collect::<Vec<_>>())
         });
         // Whatever a fault could not end by itself.

@@ -17,8 +17,9 @@ const SERVICE_BACK_WITHIN: Duration = Duration::from_secs(6);
 const SAMPLE_INTERVAL: Duration = Duration::from_millis(200);
 
 impl Chaos {
-    /// Watches until `end`, and returns the longest interruption of a VIP.
-    pub(super) fn watch_availability(&self, end: Instant) -> Result<Duration> {
+    /// Watches until `end`, and returns the longest interruption of a VIP. `delay` is the round trip of a slow line: the late
+    /// asks of a holder behind it still get promises.
+    pub(super) fn watch_availability(&self, end: Instant, delay: Duration) -> Result<Duration> {
         let began = Instant::now();
         let (mut last_seen, mut without_service) = (began, Duration::ZERO);
         while Instant::now() < end {
@@ -38,13 +39,13 @@ impl Chaos {
                 prober.report().silences.into_iter().filter(|silence| silence.from + silence.length > since);
             let silent = silences.map(|silence| silence.length).max().unwrap_or_default();
             ensure!(
-                silent <= VIP_BACK_WITHIN,
+                silent <= VIP_BACK_WITHIN + delay,
                 "{name} did not answer for {silent:?}, although a majority lived"
             );
             longest = longest.max(silent);
         }
         ensure!(
-            without_service <= SERVICE_BACK_WITHIN,
+            without_service <= SERVICE_BACK_WITHIN + delay,
             "the service did not run for {without_service:?}, although a majority lived"
         );
         Ok(longest)

@@ -23,7 +23,8 @@ impl Chaos {
         let node = self.cluster.lab().find_node(&holder)?;
         node.cut()?;
         self.ends.cut(node.index());
-        self.watch_availability(Instant::now() + WATCHED_FOR).context("in spite of the promise")?;
+        self.watch_availability(Instant::now() + WATCHED_FOR, Duration::ZERO)
+            .context("in spite of the promise")?;
         node.boot().map(drop)
     }
 }

@@ -134,6 +134,14 @@ impl Schedule {
         steps.sort_by_key(|step| step.at);
         Self { steps, is_survivable: false }
     }
+
+    pub(super) fn longest_round_trip(&self) -> Duration {
+        let round_trip = |step: &Step| match step.fault {
+            Fault::BadLine(_, line) => line.up.delay + line.down.delay,
+            _ => Duration::ZERO,
+        };
+        self.steps.iter().map(round_trip).max().unwrap_or_default()
+    }
 }
 
 struct Plan<'a> {
