@@ -33,7 +33,7 @@ use crate::actuators::driver::Driver;
 use crate::actuators::ocf;
 use crate::clock;
 use crate::error::describe;
-use crate::io::systemd::Systemd;
+use crate::io::systemd::{Systemd, SystemdError};
 use crate::lock::lock;
 use crate::storage::keyring::Keyring;
 
@@ -332,7 +332,14 @@ impl Task {
         self.list_and_lease(service, ends).await?;
         let limit = Duration::from_millis(service.start_timeout_ms);
         let began = SystemTime::now();
-        unit::start(&self.systemd, &service.unit, limit)
+        // If this node is lost once the service is active, the others have to know that the guard covers it.
+        let check = async {
+            if !is_standby(&self.name) {
+                // The next check reports an error.
+                let _ = self.check_killable(service).await;
+            }
+        };
+        unit::start(&self.systemd, &service.unit, limit, check)
             .await
             .inspect_err(|_| self.explain(service, began))?;
         info!(service = self.name, unit = service.unit, "service started");
@@ -399,14 +406,8 @@ impl Task {
     async fn watch_killable(&self, service: &Service) -> Infallible {
         let (mut reported, mut interval) = (None, FIRST_KILLABLE_CHECK_INTERVAL);
         loop {
-            let found = match self.systemd.parts(&service.unit).await {
-                Ok(parts) => {
-                    // After a crash, it is too late to see where its processes were.
-                    if !is_probed(&service.unit) {
-                        self.kept.note(&self.name, |evidence| stop::observe(evidence, &parts));
-                    }
-                    killable::running_groups(&parts)
-                }
+            let gap = match self.check_killable(service).await {
+                Ok(gap) => gap,
                 Err(error) => {
                     // The guard does not need systemd for what it covers already.
                     warn!(
@@ -418,7 +419,7 @@ impl Task {
                     continue;
                 }
             };
-            let gap = found.as_ref().err().copied();
+
             if reported != Some(gap) {
                 info!(
                     service = self.name,
@@ -427,14 +428,27 @@ impl Task {
                 );
                 reported = Some(gap);
             }
-            match found {
-                Ok(groups) => self.leases.set_guarded(&self.name, service, self.with_driver(service, groups)),
-                // systemd may be about to restart the unit.
-                Err(Gap::NoProcesses) => self.leases.set_unguarded(&self.name),
-                Err(_) => self.leases.clear(&self.name, &service.unit),
-            }
+
             clock::pause(interval).await;
             interval = KILLABLE_CHECK_INTERVAL.min(interval * 2);
         }
+    }
+
+    /// Returns what keeps the guard from ending the service.
+    async fn check_killable(&self, service: &Service) -> Result<Option<Gap>, SystemdError> {
+        let parts = self.systemd.parts(&service.unit).await?;
+        // After a crash, it is too late to see where its processes were.
+        if !is_probed(&service.unit) {
+            self.kept.note(&self.name, |evidence| stop::observe(evidence, &parts));
+        }
+        let found = killable::running_groups(&parts);
+        let gap = found.as_ref().err().copied();
+        match found {
+            Ok(groups) => self.leases.set_guarded(&self.name, service, self.with_driver(service, groups)),
+            // systemd may be about to restart the unit.
+            Err(Gap::NoProcesses) => self.leases.set_unguarded(&self.name),
+            Err(_) => self.leases.clear(&self.name, &service.unit),
+        }
+        Ok(gap)
     }
 }

@@ -65,7 +65,13 @@ impl Task {
         if step != Step::Start || answer != Answer::Done {
             return answer;
         }
-        match unit::start(&self.systemd, &service.unit, Duration::from_millis(service.start_timeout_ms)).await
+        match unit::start(
+            &self.systemd,
+            &service.unit,
+            Duration::from_millis(service.start_timeout_ms),
+            async {},
+        )
+        .await
         {
             Ok(()) => Answer::Done,
             Err(ResourceProblem::NoSuchUnit | ResourceProblem::UnitMasked) => {

@@ -9,14 +9,23 @@ use tracing::warn;
 use crate::error::describe;
 use crate::io::systemd::{Systemd, SystemdError};
 
-/// Starts a unit and waits until it is active, or has done its work (`Type=oneshot`).
-pub async fn start(systemd: &Systemd, unit: &str, limit: Duration) -> Result<(), ResourceProblem> {
+/// Starts a unit and waits until it is active, or has done its work (`Type=oneshot`). `after_job` runs before its state is read,
+/// so that an end in that time is noticed.
+pub async fn start(
+    systemd: &Systemd,
+    unit: &str,
+    limit: Duration,
+    after_job: impl Future<Output = ()>,
+) -> Result<(), ResourceProblem> {
     let deadline = Instant::now() + limit;
     if unit.ends_with(".timer") {
         // With `Persistent=true` it would repeat the jobs that other nodes ran since. Otherwise there is nothing to clean.
         let _ = systemd.clean_state(unit).await;
     }
     let started = systemd.start_within(unit, limit).await;
+    if started.is_ok() {
+        after_job.await;
+    }
     let code = match started {
         Ok(()) => match systemd.unit(unit).await {
             Ok(state) if state.active == "active" || state.is_done => return Ok(()),
