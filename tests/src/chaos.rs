@@ -305,7 +305,8 @@ impl Chaos {
             changes.note(&step.fault, outcome);
         }
         if self.tests_promise {
-            self.test_promise(story)?;
+            let last_fault = schedule.steps.iter().map(|step| step.at).max().unwrap_or_default();
+            self.test_promise(start + last_fault, story)?;
         }
         let healed = self.healed(story)?;
         self.check(changes)?;

@@ -11,9 +11,13 @@ use crate::lab::wait_for;
 /// Longer than any interruption that is allowed.
 const WATCHED_FOR: Duration = Duration::from_secs(8);
 
+/// No status can know of a fault before Corosync has detected it.
+const NOTICED_AFTER: Duration = Duration::from_millis(1500);
+
 impl Chaos {
     /// Cuts the power of the service's node at the first promise, while the cluster still recovers from its faults.
-    pub(super) fn test_promise(&self, story: &Story) -> Result<()> {
+    pub(super) fn test_promise(&self, last_fault: Instant, story: &Story) -> Result<()> {
+        std::thread::sleep(NOTICED_AFTER.saturating_sub(last_fault.elapsed()));
         let promised = || self.cluster.all().into_iter().find_map(|node| promise(&self.cluster.look(node)?));
         let (by, holder) = wait_for("a status that promises to survive a failure", HEALED_WITHIN, promised)?;
         for (_, _, prober) in &self.watched {
