@@ -297,6 +297,11 @@ impl World {
             let asking = self.daemon_mut(node).and_then(|daemon| daemon.asking.get_mut(work.resource()?));
             if let Some((_, heard)) = asking.filter(|(of, _)| *of == id) {
                 *heard = again;
+            } else if let (Some(daemon), Some(name)) = (self.daemon_mut(node), work.resource())
+                && daemon.under_way.get_mut(name).is_some_and(|actions| actions.remove(&id))
+            {
+                // It was released after a standstill, which ends the query.
+                return self.after(100, Scheduled::Done(node, pid, id, Work::Superseded));
             }
             return self.after(10 * MS, Scheduled::Done(node, pid, id, work));
         }
