@@ -12,6 +12,9 @@ use super::world::{MS, Scheduled, World};
 /// How long a healed cluster may take to settle, including one retry after ten seconds.
 const SETTLE_TIME: u64 = 45_000 * MS;
 
+/// A node that has stepped out may stay out for this long first (`docs/en/degraded.md`).
+const LONGEST_PROBATION: u64 = 64_000 * MS;
+
 /// How long it must then stay unchanged.
 const QUIET_TIME: u64 = 5000 * MS;
 
@@ -129,7 +132,9 @@ impl World {
     pub(super) fn settle(&mut self) {
         self.log(|| "-- faults are over".to_owned());
         self.settling = true;
-        self.observer.end = self.now + SETTLE_TIME + super::lasting::slowness(self.net.timing());
+        let probation =
+            if self.machines.values().any(|machine| machine.stays_out) { LONGEST_PROBATION } else { 0 };
+        self.observer.end = self.now + probation + SETTLE_TIME + super::lasting::slowness(self.net.timing());
         self.net.heal();
         self.heal_device();
         let nodes: Vec<NodeId> = self.machines.keys().copied().collect();
