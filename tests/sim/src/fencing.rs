@@ -276,12 +276,15 @@ impl World {
         }
     }
 
-    /// What it released as an agreed member is known to all.
-    pub(super) fn forget_released(&mut self, node: NodeId) {
+    /// What it released as an agreed member is known to all. A node that is about to step out is not operational, although
+    /// its round `is_confirmed` in this turn.
+    pub(super) fn forget_released(&mut self, node: NodeId, is_confirmed: bool) {
         let Some(machine) = self.machines.get_mut(&node).filter(|machine| !machine.had.is_empty()) else {
             return;
         };
-        let Some(daemon) = machine.daemon.as_ref().filter(|daemon| daemon.core.is_operational()) else {
+        let Some(daemon) =
+            machine.daemon.as_ref().filter(|daemon| is_confirmed || daemon.core.is_operational())
+        else {
             return;
         };
         let state = daemon.core.state();

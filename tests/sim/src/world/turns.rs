@@ -58,6 +58,7 @@ impl World {
         let Some(daemon) = self.daemon_mut(node) else { return };
         let record = daemon.log.is_some().then(|| event.clone());
         let clock = daemon.clock(now);
+        let is_confirmed = matches!(event, Event::Delivered { message: GroupMessage::Quorate { .. }, .. });
         let was_checking = !daemon.core.may_renew();
         daemon.core.handle_event(event, clock);
         let has_just_passed = was_checking && daemon.core.may_renew();
@@ -110,7 +111,7 @@ impl World {
                 self.violate(|| format!("node {node} overlooked something: {why}"));
             }
         }
-        self.forget_released(node);
+        self.forget_released(node, is_confirmed);
         self.check_delay_is_reported(node);
         self.check_turn(node);
     }
