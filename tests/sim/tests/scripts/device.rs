@@ -127,3 +127,20 @@ fn a_holder_releases_if_a_node_comes_and_goes_before_quorum_is_reported() {
         s.within(ms(1300), |s| !s.holds(2, "vip"));
     });
 }
+
+#[test]
+fn a_ring_that_a_returning_node_forms_is_early_although_its_loss_was_never_reported() {
+    Script::nodes(4).device().vip_on(2).run(|s| {
+        s.stop_daemon(4);
+        s.wait(secs(8));
+        s.delay(Delay::Rings);
+        (1..=4).for_each(|node| s.cut_from_device(node));
+        s.form_ring(&[1, 2, 3]);
+        s.wait(ms(500));
+        s.isolate(&[2]);
+        s.form_ring(&[1, 3, 4]);
+        s.throughout(s.timing().detection(), |s| !s.holds(1, "vip"));
+        s.form_ring(&[2]);
+        s.until(|s| s.holds(1, "vip"));
+    });
+}

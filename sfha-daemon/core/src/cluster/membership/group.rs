@@ -226,9 +226,14 @@ impl GroupView {
             let gone = quorum.members.difference(&members).copied().collect();
             self.await_device(&gone, had_ledger);
         }
-        self.ring_members = members;
+        let before = std::mem::replace(&mut self.ring_members, members);
         self.left_behind = std::mem::take(&mut self.gone);
-        self.judge_left_behind()
+        let mut losses = self.judge_left_behind();
+        // While it waits for the device, the quorum service skips rings, and would not show that a node has joined.
+        if self.device.is_some() && !self.ring_members.is_subset(&before) {
+            losses.extend(before.difference(&self.ring_members).map(|node| (*node, Loss::Early)));
+        }
+        losses
     }
 
     /// If a node that went down is in the next ring, it was only restarted. This side then formed the ring because of
