@@ -164,8 +164,11 @@ impl World {
         self.data(node).lags_until = until;
     }
 
-    /// A replica crashes, and its node gets another disk or its own one back.
+    /// A replica crashes, and its node gets another disk or its own one back. Before the first promotion, no data is foreign.
     pub(super) fn swap_disk(&mut self, node: NodeId) {
+        if self.database.promotions == 0 {
+            return;
+        }
         let data = self.data(node);
         if !matches!(data.server, Server::Primary(_)) && !data.is_incomplete && data.step.is_none() {
             (data.is_foreign, data.server) = (!data.is_foreign, Server::Down);
