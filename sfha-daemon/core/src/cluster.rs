@@ -332,7 +332,9 @@ impl Cluster {
         self.coordinate(now);
         self.log.reload_corosync(group_context!(self), &mut self.outbox, now);
         self.membership.notify_excluded(node_context!(self), &mut self.outbox, now);
-        self.grants.follow_losses(group_context!(self), &mut self.log.proposals, &mut self.outbox, now);
+        if self.grants.follow_losses(group_context!(self), &mut self.log.proposals, &mut self.outbox, now) {
+            return self.settle(now);
+        }
         if self.log.needs_round(group_context!(self)) {
             self.membership.ask_round(&mut self.outbox);
         }

@@ -115,17 +115,21 @@ impl Grants {
         self.missing_leases.merge(cx, hellos, &self.ledger, now);
     }
 
-    /// Fences lost nodes, and asks for their resources once these are free.
+    /// Fences lost nodes, and asks for their resources once these are free. Returns whether that has changed the wait for
+    /// their leases: a node only counts as harmless once the coordinator knows of quorum.
     pub(super) fn follow_losses(
         &mut self,
         cx: &GroupContext<'_>,
         proposals: &mut Proposals,
         out: &mut Outbox,
         now: Time,
-    ) {
+    ) -> bool {
+        let lease_end = |grants: &Self| cx.state.stonith.enabled.then(|| grants.last_lease_end(cx));
+        let before = lease_end(self);
         self.fence(cx, proposals, out, now);
         self.take_lost(cx, out, now);
         self.record_absences(cx, proposals, out, now);
+        lease_end(self) != before
     }
 
     /// Corosync is gone.
