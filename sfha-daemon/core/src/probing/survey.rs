@@ -251,6 +251,13 @@ impl Survey {
             .map(|(row, _)| row.ring.is_some())
             .max()
     }
+
+    /// The nodes in trouble that this one only hears of through others, and that have not stepped out.
+    pub fn rivals(&self) -> impl Iterator<Item = NodeId> {
+        let is_rival =
+            |row: &&Row| row.is_troubled && row.avoids.is_empty() && !self.heard.contains_key(&row.node);
+        self.rows().filter(is_rival).map(|row| row.node)
+    }
 }
 
 /// Groups of at least `least` of these nodes without a broken path, among them all that no node can be added to.

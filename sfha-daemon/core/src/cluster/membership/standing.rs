@@ -40,6 +40,8 @@ pub(crate) enum Doubt {
     StoodStill,
     /// The daemon is about to stop.
     Leaving,
+    /// This node may be the one that has to [step out](super::stepping_out).
+    BrokenPath,
 }
 
 impl Membership {
@@ -64,6 +66,8 @@ impl Membership {
             Standing::Keep(Doubt::StoodStill)
         } else if self.leaving.has_begun() {
             Standing::Keep(Doubt::Leaving)
+        } else if self.stepping_out.awaits_verdict() {
+            Standing::Keep(Doubt::BrokenPath)
         } else {
             Standing::Take
         }
@@ -108,6 +112,7 @@ impl Membership {
         self.group.end_ring_check();
         self.end_interruption(out);
         self.review_lease(cx, holds, now);
+        self.review_paths(cx, now);
         self.check_heartbeat(cx, holds, now)
     }
 }

@@ -56,6 +56,8 @@ pub(crate) struct SteppingOut {
     /// While the survey runs: when it began, and its next round.
     surveying: Option<(Time, Time)>,
     eviction: Option<Eviction>,
+    /// See [`Membership::review_paths`].
+    awaits_verdict: bool,
     /// The last probation, and when it ended.
     probation: Option<(Duration, Time)>,
     /// This node was delivered nothing, and stays out until then.
@@ -81,6 +83,10 @@ struct Eviction {
 impl SteppingOut {
     pub(super) fn is_evicted(&self) -> bool {
         self.eviction.is_some()
+    }
+
+    pub(super) fn awaits_verdict(&self) -> bool {
+        self.awaits_verdict
     }
 
     /// The others wait for resources of this node, and it is not about to return.
@@ -198,6 +204,17 @@ impl Membership {
                 flaps: true,
             });
         }
+    }
+
+    /// Until one end of a broken path has stepped out, Corosync's next ring may have the other end instead of this one. Without
+    /// a lease, what this node took meanwhile would then move again.
+    pub(super) fn review_paths(&mut self, cx: &NodeContext<'_>, now: Time) {
+        let SteppingOut { survey, surveying, .. } = &self.stepping_out;
+        self.stepping_out.awaits_verdict = surveying
+            .is_some_and(|(since, _)| now < since + pace(cx, now).time_to_judge())
+            && !self.lease.is_in_use()
+            && self.can_survey(cx)
+            && survey.rivals().any(|node| !self.group.is_online(node));
     }
 
     pub(crate) fn stepped_out(&mut self, was_holder: bool) {
