@@ -64,6 +64,8 @@ pub enum Feature {
     RoundTrips,
     /// The disk of a restored node does not count at once.
     RestoredDisks,
+    /// It reads a list of messages in one.
+    Batches,
 }
 
 impl Feature {
@@ -92,9 +94,12 @@ impl Feature {
             | Self::MeshSettings
             | Self::Compose
             | Self::Replicas => Release::V0_3,
-            Self::AsyncCopies | Self::LocalData | Self::Sites | Self::RoundTrips | Self::RestoredDisks => {
-                Release::V0_4
-            }
+            Self::AsyncCopies
+            | Self::LocalData
+            | Self::Sites
+            | Self::RoundTrips
+            | Self::RestoredDisks
+            | Self::Batches => Release::V0_4,
         }
     }
 

@@ -58,7 +58,7 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 use sfha_proto::ErrorCode;
-use sfha_proto::history::Author;
+use sfha_proto::compat::Feature;
 use sfha_proto::simulate::Unserved;
 use sfha_proto::status::{ClusterStatus, ResourceProblem};
 
@@ -136,7 +136,15 @@ impl Cluster {
     /// Handles one event. Take out every action before the next one.
     pub fn handle_event(&mut self, event: Event, now: Time) {
         self.last_turn = now;
+        self.apply(event, now);
+        self.settle(now);
+        self.log.proposals.authors.set_current(None);
+        self.view().assert_invariants();
+    }
+
+    fn apply(&mut self, event: Event, now: Time) {
         match event {
+            Event::Batch { events } => events.into_iter().for_each(|event| self.apply(event, now)),
             Event::Connected { member } => self.membership.connected(member),
             Event::Disconnected => self.disconnected(now),
             Event::Fetched { state } => self.state_fetched(*state, now),
@@ -210,7 +218,10 @@ impl Cluster {
             Event::Announce { request, names } => {
                 self.requests.announcements.begin(grant_context!(self), &mut self.outbox, request, &names)
             }
-            Event::By { author, request } => return self.handle_request_by(author, *request, now),
+            Event::By { author, request } => {
+                self.log.proposals.authors.set_current(Some(author));
+                self.apply(*request, now);
+            }
             Event::MeshDown { by } => self.membership.send(&mut self.outbox, note(by, Asked::MeshDown)),
             Event::ActionFinished { id, outcome } => self.action_finished(id, outcome, now),
             Event::StoodStill => self.membership.stood_still(&mut self.outbox, now),
@@ -269,8 +280,6 @@ impl Cluster {
             Event::Tick | Event::Timing {} => {}
             Event::Shutdown => self.shutdown(now),
         }
-        self.settle(now);
-        self.view().assert_invariants();
     }
 
     /// The next action, in order; `None` when the turn is over.
@@ -408,12 +417,6 @@ impl Cluster {
         self.requests.moves.fail(&mut self.outbox, code);
         self.requests.announcements.fail(&mut self.outbox, code);
         self.requests.services.fail(&mut self.outbox, code);
-    }
-
-    fn handle_request_by(&mut self, author: Author, request: Event, now: Time) {
-        self.log.proposals.authors.set_current(Some(author));
-        self.handle_event(request, now);
-        self.log.proposals.authors.set_current(None);
     }
 
     fn command_requested(&mut self, request: u64, command: Command, now: Time) {
@@ -629,6 +632,12 @@ impl Cluster {
     #[must_use]
     pub fn is_in_group(&self) -> bool {
         self.membership.group.member().is_some_and(|me| self.membership.group.has_process(&me))
+    }
+
+    /// Whether all members read several [batchable](GroupMessage::is_batchable) messages in one.
+    #[must_use]
+    pub fn may_batch(&self) -> bool {
+        self.membership.rounds.is_in_step() && self.grants.ledger.all_have(Feature::Batches)
     }
 
     #[must_use]

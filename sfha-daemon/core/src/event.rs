@@ -22,6 +22,9 @@ use crate::state::ClusterState;
 use crate::state::command::Command;
 use crate::time::Time;
 
+/// Most events of one turn, during which nothing is renewed.
+const MAX_BATCH: usize = 256;
+
 /// Why a process is no longer in the group (cpg_initialize(3)).
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
@@ -229,10 +232,41 @@ pub enum Event {
     CarrierAnswered { id: ActionId, name: String, outcome: carrier::Outcome },
     /// An operator wants every member to test its access to the provider of a VIP. The results appear in the status.
     TestCarrier { name: String, number: u32 },
+    /// Events that have waited together, and that [may share a turn](Self::is_batchable).
+    Batch { events: Vec<Event> },
     /// Like `Tick`. Only recordings of older versions have it.
     Timing {},
     /// A deadline has passed, or a periodic check is due.
     Tick,
     /// The daemon is to stop.
     Shutdown,
+}
+
+impl Event {
+    /// It concerns one resource, and needs no action before the next event. Hundreds of these arrive when all resources move.
+    #[must_use]
+    pub fn is_batchable(&self) -> bool {
+        match self {
+            Self::Delivered { message, .. } => message.is_batchable(),
+            Self::ActionFinished { outcome, .. } => outcome.is_ok(),
+            Self::HandedOver { .. }
+            | Self::Vanished { .. }
+            | Self::Impaired { .. }
+            | Self::Guarded { .. } => true,
+            _ => false,
+        }
+    }
+
+    /// This event, with those that may share its turn. `next` takes the next waiting event if it passes the test.
+    #[must_use]
+    pub fn batched(self, mut next: impl FnMut(fn(&Self) -> bool) -> Option<Self>) -> Self {
+        if !self.is_batchable() {
+            return self;
+        }
+        let mut rest = std::iter::from_fn(|| next(Self::is_batchable)).take(MAX_BATCH - 1).peekable();
+        if rest.peek().is_none() {
+            return self;
+        }
+        Self::Batch { events: std::iter::once(self).chain(rest).collect() }
+    }
 }

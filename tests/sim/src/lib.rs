@@ -113,6 +113,8 @@ pub struct Summary {
     pub promotions: u64,
     /// Those that were rebuilt.
     pub rebuilds: u64,
+    /// Turns with several events.
+    pub batches: u64,
 }
 
 /// Runs one seed.
@@ -229,6 +231,7 @@ impl Summary {
         self.storms += other.storms;
         self.promotions += other.promotions;
         self.rebuilds += other.rebuilds;
+        self.batches += other.batches;
         for (why, longest) in other.overlaps {
             let entry = self.overlaps.entry(why).or_default();
             *entry = (*entry).max(longest);

@@ -55,6 +55,7 @@ pub struct Observer {
     pub(super) fenced: u64,
     /// Nodes that an operator confirmed as off.
     pub(super) confirmed: u64,
+    pub(super) batches: u64,
     /// Nodes that were reset by their watchdog.
     pub(super) watchdog_resets: u64,
     /// Times that a node stepped out of its ring.

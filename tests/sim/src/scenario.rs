@@ -134,6 +134,8 @@ pub struct Scenario {
     pub fencing: Option<Fencing>,
     /// Votequorum's report comes up to this much later than the group's.
     pub quorum_lag: u64,
+    /// The daemons read their events only at this interval, and in batches.
+    pub busy: Option<u64>,
 }
 
 impl Scenario {
@@ -163,6 +165,7 @@ impl Scenario {
             database: None,
             fencing: None,
             quorum_lag: 20 * MS,
+            busy: None,
         }
     }
 }

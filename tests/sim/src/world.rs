@@ -343,6 +343,7 @@ impl World {
             quickest_takeover: self.observer.quickest_takeover,
             fenced: self.observer.fenced,
             confirmed: self.observer.confirmed,
+            batches: self.observer.batches,
             watchdog_resets: self.observer.watchdog_resets,
             rings_left: self.observer.rings_left,
             storms: self.observer.storm.into(),

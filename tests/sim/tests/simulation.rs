@@ -240,6 +240,20 @@ fn services_run_once_and_in_order_whatever_happens() {
     check("services_run_once_and_in_order_whatever_happens", 100_000, 3000, &ordered());
 }
 
+#[test]
+fn services_run_once_when_events_share_turns() {
+    let scenario = Scenario { busy: Some(4000), guarded: true, ..ordered() };
+    check("services_run_once_when_events_share_turns", 4_000_000, 600, &scenario)
+        .includes(|runs| runs.batches > runs.seeds);
+}
+
+#[test]
+fn no_address_is_on_two_nodes_when_events_share_turns() {
+    let scenario = Scenario { busy: Some(4000), ..Scenario::strict((3, 4), DEATHS) };
+    check("no_address_is_on_two_nodes_when_events_share_turns", 4_100_000, 600, &scenario)
+        .includes(|runs| runs.batches > runs.seeds);
+}
+
 const ONE_RESOURCE: &[(Fault, u64)] = &[
     (Fault::OneResource, 16),
     (Fault::KillUnit, 3),

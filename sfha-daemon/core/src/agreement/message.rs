@@ -487,3 +487,18 @@ mod tests {
         assert_eq!(serde_json::from_str::<crate::Event>(&record).unwrap(), event);
     }
 }
+
+impl GroupMessage {
+    /// It only changes what the ledger says of one resource. A member that joins may miss it: the round reports the result.
+    #[must_use]
+    pub fn is_batchable(&self) -> bool {
+        matches!(
+            self,
+            Self::Take { .. }
+                | Self::Released { .. }
+                | Self::Report { .. }
+                | Self::Guarded { .. }
+                | Self::Impaired { .. }
+        )
+    }
+}

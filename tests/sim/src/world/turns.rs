@@ -5,14 +5,15 @@ use sfha_core::{Action, Event, GroupMessage, NodeId};
 
 use super::{OVERLOOKED_INTERVAL, Scheduled, World};
 use crate::machine::Machine;
+use crate::versions::Version;
 
 impl World {
     pub(crate) fn push(&mut self, node: NodeId, stream: usize, lag: u64, event: Event) {
         self.count += 1;
-        let (now, count) = (self.now, self.count);
+        let (now, count, interval) = (self.now, self.count, self.scenario.busy.unwrap_or(1));
         let Some(daemon) = self.daemon_mut(node) else { return };
         let held_back = if stream == 0 { daemon.deaf_until } else { 0 };
-        let ready = (now + lag).max(daemon.newest[stream]).max(held_back);
+        let ready = (now + lag).max(daemon.newest[stream]).max(held_back).next_multiple_of(interval);
         daemon.newest[stream] = ready;
         daemon.inbox.insert((ready, count), event);
         let pid = daemon.pid;
@@ -23,10 +24,15 @@ impl World {
         if self.stands_still(node) {
             return;
         }
-        let now = self.now;
+        let (now, batches) =
+            (self.now, self.scenario.busy.is_some() && self.version(node) == Version::default());
         while let Some(daemon) = self.process(node, pid) {
             let Some(entry) = daemon.inbox.first_entry().filter(|entry| entry.key().0 <= now) else { return };
-            let event = entry.remove();
+            let event = entry.remove().batched(|fits| {
+                let next = daemon.inbox.first_entry().filter(|_| batches)?;
+                (next.key().0 <= now && fits(next.get())).then(|| next.remove())
+            });
+            self.observer.batches += u64::from(matches!(event, Event::Batch { .. }));
             self.feed(node, event);
         }
     }
