@@ -67,11 +67,11 @@ fn a_service_starts_beside_a_vip_that_has_first_become_active_during_a_round() {
 #[test]
 fn an_end_of_a_broken_path_takes_nothing_before_the_other_has_stepped_out() {
     Script::nodes(3).vip_on(1).run(|s| {
+        s.wait(secs(5));
         s.delay(Delay::Rings);
         s.break_paths(1, &[2]);
         s.form_ring(&[2, 3]);
-        s.wait(ms(200));
-        assert!(!s.holds(2, "vip"));
+        s.throughout(ms(200), |s| !s.holds(2, "vip"));
         s.within(secs(1), |s| s.holds(2, "vip"));
     });
 }
