@@ -11,11 +11,14 @@ mod decisions;
 mod holding;
 mod keepalived;
 mod lasting;
+mod many;
+mod many_services;
 mod pacemaker;
 mod page;
 mod peers;
 mod picture;
 mod report;
+mod rest;
 mod scale;
 mod series;
 mod services;
@@ -63,7 +66,13 @@ pub enum Part {
     Databases,
     /// Three sites on lines, beside keepalived, Pacemaker and Patroni.
     Sites,
-    /// Planned moves of one and of many addresses, and a holder that is cut off and lives.
+    /// Up to 256 VIPs, beside keepalived.
+    ManyVips,
+    /// Up to 256 services, beside `systemctl`.
+    ManyServices,
+    /// Packets and processor time at rest.
+    Rest,
+    /// Planned moves, and a holder that is cut off and lives.
     Holding,
     /// Sixteen nodes: joins and new keys.
     Scale,
@@ -87,6 +96,9 @@ pub fn run(plan: Plan, parts: &[Part]) -> (Report, Result<()>) {
         Part::Services => services::run(plan, &mut report),
         Part::Databases => databases::run(plan, &mut report),
         Part::Sites => sites::run(plan, &mut report),
+        Part::ManyVips => many::run(plan, &mut report),
+        Part::ManyServices => many_services::run(plan, &mut report),
+        Part::Rest => rest::run(plan, &mut report),
         Part::Holding => holding::run(plan, &mut report),
         Part::Scale => scale::run(plan, &mut report),
         Part::Peers => peers::run(plan, &mut report),

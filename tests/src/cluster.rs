@@ -3,9 +3,10 @@
 //! Commands run `sfha` in the node, as an operator would. Polling uses the daemon's socket directly: a process for each
 //! poll would slow down the cluster.
 
-#[cfg(feature = "tools")]
 mod fencing;
 mod host;
+#[cfg(feature = "tools")]
+mod many;
 mod noted;
 mod package;
 mod socket;
@@ -22,6 +23,7 @@ use sfha_proto::status::{ClusterStatus, Phase, StateVersion, VipState};
 use crate::lab::{Lab, LabOptions, Node, Output, wait_for, wait_until};
 
 pub use host::{Usage, usage};
+pub use many::many_addresses;
 pub use nix::sys::signal::Signal as UnixSignal;
 pub use noted::{NOTED_UNIT, Run, Span, at_once, killed_at, lapsed_at, now};
 pub use package::{install_in, package};

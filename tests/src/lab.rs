@@ -52,6 +52,7 @@ use nix::mount::{MsFlags, mount};
 
 pub use address::Address;
 pub use bare::{Debian, bare_debian, debian_13_with_services};
+pub use cgroup::limit_cpu_of;
 pub use client::Client;
 pub use exec::Task;
 pub use line::{Lane, Line};

@@ -144,6 +144,7 @@ fn processor_time() -> Duration {
 
 fn kind(event: &Event) -> &'static str {
     match event {
+        Event::Batch { .. } => "batch",
         Event::Connected { .. } => "connected",
         Event::Disconnected => "disconnected",
         Event::Quorum { .. } => "quorum",

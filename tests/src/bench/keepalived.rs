@@ -17,27 +17,32 @@ const ADDRESS: &str = "10.77.0.120";
 const STALE_ADDRESS_TIME: Duration = Duration::from_secs(4);
 
 /// One way to configure it.
-pub(super) struct Settings {
+pub(super) struct Settings<'a> {
     pub(super) name: &'static str,
     advertisement: &'static str,
     is_unicast: bool,
+    /// They move with its own address. An advertisement has no room for 256.
+    further: &'a [IpAddr],
 }
 
 /// With its defaults, and tuned for speed.
-pub(super) const SETTINGS: &[Settings] = &[
-    Settings { name: "keepalived", advertisement: "1", is_unicast: false },
-    Settings { name: "keepalived-0.1", advertisement: "0.1", is_unicast: false },
+pub(super) const SETTINGS: &[Settings<'_>] = &[
+    Settings { name: "keepalived", advertisement: "1", is_unicast: false, further: &[] },
+    Settings { name: "keepalived-0.1", advertisement: "0.1", is_unicast: false, further: &[] },
 ];
 
-fn configuration(lab: &Lab, node: usize, settings: &Settings) -> String {
+fn configuration(lab: &Lab, node: usize, settings: &Settings<'_>) -> String {
     let priority = 150 - 20 * node;
     let others = lab.nodes().iter().filter(|other| other.ip() != lab.node(node).ip());
     let peers = others.map(|other| other.ip().to_string()).collect::<Vec<_>>().join("\n");
     let unicast = if settings.is_unicast { format!("unicast_peer {{\n{peers}\n}}\n") } else { String::new() };
+    let further = settings.further.iter().map(|ip| format!("{ip}/32\n")).collect::<Vec<_>>().concat();
+    let further =
+        if further.is_empty() { further } else { format!("virtual_ipaddress_excluded {{\n{further}}}\n") };
     format!(
         "global_defs {{\n  vrrp_version 3\n  router_id node{node}\n}}\n\
          vrrp_instance web {{\n  state BACKUP\n  nopreempt\n  interface eth0\n  virtual_router_id 51\n  \
-         priority {priority}\n  advert_int {}\n  {unicast}virtual_ipaddress {{\n    {ADDRESS}/32\n  }}\n}}\n",
+         priority {priority}\n  advert_int {}\n  {unicast}{further}virtual_ipaddress {{\n    {ADDRESS}/32\n  }}\n}}\n",
         settings.advertisement
     )
 }
@@ -49,7 +54,7 @@ struct Group<'a> {
 }
 
 impl<'a> Group<'a> {
-    fn start(lab: &'a Lab, settings: &Settings) -> Result<Self> {
+    fn start(lab: &'a Lab, settings: &Settings<'_>) -> Result<Self> {
         let mut group = Self { lab, running: lab.nodes().iter().map(|_| None).collect() };
         for (index, node) in lab.nodes().iter().enumerate() {
             node.write_file("/etc/keepalived/keepalived.conf", &configuration(lab, index, settings))?;
@@ -69,7 +74,7 @@ impl<'a> Group<'a> {
     }
 
     /// Settled: one node has the address, and the others have received its advertisements.
-    fn settle(&self, settings: &Settings) -> Result<()> {
+    fn settle(&self, settings: &Settings<'_>) -> Result<()> {
         let advertisement: f64 = settings.advertisement.parse()?;
         thread::sleep(Duration::from_secs_f64(advertisement * 4.0 + 0.5));
         for node in self.lab.nodes() {
@@ -89,8 +94,24 @@ pub(super) fn by_unicast(lab: &Lab, measure: impl FnOnce(IpAddr) -> Result<()>) 
     measure(ADDRESS.parse()?)
 }
 
+/// Runs it with its defaults and these addresses, which are on the first node at first.
+pub(super) fn with_many<T>(lab: &Lab, further: &[IpAddr], measure: impl FnOnce() -> Result<T>) -> Result<T> {
+    for node in lab.nodes() {
+        node.sh(&format!("ip addr flush to 10.78.0.0/16; ip addr flush to {ADDRESS}"))?;
+    }
+    let settings = Settings { further, ..SETTINGS[0] };
+    let group = Group::start(lab, &settings)?;
+    group.settle(&settings)?;
+    measure()
+}
+
 /// Every fault, as many times as planned.
-pub(super) fn faults(cluster: &Cluster, settings: &Settings, plan: Plan, report: &mut Report) -> Result<()> {
+pub(super) fn faults(
+    cluster: &Cluster,
+    settings: &Settings<'_>,
+    plan: Plan,
+    report: &mut Report,
+) -> Result<()> {
     let lab = cluster.lab();
     let address: IpAddr = ADDRESS.parse()?;
     let mut group = Group::start(lab, settings)?;

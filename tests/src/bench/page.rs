@@ -45,11 +45,19 @@ pub fn write_part(page: &Path, report: &Report, part: Part) -> Result<()> {
     let (title, packages, tables): (_, &[&str], _) = match part {
         Part::Databases => ("PostgreSQL", &["postgresql-15", "patroni"], super::databases::tables(report)),
         Part::Sites => ("Sites", &["keepalived", "pacemaker", "patroni"], super::sites::table(report)),
+        Part::ManyVips => ("Many VIPs", &["keepalived"], super::many::table(report)),
+        Part::ManyServices => ("Many services", &["systemd"], super::many_services::table(report)),
+        Part::Rest => ("At rest", &["corosync"], super::rest::table(report)),
         _ => return Ok(()),
     };
     let text = fs::read_to_string(page).with_context(|| page.display().to_string())?;
     let (day, machine, runs) = (jiff::Zoned::now().date(), machine(packages), report.runs);
-    let body = format!("\n{day}: {machine}\n\n{runs} runs: median (worst), milliseconds\n{tables}\n");
+    let method = if part == Part::Rest {
+        format!("Means over {} s", report.idle_s)
+    } else {
+        format!("{runs} runs: median (worst), milliseconds")
+    };
+    let body = format!("\n{day}: {machine}\n\n{method}\n{tables}\n");
     let (begin, end) =
         (format!("<!-- {title}: written by `make bench`. -->\n"), format!("<!-- End of {title}. -->\n"));
     put(page, &replaced(&text, &body, [&begin, &end]).with_context(|| page.display().to_string())?)

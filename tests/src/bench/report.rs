@@ -153,7 +153,10 @@ impl Report {
                 writeln!(text, "| power cut: VIP unavailable : Corosync's detection | {:.2} |", gap / bare);
         }
         text.push_str(&super::databases::tables(self));
-        text.push_str(&super::sites::table(self));
+        text.extend(
+            [super::sites::table, super::many::table, super::many_services::table, super::rest::table]
+                .map(|table| table(self)),
+        );
         text.push_str("\n| limit | measured | kept |\n|---|---|---|\n");
         for limit in self.limits() {
             let kept = if limit.kept { "yes" } else { "**no**" };

@@ -9,6 +9,7 @@ use std::thread;
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result};
+use sfha_core::state::MAX_VIPS;
 use sfha_proto::message::RotateDone;
 
 use super::{Plan, Report, progress};
@@ -29,7 +30,7 @@ const CUTS: usize = 6;
 /// For how long: with more than eight nodes a loss is noticed after 2.2 s.
 const PARTITION_TIME: Duration = Duration::from_secs(5);
 
-/// Forms the cluster, watches it idle, cuts it in two, and rotates every key.
+/// Forms the cluster, watches it idle, has it take 256 VIPs over, cuts it in two, and rotates every key.
 pub(super) fn run(plan: Plan, report: &mut Report) -> Result<()> {
     let cluster = formed(plan.nodes, report)?;
     report.add(SYSTEM, "nodes", plan.nodes as f64);
@@ -38,6 +39,9 @@ pub(super) fn run(plan: Plan, report: &mut Report) -> Result<()> {
     thread::sleep(plan.idle);
     let after = self::rings(&cluster)?;
     report.add(SYSTEM, "idle_rings", changed(&rings, &after));
+    cluster.set_vips(MAX_VIPS)?;
+    super::many::move_and_cut(&cluster, MAX_VIPS, SYSTEM, report)?;
+    cluster.set_vips(1)?;
     cut(&cluster, report)?;
     let after = self::rings(&cluster)?;
     rotate(&cluster, report)?;

@@ -27,7 +27,7 @@ struct Arguments {
     #[arg(long, value_name = "PART")]
     only: Vec<Part>,
     /// Nodes of the big cluster
-    #[arg(long, default_value_t = 16, value_parser = clap::value_parser!(u8).range(2..=16))]
+    #[arg(long, default_value_t = 16, value_parser = clap::value_parser!(u8).range(3..=16))]
     nodes: u8,
     /// Write the figures of a whole run into this page, and a picture beside it
     #[arg(long, value_name = "FILE")]
@@ -60,9 +60,7 @@ fn main() -> ExitCode {
     let write_parts = |page| parts.iter().try_for_each(|part| write_part(page, &report, *part));
     let written = outcome.and_then(|()| match &arguments.write {
         Some(page) if whole => write(page, &report).and_then(|()| write_parts(page)),
-        Some(page) if peers && !arguments.quick && matches!(parts, [Part::Databases | Part::Sites]) => {
-            write_parts(page)
-        }
+        Some(page) if peers && !arguments.quick => write_parts(page),
         Some(page) => {
             eprintln!("bench: {} stays as it is: this was no whole run", page.display());
             Ok(())

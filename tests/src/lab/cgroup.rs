@@ -216,3 +216,10 @@ fn remove_tree(path: &Path) {
     // A group with a process that is still dying stays; the next cleanup removes it.
     let _ = fs::remove_dir(path);
 }
+
+/// Limits the unit of that process to a share of one processor; `None` removes the limit.
+pub fn limit_cpu_of(pid: u32, percent: Option<u8>) -> Result<()> {
+    let groups = fs::read_to_string(format!("/proc/{pid}/cgroup"))?;
+    let path = groups.lines().find_map(|line| line.strip_prefix("0::/")).context("no control group")?;
+    Cgroup::at(Path::new(path))?.limit_cpu(percent)
+}
