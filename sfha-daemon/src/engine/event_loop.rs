@@ -1,6 +1,7 @@
 //! Connects the core to the machine: waits for an event, passes it to the core, carries out the core's actions and
 //! publishes what changed. Nothing else calls the core.
 
+mod batches;
 mod changes;
 mod handle;
 mod publisher;
@@ -39,6 +40,7 @@ use crate::engine::recorder::Recorder;
 use crate::engine::turns::Turns;
 use crate::io::corosync::{Corosync, CorosyncEvent};
 
+use batches::Inbox;
 pub use handle::{CoreHandle, FencingSeen};
 use handle::{LoopMessage, Requests};
 pub use publisher::DeviceSeen;
@@ -55,20 +57,30 @@ const WALL_CLOCK_INTERVAL: Duration = Duration::from_secs(60);
 /// After turns of this length in all, other tasks run.
 const MAX_BUSY_TIME: Duration = Duration::from_millis(10);
 
+/// Most VIPs of one turn that are handed over by a datagram each. For more, the group's one message is faster.
+const MAX_HANDOVERS: usize = 4;
+
+/// What one turn sends to other nodes.
+#[derive(Default)]
+struct Outgoing {
+    messages: Vec<GroupMessage>,
+    handovers: usize,
+}
+
 /// Runs the core.
 pub struct EventLoop {
     core: Cluster,
     /// The core's time 0.
     started: Instant,
     corosync: Arc<Corosync>,
-    corosync_events: mpsc::UnboundedReceiver<CorosyncEvent>,
+    corosync_events: Inbox<CorosyncEvent>,
     surveys: mpsc::Receiver<Box<Datagram>>,
     /// Members whose messages could not be parsed.
     unparsable: BTreeSet<Member>,
     messages: mpsc::Receiver<LoopMessage>,
     requests: Requests,
     actuators: Actuators,
-    events: mpsc::UnboundedReceiver<Event>,
+    events: Inbox<Event>,
     events_tx: mpsc::UnboundedSender<Event>,
     watchdog: OwnWatchdog,
     units: watch::Sender<BTreeMap<String, String>>,
@@ -132,13 +144,13 @@ impl EventLoop {
             core,
             started: Instant::now(),
             corosync: parts.corosync,
-            corosync_events: parts.corosync_events,
+            corosync_events: Inbox::new(parts.corosync_events),
             surveys: parts.surveys,
             unparsable: BTreeSet::new(),
             messages,
             requests: Requests::default(),
             actuators: parts.actuators,
-            events: parts.events,
+            events: Inbox::new(parts.events),
             events_tx: parts.events_tx,
             watchdog: OwnWatchdog::default(),
             units: parts.units,
@@ -199,8 +211,8 @@ impl EventLoop {
                     None
                 }
                 Some(datagram) = self.surveys.recv() => Some(Event::Surveyed { datagram }),
-                Some(event) = self.corosync_events.recv() => translate(event, self.core.me(), &mut self.unparsable),
-                Some(event) = self.events.recv() => {
+                Some(event) = self.corosync_events.recv(|event| translate(event, self.core.me(), &mut self.unparsable)) => Some(event),
+                Some(event) = self.events.recv(Some) => {
                     self.service_starts.observe(&event);
                     Some(event)
                 }
@@ -254,15 +266,14 @@ impl EventLoop {
         }
     }
 
-    fn multicast(&self, message: &GroupMessage) {
-        match serde_json::to_vec(message) {
-            Ok(payload) => {
-                if let Err(error) = self.corosync.multicast(payload) {
-                    // The loss of the connection arrives as an event.
-                    warn!(%error, "message not sent");
-                }
+    fn multicast(&self, messages: &[GroupMessage]) {
+        for payload in batches::encode(messages, self.core.may_batch()) {
+            match payload.map(|payload| self.corosync.multicast(payload)) {
+                Ok(Ok(())) => {}
+                // The loss of the connection arrives as an event.
+                Ok(Err(error)) => warn!(%error, "message not sent"),
+                Err(error) => error!(%error, "message cannot be encoded"),
             }
-            Err(error) => error!(%error, "message cannot be encoded"),
         }
     }
 
@@ -292,14 +303,16 @@ impl EventLoop {
         let mut is_routine = self.is_routine(&event, now);
         self.core.handle_event(event, now);
         let (mut answered, mut actions) = (false, Vec::new());
+        let mut outgoing = Outgoing::default();
         while let Some(action) = self.core.poll_action() {
             is_routine &= matches!(&action, Action::Multicast(message) if is_heartbeat(message));
             answered |= matches!(action, Action::Answer { .. });
             if recorded.is_some() {
                 actions.push(action.clone());
             }
-            self.carry_out(action);
+            self.carry_out(action, &mut outgoing);
         }
+        self.multicast(&outgoing.messages);
         if let (Some(recorder), Some(event)) = (&mut self.recorder, recorded) {
             recorder.record(now, event, actions);
         }
@@ -324,13 +337,13 @@ impl EventLoop {
         is_frequent && self.core.poll_timeout().is_none_or(|(at, _)| at > now)
     }
 
-    fn carry_out(&mut self, action: Action) {
+    fn carry_out(&mut self, action: Action, outgoing: &mut Outgoing) {
         if matches!(action, Action::Expect { .. } | Action::Acquire { .. } | Action::Release { .. }) {
             self.publisher.postpone_status();
         }
         let Actuators { disk, vips, services, notices, lan_notices, .. } = &self.actuators;
         match action {
-            Action::Multicast(message) => self.multicast(&message),
+            Action::Multicast(message) => outgoing.messages.push(message),
             Action::Persist { id, state } => disk.persist(id, state),
             Action::Expect { name, vip, lost } => {
                 vips.expect(name, vip, lost.map(|lost| self.instant(lost.until)));
@@ -394,7 +407,9 @@ impl EventLoop {
                     notices.report_presence(lan, &presence);
                 }
             }
+            Action::HandOver { .. } if outgoing.handovers == MAX_HANDOVERS => {}
             Action::HandOver { to, handover } => {
+                outgoing.handovers += 1;
                 if let Some(node) = self.core.state().nodes.get(&to) {
                     notices.hand_over(node.address, &handover);
                 }

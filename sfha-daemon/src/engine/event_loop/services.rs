@@ -22,6 +22,9 @@ impl ServiceStarts {
 
     /// Counts a start when it has succeeded.
     pub fn observe(&mut self, event: &Event) {
+        if let Event::Batch { events } = event {
+            events.iter().for_each(|event| self.observe(event));
+        }
         if let Event::ActionFinished { id, outcome } = event
             && let Some(name) = self.in_progress.remove(id)
             && outcome.is_ok()

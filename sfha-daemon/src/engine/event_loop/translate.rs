@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use sfha_core::ids::Ring;
-use sfha_core::{Event, GroupMessage, LeaveReason, Member, NodeId};
+use sfha_core::{Event, LeaveReason, Member, NodeId};
 use tracing::{debug, error, info, warn};
 
 use crate::io::corosync::{CorosyncEvent, LeaveReason as CpgReason, Member as CpgMember};
@@ -49,11 +49,12 @@ pub(super) fn translate(
             let ring = Ring { node: ring.node, seq: ring.seq };
             Some(Event::Ring { ring, members: members.into_iter().collect() })
         }
-        CorosyncEvent::Message { from, payload } => match serde_json::from_slice::<GroupMessage>(&payload) {
-            Ok(message) => {
+        CorosyncEvent::Message { from, payload } => match super::batches::decode(&payload) {
+            Ok(messages) => {
                 // Not the message: a command can hold the arguments of checks. `logging.record` has it.
                 debug!(from = from.node, bytes = payload.len(), "delivered");
-                Some(Event::Delivered { from: member(from), message })
+                let delivered = |message| Event::Delivered { from: member(from), message };
+                Some(Event::Batch { events: messages.into_iter().map(delivered).collect() })
             }
             Err(error) => {
                 // A member with another version of the program. The core does not count it as a member either.
