@@ -10,7 +10,12 @@ use std::ops::Deref;
 use std::os::fd::{AsRawFd, RawFd};
 use std::sync::{LazyLock, mpsc};
 
+use nix::sys::socket::setsockopt;
+use nix::sys::socket::sockopt::{RcvBufForce, SndBufForce};
 use socket2::{Domain, Protocol, Socket, Type};
+
+/// Room for the announcements of all VIPs while they wait for the card, and for the answers about them.
+const BUFFER_BYTES: usize = 1 << 20;
 
 /// Sockets to close. If the thread cannot be started, the sender closes them itself.
 static CLOSER: LazyLock<mpsc::Sender<Socket>> = LazyLock::new(|| {
@@ -34,6 +39,11 @@ impl PacketSocket {
     pub fn open() -> io::Result<Self> {
         // Protocol 0: nothing is received (packet(7)).
         let socket = Socket::new(Domain::PACKET, Type::RAW.nonblocking(), Some(Protocol::from(0)))?;
+        // Only the host's root may exceed the system's limits.
+        let _ = setsockopt(&socket, SndBufForce, &BUFFER_BYTES)
+            .or_else(|_| socket.set_send_buffer_size(BUFFER_BYTES));
+        let _ = setsockopt(&socket, RcvBufForce, &BUFFER_BYTES)
+            .or_else(|_| socket.set_recv_buffer_size(BUFFER_BYTES));
         Ok(Self(ManuallyDrop::new(socket)))
     }
 }
