@@ -23,6 +23,7 @@ use tokio::sync::mpsc;
 use tokio::time::Instant;
 use tracing::warn;
 
+use crate::io::announce::Mac;
 use crate::io::netlink::{NetEvent, Netlink};
 use crate::lock::lock;
 
@@ -34,6 +35,7 @@ enum VipRequest {
     Expect { name: String, vip: Vip, until: Option<Instant> },
     Acquire { id: ActionId, name: String, vip: Vip, ask: Ask },
     Release { id: ActionId, name: String, vip: Vip },
+    Answered { id: ActionId, name: String, taken_by: Option<Mac> },
     Announce { name: String },
     Watch { vips: BTreeMap<String, Vip> },
     Renew { in_ring_at: Option<Duration>, grace: Duration },

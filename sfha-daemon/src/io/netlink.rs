@@ -45,7 +45,7 @@ mod state_file;
 pub use self::events::NetEvent;
 #[doc(hidden)]
 pub use self::events::parse_messages;
-pub use self::seen::Seen;
+pub use self::seen::{Renewal, Seen};
 
 /// Tag of sfha's addresses: `IFA_PROTO` of `linux/if_addr.h`. The kernel itself uses 1 to 3.
 pub const TAG: u8 = 0x5f;

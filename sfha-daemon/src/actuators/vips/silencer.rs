@@ -42,6 +42,7 @@ pub(super) struct Silencer {
     renewed: Arc<AtomicU64>,
     /// To the thread that changes the filter; `None` before the first VIP.
     changes: Option<mpsc::Sender<Held>>,
+    has_changed: bool,
 }
 
 impl Silencer {
@@ -52,7 +53,7 @@ impl Silencer {
             self.renew(since_boot());
         }
         self.held.insert((address, interface.to_owned()), index);
-        self.publish();
+        self.has_changed = true;
     }
 
     /// The event loop has renewed all VIPs, at this time since the boot.
@@ -62,10 +63,14 @@ impl Silencer {
 
     pub fn release(&mut self, interface: &str, address: IpAddr) {
         self.held.remove(&(address, interface.to_owned()));
-        self.publish();
+        self.has_changed = true;
     }
 
-    fn publish(&mut self) {
+    /// Has the filter follow the changes.
+    pub fn publish(&mut self) {
+        if !std::mem::take(&mut self.has_changed) {
+            return;
+        }
         let changes = self.changes.get_or_insert_with(|| start(Arc::clone(&self.renewed)));
         // The thread has ended if the kernel has no such filter.
         let _ = changes.send(self.held.iter().map(|((address, _), index)| (*address, *index)).collect());

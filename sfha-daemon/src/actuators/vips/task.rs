@@ -3,6 +3,7 @@
 mod acquire;
 mod announce;
 mod needs;
+mod renew;
 
 use std::collections::BTreeMap;
 use std::net::IpAddr;
@@ -11,7 +12,6 @@ use std::time::Duration;
 use ipnet::IpNet;
 use sfha_core::config::resources::Vip;
 use sfha_core::config::route::Route;
-use sfha_core::timing::{ADDRESS_LIFETIME, RENEWAL_INTERVAL};
 use sfha_core::{ActionId, Event};
 use sfha_proto::carrier::Via;
 use sfha_proto::status::ResourceProblem;
@@ -27,7 +27,6 @@ use super::lifetime::Lifetime;
 use super::query::{Answers, Ethernet};
 use super::queue::Queue;
 use super::silencer::Silencer;
-use crate::clock::since_boot;
 use crate::error::describe;
 use crate::io::announce::Speaker;
 use crate::io::netlink::{NetEvent, Netlink, NetlinkError, Seen, VipPut};
@@ -36,9 +35,6 @@ use needs::Needs;
 
 /// How long requests that arrive together share one dump of this node's addresses.
 const DUMP_AGE: Duration = Duration::from_millis(100);
-
-/// The same for renewals: the kernel reports changes in between, and also if it has lost reports.
-const RENEWAL_DUMP_AGE: Duration = Duration::from_secs(10);
 
 /// Longest time between two checks of what this node needs to serve VIPs.
 const CHECK_INTERVAL: Duration = Duration::from_secs(10);
@@ -72,6 +68,19 @@ fn route_to_network(vip: &Vip) -> Option<Route> {
     (vip.address.prefix_len() < vip.address.max_prefix_len()).then_some(route)
 }
 
+struct Moved {
+    message: &'static str,
+    vip: String,
+    interface: String,
+    address: IpAddr,
+}
+
+impl Moved {
+    fn new(message: &'static str, vip: &str, place: &Placement) -> Self {
+        Self { message, vip: vip.to_owned(), interface: place.interface.clone(), address: place.address }
+    }
+}
+
 pub(super) struct Task {
     netlink: Netlink,
     events: mpsc::UnboundedSender<Event>,
@@ -102,8 +111,8 @@ pub(super) struct Task {
     grace: (Duration, Duration),
     /// The last dump of this node's addresses.
     dump: Option<Seen>,
-    /// VIPs that were added and not logged yet.
-    acquired: Vec<String>,
+    /// VIPs that were added or removed, and not logged yet.
+    moved: Vec<Moved>,
     /// Addresses that this task has removed and whose removal the kernel has not reported yet.
     removed: Vec<(String, IpAddr)>,
 }
@@ -134,7 +143,7 @@ impl Task {
             silencer: Silencer::default(),
             grace: Default::default(),
             dump: None,
-            acquired: Vec::new(),
+            moved: Vec::new(),
             removed: Vec::new(),
         }
     }
@@ -153,14 +162,18 @@ impl Task {
                     Some(request) => self.execute(request).await,
                     None => return,
                 },
+                Some(answers) = self.answers.recv() => requests.add_answers(answers),
                 Some(event) = net_events.recv() => self.observe(event).await,
-                Some(answers) = self.answers.recv() => self.receive(answers).await,
                 Some(claim) = self.claims.recv() => self.check_claim(claim).await,
                 Some(heard) = self.gateways_heard.recv() => self.gateway_heard(heard).await,
             }
-            if requests.is_empty() {
+            // Also between two renewals, which on a starved node follow each other without a pause.
+            while let Ok(answers) = self.answers.try_recv() {
+                requests.add_answers(answers);
+            }
+            if !requests.has_changes() {
                 self.ask_neighbours();
-                self.report();
+                self.report().await;
             }
         }
     }
@@ -173,6 +186,7 @@ impl Task {
                 let outcome = self.release(&name, &vip).await;
                 self.finish(id, outcome);
             }
+            VipRequest::Answered { id, name, taken_by } => self.receive(id, name, taken_by).await,
             VipRequest::Announce { name } => self.announce(&name),
             VipRequest::Watch { vips } => self.watch(vips).await,
             VipRequest::Renew { in_ring_at, grace } => {
@@ -195,15 +209,19 @@ impl Task {
 
     /// Logs and sends what has happened. Not after every request: other nodes, journal and history react to it, which
     /// would delay VIPs that are still to be moved.
-    fn report(&mut self) {
-        for name in self.acquired.drain(..) {
-            if let Some(Placement { interface, address, .. }) = self.held.get(&name) {
-                info!(vip = name, interface, %address, "vip acquired");
-            }
-        }
+    async fn report(&mut self) {
+        self.silencer.publish();
         for event in self.pending_events.drain(..) {
             // Fails once the event loop has ended.
             let _ = self.events.send(event);
+        }
+        if !self.moved.is_empty() {
+            // The event loop tells the next holder first.
+            tokio::task::yield_now().await;
+            self.listen();
+        }
+        for Moved { message, vip, interface, address } in self.moved.drain(..) {
+            info!(vip, interface, %address, "{message}");
         }
     }
 
@@ -219,19 +237,16 @@ impl Task {
     /// Adds or renews an address, given a dump that is not older than `age`. `None`: the system has configured it.
     async fn put(&mut self, vip: &mut Placement, age: Duration) -> Result<Option<VipPut>, NetlinkError> {
         let netlink = self.netlink.clone();
-        let (grace, granted) = self.grace;
-        let dump = self.dump(age).await?;
-        let renewed = since_boot();
-        let grace = if renewed <= granted + RENEWAL_INTERVAL { grace } else { Duration::ZERO };
-        let extra = Duration::from_secs(grace.as_secs());
-        let seconds = u32::try_from((ADDRESS_LIFETIME + extra).as_secs()).unwrap_or(1);
+        self.dump(age).await?;
+        let (seconds, renewed) = self.next_lifetime();
+        let dump = self.dump(Duration::MAX).await?;
         let put =
             match netlink.vip_put(dump, &vip.interface, vip.address, vip.label.as_deref(), seconds).await {
                 // The provider decides who gets the traffic, so any node may have the address. Many images add it.
                 Err(NetlinkError::AddressTaken { .. }) if vip.via.has_provider() => None,
                 put => Some(put?),
             };
-        vip.lifetime.renew(renewed + extra);
+        vip.lifetime.renew(renewed);
         Ok(put)
     }
 
@@ -362,10 +377,9 @@ impl Task {
             debug!(vip = name, address = %vip.address, "nothing to release");
             return Ok(());
         };
-        self.listen();
         match self.remove(&held.interface, held.address).await {
             Ok(_) => {
-                info!(vip = name, interface = held.interface, address = %held.address, "vip released");
+                self.moved.push(Moved::new("vip released", name, &held));
                 self.silencer.release(&held.interface, held.address);
                 self.remove_routes(&held).await;
                 Ok(())
@@ -387,46 +401,6 @@ impl Task {
                 let _ = netlink.vip_remove(&mut dump, &held.interface, held.address).await;
             }
         });
-    }
-
-    async fn renew_all(&mut self) {
-        let names: Vec<String> = self.held.keys().cloned().collect();
-        for name in names {
-            self.renew(&name, false).await;
-        }
-    }
-
-    /// Renews a VIP, or adds it again if another program removed it. A VIP whose lifetime has lapsed is given up, since
-    /// another node may have it. `removed`: the kernel reported the removal, which the last renewal may have undone.
-    async fn renew(&mut self, name: &str, removed: bool) {
-        let Some(mut held) = self.held.remove(name) else { return };
-        if held.lifetime.lapsed() {
-            return self.give_up(name, &held).await;
-        }
-        let put = self.put(&mut held, RENEWAL_DUMP_AGE).await;
-        let interface = held.interface.clone();
-        self.held.insert(name.to_owned(), held);
-        match put {
-            Ok(None) => {}
-            Ok(Some(VipPut::Renewed)) if !removed => {}
-            Ok(Some(_)) => {
-                warn!(vip = name, interface, "another program removed the address; it is back");
-                self.add_routes(name).await;
-                self.announce(name);
-            }
-            Err(error) => warn!(vip = name, interface, %error, "cannot renew the address"),
-        }
-    }
-
-    async fn give_up(&mut self, name: &str, held: &Placement) {
-        self.announcing.remove(name);
-        warn!(vip = name, interface = held.interface, "the address was not renewed in time: it has lapsed");
-        if let Err(error) = self.remove(&held.interface, held.address).await {
-            warn!(vip = name, %error, "cannot remove a lapsed address");
-        }
-        self.silencer.release(&held.interface, held.address);
-        self.remove_routes(held).await;
-        self.pending_events.push(Event::Vanished { name: name.to_owned() });
     }
 
     async fn observe(&mut self, event: NetEvent) {

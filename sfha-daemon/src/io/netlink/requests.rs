@@ -28,6 +28,26 @@ const DUMP_ATTEMPTS: usize = 20;
 /// Offset of `nlmsg_pid` in `nlmsghdr`: the port of the socket that caused a notification (netlink(7)).
 const PORT_OFFSET: u32 = 12;
 
+/// Requests for one system call.
+#[derive(Default)]
+pub(super) struct Batch(Vec<u8>);
+
+impl Batch {
+    pub fn add(&mut self, message: RouteNetlinkMessage, flags: u16) {
+        self.0.extend(encode(message, flags, 0));
+    }
+}
+
+fn encode(message: RouteNetlinkMessage, flags: u16, sequence: u32) -> Vec<u8> {
+    let mut request = NetlinkMessage::from(message);
+    request.header.flags = NLM_F_REQUEST | flags;
+    request.header.sequence_number = sequence;
+    request.finalize();
+    let mut bytes = vec![0; request.buffer_len()];
+    request.serialize(&mut bytes);
+    bytes
+}
+
 /// A socket for such requests.
 pub(super) struct Requests {
     socket: Socket,
@@ -53,6 +73,19 @@ impl Requests {
         flags: u16,
     ) -> Result<(), NetlinkError> {
         self.ask(operation, &message, NLM_F_ACK | flags).map(drop)
+    }
+
+    /// Returns whether all requests have succeeded. The kernel only answers those that fail.
+    pub fn send_batch(&mut self, batch: &Batch) -> bool {
+        let mut is_done = batch.0.is_empty() || self.socket.send(&batch.0, 0).is_ok();
+        loop {
+            match self.socket.recv(&mut [0; 1].as_mut_slice(), 0) {
+                Err(error) if error.raw_os_error() != Some(libc::ENOBUFS) => {
+                    return is_done && error.kind() == io::ErrorKind::WouldBlock;
+                }
+                _ => is_done = false,
+            }
+        }
     }
 
     /// Type and state of an interface; `None` if it does not exist.
@@ -123,13 +156,7 @@ impl Requests {
         flags: u16,
     ) -> io::Result<Option<Vec<RouteNetlinkMessage>>> {
         self.sequence = self.sequence.wrapping_add(1);
-        let mut request = NetlinkMessage::from(message);
-        request.header.flags = NLM_F_REQUEST | flags;
-        request.header.sequence_number = self.sequence;
-        request.finalize();
-        let mut bytes = vec![0; request.buffer_len()];
-        request.serialize(&mut bytes);
-        self.socket.send(&bytes, 0)?;
+        self.socket.send(&encode(message, flags, self.sequence), 0)?;
         let (mut answers, mut consistent) = (Vec::new(), true);
         loop {
             self.answer.clear();

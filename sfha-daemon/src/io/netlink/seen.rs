@@ -12,7 +12,10 @@ use netlink_packet_route::RouteNetlinkMessage;
 use netlink_packet_route::address::AddressAttribute;
 use tokio::time::Instant;
 
+use tokio::sync::MutexGuard;
+
 use super::message::{Address, address_message};
+use super::requests::Batch;
 use super::{Inner, LinkInfo, Netlink, NetlinkError, VipPut};
 
 /// A snapshot of this node's addresses, updated with the VIPs that were added and removed through it.
@@ -65,7 +68,58 @@ impl Seen {
     }
 }
 
+/// One request that renews many VIPs.
+pub struct Renewal<'a> {
+    inner: MutexGuard<'a, Inner>,
+    /// The index of the interface of each VIP.
+    indices: BTreeMap<(IpAddr, &'a str), u32>,
+    batch: Batch,
+}
+
+impl Renewal<'_> {
+    /// Returns `false` for an address that the snapshot does not have as a VIP.
+    pub fn add(&mut self, interface: &str, address: IpAddr, label: Option<&str>, lifetime_secs: u32) -> bool {
+        let Some(&index) = self.indices.get(&(address, interface)) else { return false };
+        self.batch
+            .add(vip_message(index, interface, address, label, lifetime_secs), NLM_F_CREATE | NLM_F_REPLACE);
+        true
+    }
+
+    /// Returns whether all were renewed.
+    #[must_use]
+    pub fn send_if(mut self, is_in_time: bool) -> bool {
+        is_in_time && self.inner.renewals.send_batch(&self.batch)
+    }
+}
+
+fn vip_message(
+    index: u32,
+    interface: &str,
+    address: IpAddr,
+    label: Option<&str>,
+    lifetime_secs: u32,
+) -> RouteNetlinkMessage {
+    let mut message = address_message(index, IpNet::from(address), Some(lifetime_secs));
+    let label = label.map(|label| format!("{interface}:{label}"));
+    // The kernel refuses longer ones. An address without its label is better than none.
+    let fits = |label: &String| address.is_ipv4() && label.len() < libc::IFNAMSIZ;
+    message.attributes.extend(label.filter(fits).map(AddressAttribute::Label));
+    RouteNetlinkMessage::NewAddress(message)
+}
+
 impl Netlink {
+    /// Begins to renew VIPs of a snapshot, except those whose address another program has, too.
+    pub async fn renewal<'a>(&'a self, seen: Option<&'a Seen>) -> Renewal<'a> {
+        let foreign: BTreeSet<IpAddr> =
+            seen.into_iter().flat_map(Seen::system_addresses).map(|it| it.address.addr()).collect();
+        let vips = seen
+            .into_iter()
+            .flat_map(|seen| &seen.addresses)
+            .filter(|it| !foreign.contains(&it.address.addr()));
+        let indices = vips.map(|it| ((it.address.addr(), it.interface.as_str()), it.index)).collect();
+        Renewal { inner: self.lock().await, indices, batch: Batch::default() }
+    }
+
     /// Takes a snapshot of this node's addresses.
     pub async fn snapshot(&self) -> Result<Seen, NetlinkError> {
         self.lock().await.snapshot()
@@ -184,12 +238,7 @@ impl Inner {
         if !renew && !self.ownership.has_tags() {
             self.vips.insert(interface, address)?;
         }
-        let mut message = address_message(index, IpNet::from(address), Some(lifetime_secs));
-        let label = label.map(|label| format!("{interface}:{label}"));
-        // The kernel refuses longer ones. An address without its label is better than none.
-        let fits = |label: &String| address.is_ipv4() && label.len() < libc::IFNAMSIZ;
-        message.attributes.extend(label.filter(fits).map(AddressAttribute::Label));
-        let message = RouteNetlinkMessage::NewAddress(message);
+        let message = vip_message(index, interface, address, label, lifetime_secs);
         // `NLM_F_CREATE` adds the address again if it has expired since the snapshot.
         if renew {
             self.renewals.send("renew address", message, NLM_F_CREATE | NLM_F_REPLACE)?;

@@ -9,8 +9,9 @@ use sfha_proto::status::ResourceProblem;
 use tokio::time::Instant;
 use tracing::warn;
 
-use super::super::query::{Answers, Ask, Candidate, Ethernet, Query};
-use super::{DUMP_AGE, Placement, Task};
+use super::super::query::{Ask, Candidate, Ethernet, Query};
+use super::{DUMP_AGE, Moved, Placement, Task};
+use crate::io::announce::Mac;
 use crate::io::conflict;
 use crate::io::netlink::NetlinkError;
 
@@ -66,7 +67,6 @@ impl Task {
         } else {
             let outcome = self.add(&name, place).await;
             self.finish(id, outcome);
-            self.listen();
         }
     }
 
@@ -104,33 +104,29 @@ impl Task {
         }
     }
 
-    /// Adds the VIPs that are free.
-    pub(super) async fn receive(&mut self, answers: Answers) {
-        for (id, name, taken_by) in answers {
-            let Some(vip) = self.acquiring.remove(&name) else { continue };
-            if vip.id != id {
-                self.acquiring.insert(name, vip);
-                continue;
-            }
-            if vip.ask.lost.is_some() && vip.ask.probe {
-                // The lost node no longer has the address. Now other hosts have to be ruled out.
-                let ask = Ask { lost: None, ..vip.ask };
-                self.acquiring.insert(name, Acquisition { ask, query: None, ..vip });
-                continue;
-            }
-            let outcome = match taken_by {
-                Some(mac) => {
-                    let (interface, address, by) =
-                        (&vip.place.interface, vip.place.address, conflict::show(mac));
-                    warn!(vip = name, interface, %address, by, "another host has the address");
-                    self.pending_events.push(Event::Conflict { name, by: Some(by) });
-                    Err(ResourceProblem::DuplicateAddress)
-                }
-                None => self.add(&name, vip.place).await,
-            };
-            self.finish(id, outcome);
+    /// Adds a VIP if it is free.
+    pub(super) async fn receive(&mut self, id: ActionId, name: String, taken_by: Option<Mac>) {
+        let Some(vip) = self.acquiring.remove(&name) else { return };
+        if vip.id != id {
+            self.acquiring.insert(name, vip);
+            return;
         }
-        self.listen();
+        if vip.ask.lost.is_some() && vip.ask.probe {
+            // The lost node no longer has the address. Now other hosts have to be ruled out.
+            let ask = Ask { lost: None, ..vip.ask };
+            self.acquiring.insert(name, Acquisition { ask, query: None, ..vip });
+            return;
+        }
+        let outcome = match taken_by {
+            Some(mac) => {
+                let (interface, address, by) = (&vip.place.interface, vip.place.address, conflict::show(mac));
+                warn!(vip = name, interface, %address, by, "another host has the address");
+                self.pending_events.push(Event::Conflict { name, by: Some(by) });
+                Err(ResourceProblem::DuplicateAddress)
+            }
+            None => self.add(&name, vip.place).await,
+        };
+        self.finish(id, outcome);
     }
 
     /// Adds a VIP to its interface and announces it.
@@ -145,13 +141,14 @@ impl Task {
             };
             return Err(code);
         }
+        self.moved.push(Moved::new("vip acquired", name, &place));
         self.held.insert(name.to_owned(), place);
         self.announce(name);
         if let Some(held) = self.held.get(name) {
             self.silencer.hold(&held.interface, held.address);
         }
         self.add_routes(name).await;
-        self.acquired.push(name.to_owned());
+
         Ok(())
     }
 }

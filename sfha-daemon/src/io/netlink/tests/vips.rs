@@ -55,6 +55,36 @@ fn one_snapshot_serves_several_vips_and_other_addresses_are_not_touched() {
 }
 
 #[test]
+fn one_request_renews_only_vips_and_reports_any_failure() {
+    in_namespace(async || {
+        veth("v0", "v1");
+        veth("w0", "w1");
+        ip("addr add 198.51.100.1/32 dev v0");
+        let (netlink, _events, _directory) = open().await;
+        let vips = [("w0", V6), ("v0", V4)];
+        for (interface, vip) in vips {
+            put(&netlink, interface, vip, LIFETIME).await.unwrap();
+        }
+        let seen = netlink.snapshot().await.unwrap();
+        let renew = async |is_in_time| {
+            let mut renewal = netlink.renewal(Some(&seen)).await;
+            assert!(!renewal.add("v0", "198.51.100.1".parse().unwrap(), None, 9000));
+            assert!(vips.iter().all(|(interface, vip)| renewal.add(interface, *vip, None, 9000)));
+            renewal.send_if(is_in_time)
+        };
+        let are_renewed = || {
+            vips.map(|(interface, vip)| {
+                address(interface, vip).unwrap()["valid_life_time"].as_u64() > Some(8000)
+            })
+        };
+        assert_eq!((renew(false).await, are_renewed()), (false, [false; 2]));
+        assert_eq!((renew(true).await, are_renewed()), (true, [true; 2]));
+        ip("link del w0");
+        assert!(!renew(true).await);
+    });
+}
+
+#[test]
 fn a_vip_is_not_used_as_source_address() {
     in_namespace(async || {
         veth("v0", "v1");
