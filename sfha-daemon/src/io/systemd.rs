@@ -3,13 +3,14 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use tokio::sync::{Mutex, Semaphore, SemaphorePermit};
+use tokio::sync::{Mutex, OnceCell, Semaphore, SemaphorePermit};
 use tokio::time::Instant;
 use zbus::proxy::CacheProperties;
 use zbus_systemd::systemd1::{ManagerProxy, ServiceProxy, UnitProxy};
 
 mod jobs;
 mod parts;
+mod properties;
 mod stopping;
 mod transient;
 pub mod watch;
@@ -121,6 +122,8 @@ struct Run {
 #[derive(Debug, Clone, Default)]
 pub struct Systemd {
     bus: Arc<Mutex<Option<Bus>>>,
+    /// systemd's own control group.
+    root_group: Arc<OnceCell<String>>,
 }
 
 #[derive(Debug, Clone)]

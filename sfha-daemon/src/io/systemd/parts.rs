@@ -2,10 +2,7 @@
 
 use std::collections::VecDeque;
 
-use zbus::proxy::CacheProperties;
-use zbus_systemd::systemd1::UnitProxy;
-
-use super::{SERVICE, Systemd, SystemdError, service, with_time_limit};
+use super::{SERVICE, Systemd, SystemdError, with_time_limit};
 
 /// More units than this are not stopped along with a service.
 const MAX_PARTS: usize = 32;
@@ -51,32 +48,24 @@ impl Systemd {
     }
 
     async fn part(&self, name: String) -> zbus::Result<(Part, Vec<String>)> {
-        let manager = self.manager().await?;
-        let path = manager.load_unit(name.clone()).await?;
-        let unit = UnitProxy::builder(manager.inner().connection())
-            .path(path.clone())
-            .cache_properties(CacheProperties::No)
-            .build()
-            .await?;
+        let unit = self.properties(&name).await?;
         // As systemd(1) does (src/core/unit-dependency-atom.c): all that have UNIT_ATOM_PROPAGATE_STOP.
-        let mut along = unit.consists_of().await?;
-        along.extend(unit.bound_by().await?);
-        along.extend(unit.required_by().await?);
-        // Since systemd 249.
-        along.extend(unit.propagates_stop_to().await.unwrap_or_default());
-        let runs = !matches!(unit.active_state().await?.as_str(), "inactive" | "failed");
+        let along = [unit.consists_of, unit.bound_by, unit.required_by, unit.propagates_stop_to].concat();
+        let runs = !matches!(unit.active_state.as_str(), "inactive" | "failed");
         let mut part = Part { unit: name, runs, ..Part::default() };
         if part.unit.ends_with(SERVICE) {
-            let service = service(&manager, path.as_str()).await?;
-            part.service_type = Some(service.type_property().await?);
-            part.commands = service.exec_start().await?.into_iter().map(|command| command.1).collect();
-            part.main_pid = service.main_pid().await?;
-            part.opens_session = !service.pam_name().await?.is_empty();
-            part.group = service.control_group().await?;
+            part.service_type = Some(unit.service_type);
+            part.commands = unit.exec_start.into_iter().map(|command| command.1).collect();
+            part.main_pid = unit.main_pid;
+            part.opens_session = !unit.pam_name.is_empty();
+            part.group = unit.control_group;
             if part.group.is_empty() {
-                let root = manager.control_group().await?;
-                let slice = slice_path(&service.slice().await?);
-                part.group = format!("{}{slice}/{}", root.trim_end_matches('/'), part.unit);
+                let root = self
+                    .root_group
+                    .get_or_try_init(async || self.manager().await?.control_group().await)
+                    .await?;
+                part.group =
+                    format!("{}{}/{}", root.trim_end_matches('/'), slice_path(&unit.slice), part.unit);
             }
         }
         Ok((part, along))

@@ -6,7 +6,8 @@ use std::time::Duration;
 use zbus::proxy::CacheProperties;
 use zbus_systemd::systemd1::UnitProxy;
 
-use super::{DAEMON, SERVICE, Systemd, SystemdError, service, with_time_limit};
+use super::properties::path_of;
+use super::{DAEMON, SERVICE, Systemd, SystemdError, with_time_limit};
 
 /// `ActiveState` of a unit.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
@@ -90,9 +91,9 @@ impl Snapshot {
 impl Systemd {
     async fn unit_proxy(&self, unit: &str) -> zbus::Result<UnitProxy<'static>> {
         let manager = self.manager().await?;
-        let path = manager.load_unit(unit.to_owned()).await?;
+
         UnitProxy::builder(manager.inner().connection())
-            .path(path)
+            .path(path_of(unit))
             .cache_properties(CacheProperties::No)
             .build()
             .await
@@ -101,21 +102,17 @@ impl Systemd {
     /// Reads the state first: if the unit has stopped, the rest no longer changes.
     pub async fn snapshot(&self, unit: &str) -> Result<Snapshot, SystemdError> {
         let read = async {
-            let proxy = self.unit_proxy(unit).await?;
-            let activity = match proxy.active_state().await?.as_str() {
+            let it = self.properties(unit).await?;
+            let activity = match it.active_state.as_str() {
                 "active" | "reloading" | "refreshing" => Activity::Active,
                 "inactive" => Activity::Inactive,
                 "failed" => Activity::Failed,
-                _ if matches!(proxy.sub_state().await?.as_str(), "stop" | "stop-post") => {
-                    Activity::InStopCommand
-                }
+                _ if matches!(it.sub_state.as_str(), "stop" | "stop-post") => Activity::InStopCommand,
                 _ => Activity::Changing,
             };
             if !unit.ends_with(SERVICE) {
                 return Ok(Snapshot { activity, ..Snapshot::default() });
             }
-            let (manager, path) = (self.manager().await?, proxy.inner().path().to_string());
-            let service = service(&manager, &path).await?;
             let commands = |lines: Vec<_>| {
                 let command = |(_, arguments, may_fail, _, _, _, _, _, code, status)| StopCommand {
                     arguments,
@@ -124,16 +121,16 @@ impl Systemd {
                 };
                 lines.into_iter().map(command).collect()
             };
-            let active_at = proxy.active_enter_timestamp_monotonic().await?;
+            let active_at = it.active_enter_timestamp_monotonic;
             Ok(Snapshot {
                 activity,
                 processes: Vec::new(),
-                was_active: active_at > 0 && active_at >= proxy.inactive_exit_timestamp_monotonic().await?,
-                is_oneshot: service.type_property().await? == "oneshot",
-                remains_after_exit: service.remain_after_exit().await?,
-                main_end: End::new(service.exec_main_code().await?, service.exec_main_status().await?),
-                stop: commands(service.exec_stop().await?),
-                stop_post: commands(service.exec_stop_post().await?),
+                was_active: active_at > 0 && active_at >= it.inactive_exit_timestamp_monotonic,
+                is_oneshot: it.service_type == "oneshot",
+                remains_after_exit: it.remain_after_exit,
+                main_end: End::new(it.exec_main_code, it.exec_main_status),
+                stop: commands(it.exec_stop),
+                stop_post: commands(it.exec_stop_post),
             })
         };
         let snapshot = with_time_limit("inspect", unit, read).await?;

@@ -16,10 +16,8 @@ use zbus::proxy::CacheProperties;
 use zbus::{MatchRule, MessageStream, Variant};
 use zbus_systemd::systemd1::ManagerProxy;
 
+use super::properties::UNITS;
 use super::{Run, SERVICE, Systemd, Unit};
-
-/// Parent path of all unit objects.
-const UNITS: &str = "/org/freedesktop/systemd1/unit";
 
 /// The interface that all unit objects have.
 const UNIT_INTERFACE: &str = "org.freedesktop.systemd1.Unit";
