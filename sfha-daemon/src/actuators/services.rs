@@ -406,7 +406,10 @@ impl Task {
     async fn watch_killable(&self, service: &Service) -> Infallible {
         let (mut reported, mut interval) = (None, FIRST_KILLABLE_CHECK_INTERVAL);
         loop {
-            let gap = match self.check_killable(service).await {
+            // The start has just checked it.
+            let is_known = reported.is_none() && self.leases.is_guarded(&self.name);
+            let checked = if is_known { Ok(None) } else { self.check_killable(service).await };
+            let gap = match checked {
                 Ok(gap) => gap,
                 Err(error) => {
                     // The guard does not need systemd for what it covers already.

@@ -6,7 +6,7 @@
 //!
 //! The unit in between is transient, so systemd need not reload. It cannot be changed: other services get a new one.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::hash::{DefaultHasher, Hash as _, Hasher as _};
 use std::time::Duration;
 
@@ -26,15 +26,21 @@ const TIMERS: &str = "timers.target";
 
 const RETRY_INTERVAL: Duration = Duration::from_secs(10);
 
+/// A unit and what stops with it, each with its `After=`.
+type Parts = Vec<(String, Vec<String>)>;
+
+/// By the unit of a service, as it was when the service was added or the daemon started.
+type Inspected = BTreeMap<String, Parts>;
+
 /// Runs until the event loop has ended. Reports to `done` the units that may start.
 pub async fn order_units(systemd: Systemd, core: CoreHandle, done: watch::Sender<BTreeSet<String>>) {
     let mut states = core.watch_state();
-    let mut ordered = None;
+    let (mut ordered, mut known) = (None, Inspected::new());
     loop {
         let units: BTreeSet<String> =
             states.borrow_and_update().services.values().flat_map(Service::units).cloned().collect();
         if ordered.as_ref() != Some(&units) {
-            let outcome = order(&systemd, &units).await;
+            let outcome = order(&systemd, &units, &mut known).await;
             // After a failure too: a service that runs matters more than its order at shutdown.
             done.send_replace(units.clone());
             if let Err(error) = outcome {
@@ -50,8 +56,12 @@ pub async fn order_units(systemd: Systemd, core: CoreHandle, done: watch::Sender
     }
 }
 
-async fn order(systemd: &Systemd, units: &BTreeSet<String>) -> Result<(), SystemdError> {
-    let units = orderable(systemd, units).await?;
+async fn order(
+    systemd: &Systemd,
+    units: &BTreeSet<String>,
+    known: &mut Inspected,
+) -> Result<(), SystemdError> {
+    let units = orderable(systemd, units, known).await?;
     let mut hasher = DefaultHasher::new();
     units.hash(&mut hasher);
     let name = format!("{PREFIX}{:016x}.service", hasher.finish());
@@ -68,7 +78,12 @@ async fn order(systemd: &Systemd, units: &BTreeSet<String>) -> Result<(), System
 
 /// These units and what stops with them, except those that are ordered after the daemon: that would be a cycle, which
 /// systemd breaks by dropping any of its jobs.
-async fn orderable(systemd: &Systemd, units: &BTreeSet<String>) -> Result<BTreeSet<String>, SystemdError> {
+async fn orderable(
+    systemd: &Systemd,
+    units: &BTreeSet<String>,
+    known: &mut Inspected,
+) -> Result<BTreeSet<String>, SystemdError> {
+    known.retain(|unit, _| units.contains(unit));
     let mut all = BTreeSet::new();
     if units.is_empty() {
         return Ok(all);
@@ -77,9 +92,10 @@ async fn orderable(systemd: &Systemd, units: &BTreeSet<String>) -> Result<BTreeS
     let is_timer = |unit: &String| unit.ends_with(".timer");
     let mut are_timers_later = later.contains(TIMERS);
     for unit in units {
-        let parts = systemd.parts(unit).await?.into_iter().map(|part| part.unit);
-        for part in parts.chain(systemd.triggered(unit).await?) {
-            let earlier = systemd.earlier_units(&part).await?;
+        if !known.contains_key(unit) {
+            known.insert(unit.clone(), inspect(systemd, unit).await?);
+        }
+        for (part, earlier) in known[unit].clone() {
             if !later.contains(&part) && !earlier.iter().any(|other| later.contains(other)) {
                 all.insert(part);
                 continue;
@@ -105,4 +121,15 @@ async fn orderable(systemd: &Systemd, units: &BTreeSet<String>) -> Result<BTreeS
         }
     }
     Ok(all)
+}
+
+async fn inspect(systemd: &Systemd, unit: &str) -> Result<Parts, SystemdError> {
+    let mut parts = Parts::new();
+    for part in
+        systemd.parts(unit).await?.into_iter().map(|part| part.unit).chain(systemd.triggered(unit).await?)
+    {
+        let earlier = systemd.earlier_units(&part).await?;
+        parts.push((part, earlier));
+    }
+    Ok(parts)
 }

@@ -113,6 +113,11 @@ impl Leases {
         self.update_guarded(name, is_leased.then_some(service.cut_off_timeout_ms));
     }
 
+    /// What was set last for that service.
+    pub fn is_guarded(&self, name: &str) -> bool {
+        lock(&self.0.reported).guarded.contains_key(name)
+    }
+
     /// The guard cannot end a service for now.
     pub fn set_unguarded(&self, name: &str) {
         self.update_guarded(name, None);
