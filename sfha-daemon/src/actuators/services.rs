@@ -33,7 +33,7 @@ use crate::actuators::driver::Driver;
 use crate::actuators::ocf;
 use crate::clock;
 use crate::error::describe;
-use crate::io::systemd::{Systemd, SystemdError};
+use crate::io::systemd::{Systemd, SystemdError, until_answered};
 use crate::lock::lock;
 use crate::storage::keyring::Keyring;
 
@@ -314,7 +314,7 @@ impl Task {
         }
         // A standby unit may go on without quorum. What the guard cannot end, or systemd does not describe, starts without
         // a lease, too.
-        match killable::groups(&self.systemd, &service.unit).await {
+        match until_answered(|| killable::groups(&self.systemd, &service.unit)).await {
             Ok(Ok(groups)) if !is_standby(name) => {
                 self.leases.grant(service, self.with_driver(service, groups), ends)
             }

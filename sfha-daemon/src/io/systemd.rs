@@ -46,6 +46,8 @@ const JOB_TIMEOUT: Duration = Duration::from_secs(20);
 /// Time limit for calls that start no job.
 const CALL_TIMEOUT: Duration = Duration::from_secs(5);
 
+const RETRY_INTERVAL: Duration = Duration::from_millis(100);
+
 /// Bounds the calls that wait for a reply. dbus-daemon refuses more than 128, and systemd answers one at a time.
 static CALLS: Semaphore = Semaphore::const_new(16);
 
@@ -93,6 +95,28 @@ impl SystemdError {
             Self::Bus { source: zbus::Error::MethodError(name, _, _), .. } => Some(name.as_str()),
             Self::Bus { .. } | Self::Job { .. } | Self::Deadline { .. } => None,
         }
+    }
+}
+
+/// Repeats a call that the bus has refused, or that systemd has dropped while it re-executed itself.
+pub async fn until_answered<T, F: Future<Output = Result<T, SystemdError>>>(
+    call: impl Fn() -> F,
+) -> Result<T, SystemdError> {
+    let mut deadline = None;
+    loop {
+        let outcome = call().await;
+        let refusal = outcome
+            .as_ref()
+            .err()
+            .and_then(|error| error.refusal()?.strip_prefix("org.freedesktop.DBus.Error."));
+        let may_pass = matches!(
+            refusal,
+            Some("LimitsExceeded" | "NoMemory" | "NoReply" | "ServiceUnknown" | "NameHasNoOwner")
+        );
+        if !may_pass || Instant::now() >= *deadline.get_or_insert(Instant::now() + JOB_TIMEOUT) {
+            return outcome;
+        }
+        tokio::time::sleep(RETRY_INTERVAL).await;
     }
 }
 

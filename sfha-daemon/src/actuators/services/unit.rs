@@ -1,13 +1,21 @@
 //! Starts one unit.
 
+use std::pin::pin;
 use std::time::Duration;
 
 use sfha_proto::status::ResourceProblem;
-use tokio::time::Instant;
+use tokio::sync::Semaphore;
+use tokio::time::{Instant, timeout};
 use tracing::warn;
 
 use crate::error::describe;
-use crate::io::systemd::{Systemd, SystemdError};
+use crate::io::systemd::{Systemd, SystemdError, until_answered};
+
+/// Bounds the units that start at a time: together, they would use up each other's timeouts.
+static STARTS: Semaphore = Semaphore::const_new(64);
+
+/// A start that takes longer no longer counts. It may be waiting for one that has not had its turn.
+const MAX_TURN: Duration = Duration::from_secs(5);
 
 /// Starts a unit and waits until it is active, or has done its work (`Type=oneshot`). `after_job` runs before its state is read,
 /// so that an end in that time is noticed.
@@ -17,17 +25,24 @@ pub async fn start(
     limit: Duration,
     after_job: impl Future<Output = ()>,
 ) -> Result<(), ResourceProblem> {
+    let turn = STARTS.acquire().await;
     let deadline = Instant::now() + limit;
     if unit.ends_with(".timer") {
         // With `Persistent=true` it would repeat the jobs that other nodes ran since. Otherwise there is nothing to clean.
         let _ = systemd.clean_state(unit).await;
     }
-    let started = systemd.start_within(unit, limit).await;
+    let mut job = pin!(until_answered(|| systemd.start_within(unit, limit)));
+    let quick = timeout(MAX_TURN, &mut job).await;
+    drop(turn);
+    let started = match quick {
+        Ok(started) => started,
+        Err(_) => job.await,
+    };
     if started.is_ok() {
         after_job.await;
     }
     let code = match started {
-        Ok(()) => match systemd.unit(unit).await {
+        Ok(()) => match until_answered(|| systemd.unit(unit)).await {
             Ok(state) if state.active == "active" || state.is_done => return Ok(()),
             Ok(state) => {
                 warn!(unit, state = state.active, "the unit was started but does not run");
