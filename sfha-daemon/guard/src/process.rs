@@ -1,6 +1,6 @@
 //! The processes of the guard, and those with which it has systemd stop units.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::io::{self, Write as _};
 use std::os::unix::process::CommandExt as _;
 use std::path::Path;
@@ -111,44 +111,48 @@ fn schedule(policy: libc::c_int, priority: libc::c_int) -> bool {
     unsafe { libc::sched_setscheduler(0, policy, &raw const parameters) == 0 }
 }
 
-/// Has systemd stop units, by `systemctl` in processes of their own: neither systemd nor a disk may block the guard.
+/// Has systemd stop units, by `systemctl` in a process of its own: neither systemd nor a disk may block the guard.
 #[derive(Debug, Default)]
 struct Units {
-    stopping: BTreeMap<String, (Option<Pid>, Duration)>,
+    /// When each was asked to stop.
+    asked: BTreeMap<String, Duration>,
+    /// The processes that still ask, and for which units.
+    children: Vec<(Pid, BTreeSet<String>)>,
 }
 
 impl Stopper for Units {
     fn stop(&mut self, over: &[Leased], now: Duration) {
-        self.stopping.retain(|unit, (child, _)| {
-            if child.is_some_and(has_ended) {
-                *child = None;
-            }
-            let remains = over.iter().any(|leased| leased.unit == *unit);
-            if let Some(child) = child.filter(|_| !remains) {
-                // The daemon may start the unit again: a late request must not stop it then.
-                let _ = kill(child, Signal::SIGKILL);
-            }
-            remains || child.is_some()
-        });
-        for Leased { unit, .. } in over {
-            let asked = self.stopping.get(unit);
-            if asked.is_none() {
+        let over: BTreeSet<&String> = over.iter().map(|leased| &leased.unit).collect();
+        self.asked.retain(|unit, _| over.contains(unit));
+        self.children.retain(|(child, _)| !has_ended(*child));
+        for (child, _) in
+            self.children.iter().filter(|(_, units)| !units.iter().all(|unit| over.contains(unit)))
+        {
+            // The daemon may start a unit again: a late request must not stop it then.
+            let _ = kill(*child, Signal::SIGKILL);
+        }
+        let is_due = |unit: &&String| {
+            self.asked.get(*unit).is_none_or(|at| {
+                now >= *at + STOP_INTERVAL && !self.children.iter().any(|(_, units)| units.contains(*unit))
+            })
+        };
+        let due: BTreeSet<String> = over.into_iter().filter(is_due).cloned().collect();
+        for unit in &due {
+            if self.asked.insert(unit.clone(), now).is_none() {
                 warn(format_args!("{unit}: its lease is over; killed"));
             }
-            if asked.is_none_or(|(child, at)| child.is_none() && now >= *at + STOP_INTERVAL) {
-                self.stopping.insert(unit.clone(), (stop(unit), now));
-            }
+        }
+        if !due.is_empty() {
+            self.children.extend(stop(&due).map(|child| (child, due)));
         }
     }
 }
 
-/// Asks systemd to stop a unit.
-fn stop(unit: &str) -> Option<Pid> {
+/// Asks systemd to stop units.
+fn stop(units: &BTreeSet<String>) -> Option<Pid> {
     let ask = || {
-        let error = Command::new("systemctl").args(["--no-block", "stop", "--", unit]).exec();
+        let error = Command::new("systemctl").args(["--no-block", "stop", "--"]).args(units).exec();
         warn(format_args!("cannot run systemctl: {error}"));
     };
-    in_child(ask)
-        .inspect_err(|error| warn(format_args!("{unit}: cannot ask systemd to stop it: {error}")))
-        .ok()
+    in_child(ask).inspect_err(|error| warn(format_args!("cannot ask systemd to stop units: {error}"))).ok()
 }

@@ -1,6 +1,6 @@
 //! The table of leases: a file that daemon and guard map into their memory. It outlives both.
 //!
-//! The first page has the ends of all leases, each further page the unit and the control groups of one lease. Only one
+//! The first pages have the ends of all leases, each further page the unit and the control groups of one lease. Only one
 //! process writes leases: the daemon, or `sfhad release` after its death.
 
 use std::ffi::OsStr;
@@ -17,10 +17,10 @@ use std::time::Duration;
 use crate::lease::End;
 
 /// Identifies the file and its format. Any change of [`Layout`] needs another last byte.
-const MAGIC: u64 = u64::from_be_bytes(*b"sfhalea1");
+const MAGIC: u64 = u64::from_be_bytes(*b"sfhalea2");
 
-/// How many services can have a lease.
-pub const MAX_LEASES: usize = 64;
+/// One for each service of a cluster, and one more: a lease that changes moves to a free slot.
+pub const MAX_LEASES: usize = 257;
 
 const PAGE_BYTES: usize = 4096;
 
@@ -60,8 +60,14 @@ impl Text {
         }
     }
 
+    fn bytes(&self) -> impl Iterator<Item = u8> {
+        self.0.iter().map(|byte| byte.load(Ordering::Relaxed))
+    }
+
     fn leased(&self) -> Option<Leased> {
-        let bytes: Vec<u8> = self.0.iter().map(|byte| byte.load(Ordering::Relaxed)).collect();
+        let mut last = 0;
+        let bytes: Vec<u8> =
+            self.bytes().take_while(|byte| (std::mem::replace(&mut last, *byte), *byte) != (0, 0)).collect();
         let mut parts = bytes.split(|byte| *byte == 0).take_while(|part| !part.is_empty());
         let unit = String::from_utf8(parts.next()?.to_vec()).ok()?;
         Some(Leased { unit, groups: parts.map(|path| PathBuf::from(OsStr::from_bytes(path))).collect() })
@@ -230,7 +236,7 @@ impl Table {
     fn slots_of(&self, unit: &str) -> Vec<usize> {
         let has_unit = |slot: &usize| {
             let used = self.data().slots[*slot].end.load(Ordering::Acquire) != End::NONE.0;
-            used && self.data().texts[*slot].leased().is_some_and(|leased| leased.unit == unit)
+            used && self.data().texts[*slot].bytes().take_while(|byte| *byte != 0).eq(unit.bytes())
         };
         (0..MAX_LEASES).filter(has_unit).collect()
     }

@@ -75,7 +75,6 @@ fn the_pages_have_the_limits_of_a_cluster() {
     ];
     for page in ["en/limits.md", "fr/limites.md"] {
         assert_eq!(rows(page, "Cluster"), limits.map(|limit| vec![limit as u64]), "{page}");
-        assert!(read(page).contains(&format!(" {} services ", sfha_guard::table::MAX_LEASES)), "{page}");
     }
 }
 

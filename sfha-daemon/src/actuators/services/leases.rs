@@ -21,6 +21,8 @@ use crate::lock::lock;
 /// How much longer leases are on the only node of a cluster, whose services may outlast any pause of the daemon.
 const SINGLE_NODE_EXTENSION: Duration = Duration::from_secs(24 * 3600);
 
+const _: () = assert!(sfha_guard::table::MAX_LEASES > sfha_core::config::resources::MAX_SERVICES);
+
 /// The leases, and what was reported about them to the core.
 #[derive(Debug, Clone)]
 pub struct Leases(Arc<Inner>);
