@@ -18,6 +18,8 @@
 //! - `knet_mtu` is the size of the largest IP packet: knet subtracts the headers of IP, UDP and its own, and its encryption.
 //! - `config_version` must increase with every change: a node that first meets others after its start with a version
 //!   below the highest is terminated by its own Corosync.
+//! - `merge`: the first node of a ring looks for other rings at this interval, also if none is missing.
+//! - `blackbox: off` saves 8 MiB of locked memory, and the trace that `corosync-blackbox` would show.
 //! - `state_dir` is in `/run`: see [`super::ring_number`].
 //! - The quorum device's heuristics pass on nodes that have resources, so their half wins a split. Not with `lms`, where
 //!   they would also let one holder outvote a larger side.
@@ -47,12 +49,19 @@ pub const MAX_NAME_LEN: usize = 63;
 /// Longest name of a node in the file, in bytes. Linux allows 64 for a host name; ours have up to 63 after the `@`.
 const MAX_NODE_NAME_LEN: usize = 64;
 
-/// Time between two pings of a link by knet, in milliseconds: just below the 200 ms of its timer
-/// (`KNET_THREADS_TIMERES`), so that it pings at every tick.
+/// knet's timer, in milliseconds (`KNET_THREADS_TIMERES`).
+const KNET_TICK_MS: u64 = 200;
+
+/// After a message, the token goes round this often before it rests. Corosync's default is 30.
+const IDLE_ROUNDS: u32 = 2;
+
+/// knet pings each link at one of this many ticks.
 ///
-/// With a longer interval the links of a node come up at different ticks. When a node comes back, one member then hears
-/// it and another does not for longer than the consensus timeout, and the ring of the other members breaks.
-const PING_INTERVAL_MS: u64 = 190;
+/// The links of a node that comes back are up at times that differ by as much. If one member hears it and another does
+/// not for longer than the consensus timeout, the ring of the other members breaks.
+fn ping_ticks(timing: Timing) -> u64 {
+    (millis(timing.consensus()) * 2 / 3 / KNET_TICK_MS).clamp(1, 4)
+}
 
 /// Time between two join messages of a node while a ring forms, in milliseconds. Each node sends them to all others:
 /// with Corosync's default of 50 ms, sixteen nodes send 4800 messages a second. Shorter than the consensus timeout,
@@ -65,10 +74,15 @@ fn join_ms(timing: Timing) -> u64 {
 ///
 /// Links come up again at different times, which breaks a ring whose consensus timeout is shorter than that difference
 /// (docs/decisions/0016). Such a profile keeps a single link through short absences.
-fn ping_timeout_ms(profile: Profile, has_two_links: bool) -> u64 {
-    let timing = Timing::new(profile, FEW_NODES);
-    let usual = millis(timing.token()) * 2;
-    if has_two_links || millis(timing.consensus()) > PING_INTERVAL_MS { usual } else { usual.max(30_000) }
+fn ping_timeout_ms(timing: Timing, has_two_links: bool) -> u64 {
+    // A link outlasts as many lost pings as with `lan` and few nodes.
+    let lost_pings = if ping_ticks(timing) > 1 { 8 * ping_ticks(timing) * KNET_TICK_MS } else { 0 };
+    let usual = lost_pings.max(millis(timing.token()) * 2);
+    if has_two_links || millis(timing.with_few_nodes().consensus()) > KNET_TICK_MS {
+        usual
+    } else {
+        usual.max(30_000)
+    }
 }
 
 /// One node of the node list.
@@ -237,15 +251,20 @@ fn write_sections(out: &mut String, conf: &CorosyncConf) -> std::fmt::Result {
     writeln!(out, "    consensus: {}", millis(timing.consensus()))?;
     writeln!(out, "    join: {}", join_ms(timing))?;
     writeln!(out, "    hold: {}", millis(timing.token_hold()))?;
+    writeln!(out, "    seqno_unchanged_const: {IDLE_ROUNDS}")?;
+    writeln!(out, "    merge: {}", ping_ticks(timing).max(2) * KNET_TICK_MS)?;
     if let Some(mtu) = conf.mtu {
         writeln!(out, "    knet_mtu: {mtu}")?;
     }
     for link in 0..=u8::from(two_links) {
-        // Both must be set, or neither.
+        // Both must be set, or neither. The interval ends just before a tick.
         writeln!(out, "    interface {{")?;
         writeln!(out, "        linknumber: {link}")?;
-        writeln!(out, "        knet_ping_interval: {PING_INTERVAL_MS}")?;
-        writeln!(out, "        knet_ping_timeout: {}", ping_timeout_ms(conf.profile, two_links))?;
+        writeln!(out, "        knet_ping_interval: {}", ping_ticks(timing) * KNET_TICK_MS - 10)?;
+        writeln!(out, "        knet_ping_timeout: {}", ping_timeout_ms(timing, two_links))?;
+        if ping_ticks(timing) > 1 {
+            writeln!(out, "        knet_pong_count: 1")?;
+        }
         writeln!(out, "    }}")?;
     }
     writeln!(out, "}}\n\nquorum {{")?;
@@ -273,6 +292,7 @@ fn write_sections(out: &mut String, conf: &CorosyncConf) -> std::fmt::Result {
     writeln!(out, "    to_stderr: no")?;
     writeln!(out, "    to_logfile: no")?;
     writeln!(out, "    to_syslog: yes")?;
+    writeln!(out, "    blackbox: off")?;
     writeln!(out, "}}")
 }
 

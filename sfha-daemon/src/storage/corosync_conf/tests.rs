@@ -56,6 +56,8 @@ fn the_whole_file_for_two_nodes() {
         consensus: 250
         join: 50
         hold: 60
+        seqno_unchanged_const: 2
+        merge: 400
         knet_mtu: 1420
         interface {
             linknumber: 0
@@ -90,6 +92,7 @@ fn the_whole_file_for_two_nodes() {
         to_stderr: no
         to_logfile: no
         to_syslog: yes
+        blackbox: off
     }
     ");
 }
@@ -224,6 +227,22 @@ fn only_a_short_consensus_timeout_keeps_a_single_link_through_an_absence() {
         (Profile::Lan, false, 1700),
     ];
     for (profile, has_two_links, timeout) in cases {
-        assert_eq!(ping_timeout_ms(profile, has_two_links), timeout, "{profile:?}");
+        assert_eq!(ping_timeout_ms(Timing::new(profile, 3), has_two_links), timeout, "{profile:?}");
+    }
+}
+
+#[test]
+fn a_long_consensus_timeout_allows_fewer_pings() {
+    for (profile, nodes, interval, timeout) in [
+        (Profile::Lan, 8, 190, 1700),
+        (Profile::Lan, 9, 790, 6400),
+        (Profile::Wan, 3, 390, 6000),
+        (Profile::Fast, 9, 190, 30_000),
+    ] {
+        let text = render(&CorosyncConf { profile, ..conf(&(1..=nodes).collect::<Vec<_>>()) }).unwrap();
+        assert!(
+            text.contains(&format!("knet_ping_interval: {interval}\n        knet_ping_timeout: {timeout}\n")),
+            "{text}"
+        );
     }
 }
