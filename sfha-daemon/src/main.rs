@@ -2,6 +2,7 @@
 
 use std::fs::{File, OpenOptions, TryLockError};
 use std::io::{Read as _, Write as _};
+use std::os::unix::net::UnixDatagram;
 use std::path::PathBuf;
 use std::process::ExitCode;
 use std::time::Duration;
@@ -397,7 +398,15 @@ fn notify(states: &[NotifyState<'_>]) {
 async fn feed_watchdog() {
     let Some(limit) = sd_notify::watchdog_enabled() else { return };
     let (feed, feeds) = std::sync::mpsc::sync_channel(1);
-    let send = move || feeds.iter().for_each(|()| notify(&[NotifyState::Watchdog]));
+    // A socket for each message would fail once the daemon has no free descriptor.
+    let socket = UnixDatagram::unbound().ok().zip(std::env::var_os("NOTIFY_SOCKET"));
+    let send = move || {
+        for () in feeds {
+            if socket.as_ref().is_none_or(|(socket, path)| socket.send_to(b"WATCHDOG=1", path).is_err()) {
+                notify(&[NotifyState::Watchdog]);
+            }
+        }
+    };
     if let Err(error) = std::thread::Builder::new().name("watchdog".to_owned()).spawn(send) {
         warn!(%error, "cannot feed systemd's watchdog");
     }

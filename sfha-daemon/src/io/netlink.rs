@@ -29,7 +29,7 @@ use tokio::sync::{Mutex, MutexGuard, mpsc};
 use self::connection::Connection;
 pub(crate) use self::message::interface_index;
 pub use self::message::{Address, NextHop, Route};
-use self::message::{Ownership, address_message, interface_name};
+use self::message::{Ownership, address_message};
 use self::requests::{Requests, link_info};
 use self::state_file::StateFile;
 
@@ -311,7 +311,7 @@ impl Inner {
         self.ownership.learn(&messages);
         // Look up each interface's name only once.
         let indices: BTreeSet<u32> = messages.iter().map(|message| message.header.index).collect();
-        let name = |index| (index, interface_name(index).unwrap_or_default());
+        let name = |index| (index, self.requests.name_of(index).unwrap_or_default());
         let names: BTreeMap<u32, String> = indices.into_iter().map(name).collect();
         let known = |index| names.get(&index).cloned().unwrap_or_default();
         Ok(messages.iter().filter_map(|message| self.ownership.address(message, &self.vips, known)).collect())

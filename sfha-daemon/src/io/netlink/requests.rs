@@ -13,6 +13,7 @@ use netlink_packet_route::address::AddressMessage;
 use netlink_packet_route::link::{LinkAttribute, LinkFlags, LinkInfo as LinkInfoAttribute, LinkMessage};
 use rtnetlink::sys::protocols::NETLINK_ROUTE;
 use rtnetlink::sys::{Socket, SocketAddr};
+use rustix::net::netdevice;
 use socket2::SockRef;
 
 use super::message::{NextHop, next_hop, route_request};
@@ -86,6 +87,16 @@ impl Requests {
                 _ => is_done = false,
             }
         }
+    }
+
+    /// As if_indextoname(3), which needs a free descriptor.
+    pub fn name_of(&self, index: u32) -> Option<String> {
+        netdevice::index_to_name(&self.socket, index).ok()
+    }
+
+    /// As if_nametoindex(3), likewise.
+    pub fn index_of(&self, interface: &str) -> Option<u32> {
+        netdevice::name_to_index(&self.socket, interface).ok()
     }
 
     /// Type and state of an interface; `None` if it does not exist.

@@ -228,7 +228,9 @@ impl Inner {
         let same = || found.iter();
         let index = match same().find(|there| there.interface == interface) {
             Some(there) => there.index,
-            None => super::message::interface_index(interface)
+            None => self
+                .requests
+                .index_of(interface)
                 .ok_or_else(|| NetlinkError::NoInterface { interface: interface.to_owned() })?,
         };
         if let Some(foreign) = same().find(|there| !there.ours) {
