@@ -310,7 +310,7 @@ impl Ledger {
     /// Gives every free resource to the node on which it belongs. Returns those that it gave out.
     pub fn assign(&mut self, state: &ClusterState, order: &Constraints, plan: &Plan) -> Vec<String> {
         self.leader = plan.leader;
-        if state.maintenance {
+        if state.maintenance || !self.slots.values().any(|slot| *slot == Slot::Free) {
             return Vec::new();
         }
         let free = self.slots.iter().filter(|(_, slot)| **slot == Slot::Free).map(|(name, _)| name);

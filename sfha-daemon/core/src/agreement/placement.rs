@@ -192,6 +192,15 @@ impl Constraints {
         self.stops.insert(name.to_owned(), all);
         all
     }
+
+    /// No constraint names that resource.
+    #[must_use]
+    pub fn is_independent(&self, name: &str) -> bool {
+        let area = self.area_of.get(name).and_then(|number| self.areas.get(*number));
+        area.is_some_and(|area| area.iter().flatten().count() == 1)
+            && self.firsts(name).is_empty()
+            && self.thens(name).is_empty()
+    }
 }
 
 /// The candidates in order of rank; the same for all resources.

@@ -7,6 +7,7 @@
 //!
 //! The ledger gives this node a resource; the node still needs its standing to take it and to keep it.
 
+mod moving;
 mod outcomes;
 pub(crate) mod start;
 
@@ -24,7 +25,7 @@ use crate::cluster::grants::GrantContext;
 use crate::cluster::membership::standing::{Cause, Standing};
 use crate::cluster::outbox::Outbox;
 use crate::config::resources::{Service, Vip};
-use crate::ids::{ActionId, NodeId};
+use crate::ids::ActionId;
 use crate::time::Time;
 use crate::timing::GUARD_MARGIN;
 
@@ -123,8 +124,10 @@ pub(crate) struct Held {
     next_acquire: Option<Time>,
     /// What was given to this node while no missing node could have it.
     owned: BTreeSet<String>,
-    /// VIPs that stay until their next holder has a lease, and until when at most.
+    /// VIPs that [stay for now](moving), and until when at most.
     moving: BTreeMap<String, Time>,
+    /// VIPs that are between two nodes in this turn.
+    under_way: usize,
 }
 
 impl Held {
@@ -221,24 +224,6 @@ impl Held {
             })
             .cloned()
             .collect();
-    }
-
-    /// Returns whether a VIP stays for now: its next holder could not take it at once.
-    fn await_next_holder(
-        &mut self,
-        cx: &GrantContext<'_>,
-        name: &str,
-        until: Option<Time>,
-        now: Time,
-    ) -> bool {
-        let moves = cx.membership.is_operational()
-            && cx.ledger.is_held_by(name, cx.me)
-            && self.get(name).is_some_and(|hold| hold.is_vip() && hold.is_active());
-        let lacks_lease = |next: NodeId| next != cx.me && !cx.membership.lease.is_ready(next);
-        let until = until.unwrap_or(now + cx.state.timing().lease());
-        let stays = moves && now < until && cx.ledger.target(name).is_some_and(lacks_lease);
-        self.moving.extend(stays.then(|| (name.to_owned(), until)));
-        stays
     }
 
     pub(crate) fn len(&self) -> usize {
@@ -358,6 +343,7 @@ impl Local {
         }
         let mut names = self.take_dirty(cx, out, now);
         self.judge_services(cx, out, &names, now);
+        self.held.count_under_way(cx);
         // VIPs first: clients depend on them.
         let held = names.iter().filter_map(|name| Some((name, self.held.get(name)?.is_vip())));
         let (vips, services): (Vec<_>, Vec<_>) = held.partition(|(_, is_vip)| *is_vip);

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use super::harness::{DAEMON_LOST, Lab, NODE_LOST, Slow};
+use super::harness::{DAEMON_LOST, Lab, NODE_LOST, Slow, add_vip};
 use crate::probing::notice::Handover;
 use crate::{Command, Event};
 
@@ -216,4 +216,24 @@ fn a_vip_that_a_lost_node_may_have_been_handed_is_not_free() {
     assert_eq!(lab.holders("a"), [2]);
     lab.pass(DAEMON_LOST);
     assert_eq!(lab.holders("a"), [1, 2], "the lease is over by then");
+}
+
+#[test]
+fn of_many_vips_only_some_are_between_two_nodes_unless_the_next_one_hangs() {
+    let mut lab = Lab::new(3);
+    for last in 120..218 {
+        lab.propose(1, last.into(), add_vip(&format!("v{last}"), last));
+    }
+    lab.slow.insert((2, Slow::Acquire));
+    lab.tell(3, Event::Move { request: 1, to: Some(2), names: BTreeSet::new() });
+    lab.settle();
+    let staying = |lab: &Lab| lab.nodes[&1].active().len();
+    assert_eq!(staying(&lab), 68);
+    for (node, _, id) in std::mem::take(&mut lab.waiting) {
+        lab.tell(node, Event::ActionFinished { id, outcome: Ok(()) });
+    }
+    lab.settle();
+    assert_eq!(staying(&lab), 36);
+    lab.pass(1000);
+    assert_eq!(staying(&lab), 0);
 }
