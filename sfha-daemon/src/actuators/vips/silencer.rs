@@ -47,8 +47,8 @@ pub(super) struct Silencer {
 
 impl Silencer {
     /// This node has a VIP.
-    pub fn hold(&mut self, interface: &str, address: IpAddr) {
-        let Some(index) = interface_index(interface) else { return };
+    pub fn hold(&mut self, interface: &str, index: Option<u32>, address: IpAddr) {
+        let Some(index) = index.or_else(|| interface_index(interface)) else { return };
         if self.held.is_empty() {
             self.renew(since_boot());
         }

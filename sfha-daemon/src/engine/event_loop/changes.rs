@@ -1,9 +1,14 @@
 //! Logs the differences between two statuses.
 
+use std::collections::BTreeMap;
+
 use sfha_proto::status::{ClusterStatus, ResourceProblem, ServiceStatus};
 use tracing::info;
 
 /// Logs a line for each change that an operator may look for later.
+/// More changes at once get one line. The history logs the move of each VIP.
+const MAX_VIP_LINES: usize = 8;
+
 pub(super) fn log_changes(old: &ClusterStatus, new: &ClusterStatus) {
     if old.phase != new.phase {
         info!(from = ?old.phase, to = ?new.phase, "phase");
@@ -14,9 +19,13 @@ pub(super) fn log_changes(old: &ClusterStatus, new: &ClusterStatus) {
     for node in old.nodes.iter().filter(|node| new.nodes.iter().all(|other| other.id != node.id)) {
         info!(node = node.name, id = node.id, "node removed");
     }
-    for vip in &new.vips {
-        let before = old.vips.iter().find(|other| other.name == vip.name);
-        if before.is_none_or(|before| (before.state, &before.holder) != (vip.state, &vip.holder)) {
+    let before: BTreeMap<_, _> = old.vips.iter().map(|vip| (&vip.name, (vip.state, &vip.holder))).collect();
+    let changed: Vec<_> =
+        new.vips.iter().filter(|vip| before.get(&vip.name) != Some(&(vip.state, &vip.holder))).collect();
+    if changed.len() > MAX_VIP_LINES {
+        info!(changed = changed.len(), "vips");
+    } else {
+        for vip in changed {
             info!(vip = vip.name, state = ?vip.state, holder = vip.holder, "vip");
         }
     }

@@ -145,7 +145,7 @@ impl Task {
         self.held.insert(name.to_owned(), place);
         self.announce(name);
         if let Some(held) = self.held.get(name) {
-            self.silencer.hold(&held.interface, held.address);
+            self.silencer.hold(&held.interface, held.ethernet.map(|(index, _)| index), held.address);
         }
         self.add_routes(name).await;
 
