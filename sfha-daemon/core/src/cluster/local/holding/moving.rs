@@ -26,7 +26,9 @@ impl Held {
             .iter()
             .filter(|(_, slot)| matches!(slot, Slot::Held { node, active: false, .. } if *node != cx.me));
         let names = releasing.chain(&self.given_back).chain(acquiring.map(|(name, _)| name));
-        self.under_way = names.filter(|name| cx.state.vips.contains_key(*name)).count();
+        self.under_way = names
+            .filter(|name| cx.state.vips.contains_key(*name) && cx.state.order().is_independent(name))
+            .count();
     }
 
     /// Returns whether a VIP stays for now: its next holder could not take it at once.
@@ -40,7 +42,9 @@ impl Held {
         let moves = cx.membership.is_operational()
             && cx.ledger.is_held_by(name, cx.me)
             && self.get(name).is_some_and(|hold| hold.is_vip() && hold.is_active());
-        let is_crowded = self.under_way >= MAX_UNDER_WAY && cx.state.order().is_independent(name);
+        let is_crowded = self.under_way >= MAX_UNDER_WAY
+            && cx.state.order().is_independent(name)
+            && cx.ledger.impairment(cx.state.order(), name, cx.me).is_none();
         let is_unready = |next: NodeId| next != cx.me && (is_crowded || !cx.membership.lease.is_ready(next));
         let until = until.unwrap_or(now + cx.state.timing().lease());
         let stays = moves && now < until && cx.ledger.target(name).is_some_and(is_unready);
