@@ -79,7 +79,7 @@ impl Driver {
 
     async fn stop_runner(&self) -> Result<(), DriverProblem> {
         match self.systemd.stop(&self.unit()).await {
-            Err(error) if error.refusal() != Some("org.freedesktop.systemd1.NoSuchUnit") => {
+            Err(error) if error.refusal().as_deref() != Some("org.freedesktop.systemd1.NoSuchUnit") => {
                 Err(problem(error))
             }
             _ => Ok(()),

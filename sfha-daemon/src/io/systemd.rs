@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use tokio::sync::{Mutex, OnceCell, Semaphore, SemaphorePermit};
 use tokio::time::Instant;
+use zbus::DBusError as _;
 use zbus::proxy::CacheProperties;
 use zbus_systemd::systemd1::{ManagerProxy, ServiceProxy, UnitProxy};
 
@@ -90,9 +91,10 @@ pub enum SystemdError {
 impl SystemdError {
     /// Name of the D-Bus error that systemd returned, e.g. `org.freedesktop.systemd1.NoSuchUnit`.
     #[must_use]
-    pub fn refusal(&self) -> Option<&str> {
+    pub fn refusal(&self) -> Option<String> {
         match self {
-            Self::Bus { source: zbus::Error::MethodError(name, _, _), .. } => Some(name.as_str()),
+            Self::Bus { source: zbus::Error::MethodError(name, _, _), .. } => Some(name.to_string()),
+            Self::Bus { source: zbus::Error::FDO(error), .. } => Some(error.name().to_string()),
             Self::Bus { .. } | Self::Job { .. } | Self::Deadline { .. } => None,
         }
     }
@@ -105,12 +107,9 @@ pub async fn until_answered<T, F: Future<Output = Result<T, SystemdError>>>(
     let mut deadline = None;
     loop {
         let outcome = call().await;
-        let refusal = outcome
-            .as_ref()
-            .err()
-            .and_then(|error| error.refusal()?.strip_prefix("org.freedesktop.DBus.Error."));
+        let refusal = outcome.as_ref().err().and_then(SystemdError::refusal).unwrap_or_default();
         let may_pass = matches!(
-            refusal,
+            refusal.strip_prefix("org.freedesktop.DBus.Error."),
             Some("LimitsExceeded" | "NoMemory" | "NoReply" | "ServiceUnknown" | "NameHasNoOwner")
         );
         if !may_pass || Instant::now() >= *deadline.get_or_insert(Instant::now() + JOB_TIMEOUT) {
@@ -317,8 +316,10 @@ impl Systemd {
             self.manager().await?.kill_unit(unit.to_owned(), "all".to_owned(), nix::libc::SIGKILL).await
         };
         match with_time_limit("kill", unit, kill).await {
-            Err(error) if error.refusal() == Some("org.freedesktop.systemd1.NoSuchUnit") => Ok(()),
-            Err(error) if error.refusal() == Some("org.freedesktop.systemd1.NoSuchProcess") => Ok(()),
+            Err(error) if error.refusal().as_deref() == Some("org.freedesktop.systemd1.NoSuchUnit") => Ok(()),
+            Err(error) if error.refusal().as_deref() == Some("org.freedesktop.systemd1.NoSuchProcess") => {
+                Ok(())
+            }
             outcome => outcome,
         }
     }
@@ -361,8 +362,12 @@ impl Systemd {
         let state = async { self.manager().await?.get_unit_file_state(unit.to_owned()).await };
         match with_time_limit("inspect", unit, state).await {
             Ok(state) => Ok(Some(state)),
-            Err(error) if error.refusal() == Some("org.freedesktop.DBus.Error.FileNotFound") => Ok(None),
-            Err(error) if error.refusal() == Some("org.freedesktop.systemd1.NoSuchUnit") => Ok(None),
+            Err(error) if error.refusal().as_deref() == Some("org.freedesktop.DBus.Error.FileNotFound") => {
+                Ok(None)
+            }
+            Err(error) if error.refusal().as_deref() == Some("org.freedesktop.systemd1.NoSuchUnit") => {
+                Ok(None)
+            }
             Err(error) => Err(error),
         }
     }

@@ -60,7 +60,7 @@ pub async fn start(
 
 fn failed(unit: &str, error: &SystemdError) -> ResourceProblem {
     warn!(unit, error = describe(error), "cannot start the unit");
-    match (error, error.refusal()) {
+    match (error, error.refusal().as_deref()) {
         (_, Some("org.freedesktop.systemd1.NoSuchUnit")) => ResourceProblem::NoSuchUnit,
         (_, Some("org.freedesktop.systemd1.UnitMasked")) => ResourceProblem::UnitMasked,
         (SystemdError::Deadline { .. }, _) => ResourceProblem::StartTimedOut,

@@ -141,7 +141,9 @@ impl Systemd {
         let processes = async { self.manager().await?.get_unit_processes(unit.to_owned()).await };
         match with_time_limit("inspect", unit, processes).await {
             Ok(processes) => Ok(processes.into_iter().map(|(_, pid, _)| pid).collect()),
-            Err(error) if error.refusal() == Some("org.freedesktop.systemd1.NoSuchUnit") => Ok(Vec::new()),
+            Err(error) if error.refusal().as_deref() == Some("org.freedesktop.systemd1.NoSuchUnit") => {
+                Ok(Vec::new())
+            }
             Err(error) => Err(error),
         }
     }

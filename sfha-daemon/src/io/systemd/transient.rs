@@ -17,7 +17,9 @@ impl Systemd {
             ("Before", Variant::from(vec![DAEMON.to_owned()])),
         ];
         match self.start_transient(name, vec!["/bin/true".to_owned()], settings).await {
-            Err(error) if error.refusal() != Some("org.freedesktop.systemd1.UnitExists") => Err(error),
+            Err(error) if error.refusal().as_deref() != Some("org.freedesktop.systemd1.UnitExists") => {
+                Err(error)
+            }
             _ => Ok(()),
         }
     }
