@@ -288,7 +288,7 @@ impl PathTask {
     }
 
     fn observe(&mut self) {
-        if self.socket.is_some() && self.index != interface_index() {
+        if self.socket.is_some() && interface_index().is_some_and(|index| self.index != Some(index)) {
             self.drop_socket("the interface was created again");
         }
         let status = self.observed.borrow_and_update().clone();

@@ -1,69 +1,91 @@
-//! As many VIPs and services as sfha allows. The tests print times, and assert none.
+//! As many VIPs and services as sfha allows, on nodes that are short of something.
 
 use std::thread::sleep;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use sfha_core::config::resources::MAX_SERVICES;
 use sfha_core::state::MAX_VIPS;
-use sfha_proto::status::{ClusterStatus, ServiceState, VipState};
-use sfha_tests::cluster::{Cluster, MAX_WAIT, lapsed_at};
-use sfha_tests::lab::{LabOptions, wait_until};
+use sfha_tests::cluster::{Cluster, MAX_WAIT, many_addresses};
+use sfha_tests::lab::{limit_cpu_of, wait_until};
 
 use crate::common::rounds;
-use crate::lines::formed_without_mesh;
-use crate::recipes::on_all;
 
-fn active_on(status: &ClusterStatus, node: &String) -> usize {
-    let vips = status.vips.iter().filter(|it| it.state == VipState::Active).map(|it| &it.holder);
-    let services = status.services.iter().filter(|it| it.state == ServiceState::Active).map(|it| &it.holder);
-    vips.chain(services).filter(|holder| holder.as_ref() == Some(node)).count()
+/// The first node takes new resources, and the third only watches.
+fn formed(label: &str) -> Cluster {
+    let cluster = Cluster::formed(label, 3).unwrap();
+    cluster.install_sleepers().unwrap();
+    cluster.node(2).sh("sfha standby node3").unwrap();
+    cluster
 }
 
-/// After `act`, all resources must become active on that node, and none may fail or lapse.
-fn all_arrive(cluster: &Cluster, count: usize, node: usize, what: &str, act: impl FnOnce()) {
-    let (began, mut active) = (Instant::now(), 0);
-    act();
-    let arrived = wait_until(what, 2 * MAX_WAIT, || {
-        sleep(Duration::from_millis(250));
-        active = cluster.look(2).map_or(0, |status| active_on(&status, &cluster.node(node).name()));
-        active == count
-    });
-    println!("{what}: {active} active after {:.1?}", began.elapsed());
-    arrived.unwrap();
-    for viewer in [node, 2] {
-        let journal = cluster.node(viewer).journal(&["-u", "sfha", "-o", "short-unix"]).unwrap();
-        assert_eq!((lapsed_at(&journal).len(), journal.matches("service-failed").count()), (0, 0), "{what}");
-    }
+fn move_to_second(cluster: &Cluster, count: usize) {
+    cluster.wait_all_on(0, count).unwrap();
+    cluster.node(2).sh("sfha failover --to node2 -y").unwrap();
+    cluster.wait_all_on(1, count).unwrap();
 }
 
-/// `entries` are the lines of that section of `config.yml`.
-fn start_move_and_take_over(cluster: &Cluster, section: &str, entries: &[String]) {
-    let (operator, count) = (cluster.node(2), entries.len());
-    let run = |command: &str| drop(operator.sh(command).unwrap());
-    run("sfha standby node2 && sfha standby node3");
-    operator.write_file("/root/many.yml", &format!("{section}:\n{}", entries.concat())).unwrap();
-    all_arrive(cluster, count, 0, "start", || run("sfha apply /root/many.yml"));
-    run("sfha unstandby node2");
-    all_arrive(cluster, count, 1, "move", || run("sfha failover --to node2 -y"));
-    all_arrive(cluster, count, 0, "takeover", || {
-        cluster.node(1).cut().unwrap();
-    });
-}
-
-/// Without a mesh, whose tunnel would starve too. The lab's daemon is not optimised, and needs more than the release.
+/// The lab's daemon is not optimised, and needs more than the release.
 #[test]
 fn all_vips_start_move_and_are_taken_over_on_a_starved_node() {
-    let cluster = formed_without_mesh(LabOptions::unique("many-vips"));
-    cluster.node(0).limit_cpu(Some(rounds("SFHA_STARVED_PERCENT", 25).try_into().unwrap())).unwrap();
-    let entry = |n| format!("  - {{name: v{n}, ip: 10.78.1.{n}/32, interface: eth0}}\n");
-    start_move_and_take_over(&cluster, "vips", &(0..MAX_VIPS).map(entry).collect::<Vec<_>>());
+    let cluster = formed("many-vips");
+    let percent = rounds("SFHA_STARVED_PERCENT", 15).try_into().unwrap();
+    limit_cpu_of(cluster.unit_pid(0, "sfha.service").unwrap(), Some(percent)).unwrap();
+    cluster.set_vips(MAX_VIPS).unwrap();
+    move_to_second(&cluster, MAX_VIPS);
+    cluster.node(1).cut().unwrap();
+    cluster.wait_all_on(0, MAX_VIPS).unwrap();
 }
 
 #[test]
 fn all_services_start_move_and_are_taken_over() {
-    let cluster = Cluster::formed("many-services", 3).unwrap();
-    let unit = "[Service]\nExecStart=/bin/sleep infinity\n";
-    on_all(&cluster, |node| node.write_file("/etc/systemd/system/many@.service", unit).unwrap());
-    let entry = |n| format!("  - {{name: s{n}, unit: many@{n}.service}}\n");
-    start_move_and_take_over(&cluster, "services", &(0..MAX_SERVICES).map(entry).collect::<Vec<_>>());
+    let cluster = formed("many-services");
+    cluster.set_services(MAX_SERVICES).unwrap();
+    move_to_second(&cluster, MAX_SERVICES);
+    let running = |node| {
+        cluster
+            .node(node)
+            .sh("pgrep -cfx '/bin/sleep infinity' || true")
+            .unwrap()
+            .trim()
+            .parse::<usize>()
+            .unwrap()
+    };
+    assert_eq!((running(0), running(1)), (0, MAX_SERVICES));
+    // Only the guard can end them in time.
+    cluster.node(1).sh("pkill -STOP -x sfhad").unwrap();
+    cluster.lab().isolate(1).unwrap();
+    wait_until("the first start", MAX_WAIT, || running(0) > 0).unwrap();
+    assert_eq!(running(1), 0);
+    cluster.wait_all_on(0, MAX_SERVICES).unwrap();
+}
+
+#[test]
+fn calls_that_the_bus_refuses_fail_no_service() {
+    let cluster = formed("many-calls");
+    cluster.set_services(12).unwrap();
+    cluster.wait_all_on(0, 12).unwrap();
+    let limit = r#"<busconfig><limit name="max_replies_per_connection">2</limit></busconfig>"#;
+    cluster.node(1).write_file("/etc/dbus-1/system-local.conf", limit).unwrap();
+    cluster.node(1).sh("systemctl reload dbus").unwrap();
+    move_to_second(&cluster, 12);
+    assert!(cluster.node(1).journal(&["-u", "dbus"]).unwrap().contains("max_replies_per_connection=2"));
+}
+
+#[test]
+fn a_daemon_without_free_descriptors_keeps_and_releases_its_vip() {
+    let cluster = formed("no-descriptors");
+    cluster.set_vips(1).unwrap();
+    cluster.wait_all_on(0, 1).unwrap();
+    let (daemon, watcher) = (
+        cluster.unit_pid(0, "sfha.service").unwrap(),
+        cluster.lab().watch_address(many_addresses(1)[0]).unwrap(),
+    );
+    cluster.node(0).sh("prlimit --nofile=4: --pid $(systemctl show -P MainPID sfha)").unwrap();
+    // Longer than systemd's watchdog waits, and than a list of the addresses is used.
+    sleep(Duration::from_secs(13));
+    move_to_second(&cluster, 1);
+    let seen = watcher.finish().unwrap();
+    assert_eq!((seen.holdings.len(), seen.two_holders), (2, Duration::ZERO));
+    assert_eq!(cluster.unit_pid(0, "sfha.service").unwrap(), daemon);
+    assert_eq!(cluster.node(0).sh("systemctl show -P OOMScoreAdjust corosync").unwrap().trim(), "-900");
 }

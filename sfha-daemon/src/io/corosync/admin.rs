@@ -212,6 +212,7 @@ async fn run<T: Send + 'static>(
     action: &'static str,
     request: impl Fn() -> Result<T, CsError> + Send + 'static,
 ) -> Result<T, CorosyncError> {
+    session::check_descriptors()?;
     let (sender, answer) = oneshot::channel();
     let deadline = Instant::now() + REQUEST_TIMEOUT;
     session::start_thread("corosync-ask", move || {

@@ -2,6 +2,7 @@
 
 use std::any::Any;
 use std::io;
+use std::os::unix::net::UnixStream;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::mpsc::{self, RecvTimeoutError};
 use std::sync::{Arc, Mutex};
@@ -122,6 +123,11 @@ pub(super) fn spawn(
     })
 }
 
+/// If libqb cannot open its socket, it closes descriptor 0, which the second time belongs to another part of the daemon.
+pub(super) fn check_descriptors() -> Result<(), CorosyncError> {
+    UnixStream::pair().map(drop).map_err(CorosyncError::system("open a socket"))
+}
+
 pub(super) fn start_thread(name: &str, run: impl FnOnce() + Send + 'static) -> Result<(), CorosyncError> {
     let builder = thread::Builder::new().name(name.to_owned()).stack_size(STACK_BYTES);
     builder.spawn(run).map(drop).map_err(CorosyncError::system("start a thread"))
@@ -179,6 +185,7 @@ struct Session {
 impl Session {
     /// Joins the group last: the other members assume that a member has all services.
     fn open(group: &str) -> Result<Self, CorosyncError> {
+        check_descriptors()?;
         let votes = Votes::open()?;
         votes.wait_for_prompt_reply();
         let quorum = Quorum::open()?;
