@@ -16,6 +16,9 @@ use crate::io::conflict;
 /// Time between the first and the second burst of announcements.
 const SECOND_BURST_DELAY: Duration = Duration::from_secs(5);
 
+/// Time between the second bursts of two VIPs. A switch that limits ARP drops the same ones in all of the first.
+const SPACING: Duration = Duration::from_millis(110);
+
 impl Task {
     /// Opens the socket for announcements when it is first needed.
     fn speaker(&mut self) -> Option<Speaker> {
@@ -45,12 +48,14 @@ impl Task {
                 None
             }
         };
+        let place = self.held.keys().take_while(|other| *other != name).count();
+        let delay = SECOND_BURST_DELAY + SPACING * u32::try_from(place).unwrap_or_default();
         let first = burst();
         let bursts = tokio::spawn(async move {
             if let Some(first) = first {
                 first.finished().await;
             }
-            sleep(SECOND_BURST_DELAY).await;
+            sleep(delay).await;
             if !lifetime.lapsed()
                 && let Some(second) = burst()
             {
