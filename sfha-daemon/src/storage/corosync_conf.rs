@@ -49,6 +49,17 @@ pub const MAX_NAME_LEN: usize = 63;
 /// Longest name of a node in the file, in bytes. Linux allows 64 for a host name; ours have up to 63 after the `@`.
 const MAX_NODE_NAME_LEN: usize = 64;
 
+/// Largest message of Corosync's flow control, which knet splits into packets. By default it has 64 KiB.
+const MESSAGE_BYTES: usize = 8192;
+
+/// What a node sends to all others together before it passes the token on: half of the 500 packets of a tunnel's queue.
+const BURST_BYTES: usize = 280 << 10;
+
+/// The token follows these messages, and is dropped if they fill a queue. Each new ring would then repeat them, and fail.
+fn max_messages(timing: Timing) -> usize {
+    BURST_BYTES / MESSAGE_BYTES / (timing.nodes.max(3) - 1)
+}
+
 /// knet's timer, in milliseconds (`KNET_THREADS_TIMERES`).
 const KNET_TICK_MS: u64 = 200;
 
@@ -253,6 +264,8 @@ fn write_sections(out: &mut String, conf: &CorosyncConf) -> std::fmt::Result {
     writeln!(out, "    hold: {}", millis(timing.token_hold()))?;
     writeln!(out, "    seqno_unchanged_const: {IDLE_ROUNDS}")?;
     writeln!(out, "    merge: {}", ping_ticks(timing).max(2) * KNET_TICK_MS)?;
+    writeln!(out, "    netmtu: {MESSAGE_BYTES}")?;
+    writeln!(out, "    max_messages: {}", max_messages(timing))?;
     if let Some(mtu) = conf.mtu {
         writeln!(out, "    knet_mtu: {mtu}")?;
     }

@@ -58,6 +58,8 @@ fn the_whole_file_for_two_nodes() {
         hold: 60
         seqno_unchanged_const: 2
         merge: 400
+        netmtu: 8192
+        max_messages: 17
         knet_mtu: 1420
         interface {
             linknumber: 0
@@ -245,4 +247,9 @@ fn a_long_consensus_timeout_allows_fewer_pings() {
             "{text}"
         );
     }
+}
+
+#[test]
+fn more_nodes_send_fewer_messages_at_a_time() {
+    assert_eq!([1, 3, 8, 16].map(|nodes| max_messages(Timing::new(Profile::Lan, nodes))), [17, 17, 5, 2]);
 }
