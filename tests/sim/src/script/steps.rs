@@ -84,6 +84,13 @@ impl Run {
         }
     }
 
+    /// Its quorum service skips the reports that its daemon has not read, as it does while the device does not answer.
+    pub fn skip_quorum_reports(&mut self, node: NodeId) {
+        if let Some(daemon) = self.world.daemon_mut(node) {
+            daemon.inbox.retain(|_, event| !matches!(event, Event::Quorum { .. } | Event::Votes { .. }));
+        }
+    }
+
     /// The messages that its daemon has not read were lost when the ring broke.
     pub fn lose_unread_messages(&mut self, node: NodeId) {
         if let Some(daemon) = self.world.daemon_mut(node) {

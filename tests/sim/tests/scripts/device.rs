@@ -134,9 +134,10 @@ fn a_ring_that_a_returning_node_forms_is_early_although_its_loss_was_never_repor
         s.stop_daemon(4);
         s.wait(secs(8));
         s.delay(Delay::Rings);
-        (1..=4).for_each(|node| s.cut_from_device(node));
+        (1..=3).for_each(|node| s.delay_quorum_reports(node, ms(510)));
         s.form_ring(&[1, 2, 3]);
         s.wait(ms(500));
+        (1..=3).for_each(|node| s.skip_quorum_reports(node));
         s.isolate(&[2]);
         s.form_ring(&[1, 3, 4]);
         s.throughout(s.timing().detection(), |s| !s.holds(1, "vip"));
