@@ -1,5 +1,5 @@
 //! The device of the mesh by itself: how long peers take to be applied and what it costs to read them, by the code of
-//! the daemon; and what `sfha-wg` carries, beside Debian's `wireguard-go`.
+//! the daemon; and what `sfha-wg` carries, beside the first `wireguard-go` in `PATH`.
 //!
 //! Everything in one run on one machine, in alternating rounds, so that the ratios are meaningful even if the machine
 //! is noisy.
@@ -38,7 +38,9 @@ const READ_TIME: Duration = Duration::from_secs(20);
 pub(super) fn run(plan: Plan, report: &mut Report) -> Result<()> {
     let unpacked = tempfile::tempdir()?;
     let ours = unpack(unpacked.path())?;
-    let theirs = Kind { name: "wireguard-go", program: PathBuf::from("/usr/bin/wireguard-go") };
+    let theirs = Kind { name: "wireguard-go", program: PathBuf::from("wireguard-go") };
+    // Releases before 2023, such as Debian 12's, have no offloads and are much slower.
+    progress(run_program(theirs.name, &["--version"])?.lines().next().unwrap_or_default());
     peers(&ours, unpacked.path(), plan, report)?;
     data::run(&[ours, theirs], plan, report)
 }
