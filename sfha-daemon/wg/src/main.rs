@@ -26,9 +26,6 @@ struct Arguments {
 /// gotatun logs every packet that it cannot send as an error, so its log is disabled by default.
 const DEFAULT_LOG: &str = "warn,sfha_wg=info,gotatun=off";
 
-/// More threads do not make a mesh of sixteen nodes faster, and each needs memory.
-const MAX_THREADS: usize = 4;
-
 fn main() -> ExitCode {
     let arguments = Arguments::parse();
     init_logging();
@@ -50,9 +47,8 @@ fn start(arguments: Arguments) -> anyhow::Result<()> {
         mtu: arguments.mtu,
         socket_directory: PathBuf::from(server::SOCKET_DIRECTORY),
     };
-    let threads = std::thread::available_parallelism().map_or(1, usize::from).min(MAX_THREADS);
-    let runtime = tokio::runtime::Builder::new_multi_thread()
-        .worker_threads(threads)
+    // On one thread, the tasks that a packet passes through take turns, and the queues between them stay short.
+    let runtime = tokio::runtime::Builder::new_current_thread()
         .enable_all()
         .build()
         .context("cannot start the runtime")?;

@@ -33,6 +33,12 @@ fn it_notifies_the_service_manager_when_it_listens() {
 }
 
 #[test]
+fn it_has_one_thread() {
+    let process = namespace().run(Process::start);
+    assert_eq!(std::fs::read_dir(format!("/proc/{}/task", process.0.id())).unwrap().count(), 1);
+}
+
+#[test]
 fn it_exits_on_sigterm_and_removes_interface_and_socket() {
     namespace().run(|| {
         let process = Process::start();
