@@ -94,6 +94,16 @@ async fn record_handshakes(controller: Arc<controller::Controller>) {
     }
 }
 
+/// Charges a reader for what gotatun's tasks will spend on its packets, so that it yields as often as they do.
+/// Otherwise it runs ahead and fills their queues, which take thousands of packets.
+async fn keep_pace(packets: usize) {
+    /// Two queues and two locks.
+    const AWAITS_PER_PACKET: usize = 4;
+    for _ in 0..packets * AWAITS_PER_PACKET {
+        tokio::task::coop::consume_budget().await;
+    }
+}
+
 /// Checks whether `name` is valid as interface and file name: 1 to 15 bytes, no `/`, no space, not `.` or `..`
 /// (`dev_valid_name()` of the kernel, which also rejects `:`).
 ///

@@ -9,6 +9,8 @@
 //! are lost, for example the answer to the first handshake with the new key. So only one receiver can exist at a
 //! time.
 
+mod offload;
+
 use std::io;
 use std::net::SocketAddr;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -124,7 +126,7 @@ impl UdpTransportFactory for Sockets {
 pub struct Sender(UdpSocket);
 
 impl UdpSend for Sender {
-    type SendManyBuf = <UdpSocket as UdpSend>::SendManyBuf;
+    type SendManyBuf = ();
 
     async fn send_to(&self, packet: Packet, destination: SocketAddr) -> io::Result<()> {
         UdpSend::send_to(&self.0, packet, destination).await
@@ -134,18 +136,21 @@ impl UdpSend for Sender {
         self.0.max_number_of_packets_to_send()
     }
 
-    /// A batch contains datagrams to several peers. If one fails (`ENETUNREACH`, `EPERM` from a firewall), those
-    /// after it are not sent. So each is sent again separately. Peers discard duplicates.
-    async fn send_many_to(
-        &self,
-        buffer: &mut Self::SendManyBuf,
-        packets: &mut Vec<(Packet, SocketAddr)>,
-    ) -> io::Result<()> {
-        let Err(error) = self.0.send_many_to(buffer, packets).await else { return Ok(()) };
-        tracing::trace!(%error, "cannot send a batch, sending each datagram separately");
-        for (packet, destination) in packets.drain(..) {
-            let _ = UdpSend::send_to(&self.0, packet, destination).await;
+    /// A batch contains datagrams to several peers. If one fails (`ENETUNREACH`, `EPERM` from a firewall), the others
+    /// are still sent. A run that the kernel refuses is sent as single datagrams.
+    async fn send_many_to(&self, (): &mut (), packets: &mut Vec<(Packet, SocketAddr)>) -> io::Result<()> {
+        let socket = self.0.socket();
+        let mut rest = packets.as_slice();
+        while !rest.is_empty() {
+            let run;
+            (run, rest) = rest.split_at(offload::run_length(rest));
+            if run.len() == 1 || offload::send(socket, run).await.is_err() {
+                for (packet, destination) in run {
+                    let _ = socket.send_to(packet, destination).await;
+                }
+            }
         }
+        packets.clear();
         Ok(())
     }
 
@@ -165,7 +170,7 @@ pub struct Receiver {
 }
 
 impl UdpRecv for Receiver {
-    type RecvManyBuf = <UdpSocket as UdpRecv>::RecvManyBuf;
+    type RecvManyBuf = offload::Reader;
 
     async fn recv_from(&mut self, pool: &mut PacketBufPool) -> io::Result<(Packet, SocketAddr)> {
         loop {
@@ -178,16 +183,15 @@ impl UdpRecv for Receiver {
 
     async fn recv_many_from(
         &mut self,
-        buffer: &mut Self::RecvManyBuf,
-        pool: &mut PacketBufPool,
+        reader: &mut Self::RecvManyBuf,
+        _: &mut PacketBufPool,
         packets: &mut Vec<(Packet, SocketAddr)>,
     ) -> io::Result<()> {
-        loop {
-            match self.socket.recv_many_from(buffer, pool, packets).await {
-                Ok(()) => return Ok(()),
-                Err(error) => pause(&error).await,
-            }
+        while let Err(error) = reader.read(self.socket.socket(), packets).await {
+            pause(&error).await;
         }
+        crate::keep_pace(packets.len()).await;
+        Ok(())
     }
 
     fn enable_udp_gro(&self) -> io::Result<()> {

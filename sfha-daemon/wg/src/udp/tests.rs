@@ -81,3 +81,68 @@ async fn an_unreachable_peer_does_not_affect_the_others() {
         assert_eq!(&buffer[..length], text);
     }
 }
+
+#[tokio::test]
+async fn runs_arrive_as_the_datagrams_that_were_sent_also_if_the_kernel_refuses_them() {
+    for refused in [false, true] {
+        let (sender, first) = Sockets::default().bind(&params(0)).await.unwrap();
+        let (_, second) = Sockets::default().bind(&params(0)).await.unwrap();
+        let mut receivers = [first, second];
+        let addresses = receivers
+            .each_ref()
+            .map(|receiver| SocketAddr::from(([127, 0, 0, 1], receiver.socket.local_addr().unwrap().port())));
+        // The kernel segments nothing without checksums.
+        let (fd, no_check) = (std::os::fd::AsRawFd::as_raw_fd(sender.0.socket()), i32::from(refused));
+        // SAFETY: the socket is open, and the pointer is valid for four bytes.
+        assert_eq!(
+            unsafe {
+                libc::setsockopt(fd, libc::SOL_SOCKET, libc::SO_NO_CHECK, (&raw const no_check).cast(), 4)
+            },
+            0
+        );
+        let runs: [(usize, &[usize]); 7] = [
+            (0, &[1400; 46]),
+            (0, &[1400, 1400, 90]),
+            (0, &[90]),
+            (0, &[90]),
+            (0, &[1100]),
+            (0, &[1400]),
+            (1, &[1400; 2]),
+        ];
+        let packet = |size: usize| Packet::copy_from(&vec![size as u8; size][..]);
+        let batch =
+            runs.iter().flat_map(|(to, sizes)| sizes.iter().map(|size| (packet(*size), addresses[*to])));
+        sender.send_many_to(&mut (), &mut batch.collect()).await.unwrap();
+        let (mut reader, mut pool) = (offload::Reader::default(), PacketBufPool::new(0));
+        for (to, run) in runs {
+            for sizes in run.chunks(if refused { 1 } else { run.len() }) {
+                let mut received = Vec::new();
+                let read = receivers[to].recv_many_from(&mut reader, &mut pool, &mut received);
+                timeout(Duration::from_secs(5), read).await.unwrap().unwrap();
+                assert_eq!(received.len(), sizes.len());
+                for ((datagram, source), size) in received.iter().zip(sizes) {
+                    assert_eq!((&datagram[..], *source), (&packet(*size)[..], addresses[0]));
+                }
+            }
+        }
+    }
+}
+
+#[tokio::test]
+async fn the_receiver_skips_empty_datagrams_and_does_not_run_ahead_of_other_tasks() {
+    let (_, mut receiver) = Sockets::default().bind(&params(0)).await.unwrap();
+    let to = ("127.0.0.1", receiver.socket.local_addr().unwrap().port());
+    let sender = std::net::UdpSocket::bind("127.0.0.1:0").unwrap();
+    for size in 0..=64 {
+        sender.send_to(&vec![0; size], to).unwrap();
+    }
+    receiver.socket.socket().readable().await.unwrap();
+    let other = tokio::spawn(async {});
+    let (mut reader, mut pool, mut received) =
+        (offload::Reader::default(), PacketBufPool::new(0), Vec::new());
+    while received.len() < 64 {
+        receiver.recv_many_from(&mut reader, &mut pool, &mut received).await.unwrap();
+    }
+    assert_eq!(received[0].0.len(), 1);
+    assert!(other.is_finished());
+}
