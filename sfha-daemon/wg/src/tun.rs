@@ -1,16 +1,17 @@
 //! The TUN interface. Errors that would end gotatun's tasks are handled here.
 
+mod offload;
+
 use std::io;
-use std::iter;
-use std::os::fd::{AsRawFd, BorrowedFd, OwnedFd};
+use std::os::fd::AsRawFd;
 use std::sync::Arc;
 use std::time::Duration;
 
 use gotatun::packet::{Ip, Packet, PacketBufPool};
-use gotatun::tun::tun_async_device::TunDevice;
-use gotatun::tun::{IpRecv, IpSend, MtuWatcher, tun};
-use tokio::sync::watch;
+use gotatun::tun::{IpRecv, IpSend, MtuWatcher};
+use tokio::sync::{Mutex, mpsc, watch};
 use tokio::time::sleep;
+use tun_rs::{AsyncDevice, DeviceBuilder};
 
 use crate::mtu::{self, LinkEvents};
 
@@ -21,9 +22,9 @@ const DELETION_CHECK_INTERVAL: Duration = Duration::from_secs(1);
 /// A TUN interface. It is deleted when this value and its clones are dropped.
 #[derive(Clone)]
 pub struct Tun {
-    inner: TunDevice,
-    /// Another descriptor of the same open file, for queries about the interface.
-    file: Arc<OwnedFd>,
+    device: Arc<AsyncDevice>,
+    reader: Arc<Mutex<offload::Reader>>,
+    writer: mpsc::Sender<Packet<Ip>>,
     /// The interface's MTU, in bytes.
     mtu: Arc<watch::Sender<u16>>,
 }
@@ -44,7 +45,7 @@ pub enum TunError {
         interface: String,
         /// The error.
         #[source]
-        source: Box<dyn std::error::Error + Send + Sync>,
+        source: io::Error,
     },
 }
 
@@ -58,19 +59,23 @@ impl Tun {
         if nix::net::if_::if_nametoindex(interface).is_ok() {
             return Err(TunError::Exists { interface: interface.to_owned() });
         }
-        let failed = |source: Box<dyn std::error::Error + Send + Sync>| TunError::Create {
-            interface: interface.to_owned(),
-            source,
+        let create = |offload| {
+            DeviceBuilder::new()
+                .name(interface)
+                .mtu(mtu)
+                .offload(offload)
+                .inherit_enable_state()
+                .build_async()
         };
-        let mut config = tun::Configuration::default();
-        config.tun_name(interface).mtu(mtu);
-        let device = tun::create_as_async(&config).map_err(|error| failed(error.into()))?;
-        // SAFETY: the descriptor is open as long as `device` exists.
-        let file = unsafe { BorrowedFd::borrow_raw(device.as_raw_fd()) }.try_clone_to_owned();
-        let file = Arc::new(file.map_err(|error| failed(error.into()))?);
-        let inner = TunDevice::from_tun_device(device).map_err(|error| failed(error.into()))?;
+        let device = create(true)
+            .or_else(|error| {
+                create(false).inspect(|_| tracing::info!(%error, "the interface has no offloads"))
+            })
+            .map(Arc::new)
+            .map_err(|source| TunError::Create { interface: interface.to_owned(), source })?;
+        let writer = offload::start_writer(Arc::clone(&device));
         disable_link_local_address(interface);
-        Ok(Self { inner, file, mtu: Arc::new(watch::Sender::new(mtu)) })
+        Ok(Self { device, reader: Arc::default(), writer, mtu: Arc::new(watch::Sender::new(mtu)) })
     }
 
     /// Follows the MTU of this interface, called `interface`, until it is deleted.
@@ -101,7 +106,7 @@ impl Tun {
         // SAFETY: all zeros is a valid ifreq, and TUNGETIFF writes only to it.
         let mut request: libc::ifreq = unsafe { std::mem::zeroed() };
         // SAFETY: the descriptor is open, and the pointer is valid for the call.
-        let answer = unsafe { libc::ioctl(self.file.as_raw_fd(), libc::TUNGETIFF as _, &raw mut request) };
+        let answer = unsafe { libc::ioctl(self.device.as_raw_fd(), libc::TUNGETIFF as _, &raw mut request) };
         answer == 0 || std::io::Error::last_os_error().raw_os_error() != Some(libc::EBADFD)
     }
 }
@@ -117,29 +122,24 @@ fn disable_link_local_address(interface: &str) {
 
 impl IpSend for Tun {
     async fn send(&mut self, packet: Packet<Ip>) -> io::Result<()> {
-        match self.inner.send(packet).await {
-            // The interface is down. The packet is dropped, as for any interface.
-            Err(error) if error.raw_os_error() == Some(libc::EIO) => Ok(()),
-            sent => sent,
-        }
+        self.writer.send(packet).await.map_err(|_| io::ErrorKind::BrokenPipe.into())
     }
 }
 
 impl IpRecv for Tun {
     async fn recv<'a>(
         &'a mut self,
-        pool: &mut PacketBufPool,
+        _: &mut PacketBufPool,
     ) -> io::Result<impl Iterator<Item = Packet<Ip>> + Send + 'a> {
+        let mut reader = self.reader.lock().await;
         loop {
-            let received = match self.inner.recv(pool).await {
-                Ok(mut packets) => Ok(packets.next()),
-                Err(error) => Err(error),
-            };
-            match received {
-                Ok(Some(packet)) => return Ok(iter::once(packet)),
-                Ok(None) => {}
+            match reader.read(&self.device).await {
+                Ok(packets) => {
+                    crate::keep_pace(packets.len()).await;
+                    return Ok(packets.into_iter());
+                }
                 Err(error) if is_gone(&error) => return Err(error),
-                // The packet is not IP, or the interface is down.
+                // The packet cannot be split, or the interface is down.
                 Err(error) => {
                     tracing::trace!(%error, "cannot read a packet from the interface");
                     tokio::task::yield_now().await;

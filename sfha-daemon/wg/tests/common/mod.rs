@@ -1,6 +1,6 @@
 //! Nodes for tests: a thread with its own network namespace and its own `/run`, in which `sfha-wg` runs. Nothing is
 //! left behind, and tests can run in parallel.
-#![allow(dead_code, reason = "each test program uses a part of this module")]
+#![allow(dead_code, unused_imports, reason = "each test program uses a part of this module")]
 
 use std::io::{Read as _, Write as _};
 use std::net::{IpAddr, Ipv4Addr, SocketAddr};
