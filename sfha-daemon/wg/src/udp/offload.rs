@@ -12,8 +12,9 @@ use tokio::net::UdpSocket;
 /// The largest payload of UDP over IPv4.
 const MAX_RUN_BYTES: usize = 65507;
 
-/// Smaller datagrams, such as Corosync's token, begin no run. So a run also stays within the kernel's 64 segments.
-const MIN_SEGMENT_BYTES: usize = 1024;
+/// A full packet at the smallest MTU, encrypted. Corosync's are smaller and begin no run, so they pass a path that loses
+/// runs. A run also stays within the kernel's 64 segments.
+const MIN_SEGMENT_BYTES: usize = 1280 + 32;
 
 /// How many of the first `packets` can be sent as one: they have one destination and one size, but the last may be
 /// smaller.

@@ -103,9 +103,9 @@ async fn runs_arrive_as_the_datagrams_that_were_sent_also_if_the_kernel_refuses_
         let runs: [(usize, &[usize]); 7] = [
             (0, &[1400; 46]),
             (0, &[1400, 1400, 90]),
-            (0, &[90]),
-            (0, &[90]),
-            (0, &[1100]),
+            (0, &[1250]),
+            (0, &[1250]),
+            (0, &[1350]),
             (0, &[1400]),
             (1, &[1400; 2]),
         ];
