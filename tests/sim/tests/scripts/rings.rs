@@ -70,8 +70,11 @@ fn an_end_of_a_broken_path_takes_nothing_before_the_other_has_stepped_out() {
         s.wait(secs(5));
         s.delay(Delay::Rings);
         s.break_paths(1, &[2]);
+        // The late heartbeat starts the survey.
+        s.observe(1, sfha_core::Event::Heartbeat);
+        s.wait(ms(200));
         s.form_ring(&[2, 3]);
-        s.throughout(ms(200), |s| !s.holds(2, "vip"));
+        s.throughout(ms(150), |s| !s.holds(2, "vip"));
         s.within(secs(1), |s| s.holds(2, "vip"));
     });
 }
