@@ -35,6 +35,7 @@ impl Journal {
     pub fn connect(identifier: &'static str) -> io::Result<Self> {
         let socket = UnixDatagram::unbound()?;
         socket.set_nonblocking(true)?;
+        super::packet::enlarge_buffers(&socket);
         socket.connect(SOCKET)?;
         Ok(Self { socket, identifier })
     }

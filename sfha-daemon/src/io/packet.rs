@@ -7,15 +7,23 @@
 use std::io;
 use std::mem::ManuallyDrop;
 use std::ops::Deref;
-use std::os::fd::{AsRawFd, RawFd};
+use std::os::fd::{AsFd, AsRawFd, RawFd};
 use std::sync::{LazyLock, mpsc};
 
 use nix::sys::socket::setsockopt;
-use nix::sys::socket::sockopt::{RcvBufForce, SndBufForce};
+use nix::sys::socket::sockopt::{RcvBuf, RcvBufForce, SndBuf, SndBufForce};
 use socket2::{Domain, Protocol, Socket, Type};
 
 /// Room for the announcements of all VIPs while they wait for the card, and for the answers about them.
 const BUFFER_BYTES: usize = 1 << 20;
+
+/// Makes room for a datagram or two about each VIP. Only the host's root may exceed the system's limits.
+pub(super) fn enlarge_buffers(socket: &impl AsFd) {
+    let _ =
+        setsockopt(socket, SndBufForce, &BUFFER_BYTES).or_else(|_| setsockopt(socket, SndBuf, &BUFFER_BYTES));
+    let _ =
+        setsockopt(socket, RcvBufForce, &BUFFER_BYTES).or_else(|_| setsockopt(socket, RcvBuf, &BUFFER_BYTES));
+}
 
 /// Sockets to close. If the thread cannot be started, the sender closes them itself.
 static CLOSER: LazyLock<mpsc::Sender<Socket>> = LazyLock::new(|| {
@@ -39,11 +47,7 @@ impl PacketSocket {
     pub fn open() -> io::Result<Self> {
         // Protocol 0: nothing is received (packet(7)).
         let socket = Socket::new(Domain::PACKET, Type::RAW.nonblocking(), Some(Protocol::from(0)))?;
-        // Only the host's root may exceed the system's limits.
-        let _ = setsockopt(&socket, SndBufForce, &BUFFER_BYTES)
-            .or_else(|_| socket.set_send_buffer_size(BUFFER_BYTES));
-        let _ = setsockopt(&socket, RcvBufForce, &BUFFER_BYTES)
-            .or_else(|_| socket.set_recv_buffer_size(BUFFER_BYTES));
+        enlarge_buffers(&socket);
         Ok(Self(ManuallyDrop::new(socket)))
     }
 }
