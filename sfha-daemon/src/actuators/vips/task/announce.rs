@@ -16,8 +16,10 @@ use crate::io::conflict;
 /// Time between the first and the second burst of announcements.
 const SECOND_BURST_DELAY: Duration = Duration::from_secs(5);
 
-/// Time between the second bursts of two VIPs. A switch that limits ARP drops the same ones in all of the first.
-const SPACING: Duration = Duration::from_millis(110);
+/// So many VIPs get a second burst. The others are announced once more after that, at this interval: a switch that limits
+/// ARP has dropped the same ones from all of the first.
+const SECOND_BURSTS: u32 = 4;
+const SPACING: Duration = Duration::from_millis(200);
 
 impl Task {
     /// Opens the socket for announcements when it is first needed.
@@ -49,15 +51,19 @@ impl Task {
             }
         };
         let place = self.held.keys().take_while(|other| *other != name).count();
-        let delay = SECOND_BURST_DELAY + SPACING * u32::try_from(place).unwrap_or_default();
+        let place = u32::try_from(place).unwrap_or_default();
         let first = burst();
         let bursts = tokio::spawn(async move {
             if let Some(first) = first {
                 first.finished().await;
             }
-            sleep(delay).await;
+            sleep(SECOND_BURST_DELAY).await;
+            if place >= SECOND_BURSTS {
+                sleep(Duration::from_secs(1) + SPACING * place).await;
+            }
             if !lifetime.lapsed()
                 && let Some(second) = burst()
+                && place < SECOND_BURSTS
             {
                 second.finished().await;
             }
