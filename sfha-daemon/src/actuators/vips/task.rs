@@ -33,7 +33,7 @@ use crate::io::netlink::{NetEvent, Netlink, NetlinkError, Seen, VipPut};
 use acquire::{Acquisition, Expected};
 use needs::Needs;
 
-/// How long requests that arrive together share one dump of this node's addresses.
+/// How old a dump of this node's addresses may be when requests arrive.
 const DUMP_AGE: Duration = Duration::from_millis(100);
 
 /// Longest time between two checks of what this node needs to serve VIPs.
@@ -93,6 +93,8 @@ pub(super) struct Task {
     checked: Instant,
     /// When routes and settings of the kernel are set again.
     restore_at: Instant,
+    /// The VIPs whose turn has yet to come.
+    to_restore: Vec<String>,
     gateways: Gateways,
     gateways_heard: mpsc::Receiver<gateways::Heard>,
     /// Announcements in progress. They end with the release: a later one would send clients to the wrong node.
@@ -111,6 +113,8 @@ pub(super) struct Task {
     grace: (Duration, Duration),
     /// The last dump of this node's addresses.
     dump: Option<Seen>,
+    /// It was fresh when the present work began. A starved node would otherwise take a new one for each VIP.
+    is_dump_shared: bool,
     /// VIPs that were added or removed, and not logged yet.
     moved: Vec<Moved>,
     /// Addresses that this task has removed and whose removal the kernel has not reported yet.
@@ -130,6 +134,7 @@ impl Task {
             needs: BTreeMap::new(),
             checked: Instant::now(),
             restore_at: Instant::now(),
+            to_restore: Vec::new(),
             gateways,
             gateways_heard,
             announcing: BTreeMap::new(),
@@ -143,6 +148,7 @@ impl Task {
             silencer: Silencer::default(),
             grace: Default::default(),
             dump: None,
+            is_dump_shared: false,
             moved: Vec::new(),
             removed: Vec::new(),
         }
@@ -210,6 +216,7 @@ impl Task {
     /// Logs and sends what has happened. Not after every request: other nodes, journal and history react to it, which
     /// would delay VIPs that are still to be moved.
     async fn report(&mut self) {
+        self.is_dump_shared = false;
         self.silencer.publish();
         for event in self.pending_events.drain(..) {
             // Fails once the event loop has ended.
@@ -227,10 +234,11 @@ impl Task {
 
     /// This node's addresses, from a dump that is not older than `age`.
     async fn dump(&mut self, age: Duration) -> Result<&mut Seen, NetlinkError> {
-        let dump = match self.dump.take().filter(|dump| dump.at().elapsed() < age) {
+        let dump = match self.dump.take().filter(|dump| self.is_dump_shared || dump.at().elapsed() < age) {
             Some(dump) => dump,
             None => self.netlink.snapshot().await?,
         };
+        self.is_dump_shared |= age == DUMP_AGE;
         Ok(self.dump.insert(dump))
     }
 

@@ -3,6 +3,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
+use std::time::Duration;
 
 use sfha_core::Event;
 use sfha_core::agreement::impairments::Impairment;
@@ -15,6 +16,9 @@ use super::super::gateways::{Heard, Router};
 use super::{CHECK_INTERVAL, DUMP_AGE, Task, route_to_network};
 use crate::actuators::nonlocal;
 use crate::io::netlink::Route;
+
+/// After this time, the remaining routes wait for the next renewal.
+const MAX_RESTORE_TIME: Duration = Duration::from_millis(20);
 
 /// A configured VIP, and what this node lacked when it was last checked.
 #[derive(Debug)]
@@ -108,12 +112,18 @@ impl Task {
 
     /// Other programs remove routes.
     pub(super) async fn restore_now_and_then(&mut self) {
-        if Instant::now() < self.restore_at {
-            return;
+        let began = Instant::now();
+        if began >= self.restore_at {
+            self.restore_at = began + CHECK_INTERVAL;
+            let (waiting, mut others): (Vec<_>, Vec<_>) =
+                self.held.keys().cloned().partition(|name| self.to_restore.contains(name));
+            others.extend(waiting);
+            self.to_restore = others;
         }
-        self.restore_at = Instant::now() + CHECK_INTERVAL;
-        for name in self.held.keys() {
-            self.add_routes(name).await;
+        while began.elapsed() < MAX_RESTORE_TIME
+            && let Some(name) = self.to_restore.pop()
+        {
+            self.add_routes(&name).await;
         }
     }
 
