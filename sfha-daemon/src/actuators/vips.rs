@@ -5,6 +5,7 @@
 
 mod conflicts;
 mod gateways;
+mod lapses;
 mod lifetime;
 mod query;
 mod queue;

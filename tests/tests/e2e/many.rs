@@ -37,6 +37,19 @@ fn all_vips_start_move_and_are_taken_over_on_a_starved_node() {
 }
 
 #[test]
+fn a_holder_that_is_too_slow_for_its_vips_leaves_them_to_another_node() {
+    let cluster = formed("many-slow");
+    cluster.set_vips(MAX_VIPS).unwrap();
+    cluster.wait_all_on(0, MAX_VIPS).unwrap();
+    let journal = || cluster.node(0).journal(&["-u", "sfha"]).unwrap();
+    wait_until("a line for each VIP", MAX_WAIT, || journal().matches("vip acquired").count() == MAX_VIPS)
+        .unwrap();
+    limit_cpu_of(cluster.unit_pid(0, "sfha.service").unwrap(), Some(2)).unwrap();
+    wait_until("the daemon to end", MAX_WAIT, || journal().contains("too little processor time")).unwrap();
+    cluster.wait_all_on(1, MAX_VIPS).unwrap();
+}
+
+#[test]
 fn all_services_start_move_and_are_taken_over() {
     let cluster = formed("many-services");
     cluster.set_services(MAX_SERVICES).unwrap();

@@ -23,6 +23,7 @@ use tracing::{debug, info, warn};
 use super::VipRequest;
 use super::conflicts::{Conflicts, Heard};
 use super::gateways::{self, Gateways};
+use super::lapses::Lapses;
 use super::lifetime::Lifetime;
 use super::query::{Answers, Ethernet};
 use super::queue::Queue;
@@ -109,6 +110,7 @@ pub(super) struct Task {
     claims: mpsc::Receiver<Heard>,
     speaker: Option<Speaker>,
     silencer: Silencer,
+    lapses: Lapses,
     /// The grace of the last renewal, and when that was asked for.
     grace: (Duration, Duration),
     /// The last dump of this node's addresses.
@@ -146,6 +148,7 @@ impl Task {
             claims,
             speaker: None,
             silencer: Silencer::default(),
+            lapses: Lapses::default(),
             grace: Default::default(),
             dump: None,
             is_dump_shared: false,
