@@ -132,6 +132,7 @@ fn a_holder_releases_if_a_node_comes_and_goes_before_quorum_is_reported() {
 fn a_ring_that_a_returning_node_forms_is_early_although_its_loss_was_never_reported() {
     Script::nodes(4).device().vip_on(2).run(|s| {
         s.stop_daemon(4);
+        s.cut_from_device(2);
         s.wait(secs(8));
         s.delay(Delay::Rings);
         (1..=3).for_each(|node| s.delay_quorum_reports(node, ms(510)));
