@@ -53,7 +53,8 @@ fn a_planned_move_loses_no_asynchronous_write() {
 
 #[test]
 fn no_write_is_lost_when_events_share_turns() {
-    let scenario = Scenario { busy: Some(4000), ..scenario(Commit::Synchronous, FAILURES) };
+    let scenario =
+        Scenario { busy: Some(4000), impaired_may_overlap: true, ..scenario(Commit::Synchronous, FAILURES) };
     check("no_write_is_lost_when_events_share_turns", 4_200_000, 200, &scenario)
         .includes(|runs| runs.batches > runs.seeds);
 }
