@@ -6,9 +6,10 @@ use std::time::Duration;
 use sfha_core::config::resources::MAX_SERVICES;
 use sfha_core::state::MAX_VIPS;
 use sfha_tests::cluster::{Cluster, MAX_WAIT, many_addresses};
-use sfha_tests::lab::{limit_cpu_of, wait_until};
+use sfha_tests::lab::{LabOptions, limit_cpu_of, wait_until};
 
 use crate::common::rounds;
+use crate::lines::formed_without_mesh;
 
 /// The first node takes new resources, and the third only watches.
 fn formed(label: &str) -> Cluster {
@@ -38,13 +39,13 @@ fn all_vips_start_move_and_are_taken_over_on_a_starved_node() {
 
 #[test]
 fn a_holder_that_is_too_slow_for_its_vips_leaves_them_to_another_node() {
-    let cluster = formed("many-slow");
+    let cluster = formed_without_mesh(LabOptions::unique("many-slow"));
     cluster.set_vips(MAX_VIPS).unwrap();
     cluster.wait_all_on(0, MAX_VIPS).unwrap();
     let journal = || cluster.node(0).journal(&["-u", "sfha"]).unwrap();
     wait_until("a line for each VIP", MAX_WAIT, || journal().matches("vip acquired").count() == MAX_VIPS)
         .unwrap();
-    limit_cpu_of(cluster.unit_pid(0, "sfha.service").unwrap(), Some(2)).unwrap();
+    cluster.node(0).limit_cpu(Some(3)).unwrap();
     wait_until("the daemon to end", MAX_WAIT, || journal().contains("too little processor time")).unwrap();
     cluster.wait_all_on(1, MAX_VIPS).unwrap();
 }
