@@ -206,6 +206,21 @@ pub enum GroupMessage {
     Leaving,
 }
 
+impl GroupMessage {
+    /// It only changes what the ledger says of one resource. A member that joins may miss it: the round reports the result.
+    #[must_use]
+    pub fn is_batchable(&self) -> bool {
+        matches!(
+            self,
+            Self::Take { .. }
+                | Self::Released { .. }
+                | Self::Report { .. }
+                | Self::Guarded { .. }
+                | Self::Impaired { .. }
+        )
+    }
+}
+
 /// Names the author of what the sender does next. It is only for the history, and decides nothing.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Note {
@@ -485,20 +500,5 @@ mod tests {
         let event = crate::Event::Delivered { from: round.by, message };
         let record = serde_json::to_string(&event).unwrap();
         assert_eq!(serde_json::from_str::<crate::Event>(&record).unwrap(), event);
-    }
-}
-
-impl GroupMessage {
-    /// It only changes what the ledger says of one resource. A member that joins may miss it: the round reports the result.
-    #[must_use]
-    pub fn is_batchable(&self) -> bool {
-        matches!(
-            self,
-            Self::Take { .. }
-                | Self::Released { .. }
-                | Self::Report { .. }
-                | Self::Guarded { .. }
-                | Self::Impaired { .. }
-        )
     }
 }
