@@ -5,7 +5,6 @@
 
 mod conflicts;
 mod gateways;
-mod lapses;
 mod lifetime;
 mod query;
 mod queue;

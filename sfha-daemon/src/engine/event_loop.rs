@@ -4,6 +4,7 @@
 mod batches;
 mod changes;
 mod handle;
+mod overload;
 mod publisher;
 mod renewal;
 mod services;
@@ -95,6 +96,7 @@ pub struct EventLoop {
     recorder: Option<Recorder>,
     turns: Arc<Turns>,
     late: Arc<Turns>,
+    overload: overload::Overload,
     left: bool,
 }
 
@@ -162,6 +164,7 @@ impl EventLoop {
             recorder: parts.recorder,
             turns: Arc::clone(&handle.turns),
             late: Arc::clone(&handle.late),
+            overload: overload::Overload::default(),
             left: false,
         };
         (this, handle)
@@ -249,6 +252,7 @@ impl EventLoop {
 
     fn take_turn(&mut self, event: Event) {
         self.catch_up();
+        self.overload.observe(&event, self.now());
         self.report_lost_leases(&event);
         let (begun, was_checking) = (Instant::now(), !self.core.may_renew());
         self.handle(event);
@@ -425,6 +429,8 @@ impl EventLoop {
                 let request = DriverCall { id, name, level, call, deadline, is_doubted };
                 calls::start(request, &self.core.state().stonith, self.events_tx.clone());
             }
+            // The paths of a daemon that reports nothing are not judged.
+            Action::Survey { .. } if self.overload.is_late(self.now()) => {}
             Action::Survey { report, nodes, unconfirmed } => {
                 let (mesh, lan) = addresses(self.core.state(), &nodes);
                 let (mesh_unconfirmed, lan_unconfirmed) = addresses(self.core.state(), &unconfirmed);

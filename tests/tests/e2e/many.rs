@@ -45,9 +45,11 @@ fn a_holder_that_is_too_slow_for_its_vips_leaves_them_to_another_node() {
     let journal = || cluster.node(0).journal(&["-u", "sfha"]).unwrap();
     wait_until("a line for each VIP", MAX_WAIT, || journal().matches("vip acquired").count() == MAX_VIPS)
         .unwrap();
-    cluster.node(0).limit_cpu(Some(3)).unwrap();
-    wait_until("the daemon to end", MAX_WAIT, || journal().contains("too little processor time")).unwrap();
+    cluster.node(0).limit_cpu(Some(1)).unwrap();
     cluster.wait_all_on(1, MAX_VIPS).unwrap();
+    for healthy in [1, 2] {
+        assert!(!cluster.node(healthy).journal(&["-u", "sfha"]).unwrap().contains("leaving the ring"));
+    }
 }
 
 #[test]

@@ -23,7 +23,6 @@ use tracing::{debug, info, warn};
 use super::VipRequest;
 use super::conflicts::{Conflicts, Heard};
 use super::gateways::{self, Gateways};
-use super::lapses::Lapses;
 use super::lifetime::Lifetime;
 use super::query::{Answers, Ethernet};
 use super::queue::Queue;
@@ -110,7 +109,6 @@ pub(super) struct Task {
     claims: mpsc::Receiver<Heard>,
     speaker: Option<Speaker>,
     silencer: Silencer,
-    lapses: Lapses,
     /// The grace of the last renewal, and when that was asked for.
     grace: (Duration, Duration),
     /// The last dump of this node's addresses.
@@ -148,7 +146,6 @@ impl Task {
             claims,
             speaker: None,
             silencer: Silencer::default(),
-            lapses: Lapses::default(),
             grace: Default::default(),
             dump: None,
             is_dump_shared: false,
@@ -216,15 +213,19 @@ impl Task {
         self.pending_events.push(Event::ActionFinished { id, outcome });
     }
 
+    fn send_events(&mut self) {
+        for event in self.pending_events.drain(..) {
+            // Fails once the event loop has ended.
+            let _ = self.events.send(event);
+        }
+    }
+
     /// Logs and sends what has happened. Not after every request: other nodes, journal and history react to it, which
     /// would delay VIPs that are still to be moved.
     async fn report(&mut self) {
         self.is_dump_shared = false;
         self.silencer.publish();
-        for event in self.pending_events.drain(..) {
-            // Fails once the event loop has ended.
-            let _ = self.events.send(event);
-        }
+        self.send_events();
         if !self.moved.is_empty() {
             // The event loop tells the next holder first.
             tokio::task::yield_now().await;

@@ -5,7 +5,7 @@ use std::time::Duration;
 use sfha_core::Event;
 use sfha_core::timing::RENEWAL_INTERVAL;
 use tokio::time::{Instant, Interval};
-use tracing::warn;
+use tracing::{error, warn};
 
 use super::EventLoop;
 use crate::actuators::keeper::Asking;
@@ -95,6 +95,17 @@ impl EventLoop {
         let at = since_boot();
         let delay = due.elapsed();
         self.late.record(delay);
+        self.overload.renewed(delay, self.now());
+        if self.overload.is_too_slow(self.now())
+            && (self.core.holds_any() || self.core.is_holder())
+            && self.core.daemons().len() > 1
+        {
+            // Like one that hangs. It would keep its lease, and be given its VIPs again and again.
+            error!(
+                "this node has too little processor time to keep its vips; sfhad ends, so that others take over"
+            );
+            std::process::exit(1);
+        }
         if idle {
             renewal.reset_at(clock::after(clock::LONG_TICK));
         }

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use sfha_core::Event;
 use sfha_core::timing::{ADDRESS_LIFETIME, RENEWAL_INTERVAL};
-use tracing::{error, warn};
+use tracing::warn;
 
 use super::{Placement, Task};
 use crate::clock::since_boot;
@@ -68,18 +68,13 @@ impl Task {
     async fn give_up(&mut self, name: &str, held: &Placement) {
         self.announcing.remove(name);
         warn!(vip = name, interface = held.interface, "the address was not renewed in time: it has lapsed");
-        if self.lapses.add(since_boot()) {
-            // Like one that hangs. It would take minutes to give its VIPs away, and the others would believe them served.
-            error!(
-                "this node has too little processor time to keep its vips; sfhad ends, so that others take over"
-            );
-            std::process::exit(1);
-        }
+
         if let Err(error) = self.remove(&held.interface, held.address).await {
             warn!(vip = name, %error, "cannot remove a lapsed address");
         }
         self.silencer.release(&held.interface, held.address);
         self.remove_routes(held).await;
         self.pending_events.push(Event::Vanished { name: name.to_owned() });
+        self.send_events();
     }
 }
