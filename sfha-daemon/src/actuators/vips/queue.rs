@@ -18,7 +18,7 @@ impl Queue {
     }
 
     /// Whether anything but a renewal waits.
-    pub fn has_changes(&mut self) -> bool {
+    pub fn poll_changes(&mut self) -> bool {
         self.take_arrived();
         self.waiting.iter().any(|it| !matches!(it, VipRequest::Renew { .. }))
     }

@@ -177,7 +177,7 @@ impl Task {
             while let Ok(answers) = self.answers.try_recv() {
                 requests.add_answers(answers);
             }
-            if !requests.has_changes() {
+            if !requests.poll_changes() {
                 self.ask_neighbours();
                 self.report().await;
             }
