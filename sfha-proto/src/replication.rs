@@ -84,6 +84,40 @@ codes! {
         PrimaryRefusesLogin = "primary-refuses-login",
         /// The same of a server that is read-only.
         ReplicaRefusesLogin = "replica-refuses-login",
+        /// The server runs, and has not answered for several seconds.
+        Hung = "hung",
+        /// The server replays its log after a start.
+        Recovering = "recovering",
+        /// dpkg is replacing the server's package.
+        Upgrading = "upgrading",
+    }
+}
+
+codes! {
+    /// What a driver warns of, although the copy works. Each comes with the names of what it is about.
+    CopyWarningCode {
+        /// These settings only take effect with a restart.
+        RestartPending = "restart-pending",
+        /// The same, and the primary has to restart first, on its node.
+        LoweringPending = "lowering-pending",
+        /// This program was replaced on disk since it started.
+        OldProgram = "old-program",
+        /// These settings are not the same as on the primary.
+        OtherSettings = "other-settings",
+        /// The server cannot read these lines of its configuration, and would not start.
+        BadLines = "bad-lines",
+        /// sfha has turned these lines into comments: they kept its own settings from taking effect.
+        DisabledLines = "disabled-lines",
+        /// The node lacks these files, which the settings name or the primary has.
+        MissingFiles = "missing-files",
+        /// The commits of these databases and roles do not wait for the copies.
+        UnsafeCommits = "unsafe-commits",
+        /// No copy can be rebuilt while these tablespaces exist.
+        Tablespaces = "tablespaces",
+        /// These replication slots are lost when the primary changes.
+        Slots = "slots",
+        /// The disk of this folder is almost full.
+        LowSpace = "low-space",
     }
 }
 
