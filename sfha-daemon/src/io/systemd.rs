@@ -3,7 +3,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use tokio::sync::{Mutex, OnceCell, Semaphore, SemaphorePermit};
+use tokio::sync::{Mutex, OnceCell};
 use tokio::time::Instant;
 use zbus::DBusError as _;
 use zbus::proxy::CacheProperties;
@@ -14,11 +14,13 @@ mod parts;
 mod properties;
 mod stopping;
 mod transient;
+mod turns;
 pub mod watch;
 
 use jobs::Jobs;
 pub use parts::Part;
 pub use stopping::{Activity, End, Snapshot, StopCommand};
+use turns::{Turn, unless_silent};
 
 /// The unit of this daemon.
 pub const DAEMON: &str = "sfha.service";
@@ -44,13 +46,10 @@ const SERVICE: &str = ".service";
 /// Default time limit for a job.
 const JOB_TIMEOUT: Duration = Duration::from_secs(20);
 
-/// Time limit for calls that start no job.
+/// A call that starts no job fails when systemd has been silent for so long.
 const CALL_TIMEOUT: Duration = Duration::from_secs(5);
 
 const RETRY_INTERVAL: Duration = Duration::from_millis(100);
-
-/// Bounds the calls that wait for a reply. dbus-daemon refuses more than 128, and systemd answers one at a time.
-static CALLS: Semaphore = Semaphore::const_new(16);
 
 /// An error of a systemd operation.
 #[derive(Debug, thiserror::Error)]
@@ -76,7 +75,15 @@ pub enum SystemdError {
         /// `failed`, `timeout`, `dependency`, `canceled`, …
         result: String,
     },
-    /// The time limit passed.
+    /// systemd answers no call.
+    #[error("{action} {unit}: systemd does not answer")]
+    Silent {
+        /// The operation.
+        action: &'static str,
+        /// The unit.
+        unit: String,
+    },
+    /// The time limit of a job passed.
     #[error("{action} {unit}: not done in {} s", limit.as_secs_f32())]
     Deadline {
         /// The operation.
@@ -95,12 +102,12 @@ impl SystemdError {
         match self {
             Self::Bus { source: zbus::Error::MethodError(name, _, _), .. } => Some(name.to_string()),
             Self::Bus { source: zbus::Error::FDO(error), .. } => Some(error.name().to_string()),
-            Self::Bus { .. } | Self::Job { .. } | Self::Deadline { .. } => None,
+            Self::Bus { .. } | Self::Job { .. } | Self::Silent { .. } | Self::Deadline { .. } => None,
         }
     }
 }
 
-/// Repeats a call that the bus has refused, or that systemd has dropped while it re-executed itself.
+/// Repeats a call that the bus has refused, that systemd has dropped while it re-executed itself, or that found it busy.
 pub async fn until_answered<T, F: Future<Output = Result<T, SystemdError>>>(
     call: impl Fn() -> F,
 ) -> Result<T, SystemdError> {
@@ -108,10 +115,11 @@ pub async fn until_answered<T, F: Future<Output = Result<T, SystemdError>>>(
     loop {
         let outcome = call().await;
         let refusal = outcome.as_ref().err().and_then(SystemdError::refusal).unwrap_or_default();
-        let may_pass = matches!(
-            refusal.strip_prefix("org.freedesktop.DBus.Error."),
-            Some("LimitsExceeded" | "NoMemory" | "NoReply" | "ServiceUnknown" | "NameHasNoOwner")
-        );
+        let may_pass = matches!(outcome, Err(SystemdError::Silent { .. }))
+            || matches!(
+                refusal.strip_prefix("org.freedesktop.DBus.Error."),
+                Some("LimitsExceeded" | "NoMemory" | "NoReply" | "ServiceUnknown" | "NameHasNoOwner")
+            );
         if !may_pass || Instant::now() >= *deadline.get_or_insert(Instant::now() + JOB_TIMEOUT) {
             return outcome;
         }
@@ -183,7 +191,7 @@ impl Systemd {
 
     /// As [`Self::start`], with a time limit. The job continues after that.
     pub async fn start_within(&self, unit: &str, limit: Duration) -> Result<(), SystemdError> {
-        let turn = CALLS.acquire().await.ok();
+        let turn = self.turn("start", unit, limit).await?;
         let deadline = Instant::now() + limit;
         // systemd does not start a unit that hit its start limit until this reset. The call fails for a unit that is
         // not loaded, which has nothing to reset.
@@ -228,7 +236,7 @@ impl Systemd {
         mode: &str,
         limit: Duration,
     ) -> Result<(), SystemdError> {
-        self.job_in_turn(action, unit, mode, limit, CALLS.acquire().await.ok()).await
+        self.job_in_turn(action, unit, mode, limit, self.turn(action, unit, limit).await?).await
     }
 
     /// The turn ends once systemd has the job, so a slow unit delays no other.
@@ -238,7 +246,7 @@ impl Systemd {
         unit: &str,
         mode: &str,
         limit: Duration,
-        turn: Option<SemaphorePermit<'_>>,
+        turn: Turn,
     ) -> Result<(), SystemdError> {
         let bus_error = |source| SystemdError::Bus { action, unit: unit.to_owned(), source };
         let work = async {
@@ -249,7 +257,7 @@ impl Systemd {
                 "restart" => manager.restart_unit(name, mode).await,
                 _ => manager.start_unit(name, mode).await,
             };
-            drop(turn);
+            turn.end();
             let job = job.map_err(bus_error)?;
             let result = jobs.result_of(&job).await.ok_or_else(|| {
                 bus_error(zbus::Error::Failure("the connection ended before the job did".to_owned()))
@@ -282,7 +290,7 @@ impl Systemd {
             manager.reset_failed_unit(unit.to_owned()).await?;
             Ok(end)
         };
-        match with_time_limit("inspect", unit, read).await? {
+        match self.call("inspect", unit, read).await? {
             (nix::libc::CLD_EXITED, status @ 1..) => Ok(status),
             _ => Err(failed),
         }
@@ -296,7 +304,7 @@ impl Systemd {
             manager.link_unit_files(paths, true, true).await?;
             manager.reload().await
         };
-        with_time_limit("link", &unit, link).await
+        self.call("link", &unit, link).await
     }
 
     /// Undoes [`Self::link`], by the names of the units.
@@ -307,7 +315,7 @@ impl Systemd {
             manager.disable_unit_files(units, true).await?;
             manager.reload().await
         };
-        with_time_limit("unlink", &unit, unlink).await
+        self.call("unlink", &unit, unlink).await
     }
 
     /// Sends SIGKILL to all processes of a unit. Succeeds if it has none.
@@ -315,7 +323,7 @@ impl Systemd {
         let kill = async {
             self.manager().await?.kill_unit(unit.to_owned(), "all".to_owned(), nix::libc::SIGKILL).await
         };
-        match with_time_limit("kill", unit, kill).await {
+        match self.call("kill", unit, kill).await {
             Err(error) if error.refusal().as_deref() == Some("org.freedesktop.systemd1.NoSuchUnit") => Ok(()),
             Err(error) if error.refusal().as_deref() == Some("org.freedesktop.systemd1.NoSuchProcess") => {
                 Ok(())
@@ -328,7 +336,7 @@ impl Systemd {
     pub async fn clean_state(&self, unit: &str) -> Result<(), SystemdError> {
         let clean =
             async { self.manager().await?.clean_unit(unit.to_owned(), vec!["state".to_owned()]).await };
-        with_time_limit("clean", unit, clean).await
+        self.call("clean", unit, clean).await
     }
 
     /// The units that a timer, socket or path unit starts. They run on when it stops.
@@ -346,7 +354,7 @@ impl Systemd {
                 .await?;
             proxy.triggers().await
         };
-        with_time_limit("inspect", unit, read).await
+        self.call("inspect", unit, read).await
     }
 
     /// Disables a unit at boot. Succeeds if it is not installed.
@@ -360,7 +368,7 @@ impl Systemd {
     /// The unit file's state: `enabled`, `disabled`, `static`, `masked`, …; `None` if the unit is not installed.
     pub async fn file_state(&self, unit: &str) -> Result<Option<String>, SystemdError> {
         let state = async { self.manager().await?.get_unit_file_state(unit.to_owned()).await };
-        match with_time_limit("inspect", unit, state).await {
+        match self.call("inspect", unit, state).await {
             Ok(state) => Ok(Some(state)),
             Err(error) if error.refusal().as_deref() == Some("org.freedesktop.DBus.Error.FileNotFound") => {
                 Ok(None)
@@ -401,7 +409,7 @@ impl Systemd {
             }
             Ok((path.to_string(), Unit { load, active, is_done }))
         };
-        with_time_limit("inspect", unit, read).await
+        self.call("inspect", unit, read).await
     }
 
     /// The current or last run of a service unit.
@@ -419,7 +427,29 @@ impl Systemd {
             let restarts = service(&manager, path).await?.n_restarts().await?;
             Ok(Run { id, restarts, awaits_restart })
         };
-        with_time_limit("inspect", unit, read).await
+        self.call("inspect", unit, read).await
+    }
+
+    async fn turn(&self, action: &'static str, unit: &str, limit: Duration) -> Result<Turn, SystemdError> {
+        let turn = unless_silent(limit, Turn::take(self)).await;
+        turn.ok_or_else(|| SystemdError::Deadline { action, unit: unit.to_owned(), limit })
+    }
+
+    /// For calls that start no job.
+    async fn call<T>(
+        &self,
+        action: &'static str,
+        unit: &str,
+        work: impl Future<Output = zbus::Result<T>>,
+    ) -> Result<T, SystemdError> {
+        let in_turn = async {
+            let turn = Turn::take(self).await;
+            let answer = work.await;
+            turn.end();
+            answer.map_err(|source| SystemdError::Bus { action, unit: unit.to_owned(), source })
+        };
+        let answer = unless_silent(CALL_TIMEOUT, Box::pin(in_turn)).await;
+        answer.unwrap_or_else(|| Err(SystemdError::Silent { action, unit: unit.to_owned() }))
     }
 }
 
@@ -430,17 +460,4 @@ async fn service<'a>(manager: &ManagerProxy<'static>, path: &'a str) -> zbus::Re
         .cache_properties(CacheProperties::No)
         .build()
         .await
-}
-
-async fn with_time_limit<T>(
-    action: &'static str,
-    unit: &str,
-    work: impl Future<Output = zbus::Result<T>>,
-) -> Result<T, SystemdError> {
-    // The time begins with its turn.
-    let _turn = CALLS.acquire().await;
-    match tokio::time::timeout(CALL_TIMEOUT, work).await {
-        Ok(answer) => answer.map_err(|source| SystemdError::Bus { action, unit: unit.to_owned(), source }),
-        Err(_) => Err(SystemdError::Deadline { action, unit: unit.to_owned(), limit: CALL_TIMEOUT }),
-    }
 }

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use sfha_proto::status::ResourceProblem;
 use tokio::sync::Semaphore;
-use tokio::time::{Instant, timeout};
+use tokio::time::{Instant, sleep};
 use tracing::warn;
 
 use crate::error::describe;
@@ -32,11 +32,19 @@ pub async fn start(
         let _ = systemd.clean_state(unit).await;
     }
     let mut job = pin!(until_answered(|| systemd.start_within(unit, limit)));
-    let quick = timeout(MAX_TURN, &mut job).await;
+    let is_slow = async {
+        sleep(MAX_TURN).await;
+        // The next start waits as long as it is systemd that is slow, and not the unit.
+        let _ = until_answered(|| systemd.unit(unit)).await;
+    };
+    let quick = tokio::select! {
+        started = &mut job => Some(started),
+        () = is_slow => None,
+    };
     drop(turn);
     let started = match quick {
-        Ok(started) => started,
-        Err(_) => job.await,
+        Some(started) => started,
+        None => job.await,
     };
     if started.is_ok() {
         after_job.await;
@@ -63,7 +71,7 @@ fn failed(unit: &str, error: &SystemdError) -> ResourceProblem {
     match (error, error.refusal().as_deref()) {
         (_, Some("org.freedesktop.systemd1.NoSuchUnit")) => ResourceProblem::NoSuchUnit,
         (_, Some("org.freedesktop.systemd1.UnitMasked")) => ResourceProblem::UnitMasked,
-        (SystemdError::Deadline { .. }, _) => ResourceProblem::StartTimedOut,
+        (SystemdError::Deadline { .. } | SystemdError::Silent { .. }, _) => ResourceProblem::StartTimedOut,
         (SystemdError::Job { result, .. }, _) if result == "timeout" => ResourceProblem::StartTimedOut,
         (SystemdError::Bus { .. } | SystemdError::Job { .. }, _) => ResourceProblem::StartFailed,
     }

@@ -2,7 +2,7 @@
 
 use std::collections::VecDeque;
 
-use super::{SERVICE, Systemd, SystemdError, with_time_limit};
+use super::{SERVICE, Systemd, SystemdError};
 
 /// More units than this are not stopped along with a service.
 const MAX_PARTS: usize = 32;
@@ -44,7 +44,7 @@ impl Systemd {
             }
             Ok(parts)
         };
-        with_time_limit("inspect", unit, read).await
+        self.call("inspect", unit, read).await
     }
 
     async fn part(&self, name: String) -> zbus::Result<(Part, Vec<String>)> {

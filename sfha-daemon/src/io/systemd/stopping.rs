@@ -7,7 +7,7 @@ use zbus::proxy::CacheProperties;
 use zbus_systemd::systemd1::UnitProxy;
 
 use super::properties::path_of;
-use super::{DAEMON, SERVICE, Systemd, SystemdError, with_time_limit};
+use super::{DAEMON, SERVICE, Systemd, SystemdError};
 
 /// `ActiveState` of a unit.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
@@ -133,13 +133,13 @@ impl Systemd {
                 stop_post: commands(it.exec_stop_post),
             })
         };
-        let snapshot = with_time_limit("inspect", unit, read).await?;
+        let snapshot = self.call("inspect", unit, read).await?;
         Ok(Snapshot { processes: self.processes(unit).await?, ..snapshot })
     }
 
     async fn processes(&self, unit: &str) -> Result<Vec<u32>, SystemdError> {
         let processes = async { self.manager().await?.get_unit_processes(unit.to_owned()).await };
-        match with_time_limit("inspect", unit, processes).await {
+        match self.call("inspect", unit, processes).await {
             Ok(processes) => Ok(processes.into_iter().map(|(_, pid, _)| pid).collect()),
             Err(error) if error.refusal().as_deref() == Some("org.freedesktop.systemd1.NoSuchUnit") => {
                 Ok(Vec::new())
@@ -157,13 +157,13 @@ impl Systemd {
                 false => manager.unref_unit(unit.to_owned()).await,
             }
         };
-        with_time_limit("pin", unit, pin).await
+        self.call("pin", unit, pin).await
     }
 
     /// As `systemctl reset-failed`.
     pub async fn reset_failed(&self, unit: &str) -> Result<(), SystemdError> {
         let reset = async { self.manager().await?.reset_failed_unit(unit.to_owned()).await };
-        with_time_limit("reset", unit, reset).await
+        self.call("reset", unit, reset).await
     }
 
     /// Whether a stop job for this unit would wait for the daemon to end: at shutdown, or if systemd has jobs for both.
@@ -175,7 +175,7 @@ impl Systemd {
             Ok(self.manager().await?.system_state().await? == "stopping"
                 || self.unit_proxy(unit).await?.job().await?.0 != 0)
         };
-        with_time_limit("inspect", unit, read).await
+        self.call("inspect", unit, read).await
     }
 
     /// As [`Self::stop_within`], but the job does not wait for any other.
@@ -194,12 +194,12 @@ impl Systemd {
             }
             Ok(all)
         };
-        with_time_limit("inspect", DAEMON, read).await
+        self.call("inspect", DAEMON, read).await
     }
 
     /// `After=` of a unit.
     pub async fn earlier_units(&self, unit: &str) -> Result<Vec<String>, SystemdError> {
-        with_time_limit("inspect", unit, async { self.unit_proxy(unit).await?.after().await }).await
+        self.call("inspect", unit, async { self.unit_proxy(unit).await?.after().await }).await
     }
 
     /// The units that start this one along with them.
@@ -208,7 +208,7 @@ impl Systemd {
             let proxy = self.unit_proxy(unit).await?;
             Ok([proxy.wanted_by().await?, proxy.required_by().await?].concat())
         };
-        with_time_limit("inspect", unit, read).await
+        self.call("inspect", unit, read).await
     }
 
     /// The active and starting units whose names match a pattern.
@@ -219,6 +219,6 @@ impl Systemd {
                 self.manager().await?.list_units_by_patterns(states, vec![pattern.to_owned()]).await?;
             Ok(units.into_iter().map(|unit| unit.0).collect())
         };
-        with_time_limit("list", pattern, list).await
+        self.call("list", pattern, list).await
     }
 }

@@ -4,7 +4,7 @@ use std::os::fd::OwnedFd;
 
 use zbus::{Fd, OwnedVariant, Variant};
 
-use super::{DAEMON, Systemd, SystemdError, with_time_limit};
+use super::{DAEMON, Systemd, SystemdError};
 
 impl Systemd {
     /// Starts a unit that does nothing, ordered after `units` and before the daemon.
@@ -65,6 +65,6 @@ impl Systemd {
             let manager = self.manager().await?;
             manager.start_transient_unit(name.to_owned(), "fail".to_owned(), properties, Vec::new()).await
         };
-        with_time_limit("start", name, start).await.map(drop)
+        self.call("start", name, start).await.map(drop)
     }
 }
