@@ -4,9 +4,11 @@
 //! They touch the files of a database only as the user that owns them, and delete no data but a copy that they have just
 //! made. An error is a [`DriverProblem`](sfha_proto::replication::DriverProblem), or the words of the database.
 
+mod package;
 mod postgresql;
 mod redis;
 mod system;
+mod warning;
 
 use std::env;
 
@@ -43,6 +45,8 @@ pub enum Verb {
     Prepare,
     /// Undo that.
     Release,
+    /// After a start has failed: fail with the server's own error.
+    Explain,
     /// Run by the unit before the server starts.
     Starting,
     /// Run by the unit before the server stops.

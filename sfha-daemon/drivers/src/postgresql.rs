@@ -1,26 +1,34 @@
 //! A cluster of Debian's PostgreSQL, 15 or later, with streaming replication.
 
+mod cause;
+mod closed;
+mod control;
 mod follow;
 mod lead;
+mod position;
+mod promote;
 mod rebuild;
 mod server;
 mod settings;
+mod shared;
+mod start;
+mod survey;
 mod unlogged;
+mod warnings;
 
 use std::fs;
 use std::os::unix::fs::MetadataExt as _;
 use std::path::PathBuf;
 use std::process::Command;
 
-use anyhow::{Context as _, Result, ensure};
+use anyhow::{Result, ensure};
 use nix::unistd::{AccessFlags, access};
 use sfha_proto::replication::DriverProblem;
 
 use crate::system::{self, as_user, output};
-use crate::{Call, DONE, Verb};
-use rebuild::Stage;
-use server::{ROLE, Server, lsn};
-use settings::CLOSED;
+use crate::{Call, DONE, Verb, package};
+
+use server::{ROLE, Server};
 
 /// How far a replica is. After a restart it has received nothing.
 const RECEIVED: &str = "greatest(pg_last_wal_receive_lsn(), pg_last_wal_replay_lsn())";
@@ -37,26 +45,37 @@ pub fn run(verb: Verb, version: u32, name: &str, call: &Call) -> Result<u8> {
     if verb == Verb::Release && !config.exists() {
         return system::restore_unit(&call.unit).map(|()| DONE);
     }
+    if verb == Verb::Prepare {
+        package::ensure_settled(&format!("postgresql-{version}"))?;
+    }
     ensure!(programs.join("postgres").exists(), DriverProblem::NotInstalled);
     if verb == Verb::Prepare && !config.join("postgresql.conf").exists() {
         // An empty cluster must never stand in for the data.
         ensure!(call.address != call.primary_address, DriverProblem::NotInstalled);
         let create = || output(Command::new("pg_createcluster").args([&version.to_string(), name]), "");
         as_user(&system::user(USER)?, create)?;
+        system::sync_disk("/etc".as_ref())?;
     }
     let owner = system::owner(&config, USER)?;
     let server = as_user(&owner, || Server::open(programs, config.clone(), call))?;
     match verb {
         Verb::Follow => return as_user(&owner, || server.follow()),
-        Verb::Position => println!("{}", as_user(&owner, || server.position())?),
+        Verb::Position => as_user(&owner, || server.print_position())?,
         Verb::Lead => as_user(&owner, || server.lead())?,
         Verb::Rebuild => as_user(&owner, || server.rebuild())?,
         Verb::Check => println!("port={}", as_user(&owner, || server.check())?),
-        Verb::Starting => as_user(&owner, || server.close())?,
-        Verb::Save | Verb::Stopping => {}
+        Verb::Starting => {
+            system::write(
+                &start::environment_file(&call.unit),
+                as_user(&owner, || server.prepare_start())?,
+                0o644,
+            )?;
+        }
+        Verb::Explain if !server.is_running() => as_user(&owner, || Err(server.why_down()))?,
+        Verb::Explain | Verb::Save | Verb::Stopping => {}
         Verb::Prepare => {
             as_user(&owner, || server.adopt())?;
-            system::extend_unit(&call.unit, "")?;
+            system::extend_unit(&call.unit, &start::unit_settings())?;
         }
         Verb::Release => {
             system::restore_unit(&call.unit)?;
@@ -71,31 +90,6 @@ pub fn run(verb: Verb, version: u32, name: &str, call: &Call) -> Result<u8> {
 }
 
 impl Server<'_> {
-    fn position(&self) -> Result<String> {
-        ensure!(self.stage()? != Some(Stage::Rewinding), DriverProblem::Incomplete);
-        let number = match self.is_running() {
-            true => lsn(&self.sql(&format!(
-                "select case when pg_is_in_recovery() then {RECEIVED} else pg_current_wal_flush_lsn() end"
-            ))?)?,
-            false => self.last_position()?,
-        };
-        let id = system::data_id(&self.data)?.context(DriverProblem::OtherData)?;
-        system::print_kept(&self.data);
-        Ok(format!("{id} {number} {}", self.access_hash()?))
-    }
-
-    /// Of a primary that has stopped cleanly: just after the start of its last record.
-    fn last_position(&self) -> Result<u64> {
-        ensure!(self.has_cluster(), DriverProblem::NotRunning);
-        ensure!(self.control("Database cluster state:")? == "shut down", DriverProblem::NotRunning);
-        Ok(lsn(&self.control("Latest checkpoint location:")?)? + 1)
-    }
-
-    fn control(&self, field: &str) -> Result<String> {
-        let all = output(self.program("pg_controldata").arg(&self.data), "")?;
-        Ok(all.lines().find_map(|line| line.strip_prefix(field)).unwrap_or_default().trim().to_owned())
-    }
-
     /// Returns the port.
     fn check(&self) -> Result<String> {
         let [is_replica, has_tablespaces, is_safe, is_overridden, hba_file, port] = self.row(&format!(
@@ -123,21 +117,10 @@ impl Server<'_> {
 
     fn adopt(&self) -> Result<()> {
         if self.has_cluster() && system::data_id(&self.data)?.is_none() {
-            ensure!(!self.data.join(STANDBY_SIGNAL).exists(), DriverProblem::IsReplica);
+            ensure!(!self.is_replica(), DriverProblem::IsReplica);
             system::new_data_id(&self.data)?;
         }
         self.admit_nodes().map(drop)
-    }
-
-    /// Has the server start read-only. Only a rebuilt copy follows a node: it needs that to become consistent.
-    fn close(&self) -> Result<()> {
-        let stage = self.stage()?;
-        ensure!(stage != Some(Stage::Rewinding) && self.has_cluster(), DriverProblem::Incomplete);
-        system::write(&self.data.join(STANDBY_SIGNAL), "", 0o600)?;
-        if stage.is_none() {
-            self.configure(CLOSED)?;
-        }
-        Ok(())
     }
 
     /// Returns whether the server is to run.
@@ -147,7 +130,7 @@ impl Server<'_> {
         let is_writable = match &id {
             Some(id) => self.call.stays_writable(id) && self.stage()?.is_none(),
             // The database was never taken over, or is released already.
-            None => self.has_cluster() && !self.data.join(STANDBY_SIGNAL).exists(),
+            None => self.has_cluster() && !self.is_replica(),
         };
         if is_writable {
             system::remove(&self.data.join(STANDBY_SIGNAL))?;

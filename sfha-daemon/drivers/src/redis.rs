@@ -48,6 +48,7 @@ pub fn run(verb: Verb, instance: &str, call: &Call) -> Result<u8> {
         Verb::Check => {
             ensure!(as_user(&owner, || server.info())?.get("role") == "master", DriverProblem::IsReplica)
         }
+        Verb::Explain => {}
         Verb::Save => as_user(&owner, || server.save())?,
         Verb::Starting => as_user(&owner, || server.starting())?,
         Verb::Stopping => as_user(&owner, || server.stopping())?,

@@ -6,17 +6,22 @@ use std::os::fd::AsRawFd as _;
 use std::os::unix::fs::{MetadataExt as _, OpenOptionsExt as _, PermissionsExt as _};
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
+use std::sync::mpsc;
 use std::time::{Duration, Instant};
 
 use anyhow::{Context as _, Result, anyhow, bail};
 use nix::fcntl::OFlag;
-use nix::unistd::{Gid, Uid, User, setgroups, setresgid, setresuid};
+use nix::sys::signal::{Signal, kill};
+use nix::unistd::{Gid, Pid, Uid, User, setgroups, setresgid, setresuid};
 use ring::digest::{SHA256, digest};
 use sfha_core::driver::{KEPT, MAX_KEPT};
 use sfha_proto::replication::DriverProblem;
 
 /// In the data directory. A database's own identity is not enough: machines made from one image share it.
 const ID_FILE: &str = "sfha.id";
+
+/// A server that takes longer for a simple question is hung.
+pub const ANSWER_TIMEOUT: Duration = Duration::from_secs(8);
 
 const POLL_INTERVAL: Duration = Duration::from_millis(20);
 
@@ -85,6 +90,20 @@ pub fn write(path: &Path, content: impl AsRef<[u8]>, mode: u32) -> Result<bool> 
     Ok(true)
 }
 
+/// As [`write()`], for a file that is smaller than a block. On a full disk, it is overwritten in place.
+pub fn write_small(path: &Path, content: &str, mode: u32) -> Result<()> {
+    let in_place = || {
+        let mut file = File::options().write(true).open(path)?;
+        let old_length = usize::try_from(file.metadata()?.len()).unwrap_or(0);
+        // Nobody ever reads the end of the old text.
+        let padding = "\n".repeat(old_length.saturating_sub(content.len()));
+        file.write_all([content, &padding].concat().as_bytes())?;
+        file.set_len(content.len() as u64)?;
+        file.sync_all()
+    };
+    write(path, content, mode).map(drop).or_else(|error| in_place().map_err(|_| error))
+}
+
 pub fn remove(path: &Path) -> Result<()> {
     match fs::remove_file(path) {
         Err(error) if error.kind() == ErrorKind::NotFound => Ok(()),
@@ -104,6 +123,11 @@ pub fn rename(from: &Path, to: &Path) -> Result<()> {
     fs::rename(from, to)
         .and_then(|()| sync_parent(to))
         .with_context(|| format!("cannot rename {}", from.display()))
+}
+
+/// Syncs the whole file system that has this path.
+pub fn sync_disk(path: &Path) -> Result<()> {
+    Ok(nix::unistd::syncfs(File::open(path)?)?)
 }
 
 fn sync_parent(path: &Path) -> std::io::Result<()> {
@@ -164,6 +188,11 @@ pub fn sha256(text: &str) -> String {
 
 /// What a program prints. The error is the first line of its complaint.
 pub fn output(command: &mut Command, input: &str) -> Result<String> {
+    output_within(command, input, Duration::MAX)
+}
+
+/// As [`output`]. After that time the program is killed, and the server that it asks counts as hung.
+pub fn output_within(command: &mut Command, input: &str, limit: Duration) -> Result<String> {
     command.env("LC_ALL", "C.UTF-8").current_dir("/");
     let mut child = match command.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::piped()).spawn()
     {
@@ -171,7 +200,13 @@ pub fn output(command: &mut Command, input: &str) -> Result<String> {
         child => child?,
     };
     let written = child.stdin.take().map(|mut stdin| stdin.write_all(input.as_bytes()));
-    let ended = child.wait_with_output()?;
+    let (pid, (sender, receiver)) = (Pid::from_raw(child.id().try_into()?), mpsc::channel());
+    std::thread::spawn(move || sender.send(child.wait_with_output()).is_ok());
+    let Ok(ended) = receiver.recv_timeout(limit) else {
+        kill(pid, Signal::SIGKILL)?;
+        bail!(DriverProblem::Hung);
+    };
+    let ended = ended?;
     if !ended.status.success() {
         let said = String::from_utf8_lossy(&ended.stderr);
         let line = said.lines().find(|line| line.contains("error")).or(said.lines().next());

@@ -11,6 +11,7 @@ use std::collections::BTreeMap;
 use std::io::ErrorKind;
 use std::net::IpAddr;
 use std::path::PathBuf;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use clap::ValueEnum as _;
@@ -45,12 +46,14 @@ pub struct Driver {
     secret: Keyring,
     /// The connection to a runner that has nothing to do.
     idle: Mutex<Option<BufReader<UnixStream>>>,
+    /// The last call has found the server hung.
+    is_hung: AtomicBool,
 }
 
 impl Driver {
     /// `name` is that of the service.
     pub fn new(name: String, systemd: Systemd, secret: Keyring) -> Self {
-        Self { name, systemd, secret, idle: Mutex::default() }
+        Self { name, systemd, secret, idle: Mutex::default(), is_hung: AtomicBool::default() }
     }
 
     fn unit(&self) -> String {
@@ -94,8 +97,9 @@ impl Driver {
         context: &Context,
         progress: impl Fn(u8),
     ) -> Answer {
-        let is_needed =
-            |it: &&Replicas| it.driver.is_built_in() || !matches!(verb, Verb::Prepare | Verb::Save);
+        let is_needed = |it: &&Replicas| {
+            it.driver.is_built_in() || !matches!(verb, Verb::Prepare | Verb::Save | Verb::Explain)
+        };
         let Some(replicas) = service.replicas.as_deref().filter(is_needed) else { return Answer::Done };
         let mut program = program(verb, &service.unit, replicas, context);
         let password = replication_password(self.secret.own().reveal(), &self.name);
@@ -108,7 +112,17 @@ impl Driver {
             _ => Duration::from_millis(service.start_timeout_ms),
         };
         let ended = tokio::time::timeout(limit, self.run(&program, progress)).await;
-        ended.unwrap_or(Err(DriverProblem::TimedOut)).map_or_else(Answer::Failed, |ended| answer(verb, ended))
+        let answer = ended
+            .unwrap_or(Err(DriverProblem::TimedOut))
+            .map_or_else(Answer::Failed, |ended| answer(verb, ended));
+        self.is_hung.store(answer == Answer::Failed(DriverProblem::Hung), Ordering::Relaxed);
+        answer
+    }
+
+    /// The server would not react to a stop. Redis gets its time all the same: it may have data that is on no disk.
+    pub fn needs_kill(&self, service: &Service) -> bool {
+        self.is_hung.load(Ordering::Relaxed)
+            && service.replicas.as_ref().is_some_and(|it| it.driver != Kind::Redis)
     }
 
     async fn run(&self, program: &Program, progress: impl Fn(u8)) -> Result<Ended, DriverProblem> {

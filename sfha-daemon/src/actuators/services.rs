@@ -361,6 +361,10 @@ impl Task {
 
     async fn stop(&self, service: &Service) -> Result<(), ResourceProblem> {
         let started = self.kept.add_for_stop(&self.name, service);
+        if self.driver.needs_kill(service) {
+            let outcome = self.systemd.kill(&service.unit).await;
+            warn!(service = self.name, ?outcome, "killing the hung server");
+        }
         if let Err(remains) = stop::stop(&self.systemd, &self.kept, &self.name, &started).await {
             if !is_standby(&self.name) {
                 // Fails once the event loop has ended.

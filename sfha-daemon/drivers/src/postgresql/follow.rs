@@ -10,10 +10,11 @@ use sfha_proto::replication::DriverProblem;
 
 use super::RECEIVED;
 use super::rebuild::Stage;
-use super::server::{Server, columns, lsn};
+use super::server::{AS_SENDER, Server, columns, is_closed, lsn};
 use super::settings::CLOSED;
-use crate::system::{self, soon};
-use crate::{DONE, FOREIGN, OUTDATED};
+use super::shared::ANNOUNCED;
+use crate::system::{self, ANSWER_TIMEOUT, soon};
+use crate::{Call, DONE, FOREIGN, OUTDATED};
 
 const CONNECT_TIMEOUT: Duration = Duration::from_millis(500);
 
@@ -50,7 +51,7 @@ impl Log {
 impl Server<'_> {
     pub fn follow(&self) -> Result<u8> {
         let stage = self.stage()?;
-        if stage == Some(Stage::Rewinding) || self.is_empty()? {
+        if stage == Some(Stage::Rewinding) || self.is_wiped()? {
             return Ok(OUTDATED);
         }
         if system::data_id(&self.data)?.as_ref() != Some(&self.call.data_id) {
@@ -59,15 +60,23 @@ impl Server<'_> {
         if !self.is_running() {
             // A fresh copy that does not start has a fault in its settings, which another would have, too.
             let may_help = stage == Some(Stage::Rewound) || (stage.is_none() && self.call.may_replace);
-            ensure!(may_help, DriverProblem::NotRunning);
-            return Ok(OUTDATED);
+            if may_help {
+                return Ok(OUTDATED);
+            }
+            // The operator may have corrected a setting. If the primary is away, the next call tries again.
+            let _ = self.fetch_settings(None);
+            return Err(self.why_down());
         }
         if self.admit_nodes()? {
             self.reload()?;
         }
         let checked =
             self.configured()?.split_once(&self.source()).and_then(|(_, rest)| rest.trim().parse().ok());
-        if stage.is_none() && checked.is_some_and(|timeline| self.streams(timeline).unwrap_or(false)) {
+        if let Some(timeline) = checked.filter(|_| stage.is_none())
+            && let (true, announced) = self.streams(timeline)?
+        {
+            // It stays in sync without them, and the next call tries again.
+            let _ = self.fetch_settings(announced.as_deref());
             return Ok(DONE);
         }
         let log = self.primary_log()?;
@@ -75,11 +84,13 @@ impl Server<'_> {
             Ok((timeline, position)) => log.continues(timeline, position),
             // The server accepts no connection before it is consistent, for which it needs the primary.
             Err(_) if stage == Some(Stage::Rewound) => {
-                log.start <= lsn(&self.control("Latest checkpoint's REDO location:")?)?
-                    && log.continues(
-                        self.control("Min recovery ending loc's timeline:")?.parse()?,
-                        lsn(&self.control("Minimum recovery ending location:")?)?,
-                    )
+                let control = self.control()?;
+                let (timeline, position) = control.consistent()?;
+                log.start <= control.redo()? && log.continues(timeline, position)
+            }
+            Err(error) if is_closed(&error) => {
+                let (timeline, position) = self.end_of_log()?;
+                log.continues(timeline, position)
             }
             Err(error) => return Err(error),
         };
@@ -87,8 +98,12 @@ impl Server<'_> {
             return Ok(OUTDATED);
         }
         self.point_at(&log)?;
+        if let Ok(([_], Some(survey))) = self.row_and_survey("select 1") {
+            self.disable_obstacles(&survey)?;
+        }
         self.reload()?;
-        ensure!(soon(CONNECT_TIMEOUT, || self.streams(log.timeline))?, DriverProblem::NotConnected);
+        ensure!(soon(CONNECT_TIMEOUT, || Ok(self.streams(log.timeline)?.0))?, DriverProblem::NotConnected);
+
         self.set_stage(None)?;
         Ok(DONE)
     }
@@ -104,13 +119,22 @@ impl Server<'_> {
     }
 
     pub fn point_at(&self, log: &Log) -> Result<()> {
-        self.configure(&format!("{CLOSED}{}{}\n", self.source(), log.timeline)).map(drop)
+        self.configure(&format!("{CLOSED}{}{}\n", self.source(), log.timeline))
     }
 
-    fn streams(&self, timeline: u32) -> Result<bool> {
-        let found = self
-            .sql("select sender_host, received_tli from pg_stat_wal_receiver where status = 'streaming'")?;
-        Ok(found == format!("{}|{timeline}", self.call.primary_address))
+    /// Whether it receives that timeline from the primary, and [`ANNOUNCED`] if it is open.
+    fn streams(&self, timeline: u32) -> Result<(bool, Option<String>)> {
+        let Call { node, primary_address, .. } = self.call;
+        match self.row(&format!(
+            "select exists (select from pg_stat_wal_receiver
+                 where (status, sender_host, received_tli) = ('streaming', '{primary_address}', {timeline})), {ANNOUNCED}"
+        )) {
+            Err(error) if is_closed(&error) => {
+                let senders = self.ask_primary("select application_name from pg_stat_replication where state = 'streaming'")?;
+                Ok(( senders.lines().any(|name| name == node), None))
+            }
+            row => row.map(|[streams, announced]| (streams == "t", Some(announced))),
+        }
     }
 
     /// The timeline and the position of this replica.
@@ -118,7 +142,7 @@ impl Server<'_> {
         // In this order: it may be about to change its timeline. One that has received the next counts as on it.
         let statements =
             format!("select {RECEIVED}; select max(received_tli) from pg_stat_wal_receiver; IDENTIFY_SYSTEM");
-        let answer = self.ask("replication=database", &statements)?;
+        let answer = self.ask(AS_SENDER, &statements, ANSWER_TIMEOUT)?;
         let [position, received, _, timeline, _] = columns(&answer.replace('\n', "|"))?;
         Ok((timeline.parse::<u32>()?.max(received.parse().unwrap_or(0)), lsn(&position)?))
     }

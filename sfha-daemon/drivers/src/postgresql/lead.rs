@@ -10,8 +10,9 @@ use ring::digest::{SHA256, digest};
 use ring::{hmac, pbkdf2};
 use sfha_proto::replication::DriverProblem;
 
-use super::server::{ROLE, Server};
+use super::server::{ROLE, Server, is_closed};
 use super::settings::IS_SAFE;
+use super::shared::ANNOUNCED;
 use crate::system::{self, soon};
 
 const RELOAD_TIMEOUT: Duration = Duration::from_secs(3);
@@ -41,35 +42,55 @@ impl Server<'_> {
     pub fn lead(&self) -> Result<()> {
         ensure!(system::data_id(&self.data)?.as_ref() == Some(&self.call.data_id), DriverProblem::OtherData);
         let wanted = standby_names(if self.call.is_synchronous { &self.call.wait_for } else { "" });
-        let verifier = verifier(&self.call.password);
-        let [is_replica, has_role, is_safe, names] = self.row(&format!(
-            "select pg_is_in_recovery(), \
-             exists (select from pg_authid where rolname = '{ROLE}' and rolpassword = '{verifier}'), {IS_SAFE}, \
-             current_setting('synchronous_standby_names')"
-        ))?;
-        let (is_replica, setting) = (is_replica == "t", format!("synchronous_standby_names = '{wanted}'\n"));
-        let before = self.configured()?;
-        let is_set = names == wanted && before.ends_with(&format!("{setting}{IN_EFFECT}"));
-        if self.admit_nodes()? || is_replica || !is_set {
+        let setting = format!("synchronous_standby_names = '{wanted}'\n");
+        let admitted = self.admit_nodes();
+        // Somebody may have put the file of a replica beside a primary.
+        let is_new = self.is_replica() && !self.configured()?.ends_with(IN_EFFECT);
+        if is_new {
             self.configure(&setting)?;
-            self.reload()?;
-            let is_read = || Ok(self.sql("show synchronous_standby_names")? == wanted);
-            ensure!(soon(RELOAD_TIMEOUT, is_read)?, DriverProblem::Overridden);
-            if is_replica {
-                self.promote()?;
-            } else {
-                // Commits only begin to wait once the checkpointer has read the setting.
-                let did_wait = !names.is_empty() && before.ends_with(IN_EFFECT);
-                let checkpoint = if did_wait || wanted.is_empty() { "" } else { "checkpoint;" };
-                // Commits that already wait are only released by a replica's next answer.
-                self.sql(&format!("{checkpoint} select pg_logical_emit_message(true, 'sfha', '')"))?;
+            // A closed server is checked once it is promoted.
+            self.reload_until(&wanted)
+                .or_else(|error| if is_closed(&error) { Ok(()) } else { Err(error) })?;
+            self.promote()?;
+        }
+        let verifier = verifier(&self.call.password);
+        // If the driver is logged in as the role, that has its password.
+        let ([has_role, is_safe, announced, names], survey) = self.row_and_survey(&format!(
+            "select current_setting('is_superuser') as is_superuser, true as has_role \\gset
+             \\if :is_superuser
+             select exists (select from pg_authid where rolname = '{ROLE}' and rolpassword = '{verifier}'
+                 and rolcanlogin and pg_has_role(oid, 'pg_monitor', 'member')) as has_role \\gset
+             \\endif
+             select :'has_role', {IS_SAFE}, {ANNOUNCED}, current_setting('synchronous_standby_names')"
+        ))?;
+        let (before, in_effect) = (self.configured()?, format!("{setting}{IN_EFFECT}"));
+        let is_read = names == wanted && survey.iter().all(|it| it.overriding().next().is_none());
+        if is_new && is_read {
+            self.configure(&in_effect)?;
+        } else if !is_read || !before.ends_with(&in_effect) || matches!(admitted, Ok(true)) {
+            self.configure(&setting)?;
+            self.reload_until(&wanted)?;
+            // Commits only begin to wait once the checkpointer has read the setting.
+            let did_wait = !names.is_empty() && (is_new || before.ends_with(IN_EFFECT));
+            let checkpoint = if did_wait || wanted.is_empty() { "" } else { "checkpoint;" };
+            // Commits that already wait are only released by a replica's next answer.
+            self.ask(
+                "",
+                &format!("{checkpoint} select pg_logical_emit_message(true, 'sfha', '')"),
+                Duration::MAX,
+            )?;
+            self.configure(&in_effect)?;
+        }
+        // The clients need none of the rest, so it never fails the primary.
+        let serve_copies = || {
+            if has_role != "t" {
+                self.create_role(&verifier)?;
             }
-            self.configure(&format!("{setting}{IN_EFFECT}"))?;
-        }
-        if has_role != "t" {
-            self.create_role(&verifier)?;
-        }
-        if let Err(error) = self.mirror_settings() {
+            admitted?;
+            self.mirror_settings()?;
+            survey.map_or(Ok(()), |survey| self.publish_settings(&survey, &announced))
+        };
+        if let Err(error) = serve_copies() {
             println!("warning: {error:#}");
         }
         if is_safe != "t" && self.call.is_synchronous {
@@ -78,30 +99,31 @@ impl Server<'_> {
         Ok(())
     }
 
-    fn promote(&self) -> Result<()> {
-        // Two promotions can choose the same timeline. The new history is a copy of its parent's, comments included, so
-        // the generation tells them apart.
-        let (timeline, _) = self.replayed()?;
-        for (_, path) in self.histories()?.range(timeline..) {
-            system::write(
-                path,
-                format!("{}# generation {}\n", system::read(path)?, self.call.generation),
-                0o600,
-            )?;
-        }
-        self.set_stage(None)?;
-        // pg_promote() itself only polls every 100 ms.
-        let promote = "do $$ begin if pg_is_in_recovery() then perform pg_promote(false); end if; \
-                       while pg_is_in_recovery() loop perform pg_sleep(0.005); end loop; end $$";
-        self.sql(promote).map(drop)
+    /// Returns once `synchronous_standby_names` has that value.
+    fn reload_until(&self, wanted: &str) -> Result<()> {
+        self.reload()?;
+        let is_read = || {
+            let ([names], survey) = self.row_and_survey("show synchronous_standby_names")?;
+            if let Some(survey) = survey
+                && self.disable_obstacles(&survey)?
+            {
+                return self.reload().map(|()| false);
+            }
+            Ok(names == wanted)
+        };
+        ensure!(soon(RELOAD_TIMEOUT, is_read)?, DriverProblem::Overridden);
+        Ok(())
     }
 
-    /// The role gets what pg_rewind(1) needs. Connections with an earlier password end.
+    /// The role gets what pg_rewind(1) needs, and the driver in place of the superuser. Connections with an earlier password end.
     fn create_role(&self, verifier: &str) -> Result<()> {
         let statements = format!(
             "do $$ begin if to_regrole('{ROLE}') is null then create role {ROLE} in role pg_checkpoint; end if; end $$;
+             grant pg_monitor to {ROLE};
+             grant select on pg_file_settings to {ROLE};
              grant connect on database postgres to {ROLE};
-             grant execute on function pg_ls_dir(text, boolean, boolean), pg_stat_file(text, boolean),
+             grant execute on function pg_show_all_file_settings(),
+                 pg_ls_dir(text, boolean, boolean), pg_stat_file(text, boolean),
                  pg_read_binary_file(text), pg_read_binary_file(text, bigint, bigint, boolean) to {ROLE};
              alter role {ROLE} login replication password '{verifier}';
              select pg_terminate_backend(pid) from pg_stat_activity where usename = '{ROLE}'"

@@ -5,6 +5,7 @@ use std::fs;
 use std::io::{BufRead as _, BufReader, ErrorKind};
 use std::path::Path;
 use std::process::{Command, Stdio};
+use std::time::Duration;
 
 use anyhow::{Context as _, Result, bail, ensure};
 use nix::sys::statvfs::statvfs;
@@ -12,7 +13,7 @@ use sfha_proto::replication::DriverProblem;
 
 use super::STANDBY_SIGNAL;
 use super::follow::Log;
-use super::server::{Server, lsn};
+use super::server::Server;
 use crate::system::{self, beside, output};
 
 /// Room that a new copy leaves for the log, in bytes.
@@ -21,7 +22,7 @@ const SPARE_ROOM: u64 = 256 << 20;
 /// Kept beside the data, from the start of a rebuild until the copy has followed.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Stage {
-    /// The data is unusable.
+    /// The data is unusable: 0.3.0 was interrupted while it rewound it in place.
     Rewinding,
     Rewound,
     Copied,
@@ -49,98 +50,78 @@ impl Server<'_> {
         )
     }
 
-    pub fn is_empty(&self) -> Result<bool> {
+    fn is_empty(&self) -> Result<bool> {
         match fs::read_dir(&self.data) {
             Err(error) if error.kind() == ErrorKind::NotFound => Ok(true),
             files => Ok(files.with_context(|| self.data.display().to_string())?.next().is_none()),
         }
     }
 
+    /// No database is left. A server that was still running may have written a few files since.
+    pub fn is_wiped(&self) -> Result<bool> {
+        Ok(self.is_empty()? || !(self.has_cluster() || self.data.join("global/pg_control").exists()))
+    }
+
+    /// The old data stays in its place, untouched, until the new copy is complete.
     pub fn rebuild(&self) -> Result<()> {
         ensure!(!self.is_running(), "PostgreSQL runs outside of its unit");
         let stage = self.stage()?;
         let is_own = stage == Some(Stage::Rewinding)
             || system::data_id(&self.data)?.as_ref() == Some(&self.call.data_id);
-        ensure!(is_own || self.call.may_replace || self.is_empty()?, DriverProblem::OtherData);
+        ensure!(is_own || self.call.may_replace || self.is_wiped()?, DriverProblem::OtherData);
         self.admit_nodes()?;
         let log = self.primary_log()?;
+        let has_tablespaces = self.ask_primary("select count(*) > 2 from pg_tablespace")? == "t";
+        ensure!(self.can_move_aside()? && !has_tablespaces, DriverProblem::Layout);
         let may_rewind = is_own && stage.is_none() && self.call.is_synchronous && !self.call.must_keep;
-        if !(may_rewind && self.can_rewind(&log)? && self.rewind()?) {
-            self.copy(!is_own)?;
+        let new = beside(&self.data, "new");
+        let stage = if may_rewind
+            && self.can_rewind(&log).unwrap_or(false)
+            && fill(&new, || self.rewind(&new)).inspect_err(|error| eprintln!("{error}")).is_ok()
+        {
+            Stage::Rewound
+        } else {
+            fill(&new, || self.download(&new))?;
+            Stage::Copied
+        };
+        system::write(&new.join(STANDBY_SIGNAL), "", 0o600)?;
+        if is_own {
+            self.keep_settings(&new)?
+        } else {
+            self.take_settings(&new)?
         }
+        if !self.is_empty()? {
+            system::move_aside(&self.data)?;
+        }
+        self.set_stage(Some(stage))?;
+        system::rename(&new, &self.data)?;
         self.point_at(&log)
     }
 
     /// A rewound copy replays the primary's log from a checkpoint of its own.
     fn can_rewind(&self, log: &Log) -> Result<bool> {
-        let start = self.control("Latest checkpoint's REDO location:").and_then(|it| lsn(&it));
-        Ok(self.is_ancestor_of(log)? && start.is_ok_and(|start| log.start <= start))
+        // The duplicate would share a tablespace with the data.
+        let has_tablespaces = fs::read_dir(self.data.join("pg_tblspc"))?.next().is_some();
+        Ok(!has_tablespaces && self.is_ancestor_of(log)? && log.start <= self.control()?.redo()?)
     }
 
-    /// Copies the data aside. On a file system that shares blocks, this takes no room at first.
-    fn keep_duplicate(&self) -> Result<()> {
-        let new = beside(&self.data, "new");
+    /// Rewinds a duplicate of the data. On a file system that shares blocks, that takes little room.
+    fn rewind(&self, new: &Path) -> Result<()> {
         let duplicate = |how: &str| {
-            system::remove_folder(&new)?;
-            let copied = output(Command::new("cp").args(["-aLT", how]).arg(&self.data).arg(&new), "");
-            copied.or_else(|error| system::remove_folder(&new).and(Err(error)))
+            fill(new, || output(Command::new("cp").args(["-aT", how]).arg(&self.data).arg(new), "").map(drop))
         };
         if duplicate("--reflink=always").is_err() {
-            let size = output(Command::new("du").args(["-sLB1"]).arg(&self.data), "")?;
+            let size = output(Command::new("du").args(["-sB1"]).arg(&self.data), "")?;
             let size: u64 = size.split('\t').next().unwrap_or_default().parse()?;
-            ensure!(size + SPARE_ROOM <= room_for(&new)?, DriverProblem::NoSpace);
+            ensure!(size + SPARE_ROOM <= room_for(new)?, DriverProblem::NoSpace);
             duplicate("--reflink=never")?;
         }
-        output(Command::new("sync").arg("--file-system").arg(&new), "")?;
-        let kept = system::aside(&self.data);
-        system::rename(&new, &kept)?;
-        eprintln!("{} is kept as {}", self.data.display(), kept.display());
-        Ok(())
-    }
-
-    /// Returns whether that worked.
-    fn rewind(&self) -> Result<bool> {
         // pg_rewind reads the primary's timeline from its last checkpoint.
-        self.ask_primary("checkpoint")?;
-        self.keep_duplicate()?;
-        self.set_stage(Some(Stage::Rewinding))?;
+        self.ask_primary_within("checkpoint", Duration::MAX)?;
         let mut rewind = self.program("pg_rewind");
-        rewind.arg("-D").arg(&self.data).args([
-            "-P",
-            "--no-ensure-shutdown",
-            "--source-server",
-            &self.primary(),
-        ]);
-        if let Err(error) = transfer(&mut rewind, u64::MAX) {
-            eprintln!("{error}");
-            // The data folder is unusable, and its duplicate has everything.
-            system::remove_folder(&self.data)?;
-            return Ok(false);
-        }
-        system::write(&self.data.join(STANDBY_SIGNAL), "", 0o600)?;
-        self.set_stage(Some(Stage::Rewound))?;
-        Ok(true)
-    }
-
-    /// The old data stays in its place until the new copy is complete.
-    fn copy(&self, is_first: bool) -> Result<()> {
-        let has_tablespaces = self.ask_primary("select count(*) > 2 from pg_tablespace")? == "t";
-        ensure!(self.can_move_aside()? && !has_tablespaces, DriverProblem::Layout);
-        let new = beside(&self.data, "new");
-        system::remove_folder(&new)?;
-        if let Err(error) = self.download(&new) {
-            system::remove_folder(&new)?;
-            return Err(error);
-        }
-        system::write(&new.join(STANDBY_SIGNAL), "", 0o600)?;
-        if is_first {
-            self.take_settings(&new)?;
-        }
-        if !self.is_empty()? {
-            system::move_aside(&self.data)?;
-        }
-        self.set_stage(Some(Stage::Copied))?;
-        system::rename(&new, &self.data)
+        rewind.arg("-D").arg(new).args(["-NP", "--no-ensure-shutdown", "--source-server", &self.primary()]);
+        transfer(&mut rewind, u64::MAX)?;
+        system::sync_disk(new)
     }
 
     fn download(&self, to: &Path) -> Result<()> {
@@ -148,6 +129,12 @@ impl Server<'_> {
         backup.args(["-wP", "-c", "fast", "--no-manifest", "-d", &self.primary(), "-D"]).arg(to);
         transfer(&mut backup, room_for(to)?)
     }
+}
+
+/// Has `work` make a new folder. Nothing is left of an earlier attempt, or if it fails.
+fn fill(new: &Path, work: impl FnOnce() -> Result<()>) -> Result<()> {
+    system::remove_folder(new)?;
+    work().or_else(|error| system::remove_folder(new).and(Err(error)))
 }
 
 /// The free bytes for a folder that does not exist yet.

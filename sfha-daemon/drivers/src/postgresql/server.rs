@@ -2,6 +2,7 @@
 
 use std::path::PathBuf;
 use std::process::Command;
+use std::time::Duration;
 
 use anyhow::{Context as _, Result, anyhow, ensure};
 use nix::sys::signal::{Signal, kill};
@@ -11,7 +12,7 @@ use sfha_proto::replication::DriverProblem;
 use super::STANDBY_SIGNAL;
 use super::settings::values_of;
 use crate::Call;
-use crate::system::{output, read, refusal};
+use crate::system::{ANSWER_TIMEOUT, output_within, read, refusal};
 
 /// The role with which the copies connect to the primary.
 pub const ROLE: &str = "sfha_replication";
@@ -23,6 +24,12 @@ const SESSION: &str = "-c synchronous_commit=local -c statement_timeout=0 -c sea
 /// The verifier of the password stays out of the server's log.
 const QUIET: &str = "-c log_statement=none -c log_min_duration_statement=-1 -c log_min_error_statement=panic";
 
+/// Such a connection runs SQL, too, and does not count for `max_connections`.
+pub const AS_SENDER: &str = "replication=database";
+
+/// A copy that waits for a lost primary holds up its own promotion.
+const PRIMARY_TIMEOUT: Duration = Duration::from_secs(5);
+
 pub struct Server<'a> {
     programs: PathBuf,
     pub config: PathBuf,
@@ -32,10 +39,30 @@ pub struct Server<'a> {
 }
 
 /// From `postmaster.pid`.
-struct Postmaster {
-    pid: Pid,
+pub struct Postmaster {
+    pub pid: Pid,
+    pub phase: Phase,
     port: String,
     sockets: String,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub enum Phase {
+    Starting,
+    /// It is a replica without `hot_standby`.
+    NeverOpens,
+    /// A crash of one process closes it again for a while.
+    HasOpened,
+    Stopping,
+}
+
+/// Whether a statement has failed because the replica accepts no connection.
+pub fn is_closed(error: &anyhow::Error) -> bool {
+    error.downcast_ref() == Some(&DriverProblem::Recovering)
+}
+
+fn is_login_error(error: &anyhow::Error) -> bool {
+    error.to_string().contains("connection to server on socket")
 }
 
 impl<'a> Server<'a> {
@@ -49,22 +76,36 @@ impl<'a> Server<'a> {
 
     pub fn program(&self, name: &str) -> Command {
         let mut command = Command::new(self.programs.join(name));
-        command.env_clear().env("LC_ALL", "C.UTF-8").env("PGAPPNAME", "sfha driver");
+        command.env_clear().env("LC_ALL", "C.UTF-8").env("PGAPPNAME", "sfha driver").current_dir("/");
         command
+    }
+
+    pub fn library_folder(&self) -> PathBuf {
+        self.programs.with_file_name("lib")
+    }
+
+    pub fn is_replica(&self) -> bool {
+        self.data.join(STANDBY_SIGNAL).exists()
     }
 
     pub fn has_cluster(&self) -> bool {
         self.data.join("PG_VERSION").exists()
     }
 
-    fn postmaster(&self) -> Result<Postmaster> {
+    pub fn postmaster(&self) -> Result<Postmaster> {
         let text = read(&self.data.join("postmaster.pid"))?;
         let line = |index| text.lines().nth(index).context(DriverProblem::NotRunning);
         let pid = Pid::from_raw(line(0)?.parse()?);
         // The file outlasts a power cut.
         let name = read(format!("/proc/{pid}/comm").as_ref());
         ensure!(name.is_ok_and(|name| name.trim() == "postgres"), DriverProblem::NotRunning);
-        Ok(Postmaster { pid, port: line(3)?.to_owned(), sockets: line(4)?.to_owned() })
+        let phase = match line(7).map(str::trim) {
+            Ok("standby") => Phase::NeverOpens,
+            Ok("ready") => Phase::HasOpened,
+            Ok("stopping") => Phase::Stopping,
+            _ => Phase::Starting,
+        };
+        Ok(Postmaster { pid, phase, port: line(3)?.to_owned(), sockets: line(4)?.to_owned() })
     }
 
     pub fn is_running(&self) -> bool {
@@ -75,30 +116,44 @@ impl<'a> Server<'a> {
         Ok(kill(self.postmaster()?.pid, Signal::SIGHUP)?)
     }
 
-    fn psql(&self, connection: &str, options: &str, statements: &str) -> Result<String> {
+    fn psql(&self, connection: &str, options: &str, statements: &str, limit: Duration) -> Result<String> {
         let mut psql = self.program("psql");
-        output(
-            psql.env("PGOPTIONS", options).args(["-XqAtw", "-v", "ON_ERROR_STOP=1", "-d", connection]),
-            statements,
-        )
+        psql.env("PGOPTIONS", options).args(["-XqAtw", "-v", "ON_ERROR_STOP=1", "-d", connection]);
+        output_within(&mut psql, statements, limit)
     }
 
-    /// `more`: further parameters of the connection.
-    pub fn ask(&self, more: &str, statements: &str) -> Result<String> {
-        let Postmaster { port, sockets, .. } = self.postmaster()?;
+    /// As the superuser, or else as sfha's role. `more`: further parameters of the connection.
+    pub fn ask(&self, more: &str, statements: &str, limit: Duration) -> Result<String> {
+        let Postmaster { port, sockets, phase, .. } = self.postmaster()?;
+        ensure!(phase != Phase::Stopping, DriverProblem::NotRunning);
+        ensure!(phase == Phase::HasOpened || !self.is_replica(), DriverProblem::Recovering);
         let connection = format!("host='{sockets}' port={port} dbname=postgres {more}");
-        // pg_isready needs no login, and fails while the server starts, stops or hangs.
-        let answers = || output(self.program("pg_isready").args(["-d", &connection]), "").is_ok();
-        self.psql(&connection, &format!("{SESSION} {QUIET}"), statements).map_err(|error| {
-            match error.to_string().contains("connection to server on socket") && answers() {
-                true => refusal(!self.data.join(STANDBY_SIGNAL).exists()),
-                false => error,
+        let error = match self.psql(&connection, &format!("{SESSION} {QUIET}"), statements, limit) {
+            Err(error) if is_login_error(&error) => error,
+            answer => return answer,
+        };
+        let as_role =
+            format!("{connection} user={ROLE} passfile={} {AS_SENDER}", self.password_file().display());
+        match self.psql(&as_role, SESSION, statements, limit) {
+            Err(second) if is_login_error(&second) => {}
+            answer => return answer,
+        }
+        // pg_isready needs no login.
+        match self.program("pg_isready").args(["-qd", &connection]).status()?.code() {
+            Some(0) => {
+                // For the next call: `pg_hba.conf` may have been replaced.
+                if !self.call.addresses.is_empty() && self.admit(&self.call.addresses).unwrap_or(false) {
+                    self.reload()?;
+                }
+                Err(refusal(!self.is_replica()))
             }
-        })
+            Some(1) if self.is_replica() => Err(anyhow!(DriverProblem::Recovering)),
+            _ => Err(error),
+        }
     }
 
     pub fn sql(&self, statements: &str) -> Result<String> {
-        self.ask("", statements)
+        self.ask("", statements, ANSWER_TIMEOUT)
     }
 
     pub fn row<const N: usize>(&self, query: &str) -> Result<[String; N]> {
@@ -117,7 +172,17 @@ impl<'a> Server<'a> {
     }
 
     pub fn ask_primary(&self, statements: &str) -> Result<String> {
-        self.psql(&self.primary(), SESSION, statements)
+        self.ask_primary_within(statements, PRIMARY_TIMEOUT)
+    }
+
+    pub fn ask_primary_within(&self, statements: &str, limit: Duration) -> Result<String> {
+        let ask = |more| self.psql(&format!("{} {more}", self.primary()), SESSION, statements, limit);
+        let answer = ask("")
+            .or_else(|error| if error.to_string().contains("FATAL") { ask(AS_SENDER) } else { Err(error) });
+        answer.map_err(|error| match error.downcast_ref() {
+            Some(DriverProblem::Hung) => anyhow!(DriverProblem::NotConnected),
+            _ => error,
+        })
     }
 
     pub fn password_file(&self) -> PathBuf {

@@ -1,14 +1,32 @@
 //! The files in `/etc/postgresql`: sfha's own, its lines in `pg_hba.conf`, and those that a new copy gets.
 
+use std::collections::BTreeSet;
 use std::fs;
 use std::path::{Path, PathBuf};
 
 use anyhow::Result;
 
 use super::server::{ROLE, Server};
+use super::start::FORCED;
+use super::survey::{Line, Survey};
 use crate::system::{self, read, read_bytes, write};
 
-const OWN_FILE: &str = "conf.d/zz-sfha.conf";
+pub const OWN_FILE: &str = "conf.d/zz-sfha.conf";
+
+/// The operator's settings for one node. They are neither copied nor compared.
+pub const NODE_FILE: &str = "conf.d/node.conf";
+
+/// In the data directory. `ALTER SYSTEM` writes it.
+pub const AUTO_FILE: &str = "postgresql.auto.conf";
+
+/// sfha changes these while the server runs.
+pub const ROLE_SETTINGS: [&str; 2] = ["synchronous_standby_names", "primary_conninfo"];
+
+const NODE_SETTINGS: [&str; 6] =
+    ["cluster_name", "data_directory", "external_pid_file", "hba_file", "ident_file", "listen_addresses"];
+
+/// Begins a line that sfha has turned into a comment.
+const DISABLED: &str = "# disabled by sfha: ";
 
 const ACCESS_FILES: [&str; 2] = ["pg_hba.conf", "pg_ident.conf"];
 
@@ -35,6 +53,13 @@ pub const IS_SAFE: &str = "current_setting('fsync')::bool and current_setting('f
 pub const IS_OVERRIDDEN: &str = "exists (select from pg_file_settings where sourcefile not like '%/zz-sfha.conf' \
     and name in ('synchronous_standby_names', 'primary_conninfo', 'primary_slot_name', 'recovery_min_apply_delay'))";
 
+/// Whether a setting should be the same on all copies.
+pub fn is_shared(name: &str) -> bool {
+    !ROLE_SETTINGS.contains(&name)
+        && !NODE_SETTINGS.contains(&name)
+        && FORCED.iter().all(|(it, _)| *it != name)
+}
+
 /// The values of a key in the text of `postgresql.conf`. The last one counts.
 pub fn values_of<'a>(text: &'a str, key: &'a str) -> impl Iterator<Item = &'a str> {
     text.lines().filter_map(move |line| {
@@ -48,7 +73,7 @@ pub fn values_of<'a>(text: &'a str, key: &'a str) -> impl Iterator<Item = &'a st
     })
 }
 
-/// `pg_hba.conf` with a line for each of these addresses at its top, and without sfha's others.
+/// `pg_hba.conf` with a line for each of these addresses and for the socket at its top, and without sfha's others.
 fn with_nodes(file: &[u8], addresses: &str) -> Vec<u8> {
     let line = |address: &str| {
         let prefix = if address.contains(':') { 128 } else { 32 };
@@ -56,7 +81,9 @@ fn with_nodes(file: &[u8], addresses: &str) -> Vec<u8> {
     };
     let lines = file.split_inclusive(|byte| *byte == b'\n');
     let others = lines.filter(|line| !line.trim_ascii_end().ends_with(MARK.as_bytes()));
-    addresses.split_whitespace().flat_map(line).chain(others.flatten().copied()).collect()
+    let local =
+        (!addresses.is_empty()).then(|| format!("local postgres {ROLE} scram-sha-256 {MARK}\n").into_bytes());
+    addresses.split_whitespace().map(line).chain(local).flatten().chain(others.flatten().copied()).collect()
 }
 
 /// The operator's rules, without comments and spacing.
@@ -70,17 +97,45 @@ fn rules(file: &[u8]) -> String {
 fn files(folder: &Path) -> Vec<PathBuf> {
     let included = fs::read_dir(folder.join("conf.d")).into_iter().flatten().flatten();
     let included = included.map(|file| Path::new("conf.d").join(file.file_name()));
-    let included =
-        included.filter(|it| it.extension().is_some_and(|end| end == "conf") && it != Path::new(OWN_FILE));
+    let included = included
+        .filter(|it| it.extension().is_some_and(|end| end == "conf") && it != OWN_FILE && it != NODE_FILE);
     let main = ACCESS_FILES.into_iter().chain(["postgresql.conf"]).map(PathBuf::from);
     included.chain(main).filter(|file| folder.join(file).exists()).collect()
 }
 
 impl Server<'_> {
-    /// Writes sfha's file with the settings of a role. Returns whether it has changed.
-    pub fn configure(&self, role: &str) -> Result<bool> {
+    /// Writes sfha's file with the settings of a role.
+    pub fn configure(&self, role: &str) -> Result<()> {
         let text = format!("# Written by sfha. Changes are overwritten.\n{LISTEN}{REPLICATION}{role}");
-        write(&self.config.join(OWN_FILE), text, 0o644)
+        system::write_small(&self.config.join(OWN_FILE), &text, 0o644)
+    }
+
+    /// Turns the lines into comments that keep sfha's file from taking effect. Returns whether there were any.
+    pub fn disable_obstacles(&self, survey: &Survey) -> Result<bool> {
+        let obstacles: Vec<&Line> =
+            survey.lines.iter().filter(|it| it.blocks_reload()).chain(survey.overriding()).collect();
+        for Line { file, number, .. } in &obstacles {
+            let mut text = read_bytes(file)?;
+            let before = text.split_inclusive(|byte| *byte == b'\n').take(number.saturating_sub(1));
+            let start: usize = before.map(<[u8]>::len).sum();
+            text.splice(start..start, DISABLED.bytes());
+            write(file, text, 0o600)?;
+        }
+        Ok(!obstacles.is_empty())
+    }
+
+    /// As `FILE:LINE`.
+    pub fn disabled_lines(&self, survey: &Survey) -> Vec<String> {
+        let usual =
+            files(&self.config).into_iter().chain([NODE_FILE.into()]).map(|file| self.config.join(file));
+        let included = survey.lines.iter().map(|line| line.file.clone()).chain([self.data.join(AUTO_FILE)]);
+        let mut found = Vec::new();
+        for path in usual.chain(included).collect::<BTreeSet<_>>() {
+            let text = read(&path).unwrap_or_default();
+            let lines = text.lines().zip(1..).filter(|(line, _)| line.starts_with(DISABLED));
+            found.extend(lines.map(|(_, number)| format!("{}:{number}", path.display())));
+        }
+        found
     }
 
     pub fn configured(&self) -> Result<String> {
@@ -99,7 +154,7 @@ impl Server<'_> {
         self.admit(&self.call.addresses)
     }
 
-    fn admit(&self, addresses: &str) -> Result<bool> {
+    pub fn admit(&self, addresses: &str) -> Result<bool> {
         let path = self.config.join("pg_hba.conf");
         write(&path, with_nodes(&read_bytes(&path)?, addresses), 0o640)
     }

@@ -6,6 +6,7 @@ use anyhow::Result;
 
 use super::server::{Server, columns};
 use crate::UNLOGGED;
+use crate::system::ANSWER_TIMEOUT;
 
 const MAX_NAMED: usize = 20;
 
@@ -24,7 +25,8 @@ impl Server<'_> {
                     "dbname='{}' client_encoding=UTF8",
                     name.replace('\\', "\\\\").replace('\'', "\\'")
                 );
-                let found = self.ask(&database, TABLES).unwrap_or_else(|_| format!("{name}.?"));
+                let found =
+                    self.ask(&database, TABLES, ANSWER_TIMEOUT).unwrap_or_else(|_| format!("{name}.?"));
                 tables.extend(found.lines().map(str::to_owned));
             }
         }

@@ -77,7 +77,10 @@ impl Task {
             Err(ResourceProblem::NoSuchUnit | ResourceProblem::UnitMasked) => {
                 Answer::Failed(DriverProblem::NotInstalled)
             }
-            Err(_) => Answer::Failed(DriverProblem::NotRunning),
+            Err(_) => match self.driver.call(Verb::Explain, service, context, |_| {}).await {
+                failed @ Answer::Failed(_) => failed,
+                _ => Answer::Failed(DriverProblem::NotRunning),
+            },
         }
     }
 

@@ -1,0 +1,72 @@
+//! `position`: how far the copy is, from the server if that is open, and else from its files.
+
+use anyhow::{Context as _, Result, ensure};
+use sfha_proto::replication::DriverProblem;
+
+use super::RECEIVED;
+use super::rebuild::Stage;
+use super::server::{Phase, Server, is_closed, lsn};
+use crate::system;
+
+/// The log is flushed and sent up to the end of a record, or of a page. Half a record is never replayed.
+const PAGE_BYTES: u64 = 8192;
+
+impl Server<'_> {
+    pub fn print_position(&self) -> Result<()> {
+        let stage = self.stage()?;
+        ensure!(stage != Some(Stage::Rewinding), DriverProblem::Incomplete);
+        let id = system::data_id(&self.data)?.context(DriverProblem::OtherData)?;
+        let number = match self.open_position() {
+            Err(_) if !self.is_running() => self.last_position().ok_or_else(|| self.why_down())?,
+            Err(error) if is_closed(&error) && stage.is_none() => self.closed_position()?,
+            number => number?,
+        };
+        system::print_kept(&self.data);
+        println!("{id} {number} {}", self.access_hash()?);
+        Ok(())
+    }
+
+    fn open_position(&self) -> Result<u64> {
+        let ([number, replayed, is_paused, waits], survey) = self.row_and_survey(&format!(
+            "select case when replica then {RECEIVED} else pg_current_wal_flush_lsn() end,
+                 case when replica then pg_last_wal_replay_lsn() end,
+                 case when replica then pg_is_wal_replay_paused() end,
+                 exists (select from pg_stat_get_activity(null)
+                         where wait_event in ('RecoveryWalStream', 'RecoveryRetrieveRetryInterval'))
+             from pg_is_in_recovery() replica"
+        ))?;
+        let (number, replayed) = (lsn(&number)?, lsn(&replayed).ok());
+        let ends_record = number % PAGE_BYTES != 0;
+        if let Some(replayed) = replayed.filter(|_| ends_record || waits != "t") {
+            println!("replayed {replayed}");
+        }
+        if let Some(stored) = replayed.or(ends_record.then_some(number)) {
+            println!("stored {stored}");
+        }
+        if let Some(survey) = survey {
+            if is_paused == "t"
+                && self.control()?.limits().any(|(name, needed)| survey.limit(name) < Some(needed))
+            {
+                println!("restart");
+            }
+            self.print_warnings(&survey, replayed.is_none());
+        }
+        Ok(number)
+    }
+
+    fn closed_position(&self) -> Result<u64> {
+        // It was to lower its limits as the primary, and another has become that.
+        if self.postmaster()?.phase == Phase::NeverOpens && self.configured()?.contains("primary_conninfo") {
+            println!("restart");
+        }
+        let (_, end) = self.end_of_log()?;
+        println!("stored {end}");
+        Ok(end)
+    }
+
+    /// Of a primary that has stopped cleanly: just after the start of its last record.
+    fn last_position(&self) -> Option<u64> {
+        let control = self.control().ok().filter(|control| control.has_stopped_as_primary())?;
+        Some(control.checkpoint().ok()?.1 + 1)
+    }
+}

@@ -1,0 +1,60 @@
+//! Makes a replica the primary, whether it accepts connections or not.
+
+use std::fs::File;
+use std::time::Duration;
+
+use anyhow::Result;
+use nix::sys::signal::{Signal, kill};
+use nix::unistd::Pid;
+
+use super::server::{Phase, Server, is_closed};
+use crate::system::{self, soon};
+
+/// Time between two looks at what holds up the replay.
+const PATIENCE: Duration = Duration::from_millis(200);
+
+/// The clients, if the replay waits for any of them.
+const IN_THE_WAY: &str = "select pid from pg_stat_activity
+    where backend_type = 'client backend' and pid <> pg_backend_pid() and exists (
+        select from pg_stat_activity where backend_type = 'startup'
+        and (wait_event like 'RecoveryConflict%' or wait_event_type in ('Lock', 'BufferPin')))";
+
+impl Server<'_> {
+    /// Returns once it accepts writes.
+    pub fn promote(&self) -> Result<()> {
+        self.mark_history()?;
+        self.set_stage(None)?;
+        // As `pg_ctl promote`. This also ends a pause of the replay.
+        File::create(self.data.join("promote"))?;
+        kill(self.postmaster()?.pid, Signal::SIGUSR1)?;
+        let is_over = || {
+            let postmaster = self.postmaster().map_err(|_| self.why_down())?;
+            Ok(postmaster.phase == Phase::HasOpened && !self.is_replica())
+        };
+        while !soon(PATIENCE, is_over)? {
+            // A closed server has no clients, and a client may end by itself.
+            for pid in self.sql(IN_THE_WAY).unwrap_or_default().lines() {
+                let _ = kill(Pid::from_raw(pid.parse()?), Signal::SIGTERM);
+            }
+        }
+        let wait = "do $$ begin while pg_is_in_recovery() loop perform pg_sleep(0.005); end loop; end $$";
+        self.ask("", wait, Duration::MAX).map(drop)
+    }
+
+    /// Two promotions can choose the same timeline. The new history is a copy of its parent's, comments included, so the
+    /// generation tells them apart.
+    fn mark_history(&self) -> Result<()> {
+        let timeline = match self.replayed() {
+            Err(error) if is_closed(&error) => self.control()?.reached()?.0,
+            replayed => replayed?.0,
+        };
+        for (_, path) in self.histories()?.range(timeline..) {
+            system::write(
+                path,
+                format!("{}# generation {}\n", system::read(path)?, self.call.generation),
+                0o600,
+            )?;
+        }
+        Ok(())
+    }
+}

@@ -1,0 +1,18 @@
+-- The fields of `Survey`. A lock or a missing right here must not fail the statements before.
+\set ON_ERROR_STOP off
+set statement_timeout = '2s';
+-- Reading the files also updates pending_restart for this session.
+select coalesce(jsonb_agg(jsonb_build_object(
+    'file', sourcefile, 'number', sourceline, 'name', lower(name), 'value', setting, 'error', error
+) order by seqno), '[]') as lines from pg_file_settings where sourcefile is not null \gset
+select jsonb_build_object(
+    'lines', :'lines'::jsonb,
+    'running', array(
+        select jsonb_build_object('name', name, 'value', setting, 'default', boot_val, 'is_pending', pending_restart)
+        from pg_settings where pending_restart or name like 'max%'),
+    'unsafe_commits', array(
+        select concat_ws('@', nullif(setrole, 0)::regrole, (select datname from pg_database where oid = setdatabase))
+        from pg_db_role_setting, unnest(setconfig) setting
+        where setting ~* '^synchronous_commit=(?!(on|true|yes|1|remote_apply)$)'),
+    'tablespaces', array(select spcname from pg_tablespace where spcname not in ('pg_default', 'pg_global')),
+    'slots', array(select slot_name from pg_replication_slots where not temporary));
