@@ -54,7 +54,7 @@ for what in "$@"; do
 		;;
 	demo)
 		packages="$packages ca-certificates corosync systemd systemd-container dbus
-			iproute2 nftables iputils-ping procps psmisc util-linux"
+			iproute2 nftables iputils-ping procps psmisc util-linux e2fsprogs"
 		;;
 	test)
 		packages="$packages wireguard-tools fence-agents corosync-qnetd keepalived mmdebstrap

@@ -36,12 +36,14 @@ pub fn install(node: &Node, options: &str) -> Result<()> {
         "rm -rf /etc/postgresql/*/main /var/lib/postgresql/*/main; install -d -o postgres -g postgres /run/postgresql
          pg_createcluster {VERSION} main -- --no-sync {options}; systemctl start postgresql@{VERSION}-main"
     );
-    node.sh(&script).map(drop)
+    node.sh(&script)?;
+    node.sync_disk()
 }
 
 /// Lets the lab's client write to the server of this node.
 pub fn admit_client(node: &Node) -> Result<()> {
     node.sh("echo 'host all postgres 10.77.0.250/32 trust' | tee -a /etc/postgresql/*/main/pg_hba.conf")?;
+    node.sync_disk()?;
     sql(node, TABLE).map(drop)
 }
 

@@ -36,6 +36,7 @@ pub mod reap;
 pub mod require;
 mod second;
 mod switch;
+mod volatile;
 mod wait;
 mod watch_report;
 mod watcher;
@@ -74,6 +75,7 @@ use nat::Router;
 use place::Place;
 use reap::GlobalLock;
 use switch::Switch;
+use volatile::VolatileDisk;
 
 /// Nodes and client have host numbers below 100; higher ones are for VIPs.
 const MAX_NODES: usize = 32;
@@ -89,6 +91,7 @@ pub struct LabOptions {
     boot: bool,
     base: PathBuf,
     disk: Option<(String, u64)>,
+    has_volatile_disks: bool,
     host_name: Option<String>,
 }
 
@@ -104,6 +107,7 @@ impl LabOptions {
             boot: true,
             base: PathBuf::from("/"),
             disk: None,
+            has_volatile_disks: false,
             host_name: None,
         }
     }
@@ -153,6 +157,12 @@ impl LabOptions {
     /// Mounts a small disk of that many bytes at that path in every node, so that a test can fill it.
     pub fn disk(mut self, path: &str, bytes: u64) -> Self {
         self.disk = Some((path.to_owned(), bytes));
+        self
+    }
+
+    /// Gives every node a disk of 8 GB that loses unsynced writes in a power cut, and that [`Node::fill_disk`] can fill.
+    pub fn with_volatile_disks(mut self) -> Self {
+        self.has_volatile_disks = true;
         self
     }
 
@@ -225,7 +235,12 @@ impl Lab {
         image.build(&self.place, &names, &options.packages)?;
         for node in &self.nodes {
             fs::create_dir_all(node.dir())?;
+            if options.has_volatile_disks {
+                ensure!(options.disk.is_none(), "a small disk cannot be mounted on a volatile one");
+                VolatileDisk::create(&node.dir())?;
+            }
             image.mount_node(&node.dir(), options.host_name.as_ref().unwrap_or(&node.name()))?;
+            node.sync_disk()?;
             if let Some((path, bytes)) = &options.disk {
                 image::mount_disk(&node.disk().join(path.trim_start_matches('/')), *bytes)?;
             }

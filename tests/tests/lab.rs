@@ -406,3 +406,39 @@ fn a_lab_whose_process_was_killed_is_removed_by_the_next_one() {
     };
     wait_for("the node's init to be gone", MAX_WAIT, gone).unwrap();
 }
+
+#[test]
+fn a_volatile_disk_loses_unsynced_writes_and_can_be_filled() {
+    let lab = Lab::up(&LabOptions::unique("volatile").nodes(2).with_volatile_disks()).unwrap();
+    let (node, name) = (lab.node(0), lab.name().to_owned());
+    for round in ["first", "second"] {
+        node.sh(&format!("cd /root; printf {round} >synced; sync synced; printf {round} >>unsynced"))
+            .unwrap();
+        node.cut().unwrap();
+        assert_eq!(node.read_file("/root/synced").unwrap(), round);
+        node.boot().unwrap();
+        node.sh("test -s /root/synced; test ! -s /root/unsynced").unwrap();
+    }
+    wait_until("one loop device for each node", MAX_WAIT, || loop_devices(&name).len() == 2).unwrap();
+
+    let write = || node.sh("runuser -u nobody -- dd if=/dev/zero of=/var/tmp/file bs=8k count=1");
+    node.fill_disk().unwrap();
+    assert!(format!("{:#}", write().unwrap_err()).contains("No space left"));
+    node.free_disk().unwrap();
+    write().unwrap();
+
+    let devices = loop_devices(&name);
+    node.cut().unwrap();
+    lab.down().unwrap();
+    let is_free = |(file, number): &(PathBuf, String)| fs::read_to_string(file).unwrap() != *number;
+    wait_until("free loop devices", MAX_WAIT, || devices.iter().all(is_free)).unwrap();
+}
+
+/// The file `diskseq` of each loop device of a lab, and its number, which changes when the device is released.
+fn loop_devices(lab: &str) -> Vec<(PathBuf, String)> {
+    let of_lab = |device: PathBuf| {
+        fs::read_to_string(device.join("loop/backing_file")).ok().filter(|file| file.contains(lab))?;
+        Some((device.join("diskseq"), fs::read_to_string(device.join("diskseq")).ok()?))
+    };
+    fs::read_dir("/sys/block").unwrap().flatten().filter_map(|entry| of_lab(entry.path())).collect()
+}

@@ -129,6 +129,9 @@ struct Up {
     /// Put these nodes behind one line, as in `--site 1,2`, which `line` then sets; may be repeated
     #[arg(long, value_name = "NODES")]
     site: Vec<String>,
+    /// A power cut loses the writes that were not synced
+    #[arg(long)]
+    volatile_disks: bool,
     /// Return when it is up; `down` ends it
     #[arg(long, short)]
     detach: bool,
@@ -219,6 +222,9 @@ fn hold(up: &Up) -> Result<()> {
     }
     let start = Instant::now();
     let mut options = LabOptions::named(&up.name).nodes(up.nodes);
+    if up.volatile_disks {
+        options = options.with_volatile_disks();
+    }
     for package in &up.deb {
         options = options.package(package);
     }

@@ -43,7 +43,7 @@ pub fn install_in(node: &Node, package: &str) -> Result<()> {
     );
     let output = node.exec_within(INSTALL_TIMEOUT, &["sh", "-ec", &script])?;
     anyhow::ensure!(output.success(), "cannot install {package}: {output:#?}");
-    Ok(())
+    node.sync_disk()
 }
 
 fn target_folder() -> PathBuf {

@@ -99,12 +99,14 @@ impl Node {
         format!("{}: {}", self.name(), command.join(" "))
     }
 
-    /// Writes a file in the node, making the folders it is in; also while the node is off.
+    /// Writes and syncs a file in the node, making the folders it is in; also while the node is off.
     pub fn write_file(&self, path: &str, content: &str) -> Result<()> {
         self.make_folders(path)?;
         let flags = OFlag::O_WRONLY | OFlag::O_CREAT | OFlag::O_TRUNC;
         let mut file = self.open(path, flags)?;
-        file.write_all(content.as_bytes()).with_context(|| format!("{}: {path}", self.name()))
+        file.write_all(content.as_bytes())
+            .and_then(|()| file.sync_all())
+            .with_context(|| format!("{}: {path}", self.name()))
     }
 
     /// Reads a file in the node; also while the node is off, except for files in memory (`/run`, `/tmp`).

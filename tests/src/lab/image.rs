@@ -114,7 +114,7 @@ impl Image {
 
     /// Mounts a node's own layer over the shared one at `dir/root`.
     pub(crate) fn mount_node(&self, dir: &Path, hostname: &str) -> Result<()> {
-        mount_overlay(&[&self.dir.join("upper"), &self.base], dir)?;
+        mount_overlay(&[&self.dir.join("layer/upper"), &self.base], dir)?;
         let root = dir.join("root");
         fs::write(root.join("etc/hostname"), format!("{hostname}\n"))?;
         let id = fs::read_to_string("/proc/sys/kernel/random/uuid")?.replace('-', "");
@@ -133,12 +133,19 @@ pub(crate) fn mount_disk(target: &Path, bytes: u64) -> Result<()> {
 }
 
 fn mount_overlay(lower: &[&Path], dir: &Path) -> Result<()> {
-    for part in ["upper", "work", "root"] {
+    for part in ["layer/upper", "layer/work"] {
         fs::create_dir_all(dir.join(part))?;
     }
     let lower: Vec<_> = lower.iter().map(|path| path.display().to_string()).collect();
-    let (lower, dir) = (lower.join(":"), dir.display());
-    let options = format!("lowerdir={lower},upperdir={dir}/upper,workdir={dir}/work");
+    fs::write(dir.join("lower"), lower.join(":"))?;
+    remount_overlay(dir)
+}
+
+/// Mounts `dir/root` from the layers that it had before.
+pub(crate) fn remount_overlay(dir: &Path) -> Result<()> {
+    fs::create_dir_all(dir.join("root"))?;
+    let (lower, dir) = (fs::read_to_string(dir.join("lower"))?, dir.display());
+    let options = format!("lowerdir={lower},upperdir={dir}/layer/upper,workdir={dir}/layer/work");
     let target = format!("{dir}/root");
     mount(Some("overlay"), target.as_str(), Some("overlay"), MsFlags::empty(), Some(options.as_str()))
         .with_context(|| format!("cannot mount an overlay with {options}"))

@@ -20,6 +20,7 @@ use super::prober::Prober;
 use super::process::{ProcessId, run};
 use super::reap::GlobalLock;
 use super::switch::{Endpoint, Switch};
+use super::volatile::VolatileDisk;
 use super::wait::wait_until;
 
 /// A boot takes a third of a second on an idle machine; this is for one that compiles at the same time, or that
@@ -77,7 +78,14 @@ impl Node {
     /// Its disk as seen from this machine, there also while the node is off; what is in memory (`/run`,
     /// `/tmp`) is not in it.
     pub fn disk(&self) -> PathBuf {
+        if let Err(error) = self.recover_disk() {
+            eprintln!("the disk of {} is lost: {error:#}", self.name());
+        }
         self.dir().join("root")
+    }
+
+    fn recover_disk(&self) -> Result<()> {
+        VolatileDisk::of(&self.dir()).map_or(Ok(()), |disk| disk.recover())
     }
 
     /// The console output of the last boot.
@@ -141,6 +149,7 @@ impl Node {
         let start = Instant::now();
         wait_until("its last life to end", LATE_COMMAND_TIMEOUT, || !self.is_running())
             .with_context(|| format!("{} is running already", self.name()))?;
+        self.recover_disk()?;
         self.connect()?;
         let boot =
             fs::read_to_string(self.dir().join("boot")).map_or(1, |text| text.parse().unwrap_or(0) + 1);
@@ -224,10 +233,14 @@ impl Node {
         }
     }
 
-    /// Power cut: the cable is dead, then everything in the node, at once and without warning. Its disk stays.
+    /// Power cut: the cable is dead, then everything in the node, at once and without warning. Its disk stays; a
+    /// volatile one loses what was not synced.
     pub fn cut(&self) -> Result<()> {
         let group = self.cgroup()?;
         self.set_carrier(false)?;
+        if let Some(disk) = VolatileDisk::of(&self.dir()) {
+            disk.cut()?;
+        }
         group.kill()?;
         wait_until(&format!("the end of {}", self.name()), Duration::from_secs(10), || {
             !group.is_populated()
@@ -244,6 +257,7 @@ impl Node {
         let result = unsafe { libc::kill(i32::try_from(self.pid()?)?, power_off) };
         nix::errno::Errno::result(result)?;
         wait_until(&format!("{} to shut down", self.name()), BOOT_TIMEOUT * 2, || !group.is_populated())?;
+        self.sync_disk()?;
         self.set_carrier(false)
     }
 

@@ -12,7 +12,7 @@ use crate::common::{rounds, vip};
 use crate::recipes::on_all;
 
 fn installed(options: LabOptions) -> Cluster {
-    let cluster = Cluster::fresh(options).unwrap();
+    let cluster = Cluster::fresh(options.with_volatile_disks()).unwrap();
     on_all(&cluster, |node| database::install(node, "--wal-segsize=1").unwrap());
     database::admit_client(cluster.node(0)).unwrap();
     cluster.form_as("10.100.0.1/24", &["--profile", "lan"]).unwrap();

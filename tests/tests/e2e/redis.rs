@@ -4,7 +4,7 @@ use sfha_proto::replication::DriverProblem;
 use sfha_proto::status::WaitCause;
 use sfha_tests::cluster::{Cluster, MAX_WAIT, install_in};
 use sfha_tests::database::{wait_in_sync, wait_service};
-use sfha_tests::lab::{Debian, Node, wait_until};
+use sfha_tests::lab::{Debian, LabOptions, Node, wait_until};
 use sfha_tests::pages::root;
 use sfha_tests::recipe;
 
@@ -38,7 +38,7 @@ fn install(node: &Node, debian: Debian) {
 }
 
 fn check_redis(debian: Debian) {
-    let cluster = Cluster::fresh(lab_of(debian, "redis")).unwrap();
+    let cluster = Cluster::fresh(lab_of(debian, "redis").with_volatile_disks()).unwrap();
     for node in cluster.lab().nodes() {
         install(node, debian);
         node.sh("systemctl start redis-server; redis-cli set origin only-on-$(hostname)").unwrap();
@@ -79,6 +79,7 @@ pub fn replicate_volatile(cluster: &Cluster, debian: Debian) {
     for node in &cluster.lab().nodes()[..2] {
         install(node, debian);
         node.sh("printf 'bind * -::*\\nrequirepass SECRET\\nsave \"\"\\n' >>/etc/redis/redis.conf; systemctl start redis-server").unwrap();
+        node.sync_disk().unwrap();
     }
     add_keys(cluster.node(0), "first");
     cluster.node(0).sh("sfha service add cache redis:default --only node1,node2 --restarts 9 --yes").unwrap();
@@ -103,7 +104,7 @@ fn no_restart_of_redis_erases_a_copy_on_debian_13() {
 }
 
 fn check_restarts(debian: Debian) {
-    let cluster = Cluster::formed_in(lab_of(debian, "redis-restart")).unwrap();
+    let cluster = Cluster::formed_in(lab_of(debian, "redis-restart").with_volatile_disks()).unwrap();
     let [first, second] = [0, 1].map(|node| cluster.node(node));
     let crash = |node: &Node| node.sh("rm -f /var/lib/redis/dump.rdb; pkill -KILL -x redis-server").unwrap();
     let kept = |node: &Node| node.sh("ls /var/lib/redis | grep -c sfha-old || true").unwrap();
@@ -167,7 +168,7 @@ fn check_restarts(debian: Debian) {
 
 #[test]
 fn the_driver_of_the_page_replicates_its_log() {
-    let cluster = Cluster::formed("driver", 3).unwrap();
+    let cluster = Cluster::formed_in(LabOptions::unique("driver").with_volatile_disks()).unwrap();
     let page = std::fs::read_to_string(root().join("docs/fr/pilotes.md")).unwrap();
     recipe::follow(&cluster, &page, "Exemple").unwrap();
     let primary = cluster.node(wait_in_sync(&cluster, &[0, 1]).unwrap());

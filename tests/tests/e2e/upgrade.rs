@@ -202,7 +202,7 @@ fn databases_and_a_compose_project_keep_their_data_through_an_upgrade() {
     if !String::from_utf8_lossy(&contents).contains("sfha-compose@") {
         return println!("that revision has neither");
     }
-    let options = LabOptions::unique("upgrade-data").package(old);
+    let options = LabOptions::unique("upgrade-data").with_volatile_disks().package(old);
     let cluster =
         containers::prepared_in(options, Debian::Bookworm, "docker", &["docker.io", "docker-compose"]);
     on_all(&cluster, |node| database::install(node, "--wal-segsize=1").unwrap());
@@ -224,6 +224,7 @@ fn databases_and_a_compose_project_keep_their_data_through_an_upgrade() {
     for server in cluster.lab().nodes() {
         fs::copy(package().unwrap(), server.disk().join("root/new.deb")).unwrap();
         server.sh("dpkg --force-unsafe-io --install /root/new.deb; systemctl try-restart sfha").unwrap();
+        server.sync_disk().unwrap();
         cluster.wait_in_step(&cluster.all(), MAX_WAIT).unwrap();
         server
             .exec_within(3 * MAX_WAIT, &["sfha", "status", "--wait", "60s", "--mixed-versions"])

@@ -1,0 +1,130 @@
+//! A disk that loses unsynced writes in a power cut: the node's own layer is on ext4, in a sparse file of the lab's tmpfs.
+//! The kernel releases its loop device with the last mount, so removing the lab needs no further step.
+
+use std::fs::{self, File};
+use std::os::fd::AsRawFd;
+use std::path::{Path, PathBuf};
+
+use anyhow::{Context, Result};
+use nix::errno::Errno;
+use nix::fcntl::{FallocateFlags, fallocate};
+use nix::mount::{MntFlags, umount2};
+use nix::unistd::syncfs;
+
+use super::image::remount_overlay;
+use super::node::Node;
+use super::process::run;
+
+/// Only what is written takes memory.
+const BYTES: i64 = 8 << 30;
+
+/// From `linux/ext4.h`.
+const EXT4_IOC_SHUTDOWN: libc::Ioctl = 0x8004_587d;
+const EXT4_GOING_FLAGS_NOLOGFLUSH: u32 = 2;
+
+/// The volatile disk of one node.
+#[derive(Debug)]
+pub(crate) struct VolatileDisk {
+    dir: PathBuf,
+}
+
+impl VolatileDisk {
+    /// Formats and mounts a disk in a node's folder.
+    pub(crate) fn create(dir: &Path) -> Result<()> {
+        let disk = Self { dir: dir.to_owned() };
+        File::create(disk.file())?.set_len(BYTES.unsigned_abs())?;
+        // No reserve for root: an overlay writes as root for every user.
+        let lazy = "-Elazy_itable_init=1,lazy_journal_init=1";
+        run("mkfs.ext4", &["-q", "-m0", "-Jsize=16", "-O^resize_inode", lazy, &disk.file()])?;
+        disk.mount()
+    }
+
+    /// The disk in a node's folder, if it has one.
+    pub(crate) fn of(dir: &Path) -> Option<Self> {
+        Some(Self { dir: dir.to_owned() }).filter(|disk| Path::new(&disk.file()).exists())
+    }
+
+    fn file(&self) -> String {
+        self.dir.join("disk.ext4").display().to_string()
+    }
+
+    fn layer(&self) -> PathBuf {
+        self.dir.join("layer")
+    }
+
+    fn cut_mark(&self) -> PathBuf {
+        self.dir.join("disk.cut")
+    }
+
+    fn mount(&self) -> Result<()> {
+        fs::create_dir(self.layer())?;
+        let options = "-oloop,discard,noinit_itable";
+        run("mount", &["-text4", options, &self.file(), &self.layer().to_string_lossy()]).map(drop)
+    }
+
+    /// From now on, nothing more is stored.
+    pub(crate) fn cut(&self) -> Result<()> {
+        if self.cut_mark().exists() {
+            return Ok(());
+        }
+        let layer = File::open(self.layer())?;
+        // SAFETY: the call reads one `u32`.
+        let result =
+            unsafe { libc::ioctl(layer.as_raw_fd(), EXT4_IOC_SHUTDOWN, &EXT4_GOING_FLAGS_NOLOGFLUSH) };
+        Errno::result(result).context("cannot cut the disk's power")?;
+        Ok(fs::write(self.cut_mark(), "")?)
+    }
+
+    /// Mounts what a cut has left. The cut does not do this itself: it would delay the next fault, and slow the failover.
+    pub(crate) fn recover(&self) -> Result<()> {
+        let lock = File::open(&self.dir)?;
+        lock.lock()?;
+        if !self.cut_mark().exists() {
+            return Ok(());
+        }
+        // A copy, because other namespaces may still hold the old mount, which writes when it ends.
+        let copy = format!("{}.next", self.file());
+        run("cp", &["--sparse=always", &self.file(), &copy])?;
+        for mounted in [self.dir.join("root"), self.layer()] {
+            umount2(&mounted, MntFlags::MNT_DETACH)?;
+            // This unmounts it in the other namespaces.
+            fs::remove_dir(mounted)?;
+        }
+        fs::rename(copy, self.file())?;
+        self.mount()?;
+        remount_overlay(&self.dir)?;
+        Ok(fs::remove_file(self.cut_mark())?)
+    }
+}
+
+impl Node {
+    /// Stores all that the node has written so far. `sync` in a node would do so for all nodes and this machine.
+    pub fn sync_disk(&self) -> Result<()> {
+        Ok(syncfs(File::open(self.disk())?)?)
+    }
+
+    /// Leaves no room on a [volatile disk](super::LabOptions::with_volatile_disks), for any user, also after a boot. It
+    /// takes no memory. Call it again to take what the node has freed since.
+    pub fn fill_disk(&self) -> Result<()> {
+        let filler = File::options().create(true).append(true).open(self.filler()?)?;
+        // Writes that wait have reserved more room than they need.
+        self.sync_disk()?;
+        match fallocate(&filler, FallocateFlags::empty(), 0, BYTES) {
+            Ok(()) | Err(Errno::ENOSPC) => self.sync_disk(),
+            Err(error) => Err(error).context("cannot fill the disk"),
+        }
+    }
+
+    /// Gives back the room that [`fill_disk`](Self::fill_disk) has taken.
+    pub fn free_disk(&self) -> Result<()> {
+        File::create(self.filler()?)?;
+        self.sync_disk()
+    }
+
+    /// The node does not see this file.
+    fn filler(&self) -> Result<PathBuf> {
+        let disk = VolatileDisk::of(&self.dir()).context("the lab has no volatile disks")?;
+        disk.recover()?;
+        Ok(disk.layer().join("filler"))
+    }
+}
