@@ -144,7 +144,7 @@ soak-postgresql: ## PostgreSQL loses no write, whatever fails: make soak-postgre
 	@$(SETUP) build lab
 	@./assets/dev/deb.sh lab
 	@$(WITH_DEB) SFHA_DATABASE_ROUNDS=$(ROUNDS) $(if $(MB),SFHA_DATABASE_MB=$(MB)) \
-		cargo nextest run --profile soak --no-capture --test e2e -E 'test(postgresql::no_acknowledged_write)'
+		cargo nextest run --profile soak --no-capture --test e2e -E 'test(postgresql::rounds::no_failure)'
 
 .PHONY: soak-degraded
 soak-degraded: ## broken paths and bad disks that last a minute each: make soak-degraded SECONDS=60

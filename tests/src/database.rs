@@ -11,7 +11,7 @@ use sfha_proto::status::{ServiceState, ServiceStatus};
 use crate::cluster::{Cluster, MAX_WAIT, VIP};
 use crate::lab::{Node, wait_for};
 
-pub use clients::{Primaries, Writer};
+pub use clients::{Batch, Primaries, Writer};
 
 /// The unit of Debian 12's default cluster.
 pub const UNIT: &str = "postgresql@15-main.service";

@@ -34,7 +34,7 @@ pub fn follow(cluster: &Cluster, page: &str, heading: &str) -> Result<()> {
                 for (number, line) in typed(block) {
                     let nodes = match block.lines().nth(number).and_then(|line| line.split_once(" # ")) {
                         Some((_, "sur chaque nœud")) => all,
-                        Some((_, "sur un seul nœud")) => first,
+                        Some((_, "sur un seul nœud" | "sur ce nœud" | "sur le primaire")) => first,
                         _ if line.starts_with("sfha ") => first,
                         _ => all,
                     };

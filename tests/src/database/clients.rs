@@ -140,6 +140,28 @@ impl Writer {
     }
 }
 
+/// Transactions of several seconds, each with hundreds of subtransactions. A replica that starts meanwhile does not open.
+pub struct Batch(Log);
+
+impl Batch {
+    /// Its table.
+    pub const TABLE: &str = "create table batch (n int)";
+
+    /// It connects again after each failure.
+    pub fn start(lab: &Lab, host: Ipv4Addr) -> Result<Self> {
+        const STEP: &str = "\\set AUTOCOMMIT off\ndo $$ begin for n in 1..3 loop \
+                    begin insert into batch values (n); exception when others then raise; end; end loop; end $$";
+        repeat(lab, &[host], |id| if id % 300 == 0 { "delete from batch; commit" } else { STEP }.to_owned())
+            .map(Self)
+    }
+
+    /// Waits until it has made more subtransactions than PostgreSQL lists in its log.
+    pub fn wait_deep(&self) -> Result<()> {
+        let before = lock(&self.0).len();
+        wait_until("the batch job", MAX_WAIT, || lock(&self.0).len() > before + 30).map(drop)
+    }
+}
+
 /// Asks every node at its own address whether it is a primary.
 pub struct Primaries(Log);
 

@@ -76,6 +76,14 @@ fn all_services_start_move_and_are_taken_over() {
 }
 
 #[test]
+fn all_services_start_on_a_starved_node() {
+    let cluster = formed("many-starved");
+    cluster.node(0).limit_cpu(Some(rounds("SFHA_STARVED_PERCENT", 20).try_into().unwrap())).unwrap();
+    cluster.set_services(MAX_SERVICES).unwrap();
+    cluster.wait_all_on(0, MAX_SERVICES).unwrap();
+}
+
+#[test]
 fn calls_that_the_bus_refuses_fail_no_service() {
     let cluster = formed("many-calls");
     cluster.set_services(12).unwrap();

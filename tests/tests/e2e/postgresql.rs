@@ -1,20 +1,25 @@
 //! Debian's PostgreSQL as a replicated service, with a client that writes all the time.
 
-use std::thread;
-use std::time::{Duration, Instant};
+#[path = "postgresql/faults.rs"]
+mod faults;
+#[path = "postgresql/operating.rs"]
+mod operating;
+#[path = "postgresql/rounds.rs"]
+mod rounds;
+#[path = "postgresql/surprises.rs"]
+mod surprises;
 
 use serde_json::Value;
 use sfha_proto::readiness::Obstacle;
-use sfha_proto::replication::{CopyState, DriverProblem};
+use sfha_proto::replication::CopyState;
 use sfha_proto::status::WaitCause;
-use sfha_tests::cluster::{Cluster, MAX_WAIT, UnixSignal, VIP};
-use sfha_tests::database::{self, DATA, Primaries, UNIT, Writer, sql, wait_in_sync, wait_service};
-use sfha_tests::lab::{Debian, Endpoint, Lab, Node, wait_until};
+use sfha_tests::cluster::{Cluster, MAX_WAIT, VIP};
+use sfha_tests::database::{self, DATA, UNIT, Writer, sql, wait_in_sync, wait_service};
+use sfha_tests::lab::{Debian, Lab, Node, wait_until};
 use sfha_tests::pages::root;
 use sfha_tests::recipe;
-use sfha_tests::rng::Rng;
 
-use crate::common::{lab_of, rounds};
+use crate::common::lab_of;
 use crate::recipes::on_all;
 
 const ALL: [usize; 3] = [0, 1, 2];
@@ -46,13 +51,55 @@ pub fn wait_kept(cluster: &Cluster, node: usize, path: &str) {
 }
 
 fn installed(debian: Debian, label: &str, prepare: impl FnOnce(&Lab)) -> Cluster {
-    let cluster = Cluster::fresh(lab_of(debian, label)).unwrap();
+    let cluster = Cluster::fresh(lab_of(debian, label).with_volatile_disks()).unwrap();
     // Each promotion leaves a segment of the log behind, and each rewind fetches them all.
     on_all(&cluster, |node| database::install(node, "--wal-segsize=1").unwrap());
     database::admit_client(cluster.node(0)).unwrap();
     prepare(cluster.lab());
+    on_all(&cluster, |node| node.sync_disk().unwrap());
     cluster.form().unwrap();
     cluster
+}
+
+/// Runs a script that may take minutes.
+fn run(node: &Node, script: &str) -> String {
+    let output = node.exec_within(4 * MAX_WAIT, &["sh", "-ec", script]).unwrap();
+    assert_eq!(output.code, 0, "{script}\n{}\n{}", output.stdout, output.stderr);
+    output.stdout
+}
+
+/// Waits until that command of sfha prints all these texts.
+fn wait_said(node: &Node, command: &str, texts: &[&str]) {
+    let said = || node.sh(&format!("sleep 0.3; sfha --lang en {command} || true")).unwrap();
+    let has_all = |said: String| texts.iter().all(|it| said.contains(it));
+    wait_until(command, MAX_WAIT, || has_all(said())).unwrap_or_else(|_| panic!("{texts:?}\n{}", said()));
+}
+
+/// Waits until the server is open, and gives that answer.
+fn wait_answer(node: &Node, query: &str, answer: &str) {
+    let is_so = || node.sh("sleep 0.2").and_then(|_| sql(node, query)).is_ok_and(|it| it == answer);
+    wait_until(query, MAX_WAIT, is_so)
+        .unwrap_or_else(|_| panic!("{}: {query}: {:?}", node.name(), sql(node, query)));
+}
+
+/// Returns the nodes, the primary first, once the status says "All OK".
+fn all_ok(cluster: &Cluster) -> [&Node; 3] {
+    wait_in_sync(cluster, &ALL).unwrap();
+    run(cluster.node(0), "sfha service cleanup db; sfha --lang en status --wait 90s");
+    let primary = wait_in_sync(cluster, &ALL).unwrap();
+    ALL.map(|step| cluster.node((primary + step) % 3))
+}
+
+/// Prints the logs of the servers if the test fails.
+struct Logs<'a>(&'a Cluster);
+
+impl Drop for Logs<'_> {
+    fn drop(&mut self) {
+        for node in self.0.lab().nodes().iter().filter(|_| std::thread::panicking()) {
+            let log = node.sh("cat /var/log/postgresql/*.log | grep -v 'postgres@postgres' | tail -n 40");
+            eprintln!("PostgreSQL on {}:\n{}", node.name(), log.unwrap_or_default());
+        }
+    }
 }
 
 fn writer(cluster: &Cluster) -> Writer {
@@ -65,149 +112,6 @@ fn kept(node: &Node, text: &str) -> usize {
         .unwrap()
         .lines()
         .count()
-}
-
-#[derive(Debug, Clone, Copy)]
-enum Fault {
-    PrimaryLosesPower,
-    PlannedMove,
-    HungAndCutOff,
-    LagThenPowerCut,
-    ColdStart,
-    CutDuringPromotion,
-    ReplicaLosesPower,
-    CutOff,
-    HungDaemon,
-    ServerKilled,
-}
-
-const FAULTS: [Fault; 10] = {
-    use Fault::*;
-    [
-        PrimaryLosesPower,
-        PlannedMove,
-        HungAndCutOff,
-        LagThenPowerCut,
-        ColdStart,
-        CutDuringPromotion,
-        ReplicaLosesPower,
-        CutOff,
-        HungDaemon,
-        ServerKilled,
-    ]
-};
-
-const ORDERS: [[usize; 3]; 6] = [[1, 2, 0], [2, 1, 0], [1, 0, 2], [2, 0, 1], [0, 1, 2], [0, 2, 1]];
-
-/// `nodes` has the primary first. Returns once writes are acknowledged in spite of the fault.
-fn strike(cluster: &Cluster, writer: &Writer, round: usize, nodes: [usize; 3]) {
-    let [primary, replica, third] = nodes.map(|node| cluster.node(node));
-    let without = |gone: &Node| {
-        wait_in_sync(cluster, &Vec::from_iter(ALL.into_iter().filter(|it| *it != gone.index()))).unwrap()
-    };
-    let hang = || cluster.signal(primary.index(), "sfha", UnixSignal::SIGSTOP).unwrap();
-    let cut_off = || {
-        // The client still reaches it.
-        for other in [replica, third] {
-            cluster.lab().block(Endpoint::Node(primary.index()), Endpoint::Node(other.index())).unwrap();
-        }
-        without(primary);
-    };
-    let interrupted = || {
-        wait_service(cluster, third.index(), "the primary's end", |it| it.holder != Some(primary.name()))
-            .unwrap()
-    };
-    match FAULTS[round % FAULTS.len()] {
-        Fault::PrimaryLosesPower => primary.cut().unwrap(),
-        Fault::ReplicaLosesPower => replica.cut().unwrap(),
-        Fault::PlannedMove => {
-            drop(cluster.ask::<Value>(0, &["failover", "db", "--to", &replica.name()]).unwrap())
-        }
-        Fault::CutOff => cut_off(),
-        Fault::HungAndCutOff => {
-            hang();
-            cut_off();
-        }
-        Fault::HungDaemon => {
-            hang();
-            interrupted();
-        }
-        Fault::ServerKilled => drop(primary.sh("pkill -KILL -x postgres").unwrap()),
-        Fault::LagThenPowerCut => {
-            replica.sh("pkill -STOP -f 'walreceive[r]'").unwrap();
-            without(replica);
-            writer.wait_written().unwrap();
-            primary.cut().unwrap();
-            wait_in_sync(cluster, &[third.index()]).unwrap();
-            replica.sh("pkill -CONT -x postgres").unwrap();
-        }
-        Fault::CutDuringPromotion => {
-            let _moving = third.spawn(&["sfha", "failover", "db", "--to", &replica.name()]).unwrap();
-            interrupted();
-            // Somewhere between its question to the copies and its first write.
-            thread::sleep(Duration::from_millis(Rng::new(round as u64).below(700)));
-            replica.cut().unwrap();
-        }
-        Fault::ColdStart => {
-            replica.cut().unwrap();
-            writer.wait_written().unwrap();
-            [primary, third].iter().for_each(|node| node.cut().unwrap());
-            for index in &ORDERS[round / FAULTS.len() % ORDERS.len()][..2] {
-                cluster.node(nodes[*index]).boot().unwrap();
-            }
-        }
-    }
-    writer.wait_written().unwrap();
-}
-
-/// `make soak-postgresql` runs all faults, ten times each.
-#[test]
-fn no_acknowledged_write_is_lost_and_no_two_nodes_accept_writes() {
-    check_faults(Debian::Bookworm);
-}
-
-#[test]
-fn no_write_is_lost_on_debian_13() {
-    check_faults(Debian::Trixie);
-}
-
-fn check_faults(debian: Debian) {
-    let cluster = installed(debian, "pg-faults", |lab| {
-        let rows = rounds("SFHA_DATABASE_MB", 1) * 900;
-        sql(
-            lab.node(0),
-            &format!("create table ballast as select repeat('x', 1000) from generate_series(1, {rows})"),
-        )
-        .unwrap();
-    });
-    database::replicate(&cluster, "--stop-timeout 10s").unwrap();
-    println!(
-        "size: {}",
-        sql(cluster.node(0), "select pg_size_pretty(pg_database_size('postgres'))").unwrap()
-    );
-    let (writer, primaries) = (writer(&cluster), Primaries::watch(cluster.lab()).unwrap());
-    let mut primary = wait_in_sync(&cluster, &ALL).unwrap();
-    for round in 0..rounds("SFHA_DATABASE_ROUNDS", 5) {
-        let (begun, next) = (Instant::now(), 1 + round / 3 % 2);
-        strike(&cluster, &writer, round, [0, next, 3 - next].map(|step| (primary + step) % 3));
-        cluster.lab().heal().unwrap();
-        for node in cluster.lab().nodes().iter().filter(|node| !node.is_running()) {
-            node.boot().unwrap();
-        }
-        cluster.wait_in_step(&ALL, MAX_WAIT).unwrap();
-        primary = wait_in_sync(&cluster, &ALL).unwrap();
-        writer.wait_written().unwrap();
-        let (count, silence) = (writer.check(cluster.node(primary)).unwrap(), writer.longest_silence(begun));
-        primaries.check().unwrap();
-        println!(
-            "round {}, {:?}: {count} writes, none for {silence:.1?}",
-            round + 1,
-            FAULTS[round % FAULTS.len()]
-        );
-        cluster.node(primary).sh("sfha service cleanup db").unwrap();
-        on_all(&cluster, |node| drop(node.sh("rm -rf /var/lib/postgresql/*/main.sfha-old-*").unwrap()));
-    }
-    cluster.down().unwrap();
 }
 
 #[test]
@@ -238,11 +142,10 @@ fn a_server_is_taken_over_and_given_back_and_no_data_is_deleted() {
         first.sh(&format!("sed -i '/^local/s/{from}$/{to}/' /etc/postgresql/15/main/pg_hba.conf; systemctl reload {UNIT}")).unwrap()
     };
     change_login("peer", "scram-sha-256");
-    wait_service(&cluster, 1, "the refusal", |it| {
-        it.copies[0].problem == Some(DriverProblem::PrimaryRefusesLogin)
-    })
-    .unwrap();
+    third.cut().unwrap();
     writer.wait_written().unwrap();
+    third.boot().unwrap();
+    wait_in_sync(&cluster, &ALL).unwrap();
     change_login("scram-sha-256", "peer");
     first.sh("sfha status --wait 60s").unwrap();
 
@@ -331,9 +234,9 @@ fn an_operator_accepts_the_loss(cluster: &Cluster) {
     follow(cluster, "Ajouter ou reconstruire une copie");
     assert_eq!(kept(third, "only-on-node3"), 1);
     assert_eq!(
-        cluster.sfha(0, &["service", "rebuild", "db", "node3", "--yes"]).unwrap().code,
+        cluster.sfha(0, &["service", "rebuild", "db", "node2", "--yes"]).unwrap().code,
         4,
-        "it is in sync"
+        "it is the primary"
     );
     writer.check(second).unwrap();
 }
