@@ -122,6 +122,13 @@ fn pause_after(since: Duration, about: Duration, unit: Duration) -> Duration {
     unit.mul_f64(units.max(1.0))
 }
 
+/// Comes before work that hundreds of tasks may do at once. They pass one by one, and timers and sockets are served in between.
+pub async fn give_way() {
+    static LINE: tokio::sync::Mutex<()> = tokio::sync::Mutex::const_new(());
+    let _first = LINE.lock().await;
+    tokio::task::yield_now().await;
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

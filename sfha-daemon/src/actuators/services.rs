@@ -304,6 +304,7 @@ impl Task {
         if tokio::time::timeout(ORDER_TIMEOUT, is_ordered).await.is_err() {
             warn!(service = name, "starting before its order at shutdown is set");
         }
+        clock::give_way().await;
         if let Err(failure) = self.kept.add(name, service) {
             warn!(service = name, %failure, "not started: cannot write the list of started services");
             return Err(ResourceProblem::StartFailed);
@@ -360,6 +361,7 @@ impl Task {
     }
 
     async fn stop(&self, service: &Service) -> Result<(), ResourceProblem> {
+        clock::give_way().await;
         let started = self.kept.add_for_stop(&self.name, service);
         if self.driver.needs_kill(service) {
             let outcome = self.systemd.kill(&service.unit).await;

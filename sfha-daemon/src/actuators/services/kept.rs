@@ -102,9 +102,7 @@ impl Kept {
     /// `file-write`: the service must not be started.
     pub fn add(&self, name: &str, service: &Service) -> Result<(), Failure> {
         ocf::write_environment(&self.ocf_folder(), name, service)?;
-        self.change(|list| {
-            list.insert(name.to_owned(), Started::new(service));
-        })
+        self.set(name, Some(Started::new(service)))
     }
 
     /// Adds a service that is about to be stopped, unless it is on the list: sfha may not have started it.
@@ -142,24 +140,24 @@ impl Kept {
     /// Removes a service that has stopped for certain. If the file cannot be written, the service is stopped once more
     /// after a restart, which does no harm.
     pub fn remove(&self, name: &str) {
-        let removed = self.change(|list| {
-            list.remove(name);
-        });
-        if let Err(failure) = removed {
+        if let Err(failure) = self.set(name, None) {
             warn!(service = name, %failure, "cannot remove the service from the list of started services");
         }
         ocf::forget_environment(&self.ocf_folder(), name);
     }
 
-    fn change(&self, change: impl FnOnce(&mut BTreeMap<String, Started>)) -> Result<(), Failure> {
-        let mut started = lock(&self.started);
-        let mut next = started.clone();
-        change(&mut next);
-        if next != *started {
-            self.write(&next)?;
-            *started = next;
+    /// Nothing changes unless the file can be written.
+    fn set(&self, name: &str, entry: Option<Started>) -> Result<(), Failure> {
+        let replace = |list: &mut BTreeMap<String, Started>, entry| match entry {
+            Some(entry) => list.insert(name.to_owned(), entry),
+            None => list.remove(name),
+        };
+        let mut list = lock(&self.started);
+        let old = replace(&mut list, entry);
+        if old.as_ref() == list.get(name) {
+            return Ok(());
         }
-        Ok(())
+        self.write(&list).inspect_err(|_| drop(replace(&mut list, old)))
     }
 
     fn write(&self, list: &BTreeMap<String, Started>) -> Result<(), Failure> {

@@ -4,6 +4,7 @@ use serde::Deserialize;
 use zbus::{Type, as_variant};
 
 use super::Systemd;
+use crate::clock;
 
 /// Parent path of all unit objects.
 pub(super) const UNITS: &str = "/org/freedesktop/systemd1/unit";
@@ -62,13 +63,14 @@ impl Systemd {
         let manager = self.manager().await?;
         let (systemd, interface) =
             (Some("org.freedesktop.systemd1"), Some("org.freedesktop.DBus.Properties"));
-        manager
+        let reply = manager
             .inner()
             .connection()
             .call_method(systemd, path_of(unit), interface, "GetAll", &"")
-            .await?
-            .body()
-            .deserialize()
+            .await?;
+        // It has some 400 properties.
+        clock::give_way().await;
+        reply.body().deserialize()
     }
 }
 
