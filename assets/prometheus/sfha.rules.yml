@@ -52,6 +52,12 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "The copy of {{ $labels.service }} on {{ $labels.node }} is out of sync"
+      - alert: SfhaCopyWarning
+        expr: group by (cluster, service, node, code) (sfha_copy_warning{code!="slots"})
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "The copy of {{ $labels.service }} on {{ $labels.node }} needs attention: {{ $labels.code }}"
       - alert: SfhaWritesWait
         expr: max by (cluster, service) (sfha_writes_wait) == 1
         for: 1m

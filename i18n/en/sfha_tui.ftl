@@ -389,6 +389,7 @@ waits-copy = { $nodes ->
        *[other] it waits for { $nodes } (no other copy is in sync)
     }
 waits-copy-ahead = { $node } has newer writes and cannot take over; put it back in service
+waits-floor = the data on { $nodes } has gone back in time, and lacks acknowledged writes
 waits-record = most nodes have to record its promotion
 waits-intact-disks = after the restore of { $nodes }, only the missing nodes know which copy is in sync
 waits-probe = { $node } is checking that it does not run there already
@@ -576,6 +577,8 @@ error-invalid-parameter = Invalid value for “{ $parameter }”{ $value ->
         [async-unit] --async is only for a database, such as postgresql:15/main.
         [source] “replicas.source” must name the node that has the data, and “only” must include it.
         [not-replicated] name one replicated service. To list them: sfha service list
+        [no-primary] this service has no primary. To see what it waits for: sfha status
+        [is-primary] this node is the primary. Move the service first: sfha failover SERVICE
         [replicas-changed] the name, unit and driver of a replicated service cannot change. Remove the service first.
         [last-copy] that would leave a replicated service without a copy in sync. Wait for another, or use: sfha failover SERVICE --to NODE --accept-loss
         [needs-consent] run “sfha service add” on the node that has the data; it shows what will be replaced.
@@ -723,7 +726,11 @@ error-needs-three-nodes = Replicating { $name } takes three nodes: most disks mu
 error-disk-restored = After the restore of { $nodes }, the missing nodes may have a newer state.
     .bare = After a restore, the missing nodes may have a newer state.
     .next = Start them. If they cannot come back: sfha failover SERVICE --to NODE --accept-loss
-error-not-in-sync = { $resource } was not moved: the other copy may lack writes.
+error-not-in-sync = { $resource } was not moved: { $what ->
+        [replay] the other copy has yet to replay its writes
+        [record] too few disks could record the promotion
+       *[other] the other copy may lack writes
+    }.
     .bare = The service was not moved: the other copy may lack writes.
     .next = If “replicas.async” names it, remove it there. Try again once it is in sync: sfha service list
 error-not-replicable = Cannot take over { $name } on this node: { $problem }.
@@ -1164,6 +1171,7 @@ arg-service-with = Run it where these are, after them
 arg-service-critical = Move it to another node if it fails [default: yes]
 arg-service-restarts = Restarts in place before moving [default: 2]
 arg-rebuild-node = Node whose data is moved aside
+arg-all-copies = Restart all copies of a database, one at a time
 arg-accept-loss = Promote a copy that is not in sync
 arg-service-start-timeout = Start timeout [default: 30s]
 arg-service-stop-timeout = Stop timeout, before SIGKILL [default: 20s]
@@ -1297,6 +1305,7 @@ not-ready-remedy = { $reason ->
         [name-taken] Set another COMPOSE_PROJECT_NAME in the .env file of one of them.
         [local-data] Put that data on shared storage. If each node is meant to have its own, set “local_data: true” in config.yml.
         [not-in-sync] If it does not catch up, see the database's log there.
+        [replay-late] If this lasts, look for a long query or a paused replay there.
         [other-settings] Use the same on all nodes (PostgreSQL: pg_hba.conf, pg_ident.conf), then reload.
         [too-few-nodes] It takes three nodes, and more copies in sync than min_copies.
         [check-pending] Details: sfha health
@@ -1324,6 +1333,7 @@ lacks-disk = disk full or faulty
 lacks-guard = sfha-guard not running
 lacks-record = its return is not recorded
 lacks-copy = copy not in sync
+lacks-replay = replay is late
 lacks-sync = asynchronous copy
 lacks-settings = access rules differ from the primary's
 lacks-nodes = too few nodes or copies would be left
@@ -1797,6 +1807,7 @@ event-disk-failed = { $node } cannot write the cluster state.
 event-disk-stalled = The disk of { $node } is not responding.
 event-disk-recovered = { $node } can write the cluster state again.
 event-copy-stale = The copy of { $name } on { $node } is out of sync.
+event-copy-late = The copy of { $name } on { $node } is late with its replay.
 event-copy-in-sync = The copy of { $name } on { $node } is in sync.
 event-copy-kept = { $name } was rebuilt on { $node }. Its earlier data is kept in { $path }.
 event-only-relay = If { $node } fails, other nodes lose their only relay.
@@ -3046,6 +3057,31 @@ copy-stale = { $since ->
        *[other] not in sync since { $since }
     }
 copy-lag = { $time } behind
+copy-replay-late = has all writes but cannot take over at once
+copy-replay-lag = replay { $time } behind
+copy-pending = { $task ->
+        [rebuild] rebuild requested
+       *[restart] restart requested
+    }
+copy-warning = { $name } on { $nodes }: { $code ->
+        [restart-pending] restart pending for { $names }. Run: sfha service restart { $name } --all-copies
+        [lowering-pending] restart pending to lower { $names }. Run: sfha service restart { $name } --all-copies
+        [old-program] restart pending, { $names } was updated. Run: sfha service restart { $name } --all-copies
+        [other-settings] settings differ from the primary's: { $names }. Make the same change on all nodes, or put a setting of one node in conf.d/node.conf.
+        [bad-lines] the server would not start. Correct { $names }.
+        [disabled-lines] sfha has commented out lines that blocked its own settings. Correct or delete { $names }.
+        [missing-files] files are missing: { $names }. Install them there.
+        [unsafe-commits] a failover can lose the commits of { $names }. Reset their synchronous_commit.
+        [tablespaces] tablespaces prevent any rebuild: { $names }. Move their data, then drop them.
+        [slots] a failover loses these replication slots: { $names }. Create them again afterwards.
+        [low-space] the disk of { $names } is almost full. Free some space.
+       *[other] { $code } { $names }
+    }
+rolling-settings = Waiting for the settings to reach the replicas
+rolling-replica = Restarting the replica on { $node }
+rolling-move = Moving the primary, to restart the copy on { $node }
+rolling-primary = Restarting the primary on { $node }
+rolling-stopped = The copy on { $node } is not back in sync. No further copy was restarted.
 copy-progress = Copying to { $node }: { $percent }%
 copy-accept-loss = If no copy in sync can come back, give up its last writes: sfha failover { $name } --to NODE --accept-loss
 copy-replace = To move the data of { $node } aside and copy the primary's: sfha service rebuild { $name } { $node }
@@ -3060,6 +3096,9 @@ driver-problem = { $problem ->
         [killed] the driver was killed
         [stop-failed] the server cannot be stopped
         [bad-position] the driver must print IDENTITY NUMBER
+        [hung] the server runs, but does not answer
+        [recovering] replaying its log
+        [upgrading] its package is being upgraded; if this lasts, run dpkg --configure -a
         [not-connected] not connected to the primary
         [receiving] still receiving the data
         [incomplete] the data is incomplete

@@ -405,6 +405,7 @@ waits-copy = { $nodes ->
        *[other] en attente de { $nodes } (aucune autre copie à jour)
     }
 waits-copy-ahead = { $node } a des écritures plus récentes et ne peut pas prendre le relais ; remettez-le en service
+waits-floor = les données de { $nodes } sont revenues à un état antérieur : il leur manque des écritures confirmées
 waits-record = la majorité des nœuds doit enregistrer sa promotion
 waits-intact-disks = après la restauration de { $nodes }, seuls les nœuds absents savent quelle copie est à jour
 waits-probe = { $node } vérifie qu’il ne l’exécute pas déjà
@@ -592,6 +593,8 @@ error-invalid-parameter = Valeur refusée pour « { $parameter } »{ $value ->
         [async-unit] --async ne concerne qu’une base, par exemple postgresql:15/main.
         [source] « replicas.source » doit désigner le nœud qui détient les données, et « only » doit l’inclure.
         [not-replicated] indiquez un seul service répliqué. Pour les lister : sfha service list
+        [no-primary] ce service n’a pas de primaire. Pour en voir la raison : sfha status
+        [is-primary] ce nœud est le primaire. Basculez d’abord le service : sfha failover SERVICE
         [replicas-changed] le nom, l’unité et le pilote d’un service répliqué ne sont pas modifiables. Retirez d’abord le service.
         [last-copy] un service répliqué n’aurait plus de copie à jour. Attendez-en une autre, ou utilisez : sfha failover SERVICE --to NŒUD --accept-loss
         [needs-consent] lancez « sfha service add » sur le nœud qui détient les données ; la commande détaille les remplacements.
@@ -739,7 +742,11 @@ error-needs-three-nodes = La réplication de { $name } exige trois nœuds : la 
 error-disk-restored = Après la restauration de { $nodes }, les nœuds absents ont peut-être un état plus récent.
     .bare = Après une restauration, les nœuds absents ont peut-être un état plus récent.
     .next = Démarrez-les. S’ils ne peuvent pas revenir : sfha failover SERVICE --to NŒUD --accept-loss
-error-not-in-sync = { $resource } n’a pas basculé : il peut manquer des écritures à l’autre copie.
+error-not-in-sync = { $resource } n’a pas basculé : { $what ->
+        [replay] le rejeu de l’autre copie est en retard
+        [record] trop peu de disques pour enregistrer la promotion
+       *[other] il peut manquer des écritures à l’autre copie
+    }.
     .bare = Le service n’a pas basculé : il peut manquer des écritures à l’autre copie.
     .next = Si elle figure dans « replicas.async », retirez-la. Réessayez quand elle sera à jour : sfha service list
 error-not-replicable = Prise en charge de { $name } impossible sur ce nœud : { $problem }.
@@ -1180,6 +1187,7 @@ arg-service-with = Le démarrer après ceux-ci, sur leur nœud
 arg-service-critical = Le basculer s’il échoue [défaut : yes]
 arg-service-restarts = Redémarrages sur place avant la bascule [défaut : 2]
 arg-rebuild-node = Nœud dont les données sont mises de côté
+arg-all-copies = Redémarrer une à une toutes les copies d’une base
 arg-accept-loss = Promouvoir une copie qui n’est pas à jour
 arg-service-start-timeout = Délai maximal de démarrage [défaut : 30s]
 arg-service-stop-timeout = Délai maximal d’arrêt, avant SIGKILL [défaut : 20s]
@@ -1310,6 +1318,7 @@ not-ready-remedy = { $reason ->
         [name-taken] Donnez un autre COMPOSE_PROJECT_NAME dans le fichier .env de l’un des deux.
         [local-data] Placez ces données sur un stockage partagé. Si chaque nœud doit avoir les siennes, mettez local_data à true dans config.yml.
         [not-in-sync] Si le retard persiste, consultez le journal de la base sur ce nœud.
+        [replay-late] Si cela dure, cherchez sur ce nœud une requête longue ou un rejeu suspendu.
         [other-settings] Alignez-les sur tous les nœuds (PostgreSQL : pg_hba.conf, pg_ident.conf), puis rechargez.
         [too-few-nodes] Il faut trois nœuds, et plus de copies à jour que min_copies.
         [check-pending] Détails : sfha health
@@ -1337,6 +1346,7 @@ lacks-disk = disque plein ou défaillant
 lacks-guard = sfha-guard arrêté
 lacks-record = son retour n’est pas enregistré
 lacks-copy = copie non à jour
+lacks-replay = rejeu en retard
 lacks-sync = copie asynchrone
 lacks-settings = règles d’accès différentes de celles du primaire
 lacks-nodes = il resterait trop peu de nœuds ou de copies
@@ -1811,6 +1821,7 @@ event-disk-failed = { $node } ne peut pas enregistrer l’état du cluster.
 event-disk-stalled = Le disque de { $node } ne répond plus.
 event-disk-recovered = { $node } peut de nouveau enregistrer l’état du cluster.
 event-copy-stale = La copie de { $name } sur { $node } n’est plus à jour.
+event-copy-late = Le rejeu de { $name } sur { $node } est en retard.
 event-copy-in-sync = La copie de { $name } sur { $node } est à jour.
 event-copy-kept = Copie de { $name } reconstruite sur { $node }. Ses anciennes données sont conservées dans { $path }.
 event-only-relay = Si { $node } tombe en panne, d’autres nœuds perdent leur seul relais.
@@ -3061,6 +3072,31 @@ copy-stale = { $since ->
        *[other] plus à jour depuis { $since }
     }
 copy-lag = retard de { $time }
+copy-replay-late = complet, mais sans reprise immédiate possible
+copy-replay-lag = rejeu en retard de { $time }
+copy-pending = { $task ->
+        [rebuild] reconstruction demandée
+       *[restart] redémarrage demandé
+    }
+copy-warning = { $name } sur { $nodes } : { $code ->
+        [restart-pending] redémarrage en attente pour { $names }. Lancez : sfha service restart { $name } --all-copies
+        [lowering-pending] redémarrage en attente pour réduire { $names }. Lancez : sfha service restart { $name } --all-copies
+        [old-program] redémarrage en attente, { $names } a été mis à jour. Lancez : sfha service restart { $name } --all-copies
+        [other-settings] réglages différents de ceux du primaire : { $names }. Modifiez-les sur tous les nœuds, ou placez un réglage propre à un nœud dans conf.d/node.conf.
+        [bad-lines] le serveur ne redémarrerait pas. Corrigez { $names }.
+        [disabled-lines] sfha a mis en commentaire des lignes qui bloquaient ses réglages. Corrigez ou supprimez { $names }.
+        [missing-files] fichiers manquants : { $names }. Installez-les.
+        [unsafe-commits] une bascule peut perdre les transactions de { $names }. Rétablissez leur synchronous_commit.
+        [tablespaces] des tablespaces empêchent toute reconstruction : { $names }. Déplacez leurs données, puis supprimez-les.
+        [slots] slots de réplication perdus en cas de bascule : { $names }. Recréez-les ensuite.
+        [low-space] le disque de { $names } est presque plein. Libérez de l’espace.
+       *[other] { $code } { $names }
+    }
+rolling-settings = Transmission des réglages aux réplicas
+rolling-replica = Redémarrage du réplica sur { $node }
+rolling-move = Bascule du primaire, pour redémarrer la copie de { $node }
+rolling-primary = Redémarrage du primaire sur { $node }
+rolling-stopped = La copie de { $node } n’est toujours pas à jour. Redémarrages interrompus.
 copy-progress = Copie vers { $node } : { $percent } %
 copy-accept-loss = Si aucune copie à jour ne peut revenir, renoncez aux dernières écritures : sfha failover { $name } --to NŒUD --accept-loss
 copy-replace = Pour mettre de côté les données de { $node } et copier celles du primaire : sfha service rebuild { $name } { $node }
@@ -3075,6 +3111,9 @@ driver-problem = { $problem ->
         [killed] le pilote a été tué
         [stop-failed] impossible d’arrêter le serveur
         [bad-position] le pilote doit afficher IDENTITÉ NOMBRE
+        [hung] le serveur tourne, mais ne répond plus
+        [recovering] rejeu du journal en cours
+        [upgrading] mise à jour du paquet en cours ; si cela dure, lancez dpkg --configure -a
         [not-connected] pas de connexion au primaire
         [receiving] réception des données en cours
         [incomplete] données incomplètes

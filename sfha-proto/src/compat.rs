@@ -66,6 +66,8 @@ pub enum Feature {
     RestoredDisks,
     /// It reads a list of messages in one.
     Batches,
+    /// It watches the replay of copies, keeps the floor of their record, and restarts or rebuilds one on request.
+    WatchedCopies,
 }
 
 impl Feature {
@@ -99,7 +101,8 @@ impl Feature {
             | Self::Sites
             | Self::RoundTrips
             | Self::RestoredDisks
-            | Self::Batches => Release::V0_4,
+            | Self::Batches
+            | Self::WatchedCopies => Release::V0_4,
         }
     }
 

@@ -271,11 +271,15 @@ event_kinds! {
     ServiceStopped: Warning,
     /// `detail`: the error code, or the number of failures.
     ServiceFailed: Critical,
-    /// The copy of the replicated service `resource` on `node` has left those in sync. `detail`: its state.
+    /// The copy of the replicated service `resource` on `node` has left those in sync. `detail`: its state, or `replay-late`.
     CopyStale: Warning,
     CopyInSync: Info,
     /// A rebuild of that copy has kept its earlier data, which may have writes that the primary lacks. `detail`: the path.
     CopyKept: Warning,
+    /// `detail`: the `problem` of that copy, often in the words of the database.
+    CopyProblem: Warning,
+    /// `detail`: the code of a warning about that copy, a space, and its names.
+    CopyWarning: Warning,
     /// `detail`: the error code.
     CheckFailed: Critical,
     CheckRecovered: Info,

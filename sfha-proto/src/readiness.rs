@@ -50,6 +50,8 @@ codes! {
         StandbyUnit = "standby-unit",
         /// Its copy of a replicated service may lack writes, or does not work.
         NotInSync = "not-in-sync",
+        /// Its copy has every write, and has yet to replay them or to restart.
+        ReplayLate = "replay-late",
         /// `replicas.async` names it: only an operator promotes its copy.
         Async = "async",
         /// Its copy admits other clients than the primary does.

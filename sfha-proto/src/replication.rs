@@ -14,6 +14,16 @@ pub struct CopyStatus {
     pub position: Option<u64>,
     /// For how long it has lacked something that the primary has, in milliseconds.
     pub lag_ms: Option<u64>,
+    /// For how long a replica has had something that it has not replayed, in milliseconds.
+    #[schemars(extend("since" = crate::compat::V0_4))]
+    pub replay_lag_ms: Option<u64>,
+    /// It has every acknowledged write, and is left out of `in_sync` until it has replayed them.
+    #[serde(default)]
+    #[schemars(extend("since" = crate::compat::V0_4))]
+    pub replay_late: bool,
+    /// What an operator has asked for, until it is done.
+    #[schemars(extend("since" = crate::compat::V0_4))]
+    pub pending: Option<CopyTask>,
     /// `replicas.async` names its node. Such a copy has no `stale_since`.
     #[serde(default, rename = "async")]
     #[schemars(extend("since" = crate::compat::V0_4))]
@@ -28,6 +38,34 @@ pub struct CopyStatus {
     /// its daemon has read the copy.
     #[schemars(extend("since" = crate::compat::V0_4))]
     pub kept: Option<Vec<String>>,
+    #[serde(default)]
+    #[schemars(extend("since" = crate::compat::V0_4))]
+    pub warnings: Vec<CopyWarning>,
+}
+
+/// What an operator should know about a copy that works.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct CopyWarning {
+    pub code: CopyWarningCode,
+    /// What it is about, as text to show.
+    pub names: String,
+}
+
+impl CopyWarning {
+    /// Reads `CODE NAMES`.
+    #[must_use]
+    pub fn parse(text: &str) -> Self {
+        let (code, names) = text.split_once(' ').unwrap_or((text, ""));
+        Self { code: code.into(), names: names.trim().to_owned() }
+    }
+}
+
+codes! {
+    /// What an operator can ask of a replica. It is out of sync meanwhile.
+    CopyTask {
+        Restart = "restart",
+        Rebuild = "rebuild",
+    }
 }
 
 codes! {
@@ -121,7 +159,7 @@ codes! {
     }
 }
 
-/// Parameters of `service.rebuild` and `service.accept_loss`.
+/// Parameters of `service.rebuild`, `service.restart_copy` and `service.accept_loss`.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct CopyParams {
     /// Name of the service.

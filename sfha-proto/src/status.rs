@@ -378,7 +378,8 @@ pub struct ServiceStatus {
     /// Nodes that get it last, because they were away or their standby unit failed.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub behind: Vec<String>,
-    /// Only of a replicated service: the nodes that have every acknowledged write, the primary included.
+    /// Only of a replicated service: the nodes that have every acknowledged write, the primary included. Beside an
+    /// active primary, only those that could take over now.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub in_sync: Option<Vec<String>>,
     /// The copies of a replicated service.

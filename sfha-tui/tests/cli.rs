@@ -13,6 +13,8 @@ use serde_json::{Value, json};
 #[path = "cli/changes.rs"]
 mod changes;
 mod common;
+#[path = "cli/copies.rs"]
+mod copies;
 #[allow(dead_code, reason = "other tests use the rest")]
 #[path = "common/terminal.rs"]
 mod terminal;

@@ -44,6 +44,8 @@ tests:
       - {series: 'sfha_copy_async{cluster="prod",instance="b",service="db",node="far"}', values: "1x65"}
       - {series: 'sfha_copy_lag_seconds{cluster="prod",instance="b",service="db",node="far"}', values: "8x65"}
       - {series: 'sfha_writes_wait{cluster="prod",instance="b",service="db"}', values: "0x5 1x60"}
+      - {series: 'sfha_copy_warning{cluster="prod",instance="b",service="db",node="a",code="slots"}', values: "1x65"}
+      - {series: 'sfha_copy_warning{cluster="prod",instance="b",service="db",node="a",code="low-space"}', values: "1x65"}
     alert_rule_test:
       - {alertname: SfhaCopyStale, eval_time: 5m, exp_alerts: []}
       - alertname: SfhaCopyStale
@@ -51,6 +53,12 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, cluster: prod, service: db, node: a}
             exp_annotations: {summary: "The copy of db on a is out of sync"}
+      - {alertname: SfhaCopyWarning, eval_time: 4m, exp_alerts: []}
+      - alertname: SfhaCopyWarning
+        eval_time: 9m
+        exp_alerts:
+          - exp_labels: {severity: warning, cluster: prod, service: db, node: a, code: low-space}
+            exp_annotations: {summary: "The copy of db on a needs attention: low-space"}
       - {alertname: SfhaWritesWait, eval_time: 1m, exp_alerts: []}
       - alertname: SfhaWritesWait
         eval_time: 4m

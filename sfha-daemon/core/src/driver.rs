@@ -3,13 +3,16 @@
 use std::net::IpAddr;
 
 use serde::{Deserialize, Serialize};
-use sfha_proto::replication::DriverProblem;
+use sfha_proto::replication::{CopyWarning, DriverProblem};
 
 /// Begins a line of `position` that names data which a rebuild has kept.
 pub const KEPT: &str = "kept ";
 
 /// Most paths in [`Position::kept`].
 pub const MAX_KEPT: usize = 8;
+
+/// Most [`Position::warnings`].
+pub const MAX_WARNINGS: usize = 12;
 
 /// All steps may be repeated.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
@@ -64,10 +67,29 @@ pub enum Answer {
     Progress(u8),
 }
 
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+impl Answer {
+    #[must_use]
+    pub fn problem(&self) -> Option<&DriverProblem> {
+        if let Self::Failed(problem) = self { Some(problem) } else { None }
+    }
+}
+
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Position {
     pub data_id: String,
+    /// What it has received.
     pub number: u64,
+    /// What a replica has applied; `None`: all.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub replayed: Option<u64>,
+    /// What no crash or restart can take back; `None`: as before.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub stored: Option<u64>,
+    /// Before a restart, this replica can neither replay nor be promoted.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub needs_restart: bool,
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub warnings: Vec<CopyWarning>,
     /// Stands for settings that all copies have to share, such as who may connect.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub settings: Option<String>,
@@ -79,17 +101,35 @@ pub struct Position {
 impl Position {
     #[must_use]
     pub fn new(data_id: impl Into<String>, number: u64) -> Self {
-        Self { data_id: data_id.into(), number, settings: None, kept: Vec::new() }
+        Self { data_id: data_id.into(), number, ..Self::default() }
     }
 
-    /// Reads `IDENTITY NUMBER [SETTINGS]`, and `kept PATH` in the lines before.
+    /// What it has received and not replayed.
+    #[must_use]
+    pub fn backlog(&self) -> u64 {
+        self.replayed.map_or(0, |replayed| self.number.saturating_sub(replayed))
+    }
+
+    /// Reads `IDENTITY NUMBER [SETTINGS]`, and in the lines before `kept PATH`, `replayed NUMBER`, `stored NUMBER`,
+    /// `restart` and `warning CODE NAMES`.
     #[must_use]
     pub fn parse(before: &[String], line: &str) -> Option<Self> {
         let mut words = line.split_whitespace().map(str::to_owned);
         let (data_id, number) = (words.next()?, words.next()?.parse().ok()?);
-        let mut kept: Vec<String> =
-            before.iter().filter_map(|it| Some(it.strip_prefix(KEPT)?.to_owned())).collect();
+        let all = |start: &'static str| before.iter().filter_map(move |it| it.strip_prefix(start));
+        let number_of = |start| all(start).next_back()?.trim().parse::<u64>().ok().map(|it| it.min(number));
+        let mut kept: Vec<String> = all(KEPT).map(str::to_owned).collect();
         kept.drain(..kept.len().saturating_sub(MAX_KEPT));
-        Some(Self { data_id, number, settings: words.next(), kept }).filter(|_| words.next().is_none())
+        let position = Self {
+            data_id,
+            number,
+            replayed: number_of("replayed "),
+            stored: number_of("stored "),
+            needs_restart: before.iter().any(|it| it.trim() == "restart"),
+            warnings: all("warning ").take(MAX_WARNINGS).map(CopyWarning::parse).collect(),
+            settings: words.next(),
+            kept,
+        };
+        words.next().is_none().then_some(position)
     }
 }

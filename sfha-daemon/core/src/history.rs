@@ -26,6 +26,7 @@ use crate::time::Time;
 
 pub mod absence;
 mod carriers;
+mod copies;
 mod departures;
 mod differences;
 mod fencings;
@@ -182,6 +183,8 @@ pub struct Tracker {
     unnoticed_losses: BTreeMap<String, (u64, Time)>,
     /// What each copy had kept when that was last known, by service and node.
     kept: BTreeMap<(String, String), Vec<String>>,
+    /// By service and node.
+    troubles: BTreeMap<(String, String), Vec<copies::Trouble>>,
     conditions: BTreeMap<(Condition, String), Start>,
     recent: VecDeque<Recent>,
     events: Vec<HistoryEvent>,
@@ -211,6 +214,7 @@ impl Tracker {
             departures: Departures::default(),
             unnoticed_losses: BTreeMap::new(),
             kept: BTreeMap::new(),
+            troubles: BTreeMap::new(),
             conditions: BTreeMap::new(),
             recent: VecDeque::new(),
             events: Vec::new(),

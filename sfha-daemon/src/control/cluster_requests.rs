@@ -9,13 +9,14 @@ use sfha_core::state::command::bare_interface;
 use sfha_core::state::in_sync::CopyCommand;
 use sfha_core::timing::Profile;
 use sfha_core::{Command, NodeId};
+use sfha_proto::compat::Feature;
 use sfha_proto::mesh::MeshStatus;
 use sfha_proto::message::{
     AutoRemoveParams, Credentials, EndpointParams, FailoverDone, FailoverParams, HostsParams, MtuParams,
     NameParams, NodeParams, PeerAddParams, RotateDone, RotateParams, SecretsRotated, ServiceAddParams,
     ServiceChecked, SiteParams, VipAddParams, VipAnnounceParams, VipsAnnounced,
 };
-use sfha_proto::replication::CopyParams;
+use sfha_proto::replication::{CopyParams, CopyTask};
 use sfha_proto::status::ClusterStatus;
 use sfha_proto::{ErrorCode, Failure, SCHEMA};
 use tokio::time::Instant;
@@ -142,6 +143,20 @@ pub fn change_copy(
     change: fn(NodeId) -> CopyCommand,
 ) -> Result<Command, Failure> {
     Ok(Command::Copies { command: change(find_node(runtime, &params.node)?), service: params.name })
+}
+
+/// Beside an older node, it is only the consent to a rebuild that the driver asks for.
+pub fn rebuild_copy(runtime: &Runtime, params: CopyParams) -> Result<Command, Failure> {
+    let status = runtime.core.watch_status().borrow().clone();
+    if status.nodes.iter().flat_map(|node| &node.program).all(|it| Feature::WatchedCopies.is_in(it)) {
+        change_copy(runtime, params, |node| CopyCommand::Ask(node, CopyTask::Rebuild))
+    } else {
+        change_copy(runtime, params, CopyCommand::Replace)
+    }
+}
+
+pub fn restart_copy(runtime: &Runtime, params: CopyParams) -> Result<Command, Failure> {
+    change_copy(runtime, params, |node| CopyCommand::Ask(node, CopyTask::Restart))
 }
 
 pub fn set_standby(runtime: &Runtime, params: NodeParams, standby: bool) -> Result<Command, Failure> {

@@ -157,6 +157,8 @@ requests! {
     SERVICE_RESTART "service.restart" ServiceRestart(NameParams) -> "{}"
     /// Lets a node move its data aside and copy that of the primary. The status shows the progress.
     SERVICE_REBUILD "service.rebuild" ServiceRebuild(CopyParams) -> "{}"
+    /// Has a replica restarted. The status shows the progress.
+    SERVICE_RESTART_COPY "service.restart_copy" ServiceRestartCopy(CopyParams) -> "{}"
     /// Makes the copy of a node the only one in sync. The status shows its promotion.
     SERVICE_ACCEPT_LOSS "service.accept_loss" ServiceAcceptLoss(CopyParams) -> "{}"
     /// A method of its own, because earlier versions would ignore the name and suspend the whole cluster.

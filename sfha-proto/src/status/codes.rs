@@ -101,8 +101,10 @@ codes! {
         Dependency = "dependency",
         /// One of the named nodes, which have all writes; without names, an operator has to choose a copy.
         CurrentCopy = "current-copy",
-        /// The copy that could be promoted has restarted with less than that of the named node, which cannot take over.
+        /// The copy that could be promoted has less than that of the named node, which cannot take over.
         CopyAhead = "copy-ahead",
+        /// The copies of the named nodes have less than they once had on disk.
+        BelowFloor = "below-floor",
         /// The promotion has to be on the disks of most nodes.
         Record = "record",
         /// The named nodes were restored from a backup, and too few other nodes are here to know which copies are in sync.

@@ -45,6 +45,7 @@ mod moves;
 mod peer;
 mod programs;
 mod qdevice;
+mod rolling;
 mod rotate;
 mod services;
 mod setup;

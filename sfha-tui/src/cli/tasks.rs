@@ -473,6 +473,8 @@ pub enum ServiceTask {
     Restart {
         #[arg(value_name = t!("value-name"), help = t!("arg-service"))]
         name: String,
+        #[arg(long, help = t!("arg-all-copies"))]
+        all_copies: bool,
     },
     Rebuild {
         #[arg(value_name = t!("value-name"), help = t!("arg-service"))]

@@ -372,6 +372,7 @@ fn next_failure(status: &ClusterStatus, found: &mut Vec<Concern>) {
             | Obstacle::Provider
             | Obstacle::StandbyUnit
             | Obstacle::Disk
+            | Obstacle::ReplayLate
             | Obstacle::NotInSync => false,
             // A node that only votes lacks units and interfaces on purpose.
             _ => hindered.resources.iter().any(|name| at_risk.contains(name)),

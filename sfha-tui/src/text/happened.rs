@@ -3,12 +3,15 @@
 use jiff::Timestamp;
 use jiff::tz::TimeZone;
 use sfha_proto::history::{Author, Difference, Edit, EventKind, HistoryEvent, Level};
+use sfha_proto::readiness::Obstacle;
+use sfha_proto::replication::CopyWarning;
 
 use crate::text::escape::visible;
 use crate::text::format;
 use crate::text::i18n::{Lang, current};
 use crate::text::paint::Paint;
 use crate::text::t;
+use crate::text::words::copies;
 use crate::text::words::{self, Tone, carrier};
 
 /// Most differences that a sentence lists. `--json` has more.
@@ -163,9 +166,16 @@ fn fact(event: &HistoryEvent) -> String {
             t!("event-service-failed-why", name = name, node = node, why = words::problem(&detail.into()))
         }
         EventKind::ServiceFailed => t!("event-service-failed", name = name, node = node),
+        EventKind::CopyStale if detail == Obstacle::ReplayLate.as_str() => {
+            t!("event-copy-late", name = name, node = node)
+        }
         EventKind::CopyStale => t!("event-copy-stale", name = name, node = node),
         EventKind::CopyInSync => t!("event-copy-in-sync", name = name, node = node),
         EventKind::CopyKept => t!("event-copy-kept", name = name, node = node, path = detail),
+        EventKind::CopyProblem => {
+            t!("copy-line", name = name, node = node, state = copies::problem(&detail.into()))
+        }
+        EventKind::CopyWarning => copies::warning(&name, &node, &CopyWarning::parse(&detail)),
         EventKind::CheckFailed => t!("event-check-bad", name = name),
         EventKind::CheckRecovered => t!("event-check-good", name = name),
         _ => fact_of_nodes(event),

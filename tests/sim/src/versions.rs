@@ -5,6 +5,7 @@
 
 use sfha_core::agreement::message::Hello;
 use sfha_core::config::resources::{Configured, Constraint};
+use sfha_core::state::in_sync::CopyCommand;
 use sfha_core::{Action, ClusterState, Command, Event, GroupMessage, NodeId};
 
 use super::world::World;
@@ -110,6 +111,10 @@ impl Version {
     fn first_with_command(command: &Command) -> Self {
         match command {
             Command::Configure { configured, .. } => Self::first_with_settings(configured),
+            Command::Copies { command: CopyCommand::Ask(..), .. } => Self::Current,
+            Command::Copies { command: CopyCommand::Record(record), .. } if record.is_extended() => {
+                Self::Current
+            }
             Command::SetProfile { .. } | Command::LeaveOldDevice { .. } => Self::V0_2,
             Command::SetMaintained { .. }
             | Command::SetStopped { .. }

@@ -1,12 +1,24 @@
 //! What the members report about their copies of a replicated service, and which of them may be promoted.
 
 use serde::{Deserialize, Serialize};
+use sfha_proto::compat::Feature;
 use sfha_proto::replication::{CopyState, DriverProblem};
 
 use crate::agreement::ledger::Ledger;
 use crate::driver::Position;
 use crate::ids::{ActionId, NodeId};
 use crate::state::ClusterState;
+
+/// A copy that is behind for this long could not take over at once. It is a little less than the time between two reads.
+pub const LATE_MS: u64 = 1800;
+
+/// How soon a copy could accept writes, the worst first.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Fitness {
+    NeedsRestart,
+    ReplaysLate,
+    Ready,
+}
 
 /// The holder wants all copies read again. No two questions are equal.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
@@ -35,6 +47,15 @@ pub struct CopyReport {
     /// Only of the holder: it is not promoted, because the copy of this node is ahead.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub behind: Option<NodeId>,
+    /// For how long it has had something that it has not replayed.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub replay_lag_ms: Option<u64>,
+    /// It has followed a primary since it last started. A restart may have cost it any part of its data.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub has_followed: bool,
+    /// The [request](crate::state::in_sync::Request) that it has carried out.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub done: Option<u64>,
 }
 
 impl CopyReport {
@@ -50,6 +71,19 @@ impl CopyReport {
             asks: None,
             lags: Vec::new(),
             behind: None,
+            replay_lag_ms: None,
+            has_followed: false,
+            done: None,
+        }
+    }
+
+    #[must_use]
+    pub fn fitness(&self) -> Fitness {
+        match &self.position {
+            _ if self.state == CopyState::Primary => Fitness::Ready,
+            Some(position) if position.needs_restart => Fitness::NeedsRestart,
+            _ if self.replay_lag_ms >= Some(LATE_MS) => Fitness::ReplaysLate,
+            _ => Fitness::Ready,
         }
     }
 
@@ -63,6 +97,30 @@ impl Ledger {
     #[must_use]
     pub fn copy(&self, name: &str, node: NodeId) -> Option<&CopyReport> {
         self.copies.get(name)?.get(&node)
+    }
+
+    /// The copy has less than the record says that it once had on disk.
+    #[must_use]
+    pub fn is_below_floor(&self, state: &ClusterState, name: &str, node: NodeId) -> bool {
+        let floor = state.copies.get(name).and_then(|record| record.floor);
+        let number = self.copy(name, node).and_then(CopyReport::number);
+        self.all_have(Feature::WatchedCopies) && number.is_some() && number < floor
+    }
+
+    /// Beside an active primary, the copy has yet to replay what it has, or to restart.
+    #[must_use]
+    pub fn replays_late(&self, name: &str, node: NodeId) -> bool {
+        self.is_active(name)
+            && !self.is_held_by(name, node)
+            && self.copy(name, node).is_some_and(|copy| copy.fitness() != Fitness::Ready)
+    }
+
+    /// The copy would get the last writes of a primary that stops now.
+    #[must_use]
+    pub fn follows_closely(&self, name: &str, node: NodeId) -> bool {
+        let primary = self.holder(name).and_then(|holder| self.copy(name, holder));
+        let lags = primary.iter().flat_map(|it| &it.lags).any(|(id, ms)| *id == node && *ms >= LATE_MS);
+        !lags && self.copy(name, node).is_some_and(|copy| copy.state == CopyState::Following)
     }
 
     /// The node is in sync, and has the data of the service.
@@ -79,6 +137,9 @@ impl Ledger {
             };
             return state.data_nodes(name).all(|other| self.copy(name, other).is_some_and(agrees));
         };
+        if self.is_below_floor(state, name, node) {
+            return false;
+        }
         let is_in_sync = record.in_sync.contains(&node);
         is_in_sync && record.data_id.as_ref().is_none_or(|id| *id == own.data_id)
     }

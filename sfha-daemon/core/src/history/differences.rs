@@ -9,7 +9,9 @@ use serde::Serialize;
 use serde_json::{Value, json};
 use sfha_proto::config::EntryKind;
 use sfha_proto::history::{Difference, Edit};
+use sfha_proto::replication::CopyTask;
 
+use crate::ids::NodeId;
 use crate::state::command::rfc3339;
 use crate::state::{ClusterState, Node};
 
@@ -35,6 +37,7 @@ const PUBLIC: &[&str] = &[
     "profile",
     "rebuild",
     "replicas.async",
+    "restart",
     "restart_unit",
     "routes",
     "service",
@@ -129,12 +132,16 @@ fn constraints(state: &ClusterState) -> BTreeMap<String, Value> {
     named.collect()
 }
 
-/// What `--accept-loss` and `service rebuild` change.
+/// What `--accept-loss`, `service rebuild` and `--all-copies` change.
 fn copies(state: &ClusterState, name: &str) -> Option<Value> {
     let record = state.copies.get(name)?;
-    let [in_sync, rebuild] = [&record.in_sync, &record.replace]
-        .map(|ids| ids.iter().map(|id| state.node_name(*id)).collect::<Vec<_>>());
-    Some(json!({"in_sync": in_sync, "rebuild": rebuild}))
+    let named = |is: &dyn Fn(NodeId) -> bool| {
+        state.nodes.iter().filter(|(id, _)| is(**id)).map(|(_, node)| &node.name).collect::<Vec<_>>()
+    };
+    let in_sync = named(&|node| record.in_sync.contains(&node));
+    let rebuild = named(&|node| record.may_replace(node));
+    let restart = named(&|node| record.request(node).is_some_and(|it| it.task == CopyTask::Restart));
+    Some(json!({"in_sync": in_sync, "rebuild": rebuild, "restart": restart}))
 }
 
 fn device(state: &ClusterState) -> Option<Value> {

@@ -68,6 +68,7 @@ impl Tracker {
                     self.service(was, service, status);
                     self.copies(was, service);
                     self.kept_data(was, service);
+                    self.copy_troubles(service);
                 }
                 None => {
                     self.emit(Draft::new(EventKind::ServiceAdded).resource(&service.name));
@@ -82,30 +83,6 @@ impl Tracker {
             self.emit(Draft::new(EventKind::ServiceRemoved).resource(&was.name));
         }
         self.configuration(before, status, first);
-    }
-
-    fn copies(&mut self, was: &ServiceStatus, service: &ServiceStatus) {
-        for copy in &service.copies {
-            let draft = match (was.is_in_sync(&copy.node), service.is_in_sync(&copy.node)) {
-                (true, false) => Draft::new(EventKind::CopyStale).detail(copy.state.as_str()),
-                (false, true) => Draft::new(EventKind::CopyInSync),
-                _ => continue,
-            };
-            self.emit(draft.resource(&service.name).node(&copy.node));
-        }
-    }
-
-    /// Only the newest path counts: an older one enters the list when an operator deletes another.
-    fn kept_data(&mut self, was: &ServiceStatus, service: &ServiceStatus) {
-        for copy in was.copies.iter().chain(&service.copies) {
-            let Some(kept) = &copy.kept else { continue };
-            let known = self.kept.insert((service.name.clone(), copy.node.clone()), kept.clone());
-            if let Some(path) = kept.last().filter(|path| known.is_some_and(|known| !known.contains(path))) {
-                self.emit(
-                    Draft::new(EventKind::CopyKept).resource(&service.name).node(&copy.node).detail(path),
-                );
-            }
-        }
     }
 
     /// Reports a new version of the state if no other event explains it.

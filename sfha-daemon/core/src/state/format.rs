@@ -10,6 +10,7 @@ use sfha_proto::compat::{Feature, Release};
 
 use super::ClusterState;
 use super::command::Command;
+use super::in_sync::{CopyCommand, Record};
 use crate::config::ServiceKind;
 use crate::config::fencing_settings::Trust;
 use crate::config::provider::{BLOCK, PRIVATE_IPS};
@@ -31,6 +32,8 @@ impl ClusterState {
     /// The oldest format that holds this state.
     pub(super) fn needed_format(&self) -> u32 {
         let records = if self.last_runs.is_empty() { STATE_FORMAT } else { Feature::LastRuns.format() };
+        let mut copies = self.copies.values().chain(self.retired.values().map(|it| &it.record));
+        let records = if copies.any(Record::is_extended) { Feature::WatchedCopies.format() } else { records };
         let is_plain = self.mesh_mtu.is_none() && !self.hosts && self.secrets.is_default();
         self.format_of_settings().max(records).max(if is_plain {
             STATE_FORMAT
@@ -48,6 +51,7 @@ impl ClusterState {
             Command::SetSite { .. } => Feature::Sites.format(),
             Command::PinProfile { .. } => Feature::RoundTrips.format(),
             Command::RecordRun { .. } => Feature::LastRuns.format(),
+            Command::Copies { command: CopyCommand::Ask(..), .. } => Feature::WatchedCopies.format(),
             Command::Copies { .. } => Feature::Replicas.format(),
             Command::SetMtu { .. } | Command::SetHosts { .. } | Command::Secret { .. } => {
                 Feature::MeshSettings.format()

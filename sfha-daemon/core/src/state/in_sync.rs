@@ -5,6 +5,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
+use sfha_proto::replication::CopyTask;
 use sfha_proto::{ErrorCode, Failure};
 
 use super::ClusterState;
@@ -30,6 +31,21 @@ pub struct Record {
     /// Nodes that were in sync since the last accepted loss, and until when, in seconds since 1970.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub stale_since: Vec<(NodeId, i64)>,
+    /// A position that all nodes in sync have had on disk. A copy below it has gone back in time.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub floor: Option<u64>,
+    /// At most one for each replica.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub requests: Vec<Request>,
+}
+
+/// What an operator has asked of a replica. The primary removes it once that node reports it as done.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Request {
+    /// The version of the state that added it.
+    pub id: u64,
+    pub node: NodeId,
+    pub task: CopyTask,
 }
 
 impl Record {
@@ -45,7 +61,26 @@ impl Record {
             data_id: None,
             replace,
             stale_since,
+            floor: None,
+            requests: Vec::new(),
         }
+    }
+
+    #[must_use]
+    pub fn request(&self, node: NodeId) -> Option<&Request> {
+        self.requests.iter().find(|request| request.node == node)
+    }
+
+    /// An operator has agreed that the data of the node is moved aside.
+    #[must_use]
+    pub fn may_replace(&self, node: NodeId) -> bool {
+        self.replace.contains(&node) || self.request(node).is_some_and(|it| it.task == CopyTask::Rebuild)
+    }
+
+    /// It has what only [`WatchedCopies`](sfha_proto::compat::Feature::WatchedCopies) knows.
+    #[must_use]
+    pub fn is_extended(&self) -> bool {
+        self.floor.is_some() || !self.requests.is_empty()
     }
 
     /// Whether the node may have acknowledged writes that the primary lacks. The promise only covers nodes that have
@@ -53,7 +88,7 @@ impl Record {
     #[must_use]
     pub fn must_keep(&self, node: NodeId) -> bool {
         let is_covered = self.in_sync.contains(&node) || self.stale_since.iter().any(|(id, _)| *id == node);
-        !is_covered || self.replace.contains(&node)
+        !is_covered || self.may_replace(node)
     }
 }
 
@@ -75,6 +110,8 @@ pub enum CopyCommand {
     AcceptLoss(NodeId),
     /// An operator agrees that the data of this node is moved aside.
     Replace(NodeId),
+    /// An operator has this replica restarted or rebuilt, in place of any earlier request.
+    Ask(NodeId, CopyTask),
     /// Changes nothing. Its sender learns from the acknowledgements that the removal of the service is on disk.
     ConfirmRemoval,
     /// The driver has undone its settings on this node.
@@ -122,13 +159,25 @@ impl ClusterState {
                 return Err(ErrorCode::ConfigChanged.into());
             }
             CopyCommand::Record(record) => record.clone(),
-            CopyCommand::AcceptLoss(node) | CopyCommand::Replace(node) if !self.allows(name, *node) => {
+            CopyCommand::AcceptLoss(node) | CopyCommand::Replace(node) | CopyCommand::Ask(node, _)
+                if !self.allows(name, *node) =>
+            {
                 return Err(Failure::new(ErrorCode::NoCandidate).with("resource", name).with("what", "only"));
             }
             CopyCommand::AcceptLoss(node) => {
                 self.check_unmaintained(name)?;
                 let generation = old.map_or(0, |old| old.generation + 1);
                 Record { generation, replace: self.data_nodes(name).collect(), ..Record::only(*node) }
+            }
+            CopyCommand::Ask(node, task) => {
+                self.check_unmaintained(name)?;
+                let mut record = old.ok_or_else(|| invalid("name", name, "no-primary"))?.clone();
+                if record.primary == *node {
+                    return Err(invalid("node", &self.node_name(*node), "is-primary"));
+                }
+                record.requests.retain(|request| request.node != *node);
+                record.requests.push(Request { id: self.version + 1, node: *node, task: task.clone() });
+                record
             }
             CopyCommand::Replace(node) if self.is_in_sync(name, *node) => return Err(already("in-sync")),
             CopyCommand::Replace(node) => {
@@ -143,6 +192,9 @@ impl ClusterState {
 
     fn set_record(&mut self, name: &str, mut record: Record) {
         record.version = self.version + 1;
+        record
+            .requests
+            .retain(|it| it.node != record.primary && self.data_nodes(name).any(|node| node == it.node));
         record.replace.retain(|node| !record.in_sync.contains(node));
         record
             .stale_since
@@ -252,6 +304,7 @@ impl ClusterState {
         for record in self.copies.values_mut() {
             record.in_sync.clear();
             record.replace.clear();
+            record.requests.clear();
             record.stale_since.clear();
         }
     }

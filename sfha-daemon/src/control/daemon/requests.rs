@@ -93,10 +93,8 @@ impl Daemon {
             Request::VipAnnounce(params) => self.on_cluster(params, cluster::announce_vips).await,
             Request::ServiceAdd(params) => self.on_cluster(params, cluster::add_service).await,
             Request::ServiceCheck(params) => self.on_cluster(params, cluster::check_service).await,
-            Request::ServiceRebuild(params) => {
-                self.propose(params, |runtime, it| cluster::change_copy(runtime, it, CopyCommand::Replace))
-                    .await
-            }
+            Request::ServiceRebuild(params) => self.propose(params, cluster::rebuild_copy).await,
+            Request::ServiceRestartCopy(params) => self.propose(params, cluster::restart_copy).await,
             Request::ServiceAcceptLoss(params) => {
                 self.propose(params, |runtime, it| cluster::change_copy(runtime, it, CopyCommand::AcceptLoss))
                     .await

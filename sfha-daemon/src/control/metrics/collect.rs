@@ -1,5 +1,7 @@
 //! Collects the metrics.
 
+use std::collections::BTreeSet;
+
 use sfha_proto::carrier::CarrierState;
 use sfha_proto::config::FileState;
 use sfha_proto::history::EventKind;
@@ -122,6 +124,19 @@ fn put_copies(text: &mut Text, status: &ClusterStatus) {
         "For how long a copy has lacked something that the primary has.",
         lags,
     );
+    let lags = copies().filter_map(|(labels, _, copy)| Some((labels, copy.replay_lag_ms? as f64 / 1000.0)));
+    text.family(
+        "sfha_copy_replay_lag_seconds",
+        "For how long a copy has had something left to replay.",
+        lags,
+    );
+    let warnings = copies().flat_map(|(_, service, copy)| {
+        let codes: BTreeSet<&str> = copy.warnings.iter().map(|it| it.code.as_str()).collect();
+        codes
+            .into_iter()
+            .map(|code| (label([("service", &service.name), ("node", &copy.node), ("code", code)]), 1.0))
+    });
+    text.family("sfha_copy_warning", "What the driver of a copy warns of.", warnings);
     let replicated = status.services.iter().filter(|service| service.in_sync.is_some());
     let waiting = replicated
         .map(|it| (label([("service", &it.name)]), flag(it.problem == Some(ResourceProblem::WritesWait))));

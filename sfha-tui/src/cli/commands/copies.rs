@@ -8,8 +8,8 @@ use serde_json::Value;
 use sfha_core::config::replicas::{Driver, MIN_NODES};
 use sfha_proto::compat::Feature;
 use sfha_proto::message::{FailoverDone, FailoverParams, Moved, ServiceAddParams, method};
-use sfha_proto::replication::{CopyParams, CopyState, CopyStatus};
-use sfha_proto::status::{ServiceState, ServiceStatus};
+use sfha_proto::replication::{CopyParams, CopyState, CopyStatus, DriverProblem};
+use sfha_proto::status::{ServiceState, ServiceStatus, WaitCause};
 use sfha_proto::{ErrorCode, Failure, SCHEMA, documents};
 use tokio::time::{Instant, sleep};
 
@@ -24,6 +24,12 @@ const STATUS_INTERVAL: Duration = Duration::from_millis(200);
 
 /// A command gives up when it has seen nothing but trouble for this long. The cluster keeps trying.
 const TROUBLE_TIMEOUT: Duration = Duration::from_secs(30);
+
+/// A command waits this long for a copy that has only its replay left.
+const REPLAY_TIMEOUT: Duration = Duration::from_secs(600);
+
+/// The status shows a request within this time.
+const STATUS_DELAY: Duration = Duration::from_secs(1);
 
 /// A database has this long to stop and start as a plain server.
 const RELEASE_TIMEOUT: Duration = Duration::from_secs(90);
@@ -55,7 +61,7 @@ pub async fn confirm_takeover(
     ask::destructive(global, &t!("ask-database"))
 }
 
-async fn find(global: &Global, name: &str) -> Result<ServiceStatus, Problem> {
+pub async fn find(global: &Global, name: &str) -> Result<ServiceStatus, Problem> {
     let found = status(global).await?.services.into_iter().find(|it| it.name == name && it.in_sync.is_some());
     found.ok_or_else(|| sfha_core::refusal::invalid("name", name, "not-replicated").into())
 }
@@ -68,6 +74,7 @@ pub async fn wait(
     is_ready: fn(&ServiceStatus, &CopyStatus) -> bool,
 ) -> Result<String, Problem> {
     let (mut shown, mut hopeful) = (BTreeMap::new(), Instant::now());
+    let begun = hopeful;
     loop {
         let (service, now) = (find(global, name).await?, Timestamp::now());
         let watched = || service.copies.iter().filter(|copy| node.is_none_or(|node| node == copy.node));
@@ -80,7 +87,12 @@ pub async fn wait(
                 .map(|(tone, text)| format!("{} {text}\n", Paint::stdout().mark(tone)))
                 .collect());
         }
-        let advances = |copy: &CopyStatus| copy.state == CopyState::Rebuilding || copy.lag_ms > Some(0);
+        let advances = |copy: &CopyStatus| {
+            copy.state == CopyState::Rebuilding
+                || copy.lag_ms > Some(0)
+                || copy.problem == Some(DriverProblem::Recovering)
+                || (copy.replay_late && begun.elapsed() < REPLAY_TIMEOUT)
+        };
         if missing.any(advances) || service.waits_until.is_some() {
             hopeful = Instant::now();
         }
@@ -104,11 +116,31 @@ pub async fn wait(
     }
 }
 
+/// The copy runs, and keeps up.
+pub fn works(service: &ServiceStatus, copy: &CopyStatus) -> bool {
+    matches!(copy.state, CopyState::Primary | CopyState::Following) && copies::keeps_up(service, copy)
+}
+
+/// Has a replica restarted or rebuilt, and waits until it works again.
+pub async fn carry_out(
+    global: &Global,
+    method: &'static str,
+    params: &CopyParams,
+) -> Result<String, Problem> {
+    let _: Value = call(global, method, params, CHANGE_TIMEOUT).await?;
+    sleep(STATUS_DELAY).await;
+    let lines = wait(global, &params.name, Some(&params.node), works).await?;
+    // A promotion cancels the request.
+    if find(global, &params.name).await?.holder.as_ref() == Some(&params.node) {
+        return Err(sfha_core::refusal::invalid("node", &params.node, "is-primary").into());
+    }
+    Ok(lines)
+}
+
 pub async fn rebuild(global: &Global, params: CopyParams) -> Result<(), Problem> {
     let (name, node) = (params.name.as_str(), params.node.as_str());
     ask::destructive(global, &t!("ask-rebuild", name = name, node = node))?;
-    let _: Value = call(global, method::SERVICE_REBUILD, &params, CHANGE_TIMEOUT).await?;
-    let lines = wait(global, name, Some(node), copies::keeps_up).await?;
+    let lines = carry_out(global, method::SERVICE_REBUILD, &params).await?;
     show(global, &documents::done(), |_, _| lines.clone())
 }
 
@@ -116,7 +148,13 @@ pub async fn rebuild(global: &Global, params: CopyParams) -> Result<(), Problem>
 pub async fn accept_loss(global: &Global, params: FailoverParams) -> Result<(), Problem> {
     let name = Vec::from_iter(params.names.iter().map(String::as_str)).join(" ");
     let (service, node) = (find(global, &name).await?, params.to.clone().unwrap_or_default());
-    let is_stale = |copy: &&CopyStatus| !service.is_in_sync(&node) || copy.state == CopyState::Foreign;
+    let is_behind = service
+        .waits_for
+        .as_ref()
+        .is_some_and(|it| it.code == WaitCause::CopyAhead && it.name.as_ref() != Some(&node));
+    let is_stale = |copy: &&CopyStatus| {
+        is_behind || !(service.is_in_sync(&node) || copy.replay_late) || copy.state == CopyState::Foreign
+    };
     let Some(copy) = service.copies.iter().find(|copy| copy.node == node).filter(is_stale) else {
         return moves::failover(global, params).await;
     };

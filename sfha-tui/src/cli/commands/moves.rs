@@ -19,7 +19,7 @@ use crate::text::problem::Problem;
 use crate::text::{t, words};
 
 /// The daemon gives up earlier: services may take ten minutes.
-const MOVE_TIMEOUT: Duration = Duration::from_secs(620);
+pub const MOVE_TIMEOUT: Duration = Duration::from_secs(620);
 /// Time between two checks of what a node still holds.
 const STATUS_INTERVAL: Duration = Duration::from_millis(200);
 

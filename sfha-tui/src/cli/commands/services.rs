@@ -12,7 +12,9 @@ use sfha_proto::message::{NameParams, ServiceAddParams, ServiceChecked, method};
 use sfha_proto::replication::CopyParams;
 use sfha_proto::status::ServiceStatus;
 
-use super::{CHANGE_TIMEOUT, ask, call, change, check_only, check_version, copies, show, start, status};
+use super::{
+    CHANGE_TIMEOUT, ask, call, change, check_only, check_version, copies, rolling, show, start, status,
+};
 use crate::cli::{Global, ServiceTask, spelling};
 use crate::client::Connection;
 use crate::text::escape::visible;
@@ -96,7 +98,10 @@ pub async fn run(global: &Global, task: ServiceTask) -> Result<(), Problem> {
             })
         }
         ServiceTask::Start { name } => start_by(global, method::SERVICE_START, name).await,
-        ServiceTask::Restart { name } => start_by(global, method::SERVICE_RESTART, name).await,
+        ServiceTask::Restart { name, all_copies: true } => rolling::restart(global, &name).await,
+        ServiceTask::Restart { name, all_copies: false } => {
+            start_by(global, method::SERVICE_RESTART, name).await
+        }
         ServiceTask::Cleanup { name } => {
             let done = t!("done-service-cleaned", name = name.as_str());
             change(global, method::SERVICE_CLEANUP, &NameParams { name }, done).await

@@ -101,6 +101,8 @@ impl Topic {
             | E::CopyStale
             | E::CopyInSync
             | E::CopyKept
+            | E::CopyProblem
+            | E::CopyWarning
             | E::ServiceFailed => Self::Service,
             E::CheckFailed | E::CheckRecovered => Self::Check,
             E::PeerLost | E::PeerConnected | E::PeerPath | E::PeerKey | E::LinkLost | E::LinkBack => {

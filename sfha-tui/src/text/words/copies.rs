@@ -1,8 +1,9 @@
 //! The copies of a replicated service.
 
 use jiff::Timestamp;
+use sfha_core::agreement::replication::LATE_MS;
 use sfha_proto::readiness::Obstacle;
-use sfha_proto::replication::{CopyState, CopyStatus, DriverProblem};
+use sfha_proto::replication::{CopyState, CopyStatus, CopyWarning, CopyWarningCode, DriverProblem};
 use sfha_proto::status::{ServiceStatus, WaitCause};
 
 use super::Tone;
@@ -14,8 +15,10 @@ const MAX_ASYNC_LAG_MS: u64 = 60_000;
 
 /// The copy is as current as it is meant to be.
 pub fn keeps_up(service: &ServiceStatus, copy: &CopyStatus) -> bool {
-    let follows = copy.state == CopyState::Following && copy.lag_ms.is_none_or(|ms| ms < MAX_ASYNC_LAG_MS);
-    service.is_in_sync(&copy.node) || (copy.is_async && (follows || service.stopped))
+    let follows = copy.state == CopyState::Following
+        && copy.lag_ms.max(copy.replay_lag_ms).is_none_or(|ms| ms < MAX_ASYNC_LAG_MS);
+    copy.pending.is_none()
+        && (service.is_in_sync(&copy.node) || (copy.is_async && (follows || service.stopped)))
 }
 
 /// What is not one of sfha's codes is shown as it is.
@@ -30,6 +33,8 @@ pub fn state(service: &ServiceStatus, copy: &CopyStatus, now: Timestamp) -> (Ton
     if copy.state != CopyState::Primary {
         parts.push(if is_in_sync {
             t!("copy-in-sync")
+        } else if copy.replay_late {
+            t!("copy-replay-late")
         } else if copy.is_async {
             t!("copy-async")
         } else {
@@ -37,6 +42,9 @@ pub fn state(service: &ServiceStatus, copy: &CopyStatus, now: Timestamp) -> (Ton
         });
     }
     parts.extend(copy.lag_ms.filter(|ms| *ms > 0).map(|ms| t!("copy-lag", time = format::millis(ms))));
+    let replay_lag = copy.replay_lag_ms.filter(|ms| *ms >= LATE_MS);
+    parts.extend(replay_lag.map(|ms| t!("copy-replay-lag", time = format::millis(ms))));
+    parts.extend(copy.pending.as_ref().map(|task| t!("copy-pending", task = task.as_str())));
     let text = parts.join(", ");
     let works = matches!(copy.state, CopyState::Primary | CopyState::Following) || service.stopped;
     match &copy.problem {
@@ -56,7 +64,33 @@ pub fn line(service: &ServiceStatus, copy: &CopyStatus, now: Timestamp) -> (Tone
 }
 
 pub fn lines(service: &ServiceStatus, now: Timestamp) -> Vec<(Tone, String)> {
-    service.copies.iter().map(|copy| line(service, copy, now)).collect()
+    service.copies.iter().map(|copy| line(service, copy, now)).chain(warnings(service)).collect()
+}
+
+pub fn warning(name: &str, nodes: &str, warning: &CopyWarning) -> String {
+    t!(
+        "copy-warning",
+        name = name,
+        nodes = nodes,
+        code = visible(warning.code.as_str()),
+        names = visible(&warning.names)
+    )
+}
+
+/// One line for all nodes with the same warning.
+pub fn warnings(service: &ServiceStatus) -> Vec<(Tone, String)> {
+    let mut lines = Vec::new();
+    for found in service.copies.iter().flat_map(|copy| &copy.warnings) {
+        let copies = service.copies.iter().filter(|copy| copy.warnings.contains(found));
+        let nodes: Vec<&str> = copies.map(|copy| copy.node.as_str()).collect();
+        // Slots are there on purpose, and nothing can be done about them.
+        let tone = if found.code == CopyWarningCode::Slots { Tone::Dim } else { Tone::Warn };
+        let line = (tone, warning(&service.name, &nodes.join(", "), found));
+        if !lines.contains(&line) {
+            lines.push(line);
+        }
+    }
+    lines
 }
 
 /// Where rebuilds have kept earlier data, and how to read it.
@@ -84,11 +118,12 @@ pub fn advice(service: &ServiceStatus) -> Vec<(Tone, String)> {
         service.is_in_sync(&copy.node)
             && service.not_ready.iter().any(|it| it.node == copy.node && it.reason == Obstacle::Standby)
     };
-    if service
-        .waits_for
-        .as_ref()
-        .is_some_and(|waits| matches!(waits.code, WaitCause::CurrentCopy | WaitCause::IntactDisks))
-    {
+    if service.waits_for.as_ref().is_some_and(|waits| {
+        matches!(
+            waits.code,
+            WaitCause::CurrentCopy | WaitCause::IntactDisks | WaitCause::BelowFloor | WaitCause::CopyAhead
+        )
+    }) {
         let is_lost = !service.copies.iter().any(|copy| may_come(copy) || is_held_back(copy));
         return is_lost.then(|| (Tone::Bad, t!("copy-accept-loss", name = name))).into_iter().collect();
     }

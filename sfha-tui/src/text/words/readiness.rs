@@ -35,6 +35,7 @@ pub fn why(reason: &Obstacle, name: Option<&str>) -> String {
         Obstacle::NameTaken => t!("lacks-name", name = subject),
         Obstacle::LocalData => t!("lacks-data", name = visible(subject)),
         Obstacle::NotInSync => t!("lacks-copy"),
+        Obstacle::ReplayLate => t!("lacks-replay"),
         Obstacle::Async => t!("lacks-sync"),
         Obstacle::OtherSettings => t!("lacks-settings"),
         Obstacle::TooFewNodes => t!("lacks-nodes"),

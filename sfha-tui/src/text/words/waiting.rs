@@ -50,6 +50,7 @@ fn reason(code: &WaitCause, name: &str) -> String {
         WaitCause::Maintenance => t!("waits-maintenance"),
         WaitCause::CurrentCopy => t!("waits-copy", nodes = name),
         WaitCause::CopyAhead => t!("waits-copy-ahead", node = name),
+        WaitCause::BelowFloor => t!("waits-floor", nodes = name),
         WaitCause::Record => t!("waits-record"),
         WaitCause::IntactDisks => t!("waits-intact-disks", nodes = name),
         WaitCause::Probe => t!("waits-probe", node = name),

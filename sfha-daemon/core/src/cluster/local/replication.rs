@@ -2,19 +2,23 @@
 //!
 //! | rule | where |
 //! |---|---|
-//! | 1. Only a node in sync is promoted, once the old primary has stopped: the most advanced, read afresh | [`promotion`] |
+//! | 1. Only a node in sync is promoted, once the old primary has stopped: the most advanced, read afresh | [`promotion`], [`choice`] |
 //! | 2. The primary waits for all others in sync, from its promotion on | [`primary`] |
 //! | 3. A node leaves the record on disk first; then the primary stops waiting for it | [`primary`] |
 //! | 4. A node joins once the primary waits for it, and it has reached a position that was read after that | [`primary`] |
 //! | 5. A copy with another identity is unfit | [`copy`], [`may_lead`](crate::agreement::ledger::Ledger::may_lead) |
-//! | 6. After a clean stop, the next primary needs the last position of the old one, which otherwise starts again | [`promotion`] |
+//! | 6. After a clean stop, the next primary needs the last position of the old one, which otherwise starts again | [`choice`] |
+//! | 7. No copy is promoted that has less than it once had on disk | [`floor`] |
 //!
 //! The ledger gives the service out like any other. To start it is to promote the unit that already runs, and to stop it
 //! stops the unit, which then starts again as a replica.
 
+mod choice;
 mod copy;
+mod floor;
 mod primary;
 mod promotion;
+mod replay;
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -34,6 +38,7 @@ use crate::state::command::Command;
 use crate::state::in_sync::{CopyCommand, Record};
 use crate::time::Time;
 
+use choice::CleanStop;
 use copy::{LocalCopy, Situation, Wanted};
 use primary::{Primary, wait_for};
 use promotion::Candidate;
@@ -54,6 +59,10 @@ struct Database {
     reported: Option<CopyReport>,
     /// There is one at a time.
     change: Option<Change>,
+    /// It stays known when that node has gone.
+    clean_stop: Option<CleanStop>,
+    /// What it had replayed before its last promotion that timed out.
+    timed_out_at: Option<u64>,
 }
 
 #[derive(Debug, Clone)]
@@ -84,11 +93,14 @@ impl Database {
             kept: None,
             reported: None,
             change: None,
+            clean_stop: None,
+            timed_out_at: None,
         }
     }
 
     fn report(&self) -> CopyReport {
-        let mut report = CopyReport { kept: self.kept.clone(), ..self.copy.report.clone() };
+        let mut report =
+            CopyReport { kept: self.kept.clone(), done: self.copy.done, ..self.copy.report.clone() };
         match &self.role {
             Role::Replica => {}
             Role::Candidate(candidate) => {
@@ -114,11 +126,9 @@ impl Replication {
     }
 
     /// systemd reports a change of the unit.
-    pub(super) fn look_again(&mut self, name: &str) {
-        if let Some(database) =
-            self.0.get_mut(name).filter(|database| database.copy.report.position.is_some())
-        {
-            database.copy.look_again();
+    pub(super) fn unit_changed(&mut self, name: &str, is_dead: bool) {
+        if let Some(database) = self.0.get_mut(name) {
+            database.copy.unit_changed(is_dead);
         }
     }
 
@@ -195,6 +205,12 @@ impl Local {
             (database.role, database.change) = (Role::Replica, None);
             database.copy.demoted();
         }
+        if database.copy.report.state == CopyState::Following
+            || (cx.ledger.target(&database.name).is_none() && database.copy.is_started())
+        {
+            self.services.end_fail_over(cx, out, &database.name);
+        }
+        database.clean_stop = CleanStop::observe(cx, &database.name).or(database.clean_stop);
         self.stand_for_primary(cx, proposals, out, database, now);
         if cx.state.retired.contains_key(&database.name) {
             retire(cx, proposals, out, database, now);
@@ -337,7 +353,9 @@ fn situation(cx: &GrantContext<'_>, database: &Database) -> Situation {
         goal: ahead.filter_map(|(_, copy)| copy.number()).max(),
         data_id: record.and_then(|record| record.data_id.clone()),
         is_in_sync: cx.state.is_in_sync(name, me),
-        may_replace: record.is_some_and(|record| record.replace.contains(&me)),
+        may_replace: record.is_some_and(|record| record.may_replace(me)),
+        request: record.and_then(|record| record.request(me).cloned()),
+        needs_last_position: cx.state.replicas_of(name).is_some_and(|it| !it.is_durable()),
     }
 }
 
@@ -363,7 +381,7 @@ fn context(cx: &GrantContext<'_>, database: &Database) -> Box<Context> {
             Role::Primary(primary) => wait_for(cx, name, primary),
             Role::Replica | Role::Candidate(_) => Vec::new(),
         },
-        replace: record.is_some_and(|record| record.replace.contains(&me)),
+        replace: record.is_some_and(|record| record.may_replace(me)),
         keep: record.is_none_or(|record| record.must_keep(me)),
     })
 }

@@ -171,6 +171,17 @@ impl LocalServices {
         self.report_failures(cx, out, name);
     }
 
+    /// After [`Local::fail_over`], only the number of its failures rules this node out.
+    pub(super) fn end_fail_over(&mut self, cx: &GrantContext<'_>, out: &mut Outbox, name: &str) {
+        let restarts = cx.state.services.get(name).map(|service| service.restarts);
+        if let Some(record) =
+            self.failures.get_mut(name).filter(|it| it.unable && Some(it.summary().count) <= restarts)
+        {
+            record.unable = false;
+            self.send_failures(cx, out, name);
+        }
+    }
+
     /// The standby unit of a service cannot be stopped, so the unit cannot start here; or it has stopped after all.
     pub(super) fn block_service(
         &mut self,
@@ -324,7 +335,7 @@ impl Local {
         state: UnitState,
     ) {
         self.services.set_unit(out, name, state);
-        self.replication.look_again(name);
+        self.replication.unit_changed(name, self.services.is_dead(name));
         let missing = state == UnitState::Missing;
         if missing && cx.state.services.contains_key(name) {
             if self.services.without_unit.insert(name.to_owned()) {
@@ -425,6 +436,16 @@ impl Local {
         }
         self.held.fail(name, Fault { code: code.clone(), next });
         self.services.report_failed(cx, out, name, code);
+    }
+
+    /// Counts a failure, and leaves the service to another node even if it may still be restarted here.
+    pub(super) fn fail_over(&mut self, cx: &GrantContext<'_>, out: &mut Outbox, name: &str, now: Time) {
+        out.dirty.mark(name);
+        let record = self.services.failures.entry(name.to_owned()).or_default();
+        record.times.push_back(now);
+        record.unable = true;
+        self.held.fail(name, Fault { code: ResourceProblem::Unhealthy, next: Next::GiveBack });
+        self.services.report_failed(cx, out, name, &ResourceProblem::Unhealthy);
     }
 
     /// A unit has died, and systemd restarts it. Each death counts, and with too many of them the service moves. The

@@ -12,7 +12,7 @@ use crate::agreement::ledger::{Ledger, Slot};
 use crate::agreement::message::{Asked, GroupMessage};
 use crate::agreement::placement::best_of;
 use crate::cluster::grants::GrantContext;
-use crate::cluster::log::majority::refusal;
+use crate::cluster::log::majority::{can_record_copies, refusal};
 use crate::cluster::log::proposals::{Proposals, REQUEST_TIMEOUT, timed_out};
 use crate::cluster::outbox::Outbox;
 use crate::ids::NodeId;
@@ -292,10 +292,10 @@ fn destination(
     }
     let mut able: BTreeSet<NodeId> = candidates.iter().copied().filter(|id| excludes(id).is_none()).collect();
     for name in group.iter().filter(|name| cx.state.is_replicated(name)) {
-        let had_one = able.iter().any(is_wanted);
-        able.retain(|id| ledger.may_lead(cx.state, name, *id));
-        if had_one && !able.iter().any(is_wanted) {
-            return Err(Failure::new(ErrorCode::NotInSync).with("resource", name.as_str()));
+        let refusal = able.iter().filter(|id| is_wanted(id)).find_map(|id| check_copy(cx, name, *id).err());
+        able.retain(|id| check_copy(cx, name, *id).is_ok());
+        if let Some(failure) = refusal.filter(|_| !able.iter().any(is_wanted)) {
+            return Err(failure);
         }
     }
     let leading = group.first().map_or("", String::as_str);
@@ -309,6 +309,25 @@ fn destination(
         let name = to.map(|to| cx.state.node_name(to)).unwrap_or_default();
         kept_apart.unwrap_or_else(|| Failure::new(ErrorCode::NoCandidate).with("name", name))
     })
+}
+
+/// A primary only stops for a copy that can take over at once.
+fn check_copy(cx: &GrantContext<'_>, name: &str, node: NodeId) -> Result<(), Failure> {
+    let failure = Failure::new(ErrorCode::NotInSync).with("resource", name);
+    let is_asked = cx.state.copies.get(name).is_some_and(|record| record.request(node).is_some());
+    if !cx.ledger.may_lead(cx.state, name, node) {
+        Err(failure)
+    } else if !cx.ledger.is_active(name) || cx.ledger.is_held_by(name, node) {
+        Ok(())
+    } else if cx.ledger.replays_late(name, node) {
+        Err(failure.with("what", "replay"))
+    } else if is_asked || !cx.ledger.follows_closely(name, node) {
+        Err(failure)
+    } else if !can_record_copies(cx) {
+        Err(failure.with("what", "record"))
+    } else {
+        Ok(())
+    }
 }
 
 /// The node whose resources move if an operator names neither it nor them; `None`: those of all nodes.

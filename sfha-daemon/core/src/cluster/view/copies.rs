@@ -15,7 +15,12 @@ use crate::ids::NodeId;
 impl View<'_> {
     pub(crate) fn in_sync(&self, name: &str) -> Option<Vec<String>> {
         let is_known = self.log.restored.doubted_nodes(self).is_none();
-        let nodes = self.state.nodes.iter().filter(|(id, _)| is_known && self.state.is_in_sync(name, **id));
+        let counts = |node: NodeId| {
+            self.state.is_in_sync(name, node)
+                && !self.ledger.is_below_floor(self.state, name, node)
+                && !self.ledger.replays_late(name, node)
+        };
+        let nodes = self.state.nodes.iter().filter(|(id, _)| is_known && counts(**id));
         self.state.is_replicated(name).then(|| nodes.map(|(_, node)| node.name.clone()).collect())
     }
 
@@ -27,7 +32,7 @@ impl View<'_> {
         let record = self.state.copies.get(name);
         let status = |node: NodeId| {
             let copy = self.ledger.copy(name, node);
-            let is_replaced = record.is_some_and(|record| record.replace.contains(&node));
+            let is_replaced = record.is_some_and(|record| record.may_replace(node));
             let is_async = self.state.is_async(name, node);
             CopyStatus {
                 node: self.state.node_name(node),
@@ -37,6 +42,11 @@ impl View<'_> {
                 },
                 position: copy.and_then(|copy| copy.number()),
                 lag_ms: primary.and_then(|primary| of_node(&primary.lags, node)),
+                replay_lag_ms: copy
+                    .filter(|it| matches!(it.state, CopyState::Following | CopyState::Waiting))
+                    .map(|it| it.replay_lag_ms.unwrap_or(0)),
+                replay_late: self.state.is_in_sync(name, node) && self.ledger.replays_late(name, node),
+                pending: record.and_then(|record| Some(record.request(node)?.task.clone())),
                 is_async,
                 stale_since: record
                     .filter(|_| !is_async)
@@ -44,6 +54,9 @@ impl View<'_> {
                 percent: copy.and_then(|copy| copy.percent),
                 problem: copy.and_then(|copy| copy.problem.clone()),
                 kept: copy.and_then(|copy| copy.kept.clone()),
+                warnings: copy
+                    .and_then(|copy| Some(copy.position.as_ref()?.warnings.clone()))
+                    .unwrap_or_default(),
             }
         };
         self.state.data_nodes(name).map(status).collect()
@@ -79,7 +92,8 @@ impl View<'_> {
 
     /// Why the copy of that node could not replace the primary.
     pub(super) fn copy_obstacle(&self, name: &str, node: NodeId) -> Option<Obstacle> {
-        let has_spare = self.state.replicas_of(name)?.min_copies < self.in_sync(name)?.len();
+        let in_record = self.state.nodes.keys().filter(|node| self.state.is_in_sync(name, **node));
+        let has_spare = self.state.replicas_of(name)?.min_copies < in_record.count();
         let settings = |node| Some(&self.ledger.copy(name, node)?.position.as_ref()?.settings);
         let holder = self.ledger.holder(name).filter(|holder| *holder != node);
         if self.state.stopped.contains(name) && self.state.is_in_sync(name, node) {
@@ -90,11 +104,18 @@ impl View<'_> {
             || self.log.restored.doubted_nodes(self).is_some()
         {
             Some(Obstacle::NotInSync)
+        } else if self.ledger.replays_late(name, node) {
+            Some(Obstacle::ReplayLate)
         } else if holder.is_some() && (self.state.nodes.len() < MIN_NODES || !has_spare) {
             Some(Obstacle::TooFewNodes)
         } else {
             (settings(holder?)? != settings(node)?).then_some(Obstacle::OtherSettings)
         }
+    }
+
+    /// The node that the holder waits for.
+    pub(super) fn copy_ahead(&self, name: &str) -> Option<NodeId> {
+        self.ledger.copy(name, self.ledger.holder(name)?)?.behind
     }
 
     /// No node that is here may be promoted, or its promotion cannot be recorded.
@@ -106,10 +127,22 @@ impl View<'_> {
             return Some(WaitsFor { code: WaitCause::IntactDisks, name: Some(restored), longer: None });
         }
         if !self.grants.candidates(self).iter().any(|node| self.ledger.may_lead(self.state, name, *node)) {
+            let is_below = |node: &NodeId| {
+                self.state.is_in_sync(name, *node) && self.ledger.is_below_floor(self.state, name, *node)
+            };
+            let below: Vec<String> =
+                self.state.data_nodes(name).filter(is_below).map(|node| self.state.node_name(node)).collect();
+            if !below.is_empty() {
+                return Some(WaitsFor {
+                    code: WaitCause::BelowFloor,
+                    name: Some(below.join(", ")),
+                    longer: None,
+                });
+            }
             let name = (!nodes.is_empty()).then(|| nodes.join(", "));
             return Some(WaitsFor { code: WaitCause::CurrentCopy, name, longer: None });
         }
-        if let Some(ahead) = self.ledger.holder(name).and_then(|node| self.ledger.copy(name, node)?.behind) {
+        if let Some(ahead) = self.copy_ahead(name) {
             let name = Some(self.state.node_name(ahead));
             return Some(WaitsFor { code: WaitCause::CopyAhead, name, longer: None });
         }

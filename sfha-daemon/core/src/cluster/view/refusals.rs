@@ -4,7 +4,7 @@ use sfha_proto::{ErrorCode, Failure};
 
 use super::View;
 use crate::cluster::log::majority::{cannot_change_profile, refusal};
-use crate::refusal::already;
+use crate::refusal::{already, invalid};
 use crate::state::command::Command;
 use crate::state::in_sync::CopyCommand;
 
@@ -16,8 +16,15 @@ impl View<'_> {
             .or_else(|| self.log.cannot_be_kept(self, command))
             .or_else(|| self.grants.fencing.cannot_fence(self, command))
             .or_else(|| self.cannot_accept_loss(command))
+            .or_else(|| self.lacks_primary(command))
             .or_else(|| cannot_change_profile(self, command))
             .or_else(|| self.membership.outdated_node(self, self.state.format_for(command)))
+    }
+
+    fn lacks_primary(&self, command: &Command) -> Option<Failure> {
+        let Command::Copies { service, command: CopyCommand::Ask(..) } = command else { return None };
+        (self.state.is_replicated(service) && !self.ledger.is_active(service))
+            .then(|| invalid("name", service, "no-primary"))
     }
 
     /// Data is only given up for a copy that can start, and only if that helps.
@@ -28,7 +35,10 @@ impl View<'_> {
         self.state.replicas_of(service)?;
         let is_in_sync =
             self.state.is_in_sync(service, *node) && self.log.restored.doubted_nodes(self).is_none();
-        if is_in_sync && self.ledger.may_lead(self.state, service, *node) {
+        if is_in_sync
+            && self.copy_ahead(service).is_none()
+            && self.ledger.may_lead(self.state, service, *node)
+        {
             return Some(already("in-sync"));
         }
         let has_data = self.ledger.copy(service, *node).is_some_and(|copy| copy.position.is_some());

@@ -22,7 +22,8 @@ fn all_metrics() -> String {
     status.vips[0].not_ready = serde_json::from_value(not_ready).unwrap();
     let replicated = serde_json::json!({
         "name": "ledger", "unit": "ledger.service", "state": "active", "failures": 0, "problem": "writes-wait",
-        "in_sync": ["node1"], "copies": [{"node": "node2", "state": "following", "lag_ms": 6500, "stale_since": 99}],
+        "in_sync": ["node1"], "copies": [{"node": "node2", "state": "following", "lag_ms": 6500, "stale_since": 99,
+            "replay_lag_ms": 0, "warnings": [{"code": "slots", "names": "a"}]}],
     });
     status.services.push(serde_json::from_value(replicated).unwrap());
     put_status(&mut text, &status);

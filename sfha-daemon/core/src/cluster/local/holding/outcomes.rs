@@ -86,6 +86,9 @@ impl Local {
                 self.handovers.report_active(out, name);
             }
             (true, Err(_)) if self.leases.is_over(&name) => self.held.release(cx, out, &name, None, now),
+            (true, Err(ResourceProblem::StartTimedOut)) if self.replication.excuse_timeout(&name) => {
+                self.held.release(cx, out, &name, None, now)
+            }
             (true, Err(code)) => {
                 let next = self.count_failure(cx, &name, Some(now));
                 if self.held.get(&name).is_some_and(|hold| !hold.is_vip()) {

@@ -6,16 +6,18 @@
 //! ```
 //!
 //! It waits for a node in each of these stages, and so for all nodes of any record that some disk may have.
-//! A node in `async` counts as unfit: it enters no stage, and one that is in sync leaves like any other.
+//! A node in `async`, or with a request of an operator, counts as unfit: it enters no stage, and one that is in sync leaves like any other.
 //!
 //! Each `lead` comes after a `position`: it would promote a unit that was restarted with less data.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::time::Duration;
 
-use sfha_proto::replication::{CopyState, DriverProblem};
+use sfha_proto::replication::{CopyState, CopyTask, DriverProblem};
 use sfha_proto::status::ResourceProblem;
 
+use super::choice::has_successor;
+use super::floor::Floor;
 use super::{Change, Database, Role, begin_step, new_question, propose_change};
 use crate::agreement::replication::{CopyReport, Question};
 use crate::cluster::grants::GrantContext;
@@ -24,6 +26,7 @@ use crate::cluster::log::majority::can_record_copies;
 use crate::cluster::log::proposals::Proposals;
 use crate::cluster::outbox::Outbox;
 use crate::config::replicas::Replicas;
+use crate::config::resources::default_start_timeout_ms;
 use crate::driver::{Answer, Step};
 use crate::ids::NodeId;
 use crate::state::in_sync::{CopyCommand, Record};
@@ -53,6 +56,7 @@ pub(super) struct Primary {
     /// `position` has succeeded, and `lead` comes next.
     is_read: bool,
     failing_since: Option<Time>,
+    floor: Floor,
     /// When the next node will have lagged for too long.
     pub deadline: Option<Time>,
 }
@@ -87,6 +91,7 @@ impl Primary {
             told: None,
             is_read: false,
             failing_since: None,
+            floor: Floor::default(),
             deadline: None,
         }
     }
@@ -158,7 +163,11 @@ impl Local {
         }
         let may_change = database.change.is_none() && can_record_copies(cx);
         judge_copies(cx, name, primary, may_change, now);
+        primary.floor.observe(cx, name);
         let next = next_record(cx, name, record, primary, now).filter(|_| may_change);
+        if next.as_ref().is_some_and(|record| record.floor.is_some()) {
+            primary.floor.written(now);
+        }
         let wait_for = Some(wait_for(cx, name, primary));
         let step = if database.copy.is_busy() {
             None
@@ -195,6 +204,8 @@ impl Local {
         let data_id = database.copy.report.position.as_ref().map(|position| &position.data_id);
         let last = primary.samples.back().map_or(0, |sample| sample.number);
         (primary.is_read, database.copy.due) = (false, Some(now + interval(replicas)));
+        let must_move =
+            answer == Answer::Failed(DriverProblem::Hung) && can_record_copies(cx) && has_successor(cx, name);
         let (problem, patience_ms) = match answer {
             Answer::At(position) if Some(&position.data_id) == data_id && position.number >= last => {
                 add_sample(cx, out, name, primary, position.number, now);
@@ -213,6 +224,11 @@ impl Local {
                 (database.copy.report.problem, primary.failing_since) = (Some(problem), Some(now));
                 return;
             }
+            // The driver has been patient already.
+            Answer::Failed(problem) if must_move => {
+                (problem, database.service.start_timeout_ms.saturating_sub(default_start_timeout_ms()))
+            }
+            Answer::Failed(problem @ DriverProblem::OtherData) => (problem, 0),
             // A database that recovers from a crash of one process has as long as for its start.
             Answer::Failed(problem) => (problem, database.service.start_timeout_ms),
             _ => (DriverProblem::OtherData, 0),
@@ -221,7 +237,11 @@ impl Local {
         let has_failed =
             now.since(*primary.failing_since.get_or_insert(now)) >= Duration::from_millis(patience_ms);
         if has_failed && self.held.is_active(name) && !cx.state.is_maintained(name) {
-            self.fail(cx, out, name, &ResourceProblem::Unhealthy, now);
+            if must_move {
+                self.fail_over(cx, out, name, now);
+            } else {
+                self.fail(cx, out, name, &ResourceProblem::Unhealthy, now);
+            }
         }
     }
 }
@@ -241,6 +261,7 @@ fn judge_copies(cx: &GrantContext<'_>, name: &str, primary: &mut Primary, may_ch
             || matches!(state, Some(CopyState::Outdated | CopyState::Foreign | CopyState::Rebuilding));
         let is_late =
             !matches!(state, Some(CopyState::Following | CopyState::Waiting)) || lag >= replicas.max_lag();
+        let is_unfit = is_unfit || cx.state.copies.get(name).is_some_and(|it| it.request(node).is_some());
         let stage = match primary.waits.get(&node) {
             None if reached.is_some() && !is_unfit && lag < replicas.max_lag() / 2 => Stage::Wanted,
             None => continue,
@@ -271,8 +292,18 @@ fn next_record(
     let is_replaced = |node: &NodeId| {
         cx.state.is_async(name, *node) && primary.reached(cx.ledger.copy(name, *node)).is_some()
     };
-    let replace: BTreeSet<NodeId> = old.replace.iter().copied().filter(|node| !is_replaced(node)).collect();
+    let mut replace: BTreeSet<NodeId> =
+        old.replace.iter().copied().filter(|node| !is_replaced(node)).collect();
+    let (done, requests): (Vec<_>, Vec<_>) = old
+        .requests
+        .iter()
+        .cloned()
+        .partition(|it| cx.ledger.copy(name, it.node).is_some_and(|copy| copy.done == Some(it.id)));
+    replace.extend(done.iter().filter(|it| it.task == CopyTask::Rebuild).map(|it| it.node));
+    let floor = primary.floor.next(cx, old, &in_sync);
     if in_sync == old.in_sync
+        && done.is_empty()
+        && (floor == old.floor || !primary.floor.is_due(now))
         && replace == old.replace
         && !primary.waits.values().any(|stage| *stage == Stage::Leaving)
     {
@@ -284,7 +315,7 @@ fn next_record(
     };
     let stale_since =
         old.stale_since.iter().copied().chain(old.in_sync.difference(&in_sync).map(since)).collect();
-    Some(Record { in_sync, replace, stale_since, ..old.clone() })
+    Some(Record { in_sync, replace, stale_since, floor, requests, ..old.clone() })
 }
 
 /// The names of the nodes that have to receive a write before it is acknowledged.

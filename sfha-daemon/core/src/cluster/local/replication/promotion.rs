@@ -7,15 +7,14 @@
 //!
 //! The record keeps all nodes in sync, so a promotion that fails leaves the choice as it was.
 
-use std::collections::BTreeSet;
 use std::time::Duration;
 
 use sfha_proto::replication::CopyState;
 
+use super::choice::{Choice, choose, copy_ahead};
 use super::primary::Primary;
 use super::{Change, Database, Replication, Role, context, new_question, propose_change};
 use crate::action::Action;
-use crate::agreement::message::GroupMessage;
 use crate::agreement::replication::Question;
 use crate::cluster::grants::GrantContext;
 use crate::cluster::local::Local;
@@ -40,12 +39,6 @@ pub(super) struct Candidate {
     has_moved_it: bool,
 }
 
-enum Choice {
-    Wait,
-    Lead,
-    Move(GroupMessage),
-}
-
 impl Replication {
     /// The action that starts a service.
     pub(crate) fn start_or_promote(
@@ -63,9 +56,20 @@ impl Replication {
         (database.role, database.change) = (Role::Primary(Primary::new(record)), None);
         (database.copy.report.state, database.copy.report.problem, database.copy.due) =
             (CopyState::Primary, None, None);
+        database.copy.report.replay_lag_ms = None;
         let context = context(cx, &database);
         self.0.insert(name.clone(), database);
         Action::Promote { id, name, service, context }
+    }
+
+    /// A promotion has timed out. Returns whether it spent its time on a replay, which is further than at the last one.
+    pub(crate) fn excuse_timeout(&mut self, name: &str) -> bool {
+        let Some(database) = self.0.get_mut(name) else { return false };
+        let replayed =
+            database.copy.report.position.as_ref().filter(|it| it.backlog() > 0).and_then(|it| it.replayed);
+        let is_further = replayed > database.timed_out_at;
+        database.timed_out_at = database.timed_out_at.max(replayed);
+        is_further
     }
 
     /// Asks all copies for their positions, unless this node has done so.
@@ -131,12 +135,15 @@ impl Local {
             && database.change.is_none()
             && !candidate.has_moved_it;
         let Some(position) = fresh.and_then(|told| told.position.clone()).filter(|_| is_idle) else { return };
-        let choice = choose(cx, &database.name, candidate, position.number);
-        let may_be_behind = matches!(choice, Choice::Lead) && !database.copy.has_followed;
-        candidate.behind = copy_ahead(cx, &database.name, position.number).filter(|_| may_be_behind);
+        let choice = choose(cx, &database.name, candidate, &database.copy.report);
+        let may_be_behind = !database.copy.report.has_followed;
+        let ahead = copy_ahead(cx, &database.name, position.number).filter(|_| may_be_behind);
+        let stopped = database.clean_stop.and_then(|stop| stop.ahead_of(cx, &database.name, position.number));
+        candidate.behind = ahead.or(stopped).filter(|_| matches!(choice, Choice::Lead));
         match choice {
             Choice::Wait => {}
             Choice::Lead if candidate.behind.is_some() => {}
+            Choice::Lead if database.copy.needs_time() => {}
             Choice::Move(message) => {
                 (candidate.has_moved_it, candidate.deadline) = (true, Some(now + MOVE_TIMEOUT));
                 cx.send(out, message);
@@ -149,50 +156,4 @@ impl Local {
             }
         }
     }
-}
-
-fn choose(cx: &GrantContext<'_>, name: &str, candidate: &Candidate, position: u64) -> Choice {
-    let counts = |node: &NodeId| {
-        let is_in_sync = cx.state.is_in_sync(name, *node) || !cx.state.copies.contains_key(name);
-        *node != cx.me && is_in_sync && !cx.ledger.is_unable(name, *node)
-    };
-    let mut ahead = Vec::new();
-    for node in cx.state.data_nodes(name).filter(counts) {
-        let Some(copy) = cx.ledger.copy(name, node) else { continue };
-        let has_answered = copy.answers == Some(candidate.question);
-        let (is_ahead, is_awaited) = match copy.state {
-            CopyState::Starting => (false, true),
-            _ if !cx.ledger.may_lead(cx.state, name, node) => (false, false),
-            // The old primary has not read its last position yet.
-            CopyState::Primary => (true, true),
-            // Its last writes may still be on their way.
-            CopyState::Stopped => (copy.number() > Some(position), copy.number() > Some(position)),
-            _ => (has_answered && copy.number() > Some(position), !has_answered),
-        };
-        if is_awaited && candidate.deadline.is_some() {
-            return Choice::Wait;
-        }
-        ahead.extend(is_ahead.then_some((copy.number(), node)));
-    }
-    ahead.sort_unstable();
-    ahead.iter().rev().find_map(|(_, node)| move_to(cx, name, *node)).map_or(Choice::Lead, Choice::Move)
-}
-
-/// A node in sync that is known to have more, unless a restart cannot cost an acknowledged write.
-fn copy_ahead(cx: &GrantContext<'_>, name: &str, position: u64) -> Option<NodeId> {
-    cx.state.replicas_of(name).filter(|replicas| !replicas.is_durable())?;
-    let others = cx.state.data_nodes(name).filter(|node| *node != cx.me);
-    let fit = others.filter(|node| cx.ledger.may_lead(cx.state, name, *node));
-    let (number, node) = fit.filter_map(|node| Some((cx.ledger.copy(name, node)?.number()?, node))).max()?;
-    (number > position).then_some(node)
-}
-
-/// The message that moves the service and what goes with it, unless they would not go to that node.
-fn move_to(cx: &GrantContext<'_>, name: &str, to: NodeId) -> Option<GroupMessage> {
-    let group = cx.state.order().groups().find(|group| group.iter().any(|other| other == name))?;
-    let names: BTreeSet<String> = group.iter().cloned().collect();
-    let (message, mut ledger) = (GroupMessage::Move { names: names.clone(), to }, cx.ledger.clone());
-    ledger.apply(cx.me, message.clone(), cx.state, cx.membership.rounds.members(), true);
-    ledger.place(&names, cx.state);
-    (ledger.target(name) == Some(to)).then_some(message)
 }
