@@ -70,7 +70,7 @@ impl Drop for Session {
     }
 }
 
-fn repeat(lab: &Lab, hosts: &[Ipv4Addr], statement: fn(u64) -> String) -> Result<Log> {
+fn repeat(lab: &Lab, hosts: &[Ipv4Addr], interval: Duration, statement: fn(u64) -> String) -> Result<Log> {
     let log = Log::default();
     for host in hosts.iter().copied() {
         let log = Arc::downgrade(&log);
@@ -90,12 +90,12 @@ fn repeat(lab: &Lab, hosts: &[Ipv4Addr], statement: fn(u64) -> String) -> Result
                     Some(log) => lock(&log).extend(success),
                     None => return Ok(()),
                 }
-                thread::sleep(INTERVAL);
+                thread::sleep(interval);
             }
         };
         let sessions = move || {
             while session().is_err() {
-                thread::sleep(CONNECT_TIMEOUT);
+                thread::sleep(interval * 5 / 2);
             }
         };
         lab.client().within_network(|| Ok(thread::spawn(sessions)))?;
@@ -109,7 +109,7 @@ pub struct Writer(Log);
 impl Writer {
     /// Returns once one of these addresses has acknowledged a write.
     pub fn start(lab: &Lab, hosts: &[Ipv4Addr]) -> Result<Self> {
-        let writer = Self(repeat(lab, hosts, |id| format!("insert into writes values ({id})"))?);
+        let writer = Self(repeat(lab, hosts, INTERVAL, |id| format!("insert into writes values ({id})"))?);
         writer.wait_written()?;
         Ok(writer)
     }
@@ -149,16 +149,18 @@ impl Batch {
 
     /// It connects again after each failure.
     pub fn start(lab: &Lab, host: Ipv4Addr) -> Result<Self> {
-        const STEP: &str = "\\set AUTOCOMMIT off\ndo $$ begin for n in 1..3 loop \
+        const STEP: &str = "\\set AUTOCOMMIT off\ndo $$ begin for n in 1..70 loop \
                     begin insert into batch values (n); exception when others then raise; end; end loop; end $$";
-        repeat(lab, &[host], |id| if id % 300 == 0 { "delete from batch; commit" } else { STEP }.to_owned())
-            .map(Self)
+        repeat(lab, &[host], 20 * INTERVAL, |id| {
+            if id % 17 == 0 { "delete from batch; commit" } else { STEP }.to_owned()
+        })
+        .map(Self)
     }
 
     /// Waits until it has made more subtransactions than PostgreSQL lists in its log.
     pub fn wait_deep(&self) -> Result<()> {
         let before = lock(&self.0).len();
-        wait_until("the batch job", MAX_WAIT, || lock(&self.0).len() > before + 30).map(drop)
+        wait_until("the batch job", MAX_WAIT, || lock(&self.0).len() > before + 1).map(drop)
     }
 }
 
@@ -169,7 +171,7 @@ impl Primaries {
     /// The statement fails on a replica, and waits for none.
     pub fn watch(lab: &Lab) -> Result<Self> {
         let hosts: Vec<Ipv4Addr> = lab.nodes().iter().map(Node::ip).collect();
-        repeat(lab, &hosts, |_| "select pg_current_wal_lsn()".to_owned()).map(Self)
+        repeat(lab, &hosts, 3 * INTERVAL, |_| "select pg_current_wal_lsn()".to_owned()).map(Self)
     }
 
     /// Fails if two nodes were primaries at once. A primary stays one as long as a connection to it lasts.

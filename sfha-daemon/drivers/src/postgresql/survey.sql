@@ -8,7 +8,10 @@ select coalesce(jsonb_agg(jsonb_build_object(
 select jsonb_build_object(
     'lines', :'lines'::jsonb,
     'running', array(
-        select jsonb_build_object('name', name, 'value', setting, 'default', boot_val, 'is_pending', pending_restart)
+        select jsonb_build_object('name', name, 'value', setting, 'default', boot_val,
+            -- The flag stays when a new line is taken back before the restart.
+            'is_pending', pending_restart and (source = 'configuration file'
+                or :'lines'::jsonb @> jsonb_build_array(jsonb_build_object('name', name))))
         from pg_settings where pending_restart or name like 'max%'),
     'unsafe_commits', array(
         select concat_ws('@', nullif(setrole, 0)::regrole, (select datname from pg_database where oid = setdatabase))
