@@ -17,7 +17,7 @@ const MILESTONES: [&str; 3] = ["starting PostgreSQL", "ready to accept", "shutdo
 
 /// These only end a connection.
 const ROUTINE: [&str; 5] =
-    ["the database system is", "terminating ", "primary", "WAL stream", "authentication"];
+    ["the database system is", "terminating ", "primary server", "WAL stream", "authentication failed"];
 
 /// The last error that has ended a server, with its detail.
 fn last_error(log: &str) -> Option<String> {

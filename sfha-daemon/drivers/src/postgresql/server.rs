@@ -28,7 +28,7 @@ const QUIET: &str = "-c log_statement=none -c log_min_duration_statement=-1 -c l
 pub const AS_SENDER: &str = "replication=database";
 
 /// A copy that waits for a lost primary holds up its own promotion.
-const PRIMARY_TIMEOUT: Duration = Duration::from_secs(5);
+const PRIMARY_TIMEOUT: Duration = Duration::from_secs(3);
 
 pub struct Server<'a> {
     programs: PathBuf,
