@@ -891,6 +891,7 @@ error-token-foreign = This token was signed by another cluster.
     .next = Check where it came from, or create another one with “sfha mesh token”.
 # Commands that allow sfha's ports in the tunnel. The quick start has the same.
 error-unreachable = { $kind ->
+        [database] The database's port { $port } (TCP) is blocked on the way to { $nodes }. Nothing was changed.
         [in-tunnel] The tunnel to { $name } works, but its port { $port } (TCP) does not respond.
         [other-program] Another program uses port { $port } (TCP) of { $name }.
         [lan] No response from { $endpoint } within { $seconds } s.
@@ -898,6 +899,7 @@ error-unreachable = { $kind ->
     }
     .bare = No response from the other node.
     .next = { $kind ->
+        [database] On { $nodes }, run: sfha firewall open --database-port { $port }
         [in-tunnel] On { $name }, check that sfha is running, and open its ports: sfha firewall open
         [other-program] Stop that program. To find it, on { $name }: sfha doctor
         [lan] Check that the other node is running and that this TCP port is open (firewall).
@@ -2246,6 +2248,7 @@ value-theme = THEME
 cmd-doctor = Diagnose this node, even without a daemon
 cmd-firewall = Show which of sfha's ports the firewall blocks, or open them
 arg-firewall = Open the blocked ports with ufw or firewalld, or remove these rules again
+arg-database-port = Port of a database that you are about to add
 arg-open-firewall = First open sfha's ports with ufw or firewalld
 ask-open-firewall = { $tool } blocks { $ports }. Open sfha's ports?
 firewall-tunnel = { $port } on wg-sfha

@@ -907,6 +907,7 @@ error-token-foreign = Ce jeton a été signé par un autre cluster.
     .next = Vérifiez son origine, ou créez-en un autre avec « sfha mesh token ».
 # Commands that allow sfha's ports in the tunnel. The quick start has the same.
 error-unreachable = { $kind ->
+        [database] Le port { $port } (TCP) de la base est bloqué vers { $nodes }. Rien n’a été modifié.
         [in-tunnel] Le tunnel vers { $name } fonctionne, mais son port { $port } (TCP) ne répond pas.
         [other-program] Un autre programme utilise le port { $port } (TCP) de { $name }.
         [lan] Pas de réponse de { $endpoint } en { $seconds } s.
@@ -914,6 +915,7 @@ error-unreachable = { $kind ->
     }
     .bare = Pas de réponse de l’autre nœud.
     .next = { $kind ->
+        [database] Sur { $nodes }, lancez : sfha firewall open --database-port { $port }
         [in-tunnel] Sur { $name }, vérifiez que sfha tourne, et ouvrez ses ports : sfha firewall open
         [other-program] Arrêtez ce programme. Pour le trouver, sur { $name } : sfha doctor
         [lan] Vérifiez que l’autre nœud est en marche et que ce port TCP est ouvert (pare-feu).
@@ -2260,6 +2262,7 @@ value-theme = THÈME
 cmd-doctor = Diagnostiquer ce nœud, même sans démon
 cmd-firewall = Afficher les ports de sfha que le pare-feu bloque, ou les ouvrir
 arg-firewall = Ouvrir les ports bloqués avec ufw ou firewalld, ou retirer ces règles
+arg-database-port = Port d’une base de données à ajouter
 arg-open-firewall = Ouvrir d’abord les ports de sfha avec ufw ou firewalld
 ask-open-firewall = { $tool } bloque { $ports }. Ouvrir les ports de sfha ?
 firewall-tunnel = { $port } sur wg-sfha

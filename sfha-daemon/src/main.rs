@@ -52,6 +52,9 @@ enum Action {
     /// Print what the firewall blocks as JSON, after a change if one is given, for `sfha firewall`.
     Firewall {
         change: Option<firewall::Change>,
+        /// The port of a database that is not a service yet.
+        #[arg(long)]
+        database_port: Vec<u16>,
         /// On a node without a cluster: it will have no mesh.
         #[arg(long)]
         lan: bool,
@@ -72,6 +75,9 @@ enum Action {
     Compose { step: compose::Step, unit: String },
     /// Call the built-in driver of a unit of PostgreSQL or Redis.
     Driver { verb: sfha_drivers::Verb, unit: String },
+    /// Print the port in the configuration of a unit of Redis.
+    #[command(hide = true)]
+    RedisPort { unit: String },
     /// Run the calls of a driver for the daemon (the command of sfha-driver-NAME.service).
     RunDriver,
     /// Print all files of this node as JSON, keys included, for `sfha backup`.
@@ -116,11 +122,11 @@ fn main() -> ExitCode {
     let outcome = match args.command {
         Some(Action::Release) => run(release()),
         Some(Action::Doctor) => run(print_diagnosis()),
-        Some(Action::Firewall { change, lan, port, network }) => {
+        Some(Action::Firewall { change, database_port, lan, port, network }) => {
             let network = network.map(|network| network.trunc());
             let mesh = Layout::Mesh { port, network, is_ipv6: false, has_lan_link: false };
             let expected = if lan { Layout::Lan { is_ipv6: false } } else { mesh };
-            run(async { print(&firewall::run(&Paths::system(), change, expected).await) })
+            run(async { print(&firewall::run(&Paths::system(), change, expected, &database_port).await) })
         }
         Some(Action::Bootstrap) => run(async {
             let params = serde_json::from_reader(std::io::stdin().lock()).context("standard input")?;
@@ -133,6 +139,7 @@ fn main() -> ExitCode {
         Some(Action::Hosts) => hosts_file::update(&Paths::system()).map_err(Into::into),
         Some(Action::Compose { step, unit }) => run(compose::execute(step, &unit)),
         Some(Action::Driver { verb, unit }) => return call_driver(verb, &unit),
+        Some(Action::RedisPort { unit }) => sfha_drivers::print_redis_port(&unit),
         Some(Action::RunDriver) => run(driver::serve()),
         Some(Action::Backup) => run(async { print(&archive::make(&Paths::system())) }),
         Some(Action::Restore { name, alone }) => run(restore(name, alone)),

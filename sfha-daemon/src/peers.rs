@@ -7,6 +7,7 @@ pub mod join_turn;
 mod limits;
 pub mod missed;
 pub mod old_nodes;
+pub mod port_test;
 pub mod rotation;
 pub mod secrets;
 pub mod server;

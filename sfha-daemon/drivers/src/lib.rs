@@ -65,6 +65,14 @@ pub fn run(verb: Verb, unit: &str) -> Result<u8> {
     }
 }
 
+/// Prints the port of a unit of Redis. Like [`run`], it changes the user of the process.
+///
+/// # Errors
+/// Its configuration cannot be read.
+pub fn print_redis_port(unit: &str) -> Result<()> {
+    redis::print_port(redis_instance(unit).context("no unit of Redis")?)
+}
+
 /// Whether the server of a unit needs [`Verb::Save`] before it is stopped.
 #[must_use]
 pub fn needs_saving(unit: &str) -> bool {

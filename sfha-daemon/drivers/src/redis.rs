@@ -28,8 +28,20 @@ struct Server<'a> {
     call: &'a Call,
 }
 
+fn config_file(instance: &str) -> String {
+    format!("/etc/redis/redis{}{instance}.conf", if instance.is_empty() { "" } else { "-" })
+}
+
+pub fn print_port(instance: &str) -> Result<()> {
+    let (owner, mut settings) = (system::owner(HOME.as_ref(), "redis")?, BTreeMap::new());
+    as_user(&owner, || read_settings(config_file(instance).as_ref(), 0, &mut settings))?;
+    ensure!(!settings.is_empty(), DriverProblem::NotInstalled);
+    println!("{}", settings.get("port").map_or("6379", String::as_str));
+    Ok(())
+}
+
 pub fn run(verb: Verb, instance: &str, call: &Call) -> Result<u8> {
-    let file = format!("/etc/redis/redis{}{instance}.conf", if instance.is_empty() { "" } else { "-" });
+    let file = config_file(instance);
     if verb == Verb::Release && !Path::new(&file).exists() {
         return system::restore_unit(&call.unit).map(|()| DONE);
     }

@@ -30,8 +30,10 @@ use crate::io::cgroups;
 use crate::io::systemd::Systemd;
 use crate::storage::keyring::Keyring;
 
+mod port;
 mod runner;
 
+pub use port::port;
 pub use runner::serve;
 use runner::{Ended, Program, Reply};
 

@@ -26,7 +26,8 @@ use crate::background::members;
 use crate::control::hosts;
 use crate::io::systemd::Systemd;
 use crate::lifecycle::runtime::Runtime;
-use crate::mesh::own_endpoint;
+use crate::mesh::{MeshHandle, own_endpoint};
+use crate::peers::port_test::PortTest;
 use crate::peers::rotation::rotate;
 use crate::peers::secrets;
 use crate::progress::Progress;
@@ -134,7 +135,16 @@ async fn examine_service(
     params: ServiceAddParams,
 ) -> Result<(Command, ServiceChecked), Failure> {
     let state = runtime.core.state();
-    services::request::add(params, state.nodes.get(&runtime.node.me).ok_or(ErrorCode::NoDaemon)?).await
+    let me = runtime.node.me;
+    let (command, found) =
+        services::request::add(params, state.nodes.get(&me).ok_or(ErrorCode::NoDaemon)?).await?;
+    if let Command::AddService { service, .. } = &command
+        && service.replicas.is_some()
+    {
+        let key = runtime.mesh.as_ref().map(MeshHandle::key).or_else(|| runtime.node.lan_key.clone());
+        PortTest { state, me, key }.prove(service, &runtime.status().nodes).await?;
+    }
+    Ok((command, found))
 }
 
 pub fn change_copy(

@@ -1,6 +1,7 @@
 //! The requests between daemons, and who may send them. The client's key decides: that of an invite may join, that of a
-//! node may read the state, the history and the secret, and have this node's key rotated.
+//! node may read the state, the history and the secret, test a port, and have this node's key rotated.
 
+use std::collections::BTreeSet;
 use std::net::{IpAddr, SocketAddr};
 use std::sync::Arc;
 
@@ -27,6 +28,7 @@ use crate::error::describe;
 use crate::io::corosync::Corosync;
 use crate::io::wireguard::{PrivateKey, PublicKey};
 use crate::mesh::MeshHandle;
+use crate::peers::port_test::PortTest;
 use crate::peers::rotation::Rotator;
 use crate::peers::server::Service;
 use crate::peers::{join_turn, old_nodes};
@@ -61,6 +63,20 @@ pub enum Request {
         node: String,
         /// It has those up to this epoch.
         after: Option<u64>,
+    },
+    /// The answer is whether other nodes reach this one, if that can be tested.
+    TestPort {
+        /// Of TCP.
+        port: u16,
+        /// These nodes.
+        from: BTreeSet<NodeId>,
+    },
+    /// The answer is whether this node reaches another one, if it knows that node.
+    Connect {
+        /// Of TCP.
+        port: u16,
+        /// That node.
+        to: NodeId,
     },
 }
 
@@ -152,6 +168,8 @@ impl Service for Api {
                 encode(&Ok(text.as_ref().map(|text| text.as_str())))
             }
             Request::Missed { node, after } => encode(&Ok(self.history.missed_by(&node, after))),
+            Request::TestPort { port, from } => encode(&Ok(self.port_test().is_reached(port, &from).await)),
+            Request::Connect { port, to } => encode(&Ok(self.port_test().reaches(port, to).await)),
         }
     }
 
@@ -167,6 +185,10 @@ impl Service for Api {
 }
 
 impl Api {
+    fn port_test(&self) -> PortTest {
+        PortTest { state: self.core.state(), me: self.node.me, key: self.key() }
+    }
+
     /// Admits the node that has sent an authorised request.
     pub(super) async fn admit(&self, request: JoinRequest) -> Result<Admission, Failure> {
         // The joiner can only speak for its own users.
@@ -279,9 +301,12 @@ pub(super) fn authorise(
                 None => Err(not_permitted(from)),
             }
         }
-        Request::State | Request::Secret { .. } | Request::RotateKey { .. } | Request::Missed { .. } => {
-            state.node_of_key(&from).map(drop).ok_or_else(|| not_permitted(from))
-        }
+        Request::State
+        | Request::Secret { .. }
+        | Request::RotateKey { .. }
+        | Request::Missed { .. }
+        | Request::TestPort { .. }
+        | Request::Connect { .. } => state.node_of_key(&from).map(drop).ok_or_else(|| not_permitted(from)),
     }
 }
 

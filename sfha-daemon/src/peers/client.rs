@@ -187,6 +187,18 @@ impl Connection {
         }
     }
 
+    /// Sends a request of a [`port_test`](super::port_test).
+    pub(super) async fn port_test(
+        self,
+        request: &Request,
+        deadline: Instant,
+    ) -> Result<Option<bool>, Failure> {
+        match self {
+            Self::Channel(channel) => ask(*channel, request, deadline).await,
+            Self::Http(_) => Ok(None),
+        }
+    }
+
     /// Has the key of the node `name` rotated. Returns its public key after that.
     ///
     /// # Errors

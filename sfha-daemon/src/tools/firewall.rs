@@ -19,10 +19,12 @@ use crate::storage::paths::Paths;
 use crate::storage::store;
 
 mod commands;
+pub(super) mod databases;
 pub(super) mod needs;
 pub(super) mod nftables;
 
 use commands::{Manager, Words};
+use databases::Databases;
 pub use needs::Layout;
 use nftables::{Packet, Ruleset};
 
@@ -39,15 +41,23 @@ pub enum Change {
 }
 
 /// Makes the change, if any, and reads the rules afterwards. `expected` applies to a node without a cluster.
+/// `database_ports` count in addition to those of the services.
 ///
 /// # Errors
 /// `not-permitted`, `firewall-failed`, or a file of the node is invalid.
-pub async fn run(paths: &Paths, change: Option<Change>, expected: Layout) -> Result<Firewall, Failure> {
+pub async fn run(
+    paths: &Paths,
+    change: Option<Change>,
+    expected: Layout,
+    database_ports: &[u16],
+) -> Result<Firewall, Failure> {
     let user = nix::unistd::geteuid();
     if !user.is_root() {
         return Err(Failure::new(ErrorCode::NotPermitted).with("user", user.to_string()));
     }
-    let packets = layout(paths)?.unwrap_or(expected).packets();
+    let mut databases = Databases::read(paths).await.unwrap_or_default();
+    databases.ports.extend(database_ports);
+    let packets = layout(paths)?.unwrap_or(expected).packets_with(&databases);
     let mut found = Found::read().await?;
     let commands = match change {
         Some(Change::Open) => found.manager.open(&found.left_to_manager(&packets)),
@@ -126,12 +136,12 @@ impl Found {
     fn report(&self, packets: &[Packet], changed: bool) -> Firewall {
         let mut commands: Vec<Words> = self.manager.open(&self.left_to_manager(packets));
         commands.extend(self.rules.iter().flat_map(|rules| commands::nft(rules, &self.manager, packets)));
-        let need = |packet: &Packet| Need {
-            way: packet.way(),
-            port: packet.port_name(),
-            blocked: self.rules.as_ref().map(|rules| rules.dropped_by(packet).is_some()),
+        let need = |alike: &[Packet]| Need {
+            way: alike[0].way(),
+            port: alike[0].port_name(),
+            blocked: self.rules.as_ref().map(|rules| alike.iter().any(|it| rules.dropped_by(it).is_some())),
         };
-        let needs = packets.iter().map(need).collect();
+        let needs = packets.chunk_by(Packet::is_like).map(need).collect();
         let commands = commands.iter().map(|words| commands::line(words)).collect();
         Firewall { schema: SCHEMA, tool: self.manager.tool(), changed, needs, commands }
     }

@@ -218,7 +218,7 @@ async fn run_task(global: &Global, task: Option<Task>) -> Result<(), Problem> {
         Task::Propagate => config::propagate(global).await,
         Task::Profile { name } => config::profile(global, name).await,
         Task::Doctor => doctor::run(global),
-        Task::Firewall { change } => firewall::run(global, change.as_deref()),
+        Task::Firewall { change, database_port } => firewall::run(global, change.as_deref(), &database_port),
         Task::Simulate { events } => simulate::run(global, events).await,
         Task::Report { file } => keep::report(global, file),
         Task::Backup { file } => keep::backup(global, &file),

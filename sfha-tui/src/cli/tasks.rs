@@ -125,6 +125,8 @@ pub enum Task {
     Firewall {
         #[arg(value_name = "open|close", value_parser = ["open", "close"], help = t!("arg-firewall"))]
         change: Option<String>,
+        #[arg(long, value_name = "PORT", value_parser = values::port, help = t!("arg-database-port"))]
+        database_port: Vec<u16>,
     },
     #[command(after_help = t!("simulate-events"))]
     Simulate {

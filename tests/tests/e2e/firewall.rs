@@ -5,10 +5,12 @@ use std::thread;
 use serde_json::Value;
 use sfha_proto::firewall::{Firewall, FirewallTool};
 use sfha_tests::cluster::{Cluster, MAX_WAIT, MESH_IP, install_in};
+use sfha_tests::database::{self, sql};
 use sfha_tests::lab::{LabOptions, wait_until};
 use sfha_tests::terminal::Terminal;
 
 use crate::common::{block, diagnosis, unblock};
+use crate::recipes::on_all;
 
 const UFW: usize = 0;
 const FIREWALLD: usize = 1;
@@ -142,4 +144,77 @@ fn the_lan_reaches_no_mesh_address_unless_a_node_allows_it_and_a_silent_port_is_
     assert!(diagnosis(&cluster, 0, "port").contains(&"port-silent".to_owned()));
     unblock(node);
     assert!(diagnosis(&cluster, 0, "port").contains(&"ports-answer".to_owned()));
+}
+
+/// The command fails, and names these nodes. Returns its remedy.
+fn refused_for(cluster: &Cluster, command: &str, nodes: &str) -> String {
+    let said = cluster.node(0).sh(&format!("! timeout 25 {command} --lang en 2>&1")).unwrap();
+    let (_, remedy) = said.split_once(&format!("On {nodes}, run: ")).unwrap_or_else(|| panic!("{said}"));
+    remedy.to_owned()
+}
+
+#[test]
+fn postgresql_behind_ufw_does_not_restart_until_its_port_is_open() {
+    let cluster = Cluster::fresh(LabOptions::unique("ufw-db").with_volatile_disks()).unwrap();
+    on_all(&cluster, |node| {
+        database::install(node, "--wal-segsize=1").unwrap();
+        install_in(node, "ufw").unwrap();
+        // A rejected connection looks like one to a server that only listens on localhost.
+        let policy = ["deny", "reject", "allow"][node.index()];
+        node.sh(&format!("ufw default {policy}; ufw --force enable; sfha firewall open")).unwrap();
+    });
+    cluster.form().unwrap();
+    let (first, add) = (cluster.node(0), "sfha service add db postgresql:15/main --yes");
+    let started = || sql(first, "select pg_postmaster_start_time()").unwrap();
+    let before = started();
+    first.sh(&refused_for(&cluster, add, "node1, node2")).unwrap();
+    cluster.node(1).sh(&refused_for(&cluster, add, "node2")).unwrap();
+    assert_eq!((started(), cluster.status(0).unwrap().services.len()), (before, 0));
+    first.sh(add).unwrap();
+
+    first.sh("ufw delete allow in on wg-sfha from 10.100.0.3 to any port 5432 proto tcp").unwrap();
+    assert_eq!(diagnosis(&cluster, 0, "firewall-"), ["firewall-drops-tunnel"]);
+    assert_eq!(diagnosis(&cluster, 2, "port-silent").len(), 1);
+    assert_eq!(firewall(&cluster, 0, &[]).commands.len(), 1);
+    assert!(firewall(&cluster, 0, &["open"]).changed && diagnosis(&cluster, 2, "port-silent").is_empty());
+    assert!(!first.sh("sfha firewall close >/dev/null; ufw show added").unwrap().contains("5432"));
+}
+
+#[test]
+fn without_a_mesh_each_firewall_opens_the_port_of_redis_to_the_nodes_only() {
+    let cluster = Cluster::fresh(LabOptions::unique("lan-db").with_volatile_disks()).unwrap();
+    on_all(&cluster, |node| {
+        install_in(node, "redis-server").unwrap();
+        node.sh("printf 'bind *\\nport 6400\\nrequirepass SECRET\\n' >>/etc/redis/redis.conf").unwrap();
+        // A rule for the clients of a VIP opens nothing for the nodes.
+        let ufw = "ufw allow to 10.77.0.100 port 6400; ufw --force enable; systemctl start redis-server";
+        match node.index() {
+            UFW => install_in(node, "ufw").and_then(|()| node.sh(ufw)),
+            FIREWALLD => install_in(node, "firewalld").and_then(|()| node.sh("systemctl start firewalld")),
+            _ => node.exec_ok(&["nft", &RULES.replace("iif lo", "th dport { 5405, 7777 } accept; iif lo")]),
+        }
+        .unwrap();
+    });
+    cluster.node(UFW).sh("sfha init --cluster prod --open-firewall").unwrap();
+    for node in [FIREWALLD, NFTABLES] {
+        let _: Value =
+            cluster.ask(node, &["join", "--open-firewall", &cluster.token(UFW).unwrap().token]).unwrap();
+    }
+    cluster.wait_in_step(&cluster.all(), MAX_WAIT).unwrap();
+    let add = "sfha service add cache redis:default --yes";
+    let remedy = refused_for(&cluster, add, "node1, node2, node3");
+    for node in [UFW, FIREWALLD] {
+        cluster.node(node).sh(&remedy).unwrap();
+    }
+    cluster
+        .node(NFTABLES)
+        .sh(&firewall(&cluster, NFTABLES, &["--database-port", "6400"]).commands.join("\n"))
+        .unwrap();
+    cluster.node(UFW).sh(add).unwrap();
+    for node in cluster.lab().nodes() {
+        let need = firewall(&cluster, node.index(), &[]).needs.pop().unwrap();
+        assert_eq!((need.port.as_deref(), need.blocked), (Some("6400/tcp"), Some(false)));
+        let knock = format!(": </dev/tcp/{}/6400", node.ip());
+        assert!(!cluster.lab().client().exec(&["timeout", "1", "bash", "-c", &knock]).unwrap().success());
+    }
 }

@@ -11,6 +11,7 @@ use sfha_proto::status::ClusterStatus;
 
 use super::packets::Reached;
 use super::services::ServiceUnit;
+use crate::tools::firewall::databases::Databases;
 use crate::tools::firewall::nftables::Ruleset;
 
 #[derive(Debug, Clone, PartialEq)]
@@ -65,6 +66,8 @@ pub struct Facts {
 pub struct Peers {
     /// The ports of the other nodes that answer.
     pub reached: Vec<Reached>,
+    /// The databases that this node shares with them.
+    pub databases: Databases,
     /// Names of the nodes from which the requests of the first release are accepted.
     pub old_nodes: Vec<String>,
     /// MTU of the path to each peer's endpoint.

@@ -19,10 +19,10 @@ pub fn judge(facts: &Facts) -> Vec<Observation> {
     let Some(rules) = &facts.firewall else {
         return Vec::from_iter(facts.root.then(|| Observation::new(Level::Unknown, Symptom::FirewallUnread)));
     };
-    let packets = layout(facts).packets();
+    let packets = layout(facts).packets_with(&facts.peers.databases);
     let dropped = |way: Way| -> Vec<(Packet, String)> {
-        let packets = packets.iter().filter(|packet| packet.way() == way);
-        packets.filter_map(|packet| Some((*packet, rules.dropped_by(packet)?))).collect()
+        let ports = packets.chunk_by(Packet::is_like).filter(|alike| alike[0].way() == way);
+        ports.filter_map(|alike| alike.iter().find_map(|it| Some((*it, rules.dropped_by(it)?)))).collect()
     };
     let warning = |code, chain: &str| {
         Observation::new(Level::Warning, code).with("chain", chain).with("tool", rules.tool().as_str())

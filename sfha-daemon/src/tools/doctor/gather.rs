@@ -28,6 +28,7 @@ use crate::storage::node_files::{Needed, node_files};
 use crate::storage::paths::{MESH_API_PORT, Paths};
 use crate::storage::{corosync_conf, files, hosts_file, store};
 use crate::tools::firewall;
+use crate::tools::firewall::databases::Databases;
 
 const PROGRAM_TIMEOUT: Duration = Duration::from_secs(3);
 
@@ -71,8 +72,9 @@ pub async fn gather(paths: &Paths) -> Facts {
         peers: Peers { old_nodes: old_nodes(paths).unwrap_or_default(), ..Peers::default() },
     };
     facts.fencing = fencing::gather(settings, facts.node.as_deref(), facts.daemon.as_ref()).await;
+    facts.peers.databases = Databases::read(paths).await.unwrap_or_default();
     if let Some(status) = facts.daemon.as_ref().and_then(|daemon| daemon.status.as_ref()) {
-        facts.peers.reached = packets::gather(status).await;
+        facts.peers.reached = packets::gather(status, &facts.peers.databases).await;
     }
     gather_peers(&mut facts).await;
     facts.peers.lan_rtts = lan_rtts(&facts).await;

@@ -1,5 +1,6 @@
 //! Tests the ports of the other nodes with packets: rules do not show what a router or a provider drops.
 
+use std::io::ErrorKind;
 use std::net::SocketAddr;
 use std::time::Duration;
 
@@ -11,6 +12,7 @@ use tokio::net::TcpStream;
 
 use crate::io::echo;
 use crate::storage::paths::MESH_API_PORT;
+use crate::tools::firewall::databases::Databases;
 use crate::tools::firewall::needs::COROSYNC_PORT;
 
 const CONNECT_TIMEOUT: Duration = Duration::from_millis(1500);
@@ -24,15 +26,17 @@ pub struct Reached {
     pub udp: Option<bool>,
     /// Corosync has it in this node's ring.
     pub corosync: bool,
+    /// The ports of its copies that neither accept a connection nor refuse it, as that of a stopped server does.
+    pub silent_databases: Vec<u16>,
 }
 
 /// Tests the nodes whose daemon is known to run, by the group or by an answer.
-pub async fn gather(status: &ClusterStatus) -> Vec<Reached> {
+pub async fn gather(status: &ClusterStatus, databases: &Databases) -> Vec<Reached> {
     let others = status.nodes.iter().filter(|node| node.name != status.node);
-    join_all(others.map(reach)).await.into_iter().flatten().collect()
+    join_all(others.map(|node| reach(node, databases))).await.into_iter().flatten().collect()
 }
 
-async fn reach(node: &NodeStatus) -> Option<Reached> {
+async fn reach(node: &NodeStatus, databases: &Databases) -> Option<Reached> {
     let address = SocketAddr::new(node.address.parse().ok()?, MESH_API_PORT);
     let connection = tokio::time::timeout(CONNECT_TIMEOUT, TcpStream::connect(address)).await;
     let tcp = connection.is_ok_and(|connection| connection.is_ok());
@@ -40,18 +44,33 @@ async fn reach(node: &NodeStatus) -> Option<Reached> {
         true => Some(echo::answers(address).await),
         false => None,
     };
-    (tcp || node.daemon).then(|| Reached { node: node.name.clone(), tcp, udp, corosync: node.online })
+    let mut silent_databases = Vec::new();
+    for &(_, port) in databases.copies.iter().filter(|(id, _)| tcp && *id == node.id) {
+        match tokio::time::timeout(CONNECT_TIMEOUT, TcpStream::connect((address.ip(), port))).await {
+            Ok(Ok(_)) => {}
+            Ok(Err(error)) if error.kind() == ErrorKind::ConnectionRefused => {}
+            _ => silent_databases.push(port),
+        }
+    }
+    (tcp || node.daemon).then(|| Reached {
+        node: node.name.clone(),
+        tcp,
+        udp,
+        corosync: node.online,
+        silent_databases,
+    })
 }
 
 pub fn judge(all: &[Reached]) -> Vec<Observation> {
     let mut found = Vec::new();
-    for Reached { node, tcp, udp, corosync } in all {
+    for Reached { node, tcp, udp, corosync, silent_databases } in all {
         let ports = [
             (MESH_API_PORT, "TCP", *tcp),
             (MESH_API_PORT, "UDP", *udp != Some(false)),
             (COROSYNC_PORT, "UDP", *corosync),
         ];
-        for (port, protocol, _) in ports.into_iter().filter(|(.., answers)| !answers) {
+        let databases = silent_databases.iter().map(|port| (*port, "TCP", false));
+        for (port, protocol, _) in ports.into_iter().chain(databases).filter(|(.., answers)| !answers) {
             let silent = Observation::new(Level::Warning, Symptom::PortSilent).with("node", node.as_str());
             found.push(silent.with("port", port).with("protocol", protocol));
         }

@@ -85,11 +85,15 @@ impl Manager {
 }
 
 /// As ufw prints it.
-fn ufw_rule(Packet { arrival, protocol, port, .. }: &Packet) -> String {
+fn ufw_rule(Packet { arrival, protocol, port, ends, .. }: &Packet) -> String {
     let protocol = protocol.name();
+    let from = ends.map(|ends| format!(" from {}", ends.from)).unwrap_or_default();
     match arrival {
+        Arrival::Outside if ends.is_some() => format!("ufw allow{from} to any port {port} proto {protocol}"),
         Arrival::Outside => format!("ufw allow {port}/{protocol}"),
-        Arrival::Tunnel(_) => format!("ufw allow in on {INTERFACE} to any port {port} proto {protocol}"),
+        Arrival::Tunnel(_) => {
+            format!("ufw allow in on {INTERFACE}{from} to any port {port} proto {protocol}")
+        }
         Arrival::Relayed(_) => format!("ufw route allow in on {INTERFACE} out on {INTERFACE}"),
     }
 }
@@ -118,14 +122,16 @@ fn add_to_policy(policies: &str, (name, egress): (&str, &str), packets: &[&Packe
 
 /// A policy knows no interfaces, so the mesh is recognised by its addresses. `None` if these are not known.
 fn firewalld_setting(packet: &Packet) -> Option<(&'static str, String)> {
-    let Packet { arrival, protocol, port, ipv6 } = packet;
+    let Packet { arrival, protocol, port, ipv6, ends } = packet;
     let (family, protocol) = (if *ipv6 { "ipv6" } else { "ipv4" }, protocol.name());
-    let (network, only) = match arrival {
-        Arrival::Outside => return Some(("port", format!("{port}/{protocol}"))),
-        Arrival::Tunnel(network) => ((*network)?, format!(r#" port port="{port}" protocol="{protocol}""#)),
-        Arrival::Relayed(network) => ((*network)?, String::new()),
+    let on_port = format!(r#" port port="{port}" protocol="{protocol}""#);
+    let (from, to, only) = match (*arrival, ends) {
+        (_, Some(ends)) => (ends.from.into(), ends.to.into(), on_port),
+        (Arrival::Outside, _) => return Some(("port", format!("{port}/{protocol}"))),
+        (Arrival::Tunnel(network), _) => (network?, network?, on_port),
+        (Arrival::Relayed(network), _) => (network?, network?, String::new()),
     };
-    let between = format!(r#"source address="{network}" destination address="{network}""#);
+    let between = format!(r#"source address="{from}" destination address="{to}""#);
     Some(("rich-rule", format!(r#"rule family="{family}" {between}{only} accept"#)))
 }
 
@@ -164,8 +170,10 @@ pub fn nft(rules: &Ruleset, manager: &Manager, packets: &[Packet]) -> Vec<Words>
     commands
 }
 
-fn nft_rule(chain: &str, Packet { arrival, protocol, port, .. }: &Packet) -> Words {
-    let port = format!("{} dport {port}", protocol.name());
+fn nft_rule(chain: &str, Packet { arrival, protocol, port, ends, .. }: &Packet) -> Words {
+    let from =
+        ends.map(|ends| format!("{} saddr {} ", if ends.from.is_ipv6() { "ip6" } else { "ip" }, ends.from));
+    let port = from.unwrap_or_default() + &format!("{} dport {port}", protocol.name());
     let conditions = match arrival {
         Arrival::Outside => port,
         Arrival::Tunnel(_) => format!("iifname {INTERFACE} {port}"),

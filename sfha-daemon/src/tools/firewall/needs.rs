@@ -2,6 +2,7 @@
 
 use ipnet::IpNet;
 
+use super::databases::Databases;
 use super::nftables::Protocol::{Tcp, Udp};
 use super::nftables::{Arrival, Packet, Protocol};
 use crate::storage::paths::MESH_API_PORT;
@@ -37,9 +38,32 @@ pub enum Layout {
 }
 
 impl Layout {
+    pub(in crate::tools) fn packets_with(self, databases: &Databases) -> Vec<Packet> {
+        let arrival = match self {
+            Self::Mesh { network, .. } => Arrival::Tunnel(network),
+            Self::Lan { .. } => Arrival::Outside,
+        };
+        let mut packets = self.packets();
+        for &port in &databases.ports {
+            for &ends in &databases.ends {
+                packets.push(Packet {
+                    arrival,
+                    ipv6: ends.to.is_ipv6(),
+                    protocol: Tcp,
+                    port,
+                    ends: Some(ends),
+                });
+            }
+        }
+        packets
+    }
+
     pub(in crate::tools) fn packets(self) -> Vec<Packet> {
         let at = |arrival, ipv6, ports: &[(Protocol, u16)]| -> Vec<Packet> {
-            ports.iter().map(|&(protocol, port)| Packet { arrival, ipv6, protocol, port }).collect()
+            ports
+                .iter()
+                .map(|&(protocol, port)| Packet { arrival, ipv6, protocol, port, ends: None })
+                .collect()
         };
         match self {
             Self::Lan { is_ipv6 } => at(Arrival::Outside, is_ipv6, &CLUSTER_PORTS),

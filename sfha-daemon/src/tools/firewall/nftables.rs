@@ -7,6 +7,8 @@
 //! translates matches only in the text: `tcp dport { 22, 7777 }` is `{"xt": {"type": "match", "name": "multiport"}}` in
 //! JSON, without the ports. The states of `conntrack` and the types of `addrtype` are lost, too.
 
+use std::net::IpAddr;
+
 use ipnet::IpNet;
 use sfha_proto::firewall::{FirewallTool, Way};
 
@@ -46,9 +48,22 @@ pub struct Packet {
     pub ipv6: bool,
     pub protocol: Protocol,
     pub port: u16,
+    /// For a port that is opened to single nodes.
+    pub ends: Option<Ends>,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct Ends {
+    pub from: IpAddr,
+    pub to: IpAddr,
 }
 
 impl Packet {
+    /// The same but for its addresses.
+    pub fn is_like(&self, other: &Self) -> bool {
+        Self { ends: other.ends, ..*self } == *other
+    }
+
     pub fn way(&self) -> Way {
         match self.arrival {
             Arrival::Outside => Way::Outside,
@@ -253,9 +268,10 @@ fn conditions<'r>(mut rule: &'r [&'r str], packet: &Packet) -> (Match, &'r [&'r 
                 all = all.min(family(header));
                 compare(rest, |name| (name == protocol).into())
             }
-            [header @ ("ip" | "ip6"), "saddr" | "daddr", rest @ ..] => {
+            [header @ ("ip" | "ip6"), field @ ("saddr" | "daddr"), rest @ ..] => {
                 all = all.min(family(header));
-                compare(rest, |addresses| has_address(addresses, packet.arrival))
+                let known = packet.ends.map(|ends| if *field == "saddr" { ends.from } else { ends.to });
+                compare(rest, |addresses| has_address(addresses, known, packet.arrival))
             }
             [_, rest @ ..] => (Match::Maybe, rest),
         };
@@ -300,8 +316,11 @@ fn has_port(ports: &str, port: u16) -> Match {
     }
 }
 
-fn has_address(addresses: &str, arrival: Arrival) -> Match {
-    let network = addresses.parse().or_else(|_| addresses.parse::<std::net::IpAddr>().map(IpNet::from));
+fn has_address(addresses: &str, known: Option<IpAddr>, arrival: Arrival) -> Match {
+    let network = addresses.parse().or_else(|_| addresses.parse::<IpAddr>().map(IpNet::from));
+    if let (Ok(network), Some(address)) = (&network, known) {
+        return network.contains(&address).into();
+    }
     let (Arrival::Tunnel(Some(mesh)) | Arrival::Relayed(Some(mesh))) = arrival else { return Match::Maybe };
     match network {
         Ok(network) if network.contains(&mesh) => Match::Yes,

@@ -21,8 +21,9 @@ const OPEN: &str = "open";
 const NFT: &str = "nft ";
 
 /// `sfha firewall`. Opening fails if a port stays blocked.
-pub fn run(global: &Global, change: Option<&str>) -> Result<(), Problem> {
-    let firewall = call(change, &[])?;
+pub fn run(global: &Global, change: Option<&str>, database_ports: &[u16]) -> Result<(), Problem> {
+    let options: Vec<String> = database_ports.iter().map(|port| format!("--database-port={port}")).collect();
+    let firewall = call(change, &options)?;
     if change == Some(OPEN) && firewall.blocked_ports().next().is_some() {
         let message = t!("firewall-still-blocked", ports = blocked(&firewall));
         return Err(

@@ -6,6 +6,7 @@ use sfha_proto::ErrorCode;
 use super::super::facts::{Daemon, Fencing, Kernel, Peers, Ports, Watchdog};
 use super::super::packets::Reached;
 use super::*;
+use crate::tools::firewall::databases::Databases;
 use crate::tools::firewall::nftables::Ruleset;
 
 /// A healthy member of a mesh of three nodes.
@@ -88,7 +89,14 @@ fn member() -> Facts {
         clock_synchronised: Some(true),
         fencing: Some(fencing()),
         peers: Peers {
-            reached: vec![Reached { node: "node2".to_owned(), tcp: true, udp: Some(true), corosync: true }],
+            reached: vec![Reached {
+                node: "node2".to_owned(),
+                tcp: true,
+                udp: Some(true),
+                corosync: true,
+                silent_databases: Vec::new(),
+            }],
+            databases: Databases::default(),
             old_nodes: Vec::new(),
             path_mtus: vec![("node2".to_owned(), 1500), ("node3".to_owned(), 1500)],
             lan_rtts: Vec::new(),

@@ -3,7 +3,7 @@ use super::*;
 /// A new connection to the mesh API.
 fn join() -> Packet {
     let arrival = Arrival::Tunnel("10.100.0.0/24".parse().ok());
-    Packet { arrival, ipv6: false, protocol: Protocol::Tcp, port: 7777 }
+    Packet { arrival, ipv6: false, protocol: Protocol::Tcp, port: 7777, ends: None }
 }
 
 /// An input chain with these rules, separated by `;`, and chains that it can jump to.
