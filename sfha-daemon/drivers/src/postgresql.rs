@@ -6,6 +6,7 @@ mod control;
 mod follow;
 mod lead;
 mod position;
+mod processes;
 mod promote;
 mod rebuild;
 mod server;

@@ -96,7 +96,9 @@ struct Logs<'a>(&'a Cluster);
 impl Drop for Logs<'_> {
     fn drop(&mut self) {
         for node in self.0.lab().nodes().iter().filter(|_| std::thread::panicking()) {
-            let log = node.sh("cat /var/log/postgresql/*.log | grep -v 'postgres@postgres' | tail -n 40");
+            let log = node.sh(
+                "cat /var/log/postgresql/*.log | grep -avE 'postgres@postgres|waiting for WAL' | tail -n 40",
+            );
             eprintln!("PostgreSQL on {}:\n{}", node.name(), log.unwrap_or_default());
         }
     }

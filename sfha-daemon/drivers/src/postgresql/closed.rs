@@ -1,18 +1,15 @@
 //! A replica that runs, and accepts no connection. That can last until its promotion: for example, while its log has an
 //! open transaction with more than 64 subtransactions.
 
-use std::fs::{self, File};
+use std::fs::File;
 use std::path::PathBuf;
-use std::time::Duration;
 
 use anyhow::{Result, ensure};
 use sfha_proto::replication::DriverProblem;
 
+use super::processes::waits_for_log;
 use super::server::{Server, lsn};
 use crate::system::read;
-
-const SAMPLES: usize = 9;
-const SAMPLE_INTERVAL: Duration = Duration::from_millis(5);
 
 fn lsn_text(position: u64) -> String {
     format!("{:X}/{:X}", position >> 32, position & 0xffff_ffff)
@@ -21,7 +18,7 @@ fn lsn_text(position: u64) -> String {
 impl Server<'_> {
     /// The timeline and the end of its log, from the files. Fails until it has replayed them.
     pub fn end_of_log(&self) -> Result<(u32, u64)> {
-        ensure!(self.waits_for_log()?, DriverProblem::Recovering);
+        ensure!(waits_for_log(self.postmaster()?.pid), DriverProblem::Recovering);
         let control = self.control()?;
         let (known, size) = (control.reached()?, control.segment_size()?);
         let mut starts = vec![known];
@@ -37,24 +34,6 @@ impl Server<'_> {
             }
         }
         Ok(known)
-    }
-
-    /// Without clients, the process that replays only sleeps when it has nothing left.
-    fn waits_for_log(&self) -> Result<bool> {
-        let parent = format!("\nPPid:\t{}\n", self.postmaster()?.pid);
-        let has =
-            |process: &PathBuf, file, text: &str| read(&process.join(file)).is_ok_and(|it| it.contains(text));
-        let mut processes = fs::read_dir("/proc")?.flatten().map(|it| it.path());
-        let Some(startup) =
-            processes.find(|it| has(it, "cmdline", ": startup") && has(it, "status", &parent))
-        else {
-            return Ok(false);
-        };
-        let sleeps = |_: &usize| {
-            std::thread::sleep(SAMPLE_INTERVAL);
-            has(&startup, "status", "\nState:\tS")
-        };
-        Ok((0..SAMPLES).filter(sleeps).count() > SAMPLES / 2)
     }
 
     fn segment(&self, timeline: u32, position: u64, size: u64) -> PathBuf {

@@ -10,6 +10,7 @@ use nix::unistd::Pid;
 use sfha_proto::replication::DriverProblem;
 
 use super::STANDBY_SIGNAL;
+use super::processes::unless_locked;
 use super::settings::values_of;
 use crate::Call;
 use crate::system::{ANSWER_TIMEOUT, output_within, read, refusal};
@@ -124,17 +125,26 @@ impl<'a> Server<'a> {
 
     /// As the superuser, or else as sfha's role. `more`: further parameters of the connection.
     pub fn ask(&self, more: &str, statements: &str, limit: Duration) -> Result<String> {
-        let Postmaster { port, sockets, phase, .. } = self.postmaster()?;
+        let Postmaster { pid, phase, port, sockets } = self.postmaster()?;
         ensure!(phase != Phase::Stopping, DriverProblem::NotRunning);
         ensure!(phase == Phase::HasOpened || !self.is_replica(), DriverProblem::Recovering);
         let connection = format!("host='{sockets}' port={port} dbname=postgres {more}");
-        let error = match self.psql(&connection, &format!("{SESSION} {QUIET}"), statements, limit) {
+        let session = |connection: &str, options: &str| {
+            // A replica keeps the lock of a lost primary until its promotion, so it counts as closed.
+            let locked = if self.is_replica() {
+                DriverProblem::Recovering
+            } else {
+                DriverProblem::PrimaryRefusesLogin
+            };
+            unless_locked(pid, || self.psql(connection, options, statements, limit)).context(locked)?
+        };
+        let error = match session(&connection, &format!("{SESSION} {QUIET}")) {
             Err(error) if is_login_error(&error) => error,
             answer => return answer,
         };
         let as_role =
             format!("{connection} user={ROLE} passfile={} {AS_SENDER}", self.password_file().display());
-        match self.psql(&as_role, SESSION, statements, limit) {
+        match session(&as_role, SESSION) {
             Err(second) if is_login_error(&second) => {}
             answer => return answer,
         }

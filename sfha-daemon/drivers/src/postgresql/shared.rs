@@ -109,7 +109,10 @@ impl Server<'_> {
         let text = serde_json::to_string(&shared)?;
         write(&self.data.join(FILE), &text, 0o600)?;
         if self.hash(&text) != announced && announced != "?" {
-            self.sql(&format!("set lock_timeout = '1s'; comment on role {ROLE} is '{}'", self.hash(&text)))?;
+            self.sql(&format!(
+                "set lock_timeout = '100ms'; comment on role {ROLE} is '{}'",
+                self.hash(&text)
+            ))?;
         }
         Ok(())
     }

@@ -1,6 +1,7 @@
 -- The fields of `Survey`. A lock or a missing right here must not fail the statements before.
 \set ON_ERROR_STOP off
 set statement_timeout = '2s';
+set lock_timeout = '100ms';
 -- Reading the files also updates pending_restart for this session.
 select coalesce(jsonb_agg(jsonb_build_object(
     'file', sourcefile, 'number', sourceline, 'name', lower(name), 'value', setting, 'error', error

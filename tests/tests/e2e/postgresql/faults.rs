@@ -34,6 +34,7 @@ pub enum Action {
     LowersLimit,
     PausesReplay,
     LongReport,
+    LocksCatalog,
     RestartsPrimary,
     RestartsReplica,
     WipesPrimary,
@@ -156,6 +157,16 @@ impl Scene<'_> {
                 }
             }
             Action::LongReport => self.long_report(),
+            Action::LocksCatalog => {
+                let lock =
+                    format!("{PSQL} -c 'begin; lock pg_class, pg_authid; select pg_sleep(12); commit'");
+                run(primary, &lock);
+                all_ok(self.cluster);
+                // The replicas are left with the lock.
+                let _lock = primary.spawn(&["sh", "-c", &lock]).unwrap();
+                wait_said(third, "status --json", &["primary-refuses-login"]);
+                primary.cut().unwrap();
+            }
             Action::RestartsPrimary => restart_by_hand(primary),
             Action::RestartsReplica => restart_by_hand(replica),
             Action::WipesPrimary => wipe(primary),
@@ -223,7 +234,7 @@ impl Scene<'_> {
         run(third, "sfha standby --yes");
         primary.cut().unwrap();
         self.writer.wait_written().unwrap();
-        run(replica, "grep -A1 'due to administrator' /var/log/postgresql/*.log | grep pg_sleep");
+        run(replica, "grep -aA1 'due to administrator' /var/log/postgresql/*.log | grep pg_sleep");
         run(third, "sfha unstandby");
     }
 

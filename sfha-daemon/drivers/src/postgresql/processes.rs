@@ -1,0 +1,77 @@
+//! What the processes of a server show without a connection.
+
+use std::fs;
+use std::sync::mpsc::{self, RecvTimeoutError};
+use std::time::Duration;
+
+use nix::sys::signal::{Signal, kill};
+use nix::unistd::Pid;
+
+use crate::system::read;
+
+const SAMPLES: usize = 9;
+const SAMPLE_INTERVAL: Duration = Duration::from_millis(5);
+
+/// How long a session of the driver waits for a lock.
+const LOCK_TIMEOUT: Duration = Duration::from_secs(1);
+
+/// From proc_pid_stat(5).
+struct Process {
+    pid: Pid,
+    parent: Pid,
+    sleeps: bool,
+    started: u64,
+}
+
+impl Process {
+    fn read(pid: Pid) -> Option<Self> {
+        let stat = read(format!("/proc/{pid}/stat").as_ref()).ok()?;
+        let fields: Vec<&str> = stat.rsplit_once(") ")?.1.split(' ').collect();
+        let (parent, started) = (Pid::from_raw(fields.get(1)?.parse().ok()?), fields.get(19)?.parse().ok()?);
+        Some(Self { pid, parent, sleeps: *fields.first()? == "S", started })
+    }
+
+    fn title(&self) -> String {
+        let title = read(format!("/proc/{}/cmdline", self.pid).as_ref()).unwrap_or_default();
+        title.trim_end_matches(['\0', ' ']).to_owned()
+    }
+}
+
+fn children(postmaster: Pid) -> impl Iterator<Item = Process> {
+    let all = fs::read_dir("/proc").into_iter().flatten().flatten();
+    let all = all.filter_map(|it| Process::read(Pid::from_raw(it.file_name().to_str()?.parse().ok()?)));
+    all.filter(move |it| it.parent == postmaster)
+}
+
+/// Without clients, the process that replays only sleeps when it has nothing left.
+pub fn waits_for_log(postmaster: Pid) -> bool {
+    let Some(startup) = children(postmaster).find(|it| it.title().contains(": startup")) else {
+        return false;
+    };
+    let sleeps = |_: &usize| {
+        std::thread::sleep(SAMPLE_INTERVAL);
+        Process::read(startup.pid).is_some_and(|it| it.sleeps)
+    };
+    (0..SAMPLES).filter(sleeps).count() > SAMPLES / 2
+}
+
+/// `None` if the session was ended because a lock on the catalog holds it up, as during `VACUUM FULL`. Such a server is
+/// not hung. `lock_timeout` does not apply to a login.
+pub fn unless_locked<T>(postmaster: Pid, session: impl FnOnce() -> T) -> Option<T> {
+    let (is_running, receiver) = mpsc::channel::<()>();
+    let watch = move || {
+        let begun = Process::read(nix::unistd::gettid())?.started;
+        while receiver.recv_timeout(LOCK_TIMEOUT) == Err(RecvTimeoutError::Timeout) {
+            let local = children(postmaster)
+                .filter(|it| it.started >= begun && it.title().contains(" postgres [local] "));
+            if let Some(own) = local.min_by_key(|it| it.started).filter(|it| it.title().ends_with(" waiting"))
+            {
+                return kill(own.pid, Signal::SIGTERM).ok();
+            }
+        }
+        None
+    };
+    let (watcher, outcome) = (std::thread::spawn(watch), session());
+    drop(is_running);
+    watcher.join().ok().flatten().is_none().then_some(outcome)
+}
