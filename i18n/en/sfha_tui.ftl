@@ -578,7 +578,6 @@ error-invalid-parameter = Invalid value for “{ $parameter }”{ $value ->
         [source] “replicas.source” must name the node that has the data, and “only” must include it.
         [not-replicated] name one replicated service. To list them: sfha service list
         [no-primary] this service has no primary. To see what it waits for: sfha status
-        [is-primary] this node is the primary. Move the service first: sfha failover SERVICE
         [replicas-changed] the name, unit and driver of a replicated service cannot change. Remove the service first.
         [last-copy] that would leave a replicated service without a copy in sync. Wait for another, or use: sfha failover SERVICE --to NODE --accept-loss
         [needs-consent] run “sfha service add” on the node that has the data; it shows what will be replaced.
@@ -671,6 +670,7 @@ error-config-changed = The configuration has changed in the meantime{ $revision 
     .next = Review it, then try again.
 error-already-so = { $what ->
         [in-sync] This copy is already in sync.
+        [is-primary] This node is the primary. Move the service first: sfha failover SERVICE
         [stopped] This service was already stopped.
         [started] No operator has stopped this service. After a failure, use: sfha service cleanup
         [not-running] This service is not running. To see why: sfha status

@@ -594,7 +594,6 @@ error-invalid-parameter = Valeur refusée pour « { $parameter } »{ $value ->
         [source] « replicas.source » doit désigner le nœud qui détient les données, et « only » doit l’inclure.
         [not-replicated] indiquez un seul service répliqué. Pour les lister : sfha service list
         [no-primary] ce service n’a pas de primaire. Pour en voir la raison : sfha status
-        [is-primary] ce nœud est le primaire. Basculez d’abord le service : sfha failover SERVICE
         [replicas-changed] le nom, l’unité et le pilote d’un service répliqué ne sont pas modifiables. Retirez d’abord le service.
         [last-copy] un service répliqué n’aurait plus de copie à jour. Attendez-en une autre, ou utilisez : sfha failover SERVICE --to NŒUD --accept-loss
         [needs-consent] lancez « sfha service add » sur le nœud qui détient les données ; la commande détaille les remplacements.
@@ -687,6 +686,7 @@ error-config-changed = La configuration a changé entre-temps{ $revision ->
     .next = Relisez-la, puis recommencez.
 error-already-so = { $what ->
         [in-sync] Cette copie est déjà à jour.
+        [is-primary] Ce nœud est le primaire. Basculez d’abord le service : sfha failover SERVICE
         [stopped] L’arrêt de ce service est déjà demandé.
         [started] Aucun opérateur n’a arrêté ce service. Après un échec, utilisez : sfha service cleanup
         [not-running] Ce service ne tourne pas. Pour en voir la raison : sfha status

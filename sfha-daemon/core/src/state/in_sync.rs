@@ -173,7 +173,7 @@ impl ClusterState {
                 self.check_unmaintained(name)?;
                 let mut record = old.ok_or_else(|| invalid("name", name, "no-primary"))?.clone();
                 if record.primary == *node {
-                    return Err(invalid("node", &self.node_name(*node), "is-primary"));
+                    return Err(already("is-primary"));
                 }
                 record.requests.retain(|request| request.node != *node);
                 record.requests.push(Request { id: self.version + 1, node: *node, task: task.clone() });

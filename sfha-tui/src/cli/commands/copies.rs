@@ -132,7 +132,7 @@ pub async fn carry_out(
     let lines = wait(global, &params.name, Some(&params.node), works).await?;
     // A promotion cancels the request.
     if find(global, &params.name).await?.holder.as_ref() == Some(&params.node) {
-        return Err(sfha_core::refusal::invalid("node", &params.node, "is-primary").into());
+        return Err(Failure::new(ErrorCode::AlreadySo).with("what", "is-primary").into());
     }
     Ok(lines)
 }
