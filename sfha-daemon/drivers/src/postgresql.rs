@@ -5,6 +5,7 @@ mod closed;
 mod control;
 mod follow;
 mod lead;
+mod lost_log;
 mod position;
 mod processes;
 mod promote;

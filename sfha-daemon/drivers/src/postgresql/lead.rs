@@ -10,6 +10,7 @@ use ring::digest::{SHA256, digest};
 use ring::{hmac, pbkdf2};
 use sfha_proto::replication::DriverProblem;
 
+use super::lost_log::SEGMENTS;
 use super::server::{ROLE, Server, is_closed};
 use super::settings::IS_SAFE;
 use super::shared::ANNOUNCED;
@@ -55,14 +56,16 @@ impl Server<'_> {
         }
         let verifier = verifier(&self.call.password);
         // If the driver is logged in as the role, that has its password.
-        let ([has_role, is_safe, announced, names], survey) = self.row_and_survey(&format!(
+        let ([has_role, is_safe, announced, last, first, names], survey) = self.row_and_survey(&format!(
             "select current_setting('is_superuser') as is_superuser, true as has_role \\gset
              \\if :is_superuser
              select exists (select from pg_authid where rolname = '{ROLE}' and rolpassword = '{verifier}'
                  and rolcanlogin and pg_has_role(oid, 'pg_monitor', 'member')) as has_role \\gset
              \\endif
-             select :'has_role', {IS_SAFE}, {ANNOUNCED}, current_setting('synchronous_standby_names')"
+             select :'has_role', {IS_SAFE}, {ANNOUNCED}, {SEGMENTS}, current_setting('synchronous_standby_names')"
         ))?;
+        // Before it may go on without its replicas.
+        self.mend_log(&last, &first)?;
         let (before, in_effect) = (self.configured()?, format!("{setting}{IN_EFFECT}"));
         let is_read = names == wanted && survey.iter().all(|it| it.overriding().next().is_none());
         if is_new && is_read {
@@ -122,7 +125,7 @@ impl Server<'_> {
              grant pg_monitor to {ROLE};
              grant select on pg_file_settings to {ROLE};
              grant connect on database postgres to {ROLE};
-             grant execute on function pg_show_all_file_settings(),
+             grant execute on function pg_show_all_file_settings(), pg_switch_wal(),
                  pg_ls_dir(text, boolean, boolean), pg_stat_file(text, boolean),
                  pg_read_binary_file(text), pg_read_binary_file(text, bigint, bigint, boolean) to {ROLE};
              alter role {ROLE} login replication password '{verifier}';

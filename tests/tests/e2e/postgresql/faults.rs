@@ -39,6 +39,7 @@ pub enum Action {
     RestartsReplica,
     WipesPrimary,
     WipesReplica,
+    DeletesLog,
     Rebuilds,
     MakesTypo,
     TurnsOffWaiting,
@@ -171,6 +172,16 @@ impl Scene<'_> {
             Action::RestartsReplica => restart_by_hand(replica),
             Action::WipesPrimary => wipe(primary),
             Action::WipesReplica => wipe(replica),
+            Action::DeletesLog => {
+                run(primary, "rm /var/lib/postgresql/*/main/pg_wal/????????????????????????");
+                // A new session does not have the deleted file open.
+                sql(primary, "insert into writes values (0)").unwrap();
+                wait_answer(
+                    primary,
+                    "select redo_wal_file in (select pg_ls_dir('pg_wal')) from pg_control_checkpoint()",
+                    "t",
+                );
+            }
             Action::Rebuilds => {
                 run(replica, "cd /var/lib/postgresql/*/main; touch damaged");
                 run(third, &format!("sfha service rebuild db {} --yes", replica.name()));
