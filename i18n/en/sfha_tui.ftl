@@ -3071,23 +3071,27 @@ copy-warning = { $name } on { $nodes }: { $code ->
         [lowering-pending] restart pending to lower { $names }. Run: sfha service restart { $name } --all-copies
         [old-program] restart pending, { $names } was updated. Run: sfha service restart { $name } --all-copies
         [other-settings] settings differ from the primary's: { $names }. Make the same change on all nodes, or put a setting of one node in conf.d/node.conf.
-        [bad-lines] the server would not start. Correct { $names }.
+        [bad-lines] the server would not start or replicate. Correct { $names }.
         [disabled-lines] sfha has commented out lines that blocked its own settings. Correct or delete { $names }.
         [missing-files] files are missing: { $names }. Install them there.
         [unsafe-commits] a failover can lose the commits of { $names }. Reset their synchronous_commit.
         [tablespaces] tablespaces prevent any rebuild: { $names }. Move their data, then drop them.
         [slots] a failover loses these replication slots: { $names }. Create them again afterwards.
         [low-space] the disk of { $names } is almost full. Free some space.
+        [other-port] port { $names } is not the one that the copies connect to. Change it back, or remove the service and add it again.
+        [archive-fails] archiving is stuck at { $names }, and the disk will fill up. Check archive_command.
        *[other] { $code } { $names }
     }
 rolling-settings = Waiting for the settings to reach the replicas
 rolling-replica = Restarting the replica on { $node }
 rolling-move = Moving the primary, to restart the copy on { $node }
 rolling-primary = Restarting the primary on { $node }
+rolling-refused = The copies would not work after a restart. Correct the settings that sfha status names first.
 rolling-stopped = The copy on { $node } is not back in sync. No further copy was restarted.
 copy-progress = Copying to { $node }: { $percent }%
 copy-accept-loss = If no copy in sync can come back, give up its last writes: sfha failover { $name } --to NODE --accept-loss
 copy-replace = To move the data of { $node } aside and copy the primary's: sfha service rebuild { $name } { $node }
+copy-damaged = If the data on { $node } is damaged: sfha service rebuild { $name } { $node }
 copy-kept = Earlier data of { $name } is kept on { $node }: { $paths }
 copy-kept-next = It may have writes that the primary lacks. To read it: /usr/share/doc/sfha/docs/en/databases.md, “Kept data”
 copies-missing = { $name } is configured, but not all its copies are ready.
@@ -3102,17 +3106,18 @@ driver-problem = { $problem ->
         [hung] the server runs, but does not answer
         [recovering] replaying its log
         [upgrading] its package is being upgraded; if this lasts, run dpkg --configure -a
+        [replay-paused] its replay is paused; run SELECT pg_wal_replay_resume() there
         [not-connected] not connected to the primary
         [receiving] still receiving the data
         [incomplete] the data is incomplete
         [saving] saving its data before the rebuild; if this lasts, check the disk space
-        [no-space] no room for another copy; free as much as the database takes, plus 256 MB
+        [no-space] not enough disk space; a new copy needs as much as the database takes, plus 256 MB
         [other-data] this is not the data of the service
         [is-replica] it is a replica of another server; promote it first
         [layout] tablespaces are not supported, nor is a link or mount point as data directory or pg_wal; postgres must own the parent directory
         [overridden] keep include_dir = 'conf.d' and the default hba_file, and remove your own replication settings (synchronous_standby_names, primary_*, recovery_min_apply_delay)
         [unsafe-settings] writes could be lost; turn on fsync, full_page_writes and synchronous_commit, with max_wal_senders at 4 or more
-        [primary-refuses-login] it refuses sfha's login, so a lost replica cannot be dropped; check its connection limit, and “local all postgres peer” in pg_hba.conf or requirepass in redis.conf
+        [primary-refuses-login] it refuses sfha's login, so a lost replica cannot be dropped; check locks on its catalog, its connection limit, and “local all postgres peer” in pg_hba.conf or requirepass in redis.conf
         [replica-refuses-login] it refuses sfha's login, so it cannot be promoted; check its connection limit, and “local all postgres peer” in pg_hba.conf or requirepass in redis.conf
         [local-only] Redis only accepts local clients; set bind and requirepass in its configuration, then restart it
        *[other] { $problem }

@@ -3086,23 +3086,27 @@ copy-warning = { $name } sur { $nodes } : { $code ->
         [lowering-pending] redémarrage en attente pour réduire { $names }. Lancez : sfha service restart { $name } --all-copies
         [old-program] redémarrage en attente, { $names } a été mis à jour. Lancez : sfha service restart { $name } --all-copies
         [other-settings] réglages différents de ceux du primaire : { $names }. Modifiez-les sur tous les nœuds, ou placez un réglage propre à un nœud dans conf.d/node.conf.
-        [bad-lines] le serveur ne redémarrerait pas. Corrigez { $names }.
+        [bad-lines] le serveur ne pourrait plus démarrer ou répliquer. Corrigez { $names }.
         [disabled-lines] sfha a mis en commentaire des lignes qui bloquaient ses réglages. Corrigez ou supprimez { $names }.
         [missing-files] fichiers manquants : { $names }. Installez-les.
         [unsafe-commits] une bascule peut perdre les transactions de { $names }. Rétablissez leur synchronous_commit.
         [tablespaces] des tablespaces empêchent toute reconstruction : { $names }. Déplacez leurs données, puis supprimez-les.
         [slots] slots de réplication perdus en cas de bascule : { $names }. Recréez-les ensuite.
         [low-space] le disque de { $names } est presque plein. Libérez de l’espace.
+        [other-port] le port { $names } n’est pas celui qu’utilisent les copies. Rétablissez l’ancien, ou retirez le service puis ajoutez-le de nouveau.
+        [archive-fails] l’archivage est bloqué sur { $names }, et le disque va se remplir. Vérifiez archive_command.
        *[other] { $code } { $names }
     }
 rolling-settings = Transmission des réglages aux réplicas
 rolling-replica = Redémarrage du réplica sur { $node }
 rolling-move = Bascule du primaire, pour redémarrer la copie de { $node }
 rolling-primary = Redémarrage du primaire sur { $node }
+rolling-refused = Les copies ne fonctionneraient plus après un redémarrage. Corrigez d’abord les paramètres signalés par sfha status.
 rolling-stopped = La copie de { $node } n’est toujours pas à jour. Redémarrages interrompus.
 copy-progress = Copie vers { $node } : { $percent } %
 copy-accept-loss = Si aucune copie à jour ne peut revenir, renoncez aux dernières écritures : sfha failover { $name } --to NŒUD --accept-loss
 copy-replace = Pour mettre de côté les données de { $node } et copier celles du primaire : sfha service rebuild { $name } { $node }
+copy-damaged = Si les données de { $node } sont endommagées : sfha service rebuild { $name } { $node }
 copy-kept = Anciennes données de { $name } conservées sur { $node } : { $paths }
 copy-kept-next = Elles peuvent contenir des écritures absentes du primaire. Pour les lire : /usr/share/doc/sfha/docs/fr/bases-de-donnees.md, « Données conservées »
 copies-missing = { $name } est configuré, mais ses copies ne sont pas toutes prêtes.
@@ -3117,17 +3121,18 @@ driver-problem = { $problem ->
         [hung] le serveur tourne, mais ne répond plus
         [recovering] rejeu du journal en cours
         [upgrading] mise à jour du paquet en cours ; si cela dure, lancez dpkg --configure -a
+        [replay-paused] rejeu en pause ; exécutez-y SELECT pg_wal_replay_resume()
         [not-connected] pas de connexion au primaire
         [receiving] réception des données en cours
         [incomplete] données incomplètes
         [saving] enregistrement des données avant la reconstruction ; si cela dure, vérifiez l’espace disque
-        [no-space] pas de place pour une autre copie ; libérez la taille de la base, plus 256 Mo
+        [no-space] espace disque insuffisant ; une nouvelle copie demande la taille de la base, plus 256 Mo
         [other-data] ces données ne sont pas celles du service
         [is-replica] c’est le réplica d’un autre serveur ; promouvez-le d’abord
         [layout] les tablespaces ne sont pas pris en charge, ni un lien ou un point de montage comme répertoire de données ou pg_wal ; le répertoire parent doit appartenir à postgres
         [overridden] conservez include_dir (conf.d) et le hba_file par défaut, et retirez vos réglages de réplication (synchronous_standby_names, primary_*, recovery_min_apply_delay)
         [unsafe-settings] risque de perte d’écritures ; activez fsync, full_page_writes et synchronous_commit, avec max_wal_senders à 4 au moins
-        [primary-refuses-login] connexion de sfha refusée, donc impossible d’écarter un réplica perdu ; vérifiez la limite de connexions, et « local all postgres peer » dans pg_hba.conf ou requirepass dans redis.conf
+        [primary-refuses-login] connexion de sfha refusée, donc impossible d’écarter un réplica perdu ; vérifiez les verrous du catalogue, la limite de connexions, et « local all postgres peer » dans pg_hba.conf ou requirepass dans redis.conf
         [replica-refuses-login] connexion de sfha refusée, donc promotion impossible ; vérifiez la limite de connexions, et « local all postgres peer » dans pg_hba.conf ou requirepass dans redis.conf
         [local-only] Redis n’accepte que les clients locaux ; réglez bind et requirepass dans sa configuration, puis redémarrez-le
        *[other] { $problem }

@@ -128,6 +128,8 @@ codes! {
         Recovering = "recovering",
         /// dpkg is replacing the server's package.
         Upgrading = "upgrading",
+        /// An operator has paused the replay, so it cannot follow a new primary.
+        ReplayPaused = "replay-paused",
     }
 }
 
@@ -156,6 +158,10 @@ codes! {
         Slots = "slots",
         /// The disk of this folder is almost full.
         LowSpace = "low-space",
+        /// The settings have this port, which is not that of the service.
+        OtherPort = "other-port",
+        /// The log is not archived, from this file on.
+        ArchiveFails = "archive-fails",
     }
 }
 

@@ -16,8 +16,14 @@ const TAIL_BYTES: u64 = 256 << 10;
 const MILESTONES: [&str; 3] = ["starting PostgreSQL", "ready to accept", "shutdown request"];
 
 /// These only end a connection.
-const ROUTINE: [&str; 5] =
-    ["the database system is", "terminating ", "primary server", "WAL stream", "authentication failed"];
+const ROUTINE: [&str; 6] = [
+    "the database system is",
+    "terminating ",
+    "primary server",
+    "from WAL stream",
+    "start WAL streaming",
+    "authentication failed",
+];
 
 /// The last error that has ended a server, with its detail.
 fn last_error(log: &str) -> Option<String> {
@@ -80,6 +86,10 @@ mod tests {
         let fatal = "[7] FATAL:  recovery aborted\n[7] DETAIL:  max_connections is low.\n";
         let noise = "[8] app@db FATAL:  no such role\n[9] FATAL:  could not connect to the primary server\n";
         for (log, cause) in [
+            (
+                "[1] FATAL:  WAL streaming requires more\n".to_owned(),
+                Some("FATAL: WAL streaming requires more"),
+            ),
             (
                 format!("{fatal}{noise}[1] LOG:  shut down\n"),
                 Some("FATAL: recovery aborted: max_connections is low."),

@@ -5,7 +5,7 @@ use std::fs;
 use std::path::PathBuf;
 use std::time::Duration;
 
-use anyhow::{Context as _, Result, ensure};
+use anyhow::{Context as _, Result, bail};
 use sfha_proto::replication::DriverProblem;
 
 use super::RECEIVED;
@@ -102,7 +102,10 @@ impl Server<'_> {
             self.disable_obstacles(&survey)?;
         }
         self.reload()?;
-        ensure!(soon(CONNECT_TIMEOUT, || Ok(self.streams(log.timeline)?.0))?, DriverProblem::NotConnected);
+        if !soon(CONNECT_TIMEOUT, || Ok(self.streams(log.timeline)?.0))? {
+            let is_paused = self.sql("select pg_is_wal_replay_paused()").is_ok_and(|it| it == "t");
+            bail!(if is_paused { DriverProblem::ReplayPaused } else { DriverProblem::NotConnected });
+        }
 
         self.set_stage(None)?;
         Ok(DONE)

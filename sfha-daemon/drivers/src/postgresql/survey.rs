@@ -18,6 +18,8 @@ pub struct Survey {
     pub running: Vec<Running>,
     pub unsafe_commits: Vec<String>,
     pub tablespaces: Vec<String>,
+    /// The oldest file whose archiving fails or hangs.
+    pub unarchived: Option<String>,
     pub slots: Vec<String>,
 }
 
@@ -53,7 +55,7 @@ impl Display for Line {
 }
 
 impl Survey {
-    fn last_line(&self, name: &str) -> Option<&Line> {
+    pub fn last_line(&self, name: &str) -> Option<&Line> {
         self.lines.iter().rfind(|line| line.name.as_deref() == Some(name))
     }
 

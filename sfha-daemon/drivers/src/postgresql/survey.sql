@@ -19,4 +19,8 @@ select jsonb_build_object(
         from pg_db_role_setting, unnest(setconfig) setting
         where setting ~* '^synchronous_commit=(?!(on|true|yes|1|remote_apply)$)'),
     'tablespaces', array(select spcname from pg_tablespace where spcname not in ('pg_default', 'pg_global')),
+    'unarchived', (
+        select min(replace(name, '.ready', '')) from pg_ls_archive_statusdir(), pg_stat_archiver
+        where current_setting('archive_mode') <> 'off' and name like '%.ready'
+            and (name = last_failed_wal || '.ready' or greatest(modification, last_archived_time) < now() - interval '5 min')),
     'slots', array(select slot_name from pg_replication_slots where not temporary));

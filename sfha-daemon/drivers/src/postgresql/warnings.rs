@@ -16,6 +16,8 @@ use crate::warning::warn;
 /// A disk is almost full with a twentieth left, but within these bounds in bytes.
 const LOW_SPACE: (u64, u64) = (64 << 20, 2 << 30);
 
+const NO_REPLICATION: [(&str, &str); 2] = [("wal_level", "minimal"), ("max_wal_senders", "0")];
+
 const TLS_FILES: [&str; 4] = ["ssl_cert_file", "ssl_key_file", "ssl_ca_file", "ssl_crl_file"];
 
 /// The next start would have a lower limit.
@@ -37,8 +39,11 @@ impl Server<'_> {
             differing = survey.shared().map(|own| primary.differences(&own)).unwrap_or_default();
             missing.extend(primary.libraries.difference(&self.libraries()).map(PathBuf::from));
         }
+        let port =
+            survey.written("port").filter(|port| !self.call.port.is_empty() && *port != self.call.port);
         let changed = survey.running.iter().filter(|it| it.is_pending || falls(survey, it));
         let (first, any): (Vec<_>, Vec<_>) = changed
+            .filter(|it| it.name != "port" || port.is_none())
             .filter(|it| !differing.contains(&it.name) && FORCED.iter().all(|(name, _)| *name != it.name))
             .partition(|it| is_primary && falls(survey, it));
         let is_pending = |line: &Line| {
@@ -48,13 +53,18 @@ impl Server<'_> {
         warn(&Code::RestartPending, any.iter().map(|it| &it.name));
         warn(&Code::OldProgram, self.postmaster().ok().and_then(|it| replaced_program(it.pid)));
         warn(&Code::OtherSettings, differing);
-        warn(&Code::BadLines, survey.lines.iter().filter(|line| line.error.is_some() && !is_pending(line)));
+        let bad = survey.lines.iter().filter(|line| line.error.is_some() && !is_pending(line));
+        let ends_replication =
+            NO_REPLICATION.iter().filter(|(name, value)| survey.written(name) == Some(value));
+        warn(&Code::BadLines, bad.chain(ends_replication.filter_map(|(name, _)| survey.last_line(name))));
+        warn(&Code::OtherPort, port);
         warn(&Code::DisabledLines, self.disabled_lines(survey));
         warn(&Code::MissingFiles, missing.iter().map(|path| path.display()));
         warn(&Code::Slots, &survey.slots);
         warn(&Code::LowSpace, self.is_short_of_space().then(|| self.data.display()));
         if is_primary {
             warn(&Code::UnsafeCommits, survey.unsafe_commits.iter().filter(|_| self.call.is_synchronous));
+            warn(&Code::ArchiveFails, &survey.unarchived);
             warn(&Code::Tablespaces, &survey.tablespaces);
         }
     }

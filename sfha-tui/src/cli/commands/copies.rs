@@ -74,7 +74,7 @@ pub async fn wait(
     is_ready: fn(&ServiceStatus, &CopyStatus) -> bool,
 ) -> Result<String, Problem> {
     let (mut shown, mut hopeful) = (BTreeMap::new(), Instant::now());
-    let begun = hopeful;
+    let (begun, mut failing) = (hopeful, Duration::ZERO);
     loop {
         let (service, now) = (find(global, name).await?, Timestamp::now());
         let watched = || service.copies.iter().filter(|copy| node.is_none_or(|node| node == copy.node));
@@ -96,7 +96,11 @@ pub async fn wait(
         if missing.any(advances) || service.waits_until.is_some() {
             hopeful = Instant::now();
         }
-        if hopeful.elapsed() > TROUBLE_TIMEOUT {
+        // A rebuild that fails each time looks like progress in between.
+        if watched().any(|copy| copy.state == CopyState::Outdated && copy.problem.is_some()) {
+            failing += STATUS_INTERVAL;
+        }
+        if hopeful.elapsed().max(failing) > TROUBLE_TIMEOUT {
             let lines: Vec<String> = lines.map(|(_, text)| text).chain([t!("copies-missing-next")]).collect();
             return Err(Problem::local(
                 "not-in-sync",

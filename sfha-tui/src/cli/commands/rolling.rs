@@ -54,6 +54,11 @@ async fn restart_replicas(global: &Global, name: &str) -> Result<(), Problem> {
     progress(global, &t!("rolling-settings"));
     sleep(SETTLING_TIME).await;
     let service = find(global, name).await?;
+    let is_fatal =
+        |code: &CopyWarningCode| matches!(code, CopyWarningCode::BadLines | CopyWarningCode::OtherPort);
+    if service.copies.iter().flat_map(|it| &it.warnings).any(|it| is_fatal(&it.code)) {
+        return Err(Problem::local("not-in-sync", 1, t!("rolling-refused"), None));
+    }
     let mut replicas: Vec<_> = service.copies.iter().filter(|it| it.state != CopyState::Primary).collect();
     // A copy that works is not stopped while another is down.
     replicas.sort_by_key(|copy| works(&service, copy));

@@ -127,8 +127,19 @@ pub fn advice(service: &ServiceStatus) -> Vec<(Tone, String)> {
         let is_lost = !service.copies.iter().any(|copy| may_come(copy) || is_held_back(copy));
         return is_lost.then(|| (Tone::Bad, t!("copy-accept-loss", name = name))).into_iter().collect();
     }
-    let foreign = service.copies.iter().filter(|copy| copy.state == CopyState::Foreign);
-    foreign.map(|copy| (Tone::Warn, t!("copy-replace", name = name, node = copy.node.as_str()))).collect()
+    // Only the database's own words tell damaged data from a bad setting.
+    let has_failed = |copy: &CopyStatus| {
+        copy.state == CopyState::Failed
+            && service.holder.is_some()
+            && copy.problem != Some(DriverProblem::Upgrading)
+    };
+    let line = |copy: &CopyStatus| match copy.node.as_str() {
+        node if copy.state == CopyState::Foreign => {
+            Some((Tone::Warn, t!("copy-replace", name = name, node = node)))
+        }
+        node => has_failed(copy).then(|| (Tone::Warn, t!("copy-damaged", name = name, node = node))),
+    };
+    service.copies.iter().filter_map(line).collect()
 }
 
 #[cfg(test)]

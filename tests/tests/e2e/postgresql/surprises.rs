@@ -11,7 +11,11 @@ const CONFIG: &str = "/etc/postgresql/15/main";
 
 #[test]
 fn what_voids_the_promise_is_named_and_the_settings_of_a_node_survive_its_rewind() {
-    let cluster = &installed(Debian::Bookworm, "pg-warnings", |_| {});
+    let cluster = &installed(Debian::Bookworm, "pg-warnings", |lab| {
+        for setting in ["archive_mode = on", "archive_command = 'test ! -e /srv/fast'"] {
+            sql(lab.node(0), &format!("alter system set {setting}")).unwrap();
+        }
+    });
     let (_logs, [first, second, third]) = (Logs(cluster), ALL.map(|node| cluster.node(node)));
     database::replicate(cluster, "").unwrap();
     let writer = writer(cluster);
@@ -28,6 +32,17 @@ fn what_voids_the_promise_is_named_and_the_settings_of_a_node_survive_its_rewind
     sql(first, "create role hasty; alter role hasty set synchronous_commit = off").unwrap();
     run(third, &format!("echo 'temp_buffers = 1MB' >{CONFIG}/conf.d/small.conf"));
     wait_said(second, "status", &["db.crt", "gis.so", "fast_disk", "hasty", "temp_buffers"]);
+    for statement in
+        ["alter system set port = 5499", "alter system set wal_level = minimal", "select pg_switch_wal()"]
+    {
+        sql(first, statement).unwrap();
+    }
+    wait_said(second, "status", &["port 5499", "postgresql.auto.conf:", "archive_command"]);
+    assert!(run(first, "! sfha --lang en service restart db --all-copies 2>&1").contains("would not work"));
+    for setting in ["reset port", "reset wal_level", "set archive_command = true"] {
+        sql(first, &format!("alter system {setting}")).unwrap();
+    }
+    sql(first, "select pg_reload_conf(), pg_switch_wal()").unwrap();
     on_all(cluster, |node| {
         run(
             node,
