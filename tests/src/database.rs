@@ -49,7 +49,7 @@ pub fn admit_client(node: &Node) -> Result<()> {
 
 /// Runs statements on the server of a node.
 pub fn sql(node: &Node, statements: &str) -> Result<String> {
-    node.exec_ok(&["runuser", "-u", "postgres", "--", "psql", "-XqAt", "-c", statements])
+    node.exec_ok(&["runuser", "-u", "postgres", "--", "psql", "-XqAtp5432", "-c", statements])
         .map(|rows| rows.trim_end().to_owned())
 }
 

@@ -1,6 +1,6 @@
 //! A primary whose files in `pg_wal` were deleted keeps acknowledging writes, and would not start after a crash.
 
-use std::fs::File;
+use std::fs::{self, File};
 use std::io::{ErrorKind, Read as _};
 use std::time::Duration;
 
@@ -20,8 +20,12 @@ impl Server<'_> {
         let is_first_lost = first.get(..8) == last.get(..8) && self.is_lost(first);
         if is_first_lost || self.is_lost(last) {
             self.ask("", "select pg_switch_wal(); checkpoint", Duration::MAX)?;
-            if self.is_lost(last) {
-                system::move_aside(&self.data.join("pg_wal").join(last))?;
+            let files: Vec<_> = fs::read_dir(self.data.join("pg_wal"))?.flatten().collect();
+            for file in files {
+                let is_damaged = |name: &str| name.len() == last.len() && name <= last && self.is_lost(name);
+                if file.file_name().to_str().is_some_and(is_damaged) {
+                    system::move_aside(&file.path())?;
+                }
             }
         }
         Ok(())

@@ -175,7 +175,11 @@ impl Scene<'_> {
             Action::DeletesLog => {
                 run(primary, "rm /var/lib/postgresql/*/main/pg_wal/????????????????????????");
                 // A new session does not have the deleted file open.
-                sql(primary, "insert into writes values (0)").unwrap();
+                let id =
+                    sql(primary, "insert into writes values (1e12 + txid_current()) returning id").unwrap();
+                for node in [replica, third] {
+                    wait_answer(node, &format!("select id from writes where id = {id}"), &id);
+                }
                 wait_answer(
                     primary,
                     "select redo_wal_file in (select pg_ls_dir('pg_wal')) from pg_control_checkpoint()",
