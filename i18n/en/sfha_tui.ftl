@@ -3105,8 +3105,8 @@ driver-problem = { $problem ->
         [bad-position] the driver must print IDENTITY NUMBER
         [hung] the server runs, but does not answer
         [recovering] replaying its log
-        [upgrading] its package is being upgraded; if this lasts, run dpkg --configure -a
         [replay-paused] its replay is paused; run SELECT pg_wal_replay_resume() there
+        [upgrading] its package is being upgraded; if this lasts, finish the upgrade
         [not-connected] not connected to the primary
         [receiving] still receiving the data
         [incomplete] the data is incomplete

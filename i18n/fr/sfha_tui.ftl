@@ -3120,8 +3120,8 @@ driver-problem = { $problem ->
         [bad-position] le pilote doit afficher IDENTITÉ NOMBRE
         [hung] le serveur tourne, mais ne répond plus
         [recovering] rejeu du journal en cours
-        [upgrading] mise à jour du paquet en cours ; si cela dure, lancez dpkg --configure -a
         [replay-paused] rejeu en pause ; exécutez-y SELECT pg_wal_replay_resume()
+        [upgrading] mise à jour du paquet en cours ; si cela dure, terminez-la
         [not-connected] pas de connexion au primaire
         [receiving] réception des données en cours
         [incomplete] données incomplètes

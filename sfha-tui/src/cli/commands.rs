@@ -184,7 +184,7 @@ async fn run_task(global: &Global, task: Option<Task>) -> Result<(), Problem> {
         Task::Node(NodeTask::Remove { node }) => members::remove_node(global, node).await,
         Task::Mesh(task) => mesh::run(global, task).await,
         Task::Vip(task) => vips::run(global, task).await,
-        Task::Service(task) => services::run(global, task).await,
+        Task::Service(task) => Box::pin(services::run(global, task)).await,
         Task::Qdevice(task) => qdevice::run(global, task).await,
         Task::Stonith(task) => stonith::run(global, task).await,
         Task::Standby { node } => moves::standby(global, node).await,

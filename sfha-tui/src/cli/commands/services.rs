@@ -98,7 +98,7 @@ pub async fn run(global: &Global, task: ServiceTask) -> Result<(), Problem> {
             })
         }
         ServiceTask::Start { name } => start_by(global, method::SERVICE_START, name).await,
-        ServiceTask::Restart { name, all_copies: true } => rolling::restart(global, &name).await,
+        ServiceTask::Restart { name, all_copies: true } => Box::pin(rolling::restart(global, &name)).await,
         ServiceTask::Restart { name, all_copies: false } => {
             start_by(global, method::SERVICE_RESTART, name).await
         }
