@@ -133,3 +133,27 @@ impl Position {
         words.next().is_none().then_some(position)
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_lines_before_the_position_are_optional_and_claim_no_more_than_it() {
+        let lines =
+            ["replayed 5", "stored 9", "restart", "warning bad-lines a b:3", "noise"].map(String::from);
+        let warnings = vec![CopyWarning { code: "bad-lines".into(), names: "a b:3".into() }];
+        let full = Position {
+            replayed: Some(5),
+            stored: Some(7),
+            needs_restart: true,
+            warnings,
+            ..Position::new("x", 7)
+        };
+        assert_eq!(Position::parse(&lines, "x 7"), Some(full));
+        assert_eq!(
+            Position::parse(&["replayed all".into(), "restarting".into()], "x 7"),
+            Some(Position::new("x", 7))
+        );
+    }
+}

@@ -528,3 +528,19 @@ fn the_service_of_a_lost_node_is_not_said_to_have_stopped() {
         assert_eq!((event.kind, event.detail.as_deref()), (EventKind::ServiceStopped, detail));
     }
 }
+
+#[test]
+fn the_problem_of_a_copy_is_reported_once_until_it_has_worked_for_a_while() {
+    let mut scene = Scene::new();
+    let mut count = |ms, state: &str, problem: Option<&str>| {
+        scene.status["services"][0]["copies"] = json!([{"node": "n3", "state": state, "problem": problem}]);
+        scene.after(ms, &[]).iter().filter(|event| event.kind == EventKind::CopyProblem).count()
+    };
+    let fatal = Some("FATAL: no space");
+    assert_eq!(
+        [count(0, "failed", fatal), count(1, "starting", Some("recovering")), count(60_000, "failed", fatal)],
+        [1, 0, 0]
+    );
+    assert_eq!([count(1, "following", None), count(5000, "failed", fatal)], [0, 0]);
+    assert_eq!([count(1, "following", None), count(60_000, "failed", fatal)], [0, 1]);
+}

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use sfha_proto::ErrorCode;
 use sfha_proto::readiness::Obstacle;
-use sfha_proto::replication::{CopyState, DriverProblem};
+use sfha_proto::replication::{CopyState, CopyTask, DriverProblem};
 use sfha_proto::status::{ResourceProblem, ServiceStatus, WaitCause};
 
 use super::harness::{Lab, Slow};
@@ -317,4 +317,45 @@ fn kept_data_stays_named_while_its_copy_has_no_position() {
     lab.pass(10_000);
     let copy = status(&lab, 1).copies.remove(2);
     assert_eq!((copy.position, copy.kept), (None, Some(vec!["/old".into()])));
+}
+
+#[test]
+fn only_a_replica_of_an_active_primary_is_rebuilt() {
+    let mut lab = lab(service(&[], 1));
+    ask(&mut lab, 2, CopyCommand::Ask(2, CopyTask::Rebuild));
+    // A primary without its data gets no time.
+    lab.copies.problem = Some(DriverProblem::OtherData);
+    lab.pass(3000);
+    ask(&mut lab, 3, CopyCommand::Ask(1, CopyTask::Rebuild));
+    assert_eq!([reason(&lab, 2), reason(&lab, 3)], ["is-primary", "no-primary"]);
+}
+
+#[test]
+fn the_floor_follows_the_slowest_disk_every_30_s_and_is_no_setting() {
+    let mut lab = lab(service(&[], 1));
+    let before = lab.nodes[&1].state().clone();
+    for second in 1..=70 {
+        for node in 1..=3 {
+            let position = lab.copies.of(node);
+            (position.number, position.stored) = (1000, Some(second * u64::from(node)));
+        }
+        lab.pass(1000);
+    }
+    let after = lab.nodes[&1].state();
+    assert_eq!((after.version - before.version, after.revision), (3, before.revision));
+    assert!((60..=70).contains(&after.copies["db"].floor.unwrap()));
+}
+
+#[test]
+fn a_promotion_that_times_out_is_no_failure_while_the_replay_advances() {
+    let mut lab = lab(service(&["n1", "n2"], 1));
+    (lab.copies.of(1).number, lab.copies.of(1).replayed) = (100, Some(1));
+    lab.slow.insert((1, Slow::Start));
+    keep(&mut lab, &[1, 3]);
+    for failures in [0, 1] {
+        lab.finish(Slow::Start, Err(ResourceProblem::StartTimedOut));
+        lab.slow.insert((1, Slow::Start));
+        lab.pass(10_000);
+        assert_eq!(status(&lab, 1).failures, failures);
+    }
 }

@@ -92,7 +92,7 @@ pub(super) struct LocalCopy {
     unit: Unit,
     /// Why its last start has failed, unless it has run since. A copy that does not run may still give a position.
     start_problem: Option<DriverProblem>,
-    /// systemd has reported the end of the unit since its last start.
+    /// systemd or the driver has reported the end of the unit since its last start.
     has_died: bool,
     started_at: Time,
     replay: Replay,
@@ -170,7 +170,7 @@ impl LocalCopy {
     }
 
     pub fn unit_changed(&mut self, is_dead: bool) {
-        if self.report.position.is_some() {
+        if self.report.position.is_some() || self.is_busy() {
             self.has_died |= is_dead && self.unit == Unit::Started;
             self.due = None;
         }
@@ -262,6 +262,7 @@ impl LocalCopy {
         use Step::{Follow, Position, Rebuild, Release, Start, Stop};
         let has_other_identity = self.report.position.as_ref().is_some_and(|it| situation.is_foreign(it));
         let needs_rebuild = match self.report.state {
+            _ if self.asked(situation, &CopyTask::Restart).is_some() => false,
             _ if self.asked(situation, &CopyTask::Rebuild).is_some() => true,
             CopyState::Foreign => situation.may_replace,
             ref state => *state == CopyState::Outdated,
@@ -321,6 +322,7 @@ impl LocalCopy {
             (step, answer) => {
                 self.unit = Unit::Started;
                 self.start_problem.take_if(|_| answer == Answer::Done);
+                self.has_died |= answer == Answer::Failed(DriverProblem::NotRunning);
                 self.last = Some((step, answer));
             }
         }
@@ -332,7 +334,8 @@ impl LocalCopy {
         let is_recovering = position == Err(DriverProblem::Recovering) && self.unit != Unit::Stopped;
         if is_recovering {
             self.start_problem = None;
-            if self.report.state == CopyState::Stopped && now < self.started_at + RECOVERY_PATIENCE {
+            let may_lead_again = self.report.state == CopyState::Stopped && situation.generation.is_none();
+            if may_lead_again && now < self.started_at + RECOVERY_PATIENCE {
                 return self.schedule_read(MAX_REPLAY_PAUSE, now);
             }
         }

@@ -162,7 +162,10 @@ impl Local {
             database.change = None;
         }
         let may_change = database.change.is_none() && can_record_copies(cx);
-        judge_copies(cx, name, primary, may_change, now);
+        // No copy can keep up with a primary that hangs, and one of them has to replace it.
+        let may_hang = database.copy.is_busy()
+            || matches!(database.copy.report.problem, Some(DriverProblem::Hung | DriverProblem::Recovering));
+        judge_copies(cx, name, primary, may_change && !may_hang, now);
         primary.floor.observe(cx, name);
         let next = next_record(cx, name, record, primary, now).filter(|_| may_change);
         if next.as_ref().is_some_and(|record| record.floor.is_some()) {
