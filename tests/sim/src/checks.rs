@@ -21,6 +21,7 @@ const QUIET_TIME: u64 = 5000 * MS;
 impl World {
     /// After every turn of a node.
     pub(super) fn check_turn(&mut self, node: NodeId) {
+        self.note_accepted_loss(node);
         let Some(daemon) = self.daemon(node) else { return };
         let core = &daemon.core;
         if !core.is_quorate() && !daemon.wanted.is_empty() && !self.has_leases_among(core.state().nodes.len())
@@ -174,6 +175,7 @@ impl World {
             self.upgrade_outdated_nodes();
         }
         self.heal_checks();
+        self.rescue_database();
         if self.now + QUIET_TIME + 15_000 * MS < self.observer.end {
             self.after(wait, Scheduled::EndMaintenance);
         }

@@ -57,6 +57,17 @@ impl World {
         self.rng.pick(&nodes)
     }
 
+    fn on_some_node(&mut self, fault: impl FnOnce(&mut Self, NodeId)) {
+        if let Some(node) = self.some_node(runs) {
+            fault(self, node);
+        }
+    }
+
+    fn toggle_standby(&mut self, node: NodeId) {
+        let resting = self.machines[&node].disk.nodes.iter().find(|(_, it)| it.standby).map(|(id, _)| *id);
+        self.command(None, Command::SetStandby { node: resting.unwrap_or(node), standby: resting.is_none() });
+    }
+
     fn inflict(&mut self, fault: Fault) {
         match fault {
             Fault::PowerCut => self.power_cut_for_a_while(),
@@ -147,6 +158,11 @@ impl World {
                 self.lag(node, until);
             }
             Fault::SwapDisk => self.some_node(|_| true).into_iter().for_each(|node| self.swap_disk(node)),
+            Fault::Copy(mishap) => self.on_some_node(|world, node| world.draw_mishap(node, mishap)),
+            Fault::AskOfCopy => self.on_some_node(Self::ask_of_copy),
+            Fault::AcceptLoss => self.on_some_node(Self::accept_loss),
+            Fault::Restore => self.on_some_node(Self::back_up_or_restore),
+            Fault::Standby => self.on_some_node(Self::toggle_standby),
             Fault::StartByHand => {
                 let Some(node) = self.some_node(runs) else { return };
                 self.start_by_hand(node);

@@ -71,7 +71,7 @@ use std::path::PathBuf;
 
 use sfha_core::timing::Timing;
 
-pub use copies::Commit;
+pub use copies::{Commit, Mishap};
 pub use fencing::{Drivers, Fencing};
 pub use lasting::Lasting;
 pub use lines::Line;
@@ -171,6 +171,14 @@ fn write_logs(test: &str, seed: u64, world: &World) -> anyhow::Result<PathBuf> {
 /// # Panics
 /// If seeds fail: with a line for each, and the story of the first.
 pub fn check(test: &str, first: u64, count: u64, scenario: &Scenario) -> Summary {
+    check_at_least(MIN_SEEDS, test, first, count, scenario)
+}
+
+/// The same with another minimum, for a scenario whose runs are slow.
+///
+/// # Panics
+/// As [`check`].
+pub fn check_at_least(fewest: u64, test: &str, first: u64, count: u64, scenario: &Scenario) -> Summary {
     let number = |name: &str| std::env::var(name).ok().and_then(|text| text.parse::<u64>().ok());
     let seeds = match (number("SFHA_SIM_SEED"), number("SFHA_SIM_SEEDS")) {
         (Some(seed), _) => seed..seed + 1,
@@ -179,7 +187,7 @@ pub fn check(test: &str, first: u64, count: u64, scenario: &Scenario) -> Summary
             let from = number("SFHA_SIM_FROM").unwrap_or_default();
             after(from)..after(from + all)
         }
-        (None, None) => first..first + (count / 10).max(MIN_SEEDS),
+        (None, None) => first..first + (count / 10).max(fewest),
     };
     let mut summary = Summary::default();
     let mut first_failure = None;

@@ -2,7 +2,7 @@
 
 use sfha_core::timing::Profile;
 
-use super::copies::Commit;
+use super::copies::{Commit, Mishap};
 use super::fencing::Fencing;
 use super::lasting::Lasting;
 
@@ -85,6 +85,16 @@ pub enum Fault {
     Lag,
     /// A node has other data in place of its copy, or has its copy back.
     SwapDisk,
+    /// Something happens to a copy.
+    Copy(Mishap),
+    /// An operator has a copy restarted or rebuilt.
+    AskOfCopy,
+    /// An operator declares some copy to be the service's.
+    AcceptLoss,
+    /// A node gets its state from a backup.
+    Restore,
+    /// A node is put in standby, or back in service.
+    Standby,
 }
 
 /// The parameters of a run.

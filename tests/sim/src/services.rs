@@ -421,8 +421,12 @@ impl World {
                 machine.powered
                     && (machine.units.contains(&service.unit) || machine.foreign.contains(&service.unit))
             };
-            let on: Vec<String> =
-                self.machines.values().filter(runs).map(|machine| format!("node{}", machine.id)).collect();
+            let on: Vec<String> = self
+                .machines
+                .values()
+                .filter(runs)
+                .map(|machine| machine.disk.node_name(machine.id))
+                .collect();
             if service.state != ServiceState::Active
                 || on != service.holder.iter().cloned().collect::<Vec<_>>()
             {

@@ -153,8 +153,8 @@ impl World {
         let count = super::initial_state::draw_count(&scenario, &mut rng);
         let mut state = super::initial_state::draw(count, scenario.services, &mut rng);
         state.corosync.profile = rng.pick(scenario.profiles).unwrap_or_default().name().to_owned();
-        if let Some(commit) = scenario.database {
-            copies::configure(&mut state, commit, &mut rng);
+        if scenario.database.is_some() {
+            copies::configure(&mut state, &scenario, &mut rng);
         }
         if scenario.guarded {
             state.services.values_mut().for_each(|service| service.stop_timeout_ms += SLOWER_STOP_MS);

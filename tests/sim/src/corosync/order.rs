@@ -27,6 +27,7 @@ pub enum Item {
 
 /// What a process receives.
 #[derive(Debug)]
+#[allow(clippy::large_enum_variant, reason = "nearly all of them are events")]
 pub enum Out {
     /// An event of the group's stream.
     Group(Member, Event),

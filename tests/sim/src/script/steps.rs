@@ -226,6 +226,13 @@ impl Run {
         self.world.request_move(1, Some(to), [name.to_owned()].into());
     }
 
+    /// Asks node 1 to restart a service.
+    pub fn restart(&mut self, name: &str) {
+        let Some(pid) = self.world.daemon(1).map(|daemon| daemon.pid) else { return };
+        let request = self.world.observer.ask(1, pid, self.world.now, None);
+        self.world.feed(1, Event::Restart { request, name: name.to_owned() });
+    }
+
     /// Installs a release on a node whose daemon is down.
     pub fn install(&mut self, node: NodeId, version: Version) {
         self.machine(node).version = version;
@@ -284,6 +291,23 @@ impl Run {
     pub fn restart_empty(&mut self, node: NodeId) {
         self.until(|run| run.world.is_driver_idle(node));
         self.world.restart_empty(node);
+    }
+
+    /// Something happens to the node's copy.
+    pub fn befall(&mut self, node: NodeId, mishap: crate::Mishap, time: Duration) {
+        self.world.befall(node, mishap, crate::world::micros(time));
+    }
+
+    /// How often the node's copy has started.
+    #[must_use]
+    pub fn starts(&self, node: NodeId) -> u64 {
+        self.world.database.starts(node)
+    }
+
+    /// How many copies were rebuilt.
+    #[must_use]
+    pub fn rebuilds(&self) -> u64 {
+        self.world.database.rebuilds
     }
 
     /// The primary serves its clients, and refuses the login of the driver.

@@ -14,6 +14,7 @@ mod races;
 mod removal;
 mod rings;
 mod roles;
+mod servers;
 mod status;
 mod strays;
 mod twins;

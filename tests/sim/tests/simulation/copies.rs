@@ -1,6 +1,6 @@
 //! A replicated service. No overlap of two holders excuses a lost write.
 
-use sfha_sim::Commit;
+use sfha_sim::{Commit, Mishap, check_at_least};
 
 use super::*;
 
@@ -44,7 +44,7 @@ fn no_acknowledged_write_is_lost() {
 fn a_planned_move_loses_no_asynchronous_write() {
     let scenario = Scenario {
         duration: 30_000_000,
-        ..scenario(Commit::Asynchronous, &[(Fault::Move, 1), (Fault::Lag, 1)])
+        ..scenario(Commit::Asynchronous, &[(Fault::Move, 3), (Fault::Lag, 3), (Fault::Standby, 1)])
     };
     check("a_planned_move_loses_no_asynchronous_write", 2_100_000, 300, &scenario)
         .no_overlap()
@@ -57,4 +57,127 @@ fn no_write_is_lost_when_events_share_turns() {
         Scenario { busy: Some(4000), impaired_may_overlap: true, ..scenario(Commit::Synchronous, FAILURES) };
     check("no_write_is_lost_when_events_share_turns", 4_200_000, 200, &scenario)
         .includes(|runs| runs.batches > runs.seeds);
+}
+
+/// Of each of the following scenarios in `make test`.
+const SEEDS: u64 = 10;
+
+const ADMINISTRATION: &[(Fault, u64)] = &[
+    (Fault::Copy(Mishap::PausedReplay), 3),
+    (Fault::Copy(Mishap::NeedsRestart), 2),
+    (Fault::Copy(Mishap::Hang), 2),
+    (Fault::Copy(Mishap::SlowStart), 1),
+    (Fault::Copy(Mishap::Crash), 2),
+    (Fault::Copy(Mishap::Upgrade), 2),
+    (Fault::Copy(Mishap::Wipe), 1),
+    (Fault::AskOfCopy, 4),
+    (Fault::Standby, 2),
+    (Fault::Move, 3),
+    (Fault::Lag, 2),
+    (Fault::OneResource, 1),
+    (Fault::PowerCut, 3),
+    (Fault::PowerCutAll, 1),
+    (Fault::Shutdown, 1),
+    (Fault::Kill, 1),
+];
+
+#[test]
+fn no_write_is_lost_whatever_happens_to_the_servers() {
+    let scenario = scenario(Commit::Synchronous, ADMINISTRATION);
+    check_at_least(SEEDS, "no_write_is_lost_whatever_happens_to_the_servers", 5_000_000, 100, &scenario)
+        .includes(|runs| runs.promotions > 2 * runs.seeds && runs.rebuilds > runs.seeds);
+}
+
+const RESCUES: &[(Fault, u64)] = &[
+    (Fault::AcceptLoss, 6),
+    (Fault::Restore, 3),
+    (Fault::Copy(Mishap::BackInTime), 2),
+    (Fault::Copy(Mishap::Stall), 4),
+    (Fault::AskOfCopy, 1),
+    (Fault::PowerCut, 4),
+    (Fault::PowerCutAll, 1),
+    (Fault::Isolate, 1),
+    (Fault::Heal, 3),
+    (Fault::Move, 1),
+];
+
+#[test]
+fn no_rescue_deletes_an_acknowledged_write() {
+    let scenario = scenario(Commit::Synchronous, RESCUES);
+    check_at_least(SEEDS, "no_rescue_deletes_an_acknowledged_write", 5_100_000, 100, &scenario)
+        .includes(|runs| runs.promotions > runs.seeds);
+}
+
+const SPLITS: &[(Fault, u64)] = &[
+    (Fault::Isolate, 3),
+    (Fault::Partition, 2),
+    (Fault::Heal, 6),
+    (Fault::CutFromDevice, 1),
+    (Fault::PowerCut, 3),
+    (Fault::PowerCutAll, 1),
+    (Fault::Kill, 1),
+    (Fault::Lag, 3),
+    (Fault::Copy(Mishap::PausedReplay), 1),
+    (Fault::AskOfCopy, 1),
+    (Fault::Standby, 1),
+    (Fault::Move, 2),
+];
+
+#[test]
+fn no_write_is_lost_with_a_quorum_device() {
+    let scenario = Scenario {
+        device: true,
+        nodes: (4, 4),
+        large_per_mille: 0,
+        duration: 30_000_000,
+        ..scenario(Commit::Synchronous, SPLITS)
+    };
+    check_at_least(SEEDS, "no_write_is_lost_with_a_quorum_device", 5_200_000, 100, &scenario)
+        .includes(|runs| runs.promotions > runs.seeds);
+}
+
+#[test]
+fn no_write_is_lost_with_fencing() {
+    let scenario = Scenario {
+        fencing: Some(Fencing::with(Drivers::Good)),
+        duration: 30_000_000,
+        ..scenario(Commit::Synchronous, SPLITS)
+    };
+    check_at_least(SEEDS, "no_write_is_lost_with_fencing", 5_300_000, 100, &scenario)
+        .includes(|runs| runs.fenced > 0);
+}
+
+const CHANGES: &[(Fault, u64)] = &[
+    (Fault::Grow, 4),
+    (Fault::Remove, 3),
+    (Fault::PowerCut, 2),
+    (Fault::Isolate, 1),
+    (Fault::Heal, 3),
+    (Fault::Lag, 3),
+    (Fault::AskOfCopy, 1),
+    (Fault::Move, 2),
+];
+
+#[test]
+fn no_write_is_lost_when_nodes_come_and_go() {
+    let scenario = Scenario { duration: 30_000_000, ..scenario(Commit::Synchronous, CHANGES) };
+    check_at_least(SEEDS, "no_write_is_lost_when_nodes_come_and_go", 5_400_000, 100, &scenario)
+        .includes(|runs| runs.promotions > runs.seeds);
+}
+
+const CRASHES: &[(Fault, u64)] = &[
+    (Fault::Copy(Mishap::Stall), 6),
+    (Fault::Copy(Mishap::Crash), 2),
+    (Fault::KillUnit, 2),
+    (Fault::PowerCut, 3),
+    (Fault::Standby, 1),
+    (Fault::Shutdown, 1),
+    (Fault::Move, 1),
+];
+
+#[test]
+fn asynchronous_loss_keeps_its_bound() {
+    let scenario = scenario(Commit::Volatile, CRASHES);
+    check_at_least(SEEDS, "asynchronous_loss_keeps_its_bound", 5_500_000, 100, &scenario)
+        .includes(|runs| runs.promotions > runs.seeds);
 }
