@@ -343,7 +343,9 @@ fn the_floor_follows_the_slowest_disk_every_30_s_and_is_no_setting() {
     }
     let after = lab.nodes[&1].state();
     assert_eq!((after.version - before.version, after.revision), (3, before.revision));
-    assert!((60..=70).contains(&after.copies["db"].floor.unwrap()));
+    // The third record has what was read up to two seconds before it.
+    let floor = after.copies["db"].floor.unwrap();
+    assert!((58..=62).contains(&floor), "{floor}");
 }
 
 #[test]
