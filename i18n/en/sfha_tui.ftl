@@ -468,6 +468,7 @@ done-secrets = The cluster's secret and Corosync's key are renewed. Earlier toke
 secrets-away = Offline: { $nodes }. A member gets the new secrets when it is back: remove it if you do not trust it.
 secrets-left-fencing = Change the credentials of your fencing devices yourself.
 secrets-left-providers = Change your providers' tokens and keys yourself.
+secrets-left-redis = Change the password of Redis (requirepass) yourself: a removed node still knows it.
 secrets-left-qdevice = The qdevice still accepts the old certificate. Give it a new authority, then run: sfha qdevice setup
 node-removed-secrets = If it was stolen or broken into, renew what it knew: sfha rotate-secrets
 rotate-cuts-off = These peers lose their tunnel until they get a new configuration (sfha mesh peer-config NAME): { $names }.
@@ -3077,6 +3078,7 @@ copy-warning = { $name } on { $nodes }: { $code ->
         [unsafe-commits] a failover can lose the commits of { $names }. Reset their synchronous_commit.
         [tablespaces] tablespaces prevent any rebuild: { $names }. Move their data, then drop them.
         [slots] a failover loses these replication slots: { $names }. Create them again afterwards.
+        [slow-save] a stop may leave too little time to save the data. Set stop_timeout to { $names }.
         [low-space] the disk of { $names } is almost full. Free some space.
         [other-port] port { $names } is not the one that the copies connect to. Change it back, or remove the service and add it again.
         [archive-fails] archiving is stuck at { $names }, and the disk will fill up. Check archive_command.

@@ -484,6 +484,7 @@ done-secrets = Le secret du cluster et la clé de Corosync sont renouvelés. Les
 secrets-away = Hors ligne : { $nodes }. Un membre reçoit les nouveaux secrets à son retour : retirez-le s’il n’est plus sûr.
 secrets-left-fencing = Changez vous-même les identifiants de vos dispositifs de fencing.
 secrets-left-providers = Changez vous-même les jetons et les clés de vos hébergeurs.
+secrets-left-redis = Changez vous-même le mot de passe de Redis (requirepass) : un nœud retiré le connaît encore.
 secrets-left-qdevice = Le qdevice accepte encore l’ancien certificat. Recréez son autorité, puis lancez : sfha qdevice setup
 node-removed-secrets = S’il a été volé ou compromis, renouvelez ce qu’il connaissait : sfha rotate-secrets
 rotate-cuts-off = Ces pairs perdent leur tunnel jusqu’à la mise à jour de leur configuration (sfha mesh peer-config NOM) : { $names }.
@@ -3092,6 +3093,7 @@ copy-warning = { $name } sur { $nodes } : { $code ->
         [unsafe-commits] une bascule peut perdre les transactions de { $names }. Rétablissez leur synchronous_commit.
         [tablespaces] des tablespaces empêchent toute reconstruction : { $names }. Déplacez leurs données, puis supprimez-les.
         [slots] slots de réplication perdus en cas de bascule : { $names }. Recréez-les ensuite.
+        [slow-save] un arrêt risque d’interrompre l’enregistrement des données. Portez stop_timeout à { $names }.
         [low-space] le disque de { $names } est presque plein. Libérez de l’espace.
         [other-port] le port { $names } n’est pas celui qu’utilisent les copies. Rétablissez l’ancien, ou retirez le service puis ajoutez-le de nouveau.
         [archive-fails] l’archivage est bloqué sur { $names }, et le disque va se remplir. Vérifiez archive_command.

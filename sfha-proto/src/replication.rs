@@ -162,6 +162,8 @@ codes! {
         OtherPort = "other-port",
         /// The log is not archived, from this file on.
         ArchiveFails = "archive-fails",
+        /// A stop may end the server before it has saved its data. This `stop_timeout` would be enough.
+        SlowSave = "slow-save",
     }
 }
 

@@ -101,6 +101,8 @@ mod recipes;
 mod recordings;
 #[path = "e2e/redis.rs"]
 mod redis;
+#[path = "e2e/redis_operations.rs"]
+mod redis_operations;
 #[path = "e2e/refusals.rs"]
 mod refusals;
 #[path = "e2e/removal.rs"]

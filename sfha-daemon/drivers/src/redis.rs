@@ -1,42 +1,57 @@
 //! An instance of Debian's Redis. Its replication is asynchronous.
 
+mod client;
+mod explain;
 mod info;
 mod restart;
 mod roles;
+mod settings;
+mod warnings;
 
-use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
-use std::process::Command;
+use std::time::Duration;
 
-use anyhow::{Context as _, Result, ensure};
+use anyhow::{Context as _, Result, bail, ensure};
+use nix::unistd::User;
 use sfha_proto::replication::DriverProblem;
 
-use crate::system::{self, as_user, output, read, systemctl};
+use crate::package::ensure_settled;
+use crate::system::{self, ANSWER_TIMEOUT, as_user, read, systemctl};
 use crate::{Call, DONE, Verb};
+use explain::LastRun;
 use info::Info;
+use settings::{Settings, remove_replication};
 
 /// Belongs to the user that runs Redis.
 const HOME: &str = "/var/lib/redis";
 
-/// In the errors of a server that runs, and does not let the driver in.
-const REFUSALS: [&str; 4] = ["NOAUTH", "WRONGPASS", "NOPERM", "max number of clients"];
-
-const MAX_INCLUDE_DEPTH: usize = 8;
-
 struct Server<'a> {
-    settings: BTreeMap<String, String>,
+    /// `redis`, or `redis-INSTANCE`.
+    name: String,
+    settings: Settings,
+    /// For each answer of this server.
+    patience: Duration,
     call: &'a Call,
 }
 
+fn name(instance: &str) -> String {
+    if instance.is_empty() { "redis".to_owned() } else { format!("redis-{instance}") }
+}
+
 fn config_file(instance: &str) -> String {
-    format!("/etc/redis/redis{}{instance}.conf", if instance.is_empty() { "" } else { "-" })
+    format!("/etc/redis/{}.conf", name(instance))
+}
+
+fn find<'a>(instance: &str, call: &'a Call) -> Result<(User, Server<'a>)> {
+    let file = PathBuf::from(config_file(instance));
+    ensure!(file.exists(), DriverProblem::NotInstalled);
+    let owner = system::owner(HOME.as_ref(), "redis")?;
+    let settings = as_user(&owner, || Settings::read(&file))?;
+    Ok((owner, Server { name: name(instance), settings, patience: ANSWER_TIMEOUT, call }))
 }
 
 pub fn print_port(instance: &str) -> Result<()> {
-    let (owner, mut settings) = (system::owner(HOME.as_ref(), "redis")?, BTreeMap::new());
-    as_user(&owner, || read_settings(config_file(instance).as_ref(), 0, &mut settings))?;
-    ensure!(!settings.is_empty(), DriverProblem::NotInstalled);
-    println!("{}", settings.get("port").map_or("6379", String::as_str));
+    println!("{}", find(instance, &Call::default())?.1.port());
     Ok(())
 }
 
@@ -48,23 +63,36 @@ pub fn run(verb: Verb, instance: &str, call: &Call) -> Result<u8> {
     if verb == Verb::Save && systemctl(&["is-active", &call.unit]).is_err() {
         return Ok(DONE);
     }
-    ensure!(Path::new(&file).exists(), DriverProblem::NotInstalled);
-    let (owner, mut settings) = (system::owner(HOME.as_ref(), "redis")?, BTreeMap::new());
-    as_user(&owner, || read_settings(file.as_ref(), 0, &mut settings))?;
-    let server = Server { settings, call };
+    let (owner, mut server) = find(instance, call)?;
+    if matches!(verb, Verb::Save | Verb::Stopping) {
+        // A busy server may have data that is on no disk.
+        server.patience = Duration::MAX;
+    }
     match verb {
         Verb::Follow => return as_user(&owner, || server.follow()),
-        Verb::Position => println!("{}", as_user(&owner, || server.position())?),
+        Verb::Position => {
+            let (line, own) = as_user(&owner, || server.position())?;
+            own.iter().for_each(warnings::warn_of_old_program);
+            println!("{line}");
+        }
         Verb::Lead => as_user(&owner, || server.lead())?,
         Verb::Rebuild => as_user(&owner, || server.rebuild())?,
         Verb::Check => {
             ensure!(as_user(&owner, || server.info())?.get("role") == "master", DriverProblem::IsReplica)
         }
-        Verb::Explain => {}
+        Verb::Explain => {
+            if let Some(run) = LastRun::of(&call.unit)?
+                && let Some(error) = as_user(&owner, || Ok(server.last_error(&run)))?
+            {
+                bail!(error);
+            }
+        }
         Verb::Save => as_user(&owner, || server.save())?,
         Verb::Starting => as_user(&owner, || server.starting())?,
         Verb::Stopping => as_user(&owner, || server.stopping())?,
         Verb::Prepare => {
+            // The first one has the program.
+            ["redis-tools", "redis-server"].into_iter().try_for_each(ensure_settled)?;
             as_user(&owner, || {
                 server.data_id()?.map_or_else(|| system::new_data_id(&server.notes()), |_| Ok(()))
             })?;
@@ -82,6 +110,10 @@ pub fn run(verb: Verb, instance: &str, call: &Call) -> Result<u8> {
             if !is_writable {
                 systemctl(&["disable", &call.unit])?;
             }
+            let users = server.settings.values.get("aclfile").filter(|it| !it.is_empty());
+            for file in [&file].into_iter().chain(users) {
+                as_user(&owner, || remove_replication(file.as_ref()))?;
+            }
             system::restore_unit(&call.unit)?;
             if is_writable {
                 systemctl(&["enable", &call.unit])?;
@@ -93,33 +125,13 @@ pub fn run(verb: Verb, instance: &str, call: &Call) -> Result<u8> {
     Ok(DONE)
 }
 
-/// The last value of each key.
-fn read_settings(file: &Path, depth: usize, settings: &mut BTreeMap<String, String>) -> Result<()> {
-    ensure!(depth < MAX_INCLUDE_DEPTH, "{} includes itself", file.display());
-    for (key, value) in read(file)?.lines().filter_map(|line| line.trim().split_once(char::is_whitespace)) {
-        let value = unquoted(value.trim());
-        match key.to_ascii_lowercase() {
-            key if key == "include" => read_settings(value.as_ref(), depth + 1, settings)?,
-            key => drop(settings.insert(key, value)),
-        }
-    }
-    Ok(())
-}
-
-fn unquoted(value: &str) -> String {
-    let between = |quote| value.strip_prefix(quote)?.strip_suffix(quote);
-    match (between('"'), between('\'')) {
-        (Some(text), _) => {
-            text.split("\\\\").map(|part| part.replace('\\', "")).collect::<Vec<_>>().join("\\")
-        }
-        (_, Some(text)) => text.replace("\\'", "'"),
-        _ => value.to_owned(),
-    }
-}
-
 impl Server<'_> {
     fn setting<'a>(&'a self, key: &str, default: &'a str) -> &'a str {
-        self.settings.get(key).map_or(default, String::as_str)
+        self.settings.values.get(key).map_or(default, String::as_str)
+    }
+
+    fn port(&self) -> &str {
+        self.setting("port", "6379")
     }
 
     fn file(&self, key: &str, default: &str) -> PathBuf {
@@ -163,52 +175,22 @@ impl Server<'_> {
         self.notes().join("incomplete")
     }
 
-    fn client(&self, host: &str) -> Command {
-        let mut client = Command::new("/usr/bin/redis-cli");
-        client.env_clear().args(["-e", "-h", host, "-p", self.setting("port", "6379")]);
-        client.envs(self.settings.get("requirepass").map(|password| ("REDISCLI_AUTH", password)));
-        client
-    }
-
-    fn ask(&self, host: &str, command: &[&str]) -> Result<String> {
-        output(self.client(host).args(command), "")
-    }
-
-    /// For a command that operators may have disabled: `None` then.
-    fn ask_if_enabled(&self, host: &str, command: &[&str]) -> Result<Option<String>> {
-        match self.ask(host, command) {
-            Err(error) if error.to_string().contains("unknown command") => Ok(None),
-            answer => answer.map(Some),
-        }
-    }
-
-    fn info_of(&self, host: &str) -> Result<Info> {
-        let info = Info(self.ask(host, &["INFO"])?);
-        ensure!(!info.get("role").is_empty(), info.0.lines().next().unwrap_or_default().to_owned());
-        Ok(info)
-    }
-
-    /// Asked at the address at which the other nodes reach it.
-    fn info(&self) -> Result<Info> {
-        self.info_of(&self.call.address).map_err(|error| match self.info_of("127.0.0.1") {
-            Ok(_) => anyhow::anyhow!(DriverProblem::LocalOnly),
-            Err(local) if REFUSALS.iter().any(|it| local.to_string().contains(it)) => {
-                system::refusal(self.promoted().exists())
-            }
-            Err(_) => error,
-        })
-    }
-
-    fn position(&self) -> Result<String> {
+    /// The last line, and the answer of a server that runs.
+    fn position(&self) -> Result<(String, Option<Info>)> {
         ensure!(!self.incomplete().exists(), DriverProblem::Incomplete);
         let id = self.data_id()?.context(DriverProblem::OtherData)?;
-        let offset = read(&self.last_position())?
-            .parse()
-            .or_else(|_| anyhow::Ok(self.history(&self.info()?)?.offset))?;
+        let (offset, own) = match read(&self.last_position())?.parse() {
+            Ok(offset) => (offset, None),
+            Err(_) => {
+                let own = self.info()?;
+                self.print_warnings(&own);
+                (self.history(&own)?.offset, Some(own))
+            }
+        };
         if !system::print_kept(&self.dump()) {
             system::print_kept(&self.log_folder().join(format!("{}.manifest", self.log_name())));
         }
-        Ok(format!("{id} {offset}"))
+        Ok((format!("{id} {offset}"), own))
     }
 
     /// Redis itself fetches the data once it follows.
@@ -219,6 +201,7 @@ impl Server<'_> {
         );
         self.info_of(&self.call.primary_address)?;
         system::write(&self.incomplete(), "", 0o600)?;
+        system::remove(&self.stopped_at())?;
         system::move_aside(&self.dump())?;
         let log = self.log_name();
         for file in std::fs::read_dir(self.log_folder()).into_iter().flatten().flatten() {
@@ -228,25 +211,5 @@ impl Server<'_> {
             }
         }
         system::set_data_id(&self.notes(), Some(&self.call.data_id))
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn settings_are_read_with_quotes_and_included_files() {
-        let folder = tempfile::tempdir().unwrap();
-        let (main, local) = (folder.path().join("redis.conf"), folder.path().join("local.conf"));
-        std::fs::write(&main, format!("port 1\r\n# port 2\r\ndir '/a b'\r\ninclude {}\r\n", local.display()))
-            .unwrap();
-        std::fs::write(&local, "  PORT\t6380\nrequirepass \"a \\\"b\\\\#\"").unwrap();
-        let mut settings = BTreeMap::new();
-        read_settings(&main, 0, &mut settings).unwrap();
-        assert_eq!(
-            ["port", "dir", "requirepass"].map(|key| settings[key].as_str()),
-            ["6380", "/a b", "a \"b\\#"]
-        );
     }
 }

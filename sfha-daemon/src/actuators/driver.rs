@@ -108,6 +108,9 @@ impl Driver {
         program.secrets.push(password.to_string());
         program.environment.insert("SFHA_PASSWORD".to_owned(), password.to_string());
         program.environment.insert("SFHA_SERVICE".to_owned(), self.name.clone());
+        program
+            .environment
+            .insert("SFHA_STOP_SECONDS".to_owned(), (service.stop_timeout_ms / 1000).to_string());
         let limit = match verb {
             Verb::Position | Verb::Follow => QUERY_TIMEOUT,
             Verb::Rebuild | Verb::Release | Verb::Save => Duration::MAX,

@@ -33,6 +33,7 @@ const PROGRAMS: &[&str] = &[
 
 /// Commands or prefixes that are not typed here, with the reason.
 const NOT_TYPED_HERE: &[(&str, &str)] = &[
+    ("sfha service restart cache --all-copies", "redis_operations.rs"),
     ("pveum ", "is for a Proxmox VE host"),
     ("for id in 101 102 103; do pveum ", "is for a Proxmox VE host"),
     ("ha-manager ", "is for a Proxmox VE host"),

@@ -85,11 +85,11 @@ pub fn replicate_volatile(cluster: &Cluster, debian: Debian) {
     cluster.node(0).sh("sfha service add cache redis:default --only node1,node2 --restarts 9 --yes").unwrap();
 }
 
-fn add_keys(node: &Node, name: &str) {
+pub fn add_keys(node: &Node, name: &str) {
     assert_eq!(redis(node, &format!("mset $(seq -f '{name}%g x' 100)")), "OK");
 }
 
-fn wait_keys(node: &Node, count: usize) {
+pub fn wait_keys(node: &Node, count: usize) {
     wait_until(&format!("{count} keys"), MAX_WAIT, || redis(node, "dbsize") == count.to_string()).unwrap();
 }
 

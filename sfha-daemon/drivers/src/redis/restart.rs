@@ -7,16 +7,15 @@ use std::path::PathBuf;
 use anyhow::Result;
 
 use super::Server;
+use super::client::LOCAL;
 use super::info::{History, Info};
 use crate::system::{self, read};
-
-const LOCAL: &str = "127.0.0.1";
 
 /// A primary that is about to stop accepts no writes for this long, in milliseconds.
 const PAUSE_MS: &str = "600000";
 
 impl Server<'_> {
-    fn stopped_at(&self) -> PathBuf {
+    pub(super) fn stopped_at(&self) -> PathBuf {
         self.notes().join("stopped-at")
     }
 
@@ -38,6 +37,7 @@ impl Server<'_> {
     }
 
     pub(super) fn starting(&self) -> Result<()> {
+        self.note_password();
         system::remove(&self.last_position())?;
         system::remove(&self.promoted())?;
         match self.stopped_at().exists() {
@@ -47,6 +47,12 @@ impl Server<'_> {
     }
 
     pub(super) fn stopping(&self) -> Result<()> {
+        let noted = self.note_end();
+        self.save_without_persistence().and(noted)
+    }
+
+    /// Ends the writes, and notes how far they went.
+    fn note_end(&self) -> Result<()> {
         let is_primary = self.info_of(LOCAL)?.is_primary();
         let freeze: &[&str] =
             if is_primary { &["CLIENT", "PAUSE", PAUSE_MS, "WRITE"] } else { &["REPLICAOF", LOCAL, "0"] };
@@ -65,12 +71,22 @@ impl Server<'_> {
         {
             system::write(&self.stopped_at(), history.to_string(), 0o600)?;
         }
-        let has_no_persistence =
-            own.get("aof_enabled") == "0" && self.ask(LOCAL, &["CONFIG", "GET", "save"])? == "save";
-        if has_no_persistence {
-            self.ask_if_enabled(LOCAL, &["SAVE"])?;
-        }
         Ok(())
+    }
+
+    fn save_without_persistence(&self) -> Result<()> {
+        let has_no_dumps = match self.ask_if_enabled(LOCAL, &["CONFIG", "GET", "save"])? {
+            Some(answer) => answer == "save",
+            None => self.settings.values.get("save").is_some_and(String::is_empty),
+        };
+        let own = self.info_of(LOCAL)?;
+        if !has_no_dumps || own.get("aof_enabled") != "0" {
+            return Ok(());
+        }
+        // Redis refuses `SAVE` beside a backup or a transfer to a replica. With a save point, it ends these and saves as it stops.
+        let is_busy = own.get("rdb_bgsave_in_progress") == "1";
+        self.ask_if_enabled(LOCAL, if is_busy { &["CONFIG", "SET", "save", "3600 1"] } else { &["SAVE"] })
+            .map(drop)
     }
 
     /// Without the time limit of a stop. Writes wait from then on.

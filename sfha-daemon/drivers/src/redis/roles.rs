@@ -11,18 +11,18 @@ use sfha_proto::replication::DriverProblem;
 
 use super::Server;
 use super::info::{History, Info};
-use crate::system::{self, output, sha256, soon};
+use crate::system::{self, sha256, soon};
 use crate::{Call, DONE, FOREIGN, OUTDATED};
 
 const CONNECT_TIMEOUT: Duration = Duration::from_millis(500);
 
-const USER_PREFIX: &str = "sfha-replication-";
+pub const USER_PREFIX: &str = "sfha-replication-";
 
 const ORIGIN_PREFIX: &str = "sfha-replication-after-";
 
 impl Server<'_> {
     /// A new password is a new user, so that the connections with the old one end.
-    fn user(&self) -> String {
+    pub(super) fn user(&self) -> String {
         format!("{USER_PREFIX}{}-{:.8}", self.call.generation, sha256(&self.call.password))
     }
 
@@ -46,7 +46,18 @@ impl Server<'_> {
             if !users.contains(&user) {
                 self.ask(
                     address,
-                    &["ACL", "SETUSER", &user, "on", &password, "+psync", "+replconf", "+ping"],
+                    &[
+                        "ACL",
+                        "SETUSER",
+                        &user,
+                        "on",
+                        &password,
+                        "+psync",
+                        "+replconf",
+                        "+ping",
+                        "+info",
+                        "+acl|users",
+                    ],
                 )?;
             }
             if !users.contains(&origin) {
@@ -83,7 +94,7 @@ impl Server<'_> {
                 return Ok(OUTDATED);
             }
             self.log_in_to_primary(!users.is_empty())?;
-            self.ask(address, &["REPLICAOF", primary_address, self.setting("port", "6379")])?;
+            self.ask(address, &["REPLICAOF", primary_address, self.port()])?;
             ensure!(soon(CONNECT_TIMEOUT, || Ok(is_up(&self.info()?)))?, DriverProblem::NotConnected);
         }
         system::remove(&self.incomplete())?;
@@ -102,7 +113,7 @@ impl Server<'_> {
             false => (String::new(), self.setting("requirepass", "")),
         };
         if self.ask_if_enabled(&self.call.address, &["CONFIG", "SET", "masteruser", &user])?.is_some() {
-            output(self.client(&self.call.address).args(["-x", "CONFIG", "SET", "masterauth"]), password)?;
+            self.ask_own(&self.call.address, &["-x", "CONFIG", "SET", "masterauth"], password)?;
         }
         Ok(())
     }

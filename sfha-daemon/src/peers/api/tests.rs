@@ -24,6 +24,8 @@ fn only_nodes_may_read_the_state_and_rotate_keys() {
         Request::Secret { id: "a".to_owned() },
         Request::RotateKey { step: None, by: None },
         Request::Missed { node: "node2".to_owned(), after: None },
+        Request::TestPort { port: 5432, from: [1].into() },
+        Request::Connect { port: 5432, to: 1 },
     ] {
         assert_eq!(refusal(&daemon, &daemon.node2, &request), None);
         for other in [&invite, &next, &old] {

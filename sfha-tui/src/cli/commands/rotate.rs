@@ -3,13 +3,14 @@
 use std::time::Duration;
 
 use serde_json::json;
+use sfha_core::config::replicas::redis_instance;
 use sfha_proto::message::{
     Credentials, Notification, NotificationKind, Progress, RotateDone, RotateParams, RotateStep,
     SecretsRotated, method,
 };
 
 use super::setup::steps::Steps;
-use super::{READ_TIMEOUT, ask, call, show};
+use super::{READ_TIMEOUT, ask, call, show, status};
 use crate::cli::Global;
 use crate::client::Connection;
 use crate::model::peer_config;
@@ -69,6 +70,10 @@ fn text(done: &RotateDone, params: &RotateParams, paint: Paint) -> String {
 
 pub async fn secrets(global: &Global) -> Result<(), Problem> {
     let done: SecretsRotated = call(global, method::ROTATE_SECRETS, &json!({}), SECRETS_TIMEOUT).await?;
+    // The schema of `not_renewed` allows no further value.
+    let has_redis = status(global)
+        .await
+        .is_ok_and(|status| status.services.iter().any(|it| redis_instance(&it.unit).is_some()));
     show(global, &done, |done, paint| {
         let away = (!done.away.is_empty()).then(|| t!("secrets-away", nodes = done.away.join(", ")));
         let left = done.not_renewed.iter().map(|credentials| match credentials {
@@ -76,6 +81,7 @@ pub async fn secrets(global: &Global) -> Result<(), Problem> {
             Credentials::Providers => t!("secrets-left-providers"),
             Credentials::Qdevice => t!("secrets-left-qdevice"),
         });
+        let left = left.chain(has_redis.then(|| t!("secrets-left-redis")));
         let notes: String =
             away.into_iter().chain(left).map(|note| format!("{} {note}\n", paint.mark(Tone::Warn))).collect();
         format!("{} {}\n{notes}", paint.mark(Tone::Good), t!("done-secrets"))
