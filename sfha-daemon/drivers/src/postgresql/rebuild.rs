@@ -22,7 +22,7 @@ const SPARE_ROOM: u64 = 256 << 20;
 /// Kept beside the data, from the start of a rebuild until the copy has followed.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Stage {
-    /// The data is unusable: 0.3.0 was interrupted while it rewound it in place.
+    /// The data is unusable: an older driver was interrupted while it rewound it in place.
     Rewinding,
     Rewound,
     Copied,

@@ -327,7 +327,8 @@ fn only_a_replica_of_an_active_primary_is_rebuilt() {
     lab.copies.problem = Some(DriverProblem::OtherData);
     lab.pass(3000);
     ask(&mut lab, 3, CopyCommand::Ask(1, CopyTask::Rebuild));
-    assert_eq!([reason(&lab, 2), reason(&lab, 3)], ["is-primary", "no-primary"]);
+    assert_eq!(lab.answers[&2].as_ref().unwrap_err().details["what"], "is-primary");
+    assert_eq!(reason(&lab, 3), "no-primary");
 }
 
 #[test]
