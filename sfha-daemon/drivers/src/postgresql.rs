@@ -6,6 +6,7 @@ mod control;
 mod follow;
 mod lead;
 mod lost_log;
+mod obstacles;
 mod position;
 mod processes;
 mod promote;

@@ -1,6 +1,5 @@
 //! The files in `/etc/postgresql`: sfha's own, its lines in `pg_hba.conf`, and those that a new copy gets.
 
-use std::collections::BTreeSet;
 use std::fs;
 use std::path::{Path, PathBuf};
 
@@ -8,7 +7,7 @@ use anyhow::Result;
 
 use super::server::{ROLE, Server};
 use super::start::FORCED;
-use super::survey::{Line, Survey};
+
 use crate::system::{self, read, read_bytes, write};
 
 pub const OWN_FILE: &str = "conf.d/zz-sfha.conf";
@@ -24,9 +23,6 @@ pub const ROLE_SETTINGS: [&str; 2] = ["synchronous_standby_names", "primary_conn
 
 const NODE_SETTINGS: [&str; 6] =
     ["cluster_name", "data_directory", "external_pid_file", "hba_file", "ident_file", "listen_addresses"];
-
-/// Begins a line that sfha has turned into a comment.
-const DISABLED: &str = "# disabled by sfha: ";
 
 const ACCESS_FILES: [&str; 2] = ["pg_hba.conf", "pg_ident.conf"];
 
@@ -94,7 +90,7 @@ fn rules(file: &[u8]) -> String {
 }
 
 /// The operator's files in a folder of configuration.
-fn files(folder: &Path) -> Vec<PathBuf> {
+pub fn files(folder: &Path) -> Vec<PathBuf> {
     let included = fs::read_dir(folder.join("conf.d")).into_iter().flatten().flatten();
     let included = included.map(|file| Path::new("conf.d").join(file.file_name()));
     let included = included
@@ -108,34 +104,6 @@ impl Server<'_> {
     pub fn configure(&self, role: &str) -> Result<()> {
         let text = format!("# Written by sfha. Changes are overwritten.\n{LISTEN}{REPLICATION}{role}");
         system::write_small(&self.config.join(OWN_FILE), &text, 0o644)
-    }
-
-    /// Turns the lines into comments that keep sfha's file from taking effect. Returns whether there were any.
-    pub fn disable_obstacles(&self, survey: &Survey) -> Result<bool> {
-        let obstacles: Vec<&Line> =
-            survey.lines.iter().filter(|it| it.blocks_reload()).chain(survey.overriding()).collect();
-        for Line { file, number, .. } in &obstacles {
-            let mut text = read_bytes(file)?;
-            let before = text.split_inclusive(|byte| *byte == b'\n').take(number.saturating_sub(1));
-            let start: usize = before.map(<[u8]>::len).sum();
-            text.splice(start..start, DISABLED.bytes());
-            write(file, text, 0o600)?;
-        }
-        Ok(!obstacles.is_empty())
-    }
-
-    /// As `FILE:LINE`.
-    pub fn disabled_lines(&self, survey: &Survey) -> Vec<String> {
-        let usual =
-            files(&self.config).into_iter().chain([NODE_FILE.into()]).map(|file| self.config.join(file));
-        let included = survey.lines.iter().map(|line| line.file.clone()).chain([self.data.join(AUTO_FILE)]);
-        let mut found = Vec::new();
-        for path in usual.chain(included).collect::<BTreeSet<_>>() {
-            let text = read(&path).unwrap_or_default();
-            let lines = text.lines().zip(1..).filter(|(line, _)| line.starts_with(DISABLED));
-            found.extend(lines.map(|(_, number)| format!("{}:{number}", path.display())));
-        }
-        found
     }
 
     pub fn configured(&self) -> Result<String> {

@@ -196,11 +196,17 @@ impl Scene<'_> {
             }
             Action::MakesTypo => {
                 run(primary, &format!("printf 'typo_mem = 1\\ntypo = = 1\\n' | tee -a {CONFIG}"));
+                run(primary, "cd /etc/postgresql/*/main/conf.d; install -m 600 /dev/null of-root.conf");
                 wait_said(third, "status --json", &["bad-lines"]);
                 replica.cut().unwrap();
                 self.without(replica);
                 wait_said(third, "status --json", &["disabled-lines"]);
-                run(primary, &format!("sed -i /typo/d {CONFIG}"));
+                run(
+                    primary,
+                    &format!(
+                        "sed -i /typo/d {CONFIG}; rm /etc/postgresql/*/main/conf.d/of-root.conf.sfha-disabled"
+                    ),
+                );
             }
             Action::TurnsOffWaiting => {
                 sql(primary, "alter system set synchronous_standby_names = ''").unwrap();
@@ -208,6 +214,13 @@ impl Scene<'_> {
                 wait_said(third, "status --json", &["disabled-lines"]);
                 wait_answer(primary, "select current_setting('synchronous_standby_names') ~ 'ANY 2'", "t");
                 sql(primary, "alter system reset synchronous_standby_names").unwrap();
+                run(
+                    primary,
+                    &format!(
+                        "sed -i /^include_dir/d {CONFIG}; {PSQL} -c 'select pg_reload_conf(), pg_sleep(0.2)'"
+                    ),
+                );
+                wait_answer(primary, "select current_setting('synchronous_standby_names') ~ 'ANY 2'", "t");
             }
             Action::UsesAllConnections => self.use_all_connections(),
             Action::FillsPrimary => self.fill(primary),
