@@ -234,7 +234,10 @@ fn databases_and_a_compose_project_keep_their_data_through_an_upgrade() {
         writer.wait_written().unwrap();
         containers::wait_writes(&cluster, holder(&cluster, "wiki", &[]));
         assert_eq!([0, 1].map(|node| redis(cluster.node(node), "get before")), ["yes"; 2]);
-        assert_eq!(stored_state(&cluster, server.index())["format"], 3);
+        // The record gets its floor once no node is old.
+        let format = if server.index() == 2 { 4 } else { 3 };
+        wait_until("the format", MAX_WAIT, || stored_state(&cluster, server.index())["format"] == format)
+            .unwrap();
     }
     let project = holder(&cluster, "wiki", &[]);
     cluster.node(project).cut().unwrap();
