@@ -15,9 +15,12 @@ impl World {
     pub(crate) fn note_accepted_loss(&mut self, node: NodeId) {
         let record = self.record(node).filter(|record| record.data_id.is_none());
         let accepted = record.map(|record| (record.primary, record.generation));
-        self.database
-            .accepted
-            .extend(accepted.filter(|(_, generation)| *generation >= self.database.generation));
+        if let Some((chosen, generation)) =
+            accepted.filter(|(_, generation)| *generation >= self.database.generation)
+        {
+            // A disk may still have the record of the first of two such commands.
+            self.database.accepted.entry(chosen).or_insert(generation);
+        }
     }
 
     pub(super) fn check_promotion(&mut self, node: NodeId, generation: u64) {
