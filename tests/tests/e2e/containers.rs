@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use sfha_proto::readiness::Obstacle;
 use sfha_tests::cluster::{Cluster, MAX_WAIT, UnixSignal, install_in, now};
-use sfha_tests::lab::{Debian, LabOptions, Node, wait_until};
+use sfha_tests::lab::{Debian, Node, wait_until};
 use sfha_tests::pages::root;
 use sfha_tests::recipe;
 
@@ -57,11 +57,10 @@ pub fn follow(cluster: &Cluster, heading: &str) {
 
 /// The first two nodes have the packages. A third one only votes.
 fn prepared(debian: Debian, label: &str, nodes: usize, engine: &str, packages: &[&str]) -> Cluster {
-    prepared_in(lab_of(debian, label).nodes(nodes), debian, engine, packages)
+    prepared_in(Cluster::formed_in(lab_of(debian, label).nodes(nodes)).unwrap(), debian, engine, packages)
 }
 
-pub fn prepared_in(options: LabOptions, debian: Debian, engine: &str, packages: &[&str]) -> Cluster {
-    let cluster = Cluster::formed_in(options).unwrap();
+pub fn prepared_in(cluster: Cluster, debian: Debian, engine: &str, packages: &[&str]) -> Cluster {
     cluster.lab().client().exec_ok(&["ip", "addr", "add", "192.0.2.250/24", "dev", "eth0"]).unwrap();
     on_all(&cluster, |node| drop(node.sh(FILES).unwrap()));
     // One after the other, so that the cluster keeps some processor time.

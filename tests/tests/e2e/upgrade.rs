@@ -203,8 +203,10 @@ fn databases_and_a_compose_project_keep_their_data_through_an_upgrade() {
         return println!("that revision has neither");
     }
     let options = LabOptions::unique("upgrade-data").with_volatile_disks().package(old);
+    let cluster = Cluster::on(Lab::up(&options).unwrap());
+    cluster.form().unwrap();
     let cluster =
-        containers::prepared_in(options, Debian::Bookworm, "docker", &["docker.io", "docker-compose"]);
+        containers::prepared_in(cluster, Debian::Bookworm, "docker", &["docker.io", "docker-compose"]);
     on_all(&cluster, |node| database::install(node, "--wal-segsize=1").unwrap());
     database::admit_client(cluster.node(0)).unwrap();
     database::replicate(&cluster, "--stop-timeout 10s").unwrap();
