@@ -56,6 +56,8 @@ pub async fn start(
                 warn!(unit, state = state.active, "the unit was started but does not run");
                 ResourceProblem::StartFailed
             }
+            // Its job has succeeded. The watcher of units reports an end once systemd answers again.
+            Err(SystemdError::Silent { .. }) => return Ok(()),
             Err(error) => failed(unit, &error),
         },
         Err(error) => failed(unit, &error),
