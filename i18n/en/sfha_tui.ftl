@@ -569,6 +569,8 @@ error-invalid-parameter = Invalid value for “{ $parameter }”{ $value ->
         [same-unit] the unit and its standby unit must differ.
         [unit-of-the-cluster] the cluster itself depends on this unit.
         [local-data] --local-data is only for a Compose project, such as compose:/srv/wiki.
+        [project-docker] Docker does not answer.
+        [project-image] this node lacks the image. Run first: docker compose pull; docker compose build
         [project-path] give the absolute path of the project's folder, such as compose:/srv/wiki.
         [replicated-unit] write postgresql:15/main (version 15 or later) or redis:default. Your own driver needs a .service unit, and no standby unit.
         [driver-option] PostgreSQL has the options synchronous (true or false) and port; Redis has none.

@@ -585,6 +585,8 @@ error-invalid-parameter = Valeur refusée pour « { $parameter } »{ $value ->
         [same-unit] l’unité et l’unité secondaire doivent être différentes.
         [unit-of-the-cluster] le cluster lui-même dépend de cette unité.
         [local-data] --local-data ne concerne qu’un projet Compose, par exemple compose:/srv/wiki.
+        [project-docker] Docker ne répond pas.
+        [project-image] image absente de ce nœud. Lancez d’abord : docker compose pull; docker compose build
         [project-path] indiquez le chemin absolu du dossier du projet, par exemple compose:/srv/wiki.
         [replicated-unit] écrivez postgresql:15/main (version 15 ou ultérieure) ou redis:default. Un pilote personnalisé exige une unité .service, sans unité secondaire.
         [driver-option] PostgreSQL accepte les options synchronous (true ou false) et port ; Redis, aucune.

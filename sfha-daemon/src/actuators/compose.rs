@@ -26,12 +26,14 @@ use crate::io::docker::{self, Container};
 use crate::io::ownership::writable_by_others;
 use crate::io::systemd::Systemd;
 
-mod local_data;
+mod data;
 mod model;
+mod mounts;
 mod namesakes;
 mod readiness;
 mod run;
 
+pub use data::Place;
 use model::Model;
 use namesakes::Namesakes;
 pub use readiness::{Findings, watch_projects};
@@ -73,7 +75,7 @@ impl Project {
             Ok(Namesakes::Clash(other)) => {
                 Err(Failure::new(ErrorCode::ProjectNameTaken).with("name", model.name()).with("path", other))
             }
-            _ => Ok(local_data::find(&model).await),
+            _ => Ok(local_data(&model, &[]).await.unwrap_or_default()),
         }
     }
 
@@ -149,4 +151,8 @@ impl Project {
         }
         !self.has_processes()
     }
+}
+
+async fn local_data(model: &Model, replicated: &[String]) -> io::Result<Vec<String>> {
+    Ok(data::left_behind(&data::stores(model, &docker::info().await?).await?, replicated))
 }

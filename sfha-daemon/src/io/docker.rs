@@ -1,6 +1,7 @@
 //! The few calls to the Docker Engine API that sfha needs. A client's process would cost far more at each check.
 
 use std::io;
+use std::path::Path;
 use std::time::Duration;
 
 use serde::Deserialize;
@@ -13,6 +14,8 @@ pub const SOCKET: &str = "/run/docker.sock";
 
 /// For a question. Docker may hang for ever.
 const ANSWER_TIMEOUT: Duration = Duration::from_secs(3);
+
+const CHANGE_TIMEOUT: Duration = Duration::from_secs(60);
 
 const MAX_ANSWER_BYTES: u64 = 16 << 20;
 
@@ -28,6 +31,17 @@ pub struct Container {
     pub state: State,
     pub host_config: HostConfig,
     config: Config,
+    #[serde(default)]
+    pub mounts: Option<Vec<Mounted>>,
+}
+
+#[derive(Debug, Deserialize)]
+#[serde(rename_all = "PascalCase")]
+pub struct Mounted {
+    /// Of a volume.
+    pub name: Option<String>,
+    pub source: String,
+    pub destination: String,
 }
 
 #[derive(Debug, Deserialize)]
@@ -71,6 +85,14 @@ impl Container {
     /// The folder of its project.
     pub fn folder(&self) -> &str {
         self.label(FOLDER_LABEL)
+    }
+
+    /// The volume that it has at a path.
+    pub fn volume_at(&self, target: &str) -> Option<&Mounted> {
+        self.mounts
+            .iter()
+            .flatten()
+            .find(|it| it.name.is_some() && Path::new(&it.destination) == Path::new(target))
     }
 
     /// Docker may start it by itself.
@@ -127,9 +149,38 @@ pub async fn ping() -> io::Result<()> {
     call("GET", "/_ping", "", ANSWER_TIMEOUT).await.map(drop)
 }
 
-/// Whether Docker has systemd manage its control groups.
-pub async fn uses_systemd() -> io::Result<bool> {
-    Ok(get::<serde_json::Value>("/info").await?.is_some_and(|info| info["CgroupDriver"] == "systemd"))
+#[derive(Debug, Clone, Deserialize)]
+#[serde(rename_all = "PascalCase")]
+pub struct Info {
+    cgroup_driver: String,
+    pub docker_root_dir: String,
+}
+
+impl Info {
+    /// Whether Docker has systemd manage its control groups.
+    pub fn uses_systemd(&self) -> bool {
+        self.cgroup_driver == "systemd"
+    }
+
+    /// Where the driver `local` keeps a volume.
+    pub fn folder_of_volume(&self, name: &str) -> String {
+        format!("{}/volumes/{name}/_data", self.docker_root_dir)
+    }
+}
+
+/// Docker runs several programs for this answer.
+pub async fn info() -> io::Result<Info> {
+    get("/info").await?.ok_or_else(|| io::Error::other("Docker does not describe itself"))
+}
+
+/// `description` has at least a `Name`.
+pub async fn create_volume(description: &serde_json::Value) -> io::Result<()> {
+    call("POST", "/volumes/create", &description.to_string(), CHANGE_TIMEOUT).await.map(drop)
+}
+
+/// Removes a stopped container. Its volumes stay.
+pub async fn remove(id: &str) -> io::Result<()> {
+    call("DELETE", &format!("/containers/{id}"), "", CHANGE_TIMEOUT).await.map(drop)
 }
 
 /// Stops a container, and keeps Docker from starting it again. It is not removed.

@@ -9,6 +9,7 @@ use serde_json::{Map, Value};
 use tokio::io::AsyncWriteExt as _;
 use tokio::process::Command;
 
+use super::mounts::{Mount, list};
 use crate::actuators::child;
 
 /// Docker's plugin, then the separate program of Debian 12.
@@ -71,8 +72,40 @@ impl Model {
         &self.document["volumes"][name]
     }
 
+    /// Version 1 does not print the project's name.
+    fn is_of_version_1(&self) -> bool {
+        !self.document["name"].is_string()
+    }
+
+    /// Docker's name for an entry of `volumes:`.
+    pub fn volume_name(&self, key: &str) -> String {
+        let usual = || format!("{}_{key}", self.name.trim_start_matches(['-', '_']));
+        self.volume(key)["name"].as_str().map_or_else(usual, str::to_owned)
+    }
+
+    /// The image of a service, also if it is built.
+    pub fn image_of(&self, service: &str) -> String {
+        let separator = if self.is_of_version_1() { '_' } else { '-' };
+        let built = || format!("{}{separator}{service}", self.name.trim_start_matches(['-', '_']));
+        self.service(service)["image"].as_str().map_or_else(built, str::to_owned)
+    }
+
     pub fn images(&self) -> Vec<String> {
-        self.services().filter_map(|(_, service)| service["image"].as_str().map(str::to_owned)).collect()
+        self.services().map(|(name, _)| self.image_of(name)).collect()
+    }
+
+    pub fn service(&self, name: &str) -> &Value {
+        &self.document["services"][name]
+    }
+
+    /// Puts an existing volume in the place of an anonymous one.
+    pub fn name_volume(&mut self, service: &str, target: &str, name: &str) {
+        let is_other =
+            |entry: &&Value| Mount::read(entry).is_some_and(|it| Path::new(it.target) != Path::new(target));
+        let others = list(&self.service(service)["volumes"]).filter(is_other).cloned();
+        self.document["services"][service]["volumes"] =
+            others.chain([format!("{name}:{target}").into()]).collect();
+        self.document["volumes"][name] = serde_json::json!({"external": true, "name": name});
     }
 
     /// Whether a container of that service may end, as a migration does: Docker would not start it again.
@@ -178,6 +211,6 @@ mod tests {
         }
         assert_eq!(confined["services"]["db"]["deploy"], json!({"replicas": 1}));
         assert_eq!(["web", "db", "migrate"].map(|service| model.may_end(service)), [false, false, true]);
-        assert_eq!(model.images().len(), 2);
+        assert_eq!(model.images().len(), 3);
     }
 }

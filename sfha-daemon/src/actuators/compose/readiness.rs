@@ -65,7 +65,7 @@ pub async fn watch_projects(
                 .and_then(|read| read.model.as_ref())
                 .filter(|_| has_docker && !is_meant)
             {
-                found.local_data.insert((*name).clone(), local_data::find(model).await);
+                found.local_data.insert((*name).clone(), local_data(model, &[]).await.unwrap_or_default());
             }
         }
         found.local_data.retain(|_, data| !data.is_empty());

@@ -60,15 +60,16 @@ impl Project {
     }
 
     async fn run(&self) -> Result<()> {
-        let (model, uses_systemd) = tokio::join!(Model::read(&self.folder), docker::uses_systemd());
-        let parent =
-            if uses_systemd.context("Docker does not answer")? { self.slice.clone() } else { self.group() };
-        let (model, mut terminate) = (model?, signal(SignalKind::terminate())?);
+        let (model, info) = tokio::join!(Model::read(&self.folder), docker::info());
+        let info = info.context("Docker does not answer")?;
+        let parent = if info.uses_systemd() { self.slice.clone() } else { self.group() };
+        let (mut model, mut terminate) = (model?, signal(SignalKind::terminate())?);
         let up: &[&str] = match self.namesakes(&model).await.context("Docker does not answer")? {
             Namesakes::OwnOrphans => &["up", "--detach", "--remove-orphans"],
             Namesakes::Harmless => &["up", "--detach"],
             Namesakes::Clash(other) => bail!("the project in {other} is also named {}", model.name()),
         };
+        super::data::adopt_volumes(&mut model, &info).await?;
         self.set("cgroup.freeze", "0")?;
         let failure = tokio::select! {
             _ = terminate.recv() => None,

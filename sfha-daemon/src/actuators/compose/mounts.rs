@@ -1,13 +1,9 @@
-//! The volumes and folders that a project writes to, and that stay on its node when it moves.
+//! What a container mounts, and whether that is stored on this node.
 
-use std::collections::BTreeSet;
 use std::fs;
 use std::path::{Path, PathBuf};
 
 use serde_json::Value;
-
-use super::model::Model;
-use crate::io::docker;
 
 /// Types of file systems that other nodes can have, too, and those that keep nothing.
 const NOT_LOCAL: [&str; 17] = [
@@ -39,16 +35,16 @@ const OF_THE_HOST: [&str; 8] =
 
 /// An entry of a service's `volumes:`.
 #[derive(Debug, PartialEq, Eq)]
-struct Mount<'a> {
+pub struct Mount<'a> {
     /// A path or the name of a volume; `None` for an anonymous volume.
-    source: Option<&'a str>,
-    target: &'a str,
-    is_written: bool,
+    pub source: Option<&'a str>,
+    pub target: &'a str,
+    pub is_written: bool,
 }
 
 impl<'a> Mount<'a> {
     /// Version 1 of Compose keeps the short form.
-    fn read(entry: &'a Value) -> Option<Self> {
+    pub fn read(entry: &'a Value) -> Option<Self> {
         if let Some(text) = entry.as_str() {
             let parts: Vec<&str> = text.split(':').collect();
             let is_written = parts.get(2).is_none_or(|options| !options.split(',').any(|it| it == "ro"));
@@ -60,65 +56,20 @@ impl<'a> Mount<'a> {
     }
 }
 
-/// Paths of folders and files, names of volumes, and `SERVICE:PATH` for anonymous volumes.
-pub async fn find(model: &Model) -> Vec<String> {
-    let (mut found, mut folders) = (BTreeSet::new(), BTreeSet::new());
-    for (name, service) in model.services() {
-        let mounts: Vec<Mount<'_>> = list(&service["volumes"]).filter_map(Mount::read).collect();
-        for mount in mounts.iter().filter(|mount| mount.is_written) {
-            match mount.source {
-                None => drop(found.insert(format!("{name}:{}", mount.target))),
-                Some(path) if path.starts_with('/') => drop(folders.insert(path.to_owned())),
-                Some(volume) => match storage(model.volume(volume), volume).await {
-                    Storage::Docker => drop(found.insert(volume.to_owned())),
-                    Storage::Folder(path) => drop(folders.insert(path)),
-                    Storage::Elsewhere => {}
-                },
-            }
-        }
-        let in_memory = list(&service["tmpfs"]).filter_map(|it| it.as_str()?.split(':').next());
-        let covered: Vec<&Path> = mounts.iter().map(|it| it.target).chain(in_memory).map(Path::new).collect();
-        let Some(image) = service["image"].as_str() else { continue };
-        let declared = docker::volumes_of_image(image).await.unwrap_or_default().into_iter();
-        found.extend(
-            declared.filter(|it| !covered.contains(&Path::new(it))).map(|path| format!("{name}:{path}")),
-        );
-    }
-    let local = tokio::task::spawn_blocking(move || {
-        let mounts = String::from_utf8_lossy(&fs::read("/proc/self/mounts").unwrap_or_default()).into_owned();
-        // First as it is written: a share that does not answer would block.
-        let is_here = |path: &String| {
-            is_local(path.as_ref(), &mounts)
-                && is_local(&fs::canonicalize(path).unwrap_or_else(|_| path.into()), &mounts)
-        };
-        folders.into_iter().filter(is_here).collect::<Vec<_>>()
-    });
-    found.into_iter().chain(local.await.unwrap_or_default()).collect()
-}
-
 /// A single value counts as a list.
-fn list(value: &Value) -> impl Iterator<Item = &Value> {
+pub fn list(value: &Value) -> impl Iterator<Item = &Value> {
     value.as_array().map_or(std::slice::from_ref(value), Vec::as_slice).iter()
 }
 
 #[derive(Debug, PartialEq, Eq)]
-enum Storage {
+pub enum Storage {
     /// In Docker's own folder.
     Docker,
     Folder(String),
     Elsewhere,
 }
 
-/// Docker keeps a volume as it was created, whatever the file says by now.
-async fn storage(declared: &Value, key: &str) -> Storage {
-    let existing = docker::volume(declared["name"].as_str().unwrap_or(key)).await.ok().flatten();
-    match existing.filter(|_| declared["name"].is_string() || declared["external"] == true) {
-        Some(volume) => storage_of(&volume["Driver"], &volume["Options"]),
-        None => storage_of(&declared["driver"], &declared["driver_opts"]),
-    }
-}
-
-fn storage_of(driver: &Value, options: &Value) -> Storage {
+pub fn storage_of(driver: &Value, options: &Value) -> Storage {
     let option = |name: &str| options[name].as_str().unwrap_or_default();
     if driver.as_str().is_some_and(|driver| driver != "local")
         || !is_local_kind(option("device"), option("type"))
@@ -133,6 +84,32 @@ fn storage_of(driver: &Value, options: &Value) -> Storage {
 
 fn is_local_kind(device: &str, kind: &str) -> bool {
     !NOT_LOCAL.contains(&kind) && !SHARED_DEVICES.iter().any(|start| device.starts_with(start))
+}
+
+/// The text of `/proc/self/mounts`.
+pub fn table() -> String {
+    String::from_utf8_lossy(&fs::read("/proc/self/mounts").unwrap_or_default()).into_owned()
+}
+
+/// The real path of a folder or plain file on this node's own disks. It need not exist.
+pub fn local_path(path: &str, mounts: &str) -> Option<String> {
+    // First as it is written: a share that does not answer would block.
+    let real = is_local(path.as_ref(), mounts).then(|| resolved(path))?;
+    let is_special = fs::metadata(&real).is_ok_and(|it| !it.is_dir() && !it.is_file());
+    (is_local(real.as_ref(), mounts) && !is_special).then_some(real)
+}
+
+/// Without symbolic links, as far as it exists.
+pub fn resolved(path: &str) -> String {
+    let path = Path::new(path);
+    let real = path
+        .ancestors()
+        .find_map(|start| Some(fs::canonicalize(start).ok()?.join(path.strip_prefix(start).ok()?)));
+    real.as_deref().unwrap_or(path).components().collect::<PathBuf>().to_string_lossy().into_owned()
+}
+
+pub fn is_inside(path: &str, folders: &[String]) -> bool {
+    folders.iter().any(|folder| Path::new(path).starts_with(folder))
 }
 
 /// `mounts` is the text of `/proc/self/mounts`.

@@ -1,0 +1,258 @@
+//! The volumes and folders that a project writes to on its node.
+
+use std::collections::BTreeSet;
+use std::os::unix::fs::{MetadataExt as _, chown};
+use std::path::Path;
+use std::{fs, io};
+
+use serde_json::json;
+use sfha_core::refusal::invalid;
+use sfha_proto::Failure;
+
+use super::Project;
+use super::model::Model;
+use super::mounts::{self, Mount, Storage, is_inside, list, storage_of};
+use crate::io::docker::{self, Container, Info};
+
+/// No folder is replicated that has one of these in it: they belong to the node.
+const OF_THE_NODE: [&str; 11] = [
+    "/boot",
+    "/etc/sfha",
+    "/etc/hosts",
+    "/etc/passwd",
+    "/etc/group",
+    "/etc/resolv.conf",
+    "/tmp",
+    "/usr/bin/docker",
+    "/var/lib/sfha",
+    "/var/log",
+    "/var/tmp",
+];
+
+/// A folder or file to replicate.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Place {
+    /// It need not exist yet.
+    pub path: String,
+    /// The folder of the anonymous volume that has its data so far.
+    pub origin: Option<String>,
+}
+
+/// Something on this node that a project writes to.
+#[derive(Debug)]
+pub struct Store {
+    kind: Kind,
+    /// `None` for the anonymous volumes of a service with several containers: one folder cannot replace them.
+    path: Option<String>,
+}
+
+#[derive(Debug)]
+enum Kind {
+    Bind {
+        source: String,
+    },
+    Named {
+        key: String,
+        name: String,
+    },
+    /// The volume `name` replaces it once its folder exists.
+    Anonymous {
+        service: String,
+        target: String,
+        name: String,
+    },
+}
+
+impl Project {
+    /// What has to be replicated, the project's folder first.
+    ///
+    /// # Errors
+    /// `invalid-parameter`: Compose cannot read it, Docker does not answer, or an image is missing, which may declare volumes.
+    pub async fn data(&self) -> Result<Vec<Place>, Failure> {
+        let model =
+            Model::read(&self.folder).await.map_err(|_| invalid("folder", &self.folder, "project"))?;
+        let silent = |_| invalid("folder", &self.folder, "project-docker");
+        for image in model.images() {
+            if !docker::has_image(&image).await.map_err(silent)? {
+                return Err(invalid("image", &image, "project-image"));
+            }
+        }
+        self.places(&model).await.map_err(silent)
+    }
+
+    async fn places(&self, model: &Model) -> io::Result<Vec<Place>> {
+        let (info, containers) = (docker::info().await?, docker::containers_of_name(model.name()).await?);
+        let all_volumes = format!("{}/volumes", info.docker_root_dir);
+        let is_of_node = |path: &String| {
+            OF_THE_NODE.iter().chain([&all_volumes.as_str()]).any(|it| Path::new(it).starts_with(path))
+        };
+        let mut places = vec![Place { path: mounts::resolved(&self.folder), origin: None }];
+        for Store { kind, path } in stores(model, &info).await? {
+            let origin = kind.unnamed(&containers).next().map(|(_, folder)| folder.to_owned());
+            places.extend(path.filter(|it| !is_of_node(it)).map(|path| Place { path, origin }));
+        }
+        Ok(outermost(places))
+    }
+}
+
+/// A place takes the position of the first one that lies in it.
+fn outermost(places: Vec<Place>) -> Vec<Place> {
+    let around = |inner: &Place| {
+        places.iter().filter(|it| Path::new(&inner.path).starts_with(&it.path)).min_by_key(|it| it.path.len())
+    };
+    let mut seen = BTreeSet::new();
+    places.iter().filter_map(around).filter(|it| seen.insert(&it.path)).cloned().collect()
+}
+
+impl Kind {
+    /// The containers that still have this anonymous volume, with its folder.
+    fn unnamed<'a>(&self, all: &'a [Container]) -> impl Iterator<Item = (&'a Container, &'a str)> {
+        all.iter().filter_map(move |container| {
+            let Self::Anonymous { service, target, name } = self else { return None };
+            let volume = container.volume_at(target).filter(|it| it.name.as_ref() != Some(name))?;
+            (container.service() == service).then_some((container, volume.source.as_str()))
+        })
+    }
+}
+
+pub async fn stores(model: &Model, info: &Info) -> io::Result<Vec<Store>> {
+    let mut all = Vec::new();
+    let bind = |source: &str| Store {
+        kind: Kind::Bind { source: source.to_owned() },
+        path: Some(source.replace("$$", "$")),
+    };
+    for (service, entry) in model.services() {
+        let mut anonymous = docker::volumes_of_image(&model.image_of(service)).await?;
+        anonymous.retain(|target| !is_covered(model, service, target));
+        for mount in list(&entry["volumes"]).filter_map(Mount::read).filter(|it| it.is_written) {
+            match mount.source {
+                None => anonymous.push(mount.target.to_owned()),
+                Some(path) if path.starts_with('/') => all.push(bind(path)),
+                Some(key) => match storage(model, key).await? {
+                    Storage::Docker => {
+                        let name = model.volume_name(key);
+                        all.push(Store {
+                            path: Some(info.folder_of_volume(&name)),
+                            kind: Kind::Named { key: key.to_owned(), name },
+                        });
+                    }
+                    Storage::Folder(path) => all.push(bind(&path)),
+                    Storage::Elsewhere => {}
+                },
+            }
+        }
+        let is_single =
+            [&entry["scale"], &entry["deploy"]["replicas"]].iter().all(|it| it.as_u64().unwrap_or(1) <= 1);
+        for target in anonymous {
+            let name = model.volume_name(&key_of_anonymous(service, &target));
+            let path = is_single.then(|| info.folder_of_volume(&name));
+            all.push(Store { kind: Kind::Anonymous { service: service.clone(), target, name }, path });
+        }
+    }
+    let resolve = move || {
+        let table = mounts::table();
+        let local = |Store { kind, path }| match kind {
+            Kind::Bind { .. } => Some(Store { path: Some(mounts::local_path(&path?, &table)?), kind }),
+            _ => Some(Store { path: path.as_deref().map(mounts::resolved), kind }),
+        };
+        all.into_iter().filter_map(local).collect()
+    };
+    Ok(tokio::task::spawn_blocking(resolve).await?)
+}
+
+/// Whether the project puts something where the image of a service declares a volume.
+fn is_covered(model: &Model, service: &str, target: &str) -> bool {
+    let entry = model.service(service);
+    let lenders = list(&entry["volumes_from"])
+        .filter_map(|it| it.as_str()?.trim_start_matches("service:").split(':').next());
+    let lenders: Vec<&str> = lenders.collect();
+    let mounted = lenders.iter().chain([&service]).flat_map(|it| list(&model.service(it)["volumes"]));
+    let in_memory = list(&entry["tmpfs"]).filter_map(|it| it.as_str()?.split(':').next());
+    mounted
+        .filter_map(Mount::read)
+        .map(|it| it.target)
+        .chain(in_memory)
+        .any(|it| Path::new(it) == Path::new(target))
+        || lenders.iter().any(|it| model.image_of(it) == model.image_of(service))
+}
+
+fn key_of_anonymous(service: &str, target: &str) -> String {
+    let one = |byte: u8| match byte {
+        b'/' => ".".to_owned(),
+        _ if byte == b'-' || byte.is_ascii_alphanumeric() => char::from(byte).into(),
+        _ => format!("_{byte:02x}"),
+    };
+    format!("sfha_{service}_{}", target.trim_matches('/').bytes().map(one).collect::<String>())
+}
+
+/// Docker keeps a volume as it was created, whatever the file says by now.
+async fn storage(model: &Model, key: &str) -> io::Result<Storage> {
+    Ok(match docker::volume(&model.volume_name(key)).await? {
+        Some(volume) => storage_of(&volume["Driver"], &volume["Options"]),
+        None => storage_of(&model.volume(key)["driver"], &model.volume(key)["driver_opts"]),
+    })
+}
+
+/// What is not `replicated`: paths of folders and files, names of volumes, and `SERVICE:PATH` for anonymous volumes.
+pub fn left_behind(stores: &[Store], replicated: &[String]) -> Vec<String> {
+    let left = stores.iter().filter(|it| !it.path.as_ref().is_some_and(|path| is_inside(path, replicated)));
+    let names = left.map(|store| match &store.kind {
+        Kind::Bind { source: name } | Kind::Named { key: name, .. } => name.clone(),
+        Kind::Anonymous { service, target, .. } => format!("{service}:{target}"),
+    });
+    names.collect::<BTreeSet<_>>().into_iter().collect()
+}
+
+/// Makes the project use the volumes whose folders replication has made.
+pub async fn adopt_volumes(model: &mut Model, info: &Info) -> io::Result<()> {
+    let containers = docker::containers_of_name(model.name()).await?;
+    for Store { kind, path } in stores(model, info).await? {
+        let Some(path) = path.filter(|it| Path::new(it).is_dir()) else { continue };
+        match &kind {
+            Kind::Bind { .. } => {}
+            Kind::Named { key, name } => register(model, key, name, &path).await?,
+            Kind::Anonymous { service, target, name } => {
+                register(model, name, name, &path).await?;
+                model.name_volume(service, target, name);
+                // Version 1 of Compose would hand the anonymous volume on to the new container.
+                for (container, _) in kind.unnamed(&containers) {
+                    docker::remove(&container.id).await?;
+                }
+            }
+        }
+    }
+    Ok(())
+}
+
+/// Docker resets the owner and the mode of the folder when it creates a volume.
+async fn register(model: &Model, key: &str, name: &str, folder: &str) -> io::Result<()> {
+    if docker::volume(name).await?.is_some() {
+        return Ok(());
+    }
+    let before = fs::metadata(folder)?;
+    let labels = json!({"com.docker.compose.project": model.name(), "com.docker.compose.volume": key});
+    let created = docker::create_volume(&json!({"Name": name, "Labels": labels})).await;
+    chown(folder, Some(before.uid()), Some(before.gid()))?;
+    fs::set_permissions(folder, before.permissions()).and(created)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_path_inside_another_is_dropped() {
+        let places = ["/srv/a/docker", "/b", "/srv/a", "/b/c", "/bc", "/b"]
+            .map(|it| Place { path: it.into(), origin: None });
+        assert_eq!(
+            outermost(places.into()).iter().map(|it| &it.path).collect::<Vec<_>>(),
+            ["/srv/a", "/b", "/bc"]
+        );
+    }
+
+    #[test]
+    fn each_target_has_a_volume_of_its_own() {
+        let keys = ["/a/b/", "/a.b", "/a_b"].map(|target| key_of_anonymous("db", target));
+        assert_eq!(keys, ["sfha_db_a.b", "sfha_db_a_2eb", "sfha_db_a_5fb"]);
+    }
+}
