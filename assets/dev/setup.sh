@@ -63,7 +63,7 @@ for what in "$@"; do
 	lab)
 		packages="$packages corosync-qdevice tcpdump busybox-static curl lintian
 			libpam-systemd resource-agents nginx haproxy postgresql patroni python3-pysyncobj
-			conntrack conntrackd bird2 frr e2fsprogs kmod ansible-core python3-apt"
+			conntrack conntrackd bird2 frr btrfs-progs kmod ansible-core python3-apt"
 		;;
 	all)
 		packages="$packages qemu-system-x86 linux-image-amd64 drbd-utils nfs-kernel-server libfaketime"

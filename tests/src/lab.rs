@@ -65,6 +65,7 @@ pub use prober::Prober;
 pub(crate) use process::run;
 pub use process::{Output, ProcessId};
 pub use switch::Endpoint;
+pub use volatile::PLAIN_FOLDER;
 pub use wait::{wait_for, wait_until};
 pub use watch_report::{Holding, WatchReport};
 pub use watcher::AddressWatcher;
@@ -161,6 +162,7 @@ impl LabOptions {
     }
 
     /// Gives every node a disk of 8 GB that loses unsynced writes in a power cut, and that [`Node::fill_disk`] can fill.
+    /// Only such nodes have loop devices.
     pub fn with_volatile_disks(mut self) -> Self {
         self.has_volatile_disks = true;
         self
@@ -240,6 +242,9 @@ impl Lab {
                 VolatileDisk::create(&node.dir())?;
             }
             image.mount_node(&node.dir(), options.host_name.as_ref().unwrap_or(&node.name()))?;
+            if options.has_volatile_disks {
+                node.provide_loop_devices()?;
+            }
             node.sync_disk()?;
             if let Some((path, bytes)) = &options.disk {
                 image::mount_disk(&node.disk().join(path.trim_start_matches('/')), *bytes)?;

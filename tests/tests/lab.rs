@@ -411,13 +411,23 @@ fn a_lab_whose_process_was_killed_is_removed_by_the_next_one() {
 fn a_volatile_disk_loses_unsynced_writes_and_can_be_filled() {
     let lab = Lab::up(&LabOptions::unique("volatile").nodes(2).with_volatile_disks()).unwrap();
     let (node, name) = (lab.node(0), lab.name().to_owned());
+    let mount = "mount -o loop /root/image /srv";
+    node.sh(&format!("fallocate -l 256M /root/image; mkfs.btrfs -qK /root/image; {mount}")).unwrap();
+    let is_free = |(file, number): &(PathBuf, String)| fs::read_to_string(file).unwrap() != *number;
     for round in ["first", "second"] {
-        node.sh(&format!("cd /root; printf {round} >synced; sync synced; printf {round} >>unsynced"))
-            .unwrap();
+        let file =
+            node.sh("printf /sys/dev/block/7:%s/diskseq $(findmnt -no SOURCE /srv | tr -dc 0-9)").unwrap();
+        let device = (PathBuf::from(&file), fs::read_to_string(&file).unwrap());
+        for folder in ["/srv", "/root"] {
+            node.sh(&format!("cd {folder}; printf {round} >synced; sync synced; printf {round} >>unsynced"))
+                .unwrap();
+        }
         node.cut().unwrap();
         assert_eq!(node.read_file("/root/synced").unwrap(), round);
         node.boot().unwrap();
         node.sh("test -s /root/synced; test ! -s /root/unsynced").unwrap();
+        assert!(is_free(&device));
+        assert_eq!(node.sh(&format!("{mount}; test ! -s /srv/unsynced; cat /srv/synced")).unwrap(), round);
     }
     wait_until("one loop device for each node", MAX_WAIT, || loop_devices(&name).len() == 2).unwrap();
 
@@ -430,7 +440,6 @@ fn a_volatile_disk_loses_unsynced_writes_and_can_be_filled() {
     let devices = loop_devices(&name);
     node.cut().unwrap();
     lab.down().unwrap();
-    let is_free = |(file, number): &(PathBuf, String)| fs::read_to_string(file).unwrap() != *number;
     wait_until("free loop devices", MAX_WAIT, || devices.iter().all(is_free)).unwrap();
 }
 

@@ -190,6 +190,7 @@ impl Node {
         command.args(["--resolv-conf=off", "--timezone=off", "--link-journal=no", "--notify-ready=yes"]);
         command.args(["--console=pipe", "--bind=/dev/net/tun", "--rlimit=MEMLOCK=infinity"]);
         command.arg(format!("--capability={CAPABILITIES}")).arg("--system-call-filter=@keyring bpf");
+        command.args(VolatileDisk::of(&self.dir()).map(|disk| disk.bind_argument()));
         let host_name = fs::read_to_string(self.disk().join("etc/hostname"))?;
         command.arg(format!("--machine={}", self.netns())).arg(format!("--hostname={}", host_name.trim()));
         command.arg(format!("--network-namespace-path={}", netns::path(&self.netns()).display()));

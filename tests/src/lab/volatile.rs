@@ -1,5 +1,6 @@
 //! A disk that loses unsynced writes in a power cut: the node's own layer is on ext4, in a sparse file of the lab's tmpfs.
 //! The kernel releases its loop device with the last mount, so removing the lab needs no further step.
+//! A node with such a disk can mount images from it. Those mounts end with the node, and release their devices too.
 
 use std::fs::{self, File};
 use std::os::fd::AsRawFd;
@@ -22,6 +23,12 @@ const BYTES: i64 = 8 << 30;
 const EXT4_IOC_SHUTDOWN: libc::Ioctl = 0x8004_587d;
 const EXT4_GOING_FLAGS_NOLOGFLUSH: u32 = 2;
 
+/// The kernel hands out its lowest free loop device, whichever lab asks.
+const LOOP_DEVICES: u32 = 128;
+
+/// A folder of a volatile disk that is outside the node's overlay, so that it can carry overlays itself.
+pub const PLAIN_FOLDER: &str = "/mnt/plain";
+
 /// The volatile disk of one node.
 #[derive(Debug)]
 pub(crate) struct VolatileDisk {
@@ -36,7 +43,8 @@ impl VolatileDisk {
         // No reserve for root: an overlay writes as root for every user.
         let lazy = "-Elazy_itable_init=1,lazy_journal_init=1";
         run("mkfs.ext4", &["-q", "-m0", "-Jsize=16", "-O^resize_inode", lazy, &disk.file()])?;
-        disk.mount()
+        disk.mount()?;
+        Ok(fs::create_dir(disk.layer().join("plain"))?)
     }
 
     /// The disk in a node's folder, if it has one.
@@ -50,6 +58,11 @@ impl VolatileDisk {
 
     fn layer(&self) -> PathBuf {
         self.dir.join("layer")
+    }
+
+    /// The argument of `systemd-nspawn` that mounts [`PLAIN_FOLDER`].
+    pub(crate) fn bind_argument(&self) -> String {
+        format!("--bind={}/plain:{PLAIN_FOLDER}", self.layer().display())
     }
 
     fn cut_mark(&self) -> PathBuf {
@@ -98,6 +111,16 @@ impl VolatileDisk {
 }
 
 impl Node {
+    /// Makes the node create the files of loop devices at each boot, since it has no udev.
+    pub(crate) fn provide_loop_devices(&self) -> Result<()> {
+        let mut lines = vec!["c /dev/loop-control 0600 - - - 10:237".to_owned()];
+        lines.push("c /dev/btrfs-control 0600 - - - 10:234".to_owned());
+        lines.extend((0..LOOP_DEVICES).map(|number| format!("b /dev/loop{number} 0600 - - - 7:{number}")));
+        self.write_file("/etc/tmpfiles.d/lab-loop.conf", &lines.join("\n"))?;
+        let drop_in = "/etc/systemd/system/systemd-tmpfiles-setup-dev.service.d/lab.conf";
+        self.write_file(drop_in, "[Unit]\nConditionCapability=\n")
+    }
+
     /// Stores all that the node has written so far. `sync` in a node would do so for all nodes and this machine.
     pub fn sync_disk(&self) -> Result<()> {
         Ok(syncfs(File::open(self.disk())?)?)
