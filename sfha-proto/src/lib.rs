@@ -33,6 +33,7 @@ pub mod secret;
 pub mod simulate;
 pub mod status;
 mod tolerance;
+pub mod volume;
 
 pub use error::{ErrorCode, Failure};
 pub use secret::Secret;

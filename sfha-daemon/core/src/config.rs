@@ -10,5 +10,6 @@ pub mod replicas;
 pub mod resources;
 pub mod route;
 mod service_kind;
+pub mod volume;
 
 pub use service_kind::{ServiceKind, is_probed};

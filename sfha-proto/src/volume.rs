@@ -1,0 +1,77 @@
+//! The replicated files of an application.
+
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
+use crate::replication::CopyStatus;
+
+/// A volume on one node. Times are Unix times in seconds.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct VolumeStatus {
+    pub size_bytes: u64,
+    /// What the application can still write. Snapshots and sfha's reserve do not count as free.
+    pub free_bytes: u64,
+    /// When the primary took the newest snapshot that this node has. It takes none while nothing changes.
+    pub changed_at: i64,
+    /// When this copy was last found equal to the primary's.
+    pub verified_at: Option<i64>,
+    /// This primary took over after a failure, with the files of that time.
+    pub resumed_from: Option<i64>,
+    /// Names of the snapshots to which the application can return, the oldest first.
+    pub snapshots: Vec<String>,
+}
+
+/// `sfha volume list --json`
+#[derive(Debug, Serialize, JsonSchema)]
+pub struct Volumes<'a> {
+    pub volumes: Vec<ListedVolume<'a>>,
+}
+
+#[derive(Debug, Serialize, JsonSchema)]
+pub struct ListedVolume<'a> {
+    /// Of its service.
+    pub name: &'a str,
+    pub holder: Option<&'a str>,
+    pub folders: &'a [String],
+    pub in_sync: &'a [String],
+    pub copies: &'a [CopyStatus],
+}
+
+/// In the parameters of `service.add`.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct Replicate {
+    /// Those of a Compose project are added.
+    pub folders: Vec<String>,
+    /// Default: three times the data.
+    pub size_bytes: Option<u64>,
+    pub max_lag_ms: Option<u64>,
+}
+
+/// What `service.check` has found for a new volume.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct VolumePlan {
+    /// Each with its bytes.
+    pub folders: Vec<(String, u64)>,
+    pub size_bytes: u64,
+    pub max_lag_ms: u64,
+    /// All that get a copy.
+    pub nodes: Vec<String>,
+}
+
+/// Parameters of `volume.grow`.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct GrowParams {
+    pub name: String,
+    pub size_bytes: u64,
+}
+
+/// Parameters of `volume.restore` and `volume.forget`.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct SnapshotParams {
+    pub name: String,
+    pub snapshot: String,
+    /// Only check that the snapshot is there.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub dry_run: bool,
+}
