@@ -577,7 +577,20 @@ error-invalid-parameter = Invalid value for “{ $parameter }”{ $value ->
         [max-lag] use 0, or 1s to 10min.
         [min-copies] it cannot exceed the number of nodes of the service, and above 1 it needs synchronous replication.
         [async] name nodes that have a copy, and leave at least min_copies others.
-        [async-unit] --async is only for a database, such as postgresql:15/main.
+        [async-unit] --async is only for a database, such as postgresql:15/main, or with --replicate.
+        [volume-unit] --replicate is for a Compose project or a plain unit. This service has copies of its own.
+        [volume-folders] name 1 to 64 folders, such as --replicate /var/lib/gitea,/etc/gitea.
+        [volume-folder] it must be the absolute path of an existing folder of the application, not one of the system. In a Compose file, mount such a folder read-only.
+        [volume-nested] this folder, or one above it, is replicated already.
+        [volume-dropped] a folder cannot leave its volume. Remove the service, then add it again.
+        [volume-size] use 512M to 16T, and at least one and a half times the data.
+        [volume-shrinks] give the new total size; a volume cannot shrink.
+        [volume-releasing] a node still has the volume of the removed service. Wait for it, or remove that node. See: sfha status
+        [volume-in-use] stop the service first.
+        [no-volume] no service of this name has a volume. To list them: sfha volume list
+        [no-snapshot] no node has this snapshot. To list them: sfha volume list
+        [snapshot-elsewhere] the last primary does not have it. First move the service to the node that does: sfha failover SERVICE --to NODE
+        [not-kept] name a snapshot that begins with kept-; the others expire by themselves. To list them: sfha volume list
         [source] “replicas.source” must name the node that has the data, and “only” must include it.
         [not-replicated] name one replicated service. To list them: sfha service list
         [no-primary] this service has no primary. To see what it waits for: sfha status
@@ -725,7 +738,7 @@ error-not-found = { $kind ->
     }
 error-needs-three-nodes = Replicating { $name } takes three nodes: most disks must record which copies are in sync, and a quorum device stores nothing.
     .bare = A replicated service needs three nodes: most disks must record which copies are in sync, and a quorum device stores nothing.
-    .next = Add a third node (sfha mesh token). With --only, it needs no database.
+    .next = Add a third node (sfha mesh token). With --only, it needs no copy.
 error-disk-restored = After the restore of { $nodes }, the missing nodes may have a newer state.
     .bare = After a restore, the missing nodes may have a newer state.
     .next = Start them. If they cannot come back: sfha failover SERVICE --to NODE --accept-loss
@@ -739,6 +752,12 @@ error-not-in-sync = { $resource } was not moved: { $what ->
 error-not-replicable = Cannot take over { $name } on this node: { $problem }.
     .bare = Cannot take over the database on this node.
     .next = Nothing was changed. The server must be running on the node where you type this command.
+error-volume-failed = Volume on { $node }{ $path ->
+        [no-value] {""}
+       *[other] {" "}({ $path })
+    }: { $problem }.
+    .bare = A node cannot use the volume.
+    .next = Correct this on that node, then try again. A new service can leave it out with --only.
 error-project-name-taken = The project in { $path } is also named “{ $name }”: Compose would replace its containers.
     .bare = Another project has the same name: Compose would replace its containers.
     .next = Set another COMPOSE_PROJECT_NAME in the .env file of the new project. Its volumes will have new names, too.
@@ -1024,6 +1043,9 @@ value-name = NAME
 value-names = NAMES
 value-node = NODE
 value-path = PATH
+value-folders = FOLDERS
+value-size = SIZE
+value-snapshot = SNAPSHOT
 value-endpoint = HOST[:PORT]
 value-duration = DURATION
 value-token = TOKEN
@@ -1101,6 +1123,11 @@ cmd-service-start = Start a service that was stopped
 cmd-service-restart = Restart a service on its node
 cmd-service-rebuild = Replace a node's data by a copy of the primary's
 cmd-service-cleanup = Forget a service's failures and start it again
+cmd-volume = Replicated files of applications
+cmd-volume-list = Show space, copies and snapshots
+cmd-volume-grow = Enlarge a volume while it is in use
+cmd-volume-restore = Return an application to a snapshot
+cmd-volume-forget = Delete a kept snapshot
 cmd-standby = Put a node in standby: its resources move away
 cmd-unstandby = Return a node to service
 cmd-failover = Move a node's resources to other nodes
@@ -1183,6 +1210,10 @@ arg-service-stop-timeout = Stop timeout, before SIGKILL [default: 20s]
 arg-service-parameter = Parameter of the agent or driver, not secret
 arg-service-cut-off-timeout = Time before SIGKILL on a node cut off [default: 1500ms]
 arg-service-local-data = Compose: each node is meant to have its own data
+arg-service-replicate = Replicate these folders; Compose: also all of the project's
+arg-service-max-lag = Age up to which a copy takes over (default: 2min)
+arg-size = Size of the volume, such as 20G
+arg-snapshot = Snapshot, as sfha volume list names it
 arg-service-async = Databases: copies that commits never wait for
 arg-wait = Wait at most this long until all is OK
 arg-mixed-versions = During an upgrade: nodes may run different versions
@@ -1213,6 +1244,7 @@ value-not-port = expected a port from 1 to 65535
 value-not-mtu = expected an MTU from 1280 to 9000
 value-not-until = expected a duration or a time, like { $duration } or { $time }
 value-not-duration = expected a duration of at least one second, like 90s, 1h or 2d
+value-not-size = expected a size with its unit, such as 800M or 20G
 value-not-auto-remove = expected a duration of at least one minute, like { $example }, or off
 usage-unknown-command = Unknown command: “{ $name }”.
 usage-unknown-argument = Unknown argument here: “{ $name }”.
@@ -1308,8 +1340,8 @@ not-ready-remedy = { $reason ->
         [no-project] In that folder, run: docker compose config
         [no-image] Fetch it there: docker pull { $name }
         [name-taken] Set another COMPOSE_PROJECT_NAME in the .env file of one of them.
-        [local-data] Put that data on shared storage. If each node is meant to have its own, set “local_data: true” in config.yml.
-        [not-in-sync] If it does not catch up, see the database's log there.
+        [local-data] Replicate that data (--replicate, or “replicas.folders”), or put it on shared storage. If each node is meant to have its own, set “local_data: true” in config.yml.
+        [not-in-sync] If it does not catch up, see its log there.
         [replay-late] If this lasts, look for a long query or a paused replay there.
         [other-settings] Use the same on all nodes (PostgreSQL: pg_hba.conf, pg_ident.conf), then reload.
         [too-few-nodes] It takes three nodes, and more copies in sync than min_copies.
@@ -1610,12 +1642,17 @@ finding-bad-fingerprint = “{ $value }” is not a SHA-256 fingerprint.
 finding-bad-agent = “{ $value }” is not the name of a fence agent.
     .next = For example: fence_ipmilan. To list the installed agents: ls /usr/sbin/fence_*
 finding-bad-driver = “{ $value }” is not a driver.
-    .next = Write postgresql, redis, or the absolute path of a program.
+    .next = Write postgresql, redis, volume, or the absolute path of a program.
+finding-bad-size = “{ $value }” is not a size.
+    .next = Write it with its unit, such as 800M or 20G.
 finding-bad-replicas = { $parameter }: “{ $value }” does not fit this replicated service.
     .next = { $parameter ->
         [unit] Use postgresql@15-main (version 15 or later), redis-server, or a .service unit with your own driver. Remove standby_unit.
         [options] PostgreSQL has the options synchronous (true or false) and port; Redis has none.
         [max_lag] Use 0, or 1s to 10min.
+        [folders] List 1 to 64 absolute paths of the application's own folders, none inside another.
+        [size] Use 512M to 16T.
+        [driver] folders, size and the intervals are for the driver volume.
        *[min_copies] A value above 1 needs synchronous replication, and a max_lag above 0.
     }
 finding-bad-resource-agent = “{ $value }” is not the name of an OCF agent.
@@ -3058,6 +3095,7 @@ copy-state = { $state ->
     }
 copy-in-sync = in sync
 copy-async = asynchronous
+copy-behind = would take over without the last writes
 copy-stale = { $since ->
         [none] not in sync
        *[other] not in sync since { $since }
@@ -3084,6 +3122,11 @@ copy-warning = { $name } on { $nodes }: { $code ->
         [low-space] the disk of { $names } is almost full. Free some space.
         [other-port] port { $names } is not the one that the copies connect to. Change it back, or remove the service and add it again.
         [archive-fails] archiving is stuck at { $names }, and the disk will fill up. Check archive_command.
+        [volume-filling] the volume is over { $names }% full. Enlarge it: sfha volume grow { $name } SIZE
+        [volume-fails] { $names }.
+        [subvolumes] the subvolumes in { $names } are not replicated. Replace them by plain folders.
+        [other-owners] the service could not use its files there. Give these users the primary's UID: { $names }
+        [differs] snapshot { $names } does not match the primary's. A full copy replaces it.
        *[other] { $code } { $names }
     }
 rolling-settings = Waiting for the settings to reach the replicas
@@ -3110,6 +3153,14 @@ driver-problem = { $problem ->
         [hung] the server runs, but does not answer
         [recovering] replaying its log
         [replay-paused] its replay is paused; run SELECT pg_wal_replay_resume() there
+        [old-kernel] volumes need Linux 6.1 or later
+        [no-btrfs] the kernel has no btrfs, as on Red Hat and in many containers
+        [no-btrfs-progs] install btrfs-progs
+        [no-loop-devices] this host has no loop devices, as in LXC; use a virtual or physical machine
+        [bad-folder] a folder is a mount point, contains one, or has a symbolic link in its path; use a plain subfolder
+        [disk-full] the disk is too small; free some space or choose a smaller size
+        [volume-full] the volume is full; enlarge it with sfha volume grow
+        [no-project] Docker does not answer, lacks an image, or cannot read the project
         [upgrading] its package is being upgraded; if this lasts, finish the upgrade
         [not-connected] not connected to the primary
         [receiving] still receiving the data
@@ -3133,7 +3184,7 @@ plan-copies = On { $nodes }, { $unit } is stopped and replaced by a copy. The da
 plan-unlogged = These unlogged tables will be emptied, now and at each restart or move: { $names }
     To keep one, first run: ALTER TABLE … SET LOGGED
 plan-local-data = This data stays on one node, so a takeover would start without it: { $names }
-    Put it on shared storage. If that is meant, use --local-data, or “local_data: true” in config.yml.
+    Use --replicate, or shared storage. If that is meant, use --local-data, or “local_data: true” in config.yml.
 plan-local-data-meant = Each node has its own: { $names }
 plan-writable = Users other than root can change { $path }. They can become root through this project.
 ask-database = Replicate this database?
@@ -3144,5 +3195,24 @@ ask-accept-loss = { $since ->
        *[other] The copy of { $node } becomes the primary of { $name }. Writes since { $since } may be lost.
     } Other copies that differ will be moved aside.
 done-released = The last primary runs as a plain server. The replicas are stopped and keep their data.
-concern-releasing = { $name } was removed, but its server is still read-only or stopped on { $nodes }.
+concern-releasing = { $name } was removed, but its data is not handed back yet on { $nodes }.
 releasing-next = The cluster keeps trying. To see why, run there: sfha logs
+plan-volume = { $name } stops on { $node } while these folders are copied into a volume:
+plan-volume-copies = It takes { $size } in /var/lib/sfha-volumes on { $nodes }.
+    What each node has in these folders is kept as *.sfha-old-DATE.
+    A failure loses the last seconds of writes; during a large upload, up to { $time }.
+ask-volume = Replicate these files?
+ask-volume-restore = Stop { $name } and return its files to { $snapshot }? The present ones will be kept.
+ask-volume-forget = Delete { $snapshot } for good? It may have the only copy of some writes.
+done-volume-grown = The volume of { $name } now has { $size }.
+done-volume-restored = { $name } is back at { $snapshot }. To undo this, restore the newest kept- snapshot of: sfha volume list
+done-volume-forgotten = { $snapshot } deleted.
+done-volume-released = Its files are plain folders again; the last primary has the newest. When you no longer need the snapshots, delete /var/lib/sfha-volumes/{ $name }.img.sfha-old-* on each node.
+volume-resumed = { $name } resumed on { $node } with its files as of { $time }. Any later write stayed on the former primary.
+volume-snapshots = Snapshots on { $node } (UTC):
+volume-kept-next = Copy what you need from there, then free its space: sfha volume forget { $name } SNAPSHOT
+no-volumes = No volumes. To create one: sfha service add NAME compose:FOLDER --replicate
+col-size = SIZE
+col-free = FREE
+col-changed = CHANGED
+col-verified = VERIFIED

@@ -593,7 +593,20 @@ error-invalid-parameter = Valeur refusée pour « { $parameter } »{ $value ->
         [max-lag] indiquez 0, ou de 1s à 10min.
         [min-copies] elle ne peut pas dépasser le nombre de nœuds du service ; au-delà de 1, la réplication doit être synchrone.
         [async] indiquez des nœuds qui ont une copie, et laissez-en au moins min_copies autres.
-        [async-unit] --async ne concerne qu’une base, par exemple postgresql:15/main.
+        [async-unit] --async ne concerne qu’une base, par exemple postgresql:15/main, ou --replicate.
+        [volume-unit] --replicate concerne un projet Compose ou une unité ordinaire. Ce service a déjà ses propres copies.
+        [volume-folders] indiquez de 1 à 64 dossiers, par exemple --replicate /var/lib/gitea,/etc/gitea.
+        [volume-folder] il faut le chemin absolu d’un dossier existant de l’application, et non du système. Dans un fichier Compose, montez un tel dossier en lecture seule.
+        [volume-nested] ce dossier, ou un dossier parent, est déjà répliqué.
+        [volume-dropped] un dossier ne peut pas quitter son volume. Retirez le service, puis ajoutez-le de nouveau.
+        [volume-size] indiquez de 512M à 16T, et au moins une fois et demie la taille des données.
+        [volume-shrinks] indiquez la nouvelle taille totale ; un volume ne peut pas rétrécir.
+        [volume-releasing] un nœud a encore le volume du service retiré. Attendez-le, ou retirez ce nœud. Voir : sfha status
+        [volume-in-use] arrêtez d’abord le service.
+        [no-volume] aucun service de ce nom n’a de volume. Pour les lister : sfha volume list
+        [no-snapshot] aucun nœud n’a cet instantané. Pour les lister : sfha volume list
+        [snapshot-elsewhere] le dernier primaire ne l’a pas. Déplacez d’abord le service vers le nœud qui l’a : sfha failover SERVICE --to NŒUD
+        [not-kept] indiquez un instantané qui commence par kept- ; les autres expirent d’eux-mêmes. Pour les lister : sfha volume list
         [source] « replicas.source » doit désigner le nœud qui détient les données, et « only » doit l’inclure.
         [not-replicated] indiquez un seul service répliqué. Pour les lister : sfha service list
         [no-primary] ce service n’a pas de primaire. Pour en voir la raison : sfha status
@@ -741,7 +754,7 @@ error-not-found = { $kind ->
     }
 error-needs-three-nodes = La réplication de { $name } exige trois nœuds : la majorité des disques doit enregistrer les copies à jour, et un qdevice ne stocke rien.
     .bare = Un service répliqué exige trois nœuds : la majorité des disques doit enregistrer les copies à jour, et un qdevice ne stocke rien.
-    .next = Ajoutez un troisième nœud (sfha mesh token). Avec --only, il n’a pas besoin de la base.
+    .next = Ajoutez un troisième nœud (sfha mesh token). Avec --only, il n’a pas besoin de copie.
 error-disk-restored = Après la restauration de { $nodes }, les nœuds absents ont peut-être un état plus récent.
     .bare = Après une restauration, les nœuds absents ont peut-être un état plus récent.
     .next = Démarrez-les. S’ils ne peuvent pas revenir : sfha failover SERVICE --to NŒUD --accept-loss
@@ -755,6 +768,12 @@ error-not-in-sync = { $resource } n’a pas basculé : { $what ->
 error-not-replicable = Prise en charge de { $name } impossible sur ce nœud : { $problem }.
     .bare = Prise en charge de la base impossible sur ce nœud.
     .next = Rien n’a été modifié. Le serveur doit tourner sur le nœud où vous lancez cette commande.
+error-volume-failed = Volume sur { $node }{ $path ->
+        [no-value] {""}
+       *[other] {" "}({ $path })
+    } : { $problem }.
+    .bare = Un nœud ne peut pas utiliser le volume.
+    .next = Corrigez cela sur ce nœud, puis réessayez. Un nouveau service peut l’écarter avec --only.
 error-project-name-taken = Le projet de { $path } s’appelle aussi « { $name } » : Compose remplacerait ses conteneurs.
     .bare = Un autre projet porte le même nom : Compose remplacerait ses conteneurs.
     .next = Donnez un autre COMPOSE_PROJECT_NAME dans le fichier .env du nouveau projet. Ses volumes changeront aussi de nom.
@@ -1040,6 +1059,9 @@ value-name = NOM
 value-names = NOMS
 value-node = NŒUD
 value-path = CHEMIN
+value-folders = DOSSIERS
+value-size = TAILLE
+value-snapshot = INSTANTANÉ
 value-endpoint = HÔTE[:PORT]
 value-duration = DURÉE
 value-token = JETON
@@ -1117,6 +1139,11 @@ cmd-service-start = Démarrer un service arrêté
 cmd-service-restart = Redémarrer un service sur son nœud
 cmd-service-rebuild = Remplacer les données d’un nœud par celles du primaire
 cmd-service-cleanup = Oublier les échecs d’un service et le redémarrer
+cmd-volume = Fichiers répliqués des applications
+cmd-volume-list = Afficher l’espace, les copies et les instantanés
+cmd-volume-grow = Agrandir un volume à chaud
+cmd-volume-restore = Ramener une application à un instantané
+cmd-volume-forget = Supprimer un instantané conservé
 cmd-standby = Mettre un nœud en veille : ses ressources basculent
 cmd-unstandby = Remettre un nœud en service
 cmd-failover = Basculer les ressources d’un nœud vers les autres
@@ -1199,6 +1226,10 @@ arg-service-stop-timeout = Délai maximal d’arrêt, avant SIGKILL [défaut : 
 arg-service-parameter = Paramètre de l’agent ou du pilote, non secret
 arg-service-cut-off-timeout = Délai avant SIGKILL sur un nœud isolé [défaut : 1500ms]
 arg-service-local-data = Compose : accepter des données propres à chaque nœud
+arg-service-replicate = Répliquer ces dossiers ; Compose : aussi tous ceux du projet
+arg-service-max-lag = Retard maximal d’une copie qui prend le relais (défaut : 2min)
+arg-size = Taille du volume, par exemple 20G
+arg-snapshot = Instantané, tel que le nomme sfha volume list
 arg-service-async = Bases : copies que les commits n’attendent jamais
 arg-wait = Attendre au plus cette durée que tout aille bien
 arg-mixed-versions = Pendant une mise à jour : les versions peuvent différer
@@ -1229,6 +1260,7 @@ value-not-port = port attendu, de 1 à 65535
 value-not-mtu = MTU attendue, de 1280 à 9000
 value-not-until = durée ou heure attendue, comme { $duration } ou { $time }
 value-not-duration = durée d’au moins une seconde attendue, comme 90s, 1h ou 2j
+value-not-size = il faut une taille avec son unité, par exemple 800M ou 20G
 value-not-auto-remove = durée d’au moins une minute attendue, comme { $example }, ou off
 usage-unknown-command = Commande inconnue : « { $name } ».
 usage-unknown-argument = Argument inconnu ici : « { $name } ».
@@ -1321,8 +1353,8 @@ not-ready-remedy = { $reason ->
         [no-project] Dans ce dossier, lancez : docker compose config
         [no-image] Téléchargez-la sur ce nœud : docker pull { $name }
         [name-taken] Donnez un autre COMPOSE_PROJECT_NAME dans le fichier .env de l’un des deux.
-        [local-data] Placez ces données sur un stockage partagé. Si chaque nœud doit avoir les siennes, mettez local_data à true dans config.yml.
-        [not-in-sync] Si le retard persiste, consultez le journal de la base sur ce nœud.
+        [local-data] Répliquez ces données (--replicate, ou replicas.folders), ou placez-les sur un stockage partagé. Si chaque nœud doit avoir les siennes, mettez local_data à true dans config.yml.
+        [not-in-sync] Si le retard persiste, consultez son journal sur ce nœud.
         [replay-late] Si cela dure, cherchez sur ce nœud une requête longue ou un rejeu suspendu.
         [other-settings] Alignez-les sur tous les nœuds (PostgreSQL : pg_hba.conf, pg_ident.conf), puis rechargez.
         [too-few-nodes] Il faut trois nœuds, et plus de copies à jour que min_copies.
@@ -1623,12 +1655,17 @@ finding-bad-fingerprint = « { $value } » n’est pas une empreinte SHA-256.
 finding-bad-agent = « { $value } » n’est pas le nom d’un agent de fencing.
     .next = Par exemple : fence_ipmilan. Pour lister les agents installés : ls /usr/sbin/fence_*
 finding-bad-driver = « { $value } » n’est pas un pilote.
-    .next = Indiquez postgresql, redis, ou le chemin absolu d’un programme.
+    .next = Indiquez postgresql, redis, volume, ou le chemin absolu d’un programme.
+finding-bad-size = « { $value } » n’est pas une taille.
+    .next = Indiquez son unité, par exemple 800M ou 20G.
 finding-bad-replicas = { $parameter } : « { $value } » ne convient pas à ce service répliqué.
     .next = { $parameter ->
         [unit] Indiquez postgresql@15-main (version 15 ou ultérieure), redis-server, ou une unité .service avec votre propre pilote. Retirez standby_unit.
         [options] PostgreSQL accepte les options synchronous (true ou false) et port ; Redis, aucune.
         [max_lag] Indiquez 0, ou de 1s à 10min.
+        [folders] Listez de 1 à 64 chemins absolus de dossiers propres à l’application, sans imbrication.
+        [size] Indiquez de 512M à 16T.
+        [driver] folders, size et les intervalles concernent le pilote volume.
        *[min_copies] Au-delà de 1, il faut une réplication synchrone et un max_lag non nul.
     }
 finding-bad-resource-agent = « { $value } » n’est pas le nom d’un agent OCF.
@@ -3073,6 +3110,7 @@ copy-state = { $state ->
     }
 copy-in-sync = à jour
 copy-async = asynchrone
+copy-behind = prendrait le relais sans les dernières écritures
 copy-stale = { $since ->
         [none] pas à jour
        *[other] plus à jour depuis { $since }
@@ -3099,6 +3137,11 @@ copy-warning = { $name } sur { $nodes } : { $code ->
         [low-space] le disque de { $names } est presque plein. Libérez de l’espace.
         [other-port] le port { $names } n’est pas celui qu’utilisent les copies. Rétablissez l’ancien, ou retirez le service puis ajoutez-le de nouveau.
         [archive-fails] l’archivage est bloqué sur { $names }, et le disque va se remplir. Vérifiez archive_command.
+        [volume-filling] le volume est plein à plus de { $names } %. Agrandissez-le : sfha volume grow { $name } TAILLE
+        [volume-fails] { $names }.
+        [subvolumes] les sous-volumes de { $names } ne sont pas répliqués. Remplacez-les par des dossiers ordinaires.
+        [other-owners] le service n’y aurait pas accès à ses fichiers. Donnez à ces utilisateurs l’UID du primaire : { $names }
+        [differs] l’instantané { $names } ne correspond pas à celui du primaire. Une copie complète le remplace.
        *[other] { $code } { $names }
     }
 rolling-settings = Transmission des réglages aux réplicas
@@ -3125,6 +3168,14 @@ driver-problem = { $problem ->
         [hung] le serveur tourne, mais ne répond plus
         [recovering] rejeu du journal en cours
         [replay-paused] rejeu en pause ; exécutez-y SELECT pg_wal_replay_resume()
+        [old-kernel] les volumes demandent Linux 6.1 ou ultérieur
+        [no-btrfs] le noyau n’a pas btrfs, comme sous Red Hat et dans bien des conteneurs
+        [no-btrfs-progs] installez btrfs-progs
+        [no-loop-devices] cet hôte n’a pas de périphériques loop, comme sous LXC ; prenez une machine virtuelle ou physique
+        [bad-folder] un dossier est un point de montage, en contient un, ou passe par un lien symbolique ; prenez un sous-dossier ordinaire
+        [disk-full] le disque est trop petit ; libérez de la place ou choisissez une taille moindre
+        [volume-full] le volume est plein ; agrandissez-le avec sfha volume grow
+        [no-project] Docker ne répond pas, ne peut pas lire le projet, ou il manque une image
         [upgrading] mise à jour du paquet en cours ; si cela dure, terminez-la
         [not-connected] pas de connexion au primaire
         [receiving] réception des données en cours
@@ -3148,7 +3199,7 @@ plan-copies = Sur { $nodes }, { $unit } est arrêté et remplacé par une copie.
 plan-unlogged = Ces tables non journalisées seront vidées, maintenant et à chaque redémarrage ou bascule : { $names }
     Pour en conserver une, lancez d’abord : ALTER TABLE … SET LOGGED
 plan-local-data = Ces données restent sur un seul nœud ; une reprise se ferait sans elles : { $names }
-    Placez-les sur un stockage partagé. Si c’est voulu : --local-data, ou local_data à true dans config.yml.
+    Utilisez --replicate, ou un stockage partagé. Si c’est voulu : --local-data, ou local_data à true dans config.yml.
 plan-local-data-meant = Données propres à chaque nœud : { $names }
 plan-writable = D’autres utilisateurs que root peuvent modifier { $path }. Ce projet leur permet de devenir root.
 ask-database = Répliquer cette base ?
@@ -3159,5 +3210,24 @@ ask-accept-loss = { $since ->
        *[other] La copie de { $node } devient le primaire de { $name }. Les écritures depuis { $since } peuvent être perdues.
     } Les autres copies qui diffèrent seront mises de côté.
 done-released = Le dernier primaire tourne en serveur autonome. Les réplicas sont arrêtés et conservent leurs données.
-concern-releasing = { $name } a été retiré, mais son serveur est encore en lecture seule ou arrêté sur { $nodes }.
+concern-releasing = { $name } a été retiré, mais ses données ne sont pas encore restituées sur { $nodes }.
 releasing-next = Le cluster continue ses tentatives. Pour connaître la cause, lancez sur ce nœud : sfha logs
+plan-volume = { $name } s’arrête sur { $node }, le temps de copier ces dossiers dans un volume :
+plan-volume-copies = Il occupe { $size } dans /var/lib/sfha-volumes sur { $nodes }.
+    Sur chaque nœud, le contenu actuel de ces dossiers est conservé sous *.sfha-old-DATE.
+    Une panne fait perdre les dernières secondes d’écritures ; pendant un gros envoi, jusqu’à { $time }.
+ask-volume = Répliquer ces fichiers ?
+ask-volume-restore = Arrêter { $name } et ramener ses fichiers à { $snapshot } ? Les fichiers actuels seront conservés.
+ask-volume-forget = Supprimer définitivement { $snapshot } ? Certaines écritures n’existent peut-être que là.
+done-volume-grown = Le volume de { $name } fait maintenant { $size }.
+done-volume-restored = { $name } est revenu à { $snapshot }. Pour annuler, restaurez le dernier instantané kept- de : sfha volume list
+done-volume-forgotten = { $snapshot } supprimé.
+done-volume-released = Ses fichiers sont de nouveau des dossiers ordinaires ; le dernier primaire a les plus récents. Quand les instantanés ne serviront plus, supprimez /var/lib/sfha-volumes/{ $name }.img.sfha-old-* sur chaque nœud.
+volume-resumed = { $name } a repris sur { $node } avec ses fichiers datés de { $time }. Toute écriture ultérieure est restée sur l’ancien primaire.
+volume-snapshots = Instantanés sur { $node } (UTC) :
+volume-kept-next = Récupérez-y ce qu’il vous faut, puis libérez la place : sfha volume forget { $name } INSTANTANÉ
+no-volumes = Aucun volume. Pour en créer un : sfha service add NOM compose:DOSSIER --replicate
+col-size = TAILLE
+col-free = LIBRE
+col-changed = MODIFIÉ
+col-verified = VÉRIFIÉ

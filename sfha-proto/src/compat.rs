@@ -68,6 +68,8 @@ pub enum Feature {
     Batches,
     /// It watches the replay of copies, keeps the floor of their record, and restarts or rebuilds one on request.
     WatchedCopies,
+    /// Services whose files are replicated.
+    Volumes,
 }
 
 impl Feature {
@@ -102,7 +104,8 @@ impl Feature {
             | Self::RoundTrips
             | Self::RestoredDisks
             | Self::Batches
-            | Self::WatchedCopies => Release::V0_4,
+            | Self::WatchedCopies
+            | Self::Volumes => Release::V0_4,
         }
     }
 

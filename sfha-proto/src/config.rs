@@ -107,6 +107,8 @@ pub enum FindingCode {
     BadResourceAgent,
     /// Not the driver of a replicated service. Details: `value`.
     BadDriver,
+    /// Not a size with its unit. Details: `value`.
+    BadSize,
     /// Does not fit the driver or the other settings of a replicated service. Details: `parameter`, `value`.
     BadReplicas,
     /// A secret in the part that is shared with all nodes. Details: `name`.

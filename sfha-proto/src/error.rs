@@ -65,6 +65,8 @@ pub enum ErrorCode {
     NotInSync,
     /// A driver cannot take a database over. Details: `name` (its unit), `problem`.
     NotReplicable,
+    /// A node cannot have, or cannot change, a volume. Details: `node`, `problem`, `path`.
+    VolumeFailed,
     /// The Compose project in another folder has the same name, and a service of the same name. Details: `name`, `path`.
     ProjectNameTaken,
     /// The name or address is already in use. Details: `kind`, `name`, `by`.
@@ -276,6 +278,7 @@ impl ErrorCode {
             | Self::NotFound
             | Self::UnitMissing
             | Self::NotReplicable
+            | Self::VolumeFailed
             | Self::StopFailed
             | Self::CorosyncMissing
             | Self::CorosyncFailed

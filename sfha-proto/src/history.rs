@@ -276,6 +276,8 @@ event_kinds! {
     CopyInSync: Info,
     /// A rebuild of that copy has kept its earlier data, which may have writes that the primary lacks. `detail`: the path.
     CopyKept: Warning,
+    /// `node` has taken a volume over after a failure. `detail`: the Unix time of its files.
+    VolumeResumed: Warning,
     /// `detail`: the `problem` of that copy, often in the words of the database.
     CopyProblem: Warning,
     /// `detail`: the code of a warning about that copy, a space, and its names.

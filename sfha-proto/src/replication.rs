@@ -4,6 +4,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use crate::code::codes;
+use crate::volume::VolumeStatus;
 
 /// The data of a replicated service on one node.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
@@ -41,6 +42,11 @@ pub struct CopyStatus {
     #[serde(default)]
     #[schemars(extend("since" = crate::compat::V0_4))]
     pub warnings: Vec<CopyWarning>,
+    /// This copy of a volume is left out of `in_sync`, but is younger than `max_lag` and would take over.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub behind: bool,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub volume: Option<VolumeStatus>,
 }
 
 /// What an operator should know about a copy that works.
@@ -130,6 +136,19 @@ codes! {
         Upgrading = "upgrading",
         /// An operator has paused the replay, so it cannot follow a new primary.
         ReplayPaused = "replay-paused",
+        /// The kernel is too old for volumes.
+        OldKernel = "old-kernel",
+        NoBtrfs = "no-btrfs",
+        NoBtrfsProgs = "no-btrfs-progs",
+        /// The node cannot mount a file, as in a container.
+        NoLoopDevices = "no-loop-devices",
+        /// A folder has a mount on or below it, or a symbolic link in its path.
+        BadFolder = "bad-folder",
+        /// The disk has no room for the volume, or for its files as plain folders.
+        DiskFull = "disk-full",
+        VolumeFull = "volume-full",
+        /// Compose or Docker cannot tell what is to be imported.
+        NoProject = "no-project",
     }
 }
 
@@ -164,6 +183,16 @@ codes! {
         ArchiveFails = "archive-fails",
         /// A stop may end the server before it has saved its data. This `stop_timeout` would be enough.
         SlowSave = "slow-save",
+        /// At least this percentage of a volume is in use.
+        VolumeFilling = "volume-filling",
+        /// The application has created subvolumes in this folder. They are not replicated.
+        Subvolumes = "subvolumes",
+        /// These users own the folders on the primary, and have another number on this node.
+        OtherOwners = "other-owners",
+        /// This snapshot was not the same as the primary's.
+        Differs = "differs",
+        /// Its upkeep fails with this problem.
+        VolumeFails = "volume-fails",
     }
 }
 

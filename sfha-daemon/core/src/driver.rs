@@ -4,6 +4,7 @@ use std::net::IpAddr;
 
 use serde::{Deserialize, Serialize};
 use sfha_proto::replication::{CopyWarning, DriverProblem};
+use sfha_proto::volume::VolumeStatus;
 
 /// Begins a line of `position` that names data which a rebuild has kept.
 pub const KEPT: &str = "kept ";
@@ -63,7 +64,7 @@ pub enum Answer {
     /// Of `Lead`: done, but the operator should know this.
     Warning(DriverProblem),
     Failed(DriverProblem),
-    /// Of `Rebuild`, in percent. Another answer follows.
+    /// Of `Rebuild` and `Start`, in percent. Another answer follows.
     Progress(u8),
 }
 
@@ -96,6 +97,8 @@ pub struct Position {
     /// The paths under which rebuilds have kept earlier data, the oldest first.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub kept: Vec<String>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub volume: Option<Box<VolumeStatus>>,
 }
 
 impl Position {
@@ -129,6 +132,7 @@ impl Position {
             warnings: all("warning ").take(MAX_WARNINGS).map(CopyWarning::parse).collect(),
             settings: words.next(),
             kept,
+            volume: None,
         };
         words.next().is_none().then_some(position)
     }

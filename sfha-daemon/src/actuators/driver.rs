@@ -208,7 +208,7 @@ fn program(verb: Verb, unit: &str, replicas: &Replicas, context: &Context) -> Pr
     let word = verb.to_possible_value().map(|it| it.get_name().to_owned()).unwrap_or_default();
     let (path, arguments) = match &replicas.driver {
         Kind::Program(path) => (path.clone(), vec![word]),
-        Kind::Postgresql | Kind::Redis => (sfhad(), vec!["driver".to_owned(), word, unit.to_owned()]),
+        _ => (sfhad(), vec!["driver".to_owned(), word, unit.to_owned()]),
     };
     let listed = |addresses: &[IpAddr]| addresses.iter().map(IpAddr::to_string).collect::<Vec<_>>().join(" ");
     let own = [

@@ -45,7 +45,9 @@ pub fn arguments(details: &Map<String, Value>, code: &str) -> Arguments {
                 args.insert(Cow::Borrowed("remedy"), FluentValue::from(readiness::remedy(&reason, about)));
                 FluentValue::from(readiness::why(&reason, about))
             }
-            Value::String(text) if name == "problem" && code == "not-replicable" => {
+            Value::String(text)
+                if name == "problem" && ["not-replicable", "volume-failed"].contains(&code) =>
+            {
                 FluentValue::from(copies::problem(&text.as_str().into()))
             }
             Value::String(text) if name == "expired" => {

@@ -171,6 +171,9 @@ fn fact(event: &HistoryEvent) -> String {
         }
         EventKind::CopyStale => t!("event-copy-stale", name = name, node = node),
         EventKind::CopyInSync => t!("event-copy-in-sync", name = name, node = node),
+        EventKind::VolumeResumed => {
+            words::copies::resumed(&name, &node, detail.parse().unwrap_or_default(), jiff::Timestamp::now())
+        }
         EventKind::CopyKept => t!("event-copy-kept", name = name, node = node, path = detail),
         EventKind::CopyProblem => {
             t!("copy-line", name = name, node = node, state = copies::problem(&detail.into()))

@@ -115,6 +115,17 @@ impl Ledger {
             && self.copy(name, node).is_some_and(|copy| copy.fitness() != Fitness::Ready)
     }
 
+    /// The copy of a volume would take over, and lose more than a few seconds.
+    #[must_use]
+    pub fn is_behind(&self, state: &ClusterState, name: &str, node: NodeId) -> bool {
+        state.volume_of(name).is_some()
+            && state.is_in_sync(name, node)
+            && self.is_active(name)
+            && !self.is_held_by(name, node)
+            && self.copy(name, node).is_some()
+            && !self.follows_closely(name, node)
+    }
+
     /// The copy would get the last writes of a primary that stops now.
     #[must_use]
     pub fn follows_closely(&self, name: &str, node: NodeId) -> bool {

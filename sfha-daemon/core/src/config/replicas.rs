@@ -8,8 +8,10 @@ use std::time::Duration;
 use serde::{Deserialize, Serialize};
 use sfha_proto::Failure;
 
+use super::ServiceKind;
 use super::ocf::is_parameter;
 use super::resources::Service;
+use super::volume::Volume;
 use crate::refusal::invalid;
 
 /// With fewer nodes, a majority of the disks does not survive the loss of one.
@@ -17,6 +19,11 @@ pub const MIN_NODES: usize = 3;
 
 /// Values of [`Replicas::max_lag_ms`] besides 0.
 pub const MAX_LAG_RANGE_MS: RangeInclusive<u64> = 1000..=600_000;
+
+const DEFAULT_MAX_LAG_MS: u64 = 5000;
+
+/// No copy of a volume advances until a large file has arrived.
+const DEFAULT_VOLUME_LAG_MS: u64 = 120_000;
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Replicas {
@@ -33,6 +40,9 @@ pub struct Replicas {
     /// Nodes whose copies follow, but do not get in sync: no write waits for them, and only an operator promotes them.
     #[serde(default, rename = "async", skip_serializing_if = "Vec::is_empty")]
     pub async_nodes: Vec<String>,
+    /// Only for [`Driver::Volume`].
+    #[serde(default, skip_serializing_if = "Volume::is_default")]
+    pub volume: Volume,
 }
 
 /// What knows the database.
@@ -41,6 +51,8 @@ pub struct Replicas {
 pub enum Driver {
     Postgresql,
     Redis,
+    /// The copies are files, and the unit runs on the holder alone.
+    Volume,
     /// An absolute path.
     Program(String),
 }
@@ -51,6 +63,7 @@ impl Driver {
         match text {
             "postgresql" => Some(Self::Postgresql),
             "redis" => Some(Self::Redis),
+            "volume" => Some(Self::Volume),
             path => path.starts_with('/').then(|| Self::Program(path.to_owned())),
         }
     }
@@ -73,10 +86,16 @@ impl Driver {
         !matches!(self, Self::Program(_))
     }
 
+    #[must_use]
+    pub fn default_max_lag_ms(&self) -> u64 {
+        if *self == Self::Volume { DEFAULT_VOLUME_LAG_MS } else { DEFAULT_MAX_LAG_MS }
+    }
+
     fn runs(&self, unit: &str) -> bool {
         match self {
             Self::Postgresql => postgresql_cluster(unit).is_some(),
             Self::Redis => redis_instance(unit).is_some(),
+            Self::Volume => ServiceKind::of(unit).agent().is_none(),
             Self::Program(_) => unit.ends_with(".service") && !super::is_probed(unit),
         }
     }
@@ -96,6 +115,7 @@ impl Display for Driver {
         f.write_str(match self {
             Self::Postgresql => "postgresql",
             Self::Redis => "redis",
+            Self::Volume => "volume",
             Self::Program(path) => path,
         })
     }
@@ -123,17 +143,34 @@ impl Service {
     pub fn async_nodes(&self) -> &[String] {
         self.replicas.as_ref().map_or(&[], |replicas| &replicas.async_nodes)
     }
+
+    #[must_use]
+    pub fn volume(&self) -> Option<&Volume> {
+        self.replicas.as_ref().filter(|it| it.driver == Driver::Volume).map(|it| &it.volume)
+    }
+
+    #[must_use]
+    pub fn replicated_folders(&self) -> &[String] {
+        self.volume().map_or(&[], |volume| &volume.folders)
+    }
+
+    /// Its unit is the copy, and so runs on all its nodes.
+    #[must_use]
+    pub fn is_database(&self) -> bool {
+        self.replicas.is_some() && self.volume().is_none()
+    }
 }
 
 impl Replicas {
     #[must_use]
     pub fn new(driver: Driver) -> Self {
         Self {
+            max_lag_ms: driver.default_max_lag_ms(),
             driver,
             options: BTreeMap::new(),
             source: None,
             min_copies: 1,
-            max_lag_ms: 5000,
+            volume: Volume::default(),
             async_nodes: Vec::new(),
         }
     }
@@ -143,10 +180,17 @@ impl Replicas {
         Duration::from_millis(self.max_lag_ms)
     }
 
+    /// How long a node that is to be promoted waits for the other copies.
+    #[must_use]
+    pub fn patience(&self) -> Duration {
+        if self.driver == Driver::Volume { Duration::from_millis(DEFAULT_MAX_LAG_MS) } else { self.max_lag() }
+    }
+
     /// The primary is known not to wait for its copies.
     #[must_use]
     pub fn is_asynchronous(&self) -> bool {
-        self.driver == Driver::Redis || self.options.get("synchronous").is_some_and(|it| it == "false")
+        matches!(self.driver, Driver::Redis | Driver::Volume)
+            || self.options.get("synchronous").is_some_and(|it| it == "false")
     }
 
     /// Every copy in sync is known to have each acknowledged write on its disk.
@@ -170,6 +214,10 @@ impl Replicas {
         if self.min_copies > 1 && (self.is_asynchronous() || self.max_lag_ms == 0) {
             return Err(invalid("min_copies", &self.min_copies.to_string(), "min-copies"));
         }
-        Ok(())
+        match self.driver {
+            Driver::Volume => self.volume.check(),
+            _ if self.volume.is_default() => Ok(()),
+            _ => Err(invalid("driver", &self.driver.to_string(), "driver-option")),
+        }
     }
 }

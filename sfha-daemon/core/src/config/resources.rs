@@ -331,10 +331,10 @@ impl Service {
         std::iter::once(&self.unit).chain(&self.standby_unit)
     }
 
-    /// The unit of a replicated service may: it starts read-only.
+    /// The unit of a database may: it starts read-only.
     #[must_use]
     pub fn must_not_start_at_boot(&self) -> bool {
-        self.elsewhere == Elsewhere::Stop && self.replicas.is_none()
+        self.elsewhere == Elsewhere::Stop && !self.is_database()
     }
 
     /// Its standby unit as a service of its own, with the same timeouts.
@@ -553,10 +553,10 @@ impl Service {
     /// What [`Service::with`] means, as constraints. `name` is that of this service.
     pub fn ties(&self, name: &str) -> impl Iterator<Item = Constraint> + '_ {
         let name = name.to_owned();
-        let group = move |with: &String| match self.replicas {
+        let group = move |with: &String| match self.is_database() {
             // Clients only reach a copy once it is promoted.
-            Some(_) => vec![name.clone(), with.clone()],
-            None => vec![with.clone(), name.clone()],
+            true => vec![name.clone(), with.clone()],
+            false => vec![with.clone(), name.clone()],
         };
         self.with.iter().map(move |with| Constraint::Group { resources: group(with), ordered: true })
     }

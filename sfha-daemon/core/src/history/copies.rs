@@ -34,7 +34,19 @@ fn troubles(copy: &CopyStatus) -> Vec<(EventKind, String)> {
 impl Tracker {
     pub(super) fn copies(&mut self, was: &ServiceStatus, service: &ServiceStatus) {
         for copy in &service.copies {
-            let draft = match (was.is_in_sync(&copy.node), service.is_in_sync(&copy.node)) {
+            let before = was.copies.iter().find(|it| it.node == copy.node);
+            let resumed = |it: &CopyStatus| it.volume.as_ref().map(|volume| volume.resumed_from);
+            if let (Some(None), Some(Some(at))) = (before.and_then(resumed), resumed(copy)) {
+                self.emit(
+                    Draft::new(EventKind::VolumeResumed)
+                        .resource(&service.name)
+                        .node(&copy.node)
+                        .detail(&at.to_string()),
+                );
+            }
+            // Each large upload puts the copies of a volume behind.
+            let counted = was.is_in_sync(&copy.node) || before.is_some_and(|it| it.behind);
+            let draft = match (counted, service.is_in_sync(&copy.node) || copy.behind) {
                 (true, false) if copy.replay_late => {
                     Draft::new(EventKind::CopyStale).detail(Obstacle::ReplayLate.as_str())
                 }

@@ -37,6 +37,7 @@ const PUBLIC: &[&str] = &[
     "profile",
     "rebuild",
     "replicas.async",
+    "replicas.volume.folders",
     "restart",
     "restart_unit",
     "routes",

@@ -10,6 +10,7 @@ use serde::{Deserialize, Serialize};
 use sfha_proto::{ErrorCode, Failure};
 
 use crate::config::resources::{Configured, HealthCheck, Service, Vip};
+use crate::config::volume::Size;
 use crate::ids::NodeId;
 use crate::refusal::{already, invalid, not_found};
 use crate::state::fencing_command::FencingCommand;
@@ -92,6 +93,10 @@ pub enum Command {
     },
     RemoveService {
         name: String,
+    },
+    GrowVolume {
+        name: String,
+        size: Size,
     },
     SetPriority {
         node: NodeId,
@@ -257,6 +262,7 @@ impl ClusterState {
                 *self = next;
             }
             Command::RemoveService { name } => self.remove_service(name)?,
+            Command::GrowVolume { name, size } => self.grow_volume(name, *size)?,
             Command::SetPriority { node, priority } => {
                 change(&mut self.node_mut(*node)?.priority, priority, "priority")?;
             }

@@ -81,6 +81,9 @@ impl ClusterState {
             return Feature::LocalData.format();
         }
         let retired = self.retired.values().map(|retired| &retired.service);
+        if self.services.values().chain(retired.clone()).any(|service| service.volume().is_some()) {
+            return Feature::Volumes.format();
+        }
         if self.services.values().chain(retired).any(|service| !service.async_nodes().is_empty()) {
             return Feature::AsyncCopies.format();
         }

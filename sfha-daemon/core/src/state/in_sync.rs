@@ -11,6 +11,7 @@ use sfha_proto::{ErrorCode, Failure};
 use super::ClusterState;
 use crate::config::replicas::{MIN_NODES, Replicas};
 use crate::config::resources::Service;
+use crate::config::volume::{self, Size, Volume};
 use crate::ids::NodeId;
 use crate::refusal::{already, invalid, not_found};
 
@@ -130,6 +131,16 @@ impl ClusterState {
     }
 
     #[must_use]
+    pub fn is_database(&self, name: &str) -> bool {
+        self.services.get(name).is_some_and(Service::is_database)
+    }
+
+    #[must_use]
+    pub fn volume_of(&self, name: &str) -> Option<&Volume> {
+        self.services.get(name)?.volume()
+    }
+
+    #[must_use]
     pub fn is_in_sync(&self, name: &str, node: NodeId) -> bool {
         self.copies.get(name).is_some_and(|record| record.in_sync.contains(&node))
     }
@@ -190,6 +201,20 @@ impl ClusterState {
         Ok(())
     }
 
+    pub(super) fn grow_volume(&mut self, name: &str, size: Size) -> Result<(), Failure> {
+        let old = self.volume_of(name).ok_or_else(|| invalid("name", name, "no-volume"))?;
+        if size < old.size {
+            return Err(invalid("size", &size.to_string(), "volume-shrinks"));
+        }
+        let volume = Volume { size, ..old.clone() };
+        volume.check()?;
+        if let Some(replicas) = self.services.get_mut(name).and_then(|it| it.replicas.as_mut()) {
+            replicas.volume = volume;
+        }
+        self.revision += 1;
+        Ok(())
+    }
+
     fn set_record(&mut self, name: &str, mut record: Record) {
         record.version = self.version + 1;
         record
@@ -218,8 +243,23 @@ impl ClusterState {
             if is_renamed || old.is_some_and(|old| kind(old) != kind(service)) {
                 return Err(invalid("replicas", name, "replicas-changed"));
             }
+            // Some node still has these folders mounted, and may be about to replace them.
+            let is_taken = |(other, it): (&String, &Retired)| {
+                let folders = it.service.replicated_folders().iter().chain(service.replicated_folders());
+                it.service.volume().is_some()
+                    && (other == name
+                        || it.service.unit == service.unit
+                        || volume::check_apart(folders).is_err())
+            };
+            if old != Some(service) && before.retired.iter().any(is_taken) {
+                return Err(invalid("name", name, "volume-releasing"));
+            }
             let Some(replicas) = service.replicas.as_ref().filter(|_| old != Some(service)) else { continue };
             replicas.check(service)?;
+            let mut folders = old.into_iter().flat_map(Service::replicated_folders);
+            if let Some(dropped) = folders.find(|it| !service.replicated_folders().contains(it)) {
+                return Err(invalid("folders", dropped, "volume-dropped"));
+            }
             if !(1..=self.data_nodes(name).count()).contains(&replicas.min_copies) {
                 return Err(invalid("min_copies", &replicas.min_copies.to_string(), "min-copies"));
             }
@@ -232,6 +272,7 @@ impl ClusterState {
                 return Err(invalid("only", name, "last-copy"));
             }
         }
+        volume::check_apart(self.services.values().flat_map(Service::replicated_folders))?;
         for (name, record) in new {
             self.set_record(&name, record);
         }

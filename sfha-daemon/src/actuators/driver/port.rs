@@ -11,7 +11,7 @@ use crate::io::program;
 pub async fn port(service: &Service) -> Option<u16> {
     let replicas = service.replicas.as_ref()?;
     let text = match (&replicas.driver, replicas.options.get("port")) {
-        (Driver::Program(_), _) => return None,
+        (Driver::Program(_) | Driver::Volume, _) => return None,
         (_, Some(port)) => Ok(port.clone()),
         (Driver::Redis, None) => {
             program::output(&[&sfhad(), "redis-port", &service.unit], QUERY_TIMEOUT).await

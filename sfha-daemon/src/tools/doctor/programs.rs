@@ -26,7 +26,7 @@ fn run_as_root(config: &Config) -> Vec<String> {
     let Configured { services, checks, vips, .. } = Configured::from(&config.shared);
     let drivers = services.into_values().filter_map(|service| match service.replicas?.driver {
         Driver::Program(path) => Some(path),
-        Driver::Postgresql | Driver::Redis => None,
+        Driver::Postgresql | Driver::Redis | Driver::Volume => None,
     });
     let checks = checks.into_values().filter_map(|check| match check.probe {
         Probe::Program { command, user: None } => Some(command),

@@ -101,6 +101,7 @@ impl Topic {
             | E::CopyStale
             | E::CopyInSync
             | E::CopyKept
+            | E::VolumeResumed
             | E::CopyProblem
             | E::CopyWarning
             | E::ServiceFailed => Self::Service,

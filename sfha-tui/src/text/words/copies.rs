@@ -35,6 +35,8 @@ pub fn state(service: &ServiceStatus, copy: &CopyStatus, now: Timestamp) -> (Ton
             t!("copy-in-sync")
         } else if copy.replay_late {
             t!("copy-replay-late")
+        } else if copy.behind {
+            t!("copy-behind")
         } else if copy.is_async {
             t!("copy-async")
         } else {
@@ -54,8 +56,12 @@ pub fn state(service: &ServiceStatus, copy: &CopyStatus, now: Timestamp) -> (Ton
 }
 
 pub fn stale_since(copy: &CopyStatus, now: Timestamp) -> String {
-    let since = copy.stale_since.and_then(|at| Timestamp::from_second(at).ok());
-    since.map_or_else(|| "none".to_owned(), |at| format::moment_to_the_second(at, now, &format::zone()))
+    copy.stale_since.map_or_else(|| "none".to_owned(), |at| moment(at, now))
+}
+
+/// `at` is a Unix time.
+pub fn moment(at: i64, now: Timestamp) -> String {
+    format::moment_to_the_second(Timestamp::from_second(at).unwrap_or_default(), now, &format::zone())
 }
 
 pub fn line(service: &ServiceStatus, copy: &CopyStatus, now: Timestamp) -> (Tone, String) {
@@ -64,7 +70,20 @@ pub fn line(service: &ServiceStatus, copy: &CopyStatus, now: Timestamp) -> (Tone
 }
 
 pub fn lines(service: &ServiceStatus, now: Timestamp) -> Vec<(Tone, String)> {
-    service.copies.iter().map(|copy| line(service, copy, now)).chain(warnings(service)).collect()
+    let resumed = service.copies.iter().filter_map(|copy| {
+        Some((Tone::Dim, resumed(&service.name, &copy.node, copy.volume.as_ref()?.resumed_from?, now)))
+    });
+    service
+        .copies
+        .iter()
+        .map(|copy| line(service, copy, now))
+        .chain(warnings(service))
+        .chain(resumed)
+        .collect()
+}
+
+pub fn resumed(name: &str, node: &str, at: i64, now: Timestamp) -> String {
+    t!("volume-resumed", name = name, node = node, time = moment(at, now))
 }
 
 pub fn warning(name: &str, nodes: &str, warning: &CopyWarning) -> String {
@@ -73,7 +92,10 @@ pub fn warning(name: &str, nodes: &str, warning: &CopyWarning) -> String {
         name = name,
         nodes = nodes,
         code = visible(warning.code.as_str()),
-        names = visible(&warning.names)
+        names = match warning.code {
+            CopyWarningCode::VolumeFails => problem(&warning.names.as_str().into()),
+            _ => visible(&warning.names),
+        }
     )
 }
 
@@ -103,7 +125,12 @@ pub fn kept(service: &ServiceStatus) -> Vec<(Tone, String)> {
         ))
     };
     let mut lines: Vec<(Tone, String)> = service.copies.iter().filter_map(line).collect();
-    lines.extend((!lines.is_empty()).then(|| (Tone::Dim, t!("copy-kept-next"))));
+    let next = if service.folders.is_empty() {
+        t!("copy-kept-next")
+    } else {
+        t!("volume-kept-next", name = service.name.as_str())
+    };
+    lines.extend((!lines.is_empty()).then_some((Tone::Dim, next)));
     lines
 }
 
@@ -132,6 +159,7 @@ pub fn advice(service: &ServiceStatus) -> Vec<(Tone, String)> {
         copy.state == CopyState::Failed
             && service.holder.is_some()
             && copy.problem != Some(DriverProblem::Upgrading)
+            && (service.folders.is_empty() || matches!(copy.problem, Some(DriverProblem::Other(_))))
     };
     let line = |copy: &CopyStatus| match copy.node.as_str() {
         node if copy.state == CopyState::Foreign => {

@@ -11,7 +11,7 @@
 //! | 7. No copy is promoted that has less than it once had on disk | [`floor`] |
 //!
 //! The ledger gives the service out like any other. To start it is to promote the unit that already runs, and to stop it
-//! stops the unit, which then starts again as a replica.
+//! stops the unit, which then starts again as a replica. With a volume, the copy is promoted and then the unit starts.
 
 mod choice;
 mod copy;
@@ -305,11 +305,13 @@ fn situation(cx: &GrantContext<'_>, database: &Database) -> Situation {
     let record = cx.state.copies.get(name);
     let holder = cx.ledger.holder(name);
     let of_holder = holder.and_then(|node| cx.ledger.copy(name, node));
-    let leads = |record: &&Record| {
-        holder == Some(record.primary) && record.primary != me && cx.ledger.is_active(name)
-    };
+    // An application may write for long before it counts as started.
+    let is_promoted = cx.ledger.is_active(name)
+        || (database.service.volume().is_some()
+            && of_holder.is_some_and(|it| it.state == CopyState::Primary));
+    let leads = |record: &&Record| holder == Some(record.primary) && record.primary != me && is_promoted;
     let primary = record.filter(leads).filter(|_| cx.membership.is_quorate());
-    let is_moving = !cx.ledger.is_active(name) && cx.ledger.target(name).is_some_and(|node| node != me);
+    let is_moving = !is_promoted && cx.ledger.target(name).is_some_and(|node| node != me);
     let is_leaving = cx.ledger.is_held_by(name, me) && cx.ledger.target(name) != Some(me);
     let has_last_position =
         database.copy.report.state == CopyState::Stopped && database.copy.report.position.is_some();

@@ -335,7 +335,9 @@ impl Local {
         state: UnitState,
     ) {
         self.services.set_unit(out, name, state);
-        self.replication.unit_changed(name, self.services.is_dead(name));
+        if cx.state.volume_of(name).is_none() {
+            self.replication.unit_changed(name, self.services.is_dead(name));
+        }
         let missing = state == UnitState::Missing;
         if missing && cx.state.services.contains_key(name) {
             if self.services.without_unit.insert(name.to_owned()) {
@@ -454,7 +456,7 @@ impl Local {
         if !self.is_judged(cx, name) {
             return;
         }
-        if cx.state.is_replicated(name) {
+        if cx.state.is_database(name) {
             // It comes back read-only, and perhaps with less data.
             return self.fail(cx, out, name, &ResourceProblem::UnitFailed, now);
         }

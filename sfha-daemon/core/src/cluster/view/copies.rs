@@ -19,6 +19,7 @@ impl View<'_> {
             self.state.is_in_sync(name, node)
                 && !self.ledger.is_below_floor(self.state, name, node)
                 && !self.ledger.replays_late(name, node)
+                && !self.ledger.is_behind(self.state, name, node)
         };
         let nodes = self.state.nodes.iter().filter(|(id, _)| is_known && counts(**id));
         self.state.is_replicated(name).then(|| nodes.map(|(_, node)| node.name.clone()).collect())
@@ -51,6 +52,8 @@ impl View<'_> {
                 stale_since: record
                     .filter(|_| !is_async)
                     .and_then(|record| of_node(&record.stale_since, node)),
+                behind: self.ledger.is_behind(self.state, name, node),
+                volume: copy.and_then(|copy| copy.position.as_ref()?.volume.as_deref().cloned()),
                 percent: copy.and_then(|copy| copy.percent),
                 problem: copy.and_then(|copy| copy.problem.clone()),
                 kept: copy.and_then(|copy| copy.kept.clone()),

@@ -25,8 +25,7 @@ impl View<'_> {
             self.state.nodes.keys().copied().filter(|id| self.ledger.lacks_unit(name, *id)).collect();
         let mut problem = self.ledger.problems.get(name).cloned();
         let stopped = self.state.stopped.contains(name);
-        let is_missing =
-            without_unit.iter().any(|id| self.state.allows(name, *id)) && service.replicas.is_none();
+        let is_missing = without_unit.iter().any(|id| self.state.allows(name, *id)) && !service.is_database();
         if self.ledger.target(name).is_none() && is_missing && !stopped && self.membership.is_operational() {
             problem = problem.or(Some(ResourceProblem::NoSuchUnit));
         }
@@ -97,6 +96,7 @@ impl View<'_> {
             standby: self.standby_unit_statuses(name),
             behind: behind(self, name).map(named).collect(),
             in_sync: self.in_sync(name),
+            folders: service.replicated_folders().to_vec(),
             copies: self.copy_statuses(name),
             waits_for: self.waits_for(name),
             waits_until: None,

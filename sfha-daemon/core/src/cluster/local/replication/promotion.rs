@@ -78,7 +78,7 @@ impl Replication {
             return;
         };
         if matches!(database.role, Role::Replica) && can_record_copies(cx) {
-            let (question, deadline) = (new_question(cx, out), Some(now + replicas.max_lag()));
+            let (question, deadline) = (new_question(cx, out), Some(now + replicas.patience()));
             database.role =
                 Role::Candidate(Candidate { question, deadline, behind: None, has_moved_it: false });
             database.change = None;

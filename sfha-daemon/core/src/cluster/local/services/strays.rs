@@ -30,7 +30,7 @@ impl Local {
             // It is one until its stop is proven.
             let may_run = self.services.findings.is_found(name) || self.services.is_stopping_stray(name);
             (active || may_run)
-                && !cx.state.is_replicated(name)
+                && !cx.state.is_database(name)
                 && !self.held.contains(name)
                 && !self.is_about_to_start(cx, name)
         };
