@@ -1,0 +1,112 @@
+//! The file that holds a volume, and what the host needs for it.
+
+use std::fs::{self, DirBuilder, File};
+use std::os::unix::fs::{DirBuilderExt as _, MetadataExt as _, OpenOptionsExt as _};
+use std::path::{Path, PathBuf};
+use std::process::Command;
+
+use anyhow::{Context as _, Result, ensure};
+use rustix::fs::{FallocateFlags, IFlags, fallocate, ioctl_setflags, statvfs};
+use sfha_core::config::volume::HOME;
+use sfha_proto::replication::DriverProblem::{DiskFull, NoBtrfs, NoBtrfsProgs, NoLoopDevices, OldKernel};
+
+use super::folders::mount_on;
+use crate::system::{self, output};
+
+/// Older ones fail to send a snapshot that has an open, deleted file.
+const MIN_KERNEL: [u32; 2] = [6, 1];
+
+/// What a volume leaves free of the host's disk.
+const SPARE_BYTES: u64 = 256 << 20;
+
+/// Without `flushoncommit`, a snapshot is not one instant. Without `nodev`, a stream could write to the host's disks.
+const OPTIONS: &str = "loop,noatime,nodiscard,nodev,flushoncommit";
+
+pub fn check_host() -> Result<()> {
+    let release = fs::read_to_string("/proc/sys/kernel/osrelease")?;
+    let has_btrfs = fs::read_to_string("/proc/filesystems")?.contains("btrfs");
+    ensure!(has_btrfs || output(Command::new("modprobe").arg("btrfs"), "").is_ok(), NoBtrfs);
+    ensure!(
+        release.split(['.', '-']).map_while(|it| it.trim().parse::<u32>().ok()).ge(MIN_KERNEL),
+        OldKernel
+    );
+    File::options().write(true).open("/dev/loop-control").context(NoLoopDevices)?;
+    output(Command::new("mkfs.btrfs").arg("--version"), "").context(NoBtrfsProgs).map(drop)
+}
+
+/// What can be written at a path that may not exist yet.
+pub fn room(path: &Path) -> u64 {
+    let disk = path.ancestors().find_map(|it| statvfs(it).ok());
+    disk.map_or(0, |it| it.f_bavail * it.f_frsize).saturating_sub(SPARE_BYTES)
+}
+
+pub struct Image {
+    pub file: PathBuf,
+    /// Where it is mounted.
+    pub top: PathBuf,
+}
+
+impl Image {
+    pub fn of(name: &str) -> Self {
+        let top = Path::new(HOME).join(name);
+        Self { file: top.with_added_extension("img"), top }
+    }
+
+    pub fn allocated(&self) -> u64 {
+        fs::metadata(&self.file).map_or(0, |it| it.blocks() * 512)
+    }
+
+    pub fn create(&self, size: u64) -> Result<()> {
+        check_host()?;
+        DirBuilder::new().recursive(true).mode(0o700).create(HOME)?;
+        let new = system::beside(&self.file, "new");
+        let file = File::options().write(true).create(true).truncate(true).mode(0o600).open(&new)?;
+        ensure!(room(&new) >= size, DiskFull);
+        // Only btrfs has this flag, without which it could not keep the reservation.
+        let _ = ioctl_setflags(&file, IFlags::NOCOW);
+        fallocate(&file, FallocateFlags::empty(), 0, size)?;
+        // Mixed: any room that is freed serves for snapshots, too. Its small nodes also write a fifth as much.
+        output(Command::new("mkfs.btrfs").args(["--quiet", "--nodiscard", "--mixed"]).arg(&new), "")?;
+        file.sync_all()?;
+        system::rename(&new, &self.file)
+    }
+
+    pub fn is_mounted(&self) -> bool {
+        mount_on(&self.top).is_some()
+    }
+
+    pub fn mount(&self) -> Result<()> {
+        if !self.is_mounted() {
+            check_host()?;
+            fs::create_dir_all(&self.top)?;
+            output(
+                Command::new("mount").args(["-t", "btrfs", "-o", OPTIONS]).args([&self.file, &self.top]),
+                "",
+            )?;
+        }
+        Ok(())
+    }
+
+    /// Reserves all of it, and at least `size`.
+    pub fn allocate(&self, size: u64) -> Result<()> {
+        let file = File::options().write(true).open(&self.file)?;
+        let size = size.max(file.metadata()?.len());
+        ensure!(room(&self.file) >= size.saturating_sub(self.allocated()), DiskFull);
+        fallocate(&file, FallocateFlags::empty(), 0, size)?;
+        Ok(file.sync_all()?)
+    }
+
+    /// Has the file system fill its file.
+    pub fn expand(&self) -> Result<()> {
+        let device = mount_on(&self.top).context("not mounted")?.source;
+        output(Command::new("losetup").args(["--set-capacity", &device]), "")?;
+        output(Command::new("btrfs").args(["filesystem", "resize", "max"]).arg(&self.top), "").map(drop)
+    }
+
+    /// Gives its unused room back to the host, where the disk can do that.
+    pub fn trim(&self) {
+        if let Err(error) = output(Command::new("fstrim").arg(&self.top), "") {
+            eprintln!("{error:#}");
+        }
+    }
+}

@@ -1,0 +1,190 @@
+//! The subvolume that the application writes to: from its import to the day when its files are plain folders again.
+
+use std::collections::BTreeMap;
+use std::fs;
+use std::os::unix::fs::MetadataExt as _;
+use std::path::Path;
+use std::process::Command;
+use std::time::Instant;
+
+use anyhow::{Context as _, Result, ensure};
+use jiff::Timestamp;
+use nix::mount::{MntFlags, umount2};
+use nix::unistd::User;
+use sfha_proto::replication::DriverProblem::{DiskFull, Incomplete};
+
+use super::btrfs::{self, Access};
+use super::state::{Live, Snapshot, State};
+use super::store::Writer;
+use super::{folders, image, reserve, spool};
+use crate::system::{self, output};
+
+impl Writer<'_> {
+    /// Makes the first snapshot from the folders of this node. They are only moved aside once it is on disk.
+    pub fn import(&self, origins: &BTreeMap<String, String>) -> Result<()> {
+        if self.state().newest().is_some() {
+            return Ok(());
+        }
+        self.discard_unused_live()?;
+        output(Command::new("btrfs").args(["subvolume", "sync"]).arg(self.top()), "")?;
+        output(Command::new("btrfs").args(["subvolume", "create"]).arg(self.live()), "")?;
+        self.import_missing(origins)?;
+        let data_id = format!("{:016x}", getrandom::u64()?);
+        self.save(|state| state.lineage.data_id = data_id)?;
+        self.close()
+    }
+
+    fn import_missing(&self, origins: &BTreeMap<String, String>) -> Result<()> {
+        for folder in &self.settings().volume.folders {
+            let (from, to) =
+                (Path::new(origins.get(folder).unwrap_or(folder)), folders::inside(&self.live(), folder));
+            if to.exists() {
+                continue;
+            }
+            folders::check(self.top(), folder)?;
+            match from.try_exists()? {
+                true => system::rename(&folders::copy_beside(from, &to)?, &to)?,
+                false => fs::create_dir_all(&to)?,
+            }
+        }
+        Ok(())
+    }
+
+    pub fn lead(&self, generation: u64) -> Result<()> {
+        let state = self.state();
+        let newest = state.newest().context(Incomplete)?;
+        match state.live {
+            Live::Unused => self.begin_from(&self.path(&newest))?,
+            Live::Open | Live::Sealed => {
+                self.save(|state| state.live = Live::Open)?;
+                btrfs::set_access(&self.live(), Access::Writable)?;
+            }
+        }
+        self.import_missing(&BTreeMap::new())?;
+        let (owners, resumed_from) =
+            (self.owners(), (state.live == Live::Unused && !newest.is_stop).then_some(newest.time));
+        let next = Snapshot { generation: generation.max(newest.generation + 1), ..self.next() };
+        self.take(next, |state| {
+            (state.live, state.led, state.resumed_from) = (Live::Open, generation, resumed_from);
+            (state.lineage.owners, state.damaged) = (owners, None);
+        })?;
+        reserve::fill(self.top())?;
+        self.show()
+    }
+
+    /// It counts as unused until a snapshot of it is recorded.
+    fn begin_from(&self, snapshot: &Path) -> Result<()> {
+        self.discard_unused_live()?;
+        btrfs::snapshot(snapshot, &self.live(), Access::Writable)?;
+        let mut memory = self.memory();
+        (memory.era, memory.fed) = (getrandom::u32()?, BTreeMap::new());
+        Ok(())
+    }
+
+    fn owners(&self) -> BTreeMap<String, u32> {
+        let owner = |folder: &String| {
+            let id = fs::metadata(folders::inside(&self.live(), folder)).ok()?.uid();
+            Some((User::from_uid(id.into()).ok()??.name, id))
+        };
+        let settings = self.settings();
+        settings.volume.folders.iter().filter(|_| !settings.is_project).filter_map(owner).collect()
+    }
+
+    /// Takes a snapshot if the application has written anything.
+    pub fn look(&self) -> Result<()> {
+        let (state, begun) = (self.state(), Instant::now());
+        let Some(newest) = state.newest().filter(|_| state.live == Live::Open) else { return Ok(()) };
+        system::sync_disk(self.top())?;
+        let has_changed =
+            btrfs::inspect(&self.live())?.changed_in != btrfs::inspect(&self.path(&newest))?.changed_in;
+        if has_changed || self.memory().is_owed {
+            return self.take(self.next(), |_| {});
+        }
+        self.memory().looked = begun;
+        Ok(())
+    }
+
+    pub fn seal(&self) -> Result<()> {
+        if self.state().live != Live::Open {
+            return Ok(());
+        }
+        self.memory().is_owed = true;
+        reserve::release(self.top())?;
+        self.close()
+    }
+
+    fn close(&self) -> Result<()> {
+        system::sync_disk(self.top())?;
+        btrfs::set_access(&self.live(), Access::ReadOnly)?;
+        self.take(Snapshot { is_stop: true, ..self.next() }, |state| {
+            (state.live, state.resumed_from) = (Live::Sealed, None)
+        })
+    }
+
+    fn next(&self) -> Snapshot {
+        let memory = self.memory();
+        let (generation, number) = memory.state.newest().map_or((0, 0), |it| (it.generation, it.number + 1));
+        Snapshot { generation, number, era: memory.era, time: Timestamp::now().as_second(), is_stop: false }
+    }
+
+    fn take(&self, snapshot: Snapshot, change: impl FnOnce(&mut State)) -> Result<()> {
+        self.sweep()?;
+        reserve::lend(self.top(), || {
+            Ok(btrfs::snapshot(&self.live(), &self.path(&snapshot), Access::ReadOnly)?)
+        })?;
+        self.save(|state| {
+            state.extend(snapshot);
+            change(state);
+        })
+    }
+
+    /// For the copies, this is one more snapshot.
+    pub fn restore(&self, name: &str) -> Result<()> {
+        let state = self.state();
+        ensure!(state.live != Live::Open, "the application runs");
+        let chosen = state.snapshots.iter().find(|it| it.label() == name).copied();
+        let source =
+            chosen.map(|it| self.path(&it)).or(self.kept().into_iter().find(|it| it.ends_with(name)));
+        let (source, _hold) = (source.with_context(|| format!("{name} has expired"))?, self.hold(chosen));
+        self.keep(&state.newest().context(Incomplete)?)?;
+        self.save(|state| state.live = Live::Unused)?;
+        self.show()?;
+        self.begin_from(&source)?;
+        self.import_missing(&BTreeMap::new())?;
+        self.close()?;
+        self.show()
+    }
+
+    /// Puts plain folders in place of the mounts. The image stays under another name, with all its snapshots.
+    pub fn release(&self) -> Result<()> {
+        self.seal()?;
+        spool::discard(self)?;
+        self.image.trim();
+        let newest = self.state().newest();
+        let subvolume = if self.state().live == Live::Unused {
+            self.path(&newest.unwrap_or_default())
+        } else {
+            self.live()
+        };
+        let mut copies = Vec::new();
+        for folder in self.settings().volume.folders {
+            let source = folders::inside(&subvolume, &folder);
+            if source.exists() {
+                ensure!(
+                    image::room(&system::beside(folder.as_ref(), "new")) >= folders::bytes(&source),
+                    DiskFull
+                );
+                copies.push((folders::copy_beside(&source, folder.as_ref())?, folder));
+            }
+        }
+        for (copy, folder) in copies {
+            folders::vacate(self.top(), &folder)?;
+            system::rename(&copy, folder.as_ref())?;
+        }
+        let is_empty = newest.is_none() && self.kept().is_empty();
+        system::sync_disk(self.top())?;
+        umount2(self.top(), MntFlags::MNT_DETACH)?;
+        fs::remove_dir(self.top())?;
+        if is_empty { system::remove(&self.image.file) } else { system::move_aside(&self.image.file) }
+    }
+}

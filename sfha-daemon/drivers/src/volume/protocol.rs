@@ -1,0 +1,106 @@
+//! What the unit of a volume is asked, by its own daemon or through it by other nodes. Each message is a line of JSON.
+
+use std::collections::BTreeMap;
+use std::net::IpAddr;
+use std::path::PathBuf;
+
+use serde::{Deserialize, Serialize};
+use sfha_core::config::volume::Volume;
+use sfha_proto::replication::DriverProblem;
+
+/// The daemon's socket. After a [`Destination`], it leads to the unit of that node.
+pub const RELAY: &str = "/run/sfha/volumes.sock";
+
+/// The socket of a volume's unit.
+#[must_use]
+pub fn socket(name: &str) -> PathBuf {
+    format!("/run/sfha/volume-{name}.sock").into()
+}
+
+#[derive(Debug, Serialize, Deserialize)]
+pub struct Destination {
+    pub address: IpAddr,
+    pub name: String,
+}
+
+/// The reply is an [`Answer`](sfha_core::driver::Answer), unless stated.
+#[derive(Debug, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum Request {
+    Order(Order, Settings),
+    /// Changes nothing. The reply is a [`Survey`], or [`Unfit`].
+    Survey {
+        folders: Vec<String>,
+    },
+    /// A copy wants the snapshots of the primary of that generation.
+    Feed {
+        copy: IpAddr,
+        generation: u64,
+    },
+    /// The reply is the checksum of a snapshot, if it can be read.
+    Digest {
+        snapshot: String,
+    },
+    /// Keeps the present, and makes the files of this snapshot the newest.
+    Restore {
+        snapshot: String,
+    },
+    /// Deletes a kept snapshot.
+    Forget {
+        snapshot: String,
+    },
+    End,
+}
+
+#[derive(Debug, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum Order {
+    /// Creates the volume if there is none. The first primary imports its folders, some from other places.
+    Start {
+        import: Option<BTreeMap<String, String>>,
+    },
+    Position,
+    Lead {
+        generation: u64,
+    },
+    /// Fails unless it leads, and all folders are mounted. The core then restarts the service.
+    Confirm,
+    /// The application has stopped. Waits at most this long until a copy has its last writes.
+    Seal {
+        wait_ms: u64,
+    },
+    Follow {
+        me: IpAddr,
+        primary: IpAddr,
+        generation: u64,
+    },
+    Rebuild {
+        me: IpAddr,
+        primary: IpAddr,
+        generation: u64,
+        replace: bool,
+    },
+    Release,
+}
+
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Settings {
+    pub volume: Volume,
+    /// The first folder is that of a Compose project, and the owners of files are no users of the host.
+    pub is_project: bool,
+}
+
+#[derive(Debug, Serialize, Deserialize)]
+pub struct Survey {
+    /// Of each folder.
+    pub bytes: Vec<u64>,
+    /// The largest volume that fits.
+    pub room: u64,
+}
+
+/// Why a node cannot have a volume.
+#[derive(Debug, Serialize, Deserialize)]
+pub struct Unfit {
+    pub problem: DriverProblem,
+    pub path: Option<String>,
+}
