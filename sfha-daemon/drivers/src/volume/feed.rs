@@ -1,0 +1,154 @@
+//! The primary's side of a stream of snapshots.
+//!
+//! ```text
+//!  copy ──Want──▶ primary ──Offer──▶ copy ──Begun──▶ primary ──offset, pieces, outcome──▶ copy ──Want──▶ …
+//! ```
+//!
+//! `Begun` and the offset are only for a full copy. The first offer comes at once, the others when there is news.
+
+use std::io::{self, PipeReader, Read as _};
+use std::net::IpAddr;
+use std::thread::{self, JoinHandle};
+use std::time::{Duration, Instant};
+
+use anyhow::{Result, ensure};
+use serde::{Deserialize, Serialize};
+use sfha_proto::replication::DriverProblem::NotConnected;
+
+use super::btrfs;
+use super::link::{Link, MAX_BYTES};
+use super::reserve::Space;
+use super::spool::Begun;
+use super::state::{Lineage, Live, Snapshot, pins};
+use super::store::{Fed, Memory, Store};
+
+const CHECK_INTERVAL: Duration = Duration::from_secs(1);
+
+/// A stop does not wait for a copy that has got nothing for this long.
+const SILENCE: Duration = Duration::from_secs(5);
+
+/// Once one copy has the last snapshot, a stop waits this long for the others. They still get it afterwards.
+const GRACE: Duration = Duration::from_millis(300);
+
+#[derive(Debug, Serialize, Deserialize)]
+pub struct Want {
+    pub has: Vec<Snapshot>,
+    /// None of them can be a parent.
+    pub is_damaged: bool,
+    /// The name of a snapshot of which it has the beginning.
+    pub begun: Option<String>,
+}
+
+#[derive(Debug, Serialize, Deserialize)]
+pub struct Offer {
+    pub lineage: Lineage,
+    /// `None`: the copy has the newest.
+    pub snapshot: Option<Snapshot>,
+    pub parent: Option<Snapshot>,
+    /// A full copy has at most about so many bytes.
+    pub bytes: u64,
+}
+
+/// Ends with the connection, or when this node follows another one.
+pub fn feed(store: &Store, link: &mut Link, copy: IpAddr, generation: u64) -> Result<()> {
+    let want = link.receive()?;
+    wait(store, link, |it| it.state.live != Live::Unused && it.state.led >= generation)?;
+    let outcome = send_all(store, link, copy, want);
+    note_activity(store, copy, None);
+    outcome
+}
+
+fn wait(store: &Store, link: &Link, is_so: impl Fn(&Memory) -> bool) -> Result<()> {
+    while !store.wait(CHECK_INTERVAL, &is_so) {
+        ensure!(!link.is_closed(), NotConnected);
+    }
+    Ok(())
+}
+
+fn note_activity(store: &Store, copy: IpAddr, at: Option<Instant>) {
+    store.memory().fed.entry(copy).and_modify(|fed| fed.active = at);
+}
+
+fn send_all(store: &Store, link: &mut Link, copy: IpAddr, mut want: Want) -> Result<()> {
+    let mut held = store.hold(None);
+    loop {
+        let writer = store.writer();
+        let state = writer.state();
+        ensure!(state.live != Live::Unused, NotConnected);
+        let (snapshot, parent) =
+            (state.next_for(&want.has, want.begun.as_deref()), state.shared_with(&want.has));
+        let parent = parent.filter(|_| !want.is_damaged);
+        drop(std::mem::replace(&mut held, store.hold(snapshot.into_iter().chain(parent))));
+        let pins = pins(&want.has)
+            .into_iter()
+            .chain(snapshot.into_iter().chain(parent).map(|it| it.number))
+            .collect();
+        store
+            .memory()
+            .fed
+            .insert(copy, Fed { pins, newest: want.has.last().copied(), active: Some(Instant::now()) });
+        store.memory().is_owed |= want.is_damaged && snapshot.is_none();
+        drop(writer);
+
+        link.send(&Offer {
+            lineage: state.lineage,
+            snapshot,
+            parent,
+            bytes: Space::of(store.top())?.used(),
+        })?;
+        if let Some(snapshot) = snapshot {
+            send(store, link, copy, &snapshot, parent)?;
+            drop(std::mem::replace(&mut held, store.hold([snapshot])));
+        }
+        want = link.receive()?;
+        store.memory().fed.entry(copy).and_modify(|fed| fed.newest = want.has.last().copied());
+        store.announce();
+        wait(store, link, |it| it.state.newest().as_ref() != want.has.last())?;
+    }
+}
+
+fn send(
+    store: &Store,
+    link: &mut Link,
+    copy: IpAddr,
+    snapshot: &Snapshot,
+    parent: Option<Snapshot>,
+) -> Result<()> {
+    let begin = || -> io::Result<(PipeReader, JoinHandle<io::Result<()>>)> {
+        let ((stream, to), path, parent) =
+            (io::pipe()?, store.path(snapshot), parent.map(|it| store.path(&it)));
+        Ok((stream, thread::spawn(move || btrfs::send(&path, parent.as_deref(), to))))
+    };
+    let (mut stream, mut sender) = begin()?;
+    if parent.is_none() {
+        let begun: Begun = link.receive()?;
+        let fits = Begun::of((&mut stream).take(begun.bytes))? == begun;
+        if !fits {
+            (stream, sender) = begin()?;
+        }
+        link.send(&if fits { begun.bytes } else { 0 })?;
+    }
+    let mut piece = Vec::with_capacity(MAX_BYTES);
+    loop {
+        piece.clear();
+        (&mut stream).take(MAX_BYTES as u64).read_to_end(&mut piece)?;
+        link.send_piece(&piece)?;
+        note_activity(store, copy, Some(Instant::now()));
+        if piece.is_empty() {
+            let outcome = sender.join().unwrap_or_else(|_| Err(io::ErrorKind::Other.into()));
+            return link.send(&outcome.map_err(|error| format!("btrfs send: {error}")));
+        }
+    }
+}
+
+/// Waits until the copies have the newest snapshot: this node may be about to shut down.
+pub fn drain(store: &Store, limit: Duration) {
+    let begun = Instant::now();
+    let is_awaited = |memory: &Memory| {
+        let advances = |fed: &&Fed| fed.active.is_some_and(|at| at.max(begun).elapsed() < SILENCE);
+        memory.fed.values().filter(advances).any(|fed| fed.newest != memory.state.newest())
+    };
+    let is_safe = |it: &Memory| !is_awaited(it) || it.fed.values().any(|fed| fed.newest == it.state.newest());
+    while !store.wait(GRACE, is_safe) && begun.elapsed() < limit {}
+    store.wait(GRACE, |it| !is_awaited(it));
+}
