@@ -75,6 +75,8 @@ enum Action {
     Compose { step: compose::Step, unit: String },
     /// Call the built-in driver of a unit of PostgreSQL or Redis.
     Driver { verb: sfha_drivers::Verb, unit: String },
+    /// Keep this node's copy of the files of a service (the command of sfha-volume@.service).
+    Volume { name: String },
     /// Print the port in the configuration of a unit of Redis.
     #[command(hide = true)]
     RedisPort { unit: String },
@@ -140,6 +142,7 @@ fn main() -> ExitCode {
         Some(Action::Compose { step, unit }) => run(compose::execute(step, &unit)),
         Some(Action::Driver { verb, unit }) => return call_driver(verb, &unit),
         Some(Action::RedisPort { unit }) => sfha_drivers::print_redis_port(&unit),
+        Some(Action::Volume { name }) => disable_dumps().and_then(|()| sfha_drivers::volume::serve(&name)),
         Some(Action::RunDriver) => run(driver::serve()),
         Some(Action::Backup) => run(async { print(&archive::make(&Paths::system())) }),
         Some(Action::Restore { name, alone }) => run(restore(name, alone)),

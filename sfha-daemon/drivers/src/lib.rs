@@ -8,6 +8,8 @@ mod package;
 mod postgresql;
 mod redis;
 mod system;
+#[allow(missing_docs, reason = "a comment that only repeats a name costs more than it gives")]
+pub mod volume;
 mod warning;
 
 use std::env;

@@ -1,0 +1,33 @@
+//! `sfhad volume NAME`, the command of `sfha-volume@.service`: one node's copy of the files of an application.
+//!
+//! ```text
+//!  /var/lib/sfha-volumes/NAME.img    a btrfs, mounted on NAME/
+//!    live/srv/wiki                   of the last primary; mounted on /srv/wiki, and writable while it leads
+//!    snapshots/TIME-NUMBER-ERA       read-only; complete only if state.json names it
+//!    kept/kept-TIME-NUMBER           what the primary lacks; only an operator deletes it
+//!    reserve                         room that the application cannot take
+//! ```
+//!
+//! The core decides about roles. This program has no network and no secret: the daemons carry its streams. It can end at
+//! any time, and the application goes on.
+
+mod btrfs;
+mod digest;
+mod feed;
+mod folders;
+mod follower;
+mod image;
+mod link;
+mod live;
+mod protocol;
+mod receive;
+mod report;
+mod reserve;
+mod server;
+mod spool;
+mod state;
+mod store;
+mod upkeep;
+
+pub use protocol::{Destination, Order, RELAY, Request, Settings, Survey, Unfit, socket};
+pub use server::serve;

@@ -1,0 +1,89 @@
+//! What a volume tells its daemon.
+
+use std::time::Duration;
+
+use anyhow::{Context as _, Result, ensure};
+use nix::errno::Errno;
+use nix::unistd::User;
+use rustix::fs::{StatVfsMountFlags, statvfs};
+use sfha_core::driver::{MAX_KEPT, Position};
+use sfha_proto::replication::{CopyWarning, CopyWarningCode as Code, DriverProblem};
+use sfha_proto::volume::VolumeStatus;
+
+use super::btrfs;
+use super::reserve::{Space, is_full};
+use super::state::{Live, Snapshot, State};
+use super::store::Store;
+
+const WARNING_PERCENT: u64 = 80;
+
+/// A primary whose snapshot is later than this has more than its copies.
+const LATE: Duration = Duration::from_secs(2);
+
+const MAX_SHOWN_CHARS: usize = 200;
+
+pub fn problem(error: &anyhow::Error) -> DriverProblem {
+    match error.downcast_ref::<DriverProblem>() {
+        Some(problem) => problem.clone(),
+        None if is_full(error) => DriverProblem::VolumeFull,
+        None => format!("{error:#}")
+            .replace(char::is_control, " ")
+            .chars()
+            .take(MAX_SHOWN_CHARS)
+            .collect::<String>()
+            .into(),
+    }
+}
+
+pub fn position(store: &Store) -> Result<Position> {
+    // So btrfs reacts to errors of the disk.
+    ensure!(!statvfs(store.top())?.f_flag.contains(StatVfsMountFlags::RDONLY), Errno::EROFS);
+    let (state, is_ahead) = {
+        let mut memory = store.memory();
+        memory.is_owed |=
+            memory.looked.elapsed() > Duration::from_millis(memory.settings.volume.interval_ms) + LATE;
+        (memory.state.clone(), memory.is_owed && memory.state.live == Live::Open)
+    };
+    let (newest, space) = (state.newest().context(DriverProblem::Incomplete)?, Space::of(store.top())?);
+    let volume = VolumeStatus {
+        size_bytes: space.size,
+        free_bytes: space.free,
+        changed_at: newest.time,
+        verified_at: state.verified_at,
+        resumed_from: state.resumed_from,
+        snapshots: state.history().iter().map(Snapshot::label).collect(),
+    };
+    let kept = store.kept();
+    Ok(Position {
+        stored: Some(newest.position()),
+        kept: kept
+            .iter()
+            .skip(kept.len().saturating_sub(MAX_KEPT))
+            .map(|it| it.display().to_string())
+            .collect(),
+        warnings: warnings(store, &state, &space),
+        volume: Some(Box::new(volume)),
+        ..Position::new(&state.lineage.data_id, newest.position() + u64::from(is_ahead))
+    })
+}
+
+fn warnings(store: &Store, state: &State, space: &Space) -> Vec<CopyWarning> {
+    let differs = |(name, id): &(&String, &u32)| !matches!(User::from_name(name), Ok(Some(user)) if user.uid.as_raw() == **id);
+    let owners =
+        Vec::from_iter(state.lineage.owners.iter().filter(differs).map(|(name, id)| format!("{name}={id}")));
+    let trouble = {
+        let memory = store.memory();
+        memory.trouble.clone().or(memory.unreadable.clone().filter(|_| state.live == Live::Open))
+    };
+    let found = [
+        (
+            Code::VolumeFilling,
+            (space.percent() >= WARNING_PERCENT).then(|| (space.percent() / 10 * 10).min(90).to_string()),
+        ),
+        (Code::VolumeFails, trouble.map(String::from)),
+        (Code::Differs, state.damaged.clone()),
+        (Code::Subvolumes, btrfs::has_subvolumes(&store.live()).then(|| store.live().display().to_string())),
+        (Code::OtherOwners, (!owners.is_empty()).then(|| owners.join(", "))),
+    ];
+    found.into_iter().filter_map(|(code, names)| Some(CopyWarning { code, names: names? })).collect()
+}

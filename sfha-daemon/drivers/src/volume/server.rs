@@ -1,0 +1,216 @@
+//! The socket of a volume's unit. Each connection has a thread.
+
+use std::cell::Cell;
+use std::collections::BTreeMap;
+use std::os::unix::net::UnixListener;
+
+use std::sync::{Arc, Mutex};
+use std::time::Duration;
+use std::{process, thread};
+
+use anyhow::{Context as _, Result, anyhow, ensure};
+use nix::sys::stat::{Mode, umask};
+use sfha_core::driver::Answer;
+use sfha_proto::replication::DriverProblem::{Incomplete, NotConnected, NotRunning, OtherData};
+
+use super::follower::{self, Follower, Source};
+use super::image::{self, Image};
+use super::link::Link;
+use super::protocol::{Order, Request, Settings, Survey, Unfit, socket};
+use super::report::{position, problem};
+use super::reserve::Space;
+use super::state::Live;
+use super::store::{Store, lock};
+use super::{btrfs, digest, feed, folders, upkeep};
+use crate::system;
+
+const PROGRESS_INTERVAL: Duration = Duration::from_millis(100);
+
+/// Serves until it is told to end.
+///
+/// # Errors
+/// Its socket fails.
+pub fn serve(name: &str) -> Result<()> {
+    // A volume that lacks one of its threads would look well, and replicate nothing.
+    std::panic::set_hook(Box::new(|panic| {
+        eprintln!("{panic}");
+        process::exit(101);
+    }));
+    system::remove(&socket(name))?;
+    umask(Mode::from_bits_truncate(0o077));
+    let listener = UnixListener::bind(socket(name))?;
+    umask(Mode::from_bits_truncate(0o022));
+    let server =
+        Arc::new(Server { name: name.to_owned(), store: Mutex::default(), follower: Mutex::default() });
+    loop {
+        let (link, server) = (Link::new(listener.accept()?.0), Arc::clone(&server));
+        thread::spawn(move || server.answer(link).map_err(|error| log(&error)));
+    }
+}
+
+fn log(error: &anyhow::Error) {
+    if ![Incomplete, NotConnected, NotRunning].contains(&problem(error)) {
+        eprintln!("{error:#}");
+    }
+}
+
+struct Server {
+    name: String,
+    store: Mutex<Option<Arc<Store>>>,
+    /// Also held while the role changes.
+    follower: Mutex<Option<Follower>>,
+}
+
+impl Server {
+    fn answer(&self, mut link: Link) -> Result<()> {
+        let store = || lock(&self.store).clone().context(NotRunning);
+        let outcome = match link.receive()? {
+            Request::Order(order, settings) => self.carry_out(order, settings, &link),
+            Request::Survey { folders } => {
+                let survey = self.survey(&folders);
+                return if store().is_ok() { link.send(&survey) } else { self.end(&link, &survey) };
+            }
+            Request::Feed { copy, generation } => return feed::feed(&*store()?, &mut link, copy, generation),
+            Request::Digest { snapshot } => return digest::answer(&*store()?, &link, &snapshot),
+            Request::Restore { snapshot } => {
+                let mut follower = lock(&self.follower);
+                *follower = None;
+                store().and_then(|it| it.writer().restore(&snapshot)).map(|()| Answer::Done)
+            }
+            Request::Forget { snapshot } => store().and_then(|it| forget(&it, &snapshot)),
+            Request::End => self.end(&link, &Answer::Done),
+        };
+        link.send(&outcome.inspect_err(log).unwrap_or_else(|error| Answer::Failed(problem(&error))))
+    }
+
+    /// The socket goes first, so that the next request starts another process.
+    fn end(&self, link: &Link, reply: &impl serde::Serialize) -> ! {
+        system::remove(&socket(&self.name))
+            .and_then(|()| link.send(reply))
+            .unwrap_or_else(|error| log(&error));
+        process::exit(0)
+    }
+
+    fn survey(&self, paths: &[String]) -> Result<Survey, Unfit> {
+        let image = Image::of(&self.name);
+        image::check_host().map_err(|error| Unfit { problem: problem(&error), path: None })?;
+        let measure = |path: &String| {
+            folders::check(&image.top, path)
+                .map_err(|error| Unfit { problem: problem(&error), path: Some(path.clone()) })?;
+            Ok(folders::bytes(path.as_ref()))
+        };
+        Ok(Survey {
+            bytes: paths.iter().map(measure).collect::<Result<_, _>>()?,
+            room: image::room(&image.file) + image.allocated(),
+        })
+    }
+
+    /// `None` if there is no volume, and the order creates none.
+    fn open(&self, order: &Order, settings: Settings) -> Result<Option<Arc<Store>>> {
+        let (mut open, image) = (lock(&self.store), Image::of(&self.name));
+        if let Some(store) = &*open {
+            store.memory().settings = settings;
+            return Ok(open.clone());
+        }
+        if matches!(order, Order::Rebuild { replace: true, .. })
+            && image.file.exists()
+            && image.mount().is_err()
+        {
+            image::check_host()?;
+            system::move_aside(&image.file)?;
+        }
+        match order {
+            _ if image.is_mounted() || image.file.try_exists()? => {}
+            Order::Start { .. } | Order::Rebuild { .. } => image.create(settings.volume.size.0)?,
+            _ => return Ok(None),
+        }
+        let store = Arc::clone(open.insert(Arc::new(Store::open(&self.name, settings)?)));
+        thread::spawn(move || upkeep::run(&store));
+        Ok(open.clone())
+    }
+
+    fn carry_out(&self, order: Order, settings: Settings, link: &Link) -> Result<Answer> {
+        let last = Cell::new(None);
+        let progress = |percent| {
+            if last.replace(Some(percent)) != Some(percent) {
+                link.send(&Answer::Progress(percent)).unwrap_or_else(|error| log(&error));
+            }
+        };
+        let store = match (self.open(&order, settings)?, &order) {
+            (None, Order::Seal { .. }) => return Ok(Answer::Done),
+            (None, Order::Release) => self.end(link, &Answer::Done),
+            (store, _) => store.context(NotRunning)?,
+        };
+        let is_open = store.state().live == Live::Open;
+        let unfollowed = || {
+            let mut follower = lock(&self.follower);
+            *follower = None;
+            follower
+        };
+        match order {
+            Order::Position => return position(&store).map(Answer::At),
+            Order::Confirm => {
+                let are_attached =
+                    store.settings().volume.folders.iter().all(|it| folders::is_attached(&store.live(), it));
+                ensure!(is_open && are_attached, OtherData);
+            }
+            Order::Start { import } => {
+                import.map_or(Ok(()), |origins| import_with_progress(&store, &origins, &progress))?;
+                store.writer().seal()?;
+                store.writer().show()?;
+            }
+            Order::Lead { generation } => {
+                let _role = unfollowed();
+                store.writer().lead(generation)?;
+            }
+            Order::Seal { wait_ms } if is_open => {
+                store.writer().seal()?;
+                feed::drain(&store, Duration::from_millis(wait_ms));
+            }
+            Order::Seal { .. } => {}
+            Order::Follow { me, primary, generation } => {
+                let (source, mut follower) = (Source { me, primary, generation }, lock(&self.follower));
+                follower.take_if(|it| it.source != source);
+                if follower.is_none() {
+                    store.writer().seal()?;
+                }
+                return Ok(follower.get_or_insert_with(|| Follower::start(store, source)).poll());
+            }
+            Order::Rebuild { me, primary, generation, replace } => {
+                let _role = unfollowed();
+                follower::rebuild(&store, Source { me, primary, generation }, replace, &progress)?;
+            }
+            Order::Release => {
+                let (_role, writer) = (unfollowed(), store.writer());
+                writer.release()?;
+                self.end(link, &Answer::Done);
+            }
+        }
+        Ok(Answer::Done)
+    }
+}
+
+fn import_with_progress(
+    store: &Store,
+    origins: &BTreeMap<String, String>,
+    progress: &dyn Fn(u8),
+) -> Result<()> {
+    let folders = store.settings().volume.folders;
+    let total: u64 = folders.iter().map(|it| folders::bytes(origins.get(it).unwrap_or(it).as_ref())).sum();
+    thread::scope(|scope| {
+        let import = scope.spawn(|| store.writer().import(origins));
+        while !import.is_finished() {
+            progress((100 * Space::of(store.top())?.used() / total.max(1)).min(99) as u8);
+            thread::sleep(PROGRESS_INTERVAL);
+        }
+        import.join().map_err(|_| anyhow!(Incomplete))?
+    })
+}
+
+fn forget(store: &Store, name: &str) -> Result<Answer> {
+    if let Some(path) = store.kept().into_iter().find(|it| it.file_name() == Some(name.as_ref())) {
+        btrfs::delete(&path).with_context(|| path.display().to_string())?;
+        btrfs::clean(store.top())?;
+    }
+    Ok(Answer::Done)
+}

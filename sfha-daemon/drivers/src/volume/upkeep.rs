@@ -1,0 +1,89 @@
+//! What a volume does by itself: snapshots, its size and its reserve, and the mounts of a copy.
+
+use std::fs;
+use std::thread::sleep;
+use std::time::{Duration, Instant};
+
+use anyhow::Result;
+
+use super::report::problem;
+use super::reserve::{self, Space};
+use super::state::{Live, Retention, Snapshot};
+use super::store::{Store, Writer};
+use super::{btrfs, folders};
+
+const MAX_PAUSE: Duration = Duration::from_secs(1);
+
+/// The folders of a copy show a snapshot for this long. systemd logs each change of a mount.
+const SHOW_TIME: Duration = Duration::from_secs(300);
+
+pub fn run(store: &Store) -> ! {
+    let (mut due, mut allocated) = (Instant::now(), None);
+    loop {
+        let (begun, interval) = (Instant::now(), Duration::from_millis(store.settings().volume.interval_ms));
+        let is_due = due <= begun || store.memory().is_owed;
+        let writer = store.writer();
+        let steps =
+            [writer.keep_size(&mut allocated), if is_due { writer.look() } else { Ok(()) }, writer.tidy()];
+        drop(writer);
+        let error = steps.into_iter().find_map(Result::err);
+        let trouble = error.as_ref().map(problem);
+        if std::mem::replace(&mut store.memory().trouble, trouble.clone()) != trouble
+            && let Some(error) = error
+        {
+            eprintln!("{error:#}");
+        }
+        due = if is_due { begun + interval } else { due.min(begun + interval) };
+        sleep(due.saturating_duration_since(Instant::now()).clamp(MAX_PAUSE / 20, MAX_PAUSE));
+    }
+}
+
+impl Writer<'_> {
+    /// `fstrim` gives the unused room of the image away, whatever its mount says.
+    fn keep_size(&self, allocated: &mut Option<u64>) -> Result<()> {
+        let size = self.settings().volume.size.0;
+        let grows = Space::of(self.top())?.size < size;
+        if grows || self.image.allocated() < allocated.unwrap_or(size) {
+            self.image.allocate(size)?;
+            // A host that compresses never reaches the size.
+            *allocated = Some(self.image.allocated().min(size));
+        }
+        if grows { reserve::lend(self.top(), || self.image.expand()) } else { Ok(()) }
+    }
+
+    fn tidy(&self) -> Result<()> {
+        let (state, is_tight) = (self.state(), self.retention()? != Retention::Usual);
+        let shown = self.memory().shown;
+        let is_stale = |(old, since): (Snapshot, Instant), new: Snapshot| {
+            old != new
+                && (is_tight || since.elapsed() > SHOW_TIME || self.outline(&old) != self.outline(&new))
+        };
+        if state.live == Live::Unused
+            && state.newest().is_some_and(|new| shown.is_none_or(|it| is_stale(it, new)))
+        {
+            self.show()?;
+        }
+        if is_tight {
+            self.save(|_| {})?;
+            btrfs::clean(self.top())?;
+        }
+        if state.live == Live::Open { reserve::fill(self.top()) } else { Ok(()) }
+    }
+
+    /// What decides whether this node is ready: which folders there are, and the files of a project.
+    fn outline(&self, snapshot: &Snapshot) -> impl PartialEq {
+        let roots =
+            self.settings().volume.folders.into_iter().map(|it| folders::inside(&self.path(snapshot), &it));
+        let roots: Vec<_> = roots.filter(|it| it.exists()).collect();
+        let project =
+            roots.first().filter(|_| self.settings().is_project).and_then(|it| fs::read_dir(it).ok());
+        let describes = |file: &fs::DirEntry| {
+            [".yaml", ".yml", ".env"].iter().any(|end| file.file_name().to_string_lossy().ends_with(end))
+        };
+        let files = project.into_iter().flatten().flatten().filter(describes);
+        (
+            roots.len(),
+            Vec::from_iter(files.map(|it| (it.file_name(), it.metadata().and_then(|it| it.modified()).ok()))),
+        )
+    }
+}
