@@ -15,3 +15,4 @@ pub mod port;
 pub mod probes;
 pub mod services;
 pub mod vips;
+pub mod volume;

@@ -193,9 +193,12 @@ impl Services {
     }
 
     fn send(&self, name: String, id: ActionId, job: Job, service: Service) {
-        let request = ServiceRequest { id, job, service, ends: self.leases.ends() };
         let (task, requests) = self.task(&name);
-        task.cancel_step();
+        // The steps of a volume go on beside a probe, or the stop of a stray.
+        if service.volume().is_none() {
+            task.cancel_step();
+        }
+        let request = ServiceRequest { id, job, service, ends: self.leases.ends() };
         if requests.send(request).is_err() {
             warn!(service = name, "the task of this service has ended");
         }
@@ -325,7 +328,7 @@ impl Task {
     }
 
     fn with_driver(&self, service: &Service, mut groups: Vec<PathBuf>) -> Vec<PathBuf> {
-        groups.extend(service.replicas.as_ref().and_then(|_| self.driver.group()));
+        groups.extend(self.driver.group().filter(|_| service.is_database()));
         groups
     }
 
@@ -374,7 +377,7 @@ impl Task {
             }
             return Err(ResourceProblem::StopFailed);
         }
-        if service.replicas.is_some()
+        if service.is_database()
             && let Err(problem) = self.driver.end_call().await
         {
             warn!(service = self.name, %problem, "cannot end the driver");
@@ -383,6 +386,7 @@ impl Task {
         self.leases.clear(&self.name, &service.unit);
         self.kept.remove(&self.name);
         info!(service = self.name, unit = service.unit, "service stopped");
+        self.seal_volume(service).await;
         Ok(())
     }
 

@@ -11,6 +11,7 @@ use sfha_proto::status::ResourceProblem;
 use tracing::{info, warn};
 
 use super::{Task, unit};
+use crate::actuators::volume::Volume;
 use crate::lock::lock;
 
 impl Task {
@@ -41,6 +42,12 @@ impl Task {
     }
 
     async fn step(&self, step: Step, service: &Service, context: &Context, progress: impl Fn(u8)) -> Answer {
+        if let Some(volume) = Volume::of(&self.systemd, &self.name, service) {
+            if step == Step::Stop && self.stop(service).await.is_err() {
+                return Answer::Failed(DriverProblem::StopFailed);
+            }
+            return volume.step(step, context, progress).await;
+        }
         let verb = match step {
             Step::Stop => {
                 if sfha_drivers::needs_saving(&service.unit)
@@ -84,6 +91,14 @@ impl Task {
         }
     }
 
+    pub(super) async fn seal_volume(&self, service: &Service) {
+        if let Some(volume) = Volume::of(&self.systemd, &self.name, service)
+            && let Answer::Failed(problem) = volume.seal().await
+        {
+            warn!(service = self.name, %problem, "cannot take the last snapshot");
+        }
+    }
+
     /// A unit that has stopped since its position was read is not started again: it may have less data.
     pub(super) async fn promote(
         &self,
@@ -91,10 +106,17 @@ impl Task {
         context: &Context,
         ends: u64,
     ) -> Result<(), ResourceProblem> {
-        self.list_and_lease(service, ends).await?;
-        let Answer::Failed(problem) = self.driver.call(Verb::Lead, service, context, |_| {}).await else {
+        let volume = Volume::of(&self.systemd, &self.name, service);
+        let answer = match &volume {
+            Some(volume) => volume.lead(context).await,
+            None => {
+                self.list_and_lease(service, ends).await?;
+                self.driver.call(Verb::Lead, service, context, |_| {}).await
+            }
+        };
+        let Answer::Failed(problem) = answer else {
             info!(service = self.name, generation = context.generation, waits_for = ?context.wait_for, "promoted");
-            return Ok(());
+            return if volume.is_some() { self.start(service, ends).await } else { Ok(()) };
         };
         warn!(service = self.name, %problem, "the promotion has failed");
         // Fails once the event loop has ended.
