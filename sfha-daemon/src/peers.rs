@@ -11,3 +11,5 @@ pub mod port_test;
 pub mod rotation;
 pub mod secrets;
 pub mod server;
+pub mod stream;
+pub mod volumes;

@@ -17,6 +17,7 @@ use crate::engine::event_loop::CoreHandle;
 use crate::engine::history::History;
 use crate::io::corosync::Links;
 use crate::io::systemd::Systemd;
+use crate::io::wireguard::PrivateKey;
 use crate::lifecycle::depart::Rest;
 use crate::lock::lock;
 use crate::mesh::MeshHandle;
@@ -164,6 +165,11 @@ impl Runtime {
     /// Whether the event loop has ended.
     pub fn has_ended(&self) -> bool {
         self.event_loop.is_finished()
+    }
+
+    /// By which other daemons know this one.
+    pub fn key(&self) -> Option<PrivateKey> {
+        self.mesh.as_ref().map(MeshHandle::key).or_else(|| self.node.lan_key.clone())
     }
 }
 

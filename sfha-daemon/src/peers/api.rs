@@ -1,5 +1,5 @@
 //! The requests between daemons, and who may send them. The client's key decides: that of an invite may join, that of a
-//! node may read the state, the history and the secret, test a port, and have this node's key rotated.
+//! node may read the state, the history and the secret, test a port, open a stream, and have this node's key rotated.
 
 use std::collections::BTreeSet;
 use std::net::{IpAddr, SocketAddr};
@@ -15,7 +15,7 @@ use sfha_proto::compat::Feature;
 use sfha_proto::history::Author;
 use sfha_proto::message::RotateStep;
 use sfha_proto::{ErrorCode, Failure, Secret, secret};
-use tokio::net::TcpStream;
+use tokio::net::{TcpStream, UnixStream};
 use tracing::{info, warn};
 use zeroize::Zeroizing;
 
@@ -31,7 +31,8 @@ use crate::mesh::MeshHandle;
 use crate::peers::port_test::PortTest;
 use crate::peers::rotation::Rotator;
 use crate::peers::server::Service;
-use crate::peers::{join_turn, old_nodes};
+use crate::peers::stream::Purpose;
+use crate::peers::{join_turn, old_nodes, volumes};
 use crate::storage::config_file::ConfigFile;
 use crate::storage::files;
 use crate::storage::store::Node;
@@ -78,6 +79,8 @@ pub enum Request {
         /// That node.
         to: NodeId,
     },
+    /// After an empty answer, the channel carries a [`stream`](super::stream).
+    Stream(Purpose),
 }
 
 /// What a joining node sends.
@@ -170,6 +173,13 @@ impl Service for Api {
             Request::Missed { node, after } => encode(&Ok(self.history.missed_by(&node, after))),
             Request::TestPort { port, from } => encode(&Ok(self.port_test().is_reached(port, &from).await)),
             Request::Connect { port, to } => encode(&Ok(self.port_test().reaches(port, to).await)),
+            Request::Stream(_) => encode::<()>(&Err(ErrorCode::UnknownMethod.into())),
+        }
+    }
+
+    async fn open_stream(&self, purpose: Purpose) -> Result<UnixStream, Failure> {
+        match purpose {
+            Purpose::Volume(name) => volumes::connect_here(&name).await,
         }
     }
 
@@ -306,6 +316,7 @@ pub(super) fn authorise(
         | Request::RotateKey { .. }
         | Request::Missed { .. }
         | Request::TestPort { .. }
+        | Request::Stream(_)
         | Request::Connect { .. } => state.node_of_key(&from).map(drop).ok_or_else(|| not_permitted(from)),
     }
 }

@@ -20,7 +20,7 @@ const PATTERN: &str = "Noise_IK_25519_ChaChaPoly_BLAKE2s";
 const PROLOGUE: &[u8] = b"sfha lan 1";
 
 /// Maximum length of a Noise message, in bytes (§ 3).
-const MAX_NOISE_BYTES: usize = 65535;
+pub(super) const MAX_NOISE_BYTES: usize = 65535;
 
 /// Length of the authentication tag of each message.
 const TAG_BYTES: usize = 16;
@@ -61,6 +61,10 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Channel<S> {
         let key = key.ok_or(io::ErrorKind::InvalidData)?;
         write_handshake(&mut stream, &mut noise).await?;
         Ok((Self { stream, noise: noise.into_transport_mode().map_err(invalid)? }, key))
+    }
+
+    pub(super) fn into_parts(self) -> (S, TransportState) {
+        (self.stream, self.noise)
     }
 
     /// Sends a message.
@@ -134,13 +138,13 @@ async fn read_handshake(stream: &mut (impl AsyncRead + Unpin), noise: &mut Hands
     Ok(())
 }
 
-async fn write(stream: &mut (impl AsyncWrite + Unpin), message: &[u8]) -> io::Result<()> {
+pub(super) async fn write(stream: &mut (impl AsyncWrite + Unpin), message: &[u8]) -> io::Result<()> {
     let length = u16::try_from(message.len()).map_err(invalid)?;
     // In one piece: TCP would delay the second one until the first is acknowledged.
     stream.write_all(&[&length.to_be_bytes(), message].concat()).await
 }
 
-async fn read(stream: &mut (impl AsyncRead + Unpin), limit: usize) -> io::Result<Vec<u8>> {
+pub(super) async fn read(stream: &mut (impl AsyncRead + Unpin), limit: usize) -> io::Result<Vec<u8>> {
     let length = usize::from(stream.read_u16().await?);
     if length > limit {
         return Err(io::ErrorKind::InvalidData.into());

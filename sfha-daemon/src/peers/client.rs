@@ -142,8 +142,8 @@ impl Connection {
     /// The other node's error, `timed-out`, or `internal` if the connection was lost.
     pub async fn join(self, request: &JoinRequest, deadline: Instant) -> Result<Admission, Failure> {
         match self {
-            Self::Channel(channel) => {
-                ask(*channel, &Request::Join(Box::new(request.clone())), deadline).await
+            Self::Channel(mut channel) => {
+                ask(&mut channel, &Request::Join(Box::new(request.clone())), deadline).await
             }
             Self::Http(stream) => old_nodes::client::join(stream, request, deadline).await,
         }
@@ -155,7 +155,7 @@ impl Connection {
     /// As [`Connection::join`].
     pub async fn state(self, deadline: Instant) -> Result<(ClusterState, bool), Failure> {
         match self {
-            Self::Channel(channel) => Ok((ask(*channel, &Request::State, deadline).await?, true)),
+            Self::Channel(mut channel) => Ok((ask(&mut channel, &Request::State, deadline).await?, true)),
             Self::Http(stream) => Ok((old_nodes::client::state(stream, deadline).await?, false)),
         }
     }
@@ -171,7 +171,7 @@ impl Connection {
         deadline: Instant,
     ) -> Result<Vec<HistoryEvent>, Failure> {
         match self {
-            Self::Channel(channel) => ask(*channel, &Request::Missed { node, after }, deadline).await,
+            Self::Channel(mut channel) => ask(&mut channel, &Request::Missed { node, after }, deadline).await,
             Self::Http(_) => Ok(Vec::new()),
         }
     }
@@ -182,7 +182,7 @@ impl Connection {
     /// As [`Connection::join`].
     pub async fn secret(self, id: String, deadline: Instant) -> Result<Option<Secret<String>>, Failure> {
         match self {
-            Self::Channel(channel) => ask(*channel, &Request::Secret { id }, deadline).await,
+            Self::Channel(mut channel) => ask(&mut channel, &Request::Secret { id }, deadline).await,
             Self::Http(_) => Ok(None),
         }
     }
@@ -194,7 +194,7 @@ impl Connection {
         deadline: Instant,
     ) -> Result<Option<bool>, Failure> {
         match self {
-            Self::Channel(channel) => ask(*channel, request, deadline).await,
+            Self::Channel(mut channel) => ask(&mut channel, request, deadline).await,
             Self::Http(_) => Ok(None),
         }
     }
@@ -212,7 +212,7 @@ impl Connection {
         deadline: Instant,
     ) -> Result<String, Failure> {
         match self {
-            Self::Channel(channel) => ask(*channel, &Request::RotateKey { step, by }, deadline).await,
+            Self::Channel(mut channel) => ask(&mut channel, &Request::RotateKey { step, by }, deadline).await,
             Self::Http(stream) => {
                 let request = old_nodes::RotateRequest::new(name, step, secret);
                 old_nodes::client::rotate_key(stream, &request, deadline).await
@@ -221,8 +221,8 @@ impl Connection {
     }
 }
 
-async fn ask<T: DeserializeOwned>(
-    mut channel: Channel<TcpStream>,
+pub(super) async fn ask<T: DeserializeOwned>(
+    channel: &mut Channel<TcpStream>,
     request: &Request,
     deadline: Instant,
 ) -> Result<T, Failure> {

@@ -13,12 +13,13 @@ use std::time::Duration;
 
 use serde_json::Value;
 use sfha_core::probing::packet::MAX_TCP_SEGMENT;
-use sfha_proto::Failure;
+use sfha_proto::{ErrorCode, Failure};
 use socket2::Type;
-use tokio::net::{TcpListener, TcpStream};
+use tokio::net::{TcpListener, TcpStream, UnixStream};
 use tokio::sync::{Semaphore, oneshot};
 use tokio::task::JoinSet;
 use tokio::time::{Instant, timeout};
+use tokio_util::task::AbortOnDropHandle;
 use tracing::{debug, info, warn};
 use zeroize::Zeroizing;
 
@@ -27,6 +28,7 @@ use crate::io::{freebind, sockets};
 use crate::peers::api::{Request, encode};
 use crate::peers::channel::Channel;
 use crate::peers::limits::Waiting;
+use crate::peers::stream::{self, Purpose};
 
 /// Length of the listen queue.
 const BACKLOG: i32 = 64;
@@ -43,6 +45,9 @@ const HANDSHAKE_TIMEOUT: Duration = Duration::from_secs(5);
 /// Time limit for a permitted request and its answer.
 pub(crate) const REQUEST_TIMEOUT: Duration = Duration::from_secs(25);
 
+/// Time between two checks that the other end of a stream is still a member.
+const MEMBER_CHECK_INTERVAL: Duration = Duration::from_secs(5);
+
 /// Maximum number of permitted requests at the same time.
 pub(crate) const MAX_REQUESTS: usize = 16;
 
@@ -56,6 +61,11 @@ pub trait Service: Send + Sync + 'static {
 
     /// Carries out a permitted request and returns the answer.
     fn carry_out(&self, request: Request) -> impl Future<Output = Zeroizing<Vec<u8>>> + Send;
+
+    /// Connects to this node's end of a permitted stream.
+    fn open_stream(&self, _: Purpose) -> impl Future<Output = Result<UnixStream, Failure>> + Send {
+        async { Err(ErrorCode::UnknownMethod.into()) }
+    }
 
     /// Whether a node with this address may send requests in the form of the first release.
     fn accepts_http(&self, from: IpAddr) -> bool;
@@ -132,7 +142,7 @@ fn listen(address: SocketAddr) -> std::io::Result<TcpListener> {
 /// What a client has sent.
 enum Received {
     /// A permitted request.
-    Request(Box<Channel<TcpStream>>, Request),
+    Request(Box<Channel<TcpStream>>, Request, PublicKey),
     /// The beginning of an HTTP request that may be permitted.
     Http(TcpStream),
     /// A request that was refused.
@@ -155,9 +165,12 @@ impl<S: Service> Server<S> {
             received = timeout(self.handshake_timeout, self.receive(stream, from)) => received??,
             _ = replaced => return Err(std::io::Error::other("replaced by a newer connection")),
         };
+        if let Received::Request(channel, Request::Stream(purpose), from) = received {
+            return self.stream(*channel, purpose, &from).await;
+        }
         let answer = async {
             match received {
-                Received::Request(mut channel, request) => {
+                Received::Request(mut channel, request, _) => {
                     let _slot = self.slots.acquire().await;
                     channel.send(&self.service.carry_out(request).await).await
                 }
@@ -170,6 +183,24 @@ impl<S: Service> Server<S> {
             }
         };
         timeout(REQUEST_TIMEOUT, answer).await?
+    }
+
+    async fn stream(
+        &self,
+        mut channel: Channel<TcpStream>,
+        purpose: Purpose,
+        from: &PublicKey,
+    ) -> std::io::Result<()> {
+        let opened = timeout(REQUEST_TIMEOUT, self.service.open_stream(purpose.clone())).await?;
+        channel.send(&encode(&opened.as_ref().map(drop).map_err(Failure::clone))).await?;
+        let Ok(socket) = opened else { return Ok(()) };
+        let mut carried = AbortOnDropHandle::new(stream::carry(channel, socket, stream::SERVER_SILENCE)?);
+        while self.service.authorise(from, &Request::Stream(purpose.clone())).is_ok() {
+            if let Ok(ended) = timeout(MEMBER_CHECK_INTERVAL, &mut carried).await {
+                return ended?;
+            }
+        }
+        Ok(())
     }
 
     async fn receive(&self, stream: TcpStream, from: SocketAddr) -> std::io::Result<Received> {
@@ -193,7 +224,7 @@ impl<S: Service> Server<S> {
             channel.send(&encode::<Value>(&Err(failure))).await?;
             return Ok(Received::Refused);
         }
-        Ok(Received::Request(Box::new(channel), request))
+        Ok(Received::Request(Box::new(channel), request, from))
     }
 }
 

@@ -44,7 +44,7 @@ use crate::mesh::endpoints::Endpoints;
 use crate::mesh::{self, Followed, LocalConfig, MeshHandle, MeshTask};
 use crate::peers::api::Api;
 use crate::peers::rotation::Rotator;
-use crate::peers::{missed, old_nodes, secrets, server};
+use crate::peers::{missed, old_nodes, secrets, server, volumes};
 use crate::progress::Progress;
 use crate::storage::paths::MESH_API_PORT;
 use crate::storage::store::{self, Node};
@@ -96,6 +96,7 @@ impl Runtime {
             }
         };
         tasks.spawn(server::serve(SocketAddr::new(own_address(&api.node), MESH_API_PORT), api.clone()));
+        tasks.spawn(volumes::relay(api.clone()));
         tasks.spawn(missed::follow(api.clone()));
         tasks.spawn(secrets::follow(api.clone(), systemd.clone()));
         let config = ConfigSync::new(&node, core.clone());
