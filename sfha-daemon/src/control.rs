@@ -19,3 +19,4 @@ mod local;
 pub mod log_feed;
 pub mod metrics;
 mod simulate;
+mod volume_requests;

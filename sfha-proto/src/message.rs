@@ -417,6 +417,9 @@ pub struct ServiceAddParams {
     /// For `compose:`: each node has its own volumes and folders, and that is meant.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub local_data: bool,
+    /// Its files follow it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub replicate: Option<crate::volume::Replicate>,
 }
 
 /// Result of `service.check`: what an operator should know before the service is added.
@@ -429,6 +432,8 @@ pub struct ServiceChecked {
     pub local_data: Vec<String>,
     /// A file or folder through which a user other than root can change what that project runs.
     pub writable_by_others: Option<String>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub volume: Option<crate::volume::VolumePlan>,
 }
 
 /// Parameters of `standby` and `unstandby`.

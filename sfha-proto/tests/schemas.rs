@@ -90,6 +90,7 @@ fn schemas() -> BTreeMap<&'static str, String> {
             schema::<Either<FencingTested, Failed<'_, FencingTested>>>("sfha stonith test --json"),
         ),
         ("version", schema::<Versioned<Version<'_>>>("sfha version --json")),
+        ("volume-list", schema::<Versioned<sfha_proto::volume::Volumes<'_>>>("sfha volume list --json")),
         ("vip-announce", schema::<VipsAnnounced>("sfha vip announce --json")),
         ("vip-list", schema::<Versioned<Vips<'_>>>("sfha vip list --json")),
         ("vip-test", schema::<Either<VipTested, Failed<'_, VipTested>>>("sfha vip test --json")),

@@ -23,10 +23,10 @@ use tokio::time::Instant;
 
 use crate::actuators::services;
 use crate::background::members;
-use crate::control::hosts;
+use crate::control::{hosts, volume_requests};
 use crate::io::systemd::Systemd;
 use crate::lifecycle::runtime::Runtime;
-use crate::mesh::{MeshHandle, own_endpoint};
+use crate::mesh::own_endpoint;
 use crate::peers::port_test::PortTest;
 use crate::peers::rotation::rotate;
 use crate::peers::secrets;
@@ -136,13 +136,15 @@ async fn examine_service(
 ) -> Result<(Command, ServiceChecked), Failure> {
     let state = runtime.core.state();
     let me = runtime.node.me;
-    let (command, found) =
-        services::request::add(params, state.nodes.get(&me).ok_or(ErrorCode::NoDaemon)?).await?;
-    if let Command::AddService { service, .. } = &command
-        && service.replicas.is_some()
+    let (mut command, mut found) =
+        services::request::add(params.clone(), state.nodes.get(&me).ok_or(ErrorCode::NoDaemon)?).await?;
+    if let (Command::AddService { service, .. }, Some(asked)) = (&mut command, &params.replicate) {
+        found.volume = Some(volume_requests::plan(runtime, &params, asked, service).await?);
+        found.local_data.clear();
+    } else if let Command::AddService { service, .. } = &command
+        && service.is_database()
     {
-        let key = runtime.mesh.as_ref().map(MeshHandle::key).or_else(|| runtime.node.lan_key.clone());
-        PortTest { state, me, key }.prove(service, &runtime.status().nodes).await?;
+        PortTest { state, me, key: runtime.key() }.prove(service, &runtime.status().nodes).await?;
     }
     Ok((command, found))
 }

@@ -22,6 +22,7 @@ use crate::fencing::{
 use crate::history::HistoryParams;
 use crate::replication::CopyParams;
 use crate::simulate::SimulateParams;
+use crate::volume::{GrowParams, SnapshotParams};
 
 /// A request as it is sent: `{"id":1,"method":"status","params":{}}`
 ///
@@ -161,6 +162,12 @@ requests! {
     SERVICE_RESTART_COPY "service.restart_copy" ServiceRestartCopy(CopyParams) -> "{}"
     /// Makes the copy of a node the only one in sync. The status shows its promotion.
     SERVICE_ACCEPT_LOSS "service.accept_loss" ServiceAcceptLoss(CopyParams) -> "{}"
+    /// Responds once the cluster has stored it. The status shows the new size.
+    VOLUME_GROW "volume.grow" VolumeGrow(GrowParams) -> "{}"
+    /// Returns a stopped service to a snapshot of its last primary, and keeps the present.
+    VOLUME_RESTORE "volume.restore" VolumeRestore(SnapshotParams) -> "{}"
+    /// Deletes a kept snapshot.
+    VOLUME_FORGET "volume.forget" VolumeForget(SnapshotParams) -> "{}"
     /// A method of its own, because earlier versions would ignore the name and suspend the whole cluster.
     RESOURCE_MAINTENANCE "resource.maintenance" ResourceMaintenance(ResourceMaintenanceParams) -> "{}"
     STANDBY "standby" Standby(NodeParams) -> "{}"

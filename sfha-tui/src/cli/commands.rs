@@ -54,6 +54,7 @@ mod simulate;
 mod start;
 mod stonith;
 mod vips;
+mod volumes;
 mod wait;
 
 /// Time limit of a request that changes nothing.
@@ -184,6 +185,7 @@ async fn run_task(global: &Global, task: Option<Task>) -> Result<(), Problem> {
         Task::Node(NodeTask::Remove { node }) => members::remove_node(global, node).await,
         Task::Mesh(task) => mesh::run(global, task).await,
         Task::Vip(task) => vips::run(global, task).await,
+        Task::Volume(task) => Box::pin(volumes::run(global, task)).await,
         Task::Service(task) => Box::pin(services::run(global, task)).await,
         Task::Qdevice(task) => qdevice::run(global, task).await,
         Task::Stonith(task) => stonith::run(global, task).await,

@@ -91,7 +91,7 @@ fn values(command: &str, arg: &Arg) -> Candidates {
         ("vip remove" | "vip test", "name") | ("vip announce", "names") => Names::Vips,
         (
             "service remove" | "service cleanup" | "service stop" | "service start" | "service restart"
-            | "service rebuild",
+            | "service rebuild" | "volume grow" | "volume restore" | "volume forget",
             "name",
         ) => Names::Services,
         ("failover", "names") | (_, "with" | "resource") => Names::Resources,

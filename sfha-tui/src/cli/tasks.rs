@@ -67,6 +67,8 @@ pub enum Task {
     #[command(subcommand)]
     Service(ServiceTask),
     #[command(subcommand)]
+    Volume(VolumeTask),
+    #[command(subcommand)]
     Qdevice(QdeviceTask),
     #[command(subcommand)]
     Stonith(StonithTask),
@@ -456,6 +458,8 @@ pub enum ServiceTask {
         async_nodes: Vec<String>,
         #[arg(long, help = t!("arg-service-local-data"))]
         local_data: bool,
+        #[command(flatten)]
+        volume: VolumeOptions,
         #[arg(long = "parameter", value_name = format!("{}=…", t!("value-name")), value_parser = values::pair,
               help = t!("arg-service-parameter"))]
         parameters: Vec<(String, String)>,
@@ -539,4 +543,41 @@ pub enum StonithTask {
         node: Option<String>,
     },
     Setup(Box<SetupOptions>),
+}
+
+#[derive(Debug, PartialEq, Eq, clap::Args)]
+pub struct VolumeOptions {
+    #[arg(long, value_name = t!("value-folders"), num_args = 0..=1, value_delimiter = ',', conflicts_with = "local_data",
+          help = t!("arg-service-replicate"))]
+    pub replicate: Option<Vec<String>>,
+    #[arg(long, value_name = t!("value-size"), value_parser = values::size, requires = "replicate",
+          help = t!("arg-size"))]
+    pub size: Option<u64>,
+    #[arg(long, value_name = t!("value-duration"), value_parser = values::duration, requires = "replicate",
+          help = t!("arg-service-max-lag"))]
+    pub max_lag: Option<Duration>,
+}
+
+#[derive(Debug, PartialEq, Eq, Subcommand)]
+#[allow(clippy::large_enum_variant, reason = "there is one for each run")]
+pub enum VolumeTask {
+    List,
+    Grow {
+        #[arg(value_name = t!("value-name"), help = t!("arg-service"))]
+        name: String,
+        #[arg(value_name = t!("value-size"), value_parser = values::size, help = t!("arg-size"))]
+        size: u64,
+    },
+    Restore {
+        #[arg(value_name = t!("value-name"), help = t!("arg-service"))]
+        name: String,
+        #[arg(value_name = t!("value-snapshot"), help = t!("arg-snapshot"))]
+        snapshot: String,
+    },
+    Forget {
+        #[arg(value_name = t!("value-name"), help = t!("arg-service"))]
+        name: String,
+        #[arg(value_name = t!("value-snapshot"), help = t!("arg-snapshot"))]
+        snapshot: String,
+    },
 }

@@ -135,6 +135,11 @@ pub fn duration(text: &str) -> Result<Duration, String> {
         .ok_or_else(|| t!("value-not-duration"))
 }
 
+/// In bytes.
+pub fn size(text: &str) -> Result<u64, String> {
+    sfha_core::config::volume::Size::parse(text).map(|size| size.0).ok_or_else(|| t!("value-not-size"))
+}
+
 /// A duration where a time could stand, too. It needs its unit: `18` may mean 6 pm.
 fn span(text: &str) -> Option<Duration> {
     values::duration(text).filter(|_| text.contains(char::is_alphabetic))

@@ -23,7 +23,10 @@ pub async fn add(mut params: ServiceAddParams, here: &Node) -> Result<(Command, 
     if params.local_data && !params.unit.starts_with(compose::PREFIX) {
         return Err(invalid("unit", &params.unit, "local-data"));
     }
-    if !params.async_nodes.is_empty() && Driver::with_unit(&params.unit).is_none() {
+    if !params.async_nodes.is_empty()
+        && params.replicate.is_none()
+        && Driver::with_unit(&params.unit).is_none()
+    {
         return Err(invalid("unit", &params.unit, "async-unit"));
     }
     let mut found = ServiceChecked::default();

@@ -18,7 +18,7 @@ use super::{Daemon, Mode};
 use crate::background::members;
 use crate::control::{
     carrier_requests as carrier, cluster_requests as cluster, device_requests as device,
-    fencing_requests as fencing,
+    fencing_requests as fencing, volume_requests as volume,
 };
 use crate::engine::history;
 use crate::lifecycle::init::init;
@@ -114,6 +114,9 @@ impl Daemon {
             Request::ServiceRestart(params) => {
                 self.on_cluster(params, async |runtime, it| runtime.core.restart(it.name).await).await
             }
+            Request::VolumeGrow(params) => self.on_cluster(params, volume::grow).await,
+            Request::VolumeRestore(params) => self.on_cluster(params, volume::restore).await,
+            Request::VolumeForget(params) => self.on_cluster(params, volume::forget).await,
             Request::ResourceMaintenance(params) => {
                 self.propose(params, |_, it| Ok(Command::SetMaintained { name: it.name, on: it.on })).await
             }

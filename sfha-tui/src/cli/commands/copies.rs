@@ -157,7 +157,9 @@ pub async fn accept_loss(global: &Global, params: FailoverParams) -> Result<(), 
         .as_ref()
         .is_some_and(|it| it.code == WaitCause::CopyAhead && it.name.as_ref() != Some(&node));
     let is_stale = |copy: &&CopyStatus| {
-        is_behind || !(service.is_in_sync(&node) || copy.replay_late) || copy.state == CopyState::Foreign
+        is_behind
+            || !(service.is_in_sync(&node) || copy.replay_late || copy.behind)
+            || copy.state == CopyState::Foreign
     };
     let Some(copy) = service.copies.iter().find(|copy| copy.node == node).filter(is_stale) else {
         return moves::failover(global, params).await;
@@ -185,7 +187,7 @@ pub async fn accept_loss(global: &Global, params: FailoverParams) -> Result<(), 
 }
 
 /// After a removal: waits until the nodes that are here have undone sfha's settings. Returns the remaining notes.
-pub async fn wait_released(global: &Global, name: &str) -> Result<String, Problem> {
+pub async fn wait_released(global: &Global, name: &str, has_volume: bool) -> Result<String, Problem> {
     let (begun, mut was_replicated) = (Instant::now(), false);
     loop {
         let status = match status(global).await {
@@ -193,7 +195,11 @@ pub async fn wait_released(global: &Global, name: &str) -> Result<String, Proble
             status => status?,
         };
         let Some(left) = status.releasing.get(name) else {
-            return Ok(if was_replicated { t!("done-released") + "\n" } else { String::new() });
+            return Ok(match was_replicated {
+                _ if has_volume => t!("done-volume-released", name = name) + "\n",
+                true => t!("done-released") + "\n",
+                false => String::new(),
+            });
         };
         was_replicated = true;
         let text = t!("concern-releasing", name = name, nodes = left.join(", "));

@@ -11,9 +11,11 @@ use sfha_proto::documents::{self, Services, versioned};
 use sfha_proto::message::{NameParams, ServiceAddParams, ServiceChecked, method};
 use sfha_proto::replication::CopyParams;
 use sfha_proto::status::ServiceStatus;
+use sfha_proto::volume::Replicate;
 
 use super::{
     CHANGE_TIMEOUT, ask, call, change, check_only, check_version, copies, rolling, show, start, status,
+    volumes,
 };
 use crate::cli::{Global, ServiceTask, spelling};
 use crate::client::Connection;
@@ -45,6 +47,7 @@ pub async fn run(global: &Global, task: ServiceTask) -> Result<(), Problem> {
             cut_off_timeout,
             async_nodes,
             local_data,
+            volume,
             parameters,
         } => {
             let (name, unit) = spelling::service(name, unit);
@@ -75,14 +78,20 @@ pub async fn run(global: &Global, task: ServiceTask) -> Result<(), Problem> {
                 replace_copies: driver.is_some(),
                 async_nodes,
                 local_data,
+                replicate: volume.replicate.map(|folders| Replicate {
+                    folders,
+                    size_bytes: volume.size,
+                    max_lag_ms: volume.max_lag.map(millis),
+                }),
             };
             add(global, &params, driver).await
         }
         ServiceTask::Remove { name } => {
             ask::confirm(global, &t!("ask-service-remove", name = name.as_str()))?;
             let params = NameParams { name };
+            let has_volume = copies::find(global, &params.name).await.is_ok_and(|it| !it.folders.is_empty());
             let _: Value = call(global, method::SERVICE_REMOVE, &params, CHANGE_TIMEOUT).await?;
-            let more = copies::wait_released(global, &params.name).await?;
+            let more = copies::wait_released(global, &params.name, has_volume).await?;
             show(global, &documents::done(), |_, _| {
                 format!("{}\n{more}", t!("done-service-removed", name = params.name.as_str()))
             })
@@ -113,6 +122,9 @@ async fn add(global: &Global, params: &ServiceAddParams, driver: Option<Driver>)
     if !params.async_nodes.is_empty() {
         check_version(global, "--async", Feature::AsyncCopies).await?;
     }
+    if params.replicate.is_some() {
+        return Box::pin(volumes::add(global, params)).await;
+    }
     if let Some(driver) = &driver {
         copies::confirm_takeover(global, params, driver).await?;
     } else if params.unit.starts_with(compose::PREFIX) || params.local_data {
@@ -139,6 +151,11 @@ pub async fn warn(global: &Global, params: &ServiceAddParams) -> Result<(), Prob
         Err(problem) if problem.is(ErrorCode::UnknownMethod) => return Ok(()),
         found => found?,
     };
+    print_warnings(found, params);
+    Ok(())
+}
+
+pub fn print_warnings(found: ServiceChecked, params: &ServiceAddParams) {
     let listed = |names: &[String]| (!names.is_empty()).then(|| visible(&names.join(", ")));
     let warnings = [
         listed(&found.unlogged_tables).map(|names| t!("plan-unlogged", names = names)),
@@ -151,7 +168,6 @@ pub async fn warn(global: &Global, params: &ServiceAddParams) -> Result<(), Prob
     for text in warnings.into_iter().flatten() {
         paint::err(&format!("{} {text}", Paint::stderr().mark(Tone::Warn)));
     }
-    Ok(())
 }
 
 async fn start_by(global: &Global, method: &'static str, name: String) -> Result<(), Problem> {

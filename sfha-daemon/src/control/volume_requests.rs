@@ -1,0 +1,199 @@
+//! Requests about the replicated files of a service.
+
+use std::path::{Path, PathBuf};
+
+use futures_util::future::try_join_all;
+use serde::de::DeserializeOwned;
+use sfha_core::config::replicas::{Driver, Replicas};
+use sfha_core::config::resources::Service;
+use sfha_core::config::volume::{HOME, Size};
+use sfha_core::driver::Answer;
+use sfha_core::refusal::invalid;
+use sfha_core::{Command, NodeId};
+use sfha_drivers::volume::{Request, Survey, Unfit};
+use sfha_proto::compat::Feature;
+use sfha_proto::message::ServiceAddParams;
+use sfha_proto::replication::{CopyStatus, DriverProblem};
+use sfha_proto::status::ServiceStatus;
+use sfha_proto::volume::{GrowParams, Replicate, SnapshotParams, VolumePlan};
+use sfha_proto::{ErrorCode, Failure};
+
+use super::cluster_requests::find_node;
+use crate::actuators::compose::{Place, Project};
+use crate::actuators::volume;
+use crate::lifecycle::runtime::Runtime;
+use crate::peers::stream::{self, Purpose};
+use crate::peers::volumes::connect_here;
+
+/// Gives a new service its volume, once all nodes that are here have shown that they can have it.
+pub async fn plan(
+    runtime: &Runtime,
+    params: &ServiceAddParams,
+    asked: &Replicate,
+    service: &mut Service,
+) -> Result<VolumePlan, Failure> {
+    let (name, me, mut state) = (&params.name, runtime.node.me, (*runtime.core.state()).clone());
+    if service.replicas.is_some() || service.local_data {
+        return Err(invalid("unit", &params.unit, "volume-unit"));
+    }
+    let mut places = match Project::of(&service.unit) {
+        Some(project) => project.data().await?,
+        None => Vec::new(),
+    };
+    for folder in &asked.folders {
+        let path = resolve(folder).await?;
+        if !places.iter().any(|it| Path::new(&path).starts_with(&it.path)) {
+            places.push(Place { path, origin: None });
+        }
+    }
+    let (source, async_nodes) = (Some(state.node_name(me)), params.async_nodes.clone());
+    let mut replicas = Replicas { source, async_nodes, ..Replicas::new(Driver::Volume) };
+    replicas.max_lag_ms = asked.max_lag_ms.unwrap_or(replicas.max_lag_ms);
+    replicas.volume.folders = places.iter().map(|it| it.path.clone()).collect();
+    replicas.volume.size = asked.size_bytes.map_or(replicas.volume.size, Size::at_least);
+    let first = Service { replicas: Some(Box::new(replicas.clone())), ..service.clone() };
+    state.apply(&Command::AddService { name: name.clone(), service: Box::new(first), check: None })?;
+
+    let origins = places.into_iter().map(|it| it.origin.unwrap_or(it.path)).collect();
+    let bytes = survey(runtime, me, name, origins).await?.bytes;
+    let total = bytes.iter().sum();
+    if asked.size_bytes.is_none() {
+        replicas.volume.size = Size::for_data(total);
+    } else if replicas.volume.size.0 < total + total / 2 {
+        return Err(invalid("size", &replicas.volume.size.to_string(), "volume-size"));
+    }
+    let nodes: Vec<NodeId> = state.data_nodes(name).collect();
+    check_nodes(runtime, name, &nodes, &replicas.volume.folders, replicas.volume.size).await?;
+    let plan = VolumePlan {
+        folders: replicas.volume.folders.iter().cloned().zip(bytes).collect(),
+        size_bytes: replicas.volume.size.0,
+        max_lag_ms: replicas.max_lag_ms,
+        nodes: nodes.into_iter().map(|node| state.node_name(node)).collect(),
+    };
+    service.replicas = Some(Box::new(replicas));
+    Ok(plan)
+}
+
+/// Without symbolic links.
+async fn resolve(folder: &str) -> Result<String, Failure> {
+    let path = PathBuf::from(folder);
+    let resolved =
+        tokio::task::spawn_blocking(move || path.canonicalize().ok().filter(|_| path.is_absolute())).await;
+    let text = resolved.ok().flatten().and_then(|path| path.into_os_string().into_string().ok());
+    text.ok_or_else(|| invalid("folders", folder, "volume-folder"))
+}
+
+pub async fn grow(runtime: &Runtime, params: GrowParams) -> Result<(), Failure> {
+    let (size, mut state) = (Size::at_least(params.size_bytes), (*runtime.core.state()).clone());
+    let command = Command::GrowVolume { name: params.name.clone(), size };
+    state.apply(&command)?;
+    check_nodes(runtime, &params.name, &Vec::from_iter(state.data_nodes(&params.name)), &[], size).await?;
+    runtime.core.propose(command).await
+}
+
+pub async fn restore(runtime: &Runtime, params: SnapshotParams) -> Result<(), Failure> {
+    let (service, state) = (find(runtime, &params.name)?, runtime.core.state());
+    let primary =
+        state.copies.get(&params.name).ok_or_else(|| invalid("name", &params.name, "no-primary"))?.primary;
+    let has_it = |copy: &&CopyStatus| {
+        has_kept(copy, &params.snapshot)
+            || copy.volume.as_ref().is_some_and(|it| it.snapshots.contains(&params.snapshot))
+    };
+    if params.dry_run {
+        return match Vec::from_iter(service.copies.iter().filter(has_it).map(|it| &it.node)) {
+            nodes if nodes.contains(&&state.node_name(primary)) => Ok(()),
+            nodes => Err(invalid(
+                "snapshot",
+                &params.snapshot,
+                if nodes.is_empty() { "no-snapshot" } else { "snapshot-elsewhere" },
+            )),
+        };
+    }
+    if !service.stopped || service.holder.is_some() {
+        return Err(invalid("name", &params.name, "volume-in-use"));
+    }
+    change(runtime, primary, &params.name, Request::Restore { snapshot: params.snapshot }).await
+}
+
+pub async fn forget(runtime: &Runtime, params: SnapshotParams) -> Result<(), Failure> {
+    let mut copies = find(runtime, &params.name)?.copies;
+    copies.retain(|copy| has_kept(copy, &params.snapshot));
+    if copies.is_empty() {
+        return Err(invalid("snapshot", &params.snapshot, "not-kept"));
+    }
+    for copy in copies.iter().filter(|_| !params.dry_run) {
+        let request = Request::Forget { snapshot: params.snapshot.clone() };
+        change(runtime, find_node(runtime, &copy.node)?, &params.name, request).await?;
+    }
+    Ok(())
+}
+
+fn find(runtime: &Runtime, name: &str) -> Result<ServiceStatus, Failure> {
+    let found = runtime.status().services.into_iter().find(|it| it.name == name && !it.folders.is_empty());
+    found.ok_or_else(|| invalid("name", name, "no-volume"))
+}
+
+fn has_kept(copy: &CopyStatus, name: &str) -> bool {
+    copy.kept.iter().flatten().any(|path| path.rsplit('/').next() == Some(name))
+}
+
+/// A node that is away shows its problems in the status when it returns. The core refuses an older one.
+async fn check_nodes(
+    runtime: &Runtime,
+    name: &str,
+    nodes: &[NodeId],
+    folders: &[String],
+    size: Size,
+) -> Result<(), Failure> {
+    let mut here = runtime.status().nodes;
+    here.retain(|it| {
+        it.daemon && nodes.contains(&it.id) && it.program.iter().all(|it| Feature::Volumes.is_in(it))
+    });
+    let checks = here.into_iter().map(|node| async move {
+        // Those of this node were measured already.
+        let folders = if node.id == runtime.node.me { Vec::new() } else { folders.to_vec() };
+        match survey(runtime, node.id, name, folders).await?.room < size.0 {
+            true => Err(failed(runtime, node.id, &DriverProblem::DiskFull).with("path", HOME)),
+            false => Ok(()),
+        }
+    });
+    try_join_all(checks).await.map(drop)
+}
+
+async fn survey(
+    runtime: &Runtime,
+    node: NodeId,
+    name: &str,
+    folders: Vec<String>,
+) -> Result<Survey, Failure> {
+    let found: Result<Survey, Unfit> = ask(runtime, node, name, Request::Survey { folders }).await?;
+    found.map_err(|Unfit { problem, path }| {
+        path.into_iter().fold(failed(runtime, node, &problem), |it, path| it.with("path", path))
+    })
+}
+
+async fn change(runtime: &Runtime, node: NodeId, name: &str, request: Request) -> Result<(), Failure> {
+    let answer: Answer = ask(runtime, node, name, request).await?;
+    answer.problem().map_or(Ok(()), |problem| Err(failed(runtime, node, problem)))
+}
+
+async fn ask<T: DeserializeOwned>(
+    runtime: &Runtime,
+    node: NodeId,
+    name: &str,
+    request: Request,
+) -> Result<T, Failure> {
+    let state = runtime.core.state();
+    let opened = match node == runtime.node.me {
+        true => connect_here(name).await,
+        false => stream::open(&state, runtime.key(), node, Purpose::Volume(name.to_owned())).await,
+    };
+    let stream = opened.map_err(|failure| failure.with("node", state.node_name(node)))?;
+    volume::ask(stream, &request, |_| {}).await.map_err(|problem| failed(runtime, node, &problem))
+}
+
+fn failed(runtime: &Runtime, node: NodeId, problem: &DriverProblem) -> Failure {
+    Failure::new(ErrorCode::VolumeFailed)
+        .with("node", runtime.core.state().node_name(node))
+        .with("problem", problem.as_str())
+}
