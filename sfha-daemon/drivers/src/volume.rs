@@ -5,7 +5,7 @@
 //!    live/srv/wiki                   of the last primary; mounted on /srv/wiki, and writable while it leads
 //!    snapshots/TIME-NUMBER-ERA       read-only; complete only if state.json names it
 //!    kept/kept-TIME-NUMBER           what the primary lacks; only an operator deletes it
-//!    reserve                         room that the application cannot take
+//!    reserve.N                       room that the application cannot take
 //! ```
 //!
 //! The core decides about roles. This program has no network and no secret: the daemons carry its streams. It can end at

@@ -166,14 +166,13 @@ impl Writer<'_> {
         } else {
             self.live()
         };
-        let mut copies = Vec::new();
+        let (mut copies, total) = (Vec::new(), folders::bytes(&subvolume));
+        let has_room =
+            |folder: &String| Path::new(folder).parent().is_some_and(|it| image::room(it) >= total);
+        ensure!(self.settings().volume.folders.iter().all(has_room), DiskFull);
         for folder in self.settings().volume.folders {
             let source = folders::inside(&subvolume, &folder);
             if source.exists() {
-                ensure!(
-                    image::room(&system::beside(folder.as_ref(), "new")) >= folders::bytes(&source),
-                    DiskFull
-                );
                 copies.push((folders::copy_beside(&source, folder.as_ref())?, folder));
             }
         }

@@ -2,17 +2,21 @@
 //! while a snapshot has it.
 
 use std::fs::{self, File};
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 use anyhow::Result;
 use rustix::fs::{FallocateFlags, fallocate, statvfs};
 
 use super::btrfs;
+use crate::system;
 
 const MAX_BYTES: u64 = 2 << 30;
 
-/// It is lent in so many parts.
+/// It is lent in so many parts. Each is a file: a full btrfs can delete one, but not shorten it.
 const PARTS: u64 = 8;
+
+/// A full btrfs still calls about this much free.
+const UNUSABLE_BYTES: u64 = 2 << 20;
 
 #[derive(Debug, Clone, Copy, Default)]
 pub struct Space {
@@ -25,7 +29,7 @@ pub struct Space {
 
 impl Space {
     pub fn of(top: &Path) -> Result<Self> {
-        let (disk, reserved) = (statvfs(top)?, fs::metadata(top.join("reserve")).map_or(0, |it| it.len()));
+        let (disk, reserved) = (statvfs(top)?, parts(top).map(|it| length(&it)).sum::<u64>());
         let size = disk.f_blocks * disk.f_frsize;
         let reserve = MAX_BYTES.min(size / 10);
         Ok(Self {
@@ -45,25 +49,32 @@ impl Space {
     }
 }
 
-fn open(top: &Path) -> Result<File> {
-    Ok(File::options().append(true).create(true).open(top.join("reserve"))?)
+fn parts(top: &Path) -> impl Iterator<Item = PathBuf> {
+    (0..PARTS).map(|part| top.join(format!("reserve.{part}")))
+}
+
+fn length(part: &Path) -> u64 {
+    fs::metadata(part).map_or(0, |it| it.len())
 }
 
 /// Takes as much of it as there is room for.
 pub fn fill(top: &Path) -> Result<()> {
-    let Space { reserve, mut reserved, .. } = Space::of(top)?;
-    let mut step = reserve.saturating_sub(reserved);
-    while step.min(reserve.saturating_sub(reserved)) >= 1 << 20 {
-        match fallocate(open(top)?, FallocateFlags::empty(), reserved, step) {
-            Ok(()) => reserved += step,
-            Err(_) => step /= 2,
+    let size = Space::of(top)?.reserve / PARTS;
+    for part in parts(top) {
+        let disk = statvfs(top)?;
+        let (had, room) = (length(&part), (disk.f_bavail * disk.f_frsize).saturating_sub(UNUSABLE_BYTES));
+        let more = room.min(size.saturating_sub(had));
+        let extend = |file| Ok(fallocate(file, FallocateFlags::empty(), had, more)?);
+        // If it fails, the application was faster.
+        if more > 0 && File::options().append(true).create(true).open(part).and_then(extend).is_err() {
+            break;
         }
     }
     Ok(())
 }
 
 pub fn release(top: &Path) -> Result<()> {
-    crate::system::remove(&top.join("reserve"))
+    parts(top).try_for_each(|it| system::remove(&it))
 }
 
 pub fn is_full(error: &anyhow::Error) -> bool {
@@ -78,7 +89,7 @@ pub fn lend<T>(top: &Path, mut work: impl FnMut() -> Result<T>) -> Result<T> {
         if !outcome.as_ref().is_err_and(is_full) || reserved <= reserve / 2 {
             return outcome;
         }
-        open(top)?.set_len(reserved - reserve / PARTS)?;
+        parts(top).filter(|it| it.exists()).last().map_or(Ok(()), |it| system::remove(&it))?;
         btrfs::clean(top)?;
     }
 }
