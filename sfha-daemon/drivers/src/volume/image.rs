@@ -58,7 +58,7 @@ impl Image {
 
     pub fn create(&self, size: u64) -> Result<()> {
         check_host()?;
-        DirBuilder::new().recursive(true).mode(0o700).create(HOME)?;
+        DirBuilder::new().recursive(true).mode(0o700).create(self.file.with_file_name(""))?;
         let new = system::beside(&self.file, "new");
         let file = File::options().write(true).create(true).truncate(true).mode(0o600).open(&new)?;
         ensure!(room(&new) >= size, DiskFull);

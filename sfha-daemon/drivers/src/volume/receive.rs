@@ -68,3 +68,73 @@ fn apply(folder: &Path, write: impl FnOnce(&mut dyn Write) -> Result<()>) -> Res
     complaints.rewind().and_then(|()| complaints.read_to_end(&mut text))?;
     Err(anyhow!("btrfs receive: {}", String::from_utf8_lossy(&text).lines().last().unwrap_or_default()))
 }
+
+#[cfg(test)]
+mod tests {
+    use std::fs;
+
+    use nix::sched::{CloneFlags, unshare};
+
+    use super::*;
+    use crate::volume::image::Image;
+
+    // Commands and attributes of version 1 of the stream.
+    const SUBVOL: u16 = 1;
+    const MKFILE: u16 = 3;
+    const MKNOD: u16 = 5;
+    const SYMLINK: u16 = 8;
+    const WRITE: u16 = 15;
+    const END: u16 = 21;
+    const UUID: u16 = 1;
+    const CTRANSID: u16 = 2;
+    const MODE: u16 = 5;
+    const RDEV: u16 = 8;
+    const PATH: u16 = 15;
+    const PATH_LINK: u16 = 17;
+    const OFFSET: u16 = 18;
+    const DATA: u16 = 19;
+
+    fn command(kind: u16, path: &str, attributes: &[(u16, &[u8])]) -> Vec<u8> {
+        let attribute = |(kind, value): (u16, &[u8])| {
+            [&kind.to_le_bytes(), &(value.len() as u16).to_le_bytes(), value].concat()
+        };
+        let body =
+            Vec::from_iter(attributes.iter().copied().chain([(PATH, path.as_bytes())]).flat_map(attribute));
+        let with = |crc: u32| {
+            [&(body.len() as u32).to_le_bytes()[..], &kind.to_le_bytes(), &crc.to_le_bytes(), &body].concat()
+        };
+        let step = |crc: u32, _| (crc >> 1) ^ (0x82f6_3b78 * (crc & 1));
+        with(with(0).into_iter().fold(0, |crc, byte| (0..8).fold(crc ^ u32::from(byte), step)))
+    }
+
+    #[test]
+    #[ignore = "needs root"]
+    fn a_stream_writes_nothing_outside_its_volume() {
+        unshare(CloneFlags::CLONE_NEWNS).unwrap();
+        system::output(Command::new("mount").args(["--make-rprivate", "/"]), "").unwrap();
+        let folder = tempfile::tempdir().unwrap();
+        let (image, outside) = (
+            Image { file: folder.path().join("img"), top: folder.path().join("top") },
+            folder.path().join("outside"),
+        );
+        image.create(64 << 20).and_then(|()| image.mount()).unwrap();
+        fs::write(&outside, "").unwrap();
+        let null = [(MODE, &0o20666u64.to_le_bytes()[..]), (RDEV, &0x103u64.to_le_bytes())];
+        for (name, first, path) in [
+            ("harmless", command(MKFILE, "a", &[]), "a"),
+            ("upwards", Vec::new(), "../../outside"),
+            ("link", command(SYMLINK, "a", &[(PATH_LINK, outside.as_os_str().as_encoded_bytes())]), "a"),
+            ("device", command(MKNOD, "a", &null), "a"),
+        ] {
+            let subvolume = command(SUBVOL, name, &[(UUID, &[1; 16]), (CTRANSID, &[0; 8])]);
+            let write = command(WRITE, path, &[(OFFSET, &[0; 8]), (DATA, b"x")]);
+            let stream =
+                [b"btrfs-stream\0\x01\0\0\0".to_vec(), subvolume, first, write, command(END, "", &[])]
+                    .concat();
+            let outcome = apply(&image.top, |to| Ok(to.write_all(&stream)?));
+            assert_eq!(outcome.is_ok(), name == "harmless", "{name}: {outcome:?}");
+        }
+        assert_eq!(fs::read(outside).unwrap(), b"");
+        nix::mount::umount(&image.top).unwrap();
+    }
+}
