@@ -118,12 +118,18 @@ fn put_copies(text: &mut Text, status: &ClusterStatus) {
     text.family("sfha_copy_in_sync", "Whether a copy of a replicated service may be promoted.", in_sync);
     let is_async = copies().map(|(labels, _, copy)| (labels, flag(copy.is_async)));
     text.family("sfha_copy_async", "Whether a copy is meant to follow without being in sync.", is_async);
+    let free =
+        copies().filter_map(|(labels, _, copy)| Some((labels, copy.volume.as_ref()?.free_bytes as f64)));
+    text.family("sfha_volume_free_bytes", "What an application can still write to its volume.", free);
     let lags = copies().filter_map(|(labels, _, copy)| Some((labels, copy.lag_ms? as f64 / 1000.0)));
     text.family(
         "sfha_copy_lag_seconds",
         "For how long a copy has lacked something that the primary has.",
         lags,
     );
+    let free =
+        copies().filter_map(|(labels, _, copy)| Some((labels, copy.volume.as_ref()?.free_bytes as f64)));
+    text.family("sfha_volume_free_bytes", "What an application can still write to its volume.", free);
     let lags = copies().filter_map(|(labels, _, copy)| Some((labels, copy.replay_lag_ms? as f64 / 1000.0)));
     text.family(
         "sfha_copy_replay_lag_seconds",
