@@ -169,6 +169,8 @@ fn every_document_matches_its_schema() {
             "health",
             "vip list",
             "service list",
+            "volume list",
+            "volume list",
             "history",
             "mesh status",
             "mesh token",

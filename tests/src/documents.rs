@@ -32,6 +32,7 @@ const WITH_OWN_SCHEMA: &[&str] = &[
     "vip announce",
     "vip test",
     "service list",
+    "volume list",
     "qdevice status",
     "qdevice setup",
     "stonith status",

@@ -137,5 +137,7 @@ mod underlay;
 mod units;
 #[path = "e2e/upgrade.rs"]
 mod upgrade;
+#[path = "e2e/volumes.rs"]
+mod volumes;
 #[path = "e2e/with.rs"]
 mod with;

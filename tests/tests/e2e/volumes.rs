@@ -1,0 +1,250 @@
+//! What happens to replicated folders in a year. `applications` has the failures under real programs.
+
+use sfha_proto::replication::{CopyState, CopyStatus};
+use sfha_tests::cluster::{Cluster, MAX_WAIT};
+use sfha_tests::database::wait_in_sync;
+use sfha_tests::lab::{LabOptions, Line, Node, wait_until};
+
+const ALL: &[usize] = &[0, 1, 2];
+
+const ADD: &str =
+    "sfha --lang en service add app app.service --replicate '/srv/my app/,/etc/app.conf' --size 512M";
+
+/// Prints a checksum of what a user would notice.
+const SUM: &str = "tar --sort=name --xattrs --numeric-owner --mtime=@0 --pax-option=delete=atime,delete=ctime \
+    -cC / 'srv/my app' etc/app.conf | sha256sum";
+
+/// Each node has files of its own.
+fn prepared(options: LabOptions) -> Cluster {
+    let cluster = Cluster::formed_in(options).unwrap();
+    let script = r"printf '[Service]\nExecStart=/bin/sleep infinity\n' >/etc/systemd/system/app.service
+        mkdir '/srv/my app'; hostname | tee /etc/app.conf >'/srv/my app/origin'; systemctl daemon-reload; sync -f /";
+    ALL.iter().for_each(|node| drop(cluster.node(*node).sh(script).unwrap()));
+    cluster
+}
+
+fn replicated(label: &str) -> Cluster {
+    let cluster = prepared(LabOptions::unique(label).with_volatile_disks());
+    cluster.node(0).sh(ADD).unwrap();
+    cluster
+}
+
+fn in_folder(node: &Node, script: &str) -> String {
+    node.sh(&format!("set -e; cd '/srv/my app'; {script}")).unwrap().trim().to_owned()
+}
+
+fn wait_copy(cluster: &Cluster, node: usize, what: &str, is_so: impl Fn(&CopyStatus) -> bool) -> CopyStatus {
+    let mut last = None;
+    let waited = wait_until(what, 2 * MAX_WAIT, || {
+        last = cluster.look(1).and_then(|it| it.services.first()?.copies.get(node).cloned());
+        last.as_ref().is_some_and(&is_so)
+    });
+    assert!(waited.is_ok(), "{what}: {last:?}");
+    last.unwrap()
+}
+
+fn warns(copy: &CopyStatus, code: &str) -> bool {
+    copy.warnings.iter().any(|it| it.code.as_str() == code)
+}
+
+/// Moves the service, which must find the same files.
+fn move_to(cluster: &Cluster, to: usize) {
+    let from = cluster.node(wait_in_sync(cluster, ALL).unwrap());
+    let before = from.sh(SUM).unwrap();
+    from.sh(&format!("sfha failover app --to {}", cluster.node(to).name())).unwrap();
+    assert_eq!(cluster.node(to).sh(SUM).unwrap(), before);
+}
+
+fn full_copies(node: &Node) -> Vec<u64> {
+    let journal = node.journal(&["-u", "sfha-volume@app"]).unwrap();
+    journal.lines().filter_map(|line| line.split_once("from byte ")?.1.trim().parse().ok()).collect()
+}
+
+fn set(node: &Node, line: &str) {
+    node.sh(&format!(
+        r"sed -i 's/^\( *\)driver: volume/&\n\1{line}/' /etc/sfha/config.yml; sfha reload --yes"
+    ))
+    .unwrap();
+}
+
+#[test]
+fn files_follow_go_back_in_time_and_are_handed_back() {
+    let cluster = replicated("volume");
+    let [first, second, third] = [0, 1, 2].map(|node| cluster.node(node));
+    assert_eq!(second.sh("cat /srv/my*.sfha-old-*/origin /etc/app.conf").unwrap(), "node2\nnode1\n");
+    in_folder(second, "! touch new");
+    in_folder(
+        first,
+        "seq 99999 >a; ln a hard; ln -s /etc soft; mkfifo pipe; chown 33:33 . a; chmod 2770 .; touch 'é\n'",
+    );
+    move_to(&cluster, 1);
+    in_folder(second, "cp --reflink a b; echo >a; echo good >version");
+    move_to(&cluster, 0);
+
+    third.sh("systemctl start app").unwrap();
+    wait_until("the stray to stop", MAX_WAIT, || third.sh("! systemctl is-active app").is_ok()).unwrap();
+    let volume = wait_copy(&cluster, 0, "the primary", |it| it.state == CopyState::Primary).volume.unwrap();
+    in_folder(first, "echo bad >version; rm b");
+    assert!(
+        third.sh("! sfha --lang en volume restore app never --yes 2>&1").unwrap().contains("no node has")
+    );
+    third.sh(&format!("sfha volume restore app {} --yes", volume.snapshots.last().unwrap())).unwrap();
+    move_to(&cluster, 2);
+    assert_eq!(in_folder(third, "cat version; tail -1 b"), "good\n99999");
+    let listed: serde_json::Value = cluster.ask(1, &["volume", "list"]).unwrap();
+    let kept = listed["volumes"][0]["copies"][0]["kept"][0].as_str().unwrap();
+    assert_eq!(first.sh(&format!("cat {kept}/srv/*/version")).unwrap(), "bad\n");
+    second.sh(&format!("sfha volume forget app {kept} --yes")).unwrap();
+    first.sh(&format!("test ! -e {kept}")).unwrap();
+    assert_eq!([first, second, third].map(|node| full_copies(node).len()), [0, 1, 1]);
+
+    in_folder(third, "echo last >version");
+    let before = third.sh(SUM).unwrap();
+    first.sh("sfha service remove app").unwrap();
+    assert_eq!(third.sh(SUM).unwrap(), before);
+    for node in [first, second, third] {
+        in_folder(
+            node,
+            "touch new; ls /var/lib/sfha-volumes/app.img.sfha-old-*; ! grep btrfs /proc/self/mounts",
+        );
+    }
+}
+
+#[test]
+fn a_full_volume_is_announced_still_moves_and_grows() {
+    let cluster = replicated("volume-full");
+    let [first, second] = [0, 1].map(|node| cluster.node(node));
+    in_folder(first, "head -c 390M /dev/zero >big");
+    wait_copy(&cluster, 0, "the warning", |it| warns(it, "volume-filling"));
+    let fill = "! cat /dev/zero >>rest";
+    in_folder(first, fill);
+    for copy in [second, cluster.node(2)] {
+        let size = |node: &Node| node.sh("stat -c %s /srv/my\\ app/rest").ok();
+        wait_until("the last file", 4 * MAX_WAIT, || size(copy) == size(first)).unwrap();
+    }
+    move_to(&cluster, 1);
+    in_folder(second, fill);
+    in_folder(second, "rm big");
+    wait_copy(&cluster, 1, "room", |it| it.warnings.is_empty());
+
+    let run = cluster.unit_pid(1, "app.service").unwrap();
+    assert!(first.sh("! sfha --lang en volume grow app 1T 2>&1").unwrap().contains("too small"));
+    first.sh("sfha volume grow app 1G && grep 'size: 1G' /etc/sfha/config.yml").unwrap();
+    in_folder(second, "fallocate -l 700M more; rm more; fstrim .");
+    let is_reserved = "test $(du -m /var/lib/sfha-volumes/app.img | cut -f1) -ge 1024";
+    wait_until("the reservation", MAX_WAIT, || second.sh(is_reserved).is_ok()).unwrap();
+    assert_eq!(cluster.unit_pid(1, "app.service").unwrap(), run);
+}
+
+#[test]
+fn a_copy_that_differs_or_cannot_be_mounted_is_replaced() {
+    let cluster = replicated("volume-differs");
+    let [first, second, third] = [0, 1, 2].map(|node| cluster.node(node));
+    in_folder(first, "cp /bin/true tool; chmod 4755 tool");
+    move_to(&cluster, 1);
+    move_to(&cluster, 0);
+    wait_in_sync(&cluster, ALL).unwrap();
+    // The stream has the new owner, which clears the bit, and not the mode, which is the same.
+    in_folder(
+        first,
+        "chown 33 tool; chmod 4755 tool; btrfs subvolume create nested; echo inner >nested/file",
+    );
+    wait_copy(&cluster, 0, "the subvolume", |it| warns(it, "subvolumes"));
+    set(first, "verify_interval: 5s");
+    wait_until("new copies", 2 * MAX_WAIT, || [second, third].iter().all(|it| full_copies(it).len() == 2))
+        .unwrap();
+    assert!(first.sh("sfha --lang en history").unwrap().contains("does not match"));
+    wait_copy(&cluster, 1, "an equal copy", |it| {
+        it.volume.as_ref().is_some_and(|it| it.verified_at.is_some())
+    });
+    wait_in_sync(&cluster, ALL).unwrap();
+    first.sh("sfha failover app --to node2").unwrap();
+    assert_eq!(in_folder(second, "stat -c '%a %u' tool"), "4755 33");
+    let is_kept = "grep inner /var/lib/sfha-volumes/app/kept/*/srv/*/nested/file";
+    wait_until("the subvolume to be kept", MAX_WAIT, || first.sh(is_kept).is_ok()).unwrap();
+
+    third.sh("systemctl stop sfha sfha-volume@app; umount -a -t btrfs; cd /var/lib/sfha-volumes; rm app.img; seq 999999 >app.img; systemctl start sfha").unwrap();
+    wait_copy(&cluster, 2, "the failure", |it| it.state == CopyState::Failed);
+    third.sh("sfha service rebuild app node3 --yes && ls /var/lib/sfha-volumes/app.img.sfha-old-*").unwrap();
+    move_to(&cluster, 2);
+}
+
+#[test]
+fn on_a_narrow_line_a_first_copy_resumes_and_an_older_copy_takes_over_up_to_the_limit() {
+    let cluster = prepared(LabOptions::unique("volume-line").with_volatile_disks().with_lines());
+    let [first, second, third] = [0, 1, 2].map(|node| cluster.node(node));
+    let narrow = |node: usize| {
+        cluster.node(node).sh("ip route replace 10.100.0.0/24 dev wg-sfha congctl cubic").unwrap();
+        cluster
+            .lab()
+            .set_line(node, Line { up: "kbit=10000,queue=3s".parse().unwrap(), ..Line::default() })
+            .unwrap();
+    };
+    narrow(0);
+    in_folder(first, "head -c 16M /dev/urandom >old");
+    first.sh(&format!("systemd-run {ADD}")).unwrap();
+    wait_copy(&cluster, 2, "a part", |it| it.percent > Some(35));
+    third.cut().unwrap();
+    cluster.boot_after_power_cut(2).unwrap();
+    wait_copy(&cluster, 2, "the rest", |it| it.state == CopyState::Following);
+    wait_in_sync(&cluster, ALL).unwrap();
+    assert!(full_copies(third).last() >= Some(&(4 << 20)), "{:?}", full_copies(third));
+    assert_eq!(
+        first.journal(&["-u", "sfha"]).unwrap().matches("promoted").count(),
+        1,
+        "it has kept its lease"
+    );
+
+    let upload = "head -c 60M /dev/urandom >part; mv part upload; sync -f .";
+    in_folder(first, upload);
+    wait_copy(&cluster, 1, "a lag", |it| it.behind);
+    assert!(second.sh("sfha --lang en status || true").unwrap().contains("without the last writes"));
+    first.cut().unwrap();
+    let holder = wait_in_sync(&cluster, &[1, 2]).unwrap();
+    in_folder(
+        cluster.node(holder),
+        "test -e old; test ! -e upload; sfha --lang en history | grep 'with its files as of'",
+    );
+    cluster.boot_after_power_cut(0).unwrap();
+    wait_in_sync(&cluster, ALL).unwrap();
+    first.sh("ls /var/lib/sfha-volumes/app/kept/*/srv/*/upload").unwrap();
+
+    set(first, "max_lag: 5s");
+    narrow(holder);
+    in_folder(cluster.node(holder), upload);
+    for node in [0, 3 - holder] {
+        wait_copy(&cluster, node, "the limit", |it| it.stale_since.is_some());
+    }
+    cluster.node(holder).cut().unwrap();
+    wait_until("the refusal", MAX_WAIT, || first.sh("sfha service list | grep accept-loss").is_ok()).unwrap();
+    first.sh("sfha failover app --to node1 --accept-loss --yes").unwrap();
+    in_folder(first, "test -e old; touch new");
+}
+
+#[test]
+fn a_folder_is_added_later_and_a_lost_mount_or_another_owner_is_noticed() {
+    let cluster = replicated("volume-later");
+    let first = cluster.node(0);
+    first
+        .sh(r"useradd -u 4321 app; install -d -o app /srv/more; touch /srv/more/file
+        sed -i 's|/etc/app.conf|&, /srv/more|' /etc/sfha/config.yml; sfha reload --yes")
+        .unwrap();
+    wait_copy(&cluster, 1, "the owner", |it| warns(it, "other-owners"));
+    wait_until("the folder", MAX_WAIT, || cluster.node(1).sh("ls /srv/more/file").is_ok()).unwrap();
+    first.sh("umount /srv/more; touch /srv/more/below").unwrap();
+    wait_until("the mount", MAX_WAIT, || first.sh("ls /srv/more/file /srv/more.sfha-old-*/below").is_ok())
+        .unwrap();
+    first.sh("sed -i 's|, /srv/more||' /etc/sfha/config.yml; ! sfha reload --yes").unwrap();
+}
+
+#[test]
+fn a_host_without_loop_devices_is_refused_before_anything_changes() {
+    let cluster = prepared(LabOptions::unique("volume-refused"));
+    let first = cluster.node(0);
+    let refusal = |command: &str| first.sh(&format!("! {command} 2>&1")).unwrap();
+    first.sh("systemctl start app").unwrap();
+    assert!(refusal(ADD).contains("LXC"));
+    assert!(refusal(&ADD.replace("/app.conf", "")).contains("not one of the system"));
+    first.sh("systemctl is-active app && test ! -e /var/lib/sfha-volumes").unwrap();
+    assert!(cluster.status(0).unwrap().services.is_empty());
+}
