@@ -120,6 +120,11 @@ services:
     #   min_copies: 1
     #   max_lag: 5s
     #   async: [node3]
+    # With the driver volume, the unit runs on one node, and its files follow it:
+    #   folders: [/var/www]
+    #   size: 2G
+    #   interval: 1s
+    #   verify_interval: 24h
     prefer: [node1]
     # true: after repeated failures the service moves to another node, together
     # with its colocated resources. false: failures are only reported.

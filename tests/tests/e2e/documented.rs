@@ -57,6 +57,7 @@ const TRANSLATIONS: &[(&str, &str)] = &[
     ("FICHIER", "FILE"),
     ("NOUVEAU", "NEW"),
     ("TEXTE", "TEXT"),
+    ("INSTANTANÉ", "SNAPSHOT"),
     ("portable", "laptop"),
     ("marie", "mary"),
     ("entree", "entry"),
@@ -66,6 +67,7 @@ const TRANSLATIONS: &[(&str, &str)] = &[
 /// The French pages, with their English names.
 const PAGES: &[(&str, &str)] = &[
     ("acheminement", "carriers"),
+    ("applications", "applications"),
     ("automatisation", "automation"),
     ("bases-de-donnees", "databases"),
     ("bgp", "bgp"),
@@ -97,6 +99,8 @@ const PAGES: &[(&str, &str)] = &[
     ("securite", "security"),
     ("services", "services"),
     ("sites", "datacenters"),
+    ("stockage", "storage"),
+    ("volumes", "volumes"),
     ("webhooks", "webhooks"),
 ];
 
@@ -178,6 +182,8 @@ fn every_command_of_the_pages_is_typed() {
             && [
                 "prise-en-main",
                 "recettes",
+                "applications",
+                "volumes",
                 "conteneurs",
                 "bases-de-donnees",
                 "pilotes",
