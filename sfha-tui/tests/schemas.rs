@@ -170,7 +170,6 @@ fn every_document_matches_its_schema() {
             "vip list",
             "service list",
             "volume list",
-            "volume list",
             "history",
             "mesh status",
             "mesh token",

@@ -88,7 +88,10 @@ pub(super) fn configure(state: &mut ClusterState, scenario: &Scenario, rng: &mut
     // The core knows of PostgreSQL alone that it loses nothing.
     let driver =
         if is_synchronous && rng.chance(600) { Driver::Postgresql } else { Driver::Program("/d".into()) };
-    let replicas = Replicas { min_copies, max_lag_ms: rng.range(1000, 3000), ..Replicas::new(driver) };
+    let mut replicas = Replicas { min_copies, max_lag_ms: rng.range(1000, 3000), ..Replicas::new(driver) };
+    if scenario.is_volume {
+        (replicas.driver, replicas.volume.folders) = (Driver::Volume, vec!["/srv/db".into()]);
+    }
     let service = Service {
         unit: UNIT.to_owned(),
         replicas: Some(Box::new(replicas)),

@@ -140,6 +140,8 @@ pub struct Scenario {
     pub provider: bool,
     /// There is a replicated service.
     pub database: Option<Commit>,
+    /// The core takes it for a volume.
+    pub is_volume: bool,
     /// Fencing is on.
     pub fencing: Option<Fencing>,
     /// Votequorum's report comes up to this much later than the group's.
@@ -173,6 +175,7 @@ impl Scenario {
             may_mix_releases: true,
             provider: false,
             database: None,
+            is_volume: false,
             fencing: None,
             quorum_lag: 20 * MS,
             busy: None,

@@ -181,3 +181,19 @@ fn asynchronous_loss_keeps_its_bound() {
     check_at_least(SEEDS, "asynchronous_loss_keeps_its_bound", 5_500_000, 100, &scenario)
         .includes(|runs| runs.promotions > runs.seeds);
 }
+
+#[test]
+fn a_volume_moves_without_loss_and_fails_within_its_bound() {
+    let moves: &[_] = &[(Fault::Move, 3), (Fault::Lag, 3), (Fault::Standby, 1)];
+    for (commit, faults) in [(Commit::Asynchronous, moves), (Commit::Volatile, CRASHES)] {
+        let scenario = Scenario { is_volume: true, ..scenario(commit, faults) };
+        check_at_least(
+            SEEDS,
+            "a_volume_moves_without_loss_and_fails_within_its_bound",
+            5_600_000,
+            100,
+            &scenario,
+        )
+        .includes(|runs| runs.promotions > runs.seeds);
+    }
+}

@@ -1,5 +1,7 @@
 //! What operators ask of a replicated service. The simulation tests its failures.
 
+mod volumes;
+
 use std::collections::BTreeMap;
 
 use sfha_proto::ErrorCode;

@@ -1,0 +1,68 @@
+//! Where a volume differs from a database.
+
+use super::*;
+use crate::config::volume::Size;
+use crate::event::UnitState;
+
+fn application(folder: &str) -> Service {
+    let mut replicas = Replicas { source: Some("n2".into()), ..Replicas::new(Driver::Volume) };
+    replicas.volume.folders = vec![folder.into()];
+    Service {
+        unit: format!("{}.service", folder.replace('/', "")),
+        replicas: Some(Box::new(replicas)),
+        ..service(&[], 1)
+    }
+}
+
+#[test]
+fn an_application_starts_after_its_vip_and_its_copies_follow_meanwhile() {
+    let mut lab = lab(application("/srv/a"));
+    lab.copies.of(3).number = 1;
+    lab.slow.insert((3, Slow::Start));
+    lab.done.clear();
+    keep(&mut lab, &[1, 3]);
+    lab.done.retain(|it| ["3 acquire a", "3 promote db", "1 Follow db"].contains(&it.as_str()));
+    lab.done.dedup();
+    assert_eq!(lab.done, ["3 acquire a", "3 promote db", "1 Follow db"]);
+}
+
+#[test]
+fn a_copy_that_is_behind_is_named_and_takes_over_until_max_lag() {
+    for (lag_ms, is_young) in [(100_000, true), (130_000, false)] {
+        let mut lab = lab(application("/srv/a"));
+        lab.copies.of(2).number = 1;
+        lab.pass(lag_ms);
+        assert_eq!((in_sync(&lab), status(&lab, 1).copies[0].behind), ("n2".into(), is_young));
+        keep(&mut lab, &[1, 3]);
+        assert_eq!(lab.holders("db").len(), usize::from(is_young));
+    }
+}
+
+#[test]
+fn the_unit_is_stopped_on_a_copy() {
+    let mut lab = lab(application("/srv/a"));
+    lab.done.clear();
+    lab.tell(1, Event::UnitChanged { name: "db".into(), state: UnitState::Active });
+    lab.pass(10_000);
+    assert!(lab.done.contains(&"1 stop db".into()), "{:?}", lab.done);
+    assert_eq!(in_sync(&lab), "n1 n2 n3");
+}
+
+#[test]
+fn a_folder_has_one_volume_until_all_nodes_have_handed_it_back() {
+    let mut lab = lab(application("/srv/a"));
+    let inner =
+        Command::AddService { name: "b".into(), service: Box::new(application("/srv/a/b")), check: None };
+    lab.propose(1, 2, inner.clone());
+    lab.propose(1, 3, Command::GrowVolume { name: "db".into(), size: Size(1 << 30) });
+    keep(&mut lab, &[1, 2]);
+    lab.propose(1, 4, Command::RemoveService { name: "db".into() });
+    lab.propose(1, 5, inner.clone());
+    assert_eq!(
+        [2, 3, 5].map(|request| reason(&lab, request)),
+        ["volume-nested", "volume-shrinks", "volume-releasing"]
+    );
+    keep(&mut lab, &[1, 2, 3]);
+    lab.propose(1, 6, inner);
+    assert!(lab.applied(6));
+}
