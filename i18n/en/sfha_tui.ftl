@@ -63,6 +63,10 @@ service-stopped-by-operator = kept stopped
 service-failed = failed
 service-unknown = unknown
 service-elsewhere = also running on { $names }
+service-container = { $problem ->
+        [restarting] container { $name } is restarting
+       *[unhealthy] container { $name } is unhealthy
+    }
 service-exit-reason = “{ $reason }” on { $node }
 health-good = OK
 health-bad = failing
@@ -571,6 +575,7 @@ error-invalid-parameter = Invalid value for “{ $parameter }”{ $value ->
         [local-data] --local-data is only for a Compose project, such as compose:/srv/wiki.
         [project-docker] Docker does not answer.
         [project-image] this node lacks the image. Run first: docker compose pull; docker compose build
+        [project-slow] Compose takes too long to read the project.
         [project-path] give the absolute path of the project's folder, such as compose:/srv/wiki.
         [replicated-unit] write postgresql:15/main (version 15 or later) or redis:default. Your own driver needs a .service unit, and no standby unit.
         [driver-option] PostgreSQL has the options synchronous (true or false) and port; Redis has none.
@@ -1338,7 +1343,15 @@ not-ready-data = A takeover of { $names } by { $nodes } would leave behind { $da
 not-ready-remedy = { $reason ->
         [no-docker] Install Docker there, or start it: systemctl restart docker
         [no-project] In that folder, run: docker compose config
-        [no-image] Fetch it there: docker pull { $name }
+        [no-image] Fetch it there, or copy it if it is built: docker pull { $name }
+        [slow-compose] Check the load of that node, and its disks.
+        [other-project] Put the same Compose and .env files on all nodes. If they are new, restart the service.
+        [other-image] Put the same image on all nodes. If it is new, restart the service.
+        [no-room] Free space on Docker's disk there; see: docker system df
+        [no-network] Create it there: docker network create { $name }
+        [no-volume] Create it there, with the same options: docker volume create { $name }
+        [no-path] Copy it to that node.
+        [other-docker-root] Give Docker the same data-root on all nodes.
         [name-taken] Set another COMPOSE_PROJECT_NAME in the .env file of one of them.
         [local-data] Replicate that data (--replicate, or “replicas.folders”), or put it on shared storage. If each node is meant to have its own, set “local_data: true” in config.yml.
         [not-in-sync] If it does not catch up, see its log there.
@@ -1378,6 +1391,14 @@ lacks-permission = not in “only”
 lacks-docker = Docker not responding
 lacks-project = no valid Compose project in { $name }
 lacks-image = image { $name } missing
+lacks-slow-compose = Compose takes too long to read { $name }
+lacks-other-project = { $name } differs from the project that runs
+lacks-other-image = image { $name } differs from the one that runs
+lacks-room = no room for image { $name }
+lacks-network = Docker network { $name } missing
+lacks-volume = Docker volume { $name } missing
+lacks-path = { $name } missing
+lacks-other-docker-root = Docker does not use { $name }
 lacks-name = the project in { $name } has the same name
 lacks-data = a takeover would leave behind { $name }
 lacks-link = no link on { $name }
@@ -1902,6 +1923,7 @@ event-vip-recovered = VIP { $name }: link and gateway OK again on { $node }.
 event-vip-active = VIP { $name } active on { $node }.
 event-check-bad = Check { $name } is failing.
 event-check-good = Check { $name } is OK again.
+event-project-problem = Service { $name } on { $node }: “{ $reason }”.
 event-service-added = Service { $name } added.
 event-service-removed = Service { $name } removed.
 event-peer-stale = { $node } is not responding on the mesh.

@@ -65,6 +65,10 @@ service-stopped-by-operator = arrêt demandé
 service-failed = en échec
 service-unknown = inconnu
 service-elsewhere = actif aussi sur { $names }
+service-container = { $problem ->
+        [restarting] conteneur { $name } en cours de redémarrage
+       *[unhealthy] contrôle de santé du conteneur { $name } en échec
+    }
 service-exit-reason = « { $reason } » sur { $node }
 health-good = OK
 health-bad = en échec
@@ -587,6 +591,7 @@ error-invalid-parameter = Valeur refusée pour « { $parameter } »{ $value ->
         [local-data] --local-data ne concerne qu’un projet Compose, par exemple compose:/srv/wiki.
         [project-docker] Docker ne répond pas.
         [project-image] image absente de ce nœud. Lancez d’abord : docker compose pull; docker compose build
+        [project-slow] Compose met trop de temps à lire le projet.
         [project-path] indiquez le chemin absolu du dossier du projet, par exemple compose:/srv/wiki.
         [replicated-unit] écrivez postgresql:15/main (version 15 ou ultérieure) ou redis:default. Un pilote personnalisé exige une unité .service, sans unité secondaire.
         [driver-option] PostgreSQL accepte les options synchronous (true ou false) et port ; Redis, aucune.
@@ -1351,7 +1356,15 @@ not-ready-data = Une reprise de { $names } par { $nodes } se ferait sans { $data
 not-ready-remedy = { $reason ->
         [no-docker] Installez-y Docker, ou démarrez-le : systemctl restart docker
         [no-project] Dans ce dossier, lancez : docker compose config
-        [no-image] Téléchargez-la sur ce nœud : docker pull { $name }
+        [no-image] Téléchargez-la sur ce nœud (ou copiez-la, si elle est construite) : docker pull { $name }
+        [slow-compose] Vérifiez la charge de ce nœud et ses disques.
+        [other-project] Mettez les mêmes fichiers Compose et .env sur tous les nœuds. S’ils sont nouveaux, redémarrez le service.
+        [other-image] Mettez la même image sur tous les nœuds. Si elle est nouvelle, redémarrez le service.
+        [no-room] Libérez de la place sur le disque de Docker ; voir : docker system df
+        [no-network] Créez-le sur ce nœud : docker network create { $name }
+        [no-volume] Créez-le sur ce nœud, avec les mêmes options : docker volume create { $name }
+        [no-path] Copiez-le sur ce nœud.
+        [other-docker-root] Donnez à Docker le même data-root sur tous les nœuds.
         [name-taken] Donnez un autre COMPOSE_PROJECT_NAME dans le fichier .env de l’un des deux.
         [local-data] Répliquez ces données (--replicate, ou replicas.folders), ou placez-les sur un stockage partagé. Si chaque nœud doit avoir les siennes, mettez local_data à true dans config.yml.
         [not-in-sync] Si le retard persiste, consultez son journal sur ce nœud.
@@ -1391,6 +1404,14 @@ lacks-permission = absent de « only »
 lacks-docker = Docker sans réponse
 lacks-project = pas de projet Compose valide dans { $name }
 lacks-image = image { $name } absente
+lacks-slow-compose = Compose met trop de temps à lire { $name }
+lacks-other-project = { $name } diffère du projet en service
+lacks-other-image = l’image { $name } diffère de celle en service
+lacks-room = pas de place pour l’image { $name }
+lacks-network = réseau Docker { $name } absent
+lacks-volume = volume Docker { $name } absent
+lacks-path = { $name } absent
+lacks-other-docker-root = Docker n’utilise pas { $name }
 lacks-name = le projet de { $name } porte le même nom
 lacks-data = une reprise se ferait sans { $name }
 lacks-link = pas de lien sur { $name }
@@ -1916,6 +1937,7 @@ event-vip-recovered = VIP { $name } : lien et passerelle rétablis sur { $node 
 event-vip-active = VIP { $name } active sur { $node }.
 event-check-bad = Contrôle { $name } en échec.
 event-check-good = Contrôle { $name } de nouveau OK.
+event-project-problem = Service { $name } sur { $node } : « { $reason } ».
 event-service-added = Service { $name } ajouté.
 event-service-removed = Service { $name } retiré.
 event-peer-stale = { $node } ne répond plus sur le maillage.

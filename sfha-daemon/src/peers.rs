@@ -8,6 +8,7 @@ mod limits;
 pub mod missed;
 pub mod old_nodes;
 pub mod port_test;
+pub mod projects;
 pub mod rotation;
 pub mod secrets;
 pub mod server;

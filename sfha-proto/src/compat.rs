@@ -58,6 +58,8 @@ pub enum Feature {
     AsyncCopies,
     /// `local_data` of a Compose project.
     LocalData,
+    /// It tells other daemons which version of its Compose projects it runs.
+    ProjectVersions,
     /// Nodes have sites, and a takeover prefers that of the lost holder.
     Sites,
     /// It reports its round trips, and chooses the profile by them unless an operator has pinned it.
@@ -100,6 +102,7 @@ impl Feature {
             | Self::Replicas => Release::V0_3,
             Self::AsyncCopies
             | Self::LocalData
+            | Self::ProjectVersions
             | Self::Sites
             | Self::RoundTrips
             | Self::RestoredDisks

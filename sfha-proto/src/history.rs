@@ -271,6 +271,8 @@ event_kinds! {
     ServiceStopped: Warning,
     /// `detail`: the error code, or the number of failures.
     ServiceFailed: Critical,
+    /// `detail`: what is wrong with the Compose project `resource` on `node`, in Docker's words.
+    ProjectProblem: Warning,
     /// The copy of the replicated service `resource` on `node` has left those in sync. `detail`: its state, or `replay-late`.
     CopyStale: Warning,
     CopyInSync: Info,

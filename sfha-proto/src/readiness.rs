@@ -42,6 +42,22 @@ codes! {
         NoProject = "no-project",
         /// An image of the project has not been pulled.
         NoImage = "no-image",
+        /// Compose did not read the project in that folder in time.
+        SlowCompose = "slow-compose",
+        /// The project in that folder differs from the one that runs.
+        OtherProject = "other-project",
+        /// Its image of that name is not the one that runs.
+        OtherImage = "other-image",
+        /// Docker's disk has no room to fetch that image from the holder.
+        NoRoom = "no-room",
+        /// An external network of the project is missing.
+        NoNetwork = "no-network",
+        /// An external volume of the project is missing.
+        NoVolume = "no-volume",
+        /// A file or folder that the project reads is missing.
+        NoPath = "no-path",
+        /// Its Docker would not find a volume in that replicated folder.
+        OtherDockerRoot = "other-docker-root",
         /// The project in another folder has the same name, and Compose would replace its containers.
         NameTaken = "name-taken",
         /// The named volumes and folders of the project would stay on the node that runs it.

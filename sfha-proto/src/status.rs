@@ -343,9 +343,12 @@ pub struct ServiceStatus {
     /// An operator has stopped it.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub stopped: bool,
-    /// Why its OCF agent could not start it, in the agent's words, by node.
+    /// Why it has failed, in the words of its OCF agent or of Docker, by node.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub exit_reasons: BTreeMap<String, String>,
+    /// The containers of its Compose project that are in trouble, by their service in the project.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub container_problems: BTreeMap<String, ContainerProblem>,
     /// Nodes that do not have its unit, or have it masked. It never runs there.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub without_unit: Vec<String>,
@@ -394,6 +397,16 @@ pub struct ServiceStatus {
     /// Until when, as Unix time in milliseconds; absent if that does not depend on time.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub waits_until: Option<i64>,
+}
+
+crate::code::codes! {
+    /// What is wrong with a container of a project that runs.
+    ContainerProblem {
+        /// It has ended, and has not run for ten seconds since.
+        Restarting = "restarting",
+        /// Its `healthcheck` fails.
+        Unhealthy = "unhealthy",
+    }
 }
 
 impl ServiceStatus {

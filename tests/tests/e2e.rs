@@ -89,6 +89,8 @@ mod ocf;
 mod one_resource;
 #[path = "e2e/postgresql.rs"]
 mod postgresql;
+#[path = "e2e/projects.rs"]
+mod projects;
 #[path = "e2e/qdevice.rs"]
 mod qdevice;
 #[path = "e2e/quick_start.rs"]

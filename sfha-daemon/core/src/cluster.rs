@@ -237,6 +237,7 @@ impl Cluster {
             }
             Event::Impaired { name, impairment } => self.local.impairments.changed(name, impairment, now),
             Event::ExitReason { name, reason } => self.local.conditions.set_exit_reason(name, reason),
+            Event::Found { name } => self.local.probe_again(&name),
             Event::Condition { condition } => self.local.conditions.set_own(*condition),
             Event::Guarded { name, lease_ms } => self.local.leases.guarded(&mut self.outbox, &name, lease_ms),
             Event::UnitChanged { name, state: UnitState::Died } => {

@@ -184,6 +184,8 @@ pub enum Event {
     Condition { condition: Box<Condition> },
     /// An OCF agent has reported why it could not start a service.
     ExitReason { name: String, reason: String },
+    /// Containers of a Compose project run on this node, and sfha has not started them.
+    Found { name: String },
     /// The guard of this node ends a service this long after its last renewal; `None`: it cannot, or no longer does.
     Guarded { name: String, lease_ms: Option<u64> },
     /// The unit of a configured service has changed state, for whatever reason. Sent on every node, and in order with

@@ -1,7 +1,7 @@
 //! Services that are a project of Docker Compose ([`sfha_core::config::compose`]).
 //!
 //! ```text
-//!  sfha-compose@srv.wiki.service   `sfhad compose run`: starts the containers, and ends when one of them fails
+//!  sfha-compose@srv.wiki.service   `sfhad compose run`: starts and restarts the containers, and ends when one fails for good
 //!  sfha-srv.wiki.slice             all processes of the containers; the lease covers it
 //! ```
 //!
@@ -15,6 +15,7 @@ use std::time::Duration;
 
 use sfha_core::config::ServiceKind;
 use sfha_core::config::compose::Location;
+use sfha_core::config::resources::{Service, default_start_timeout_ms};
 use sfha_core::refusal::invalid;
 use sfha_proto::{ErrorCode, Failure};
 use tokio::time::Instant;
@@ -27,17 +28,30 @@ use crate::io::ownership::writable_by_others;
 use crate::io::systemd::Systemd;
 
 mod data;
+mod inputs;
+mod leftovers;
 mod model;
 mod mounts;
 mod namesakes;
+mod notes;
+mod obstacles;
+mod plan;
 mod readiness;
+mod reason;
 mod run;
+mod version;
+mod watched;
+mod yaml;
 
 pub use data::Place;
-use model::Model;
+use inputs::Inputs;
+use model::{Model, Unread};
 use namesakes::Namesakes;
+use notes::{Note, Settings};
 pub use readiness::{Findings, watch_projects};
 pub use run::{Step, execute};
+pub use version::{Version, Versions};
+pub(crate) use version::{fetched_name, has_room_for, local_image};
 
 const KILL_INTERVAL: Duration = Duration::from_millis(20);
 
@@ -69,23 +83,81 @@ impl Project {
     /// # Errors
     /// `invalid-parameter`: Compose cannot read it. `project-name-taken`.
     pub async fn check(&self) -> Result<Vec<String>, Failure> {
-        let model =
-            Model::read(&self.folder).await.map_err(|_| invalid("folder", &self.folder, "project"))?;
+        let model = self.checked_model().await?;
         match self.namesakes(&model).await {
             Ok(Namesakes::Clash(other)) => {
                 Err(Failure::new(ErrorCode::ProjectNameTaken).with("name", model.name()).with("path", other))
             }
-            _ => Ok(local_data(&model, &[]).await.unwrap_or_default()),
+            _ => {
+                let stores = async { data::stores(&model, &docker::info().await?).await };
+                Ok(data::left_behind(&stores.await.unwrap_or_default(), &[]))
+            }
         }
+    }
+
+    /// Compose only reads the project again if it may have changed.
+    async fn model(&self) -> Result<Model, Unread> {
+        let inputs = Inputs::of(&self.folder).await;
+        match self.noted::<Model>(Note::Model) {
+            Some(model) if inputs.is_complete && model.inputs == inputs => Ok(model),
+            _ => self.read_model().await,
+        }
+    }
+
+    async fn read_model(&self) -> Result<Model, Unread> {
+        Model::read(&self.folder).await.inspect(|model| self.note(Note::Model, model))
+    }
+
+    async fn checked_model(&self) -> Result<Model, Failure> {
+        self.model().await.map_err(|why| match why {
+            Unread::Invalid => invalid("folder", &self.folder, "project"),
+            Unread::TimedOut => invalid("folder", &self.folder, "project-slow"),
+        })
+    }
+
+    /// Gives a new service the timeouts that its project needs. All nodes have to know how long a stop may take.
+    ///
+    /// # Errors
+    /// `invalid-parameter`: Compose cannot read it.
+    pub async fn suggest_timeouts(&self, service: &mut Service) -> Result<(), Failure> {
+        let model = self.checked_model().await?;
+        [service.start_timeout_ms, service.stop_timeout_ms] =
+            [plan::start_timeout(&model), plan::stop_timeout(&model)].map(|it| it.as_secs() * 1000);
+        Ok(())
+    }
+
+    /// Passes the settings of its service to the unit. Returns the start timeout: the project's, unless the service has its own.
+    pub async fn prepare_start(&self, service: &Service) -> Duration {
+        let mut start_timeout = Duration::from_millis(service.start_timeout_ms);
+        if service.start_timeout_ms == default_start_timeout_ms()
+            && let Ok(Ok(model)) = tokio::time::timeout(start_timeout, self.model()).await
+        {
+            start_timeout = plan::start_timeout(&model);
+        }
+        let (stop_timeout, replicated) =
+            (Duration::from_millis(service.stop_timeout_ms), service.replicated_folders().to_vec());
+        self.note(Note::Settings, &Settings { start_timeout, stop_timeout, replicated });
+        start_timeout
+    }
+
+    /// Why its last run has failed. It is only returned once.
+    #[must_use]
+    pub fn take_failure(&self) -> Option<String> {
+        self.noted(Note::Failure).inspect(|_| self.forget(Note::Failure))
+    }
+
+    /// What runs on this node.
+    #[must_use]
+    pub fn running_version(&self) -> Option<Version> {
+        self.noted(Note::Version)
     }
 
     /// A file or folder through which a user other than root can change what the project runs.
     #[must_use]
     pub fn writable_by_others(&self) -> Option<PathBuf> {
         let folder = PathBuf::from(&self.folder);
-        let mut files = readiness::project_files(&self.folder).into_iter();
-        writable_by_others(&folder)
-            .or_else(|| files.find_map(|(name, _)| writable_by_others(&folder.join(name))))
+        let mut files = inputs::project_files(&folder).into_iter();
+        writable_by_others(&folder).or_else(|| files.find_map(|file| writable_by_others(&file)))
     }
 
     /// The control group of its slice.
@@ -126,7 +198,8 @@ impl Project {
 
     /// Whether it runs here although sfha has not started it. An idle node whose Docker hangs holds up no other.
     pub async fn probe(&self) -> bool {
-        self.has_processes() || self.foreign().await.is_ok_and(|all| !all.is_empty())
+        let foreign = tokio::time::timeout(docker::QUICK_TIMEOUT, self.foreign());
+        self.has_processes() || matches!(foreign.await, Ok(Ok(all)) if !all.is_empty())
     }
 
     /// Ends what is left after its unit has stopped. Returns whether nothing runs any more. If the unit `was_started`,
@@ -151,8 +224,4 @@ impl Project {
         }
         !self.has_processes()
     }
-}
-
-async fn local_data(model: &Model, replicated: &[String]) -> io::Result<Vec<String>> {
-    Ok(data::left_behind(&data::stores(model, &docker::info().await?).await?, replicated))
 }

@@ -333,8 +333,11 @@ impl Task {
     }
 
     async fn start(&self, service: &Service, ends: u64) -> Result<(), ResourceProblem> {
+        let limit = match Project::of(&service.unit) {
+            Some(project) => project.prepare_start(service).await,
+            None => Duration::from_millis(service.start_timeout_ms),
+        };
         self.list_and_lease(service, ends).await?;
-        let limit = Duration::from_millis(service.start_timeout_ms);
         let began = SystemTime::now();
         // If this node is lost once the service is active, the others have to know that the guard covers it.
         let check = async {
@@ -350,8 +353,17 @@ impl Task {
         Ok(())
     }
 
-    /// Reports to the core why an agent's start has failed. No decision waits for that.
+    /// Reports to the core why a Compose project has failed, if it has.
+    fn explain_project(&self, service: &Service) {
+        if let Some(reason) = Project::of(&service.unit).and_then(|it| it.take_failure()) {
+            // Fails once the event loop has ended.
+            let _ = self.events.send(Event::ExitReason { name: self.name.clone(), reason });
+        }
+    }
+
+    /// Reports to the core why a start has failed. No decision waits for that.
     fn explain(&self, service: &Service, began: SystemTime) {
+        self.explain_project(service);
         if let ServiceKind::Ocf(_) = ServiceKind::of(&service.unit) {
             let (name, service, events) = (self.name.clone(), service.clone(), self.events.clone());
             tokio::spawn(async move {
@@ -385,6 +397,7 @@ impl Task {
         }
         self.leases.clear(&self.name, &service.unit);
         self.kept.remove(&self.name);
+        self.explain_project(service);
         info!(service = self.name, unit = service.unit, "service stopped");
         self.seal_volume(service).await;
         Ok(())

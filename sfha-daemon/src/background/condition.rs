@@ -40,8 +40,12 @@ pub async fn report(
     let (mut reported, mut without_guard) = (Condition::default(), 0_u32);
     for round in (0..DISK_ROUNDS).cycle() {
         clock::pause(INTERVAL).await;
-        let Findings { lacks, local_data } = projects.borrow().clone();
-        let mut found = Condition { disk: reported.disk.clone(), lacks, local_data, ..Condition::default() };
+        let Findings { lacks, local_data, containers, foreign } = projects.borrow().clone();
+        for name in foreign {
+            core.found_running(name).await;
+        }
+        let mut found =
+            Condition { disk: reported.disk.clone(), lacks, local_data, containers, ..Condition::default() };
         if round == 0 {
             let folder = folder.clone();
             found.disk = tokio::task::spawn_blocking(move || disk_fault(&folder)).await.unwrap_or_default();

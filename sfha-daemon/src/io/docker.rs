@@ -6,14 +6,19 @@ use std::time::Duration;
 
 use serde::Deserialize;
 use serde::de::DeserializeOwned;
-use serde_json::json;
+use serde_json::{Value, json};
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::net::UnixStream;
+
+pub mod images;
 
 pub const SOCKET: &str = "/run/docker.sock";
 
 /// For a question. Docker may hang for ever.
-const ANSWER_TIMEOUT: Duration = Duration::from_secs(3);
+const ANSWER_TIMEOUT: Duration = Duration::from_secs(10);
+
+/// For a question that other nodes wait for.
+pub const QUICK_TIMEOUT: Duration = Duration::from_secs(3);
 
 const CHANGE_TIMEOUT: Duration = Duration::from_secs(60);
 
@@ -28,6 +33,8 @@ const FOLDER_LABEL: &str = "com.docker.compose.project.working_dir";
 pub struct Container {
     pub id: String,
     pub name: String,
+    /// Its ID.
+    pub image: String,
     pub state: State,
     pub host_config: HostConfig,
     config: Config,
@@ -50,6 +57,33 @@ pub struct State {
     pub running: bool,
     pub pid: u32,
     pub exit_code: i64,
+    pub status: Phase,
+    health: Option<Checked>,
+}
+
+#[derive(Debug, PartialEq, Eq, Deserialize)]
+#[serde(rename_all = "lowercase")]
+pub enum Phase {
+    /// It has never run.
+    Created,
+    #[serde(other)]
+    Later,
+}
+
+#[derive(Debug, Deserialize)]
+#[serde(rename_all = "PascalCase")]
+struct Checked {
+    status: Health,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Deserialize)]
+#[serde(rename_all = "lowercase")]
+pub enum Health {
+    Starting,
+    Healthy,
+    Unhealthy,
+    #[serde(other)]
+    Unchecked,
 }
 
 #[derive(Debug, Deserialize)]
@@ -70,6 +104,9 @@ struct RestartPolicy {
 #[serde(rename_all = "PascalCase")]
 struct Config {
     labels: std::collections::BTreeMap<String, String>,
+    #[serde(default)]
+    healthcheck: Value,
+    shell: Option<Vec<String>>,
 }
 
 impl Container {
@@ -80,6 +117,30 @@ impl Container {
     /// The name of its service in the project.
     pub fn service(&self) -> &str {
         self.label("com.docker.compose.service")
+    }
+
+    /// Counts the containers of its service.
+    pub fn number(&self) -> &str {
+        self.label("com.docker.compose.container-number")
+    }
+
+    pub fn health(&self) -> Health {
+        self.state.health.as_ref().map_or(Health::Unchecked, |it| it.status)
+    }
+
+    /// Runs its health check now. Docker waits a whole interval before the first one.
+    pub async fn passes_check(&self) -> io::Result<bool> {
+        let check = &self.config.healthcheck;
+        let test: Vec<String> = serde_json::from_value(check["Test"].clone()).unwrap_or_default();
+        let Some((kind, words)) = test.split_first() else { return Ok(false) };
+        let shell = self.config.shell.clone().unwrap_or_else(|| vec!["/bin/sh".into(), "-c".into()]);
+        let command = if kind == "CMD-SHELL" { [&shell, words].concat() } else { words.to_vec() };
+        let body = json!({"Cmd": command, "AttachStdout": true, "AttachStderr": true}).to_string();
+        let created = call("POST", &format!("/containers/{}/exec", self.id), &body, ANSWER_TIMEOUT).await?;
+        let created: Value = serde_json::from_str(&created.unwrap_or_default())?;
+        let path = format!("/exec/{}", created["Id"].as_str().unwrap_or_default());
+        call("POST", &format!("{path}/start"), "{}", ANSWER_TIMEOUT).await?;
+        Ok(get::<Value>(&format!("{path}/json")).await?.is_some_and(|it| it["ExitCode"] == 0))
     }
 
     /// The folder of its project.
@@ -130,23 +191,13 @@ pub async fn container(id: &str) -> io::Result<Option<Container>> {
     get(&format!("/containers/{id}/json")).await
 }
 
-pub async fn has_image(name: &str) -> io::Result<bool> {
-    Ok(get::<serde::de::IgnoredAny>(&format!("/images/{}/json", escaped(name))).await?.is_some())
-}
-
-/// The paths for which an image gets anonymous volumes.
-pub async fn volumes_of_image(name: &str) -> io::Result<Vec<String>> {
-    let image: serde_json::Value = get(&format!("/images/{}/json", escaped(name))).await?.unwrap_or_default();
-    Ok(image["Config"]["Volumes"].as_object().into_iter().flat_map(|all| all.keys().cloned()).collect())
-}
-
 /// Inspects a volume. Its options may hold a password.
-pub async fn volume(name: &str) -> io::Result<Option<serde_json::Value>> {
+pub async fn volume(name: &str) -> io::Result<Option<Value>> {
     get(&format!("/volumes/{}", escaped(name))).await
 }
 
 pub async fn ping() -> io::Result<()> {
-    call("GET", "/_ping", "", ANSWER_TIMEOUT).await.map(drop)
+    call("GET", "/_ping", "", QUICK_TIMEOUT).await.map(drop)
 }
 
 #[derive(Debug, Clone, Deserialize)]
@@ -174,13 +225,35 @@ pub async fn info() -> io::Result<Info> {
 }
 
 /// `description` has at least a `Name`.
-pub async fn create_volume(description: &serde_json::Value) -> io::Result<()> {
+pub async fn create_volume(description: &Value) -> io::Result<()> {
     call("POST", "/volumes/create", &description.to_string(), CHANGE_TIMEOUT).await.map(drop)
 }
 
 /// Removes a stopped container. Its volumes stay.
 pub async fn remove(id: &str) -> io::Result<()> {
     call("DELETE", &format!("/containers/{id}"), "", CHANGE_TIMEOUT).await.map(drop)
+}
+
+/// By its name or its ID.
+pub async fn has_network(name: &str) -> io::Result<bool> {
+    Ok(call("GET", &format!("/networks/{}", escaped(name)), "", ANSWER_TIMEOUT).await?.is_some())
+}
+
+/// Removes the networks of a project on which no container runs.
+pub async fn remove_networks(project: &str) -> io::Result<()> {
+    let filter = json!({"label": [format!("com.docker.compose.project={project}")]}).to_string();
+    call("POST", &format!("/networks/prune?filters={}", escaped(&filter)), "", CHANGE_TIMEOUT).await.map(drop)
+}
+
+pub async fn start(id: &str) -> io::Result<()> {
+    call("POST", &format!("/containers/{id}/start"), "", CHANGE_TIMEOUT).await.map(drop)
+}
+
+/// Docker kills the container after `grace`.
+pub async fn stop_within(id: &str, grace: Duration) -> io::Result<()> {
+    call("POST", &format!("/containers/{id}/stop?t={}", grace.as_secs()), "", grace + ANSWER_TIMEOUT)
+        .await
+        .map(drop)
 }
 
 /// Stops a container, and keeps Docker from starting it again. It is not removed.
@@ -205,16 +278,24 @@ async fn call(method: &str, path: &str, body: &str, limit: Duration) -> io::Resu
         let head =
             format!("Host: docker\r\nContent-Type: application/json\r\nContent-Length: {}", body.len());
         stream.write_all(format!("{method} {path} HTTP/1.0\r\n{head}\r\n\r\n{body}").as_bytes()).await?;
-        let mut answer = String::new();
-        stream.take(MAX_ANSWER_BYTES).read_to_string(&mut answer).await?;
-        io::Result::Ok(answer)
+        answer(stream).await
     };
-    let answer = tokio::time::timeout(limit, exchange).await??;
+    tokio::time::timeout(limit, exchange).await?
+}
+
+async fn answer(stream: UnixStream) -> io::Result<Option<String>> {
+    let mut answer = Vec::new();
+    stream.take(MAX_ANSWER_BYTES).read_to_end(&mut answer).await?;
+    let answer = String::from_utf8_lossy(&answer);
     let (head, body) = answer.split_once("\r\n\r\n").unwrap_or_default();
     match head.split(' ').nth(1).and_then(|status| status.parse::<u16>().ok()) {
         Some(200..400) => Ok(Some(body.to_owned())),
         Some(NOT_FOUND) => Ok(None),
-        status => Err(io::Error::other(format!("Docker answers with status {}", status.unwrap_or_default()))),
+        status => {
+            let said: Value = serde_json::from_str(body).unwrap_or_default();
+            let bare = || format!("Docker answers with status {}", status.unwrap_or_default());
+            Err(io::Error::other(said["message"].as_str().map_or_else(bare, str::to_owned)))
+        }
     }
 }
 

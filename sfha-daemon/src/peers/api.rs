@@ -58,6 +58,8 @@ pub enum Request {
         /// As the state names it.
         id: String,
     },
+    /// The answer is the versions of the Compose projects that run there.
+    Projects,
     /// The answer is a list of the events that a node has missed.
     Missed {
         /// Its name.
@@ -165,6 +167,7 @@ impl Service for Api {
             Request::RotateKey { step, by } => {
                 encode(&on_behalf_of(by.map(Operator::from), self.rotate_key(step)).await)
             }
+            Request::Projects => encode(&Ok(super::projects::running(&self.core.state()))),
             Request::Secret { id } => {
                 let text =
                     self.node.secret.find(&id).map(|secret| Zeroizing::new(STANDARD.encode(secret.reveal())));
@@ -312,6 +315,7 @@ pub(super) fn authorise(
             }
         }
         Request::State
+        | Request::Projects
         | Request::Secret { .. }
         | Request::RotateKey { .. }
         | Request::Missed { .. }

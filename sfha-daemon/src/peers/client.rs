@@ -16,6 +16,7 @@ use tokio::time::Instant;
 use tracing::debug;
 use zeroize::Zeroizing;
 
+use crate::actuators::compose::Versions;
 use crate::error::describe;
 use crate::io::wireguard::{PrivateKey, PublicKey};
 use crate::peers::api::{Admission, JoinRequest, Request};
@@ -184,6 +185,14 @@ impl Connection {
         match self {
             Self::Channel(mut channel) => ask(&mut channel, &Request::Secret { id }, deadline).await,
             Self::Http(_) => Ok(None),
+        }
+    }
+
+    /// Reads the versions of the Compose projects that run there.
+    pub(super) async fn projects(self, deadline: Instant) -> Result<Versions, Failure> {
+        match self {
+            Self::Channel(mut channel) => ask(&mut channel, &Request::Projects, deadline).await,
+            Self::Http(_) => Ok(Versions::new()),
         }
     }
 

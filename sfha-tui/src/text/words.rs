@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use sfha_proto::mesh::{Backend, EndpointProblem, LinkStatus, PeerState, PeerStatus, Rotating, TokenState};
 use sfha_proto::message::{FailoverDone, RotateStep, Step};
+use sfha_proto::readiness::Obstacle;
 use sfha_proto::simulate::{Change, Unserved};
 use sfha_proto::status::{
     CheckKind, ClusterStatus, ConstraintStatus, HealthStatus, Lacking, Load, NodeStatus, Phase,
@@ -155,12 +156,23 @@ pub fn service_problem(service: &ServiceStatus) -> Option<String> {
     let elsewhere = (!service.elsewhere.is_empty())
         .then(|| t!("service-elsewhere", names = service.elsewhere.join(", ")));
     let own = service.problem.as_ref().map(problem);
-    let said = service.exit_reasons.iter().next().filter(|_| own.is_some());
+    let is_barred =
+        |node: &str| service.not_ready.iter().any(|it| it.node == node && it.reason == Obstacle::Failed);
+    let containers = service
+        .container_problems
+        .iter()
+        .map(|(name, problem)| t!("service-container", name = name.as_str(), problem = problem.as_str()));
+    let said = service.exit_reasons.iter().find(|(node, _)| own.is_some() || is_barred(node));
     let said = said.map(|(node, reason)| {
         t!("service-exit-reason", node = node.as_str(), reason = copies::problem(&reason.as_str().into()))
     });
-    let found: Vec<String> =
-        own.into_iter().chain(said).chain(apart_from(&service.apart_from)).chain(elsewhere).collect();
+    let found: Vec<String> = own
+        .into_iter()
+        .chain(said)
+        .chain(containers)
+        .chain(apart_from(&service.apart_from))
+        .chain(elsewhere)
+        .collect();
     (!found.is_empty()).then(|| found.join(", "))
 }
 

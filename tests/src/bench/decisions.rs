@@ -165,6 +165,7 @@ fn kind(event: &Event) -> &'static str {
         Event::CleanUp { .. } => "clean-up",
         Event::Restart { .. } => "restart",
         Event::ExitReason { .. } => "exit reason",
+        Event::Found { .. } => "found",
         Event::ActionFinished { .. } => "action finished",
         Event::Vanished { .. } => "vanished",
         Event::Impaired { .. } => "lacks",

@@ -13,7 +13,7 @@ use crate::common::{diagnosis, lab_of, stays};
 use crate::guard::{heartbeats, ran_on};
 use crate::recipes::{holder, moved, on_all, page_at, remove};
 
-const IMAGE: &str = "docker.io/library/nginx";
+pub const IMAGE: &str = "docker.io/library/nginx";
 
 /// The image's program serves a page. If it has the node's `/root`, it also logs heartbeats and ignores signals.
 const FILES: &str = r#"
@@ -38,11 +38,18 @@ systemctl enable --now --quiet network-of-page
 /// Added to the page's project.
 const WRITES: &str = "    volumes: [\"/root:/node\"]\n    stop_grace_period: 1s\n";
 
-fn import(node: &Node, engine: &str) {
+pub fn import(node: &Node, engine: &str) {
     node.sh(&format!(
         "tar -C /image -c . | /usr/bin/{engine} import --change 'CMD /bin/sh /serve' - {IMAGE}"
     ))
     .unwrap();
+}
+
+/// Two imports of the same files are two images.
+fn copy_image(from: &Node, to: &Node, engine: &str) {
+    let archive = from.sh(&format!("/usr/bin/{engine} save {IMAGE} | base64")).unwrap();
+    to.write_file("/root/image", &archive).unwrap();
+    to.sh(&format!("base64 -d /root/image | /usr/bin/{engine} load")).unwrap();
 }
 
 /// The lab has its own way to packages and images.
@@ -56,7 +63,7 @@ pub fn follow(cluster: &Cluster, heading: &str) {
 }
 
 /// The first two nodes have the packages. A third one only votes.
-fn prepared(debian: Debian, label: &str, nodes: usize, engine: &str, packages: &[&str]) -> Cluster {
+pub fn prepared(debian: Debian, label: &str, nodes: usize, engine: &str, packages: &[&str]) -> Cluster {
     prepared_in(Cluster::formed_in(lab_of(debian, label).nodes(nodes)).unwrap(), debian, engine, packages)
 }
 
@@ -72,17 +79,17 @@ pub fn prepared_in(cluster: Cluster, debian: Debian, engine: &str, packages: &[&
             // systemctl fails on an init script whose links the lab has removed.
             node.sh("rm -f /etc/init.d/docker; systemctl enable --now docker").unwrap();
         }
-        import(node, engine);
+        if node.index() == 0 { import(node, engine) } else { copy_image(cluster.node(0), node, engine) }
     }
     cluster
 }
 
-fn containers(node: &Node, engine: &str) -> usize {
+pub fn containers(node: &Node, engine: &str) -> usize {
     node.sh(&format!("/usr/bin/{engine} ps --quiet")).unwrap().lines().count()
 }
 
 /// Waits until the first two nodes agree on what that node lacks for `wiki`.
-fn wait_lack(cluster: &Cluster, node: usize, wanted: Option<Obstacle>) {
+pub fn wait_lack(cluster: &Cluster, node: usize, wanted: Option<Obstacle>) {
     let lack = |asked| {
         let wiki = cluster.look(asked)?.services.into_iter().find(|it| it.name == "wiki")?;
         Some(
@@ -138,6 +145,8 @@ fn check_compose(debian: Debian) {
     cluster.node(second).sh(&format!("/usr/bin/docker rmi {IMAGE}")).unwrap();
     wait_lack(&cluster, second, Some(Obstacle::NoImage));
     import(cluster.node(second), "docker");
+    wait_lack(&cluster, second, Some(Obstacle::OtherImage));
+    copy_image(cluster.node(first), cluster.node(second), "docker");
     wait_lack(&cluster, second, None);
 
     // Cut off while Docker hangs.

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 use sfha_proto::readiness::Obstacle;
-use sfha_proto::status::DiskFault;
+use sfha_proto::status::{ContainerProblem, DiskFault};
 
 /// It goes into the status; only its [`Weakness`] counts in placement. The default is a node on which all is well.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -24,6 +24,9 @@ pub struct Condition {
     pub lacks: BTreeMap<String, (Obstacle, Option<String>)>,
     /// The volumes and folders that a Compose project would leave behind on this node, by service.
     pub local_data: BTreeMap<String, Vec<String>>,
+    /// The containers that are in trouble, by service and by their name in its Compose project.
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    pub containers: BTreeMap<String, BTreeMap<String, ContainerProblem>>,
     /// The services that it holds in maintenance, and whose unit is down. The core finds them itself.
     pub stopped: BTreeSet<String>,
     /// Why OCF agents could not start their services, in their words. The core keeps them itself.

@@ -3,6 +3,7 @@
 use sfha_proto::status::ServiceState;
 
 use super::{Arc, ClusterStatus, Condition, Draft, EventKind, ServiceStatus, Tracker, VipState, VipStatus};
+use crate::config::ServiceKind;
 use std::collections::BTreeSet;
 
 /// The node that serves a VIP. A VIP with an address conflict is still served while its holder defends it.
@@ -66,6 +67,7 @@ impl Tracker {
             match before.services.iter().find(|was| was.name == service.name) {
                 Some(was) => {
                     self.service(was, service, status);
+                    self.project(was, service);
                     self.copies(was, service);
                     self.kept_data(was, service);
                     self.copy_troubles(service);
@@ -262,6 +264,25 @@ impl Tracker {
                     self.emit(draft.ending(begin.as_ref(), self.now.at));
                 }
                 _ => {}
+            }
+        }
+    }
+
+    /// What Docker reports about a Compose project.
+    fn project(&mut self, was: &ServiceStatus, service: &ServiceStatus) {
+        let draft = |node: &str| Draft::new(EventKind::ProjectProblem).resource(&service.name).node(node);
+        for (node, reason) in &service.exit_reasons {
+            if was.exit_reasons.get(node) != Some(reason)
+                && ServiceKind::of(&service.unit).project().is_some()
+            {
+                self.emit(draft(node).detail(reason));
+            }
+        }
+        for (name, problem) in &service.container_problems {
+            if let Some(node) = &service.holder
+                && was.container_problems.get(name) != Some(problem)
+            {
+                self.emit(draft(node).detail(format!("{name}: {problem}")));
             }
         }
     }

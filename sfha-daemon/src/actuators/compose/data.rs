@@ -9,9 +9,9 @@ use serde_json::json;
 use sfha_core::refusal::invalid;
 use sfha_proto::Failure;
 
-use super::Project;
 use super::model::Model;
 use super::mounts::{self, Mount, Storage, is_inside, list, storage_of};
+use super::{Project, local_image};
 use crate::io::docker::{self, Container, Info};
 
 /// No folder is replicated that has one of these in it: they belong to the node.
@@ -69,11 +69,10 @@ impl Project {
     /// # Errors
     /// `invalid-parameter`: Compose cannot read it, Docker does not answer, or an image is missing, which may declare volumes.
     pub async fn data(&self) -> Result<Vec<Place>, Failure> {
-        let model =
-            Model::read(&self.folder).await.map_err(|_| invalid("folder", &self.folder, "project"))?;
+        let model = self.checked_model().await?;
         let silent = |_| invalid("folder", &self.folder, "project-docker");
         for image in model.images() {
-            if !docker::has_image(&image).await.map_err(silent)? {
+            if local_image(&image).await.map_err(silent)?.is_none() {
                 return Err(invalid("image", &image, "project-image"));
             }
         }
@@ -122,7 +121,7 @@ pub async fn stores(model: &Model, info: &Info) -> io::Result<Vec<Store>> {
         path: Some(source.replace("$$", "$")),
     };
     for (service, entry) in model.services() {
-        let mut anonymous = docker::volumes_of_image(&model.image_of(service)).await?;
+        let mut anonymous = local_image(&model.image_of(service)).await?.unwrap_or_default().volumes;
         anonymous.retain(|target| !is_covered(model, service, target));
         for mount in list(&entry["volumes"]).filter_map(Mount::read).filter(|it| it.is_written) {
             match mount.source {
@@ -203,11 +202,32 @@ pub fn left_behind(stores: &[Store], replicated: &[String]) -> Vec<String> {
     names.collect::<BTreeSet<_>>().into_iter().collect()
 }
 
-/// Makes the project use the volumes whose folders replication has made.
-pub async fn adopt_volumes(model: &mut Model, info: &Info) -> io::Result<()> {
+/// The replicated folder of a volume that Docker keeps elsewhere on this node.
+pub fn misplaced<'a>(stores: &[Store], replicated: &'a [String]) -> Option<&'a String> {
+    stores.iter().find_map(|Store { kind, path }| {
+        let (Kind::Named { name, .. } | Kind::Anonymous { name, .. }) = kind else { return None };
+        path.as_ref().filter(|path| !is_inside(path, replicated))?;
+        replicated.iter().find(|it| it.ends_with(&format!("/{name}/_data")))
+    })
+}
+
+/// Makes the project use the volumes whose folders replication has made. Fails if it would start without `replicated` data.
+pub async fn adopt_volumes(model: &mut Model, info: &Info, replicated: &[String]) -> io::Result<()> {
+    let (stores, table) = (stores(model, info).await?, mounts::table());
+    // Docker 23 unmounts the folders of all volumes when it starts.
+    let is_unmounted = |it: &&String| {
+        it.ends_with("/_data")
+            && !table.contains(&format!(" {} ", mounts::resolved(it).replace(' ', "\\040")))
+    };
+    if let Some(folder) = misplaced(&stores, replicated).or_else(|| replicated.iter().find(is_unmounted)) {
+        return Err(io::Error::other(format!("{folder} is not mounted on Docker's volume")));
+    }
     let containers = docker::containers_of_name(model.name()).await?;
-    for Store { kind, path } in stores(model, info).await? {
-        let Some(path) = path.filter(|it| Path::new(it).is_dir()) else { continue };
+    for Store { kind, path } in stores {
+        let Some(path) = path.filter(|it| !matches!(kind, Kind::Bind { .. }) && Path::new(it).is_dir())
+        else {
+            continue;
+        };
         match &kind {
             Kind::Bind { .. } => {}
             Kind::Named { key, name } => register(model, key, name, &path).await?,

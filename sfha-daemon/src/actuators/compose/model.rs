@@ -1,15 +1,20 @@
-//! A project as Compose reads it, and the commands of Compose. It may hold secrets, and is never written or logged.
+//! A project as Compose reads it, and the commands of Compose. It may hold secrets, and is never logged or written to a disk.
 
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 use std::process::Stdio;
 use std::time::Duration;
 
-use anyhow::{Context as _, Result, anyhow, ensure};
+use anyhow::{Context as _, Result, ensure};
+use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value};
-use tokio::io::AsyncWriteExt as _;
+use sha2::{Digest as _, Sha256};
+use tokio::io::{AsyncBufReadExt as _, AsyncWriteExt as _, BufReader};
 use tokio::process::Command;
 
+use super::inputs::{Digest, Inputs};
 use super::mounts::{Mount, list};
+use super::{reason, yaml};
 use crate::actuators::child;
 
 /// Docker's plugin, then the separate program of Debian 12.
@@ -17,41 +22,78 @@ const PROGRAMS: [&[&str]; 2] = [&["docker", "compose"], &["docker-compose"]];
 
 const READ_TIMEOUT: Duration = Duration::from_secs(30);
 
+#[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
+pub enum Unread {
+    #[error("Compose is missing or cannot read the project; in its folder, run: docker compose config")]
+    Invalid,
+    #[error("docker compose config: timed out")]
+    TimedOut,
+}
+
+#[derive(Clone, Default, Serialize, Deserialize)]
 pub struct Model {
-    program: &'static [&'static str],
+    program: Vec<String>,
     folder: String,
     document: Value,
     name: String,
+    pub inputs: Inputs,
 }
 
 impl Model {
     /// Compose finds the files, merges them and fills in the variables. Its errors can quote these, and are dropped.
-    pub async fn read(folder: &str) -> Result<Self> {
-        // Otherwise Compose looks in the folders above.
-        let files = ["compose.yaml", "compose.yml", "docker-compose.yaml", "docker-compose.yml", ".env"];
-        ensure!(
-            files.iter().any(|file| Path::new(folder).join(file).is_file()),
-            "{folder} has no compose.yaml"
-        );
-        for program in PROGRAMS {
-            let output = tokio::time::timeout(
-                READ_TIMEOUT,
-                command(program, folder).arg("config").stdin(Stdio::null()).output(),
-            )
-            .await;
-            if let Ok(Ok(output)) = output
-                && output.status.success()
-            {
-                let document: Value = serde_yaml::from_slice(&output.stdout)
-                    .map_err(|_| anyhow!("unreadable output of Compose"))?;
-                let variables = std::fs::read(Path::new(folder).join(".env")).unwrap_or_default();
-                let name = document["name"].as_str().map(str::to_owned);
-                let name =
-                    name.unwrap_or_else(|| name_in_version_1(folder, &String::from_utf8_lossy(&variables)));
-                return Ok(Self { program, folder: folder.to_owned(), document, name });
-            }
+    pub async fn read(folder: &str) -> Result<Self, Unread> {
+        let mut inputs = Inputs::of(folder).await;
+        if !inputs.has_project {
+            return Err(Unread::Invalid);
         }
-        Err(anyhow!("Compose is missing or cannot read the project; in {folder}, run: docker compose config"))
+        for program in PROGRAMS {
+            let program: Vec<String> = program.iter().map(ToString::to_string).collect();
+            let output = command(&program, folder).arg("config").stdin(Stdio::null()).output();
+            let output = tokio::time::timeout(READ_TIMEOUT, output).await.map_err(|_| Unread::TimedOut)?;
+            let Some(output) = output.ok().filter(|it| it.status.success()) else { continue };
+            let document = yaml::parse(&output.stdout).filter(Value::is_object).ok_or(Unread::Invalid)?;
+            let name = document["name"]
+                .as_str()
+                .map_or_else(|| name_in_version_1(folder, &inputs.variables), str::to_owned);
+            // A file may have changed meanwhile.
+            inputs.is_complete &= inputs == Inputs::of(folder).await;
+            let mut model = Self { program, folder: folder.to_owned(), document, name, inputs };
+            model.drop_inactive();
+            return Ok(model);
+        }
+        Err(Unread::Invalid)
+    }
+
+    #[cfg(test)]
+    pub fn of(document: Value) -> Self {
+        Self { document, ..Self::default() }
+    }
+
+    /// Version 1 also prints the services of profiles that are not active.
+    fn drop_inactive(&mut self) {
+        let chosen = self.inputs.variables.get("COMPOSE_PROFILES").map_or("", String::as_str);
+        let is_active = |it: &Value| {
+            it["profiles"][0].is_null()
+                || list(&it["profiles"]).any(|name| chosen.split(',').any(|it| name == it))
+        };
+        if self.is_of_version_1()
+            && let Some(services) = self.document["services"].as_object_mut()
+        {
+            services.retain(|_, service| is_active(service));
+        }
+    }
+
+    pub fn digest(&self) -> Digest {
+        Sha256::digest(self.document.to_string()).into()
+    }
+
+    /// The entries of `volumes`, `networks`, `secrets` or `configs`.
+    pub fn section(&self, name: &str) -> impl Iterator<Item = (&String, &Value)> {
+        self.document[name].as_object().into_iter().flatten()
+    }
+
+    pub fn set_image(&mut self, service: &str, image: String) {
+        self.document["services"][service]["image"] = image.into();
     }
 
     /// The name by which Compose knows the project's containers.
@@ -90,7 +132,7 @@ impl Model {
         self.service(service)["image"].as_str().map_or_else(built, str::to_owned)
     }
 
-    pub fn images(&self) -> Vec<String> {
+    pub fn images(&self) -> BTreeSet<String> {
         self.services().map(|(name, _)| self.image_of(name)).collect()
     }
 
@@ -108,14 +150,7 @@ impl Model {
         self.document["volumes"][name] = serde_json::json!({"external": true, "name": name});
     }
 
-    /// Whether a container of that service may end, as a migration does: Docker would not start it again.
-    pub fn may_end(&self, service: &str) -> bool {
-        let service = &self.document["services"][service];
-        !matches!(service["restart"].as_str(), Some("always" | "unless-stopped"))
-            && service["deploy"]["restart_policy"]["condition"] != "any"
-    }
-
-    /// With all containers below the control group `parent`, and none that Docker restarts.
+    /// With all containers below the control group `parent`, and none that Docker restarts or Compose waits for.
     fn confined(&self, parent: &str) -> Value {
         let mut document = self.document.clone();
         let services = document.get_mut("services").and_then(Value::as_object_mut);
@@ -125,47 +160,55 @@ impl Model {
             if let Some(Value::Object(deploy)) = service.get_mut("deploy") {
                 deploy.remove("restart_policy");
             }
+            // A takeover neither waits for a registry, nor gets another version from it.
+            service.retain(|key, value| key != "pull_policy" || value == "never");
+            let needs = service.get_mut("depends_on").and_then(Value::as_object_mut);
+            for need in needs.into_iter().flat_map(Map::values_mut).filter_map(Value::as_object_mut) {
+                need.insert("condition".to_owned(), "service_started".into());
+            }
         }
         document
     }
 
-    /// Runs a command of Compose on the confined project. Its messages go to the unit's journal.
+    /// Runs a command of Compose on the confined project. Its messages go to the unit's journal, and the last error is returned.
     pub async fn run(&self, parent: &str, arguments: &[&str]) -> Result<()> {
-        let mut command = command(self.program, &self.folder);
+        let mut command = command(&self.program, &self.folder);
         command
             .args(["--project-directory", &self.folder, "--file", "-"])
             .args(arguments)
-            .stdin(Stdio::piped());
-        let mut child = command.spawn().context("cannot run Compose")?;
-        if let Some(mut input) = child.stdin.take() {
+            .stdin(Stdio::piped())
+            .stderr(Stdio::piped());
+        let mut compose = child::Running::start(&mut command).context("cannot run Compose")?;
+        if let Some(mut input) = compose.child.stdin.take() {
             input.write_all(self.confined(parent).to_string().as_bytes()).await?;
         }
-        let status = child.wait().await?;
-        ensure!(status.success(), "compose {}: {status}", arguments.join(" "));
+        let mut lines =
+            BufReader::new(compose.child.stderr.take().context("cannot read from Compose")?).split(b'\n');
+        let mut said = String::new();
+        while let Some(line) = lines.next_segment().await? {
+            let line = String::from_utf8_lossy(&line);
+            eprintln!("{}", reason::without_secrets(&line, self));
+            if reason::weight(&line) >= reason::weight(&said) {
+                said = line.into_owned();
+            }
+        }
+        let status = compose.child.wait().await?;
+        ensure!(status.success(), "{}", if said.is_empty() { status.to_string() } else { said });
         Ok(())
     }
 }
 
-/// Version 1 of Compose does not print the name. `variables` is the text of `.env`.
-fn name_in_version_1(folder: &str, variables: &str) -> String {
-    let value = |line: &str| {
-        let (name, value) = line.trim().trim_start_matches("export ").split_once('=')?;
-        (name.trim() == "COMPOSE_PROJECT_NAME")
-            .then(|| value.split(" #").next().unwrap_or_default().to_owned())
-    };
-    let chosen = variables
-        .trim_start_matches('\u{feff}')
-        .lines()
-        .rev()
-        .find_map(value)
-        .filter(|name| !name.is_empty());
-    let mut name = chosen.as_deref().or(folder.rsplit('/').next()).unwrap_or_default().to_lowercase();
+/// Version 1 of Compose does not print the name.
+fn name_in_version_1(folder: &str, variables: &BTreeMap<String, String>) -> String {
+    let chosen = variables.get("COMPOSE_PROJECT_NAME").filter(|name| !name.is_empty());
+    let mut name =
+        chosen.map(String::as_str).or(folder.rsplit('/').next()).unwrap_or_default().to_lowercase();
     name.retain(|c| c.is_ascii_alphanumeric() || "-_".contains(c));
     name
 }
 
-fn command(program: &[&str], folder: &str) -> Command {
-    let mut command = child::command(program[0], None);
+fn command(program: &[String], folder: &str) -> Command {
+    let mut command = child::command(&program[0], None);
     // Root's current context could name another machine, or a Docker without root.
     command.env("DOCKER_HOST", format!("unix://{}", crate::io::docker::SOCKET));
     // `.env` could turn it on.
@@ -193,7 +236,11 @@ mod tests {
             ("#COMPOSE_PROJECT_NAME=a\nCOMPOSE_PROJECT_NAME=\n", "mywiki_2"),
             ("COMPOSE_PROJECT_NAME=a\r\nexport COMPOSE_PROJECT_NAME = \"Shop-1\" # b\r\n", "shop-1"),
         ] {
-            assert_eq!(name_in_version_1("/srv/My.Wiki_2", variables), name, "{variables}");
+            assert_eq!(
+                name_in_version_1("/srv/My.Wiki_2", &super::super::inputs::variables(variables)),
+                name,
+                "{variables}"
+            );
         }
     }
 
@@ -204,13 +251,13 @@ mod tests {
             "db": {"image": "postgres:15", "deploy": {"replicas": 1, "restart_policy": {"condition": "any"}}},
             "migrate": {"build": {}, "restart": "on-failure"},
         }});
-        let model = Model { program: PROGRAMS[0], folder: String::new(), document, name: String::new() };
+        let model = Model::of(document);
         let confined = model.confined("x.slice");
         for service in confined["services"].as_object().unwrap().values() {
             assert_eq!((&service["cgroup_parent"], &service["restart"]), (&json!("x.slice"), &json!("no")));
         }
         assert_eq!(confined["services"]["db"]["deploy"], json!({"replicas": 1}));
-        assert_eq!(["web", "db", "migrate"].map(|service| model.may_end(service)), [false, false, true]);
+
         assert_eq!(model.images().len(), 3);
     }
 }

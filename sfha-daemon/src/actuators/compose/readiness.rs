@@ -1,19 +1,22 @@
-//! What this node lacks to start each Compose project, and what a project would leave behind here.
+//! Watches the Compose projects on this node: what it lacks to start them, what they would leave behind, and their containers.
 
-use std::collections::BTreeMap;
-use std::fs;
+use std::collections::{BTreeMap, BTreeSet};
+use std::io;
 use std::sync::Arc;
-use std::time::{Duration, SystemTime};
+use std::time::Duration;
 
 use sfha_core::ClusterState;
+use sfha_core::config::resources::Service;
 use sfha_proto::readiness::Obstacle;
 use tokio::sync::watch;
 use tokio::time::Instant;
 
-use super::model::Model;
-use super::namesakes::Namesakes;
-use super::{Project, local_data};
-use crate::io::docker;
+use super::inputs::Inputs;
+use super::model::{Model, Unread};
+use super::notes::{Note, Problems};
+use super::obstacles::{Candidate, Lack};
+use super::{Project, Version, Versions, data};
+use crate::io::docker::{self, Info};
 
 const INTERVAL: Duration = Duration::from_secs(3);
 
@@ -29,86 +32,115 @@ pub struct Findings {
     pub lacks: BTreeMap<String, Lack>,
     /// Only where the operator has not set `local_data`.
     pub local_data: BTreeMap<String, Vec<String>>,
+    /// Of the projects that run here.
+    pub containers: BTreeMap<String, Problems>,
+    /// The projects that were started here without sfha.
+    pub foreign: BTreeSet<String>,
 }
-
-/// A reason, and what it is about.
-type Lack = (Obstacle, Option<String>);
 
 /// What Compose found in a folder.
 struct Read {
-    files: Vec<(std::ffi::OsString, SystemTime)>,
+    inputs: Inputs,
     until: Instant,
-    /// `None` if it could not read the project.
-    model: Option<Model>,
+    model: Result<Model, Unread>,
 }
 
-/// Runs until the event loop has ended.
+struct Watcher {
+    project: Project,
+    read: Option<Read>,
+    /// The last read has failed.
+    has_failed: bool,
+    /// Kept while Docker answers, until the next read.
+    info: Option<Info>,
+}
+
+/// Runs until the event loop has ended. `wanted` has what other nodes run.
 pub async fn watch_projects(
     mut states: watch::Receiver<Arc<ClusterState>>,
+    mut wanted: watch::Receiver<Versions>,
     findings: watch::Sender<Findings>,
 ) {
-    let mut known = BTreeMap::new();
+    let mut watchers: BTreeMap<String, Watcher> = BTreeMap::new();
     loop {
         let state = Arc::clone(&states.borrow_and_update());
-        let projects: Vec<(&String, Project)> =
-            state.services.iter().filter_map(|(name, it)| Some((name, Project::of(&it.unit)?))).collect();
-        known.retain(|known, _| projects.iter().any(|(_, project)| project.folder == *known));
-        let has_docker = !projects.is_empty() && docker::ping().await.is_ok();
-        let mut found = Findings::default();
-        for (name, project) in &projects {
-            let lack =
-                if has_docker { lack(project, &mut known).await } else { Some((Obstacle::NoDocker, None)) };
-            found.lacks.extend(lack.map(|lack| ((*name).clone(), lack)));
-            let is_meant = state.services.get(*name).is_some_and(|it| it.local_data);
-            if let Some(model) = known
-                .get(&project.folder)
-                .and_then(|read| read.model.as_ref())
-                .filter(|_| has_docker && !is_meant)
-            {
-                found.local_data.insert((*name).clone(), local_data(model, &[]).await.unwrap_or_default());
-            }
+        let versions = wanted.borrow_and_update().clone();
+        let (mut found, mut earlier) = (Findings::default(), std::mem::take(&mut watchers));
+        for (name, service) in &state.services {
+            let Some(project) = Project::of(&service.unit) else { continue };
+            let problems = project.noted::<Problems>(Note::Problems).filter(|it| !it.is_empty());
+            found.containers.extend(problems.map(|it| (name.clone(), it)));
+            let mut watcher = earlier.remove(&service.unit).unwrap_or(Watcher {
+                project,
+                read: None,
+                has_failed: false,
+                info: None,
+            });
+            let lack = watcher.look(name, service, versions.get(name), &mut found).await;
+            found.lacks.extend(lack.unwrap_or(Some((Obstacle::NoDocker, None))).map(|it| (name.clone(), it)));
+            watchers.insert(service.unit.clone(), watcher);
         }
-        found.local_data.retain(|_, data| !data.is_empty());
+        earlier.values().for_each(|removed| removed.project.forget(Note::Model));
         findings.send_replace(found);
         tokio::select! {
             changed = states.changed() => if changed.is_err() { return },
-            () = tokio::time::sleep(INTERVAL), if !projects.is_empty() => {}
+            Ok(()) = wanted.changed() => {}
+            () = tokio::time::sleep(INTERVAL), if !watchers.is_empty() => {}
         }
     }
 }
 
-async fn lack(project: &Project, known: &mut BTreeMap<String, Read>) -> Option<Lack> {
-    let (folder, path) = (&project.folder, project.folder.clone());
-    let files = tokio::task::spawn_blocking(move || project_files(&path)).await.unwrap_or_default();
-    if known.get(folder).is_none_or(|read| read.files != files || read.until <= Instant::now()) {
-        let model = Model::read(folder).await.ok();
-        let until = Instant::now() + if model.is_some() { READ_INTERVAL } else { RETRY_INTERVAL };
-        known.insert(folder.clone(), Read { files, until, model });
+impl Watcher {
+    async fn look(
+        &mut self,
+        name: &str,
+        service: &Service,
+        wanted: Option<&Version>,
+        found: &mut Findings,
+    ) -> io::Result<Option<Lack>> {
+        docker::ping().await.inspect_err(|_| self.info = None)?;
+        self.refresh().await;
+        let project = &self.project;
+        let model = match self.read.as_ref().map(|it| &it.model) {
+            Some(Ok(model)) => model,
+            Some(Err(Unread::Invalid)) => {
+                return Ok(Some((Obstacle::NoProject, Some(project.folder.clone()))));
+            }
+            Some(Err(Unread::TimedOut)) => {
+                return Ok(Some((Obstacle::SlowCompose, Some(project.folder.clone()))));
+            }
+            None => return Ok(None),
+        };
+        if project.foreign().await?.iter().any(|it| it.state.running && model.has_service(it.service())) {
+            found.foreign.insert(name.to_owned());
+        }
+        let info = match &mut self.info {
+            Some(info) => info,
+            none => none.insert(docker::info().await?),
+        };
+        let (stores, replicated) = (data::stores(model, info).await?, service.replicated_folders());
+        let left = data::left_behind(&stores, replicated);
+        if !service.local_data && !left.is_empty() {
+            found.local_data.insert(name.to_owned(), left);
+        }
+        Candidate { project, model, info, stores: &stores, replicated, wanted }.lack().await
     }
-    let Some(model) = &known.get(folder)?.model else {
-        return Some((Obstacle::NoProject, Some(folder.clone())));
-    };
-    for image in model.images() {
-        match docker::has_image(&image).await {
-            Ok(true) => {}
-            Ok(false) => return Some((Obstacle::NoImage, Some(image))),
-            Err(_) => return Some((Obstacle::NoDocker, None)),
+
+    async fn refresh(&mut self) {
+        let inputs = Inputs::of(&self.project.folder).await;
+        if self.read.as_ref().is_some_and(|read| read.inputs == inputs && Instant::now() < read.until) {
+            self.has_failed = self.read.as_ref().is_some_and(|read| read.model.is_err());
+            return;
+        }
+        let model = self.project.read_model().await;
+        let had_failed = std::mem::replace(&mut self.has_failed, model.is_err());
+        // A replicated folder may have been swapped for a newer snapshot under Compose, so a project that could be read gets a second round.
+        if model.is_ok() || had_failed || self.read.is_none() {
+            let interval = match (&model, had_failed) {
+                (Ok(_), _) => READ_INTERVAL,
+                (_, true) => RETRY_INTERVAL,
+                (_, false) => Duration::ZERO,
+            };
+            (self.read, self.info) = (Some(Read { inputs, until: Instant::now() + interval, model }), None);
         }
     }
-    match project.namesakes(model).await {
-        Ok(Namesakes::Harmless | Namesakes::OwnOrphans) => None,
-        Ok(Namesakes::Clash(other)) => Some((Obstacle::NameTaken, Some(other))),
-        Err(_) => Some((Obstacle::NoDocker, None)),
-    }
-}
-
-/// The files that may describe the project, and when they were changed. The folder often has its data, too.
-pub(super) fn project_files(folder: &str) -> Vec<(std::ffi::OsString, SystemTime)> {
-    let describes = |file: &fs::DirEntry| {
-        [".yaml", ".yml", ".env"].iter().any(|end| file.file_name().to_string_lossy().ends_with(end))
-    };
-    let files = fs::read_dir(folder).into_iter().flatten().flatten().filter(describes);
-    files
-        .filter_map(|file| Some((file.file_name(), fs::metadata(file.path()).ok()?.modified().ok()?)))
-        .collect()
 }

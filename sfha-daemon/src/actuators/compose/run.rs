@@ -1,30 +1,32 @@
 //! The commands of `sfha-compose@.service`. They run outside the daemon and its sandbox.
 
+use std::collections::BTreeSet;
 use std::fs;
 use std::path::Path;
 use std::time::Duration;
 
-use anyhow::{Context as _, Result, bail, ensure};
+use anyhow::{Context as _, Result, anyhow, bail, ensure};
+use futures_util::future::{join_all, try_join_all};
 use sd_notify::NotifyState;
 use tokio::signal::unix::{SignalKind, signal};
 use tokio::time::sleep;
-use tracing::info;
+use tracing::warn;
 
 use super::model::Model;
 use super::namesakes::Namesakes;
-use super::{KILL_INTERVAL, Project};
+use super::notes::{Note, Problems, Settings};
+use super::plan::{self, Stage};
+use super::watched::Watched;
+use super::{KILL_INTERVAL, Project, Version, data, reason, version};
 use crate::io::docker::{self, Container};
 
 /// Time between two checks of the containers' processes.
 const WATCH_INTERVAL: Duration = Duration::from_millis(250);
 
-/// After one container has failed, the others have this long to stop.
-const STOP_TIMEOUT: Duration = Duration::from_secs(20);
-
 /// What the unit of a project runs.
 #[derive(Debug, Clone, Copy, clap::ValueEnum)]
 pub enum Step {
-    /// Start the containers, and stop them at SIGTERM or when one fails.
+    /// Start the containers, and stop them at SIGTERM or when one has failed for good.
     Run,
     /// Kill what is left of them.
     End,
@@ -38,8 +40,17 @@ pub async fn execute(step: Step, unit: &str) -> Result<()> {
     let project =
         Project::of(unit).with_context(|| format!("{unit} is not the unit of a Compose project"))?;
     project.end().await?;
+    project.forget(Note::Version);
+    project.forget(Note::Problems);
     match step {
-        Step::Run => project.run().await,
+        Step::Run => {
+            project.forget(Note::Failure);
+            project.run().await.inspect_err(|error| {
+                project.note(Note::Failure, &reason::shortened(&format!("{error:#}")));
+                // Compose itself may have changed.
+                project.forget(Note::Model);
+            })
+        }
         Step::End => Ok(()),
     }
 }
@@ -60,74 +71,166 @@ impl Project {
     }
 
     async fn run(&self) -> Result<()> {
-        let (model, info) = tokio::join!(Model::read(&self.folder), docker::info());
-        let info = info.context("Docker does not answer")?;
+        let (model, info) = tokio::join!(self.model(), docker::info());
+        let (info, written) = (info.context("Docker does not answer")?, model?);
+        let settings = self.noted(Note::Settings).unwrap_or_else(|| Settings {
+            start_timeout: plan::start_timeout(&written),
+            stop_timeout: plan::stop_timeout(&written),
+            replicated: Vec::new(),
+        });
+        let options: &[&str] = match self.namesakes(&written).await.context("Docker does not answer")? {
+            Namesakes::OwnOrphans => &["--remove-orphans"],
+            Namesakes::Harmless => &[],
+            Namesakes::Clash(other) => bail!("the project in {other} is also named {}", written.name()),
+        };
+        let (old, mut model) = (self.tidy(&written).await?, written.clone());
+        data::adopt_volumes(&mut model, &info, &settings.replicated).await?;
+        version::use_fetched(&mut model).await?;
         let parent = if info.uses_systemd() { self.slice.clone() } else { self.group() };
-        let (mut model, mut terminate) = (model?, signal(SignalKind::terminate())?);
-        let up: &[&str] = match self.namesakes(&model).await.context("Docker does not answer")? {
-            Namesakes::OwnOrphans => &["up", "--detach", "--remove-orphans"],
-            Namesakes::Harmless => &["up", "--detach"],
-            Namesakes::Clash(other) => bail!("the project in {other} is also named {}", model.name()),
+        let passed = self.noted(Note::Passed).unwrap_or_default();
+        let mut run = Run {
+            project: self,
+            model: &model,
+            parent,
+            settings,
+            watched: Vec::new(),
+            problems: Problems::new(),
+            passed,
         };
-        super::data::adopt_volumes(&mut model, &info).await?;
+        let mut terminate = signal(SignalKind::terminate())?;
         self.set("cgroup.freeze", "0")?;
-        let failure = tokio::select! {
-            _ = terminate.recv() => None,
-            outcome = self.serve(&model, &parent, up) => outcome.err(),
+        let serve = async {
+            run.start(options, &old).await?;
+            run.serve(&written).await
         };
-        // Not `down`: it would delete the containers' files, and lose their anonymous volumes.
-        let stop = model.run(&parent, &["stop"]);
-        let Some(failure) = failure else { return stop.await };
+        let outcome = tokio::select! {
+            _ = terminate.recv() => Ok(()),
+            outcome = serve => outcome,
+        };
         // What is left is killed.
         let _ = sd_notify::notify(&[NotifyState::Stopping]);
-        let _ = tokio::time::timeout(STOP_TIMEOUT, stop).await;
-        Err(failure)
-    }
-
-    /// Only returns with an error. While all containers run, it needs no answer of Docker.
-    async fn serve(&self, model: &Model, parent: &str, up: &[&str]) -> Result<()> {
-        model.run(parent, up).await?;
-        let mut running = docker::containers(&self.folder).await.context("Docker does not answer")?;
-        running.retain(|it| model.has_service(it.service()));
-        for container in running.iter().filter(|it| it.state.running) {
-            let is_outside = self.has_in_slice(container) == Some(false);
-            ensure!(!is_outside, "{} runs outside of {}: sfha could not end it", container.name, self.slice);
-        }
-        let mut is_ready = false;
-        loop {
-            for ended in running.extract_if(.., |it| self.has_in_slice(it) != Some(true)).collect::<Vec<_>>()
-            {
-                ensure!(model.may_end(ended.service()), "{} has ended", ended.name);
-                match exit_code(&ended).await? {
-                    0 => info!(container = ended.name, "done"),
-                    code => bail!("{} has ended with status {code}", ended.name),
-                }
-            }
-            ensure!(!running.is_empty(), "no container of the project runs");
-            if !std::mem::replace(&mut is_ready, true) {
-                sd_notify::notify(&[NotifyState::Ready])?;
-            }
-            sleep(WATCH_INTERVAL).await;
-        }
+        let stopped = tokio::time::timeout(run.settings.stop_timeout, run.stop()).await.unwrap_or(Ok(()));
+        outcome.and(stopped).map_err(|error| anyhow!(reason::without_secrets(&format!("{error:#}"), &model)))
     }
 
     /// Whether the main process of a container is in the slice; `None` if it has ended.
-    fn has_in_slice(&self, container: &Container) -> Option<bool> {
+    pub(super) fn has_in_slice(&self, container: &Container) -> Option<bool> {
         let groups = fs::read_to_string(format!("/proc/{}/cgroup", container.state.pid)).ok()?;
         let group = groups.lines().find_map(|line| line.strip_prefix("0::"))?;
         Some(Path::new(group).starts_with(self.group()))
     }
 }
 
-/// Docker learns of the end a moment later.
-async fn exit_code(ended: &Container) -> Result<i64> {
-    loop {
-        let now = docker::container(&ended.id).await.context("Docker does not answer")?;
-        let state = now.with_context(|| format!("{} was removed", ended.name))?.state;
-        if !state.running {
-            return Ok(state.exit_code);
+/// A project from its start to its stop.
+struct Run<'a> {
+    project: &'a Project,
+    model: &'a Model,
+    /// The slice, as Docker names it.
+    parent: String,
+    settings: Settings,
+    watched: Vec<Watched>,
+    /// As they were noted last.
+    problems: Problems,
+    passed: BTreeSet<String>,
+}
+
+impl Run<'_> {
+    /// Compose does not wait for the conditions of `depends_on`: it would give up on a container that is about to be restarted.
+    async fn start(&mut self, options: &[&str], old: &[Container]) -> Result<()> {
+        let mut stages = plan::stages(self.model);
+        while !stages.is_empty() {
+            let Some(index) = self.next_stage(&stages).await else {
+                sleep(WATCH_INTERVAL).await;
+                self.tend().await?;
+                continue;
+            };
+            let Stage { services, .. } = stages.remove(index);
+            self.project.forget(Note::Failure);
+            self.project.up(self.model, &self.parent, options, &services, old).await?;
+            let all =
+                docker::containers_of_name(self.model.name()).await.context("Docker does not answer")?;
+            for container in all.into_iter().filter(|it| services.contains(&it.service())) {
+                let (service, has_passed) =
+                    (self.model.service(container.service()), self.passed.contains(&container.id));
+                self.watched.push(Watched::new(container, service, has_passed));
+            }
+            self.tend().await?;
         }
-        ensure!(state.pid == ended.state.pid, "{} was restarted without sfha", ended.name);
-        sleep(WATCH_INTERVAL).await;
+        Ok(())
+    }
+
+    /// The first stage that has nothing to wait for.
+    async fn next_stage(&mut self, stages: &[Stage<'_>]) -> Option<usize> {
+        let mut unmet = BTreeSet::new();
+        for need in stages.iter().flat_map(|it| &it.needs).collect::<BTreeSet<_>>() {
+            for watched in self.watched.iter_mut().filter(|it| it.container.service() == need.service) {
+                if !watched.meets(*need).await {
+                    unmet.insert(*need);
+                    // For the case that the start times out.
+                    let state = watched.problem().map_or_else(|| "starting".to_owned(), String::from);
+                    self.project.note(Note::Failure, &format!("{}: {state}", need.service));
+                }
+            }
+        }
+        // A stage also has the needs of those before it, so it cannot overtake one that it needs.
+        stages.iter().position(|it| it.needs.is_disjoint(&unmet))
+    }
+
+    /// Only returns with an error.
+    async fn serve(&mut self, written: &Model) -> Result<()> {
+        let version = Version::of(written, self.watched.iter().map(|it| &it.container)).await;
+        self.project.note(Note::Version, &version.context("Docker does not answer")?);
+        let mut is_ready = false;
+        loop {
+            ensure!(!self.watched.iter().all(Watched::is_done), "no container of the project runs");
+            if !std::mem::replace(&mut is_ready, true) {
+                sd_notify::notify(&[NotifyState::Ready])?;
+            }
+            sleep(WATCH_INTERVAL).await;
+            self.tend().await?;
+        }
+    }
+
+    async fn tend(&mut self) -> Result<()> {
+        // A database that creates its files passes its check for a moment before it serves.
+        let is_early = self.watched.iter().any(Watched::is_ahead_of_docker);
+        let each =
+            self.watched.iter_mut().map(|it| it.tend(self.project, self.settings.start_timeout, is_early));
+        try_join_all(each).await?;
+        let problems = self
+            .watched
+            .iter()
+            .filter_map(|it| Some((it.container.service().to_owned(), it.problem()?)))
+            .collect();
+        if self.problems != problems {
+            self.problems = problems;
+            self.project.note(Note::Problems, &self.problems);
+        }
+        for watched in self.watched.iter().filter(|it| it.has_passed) {
+            if self.passed.insert(watched.container.id.clone()) {
+                self.project.note(Note::Passed, &self.passed);
+            }
+        }
+        Ok(())
+    }
+
+    /// The containers are not removed: that would delete their files, and lose their anonymous volumes.
+    async fn stop(&self) -> Result<()> {
+        if self.model.services().any(|(_, it)| !it["pre_stop"].is_null()) {
+            return self.model.run(&self.parent, &["stop"]).await;
+        }
+        let (limit, needed) = (self.settings.stop_timeout, plan::stop_timeout(self.model));
+        if limit < needed {
+            warn!(?limit, ?needed, "stop_timeout may cut the project's grace periods short");
+        }
+        let all = self.project.containers(self.model).await.context("Docker does not answer")?;
+        for graces in plan::stops(self.model, limit) {
+            let each =
+                all.iter().filter_map(|it| Some(docker::stop_within(&it.id, *graces.get(it.service())?)));
+            for error in join_all(each).await.into_iter().filter_map(Result::err) {
+                warn!(%error, "cannot stop a container");
+            }
+        }
+        Ok(())
     }
 }

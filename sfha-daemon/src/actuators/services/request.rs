@@ -37,6 +37,9 @@ pub async fn add(mut params: ServiceAddParams, here: &Node) -> Result<(Command, 
         _ => (unit::whole_name(&params.unit).ok_or_else(|| invalid("unit", &params.unit, "unit"))?, None),
     };
     let mut service = Service::restarted_then_moved(&unit);
+    if let Some(project) = Project::of(&unit) {
+        project.suggest_timeouts(&mut service).await?;
+    }
     let mut check = None;
     if let Some(described) = described {
         described.check(&params.parameters)?;

@@ -207,6 +207,11 @@ impl CoreHandle {
         self.send(Event::Condition { condition: Box::new(condition) }).await;
     }
 
+    /// A service seems to have been started on this node without sfha.
+    pub async fn found_running(&self, name: String) {
+        self.send(Event::Found { name }).await;
+    }
+
     /// Passes on the state of another node, fetched while Corosync does not run.
     pub async fn state_fetched(&self, state: ClusterState) {
         self.send(Event::Fetched { state: Box::new(state) }).await;

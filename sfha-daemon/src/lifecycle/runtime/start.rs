@@ -105,7 +105,9 @@ impl Runtime {
         tasks.spawn(boot::disable_new_units(systemd.clone(), core.clone(), progress.is_some()));
         let mesh = api.mesh.as_ref().map(MeshHandle::watch);
         let (found, projects) = watch::channel(compose::Findings::default());
-        tasks.spawn(compose::watch_projects(core.watch_state(), found));
+        let (learnt, wanted) = watch::channel(compose::Versions::new());
+        tasks.spawn(crate::peers::projects::follow(api.clone(), learnt));
+        tasks.spawn(compose::watch_projects(core.watch_state(), wanted, found));
         let (measured, round_trips) = watch::channel(BTreeMap::new());
         tasks.spawn(latency::follow(core.clone(), measured));
         tasks.spawn(condition::report(

@@ -112,7 +112,7 @@ impl Service for StandIn {
         self.finish.acquire().await.unwrap().forget();
         match request {
             Request::Join(join) => encode(&Ok(self.admit(&join.claims.invite, &join.public_key))),
-            Request::State => encode(&Ok(&*lock(&self.state))),
+            Request::State | Request::Projects => encode(&Ok(&*lock(&self.state))),
             Request::Secret { .. } | Request::TestPort { .. } | Request::Connect { .. } => encode(&Ok(())),
             Request::Missed { .. } => encode(&Ok([(); 0])),
             Request::RotateKey { .. } => encode(&Ok(self.own.public())),

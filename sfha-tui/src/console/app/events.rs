@@ -104,6 +104,7 @@ impl Topic {
             | E::VolumeResumed
             | E::CopyProblem
             | E::CopyWarning
+            | E::ProjectProblem
             | E::ServiceFailed => Self::Service,
             E::CheckFailed | E::CheckRecovered => Self::Check,
             E::PeerLost | E::PeerConnected | E::PeerPath | E::PeerKey | E::LinkLost | E::LinkBack => {

@@ -120,6 +120,13 @@ impl Local {
         }
     }
 
+    /// The last probe may be out of date. What was found is probed regularly anyway.
+    pub(crate) fn probe_again(&mut self, name: &str) {
+        if !self.held.contains(name) && !self.services.findings.is_found(name) {
+            self.services.findings.probed.remove(name);
+        }
+    }
+
     /// Results count only for the agent and the parameters that were probed.
     fn refresh_probed_services(&mut self, cx: &GrantContext<'_>) {
         let (findings, services) = (&mut self.services.findings, &cx.state.services);

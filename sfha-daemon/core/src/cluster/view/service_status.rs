@@ -84,6 +84,9 @@ impl View<'_> {
             elsewhere: strays.map(|(_, id)| named(*id)).collect(),
             remains: remains.map(|(id, remains)| (named(id), remains.clone())).collect(),
             exit_reasons: self.exit_reasons(name),
+            container_problems: holder
+                .and_then(|id| self.local.conditions.condition_of(self, id)?.containers.get(name).cloned())
+                .unwrap_or_default(),
             without_unit: without_unit.into_iter().map(named).collect(),
             ready_on: Vec::new(),
             not_ready: Vec::new(),

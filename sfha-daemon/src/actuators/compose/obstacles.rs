@@ -1,0 +1,112 @@
+//! What keeps this node from starting a project as its holder runs it.
+
+use std::io;
+use std::path::Path;
+
+use sfha_proto::readiness::Obstacle;
+
+use super::data::{self, Store};
+use super::model::Model;
+use super::mounts::{self, Mount, is_inside, list};
+use super::namesakes::Namesakes;
+use super::{Project, Version, has_room_for, local_image};
+use crate::io::docker::{self, Info};
+
+/// A reason, and what it is about.
+pub type Lack = (Obstacle, Option<String>);
+
+/// A project on this node.
+pub struct Candidate<'a> {
+    pub project: &'a Project,
+    pub model: &'a Model,
+    pub info: &'a Info,
+    pub stores: &'a [Store],
+    pub replicated: &'a [String],
+    /// What another node runs, or ran last.
+    pub wanted: Option<&'a Version>,
+}
+
+impl Candidate<'_> {
+    pub async fn lack(&self) -> io::Result<Option<Lack>> {
+        let found = if let Some(found) = self.image().await? {
+            Some(found)
+        } else if let Namesakes::Clash(other) = self.project.namesakes(self.model).await? {
+            Some((Obstacle::NameTaken, other))
+        } else if let Some(folder) = data::misplaced(self.stores, self.replicated) {
+            Some((Obstacle::OtherDockerRoot, folder.clone()))
+        } else if let Some(found) = self.external().await? {
+            Some(found)
+        } else if let Some(path) = self.missing_path().await? {
+            Some((Obstacle::NoPath, path))
+        } else {
+            let differs =
+                self.replicated.is_empty() && self.wanted.is_some_and(|it| !it.has_files_of(self.model));
+            differs.then(|| (Obstacle::OtherProject, self.project.folder.clone()))
+        };
+        Ok(found.map(|(obstacle, name)| (obstacle, Some(name))))
+    }
+
+    async fn image(&self) -> io::Result<Option<(Obstacle, String)>> {
+        for name in self.model.images() {
+            let wanted = self.wanted.and_then(|it| it.images.get(&name));
+            let obstacle = match (local_image(&name).await?, wanted) {
+                (Some(own), _) if wanted.is_none_or(|it| it.is_same(&own)) => continue,
+                (_, Some(wanted))
+                    if !self.replicated.is_empty() && !has_room_for(wanted, self.info).await? =>
+                {
+                    Obstacle::NoRoom
+                }
+                (Some(_), _) => Obstacle::OtherImage,
+                (None, _) => Obstacle::NoImage,
+            };
+            return Ok(Some((obstacle, name)));
+        }
+        Ok(None)
+    }
+
+    async fn external(&self) -> io::Result<Option<(Obstacle, String)>> {
+        for (key, network) in self.model.section("networks") {
+            let name = network["name"].as_str().unwrap_or(key);
+            let is_used =
+                key == "default" || self.model.services().any(|(_, it)| it["networks"].get(key).is_some());
+            if network["external"] == true && is_used && !docker::has_network(name).await? {
+                return Ok(Some((Obstacle::NoNetwork, name.to_owned())));
+            }
+        }
+        for (key, volume) in self.model.section("volumes") {
+            let name = self.model.volume_name(key);
+            let is_replicated = is_inside(&self.info.folder_of_volume(&name), self.replicated);
+            if volume["external"] == true && !is_replicated && docker::volume(&name).await?.is_none() {
+                return Ok(Some((Obstacle::NoVolume, name)));
+            }
+        }
+        Ok(None)
+    }
+
+    /// A file or folder that the project only reads. Docker would make an empty folder in its place.
+    async fn missing_path(&self) -> io::Result<Option<String>> {
+        let all: Vec<_> =
+            self.model.services().flat_map(|(_, it)| list(&it["volumes"])).filter_map(Mount::read).collect();
+        let sources =
+            |is_written| all.iter().filter(move |it| it.is_written == is_written).filter_map(|it| it.source);
+        let provided: Vec<String> =
+            sources(true).map(str::to_owned).chain(self.replicated.iter().cloned()).collect();
+        let files = self
+            .model
+            .section("secrets")
+            .chain(self.model.section("configs"))
+            .filter_map(|(_, it)| it["file"].as_str());
+        let paths: Vec<String> = sources(false)
+            .chain(files)
+            .filter(|it| it.starts_with('/') && !is_inside(it, &provided))
+            .map(|it| it.replace("$$", "$"))
+            .collect();
+        let find = move || {
+            let table = mounts::table();
+            paths
+                .into_iter()
+                .find(|it| mounts::local_path(it, &table).is_some_and(|real| !Path::new(&real).exists()))
+        };
+        Ok(tokio::task::spawn_blocking(find).await?)
+    }
+}

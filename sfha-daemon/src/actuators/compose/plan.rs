@@ -1,0 +1,190 @@
+//! In which order the services of a project start and stop, and how long that may take.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
+
+use serde_json::Value;
+use sfha_core::config::resources::{MAX_SERVICE_TIMEOUT_MS, default_stop_timeout_ms};
+
+use super::model::Model;
+use super::mounts::list;
+
+/// For Compose itself, and for a database that creates its files.
+const START_TIME: Duration = Duration::from_secs(60);
+
+/// For a container whose end others wait for. The project gives no limit.
+const JOB_TIME: Duration = Duration::from_secs(240);
+
+/// For Docker's own work at a stop.
+const STOP_MARGIN: Duration = Duration::from_secs(2);
+
+const LONGEST: Duration = Duration::from_millis(MAX_SERVICE_TIMEOUT_MS);
+
+/// Docker's defaults.
+const GRACE: Duration = Duration::from_secs(10);
+const CHECK_INTERVAL: Duration = Duration::from_secs(30);
+const CHECK_RETRIES: u64 = 3;
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Until {
+    Started,
+    Healthy,
+    Completed,
+}
+
+/// What a service waits for.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub struct Need<'a> {
+    pub service: &'a str,
+    pub until: Until,
+    pub is_required: bool,
+}
+
+/// Services that one call of Compose starts.
+#[derive(Debug)]
+pub struct Stage<'a> {
+    pub needs: BTreeSet<Need<'a>>,
+    pub services: Vec<&'a str>,
+}
+
+pub fn needs<'a>(model: &'a Model, service: &str) -> Vec<Need<'a>> {
+    let entry = model.service(service);
+    let stated = entry["depends_on"].as_object().into_iter().flatten().map(|(service, how)| {
+        let until = match how["condition"].as_str() {
+            Some("service_healthy") => Until::Healthy,
+            Some("service_completed_successfully") => Until::Completed,
+            _ => Until::Started,
+        };
+        Need { service, until, is_required: how["required"] != false }
+    });
+    let texts = |keys: [&'static str; 3]| {
+        keys.into_iter().flat_map(|key| list(&entry[key])).filter_map(Value::as_str)
+    };
+    let linked = texts(["depends_on", "links", "volumes_from"])
+        .filter_map(|it| it.trim_start_matches("service:").split(':').next());
+    let shared = texts(["network_mode", "ipc", "pid"]).filter_map(|it| it.strip_prefix("service:"));
+    let implied =
+        linked.chain(shared).map(|service| Need { service, until: Until::Started, is_required: true });
+    stated.chain(implied).filter(|it| model.has_service(it.service)).collect()
+}
+
+/// Each service is in a later layer than those that it needs.
+fn layers(model: &Model) -> Vec<Vec<&str>> {
+    let (mut layers, mut left) =
+        (Vec::new(), model.services().map(|(name, _)| name.as_str()).collect::<Vec<_>>());
+    while !left.is_empty() {
+        let (waiting, free): (Vec<&str>, Vec<&str>) =
+            left.iter().partition(|name| needs(model, name).iter().any(|it| left.contains(&it.service)));
+        left = waiting;
+        // Compose reports a circle.
+        layers.push(if free.is_empty() { std::mem::take(&mut left) } else { free });
+    }
+    layers
+}
+
+/// The services with the same waits, direct or not. None needs one of a later stage.
+pub fn stages(model: &Model) -> Vec<Stage<'_>> {
+    let mut stages: Vec<Stage<'_>> = Vec::new();
+    for service in layers(model).concat() {
+        let direct = needs(model, service);
+        let earlier =
+            stages.iter().filter(|stage| direct.iter().any(|it| stage.services.contains(&it.service)));
+        let needs = earlier
+            .flat_map(|it| &it.needs)
+            .chain(&direct)
+            .filter(|it| it.until != Until::Started)
+            .copied()
+            .collect();
+        match stages.iter_mut().find(|it| it.needs == needs) {
+            Some(stage) => stage.services.push(service),
+            None => stages.push(Stage { needs, services: vec![service] }),
+        }
+    }
+    stages.sort_by_key(|it| it.needs.len());
+    stages
+}
+
+/// Leaves Docker the time to judge each container that another one waits for.
+pub fn start_timeout(model: &Model) -> Duration {
+    let mut latest: BTreeMap<&str, Duration> = BTreeMap::new();
+    for service in layers(model).concat() {
+        let ends = needs(model, service)
+            .into_iter()
+            .map(|it| latest.get(it.service).copied().unwrap_or_default() + wait(model, it));
+        latest.insert(service, ends.max().unwrap_or_default());
+    }
+    LONGEST.min(START_TIME + latest.into_values().max().unwrap_or_default())
+}
+
+fn wait(model: &Model, need: Need<'_>) -> Duration {
+    let check = &model.service(need.service)["healthcheck"];
+    let retries = u32::try_from(check["retries"].as_u64().unwrap_or(CHECK_RETRIES)).unwrap_or(u32::MAX);
+    match need.until {
+        Until::Started => Duration::ZERO,
+        Until::Healthy => {
+            duration(&check["start_period"]).unwrap_or_default()
+                + duration(&check["interval"]).unwrap_or(CHECK_INTERVAL) * retries
+        }
+        Until::Completed => JOB_TIME,
+    }
+}
+
+fn grace(model: &Model, service: &str) -> Duration {
+    duration(&model.service(service)["stop_grace_period"]).unwrap_or(GRACE)
+}
+
+fn all_graces(model: &Model) -> Duration {
+    layers(model).iter().filter_map(|layer| layer.iter().map(|it| grace(model, it)).max()).sum()
+}
+
+pub fn stop_timeout(model: &Model) -> Duration {
+    (all_graces(model) + STOP_MARGIN).clamp(Duration::from_millis(default_stop_timeout_ms()), LONGEST)
+}
+
+/// The services that stop together, each with its grace period. These shrink to fit into `limit`, or the last service, often a
+/// database, would be killed without notice.
+pub fn stops(model: &Model, limit: Duration) -> Vec<BTreeMap<&str, Duration>> {
+    let share = limit.saturating_sub(STOP_MARGIN).max(limit / 2).div_duration_f64(all_graces(model)).min(1.0);
+    layers(model)
+        .into_iter()
+        .rev()
+        .map(|layer| layer.into_iter().map(|it| (it, grace(model, it).mul_f64(share))).collect())
+        .collect()
+}
+
+fn duration(value: &Value) -> Option<Duration> {
+    Some(humantime::parse_duration(value.as_str()?).ok()?.min(LONGEST))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn model() -> Model {
+        Model::of(serde_json::json!({"services": {
+        "app": {"depends_on": {"db": {"condition": "service_healthy"}, "inactive": {}}},
+        "cache": {},
+        "db": {"healthcheck": {"start_period": "1.5s"}, "stop_grace_period": "1m20s"},
+        "proxy": {"network_mode": "service:app", "links": ["cache:redis"]},
+        }}))
+    }
+
+    #[test]
+    fn a_service_starts_with_those_that_have_the_same_waits() {
+        assert_eq!(
+            stages(&model()).iter().map(|it| it.services.join(" ")).collect::<Vec<_>>(),
+            ["cache db", "app proxy"]
+        );
+        assert_eq!(start_timeout(&model()).as_millis(), 151_500);
+    }
+
+    #[test]
+    fn grace_periods_add_up_or_shrink_to_the_operators_limit() {
+        let model = model();
+        assert_eq!(stop_timeout(&model).as_secs(), 102);
+        assert_eq!(
+            format!("{:?}", stops(&model, Duration::from_secs(52))),
+            r#"[{"proxy": 5s}, {"app": 5s}, {"cache": 5s, "db": 40s}]"#
+        );
+    }
+}

@@ -1,0 +1,90 @@
+//! The version of a project that its holder runs, and how this node differs from it.
+
+use std::collections::BTreeMap;
+use std::{fmt, io};
+
+use nix::sys::statvfs::statvfs;
+use serde::{Deserialize, Serialize};
+
+use super::inputs::Digest;
+use super::model::Model;
+use crate::io::docker::images::{self, Image};
+use crate::io::docker::{Container, Info};
+
+/// What a transfer of an image leaves free on Docker's disk.
+const RESERVE_BYTES: u64 = 256 << 20;
+
+/// By service of the cluster.
+pub type Versions = BTreeMap<String, Version>;
+
+/// It only travels in the daemons' encrypted channel, and is never shown: a digest would confirm a guessed password.
+#[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Version {
+    resolved: Digest,
+    /// Two versions of Compose resolve the same files differently.
+    files: Option<Digest>,
+    /// By the names that the project gives them.
+    pub(crate) images: BTreeMap<String, Image>,
+}
+
+impl fmt::Debug for Version {
+    fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
+        out.debug_struct("Version").finish_non_exhaustive()
+    }
+}
+
+impl Version {
+    pub(super) async fn of(model: &Model, containers: impl Iterator<Item = &Container>) -> io::Result<Self> {
+        let mut all = BTreeMap::new();
+        for container in containers {
+            all.extend(
+                images::inspect(&container.image)
+                    .await?
+                    .map(|image| (model.image_of(container.service()), image)),
+            );
+        }
+        Ok(Self {
+            resolved: model.digest(),
+            files: model.inputs.is_complete.then_some(model.inputs.digest),
+            images: all,
+        })
+    }
+
+    pub(super) fn has_files_of(&self, model: &Model) -> bool {
+        self.files == Some(model.inputs.digest) || self.resolved == model.digest()
+    }
+}
+
+/// The name for an image from another node. Only a registry can give it one with a digest.
+pub(crate) fn fetched_name(name: &str) -> String {
+    name.split_once("@sha256:")
+        .map_or_else(|| name.to_owned(), |(_, digest)| format!("localhost/sfha-pinned:{digest}"))
+}
+
+/// The image that this node would start for that name.
+pub(crate) async fn local_image(name: &str) -> io::Result<Option<Image>> {
+    match images::inspect(name).await? {
+        None if name.contains('@') => images::inspect(&fetched_name(name)).await,
+        found => Ok(found),
+    }
+}
+
+/// Puts fetched images in the place of those that the project names by their digest.
+pub(super) async fn use_fetched(model: &mut Model) -> io::Result<()> {
+    let all: Vec<_> =
+        model.services().map(|(service, _)| (service.clone(), model.image_of(service))).collect();
+    for (service, name) in all.iter().filter(|(_, name)| name.contains('@')) {
+        if images::inspect(&fetched_name(name)).await?.is_some() {
+            model.set_image(service, fetched_name(name));
+        }
+    }
+    Ok(())
+}
+
+/// Docker needs room for the image and for its archive.
+pub(crate) async fn has_room_for(image: &Image, info: &Info) -> io::Result<bool> {
+    let folder = info.docker_root_dir.clone();
+    let disk = tokio::task::spawn_blocking(move || statvfs(folder.as_str())).await??;
+    Ok(disk.blocks_available().saturating_mul(disk.fragment_size()).saturating_sub(RESERVE_BYTES) / 2
+        >= image.bytes.max(1))
+}

@@ -1,0 +1,186 @@
+//! Compose projects as people write them: several containers, with restart policies, health checks and dependencies.
+
+use sfha_proto::readiness::Obstacle;
+use sfha_proto::status::{ContainerProblem, ServiceStatus};
+use sfha_tests::cluster::{Cluster, MAX_WAIT, install_in};
+use sfha_tests::lab::{Debian, Node, wait_until};
+
+use crate::containers::{IMAGE, containers, follow, prepared, wait_lack};
+use crate::recipes::{holder, moved};
+
+/// Runs a container until it is stopped. Files in the node's `/root` make it fail.
+const PROGRAM: &str = r#"
+echo "$1 $TOKEN" >>/node/starts
+trap 'echo $1 >>/node/stops; exit' TERM
+while [ ! -e /node/crash-$1 ]; do busybox sleep 0.3; done
+exit 3
+"#;
+
+/// Docker would first check the database after an hour.
+const PROJECT: &str = r#"
+x-common: &common
+  image: docker.io/library/nginx
+  volumes: ["/root:/node", "/opt/program:/program:ro"]
+  env_file: settings
+services:
+  db:
+    <<: *common
+    command: sh /program db
+    restart: unless-stopped
+    stop_grace_period: 1m
+    healthcheck: {test: "test -e /node/db-ready", interval: 1h}
+  web:
+    <<: *common
+    command: sh /program web
+    restart: on-failure
+    pull_policy: always
+    ports: ["80:80"]
+    networks: [default, proxy]
+    healthcheck: {test: [CMD, busybox, test, "!", -e, /node/sick], interval: 1s, retries: 1}
+    depends_on: {db: {condition: service_healthy}, migrate: {condition: service_completed_successfully}}
+  migrate:
+    <<: *common
+    command: sh -c 'test -e /node/db-ready'
+    network_mode: service:db
+    depends_on: {db: {condition: service_healthy}}
+  debug: {image: absent, profiles: [debug]}
+networks: {proxy: {external: true}}
+"#;
+
+fn run(node: &Node, script: &str) -> String {
+    let output = node
+        .exec_within(4 * MAX_WAIT, &["sh", "-ec", &format!("PATH=/usr/bin:$PATH; cd /srv/wiki; {script}")]);
+    output.unwrap().ok().unwrap()
+}
+
+fn wait_said(node: &Node, script: &str, text: &str) {
+    let said = || run(node, &format!("{script} 2>&1 || true"));
+    wait_until(text, 3 * MAX_WAIT, || said().contains(text))
+        .unwrap_or_else(|error| panic!("{error:#}\n{}", said()));
+}
+
+fn wait_wiki(cluster: &Cluster, what: &str, is: impl Fn(&ServiceStatus) -> bool) {
+    wait_until(what, 3 * MAX_WAIT, || cluster.look(0).is_some_and(|it| it.services.iter().any(&is)))
+        .unwrap_or_else(|error| panic!("{error:#}\n{:#?}", cluster.status(0)));
+}
+
+fn with_docker(debian: Debian, label: &str) -> Cluster {
+    prepared(debian, label, 3, "docker", &["docker.io", "docker-compose"])
+}
+
+#[test]
+fn a_project_runs_as_under_compose() {
+    check_project(Debian::Bookworm);
+}
+
+#[test]
+fn a_project_runs_as_under_compose_on_debian_13() {
+    check_project(Debian::Trixie);
+}
+
+fn check_project(debian: Debian) {
+    let cluster = &with_docker(debian, "project");
+    for node in &cluster.lab().nodes()[..2] {
+        node.write_file("/srv/wiki/compose.yaml", PROJECT).unwrap();
+    }
+    starts_in_order_and_restarts_in_place(cluster);
+    a_node_that_differs_is_not_ready(cluster);
+    leftovers_and_second_copies_do_no_harm(cluster);
+    lasting_failures_count_and_are_explained(cluster);
+}
+
+fn starts_in_order_and_restarts_in_place(cluster: &Cluster) {
+    let first = cluster.node(0);
+    first.write_file("/opt/program", PROGRAM).unwrap();
+    run(
+        first,
+        "echo TOKEN=4512e87 >settings; docker network create proxy; touch /root/crash-db /root/crash-web",
+    );
+    run(first, "sfha service add wiki compose:/srv/wiki --local-data --only node1,node2 --prefer node1");
+    wait_said(first, "cat /root/starts", "db 4512e87\ndb 4512e87");
+    run(first, "rm /root/crash-db; touch /root/db-ready");
+    wait_said(first, "cat /root/starts", "web 4512e87\nweb 4512e87\nweb");
+    wait_said(first, "sfha status --lang en", "container web is restarting");
+    run(first, "rm /root/crash-web");
+    wait_wiki(cluster, "calm, without a failure", |it| it.container_problems.is_empty() && it.failures == 0);
+    let config = first.read_file("/etc/sfha/config.yml").unwrap();
+    assert!(config.contains("start_timeout: 10m") && config.contains("stop_timeout: 82s"), "{config}");
+
+    run(first, "touch /root/sick");
+    wait_wiki(cluster, "unhealthy", |it| {
+        it.container_problems.get("web") == Some(&ContainerProblem::Unhealthy)
+    });
+    run(first, "rm /root/sick; test ! -e /root/stops");
+}
+
+fn a_node_that_differs_is_not_ready(cluster: &Cluster) {
+    let (first, second) = (cluster.node(0), cluster.node(1));
+    wait_lack(cluster, 1, Some(Obstacle::NoProject));
+    run(second, "echo TOKEN=second >settings; touch /root/db-ready");
+    wait_lack(cluster, 1, Some(Obstacle::NoNetwork));
+    run(second, "docker network create proxy");
+    wait_lack(cluster, 1, Some(Obstacle::NoPath));
+    // The holder's files only count once it runs them.
+    run(first, "echo TOKEN=second >settings");
+    second.write_file("/opt/program", PROGRAM).unwrap();
+    wait_lack(cluster, 1, Some(Obstacle::OtherProject));
+    run(first, "sfha service restart wiki");
+    wait_said(first, "cat /root/starts", "web second");
+    wait_lack(cluster, 1, None);
+    assert_eq!(first.read_file("/root/stops").unwrap(), "web\ndb\n");
+}
+
+fn leftovers_and_second_copies_do_no_harm(cluster: &Cluster) {
+    assert_eq!(moved(cluster, "wiki", &[]), 1);
+    run(cluster.node(0), "docker network prune --force; docker network create proxy");
+    wait_lack(cluster, 0, None);
+    assert_eq!(moved(cluster, "wiki", &[]), 0);
+    wait_wiki(cluster, "no failure", |it| it.failures == 0);
+
+    run(cluster.node(1), "docker-compose up --detach db");
+    wait_until("the stop of the second copy", MAX_WAIT, || containers(cluster.node(1), "docker") == 0)
+        .unwrap();
+    assert_eq!(holder(cluster, "wiki", &[]), 0);
+}
+
+fn lasting_failures_count_and_are_explained(cluster: &Cluster) {
+    let (first, history) = (cluster.node(0), "sfha history --json");
+    run(
+        first,
+        "sed -i 's/start_timeout: .*/start_timeout: 25s/' /etc/sfha/config.yml; sfha reload; sfha service restart wiki",
+    );
+    wait_said(first, "cat /run/sfha/projects/*/passed.json | grep -c $(docker ps -qf name=web)", "1");
+    run(first, "touch /root/sick");
+    wait_wiki(cluster, "a failure", |it| it.failures == 1);
+    run(first, "mv /root/sick /root/crash-web");
+    wait_said(cluster.node(2), history, "web: exited (3)");
+
+    run(first, "sed -i 's/sh .program db/absent-${SECRET}/' compose.yaml; echo SECRET=hunter2 >.env");
+    run(first, "sfha service cleanup wiki; sfha service restart wiki || true");
+    wait_wiki(cluster, "a takeover", |it| it.holder.as_deref() == Some("node2"));
+    wait_said(cluster.node(2), history, "absent-$SECRET");
+    wait_said(cluster.node(2), "sfha status", "absent-$SECRET");
+}
+
+#[test]
+fn a_container_reaches_the_database_on_its_own_node_and_on_another() {
+    let cluster = &with_docker(Debian::Bookworm, "project-db");
+    cluster.lab().nodes().iter().for_each(|node| {
+        install_in(node, "ufw").unwrap();
+        run(node, "ufw allow 51820/udp; ufw allow in on wg-sfha; ufw --force enable");
+        sfha_tests::database::install(node, "").unwrap();
+        run(node, "pg_conftool set listen_addresses '*'; systemctl restart postgresql@15-main");
+    });
+    run(
+        cluster.node(0),
+        "runuser -u postgres -- psql -c \"CREATE USER wiki PASSWORD 'secret'\" -c 'CREATE DATABASE wiki'",
+    );
+    let ask = format!(
+        "docker run --rm -v /usr:/usr:ro -v /lib:/lib:ro {IMAGE} /usr/lib/postgresql/15/bin/psql 'host=192.0.2.1 user=wiki password=secret connect_timeout=3' -c 'SELECT 1'"
+    );
+    run(cluster.node(0), &format!("! {ask}"));
+    follow(cluster, "Une base hors du projet");
+    for node in [0, 1] {
+        run(cluster.node(node), &ask);
+    }
+}
