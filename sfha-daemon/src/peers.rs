@@ -3,6 +3,7 @@
 pub mod api;
 pub mod channel;
 pub mod client;
+pub mod images;
 pub mod join_turn;
 mod limits;
 pub mod missed;

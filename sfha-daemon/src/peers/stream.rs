@@ -48,6 +48,8 @@ const ACKNOWLEDGED: u8 = 1;
 pub enum Purpose {
     /// The unit of the volume with this name.
     Volume(String),
+    /// The archive of the Docker image with this ID.
+    Image(String),
 }
 
 /// Opens a stream to another node. It ends with the socket.

@@ -5,7 +5,8 @@ use sfha_proto::status::{ContainerProblem, ServiceStatus};
 use sfha_tests::cluster::{Cluster, MAX_WAIT, install_in};
 use sfha_tests::lab::{Debian, Node, wait_until};
 
-use crate::containers::{IMAGE, containers, follow, prepared, wait_lack};
+use crate::common::lab_of;
+use crate::containers::{IMAGE, containers, follow, prepared, prepared_in, wait_lack};
 use crate::recipes::{holder, moved};
 
 /// Runs a container until it is stopped. Files in the node's `/root` make it fail.
@@ -183,4 +184,39 @@ fn a_container_reaches_the_database_on_its_own_node_and_on_another() {
     for node in [0, 1] {
         run(cluster.node(node), &ask);
     }
+}
+
+#[test]
+fn a_built_image_and_an_anonymous_volume_follow_a_replicated_project() {
+    let cluster =
+        Cluster::formed_in(lab_of(Debian::Bookworm, "images").nodes(3).with_volatile_disks()).unwrap();
+    let cluster = &prepared_in(cluster, Debian::Bookworm, "docker", &["docker.io", "docker-compose"]);
+    let (first, second) = (cluster.node(0), cluster.node(1));
+    let project = "services: {web: {build: ., container_name: web, stop_grace_period: 0s, volumes: [files:/files]}}\nvolumes: {files: {external: true}}";
+    first.write_file("/srv/wiki/compose.yaml", project).unwrap();
+    first
+        .write_file("/srv/wiki/Dockerfile", &format!("FROM {IMAGE}\nVOLUME /data\nENV VERSION=1\n"))
+        .unwrap();
+    run(
+        first,
+        "docker volume create files; docker-compose up --detach; docker exec web sh -c 'echo before >/data/log'",
+    );
+    run(first, "sfha service add wiki compose:/srv/wiki --replicate --size 512M --only node1,node2 --yes");
+    let (image, version) =
+        ("docker images --quiet wiki_web", "docker exec web sh -c 'echo version $VERSION'");
+    let old = run(first, image);
+    wait_said(second, image, &old);
+
+    run(first, "docker exec web sh -c 'echo after | busybox tee -a /data/log /files/log'");
+    run(first, "echo ENV VERSION=2 >>Dockerfile; docker-compose build; sfha service restart wiki");
+    wait_said(first, version, "version 2");
+    wait_said(second, image, &run(first, image));
+    wait_lack(cluster, 1, None);
+    assert_eq!(moved(cluster, "wiki", &[]), 1);
+    wait_said(second, version, "version 2");
+    assert_eq!(
+        run(second, "docker exec web busybox cat /data/log /files/log").trim(),
+        "before\nafter\nafter"
+    );
+    run(second, &format!("docker image inspect {old}"));
 }

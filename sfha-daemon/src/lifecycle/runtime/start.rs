@@ -107,6 +107,7 @@ impl Runtime {
         let (found, projects) = watch::channel(compose::Findings::default());
         let (learnt, wanted) = watch::channel(compose::Versions::new());
         tasks.spawn(crate::peers::projects::follow(api.clone(), learnt));
+        tasks.spawn(crate::peers::images::follow(api.clone(), wanted.clone()));
         tasks.spawn(compose::watch_projects(core.watch_state(), wanted, found));
         let (measured, round_trips) = watch::channel(BTreeMap::new());
         tasks.spawn(latency::follow(core.clone(), measured));

@@ -1,0 +1,138 @@
+//! Brings the images of replicated Compose projects from their holder to the other nodes. None is ever deleted.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use anyhow::{Result, anyhow, ensure};
+use sfha_core::{ClusterState, NodeId};
+use sfha_proto::{ErrorCode, Failure};
+use tokio::net::UnixStream;
+use tokio::sync::{Semaphore, watch};
+use tokio::time::Instant;
+use tracing::{info, warn};
+
+use super::api::Api;
+use super::server::Service as _;
+use super::stream::{self, Purpose};
+use super::{client, projects};
+use crate::actuators::compose::{Versions, fetched_name, has_room_for, local_image};
+use crate::io::docker;
+use crate::io::docker::images::{self, Image};
+
+const INTERVAL: Duration = Duration::from_secs(3);
+
+/// The pause after a failed transfer doubles up to this.
+const LONGEST_PAUSE: Duration = Duration::from_secs(600);
+
+/// Docker writes each archive to the holder's disk first. The next one is only packed once that room is counted.
+static PACKING: Semaphore = Semaphore::const_new(1);
+
+/// The archive of an image that a replicated project runs on this node.
+pub(super) fn serve(state: &ClusterState, id: &str) -> Result<UnixStream, Failure> {
+    let replicated = projects::running(state).into_iter().filter(|(name, _)| state.is_replicated(name));
+    let image = replicated
+        .flat_map(|(_, it)| it.images.into_values())
+        .find(|it| it.id == id)
+        .ok_or(ErrorCode::NotPermitted)?;
+    let (own, other) = UnixStream::pair().map_err(|error| client::lost(&error))?;
+    tokio::spawn(async move {
+        if let Err(error) = send(&image, own).await {
+            warn!(image = image.id, %error, "cannot send an image");
+        }
+    });
+    Ok(other)
+}
+
+async fn send(image: &Image, mut socket: UnixStream) -> Result<()> {
+    let turn = PACKING.acquire().await?;
+    ensure!(has_room_for(image, &docker::info().await?).await?, "no room on Docker's disk");
+    let mut archive = images::save(&image.id).await?;
+    drop(turn);
+    tokio::io::copy_buf(&mut archive, &mut socket).await?;
+    Ok(())
+}
+
+/// An image that this node should have.
+struct Wish {
+    service: String,
+    holder: NodeId,
+    name: String,
+    image: Image,
+}
+
+/// Fetches one image at a time, until the event loop has ended.
+pub async fn follow(api: Api, mut wanted: watch::Receiver<Versions>) {
+    let mut pauses: BTreeMap<String, (Instant, Duration)> = BTreeMap::new();
+    while wanted.wait_for(|all| !all.is_empty()).await.is_ok() {
+        let versions = wanted.borrow().clone();
+        let mut earlier = std::mem::take(&mut pauses);
+        for wish in wishes(&api, &versions) {
+            let id = wish.image.id.clone();
+            let (until, pause) =
+                earlier.remove(&id).or(pauses.remove(&id)).unwrap_or((Instant::now(), INTERVAL));
+            if until > Instant::now() {
+                pauses.insert(id, (until, pause));
+            } else if let Err(error) = wish.fulfil(&api, &versions).await {
+                warn!(image = wish.name, %error, ?pause, "cannot fetch an image");
+                pauses.insert(id, (Instant::now() + pause, LONGEST_PAUSE.min(pause * 2)));
+            }
+        }
+        // A new version ends the wait.
+        let _ = tokio::time::timeout(INTERVAL, wanted.changed()).await;
+    }
+}
+
+fn wishes(api: &Api, versions: &Versions) -> Vec<Wish> {
+    let (state, mut all) = (api.core.state(), Vec::new());
+    for (service, holder) in projects::holders(&api.core.watch_status().borrow()) {
+        let may_run = state
+            .services
+            .get(&service)
+            .is_some_and(|it| it.only.is_empty() || it.only.contains(&state.node_name(api.node.me)));
+        if let Some(version) = versions.get(&service)
+            && may_run
+            && state.is_replicated(&service)
+            && holder != api.node.me
+        {
+            all.extend(version.images.clone().into_iter().map(|(name, image)| Wish {
+                service: service.clone(),
+                holder,
+                name,
+                image,
+            }));
+        }
+    }
+    all
+}
+
+impl Wish {
+    /// What it leaves undone without an error shows in the status.
+    async fn fulfil(&self, api: &Api, versions: &Versions) -> Result<()> {
+        let Self { service, holder, name, image } = self;
+        let Ok(own) = local_image(name).await else { return Ok(()) };
+        // The name may be needed as it is by another project.
+        let running = projects::running(&api.core.state());
+        if own.is_some_and(|own| {
+            versions
+                .values()
+                .chain(running.values())
+                .filter_map(|it| it.images.get(name))
+                .any(|it| it.is_same(&own))
+        }) {
+            return Ok(());
+        }
+        if images::inspect(&image.id).await?.is_none() {
+            ensure!(images::architecture().await? == image.architecture, "it is for another architecture");
+            if !has_room_for(image, &docker::info().await?).await? {
+                return Ok(());
+            }
+            info!(service, image = name, bytes = image.bytes, "fetching an image");
+            let opened =
+                stream::open(&api.core.state(), api.key(), *holder, Purpose::Image(image.id.clone())).await;
+            images::load(opened.map_err(|failure| anyhow!("{failure}"))?).await?;
+        }
+        images::tag(&image.id, &fetched_name(name)).await?;
+        info!(service, image = name, id = image.id, "this node has the holder's image");
+        Ok(())
+    }
+}
