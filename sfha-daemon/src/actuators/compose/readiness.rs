@@ -25,6 +25,9 @@ const INTERVAL: Duration = Duration::from_secs(3);
 const READ_INTERVAL: Duration = Duration::from_secs(600);
 const RETRY_INTERVAL: Duration = Duration::from_secs(60);
 
+/// Pause before a failed read is confirmed.
+const SWAP_TIME: Duration = Duration::from_millis(200);
+
 /// By service.
 #[derive(Debug, Clone, Default)]
 pub struct Findings {
@@ -48,8 +51,7 @@ struct Read {
 struct Watcher {
     project: Project,
     read: Option<Read>,
-    /// The last read has failed.
-    has_failed: bool,
+
     /// Kept while Docker answers, until the next read.
     info: Option<Info>,
 }
@@ -69,12 +71,8 @@ pub async fn watch_projects(
             let Some(project) = Project::of(&service.unit) else { continue };
             let problems = project.noted::<Problems>(Note::Problems).filter(|it| !it.is_empty());
             found.containers.extend(problems.map(|it| (name.clone(), it)));
-            let mut watcher = earlier.remove(&service.unit).unwrap_or(Watcher {
-                project,
-                read: None,
-                has_failed: false,
-                info: None,
-            });
+            let mut watcher =
+                earlier.remove(&service.unit).unwrap_or(Watcher { project, read: None, info: None });
             let lack = watcher.look(name, service, versions.get(name), &mut found).await;
             found.lacks.extend(lack.unwrap_or(Some((Obstacle::NoDocker, None))).map(|it| (name.clone(), it)));
             watchers.insert(service.unit.clone(), watcher);
@@ -126,21 +124,18 @@ impl Watcher {
     }
 
     async fn refresh(&mut self) {
-        let inputs = Inputs::of(&self.project.folder).await;
+        let mut inputs = Inputs::of(&self.project.folder).await;
         if self.read.as_ref().is_some_and(|read| read.inputs == inputs && Instant::now() < read.until) {
-            self.has_failed = self.read.as_ref().is_some_and(|read| read.model.is_err());
             return;
         }
-        let model = self.project.read_model().await;
-        let had_failed = std::mem::replace(&mut self.has_failed, model.is_err());
-        // A replicated folder may have been swapped for a newer snapshot under Compose, so a project that could be read gets a second round.
-        if model.is_ok() || had_failed || self.read.is_none() {
-            let interval = match (&model, had_failed) {
-                (Ok(_), _) => READ_INTERVAL,
-                (_, true) => RETRY_INTERVAL,
-                (_, false) => Duration::ZERO,
-            };
-            (self.read, self.info) = (Some(Read { inputs, until: Instant::now() + interval, model }), None);
+        let mut model = self.project.read_model().await;
+        if matches!(model, Err(Unread::Invalid)) {
+            // A replicated folder may have been swapped for a newer snapshot under Compose.
+            tokio::time::sleep(SWAP_TIME).await;
+            inputs = Inputs::of(&self.project.folder).await;
+            model = self.project.read_model().await;
         }
+        let until = Instant::now() + if model.is_ok() { READ_INTERVAL } else { RETRY_INTERVAL };
+        (self.read, self.info) = (Some(Read { inputs, until, model }), None);
     }
 }

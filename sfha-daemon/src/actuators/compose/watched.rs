@@ -21,6 +21,9 @@ const FIRST_PAUSE: Duration = Duration::from_millis(100);
 /// Docker goes up to a minute, during which an application would not see that its database is back.
 const LONGEST_PAUSE: Duration = Duration::from_secs(2);
 
+/// Earlier ends no longer count after a run of this length. A large application takes long to fail at its start.
+const RECOVERED: Duration = Duration::from_secs(60);
+
 const HEALTH_INTERVAL: Duration = Duration::from_secs(2);
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -99,6 +102,10 @@ impl Watched {
         }
     }
 
+    fn is_stable(&self) -> bool {
+        matches!(self.life, Life::Running { since } if since.elapsed() >= STABLE)
+    }
+
     pub fn is_done(&self) -> bool {
         self.life == Life::Done
     }
@@ -109,7 +116,8 @@ impl Watched {
     }
 
     pub fn problem(&self) -> Option<ContainerProblem> {
-        let restarting = self.ending_since.map(|_| ContainerProblem::Restarting);
+        let restarting =
+            self.ending_since.filter(|_| !self.is_stable()).map(|_| ContainerProblem::Restarting);
         restarting.or(self.unhealthy_since.map(|_| ContainerProblem::Unhealthy)).filter(|_| !self.is_done())
     }
 
@@ -132,9 +140,7 @@ impl Watched {
     pub async fn tend(&mut self, project: &Project, limit: Duration, is_early: bool) -> Result<()> {
         match self.life {
             Life::Running { since } if project.has_in_slice(&self.container) == Some(true) => {
-                if since.elapsed() >= STABLE {
-                    (self.ending_since, self.pause) = (None, FIRST_PAUSE);
-                }
+                self.ending_since.take_if(|_| since.elapsed() >= RECOVERED);
                 self.judge_health(limit).await?;
             }
             Life::Running { .. } => {
@@ -194,10 +200,12 @@ impl Watched {
         let restarts = self.policy.restarts(code, self.restarts) || (is_early && code != 0);
         info!(service, code, restarts, "a container has ended");
         // A job may repeat itself by `restart: always`.
-        let was_stable = matches!(self.life, Life::Running { since } if now - since >= STABLE);
-        if code != 0 || (restarts && !was_stable) {
+        if code != 0 || (restarts && !self.is_stable()) {
             let since = *self.ending_since.get_or_insert(now);
             ensure!(restarts && now - since < limit, "{service}: exited ({code})");
+        }
+        if self.is_stable() {
+            self.pause = FIRST_PAUSE;
         }
         self.has_completed |= code == 0;
         (self.has_passed_early, self.unhealthy_since) = (false, None);
