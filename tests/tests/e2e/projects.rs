@@ -56,12 +56,12 @@ fn run(node: &Node, script: &str) -> String {
 
 fn wait_said(node: &Node, script: &str, text: &str) {
     let said = || run(node, &format!("{script} 2>&1 || true"));
-    wait_until(text, 3 * MAX_WAIT, || said().contains(text))
+    wait_until(text, 2 * MAX_WAIT, || said().contains(text))
         .unwrap_or_else(|error| panic!("{error:#}\n{}", said()));
 }
 
 fn wait_wiki(cluster: &Cluster, what: &str, is: impl Fn(&ServiceStatus) -> bool) {
-    wait_until(what, 3 * MAX_WAIT, || cluster.look(0).is_some_and(|it| it.services.iter().any(&is)))
+    wait_until(what, 2 * MAX_WAIT, || cluster.look(0).is_some_and(|it| it.services.iter().any(&is)))
         .unwrap_or_else(|error| panic!("{error:#}\n{:#?}", cluster.status(0)));
 }
 
@@ -97,7 +97,10 @@ fn starts_in_order_and_restarts_in_place(cluster: &Cluster) {
         first,
         "echo TOKEN=4512e87 >settings; docker network create proxy; touch /root/crash-db /root/crash-web",
     );
-    run(first, "sfha service add wiki compose:/srv/wiki --local-data --only node1,node2 --prefer node1");
+    run(
+        first,
+        "systemd-run sfha service add wiki compose:/srv/wiki --local-data --only node1,node2 --prefer node1",
+    );
     wait_said(first, "cat /root/starts", "db 4512e87\ndb 4512e87");
     run(first, "rm /root/crash-db; touch /root/db-ready");
     wait_said(first, "cat /root/starts", "web 4512e87\nweb 4512e87\nweb");
@@ -105,7 +108,7 @@ fn starts_in_order_and_restarts_in_place(cluster: &Cluster) {
     run(first, "rm /root/crash-web");
     wait_wiki(cluster, "calm, without a failure", |it| it.container_problems.is_empty() && it.failures == 0);
     let config = first.read_file("/etc/sfha/config.yml").unwrap();
-    assert!(config.contains("start_timeout: 10m") && config.contains("stop_timeout: 82s"), "{config}");
+    assert!(config.contains("start_timeout: 10m") && config.contains("1m 22s"), "{config}");
 
     run(first, "touch /root/sick");
     wait_wiki(cluster, "unhealthy", |it| {
@@ -146,10 +149,8 @@ fn leftovers_and_second_copies_do_no_harm(cluster: &Cluster) {
 
 fn lasting_failures_count_and_are_explained(cluster: &Cluster) {
     let (first, history) = (cluster.node(0), "sfha history --json");
-    run(
-        first,
-        "sed -i 's/start_timeout: .*/start_timeout: 25s/' /etc/sfha/config.yml; sfha reload; sfha service restart wiki",
-    );
+    run(first, "sed -i 's/start_timeout: .*/start_timeout: 25s/' /etc/sfha/config.yml; sfha reload");
+    run(first, "sfha service stop wiki; sfha service start wiki");
     wait_said(first, "cat /run/sfha/projects/*/passed.json | grep -c $(docker ps -qf name=web)", "1");
     run(first, "touch /root/sick");
     wait_wiki(cluster, "a failure", |it| it.failures == 1);
