@@ -146,6 +146,13 @@ soak-postgresql: ## PostgreSQL loses no write, whatever fails: make soak-postgre
 	@$(WITH_DEB) SFHA_DATABASE_ROUNDS=$(ROUNDS) $(if $(MB),SFHA_DATABASE_MB=$(MB)) \
 		cargo nextest run --profile soak --no-capture --test e2e -E 'test(postgresql::rounds::no_failure)'
 
+.PHONY: soak-volumes
+soak-volumes: ## WordPress, MediaWiki and a unit with replicated folders, whatever fails: make soak-volumes ROUNDS=100
+	@$(SETUP) build lab
+	@./assets/dev/deb.sh lab
+	@$(WITH_DEB) SFHA_VOLUME_ROUNDS=$(ROUNDS) \
+		cargo nextest run --profile soak --no-capture --test e2e -E 'test(/^applications::.*every_fault/)'
+
 .PHONY: soak-degraded
 soak-degraded: ## broken paths and bad disks that last a minute each: make soak-degraded SECONDS=60
 	@$(SETUP) build lab

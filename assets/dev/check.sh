@@ -8,7 +8,8 @@ say "format"
 cargo fmt --all --check
 
 say "scripts"
-shellcheck -x .ci/run assets/dev/*.sh assets/debian/pre* assets/debian/post* assets/completion/*.bash tests/src/guest/*.sh
+shellcheck -x .ci/run assets/dev/*.sh assets/debian/pre* assets/debian/post* assets/completion/*.bash tests/src/guest/*.sh \
+	tests/applications/*.sh tests/applications/*/*.sh
 
 # needrestart reads it with a variable of its own.
 perl -e 'our %nrconf; local $/; eval(<>) or die $@' assets/host/needrestart.conf

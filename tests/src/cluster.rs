@@ -26,7 +26,7 @@ pub use host::{Usage, usage};
 pub use many::many_addresses;
 pub use nix::sys::signal::Signal as UnixSignal;
 pub use noted::{NOTED_UNIT, Run, Span, at_once, killed_at, lapsed_at, now};
-pub use package::{install_in, package};
+pub use package::{install_in, package, target_folder};
 
 /// Name of the clusters made here.
 pub const CLUSTER: &str = "prod";

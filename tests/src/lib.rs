@@ -1,6 +1,8 @@
 //! The lab and the scenarios of sfha.
 
 #[cfg(feature = "tools")]
+pub mod application;
+#[cfg(feature = "tools")]
 pub mod bench;
 #[cfg(feature = "tools")]
 pub mod chaos;

@@ -9,6 +9,8 @@ mod absence;
 mod addresses;
 #[path = "e2e/announce.rs"]
 mod announce;
+#[path = "e2e/applications.rs"]
+mod applications;
 #[path = "e2e/automation.rs"]
 mod automation;
 #[path = "e2e/bgp.rs"]

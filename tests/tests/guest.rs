@@ -11,6 +11,8 @@ mod drbd;
 mod inside;
 #[path = "guest/steps.rs"]
 mod steps;
+#[path = "guest/volumes.rs"]
+mod volumes;
 #[path = "guest/watchdog.rs"]
 mod watchdog;
 
@@ -57,6 +59,16 @@ fn the_watchdog_frees_what_a_dead_host_held() {
     let mut all = vec!["env", environment.as_str()];
     all.extend(command(&program, "inside::nodes_whose_host_dies"));
     pass(&guest, &all, GUEST_TIMEOUT + TIMEOUT_PER_ROUND * u32::try_from(rounds - 1).unwrap());
+}
+
+#[test]
+fn replicated_folders_survive_faults_on_debians_kernel() {
+    pass_inside("inside::faults_of_a_volume");
+}
+
+#[test]
+fn snapshots_lose_nothing_silently_on_debians_kernel() {
+    pass_inside("inside::traps_of_btrfs");
 }
 
 /// Only in `make test-drbd`.

@@ -4,9 +4,11 @@
 
 use std::path::Path;
 
+use sfha_tests::application::{Fault, play, traps};
+
 use crate::steps::{BACKENDS, MixedCluster, skip_system_call_filters};
 use crate::watchdog::Watched;
-use crate::{dead_host, drbd};
+use crate::{dead_host, drbd, volumes};
 
 #[test]
 #[ignore = "runs in the guest"]
@@ -70,6 +72,23 @@ fn nfs_on_drbd() {
     only_here();
     skip_system_call_filters();
     drbd::an_nfs_client_keeps_its_open_file();
+}
+
+#[test]
+#[ignore = "runs in the guest"]
+fn faults_of_a_volume() {
+    only_here();
+    skip_system_call_filters();
+    let faults = Fault::named("planned-move,power-cut,cut-off,cold-start,killed-volume,reboot").unwrap();
+    play(&volumes::replicated(), &faults, 0).unwrap();
+}
+
+#[test]
+#[ignore = "runs in the guest"]
+fn traps_of_btrfs() {
+    only_here();
+    skip_system_call_filters();
+    traps::check(&volumes::replicated()).unwrap();
 }
 
 fn only_here() {

@@ -1,0 +1,50 @@
+//! Applications under `--replicate`, through failures. `sfha_tests::application` has the rounds and their checks.
+
+use clap::ValueEnum as _;
+use sfha_tests::application::{Application, Fault, Site, play, traps};
+
+use crate::common::rounds;
+
+fn replicated(application: Application) -> Site {
+    let site = Site::new(application).unwrap();
+    site.replicate().unwrap();
+    site
+}
+
+/// `make soak-volumes`
+fn soak(application: Application) {
+    let seed = rounds("SFHA_VOLUME_SEED", 1) as u64;
+    let faults = match std::env::var("SFHA_VOLUME_FAULTS") {
+        Ok(names) => Fault::named(&names).unwrap(),
+        Err(_) => {
+            Fault::drawn(seed).take(rounds("SFHA_VOLUME_ROUNDS", Fault::value_variants().len())).collect()
+        }
+    };
+    play(&replicated(application), &faults, seed).unwrap();
+}
+
+#[test]
+fn a_move_loses_no_upload_and_what_a_failure_loses_is_kept() {
+    let faults = [Fault::PlannedMove, Fault::PowerCut, Fault::CutOff, Fault::Reboot, Fault::ColdStart];
+    play(&replicated(Application::Plain), &faults, 0).unwrap();
+}
+
+#[test]
+fn wordpress_survives_every_fault() {
+    soak(Application::WordPress);
+}
+
+#[test]
+fn mediawiki_survives_every_fault() {
+    soak(Application::MediaWiki);
+}
+
+#[test]
+fn a_plain_unit_survives_every_fault() {
+    soak(Application::Plain);
+}
+
+#[test]
+fn snapshots_lose_nothing_silently() {
+    traps::check(&replicated(Application::Plain)).unwrap();
+}
