@@ -24,6 +24,7 @@ mod series;
 mod services;
 mod sfha;
 mod sites;
+mod volumes;
 mod wireguard;
 
 use std::net::IpAddr;
@@ -64,6 +65,8 @@ pub enum Part {
     Services,
     /// PostgreSQL, beside Patroni.
     Databases,
+    /// Applications with replicated folders, beside Compose alone.
+    Volumes,
     /// Three sites on lines, beside keepalived, Pacemaker and Patroni.
     Sites,
     /// Up to 256 VIPs, beside keepalived.
@@ -95,6 +98,7 @@ pub fn run(plan: Plan, parts: &[Part]) -> (Report, Result<()>) {
         Part::Faults => faults(plan, &mut report),
         Part::Services => services::run(plan, &mut report),
         Part::Databases => databases::run(plan, &mut report),
+        Part::Volumes => volumes::run(plan, &mut report),
         Part::Sites => sites::run(plan, &mut report),
         Part::ManyVips => many::run(plan, &mut report),
         Part::ManyServices => many_services::run(plan, &mut report),

@@ -44,6 +44,7 @@ pub fn write(page: &Path, report: &Report) -> Result<()> {
 pub fn write_part(page: &Path, report: &Report, part: Part) -> Result<()> {
     let (title, packages, tables): (_, &[&str], _) = match part {
         Part::Databases => ("PostgreSQL", &["postgresql-15", "patroni"], super::databases::tables(report)),
+        Part::Volumes => ("Volumes", &["btrfs-progs"], super::volumes::tables(report)),
         Part::Sites => ("Sites", &["keepalived", "pacemaker", "patroni"], super::sites::table(report)),
         Part::ManyVips => ("Many VIPs", &["keepalived"], super::many::table(report)),
         Part::ManyServices => ("Many services", &["systemd"], super::many_services::table(report)),

@@ -153,6 +153,7 @@ impl Report {
                 writeln!(text, "| power cut: VIP unavailable : Corosync's detection | {:.2} |", gap / bare);
         }
         text.push_str(&super::databases::tables(self));
+        text.push_str(&super::volumes::tables(self));
         text.extend(
             [super::sites::table, super::many::table, super::many_services::table, super::rest::table]
                 .map(|table| table(self)),
