@@ -81,6 +81,13 @@ pub fn bytes(count: u64) -> String {
     }
 }
 
+/// As sizes of volumes are typed, and as `df -h` shows them.
+pub fn size(bytes: u64) -> String {
+    let power = (bytes.max(1).ilog2() / 10).clamp(1, 4) as usize;
+    let number = bytes as f64 / (1u64 << (10 * power)) as f64;
+    decimal(number, usize::from(number < 10.0 && number.fract() > 0.0)) + ["K", "M", "G", "T"][power - 1]
+}
+
 pub fn rate(per_second: f64) -> String {
     match scaled(per_second) {
         (n, 0) => t!("format-b-s", n = n),

@@ -47,10 +47,10 @@ pub async fn add(global: &Global, params: &ServiceAddParams) -> Result<(), Probl
     let found: ServiceChecked = call(global, method::SERVICE_CHECK, params, SURVEY_TIMEOUT).await?;
     if let Some(plan) = found.volume.as_ref().filter(|_| !global.json) {
         paint::err(&t!("plan-volume", name = name, node = node.as_str()));
-        plan.folders.iter().for_each(|(path, bytes)| {
-            paint::err(&format!("  {} ({})", visible(path), format::bytes(*bytes)))
-        });
-        let (size, time) = (format::bytes(plan.size_bytes), format::span(plan.max_lag_ms / 1000));
+        plan.folders
+            .iter()
+            .for_each(|(path, bytes)| paint::err(&format!("  {} ({})", visible(path), format::size(*bytes))));
+        let (size, time) = (format::size(plan.size_bytes), format::span(plan.max_lag_ms / 1000));
         paint::err(&t!("plan-volume-copies", size = size, nodes = plan.nodes.join(", "), time = time));
     }
     services::print_warnings(found, params);
@@ -112,7 +112,7 @@ async fn grow(global: &Global, params: GrowParams) -> Result<(), Problem> {
     wait_all(global, &params.name, |copy| copy.volume.iter().all(|it| it.size_bytes >= params.size_bytes))
         .await?;
     show(global, &documents::done(), |_, _| {
-        t!("done-volume-grown", name = params.name.as_str(), size = format::bytes(params.size_bytes)) + "\n"
+        t!("done-volume-grown", name = params.name.as_str(), size = format::size(params.size_bytes)) + "\n"
     })
 }
 
@@ -196,8 +196,8 @@ fn describe(service: &ServiceStatus, paint: Paint, now: Timestamp) -> String {
     for copy in &service.copies {
         let figures = copy.volume.as_ref().map(|it| {
             [
-                format::bytes(it.size_bytes),
-                format::bytes(it.free_bytes),
+                format::size(it.size_bytes),
+                format::size(it.free_bytes),
                 moment(it.changed_at),
                 it.verified_at.map(moment).unwrap_or_default(),
             ]
