@@ -3,7 +3,12 @@
 use sfha_proto::replication::{CopyState, CopyStatus};
 use sfha_tests::cluster::{Cluster, MAX_WAIT};
 use sfha_tests::database::wait_in_sync;
-use sfha_tests::lab::{LabOptions, Line, Node, wait_until};
+use sfha_tests::lab::{Debian, LabOptions, Line, Node, wait_until};
+use sfha_tests::pages::root;
+use sfha_tests::recipe;
+
+use crate::common::lab_of;
+use crate::containers;
 
 const ALL: &[usize] = &[0, 1, 2];
 
@@ -129,7 +134,9 @@ fn a_full_volume_is_announced_still_moves_and_grows() {
 
     let run = cluster.unit_pid(1, "app.service").unwrap();
     assert!(first.sh("! sfha --lang en volume grow app 1T 2>&1").unwrap().contains("too small"));
-    first.sh("sfha volume grow app 1G && grep 'size: 1G' /etc/sfha/config.yml").unwrap();
+    assert!(first.sh("sfha volume grow app 1G").unwrap().contains(" 1G."));
+    wait_until("the setting", MAX_WAIT, || first.sh("grep 'size:.*1G' /etc/sfha/config.yml").is_ok())
+        .unwrap();
     in_folder(second, "fallocate -l 700M more; rm more; fstrim .");
     let is_reserved = "test $(du -m /var/lib/sfha-volumes/app.img | cut -f1) -ge 1024";
     wait_until("the reservation", MAX_WAIT, || second.sh(is_reserved).is_ok()).unwrap();
@@ -247,4 +254,56 @@ fn a_host_without_loop_devices_is_refused_before_anything_changes() {
     assert!(refusal(&ADD.replace("/app.conf", "")).contains("not one of the system"));
     first.sh("systemctl is-active app && test ! -e /var/lib/sfha-volumes").unwrap();
     assert!(cluster.status(0).unwrap().services.is_empty());
+}
+
+/// The page's project has run before, on the first node alone, and its user is not root.
+#[test]
+fn the_pages_work_on_debian_13() {
+    let cluster =
+        Cluster::formed_in(lab_of(Debian::Trixie, "volume-pages").nodes(3).with_volatile_disks()).unwrap();
+    let cluster = containers::prepared_in(cluster, Debian::Trixie, "docker", &[]);
+    let [first, second, third] = [0, 1, 2].map(|node| cluster.node(node));
+    third.sh("rm -f /etc/init.d/docker; systemctl enable --now docker").unwrap();
+    let project = "services: {web: {image: nginx, container_name: web, user: '33', restart: always, stop_grace_period: 0s, \
+        volumes: [files:/files]}}\nvolumes: {files: {}}";
+    first.write_file("/srv/wiki/compose.yaml", project).unwrap();
+    first
+        .sh("cd /srv/wiki; docker compose up --detach; docker exec -u 0 web busybox chown 33 /files")
+        .unwrap();
+    let append = |node: &Node, word: &str| {
+        node.sh(&format!("docker exec web sh -c 'echo {word} >/files/{word}; echo $(busybox cat /files/*)'"))
+            .unwrap()
+    };
+    let follow = |page: &str, heading: &str, snapshot: &str| {
+        let page = std::fs::read_to_string(root().join(format!("docs/fr/{page}.md"))).unwrap();
+        let page = page.replace("apt install", "dpkg --status").replace("INSTANTANÉ", snapshot);
+        recipe::follow(&cluster, &page, heading).unwrap();
+    };
+    append(first, "a");
+    follow("applications", "Un projet Compose", "");
+    assert_eq!(append(second, "b"), "a b\n");
+
+    second.sh("docker commit --change 'ENV VERSION=2' web nginx").unwrap();
+    follow("applications", "Une nouvelle version", "");
+    follow("volumes", "Espace", "");
+    let volume = wait_copy(&cluster, 1, "the primary", |it| it.state == CopyState::Primary).volume.unwrap();
+    assert_eq!(append(second, "c"), "a b c\n");
+    follow("volumes", "Retour en arrière", volume.snapshots.last().unwrap());
+    let copy = wait_copy(&cluster, 1, "the kept files", |it| it.kept.iter().flatten().count() == 1);
+    follow("volumes", "Instantanés conservés", &copy.kept.unwrap()[0]);
+    third.sh("sfha status --wait 1m; sfha failover wiki --to node3; docker exec web busybox env | grep VERSION=2").unwrap();
+    assert_eq!(append(third, "d"), "a b d\n");
+
+    follow("volumes", "Retirer le service", "");
+    third.sh("cd /srv/wiki; docker compose up --detach").unwrap();
+    assert_eq!(append(third, "e"), "a b d e\n");
+
+    for node in [first, second, third] {
+        node.write_file("/etc/systemd/system/gitea.service", "[Service]\nExecStart=/bin/sleep infinity\n")
+            .unwrap();
+        node.sh("mkdir /var/lib/gitea /etc/gitea; hostname >/etc/gitea/app.ini; systemctl daemon-reload")
+            .unwrap();
+    }
+    follow("applications", "Une unité ordinaire", "");
+    assert_eq!(third.read_file("/etc/gitea/app.ini").unwrap().trim(), "node1");
 }
