@@ -123,11 +123,10 @@ fn a_full_volume_is_announced_still_moves_and_grows() {
     wait_copy(&cluster, 0, "the warning", |it| warns(it, "volume-filling"));
     let fill = "! cat /dev/zero >>rest";
     in_folder(first, fill);
-    for copy in [second, cluster.node(2)] {
-        let size = |node: &Node| node.sh("stat -c %s /srv/my\\ app/rest").ok();
-        wait_until("the last file", 4 * MAX_WAIT, || size(copy) == size(first)).unwrap();
-    }
-    move_to(&cluster, 1);
+    wait_copy(&cluster, 1, "a lag", |it| it.behind);
+    let before = first.sh(SUM).unwrap();
+    first.exec_within(5 * MAX_WAIT, &["sfha", "failover", "app", "--to", "node2"]).unwrap().ok().unwrap();
+    assert_eq!(second.sh(SUM).unwrap(), before);
     in_folder(second, fill);
     in_folder(second, "rm big");
     wait_copy(&cluster, 1, "room", |it| it.warnings.is_empty());

@@ -7,11 +7,12 @@ use sfha_proto::ErrorCode;
 use sfha_proto::compat::Feature;
 use sfha_proto::documents;
 use sfha_proto::message::{FailoverDone, FailoverParams, NodeParams, method};
+use sfha_proto::replication::{CopyState, CopyStatus};
 use sfha_proto::status::{ClusterStatus, Phase, ResourceProblem};
 use tokio::time::Instant;
 
 use super::start::PROGRESS_DELAY;
-use super::{CHANGE_TIMEOUT, ask, call, show, simulate, status};
+use super::{CHANGE_TIMEOUT, ask, call, copies, show, simulate, status};
 use crate::cli::Global;
 use crate::client::Connection;
 use crate::text::paint::{self, Paint};
@@ -22,6 +23,8 @@ use crate::text::{t, words};
 pub const MOVE_TIMEOUT: Duration = Duration::from_secs(620);
 /// Time between two checks of what a node still holds.
 const STATUS_INTERVAL: Duration = Duration::from_millis(200);
+/// As often as the primary measures the lag of its copies.
+const CATCH_UP_INTERVAL: Duration = Duration::from_secs(2);
 
 pub async fn failover(global: &Global, params: FailoverParams) -> Result<(), Problem> {
     // A daemon of that version ignores `from`, and would move the resources of all nodes.
@@ -34,17 +37,16 @@ pub async fn failover(global: &Global, params: FailoverParams) -> Result<(), Pro
     if ask::asks(global) {
         confirm(global, &params).await?;
     }
-    let mut done: FailoverDone =
-        match explained(global, call(global, method::FAILOVER, &params, MOVE_TIMEOUT)).await {
-            Ok(done) => done,
-            Err(problem) if problem.is(ErrorCode::StopFailed) => {
-                return Err(with_remains(global, problem).await);
-            }
-            Err(problem) if problem.is(ErrorCode::NoCandidate) || problem.is(ErrorCode::TimedOut) => {
-                return Err(super::carriers::explain(global, problem, &params.names).await);
-            }
-            Err(problem) => return Err(for_a_node(global, problem, &params).await),
-        };
+    let mut done: FailoverDone = match explained(global, move_when_caught_up(global, &params)).await {
+        Ok(done) => done,
+        Err(problem) if problem.is(ErrorCode::StopFailed) => {
+            return Err(with_remains(global, problem).await);
+        }
+        Err(problem) if problem.is(ErrorCode::NoCandidate) || problem.is(ErrorCode::TimedOut) => {
+            return Err(super::carriers::explain(global, problem, &params.names).await);
+        }
+        Err(problem) => return Err(for_a_node(global, problem, &params).await),
+    };
     let accepted = Instant::now();
     let names: Vec<&str> = done.moves.iter().map(|moved| moved.name.as_str()).collect();
     if !super::carriers::routed(global, &names).await?.is_empty() {
@@ -54,6 +56,32 @@ pub async fn failover(global: &Global, params: FailoverParams) -> Result<(), Pro
         let lines = words::moved(done, |names| names.join(", "));
         lines.into_iter().map(|line| format!("{} {line}\n", paint.mark(words::Tone::Good))).collect()
     })
+}
+
+/// While the copy of a volume receives a large upload, the application keeps running where it is.
+async fn move_when_caught_up(global: &Global, params: &FailoverParams) -> Result<FailoverDone, Problem> {
+    let begun = Instant::now();
+    loop {
+        let problem = match call(global, method::FAILOVER, params, MOVE_TIMEOUT).await {
+            Err(problem) if problem.is(ErrorCode::NotInSync) && !problem.details.contains_key("what") => {
+                problem
+            }
+            outcome => return outcome,
+        };
+        let name = problem.details.get("resource").and_then(Value::as_str).unwrap_or_default();
+        let is_coming = |copy: &CopyStatus| {
+            copy.volume.is_some()
+                && copy.state == CopyState::Following
+                && !copy.is_async
+                && params.to.iter().all(|to| *to == copy.node)
+        };
+        if begun.elapsed() > MOVE_TIMEOUT
+            || !copies::find(global, name).await.is_ok_and(|it| it.copies.iter().any(is_coming))
+        {
+            return Err(problem);
+        }
+        tokio::time::sleep(CATCH_UP_INTERVAL).await;
+    }
 }
 
 /// Waits for a move, with a note if it takes long.
