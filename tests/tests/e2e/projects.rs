@@ -149,16 +149,26 @@ fn leftovers_and_second_copies_do_no_harm(cluster: &Cluster) {
 
 fn lasting_failures_count_and_are_explained(cluster: &Cluster) {
     let (first, history) = (cluster.node(0), "sfha history --json");
-    run(first, "sed -i 's/start_timeout: .*/start_timeout: 25s/' /etc/sfha/config.yml; sfha reload");
-    run(first, "sfha service stop wiki; sfha service start wiki");
+    let set_limit = |limit: &str| {
+        run(first, "sfha service stop wiki; sfha service cleanup wiki");
+        run(
+            first,
+            &format!(
+                "sed -i 's/start_timeout: .*/start_timeout: {limit}/' /etc/sfha/config.yml; sfha reload"
+            ),
+        );
+    };
+    set_limit("40s");
+    run(first, "sfha service start wiki");
     wait_said(first, "cat /run/sfha/projects/*/passed.json | grep -c $(docker ps -qf name=web)", "1");
     run(first, "touch /root/sick");
     wait_wiki(cluster, "a failure", |it| it.failures == 1);
     run(first, "mv /root/sick /root/crash-web");
     wait_said(cluster.node(2), history, "web: exited (3)");
 
+    set_limit("5m");
     run(first, "sed -i 's/sh .program db/absent-${SECRET}/' compose.yaml; echo SECRET=hunter2 >.env");
-    run(first, "sfha service cleanup wiki; sfha service restart wiki || true");
+    run(first, "sfha service start wiki || true");
     wait_wiki(cluster, "a takeover", |it| it.holder.as_deref() == Some("node2"));
     wait_said(cluster.node(2), history, "absent-$SECRET");
     wait_said(cluster.node(2), "sfha status", "absent-$SECRET");

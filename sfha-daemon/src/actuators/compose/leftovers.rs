@@ -64,9 +64,13 @@ impl Project {
             let mut own = now.iter().filter(|it| it.service() == *name).peekable();
             own.peek().is_none() || own.any(|it| !it.state.running)
         });
+        let is_old = |name: &&str| {
+            let newest = now.iter().find(|it| it.service() == *name);
+            old.iter().any(|it| it.service() == *name && newest.is_none_or(|newest| newest.id == it.id))
+        };
         if is_among(NETWORK_ERRORS) && !left.is_empty() {
             docker::remove_networks(model.name()).await?;
-        } else if is_among(PORT_ERRORS) || !old.iter().any(|it| left.contains(&it.service())) {
+        } else if is_among(PORT_ERRORS) || !left.iter().any(is_old) {
             return Err(error);
         }
         warn!(services = ?left, "replacing the containers of an earlier run");
