@@ -32,14 +32,18 @@ const FULL_BYTES: u64 = 16 << 20;
 pub async fn report(
     core: CoreHandle,
     leases: Leases,
-    projects: watch::Receiver<Findings>,
+    mut projects: watch::Receiver<Findings>,
     round_trips: watch::Receiver<RoundTrips>,
     folder: PathBuf,
     mesh: Option<watch::Receiver<Arc<MeshStatus>>>,
 ) {
     let (mut reported, mut without_guard) = (Condition::default(), 0_u32);
     for round in (0..DISK_ROUNDS).cycle() {
-        clock::pause(INTERVAL).await;
+        // An operator may move a project right after its restart with a new version.
+        let is_early = tokio::select! {
+            () = clock::pause(INTERVAL) => false,
+            Ok(_) = projects.wait_for(|it| it.lacks != reported.lacks) => true,
+        };
         let Findings { lacks, local_data, containers, foreign } = projects.borrow().clone();
         for name in foreign {
             core.found_running(name).await;
@@ -50,7 +54,8 @@ pub async fn report(
             let folder = folder.clone();
             found.disk = tokio::task::spawn_blocking(move || disk_fault(&folder)).await.unwrap_or_default();
         }
-        without_guard = if leases.lacks_guard() { without_guard.saturating_add(1) } else { 0 };
+        without_guard =
+            if leases.lacks_guard() { without_guard.saturating_add((!is_early).into()) } else { 0 };
         found.is_guard_down = without_guard >= GUARD_ROUNDS;
         found.round_trips.clone_from(&round_trips.borrow());
         if let Some(mesh) = &mesh {

@@ -41,13 +41,13 @@ pub(super) fn holders(status: &ClusterStatus) -> BTreeMap<String, NodeId> {
 
 /// Runs until the event loop has ended. The version of a lost holder stays `wanted`: it decides which node takes over.
 pub async fn follow(api: Api, wanted: watch::Sender<Versions>) {
-    let (mut states, status) = (api.core.watch_state(), api.core.watch_status());
+    let (mut states, mut status) = (api.core.watch_state(), api.core.watch_status());
     let has_work = |state: &ClusterState| {
         !wanted.borrow().is_empty() || state.services.values().any(|it| Project::of(&it.unit).is_some())
     };
     while states.wait_for(|state| has_work(state)).await.is_ok() {
-        let (state, holders) = (api.core.state(), holders(&status.borrow()));
-        let others: BTreeSet<NodeId> = holders.values().copied().filter(|id| *id != api.node.me).collect();
+        let (state, asked) = (api.core.state(), holders(&status.borrow()));
+        let others: BTreeSet<NodeId> = asked.values().copied().filter(|id| *id != api.node.me).collect();
         let mut all = wanted.borrow().clone();
         all.extend(
             join_all(others.into_iter().map(|id| ask(&api, id))).await.into_iter().flatten().flatten(),
@@ -55,12 +55,13 @@ pub async fn follow(api: Api, wanted: watch::Sender<Versions>) {
         all.retain(|name, _| {
             state.services.contains_key(name)
                 && !state.stopped.contains(name)
-                && holders.get(name) != Some(&api.node.me)
+                && asked.get(name) != Some(&api.node.me)
         });
         if all != *wanted.borrow() {
             wanted.send_replace(all);
         }
-        tokio::time::sleep(INTERVAL).await;
+        // A project has no holder while it restarts, and may have a new version afterwards.
+        let _ = tokio::time::timeout(INTERVAL, status.wait_for(|now| holders(now) != asked)).await;
     }
 }
 
