@@ -10,6 +10,7 @@
 
 use std::fs;
 use std::io::{self, ErrorKind};
+use std::os::unix::fs::MetadataExt as _;
 use std::path::PathBuf;
 use std::time::Duration;
 
@@ -52,6 +53,8 @@ pub use readiness::{Findings, watch_projects};
 pub use run::{Step, execute};
 pub use version::{Version, Versions};
 pub(crate) use version::{fetched_name, has_room_for, local_image};
+
+const READ_ATTEMPTS: usize = 5;
 
 const KILL_INTERVAL: Duration = Duration::from_millis(20);
 
@@ -105,7 +108,20 @@ impl Project {
     }
 
     async fn read_model(&self) -> Result<Model, Unread> {
-        Model::read(&self.folder).await.inspect(|model| self.note(Note::Model, model))
+        let identity = async || {
+            let folder = self.folder.clone();
+            tokio::task::spawn_blocking(|| fs::metadata(folder).map(|it| (it.dev(), it.ino())).ok())
+                .await
+                .ok()
+        };
+        // If a volume replaces the folder meanwhile, Compose gives the paths of the old one.
+        for _ in 0..READ_ATTEMPTS {
+            let (before, model) = (identity().await, Model::read(&self.folder).await);
+            if identity().await == before {
+                return model.inspect(|model| self.note(Note::Model, model));
+            }
+        }
+        Err(Unread::TimedOut)
     }
 
     async fn checked_model(&self) -> Result<Model, Failure> {

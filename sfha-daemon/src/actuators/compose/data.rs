@@ -196,6 +196,12 @@ async fn storage(model: &Model, key: &str) -> io::Result<Storage> {
 pub fn left_behind(stores: &[Store], replicated: &[String]) -> Vec<String> {
     let left = stores.iter().filter(|it| !it.path.as_ref().is_some_and(|path| is_inside(path, replicated)));
     let names = left.map(|store| match &store.kind {
+        // As `replicas.folders` needs it.
+        _ if let Some(path) = &store.path
+            && !replicated.is_empty() =>
+        {
+            path.clone()
+        }
         Kind::Bind { source: name } | Kind::Named { key: name, .. } => name.clone(),
         Kind::Anonymous { service, target, .. } => format!("{service}:{target}"),
     });

@@ -63,7 +63,7 @@ pub async fn add(global: &Global, params: &ServiceAddParams) -> Result<(), Probl
     })
     .await?;
     let done = t!("done-service-added", name = name, unit = params.unit.as_str());
-    show(global, &documents::done(), |_, _| format!("{done}\n{first}{more}"))
+    show(global, &documents::done(), |_, _| format!("{done}\n{first}{more}{}\n", t!("volume-cd")))
 }
 
 async fn wait_imported(global: &Global, name: &str, node: &str) -> Result<(), Problem> {
