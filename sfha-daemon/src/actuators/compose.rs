@@ -131,6 +131,12 @@ impl Project {
         })
     }
 
+    /// # Errors
+    /// `invalid-parameter`: it runs here, and Compose cannot read its files any more.
+    pub async fn check_restart(&self) -> Result<(), Failure> {
+        if self.has_processes() { self.checked_model().await.map(drop) } else { Ok(()) }
+    }
+
     /// Gives a new service the timeouts that its project needs. All nodes have to know how long a stop may take.
     ///
     /// # Errors

@@ -21,6 +21,7 @@ use sfha_proto::status::ClusterStatus;
 use sfha_proto::{ErrorCode, Failure, SCHEMA};
 use tokio::time::Instant;
 
+use crate::actuators::compose::Project;
 use crate::actuators::services;
 use crate::background::members;
 use crate::control::{hosts, volume_requests};
@@ -147,6 +148,15 @@ async fn examine_service(
         PortTest { state, me, key: runtime.key() }.prove(service, &runtime.status().nodes).await?;
     }
     Ok((command, found))
+}
+
+pub async fn restart_service(runtime: &Runtime, params: NameParams) -> Result<(), Failure> {
+    if let Some(project) =
+        runtime.core.state().services.get(&params.name).and_then(|it| Project::of(&it.unit))
+    {
+        project.check_restart().await?;
+    }
+    runtime.core.restart(params.name).await
 }
 
 pub fn change_copy(

@@ -282,6 +282,7 @@ fn the_pages_work_on_debian_13() {
     follow("applications", "Un projet Compose", "");
     assert_eq!(append(second, "b"), "a b\n");
 
+    second.sh("cd /srv/wiki; echo [ >compose.override.yaml; sfha service restart wiki && exit 1; rm *.override.*; docker top web").unwrap();
     second.sh("docker commit --change 'ENV VERSION=2' web nginx").unwrap();
     follow("applications", "Une nouvelle version", "");
     follow("volumes", "Espace", "");

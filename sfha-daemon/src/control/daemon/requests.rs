@@ -111,9 +111,7 @@ impl Daemon {
             Request::ServiceStart(params) => {
                 self.propose(params, |_, it| Ok(Command::SetStopped { name: it.name, stopped: false })).await
             }
-            Request::ServiceRestart(params) => {
-                self.on_cluster(params, async |runtime, it| runtime.core.restart(it.name).await).await
-            }
+            Request::ServiceRestart(params) => self.on_cluster(params, cluster::restart_service).await,
             Request::VolumeGrow(params) => self.on_cluster(params, volume::grow).await,
             Request::VolumeRestore(params) => self.on_cluster(params, volume::restore).await,
             Request::VolumeForget(params) => self.on_cluster(params, volume::forget).await,
