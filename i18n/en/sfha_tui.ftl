@@ -3224,6 +3224,7 @@ plan-volume-copies = It takes { $size } in /var/lib/sfha-volumes on { $nodes }.
     What each node has in these folders is kept as *.sfha-old-DATE.
     A failure loses the last seconds of writes; during a large upload, up to { $time }.
 ask-volume = Replicate these files?
+volume-editable = The files of { $name } can be edited on { $node }.
 volume-cd = A shell that is in one of these folders still sees the old one. Type there: cd "$PWD"
 ask-volume-restore = Stop { $name } and return its files to { $snapshot }? The present ones will be kept.
 ask-volume-forget = Delete { $snapshot } for good? It may have the only copy of some writes.

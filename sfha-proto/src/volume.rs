@@ -17,6 +17,8 @@ pub struct VolumeStatus {
     pub verified_at: Option<i64>,
     /// This primary took over after a failure, with the files of that time.
     pub resumed_from: Option<i64>,
+    /// The service runs nowhere, and its folders are writable on this node.
+    pub editable: bool,
     /// Names of the snapshots to which the application can return, the oldest first.
     pub snapshots: Vec<String>,
 }

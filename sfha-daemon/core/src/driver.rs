@@ -50,6 +50,9 @@ pub struct Context {
     pub replace: bool,
     /// This copy may have acknowledged writes that no other has.
     pub keep: bool,
+    /// This is the last primary of a volume, and no node is about to start the service.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub is_idle: bool,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]

@@ -91,7 +91,7 @@ impl<'a> Volume<'a> {
     }
 
     pub async fn step(&self, step: Step, context: &Context, progress: impl Fn(u8)) -> Answer {
-        let Context { generation, replace, .. } = *context;
+        let Context { generation, replace, is_idle, .. } = *context;
         let (order, limit) = match (step, context.address.zip(context.primary_address)) {
             (Step::Stop, _) => return self.end().await,
             (Step::Start, Some((me, source))) if me == source && generation == 0 => {
@@ -101,7 +101,7 @@ impl<'a> Volume<'a> {
                 }
             }
             (Step::Start, _) => (Order::Start { import: None }, Duration::MAX),
-            (Step::Position, _) => (Order::Position, QUERY_TIMEOUT),
+            (Step::Position, _) => (Order::Position { is_idle }, QUERY_TIMEOUT),
             // Not `Lead`, which could arrive after the stop.
             (Step::Lead, _) => (Order::Confirm, QUERY_TIMEOUT),
             (Step::Follow, Some((me, primary))) => (Order::Follow { me, primary, generation }, QUERY_TIMEOUT),

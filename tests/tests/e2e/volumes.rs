@@ -22,8 +22,8 @@ const SUM: &str = "tar --sort=name --xattrs --numeric-owner --mtime=@0 --pax-opt
 /// Each node has files of its own.
 fn prepared(options: LabOptions) -> Cluster {
     let cluster = Cluster::formed_in(options).unwrap();
-    let script = r"printf '[Service]\nExecStart=/bin/sleep infinity\n' >/etc/systemd/system/app.service
-        mkdir '/srv/my app'; hostname | tee /etc/app.conf >'/srv/my app/origin'; systemctl daemon-reload; sync -f /";
+    let script = r#"printf '[Service]\nExecStartPre=test ! -e "/srv/my app/typo"\nExecStart=/bin/sleep infinity\n' >/etc/systemd/system/app.service
+        mkdir '/srv/my app'; hostname | tee /etc/app.conf >'/srv/my app/origin'; systemctl daemon-reload; sync -f /"#;
     ALL.iter().for_each(|node| drop(cluster.node(*node).sh(script).unwrap()));
     cluster
 }
@@ -241,6 +241,41 @@ fn a_folder_is_added_later_and_a_lost_mount_or_another_owner_is_noticed() {
     wait_until("the mount", MAX_WAIT, || first.sh("ls /srv/more/file /srv/more.sfha-old-*/below").is_ok())
         .unwrap();
     first.sh("sed -i 's|, /srv/more||' /etc/sfha/config.yml; ! sfha reload --yes").unwrap();
+}
+
+#[test]
+fn files_that_keep_the_service_from_starting_are_repaired_on_its_last_primary() {
+    let cluster = replicated("volume-typo");
+    let first = cluster.node(0);
+    in_folder(first, "echo good >version; sfha service restart app");
+    wait_in_sync(&cluster, ALL).unwrap();
+    let good = wait_copy(&cluster, 0, "the primary", |it| it.state == CopyState::Primary)
+        .volume
+        .unwrap()
+        .snapshots
+        .pop()
+        .unwrap();
+    in_folder(first, "touch typo; ! sfha service restart app");
+    let editable = || {
+        cluster.look(1)?.services[0]
+            .copies
+            .iter()
+            .position(|it| it.volume.as_ref().is_some_and(|it| it.editable))
+    };
+    wait_until("a node for the repair", MAX_WAIT, || editable().is_some()).unwrap();
+    in_folder(
+        cluster.node(editable().unwrap()),
+        &format!("sfha volume list | grep {good}; rm typo; sfha service cleanup app"),
+    );
+    wait_in_sync(&cluster, ALL).unwrap();
+
+    // Without an edit, any copy can go on. With one, the next primary has it.
+    for script in ["sfha standby", "echo edited >version"] {
+        let holder = cluster.node(wait_in_sync(&cluster, ALL).unwrap());
+        in_folder(holder, &format!("sfha service stop app; {script}; sfha service start app"));
+        wait_in_sync(&cluster, ALL).unwrap();
+    }
+    assert_eq!(in_folder(cluster.node(wait_in_sync(&cluster, ALL).unwrap()), "cat version"), "edited");
 }
 
 #[test]

@@ -3,6 +3,7 @@
 use serde::{Deserialize, Serialize};
 use sfha_proto::compat::Feature;
 use sfha_proto::replication::{CopyState, DriverProblem};
+use sfha_proto::volume::VolumeStatus;
 
 use crate::agreement::ledger::Ledger;
 use crate::driver::Position;
@@ -85,6 +86,16 @@ impl CopyReport {
             _ if self.replay_lag_ms >= Some(LATE_MS) => Fitness::ReplaysLate,
             _ => Fitness::Ready,
         }
+    }
+
+    #[must_use]
+    pub fn volume(&self) -> Option<&VolumeStatus> {
+        self.position.as_ref()?.volume.as_deref()
+    }
+
+    #[must_use]
+    pub fn is_editable(&self) -> bool {
+        self.volume().is_some_and(|it| it.editable)
     }
 
     #[must_use]

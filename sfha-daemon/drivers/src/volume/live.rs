@@ -31,7 +31,7 @@ impl Writer<'_> {
         self.import_missing(origins)?;
         let data_id = format!("{:016x}", getrandom::u64()?);
         self.save(|state| state.lineage.data_id = data_id)?;
-        self.close()
+        self.close(u32::MAX)
     }
 
     fn import_missing(&self, origins: &BTreeMap<String, String>) -> Result<()> {
@@ -55,14 +55,14 @@ impl Writer<'_> {
         let newest = state.newest().context(Incomplete)?;
         match state.live {
             Live::Unused => self.begin_from(&self.path(&newest))?,
-            Live::Open | Live::Sealed => {
+            Live::Open | Live::Editable | Live::Sealed => {
                 self.save(|state| state.live = Live::Open)?;
                 btrfs::set_access(&self.live(), Access::Writable)?;
             }
         }
         self.import_missing(&BTreeMap::new())?;
         let (owners, resumed_from) =
-            (self.owners(), (state.live == Live::Unused && !newest.is_stop).then_some(newest.time));
+            (self.owners(), (state.live == Live::Unused && newest.ran.is_none()).then_some(newest.time));
         let next = Snapshot { generation: generation.max(newest.generation + 1), ..self.next() };
         self.take(next, |state| {
             (state.live, state.led, state.resumed_from) = (Live::Open, generation, resumed_from);
@@ -93,7 +93,10 @@ impl Writer<'_> {
     /// Takes a snapshot if the application has written anything.
     pub fn look(&self) -> Result<()> {
         let (state, begun) = (self.state(), Instant::now());
-        let Some(newest) = state.newest().filter(|_| state.live == Live::Open) else { return Ok(()) };
+        let Some(newest) = state.newest().filter(|_| matches!(state.live, Live::Open | Live::Editable))
+        else {
+            return Ok(());
+        };
         system::sync_disk(self.top())?;
         let has_changed =
             btrfs::inspect(&self.live())?.changed_in != btrfs::inspect(&self.path(&newest))?.changed_in;
@@ -104,19 +107,34 @@ impl Writer<'_> {
         Ok(())
     }
 
+    pub fn allow_edits(&self) -> Result<()> {
+        if self.state().live == Live::Sealed {
+            self.memory().is_owed = false;
+            self.save(|state| state.live = Live::Editable)?;
+            btrfs::set_access(&self.live(), Access::Writable)?;
+        }
+        self.show()
+    }
+
     pub fn seal(&self) -> Result<()> {
+        if self.state().live == Live::Editable {
+            btrfs::set_access(&self.live(), Access::ReadOnly)?;
+            self.look()?;
+            return self.save(|state| state.live = Live::Sealed);
+        }
         if self.state().live != Live::Open {
             return Ok(());
         }
         self.memory().is_owed = true;
         reserve::release(self.top())?;
-        self.close()
+        let since = self.memory().active_since.take();
+        self.close(since.map_or(0, |it| it.elapsed().as_secs() as u32 + 1))
     }
 
-    fn close(&self) -> Result<()> {
+    fn close(&self, ran: u32) -> Result<()> {
         system::sync_disk(self.top())?;
         btrfs::set_access(&self.live(), Access::ReadOnly)?;
-        self.take(Snapshot { is_stop: true, ..self.next() }, |state| {
+        self.take(Snapshot { ran: Some(ran), ..self.next() }, |state| {
             (state.live, state.resumed_from) = (Live::Sealed, None)
         })
     }
@@ -124,7 +142,13 @@ impl Writer<'_> {
     fn next(&self) -> Snapshot {
         let memory = self.memory();
         let (generation, number) = memory.state.newest().map_or((0, 0), |it| (it.generation, it.number + 1));
-        Snapshot { generation, number, era: memory.era, time: Timestamp::now().as_second(), is_stop: false }
+        Snapshot {
+            generation,
+            number,
+            era: memory.era,
+            time: Timestamp::now().as_second(),
+            ran: (memory.state.live == Live::Editable).then_some(0),
+        }
     }
 
     fn take(&self, snapshot: Snapshot, change: impl FnOnce(&mut State)) -> Result<()> {
@@ -140,8 +164,9 @@ impl Writer<'_> {
 
     /// For the copies, this is one more snapshot.
     pub fn restore(&self, name: &str) -> Result<()> {
+        ensure!(self.state().live != Live::Open, "the application runs");
+        self.seal()?;
         let state = self.state();
-        ensure!(state.live != Live::Open, "the application runs");
         let chosen = state.snapshots.iter().find(|it| it.label() == name).copied();
         let source =
             chosen.map(|it| self.path(&it)).or(self.kept().into_iter().find(|it| it.ends_with(name)));
@@ -151,7 +176,7 @@ impl Writer<'_> {
         self.show()?;
         self.begin_from(&source)?;
         self.import_missing(&BTreeMap::new())?;
-        self.close()?;
+        self.close(0)?;
         self.show()
     }
 

@@ -59,7 +59,9 @@ pub enum Order {
     Start {
         import: Option<BTreeMap<String, String>>,
     },
-    Position,
+    Position {
+        is_idle: bool,
+    },
     Lead {
         generation: u64,
     },

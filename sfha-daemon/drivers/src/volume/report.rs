@@ -40,8 +40,8 @@ pub fn position(store: &Store) -> Result<Position> {
     ensure!(!statvfs(store.top())?.f_flag.contains(StatVfsMountFlags::RDONLY), Errno::EROFS);
     let (state, is_ahead) = {
         let mut memory = store.memory();
-        memory.is_owed |=
-            memory.looked.elapsed() > Duration::from_millis(memory.settings.volume.interval_ms) + LATE;
+        memory.is_owed |= memory.state.live == Live::Open
+            && memory.looked.elapsed() > Duration::from_millis(memory.settings.volume.interval_ms) + LATE;
         (memory.state.clone(), memory.is_owed && memory.state.live == Live::Open)
     };
     let (newest, space) = (state.newest().context(DriverProblem::Incomplete)?, Space::of(store.top())?);
@@ -51,6 +51,7 @@ pub fn position(store: &Store) -> Result<Position> {
         changed_at: newest.time,
         verified_at: state.verified_at,
         resumed_from: state.resumed_from,
+        editable: state.live == Live::Editable,
         snapshots: state.history().iter().map(Snapshot::label).collect(),
     };
     let kept = store.kept();

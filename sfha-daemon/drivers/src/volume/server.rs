@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use std::os::unix::net::UnixListener;
 
 use std::sync::{Arc, Mutex};
-use std::time::Duration;
+use std::time::{Duration, Instant};
 use std::{process, thread};
 
 use anyhow::{Context as _, Result, anyhow, ensure};
@@ -148,11 +148,22 @@ impl Server {
             follower
         };
         match order {
-            Order::Position => return position(&store).map(Answer::At),
+            Order::Position { is_idle } => {
+                match store.state().live {
+                    Live::Sealed | Live::Editable if is_idle => {
+                        let _role = unfollowed();
+                        store.writer().allow_edits()?;
+                    }
+                    Live::Editable => store.writer().seal()?,
+                    _ => {}
+                }
+                return position(&store).map(Answer::At);
+            }
             Order::Confirm => {
                 let are_attached =
                     store.settings().volume.folders.iter().all(|it| folders::is_attached(&store.live(), it));
                 ensure!(is_open && are_attached, OtherData);
+                store.memory().active_since.get_or_insert_with(Instant::now);
             }
             Order::Start { import } => {
                 import.map_or(Ok(()), |origins| import_with_progress(&store, &origins, &progress))?;

@@ -18,10 +18,11 @@ const MAX_ERAS: usize = 16;
 const PIN_SECONDS: i64 = 7 * 86_400;
 
 /// Of each of the last three such periods with a change, the last snapshot stays.
-const PERIODS: [i64; 3] = [900, 3600, 86_400];
+const PERIODS: [i64; 4] = [60, 900, 3600, 86_400];
 
-/// Of the stops within this time, the first one stays: the others may be those of a version that does not start.
-const STOP_PERIOD: i64 = 300;
+/// For each, the last three stops after a run of at least so many seconds stay. A version that keeps failing must not push
+/// out the last good one.
+const RUNS: [u32; 3] = [1, 20, 300];
 
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Snapshot {
@@ -31,9 +32,9 @@ pub struct Snapshot {
     /// Random, and new with each promotion and each start of the unit. No two snapshots have the same era and number.
     pub era: u32,
     pub time: i64,
-    /// The application did not run.
-    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    pub is_stop: bool,
+    /// The application had stopped, after so many seconds; 0 if it had not started.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub ran: Option<u32>,
 }
 
 impl Snapshot {
@@ -85,6 +86,8 @@ pub enum Live {
     Unused,
     /// It may have more than the newest snapshot.
     Open,
+    /// The same, while the service runs nowhere: an operator may be repairing it.
+    Editable,
     /// It is read-only, and the same as the newest snapshot.
     Sealed,
 }
@@ -134,10 +137,8 @@ impl State {
 
     /// The snapshots to which an operator can return.
     pub fn history(&self) -> Vec<Snapshot> {
-        let mut stops: Vec<&Snapshot> = self.snapshots.iter().filter(|it| it.is_stop).collect();
-        let mut chosen: Vec<&Snapshot> = stops.iter().rev().take(2).copied().collect();
-        stops.dedup_by(|later, first| later.time - first.time < STOP_PERIOD);
-        chosen.extend(stops.iter().rev().take(3));
+        let stops = |seconds| self.snapshots.iter().rev().filter(move |it| it.ran >= Some(seconds)).take(3);
+        let mut chosen: Vec<&Snapshot> = RUNS.into_iter().flat_map(stops).collect();
         for period in PERIODS {
             let ends =
                 self.snapshots.windows(2).filter(|pair| pair[0].time / period != pair[1].time / period);
@@ -189,9 +190,9 @@ pub fn pins(has: &[Snapshot]) -> BTreeSet<u64> {
 mod tests {
     use super::*;
 
-    fn take(state: &mut State, era: u32, time: i64, is_stop: bool) -> Snapshot {
+    fn take(state: &mut State, era: u32, time: i64, ran: Option<u32>) -> Snapshot {
         let number = state.newest().map_or(0, |it| it.number + 1);
-        let snapshot = Snapshot { generation: 1, number, era, time, is_stop };
+        let snapshot = Snapshot { generation: 1, number, era, time, ran };
         state.extend(snapshot);
         state.prune(Retention::Usual, &[]);
         snapshot
@@ -200,9 +201,9 @@ mod tests {
     #[test]
     fn what_was_announced_but_not_received_is_no_part_of_the_next_primary() {
         let mut old = State::default();
-        let [first, second, third] = [7, 7, 8].map(|era| take(&mut old, era, 0, false));
+        let [first, second, third] = [7, 7, 8].map(|era| take(&mut old, era, 0, None));
         let mut new = State { snapshots: vec![first], ..old.clone() };
-        let own = take(&mut new, 9, 0, false);
+        let own = take(&mut new, 9, 0, None);
         assert_eq!(
             [first, second, third, own].map(|it| new.lineage.includes(&it)),
             [true, false, false, true]
@@ -217,7 +218,7 @@ mod tests {
     fn copies_that_skip_snapshots_still_have_one_in_common() {
         let (mut primary, mut copies) = (State::default(), [State::default(), State::default()]);
         for time in 0..1000 {
-            take(&mut primary, 1, time, false);
+            take(&mut primary, 1, time, None);
             for (copy, pace) in copies.iter_mut().zip([7, 11]).filter(|(_, pace)| time % pace == 0) {
                 copy.snapshots.extend(primary.next_for(&copy.snapshots, None));
                 copy.prune(Retention::Usual, &[]);
@@ -230,12 +231,13 @@ mod tests {
     #[test]
     fn the_evening_and_the_stop_before_a_bad_version_stay_unless_room_is_short() {
         let mut state = State::default();
-        let evening = (0..5000).map(|minute| take(&mut state, 1, 60 * minute, false)).last().unwrap();
+        let evening = (0..5000).map(|minute| take(&mut state, 1, 60 * minute, None)).last().unwrap();
         let morning = evening.time + 50_000;
-        let stops: Vec<Snapshot> =
-            (0..20).map(|attempt| take(&mut state, 1, morning + attempt, true)).collect();
+        let stops: Vec<Snapshot> = (0..20)
+            .map(|attempt| take(&mut state, 1, morning + attempt, Some(if attempt == 0 { 30 } else { 2 })))
+            .collect();
         assert!(state.history().contains(&evening) && state.history().contains(&stops[0]));
-        assert!(state.snapshots.len() < 20);
+        assert!(state.snapshots.len() < 25);
         state.prune(Retention::Last(1), &[evening]);
         assert_eq!(state.snapshots, [evening, stops[19]]);
     }

@@ -48,6 +48,8 @@ pub struct Memory {
     /// The next snapshot is taken even if nothing seems to have changed. After a power cut, btrfs replays synced writes
     /// without counting them as a change.
     pub is_owed: bool,
+    /// When the application was first known to have started.
+    pub active_since: Option<Instant>,
     pub fed: BTreeMap<IpAddr, Fed>,
     /// What is mounted on the folders of a copy, and since when.
     pub shown: Option<(Snapshot, Instant)>,
@@ -116,6 +118,7 @@ impl Store {
             era,
             looked: now,
             is_owed: true,
+            active_since: None,
             fed,
             shown,
             trouble,

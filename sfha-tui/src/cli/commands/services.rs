@@ -102,8 +102,9 @@ pub async fn run(global: &Global, task: ServiceTask) -> Result<(), Problem> {
             let params = NameParams { name };
             let _: Value = call(global, method::SERVICE_STOP, &params, CHANGE_TIMEOUT).await?;
             start::wait_stopped(global, &params.name).await?;
+            let more = volumes::wait_editable(global, &params.name).await.unwrap_or_default();
             show(global, &documents::done(), |_, _| {
-                t!("done-service-stopped", name = params.name.as_str()) + "\n"
+                t!("done-service-stopped", name = params.name.as_str()) + "\n" + &more
             })
         }
         ServiceTask::Start { name } => start_by(global, method::SERVICE_START, name).await,

@@ -13,7 +13,9 @@ use sfha_proto::status::ServiceStatus;
 use sfha_proto::volume::{GrowParams, ListedVolume, SnapshotParams, Volumes};
 use tokio::time::{Instant, sleep};
 
-use super::{CHANGE_TIMEOUT, ask, call, change, check_version, copies, services, show, start, status};
+use super::{
+    CHANGE_TIMEOUT, READ_TIMEOUT, ask, call, change, check_version, copies, services, show, start, status,
+};
 use crate::cli::table::Table;
 use crate::cli::{Global, VolumeTask};
 use crate::text::escape::visible;
@@ -88,6 +90,19 @@ async fn wait_imported(global: &Global, name: &str, node: &str) -> Result<(), Pr
     Ok(())
 }
 
+/// After a stop. Returns the line that names the node, if the service has a volume and its last primary is here.
+pub async fn wait_editable(global: &Global, name: &str) -> Option<String> {
+    let begun = Instant::now();
+    while begun.elapsed() < READ_TIMEOUT {
+        let service = copies::find(global, name).await.ok().filter(|it| !it.folders.is_empty())?;
+        if let Some(line) = words::copies::editable(&service) {
+            return Some(line + "\n");
+        }
+        sleep(STATUS_INTERVAL).await;
+    }
+    None
+}
+
 /// Waits until it is so of all copies that are here.
 async fn wait_all(global: &Global, name: &str, is_so: impl Fn(&CopyStatus) -> bool) -> Result<(), Problem> {
     let begun = Instant::now();
@@ -147,14 +162,8 @@ async fn restore(global: &Global, mut params: SnapshotParams) -> Result<(), Prob
         wait_all(global, name, |copy| copy.state == CopyState::Stopped).await?;
         // Only the last primary will have the restored files, so its failures must not rule it out.
         order(method::SERVICE_CLEANUP).await?;
-        let newest = |it: ServiceStatus| it.copies.iter().filter_map(|copy| copy.position).max();
-        let (before, begun) = (newest(copies::find(global, name).await?), Instant::now());
-        let _: Value = call(global, method::VOLUME_RESTORE, &params, SURVEY_TIMEOUT).await?;
-        // The next primary is chosen by what the copies have reported.
-        while newest(copies::find(global, name).await?) <= before && begun.elapsed() < CHANGE_TIMEOUT {
-            sleep(STATUS_INTERVAL).await;
-        }
-        Ok::<(), Problem>(())
+        wait_editable(global, name).await;
+        call::<_, Value>(global, method::VOLUME_RESTORE, &params, SURVEY_TIMEOUT).await
     };
     let restored = restored.await;
     if !was_stopped {

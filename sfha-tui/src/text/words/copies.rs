@@ -79,7 +79,14 @@ pub fn lines(service: &ServiceStatus, now: Timestamp) -> Vec<(Tone, String)> {
         .map(|copy| line(service, copy, now))
         .chain(warnings(service))
         .chain(resumed)
+        .chain(editable(service).map(|it| (Tone::Dim, it)))
         .collect()
+}
+
+/// Where to repair the files of a service that runs nowhere.
+pub fn editable(service: &ServiceStatus) -> Option<String> {
+    let copy = service.copies.iter().find(|copy| copy.volume.as_ref().is_some_and(|it| it.editable))?;
+    Some(t!("volume-editable", name = service.name.as_str(), node = copy.node.as_str()))
 }
 
 pub fn resumed(name: &str, node: &str, at: i64, now: Timestamp) -> String {

@@ -385,6 +385,10 @@ fn context(cx: &GrantContext<'_>, database: &Database) -> Box<Context> {
         },
         replace: record.is_some_and(|record| record.may_replace(me)),
         keep: record.is_none_or(|record| record.must_keep(me)),
+        is_idle: cx.state.volume_of(name).is_some()
+            && cx.membership.is_operational()
+            && record.is_some_and(|record| record.primary == me && record.generation > 0)
+            && cx.ledger.holder(name).or(cx.ledger.target(name)).is_none(),
     })
 }
 

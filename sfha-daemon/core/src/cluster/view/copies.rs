@@ -53,7 +53,7 @@ impl View<'_> {
                     .filter(|_| !is_async)
                     .and_then(|record| of_node(&record.stale_since, node)),
                 behind: self.ledger.is_behind(self.state, name, node),
-                volume: copy.and_then(|copy| copy.position.as_ref()?.volume.as_deref().cloned()),
+                volume: copy.and_then(|copy| copy.volume().cloned()),
                 percent: copy.and_then(|copy| copy.percent),
                 problem: copy.and_then(|copy| copy.problem.clone()),
                 kept: copy.and_then(|copy| copy.kept.clone()),

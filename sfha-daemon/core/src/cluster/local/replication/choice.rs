@@ -67,6 +67,8 @@ pub(super) fn choose(cx: &GrantContext<'_>, name: &str, candidate: &Candidate, o
             _ if !cx.ledger.may_lead(cx.state, name, node) => (false, false),
             // The old primary has not read its last position yet.
             CopyState::Primary => (true, true),
+            // An operator may have edited its files since it was read.
+            CopyState::Stopped if copy.is_editable() && !has_answered => (copy.number() > own.number(), true),
             // Its last writes may still be on their way.
             CopyState::Stopped => (copy.number() > own.number(), copy.number() > own.number()),
             _ if copy.fitness() != Fitness::Ready && suffices(own) => (has_answered, false),
