@@ -211,6 +211,11 @@ impl Local {
             answer == Answer::Failed(DriverProblem::Hung) && can_record_copies(cx) && has_successor(cx, name);
         let (problem, patience_ms) = match answer {
             Answer::At(position) if Some(&position.data_id) == data_id && position.number >= last => {
+                if primary.samples.is_empty()
+                    && let Some(volume) = &position.volume
+                {
+                    inherit_lags(cx, name, primary, (database.copy.report.number(), volume.changed_at), now);
+                }
                 add_sample(cx, out, name, primary, position.number, now);
                 database.copy.report.position = Some(position);
                 return;
@@ -330,6 +335,23 @@ pub(super) fn wait_for(cx: &GrantContext<'_>, name: &str, primary: &Primary) -> 
     names
 }
 
+/// A promotion makes no copy of a volume younger. One that lacks what was `promoted` is as old as its snapshot.
+fn inherit_lags(
+    cx: &GrantContext<'_>,
+    name: &str,
+    primary: &mut Primary,
+    (promoted, changed_at): (Option<u64>, i64),
+    now: Time,
+) {
+    for node in cx.state.data_nodes(name).filter(|node| *node != cx.me) {
+        let lacking =
+            cx.ledger.copy(name, node).filter(|it| it.number() < promoted).and_then(CopyReport::volume);
+        primary
+            .behind_since
+            .extend(lacking.map(|it| (node, now.offset_ms(1000 * (it.changed_at - changed_at).min(0)))));
+    }
+}
+
 fn add_sample(
     cx: &GrantContext<'_>,
     out: &mut Outbox,
@@ -338,8 +360,11 @@ fn add_sample(
     number: u64,
     now: Time,
 ) {
-    let follows =
-        |node: &NodeId| cx.ledger.copy(name, *node).is_some_and(|it| it.state == CopyState::Following);
+    let follows = |node: &NodeId| {
+        cx.ledger.copy(name, *node).is_some_and(|it| {
+            it.state == CopyState::Following || (it.state == CopyState::Waiting && it.volume().is_some())
+        })
+    };
     let lag = |node| (node, u64::try_from(primary.lag(node, now).as_millis()).unwrap_or(u64::MAX));
     primary.lags = cx.state.data_nodes(name).filter(follows).map(lag).collect();
     primary.samples.drain(..primary.samples.len().saturating_sub(MAX_SAMPLES));

@@ -1,5 +1,7 @@
 //! Where a volume differs from a database.
 
+use sfha_proto::volume::VolumeStatus;
+
 use super::*;
 use crate::config::volume::Size;
 use crate::event::UnitState;
@@ -36,6 +38,20 @@ fn a_copy_that_is_behind_is_named_and_takes_over_until_max_lag() {
         keep(&mut lab, &[1, 3]);
         assert_eq!(lab.holders("db").len(), usize::from(is_young));
     }
+}
+
+#[test]
+fn a_restart_of_the_primary_makes_no_copy_younger() {
+    let mut lab = lab(Service { restarts: 2, ..application("/srv/a") });
+    for (node, number, changed_at) in [(1, 0, 0), (2, 1, 100), (3, 0, 0)] {
+        lab.copies.of(node).number = number;
+        lab.copies.of(node).volume = Some(Box::new(VolumeStatus { changed_at, ..VolumeStatus::default() }));
+    }
+    lab.pass(100_000);
+    lab.tell(2, Event::UnitChanged { name: "db".into(), state: UnitState::Failed });
+    lab.pass(30_000);
+    let record = &lab.nodes[&1].state().copies["db"];
+    assert_eq!((record.generation, &record.in_sync), (2, &[2].into()));
 }
 
 #[test]
