@@ -194,6 +194,7 @@ pub async fn announce_vips(runtime: &Runtime, params: VipAnnounceParams) -> Resu
 pub async fn fail_over(runtime: &Runtime, params: FailoverParams) -> Result<FailoverDone, Failure> {
     let node = |name: Option<String>| name.map(|name| find_node(runtime, &name)).transpose();
     let (from, to) = (node(params.from)?, node(params.to)?);
+    volume_requests::flush(runtime, from, to, &params.names).await;
     let started = Instant::now();
     let moves = runtime.core.move_resources(from, to, params.names).await?;
     let elapsed_ms = u64::try_from(started.elapsed().as_millis()).unwrap_or(u64::MAX);

@@ -1,6 +1,8 @@
 //! Requests about the replicated files of a service.
 
+use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
+use std::time::Duration;
 
 use futures_util::future::try_join_all;
 use serde::de::DeserializeOwned;
@@ -24,6 +26,9 @@ use crate::actuators::volume;
 use crate::lifecycle::runtime::Runtime;
 use crate::peers::stream::{self, Purpose};
 use crate::peers::volumes::connect_here;
+
+/// By then the core knows that a copy is behind, and refuses the move.
+const FLUSH_MS: u64 = 10_000;
 
 /// Gives a new service its volume, once all nodes that are here have shown that they can have it.
 pub async fn plan(
@@ -81,6 +86,25 @@ async fn resolve(folder: &str) -> Result<String, Failure> {
         tokio::task::spawn_blocking(move || path.canonicalize().ok().filter(|_| path.is_absolute())).await;
     let text = resolved.ok().flatten().and_then(|path| path.into_os_string().into_string().ok());
     text.ok_or_else(|| invalid("folders", folder, "volume-folder"))
+}
+
+/// Before a move: sends what the application has written while it still runs. The core then judges the move as always.
+pub async fn flush(runtime: &Runtime, from: Option<NodeId>, to: Option<NodeId>, names: &BTreeSet<String>) {
+    let state = runtime.core.state();
+    let copy = to.and_then(|to| Some(state.nodes.get(&to)?.address));
+    for (name, record) in state.copies.iter().filter(|(name, _)| state.volume_of(name).is_some()) {
+        let is_named = state
+            .order()
+            .groups()
+            .any(|group| group.contains(name) && group.iter().any(|it| names.contains(it)));
+        let is_here = runtime.status().nodes.iter().any(|it| it.id == record.primary && it.daemon);
+        if is_here && (is_named || names.is_empty()) && from.is_none_or(|from| from == record.primary) {
+            let flushed = change(runtime, record.primary, name, Request::Flush { copy, wait_ms: FLUSH_MS });
+            if !matches!(tokio::time::timeout(Duration::from_millis(FLUSH_MS), flushed).await, Ok(Ok(()))) {
+                tracing::info!(service = name, "the copies have not caught up before the move");
+            }
+        }
+    }
 }
 
 pub async fn grow(runtime: &Runtime, params: GrowParams) -> Result<(), Failure> {

@@ -123,7 +123,6 @@ fn a_full_volume_is_announced_still_moves_and_grows() {
     wait_copy(&cluster, 0, "the warning", |it| warns(it, "volume-filling"));
     let fill = "! cat /dev/zero >>rest";
     in_folder(first, fill);
-    wait_copy(&cluster, 1, "a lag", |it| it.behind);
     let before = first.sh(SUM).unwrap();
     first.exec_within(5 * MAX_WAIT, &["sfha", "failover", "app", "--to", "node2"]).unwrap().ok().unwrap();
     assert_eq!(second.sh(SUM).unwrap(), before);

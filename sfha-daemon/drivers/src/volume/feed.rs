@@ -141,14 +141,19 @@ fn send(
     }
 }
 
-/// Waits until the copies have the newest snapshot: this node may be about to shut down.
-pub fn drain(store: &Store, limit: Duration) {
-    let begun = Instant::now();
-    let is_awaited = |memory: &Memory| {
-        let advances = |fed: &&Fed| fed.active.is_some_and(|at| at.max(begun).elapsed() < SILENCE);
-        memory.fed.values().filter(advances).any(|fed| fed.newest != memory.state.newest())
+/// Waits until that copy, or any, has the snapshot that is the newest now.
+pub fn drain(store: &Store, copy: Option<IpAddr>, limit: Duration) {
+    let (begun, goal) = (Instant::now(), store.state().newest().map(|it| it.position()));
+    // For each copy that counts, whether it has it.
+    let arrivals = |memory: &Memory| {
+        let counts = |(address, fed): &(&IpAddr, &Fed)| {
+            copy.is_none_or(|it| it == **address)
+                && fed.active.is_some_and(|at| at.max(begun).elapsed() < SILENCE)
+        };
+        Vec::from_iter(
+            memory.fed.iter().filter(counts).map(|(_, fed)| fed.newest.map(|it| it.position()) >= goal),
+        )
     };
-    let is_safe = |it: &Memory| !is_awaited(it) || it.fed.values().any(|fed| fed.newest == it.state.newest());
-    while !store.wait(GRACE, is_safe) && begun.elapsed() < limit {}
-    store.wait(GRACE, |it| !is_awaited(it));
+    while !store.wait(GRACE, |it| arrivals(it).into_iter().max() != Some(false)) && begun.elapsed() < limit {}
+    store.wait(GRACE, |it| !arrivals(it).contains(&false));
 }

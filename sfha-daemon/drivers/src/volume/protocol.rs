@@ -49,6 +49,11 @@ pub enum Request {
     Forget {
         snapshot: String,
     },
+    /// Waits at most this long until that copy, or any, has all that was written so far.
+    Flush {
+        copy: Option<IpAddr>,
+        wait_ms: u64,
+    },
     End,
 }
 

@@ -78,6 +78,11 @@ impl Server {
                 store().and_then(|it| it.writer().restore(&snapshot)).map(|()| Answer::Done)
             }
             Request::Forget { snapshot } => store().and_then(|it| forget(&it, &snapshot)),
+            Request::Flush { copy, wait_ms } => store().and_then(|store| {
+                store.writer().look()?;
+                feed::drain(&store, copy, Duration::from_millis(wait_ms));
+                Ok(Answer::Done)
+            }),
             Request::End => self.end(&link, &Answer::Done),
         };
         link.send(&outcome.inspect_err(log).unwrap_or_else(|error| Answer::Failed(problem(&error))))
@@ -176,7 +181,7 @@ impl Server {
             }
             Order::Seal { wait_ms } if is_open => {
                 store.writer().seal()?;
-                feed::drain(&store, Duration::from_millis(wait_ms));
+                feed::drain(&store, None, Duration::from_millis(wait_ms));
             }
             Order::Seal { .. } => {}
             Order::Follow { me, primary, generation } => {
