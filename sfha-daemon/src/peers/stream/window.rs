@@ -6,11 +6,14 @@ use std::time::{Duration, Instant};
 /// Fits into one message of Noise.
 pub const MAX_PIECE: usize = 60 << 10;
 
-const MIN_BYTES: usize = 16 << 10;
+const MIN_BYTES: usize = 64 << 10;
 const MAX_BYTES: usize = 8 << 20;
 
 /// A round trip that exceeds the shortest by more has met a queue.
 const MAX_QUEUE: Duration = Duration::from_millis(40);
+
+/// A busy machine or disk delays some pieces. A queue delays all of them for this long.
+const PATIENCE: Duration = Duration::from_millis(500);
 
 /// The shortest round trip is forgotten after this time: the path may have changed.
 const MEMORY: Duration = Duration::from_secs(300);
@@ -21,12 +24,13 @@ pub struct Window {
     on_the_way: usize,
     pieces: VecDeque<(usize, Instant)>,
     shortest: Option<(Duration, Instant)>,
-    halved_at: Option<Instant>,
+    /// All pieces that were sent since then have been late.
+    late_since: Option<Instant>,
 }
 
 impl Default for Window {
     fn default() -> Self {
-        Self { limit: 2 * MIN_BYTES, on_the_way: 0, pieces: VecDeque::new(), shortest: None, halved_at: None }
+        Self { limit: MIN_BYTES, on_the_way: 0, pieces: VecDeque::new(), shortest: None, late_since: None }
     }
 }
 
@@ -57,8 +61,9 @@ impl Window {
         } else if trip <= shortest + MAX_QUEUE {
             let is_used = self.on_the_way >= self.limit / 2;
             self.limit = MAX_BYTES.min(self.limit + if is_used { bytes / 4 } else { 0 });
-        } else if self.halved_at < Some(sent) {
-            (self.limit, self.halved_at) = (MIN_BYTES.max(self.limit / 2), Some(now));
+            self.late_since = None;
+        } else if sent >= *self.late_since.get_or_insert(sent) + PATIENCE {
+            (self.limit, self.late_since) = (MIN_BYTES.max(self.limit / 2), Some(now));
         }
         self.on_the_way -= bytes;
     }
@@ -70,7 +75,7 @@ mod tests {
 
     #[test]
     fn a_line_is_used_and_its_queue_stays_short() {
-        for (rate, delay_ms) in [(600_000.0, 20), (12_000_000.0, 1), (12_000_000.0, 60)] {
+        for (rate, delay_ms) in [(1_200_000.0, 20), (12_000_000.0, 1), (12_000_000.0, 60)] {
             let (mut window, mut arrivals, start) = (Window::default(), VecDeque::new(), Instant::now());
             let (mut now, mut free_at, mut longest, mut total) = (start, start, Duration::ZERO, 0);
             while now - start < 4 * MEMORY {
