@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use futures_util::future::try_join_all;
 use serde::de::DeserializeOwned;
+use sfha_core::agreement::placement::Constraints;
 use sfha_core::config::replicas::{Driver, Replicas};
 use sfha_core::config::resources::Service;
 use sfha_core::config::volume::{HOME, Size};
@@ -93,8 +94,7 @@ pub async fn flush(runtime: &Runtime, from: Option<NodeId>, to: Option<NodeId>, 
     let state = runtime.core.state();
     let copy = to.and_then(|to| Some(state.nodes.get(&to)?.address));
     for (name, record) in state.copies.iter().filter(|(name, _)| state.volume_of(name).is_some()) {
-        let is_named = state
-            .order()
+        let is_named = Constraints::of(&state)
             .groups()
             .any(|group| group.contains(name) && group.iter().any(|it| names.contains(it)));
         let is_here = runtime.status().nodes.iter().any(|it| it.id == record.primary && it.daemon);
