@@ -249,6 +249,24 @@ pub async fn start(id: &str) -> io::Result<()> {
     call("POST", &format!("/containers/{id}/start"), "", CHANGE_TIMEOUT).await.map(drop)
 }
 
+/// Whether a client of Docker has asked the container to stop within that time.
+pub async fn was_asked_to_stop(id: &str, within: Duration) -> io::Result<bool> {
+    let (filter, now) = (
+        json!({"container": [id], "event": ["kill"]}).to_string(),
+        std::time::UNIX_EPOCH.elapsed().unwrap_or_default(),
+    );
+    let [since, until] = [now.saturating_sub(within), now].map(|it| it.as_secs_f64());
+    let events = call(
+        "GET",
+        &format!("/events?since={since:.9}&until={until:.9}&filters={}", escaped(&filter)),
+        "",
+        ANSWER_TIMEOUT,
+    )
+    .await?;
+    let is_gentle = |event: Value| event["Actor"]["Attributes"]["signal"] != "9";
+    Ok(events.unwrap_or_default().lines().flat_map(serde_json::from_str).any(is_gentle))
+}
+
 /// Docker kills the container after `grace`.
 pub async fn stop_within(id: &str, grace: Duration) -> io::Result<()> {
     call("POST", &format!("/containers/{id}/stop?t={}", grace.as_secs()), "", grace + ANSWER_TIMEOUT)

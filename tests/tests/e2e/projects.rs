@@ -145,6 +145,13 @@ fn leftovers_and_second_copies_do_no_harm(cluster: &Cluster) {
     wait_until("the stop of the second copy", MAX_WAIT, || containers(cluster.node(1), "docker") == 0)
         .unwrap();
     assert_eq!(holder(cluster, "wiki", &[]), 0);
+
+    // By habit, on the holder: the old container does not come back beside the new one, and sfha takes that over.
+    let first = cluster.node(0);
+    run(first, ": >/root/starts; echo TOKEN=third >settings; docker-compose up --detach db");
+    wait_said(first, "cat /root/starts", "web third");
+    assert!(!first.read_file("/root/starts").unwrap().contains("db second"));
+    run(cluster.node(1), "echo TOKEN=third >settings");
 }
 
 fn lasting_failures_count_and_are_explained(cluster: &Cluster) {

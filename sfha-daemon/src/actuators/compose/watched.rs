@@ -24,6 +24,9 @@ const LONGEST_PAUSE: Duration = Duration::from_secs(2);
 /// Earlier ends no longer count after a run of this length. A large application takes long to fail at its start.
 const RECOVERED: Duration = Duration::from_secs(60);
 
+/// An operator's `compose up` stops a container and then starts its successor. The two must not write to one volume.
+const OPERATOR_PAUSE: Duration = Duration::from_secs(10);
+
 const HEALTH_INTERVAL: Duration = Duration::from_secs(2);
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -143,7 +146,7 @@ impl Watched {
                 self.ending_since.take_if(|_| since.elapsed() >= RECOVERED);
                 self.judge_health(limit).await?;
             }
-            Life::Running { .. } => {
+            Life::Running { since } => {
                 self.inspect().await?;
                 let is_outside = project.has_in_slice(&self.container) == Some(false);
                 ensure!(
@@ -155,9 +158,18 @@ impl Watched {
                 // Docker learns of the end a moment later, and an operator may have restarted it.
                 if !self.container.state.running {
                     self.ended(limit, is_early)?;
+                    if let Life::Pausing { until } = &mut self.life
+                        && docker::was_asked_to_stop(&self.container.id, since.elapsed())
+                            .await
+                            .unwrap_or(true)
+                    {
+                        *until += OPERATOR_PAUSE;
+                    }
                 }
             }
             Life::Pausing { until } if until <= Instant::now() => {
+                let (service, foreign) = (self.container.service(), project.foreign().await?);
+                ensure!(foreign.iter().all(|it| it.service() != service), "{service}: replaced without sfha");
                 self.life = Life::Running { since: Instant::now() };
                 let started = docker::start(&self.container.id).await;
                 // It may share the network of a container that is restarting, too.
