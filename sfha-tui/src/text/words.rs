@@ -4,7 +4,6 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use sfha_proto::mesh::{Backend, EndpointProblem, LinkStatus, PeerState, PeerStatus, Rotating, TokenState};
 use sfha_proto::message::{FailoverDone, RotateStep, Step};
-use sfha_proto::readiness::Obstacle;
 use sfha_proto::simulate::{Change, Unserved};
 use sfha_proto::status::{
     CheckKind, ClusterStatus, ConstraintStatus, HealthStatus, Lacking, Load, NodeStatus, Phase,
@@ -157,7 +156,7 @@ pub fn service_problem(service: &ServiceStatus) -> Option<String> {
         .then(|| t!("service-elsewhere", names = service.elsewhere.join(", ")));
     let own = service.problem.as_ref().map(problem);
     let is_barred =
-        |node: &str| service.not_ready.iter().any(|it| it.node == node && it.reason == Obstacle::Failed);
+        |node: &str| service.not_ready.iter().any(|it| it.node == node && !it.reason.is_expected());
     let containers = service
         .container_problems
         .iter()
