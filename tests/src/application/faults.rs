@@ -3,7 +3,7 @@
 use std::thread;
 use std::time::{Duration, Instant};
 
-use anyhow::{Result, anyhow};
+use anyhow::{Result, anyhow, ensure};
 use clap::ValueEnum;
 
 use super::http::Upload;
@@ -31,7 +31,7 @@ pub enum Fault {
     PlannedMove,
     /// A clean shutdown.
     Reboot,
-    /// A planned move follows it at once.
+    /// A planned move follows it at once. sfha refuses that while the copy is behind.
     LargeUpload,
     /// A power cut while a large file is written or sent to the copies.
     CutInUpload,
@@ -99,7 +99,12 @@ impl Scene<'_> {
             Fault::Reboot => primary.shutdown()?,
             Fault::LargeUpload => {
                 self.upload()?;
-                self.move_to(copy)?;
+                if let Err(error) = self.move_to(copy) {
+                    ensure!(format!("{error:#}").contains("was not moved"), error);
+                    print!("refused at first; ");
+                    self.site.repair()?;
+                    self.move_to(copy)?;
+                }
             }
             Fault::CutInUpload => moment = self.cut_in_upload(Duration::from_millis(rng.below(2000)))?,
             Fault::CutOfCopy => {
