@@ -13,15 +13,12 @@ use crate::cluster::VIP;
 use crate::lab::Node;
 use crate::rng::Rng;
 
-/// What was acknowledged this long before a failure survives it, except during a large upload.
-const MAX_LOSS: Duration = Duration::from_secs(3);
-
-/// Plays these rounds on a replicated application, and prints a line for each.
-pub fn play(site: &Site, faults: &[Fault], seed: u64) -> Result<()> {
+/// Plays these rounds on a replicated application, and prints a line for each. Returns the greatest loss outside a large upload.
+pub fn play(site: &Site, faults: &[Fault], seed: u64) -> Result<Duration> {
     let uploader = &Uploader::start(site, VIP.parse()?)?;
     let (mut rng, mut audit, mut orders) = (Rng::new(seed), Audit::default(), ORDERS);
     orders.rotate_left(usize::try_from(seed)? % ORDERS.len());
-    let mut excessive = Vec::new();
+    let mut worst = Duration::ZERO;
     for (fault, number) in faults.iter().copied().zip(1..) {
         // At any point between two snapshots.
         thread::sleep(Duration::from_millis(rng.range(1000, 2000)));
@@ -44,15 +41,14 @@ pub fn play(site: &Site, faults: &[Fault], seed: u64) -> Result<()> {
         );
         // A node that is cut off acknowledges writes until it notices.
         let lost = if fault == Fault::CutOff { before } else { before + after };
-        if lost > MAX_LOSS && fault != Fault::CutInUpload {
-            excessive.push(number);
+        if fault != Fault::CutInUpload {
+            worst = worst.max(lost);
         }
         primary.sh(&format!("rm -f {}/Large*", site.application.uploads()))?;
         site.forget_kept()?;
     }
     println!("{} writes were acknowledged", uploader.record().receipts.len());
-    ensure!(excessive.is_empty(), "the rounds {excessive:?} have lost more than {MAX_LOSS:?}");
-    Ok(())
+    Ok(worst)
 }
 
 fn check(scene: &Scene<'_>, fault: Fault, primary: &Node, audit: &mut Audit) -> Result<Loss> {

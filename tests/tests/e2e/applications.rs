@@ -1,9 +1,14 @@
 //! Applications under `--replicate`, through failures. `sfha_tests::application` has the rounds and their checks.
 
+use std::time::Duration;
+
 use clap::ValueEnum as _;
 use sfha_tests::application::{Application, Fault, Site, play, traps};
 
 use crate::common::rounds;
+
+/// What was acknowledged this long before a failure survives it, except during a large upload.
+const MAX_LOSS: Duration = Duration::from_secs(3);
 
 fn replicated(application: Application) -> Site {
     let site = Site::new(application).unwrap();
@@ -20,7 +25,9 @@ fn soak(application: Application) {
             Fault::drawn(seed).take(rounds("SFHA_VOLUME_ROUNDS", Fault::value_variants().len())).collect()
         }
     };
-    play(&replicated(application), &faults, seed).unwrap();
+    let site = replicated(application);
+    let worst = play(&site, &faults, seed).unwrap();
+    assert!(worst <= MAX_LOSS, "a round has lost {worst:?}");
 }
 
 #[test]

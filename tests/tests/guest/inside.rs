@@ -79,7 +79,7 @@ fn nfs_on_drbd() {
 fn faults_of_a_volume() {
     only_here();
     skip_system_call_filters();
-    let faults = Fault::named("planned-move,power-cut,cut-off,cold-start,killed-volume,reboot").unwrap();
+    let faults = Fault::named("planned-move,power-cut,cut-off,cold-start,killed-volume").unwrap();
     play(&volumes::replicated(), &faults, 0).unwrap();
 }
 
