@@ -1,6 +1,7 @@
 //! What happens to replicated folders in a year. `applications` has the failures under real programs.
 
 use sfha_proto::replication::{CopyState, CopyStatus};
+use sfha_proto::volume::VolumeStatus;
 use sfha_tests::cluster::{Cluster, MAX_WAIT};
 use sfha_tests::database::wait_in_sync;
 use sfha_tests::lab::{Debian, LabOptions, Line, Node, wait_until};
@@ -60,6 +61,10 @@ fn move_to(cluster: &Cluster, to: usize) {
     assert_eq!(cluster.node(to).sh(SUM).unwrap(), before);
 }
 
+fn last_stop(volume: &VolumeStatus) -> &str {
+    volume.snapshots.iter().rfind(|it| it.ends_with("-stop")).unwrap()
+}
+
 fn full_copies(node: &Node) -> Vec<u64> {
     let journal = node.journal(&["-u", "sfha-volume@app"]).unwrap();
     journal.lines().filter_map(|line| line.split_once("from byte ")?.1.trim().parse().ok()).collect()
@@ -93,7 +98,7 @@ fn files_follow_go_back_in_time_and_are_handed_back() {
     assert!(
         third.sh("! sfha --lang en volume restore app never --yes 2>&1").unwrap().contains("no node has")
     );
-    third.sh(&format!("sfha volume restore app {} --yes", volume.snapshots.last().unwrap())).unwrap();
+    third.sh(&format!("sfha volume restore app {} --yes", last_stop(&volume))).unwrap();
     move_to(&cluster, 2);
     assert_eq!(in_folder(third, "cat version; tail -1 b"), "good\n99999");
     let listed: serde_json::Value = cluster.ask(1, &["volume", "list"]).unwrap();
@@ -248,12 +253,8 @@ fn files_that_keep_the_service_from_starting_are_repaired_on_its_last_primary() 
     let first = cluster.node(0);
     in_folder(first, "echo good >version; sfha service restart app");
     wait_in_sync(&cluster, ALL).unwrap();
-    let good = wait_copy(&cluster, 0, "the primary", |it| it.state == CopyState::Primary)
-        .volume
-        .unwrap()
-        .snapshots
-        .pop()
-        .unwrap();
+    let volume = wait_copy(&cluster, 0, "the primary", |it| it.state == CopyState::Primary).volume.unwrap();
+    let good = last_stop(&volume);
     in_folder(first, "touch typo; ! sfha service restart app");
     let editable = || {
         cluster.look(1)?.services[0]
@@ -268,8 +269,11 @@ fn files_that_keep_the_service_from_starting_are_repaired_on_its_last_primary() 
     );
     wait_in_sync(&cluster, ALL).unwrap();
 
-    // Without an edit, any copy can go on. With one, the next primary has it.
-    for script in ["sfha standby", "echo edited >version"] {
+    // The next primary has what was edited. Without an edit, any copy can go on.
+    for script in [
+        &format!("sfha volume restore app {good} --yes; cd \"$PWD\"; sed -i s/good/edited/ version"),
+        "sfha standby",
+    ] {
         let holder = cluster.node(wait_in_sync(&cluster, ALL).unwrap());
         in_folder(holder, &format!("sfha service stop app; {script}; sfha service start app"));
         wait_in_sync(&cluster, ALL).unwrap();
@@ -322,7 +326,7 @@ fn the_pages_work_on_debian_13() {
     follow("volumes", "Espace", "");
     let volume = wait_copy(&cluster, 1, "the primary", |it| it.state == CopyState::Primary).volume.unwrap();
     assert_eq!(append(second, "c"), "a b c\n");
-    follow("volumes", "Retour en arrière", volume.snapshots.last().unwrap());
+    follow("volumes", "Retour en arrière", last_stop(&volume));
     let copy = wait_copy(&cluster, 1, "the kept files", |it| it.kept.iter().flatten().count() == 1);
     follow("volumes", "Instantanés conservés", &copy.kept.unwrap()[0]);
     third.sh("sfha status --wait 1m; sfha failover wiki --to node3; docker exec web busybox env | grep VERSION=2").unwrap();

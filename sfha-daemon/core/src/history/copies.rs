@@ -41,7 +41,7 @@ impl Tracker {
                     Draft::new(EventKind::VolumeResumed)
                         .resource(&service.name)
                         .node(&copy.node)
-                        .detail(&at.to_string()),
+                        .detail(at.to_string()),
                 );
             }
             // Each large upload puts the copies of a volume behind.

@@ -41,7 +41,12 @@ impl Snapshot {
     /// As operators know it.
     pub fn label(&self) -> String {
         let time = Timestamp::from_second(self.time).unwrap_or_default();
-        format!("{}-{}", time.strftime("%Y%m%dT%H%M%SZ"), self.number)
+        format!(
+            "{}-{}{}",
+            time.strftime("%Y%m%dT%H%M%SZ"),
+            self.number,
+            if self.ran > Some(0) { "-stop" } else { "" }
+        )
     }
 
     pub fn name(&self) -> String {
