@@ -141,6 +141,7 @@ fn services_are_read_with_their_settings() {
         cut_off_timeout: Some(Duration::from_secs(3)),
         async_nodes: Vec::new(),
         local_data: false,
+        volume: VolumeOptions { replicate: None, size: None, max_lag: None },
         parameters: Vec::new(),
     };
     assert_eq!(task, expected);

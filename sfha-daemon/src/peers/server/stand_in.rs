@@ -113,7 +113,10 @@ impl Service for StandIn {
         match request {
             Request::Join(join) => encode(&Ok(self.admit(&join.claims.invite, &join.public_key))),
             Request::State | Request::Projects => encode(&Ok(&*lock(&self.state))),
-            Request::Secret { .. } | Request::TestPort { .. } | Request::Connect { .. } => encode(&Ok(())),
+            Request::Secret { .. }
+            | Request::TestPort { .. }
+            | Request::Connect { .. }
+            | Request::Stream(_) => encode(&Ok(())),
             Request::Missed { .. } => encode(&Ok([(); 0])),
             Request::RotateKey { .. } => encode(&Ok(self.own.public())),
         }
