@@ -3225,7 +3225,7 @@ plan-volume-copies = It takes { $size } in /var/lib/sfha-volumes on { $nodes }.
     A failure loses the last seconds of writes; during a large upload, up to { $time }.
 ask-volume = Replicate these files?
 volume-editable = The files of { $name } can be edited on { $node }.
-volume-cd = A shell that is in one of these folders still sees the old one. Type there: cd "$PWD"
+volume-cd = A shell that is in one of these folders still sees the old one. Type there: cd .
 ask-volume-restore = Stop { $name } and return its files to { $snapshot }? The present ones will be kept.
     If that snapshot has the settings of a bad version, first run sfha service stop, and edit them afterwards.
 ask-volume-forget = Delete { $snapshot } for good? It may have the only copy of some writes.

@@ -3240,7 +3240,7 @@ plan-volume-copies = Il occupe { $size } dans /var/lib/sfha-volumes sur { $nodes
     Une panne fait perdre les dernières secondes d’écritures ; pendant un gros envoi, jusqu’à { $time }.
 ask-volume = Répliquer ces fichiers ?
 volume-editable = Les fichiers de { $name } sont modifiables sur { $node }.
-volume-cd = Un shell ouvert dans l’un de ces dossiers voit encore l’ancien. Tapez-y : cd "$PWD"
+volume-cd = Un shell ouvert dans l’un de ces dossiers voit encore l’ancien. Tapez-y : cd .
 ask-volume-restore = Arrêter { $name } et ramener ses fichiers à { $snapshot } ? Les fichiers actuels seront conservés.
     Si cet instantané contient les réglages d’une mauvaise version, lancez d’abord sfha service stop, et corrigez-les ensuite.
 ask-volume-forget = Supprimer définitivement { $snapshot } ? Certaines écritures n’existent peut-être que là.

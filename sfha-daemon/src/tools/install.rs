@@ -224,7 +224,8 @@ mod tests {
         let ours: Vec<PathBuf> = commands.filter(|path| path.contains("sfha")).map(PathBuf::from).collect();
         assert_eq!(
             ours,
-            ["sfhad", "sfhad", "sfha-wg", "sfha-guard", "sfhad", "sfhad", "sfhad", "sfhad"].map(program)
+            ["sfhad", "sfhad", "sfha-wg", "sfha-guard", "sfhad", "sfhad", "sfhad", "sfhad", "sfhad"]
+                .map(program)
         );
     }
 

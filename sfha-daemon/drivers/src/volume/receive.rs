@@ -87,6 +87,7 @@ mod tests {
     const END: u16 = 21;
     const UUID: u16 = 1;
     const CTRANSID: u16 = 2;
+    const INO: u16 = 3;
     const MODE: u16 = 5;
     const RDEV: u16 = 8;
     const PATH: u16 = 15;
@@ -98,8 +99,13 @@ mod tests {
         let attribute = |(kind, value): (u16, &[u8])| {
             [&kind.to_le_bytes(), &(value.len() as u16).to_le_bytes(), value].concat()
         };
-        let body =
-            Vec::from_iter(attributes.iter().copied().chain([(PATH, path.as_bytes())]).flat_map(attribute));
+        let body = Vec::from_iter(
+            attributes
+                .iter()
+                .copied()
+                .chain([(PATH, path.as_bytes()), (INO, &[1; 8][..])])
+                .flat_map(attribute),
+        );
         let with = |crc: u32| {
             [&(body.len() as u32).to_le_bytes()[..], &kind.to_le_bytes(), &crc.to_le_bytes(), &body].concat()
         };

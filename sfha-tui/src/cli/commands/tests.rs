@@ -29,6 +29,7 @@ fn example(arg: &Arg) -> String {
         ("address", _) => "10.0.0.9/24".to_owned(),
         ("ip", _) => "10.0.0.9".to_owned(),
         ("mtu", _) => "1328".to_owned(),
+        ("size", _) => "2G".to_owned(),
         ("after", _) => "7d".to_owned(),
         (id, _) => format!("some-{id}"),
     }
