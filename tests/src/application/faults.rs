@@ -3,7 +3,7 @@
 use std::thread;
 use std::time::{Duration, Instant};
 
-use anyhow::{Result, anyhow, ensure};
+use anyhow::{Result, anyhow};
 use clap::ValueEnum;
 
 use super::http::Upload;
@@ -99,12 +99,7 @@ impl Scene<'_> {
             Fault::Reboot => primary.shutdown()?,
             Fault::LargeUpload => {
                 self.upload()?;
-                if let Err(error) = self.move_to(copy) {
-                    ensure!(format!("{error:#}").contains("was not moved"), error);
-                    print!("refused at first; ");
-                    self.site.repair()?;
-                    self.move_to(copy)?;
-                }
+                self.move_to(copy)?;
             }
             Fault::CutInUpload => moment = self.cut_in_upload(Duration::from_millis(rng.below(2000)))?,
             Fault::CutOfCopy => {

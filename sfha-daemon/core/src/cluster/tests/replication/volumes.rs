@@ -68,7 +68,7 @@ fn the_unit_is_stopped_on_a_copy() {
 fn a_folder_has_one_volume_until_all_nodes_have_handed_it_back() {
     let mut lab = lab(application("/srv/a"));
     let inner =
-        Command::AddService { name: "b".into(), service: Box::new(application("/srv/a/b")), check: None };
+        Command::AddService { name: "inner".into(), service: Box::new(application("/srv/a/b")), check: None };
     lab.propose(1, 2, inner.clone());
     lab.propose(1, 3, Command::GrowVolume { name: "db".into(), size: Size(1 << 30) });
     keep(&mut lab, &[1, 2]);
