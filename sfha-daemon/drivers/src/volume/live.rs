@@ -177,7 +177,7 @@ impl Writer<'_> {
         self.begin_from(&source)?;
         self.import_missing(&BTreeMap::new())?;
         self.close(0)?;
-        self.show()
+        self.allow_edits()
     }
 
     /// Puts plain folders in place of the mounts. The image stays under another name, with all its snapshots.
