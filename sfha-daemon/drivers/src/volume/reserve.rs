@@ -59,7 +59,8 @@ fn length(part: &Path) -> u64 {
 
 /// Takes as much of it as there is room for.
 pub fn fill(top: &Path) -> Result<()> {
-    let size = Space::of(top)?.reserve / PARTS;
+    let Space { reserve, reserved, .. } = Space::of(top)?;
+    let size = reserve / PARTS;
     for part in parts(top) {
         let disk = statvfs(top)?;
         let (had, room) = (length(&part), (disk.f_bavail * disk.f_frsize).saturating_sub(UNUSABLE_BYTES));
@@ -70,7 +71,8 @@ pub fn fill(top: &Path) -> Result<()> {
             break;
         }
     }
-    Ok(())
+    // Until the next commit, btrfs counts it as free.
+    if Space::of(top)?.reserved > reserved { system::sync_disk(top) } else { Ok(()) }
 }
 
 pub fn release(top: &Path) -> Result<()> {
