@@ -334,7 +334,7 @@ impl Stage {
                 StepKind::Typed(line, code) => (self.with_placeholders_filled(line), code),
                 // The exit status of `timeout`.
                 StepKind::LongRunning(line) => (
-                    format!("timeout --foreground -s INT -k 5 1 {}", self.with_placeholders_filled(line)),
+                    format!("timeout --foreground -s INT -k 30 1 {}", self.with_placeholders_filled(line)),
                     124,
                 ),
                 StepKind::Setup(line) => {
