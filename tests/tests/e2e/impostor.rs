@@ -18,7 +18,8 @@ const NOBODY: [&str; 4] = ["setpriv", "--reuid=65534", "--regid=65534", "--clear
 const CONTAINER: [&str; 4] = ["ip", "netns", "exec", "box"];
 const MAKE_CONTAINER: &str = "
     ip netns add box
-    ip link add docker0 type veth peer name eth0 netns box
+    ip link add docker0 type bridge
+    ip link add veth0 up master docker0 type veth peer name eth0 netns box
     ip address add 172.31.9.1/24 dev docker0
     ip link set docker0 up
     ip -n box address add 172.31.9.2/24 dev eth0
