@@ -12,7 +12,9 @@ impl ClusterState {
     #[must_use]
     pub fn hosts_block(&self) -> String {
         let nodes = self.nodes.values().map(|node| (&node.name, node.address));
-        let vips = self.vips.iter().map(|(name, vip)| (name, vip.address.addr()));
+        // A VIP by DNS has its record, and no address of its own.
+        let vips = self.vips.iter().filter(|(_, vip)| vip.record().is_none());
+        let vips = vips.map(|(name, vip)| (name, vip.address.addr()));
         let peers = self.peers.iter().map(|(name, peer)| (name, peer.address));
         let mut named = BTreeSet::new();
         let all = nodes
@@ -42,6 +44,8 @@ pub fn with_block(file: &[u8], block: &str) -> Vec<u8> {
 mod tests {
     use super::*;
     use crate::Command;
+    use crate::config::provider::RECORD;
+    use crate::config::resources::Vip;
     use crate::state::Node;
 
     #[test]
@@ -51,6 +55,8 @@ mod tests {
             let (name, address) = (name.to_owned(), address.parse().unwrap());
             state.apply(&Command::AddVip { name, address, interface: None }).unwrap();
         }
+        let via_options = [(RECORD.to_owned(), "www.example.org".to_owned())].into();
+        state.vips.insert("www".to_owned(), Vip { via_options, ..Vip::new("0.0.0.0/32".parse().unwrap()) });
         assert_eq!(state.hosts_block(), "");
         state.apply(&Command::SetHosts { on: true }).unwrap();
         let wanted = format!("10.0.0.1 n1.prod.internal {MARK}\n10.0.0.50 db.prod.internal {MARK}\n");
