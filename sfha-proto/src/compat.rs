@@ -72,6 +72,8 @@ pub enum Feature {
     WatchedCopies,
     /// Services whose files are replicated.
     Volumes,
+    /// It changes single settings, adds a service with its check, and sends the log of a service.
+    ServiceTools,
 }
 
 impl Feature {
@@ -108,7 +110,8 @@ impl Feature {
             | Self::RestoredDisks
             | Self::Batches
             | Self::WatchedCopies
-            | Self::Volumes => Release::V0_4,
+            | Self::Volumes
+            | Self::ServiceTools => Release::V0_4,
         }
     }
 

@@ -258,6 +258,15 @@ pub struct Applied<Warning = Finding> {
     pub done: Reloaded<Warning>,
 }
 
+/// Result of `config.export`.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct Exported {
+    /// YAML.
+    pub text: String,
+    /// The keys whose secret values are masked.
+    pub masked: Vec<String>,
+}
+
 /// A difference between two configurations.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct Change {

@@ -420,6 +420,9 @@ pub struct ServiceAddParams {
     /// Its files follow it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub replicate: Option<crate::volume::Replicate>,
+    /// Its health check: a URL, or `tcp:HOST:PORT`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub check: Option<String>,
 }
 
 /// Result of `service.check`: what an operator should know before the service is added.

@@ -12,4 +12,4 @@ pub mod route;
 mod service_kind;
 pub mod volume;
 
-pub use service_kind::{ServiceKind, is_probed};
+pub use service_kind::{ServiceKind, is_probed, spelled};

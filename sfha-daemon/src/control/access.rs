@@ -37,7 +37,11 @@ pub fn required_right(request: &Request) -> Right {
         // A provider's options decide where a token is sent, and which program runs as root.
         VipAddVia(_) => Right::Root,
         // The file has the same options, and only root may edit `config.yml`.
-        Apply(_) => Right::Root,
+        Apply(_) | ConfigExport => Right::Root,
+        Settings | ServiceSet(_) | VipSet(_) | CheckSet(_) | CheckRemove(_) | CheckTest(_) => Right::Write,
+        ServiceFind => Right::Write,
+        // An application's log has its users' data.
+        ServiceLogs(_) | ServiceInspect(_) => Right::Operate,
         MeshSetEndpoint(_) | ServiceAdd(_) | ServiceCheck(_) | ServiceRemove(_) => Right::Write,
         ServiceRebuild(_) | ServiceRestartCopy(_) | ServiceAcceptLoss(_) => Right::Write,
         VolumeGrow(_) | VolumeRestore(_) | VolumeForget(_) => Right::Write,

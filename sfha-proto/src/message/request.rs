@@ -20,7 +20,9 @@ use crate::fencing::{
     FencingTestParams,
 };
 use crate::history::HistoryParams;
+use crate::inspect::LogParams;
 use crate::replication::CopyParams;
+use crate::settings::{CheckSettings, CheckTestParams, ServiceSettings, SetParams, VipSettings};
 use crate::simulate::SimulateParams;
 use crate::volume::{GrowParams, SnapshotParams};
 
@@ -83,6 +85,8 @@ macro_rules! requests {
         /// Names of the methods.
         pub mod method {
             $(#[doc = concat!("See `Request::", stringify!($request), "`.")] pub const $constant: &str = $name;)*
+
+            pub const ALL: &[&str] = &[$($name),*];
         }
 
         /// All methods, each with a function that decodes its parameters and encodes them again.
@@ -112,6 +116,16 @@ requests! {
     NODE_SET_SITE "node.set-site" NodeSetSite(SiteParams) -> "{}"
     RELOAD "reload" Reload(ReloadParams) -> "Reloaded"
     APPLY "apply" Apply(ApplyParams) -> "Applied"
+    /// The shared sections, as `apply` takes them.
+    CONFIG_EXPORT "config.export" ConfigExport -> "Exported"
+    SETTINGS "settings" Settings -> "Settings"
+    SERVICE_SET "service.set" ServiceSet(SetParams<ServiceSettings>) -> "Applied"
+    VIP_SET "vip.set" VipSet(SetParams<VipSettings>) -> "Applied"
+    /// Adds the check if there is none of that name.
+    CHECK_SET "check.set" CheckSet(SetParams<CheckSettings>) -> "Applied"
+    CHECK_REMOVE "check.remove" CheckRemove(NameParams) -> "{}"
+    /// Asks a target once. Changes nothing.
+    CHECK_TEST "check.test" CheckTest(CheckTestParams) -> "CheckTested"
     PROPAGATE "propagate" Propagate -> "Propagated"
     /// `name` is that of the profile.
     PROFILE "profile" Profile(NameParams) -> "{}"
@@ -149,6 +163,10 @@ requests! {
     SERVICE_REMOVE "service.remove" ServiceRemove(NameParams) -> "{}"
     /// Examines on this node what `service.add` would add. Changes nothing.
     SERVICE_CHECK "service.check" ServiceCheck(ServiceAddParams) -> "ServiceChecked"
+    /// What runs on this node and could be added.
+    SERVICE_FIND "service.find" ServiceFind -> "Found"
+    SERVICE_LOGS "service.logs" ServiceLogs(LogParams) -> "ServiceLog"
+    SERVICE_INSPECT "service.inspect" ServiceInspect(NameParams) -> "Inspected"
     /// Forgets the failures of a service, which is then tried again.
     SERVICE_CLEANUP "service.cleanup" ServiceCleanup(NameParams) -> "{}"
     /// Responds once the cluster has stored it. The status shows when the service has stopped.

@@ -1,6 +1,6 @@
 //! What runs a service. The state stores only the name of its unit, from which the kind follows.
 
-use super::{compose, ocf};
+use super::{compose, ocf, replicas};
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum ServiceKind<'a> {
@@ -41,9 +41,37 @@ pub fn is_probed(unit: &str) -> bool {
     }
 }
 
+/// A stored unit as an operator types it: `compose:/srv/wiki`, `postgresql:15/main`.
+#[must_use]
+pub fn spelled(unit: &str, is_database: bool) -> String {
+    match (ServiceKind::of(unit), replicas::postgresql_cluster(unit)) {
+        (ServiceKind::Compose(project), _) => format!("{}{}", compose::PREFIX, project.folder),
+        (ServiceKind::Ocf(agent), _) => format!("ocf:{agent}"),
+        (_, Some((version, cluster))) if is_database => format!("postgresql:{version}/{cluster}"),
+        _ => match replicas::redis_instance(unit).filter(|_| is_database) {
+            Some("") => "redis:default".to_owned(),
+            Some(instance) => format!("redis:{instance}"),
+            None => unit.to_owned(),
+        },
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_stored_unit_is_shown_as_it_was_typed() {
+        for (unit, is_database, typed) in [
+            ("sfha-compose@srv.wiki.service", false, "compose:/srv/wiki"),
+            ("ocf:heartbeat:Filesystem@fs.service", false, "ocf:heartbeat:Filesystem"),
+            ("postgresql@15-main.service", true, "postgresql:15/main"),
+            ("redis-server.service", true, "redis:default"),
+            ("postgresql@15-main.service", false, "postgresql@15-main.service"),
+        ] {
+            assert_eq!(spelled(unit, is_database), typed);
+        }
+    }
 
     #[test]
     fn the_kind_follows_from_the_stored_unit() {

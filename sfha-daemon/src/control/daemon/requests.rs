@@ -66,6 +66,12 @@ impl Daemon {
             Request::Apply(params) => {
                 self.on_cluster(params, async |runtime, file| runtime.config.apply(file).await).await
             }
+            Request::ConfigExport
+            | Request::Settings
+            | Request::ServiceSet(_)
+            | Request::VipSet(_)
+            | Request::CheckSet(_)
+            | Request::CheckRemove(_) => Err(ErrorCode::UnknownMethod.into()),
             Request::Profile(params) => self.on_cluster(params, cluster::set_profile).await,
             Request::MeshStatus => answer(cluster::mesh_status(&*self.running().await?).await),
             Request::MeshToken(params) => {
@@ -112,6 +118,10 @@ impl Daemon {
                 self.propose(params, |_, it| Ok(Command::SetStopped { name: it.name, stopped: false })).await
             }
             Request::ServiceRestart(params) => self.on_cluster(params, cluster::restart_service).await,
+            Request::ServiceFind
+            | Request::ServiceLogs(_)
+            | Request::ServiceInspect(_)
+            | Request::CheckTest(_) => Err(ErrorCode::UnknownMethod.into()),
             Request::VolumeGrow(params) => self.on_cluster(params, volume::grow).await,
             Request::VolumeRestore(params) => self.on_cluster(params, volume::restore).await,
             Request::VolumeForget(params) => self.on_cluster(params, volume::forget).await,

@@ -78,6 +78,7 @@ pub async fn run(global: &Global, task: ServiceTask) -> Result<(), Problem> {
                 replace_copies: driver.is_some(),
                 async_nodes,
                 local_data,
+                check: None,
                 replicate: volume.replicate.map(|folders| Replicate {
                     folders,
                     size_bytes: volume.size,
