@@ -1680,6 +1680,8 @@ finding-bad-resource-agent = “{ $value }” is not the name of an OCF agent.
     .next = For example: heartbeat:Filesystem. To list the installed agents: ls /usr/lib/ocf/resource.d/*
 finding-shared-secret = { $name }: a secret cannot be in the configuration shared by all nodes.
     .next = Put it in the agent's options_file.
+finding-masked = “sfha config-export” has masked this value.
+    .next = Write the real value. Only “sfha apply” can keep one, if the cluster has it under the same name.
 finding-unknown-placeholder = { $nodes ->
         [no-value] No node has a value for “{ $name }”.
        *[other] “{ $name }” has no value for { $nodes }.

@@ -1693,6 +1693,8 @@ finding-bad-resource-agent = « { $value } » n’est pas le nom d’un agent 
     .next = Par exemple : heartbeat:Filesystem. Pour lister les agents installés : ls /usr/lib/ocf/resource.d/*
 finding-shared-secret = { $name } : un secret ne peut pas être dans la configuration partagée par tous les nœuds.
     .next = Mettez-le dans le fichier options_file de l’agent.
+finding-masked = « sfha config-export » a masqué cette valeur.
+    .next = Écrivez la vraie valeur. Seul « sfha apply » peut la conserver, si le cluster la connaît sous le même nom.
 finding-unknown-placeholder = { $nodes ->
         [no-value] Aucun nœud n’a de valeur pour « { $name } ».
        *[other] « { $name } » n’a pas de valeur pour { $nodes }.

@@ -113,6 +113,8 @@ pub enum FindingCode {
     BadReplicas,
     /// A secret in the part that is shared with all nodes. Details: `name`.
     SharedSecret,
+    /// `config.export` has masked this value, and there is no secret to put in its place.
+    Masked,
     /// A placeholder in a URL or body of the fencing webhook without a value. Details: `name`, `nodes` (those without
     /// the value, separated by commas; absent if no node uses the webhook).
     UnknownPlaceholder,
