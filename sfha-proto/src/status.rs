@@ -343,6 +343,9 @@ pub struct ServiceStatus {
     /// An operator has stopped it.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub stopped: bool,
+    /// It has failed, and `target` is trying again.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub retrying: bool,
     /// Why it has failed, in the words of its OCF agent or of Docker, by node.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub exit_reasons: BTreeMap<String, String>,

@@ -72,6 +72,9 @@ impl View<'_> {
         let failures = self.ledger.failures.get(name).into_iter().flatten();
         let strays = self.ledger.strays.iter().filter(|(stray, _)| stray == name);
         let remains = self.local.services.findings.reported_remains(name);
+        let retrying = state == ServiceState::Failed
+            && !stuck
+            && target.is_some_and(|node| !self.ledger.has_given_up(self.state, name, node));
         ServiceStatus {
             name: name.to_owned(),
             unit: service.unit.clone(),
@@ -94,6 +97,7 @@ impl View<'_> {
             only: service.only.clone(),
             maintenance: self.state.order().maintained_by(name).is_some(),
             stopped,
+            retrying,
             apart_from: self.apart_from(name),
             standby_unit: service.standby_unit.clone(),
             standby: self.standby_unit_statuses(name),
