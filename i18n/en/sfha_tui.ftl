@@ -610,6 +610,14 @@ error-invalid-parameter = Invalid value for “{ $parameter }”{ $value ->
         [unknown-site] no node is at this site.
         [unknown-service] no service has this name.
         [unknown-check] no health check has this name.
+        [check-target] expected a URL without a password, such as http://127.0.0.1:8080/health, or tcp:127.0.0.1:5432.
+        [check-monitor] the service of an OCF agent always has a check. You can give it another target.
+        [check-critical] only a check of the whole node can be critical. Set this on the service instead.
+        [check-name] another health check has this name. Rename or remove it first.
+        [replicate-later] this service is not replicated. Remove it (its files stay), then add it with --replicate on the node that has the data.
+        [volume-holder] add the folder on { $node }, which has the service's data.
+        [provider-address] a provider routes this VIP. Add a VIP with the new address, then remove this one.
+        [route-family] the VIP's routes are of the other address family. Change both in config.yml.
         [unknown-interface] no VIP names this interface (keys interface and track).
         [gateway] not the address of a gateway.
         [shared-address] another VIP has the same address. Remove this VIP, then add it on its new interface.
@@ -1552,6 +1560,12 @@ change-kind = { $kind ->
         [priority] priority of
        *[other] { $kind }
     }
+change-added = Addition: { $what }
+change-removed = Removal: { $what }
+change-value = { $key }: { $from } → { $to }
+change-new-value = { $key }: { $to }
+change-secret = A secret value changes.
+change-none = (none)
 propagate-in-step = All nodes present have the same state.
 propagate-behind = The nodes present have different states, or are synchronising.
 config-file-in-step = This node's config.yml matches the cluster state.
@@ -1714,7 +1728,10 @@ finding-no-section = This file is empty.
 finding-other-node = This file is for node “{ $value }”, but this node is “{ $wanted }”.
     .next = A node cannot be renamed: restore “{ $wanted }”.
 finding-ignored = “{ $name }” no longer has any effect.
-    .next = You can remove this key.
+    .next = { $name ->
+        [port] Remove this key. The port of the mesh is in /etc/sfha/mesh.yml.
+       *[other] You can remove this key.
+    }
 finding-quorum-always = This key has no effect: without quorum, no resource is active and no node is fenced.
     .next = You can remove it.
 finding-unverified = The server's certificate is not verified: another machine could respond in its place.

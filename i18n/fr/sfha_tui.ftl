@@ -626,6 +626,14 @@ error-invalid-parameter = Valeur refusée pour « { $parameter } »{ $value ->
         [unknown-site] aucun nœud n’appartient à ce site.
         [unknown-service] aucun service ne porte ce nom.
         [unknown-check] aucun contrôle de santé ne porte ce nom.
+        [check-target] indiquez une URL sans mot de passe, comme http://127.0.0.1:8080/health, ou tcp:127.0.0.1:5432.
+        [check-monitor] le service d’un agent OCF a toujours un contrôle. Vous pouvez en changer la cible.
+        [check-critical] seul un contrôle du nœud entier peut être critique. Réglez plutôt le service.
+        [check-name] un autre contrôle de santé porte ce nom. Renommez-le ou supprimez-le d’abord.
+        [replicate-later] ce service n’est pas répliqué. Retirez-le (ses fichiers restent), puis ajoutez-le avec --replicate sur le nœud qui a les données.
+        [volume-holder] ajoutez le dossier depuis { $node }, qui détient les données du service.
+        [provider-address] un fournisseur achemine cette VIP. Ajoutez une VIP à la nouvelle adresse, puis supprimez celle-ci.
+        [route-family] les routes de la VIP sont de l’autre famille d’adresses. Modifiez l’ensemble dans config.yml.
         [unknown-interface] aucune VIP ne nomme cette interface (clés interface et track).
         [gateway] ce n’est pas l’adresse d’une passerelle.
         [shared-address] une autre VIP a la même adresse. Supprimez cette VIP, puis ajoutez-la sur sa nouvelle interface.
@@ -1565,6 +1573,12 @@ change-kind = { $kind ->
         [priority] priorité de
        *[other] { $kind }
     }
+change-added = Ajout : { $what }
+change-removed = Retrait : { $what }
+change-value = { $key } : { $from } → { $to }
+change-new-value = { $key } : { $to }
+change-secret = Une valeur secrète change.
+change-none = (vide)
 propagate-in-step = Tous les nœuds présents ont le même état.
 propagate-behind = Les nœuds présents n’ont pas le même état, ou se synchronisent.
 config-file-in-step = Le config.yml de ce nœud correspond à l’état du cluster.
@@ -1727,7 +1741,10 @@ finding-no-section = Ce fichier est vide.
 finding-other-node = Ce fichier est celui du nœud « { $value } », celui-ci s’appelle « { $wanted } ».
     .next = Un nœud ne change pas de nom : remettez « { $wanted } ».
 finding-ignored = « { $name } » n’a plus d’effet.
-    .next = Vous pouvez supprimer cette clé.
+    .next = { $name ->
+        [port] Retirez cette clé. Le port du maillage figure dans /etc/sfha/mesh.yml.
+       *[other] Vous pouvez supprimer cette clé.
+    }
 finding-quorum-always = Cette clé n’a pas d’effet : sans quorum, ni ressource active ni fencing.
     .next = Vous pouvez la supprimer.
 finding-unverified = Le certificat du serveur n’est pas vérifié : une autre machine pourrait répondre à sa place.

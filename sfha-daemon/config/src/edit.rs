@@ -44,7 +44,7 @@ pub fn edit(text: &str, changes: &[Change]) -> Result<String, Stuck> {
 }
 
 /// The name of an entry that is a whole section.
-fn section_of(key: &Key) -> Option<&'static str> {
+pub(crate) fn section_of(key: &Key) -> Option<&'static str> {
     match key {
         Key::Stonith => Some("stonith"),
         Key::Providers => Some("providers"),
@@ -208,7 +208,7 @@ impl<'t> Document<'t> {
             if was == Some(*written) {
                 continue;
             }
-            match (value.get(name), was) {
+            match (find(value, name), was) {
                 (Some((key, value)), was) => {
                     self.nested(key, value, was.unwrap_or(&DEFAULT), written, splices)?;
                 }
@@ -220,7 +220,7 @@ impl<'t> Document<'t> {
         }
         for (name, _) in &old {
             if inner.iter().all(|(other, _)| other != name)
-                && let Some((key, value)) = value.get(name)
+                && let Some((key, value)) = find(value, name)
             {
                 splices.push((self.pair_lines(key, value)?, String::new()));
             }
@@ -325,25 +325,35 @@ impl<'t> Document<'t> {
         let old = fields_like(item, key, self.shared.entries().get(key)?);
         let new = fields_like(item, key, entry);
         let end = self.item_lines(item)?.end;
-        let mut splices = Vec::new();
+        let (mut splices, mut added) = (Vec::new(), Vec::new());
         for (name, written) in &new {
-            if old.iter().any(|(other, was)| other == name && was == written) {
+            let was = old.iter().find(|(other, _)| other == name).map(|(_, was)| was);
+            if was == Some(written) {
+                continue;
+            }
+            if let Some(((at, value), was)) = item.get(name).zip(was)
+                && has_usual_keys(value, was, written)
+            {
+                self.nested(at, value, was, written, &mut splices)?;
                 continue;
             }
             let lines = render::lines(&[(name, written.clone())], indentation);
-            match (item.get(name), render::inline(written)) {
+            match (find(item, name), render::inline(written)) {
                 (Some((_, value)), Some(text)) if value.end > 0 && self.is_in_one_line(value) => {
                     splices.push((value.range(), text));
                 }
                 (Some((at, value)), _) => {
                     splices.push((self.pair_lines(at, value)?, self.join(&lines)));
                 }
-                (None, _) => splices.push(self.insert(end, &lines)),
+                (None, _) => added.push(self.insert(end, &lines)),
             }
         }
+        // After the new keys of a block that ends the item.
+        splices.append(&mut added);
         for (name, _) in &old {
-            if new.iter().all(|(other, _)| other != name) {
-                let (at, value) = item.get(name)?;
+            if new.iter().all(|(other, _)| other != name)
+                && let Some((at, value)) = find(item, name)
+            {
                 splices.push((self.pair_lines(at, value)?, String::new()));
             }
         }
@@ -415,7 +425,7 @@ impl<'t> Document<'t> {
     }
 }
 
-fn list_of(key: &Key) -> Option<&'static str> {
+pub(crate) fn list_of(key: &Key) -> Option<&'static str> {
     match key {
         Key::Failback | Key::Stonith | Key::Providers | Key::Qdevice => None,
         Key::Vip(_) => Some("vips"),
@@ -425,7 +435,7 @@ fn list_of(key: &Key) -> Option<&'static str> {
     }
 }
 
-fn fields(key: &Key, entry: &Entry) -> Vec<Field> {
+pub(crate) fn fields(key: &Key, entry: &Entry) -> Vec<Field> {
     let name = match key {
         Key::Vip(name) | Key::Service(name) | Key::Check(name) => name,
         Key::Constraint(_) | Key::Failback | Key::Stonith | Key::Providers | Key::Qdevice => "",
@@ -436,12 +446,24 @@ fn fields(key: &Key, entry: &Entry) -> Vec<Field> {
 /// With the prefix length of a VIP in `ip` if the item has it there, so that `ip` and `cidr` never disagree.
 fn fields_like(item: &Node, key: &Key, entry: &Entry) -> Vec<Field> {
     let mut fields = fields(key, entry);
+    schema::spellings::adapt(&mut fields, item, entry);
     let has_prefix = item.get("ip").and_then(|(_, ip)| ip.text()).is_some_and(|ip| ip.contains('/'));
     if has_prefix && let Entry::Vip(vip, _) = entry {
         fields.retain(|(name, _)| *name != "ip" && (*name != "cidr" || item.get("cidr").is_some()));
         fields.push(("ip", Written::Text(vip.address.to_string())));
     }
     fields
+}
+
+/// A key, also by its name for milliseconds, which takes any duration.
+fn find<'n>(map: &'n Node, name: &str) -> Option<(&'n Node, &'n Node)> {
+    map.get(name).or_else(|| map.get(&format!("{name}_ms")))
+}
+
+/// Whether a block has each key that changes under the name that sfha writes.
+fn has_usual_keys(block: &Node, old: &Written, new: &Written) -> bool {
+    let Some((old, new)) = old.inner().zip(new.inner()) else { return false };
+    old.iter().all(|pair| new.contains(pair) || find(block, pair.0).is_some())
 }
 
 fn fields_of(key: &Key) -> Vec<Field> {

@@ -20,9 +20,12 @@ use sfha_proto::{ErrorCode, Failure};
 
 pub mod carried;
 pub mod edit;
+mod export;
 mod findings;
 pub mod keepalived;
 pub mod local;
+mod masks;
+mod merge;
 mod places;
 mod reader;
 pub mod reference;
@@ -30,6 +33,7 @@ mod references;
 mod render;
 mod schema;
 pub mod secret_names;
+pub mod settings;
 pub mod shared;
 mod shown;
 pub mod stonith;
@@ -41,6 +45,7 @@ mod ties;
 pub mod values;
 mod yaml;
 
+pub use export::export;
 pub use render::{new_file, new_isolated_file};
 pub use shared::Shared;
 pub use yaml::MAX_TEXT;
@@ -82,7 +87,7 @@ pub struct Context<'a> {
 /// Result of [`check`].
 #[derive(Debug, Clone, PartialEq)]
 pub struct Checked {
-    /// The valid part of the file; `None` if it is not YAML.
+    /// The valid part of the file; `None` if it is not YAML, or has masks without values.
     pub config: Option<Config>,
     /// In the order of the text.
     pub findings: Vec<Finding>,
@@ -91,15 +96,17 @@ pub struct Checked {
 /// Parses and checks a file.
 #[must_use]
 pub fn check(text: &str, context: &Context<'_>) -> Checked {
-    check_with(text, context, schema::read)
+    check_with(text, context, &|_| None, schema::read)
 }
 
-/// Parses and checks a file that has only the shared sections. If it has no `stonith` or no `corosync`, that section
-/// stays as it is in `current`: commands set these up, with secrets and certificates.
+/// Parses and checks the shared sections of a file. If it has no `stonith` or no `corosync`, that section
+/// stays as it is in `current`: commands set these up, with secrets and certificates. So do masked values.
 #[must_use]
 pub fn check_shared(text: &str, context: &Context<'_>, current: &Shared) -> Checked {
-    check_with(text, context, |root, reader| {
+    let (_, secrets) = export::masked("", current);
+    check_with(text, context, &|path| secrets.get(path).cloned(), |root, reader| {
         let mut config = schema::read_shared(root, reader);
+        schema::spellings::keep_detected(root, &mut config.shared, current);
         if root.get("stonith").is_none() {
             config.shared.stonith.clone_from(&current.stonith);
         }
@@ -110,15 +117,29 @@ pub fn check_shared(text: &str, context: &Context<'_>, current: &Shared) -> Chec
     })
 }
 
+/// Checks a file for `sfha apply` without its cluster; `None` if it is empty, or has a section of one node.
+#[must_use]
+pub fn check_if_shared(text: &str, context: &Context<'_>) -> Option<Checked> {
+    let mut is_shared = false;
+    let checked = check_with(text, context, &|path| Some(masks::stand_in(path)), |root, reader| {
+        is_shared = schema::is_shared(root);
+        schema::read_shared(root, reader)
+    });
+    is_shared.then_some(checked)
+}
+
 fn check_with(
     text: &str,
     context: &Context<'_>,
+    secrets: masks::Lookup<'_>,
     read: impl FnOnce(&yaml::Node, &mut reader::Reader<'_>) -> Config,
 ) -> Checked {
     // The mark counts towards the size: callers cut a file off just after the limit.
     let text = if text.len() > MAX_TEXT { text } else { text.trim_start_matches(text::BOM) };
     let mut reader = reader::Reader::new(text);
-    let Some(root) = yaml::parse(text, &mut reader.findings) else {
+    let root = yaml::parse(text, &mut reader.findings)
+        .and_then(|mut root| masks::fill(&mut root, "", secrets, &mut reader.findings).then_some(root));
+    let Some(root) = root else {
         return Checked { config: None, findings: reader.findings.into_vec() };
     };
     let config = read(&root, &mut reader);

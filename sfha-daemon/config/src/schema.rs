@@ -4,7 +4,7 @@ use std::sync::LazyLock;
 
 use sfha_core::config::resources::{MAX_CHECKS, MAX_CONSTRAINTS, MAX_SERVICES};
 use sfha_core::state::MAX_VIPS;
-use sfha_proto::config::FindingCode;
+use sfha_proto::config::{FindingCode, Severity};
 
 use crate::Config;
 use crate::reader::{Fields, Reader};
@@ -15,15 +15,16 @@ use crate::table::value::{flag, number, section};
 use crate::table::{Key, Table};
 use crate::yaml::{Mark, Node, Value};
 
-mod checks;
-mod common;
+pub mod checks;
+pub mod common;
 mod constraints;
 mod hooks;
 mod local;
 pub mod providers;
 mod qdevice;
 mod replicas;
-mod services;
+pub mod services;
+pub mod spellings;
 pub mod stonith;
 mod vips;
 
@@ -126,7 +127,9 @@ static NODE: LazyLock<Table<Config>> = LazyLock::new(|| {
 static MESH: LazyLock<Table<Config>> = LazyLock::new(|| {
     let enabled = Row::field("enabled", flag().optional(), |it| &mut it.mesh);
     let isolated = Row::field("isolated", flag().optional(), |it| &mut it.local.isolated);
-    Table::new(Config::default(), [enabled, isolated])
+    let port = Row::custom("port", Kind::Number(0..=u64::MAX))
+        .reads(|_, fields, reader| ignore_number(fields, "port", reader));
+    Table::new(Config::default(), [enabled, isolated, port])
 });
 
 static COROSYNC: LazyLock<Table<Config>> = LazyLock::new(|| {
@@ -140,17 +143,28 @@ pub fn read(root: &Node, reader: &mut Reader<'_>) -> Config {
     read_config(&FILE, root, reader)
 }
 
-/// The same for a file that is for all nodes.
+pub fn is_shared(root: &Node) -> bool {
+    matches!(&root.value, Value::Map(pairs) if !pairs.is_empty())
+        && LOCAL_SECTIONS.iter().all(|name| root.get(name).is_none())
+}
+
+/// Reads a file that is for all nodes. Of a whole `config.yml`, the sections of its node are left out.
 pub fn read_shared(root: &Node, reader: &mut Reader<'_>) -> Config {
     let mut root = root.clone();
     if root.is_null() || matches!(&root.value, Value::Map(pairs) if pairs.is_empty()) {
         // A template that has failed would otherwise remove all resources.
         reader.findings.error(FindingCode::NoSection, "", Mark::START);
     }
+    let is_whole = ["cluster", "node"].iter().all(|name| root.get(name).is_some());
+    let severity = if is_whole { Severity::Warning } else { Severity::Error };
     if let Value::Map(pairs) = &mut root.value {
-        pairs.retain(|(key, _)| {
+        pairs.retain(|(key, value)| {
             let Some(name) = key.text().filter(|name| LOCAL_SECTIONS.contains(name)) else { return true };
-            reader.findings.error(FindingCode::LocalSection, name, key.at).with("name", name);
+            let is_generated =
+                is_whole && ["node", "mesh"].contains(&name) && value.get("priority").is_none();
+            if !is_generated {
+                reader.findings.add(severity, FindingCode::LocalSection, name, key.at).with("name", name);
+            }
             false
         });
     }
@@ -198,7 +212,9 @@ fn read_list<T: Clone + 'static>(
         reader.findings.error(FindingCode::TooMany, list, beyond.at).with("what", list).with("limit", limit);
     }
     for (index, node) in items.into_iter().take(limit).enumerate() {
-        if let Some(fields) = keys.fields(node, &format!("{list}[{index}]"), reader) {
+        let long = (list == "services").then(|| spellings::expand(node)).flatten();
+        if let Some(fields) = keys.fields(long.as_ref().unwrap_or(node), &format!("{list}[{index}]"), reader)
+        {
             read(&fields, &mut config.shared, reader);
         }
     }

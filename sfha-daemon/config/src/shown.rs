@@ -6,12 +6,19 @@ use sfha_core::config::resources::Constraint;
 use sfha_proto::Secret;
 use sfha_proto::config::{Change as ReportedChange, EntryKind};
 
+use crate::render::{self, Written};
 use crate::secret_names::is_secret;
 use crate::shared::{Change, Entry, Key};
-use crate::{render, schema};
+use crate::{masks, schema};
 
 /// Replaces possible secrets where settings are displayed.
-const HIDDEN: &str = "…";
+pub const HIDDEN: &str = "…";
+
+/// A URL without its credentials and its query.
+pub fn public_url(url: &str) -> String {
+    let url = url.split_once('?').map_or_else(|| url.to_owned(), |(start, _)| format!("{start}?{HIDDEN}"));
+    url.rsplit_once('@').map_or_else(|| url.clone(), |(_, end)| format!("{HIDDEN}@{end}"))
+}
 
 impl Change {
     /// The change as reported by the protocol.
@@ -49,7 +56,15 @@ impl Entry {
         match self {
             Self::Failback(failback) => json!(failback),
             Self::Stonith(settings) => render::value(&schema::stonith::fields(&without_secrets(settings))),
-            other => render::value(&schema::fields("", other)),
+            other => {
+                let mut fields = schema::fields("", other);
+                masks::for_each_secret(&mut fields, "", &mut |path, value| match value {
+                    Written::Text(url) if path.ends_with(".url") => *url = public_url(url),
+                    Written::Texts(words) => drop(words.splice(1.., [HIDDEN.to_owned()])),
+                    _ => *value = Written::text(HIDDEN),
+                });
+                render::value(&fields)
+            }
         }
     }
 }

@@ -8,15 +8,26 @@ use super::*;
 use crate::stonith::PROXMOX_SECRET;
 
 mod errors;
+mod exported;
 mod for_all_nodes;
 mod forms;
 mod limits;
+mod settings;
+mod spellings;
 
 const HEAD: &str = "cluster: {name: prod}\nnode: {name: node1}\n";
 
 /// The findings of a file with `rest` after `HEAD`, as `code key line:column details`.
 fn found(rest: &str) -> Vec<String> {
     format_findings(&check(&format!("{HEAD}{rest}"), &Context::default()).findings)
+}
+
+/// The content of a valid file with `rest` after `HEAD`.
+#[track_caller]
+fn shared_of(rest: &str) -> Shared {
+    let checked = check(&format!("{HEAD}{rest}"), &Context::default());
+    assert_eq!(checked.errors().next(), None);
+    checked.config.unwrap().shared
 }
 
 fn format_findings(findings: &[Finding]) -> Vec<String> {

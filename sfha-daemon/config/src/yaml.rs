@@ -86,6 +86,16 @@ impl Node {
         pairs.iter().rev().find(|(key, _)| key.text() == Some(name)).map(|(key, value)| (key, value))
     }
 
+    /// The text under a key.
+    pub fn text_of(&self, name: &str) -> Option<&str> {
+        self.get(name)?.1.text()
+    }
+
+    /// A text at the position of this node.
+    pub fn with_text(&self, text: &str) -> Self {
+        Self { at: self.at, end: self.end, value: Value::Scalar { text: text.to_owned(), plain: false } }
+    }
+
     pub fn text(&self) -> Option<&str> {
         match &self.value {
             Value::Scalar { text, .. } => Some(text),

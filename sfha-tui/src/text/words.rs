@@ -13,6 +13,7 @@ use sfha_proto::status::{
 use crate::text::{format, t};
 
 pub mod carrier;
+pub mod changes;
 pub mod copies;
 pub mod latency;
 mod problems;

@@ -5,13 +5,13 @@ use std::sync::LazyLock;
 
 use sfha_core::config::ocf;
 use sfha_core::config::resources::{
-    HealthCheck, Probe, default_fall, default_interval_ms, default_rise, default_timeout_ms,
+    HealthCheck, Probe, Service, default_fall, default_interval_ms, default_rise, default_timeout_ms,
 };
 use sfha_proto::config::FindingCode;
 
 use super::common::{
-    DAY_MS, MAX_COUNT, is_url, name, not_for, read_command, read_path, read_required_name, read_user, unit,
-    unit_name, warn_about_url,
+    DAY_MS, MAX_COUNT, is_unusable_url, is_url, name, not_for, read_command, read_path, read_required_name,
+    read_user, unit, unit_name, warn_about_url,
 };
 use crate::reader::{Fields, Reader};
 use crate::reference::{Kind, Need};
@@ -21,6 +21,12 @@ use crate::table::value::{duration, flag, number};
 use crate::table::{Key, Table};
 
 const STATUS: RangeInclusive<u64> = 100..=599;
+
+/// Of `interval` and `timeout`.
+pub const TIME_RANGE_MS: RangeInclusive<u64> = 100..=DAY_MS;
+
+/// systemd reports most units as started long before they listen.
+const MIN_START_GRACE_MS: u64 = 60_000;
 
 type Row = Key<HealthCheck>;
 
@@ -87,8 +93,8 @@ fn common_keys(has_agent: bool) -> Vec<Row> {
             Probe::Program { user, .. } => user.as_ref().map(Written::text),
             _ => None,
         }),
-        Row::field("interval", duration(100..=DAY_MS), |it| &mut it.interval_ms).or_in_ms("interval_ms"),
-        Row::field("timeout", duration(100..=DAY_MS), |it| &mut it.timeout_ms).or_in_ms("timeout_ms"),
+        Row::field("interval", duration(TIME_RANGE_MS), |it| &mut it.interval_ms).or_in_ms("interval_ms"),
+        Row::field("timeout", duration(TIME_RANGE_MS), |it| &mut it.timeout_ms).or_in_ms("timeout_ms"),
         Row::field("failures_before_unhealthy", number(1..=MAX_COUNT), |it| &mut it.fall),
         Row::field("successes_before_healthy", number(1..=MAX_COUNT), |it| &mut it.rise),
         Row::field("start_grace", duration(0..=DAY_MS), |it| &mut it.start_grace_ms)
@@ -113,6 +119,38 @@ fn own_defaults(probe: Option<&Probe>) -> HealthCheck {
         critical: false,
         restart_unit: None,
     }
+}
+
+/// Reads a URL, or `tcp:HOST:PORT`.
+pub fn parse_target(text: &str) -> Option<Probe> {
+    let text = crate::text::trim(text);
+    match text.strip_prefix("tcp:") {
+        Some(rest) => Some(Probe::Tcp { target: target(rest.strip_prefix("//").unwrap_or(rest))? }),
+        None => (is_url(text) && !is_unusable_url(text)).then(|| Probe::Http {
+            url: text.to_owned(),
+            status: None,
+            body: None,
+            ca_file: None,
+        }),
+    }
+}
+
+/// The reverse of [`parse_target`].
+pub fn target_of(probe: &Probe) -> Option<String> {
+    match probe {
+        Probe::Http { url, .. } => Some(url.clone()),
+        Probe::Tcp { target } => Some(format!("tcp:{target}")),
+        Probe::Systemd { .. } | Probe::Program { .. } | Probe::Ocf { .. } => None,
+    }
+}
+
+/// A check of which only the target is given. The caller names its resource.
+pub fn with_defaults(probe: Probe, service: Option<&Service>) -> HealthCheck {
+    HealthCheck { probe, start_grace_ms: service.map_or(0, start_grace_ms), ..own_defaults(None) }
+}
+
+pub fn start_grace_ms(service: &Service) -> u64 {
+    service.start_timeout_ms.max(MIN_START_GRACE_MS)
 }
 
 /// Reads an item of `health_checks:`.
@@ -143,6 +181,21 @@ pub fn read_own(
     let mut check = own_defaults(probe.as_ref());
     OF_SERVICE.read_into(&mut check, &fields, reader);
     Some(HealthCheck { probe: probe?, ..check })
+}
+
+/// Reads `check: TARGET`.
+pub fn read_target(
+    fields: &Fields<'_>,
+    service: Option<&Service>,
+    reader: &mut Reader<'_>,
+) -> Option<HealthCheck> {
+    let text = reader.text(fields, "check")?;
+    let probe = parse_target(text);
+    if probe.is_none() {
+        let code = if text.starts_with("tcp:") { FindingCode::BadTarget } else { FindingCode::BadUrl };
+        reader.bad(fields, "check", code);
+    }
+    Some(with_defaults(probe?, service))
 }
 
 pub fn write_own(check: &HealthCheck) -> Written {

@@ -164,14 +164,18 @@ pub fn is_url(text: &str) -> bool {
     matches!(uri.scheme_str(), Some("http" | "https")) && host
 }
 
-/// Warns of a URL that passes [`is_url`] and cannot work: its port is out of range, or it has a space of some kind.
-/// The URL may contain a secret, so it is not reported.
-pub fn warn_about_url(url: &str, key: &str, at: Mark, reader: &mut Reader<'_>) {
+/// Whether a URL that passes [`is_url`] cannot work: its port is out of range, or it has a space of some kind.
+pub fn is_unusable_url(url: &str) -> bool {
     let has_bad_port = |authority: &http::uri::Authority| {
         authority.port_u16().is_none() && authority.as_str().trim_end_matches(':') != authority.host()
     };
     let uri = url.parse::<http::Uri>();
-    if url.contains(crate::text::is_blank) || uri.is_ok_and(|uri| uri.authority().is_some_and(has_bad_port)) {
+    url.contains(crate::text::is_blank) || uri.is_ok_and(|uri| uri.authority().is_some_and(has_bad_port))
+}
+
+/// The URL may contain a secret, so it is not reported.
+pub fn warn_about_url(url: &str, key: &str, at: Mark, reader: &mut Reader<'_>) {
+    if is_unusable_url(url) {
         reader.findings.warning(FindingCode::BadUrl, key, at).with("value", "…");
     }
 }

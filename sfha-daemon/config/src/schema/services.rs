@@ -24,6 +24,9 @@ use crate::table::value::{
 use crate::table::{Key, Table};
 use crate::yaml::Mark;
 
+/// Of a start or a stop.
+pub const MIN_TIMEOUT_MS: u64 = 100;
+
 /// An item of the list.
 #[derive(Clone)]
 pub struct Item {
@@ -124,9 +127,9 @@ pub static KEYS: LazyLock<Table<Item>> = LazyLock::new(|| {
             &mut it.service.failure_expiry_s
         })
         .or_in_ms("failure_expiry_ms"),
-        Row::field("start_timeout", timeout(100), |it| &mut it.service.start_timeout_ms)
+        Row::field("start_timeout", timeout(MIN_TIMEOUT_MS), |it| &mut it.service.start_timeout_ms)
             .or_in_ms("start_timeout_ms"),
-        Row::field("stop_timeout", timeout(100), |it| &mut it.service.stop_timeout_ms)
+        Row::field("stop_timeout", timeout(MIN_TIMEOUT_MS), |it| &mut it.service.stop_timeout_ms)
             .or_in_ms("stop_timeout_ms"),
         Row::field("cut_off_timeout", timeout(MIN_CUT_OFF_TIMEOUT_MS), |it| {
             &mut it.service.cut_off_timeout_ms
@@ -142,6 +145,7 @@ pub static KEYS: LazyLock<Table<Item>> = LazyLock::new(|| {
                 [one] => Some(Written::text(one)),
                 names => Written::texts(names).non_empty(),
             }),
+        Row::custom("check", Kind::Text),
         Row::custom("healthcheck", Kind::Section(checks::OF_SERVICE.describe()))
             .reads(|it, fields, reader| it.check = health_check(it, fields, reader))
             .writes(|it| it.check.as_ref().map(checks::write_own)),
@@ -213,9 +217,10 @@ pub fn parameters(fields: &Fields<'_>, key: &str, reader: &mut Reader<'_>) -> Te
 
 /// A service without a check of its own is monitored by its OCF agent.
 fn health_check(item: &Item, fields: &Fields<'_>, reader: &mut Reader<'_>) -> Option<HealthCheck> {
-    if fields.get("healthcheck").is_none() {
-        return item.agent_unit().map(|unit| ocf::monitor(&item.name, unit));
-    }
-    let check = checks::read_own(fields, "healthcheck", item.agent_unit(), reader)?;
+    let check = match reader.one_of(fields, &["healthcheck", "check"]) {
+        None => return item.agent_unit().map(|unit| ocf::monitor(&item.name, unit)),
+        Some("check") => checks::read_target(fields, Some(&item.service), reader)?,
+        Some(key) => checks::read_own(fields, key, item.agent_unit(), reader)?,
+    };
     Some(HealthCheck { service: Some(item.name.clone()), ..check })
 }

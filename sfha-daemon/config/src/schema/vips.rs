@@ -74,7 +74,12 @@ pub static KEYS: LazyLock<Table<Item>> = LazyLock::new(|| {
             .reads(|it, fields, reader| it.vip.gateway = gateway(fields, it.address, reader))
             .writes(|it| it.vip.gateway.as_ref().map(Written::text)),
         Row::custom("check", Kind::Section(checks::OF_VIP.describe()))
-            .reads(|it, fields, reader| it.check = checks::read_own(fields, "check", None, reader))
+            .reads(|it, fields, reader| {
+                it.check = match fields.get("check").and_then(|node| node.text()) {
+                    Some(_) => checks::read_target(fields, None, reader),
+                    None => checks::read_own(fields, "check", None, reader),
+                };
+            })
             .writes(|it| it.check.as_ref().map(checks::write_own)),
         Row::field("when_unhealthy", choice(WHEN_UNHEALTHY), |it| &mut it.vip.when_unhealthy),
         Row::custom("routes", Kind::List)

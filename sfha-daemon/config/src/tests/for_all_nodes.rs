@@ -39,3 +39,12 @@ fn it_is_refused_if_it_is_empty_or_for_one_node_or_another_cluster() {
         assert_eq!(codes, Vec::from_iter(wanted), "{text}");
     }
 }
+
+#[test]
+fn it_may_be_the_whole_file_of_any_node() {
+    let context = Context { cluster: Some("prod"), node: Some("here"), ..Context::default() };
+    let text = crate::new_isolated_file("prod", "other") + VIP + "logging: {level: debug}\n";
+    let checked = check_shared(&text, &context, &current());
+    assert_eq!(checked.valid().unwrap().shared.vips.keys().collect::<Vec<_>>(), ["web"]);
+    assert_eq!(Vec::from_iter(checked.warnings().map(|it| &it.key)), ["logging"]);
+}

@@ -1,0 +1,138 @@
+//! What a change of settings does, with the keys of `config.yml`.
+
+use std::collections::BTreeSet;
+
+use serde_json::Value;
+use sfha_config::reference::{KeyInfo, Kind};
+use sfha_config::values::{duration, duration_text};
+use sfha_core::config::replicas::Driver;
+use sfha_proto::config::{Change, EntryKind};
+
+use super::Tone;
+use crate::text::escape::visible;
+use crate::text::{format, t};
+
+/// One line for each value that differs. An entry is named unless it is the only one and stays.
+pub fn lines(changes: &[Change]) -> Vec<(Tone, String)> {
+    let (sections, mut lines) = (sfha_config::sections(), Vec::new());
+    for change in changes {
+        let what = entry(change);
+        match (&change.from, &change.to) {
+            (_, None) => {
+                lines.push((Tone::Warn, t!("change-removed", what = what)));
+                continue;
+            }
+            (None, _) => lines.push((Tone::Good, t!("change-added", what = what))),
+            _ if changes.len() > 1 => lines.push((Tone::Dim, what)),
+            _ => {}
+        }
+        let section = match change.kind {
+            EntryKind::Vip => "vips[]",
+            EntryKind::Service => "services[]",
+            EntryKind::HealthCheck => "health_checks[]",
+            _ => change.kind.as_str(),
+        };
+        let keys = sections.iter().find(|(path, _)| path == section).map_or(&[][..], |(_, keys)| keys);
+        let found = match (&change.from, &change.to) {
+            (from, to) if from == to => vec![t!("change-secret")],
+            (from, Some(to)) if to.is_object() => differences("", keys, from.as_ref(), to),
+            (from, to) => vec![replaced(section, shown(from.as_ref()), shown(to.as_ref()))],
+        };
+        lines.extend(found.into_iter().map(|text| (Tone::Plain, visible(&text))));
+    }
+    lines
+}
+
+/// Such as "VIP web".
+pub fn entry(change: &Change) -> String {
+    format!("{} {}", t!("change-kind", kind = change.kind.as_str()), change.name).trim_end().to_owned()
+}
+
+/// Compares two maps that have these keys.
+fn differences(prefix: &str, keys: &[KeyInfo], from: Option<&Value>, to: &Value) -> Vec<String> {
+    let maps = from.into_iter().chain([to]).filter_map(Value::as_object);
+    let mut names = Vec::from_iter(maps.flat_map(|map| map.keys()).collect::<BTreeSet<_>>());
+    names.sort_by_key(|name| keys.iter().position(|key| key.name == *name));
+    let mut lines = Vec::new();
+    for name in names {
+        let (path, key) = (format!("{prefix}{name}"), keys.iter().find(|key| key.name == name));
+        if to[name].is_object() {
+            let inner = match key.map(|key| &key.kind) {
+                Some(Kind::Section(inner)) => inner.as_slice(),
+                _ => &[],
+            };
+            lines.extend(differences(
+                &format!("{path}."),
+                inner,
+                from.and_then(|it| it.get(name)),
+                &to[name],
+            ));
+            continue;
+        }
+        match (from.map(|from| setting(from, name, key)), setting(to, name, key)) {
+            (None, new) => lines.push(t!("change-new-value", key = path, to = new)),
+            (Some(old), new) if old != new => lines.push(replaced(&path, old, new)),
+            _ => {}
+        }
+    }
+    lines
+}
+
+fn replaced(key: &str, from: String, to: String) -> String {
+    t!("change-value", key = key, from = from, to = to)
+}
+
+/// The value of a key, or its default.
+fn setting(map: &Value, name: &str, key: Option<&KeyInfo>) -> String {
+    let default = match map["driver"].as_str().and_then(Driver::parse) {
+        Some(driver) if name == "max_lag" => Some(duration_text(driver.default_max_lag_ms())),
+        _ => key.and_then(|key| key.default.clone()).filter(|it| it != "[]" && it != "{}"),
+    };
+    let text = shown(map.get(name).or(default.map(Value::from).as_ref()));
+    match duration(&text).filter(|_| key.is_some_and(|key| matches!(key.kind, Kind::Duration(_)))) {
+        Some(time) if time.subsec_millis() == 0 => format::span(time.as_secs()),
+        Some(time) => t!("format-millis", n = time.as_millis().to_string()),
+        None => text,
+    }
+}
+
+fn shown(value: Option<&Value>) -> String {
+    match value {
+        None => t!("change-none"),
+        Some(Value::String(text)) => text.clone(),
+        Some(Value::Array(items)) => Vec::from_iter(items.iter().map(Some).map(shown)).join(", "),
+        // A check is known by its target, any other section by its keys.
+        Some(Value::Object(map)) => match ["url", "target", "type"].iter().find_map(|key| map.get(*key)) {
+            None => Vec::from_iter(map.keys().cloned()).join(", "),
+            target => shown(target),
+        },
+        Some(other) => other.to_string(),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+    use crate::text::i18n::{self, Lang};
+
+    #[test]
+    fn only_differences_are_shown_and_an_absent_key_has_its_default() {
+        i18n::set(Lang::English);
+        let from = json!({"unit": "a.service", "critical": false, "only": ["n1", "n2"], "replicas": {"driver": "volume"}});
+        let to = json!({"unit": "a.service", "restarts": 3, "start_timeout": "1m 30s",
+            "replicas": {"driver": "volume", "max_lag": "10s"}, "healthcheck": {"url": "http://h/\x1b"}});
+        let change = Change { kind: EntryKind::Service, name: "a".into(), from: Some(from), to: Some(to) };
+        assert_eq!(
+            Vec::from_iter(lines(&[change]).into_iter().map(|(_, text)| text)),
+            [
+                "replicas.max_lag: 2 min → 10 s",
+                "only: n1, n2 → (none)",
+                "restarts: 0 → 3",
+                "start_timeout: 30 s → 90 s",
+                r"healthcheck.url: http://h/\u001B",
+            ]
+        );
+    }
+}
