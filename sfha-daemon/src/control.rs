@@ -18,5 +18,6 @@ mod load;
 mod local;
 pub mod log_feed;
 pub mod metrics;
+mod settings_requests;
 mod simulate;
 mod volume_requests;

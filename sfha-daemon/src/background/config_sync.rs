@@ -100,6 +100,12 @@ impl ConfigSync {
         }
     }
 
+    /// Returns once the file has taken over the present state, if it can.
+    pub async fn write_back(&self) {
+        let _turn = self.turn.lock().await;
+        self.update(&Shared::from(&self.core.state().configured())).await;
+    }
+
     async fn update(&self, shared: &Shared) {
         let (paths, shared) = (self.paths.clone(), shared.clone());
         let before = self.file_state();

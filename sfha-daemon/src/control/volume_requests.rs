@@ -12,7 +12,7 @@ use sfha_core::config::resources::Service;
 use sfha_core::config::volume::{HOME, Size};
 use sfha_core::driver::Answer;
 use sfha_core::refusal::invalid;
-use sfha_core::{Command, NodeId};
+use sfha_core::{ClusterState, Command, NodeId};
 use sfha_drivers::volume::{Request, Survey, Unfit};
 use sfha_proto::compat::Feature;
 use sfha_proto::message::ServiceAddParams;
@@ -65,9 +65,8 @@ pub async fn plan(
     let total = bytes.iter().sum();
     if asked.size_bytes.is_none() {
         replicas.volume.size = Size::for_data(total);
-    } else if replicas.volume.size.0 < total + total / 2 {
-        return Err(invalid("size", &replicas.volume.size.to_string(), "volume-size"));
     }
+    check_size(replicas.volume.size, 0, total)?;
     let nodes: Vec<NodeId> = state.data_nodes(name).collect();
     check_nodes(runtime, name, &nodes, &replicas.volume.folders, replicas.volume.size).await?;
     let plan = VolumePlan {
@@ -78,6 +77,54 @@ pub async fn plan(
     };
     service.replicas = Some(Box::new(replicas));
     Ok(plan)
+}
+
+/// The folders that a volume does not have yet. If none is named, those of its Compose project.
+pub async fn new_folders(runtime: &Runtime, name: &str, named: &[String]) -> Result<Vec<String>, Failure> {
+    let (state, mut folders) = (runtime.core.state(), named.to_vec());
+    let Some(service) = state.services.get(name).filter(|it| it.volume().is_some()) else {
+        return Ok(folders);
+    };
+    if let Some(project) = Project::of(&service.unit).filter(|_| named.is_empty()) {
+        folders.extend(project.data().await?.into_iter().map(|place| place.path));
+    }
+    folders.retain(|folder| !service.replicated_folders().iter().any(|it| Path::new(folder).starts_with(it)));
+    for folder in &mut folders {
+        if let Some(record) = state.copies.get(name).filter(|it| it.primary != runtime.node.me) {
+            return Err(
+                invalid("folders", folder, "volume-holder").with("node", state.node_name(record.primary))
+            );
+        }
+        *folder = resolve(folder).await?;
+    }
+    Ok(folders)
+}
+
+/// Checks the new folders, the new size and the new nodes of a volume.
+pub async fn check_change(
+    runtime: &Runtime,
+    name: &str,
+    now: &ClusterState,
+    next: &ClusterState,
+) -> Result<(), Failure> {
+    let (Some(old), Some(new)) = (now.volume_of(name), next.volume_of(name)) else { return Ok(()) };
+    let added = Vec::from_iter(new.folders.iter().filter(|it| !old.folders.contains(it)).cloned());
+    if !added.is_empty() {
+        let volumes = find(runtime, name)?.copies.into_iter().filter_map(|it| it.volume);
+        let used = volumes.map(|it| it.size_bytes.saturating_sub(it.free_bytes)).max();
+        let bytes = survey(runtime, runtime.node.me, name, added.clone()).await?.bytes;
+        check_size(new.size, used.unwrap_or_default(), bytes.iter().sum())?;
+    }
+    let mut nodes = Vec::from_iter(next.data_nodes(name));
+    nodes.retain(|node| old != new || !now.allows(name, *node));
+    check_nodes(runtime, name, &nodes, &added, new.size).await
+}
+
+fn check_size(size: Size, used_bytes: u64, new_bytes: u64) -> Result<(), Failure> {
+    match size.0 < used_bytes + new_bytes + new_bytes / 2 {
+        true => Err(invalid("size", &size.to_string(), "volume-size")),
+        false => Ok(()),
+    }
 }
 
 /// Without symbolic links.

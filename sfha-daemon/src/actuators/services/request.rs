@@ -1,5 +1,6 @@
 //! Turns the parameters of `service.add` into a command.
 
+use sfha_config::settings;
 use sfha_core::Command;
 use sfha_core::config::replicas::{Driver, Replicas};
 use sfha_core::config::resources::Service;
@@ -29,6 +30,7 @@ pub async fn add(mut params: ServiceAddParams, here: &Node) -> Result<(Command, 
     {
         return Err(invalid("unit", &params.unit, "async-unit"));
     }
+    let probe = params.check.as_deref().map(settings::probe).transpose()?;
     let mut found = ServiceChecked::default();
     let replicas = take_over_database(&mut params, here, &mut found).await?;
     let (unit, described) = match (params.unit.strip_prefix(compose::PREFIX), ocf::agent_name(&params.unit)) {
@@ -61,6 +63,9 @@ pub async fn add(mut params: ServiceAddParams, here: &Node) -> Result<(Command, 
     service.start_timeout_ms = params.start_timeout_ms.unwrap_or(service.start_timeout_ms);
     service.stop_timeout_ms = params.stop_timeout_ms.unwrap_or(service.stop_timeout_ms);
     service.cut_off_timeout_ms = params.cut_off_timeout_ms.unwrap_or(service.cut_off_timeout_ms);
+    if let Some(probe) = probe {
+        check = Some(Box::new(settings::new_service_check(&params.name, &service, probe)));
+    }
     Ok((Command::AddService { name: params.name, service: Box::new(service), check }, found))
 }
 

@@ -18,7 +18,7 @@ use super::{Daemon, Mode};
 use crate::background::members;
 use crate::control::{
     carrier_requests as carrier, cluster_requests as cluster, device_requests as device,
-    fencing_requests as fencing, volume_requests as volume,
+    fencing_requests as fencing, settings_requests as settings, volume_requests as volume,
 };
 use crate::engine::history;
 use crate::lifecycle::init::init;
@@ -66,12 +66,12 @@ impl Daemon {
             Request::Apply(params) => {
                 self.on_cluster(params, async |runtime, file| runtime.config.apply(file).await).await
             }
-            Request::ConfigExport
-            | Request::Settings
-            | Request::ServiceSet(_)
-            | Request::VipSet(_)
-            | Request::CheckSet(_)
-            | Request::CheckRemove(_) => Err(ErrorCode::UnknownMethod.into()),
+            Request::ConfigExport => answer(Ok(settings::export(&*self.running().await?))),
+            Request::Settings => answer(Ok(settings::read(&*self.running().await?))),
+            Request::ServiceSet(params) => Box::pin(self.on_cluster(params, settings::set_service)).await,
+            Request::VipSet(params) => Box::pin(self.on_cluster(params, settings::set_vip)).await,
+            Request::CheckSet(params) => Box::pin(self.on_cluster(params, settings::set_check)).await,
+            Request::CheckRemove(params) => Box::pin(self.on_cluster(params, settings::remove_check)).await,
             Request::Profile(params) => self.on_cluster(params, cluster::set_profile).await,
             Request::MeshStatus => answer(cluster::mesh_status(&*self.running().await?).await),
             Request::MeshToken(params) => {

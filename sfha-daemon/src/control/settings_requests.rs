@@ -1,0 +1,94 @@
+//! Requests that read the shared configuration, or change single settings of it.
+
+use std::time::Duration;
+
+use sfha_config::shared::Change;
+use sfha_config::{Shared, settings};
+use sfha_core::config::resources::Configured;
+use sfha_core::{ClusterState, Command};
+use sfha_proto::config::{Applied, Exported, Reloaded};
+use sfha_proto::message::NameParams;
+use sfha_proto::settings::{CheckSettings, ServiceSettings, SetParams, Settings, VipSettings};
+use sfha_proto::{ErrorCode, Failure, SCHEMA};
+use tokio::time::{Instant, timeout_at};
+
+use super::volume_requests;
+use crate::actuators::ocf;
+use crate::background::members::propose;
+use crate::lifecycle::runtime::Runtime;
+
+/// How long a change is tried while other changes come first, or the members synchronise.
+const DEADLINE: Duration = Duration::from_secs(15);
+
+pub fn read(runtime: &Runtime) -> Settings {
+    settings::read(&runtime.core.state().configured())
+}
+
+pub fn export(runtime: &Runtime) -> Exported {
+    let state = runtime.core.state();
+    sfha_config::export(&state.cluster, &Shared::from(&state.configured()))
+}
+
+pub async fn set_service(runtime: &Runtime, params: SetParams<ServiceSettings>) -> Result<Applied, Failure> {
+    let SetParams { name, settings: mut asked, dry_run } = params;
+    if let Some(folders) = &asked.folders {
+        asked.folders = Some(volume_requests::new_folders(runtime, &name, folders).await?);
+    }
+    change(runtime, dry_run, |it| settings::set_service(it, &name, &asked)).await
+}
+
+pub async fn set_vip(runtime: &Runtime, params: SetParams<VipSettings>) -> Result<Applied, Failure> {
+    change(runtime, params.dry_run, |it| settings::set_vip(it, &params.name, &params.settings)).await
+}
+
+pub async fn set_check(runtime: &Runtime, params: SetParams<CheckSettings>) -> Result<Applied, Failure> {
+    change(runtime, params.dry_run, |it| settings::set_check(it, &params.name, &params.settings)).await
+}
+
+pub async fn remove_check(runtime: &Runtime, params: NameParams) -> Result<(), Failure> {
+    change(runtime, false, |it| settings::remove_check(it, &params.name)).await.map(drop)
+}
+
+/// If another change comes first, `edit` runs again on its result.
+async fn change(
+    runtime: &Runtime,
+    dry_run: bool,
+    edit: impl Fn(&mut Configured) -> Result<(), Failure>,
+) -> Result<Applied, Failure> {
+    let (until, mut states) = (Instant::now() + DEADLINE, runtime.core.watch_state());
+    loop {
+        let state = runtime.core.state();
+        let mut configured = Box::new(state.configured());
+        edit(&mut configured)?;
+        let command = Command::Configure { revision: state.revision, configured };
+        let changes = Vec::from_iter(examine(runtime, &state, &command).await?.iter().map(Change::report));
+        let changed = !changes.is_empty();
+        if changed && !dry_run {
+            match propose(&runtime.core, command, until).await {
+                Err(failure) if failure.code == ErrorCode::ConfigChanged && Instant::now() < until => {
+                    drop(timeout_at(until, states.wait_for(|now| now.revision != state.revision)).await);
+                    continue;
+                }
+                outcome => outcome?,
+            }
+            runtime.config.write_back().await;
+        }
+        return Ok(Applied {
+            changed,
+            done: Reloaded { schema: SCHEMA, dry_run, changes, warnings: Vec::new() },
+        });
+    }
+}
+
+/// What the command would change, if the core, the OCF agents and the disks permit it.
+async fn examine(runtime: &Runtime, state: &ClusterState, command: &Command) -> Result<Vec<Change>, Failure> {
+    let mut next = state.clone();
+    if let Err(failure) = next.apply(command) {
+        return if failure.code == ErrorCode::AlreadySo { Ok(Vec::new()) } else { Err(failure) };
+    }
+    ocf::check_changed(&state.services, next.services.iter()).await?;
+    for name in next.services.keys() {
+        volume_requests::check_change(runtime, name, state, &next).await?;
+    }
+    Ok(Shared::from(&state.configured()).changes_to(&Shared::from(&next.configured())))
+}
