@@ -13,7 +13,7 @@ work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
 
 # help LANG COMMAND...: one section for a command, then those below it. A help
-# text lists commands after the first heading that ends on "s:", until a blank line.
+# text lists commands under "Commands:", until a blank line; the first one, by task.
 help() (
 	lang=$1
 	shift
@@ -25,7 +25,8 @@ help() (
 		if [ $# -gt 0 ]; then awk '/^(Options communes|Common options).*:$/ { hidden = 1 } /^$/ { hidden = 0 } !hidden'; else cat; fi |
 		cat -s | sed -e '/./,$!d' -e 's/\\/\\e/g' -e 's/-/\\-/g' -e "s/^\([.']\)/\\\\\&\1/"
 	printf '.EE\n'
-	printf '%s\n' "$text" | awk '/^(Commandes|Commands).*:$/ { on = 1; next } /^$/ { on = 0 } on && /^  [a-z]/ { print $1 }' |
+	printf '%s\n' "$text" | awk -v depth=$# '/^(Commandes|Commands).*:$/ { on = 1; next } /^$/ { on = 0 }
+		(on || !depth) && /^  [a-z]/ && $1 != "sfha" { print $1 }' |
 		while read -r name; do
 			case $name in help | version) continue ;; esac
 			help "$lang" "$@" "$name"

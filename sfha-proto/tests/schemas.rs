@@ -12,11 +12,12 @@ use schemars::{JsonSchema, Schema};
 use serde_json::Value;
 use sfha_proto::bootstrap::{Bootstrapped, SecretMade};
 use sfha_proto::carrier::VipTested;
-use sfha_proto::config::{Applied, Propagated, Reloaded};
+use sfha_proto::config::{Applied, Exported, Propagated, Reloaded};
 use sfha_proto::documents::*;
 use sfha_proto::fencing::{FencingHistory, FencingPlan, FencingStatus, FencingTested};
 use sfha_proto::firewall::Firewall;
 use sfha_proto::history::{History, HistoryEvent};
+use sfha_proto::inspect::ServiceLog;
 use sfha_proto::mesh::{Joined, MeshStatus, TokenMade};
 use sfha_proto::message::{FailoverDone, RotateDone, VipsAnnounced};
 use sfha_proto::simulate::Simulation;
@@ -36,7 +37,10 @@ struct NoResults {}
 /// The text of each schema, by name.
 fn schemas() -> BTreeMap<&'static str, String> {
     BTreeMap::from([
-        ("apply", schema::<Applied<ReloadWarning>>("sfha apply FILE --json")),
+        (
+            "apply",
+            schema::<Applied<ReloadWarning>>("sfha apply, sfha service set and sfha vip set, with --json"),
+        ),
         ("bootstrap", schema::<Versioned<Bootstrapped<'_>>>("sfha bootstrap --json")),
         ("secret-new", schema::<Versioned<SecretMade<'_>>>("sfha secret new --json")),
         ("backup", schema::<Versioned<Backup<'_>>>("sfha backup FILE --json")),
@@ -47,6 +51,8 @@ fn schemas() -> BTreeMap<&'static str, String> {
             ),
         ),
         ("config-example", schema::<Versioned<ConfigExample<'_>>>("sfha config-example --json")),
+        ("config-export", schema::<Versioned<Exported>>("sfha config-export --json")),
+        ("service-logs", schema::<Versioned<ServiceLog>>("sfha service logs NAME --json")),
         ("doctor", schema::<Doctor<'_>>("sfha doctor --json")),
         ("done", schema::<Versioned<Done>>("every change that has no result, with --json")),
         ("error", schema::<Failed<'_, NoResults>>("every command that fails, with --json")),

@@ -16,6 +16,8 @@ use crate::text::t;
 
 pub mod commands;
 pub mod completion;
+mod help;
+mod set_args;
 pub mod spelling;
 mod table;
 mod tasks;
@@ -23,6 +25,7 @@ mod tasks;
 mod tests;
 mod usage;
 
+pub use set_args::*;
 pub use tasks::*;
 
 #[derive(Parser)]
@@ -125,7 +128,7 @@ fn print(text: &StyledStr, colour: bool) -> Parsed {
 /// The whole command line, in the language of this thread.
 pub fn command() -> Command {
     let common = |arg: Arg| arg.help_heading(t!("heading-global")).display_order(100);
-    let root = localise(Cli::command(), "");
+    let root = help::grouped(localise(Cli::command(), "sfha"));
     root.about(t!("about")).mut_arg("demo", common).mut_arg("theme", common).mut_arg("version", common)
 }
 
@@ -137,7 +140,7 @@ fn localise(command: Command, name: &str) -> Command {
         t!("heading-usage")
     );
     let mut position = 0;
-    command
+    help::with_examples(command, name)
         .help_template(template)
         .subcommand_value_name(t!("value-command"))
         .subcommand_help_heading(t!("heading-commands"))
@@ -154,8 +157,8 @@ fn localise(command: Command, name: &str) -> Command {
             arg.hide_possible_values(values).hide_default_value(values)
         })
         .mut_subcommands(|inner| {
-            let name = format!("{name}-{}", inner.get_name());
-            localise(inner, &name).about(loader().get(&format!("cmd{name}")))
+            let name = format!("{name} {}", inner.get_name());
+            localise(inner, &name).about(loader().get(&name.replacen("sfha", "cmd", 1).replace(' ', "-")))
         })
 }
 

@@ -15,6 +15,8 @@ mod changes;
 mod common;
 #[path = "cli/copies.rs"]
 mod copies;
+#[path = "cli/settings.rs"]
+mod settings;
 #[allow(dead_code, reason = "other tests use the rest")]
 #[path = "common/terminal.rs"]
 mod terminal;

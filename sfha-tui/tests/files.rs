@@ -68,3 +68,13 @@ fn an_import_shows_the_worst_loss_first_and_the_rest_in_one_line() {
     let left = &json["left_out"][4];
     assert!(left["cost"] == "unread" && left["file"].as_str().unwrap().ends_with("/a.inc"), "{json}");
 }
+
+#[test]
+fn the_file_of_apply_is_checked_as_such_unless_it_has_a_section_of_one_node() {
+    let services = "services: [{name: wiki, unit: 'compose:/srv/wiki'}]\n";
+    let (status, shown, _) = run("config-check f", &[("f", services.as_bytes())]);
+    assert!(status == 0 && shown.contains("sfha apply"), "{shown}");
+    for text in [format!("{services}mesh: {{enabled: true}}"), services.replace("/srv/", ""), String::new()] {
+        assert_eq!(run("config-check f", &[("f", text.as_bytes())]).0, 1, "{text}");
+    }
+}

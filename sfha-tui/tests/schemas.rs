@@ -23,7 +23,6 @@ const NEED_REAL_DAEMON: &[&str] = &[
     "backup",
     "restore",
     "bootstrap",
-    "apply",
     "secret-new",
     "rotate-secrets",
     "mesh-peer-config",
@@ -90,6 +89,15 @@ fn daemon(name: &'static str) -> Fake {
                 json!({"schema": 1, "dry_run": false, "changes": [change], "warnings": [warning]}),
             )
         }
+        "config.export" => result(request, json!({"text": "vips: []", "masked": ["a"]})),
+        "service.logs" => {
+            let line = json!({"time_ms": 1, "source": "app", "text": "ready"});
+            result(request, json!({"node": "node1", "lines": [line], "cursor": "c"}))
+        }
+        "service.set" | "vip.set" => result(
+            request,
+            json!({"schema": 1, "changed": false, "dry_run": true, "changes": [], "warnings": []}),
+        ),
         "propagate" => {
             let state = json!({"epoch": 1, "version": 7, "hash": "00"});
             let node = json!({"name": "node1", "id": 1, "online": true, "state": state, "program": null,
@@ -187,6 +195,10 @@ fn every_document_matches_its_schema() {
             "simulate node-lost:node2",
             check.as_str(),
             "config-example",
+            "config-export",
+            "service logs app",
+            "service set app --restarts 1",
+            "vip set web --no-check",
             import.as_str(),
             "maintenance on",
             "qdevice status",

@@ -32,6 +32,7 @@ const WITH_OWN_SCHEMA: &[&str] = &[
     "vip announce",
     "vip test",
     "service list",
+    "service logs",
     "volume list",
     "qdevice status",
     "qdevice setup",
@@ -46,6 +47,7 @@ const WITH_OWN_SCHEMA: &[&str] = &[
     "simulate",
     "config-check",
     "config-example",
+    "config-export",
     "doctor",
     "firewall",
     "report",
@@ -82,6 +84,9 @@ pub fn schema_of(args: &[&str]) -> Option<String> {
         return None;
     }
     let both = words.iter().take(2).copied().collect::<Vec<_>>().join(" ");
+    if ["service set", "vip set"].contains(&both.as_str()) {
+        return Some("apply".to_owned());
+    }
     let own = [first, &both].into_iter().find(|name| WITH_OWN_SCHEMA.contains(name));
     Some(own.unwrap_or("done").replace(' ', "-"))
 }

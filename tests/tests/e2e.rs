@@ -125,6 +125,8 @@ mod second_year;
 mod secrets;
 #[path = "e2e/services.rs"]
 mod services;
+#[path = "e2e/settings.rs"]
+mod settings;
 #[path = "e2e/simulated.rs"]
 mod simulated;
 #[path = "e2e/sites.rs"]

@@ -47,7 +47,9 @@ mod programs;
 mod qdevice;
 mod rolling;
 mod rotate;
+mod service_logs;
 mod services;
+mod set;
 mod setup;
 mod show;
 mod simulate;
@@ -215,6 +217,7 @@ async fn run_task(global: &Global, task: Option<Task>) -> Result<(), Problem> {
         }
         Task::ConfigCheck { file } => config::check_file(global, file.as_deref()).await,
         Task::ConfigExample => config::example(global),
+        Task::ConfigExport => config::export(global).await,
         Task::Reload { dry_run } => config::reload(global, dry_run).await,
         Task::Apply { file, dry_run } => config::apply(global, &file, dry_run).await,
         Task::Propagate => config::propagate(global).await,

@@ -87,11 +87,12 @@ fn values(command: &str, arg: &Arg) -> Candidates {
     let words =
         |words: Vec<String>| Candidates::Words(words.into_iter().map(|it| (it, String::new())).collect());
     Candidates::Names(match (command, arg.get_id().as_str()) {
-        (_, "node" | "to" | "from" | "prefer" | "only") => Names::Nodes,
-        ("vip remove" | "vip test", "name") | ("vip announce", "names") => Names::Vips,
+        (_, "node" | "to" | "from" | "prefer" | "only" | "async_nodes") => Names::Nodes,
+        ("vip remove" | "vip test" | "vip set", "name") | ("vip announce", "names") => Names::Vips,
         (
             "service remove" | "service cleanup" | "service stop" | "service start" | "service restart"
-            | "service rebuild" | "volume grow" | "volume restore" | "volume forget",
+            | "service rebuild" | "service set" | "service logs" | "volume grow" | "volume restore"
+            | "volume forget",
             "name",
         ) => Names::Services,
         ("failover", "names") | (_, "with" | "resource") => Names::Resources,
@@ -128,6 +129,9 @@ mod tests {
             ("fencing fence", Names::Nodes),
             ("service add app app.service --with", Names::Resources),
             ("service cleanup", Names::Services),
+            ("service logs", Names::Services),
+            ("service set", Names::Services),
+            ("vip set", Names::Vips),
             ("mesh remove-peer", Names::Peers),
             ("mesh revoke", Names::Tokens),
         ] {

@@ -1,4 +1,4 @@
-//! The commands and their arguments, in the order of the help.
+//! The commands and their arguments.
 
 use std::ffi::OsString;
 use std::path::PathBuf;
@@ -12,7 +12,7 @@ use sfha_core::timing::Profile;
 use sfha_proto::carrier::Via;
 use sfha_proto::history::HistoryParams;
 
-use super::DashboardArgs;
+use super::{DashboardArgs, ServiceSetArgs, VipSetArgs};
 use crate::model::fencing_setup::SetupOptions;
 use crate::model::values;
 use crate::text::t;
@@ -108,6 +108,7 @@ pub enum Task {
         file: Option<PathBuf>,
     },
     ConfigExample,
+    ConfigExport,
     Reload {
         #[arg(long, help = t!("arg-reload-dry-run"))]
         dry_run: bool,
@@ -389,6 +390,8 @@ pub enum VipTask {
         #[command(flatten)]
         carrier: CarrierArgs,
     },
+    #[command(after_help = t!("set-help"))]
+    Set(VipSetArgs),
     Test {
         #[arg(value_name = t!("value-name"), help = t!("arg-vip"))]
         name: String,
@@ -463,7 +466,12 @@ pub enum ServiceTask {
         #[arg(long = "parameter", value_name = format!("{}=…", t!("value-name")), value_parser = values::pair,
               help = t!("arg-service-parameter"))]
         parameters: Vec<(String, String)>,
+        #[arg(long, value_name = t!("value-target"), help = t!("arg-check"))]
+        check: Option<String>,
     },
+    #[command(after_help = t!("set-help"))]
+    Set(ServiceSetArgs),
+    Logs(ServiceLogsArgs),
     Remove {
         #[arg(value_name = t!("value-name"), help = t!("arg-service"))]
         name: String,
@@ -492,6 +500,18 @@ pub enum ServiceTask {
         #[arg(value_name = t!("value-name"), help = t!("arg-service"))]
         name: String,
     },
+}
+
+#[derive(Debug, PartialEq, Eq, Args)]
+pub struct ServiceLogsArgs {
+    #[arg(value_name = t!("value-name"), help = t!("arg-service"))]
+    pub name: String,
+    #[arg(short, long, help = t!("arg-follow"))]
+    pub follow: bool,
+    #[arg(short = 'n', long, value_name = "N", help = t!("arg-log-lines"))]
+    pub lines: Option<u32>,
+    #[arg(long, value_name = t!("value-node"), help = t!("arg-log-node"))]
+    pub node: Option<String>,
 }
 
 #[derive(Debug, PartialEq, Eq, Subcommand)]

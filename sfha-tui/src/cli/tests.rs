@@ -143,6 +143,7 @@ fn services_are_read_with_their_settings() {
         local_data: false,
         volume: VolumeOptions { replicate: None, size: None, max_lag: None },
         parameters: Vec::new(),
+        check: None,
     };
     assert_eq!(task, expected);
     let agent =

@@ -1,24 +1,25 @@
-//! The commands about `config.yml`: `config-check`, `config-example`, `reload`, `apply`, `propagate`.
+//! The commands about `config.yml`: `config-check`, `config-example`, `config-export`, `reload`, `apply`, `propagate`.
 
 use std::os::unix::fs::PermissionsExt as _;
 use std::path::Path;
 
 use serde_json::{Value, json};
-use sfha_config::{Checked, Context, EXAMPLE, MAX_TEXT, check};
+use sfha_config::{Checked, Context, EXAMPLE, MAX_TEXT, check, check_if_shared};
+use sfha_proto::compat::Feature;
 use sfha_proto::config::{
-    Applied, ApplyParams, Change, FileState, Finding, Propagated, ReloadParams, Reloaded,
+    Applied, ApplyParams, Change, EntryKind, Exported, FileState, Finding, Propagated, ReloadParams, Reloaded,
 };
 use sfha_proto::documents::{ConfigChecked, ConfigExample, ExplainedFinding, ReloadWarning, versioned};
 use sfha_proto::message::method;
 use sfha_proto::{ErrorCode, Failure};
 
-use super::{CHANGE_TIMEOUT, READ_TIMEOUT, call, show};
+use super::{CHANGE_TIMEOUT, READ_TIMEOUT, ask, call, check_version, show};
 use crate::cli::Global;
 use crate::cli::table::Table;
 use crate::model::host::{self, CONFIG};
 use crate::text::escape::visible;
 use crate::text::finding;
-use crate::text::paint::Paint;
+use crate::text::paint::{self, Paint};
 use crate::text::problem::Problem;
 use crate::text::t;
 use crate::text::words::{self, Tone};
@@ -26,6 +27,17 @@ use crate::text::words::{self, Tone};
 /// `sfha config-example`
 pub fn example(global: &Global) -> Result<(), Problem> {
     show(global, &versioned(ConfigExample { yaml: EXAMPLE }), |_, _| EXAMPLE.to_owned())
+}
+
+/// `sfha config-export`
+pub async fn export(global: &Global) -> Result<(), Problem> {
+    check_version(global, "config-export", Feature::ServiceTools).await?;
+    let exported: Exported = call(global, method::CONFIG_EXPORT, &json!({}), READ_TIMEOUT).await?;
+    show(global, &versioned(&exported), |_, _| exported.text.clone())?;
+    if !global.json && !exported.masked.is_empty() {
+        paint::err(&t!("export-masked", names = visible(&exported.masked.join(", ")), path = CONFIG));
+    }
+    Ok(())
 }
 
 /// `sfha reload`
@@ -42,9 +54,24 @@ pub async fn apply(global: &Global, file: &Path, dry_run: bool) -> Result<(), Pr
     };
     let text = super::input::text(file).map_err(invalid)?.into();
     let params = ApplyParams { path: path.clone(), text, dry_run };
+    if !dry_run && ask::asks(global) {
+        confirm_removals(global, params.clone()).await?;
+    }
     let applied: Applied = call(global, method::APPLY, &params, CHANGE_TIMEOUT).await?;
     let document = Applied { changed: applied.changed, done: explained(&applied.done) };
     show(global, &document, |_, paint| changes(&applied.done, &path, paint))
+}
+
+async fn confirm_removals(global: &Global, file: ApplyParams) -> Result<(), Problem> {
+    let plan: Applied =
+        call(global, method::APPLY, &ApplyParams { dry_run: true, ..file }, CHANGE_TIMEOUT).await?;
+    let is_removal = |it: &&Change| it.to.is_none() && matches!(it.kind, EntryKind::Service | EntryKind::Vip);
+    let removed: String =
+        plan.done.changes.iter().filter(is_removal).map(|it| line(it, Paint::stderr())).collect();
+    if removed.is_empty() {
+        return Ok(());
+    }
+    ask::confirm(global, &format!("{}\n{removed}{}", t!("apply-removes"), t!("ask-apply")))
 }
 
 fn explained(done: &Reloaded) -> Reloaded<ReloadWarning> {
@@ -67,7 +94,15 @@ pub async fn propagate(global: &Global) -> Result<(), Problem> {
 pub async fn check_file(global: &Global, path: Option<&Path>) -> Result<(), Problem> {
     let path = path.unwrap_or(Path::new(CONFIG));
     let shown = path.display().to_string();
-    let text = read(path)?;
+    let invalid = |reason: &str| {
+        Failure::new(ErrorCode::FileInvalid).with("path", shown.as_str()).with("reason", reason)
+    };
+    let bytes = if path == Path::new("-") {
+        super::input::text(path).map(String::into_bytes)
+    } else {
+        super::input::bytes(path)
+    };
+    let bytes = bytes.map_err(|error| invalid(&error.to_string()))?;
     let mode = path.metadata().map_or(0, |meta| meta.permissions().mode());
     let addresses: Vec<_> = host::addresses().iter().map(|(_, address)| address.addr()).collect();
     // This node's own file gets the verdict of `reload`. Any other may be for another node.
@@ -79,8 +114,23 @@ pub async fn check_file(global: &Global, path: Option<&Path>) -> Result<(), Prob
     {
         return Err(problem);
     }
-    let checked: Checked =
-        check(&text, &Context { addresses: &addresses, ..Context::default() }).in_file(mode).strict();
+    let context = Context { addresses: &addresses, ..Context::default() };
+    // `apply` takes more encodings than the daemon does.
+    let text = sfha_config::text::decode(&bytes)
+        .ok()
+        .filter(|_| path != Path::new(CONFIG) && bytes.len() <= MAX_TEXT);
+    let shared = text.and_then(|text| check_if_shared(&text, &context));
+    let is_shared = shared.is_some();
+    let checked = match shared {
+        Some(checked) => checked,
+        // The check reports the length. The cut may have left an incomplete character.
+        None if bytes.len() > MAX_TEXT => check(&String::from_utf8_lossy(&bytes), &context),
+        None => check(
+            sfha_config::text::exact(&bytes).map_err(|error| invalid("UTF-8").with("line", error.line))?,
+            &context,
+        ),
+    };
+    let checked: Checked = checked.in_file(mode).strict();
     if let Some(failure) = checked.failure(&shown) {
         return Err(failure.into());
     }
@@ -89,21 +139,9 @@ pub async fn check_file(global: &Global, path: Option<&Path>) -> Result<(), Prob
     show(global, &document, |_, paint| {
         let well = t!("config-valid", path = shown.as_str(), warnings = checked.findings.len());
         let tone = if checked.findings.is_empty() { Tone::Good } else { Tone::Warn };
-        format!("{} {well}\n{}", paint.mark(tone), findings(&checked.findings, &shown))
+        let kind = if is_shared { format!("  {}\n", t!("config-is-shared")) } else { String::new() };
+        format!("{} {well}\n{kind}{}", paint.mark(tone), findings(&checked.findings, &shown))
     })
-}
-
-fn read(path: &Path) -> Result<String, Problem> {
-    let invalid = |reason: &str| {
-        Failure::new(ErrorCode::FileInvalid).with("path", path.display().to_string()).with("reason", reason)
-    };
-    let bytes = super::input::bytes(path).map_err(|error| invalid(&error.to_string()))?;
-    // Too long: the check reports it. The cut may have left an incomplete character.
-    if bytes.len() > MAX_TEXT {
-        return Ok(String::from_utf8_lossy(&bytes).into_owned());
-    }
-    let text = sfha_config::text::exact(&bytes).map_err(|error| invalid("UTF-8").with("line", error.line))?;
-    Ok(text.to_owned())
 }
 
 fn findings(findings: &[Finding], path: &str) -> String {
@@ -130,15 +168,13 @@ fn changes(done: &Reloaded, path: &str, paint: Paint) -> String {
 
 /// One change: an entry that is added, removed or different.
 fn line(change: &Change, paint: Paint) -> String {
-    let what = t!("change-kind", kind = change.kind.as_str());
-    let what = [what, change.name.clone()].join(" ");
     let (tone, sign, rest) = match (&change.from, &change.to) {
         (None, Some(to)) => (Tone::Good, "+", facts(to)),
         (Some(_), None) => (Tone::Bad, "-", String::new()),
         (from, to) => (Tone::Warn, "~", differences(from.as_ref(), to.as_ref(), paint)),
     };
     let rest = if rest.is_empty() { String::new() } else { format!(" ({})", visible(&rest)) };
-    format!("  {} {}{rest}\n", paint.tone(tone, sign), what.trim_end())
+    format!("  {} {}{rest}\n", paint.tone(tone, sign), words::changes::entry(change))
 }
 
 fn facts(value: &Value) -> String {

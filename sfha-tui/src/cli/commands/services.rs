@@ -27,6 +27,8 @@ use crate::text::words::{self, Tone};
 
 pub async fn run(global: &Global, task: ServiceTask) -> Result<(), Problem> {
     match task {
+        ServiceTask::Set(args) => super::set::service(global, args).await,
+        ServiceTask::Logs(args) => super::service_logs::run(global, args).await,
         ServiceTask::List => {
             let status = status(global).await?;
             show(global, &versioned(Services { services: &status.services }), |_, paint| {
@@ -49,6 +51,7 @@ pub async fn run(global: &Global, task: ServiceTask) -> Result<(), Problem> {
             local_data,
             volume,
             parameters,
+            check,
         } => {
             let (name, unit) = spelling::service(name, unit);
             check_only(global, &only).await?;
@@ -78,7 +81,7 @@ pub async fn run(global: &Global, task: ServiceTask) -> Result<(), Problem> {
                 replace_copies: driver.is_some(),
                 async_nodes,
                 local_data,
-                check: None,
+                check,
                 replicate: volume.replicate.map(|folders| Replicate {
                     folders,
                     size_bytes: volume.size,

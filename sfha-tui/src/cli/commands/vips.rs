@@ -13,6 +13,7 @@ use crate::text::t;
 
 pub async fn run(global: &Global, task: VipTask) -> Result<(), Problem> {
     match task {
+        VipTask::Set(args) => super::set::vip(global, args).await,
         VipTask::List => {
             let status = status(global).await?;
             show(global, &versioned(Vips { vips: &status.vips }), |_, paint| show::vips(&status, paint))

@@ -43,6 +43,22 @@ pub fn lines(changes: &[Change]) -> Vec<(Tone, String)> {
     lines
 }
 
+/// A warning if clients may notice the changes.
+pub fn interruption(changes: &[Change]) -> Option<String> {
+    changes.iter().find_map(|change| {
+        let (from, to, name) = (change.from.as_ref()?, change.to.as_ref()?, change.name.as_str());
+        let differs = |keys: &[&str]| keys.iter().any(|key| from.pointer(key) != to.pointer(key));
+        let is_secret_parameter = from == to && to.get("parameters").is_some();
+        if differs(&["/replicas/folders"]) {
+            Some(t!("change-imports", name = name))
+        } else if is_secret_parameter || differs(&["/parameters", "/ip", "/cidr", "/interface"]) {
+            Some(t!("change-restarts", name = name))
+        } else {
+            differs(&["/prefer", "/only", "/with"]).then(|| t!("change-moves", name = name))
+        }
+    })
+}
+
 /// Such as "VIP web".
 pub fn entry(change: &Change) -> String {
     format!("{} {}", t!("change-kind", kind = change.kind.as_str()), change.name).trim_end().to_owned()

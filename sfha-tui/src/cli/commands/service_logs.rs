@@ -1,0 +1,79 @@
+//! `sfha service logs`
+
+use std::time::Duration;
+
+use jiff::Timestamp;
+use sfha_proto::ErrorCode;
+use sfha_proto::compat::Feature;
+use sfha_proto::documents::versioned;
+use sfha_proto::inspect::{LogParams, ServiceLog, ServiceLogLine};
+use sfha_proto::message::method;
+
+use super::{CHANGE_TIMEOUT, call, check_version, show};
+use crate::cli::{Global, ServiceLogsArgs};
+use crate::text::escape::visible;
+use crate::text::paint::{self, Paint};
+use crate::text::problem::Problem;
+use crate::text::words::Tone;
+use crate::text::{format, t};
+
+const FOLLOW_INTERVAL: Duration = Duration::from_secs(1);
+
+pub async fn run(global: &Global, args: ServiceLogsArgs) -> Result<(), Problem> {
+    check_version(global, "service logs", Feature::ServiceTools).await?;
+    let params = LogParams { name: args.name, node: args.node, lines: args.lines, after: None };
+    let log = fetch(global, &params).await?;
+    if log.lines.is_empty() && !args.follow && !global.json {
+        paint::err(&t!("service-logs-empty", name = params.name.as_str(), node = log.node.as_str()));
+    }
+    print(global, &log)?;
+    if args.follow { follow(global, LogParams { after: Some(log.cursor), ..params }).await } else { Ok(()) }
+}
+
+/// Goes on through a failover, until the service is removed or this node's daemon stops.
+async fn follow(global: &Global, mut params: LogParams) -> Result<(), Problem> {
+    let mut is_reported = false;
+    loop {
+        tokio::time::sleep(FOLLOW_INTERVAL).await;
+        match fetch(global, &params).await {
+            Ok(log) => {
+                if !log.lines.is_empty() {
+                    print(global, &log)?;
+                }
+                (params.after, is_reported) = (Some(log.cursor), false);
+            }
+            Err(problem) if is_final(&problem) => return Err(problem),
+            Err(_) if is_reported => {}
+            Err(problem) => {
+                paint::err(&format!("{} {}", Paint::stderr().mark(Tone::Warn), problem.message));
+                is_reported = true;
+            }
+        }
+    }
+}
+
+fn is_final(problem: &Problem) -> bool {
+    use ErrorCode::{NoDaemon, NotConfigured, NotFound, NotPermitted};
+    matches!(ErrorCode::named(&problem.code), NoDaemon | NotConfigured | NotFound | NotPermitted)
+}
+
+async fn fetch(global: &Global, params: &LogParams) -> Result<ServiceLog, Problem> {
+    call(global, method::SERVICE_LOGS, params, CHANGE_TIMEOUT).await
+}
+
+fn print(global: &Global, log: &ServiceLog) -> Result<(), Problem> {
+    show(global, &versioned(log), |_, paint| {
+        let (now, zone) = (Timestamp::now(), format::zone());
+        let line = |line: &ServiceLogLine| {
+            let at = Timestamp::from_millisecond(line.time_ms).unwrap_or_default();
+            let head =
+                format!("{} {} {}", format::moment_to_the_second(at, now, &zone), log.node, line.source);
+            format!(
+                "{}  {}\n",
+                paint.tone(Tone::Dim, &visible(&head)),
+                visible(&line.text.replace('\t', "    "))
+            )
+        };
+        log.lines.iter().map(line).collect()
+    })
+}

@@ -1,0 +1,127 @@
+//! `sfha service set` and `sfha vip set`
+
+use std::time::Duration;
+
+use serde::Serialize;
+use sfha_proto::compat::Feature;
+use sfha_proto::config::Applied;
+use sfha_proto::message::method;
+use sfha_proto::settings::{CheckTestParams, CheckTested, ServiceSettings, SetParams, VipSettings};
+
+use super::{CHANGE_TIMEOUT, ask, call, check_version, show, status};
+use crate::cli::{Global, ServiceSetArgs, SetArgs, VipSetArgs};
+use crate::text::paint::{self, Paint};
+use crate::text::problem::Problem;
+use crate::text::t;
+use crate::text::words::{self, Tone, changes};
+
+pub async fn service(global: &Global, args: ServiceSetArgs) -> Result<(), Problem> {
+    let SetArgs { check, no_check, prefer, only, dry_run } = args.common;
+    let millis = |time: Duration| u64::try_from(time.as_millis()).unwrap_or(u64::MAX);
+    let settings = ServiceSettings {
+        prefer,
+        only,
+        with: args.with,
+        critical: args.critical,
+        restarts: args.restarts,
+        start_timeout_ms: args.start_timeout.map(millis),
+        stop_timeout_ms: args.stop_timeout.map(millis),
+        cut_off_timeout_ms: args.cut_off_timeout.map(millis),
+        parameters: args.parameters.into_iter().collect(),
+        standby_unit: args.standby_unit,
+        async_nodes: args.async_nodes,
+        local_data: args.local_data,
+        folders: args.replicate,
+        size_bytes: args.size,
+        max_lag_ms: args.max_lag.map(millis),
+        check: check.clone().or(no_check.then(String::new)),
+    };
+    set(global, method::SERVICE_SET, SetParams { name: args.name, settings, dry_run }, check).await
+}
+
+pub async fn vip(global: &Global, args: VipSetArgs) -> Result<(), Problem> {
+    let VipSetArgs {
+        name,
+        address,
+        interface,
+        common: SetArgs { check: target, no_check, prefer, only, dry_run },
+    } = args;
+    let check = target.clone().or(no_check.then(String::new));
+    let settings = VipSettings { address, interface, prefer, only, check };
+    set(global, method::VIP_SET, SetParams { name, settings, dry_run }, target).await
+}
+
+async fn set<T: Serialize + Default + PartialEq>(
+    global: &Global,
+    method: &str,
+    params: SetParams<T>,
+    target: Option<String>,
+) -> Result<(), Problem> {
+    let (name, command) = (params.name.as_str(), method.replace('.', " "));
+    if params.settings == T::default() {
+        return Err(Problem::local(
+            "usage",
+            2,
+            t!("set-no-option"),
+            Some(t!("set-no-option-next", command = command)),
+        ));
+    }
+    check_version(global, &command, Feature::ServiceTools).await?;
+    let trial = SetParams { name: name.to_owned(), settings: &params.settings, dry_run: true };
+    let mut applied: Applied = call(global, method, &trial, CHANGE_TIMEOUT).await?;
+    let is_failing = match target.filter(|_| applied.changed) {
+        Some(target) => warn_if_failing(global, name, target).await?,
+        None => false,
+    };
+    if applied.changed && !params.dry_run {
+        if is_failing {
+            ask::destructive(global, &t!("ask-set-failing"))?;
+        }
+        if let Some(effect) = changes::interruption(&applied.done.changes) {
+            ask::confirm(
+                global,
+                &format!("{}{effect}\n{}", listed(&applied, Paint::stderr()), t!("ask-set", name = name)),
+            )?;
+        }
+        applied = call(global, method, &params, CHANGE_TIMEOUT).await?;
+    }
+    applied.done.dry_run = params.dry_run;
+    show(global, &applied, |applied, paint| {
+        let (tone, head) = match (applied.changed, params.dry_run) {
+            (false, _) => (Tone::Good, t!("set-nothing", name = name)),
+            (true, true) => (Tone::Plain, t!("set-would", name = name)),
+            (true, false) => (Tone::Good, t!("set-done", name = name)),
+        };
+        let effect = changes::interruption(&applied.done.changes)
+            .map(|text| format!("{} {text}\n", paint.mark(Tone::Warn)));
+        format!("{} {head}\n{}{}", paint.mark(tone), listed(applied, paint), effect.unwrap_or_default())
+    })
+}
+
+/// Whether the target fails although the resource runs.
+async fn warn_if_failing(global: &Global, name: &str, target: String) -> Result<bool, Problem> {
+    let status = status(global).await?;
+    let is_held = status.services.iter().any(|it| it.name == name && it.holder.is_some())
+        || status.vips.iter().any(|it| it.name == name && it.holder.is_some());
+    let warn = |text: String| paint::err(&format!("{} {text}", Paint::stderr().mark(Tone::Warn)));
+    if !is_held {
+        warn(t!("set-check-untried", name = name));
+        return Ok(false);
+    }
+    let params = CheckTestParams { target, resource: Some(name.to_owned()) };
+    match call(global, method::CHECK_TEST, &params, CHANGE_TIMEOUT).await {
+        Ok(CheckTested { error: None, .. }) => return Ok(false),
+        Ok(CheckTested { node, error: Some(error) }) => {
+            warn(t!("set-check-fails", name = name, node = node, why = words::check_error(&error)));
+        }
+        // Its holder may run an older version.
+        Err(problem) => warn(t!("set-check-unknown", why = problem.message)),
+    }
+    Ok(true)
+}
+
+fn listed(applied: &Applied, paint: Paint) -> String {
+    let lines = changes::lines(&applied.done.changes);
+    let text: String = lines.iter().map(|(tone, text)| format!("  {}\n", paint.tone(*tone, text))).collect();
+    if paint.utf8 { text } else { text.replace('→', "->") }
+}

@@ -1,0 +1,74 @@
+//! Settings that are changed by commands, exported, and applied again.
+
+use serde_json::Value;
+use sfha_tests::cluster::{Cluster, MAX_WAIT, VIP};
+use sfha_tests::database::wait_in_sync;
+use sfha_tests::lab::{LabOptions, wait_until};
+
+const CONFIG: &str = "/etc/sfha/config.yml";
+
+const PREPARE: &str = r"mkdir /srv/app /srv/more; hostname >/srv/more/origin
+    printf '[Service]\nExecStart=/usr/bin/python3 -m http.server 8080 -b 127.0.0.1 -d /srv/app\n' \
+        >/etc/systemd/system/app.service; systemctl daemon-reload";
+
+fn changes(cluster: &Cluster, node: usize, line: &str) -> bool {
+    cluster.ask::<Value>(node, &Vec::from_iter(line.split(' '))).unwrap()["changed"].as_bool().unwrap()
+}
+
+#[track_caller]
+fn refused(cluster: &Cluster, node: usize, line: &str, why: &str) {
+    let said = cluster.node(node).sh(&format!("! sfha --lang en {line} 2>&1")).unwrap();
+    assert!(said.contains(why), "{said}");
+}
+
+#[test]
+fn a_running_service_is_changed_exported_and_applied_again() {
+    let cluster = &Cluster::formed_in(LabOptions::unique("settings").with_volatile_disks()).unwrap();
+    let sh = |node, script: &str| cluster.node(node).sh(script).unwrap();
+    (0..3).for_each(|node| drop(sh(node, PREPARE)));
+    cluster.vip_add(0, "web", VIP).unwrap();
+    refused(cluster, 0, "service add app app --check 8080", "expected a URL");
+    sh(0, "sfha service add app app --replicate /srv/app --size 512M --check tcp:127.0.0.1:8080");
+    let is_healthy = || cluster.look(1).is_some_and(|it| it.health.iter().any(|it| it.healthy == Some(true)));
+    wait_until("the check to pass", MAX_WAIT, is_healthy).unwrap();
+    let pid = cluster.unit_pid(0, "app.service").unwrap();
+
+    sh(2, &format!(r"sed -i 's/- name: app/& # ours\n    elsewhere: report/' {CONFIG}"));
+    let options =
+        ["restarts 5", "stop-timeout 9s", "start-timeout 2m", "max-lag 1m", "cut-off-timeout 3s", "size 1G"];
+    std::thread::scope(|scope| {
+        for (index, option) in options.iter().enumerate() {
+            scope.spawn(move || assert!(changes(cluster, index % 3, &format!("service set app --{option}"))));
+        }
+    });
+    cluster.wait_in_step(&cluster.all(), MAX_WAIT).unwrap();
+    assert!(!changes(cluster, 1, &format!("service set app --{}", options.join(" --"))));
+    refused(cluster, 1, "service set app --check http://127.0.0.1:8081/", "fails on node1");
+    refused(cluster, 1, "service set app --prefer node9 --dry-run", "no node has this name");
+    refused(cluster, 1, "service set app --size 1T", "Volume on");
+    assert!(changes(cluster, 2, "service set app --check http://127.0.0.1:8080/?key=hush"));
+    let file = cluster.node(2).read_file(CONFIG).unwrap();
+    for text in ["# ours", "elsewhere: report", "restarts: 5", "start_grace: 2m", "key=hush"] {
+        assert!(file.contains(text), "{text}: {file}");
+    }
+    let history = sh(2, "sfha --lang en history --resource app");
+    assert!(history.contains("root on node3") && !history.contains("hush"), "{history}");
+    assert!(sh(1, "sfha service logs app").contains("GET /"));
+
+    sh(
+        2,
+        "sfha config-export >/root/all.yml && ! grep hush /root/all.yml && sfha config-check /root/all.yml",
+    );
+    assert!(!changes(cluster, 2, "apply /root/all.yml"));
+    assert!(changes(cluster, 1, "vip set web --address 10.77.0.101 --prefer node2"));
+    assert!(!changes(cluster, 1, &format!("apply {CONFIG}")));
+    wait_until("the new address", MAX_WAIT, || sh(1, "ip address").contains("10.77.0.101/24")).unwrap();
+    assert_eq!(cluster.unit_pid(0, "app.service").unwrap(), pid);
+
+    refused(cluster, 1, "service set app --replicate /srv/more", "on node1");
+    refused(cluster, 0, "service set app --replicate /srv/none", "existing folder");
+    assert!(changes(cluster, 0, "service set app --replicate /srv/more --no-check"));
+    let has_arrived = || cluster.node(1).sh("grep node1 /srv/more/origin").is_ok();
+    wait_until("the new folder", 2 * MAX_WAIT, has_arrived).unwrap();
+    wait_in_sync(cluster, &cluster.all()).unwrap();
+}
