@@ -84,22 +84,82 @@ fn default_cell(key: &KeyInfo, language: Language) -> String {
     }
 }
 
+/// The keys that mean the same for each provider that has them.
+const PROVIDER_KEYS: &[&str] = &["token_file", "api_url", "metadata_url", "servers", "recheck", "timeout"];
+
+/// The table that describes a health check, and those that only list what differs from it.
+const CHECK: &str = "vips[].check";
+const OTHER_CHECKS: &[&str] = &["services[].healthcheck", "health_checks[]"];
+
+/// A key, and the first cell of its row.
+type Row = (String, KeyInfo);
+
+/// The rows of a section. A key in milliseconds shares the row of its twin, and an inner section has its own table.
+fn rows(keys: &[KeyInfo]) -> Vec<Row> {
+    let has = |name: &str| keys.iter().any(|key| key.name == name);
+    let has_table = |key: &KeyInfo| match &key.kind {
+        Kind::Section(inner) | Kind::ListOfSections(inner) | Kind::SectionsByName(inner) => !inner.is_empty(),
+        _ => false,
+    };
+    let row = |key: &KeyInfo| {
+        let twin = format!("{}_ms", key.name);
+        let names = if has(&twin) { vec![key.name, &twin] } else { vec![key.name] };
+        (code(&names, ", "), key.clone())
+    };
+    keys.iter()
+        .filter(|key| !has_table(key) && !key.name.strip_suffix("_ms").is_some_and(has))
+        .map(row)
+        .collect()
+}
+
+/// One table for all providers: their common keys, then those of each.
+fn provider_rows(providers: &[KeyInfo]) -> Vec<Row> {
+    let (mut common, mut own): (Vec<Row>, Vec<Row>) = (Vec::new(), Vec::new());
+    for provider in providers {
+        let Kind::Section(keys) = &provider.kind else { panic!("{} is no section", provider.name) };
+        for key in keys {
+            if !PROVIDER_KEYS.contains(&key.name) {
+                own.push((format!("`{}.{}`", provider.name, key.name), key.clone()));
+            } else if let Some((_, first)) = common.iter().find(|(_, first)| first.name == key.name) {
+                assert_eq!(key.kind, first.kind, "{}.{}", provider.name, key.name);
+            } else {
+                common.push((format!("`*.{}`", key.name), key.clone()));
+            }
+        }
+    }
+    [common, own].concat()
+}
+
+/// The tables of the page, which describe each key once.
+fn tables() -> Vec<(String, Vec<Row>)> {
+    let sections = sections();
+    let check = rows(&sections.iter().find(|(map, _)| map == CHECK).unwrap().1);
+    let mut tables = Vec::new();
+    for (map, keys) in sections {
+        let mut rows = if map == "providers" { provider_rows(&keys) } else { rows(&keys) };
+        if OTHER_CHECKS.contains(&map.as_str()) {
+            rows.retain(|row| !check.contains(row));
+        }
+        if !rows.is_empty() && !map.starts_with("providers.") {
+            tables.push((map, rows));
+        }
+    }
+    tables
+}
+
 /// The page with the keys of the tables, and the keys that it does not describe.
 fn updated(page: &str, language: Language) -> (String, Vec<String>) {
     let columns = language.pick("| key | type | default | meaning |", "| clé | type | par défaut | sens |");
     let mut text = page.split("\n## ").next().unwrap().to_owned();
     let mut undescribed = Vec::new();
-    for (map, keys) in sections() {
-        let heading = match map.as_str() {
-            "" => format!("\n## {}\n", language.pick("The file", "Le fichier")),
-            map => format!("\n## `{map}`\n"),
-        };
+    for (map, rows) in tables() {
+        let heading = format!("\n## `{map}`\n");
         let old = page.split_once(&heading).map_or("", |(_, rest)| rest).split("\n## ").next().unwrap();
         let intro = old.split(columns).next().unwrap().trim();
         let gap = if intro.is_empty() { "" } else { "\n\n" };
         write!(text, "{heading}\n{intro}{gap}{columns}\n|---|---|---|---|\n").unwrap();
-        for key in keys {
-            let start = format!("| `{}` |", key.name);
+        for (names, key) in rows {
+            let start = format!("| {names} |");
             let row = old.lines().find(|line| line.starts_with(&start));
             let meaning = row.and_then(|row| row.rsplit('|').nth(1)).unwrap_or_default().trim();
             if meaning.is_empty() {
