@@ -76,6 +76,7 @@ const PAGES: &[(&str, &str)] = &[
     ("console", "console"),
     ("conteneurs", "containers"),
     ("contribuer", "contributing"),
+    ("controles", "checks"),
     ("depannage", "troubleshooting"),
     ("deux-serveurs", "two-servers"),
     ("pannes-partielles", "degraded"),
@@ -100,6 +101,8 @@ const PAGES: &[(&str, &str)] = &[
     ("services", "services"),
     ("sites", "datacenters"),
     ("stockage", "storage"),
+    ("versions", "versions"),
+    ("vip", "vips"),
     ("volumes", "volumes"),
     ("webhooks", "webhooks"),
 ];
