@@ -170,7 +170,7 @@ fn servers_and_jobs_run_on_one_node_by_what_the_page_says() {
     }
     remove(&cluster, "service", "data");
 
-    // The table at the end of the page.
+    // The kinds of units in `services.md`.
     on_all(&cluster, |node| drop(node.sh(KINDS).unwrap()));
     for unit in ["kind@1.service", "srv-kind.mount", "kind.target", "kind.path", "kind.socket"] {
         let _: serde_json::Value = cluster.ask(0, &["service", "add", "kind", unit]).unwrap();
