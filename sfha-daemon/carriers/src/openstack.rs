@@ -1,5 +1,7 @@
 //! OpenStack: a floating IP of Neutron, with an application credential. A server's id is that of its port.
 
+use std::net::IpAddr;
+
 use reqwest::Method;
 use serde_json::{Value, json};
 use sfha_proto::Secret;
@@ -133,8 +135,19 @@ impl Carrier for OpenStack {
 
     fn check_server<'a>(&'a self, server: &'a str) -> Answer<'a, ()> {
         Box::pin(async move {
-            let path = format!("/ports/{}", self.cx.server_uuid(server)?);
-            id(&self.get(&path, Kind::NoSuchServer).await?["port"]["id"]).map(drop)
+            let port = self.cx.server_uuid(server)?;
+            id(&self.get(&format!("/ports/{port}"), Kind::NoSuchServer).await?["port"]["id"])?;
+            // Neutron gives no port a second floating IP. Another VIP would leave first.
+            let held = self.get(&format!("/floatingips?port_id={port}"), Kind::Unreachable).await?;
+            let mut held = list(&held["floatingips"])?
+                .iter()
+                .flat_map(|it| text(&it["floating_ip_address"]).parse::<IpAddr>());
+            match held.find(|ip| *ip != self.cx.setup.address && !self.cx.setup.rivals.contains(ip)) {
+                Some(other) => Err(self
+                    .cx
+                    .error(Kind::Refused, &format!("the port already has the floating IP {other}"))),
+                None => Ok(()),
+            }
         })
     }
 

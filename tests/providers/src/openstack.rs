@@ -128,6 +128,7 @@ impl Provider for OpenStack {
             _ if is_login(request) => return Ok(token(request)),
             ["GET", "network", "v2.0", "floatingips"] => {
                 let found = world.address(&request.parameter("floating_ip_address"));
+                let found = found.or_else(|| world.find(|it| it.is_at(&request.parameter("port_id"))));
                 json!({"floatingips": Vec::from_iter(found.map(|address| floating_ip(world, &address)))})
             }
             ["GET", "network", "v2.0", "ports"] => {

@@ -146,6 +146,16 @@ async fn an_elastic_ip_replaces_none_that_is_no_vip() {
 }
 
 #[tokio::test]
+async fn a_port_of_openstack_with_a_floating_ip_of_its_own_fails_the_test() {
+    let Account { api, vip, old, new, .. } = Account::held("openstack");
+    let own = [10, 2, 0, 1].into();
+    api.route(own, Some(&new));
+    assert_eq!(vip.test(&new).await, Err(Kind::Refused));
+    assert!(vip.test(&old).await.is_ok());
+    assert!(Vip { rivals: vec![own], ..vip }.test(&new).await.is_ok());
+}
+
+#[tokio::test]
 async fn a_move_that_was_decided_on_an_old_look_is_refused_where_that_can_be_seen() {
     for Account { api, vip, old, new, .. } in ["openstack", "cloudflare", "route53"].map(Account::held) {
         assert_eq!(kind(vip.open().assign(&new, &Routed::Nowhere).await), Err(Kind::Locked));
