@@ -126,7 +126,8 @@ fn excerpt(text: &str, at: Mark) -> String {
     let start = before.rfind(['\n', '\r']).map_or(0, |end| end + 1);
     let rest = &text[start..];
     let line = &rest[..rest.find(['\n', '\r']).unwrap_or(rest.len())];
-    let shown: String = match secret_from(text, start, line) {
+    let user_of_url = line.find("://").map(|at| at + "://".len()).filter(|at| line[*at..].contains('@'));
+    let shown: String = match secret_from(text, start, line).into_iter().chain(user_of_url).min() {
         Some(from) => format!("{}…", &line[..from]),
         None => line.to_owned(),
     };
@@ -194,6 +195,7 @@ mod tests {
         assert_eq!(shown(text, 5), "    pve_node: pve");
         assert_eq!(shown(text, 9), "      Authorization:…");
         assert_eq!(shown(text, 12), "vips: [");
+        assert_eq!(shown("{url: http://me:hush@x/, token: hush}", 1), "{url: http://…");
         assert_eq!(
             shown("stonith: {proxmox: {token_secret: hush}}", 1),
             "stonith: {proxmox: {token_secret:…"
