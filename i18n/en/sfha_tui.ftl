@@ -650,6 +650,7 @@ error-timed-out = Timed out: { $what ->
         [key] the mesh did not switch to the new key
         [greeting] the daemon did not respond
         [subscribe] the daemon stopped responding
+        [inspect] the journal, Docker or systemd did not respond
         [simulate] the simulation did not finish
        *[other] “{ $what }” did not complete
     }{ $seconds ->
@@ -832,8 +833,8 @@ error-would-lose-quorum = Without { $name }, quorum would be lost: { $votes ->
 error-last-node = { $name } is the only node in its cluster.
     .bare = This is the only node in its cluster.
     .next = To delete the cluster, on that node: sfha leave
-error-node-outdated = { $name } runs sfha { $program }, which does not know this setting.
-    .bare = A node runs an older version of sfha, which does not know this setting.
+error-node-outdated = { $name } runs sfha { $program }, which lacks this feature.
+    .bare = A node runs an older version of sfha, which lacks this feature.
     .next = Upgrade that node first, or remove it if it no longer exists.
 error-daemon-missing = Corosync is running on { $name }, but the sfhad daemon is not: this node would carry on alone.
     .bare = Corosync is running on this node, but the sfhad daemon is not: it would carry on alone.
@@ -926,6 +927,7 @@ error-token-foreign = This token was signed by another cluster.
     .next = Check where it came from, or create another one with “sfha mesh token”.
 # Commands that allow sfha's ports in the tunnel. The quick start has the same.
 error-unreachable = { $kind ->
+        [daemon] sfha does not respond on { $name }.
         [database] The database's port { $port } (TCP) is blocked on the way to { $nodes }. Nothing was changed.
         [in-tunnel] The tunnel to { $name } works, but its port { $port } (TCP) does not respond.
         [other-program] Another program uses port { $port } (TCP) of { $name }.
@@ -934,6 +936,7 @@ error-unreachable = { $kind ->
     }
     .bare = No response from the other node.
     .next = { $kind ->
+        [daemon] Check that this node is online: sfha nodes
         [database] On { $nodes }, run: sfha firewall open --database-port { $port }
         [in-tunnel] On { $name }, check that sfha is running, and open its ports: sfha firewall open
         [other-program] Stop that program. To find it, on { $name }: sfha doctor

@@ -666,6 +666,7 @@ error-timed-out = Délai dépassé : { $what ->
         [key] le maillage n’est pas passé à la nouvelle clé
         [greeting] le démon n’a pas répondu
         [subscribe] le démon ne répond plus
+        [inspect] le journal, Docker ou systemd n’a pas répondu
         [simulate] la simulation n’a pas abouti
        *[other] « { $what } » n’a pas abouti
     }{ $seconds ->
@@ -848,8 +849,8 @@ error-would-lose-quorum = Sans { $name }, le quorum serait perdu : { $votes ->
 error-last-node = { $name } est le seul nœud de son cluster.
     .bare = C’est le seul nœud de son cluster.
     .next = Pour effacer le cluster, sur ce nœud : sfha leave
-error-node-outdated = { $name } utilise sfha { $program }, qui ne connaît pas ce réglage.
-    .bare = Un nœud utilise une version plus ancienne de sfha, qui ne connaît pas ce réglage.
+error-node-outdated = { $name } utilise sfha { $program }, qui n’a pas cette fonction.
+    .bare = Un nœud utilise une version plus ancienne de sfha, qui n’a pas cette fonction.
     .next = Mettez d’abord ce nœud à jour, ou retirez-le s’il n’existe plus.
 error-daemon-missing = Corosync tourne sur { $name }, mais pas le démon sfhad : ce nœud continuerait seul.
     .bare = Corosync tourne sur ce nœud, mais pas le démon sfhad : il continuerait seul.
@@ -942,6 +943,7 @@ error-token-foreign = Ce jeton a été signé par un autre cluster.
     .next = Vérifiez son origine, ou créez-en un autre avec « sfha mesh token ».
 # Commands that allow sfha's ports in the tunnel. The quick start has the same.
 error-unreachable = { $kind ->
+        [daemon] sfha ne répond pas sur { $name }.
         [database] Le port { $port } (TCP) de la base est bloqué vers { $nodes }. Rien n’a été modifié.
         [in-tunnel] Le tunnel vers { $name } fonctionne, mais son port { $port } (TCP) ne répond pas.
         [other-program] Un autre programme utilise le port { $port } (TCP) de { $name }.
@@ -950,6 +952,7 @@ error-unreachable = { $kind ->
     }
     .bare = Pas de réponse de l’autre nœud.
     .next = { $kind ->
+        [daemon] Vérifiez que ce nœud est en ligne : sfha nodes
         [database] Sur { $nodes }, lancez : sfha firewall open --database-port { $port }
         [in-tunnel] Sur { $name }, vérifiez que sfha tourne, et ouvrez ses ports : sfha firewall open
         [other-program] Arrêtez ce programme. Pour le trouver, sur { $name } : sfha doctor

@@ -13,6 +13,7 @@ mod fencing_requests;
 pub mod hooks;
 pub mod hosts;
 mod identity;
+mod inspect_requests;
 pub mod isolation;
 mod load;
 mod local;

@@ -10,6 +10,7 @@ mod filter;
 pub(crate) mod freebind;
 pub mod gateway;
 pub mod journal;
+pub(crate) mod lines;
 pub mod mute;
 pub mod netlink;
 pub(crate) mod ownership;

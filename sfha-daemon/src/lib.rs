@@ -7,6 +7,8 @@
 //! io          the kernel, systemd, Corosync, WireGuard
 //! storage     the files of this node
 //! actuators   VIPs, services, health checks, fencing
+//! masking     keeps secrets out of reports and logs
+//! inspect     what runs on this node, and its logs
 //! engine      the event loop, which runs the core
 //! mesh        the interface wg-sfha
 //! background  tasks that follow the state
@@ -22,9 +24,11 @@ pub mod clock;
 pub mod control;
 pub mod engine;
 pub mod error;
+pub mod inspect;
 pub mod io;
 pub mod lifecycle;
 pub mod lock;
+mod masking;
 pub mod mesh;
 pub mod peers;
 pub mod progress;

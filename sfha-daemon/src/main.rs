@@ -80,6 +80,9 @@ enum Action {
     /// Print the port in the configuration of a unit of Redis.
     #[command(hide = true)]
     RedisPort { unit: String },
+    /// Answer a question of the daemon about what runs on this node.
+    #[command(hide = true)]
+    Inspect,
     /// Run the calls of a driver for the daemon (the command of sfha-driver-NAME.service).
     RunDriver,
     /// Print all files of this node as JSON, keys included, for `sfha backup`.
@@ -143,6 +146,7 @@ fn main() -> ExitCode {
         Some(Action::Driver { verb, unit }) => return call_driver(verb, &unit),
         Some(Action::RedisPort { unit }) => sfha_drivers::print_redis_port(&unit),
         Some(Action::Volume { name }) => disable_dumps().and_then(|()| sfha_drivers::volume::serve(&name)),
+        Some(Action::Inspect) => run(sfha_daemon::inspect::serve()),
         Some(Action::RunDriver) => run(driver::serve()),
         Some(Action::Backup) => run(async { print(&archive::make(&Paths::system())) }),
         Some(Action::Restore { name, alone }) => run(restore(name, alone)),

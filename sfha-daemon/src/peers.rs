@@ -4,6 +4,7 @@ pub mod api;
 pub mod channel;
 pub mod client;
 pub mod images;
+pub mod inspect;
 pub mod join_turn;
 mod limits;
 pub mod missed;

@@ -15,6 +15,8 @@ const DAEMON: &[&str] = &[
     "io",
     "storage",
     "actuators",
+    "masking",
+    "inspect",
     "engine",
     "mesh",
     "background",

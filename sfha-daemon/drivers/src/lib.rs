@@ -4,6 +4,7 @@
 //! They touch the files of a database only as the user that owns them, and delete no data but a copy that they have just
 //! made. An error is a [`DriverProblem`](sfha_proto::replication::DriverProblem), or the words of the database.
 
+mod logs;
 mod package;
 mod postgresql;
 mod redis;
@@ -16,6 +17,8 @@ use std::env;
 
 use anyhow::{Context as _, Result};
 use sfha_core::config::replicas::{postgresql_cluster, redis_instance};
+
+pub use logs::{LogFile, Logs};
 
 /// Exit status of `follow`: the copy needs a rebuild.
 pub const OUTDATED: u8 = 3;
@@ -73,6 +76,27 @@ pub fn run(verb: Verb, unit: &str) -> Result<u8> {
 /// Its configuration cannot be read.
 pub fn print_redis_port(unit: &str) -> Result<()> {
     redis::print_port(redis_instance(unit).context("no unit of Redis")?)
+}
+
+/// Opens the log files of a unit of PostgreSQL or Redis; other units have none. It changes the user of the process meanwhile.
+///
+/// # Errors
+/// The server's configuration cannot be read.
+pub fn logs(unit: &str) -> Result<Logs> {
+    let call = Call { unit: unit.to_owned(), ..Call::default() };
+    match (postgresql_cluster(unit), redis_instance(unit)) {
+        (Some((version, name)), _) => postgresql::logs(version, name, &call),
+        (_, Some(instance)) => redis::logs(instance, &call),
+        _ => Ok(Logs::default()),
+    }
+}
+
+/// The units of this node's servers that a driver can take over.
+#[must_use]
+pub fn installed() -> Vec<String> {
+    let mut units = [postgresql::installed(), redis::installed()].concat();
+    units.retain(|unit| postgresql_cluster(unit).is_some() || redis_instance(unit).is_some());
+    units
 }
 
 /// Whether the server of a unit needs [`Verb::Save`] before it is stopped.

@@ -29,7 +29,7 @@ use nix::unistd::{AccessFlags, access};
 use sfha_proto::replication::DriverProblem;
 
 use crate::system::{self, as_user, output};
-use crate::{Call, DONE, Verb, package};
+use crate::{Call, DONE, Logs, Verb, package};
 
 use server::{ROLE, Server};
 
@@ -42,9 +42,35 @@ const USER: &str = "postgres";
 /// With this file, a server starts as a replica.
 const STANDBY_SIGNAL: &str = "standby.signal";
 
+const CLUSTERS: &str = "/etc/postgresql";
+
+/// Those of the programs and of the configuration.
+fn folders(version: u32, name: &str) -> (PathBuf, PathBuf) {
+    (format!("/usr/lib/postgresql/{version}/bin").into(), format!("{CLUSTERS}/{version}/{name}").into())
+}
+
+pub fn installed() -> Vec<String> {
+    let mut units = Vec::new();
+    for version in system::names_in(CLUSTERS).iter().flat_map(|it| it.parse()) {
+        for name in system::names_in(&format!("{CLUSTERS}/{version}")) {
+            let (programs, config) = folders(version, &name);
+            if programs.join("postgres").exists() && config.join("postgresql.conf").exists() {
+                units.push(format!("postgresql@{version}-{name}.service"));
+            }
+        }
+    }
+    units
+}
+
+pub fn logs(version: u32, name: &str, call: &Call) -> Result<Logs> {
+    let (programs, config) = folders(version, name);
+    as_user(&system::owner(&config, USER)?, || {
+        Ok(Logs::open("postgres", Server::open(programs, config, call)?.log_files()))
+    })
+}
+
 pub fn run(verb: Verb, version: u32, name: &str, call: &Call) -> Result<u8> {
-    let programs = PathBuf::from(format!("/usr/lib/postgresql/{version}/bin"));
-    let config = PathBuf::from(format!("/etc/postgresql/{version}/{name}"));
+    let (programs, config) = folders(version, name);
     if verb == Verb::Release && !config.exists() {
         return system::restore_unit(&call.unit).map(|()| DONE);
     }

@@ -17,7 +17,7 @@ use sfha_proto::replication::DriverProblem;
 
 use crate::package::ensure_settled;
 use crate::system::{self, ANSWER_TIMEOUT, as_user, read, systemctl};
-use crate::{Call, DONE, Verb};
+use crate::{Call, DONE, Logs, Verb};
 use explain::LastRun;
 use info::Info;
 use settings::{Settings, remove_replication};
@@ -48,6 +48,21 @@ fn find<'a>(instance: &str, call: &'a Call) -> Result<(User, Server<'a>)> {
     let owner = system::owner(HOME.as_ref(), "redis")?;
     let settings = as_user(&owner, || Settings::read(&file))?;
     Ok((owner, Server { name: name(instance), settings, patience: ANSWER_TIMEOUT, call }))
+}
+
+pub fn installed() -> Vec<String> {
+    let unit = |file: &String| match file.strip_prefix("redis")?.strip_suffix(".conf")? {
+        "" => Some("redis-server.service".to_owned()),
+        rest => Some(format!("redis-server@{}.service", rest.strip_prefix('-')?)),
+    };
+    let has_program = Path::new("/usr/bin/redis-server").exists();
+    system::names_in("/etc/redis").iter().filter(|_| has_program).filter_map(unit).collect()
+}
+
+pub fn logs(instance: &str, call: &Call) -> Result<Logs> {
+    let (owner, server) = find(instance, call)?;
+    let passwords = ["requirepass", "masterauth"].map(|key| server.setting(key, "").to_owned()).into();
+    as_user(&owner, || Ok(Logs { passwords, ..Logs::open("redis-server", [server.file("logfile", "")]) }))
 }
 
 pub fn print_port(instance: &str) -> Result<()> {

@@ -63,6 +63,11 @@ pub fn read_bytes(path: &Path) -> Result<Vec<u8>> {
     }
 }
 
+/// Empty if the folder cannot be read.
+pub fn names_in(folder: &str) -> Vec<String> {
+    fs::read_dir(folder).into_iter().flatten().flatten().flat_map(|it| it.file_name().into_string()).collect()
+}
+
 /// For text that is not written back.
 pub fn read(path: &Path) -> Result<String> {
     Ok(String::from_utf8_lossy(&read_bytes(path)?).into_owned())

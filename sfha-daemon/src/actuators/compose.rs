@@ -36,6 +36,7 @@ mod mounts;
 mod namesakes;
 mod notes;
 mod obstacles;
+pub(crate) mod outline;
 mod plan;
 mod readiness;
 mod reason;
@@ -46,6 +47,7 @@ mod yaml;
 
 pub use data::Place;
 use inputs::Inputs;
+pub(crate) use inputs::{content, variables};
 use model::{Model, Unread};
 use namesakes::Namesakes;
 use notes::{Note, Settings};
@@ -180,6 +182,19 @@ impl Project {
         let folder = PathBuf::from(&self.folder);
         let mut files = inputs::project_files(&folder).into_iter();
         writable_by_others(&folder).or_else(|| files.find_map(|file| writable_by_others(&file)))
+    }
+
+    /// The variables of `.env`, and those of the project as Compose has read it last.
+    pub(crate) fn variables(&self) -> Vec<(String, String)> {
+        let written =
+            variables(&String::from_utf8_lossy(&content(&PathBuf::from(&self.folder).join(".env"))));
+        self.noted::<Model>(Note::Model).iter().flat_map(Model::variables).chain(written).collect()
+    }
+
+    /// The files of its `secrets`.
+    pub(crate) fn secret_files(&self) -> Vec<PathBuf> {
+        let model: Model = self.noted(Note::Model).unwrap_or_default();
+        model.section("secrets").filter_map(|(_, it)| Some(it["file"].as_str()?.into())).collect()
     }
 
     /// The control group of its slice.

@@ -59,7 +59,7 @@ impl Driver {
     }
 
     fn unit(&self) -> String {
-        format!("sfha-driver-{}.service", self.name)
+        unit_of(&self.name)
     }
 
     /// The folder of the control group of all its processes.
@@ -198,8 +198,13 @@ fn problem(error: impl std::error::Error + 'static) -> DriverProblem {
     describe(&error).into()
 }
 
+/// The unit that runs the driver of a service.
+pub(crate) fn unit_of(name: &str) -> String {
+    format!("sfha-driver-{name}.service")
+}
+
 /// This program, or the one that an upgrade has put in its place.
-fn sfhad() -> String {
+pub(crate) fn sfhad() -> String {
     let path = std::env::current_exe().unwrap_or_else(|_| "/usr/bin/sfhad".into());
     path.to_string_lossy().trim_end_matches(" (deleted)").to_owned()
 }

@@ -100,7 +100,7 @@ impl Runner {
         let now = || Time::from_micros(u64::try_from(started.elapsed().as_micros()).unwrap_or(u64::MAX));
         let limit = Duration::from_millis(check.timeout_ms.max(1));
         let mut judge = Judge::new(&check, seed(self.me, &name), now());
-        let mut target = Target::new(&check.probe, &self);
+        let mut target = Target::new(&check.probe, &self.systemd);
         loop {
             tokio::time::sleep_until(started + Duration::from_micros(judge.due().as_micros())).await;
             judge.ask(now());
@@ -142,6 +142,12 @@ impl Runner {
     }
 }
 
+/// Probes once, as a check does.
+pub(crate) async fn once(probe: &Probe, limit: Duration) -> Result<(), CheckError> {
+    let mut target = Target::new(probe, &Systemd::default());
+    tokio::time::timeout(limit, target.probe()).await.unwrap_or(Err(CheckError::TimedOut))
+}
+
 /// The target of a check, with what is kept between two probes.
 enum Target {
     Http(Http),
@@ -152,17 +158,17 @@ enum Target {
 }
 
 impl Target {
-    fn new(probe: &Probe, runner: &Runner) -> Self {
+    fn new(probe: &Probe, systemd: &Systemd) -> Self {
         match probe {
             Probe::Http { url, status, body, ca_file } => {
                 Self::Http(Http::new(url.clone(), *status, body.clone(), ca_file.clone()))
             }
             Probe::Tcp { target } => Self::Tcp { target: target.clone() },
-            Probe::Systemd { unit } => Self::Systemd { unit: unit.clone(), systemd: runner.systemd.clone() },
+            Probe::Systemd { unit } => Self::Systemd { unit: unit.clone(), systemd: systemd.clone() },
             Probe::Program { command, user } => {
                 Self::Program { command: command.clone(), user: user.clone() }
             }
-            Probe::Ocf { unit } => Self::Ocf { unit: unit.clone(), systemd: runner.systemd.clone() },
+            Probe::Ocf { unit } => Self::Ocf { unit: unit.clone(), systemd: systemd.clone() },
         }
     }
 

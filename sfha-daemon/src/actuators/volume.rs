@@ -24,6 +24,11 @@ const LEAD_TIMEOUT: Duration = Duration::from_secs(600);
 const START_TIMEOUT: Duration = Duration::from_secs(20);
 const CONNECT_INTERVAL: Duration = Duration::from_millis(50);
 
+/// The unit that keeps the volume of a service.
+pub(crate) fn unit_of(name: &str) -> String {
+    format!("sfha-volume@{name}.service")
+}
+
 /// Connects to the unit of a volume.
 ///
 /// # Errors
@@ -35,7 +40,7 @@ pub async fn connect(systemd: &Systemd, name: &str) -> Result<UnixStream, Driver
                 return Ok(stream);
             }
             // Each time: systemd may not have noticed yet that the last process has ended.
-            systemd.start(&format!("sfha-volume@{name}.service")).await.map_err(|error| describe(&error))?;
+            systemd.start(&unit_of(name)).await.map_err(|error| describe(&error))?;
             sleep(CONNECT_INTERVAL).await;
         }
     };
@@ -124,8 +129,7 @@ impl<'a> Volume<'a> {
     async fn end(&self) -> Answer {
         let Ok(stream) = UnixStream::connect(socket(self.name)).await else { return Answer::Done };
         let ended = timeout(QUERY_TIMEOUT, ask::<Answer>(stream, &Request::End, |_| {})).await;
-        match ended.is_ok() || self.systemd.kill(&format!("sfha-volume@{}.service", self.name)).await.is_ok()
-        {
+        match ended.is_ok() || self.systemd.kill(&unit_of(self.name)).await.is_ok() {
             true => Answer::Done,
             false => Answer::Failed(DriverProblem::StopFailed),
         }

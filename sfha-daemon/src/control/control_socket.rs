@@ -240,8 +240,10 @@ impl Session {
             }
             request => request,
         };
+        // A console repeats these every few seconds.
+        let is_polled = matches!(request, Request::ServiceLogs(_) | Request::ServiceInspect(_));
         let mut operator = None;
-        if required_right(&request) > Right::Read {
+        if required_right(&request) > Right::Read && !is_polled {
             // Also for what no history shows: requests that fail, settings of this node alone, `leave --force`.
             let operator = operator.insert(self.identity.operator().await);
             info!(by_user = operator.user, by_login = operator.login, method, "request");

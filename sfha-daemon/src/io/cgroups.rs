@@ -1,5 +1,6 @@
 //! Where the control groups are.
 
+use std::fs;
 use std::path::{Path, PathBuf};
 
 /// Where version 2 of the control groups is mounted, alone or beside version 1.
@@ -11,4 +12,10 @@ pub fn root() -> Option<&'static Path> {
 /// The folder of a control group.
 pub fn folder(group: &str) -> Option<PathBuf> {
     Some(root()?.join(group.trim_start_matches('/')))
+}
+
+/// The control group of a process; `None` if it has ended.
+pub fn of_process(pid: u32) -> Option<String> {
+    let groups = fs::read_to_string(format!("/proc/{pid}/cgroup")).ok()?;
+    groups.lines().find_map(|line| line.strip_prefix("0::")).map(str::to_owned)
 }

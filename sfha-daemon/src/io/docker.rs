@@ -1,16 +1,19 @@
 //! The few calls to the Docker Engine API that sfha needs. A client's process would cost far more at each check.
 
 use std::io;
+use std::net::{Ipv4Addr, SocketAddr};
 use std::path::Path;
 use std::time::Duration;
 
 use serde::Deserialize;
 use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
+use sfha_proto::Secret;
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::net::UnixStream;
 
 pub mod images;
+pub mod output;
 
 pub const SOCKET: &str = "/run/docker.sock";
 
@@ -49,6 +52,8 @@ pub struct Mounted {
     pub name: Option<String>,
     pub source: String,
     pub destination: String,
+    #[serde(default, rename = "RW")]
+    pub is_written: bool,
 }
 
 #[derive(Debug, Deserialize)]
@@ -58,6 +63,8 @@ pub struct State {
     pub pid: u32,
     pub exit_code: i64,
     pub status: Phase,
+    #[serde(default)]
+    pub started_at: String,
     health: Option<Checked>,
 }
 
@@ -66,6 +73,8 @@ pub struct State {
 pub enum Phase {
     /// It has never run.
     Created,
+    Restarting,
+    Paused,
     #[serde(other)]
     Later,
 }
@@ -92,6 +101,8 @@ pub struct HostConfig {
     #[serde(default)]
     pub cgroup_parent: String,
     restart_policy: RestartPolicy,
+    #[serde(default)]
+    port_bindings: Value,
 }
 
 #[derive(Debug, Deserialize)]
@@ -107,6 +118,11 @@ struct Config {
     #[serde(default)]
     healthcheck: Value,
     shell: Option<Vec<String>>,
+    #[serde(default)]
+    image: String,
+    #[serde(default)]
+    tty: bool,
+    env: Option<Vec<Secret<String>>>,
 }
 
 impl Container {
@@ -122,6 +138,25 @@ impl Container {
     /// Counts the containers of its service.
     pub fn number(&self) -> &str {
         self.label("com.docker.compose.container-number")
+    }
+
+    /// As the project names it.
+    pub fn image_name(&self) -> &str {
+        &self.config.image
+    }
+
+    pub fn variables(&self) -> impl Iterator<Item = (&str, &str)> {
+        self.config.env.iter().flatten().filter_map(|it| it.reveal().split_once('='))
+    }
+
+    /// Its TCP ports on this node, except those that Docker chooses at each start.
+    pub fn published(&self) -> impl Iterator<Item = SocketAddr> {
+        let ports = self.host_config.port_bindings.as_object().into_iter().flatten();
+        let bindings = ports.filter(|(port, _)| port.ends_with("/tcp")).filter_map(|(_, it)| it.as_array());
+        bindings.flatten().filter_map(|it| {
+            let ip = it["HostIp"].as_str()?.parse().unwrap_or(Ipv4Addr::UNSPECIFIED.into());
+            Some(SocketAddr::new(ip, it["HostPort"].as_str()?.parse().ok().filter(|port| *port != 0)?))
+        })
     }
 
     pub fn health(&self) -> Health {
@@ -170,6 +205,10 @@ pub async fn containers(folder: &str) -> io::Result<Vec<Container>> {
 /// The same for all projects of that name, in any folder.
 pub async fn containers_of_name(project: &str) -> io::Result<Vec<Container>> {
     labelled(format!("com.docker.compose.project={project}")).await
+}
+
+pub async fn containers_of_all_projects() -> io::Result<Vec<Container>> {
+    labelled(FOLDER_LABEL.to_owned()).await
 }
 
 async fn labelled(label: String) -> io::Result<Vec<Container>> {

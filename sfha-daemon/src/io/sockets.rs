@@ -1,7 +1,9 @@
 //! Ports in use and their programs, from `/proc` (proc(5)).
 
+use std::collections::BTreeSet;
 use std::fs;
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
+use std::path::Path;
 
 /// `TCP_LISTEN` in `/proc/net/tcp` (include/net/tcp_states.h of the kernel).
 const LISTEN: &str = "0A";
@@ -53,15 +55,25 @@ impl Socket {
     }
 
     fn program(&self) -> Option<String> {
-        let link = format!("socket:[{}]", self.inode);
-        let has_it = |process: &fs::DirEntry| {
-            let open = fs::read_dir(process.path().join("fd")).into_iter().flatten().flatten();
-            open.into_iter().any(|file| fs::read_link(file.path()).is_ok_and(|to| to.as_os_str() == &*link))
-        };
+        let has_it = |process: &fs::DirEntry| inodes(&process.path()).any(|it| it == self.inode);
         let process = fs::read_dir("/proc").ok()?.flatten().find(has_it)?;
         let name = fs::read_to_string(process.path().join("comm")).ok()?;
         Some(name.trim_end().to_owned())
     }
+}
+
+/// Those of the sockets that one of these processes has open. Needs `CAP_SYS_PTRACE`.
+pub fn held_by(sockets: &[Socket], processes: &[u32]) -> Vec<Socket> {
+    let open: BTreeSet<u64> =
+        processes.iter().flat_map(|pid| inodes(format!("/proc/{pid}").as_ref())).collect();
+    sockets.iter().filter(|it| open.contains(&it.inode)).cloned().collect()
+}
+
+/// The sockets of the process with this folder in `/proc`.
+fn inodes(process: &Path) -> impl Iterator<Item = u64> + use<> {
+    fs::read_dir(process.join("fd")).into_iter().flatten().flatten().filter_map(|file| {
+        fs::read_link(file.path()).ok()?.to_str()?.strip_prefix("socket:[")?.strip_suffix(']')?.parse().ok()
+    })
 }
 
 /// Reads a table; the ones for IPv6 may be missing.

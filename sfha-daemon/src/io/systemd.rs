@@ -10,6 +10,7 @@ use zbus::proxy::CacheProperties;
 use zbus_systemd::systemd1::{ManagerProxy, ServiceProxy, UnitProxy};
 
 mod jobs;
+mod listing;
 mod parts;
 mod properties;
 mod stopping;
@@ -18,6 +19,7 @@ mod turns;
 pub mod watch;
 
 use jobs::Jobs;
+pub use listing::Listed;
 pub use parts::Part;
 pub use stopping::{Activity, End, Snapshot, StopCommand};
 use turns::{Turn, unless_silent};

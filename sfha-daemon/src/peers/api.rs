@@ -1,5 +1,6 @@
 //! The requests between daemons, and who may send them. The client's key decides: that of an invite may join, that of a
-//! node may read the state, the history and the secret, test a port, open a stream, and have this node's key rotated.
+//! node may read the state, the history, the secret and the logs of services, test a port or a check, open a stream,
+//! and have this node's key rotated.
 
 use std::collections::BTreeSet;
 use std::net::{IpAddr, SocketAddr};
@@ -28,6 +29,7 @@ use crate::error::describe;
 use crate::io::corosync::Corosync;
 use crate::io::wireguard::{PrivateKey, PublicKey};
 use crate::mesh::MeshHandle;
+use crate::peers::inspect::Question;
 use crate::peers::port_test::PortTest;
 use crate::peers::rotation::Rotator;
 use crate::peers::server::Service;
@@ -81,6 +83,8 @@ pub enum Request {
         /// That node.
         to: NodeId,
     },
+    /// The answer depends on the question.
+    Inspect(Question),
     /// After an empty answer, the channel carries a [`stream`](super::stream).
     Stream(Purpose),
 }
@@ -176,6 +180,7 @@ impl Service for Api {
             Request::Missed { node, after } => encode(&Ok(self.history.missed_by(&node, after))),
             Request::TestPort { port, from } => encode(&Ok(self.port_test().is_reached(port, &from).await)),
             Request::Connect { port, to } => encode(&Ok(self.port_test().reaches(port, to).await)),
+            Request::Inspect(question) => encode(&question.answer(&self.node, &self.core.state()).await),
             Request::Stream(_) => encode::<()>(&Err(ErrorCode::UnknownMethod.into())),
         }
     }
@@ -317,6 +322,7 @@ pub(super) fn authorise(
         }
         Request::State
         | Request::Projects
+        | Request::Inspect(_)
         | Request::Secret { .. }
         | Request::RotateKey { .. }
         | Request::Missed { .. }

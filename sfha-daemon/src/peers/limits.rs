@@ -16,10 +16,10 @@ const MAX_WAITING: usize = 128;
 const MAX_WAITING_OF_SOURCE: usize = 8;
 
 /// Number of connections that a source may open at once after a pause.
-const MAX_BURST: u32 = 20;
+pub const MAX_BURST: u32 = 20;
 
 /// Interval at which a source may open further connections.
-const REFILL_INTERVAL: Duration = Duration::from_millis(200);
+pub const REFILL_INTERVAL: Duration = Duration::from_millis(200);
 
 /// Maximum number of sources in the table.
 const MAX_SOURCES: usize = 256;

@@ -2,7 +2,7 @@
 
 use std::fs::File;
 use std::io::{Read as _, Seek as _, SeekFrom};
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 use anyhow::{Result, anyhow, ensure};
 use sfha_proto::replication::DriverProblem;
@@ -58,17 +58,20 @@ impl Server<'_> {
         Ok(String::from_utf8_lossy(&ended.stdout).trim().to_owned())
     }
 
-    pub fn why_down(&self) -> anyhow::Error {
-        if let Err(error) = self.next_value("port") {
-            return error;
-        }
+    pub fn log_files(&self) -> impl Iterator<Item = PathBuf> {
         let collected = read(&self.data.join("current_logfiles")).unwrap_or_default();
         let collected =
             collected.lines().find_map(|line| Some(self.data.join(line.strip_prefix("stderr ")?)));
         let cluster = self.call.unit.replacen('@', "-", 1);
         let debian = Path::new("/var/log/postgresql").join(cluster).with_extension("log");
-        let mut logs = [self.config.join("log"), debian].into_iter().chain(collected);
-        match logs.find_map(|path| last_error(&tail(&path).ok()?)) {
+        [self.config.join("log"), debian].into_iter().chain(collected)
+    }
+
+    pub fn why_down(&self) -> anyhow::Error {
+        if let Err(error) = self.next_value("port") {
+            return error;
+        }
+        match self.log_files().find_map(|path| last_error(&tail(&path).ok()?)) {
             Some(line) => anyhow!(line),
             // The log may be on the same disk.
             None if self.is_short_of_space() => anyhow!(DriverProblem::NoSpace),

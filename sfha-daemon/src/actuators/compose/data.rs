@@ -82,16 +82,18 @@ impl Project {
     async fn places(&self, model: &Model) -> io::Result<Vec<Place>> {
         let (info, containers) = (docker::info().await?, docker::containers_of_name(model.name()).await?);
         let all_volumes = format!("{}/volumes", info.docker_root_dir);
-        let is_of_node = |path: &String| {
-            OF_THE_NODE.iter().chain([&all_volumes.as_str()]).any(|it| Path::new(it).starts_with(path))
-        };
+        let stays = |path: &String| is_of_node(path) || Path::new(&all_volumes).starts_with(path);
         let mut places = vec![Place { path: mounts::resolved(&self.folder), origin: None }];
         for Store { kind, path } in stores(model, &info).await? {
             let origin = kind.unnamed(&containers).next().map(|(_, folder)| folder.to_owned());
-            places.extend(path.filter(|it| !is_of_node(it)).map(|path| Place { path, origin }));
+            places.extend(path.filter(|it| !stays(it)).map(|path| Place { path, origin }));
         }
         Ok(outermost(places))
     }
+}
+
+pub fn is_of_node(path: &str) -> bool {
+    OF_THE_NODE.iter().any(|it| Path::new(it).starts_with(path))
 }
 
 /// A place takes the position of the first one that lies in it.

@@ -33,12 +33,9 @@ impl Inputs {
 
     fn read(folder: &Path) -> Self {
         let variables = variables(&String::from_utf8_lossy(&content(&folder.join(".env"))));
-        let is_usual = |path: &&PathBuf| {
-            let stem = path.file_stem().unwrap_or_default().to_string_lossy();
-            stem.trim_start_matches("docker-").trim_end_matches(".override") == "compose"
-        };
+
         let candidates = project_files(folder);
-        let usual: Vec<&PathBuf> = candidates.iter().filter(is_usual).collect();
+        let usual: Vec<&PathBuf> = candidates.iter().filter(|it| is_usual(it)).collect();
         let mut files: BTreeSet<PathBuf> =
             usual.iter().copied().cloned().chain([folder.join(".env")]).collect();
         let mut is_complete =
@@ -62,6 +59,12 @@ impl Inputs {
     }
 }
 
+/// Whether Compose reads this one of the [`project_files`] by default.
+pub fn is_usual(file: &Path) -> bool {
+    let stem = file.file_stem().unwrap_or_default().to_string_lossy();
+    stem.trim_start_matches("docker-").trim_end_matches(".override") == "compose"
+}
+
 /// The files that may describe the project. The folder often has its data, too.
 pub fn project_files(folder: &Path) -> Vec<PathBuf> {
     let describes =
@@ -70,7 +73,7 @@ pub fn project_files(folder: &Path) -> Vec<PathBuf> {
 }
 
 /// Empty if it cannot be read, which Compose then reports.
-fn content(path: &Path) -> Vec<u8> {
+pub fn content(path: &Path) -> Vec<u8> {
     let mut bytes = Vec::new();
     if path.is_file() {
         let _ = File::open(path).and_then(|file| file.take(MAX_FILE_BYTES).read_to_end(&mut bytes));

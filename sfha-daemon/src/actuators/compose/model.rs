@@ -92,6 +92,16 @@ impl Model {
         self.document[name].as_object().into_iter().flatten()
     }
 
+    /// Those of its containers, its builds and `.env`.
+    pub fn variables(&self) -> Vec<(String, String)> {
+        let sections = self.services().flat_map(|(_, it)| [&it["environment"], &it["build"]["args"]]);
+        let plain =
+            |value: &Value| value.as_str().map_or_else(|| value.to_string(), |it| it.replace("$$", "$"));
+        let own =
+            sections.filter_map(Value::as_object).flatten().map(|(name, value)| (name.clone(), plain(value)));
+        own.chain(self.inputs.variables.clone()).collect()
+    }
+
     pub fn set_image(&mut self, service: &str, image: String) {
         self.document["services"][service]["image"] = image.into();
     }

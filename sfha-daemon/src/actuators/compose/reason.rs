@@ -1,7 +1,5 @@
 //! Why a project has failed, in the words of Docker and Compose.
 
-use serde_json::Value;
-
 use super::model::Model;
 
 const MAX_CHARACTERS: usize = 300;
@@ -22,11 +20,7 @@ pub fn weight(line: &str) -> u8 {
 
 /// Users who may only read get the status, so the value of each variable is replaced by its name.
 pub fn without_secrets(text: &str, model: &Model) -> String {
-    let sections = model.services().flat_map(|(_, it)| [&it["environment"], &it["build"]["args"]]);
-    let plain = |value: &Value| value.as_str().map_or_else(|| value.to_string(), |it| it.replace("$$", "$"));
-    let own =
-        sections.filter_map(Value::as_object).flatten().map(|(name, value)| (name.clone(), plain(value)));
-    let mut hidden: Vec<_> = own.chain(model.inputs.variables.clone()).collect();
+    let mut hidden = model.variables();
     // Hiding a name that all know would show which variable has it.
     hidden.retain(|(_, value)| {
         value.len() >= SHORTEST_HIDDEN && value != model.name() && !model.has_service(value)

@@ -18,6 +18,7 @@ use super::notes::{Note, Problems, Settings};
 use super::plan::{self, Stage};
 use super::watched::Watched;
 use super::{KILL_INTERVAL, Project, Version, data, reason, version};
+use crate::io::cgroups;
 use crate::io::docker::{self, Container};
 
 /// Time between two checks of the containers' processes.
@@ -115,9 +116,7 @@ impl Project {
 
     /// Whether the main process of a container is in the slice; `None` if it has ended.
     pub(super) fn has_in_slice(&self, container: &Container) -> Option<bool> {
-        let groups = fs::read_to_string(format!("/proc/{}/cgroup", container.state.pid)).ok()?;
-        let group = groups.lines().find_map(|line| line.strip_prefix("0::"))?;
-        Some(Path::new(group).starts_with(self.group()))
+        Some(Path::new(&cgroups::of_process(container.state.pid)?).starts_with(self.group()))
     }
 }
 

@@ -53,7 +53,8 @@ impl Http {
         made.await.unwrap_or_else(|_| Err(CheckError::from("internal")))
     }
 
-    async fn get(&self, client: &Client) -> Result<(), CheckError> {
+    /// Probes once, with a [`client`] that several targets share.
+    pub async fn get(&self, client: &Client) -> Result<(), CheckError> {
         let mut response = client.get(&self.url).send().await.map_err(failure)?;
         let status = response.status().as_u16();
         let well = self.status.map_or((200..400).contains(&status), |wanted| status == wanted);

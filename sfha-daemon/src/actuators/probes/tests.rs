@@ -36,12 +36,7 @@ fn http(url: &str) -> Probe {
 }
 
 async fn probe(probe: Probe) -> Result<(), String> {
-    let (events, _) = mpsc::unbounded_channel();
-    let (_sender, maintenance) = watch::channel(false);
-    let runner = Runner { me: 1, systemd: Systemd::default(), events, maintenance };
-    let mut target = Target::new(&probe, &runner);
-    let outcome = tokio::time::timeout(TEST_DEADLINE, target.probe()).await.expect("no answer at all");
-    outcome.map_err(|error| error.to_string())
+    once(&probe, TEST_DEADLINE).await.map_err(|error| error.to_string())
 }
 
 /// The next verdict that is reported.

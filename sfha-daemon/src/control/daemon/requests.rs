@@ -18,7 +18,8 @@ use super::{Daemon, Mode};
 use crate::background::members;
 use crate::control::{
     carrier_requests as carrier, cluster_requests as cluster, device_requests as device,
-    fencing_requests as fencing, settings_requests as settings, volume_requests as volume,
+    fencing_requests as fencing, inspect_requests as inspect, settings_requests as settings,
+    volume_requests as volume,
 };
 use crate::engine::history;
 use crate::lifecycle::init::init;
@@ -118,10 +119,10 @@ impl Daemon {
                 self.propose(params, |_, it| Ok(Command::SetStopped { name: it.name, stopped: false })).await
             }
             Request::ServiceRestart(params) => self.on_cluster(params, cluster::restart_service).await,
-            Request::ServiceFind
-            | Request::ServiceLogs(_)
-            | Request::ServiceInspect(_)
-            | Request::CheckTest(_) => Err(ErrorCode::UnknownMethod.into()),
+            Request::ServiceFind => answer(inspect::find(&*self.running().await?, &self.systemd).await),
+            Request::ServiceLogs(params) => self.on_cluster(params, inspect::log).await,
+            Request::ServiceInspect(params) => self.on_cluster(params, inspect::service).await,
+            Request::CheckTest(params) => self.on_cluster(params, inspect::test_check).await,
             Request::VolumeGrow(params) => self.on_cluster(params, volume::grow).await,
             Request::VolumeRestore(params) => self.on_cluster(params, volume::restore).await,
             Request::VolumeForget(params) => self.on_cluster(params, volume::forget).await,

@@ -55,6 +55,14 @@ pub(super) struct Properties {
     pub control_group: String,
     #[serde(with = "as_variant")]
     pub slice: String,
+    #[serde(with = "as_variant")]
+    pub names: Vec<String>,
+    #[serde(with = "as_variant")]
+    pub triggered_by: Vec<String>,
+    #[serde(with = "as_variant")]
+    pub state_directory: Vec<String>,
+    #[serde(with = "as_variant")]
+    pub transient: bool,
 }
 
 impl Systemd {

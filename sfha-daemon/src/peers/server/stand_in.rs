@@ -116,6 +116,7 @@ impl Service for StandIn {
             Request::Secret { .. }
             | Request::TestPort { .. }
             | Request::Connect { .. }
+            | Request::Inspect(_)
             | Request::Stream(_) => encode(&Ok(())),
             Request::Missed { .. } => encode(&Ok([(); 0])),
             Request::RotateKey { .. } => encode(&Ok(self.own.public())),

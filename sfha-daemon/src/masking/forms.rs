@@ -1,14 +1,19 @@
 //! Finds secrets in texts, in every form that programs and protocols give them.
 
+use std::path::Path;
+
 use base64::Engine as _;
 use base64::engine::general_purpose::{STANDARD_NO_PAD, URL_SAFE_NO_PAD};
 use serde_json::Value;
 use zeroize::Zeroizing;
 
-use super::mask::HIDDEN;
+use super::mask::{HIDDEN, is_secret_variable, url_password};
 
 /// Shorter secrets are not searched for, because they would match other text.
 const MIN_SECRET_BYTES: usize = 8;
+
+/// A shorter one that is known to be a password is still hidden as a whole word, from this length on.
+const MIN_WORD_BYTES: usize = 4;
 
 /// Words of this length in a URL count as keys even without a digit.
 const MIN_KEY_BYTES: usize = 16;
@@ -36,6 +41,25 @@ impl Forms {
             path.split(['/', '?', '&', '='])
                 .filter(|part| is_key_like(part))
                 .for_each(|part| self.add_text(part));
+        }
+    }
+
+    /// Adds what is secret in a variable of an application.
+    pub fn add_variable(&mut self, name: &str, value: &str) {
+        let is_switch = ["true", "false", "none", "null"].contains(&value.to_lowercase().as_str());
+        if is_secret_variable(name) && !is_switch && !is_path(value) {
+            self.add_password(value);
+        }
+        value.split_whitespace().filter_map(url_password).for_each(|it| self.add_password(it));
+    }
+
+    /// Adds a text that is certainly secret. A log has each of its lines in an entry of its own.
+    pub fn add_password(&mut self, text: &str) {
+        for line in text.lines().map(str::trim) {
+            self.add_text(line);
+            if (MIN_WORD_BYTES..MIN_SECRET_BYTES).contains(&line.len()) {
+                self.0.push(Zeroizing::new(line.split_whitespace().collect()));
+            }
         }
     }
 
@@ -83,9 +107,13 @@ impl Forms {
             }
             line_start += line.len();
         }
+        let is_word = |(from, to): (usize, usize)| {
+            !text[..from].ends_with(char::is_alphanumeric) && !text[to..].starts_with(char::is_alphanumeric)
+        };
         let found = |form: &Zeroizing<String>| -> Vec<(usize, usize)> {
             let matches = joined.match_indices(form.as_str());
-            matches.map(|(at, form)| (origins[at], origins[at + form.len() - 1] + 1)).collect()
+            let ranges = matches.map(|(at, form)| (origins[at], origins[at + form.len() - 1] + 1));
+            ranges.filter(|range| form.len() >= MIN_SECRET_BYTES || is_word(*range)).collect()
         };
         let mut ranges: Vec<(usize, usize)> = self.0.iter().flat_map(found).collect();
         ranges.sort_unstable();
@@ -111,6 +139,11 @@ fn message_start(line: &str) -> usize {
 pub fn is_key_like(word: &str) -> bool {
     let has_digit = word.contains(|c: char| c.is_ascii_digit());
     word.len() >= if has_digit { MIN_SECRET_BYTES } else { MIN_KEY_BYTES }
+}
+
+/// Paths are common as arguments and parameters, and useful in the log.
+pub fn is_path(text: &str) -> bool {
+    text.starts_with('/') && Path::new(text).exists()
 }
 
 fn percent(text: &str, escape: impl Fn(u8) -> String) -> Zeroizing<String> {
@@ -158,6 +191,22 @@ mod tests {
             let rest = hidden.replace(HIDDEN, "");
             assert!(hidden.contains(HIDDEN) && rest.len() <= "before  after".len() + 12, "{form}: {hidden}");
         }
+    }
+
+    #[test]
+    fn only_the_secret_variables_of_an_application_are_hidden() {
+        let mut forms = Forms::default();
+        for (name, value) in [
+            ("DB_PASS", "hush"),
+            ("TLS_KEY", "first-line\nsecond-line"),
+            ("DATABASE", "mysql://app:in-the-url@db"),
+            ("USE_TOKEN", "true"),
+            ("MODE", "production"),
+        ] {
+            forms.add_variable(name, value);
+        }
+        assert_eq!(forms.hide("hush, second-line, in-the-url"), [HIDDEN; 3].join(", "));
+        assert_eq!(forms.hide("hushed true production"), "hushed true production");
     }
 
     #[test]

@@ -1,0 +1,46 @@
+//! The containers of a service.
+
+use jiff::Timestamp;
+use sfha_core::config::ServiceKind;
+use sfha_proto::inspect::{self, ContainerState};
+
+use super::DOCKER_TIMEOUT;
+use crate::io::docker::{self, Container, Health, Phase};
+
+/// A cursor has a position for each, and has to fit into a request between nodes.
+const MAX_CONTAINERS: usize = 200;
+
+/// Sorted by service. `None` if Docker does not answer.
+pub async fn of(unit: &str) -> Option<Vec<Container>> {
+    let Some(project) = ServiceKind::of(unit).project() else { return Some(Vec::new()) };
+    let mut all =
+        tokio::time::timeout(DOCKER_TIMEOUT, docker::containers(&project.folder)).await.ok()?.ok()?;
+    all.truncate(MAX_CONTAINERS);
+    all.sort_by(|a, b| (a.service(), a.number()).cmp(&(b.service(), b.number())));
+    Some(all)
+}
+
+pub async fn described(unit: &str) -> Vec<inspect::Container> {
+    of(unit).await.iter().flatten().map(describe).collect()
+}
+
+fn describe(container: &Container) -> inspect::Container {
+    let seen = &container.state;
+    let state = match (&seen.status, container.health()) {
+        (Phase::Created, _) => ContainerState::Starting,
+        (Phase::Restarting, _) => ContainerState::Restarting,
+        (Phase::Paused, _) => ContainerState::Paused,
+        _ if !seen.running => ContainerState::Exited,
+        (_, Health::Starting) => ContainerState::Starting,
+        (_, Health::Unhealthy) => ContainerState::Unhealthy,
+        (_, Health::Healthy | Health::Unchecked) => ContainerState::Running,
+    };
+    inspect::Container {
+        service: container.service().to_owned(),
+        image: container.image_name().to_owned(),
+        // Docker writes the year 1 for "never".
+        started_at: seen.started_at.parse().ok().map(Timestamp::as_second).filter(|it| *it > 0),
+        exit_code: seen.exit_code.try_into().ok().filter(|_| state == ContainerState::Exited),
+        state,
+    }
+}

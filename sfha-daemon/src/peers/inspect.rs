@@ -1,0 +1,114 @@
+//! Questions that only the node of a service can answer.
+
+use std::collections::BTreeSet;
+use std::time::Duration;
+
+use serde::de::DeserializeOwned;
+use serde::{Deserialize, Serialize};
+use serde_json::value::{RawValue, to_raw_value};
+use sfha_core::config::resources::default_timeout_ms;
+use sfha_core::refusal::not_found;
+use sfha_core::state::secrets::replication_password;
+use sfha_core::{ClusterState, NodeId};
+use sfha_proto::{ErrorCode, Failure, Secret, secret};
+use tokio::sync::Mutex;
+use tokio::time::Instant;
+
+use super::api::Request;
+use super::client::{self, Connection, Server};
+use super::limits::{MAX_BURST, REFILL_INTERVAL};
+use crate::actuators::probes;
+use crate::inspect::log::{Range, Subject};
+use crate::inspect::{self, Task};
+use crate::io::systemd::Systemd;
+use crate::io::wireguard::PrivateKey;
+use crate::storage::store::Node;
+
+const OPEN_TIMEOUT: Duration = Duration::from_secs(4);
+
+/// A question for one node.
+#[derive(Debug, Clone, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum Question {
+    /// The answer is the `ServiceLog` of the service with this name.
+    Log(String, Range),
+    /// The answer is the list of that service's containers.
+    Containers(String),
+    /// The answer is the error of a health check with this target, if it fails.
+    Check(#[serde(serialize_with = "secret::reveal")] Secret<String>),
+}
+
+impl Question {
+    pub(crate) async fn answer(self, here: &Node, state: &ClusterState) -> Result<Box<RawValue>, Failure> {
+        let service =
+            |name: &str| state.services.get(name).cloned().ok_or_else(|| not_found("service", name));
+        let task = match self {
+            Self::Log(name, range) => {
+                let subject = Subject {
+                    node: state.node_name(here.me),
+                    service: Box::new(service(&name)?),
+                    replication_password: replication_password(here.secret.own().reveal(), &name)
+                        .to_string()
+                        .into(),
+                    name,
+                };
+                Task::Log(subject, range)
+            }
+            Self::Containers(name) => Task::Containers { unit: service(&name)?.unit },
+            Self::Check(target) => {
+                let probe = sfha_config::settings::probe(target.reveal())?;
+                let outcome = probes::once(&probe, Duration::from_millis(default_timeout_ms())).await;
+                return to_raw_value(&outcome.err())
+                    .map_err(|error| crate::error::internal("encode", &error));
+            }
+        };
+        task.run(&Systemd::default()).await
+    }
+
+    pub(crate) async fn send<T: DeserializeOwned>(
+        self,
+        state: &ClusterState,
+        key: &PrivateKey,
+        to: NodeId,
+    ) -> Result<T, Failure> {
+        let node = state.nodes.get(&to).ok_or(ErrorCode::NotFound)?;
+        tokio::time::timeout(inspect::TIMEOUT, pace()).await.map_err(|_| client::timed_out())?;
+        let (server, deadline) = (Server::node(to, node, &BTreeSet::new()), Instant::now() + OPEN_TIMEOUT);
+        match server.open(key, deadline).await {
+            Ok(Connection::Channel(mut channel)) => {
+                client::ask(&mut channel, &Request::Inspect(self), deadline + inspect::TIMEOUT).await
+            }
+            _ => Err(silent(&node.name)),
+        }
+    }
+}
+
+/// The daemon of that node does not answer.
+pub(crate) fn silent(node: &str) -> Failure {
+    Failure::new(ErrorCode::Unreachable).with("kind", "daemon").with("name", node)
+}
+
+/// However many consoles ask, half of the connections that another node accepts from this one are left for the cluster.
+async fn pace() {
+    static BOOKED_UNTIL: Mutex<Option<Instant>> = Mutex::const_new(None);
+    let mut booked = BOOKED_UNTIL.lock().await;
+    let now = Instant::now();
+    let until = booked.unwrap_or(now).max(now) + 2 * REFILL_INTERVAL;
+    tokio::time::sleep((until - now).saturating_sub(MAX_BURST * REFILL_INTERVAL)).await;
+    *booked = Some(until);
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::peers::limits::Waiting;
+
+    #[tokio::test(start_paused = true)]
+    async fn questions_leave_room_for_other_connections() {
+        let mut server = Waiting::default();
+        for _ in 0..100 {
+            pace().await;
+            assert!((0..2).all(|_| server.add([10, 0, 0, 1].into(), Instant::now()).is_some()));
+        }
+    }
+}
