@@ -7,6 +7,7 @@ use std::sync::LazyLock;
 use i18n_embed::fluent::FluentLanguageLoader;
 use i18n_embed::{I18nAssets, LanguageLoader};
 
+mod elision;
 #[cfg(test)]
 pub(crate) mod tests;
 
@@ -59,7 +60,7 @@ fn load(tag: &str) -> FluentLanguageLoader {
     loader.set_use_isolating(false);
     loader.with_bundles_mut(|bundle| {
         let added = bundle.add_function("PACKAGE_MANAGER", |_, _| sfha_proto::package_manager().into());
-        added.expect("it is added once");
+        added.and(bundle.add_function(elision::FUNCTION, elision::ending)).expect("they are added once");
     });
     loader
 }
@@ -69,7 +70,7 @@ struct Catalogues;
 impl I18nAssets for Catalogues {
     fn get_files(&self, file_path: &str) -> Vec<Cow<'_, [u8]>> {
         match file_path {
-            "fr/sfha_tui.ftl" => vec![Cow::Borrowed(FRENCH.as_bytes())],
+            "fr/sfha_tui.ftl" => vec![Cow::Owned(elision::prepared(FRENCH).into_bytes())],
             "en/sfha_tui.ftl" => vec![Cow::Borrowed(ENGLISH.as_bytes())],
             _ => Vec::new(),
         }
