@@ -182,7 +182,7 @@ impl<'a> Session<'a> {
                 },
                 request = requests.recv() => match request {
                     None => return Err(Closed),
-                    Some(request) => self.request(request).await.err(),
+                    Some(request) => self.request(request).await?,
                 },
                 _ = tick.tick() => self.tick().await.err(),
             };
@@ -224,10 +224,17 @@ impl<'a> Session<'a> {
         Ok(self.follow().await.err())
     }
 
-    async fn request(&mut self, request: Request) -> Result<(), ClientError> {
-        let id = self.connection.outgoing.send(request.method, request.params).await?;
-        self.pending.insert(id, request.tag);
-        Ok(())
+    /// The daemon serves requests side by side, so a slow one delays no other. Each gets an answer, even if unsent.
+    async fn request(
+        &mut self,
+        Request { tag, method, params }: Request,
+    ) -> Result<Option<ClientError>, Closed> {
+        let sent = self.connection.outgoing.send(method, params).await;
+        match &sent {
+            Ok(id) => drop(self.pending.insert(*id, tag)),
+            Err(error) => self.send(LinkEvent::Answer { tag, outcome: Err(error.clone()) }).await?,
+        }
+        Ok(sent.err())
     }
 
     async fn tick(&mut self) -> Result<(), ClientError> {
