@@ -58,6 +58,9 @@ peer-foreign = { $name } (not in the cluster)
 service-active = active
 service-starting = starting
 service-stopping = stopping
+service-being-started = starting
+service-being-stopped = stopping
+service-being-retried = being tried again
 service-stopped = stopped
 service-stopped-by-operator = kept stopped
 service-failed = failed
@@ -71,6 +74,8 @@ service-exit-reason = “{ $reason }” on { $node }
 health-good = OK
 health-bad = failing
 health-none = pending
+health-unchecked = no check
+health-idle = suspended
 probe-http = HTTP
 probe-tcp = TCP
 probe-systemd = systemd
@@ -337,7 +342,7 @@ done-vip-removed = VIP { $name } removed from all nodes.
 done-service-added = Service { $name } ({ $unit }) added to the cluster.
 service-runs = { $name } is running on { $node }.
 vip-runs = { $name } is active on { $node }.
-start-failed = { $name } is now in the configuration, but does not start: { $why }.
+start-failed = { $name } is configured, but does not start: { $why }.
 start-remedy-vip = { $problem ->
         [no-interface] Choose an address in a network of the nodes, or name the interface.
         [own-address] Choose an address that no node uses.
@@ -347,7 +352,7 @@ start-remedy-vip = { $problem ->
 start-remedy-service = { $problem ->
         [no-such-unit] Install { $unit } on every node
         [unit-masked] Unmask { $unit } on every node
-       *[other] Fix the cause that “journalctl -u { $unit }” shows
+       *[other] Fix the cause that “sfha service logs { $name }” shows
     }, then: sfha service cleanup { $name }
 moving = Moving: services are being stopped, then started on their new node…
 failover-node = { $node } is a node, not a VIP or a service.
@@ -405,7 +410,7 @@ waits-promotion = the copies are being compared before the promotion
 waits-failure-expiry = its failures on { $node } have to expire first
 waits-not-covered = sfha-guard does not cover it there (fencing would shorten the wait)
 waits-old-version = a node runs a version without sfha-guard (upgrade it to shorten the wait)
-done-service-cleaned = Failures of { $name } forgotten; the cluster starts it again.
+done-service-cleaned = Failures of { $name } forgotten. It starts unless an operator stopped it.
 done-service-removed = Service { $name } removed from the cluster.
 done-rotated = { $node } changed its key in { $time }.
 done-rotate-step = { $node }: { $step } ({ $time }).
@@ -1332,7 +1337,7 @@ seen-from = seen from { $node }
 head-quorum = quorum
 head-votes = { $votes }/{ $expected } (min. { $needed })
 head-leader = leader
-head-detection-value = failure detected in { $time } ({ $profile })
+head-detection-value = detection time { $time } ({ $profile })
 outlook-cut-off = This node is cut off: look at the cluster on another node.
 outlook-act = You have to act. Out of service: { $names }.
 outlook-wait = Recovering automatically: { $names }.
@@ -1526,8 +1531,8 @@ notice-rotate-away = Keys can only change with all nodes. Missing: { $nodes }.
 help-keys = KEYS
 help-marks = SYMBOLS
 help-good = normal
-help-warn = changing, or intended
-help-bad = failure
+help-warn = intended, or sfha is handling it
+help-bad = failure; in red: you have to act
 key-up = up
 key-down = down
 key-open = details
@@ -1896,6 +1901,56 @@ no-events = No events.
 section-targets = Modules
 logs-looking = scrolling; Esc to follow
 logs-marked = “{ $filter }” highlighted
+view-service = Service
+pair-check = Check
+pair-volume = Volume
+pair-folders = Folders
+key-service-log = log
+key-sideways = rest of the lines
+key-zoom = enlarge
+key-log-node = other node
+screen-back = Esc back
+screen-too-old = sfha is too old on that node to show logs and containers: upgrade it.
+screen-not-permitted = Logs and containers are for operators (access.operate) and above.
+screen-node-away = { $node } does not answer, so its log cannot be read.
+screen-volume = { $free } free of { $size }
+screen-containers = Containers { $count }
+screen-container-done = finished
+screen-container-exit = exited ({ $code })
+screen-container-state = { $state ->
+        [running] running
+        [starting] starting
+        [unhealthy] unhealthy
+        [restarting] restarting
+        [paused] paused
+        [exited] exited
+       *[other] { $state }
+    }
+screen-copies = Copies
+screen-lag = lag over { $time }: up to { $most }
+screen-failure = Last failure
+screen-failure-at = { $time } on { $node }
+screen-log = { $node ->
+        [no-value] Log of { $name }
+       *[other] Log of { $name } on { $node }
+    }
+screen-log-moved = continued on { $node }
+screen-log-filter = only “{ $filter }”
+screen-log-column = from column { $column }
+screen-log-chosen = chosen node
+screen-log-waiting = Reading the log.
+screen-log-empty = No lines on this node.
+section-site = Site { $site } { $online }/{ $count }
+section-no-site = No site { $online }/{ $count }
+section-site-lines = Lines between the sites
+site-line-up = up
+site-line-lossy = losing packets
+site-line-partly = partly broken
+site-line-relayed = relayed
+site-line-broken = broken
+site-line-silent = no answer
+site-line-rtt = round trip { $time }
+site-line-loss = loss { $share }
 details-check = Check { $name }
 pair-version = Version
 pair-state-version = Configuration
@@ -2020,6 +2075,73 @@ event-difference-of = { $kind ->
         [qdevice] the qdevice
         [stonith] fencing
        *[other] { $kind } { $name }
+    }
+event-difference-field = { $field ->
+        [address] address
+        [interface] interface
+        [prefer] preferred nodes
+        [only] allowed nodes
+        [with] companions
+        [track] tracked interfaces
+        [gateway] gateway
+        [routes] routes
+        [label] label
+        [unit] unit
+        [standby_unit] standby unit
+        [local_data] local data
+        [critical] failover on failure
+        [restarts] restarts
+        [failure_expiry_s] failure expiry
+        [start_timeout_ms] start timeout
+        [stop_timeout_ms] stop timeout
+        [cut_off_timeout_ms] cut-off timeout
+        [replicas-async] asynchronous copies
+        [replicas-min_copies] minimum of copies
+        [replicas-max_lag_ms] lag limit
+        [replicas-volume-folders] replicated folders
+        [replicas-volume-size] volume size
+        [in_sync] copies in sync
+        [rebuild] copies to rebuild
+        [restart] copies to restart
+        [probe-type] type
+        [probe-target] target
+        [probe-url] URL
+        [interval_ms] interval
+        [timeout_ms] timeout
+        [fall] failure threshold
+        [rise] recovery threshold
+        [start_grace_ms] grace period
+        [service] service
+        [vip] VIP
+        [public_key] key
+        [endpoint] endpoint
+        [standby] standby
+        [priority] priority
+        [site] site
+        [maintenance] maintenance
+        [maintenance_until] end of maintenance
+        [profile] profile
+        [failback] failback
+        [auto_remove_after_s] removal delay
+        [mtu] MTU
+        [hosts] host names
+        [secret] secret
+        [certificate] certificate
+        [enabled] activation
+        [dry_run] dry run
+        [levels] levels
+       *[other] setting “{ $key }”
+    }
+event-difference-rule = { $rule ->
+        [colocation] colocation { $names }
+        [order] order { $names }
+        [apart] apart { $names }
+        [group] group { $names }
+       *[other] { $rule } { $names }
+    }
+event-difference-stopped = { $stopped ->
+        [true] { $what } stopped
+       *[other] { $what } started
     }
 event-difference-added = { $what } added
 event-difference-removed = { $what } removed
@@ -2160,7 +2282,7 @@ about-maintenance-on = Failovers, starts and stops are suspended on the whole cl
 about-maintenance-off = sfha manages the cluster's resources again.
 about-vip-add = The cluster keeps this address active on one node at a time.
 about-service-add = The cluster keeps this systemd unit active on one node at a time.
-about-service-cleanup = The cluster forgets the service's failures and starts it where it belongs.
+about-service-cleanup = The cluster forgets the service's failures, so any node may try again.
 about-service-stop = It stays stopped on all nodes until you start it.
 about-service-start = Starts a service that an operator has stopped.
 about-service-restart = It stops and starts again on the same node.
@@ -2180,7 +2302,7 @@ plan-vip-add = { $address } is activated on one node, once all nodes have record
 plan-service-add = { $unit } starts on one node and stops on the others.
 plan-service-with = { $unit } starts after { $name }, on the same node, and stops on the others.
 plan-service-unit = { $unit } must be installed on every node. It will no longer start at boot.
-plan-service-cleanup = { $name } is started again where it belongs.
+plan-service-cleanup = { $name } is started again, unless an operator stopped it.
 plan-service-stop = { $name } will stop, after the services that need it.
 plan-service-start = { $name } will start.
 plan-service-restart = { $name } will restart, along with the services that need it.

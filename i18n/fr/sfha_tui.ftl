@@ -58,8 +58,11 @@ peer-stale = déconnecté
 peer-never = jamais vu
 peer-foreign = { $name } (hors cluster)
 service-active = actif
-service-starting = démarre
+service-starting = démarrage
 service-stopping = s’arrête
+service-being-started = démarrage en cours
+service-being-stopped = arrêt en cours
+service-being-retried = nouvel essai en cours
 service-stopped = arrêté
 service-stopped-by-operator = arrêt demandé
 service-failed = en échec
@@ -73,6 +76,8 @@ service-exit-reason = « { $reason } » sur { $node }
 health-good = OK
 health-bad = en échec
 health-none = en attente
+health-unchecked = aucun contrôle
+health-idle = suspendu
 probe-http = HTTP
 probe-tcp = TCP
 probe-systemd = systemd
@@ -268,16 +273,16 @@ interface-auto = auto
 
 fact-cluster = Cluster
 fact-quorum = Quorum
-survives = Tolérance : { $count ->
-        [0] aucune panne de nœud
-        [one] { $count } panne de nœud
-       *[other] { $count } pannes de nœud
+survives = { $count ->
+        [0] Ne tolère aucune panne de nœud
+        [one] Tolère { $count } panne de nœud
+       *[other] Tolère { $count } pannes de nœud
     }
 survives-site = { $nodes } ou la perte d’un site
-survives-more = Tolérance : { $count ->
-        [0] aucune autre panne de nœud
-        [one] { $count } autre panne de nœud
-       *[other] { $count } autres pannes de nœud
+survives-more = { $count ->
+        [0] Ne tolère aucune autre panne de nœud
+        [one] Tolère { $count } autre panne de nœud
+       *[other] Tolère { $count } autres pannes de nœud
     }
 safety-no-fencing = sans fencing
 safety-dry-run = fencing simulé
@@ -363,7 +368,7 @@ start-remedy-vip = { $problem ->
 start-remedy-service = { $problem ->
         [no-such-unit] Installez { $unit } sur chaque nœud
         [unit-masked] Démasquez { $unit } sur chaque nœud
-       *[other] Corrigez la cause indiquée par « journalctl -u { $unit } »
+       *[other] Corrigez la cause indiquée par « sfha service logs { $name } »
     }, puis : sfha service cleanup { $name }
 moving = Bascule en cours : les services s’arrêtent, puis redémarrent sur leur nouveau nœud…
 failover-node = { $node } est un nœud, pas une VIP ni un service.
@@ -421,7 +426,7 @@ waits-promotion = comparaison des copies en cours avant la promotion
 waits-failure-expiry = ses échecs sur { $node } doivent d’abord expirer
 waits-not-covered = sfha-guard ne le couvre pas sur ce nœud (le fencing réduirait l’attente)
 waits-old-version = un nœud exécute une version sans sfha-guard (mettez-le à jour pour réduire l’attente)
-done-service-cleaned = Échecs de { $name } oubliés ; le cluster le redémarre.
+done-service-cleaned = Échecs de { $name } oubliés. Il démarre, sauf arrêt demandé.
 done-service-removed = Service { $name } retiré du cluster.
 done-rotated = { $node } a changé de clé en { $time }.
 done-rotate-step = { $node } : { $step } ({ $time }).
@@ -1348,7 +1353,7 @@ seen-from = vu de { $node }
 head-quorum = quorum
 head-votes = { $votes }/{ $expected } (min. { $needed })
 head-leader = leader
-head-detection-value = panne détectée en { $time } ({ $profile })
+head-detection-value = délai de détection { $time } ({ $profile })
 outlook-cut-off = Ce nœud est isolé : regardez l’état du cluster sur un autre nœud.
 outlook-act = Intervention requise. Hors service : { $names }.
 outlook-wait = Reprise automatique en cours : { $names }.
@@ -1539,8 +1544,8 @@ notice-rotate-away = Changer les clés exige tous les nœuds. Absents : { $node
 help-keys = TOUCHES
 help-marks = SYMBOLES
 help-good = normal
-help-warn = transition, ou état voulu
-help-bad = panne
+help-warn = état voulu, ou reprise en cours
+help-bad = panne ; en rouge, intervenez
 key-up = monter
 key-down = descendre
 key-open = détails
@@ -1910,6 +1915,56 @@ no-events = Aucun événement.
 section-targets = Modules
 logs-looking = défilement ; Échap pour suivre
 logs-marked = « { $filter } » surligné
+view-service = Service
+pair-check = Contrôle
+pair-volume = Volume
+pair-folders = Dossiers
+key-service-log = journal
+key-sideways = suite des lignes
+key-zoom = agrandir
+key-log-node = autre nœud
+screen-back = Échap retour
+screen-too-old = Journal et conteneurs indisponibles : mettez sfha à jour sur ce nœud.
+screen-not-permitted = Journal et conteneurs sont réservés aux opérateurs (access.operate).
+screen-node-away = { $node } ne répond pas : son journal est inaccessible.
+screen-volume = { $free } libres sur { $size }
+screen-containers = Conteneurs { $count }
+screen-container-done = terminé
+screen-container-exit = arrêté (code { $code })
+screen-container-state = { $state ->
+        [running] actif
+        [starting] démarrage
+        [unhealthy] contrôle en échec
+        [restarting] redémarrage
+        [paused] en pause
+        [exited] arrêté
+       *[other] { $state }
+    }
+screen-copies = Copies
+screen-lag = retard sur { $time } : { $most } au plus
+screen-failure = Dernier échec
+screen-failure-at = { $time } sur { $node }
+screen-log = { $node ->
+        [no-value] Journal de { $name }
+       *[other] Journal de { $name } sur { $node }
+    }
+screen-log-moved = suite sur { $node }
+screen-log-filter = filtre « { $filter } »
+screen-log-column = dès la colonne { $column }
+screen-log-chosen = nœud choisi
+screen-log-waiting = Lecture du journal en cours.
+screen-log-empty = Aucune ligne sur ce nœud.
+section-site = Site { $site } { $online }/{ $count }
+section-no-site = Sans site { $online }/{ $count }
+section-site-lines = Liaisons entre les sites
+site-line-up = établie
+site-line-lossy = instable
+site-line-partly = coupée en partie
+site-line-relayed = relayée
+site-line-broken = coupée
+site-line-silent = sans réponse
+site-line-rtt = aller-retour { $time }
+site-line-loss = pertes { $share }
 details-check = Contrôle { $name }
 pair-version = Version
 pair-state-version = Configuration
@@ -2035,12 +2090,79 @@ event-difference-of = { $kind ->
         [stonith] du fencing
        *[other] de { $kind } { $name }
     }
+event-difference-field = { $field ->
+        [address] adresse
+        [interface] interface
+        [prefer] nœuds préférés
+        [only] nœuds autorisés
+        [with] ressources associées
+        [track] interfaces surveillées
+        [gateway] passerelle
+        [routes] routes
+        [label] étiquette
+        [unit] unité
+        [standby_unit] unité de secours
+        [local_data] données locales
+        [critical] bascule sur échec
+        [restarts] redémarrages
+        [failure_expiry_s] délai d’oubli des échecs
+        [start_timeout_ms] délai de démarrage
+        [stop_timeout_ms] délai d’arrêt
+        [cut_off_timeout_ms] délai d’isolement
+        [replicas-async] copies asynchrones
+        [replicas-min_copies] minimum de copies
+        [replicas-max_lag_ms] retard maximal
+        [replicas-volume-folders] dossiers répliqués
+        [replicas-volume-size] taille du volume
+        [in_sync] copies à jour
+        [rebuild] copies à reconstruire
+        [restart] copies à redémarrer
+        [probe-type] type
+        [probe-target] cible
+        [probe-url] URL
+        [interval_ms] intervalle
+        [timeout_ms] délai de réponse
+        [fall] seuil d’échec
+        [rise] seuil de rétablissement
+        [start_grace_ms] délai de grâce
+        [service] service
+        [vip] VIP
+        [public_key] clé
+        [endpoint] endpoint
+        [standby] veille
+        [priority] priorité
+        [site] site
+        [maintenance] maintenance
+        [maintenance_until] fin de la maintenance
+        [profile] profil
+        [failback] retour automatique
+        [auto_remove_after_s] délai de retrait automatique
+        [mtu] MTU
+        [hosts] noms d’hôtes
+        [secret] secret
+        [certificate] certificat
+        [enabled] activation
+        [dry_run] mode simulé
+        [levels] niveaux
+       *[other] réglage « { $key } »
+    }
+event-difference-rule = { $rule ->
+        [colocation] de colocation { $names }
+        [order] d’ordre { $names }
+        [apart] de séparation { $names }
+        [group] de groupe { $names }
+       *[other] { $rule } { $names }
+    }
+event-difference-stopped = { $stopped ->
+        [true] arrêt { $what }
+       *[other] démarrage { $what }
+    }
 event-difference-added = ajout { $what }
 event-difference-removed = retrait { $what }
-event-difference-from-to = { $field } { $what } passe de { $from } à { $to }
-event-difference-set = { $field } { $what } passe à { $to }
-event-difference-unset = { $field } { $what } effacé (ancienne valeur : { $from })
-event-difference-hidden = { $field } { $what } modifié
+event-difference-from-to = { $field } { $what } (de { $from } à { $to })
+event-difference-set = { $field } { $what } (désormais { $to })
+event-difference-unset = { $field } { $what } (sans valeur, auparavant { $from })
+event-difference-hidden = { $field } { $what }
 event-difference-more = { $count ->
         [one] { $count } autre changement
        *[other] { $count } autres changements
@@ -2174,7 +2296,7 @@ about-maintenance-on = Bascules, démarrages et arrêts sont suspendus sur tout 
 about-maintenance-off = sfha gère de nouveau les ressources du cluster.
 about-vip-add = Le cluster garde cette adresse active sur un seul nœud à la fois.
 about-service-add = Le cluster garde cette unité systemd active sur un seul nœud à la fois.
-about-service-cleanup = Le cluster oublie les échecs du service et le démarre là où est sa place.
+about-service-cleanup = Le cluster oublie les échecs du service : chaque nœud peut réessayer.
 about-service-stop = Il reste arrêté sur tous les nœuds jusqu’à ce que vous le démarriez.
 about-service-start = Démarre un service arrêté par un opérateur.
 about-service-restart = Il s’arrête puis redémarre sur le même nœud.
@@ -2194,7 +2316,7 @@ plan-vip-add = { $address } est activée sur un nœud, une fois la demande enreg
 plan-service-add = { $unit } démarre sur un nœud et s’arrête sur les autres.
 plan-service-with = { $unit } démarre après { $name }, sur le même nœud, et s’arrête sur les autres.
 plan-service-unit = { $unit } doit être installée sur chaque nœud. Elle ne démarrera plus avec la machine.
-plan-service-cleanup = { $name } redémarre là où est sa place.
+plan-service-cleanup = { $name } redémarre, sauf arrêt demandé par un opérateur.
 plan-service-stop = { $name } sera arrêté, après les services qui en dépendent.
 plan-service-start = { $name } sera démarré.
 plan-service-restart = { $name } sera redémarré, avec les services qui en dépendent.

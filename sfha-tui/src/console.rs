@@ -129,7 +129,12 @@ impl Console {
                     if matches!(event, LinkEvent::Lost(_)) {
                         self.app.feed.membership = host::membership(&self.socket);
                     }
-                    self.app.update(Msg::Received(event, Timestamp::now()))
+                    let is_status = matches!(event, LinkEvent::Status(_));
+                    let effects = self.app.update(Msg::Received(event, Timestamp::now()));
+                    if is_status && !self.app.feed.has_news && effects.is_empty() {
+                        continue;
+                    }
+                    effects
                 }
                 Some(answer) = self.answers_rx.recv() => self.app.update(answer),
                 _ = seconds.tick() => self.app.update(Msg::Tick(Timestamp::now())),

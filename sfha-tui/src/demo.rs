@@ -6,7 +6,7 @@
 //! ```
 //!
 //! Invented are the mesh, the load, and what a daemon does apart from its core: tokens, new keys, tests of fencing
-//! devices.
+//! devices, and the logs, containers and copies of services.
 
 use std::time::Duration;
 
@@ -21,6 +21,7 @@ mod log;
 mod mesh;
 mod requests;
 mod rotation;
+mod services;
 mod start;
 mod world;
 

@@ -11,6 +11,7 @@ mod events;
 mod feed;
 mod incident;
 pub mod keymap;
+mod lags;
 mod lists;
 mod logs;
 mod look;
@@ -18,16 +19,21 @@ mod msg;
 mod nav;
 mod rates;
 mod selection;
+mod service;
+mod service_log;
 mod wizard;
 
 pub use events::{Event, Events, Topic};
 pub use feed::{Feed, Link};
 pub use incident::{Incident, Trouble};
+pub use lags::Lags;
 pub use logs::{Logs, prepare as prepare_logs, record};
 pub use look::{Look, Palette};
 pub use msg::{Effect, Msg, UnitAction};
 pub use nav::{Item, Navigation, Pane, Popup, View};
 pub use rates::{Rates, Sample};
+pub use service::{ServiceScreen, Zoom};
+pub use service_log::LogEntry;
 pub use wizard::{Field, Invite, Kind, Stage, Wizard, Wizards};
 
 /// Seconds that a notice stays on the screen.
@@ -49,6 +55,7 @@ pub struct App {
     pub feed: Feed,
     pub wizards: Wizards,
     pub logs: Logs,
+    pub service: ServiceScreen,
     pub notice: Option<Notice>,
     pub now: Timestamp,
     pub zone: TimeZone,
@@ -67,6 +74,7 @@ impl App {
             feed,
             wizards,
             logs: Logs::default(),
+            service: ServiceScreen::default(),
             notice: None,
             now,
             zone,
@@ -80,7 +88,11 @@ impl App {
     pub fn update(&mut self, msg: Msg) -> Vec<Effect> {
         let in_review = self.wizards.in_review();
         match msg {
-            Msg::Tick(now) => self.tick(now),
+            Msg::Tick(now) => {
+                self.tick(now);
+                self.feed.tick(now);
+                self.poll_service();
+            }
             Msg::Received(event, now) => {
                 self.tick(now);
                 self.receive(event);
@@ -112,9 +124,13 @@ impl App {
                 self.nav.search = Some(Input::new(self.nav.list(self.nav.view).filter.clone()));
             }
             Msg::Pane if self.wizards.open.is_some() => self.switch_peer_view(),
+            Msg::Pane if self.nav.view == View::Service => self.service.next_zoom(),
             Msg::Pane => {
                 self.nav.pane = if self.nav.pane == Pane::Peer { Pane::Matrix } else { Pane::Peer };
             }
+            Msg::ServiceLog => self.open_service(Zoom::Log),
+            Msg::LogNode => self.next_log_node(),
+            Msg::Sideways(steps) => self.service.log.shift_by(steps),
             Msg::Log(event) => self.logs.transition(event),
             Msg::Topic(by) => {
                 self.feed.events.next_topic(by);
@@ -164,12 +180,18 @@ impl App {
             LinkEvent::Lost(error) => self.feed.lost(error.into(), self.now),
             LinkEvent::Status(status) => {
                 let old = self.feed.set_status(*status, self.now);
-                self.keep_selection();
+                if self.feed.has_news {
+                    self.keep_selection();
+                    self.poll_service();
+                }
                 if let Some(old) = old.filter(|_| self.wizards.open.is_some()) {
                     self.simulate_again(&old);
                 }
             }
-            LinkEvent::Mesh(mesh) => self.feed.set_mesh(*mesh, self.now),
+            LinkEvent::Mesh(mesh) => {
+                self.feed.set_mesh(*mesh, self.now);
+                self.keep_selection();
+            }
             LinkEvent::Happened(events) => {
                 events.iter().for_each(|event| self.feed.events.insert(event));
                 if self.nav.view == View::Events {
@@ -179,6 +201,9 @@ impl App {
             LinkEvent::Log(line) => {
                 self.logs.count += 1;
                 self.out.push(Effect::Record(line));
+            }
+            LinkEvent::Answer { tag, outcome } if ServiceScreen::has_tag(tag) => {
+                self.service.answered(tag, outcome)
             }
             LinkEvent::Progress { tag, progress } => self.progress(tag, progress),
             LinkEvent::Answer { tag, outcome } => self.answer(tag, outcome),

@@ -39,6 +39,8 @@ mod popup;
 mod readiness;
 mod resources;
 mod sections;
+mod service;
+mod sites;
 mod theme;
 mod welcome;
 mod why;
@@ -82,6 +84,7 @@ pub fn draw(app: &App, frame: &mut Frame<'_>) -> Spots {
             Some(found) => incident::draw(app, frame, body, &found, &mut spots),
             None => overview::draw(app, frame, body, &mut spots),
         },
+        View::Service => service::draw(app, frame, body),
         View::Mesh => mesh::draw(app, frame, body, &mut spots),
         View::Resources => resources::draw(app, frame, body, &mut spots),
         View::Nodes => nodes::draw(app, frame, body, &mut spots),

@@ -1,4 +1,4 @@
-//! The made-up mesh between the nodes: all paths are direct, and node3 is at another site.
+//! The made-up mesh between the nodes: all paths are direct, and one site is far from the others.
 
 use jiff::SignedDuration;
 use sfha_core::NodeId;
@@ -7,7 +7,7 @@ use sfha_core::state::mesh::KEEPALIVE_S;
 use sfha_proto::SCHEMA;
 use sfha_proto::mesh::{Backend, EndpointProblem, MeshStatus, PairStatus, PeerState, PeerStatus};
 
-use super::start::endpoint;
+use super::start::{FAR_SITE, endpoint, site};
 use super::world::{HERE, World};
 
 /// Seconds between two WireGuard handshakes.
@@ -78,7 +78,11 @@ impl World {
     /// All times vary a little.
     fn rtt(&self, from: NodeId, to: NodeId) -> f64 {
         let wave = (self.now.as_second() as f64 / 5.0 + f64::from(from * 3 + to)).sin();
-        let ms = if [from, to].contains(&3) { 24.3 + 2.0 * wave } else { 0.8 + 0.15 * wave };
+        let ms = if (site(from) == FAR_SITE) != (site(to) == FAR_SITE) {
+            24.3 + 2.0 * wave
+        } else {
+            0.8 + 0.15 * wave
+        };
         (ms * 1000.0).round() / 1000.0
     }
 }

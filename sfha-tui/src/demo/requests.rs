@@ -127,6 +127,8 @@ impl World {
                 let (command, id) = self.make_token(&decode(params)?)?;
                 return Ok(Next::propose(command, Answer::Token(id)));
             }
+            Asked::ServiceLogs(params) => return now(self.service_log(decode(params)?)?),
+            Asked::ServiceInspect(params) => return now(self.inspect(&decode(params)?.name)?),
             Asked::MeshTokens => return now(self.tokens()),
             Asked::MeshRotateKeys(params) => {
                 return self.begin_rotation(tag, &decode(params)?).map(|()| Next::Later);

@@ -16,6 +16,9 @@ const SERVICE_MS: u64 = 200;
 /// Time that a fencing device takes to answer.
 const DEVICE_MS: u64 = 600;
 
+/// The two other sites are near each other.
+pub const FAR_SITE: &str = "milan";
+
 /// Size of the simulated cluster: three nodes, or the largest cluster that the console is made for (sixteen nodes, a
 /// hundred VIPs, two hundred services). The values have no comments, since clap would show them.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
@@ -40,7 +43,8 @@ pub fn state(size: Size) -> ClusterState {
         add_vip(&mut state, name, address, Some("eth0"), node);
     }
     add_service(&mut state, "nginx", "nginx.service", "web");
-    add_service(&mut state, "postgres", "postgresql.service", "db");
+    add_service(&mut state, "postgres", "postgresql@15-main.service", "db");
+    add_service(&mut state, "wiki", "sfha-compose@srv.wiki.service", "mail");
     let http = Probe::Http { url: "http://192.0.2.80/".to_owned(), status: None, body: None, ca_file: None };
     state.checks.insert("web-http".to_owned(), check(http, "nginx"));
     let tcp = Probe::Tcp { target: "[2001:db8:77::5]:5432".to_owned() };
@@ -50,7 +54,7 @@ pub fn state(size: Size) -> ClusterState {
             let address = format!("198.51.100.{number}/24");
             add_vip(&mut state, &format!("vip{number}"), &address, None, number % 16 + 1);
         }
-        for number in 3..=200 {
+        for number in 4..=200 {
             let (name, vip) = (format!("service{number}"), format!("vip{}", number / 3 + 3));
             add_service(&mut state, &name, &format!("{name}.service"), &vip);
         }
@@ -68,8 +72,13 @@ fn node(id: NodeId) -> Node {
     Node {
         public_key: Some(key(u64::from(id))),
         endpoint: Some(endpoint(id)),
+        site: Some(site(id).to_owned()),
         ..Node::new(format!("node{id}"), address.into())
     }
+}
+
+pub fn site(id: NodeId) -> &'static str {
+    [FAR_SITE, "paris", "ivry"][id as usize % 3]
 }
 
 pub fn endpoint(id: NodeId) -> String {

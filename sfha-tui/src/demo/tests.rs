@@ -69,7 +69,7 @@ fn a_failed_check_is_reported_and_moves_nothing() {
     let nginx = status.services.iter().find(|service| service.name == "nginx").unwrap();
     assert_eq!((nginx.healthy, nginx.failures, nginx.state.as_str()), (Some(false), 1, "active"));
     pass_until(&mut world, &mut now, 15);
-    assert!(world.status().services.iter().all(|service| service.healthy == Some(true)));
+    assert!(world.status().health.iter().all(|check| check.healthy == Some(true)));
     assert_eq!(placement(&world.status()), before);
 }
 

@@ -41,7 +41,7 @@ const AGREEMENT_TIME: Duration = Duration::from_millis(30);
 pub struct World {
     pub group: Group,
     /// The wall-clock time, and that of the group, when the demo started.
-    started: (Timestamp, Time),
+    pub started: (Timestamp, Time),
     pub now: Timestamp,
     last_report: Timestamp,
     /// The part of the cycle in which a node is lost.
@@ -62,7 +62,7 @@ pub struct World {
     /// Makes the events, with the code of the daemon.
     tracker: Tracker,
     /// The last status that the log and the history know.
-    seen: Arc<ClusterStatus>,
+    pub seen: Arc<ClusterStatus>,
 }
 
 impl World {
@@ -165,12 +165,14 @@ impl World {
         let count = |number: usize| u32::try_from(number).unwrap_or(u32::MAX);
         let (peers, connected) = (count(members.clone().count()), count(connected.count()));
         let uptime_s = u64::try_from(self.now.as_second() - self.started.0.as_second()).unwrap_or(0);
+        let mut status = status(&self.group);
+        super::services::add_copies(&mut status, self.state(), self.now);
         ClusterStatus {
             mesh: MeshSummary { enabled: true, peers, connected },
             fencing: self.core().fencing().summary(Some(self.group.now())),
             load: Some(Load { cpu: Some(0.002), memory_bytes: Some(5_120_000), uptime_s: uptime_s + 11_520 }),
             mesh_detail: Some(mesh),
-            ..status(&self.group)
+            ..status
         }
     }
 

@@ -9,9 +9,11 @@ use sfha_proto::config::FileState;
 use sfha_proto::fencing::{FencingPhase, FencingSummary};
 use sfha_proto::readiness::{NotReady, Obstacle};
 use sfha_proto::safety::SinglePointCause;
-use sfha_proto::status::{ClusterStatus, DiskFault, MissingVote, Phase, ServiceState, VipState};
+use sfha_proto::status::{
+    ClusterStatus, DiskFault, MissingVote, Phase, ResourceProblem, ServiceState, ServiceStatus, VipState,
+};
 
-use crate::text::words::{self, Tone};
+use crate::text::words::{self, Tone, urgency};
 use crate::text::{format, t};
 
 /// A problem, or something unusual.
@@ -19,6 +21,8 @@ use crate::text::{format, t};
 pub struct Concern {
     /// [`Tone::Bad`] or [`Tone::Warn`].
     pub tone: Tone,
+    /// Monitoring reports an outage as critical, whether or not the cluster ends it by itself.
+    pub is_critical: bool,
     pub text: String,
     pub about: About,
 }
@@ -46,7 +50,7 @@ pub fn concerns(status: &ClusterStatus) -> Vec<Concern> {
     vips(status, &mut found);
     others(status, &mut found);
     next_failure(status, &mut found);
-    found.sort_by_key(|concern| std::cmp::Reverse(concern.tone));
+    found.sort_by_key(|concern| std::cmp::Reverse((concern.tone, concern.is_critical)));
     found
 }
 
@@ -74,8 +78,12 @@ pub fn risks(status: &ClusterStatus) -> Vec<String> {
 /// All problems, then the risks.
 pub fn concerns_and_risks(status: &ClusterStatus) -> Vec<Concern> {
     let risks = risks(status).into_iter();
-    let risks =
-        risks.map(|text| Concern { tone: Tone::Warn, text: text.replace('\n', " "), about: About::Cluster });
+    let risks = risks.map(|text| Concern {
+        tone: Tone::Warn,
+        is_critical: false,
+        text: text.replace('\n', " "),
+        about: About::Cluster,
+    });
     concerns(status).into_iter().chain(risks).collect()
 }
 
@@ -99,7 +107,7 @@ fn fencing_gap(status: &ClusterStatus) -> Option<String> {
 }
 
 fn push(found: &mut Vec<Concern>, about: &About, tone: Tone, text: String) {
-    found.push(Concern { tone, text, about: about.clone() });
+    found.push(Concern { tone, is_critical: tone == Tone::Bad, text, about: about.clone() });
 }
 
 fn group(status: &ClusterStatus, found: &mut Vec<Concern>) {
@@ -230,15 +238,18 @@ fn vips(status: &ClusterStatus, found: &mut Vec<Concern>) {
         }
         match words::vip_problem(vip) {
             Some(why) => {
-                push(
-                    found,
-                    &about,
-                    Tone::Bad,
-                    t!("concern-vip-problem", name = name, state = state, why = why),
-                );
+                let text = t!("concern-vip-problem", name = name, state = state, why = why);
+                found.push(Concern { tone: tone.max(Tone::Warn), is_critical: true, text, about });
             }
             None if vip.state != VipState::Active => {
-                push(found, &about, tone, t!("concern-vip", name = name, state = state));
+                let is_critical =
+                    matches!(vip.state, VipState::Stopped | VipState::Failed | VipState::Conflict);
+                found.push(Concern {
+                    tone,
+                    is_critical,
+                    text: t!("concern-vip", name = name, state = state),
+                    about,
+                });
             }
             None => {
                 let holder = vip.holder.as_deref().unwrap_or_default();
@@ -256,6 +267,27 @@ fn vips(status: &ClusterStatus, found: &mut Vec<Concern>) {
     }
 }
 
+/// That a service is not active, or has a problem.
+fn of_service(service: &ServiceStatus, status: &ClusterStatus) -> Option<Concern> {
+    let (name, state) = (service.name.as_str(), || words::service_phrase(service, status));
+    let text = match words::service_problem(service) {
+        _ if service.stopped && service.state == ServiceState::Stopped => t!("concern-stopped", name = name),
+        Some(why) => t!("concern-service-problem", name = name, state = state(), why = why),
+        None if service.state == ServiceState::Active => return None,
+        None => match words::waiting::service(service, Timestamp::now()) {
+            Some(waits) => format!("{waits}."),
+            None => t!("concern-service", name = name, state = state()),
+        },
+    };
+    let is_critical = match service.state {
+        ServiceState::Active => service.problem == Some(ResourceProblem::WritesWait),
+        ServiceState::Stopped => !service.stopped,
+        _ => service.state == ServiceState::Failed,
+    };
+    let tone = words::service(service, status).0.max(Tone::Warn);
+    Some(Concern { tone, is_critical, text, about: About::Service(name.to_owned()) })
+}
+
 fn others(status: &ClusterStatus, found: &mut Vec<Concern>) {
     let mesh = &status.mesh;
     if mesh.enabled && mesh.connected < mesh.peers {
@@ -269,33 +301,8 @@ fn others(status: &ClusterStatus, found: &mut Vec<Concern>) {
     for service in
         status.services.iter().filter(|it| !(words::is_cut_off(status) && it.state == ServiceState::Stopped))
     {
-        let (tone, state) = words::service(service, status);
-        let (name, about) = (service.name.as_str(), About::Service(service.name.clone()));
-        match words::service_problem(service) {
-            _ if service.stopped && service.state == ServiceState::Stopped => {
-                push(found, &about, tone, t!("concern-stopped", name = name));
-            }
-            Some(why) => {
-                let tone = if tone == Tone::Good { Tone::Warn } else { tone };
-                push(
-                    found,
-                    &about,
-                    tone,
-                    t!("concern-service-problem", name = name, state = state, why = why),
-                );
-            }
-            None if tone != Tone::Good => {
-                let waits = words::waiting::service(service, Timestamp::now());
-                let text = waits.map(|waits| format!("{waits}."));
-                push(
-                    found,
-                    &about,
-                    tone,
-                    text.unwrap_or_else(|| t!("concern-service", name = name, state = state)),
-                );
-            }
-            None => {}
-        }
+        let about = About::Service(service.name.clone());
+        found.extend(of_service(service, status));
         for text in words::remains::sentences(service) {
             push(found, &about, Tone::Bad, text);
         }
@@ -325,17 +332,17 @@ fn others(status: &ClusterStatus, found: &mut Vec<Concern>) {
         let failing = check.nodes.iter().filter(|(_, healthy)| **healthy == Some(false));
         let nodes = failing.map(|(node, _)| node.as_str()).collect::<Vec<_>>().join(", ");
         let nodes = if nodes.is_empty() { "no-value" } else { &nodes };
-        push(
-            found,
-            &About::Check(check.name.clone()),
-            Tone::Bad,
-            t!("concern-health", name = check.name.as_str(), nodes = nodes),
-        );
+        found.push(Concern {
+            tone: urgency::failed_check(check, status),
+            is_critical: true,
+            text: t!("concern-health", name = check.name.as_str(), nodes = nodes),
+            about: About::Check(check.name.clone()),
+        });
     }
     if status.config_file == Some(FileState::Invalid) {
         push(found, &About::Cluster, Tone::Warn, t!("concern-config", node = status.node.as_str()));
     }
-    fencing(&status.fencing, found);
+    fencing(status, found);
 }
 
 /// The status in which a node is ready although a takeover would leave data behind.
@@ -412,12 +419,14 @@ fn waiting_fencing(fencing: &FencingSummary, found: &mut Vec<Concern>) {
     }
 }
 
-fn fencing(fencing: &FencingSummary, found: &mut Vec<Concern>) {
+fn fencing(status: &ClusterStatus, found: &mut Vec<Concern>) {
+    let fencing = &status.fencing;
     let under_way: Vec<&str> =
         fencing.pending.iter().map(String::as_str).filter(|name| !has_failed(fencing, name)).collect();
     if let Some(first) = under_way.first() {
         let text = t!("concern-fencing", names = under_way.join(", "));
-        push(found, &About::Node((*first).to_owned()), Tone::Bad, text);
+        let tone = if urgency::is_fencing_stuck(status) { Tone::Bad } else { Tone::Warn };
+        found.push(Concern { tone, is_critical: true, text, about: About::Node((*first).to_owned()) });
     }
     if !fencing.alerts.is_empty() {
         let alerted: BTreeSet<&str> = fencing.alerts.iter().map(|alert| alert.node.as_str()).collect();

@@ -7,7 +7,20 @@ pub fn visible(text: &str) -> String {
     escaped(text, |_| false)
 }
 
-/// The same for a whole output, which keeps its lines and the colours.
+/// A line of another program's log. Its colours are dropped, since their escapes would hide the text.
+pub fn log_text(text: &str) -> String {
+    let mut parts = text.trim_end().split("\x1b[");
+    let mut plain = parts.next().unwrap_or_default().to_owned();
+    for part in parts {
+        match part.trim_start_matches(|c: char| c.is_ascii_digit() || c == ';').strip_prefix('m') {
+            Some(rest) => plain.push_str(rest),
+            None => plain.extend(["\x1b[", part]),
+        }
+    }
+    visible(&plain.replace('\t', "    "))
+}
+
+/// [`visible`] for a whole output, which keeps its lines and the colours.
 pub fn harmless(text: &str) -> String {
     const KEPT: [&str; 9] =
         ["\n", "\r\n", "\t", "\x1b[0m", "\x1b[1m", "\x1b[2m", "\x1b[31m", "\x1b[32m", "\x1b[33m"];

@@ -13,7 +13,7 @@ use crate::text::{format, t};
 pub fn phase(phase: Option<FencingPhase>) -> (Tone, String) {
     match phase {
         None => (Tone::Dim, t!("fencing-none")),
-        Some(FencingPhase::Suspected) => (Tone::Bad, t!("fencing-suspected")),
+        Some(FencingPhase::Suspected) => (Tone::Warn, t!("fencing-suspected")),
         Some(FencingPhase::Delayed) => (Tone::Warn, t!("fencing-delayed")),
         Some(FencingPhase::Fencing) => (Tone::Warn, t!("fencing-fencing")),
         Some(FencingPhase::Verifying) => (Tone::Warn, t!("fencing-verifying")),

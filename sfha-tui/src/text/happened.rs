@@ -2,7 +2,7 @@
 
 use jiff::Timestamp;
 use jiff::tz::TimeZone;
-use sfha_proto::history::{Author, Difference, Edit, EventKind, HistoryEvent, Level};
+use sfha_proto::history::{Author, EventKind, HistoryEvent, Level};
 use sfha_proto::readiness::Obstacle;
 use sfha_proto::replication::CopyWarning;
 
@@ -13,6 +13,8 @@ use crate::text::paint::Paint;
 use crate::text::t;
 use crate::text::words::copies;
 use crate::text::words::{self, Tone, carrier};
+
+mod difference;
 
 /// Most differences that a sentence lists. `--json` has more.
 const MAX_DIFFERENCES: usize = 5;
@@ -50,29 +52,11 @@ fn author(by: &Author) -> String {
 }
 
 fn differences(event: &HistoryEvent) -> String {
-    let mut listed: Vec<String> = event.changes.iter().take(MAX_DIFFERENCES).map(difference).collect();
+    let mut listed: Vec<String> =
+        event.changes.iter().take(MAX_DIFFERENCES).map(difference::phrase).collect();
     let more = (event.changes.len() - listed.len()).saturating_add(event.more_changes.unwrap_or(0));
     listed.extend((more > 0).then(|| t!("event-difference-more", count = more)));
     t!("event-config-differences", differences = listed.join(", "))
-}
-
-fn difference(difference: &Difference) -> String {
-    let Difference { kind, name, action, field, from, to } = difference;
-    let what = t!("event-difference-of", kind = kind.as_str(), name = name.as_deref().unwrap_or_default());
-    let field = field.as_deref().unwrap_or_default();
-    let with = |value: Option<&str>| value.map_or_else(|| what.clone(), |value| format!("{what} ({value})"));
-    match (action, from.as_deref(), to.as_deref()) {
-        (Edit::Added, _, value) => t!("event-difference-added", what = with(value)),
-        (Edit::Removed, value, _) => t!("event-difference-removed", what = with(value)),
-        (Edit::Changed, Some(from), Some(to)) => {
-            t!("event-difference-from-to", field = field, what = what, from = from, to = to)
-        }
-        (Edit::Changed, None, Some(to)) => t!("event-difference-set", field = field, what = what, to = to),
-        (Edit::Changed, Some(from), None) => {
-            t!("event-difference-unset", field = field, what = what, from = from)
-        }
-        (Edit::Changed, None, None) => t!("event-difference-hidden", field = field, what = what),
-    }
 }
 
 /// `no-value` selects a sentence without the value.
@@ -330,7 +314,7 @@ mod tests {
         assert_eq!(
             sentence(&changed),
             "Configuration changed: peer laptop (10.100.0.9) added, token k7 removed, profile of the cluster changed \
-             from lan to wan, label of VIP web set to \\u000A\\u001B[31m, webhook.fence_url of fencing changed, 3 more \
+             from lan to wan, label of VIP web set to \\u000A\\u001B[31m, setting “webhook.fence_url” of fencing changed, 3 more \
              changes. By alice (as root) on n2. Seen by n1."
         );
         i18n::set(Lang::French);

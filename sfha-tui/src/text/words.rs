@@ -10,6 +10,7 @@ use sfha_proto::status::{
     ResourceProblem, ServiceState, ServiceStatus, StandbyUnitState, VipState, VipStatus,
 };
 
+use crate::text::escape::visible;
 use crate::text::{format, t};
 
 pub mod carrier;
@@ -21,6 +22,7 @@ pub mod readiness;
 pub mod remains;
 pub mod safety;
 pub mod start;
+pub mod urgency;
 pub mod waiting;
 
 pub use problems::{check_error, device_problem, lack, problem};
@@ -34,7 +36,7 @@ pub enum Tone {
     Dim,
     /// In progress, or intended.
     Warn,
-    /// Broken.
+    /// An operator has to act.
     Bad,
 }
 
@@ -110,16 +112,17 @@ pub fn roles(node: &NodeStatus, status: &ClusterStatus) -> String {
 }
 
 pub fn vip(vip: &VipStatus, status: &ClusterStatus) -> (Tone, String) {
+    let tone = || urgency::vip(vip, status).tone();
     match vip.state {
         VipState::Stopped if is_cut_off(status) => (Tone::Bad, t!("vip-unknown")),
         VipState::Active => match carrier::state(vip) {
             None | Some((Tone::Good, _)) => (Tone::Good, t!("vip-active")),
             Some((tone, _)) => (tone, t!("vip-unconfirmed")),
         },
-        VipState::Acquiring => (Tone::Warn, t!("vip-acquiring")),
+        VipState::Acquiring => (tone(), t!("vip-acquiring")),
         VipState::Releasing => (Tone::Warn, t!("vip-releasing")),
-        VipState::Waiting => (Tone::Warn, t!("vip-waiting")),
-        VipState::Stopped => (Tone::Bad, t!("vip-stopped")),
+        VipState::Waiting => (tone(), t!("vip-waiting")),
+        VipState::Stopped => (tone(), t!("vip-stopped")),
         VipState::Failed => (Tone::Bad, t!("vip-failed")),
         VipState::Conflict => (Tone::Bad, t!("vip-conflict")),
         VipState::Unknown => (Tone::Warn, t!("vip-unknown")),
@@ -158,10 +161,9 @@ pub fn service_problem(service: &ServiceStatus) -> Option<String> {
     let own = service.problem.as_ref().map(problem);
     let is_barred =
         |node: &str| service.not_ready.iter().any(|it| it.node == node && !it.reason.is_expected());
-    let containers = service
-        .container_problems
-        .iter()
-        .map(|(name, problem)| t!("service-container", name = name.as_str(), problem = problem.as_str()));
+    let containers = service.container_problems.iter().map(|(name, problem)| {
+        t!("service-container", name = visible(name), problem = visible(problem.as_str()))
+    });
     let said = service.exit_reasons.iter().find(|(node, _)| own.is_some() || is_barred(node));
     let said = said.map(|(node, reason)| {
         t!("service-exit-reason", node = node.as_str(), reason = copies::problem(&reason.as_str().into()))
@@ -198,7 +200,7 @@ pub fn standby_units(service: &ServiceStatus) -> Vec<(Tone, String)> {
 pub fn service_advice(service: &ServiceStatus) -> Vec<(Tone, String)> {
     let name = service.name.as_str();
     let remains = remains::sentences(service);
-    let failed = service.state == ServiceState::Failed && remains.is_empty();
+    let failed = service.state == ServiceState::Failed && remains.is_empty() && !service.retrying;
     let failed = failed.then(|| t!("service-cleanup", name = name));
     remains.into_iter().chain(failed).map(|text| (Tone::Bad, text)).chain(copies::advice(service)).collect()
 }
@@ -253,6 +255,7 @@ pub fn peer(state: PeerState) -> (Tone, String) {
 }
 
 pub fn service(service: &ServiceStatus, status: &ClusterStatus) -> (Tone, String) {
+    let tone = || urgency::service(service, status).tone();
     match service.state {
         ServiceState::Stopped if is_cut_off(status) => (Tone::Bad, t!("service-unknown")),
         ServiceState::Stopped if service.stopped => (Tone::Warn, t!("service-stopped-by-operator")),
@@ -260,11 +263,48 @@ pub fn service(service: &ServiceStatus, status: &ClusterStatus) -> (Tone, String
             (Tone::Bad, t!("service-active"))
         }
         ServiceState::Active => (Tone::Good, t!("service-active")),
-        ServiceState::Starting => (Tone::Warn, t!("service-starting")),
+        ServiceState::Starting => (tone(), t!("service-starting")),
         ServiceState::Stopping => (Tone::Warn, t!("service-stopping")),
-        ServiceState::Stopped => (Tone::Bad, t!("service-stopped")),
-        ServiceState::Failed => (Tone::Bad, t!("service-failed")),
+        ServiceState::Stopped => (tone(), t!("service-stopped")),
+        ServiceState::Failed => (tone(), t!("service-failed")),
         ServiceState::Unknown | ServiceState::Other(_) => (Tone::Warn, t!("service-unknown")),
+    }
+}
+
+/// The state of a service within a sentence.
+pub fn service_phrase(service: &ServiceStatus, status: &ClusterStatus) -> String {
+    match service.state {
+        ServiceState::Starting => t!("service-being-started"),
+        ServiceState::Stopping => t!("service-being-stopped"),
+        ServiceState::Failed if urgency::service(service, status) == urgency::Prospect::Coming => {
+            t!("service-being-retried")
+        }
+        _ => self::service(service, status).1,
+    }
+}
+
+/// What a service is, as an operator types it.
+pub fn unit(service: &ServiceStatus) -> String {
+    let is_database = service.in_sync.is_some() && service.folders.is_empty();
+    visible(&sfha_core::config::spelled(&service.unit, is_database))
+}
+
+/// The result of a service's checks. They only run while it is active.
+pub fn service_health(service: &ServiceStatus, status: &ClusterStatus) -> (Tone, String) {
+    let is_checked = || status.health.iter().any(|it| it.service.as_ref() == Some(&service.name));
+    match (service.healthy, service.state == ServiceState::Active) {
+        (None, _) if !is_checked() => (Tone::Plain, t!("health-unchecked")),
+        (None, false) => (Tone::Plain, t!("health-idle")),
+        (Some(false), false) => (urgency::service(service, status).tone(), t!("health-bad")),
+        (healthy, _) => health(healthy),
+    }
+}
+
+pub fn check(check: &HealthStatus, status: &ClusterStatus) -> (Tone, String) {
+    match check.healthy {
+        Some(false) => (urgency::failed_check(check, status), t!("health-bad")),
+        None if check.service.is_some() && check.nodes.is_empty() => (Tone::Plain, t!("health-idle")),
+        healthy => health(healthy),
     }
 }
 

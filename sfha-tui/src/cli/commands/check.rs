@@ -7,7 +7,6 @@ use sfha_proto::status::{ClusterStatus, ServiceState, VipState};
 use crate::model::assess;
 use crate::text::problem::Problem;
 use crate::text::t;
-use crate::text::words::Tone;
 
 /// The state of a monitoring plugin, which decides the first word and the exit status.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -43,10 +42,10 @@ impl PluginState {
 /// The state for a status, and the line.
 pub fn judge(status: &ClusterStatus) -> (PluginState, String) {
     let concerns = assess::concerns(status);
-    let state = match concerns.iter().map(|concern| concern.tone).max() {
+    let state = match concerns.iter().map(|concern| concern.is_critical).max() {
         None => PluginState::Ok,
-        Some(Tone::Bad) => PluginState::Critical,
-        Some(_) => PluginState::Warning,
+        Some(true) => PluginState::Critical,
+        Some(false) => PluginState::Warning,
     };
     let text = if concerns.is_empty() {
         t!("all-well", nodes = status.nodes.len(), vips = serving(status))

@@ -205,7 +205,7 @@ pub fn services(status: &ClusterStatus, paint: Paint) -> String {
         table.row(vec![
             mark(tone, paint),
             (Tone::Plain, service.name.clone()),
-            (Tone::Plain, service.unit.clone()),
+            (Tone::Plain, words::unit(service)),
             (tone, state),
             (Tone::Plain, words::service_place(service, paint.utf8)),
             (Tone::Plain, service.failures.to_string()),
@@ -263,7 +263,7 @@ pub fn health(status: &ClusterStatus, paint: Paint) -> String {
     let titles = [String::new(), check, kind, state, t!("col-node"), t!("col-vip"), t!("col-error")];
     let mut table = Table::titled(&titles).optional(&[5, 6]);
     for check in &status.health {
-        let (tone, state) = words::health(check.healthy);
+        let (tone, state) = words::check(check, status);
         table.row(vec![
             mark(tone, paint),
             (Tone::Plain, check.name.clone()),

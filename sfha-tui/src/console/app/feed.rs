@@ -3,11 +3,11 @@
 use jiff::Timestamp;
 use sfha_config::stonith::settings::FencingSettings;
 use sfha_proto::ErrorCode;
-use sfha_proto::mesh::MeshStatus;
+use sfha_proto::mesh::{MeshStatus, PeerState};
 use sfha_proto::message::Right;
 use sfha_proto::status::{ClusterStatus, Phase};
 
-use super::{Events, Rates, rates};
+use super::{Events, Lags, Rates, rates};
 use crate::model::host::Membership;
 use crate::text::problem::Problem;
 use crate::text::t;
@@ -36,6 +36,9 @@ pub struct Feed {
     pub received: Option<Timestamp>,
     pub mesh: Option<MeshStatus>,
     pub rates: Rates,
+    pub lags: Lags,
+    /// The last status brought more than new measurements. Those can wait for the frame of the next tick.
+    pub has_news: bool,
     pub events: Events,
     /// Whether this machine belongs to a cluster, even if its daemon is stopped.
     pub membership: Membership,
@@ -54,6 +57,8 @@ impl Feed {
             received: None,
             mesh: None,
             rates: Rates::default(),
+            lags: Lags::default(),
+            has_news: false,
             events: Events::default(),
             membership: Membership::Unknown,
             right: Right::Root,
@@ -81,12 +86,31 @@ impl Feed {
     pub(super) fn set_status(&mut self, mut status: ClusterStatus, now: Timestamp) -> Option<ClusterStatus> {
         self.status_received = Some(now);
         self.received = Some(now);
+        self.lags.record(&status, now);
+        let paths = self.paths();
         if let Some(mesh) = status.mesh_detail.take() {
             self.set_mesh(mesh, now);
         } else if !status.mesh.enabled {
             self.mesh = None;
         }
+        self.has_news = paths != self.paths()
+            || self.status.as_mut().is_none_or(|old| {
+                copy_measurements(&status, old);
+                *old != status
+            });
         self.status.replace(status)
+    }
+
+    fn paths(&self) -> Vec<(String, PeerState, String)> {
+        let peers = self.mesh.iter().flat_map(|mesh| &mesh.peers);
+        peers.map(|peer| (peer.name.clone(), peer.state, peer.path.clone())).collect()
+    }
+
+    /// The daemon only reports changes, so the last lags still hold.
+    pub(super) fn tick(&mut self, now: Timestamp) {
+        if let Some(status) = self.status.as_ref().filter(|_| self.link == Link::Up) {
+            self.lags.record(status, now);
+        }
     }
 
     pub(super) fn set_mesh(&mut self, mut mesh: MeshStatus, now: Timestamp) {
@@ -139,5 +163,14 @@ impl Feed {
     pub fn held_by(&self, node: &str) -> Vec<&str> {
         let vips = self.status.iter().flat_map(|status| &status.vips);
         vips.filter(|vip| vip.holder.as_deref() == Some(node)).map(|vip| vip.name.as_str()).collect()
+    }
+}
+
+fn copy_measurements(from: &ClusterStatus, to: &mut ClusterStatus) {
+    to.load.clone_from(&from.load);
+    let copies = to.services.iter_mut().flat_map(|service| &mut service.copies);
+    for (to, from) in copies.zip(from.services.iter().flat_map(|service| &service.copies)) {
+        (to.position, to.lag_ms, to.replay_lag_ms) = (from.position, from.lag_ms, from.replay_lag_ms);
+        to.volume.clone_from(&from.volume);
     }
 }

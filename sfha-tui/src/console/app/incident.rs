@@ -1,15 +1,16 @@
 //! An incident: what is down, since when, why, what is being done, and whether an operator has to act.
 
 use jiff::Timestamp;
-use sfha_proto::fencing::{FencingPhase, NodeFencing};
 use sfha_proto::status::{
-    ClusterStatus, NodeStatus, Phase, ServiceState, ServiceStatus, VipState, VipStatus, WaitsFor,
+    ClusterStatus, NodeStatus, Phase, ResourceProblem, ServiceState, ServiceStatus, VipState, VipStatus,
+    WaitsFor,
 };
 
 use super::{App, Event, Item, Topic};
 use crate::model::assess::{self, About, Concern};
 use crate::text::fencing;
 use crate::text::t;
+use crate::text::words::urgency::{self, Prospect};
 use crate::text::words::{self, Tone};
 
 /// Names listed in a sentence; the others are counted.
@@ -44,7 +45,7 @@ fn is_incident(status: &ClusterStatus) -> bool {
         && (words::is_cut_off(status)
             || status.nodes.iter().any(is_down)
             || status.vips.iter().any(|vip| is_vip_broken(vip, status))
-            || status.services.iter().any(is_service_broken)
+            || status.services.iter().any(|service| is_service_broken(service, status))
             || status.health.iter().any(|check| check.healthy == Some(false)))
 }
 
@@ -57,10 +58,18 @@ fn is_vip_broken(vip: &VipStatus, status: &ClusterStatus) -> bool {
     words::vip(vip, status).0 == Tone::Bad || vip.state == VipState::Waiting || is_degraded
 }
 
-/// During a planned move a service is stopped, too. Then it has a target, or waits for something.
-fn is_service_broken(service: &ServiceStatus) -> bool {
-    service.state == ServiceState::Failed
-        || service.state == ServiceState::Stopped && service.target.is_none() && service.waits_for.is_none()
+/// During a planned move a service is stopped, too.
+fn is_service_broken(service: &ServiceStatus, status: &ClusterStatus) -> bool {
+    is_service_troubled(service, status)
+        && (service.state == ServiceState::Failed || words::service(service, status).0 == Tone::Bad)
+}
+
+/// Not serving, and not on purpose.
+fn is_service_troubled(service: &ServiceStatus, status: &ClusterStatus) -> bool {
+    match service.state {
+        ServiceState::Active => service.problem == Some(ResourceProblem::WritesWait),
+        _ => urgency::service(service, status) != Prospect::Intended,
+    }
 }
 
 impl App {
@@ -88,7 +97,7 @@ impl App {
         let Some(status) = &self.feed.status else { return Vec::new() };
         let nodes = status.nodes.iter().filter(|node| is_down(node));
         let vips = status.vips.iter().filter(|it| is_vip_troubled(it, status));
-        let services = status.services.iter().filter(|service| service.state != ServiceState::Active);
+        let services = status.services.iter().filter(|service| is_service_troubled(service, status));
         let checks = status.health.iter().filter(|check| check.healthy == Some(false));
         (nodes.map(|node| Item::Node(node.name.clone())))
             .chain(vips.map(|vip| Item::Vip(vip.name.clone())))
@@ -126,7 +135,7 @@ impl App {
                 let check = status.health.iter().find(|check| check.name == *name)?;
                 let nodes = words::check_place(check, self.look.utf8);
                 let place = (!check.nodes.is_empty()).then(|| t!("incident-on", nodes = nodes));
-                (words::health(check.healthy), vec![place, check.last_error.as_ref().map(words::check_error)])
+                (words::check(check, status), vec![place, check.last_error.as_ref().map(words::check_error)])
             }
             Item::Peer(_) | Item::Event(_) | Item::Constraint(_) => return None,
         };
@@ -158,7 +167,8 @@ impl App {
 
 /// Broken, or on its way to a node.
 fn is_vip_troubled(vip: &VipStatus, status: &ClusterStatus) -> bool {
-    is_vip_broken(vip, status) || words::vip(vip, status).0 != Tone::Good
+    is_vip_broken(vip, status)
+        || words::vip(vip, status).0 != Tone::Good && urgency::vip(vip, status) != Prospect::Intended
 }
 
 /// Whether the cluster gets by without an operator.
@@ -166,23 +176,19 @@ fn outlook(status: &ClusterStatus) -> (Tone, String) {
     if words::is_cut_off(status) {
         return (Tone::Bad, t!("outlook-cut-off"));
     }
-    let is_stuck = |node: &NodeFencing| {
-        node.watchdog_ms.is_none()
-            && (node.phase == Some(FencingPhase::Failed) || node.held.is_some() && node.next_ms.is_none())
-    };
-    let is_blocked = status.maintenance || status.fencing.nodes.iter().any(is_stuck);
+
     let vips = status.vips.iter().filter(|it| is_vip_troubled(it, status));
     let vips = vips.map(|vip| (&vip.name, words::vip(vip, status).0 == Tone::Warn));
-    let services = status.services.iter().filter(|service| service.state != ServiceState::Active);
-    let services = services.map(|it| (&it.name, !is_service_broken(it)));
-    let (coming, down): (Vec<_>, Vec<_>) = vips.chain(services).partition(|(_, comes)| *comes && !is_blocked);
+    let services = status.services.iter().filter(|service| is_service_troubled(service, status));
+    let services = services.map(|it| (&it.name, words::service(it, status).0 == Tone::Warn));
+    let (coming, down): (Vec<_>, Vec<_>) = vips.chain(services).partition(|(_, comes)| *comes);
     let names =
         |list: &[(&String, bool)]| words::some_of(list.iter().map(|it| it.0.clone()).collect(), MAX_NAMES);
     match status.assess_safety().failures_survived {
         _ if !down.is_empty() => (Tone::Bad, t!("outlook-act", names = names(&down))),
         _ if !coming.is_empty() => (Tone::Warn, t!("outlook-wait", names = names(&coming))),
         _ if status.health.iter().any(|check| check.healthy == Some(false)) => {
-            (Tone::Warn, t!("outlook-check"))
+            (Tone::Bad, t!("outlook-check"))
         }
         Some(0) if status.spare_nodes() == Some(0) => (Tone::Warn, t!("outlook-last")),
         Some(0) => (Tone::Warn, t!("outlook-single-point")),

@@ -4,7 +4,7 @@ use crossterm::event::{KeyCode, KeyEvent, KeyModifiers, MouseButton, MouseEvent,
 use tui_input::InputRequest;
 use tui_logger::TuiWidgetEvent as Log;
 
-use crate::console::app::{App, Kind, Msg, Popup, Stage, View};
+use crate::console::app::{App, Item, Kind, Msg, Popup, Stage, View};
 use crate::model::{assess, token};
 use crate::text::t;
 
@@ -19,6 +19,7 @@ pub enum Context {
     Events,
     Logs,
     Help,
+    Service,
     /// Any view on a server without a cluster.
     Welcome,
     /// A list that a search has narrowed. Its keys come before those of the view.
@@ -80,22 +81,23 @@ pub struct Binding {
 
 use Context::{
     Alerts, Confirm, Events, Fencing, Form, Found, Help, Logs, Menu, Mesh, Nodes, Outcome, Overview, Peer,
-    Popup as Over, Resources, Running, Search, Token, Typed, Welcome,
+    Popup as Over, Resources, Running, Search, Service, Token, Typed, Welcome,
 };
 
 #[cfg(test)]
 const ALL: &[Context] = &[
     Overview, Mesh, Resources, Nodes, Fencing, Events, Logs, Help, Over, Menu, Search, Form, Typed, Confirm,
-    Running, Token, Outcome, Welcome, Alerts, Peer,
+    Running, Token, Outcome, Welcome, Alerts, Peer, Service,
 ];
-const VIEWS: &[Context] = &[Overview, Mesh, Resources, Nodes, Fencing, Events, Logs, Help, Welcome];
-const VIEWS_BUT_HELP: &[Context] = &[Overview, Mesh, Resources, Nodes, Fencing, Events, Logs, Welcome];
+const VIEWS: &[Context] = &[Overview, Mesh, Resources, Nodes, Fencing, Events, Logs, Help, Welcome, Service];
+const VIEWS_BUT_HELP: &[Context] =
+    &[Overview, Mesh, Resources, Nodes, Fencing, Events, Logs, Welcome, Service];
 const LISTS: &[Context] = &[Overview, Mesh, Resources, Nodes, Fencing, Events];
 const SORTED: &[Context] = &[Mesh, Resources, Nodes, Fencing];
 /// What lies over a view and has letters as keys.
 const OVERLAYS_WITH_LETTERS: &[Context] = &[Over, Alerts, Menu, Running, Token, Peer, Outcome];
 /// Where something is selected that an operation can act on.
-const SELECTIONS: &[Context] = &[Overview, Mesh, Resources, Nodes, Fencing, Events, Over];
+const SELECTIONS: &[Context] = &[Overview, Mesh, Resources, Nodes, Fencing, Events, Over, Service];
 /// Where the arrows to the left and right have no other use.
 const TABLES: &[Context] = &[Overview, Mesh, Resources, Nodes, Fencing];
 const WIZARDS: &[Context] = &[Form, Typed, Confirm, Running, Token, Peer, Outcome];
@@ -131,10 +133,16 @@ pub const BINDINGS: &[Binding] = &[
     bind!(SORTED, [ch('O')], Msg::Reverse, 0, t!("key-reverse")),
     bind!(&[Mesh], [ch('x')], Msg::Pane, 6, t!("key-pane")),
     bind!(&[Mesh], [ch('n')], Msg::Begin(Kind::Token), 5, t!("key-token")),
-    bind!(&[Mesh, Resources, Nodes, Over], [ch('d')], Msg::Begin(Kind::Remove), 3, t!("key-remove")),
+    bind!(&[Mesh, Resources, Nodes, Over, Service], [ch('d')], Msg::Begin(Kind::Remove), 3, t!("key-remove")),
     bind!(&[Resources], [ch('n')], Msg::Begin(Kind::VipAdd), 5, t!("key-vip-add")),
     bind!(&[Overview], [ch('d')], Msg::Begin(Kind::Remove)),
-    bind!(&[Overview, Resources, Over], [ch('c')], Msg::Begin(Kind::ServiceCleanup), 5, t!("key-cleanup")),
+    bind!(
+        &[Overview, Resources, Over, Service],
+        [ch('c')],
+        Msg::Begin(Kind::ServiceCleanup),
+        5,
+        t!("key-cleanup")
+    ),
     bind!(SELECTIONS, [ch('s')], Msg::Begin(Kind::Standby), 4, t!("key-standby")),
     bind!(SELECTIONS, [ch('S')], Msg::Begin(Kind::Unstandby), 4, t!("key-unstandby")),
     bind!(&[Fencing], [ch('n')], Msg::Begin(Kind::Setup), 3, t!("key-setup")),
@@ -157,6 +165,16 @@ pub const BINDINGS: &[Binding] = &[
     bind!(&[Logs], [ch('t')], Msg::Log(Log::HideKey), 3, t!("key-targets")),
     bind!(&[Logs], [ch(' ')], Msg::Log(Log::SpaceKey), 0, t!("key-off-targets")),
     bind!(&[Logs], [key(KeyCode::Enter)], Msg::Log(Log::EscapeKey), 0, t!("key-follow")),
+    bind!(&[Overview, Resources], [ch('l')], Msg::ServiceLog, 6, t!("key-service-log")),
+    bind!(&[Service], [key(KeyCode::Up), ch('k')], Msg::Move(-1)),
+    bind!(&[Service], [key(KeyCode::Down), ch('j')], Msg::Move(1)),
+    bind!(&[Service], [key(KeyCode::Left), ch('h')], Msg::Sideways(-1)),
+    bind!(&[Service], [key(KeyCode::Right), ch('l')], Msg::Sideways(1), 1, t!("key-sideways")),
+    bind!(&[Service], [ch('x')], Msg::Pane, 8, t!("key-zoom")),
+    bind!(&[Service], [ch('n')], Msg::LogNode, 7, t!("key-log-node")),
+    bind!(&[Service], [ch('z'), ch('u')], Msg::Undo),
+    bind!(&[Service], [ch('a')], Msg::Concerns),
+    bind!(&[Service], [ch('m')], Msg::Begin(Kind::Maintenance)),
     bind!(&[Help], [key(KeyCode::Up), ch('k')], Msg::Move(-1)),
     bind!(&[Help], [key(KeyCode::Down), ch('j')], Msg::Move(1)),
     bind!(VIEWS, [key(KeyCode::PageUp), ctrl('u'), ctrl('b')], Msg::Page(-1), 0, t!("key-page-up")),
@@ -243,6 +261,7 @@ pub fn of(app: &App) -> Context {
         View::Nodes => Nodes,
         View::Fencing => Fencing,
         View::Events => Events,
+        View::Service => Service,
     }
 }
 
@@ -313,8 +332,15 @@ pub fn possible(app: &App, msg: &Msg) -> bool {
     match msg {
         Msg::Begin(Kind::Standby) => app.selected_standby() == Some(false),
         Msg::Begin(Kind::Unstandby) => app.selected_standby() == Some(true),
+        Msg::Begin(Kind::ServiceCleanup)
+            if app.nav.view == View::Service
+                && app.shown_service().is_none_or(|it| it.failures == 0 && it.problem.is_none()) =>
+        {
+            false
+        }
         Msg::Begin(kind) => app.offers(app.for_selection(*kind)),
         Msg::Undo => app.can_undo(),
+        Msg::ServiceLog => matches!(app.subject(), Some(Item::Service(_))),
         Msg::Pane => {
             app.wizards.open.as_ref().is_none_or(|it| matches!(it.stage, Stage::Peer { has_key: true, .. }))
         }

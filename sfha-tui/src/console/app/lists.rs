@@ -59,7 +59,7 @@ impl View {
             Self::Resources => &[Name, State, Node],
             Self::Nodes => &[Name, State, Id, Holds],
             Self::Fencing => &[Name, State],
-            Self::Overview | Self::Events | Self::Logs | Self::Help => &[],
+            Self::Overview | Self::Events | Self::Logs | Self::Help | Self::Service => &[],
         }
     }
 }
@@ -83,6 +83,9 @@ struct Entry {
 impl App {
     /// The items of the list, in the order of the screen.
     pub fn listing(&self, view: View) -> Vec<Item> {
+        if view == View::Service {
+            return vec![Item::Service(self.service.name.clone())];
+        }
         if view == View::Overview && self.shows_incident() {
             return self.troubled();
         }
@@ -115,6 +118,12 @@ impl App {
         entries.into_iter().map(|entry| entry.item).collect()
     }
 
+    /// Whether the nodes view has a list for each site. Any order but that by name makes one list.
+    pub fn groups_by_site(&self) -> bool {
+        let mut nodes = self.feed.status.iter().flat_map(|status| &status.nodes);
+        self.nav.list(View::Nodes).sort == 0 && nodes.any(|node| node.site.is_some())
+    }
+
     /// Number of rows without a filter.
     pub fn total(&self, view: View) -> usize {
         match view {
@@ -137,6 +146,14 @@ impl App {
                 self.resources(sort, searched, &mut entries);
                 self.constraints(sort, searched, &mut entries);
             }
+            View::Nodes if self.groups_by_site() => {
+                self.nodes(0, sort, searched, &mut entries);
+                let nodes = self.feed.status.as_ref().map_or(&[][..], |status| &status.nodes);
+                for (entry, node) in entries.iter_mut().zip(nodes) {
+                    let first = nodes.iter().position(|other| other.site == node.site);
+                    entry.section = first.and_then(|at| u8::try_from(at).ok()).unwrap_or(u8::MAX);
+                }
+            }
             View::Nodes | View::Fencing => self.nodes(0, sort, searched, &mut entries),
             View::Events => entries.extend(self.feed.events.shown().map(|event| Entry {
                 item: Item::Event(event.id),
@@ -145,7 +162,7 @@ impl App {
                 key: Key::Number(0),
                 text: text(searched, || format!("{} {}", event.topic.label(), event.text)),
             })),
-            View::Logs | View::Help => {}
+            View::Logs | View::Help | View::Service => {}
         }
         entries
     }
@@ -163,7 +180,8 @@ impl App {
             };
             let NodeStatus { name, address, .. } = node;
             let text = text(searched, || {
-                format!("{name} {state} {address} {} {}", words::roles(node, status), held.join(" "))
+                let site = node.site.as_deref().unwrap_or_default();
+                format!("{name} {state} {address} {site} {} {}", words::roles(node, status), held.join(" "))
             });
             into.push(Entry { item: Item::Node(name.clone()), section, tone, key, text });
         }
@@ -186,15 +204,19 @@ impl App {
         }
         for service in &status.services {
             let (tone, state) = words::service(service, status);
-            let ServiceStatus { name, unit, holder, .. } = service;
+            let ServiceStatus { name, holder, .. } = service;
             let text = text(searched, || {
-                format!("service {name} {state} {unit} {}", holder.as_deref().unwrap_or_default())
+                format!(
+                    "service {name} {state} {} {}",
+                    words::unit(service),
+                    holder.as_deref().unwrap_or_default()
+                )
             });
             let key = key(name, tone, holder.as_ref());
             into.push(Entry { item: Item::Service(name.clone()), section: 2, tone, key, text });
         }
         for check in &status.health {
-            let (tone, state) = words::health(check.healthy);
+            let (tone, state) = words::check(check, status);
             let error = check.last_error.as_ref().map(CheckError::as_str).unwrap_or_default();
             let text = text(searched, || format!("check {} {state} {} {error}", check.name, check.kind));
             let key = key(&check.name, tone, None);

@@ -60,10 +60,16 @@ pub enum Msg {
     /// Reverse the order.
     Reverse,
     Search,
-    /// Switch the pane of the mesh view, or between the text and the QR code of a peer's configuration.
+    /// Switch the pane of a view, or between the text and the QR code of a peer's configuration.
     Pane,
     /// A key for the widgets of the log.
     Log(TuiWidgetEvent),
+    /// Open the log of the selected service.
+    ServiceLog,
+    /// Show the service's log on the next node.
+    LogNode,
+    /// Move long lines by that many steps.
+    Sideways(isize),
     /// Show only events of the topic that many places further on.
     Topic(i32),
     /// Show only events of the next severity.

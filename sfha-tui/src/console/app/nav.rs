@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use tui_input::Input;
 use tui_logger::TuiWidgetEvent;
 
-use super::App;
+use super::{App, Zoom};
 use crate::model::assess;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -19,6 +19,8 @@ pub enum View {
     Events,
     Logs,
     Help,
+    /// One service, with its log.
+    Service,
 }
 
 impl View {
@@ -26,9 +28,14 @@ impl View {
     pub const TABS: [Self; 7] =
         [Self::Overview, Self::Mesh, Self::Resources, Self::Nodes, Self::Fencing, Self::Events, Self::Logs];
 
+    /// The tab under which the view is shown.
+    pub fn tab(self) -> Self {
+        if self == Self::Service { Self::Resources } else { self }
+    }
+
     /// The view that many tabs to the right; after the last tab comes the first.
     pub(super) fn step(self, by: usize) -> Self {
-        let at = Self::TABS.iter().position(|view| *view == self).unwrap_or(0);
+        let at = Self::TABS.iter().position(|view| *view == self.tab()).unwrap_or(0);
         Self::TABS[(at + by) % Self::TABS.len()]
     }
 }
@@ -177,6 +184,7 @@ impl App {
                 let event = if by < 0 { TuiWidgetEvent::PrevPageKey } else { TuiWidgetEvent::NextPageKey };
                 self.logs.transition(event);
             }
+            View::Service => self.service.scroll(lines, &self.nav.list(View::Service).filter),
             _ => self.shift_selection(lines),
         }
         if let Some(Popup::Details(_)) = self.nav.popup {
@@ -215,6 +223,9 @@ impl App {
         match self.nav.popup {
             Some(Popup::Menu(line)) => return self.pick(line),
             Some(Popup::Concerns(line)) => return self.select_concern(line),
+            None if matches!(self.nav.selected(), Some(Item::Service(_))) => {
+                return self.open_service(Zoom::Both);
+            }
             _ => {}
         }
         self.nav.popup = match self.nav.view {
@@ -260,6 +271,10 @@ impl App {
             self.keep_selection();
         } else if self.nav.view == View::Events && self.nav.selected().is_some() {
             self.nav.list_mut().selected = None;
+        } else if self.nav.view == View::Service {
+            if self.service.log.paused_at.take().is_none() {
+                self.show(self.service.before.unwrap_or(View::Resources));
+            }
         } else if self.nav.view == View::Help {
             self.show(self.nav.before_help);
         } else {

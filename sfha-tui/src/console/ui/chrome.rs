@@ -84,6 +84,7 @@ pub fn name(view: View) -> String {
         View::Events => t!("view-events"),
         View::Logs => t!("view-logs"),
         View::Help => t!("view-help"),
+        View::Service => t!("view-service"),
     }
 }
 
@@ -93,23 +94,30 @@ fn tabs(app: &App, width: u16, spots: &mut Spots) -> Line<'static> {
         if whole { format!("{number} {}", name(view)) } else { number.to_string() }
     };
     let help = format!("? {}", t!("view-help"));
-    let all: usize = (1..).zip(View::TABS).map(|(n, view)| text(n, view, true).width() + 1).sum();
-    let more = if app.nav.view == View::Help { help.width() + 1 } else { 0 };
-    let whole = all + more < usize::from(width);
+    let all: usize = (1..).zip(View::TABS).map(|(n, view)| text(n, view, true).width()).sum();
+    let more = if app.nav.view == View::Help { help.width() + 2 } else { 0 };
+    let needed = |gap: usize| all + more + gap * (View::TABS.len() - 1);
+    let whole = needed(2) <= usize::from(width);
+    let gap = match (needed(3) < usize::from(width), app.look.utf8) {
+        (true, true) => " │ ",
+        (true, false) => " | ",
+        (false, _) => "  ",
+    };
+    let margin = if needed(2) == usize::from(width) { "" } else { " " };
     let mut spans = Vec::new();
     let mut x = 0_u16;
     for (number, view) in (1..).zip(View::TABS) {
-        let here = view == app.nav.view;
-        let label = text(number, view, whole || here);
+        let here = view == app.nav.view.tab();
+        let (before, label) = (if number == 1 { margin } else { gap }, text(number, view, whole || here));
         let style = if here { theme::chosen() } else { theme::fresh(app, Tone::Dim) };
-        let wide = u16::try_from(label.width()).unwrap_or(0);
-        spots.add(Rect { x, y: 1, width: wide + 1, height: 1 }, Msg::Show(view));
-        x += wide + 1;
-        spans.push(Span::raw(" "));
+        let wide = u16::try_from(before.width() + label.width()).unwrap_or(0);
+        spots.add(Rect { x, y: 1, width: wide, height: 1 }, Msg::Show(view));
+        x += wide;
+        spans.push(Span::styled(before, theme::fresh(app, Tone::Dim)));
         spans.push(Span::styled(label, style));
     }
     if app.nav.view == View::Help {
-        spans.push(Span::raw(" "));
+        spans.push(Span::raw("  "));
         spans.push(Span::styled(help, theme::chosen()));
     }
     Line::from(spans)
@@ -285,7 +293,7 @@ pub fn footer(app: &App, frame: &mut Frame<'_>, area: Rect, spots: &mut Spots) {
 fn searching(app: &App, frame: &mut Frame<'_>, area: Rect, search: &Input) {
     let label = format!(" {} ", t!("search"));
     let found = match app.nav.view {
-        View::Logs | View::Help => String::new(),
+        View::Logs | View::Help | View::Service => String::new(),
         view => t!("search-found", shown = app.listing(view).len(), total = app.total(view)),
     };
     let cursor = u16::try_from(label.width() + search.visual_cursor()).unwrap_or(0);

@@ -33,7 +33,7 @@ pub fn pairs(app: &App, item: &Item) -> Vec<Pair> {
             .map(|s| service(app, status, s))
             .unwrap_or_default(),
         Item::Check(name) => {
-            status.health.iter().find(|c| c.name == *name).map(|c| check(app, c)).unwrap_or_default()
+            status.health.iter().find(|c| c.name == *name).map(|c| check(app, status, c)).unwrap_or_default()
         }
         Item::Event(_) => Vec::new(),
         Item::Constraint(number) => {
@@ -130,17 +130,17 @@ fn vip(app: &App, status: &ClusterStatus, vip: &VipStatus) -> Vec<Pair> {
         pairs.push((t!("pair-waits"), waits, Tone::Warn));
     }
     if let Some(problem) = words::vip_problem(vip) {
-        pairs.push((t!("pair-problem"), problem, Tone::Bad));
+        pairs.push((t!("pair-problem"), problem, tone.max(Tone::Warn)));
     }
     pairs
 }
 
 fn service(app: &App, status: &ClusterStatus, service: &ServiceStatus) -> Vec<Pair> {
     let (tone, state) = words::service(service, status);
-    let (health_tone, health) = words::health(service.healthy);
+    let (health_tone, health) = words::service_health(service, status);
     let mut pairs = vec![
         (t!("pair-state"), state, tone),
-        plain(t!("pair-unit"), service.unit.clone()),
+        plain(t!("pair-unit"), words::unit(service)),
         plain(t!("pair-holder"), words::service_place(service, app.look.utf8)),
         (t!("pair-health"), health, health_tone),
         plain(t!("pair-failures"), service.failures.to_string()),
@@ -148,10 +148,7 @@ fn service(app: &App, status: &ClusterStatus, service: &ServiceStatus) -> Vec<Pa
     if let Some(unit) = &service.standby_unit {
         pairs.push(plain(t!("pair-standby-unit"), unit.clone()));
     }
-    for copy in &service.copies {
-        let (tone, text) = words::copies::state(service, copy, app.now);
-        pairs.push((copy.node.clone(), text, tone));
-    }
+
     if !service.only.is_empty() {
         pairs.push(plain(t!("pair-only"), service.only.join(", ")));
     }
@@ -162,7 +159,7 @@ fn service(app: &App, status: &ClusterStatus, service: &ServiceStatus) -> Vec<Pa
         pairs.push((t!("pair-waits"), waits, Tone::Warn));
     }
     if let Some(problem) = words::service_problem(service) {
-        pairs.push((t!("pair-problem"), problem, Tone::Bad));
+        pairs.push((t!("pair-problem"), problem, tone.max(Tone::Warn)));
     }
     pairs
 }
@@ -208,8 +205,8 @@ fn peer(app: &App, peer: &PeerStatus) -> Vec<Pair> {
     pairs
 }
 
-fn check(app: &App, check: &HealthStatus) -> Vec<Pair> {
-    let (tone, state) = words::health(check.healthy);
+fn check(app: &App, status: &ClusterStatus, check: &HealthStatus) -> Vec<Pair> {
+    let (tone, state) = words::check(check, status);
     let error = check.last_error.as_ref().map_or_else(|| words::none(app.look.utf8), words::check_error);
     let mut pairs = vec![
         (t!("pair-state"), state, tone),
@@ -325,7 +322,10 @@ fn spans(app: &App, (label, value, tone): &Pair, name: usize, width: usize) -> V
 
 /// Why the item is in its state, in sentences wrapped to that width.
 pub fn reasons(app: &App, item: &Item, width: usize) -> Vec<Line<'static>> {
-    let reasons = why::reasons(app, item);
+    sentences(app, why::reasons(app, item), width)
+}
+
+pub fn sentences(app: &App, reasons: Vec<(Tone, String)>, width: usize) -> Vec<Line<'static>> {
     if reasons.is_empty() {
         return Vec::new();
     }

@@ -119,7 +119,7 @@ pub fn chain(app: &App, item: &Item, width: usize) -> Vec<Line<'static>> {
         Line::from(vec![
             Span::styled(format!(" {time} "), theme::dim(app)),
             Span::styled(indent, theme::dim(app)),
-            theme::mark(app, event.tone),
+            theme::calm_mark(app, event.tone),
             Span::raw(" "),
             Span::styled(text, style),
         ])
@@ -167,7 +167,7 @@ fn line(app: &App, event: &Event, width: usize, selected: bool, dated: bool) -> 
         Span::styled(sign, theme::key(app)),
         Span::styled(time, theme::dim(app)),
         Span::raw(" "),
-        theme::mark(app, event.tone),
+        theme::calm_mark(app, event.tone),
         Span::raw(" "),
         Span::styled(kind, theme::dim(app)),
         Span::raw(" "),

@@ -12,6 +12,7 @@ const GAP_COLUMNS: usize = 2;
 /// The last column is hidden rather than cut to less than this width.
 const MIN_CUT_COLUMNS: usize = 10;
 
+#[derive(Clone)]
 pub struct Column {
     pub title: String,
     pub right: bool,
@@ -66,6 +67,14 @@ impl Grid {
 
     pub fn row(&mut self, row: Row) {
         self.rows.push(row);
+    }
+
+    /// Moves the first rows into a table of their own. Both keep the widths of the columns.
+    pub fn take_first(&mut self, count: usize) -> Self {
+        for (width, column) in self.widths().into_iter().zip(&mut self.columns) {
+            column.least = width;
+        }
+        Self { columns: self.columns.clone(), rows: self.rows.drain(..count.min(self.rows.len())).collect() }
     }
 
     /// The titles, then one line for each row, none wider than `width`. The first columns are at least as wide as
@@ -176,7 +185,7 @@ fn line(
         }
         let width = widths[at].min(room.saturating_sub(used));
         let text = theme::cut(&cell.content, width, app.look.utf8);
-        let pad = " ".repeat(width - text.width());
+        let pad = " ".repeat(width.saturating_sub(text.width()));
         let style = if row.selected && at == 0 { selected(cell.style) } else { cell.style };
         if columns[at].right {
             spans.push(Span::raw(pad));

@@ -87,6 +87,7 @@ fn place(context: Context) -> String {
         Context::Events => View::Events,
         Context::Logs => View::Logs,
         Context::Help => View::Help,
+        Context::Service => View::Service,
         _ => return String::new(),
     };
     format!("  ({})", super::chrome::name(view))

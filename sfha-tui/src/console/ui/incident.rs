@@ -60,7 +60,7 @@ fn head(app: &App, incident: &Incident, width: usize) -> Vec<Line<'static>> {
         let time = format::moment_to_the_second(cause.at, app.now, &app.zone);
         lines.extend(marked(
             app,
-            cause.tone,
+            cause.tone.min(Tone::Warn),
             &t!("incident-cause", time = time, text = cause.text.as_str()),
             width,
         ));
@@ -75,7 +75,7 @@ fn head(app: &App, incident: &Incident, width: usize) -> Vec<Line<'static>> {
 }
 
 /// A sentence behind its mark, on as many lines as it needs.
-fn marked(app: &App, tone: Tone, text: &str, width: usize) -> Vec<Line<'static>> {
+pub fn marked(app: &App, tone: Tone, text: &str, width: usize) -> Vec<Line<'static>> {
     let mut mark = Some(theme::mark(app, tone));
     let line = |part: String| {
         let text = Span::styled(format!(" {part}"), theme::plain(app));

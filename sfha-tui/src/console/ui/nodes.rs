@@ -1,10 +1,10 @@
-//! The nodes view.
+//! The nodes view: the lines between the sites, and the nodes of each site.
 
 use ratatui::Frame;
 use ratatui::layout::{Constraint, Rect};
 
 use super::sections;
-use super::{Spots, graph, resources};
+use super::{Spots, graph, resources, sites};
 use crate::console::app::{App, Item, Topic, View};
 
 /// Least and greatest height of the two graphs together, in lines.
@@ -15,7 +15,11 @@ pub fn draw(app: &App, frame: &mut Frame<'_>, area: Rect, spots: &mut Spots) {
     let wide = area.width >= super::WIDE_COLUMNS;
     let (list, width) =
         if wide { (area.width * 3 / 5, area.width * 2 / 5 - 2) } else { (area.width, area.width) };
-    let sections: Vec<_> = sections::nodes(app, &items, list).into_iter().collect();
+    let sections = sections::sites(app, &items, list);
+    let lines = sites::lines(app, usize::from(area.width));
+    let height = u16::try_from(lines.len()).unwrap_or(u16::MAX).min(area.height / 4);
+    super::plain_list(app, frame, Rect { height, ..area }, lines);
+    let area = Rect { y: area.y + height, height: area.height - height, ..area };
     let detail = resources::detail(app, usize::from(width));
     let kinds = [Topic::Node, Topic::Cluster];
     let left = resources::split(app, frame, area, sections, detail, &kinds, spots);

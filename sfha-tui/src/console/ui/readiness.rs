@@ -43,7 +43,7 @@ pub fn draw(app: &App, frame: &mut Frame<'_>, area: Rect) {
         let mut spans = vec![Span::styled(format!("  {name}{pad}"), theme::plain(app))];
         for (node, head) in status.nodes.iter().zip(&heads) {
             let tone = if resource.ready_on.contains(&node.name) { Tone::Good } else { Tone::Bad };
-            spans.extend([theme::mark(app, tone), Span::raw(" ".repeat(head.width()))]);
+            spans.extend([theme::calm_mark(app, tone), Span::raw(" ".repeat(head.width()))]);
         }
         lines.push(Line::from(spans));
     }

@@ -176,6 +176,28 @@ fn named<'a, T>(all: &'a [T], name: &str, of: impl Fn(&T) -> &str) -> Option<&'a
     all.iter().find(|thing| of(thing) == name)
 }
 
+/// A section for each site. The items of a site are adjacent.
+pub fn sites(app: &App, items: &[Item], width: u16) -> Vec<Section> {
+    let (Some(status), Some(all)) = (&app.feed.status, nodes(app, items, width)) else { return Vec::new() };
+    if items.is_empty() || !app.groups_by_site() {
+        return vec![all];
+    }
+    let site_of = |item: &Item| named(&status.nodes, item.node()?, |node| &node.name)?.site.as_deref();
+    let Section { mut grid, state, .. } = all;
+    let section = |items: &[Item]| {
+        let site = site_of(&items[0]);
+        let there = || status.nodes.iter().filter(|node| node.site.as_deref() == site);
+        let (online, count) = (there().filter(|node| node.online).count(), there().count());
+        let title = match site {
+            Some(site) => t!("section-site", site = site, online = online, count = count),
+            None => t!("section-no-site", online = online, count = count),
+        };
+        let grid = grid.take_first(items.len());
+        Section { title, state: state.clone(), grid, items: items.to_vec(), empty: String::new(), more: None }
+    };
+    items.chunk_by(|a, b| site_of(a) == site_of(b)).map(section).collect()
+}
+
 pub fn nodes(app: &App, items: &[Item], width: u16) -> Option<Section> {
     let status = app.feed.status.as_ref()?;
     let room = widths::holds(width);
@@ -188,6 +210,11 @@ pub fn nodes(app: &App, items: &[Item], width: u16) -> Option<Section> {
         Column::left(t!("col-role"), 4).at_least(widths::role()),
         Column::whole(t!("col-holds"), 5).at_least(most_held(status).min(room)),
     ];
+    let has_site = status.nodes.iter().any(|node| node.site.is_some())
+        && !(app.nav.view == View::Nodes && app.groups_by_site());
+    if has_site {
+        columns.insert(2, Column::left(t!("col-site"), 3));
+    }
     // Only the nodes view has room for these.
     if app.nav.view == View::Nodes {
         columns.push(Column::whole(t!("col-program"), 0));
@@ -208,20 +235,20 @@ pub fn nodes(app: &App, items: &[Item], width: u16) -> Option<Section> {
             )
         });
         let differs = node.state.is_some() && node.state != status.state;
-        grid.row(Row {
-            mark: theme::mark(app, tone),
-            cells: vec![
-                text(app, node.name.clone()),
-                toned(app, tone, state),
-                text(app, node.id.to_string()),
-                text(app, node.address.clone()),
-                text(app, words::roles(node, status)),
-                text(app, holds(app, &node.name, room)),
-                text(app, node.program.clone().unwrap_or_default()),
-                toned(app, if differs { Tone::Warn } else { Tone::Plain }, version.unwrap_or_default()),
-            ],
-            selected: is_selected(app, item),
-        });
+        let mut cells = vec![
+            text(app, node.name.clone()),
+            toned(app, tone, state),
+            text(app, node.id.to_string()),
+            text(app, node.address.clone()),
+            text(app, words::roles(node, status)),
+            text(app, holds(app, &node.name, room)),
+            text(app, node.program.clone().unwrap_or_default()),
+            toned(app, if differs { Tone::Warn } else { Tone::Plain }, version.unwrap_or_default()),
+        ];
+        if has_site {
+            cells.insert(2, text(app, node.site.clone().unwrap_or_default()));
+        }
+        grid.row(Row { mark: theme::mark(app, tone), cells, selected: is_selected(app, item) });
         shown.push(item.clone());
     }
     let title = t!("section-nodes", online = online, count = status.nodes.len());
@@ -282,7 +309,11 @@ pub fn vips(app: &App, items: &[Item]) -> Option<Section> {
                 text(app, words::vip_place(vip, app.look.utf8)),
                 text(app, vip.address.clone()),
                 text(app, vip.interface.clone().unwrap_or_else(|| t!("interface-auto"))),
-                toned(app, Tone::Bad, vip.problem.as_ref().map(words::problem).unwrap_or_default()),
+                toned(
+                    app,
+                    tone.max(Tone::Warn),
+                    vip.problem.as_ref().map(words::problem).unwrap_or_default(),
+                ),
             ],
             selected: is_selected(app, item),
         });
@@ -320,7 +351,7 @@ pub fn services(app: &App, items: &[Item]) -> Option<Section> {
         let (tone, state) = words::service(service, status);
         let health = match service.healthy {
             None => (Tone::Dim, words::none(app.look.utf8)),
-            known => words::health(known),
+            Some(_) => words::service_health(service, status),
         };
         grid.row(Row {
             mark: theme::mark(app, tone),
@@ -329,7 +360,7 @@ pub fn services(app: &App, items: &[Item]) -> Option<Section> {
                 toned(app, tone, state),
                 text(app, words::service_place(service, app.look.utf8)),
                 toned(app, health.0, health.1),
-                text(app, service.unit.clone()),
+                text(app, words::unit(service)),
                 text(app, service.failures.to_string()),
             ],
             selected: is_selected(app, item),
@@ -364,7 +395,7 @@ pub fn checks(app: &App, items: &[Item]) -> Option<Section> {
     for item in items {
         let Item::Check(name) = item else { continue };
         let Some(check) = named(&status.health, name, |check| &check.name) else { continue };
-        let (tone, state) = words::health(check.healthy);
+        let (tone, state) = words::check(check, status);
         grid.row(Row {
             mark: theme::mark(app, tone),
             cells: vec![

@@ -12,7 +12,10 @@ mod incident;
 mod input;
 mod keys;
 mod pictures;
+mod service;
+mod sites;
 pub mod stage;
+mod urgency;
 
 use stage::{Stage, fixture, look};
 
@@ -393,7 +396,7 @@ fn clicks_hit_tabs_rows_keys_and_lines_of_the_menu() {
         spots(stage).at(x, y)
     };
     assert_eq!(at(&stage, "3 Ressources"), Some(Msg::Show(View::Resources)));
-    assert_eq!(at(&stage, "mail "), Some(Msg::Select(Item::Vip("mail".into()))));
+    assert_eq!(at(&stage, "● mail "), Some(Msg::Select(Item::Vip("mail".into()))));
     assert_eq!(at(&stage, "w actions"), Some(Msg::Menu));
     stage.press("w");
     assert_eq!(at(&stage, "Supprimer une VIP"), Some(Msg::Pick(3)));

@@ -163,6 +163,11 @@ pub fn mark(app: &App, tone: Tone) -> Span<'static> {
     Span::styled(words::mark(tone, app.look.utf8), self::tone(app, tone))
 }
 
+/// The mark of something that asks for no action, such as a past event: never red.
+pub fn calm_mark(app: &App, tone: Tone) -> Span<'static> {
+    mark(app, tone).style(self::tone(app, tone.min(Tone::Warn)))
+}
+
 /// Cuts a text to `width` columns, with an ellipsis: at the end of a word, unless that would lose much.
 pub fn cut(text: &str, width: usize, utf8: bool) -> String {
     if text.width() <= width {
@@ -190,21 +195,20 @@ pub fn cut(text: &str, width: usize, utf8: bool) -> String {
     kept
 }
 
-/// A graph of one line. The latest value is at the right; the highest fills the line.
-pub fn spark(values: &[f64], width: usize, utf8: bool) -> String {
+/// A bar of one character, which `highest` fills.
+pub fn bar(value: f64, highest: f64, utf8: bool) -> char {
     const BLOCKS: [char; 8] = ['▁', '▂', '▃', '▄', '▅', '▆', '▇', '█'];
     const ASCII: [char; 8] = ['_', '.', ':', '-', '=', '+', '*', '#'];
     let signs = if utf8 { BLOCKS } else { ASCII };
+    let share = if highest > 0.0 { (value / highest).min(1.0) } else { 0.0 };
+    signs[(share * 7.0).round() as usize]
+}
+
+/// A graph of one line. The latest value is at the right; the highest fills the line.
+pub fn spark(values: &[f64], width: usize, utf8: bool) -> String {
     let shown = &values[values.len().saturating_sub(width)..];
     let highest = shown.iter().copied().fold(0.0_f64, f64::max);
-    let sign = |value: &f64| {
-        if highest <= 0.0 {
-            return signs[0];
-        }
-        // In 0..=7, since `value <= highest`.
-        signs[(value / highest * 7.0).round() as usize]
-    };
-    let graph: String = shown.iter().map(sign).collect();
+    let graph: String = shown.iter().map(|value| bar(*value, highest, utf8)).collect();
     format!("{}{graph}", " ".repeat(width - shown.len()))
 }
 

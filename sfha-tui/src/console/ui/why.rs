@@ -37,6 +37,7 @@ pub fn reasons(app: &App, item: &Item) -> Vec<(Tone, String)> {
             placed(status, name, vip.holder.as_deref(), &vip.prefer, &mut reasons);
             others(status, name, vip.holder.as_deref(), &mut reasons);
             latest(app, Topic::Vip, name, &mut reasons);
+            calm(words::vip(vip, status).0, &mut reasons);
         }
         Item::Service(name) => {
             let Some(service) = status.services.iter().find(|s| s.name == *name) else { return reasons };
@@ -44,7 +45,7 @@ pub fn reasons(app: &App, item: &Item) -> Vec<(Tone, String)> {
                 reasons.push((Tone::Bad, t!("why-unhealthy")));
             }
             if !service.elsewhere.is_empty() {
-                reasons.push((Tone::Bad, t!("why-elsewhere", nodes = service.elsewhere.join(", "))));
+                reasons.push((Tone::Warn, t!("why-elsewhere", nodes = service.elsewhere.join(", "))));
             }
             if let Some(problem) = &service.problem {
                 reasons.push((Tone::Bad, t!("why-problem", why = words::problem(problem))));
@@ -65,6 +66,7 @@ pub fn reasons(app: &App, item: &Item) -> Vec<(Tone, String)> {
             placed(status, name, service.holder.as_deref(), &service.prefer, &mut reasons);
             others(status, name, service.holder.as_deref(), &mut reasons);
             latest(app, Topic::Service, name, &mut reasons);
+            calm(words::service(service, status).0, &mut reasons);
         }
         Item::Check(name) => latest(app, Topic::Check, name, &mut reasons),
         Item::Node(name) => {
@@ -84,6 +86,13 @@ pub fn reasons(app: &App, item: &Item) -> Vec<(Tone, String)> {
         Item::Peer(_) | Item::Event(_) | Item::Constraint(_) => {}
     }
     reasons
+}
+
+/// No reason is red while the resource is down on purpose or coming back.
+fn calm(state: Tone, reasons: &mut [(Tone, String)]) {
+    if state == Tone::Warn {
+        reasons.iter_mut().for_each(|(tone, _)| *tone = state.min(*tone));
+    }
 }
 
 fn vip_state(status: &ClusterStatus, state: VipState, reasons: &mut Vec<(Tone, String)>) {
@@ -172,6 +181,6 @@ fn latest(app: &App, kind: Topic, name: &str, reasons: &mut Vec<(Tone, String)>)
         app.feed.events.chain(event.id).first().map(|(_, root)| *root).filter(|root| root.id != event.id);
     for event in std::iter::once(event).chain(root) {
         let time = event.at.to_zoned(app.zone.clone()).strftime("%H:%M:%S").to_string();
-        reasons.push((event.tone, t!("why-event", time = time, text = event.text.as_str())));
+        reasons.push((event.tone.min(Tone::Warn), t!("why-event", time = time, text = event.text.as_str())));
     }
 }

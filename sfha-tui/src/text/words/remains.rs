@@ -11,7 +11,7 @@ pub fn sentences(service: &ServiceStatus) -> Vec<String> {
 }
 
 fn on_node(name: &str, node: &str, remains: &Remains) -> [String; 2] {
-    let unit = remains.unit.as_str();
+    let unit = sfha_core::config::spelled(&remains.unit, false);
     let processes = remains.processes.iter().map(|it| format!("{} ({})", visible(&it.name), it.pid));
     let processes = processes.collect::<Vec<_>>().join(", ");
     let (confirm, journal) = (t!("remains-confirm", name = name), t!("remains-journal", node = node));

@@ -1,4 +1,4 @@
-//! What has become of a VIP or a service that was just added.
+//! What has become of a VIP or a service that was just added or started.
 
 use jiff::Timestamp;
 use sfha_proto::replication::CopyState;
@@ -51,8 +51,8 @@ impl Start {
     }
 
     fn of_service(status: &ClusterStatus, service: &ServiceStatus, now: Timestamp) -> Self {
-        let (name, unit) = (service.name.as_str(), service.unit.as_str());
-        let plain = || t!("concern-service", name = name, state = super::service(service, status).1);
+        let (name, unit) = (service.name.as_str(), super::unit(service));
+        let plain = || t!("concern-service", name = name, state = super::service_phrase(service, status));
         let mut able = status.nodes.iter().filter(|node| node.daemon && !node.standby).peekable();
         let is_missing = able.peek().is_some() && able.all(|node| service.without_unit.contains(&node.name));
         let problem = match service.state {
@@ -71,7 +71,7 @@ impl Start {
             (ServiceState::Stopped, ..)
                 if service.copies.iter().any(|it| it.state == CopyState::Starting) =>
             {
-                Self::UnderWay(t!("concern-service", name = name, state = t!("service-starting")))
+                Self::UnderWay(t!("concern-service", name = name, state = t!("service-being-started")))
             }
             (_, _, Some(problem)) => Self::Failed {
                 why: t!("start-failed", name = name, why = super::problem(&problem)),

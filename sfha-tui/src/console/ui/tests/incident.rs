@@ -5,11 +5,12 @@ use crate::console::app::{Item, Popup, View};
 use crate::text::i18n::{self, Lang};
 
 /// The screen with all runs of spaces as one.
-fn words(stage: &Stage, width: u16, height: u16) -> String {
+pub fn words(stage: &Stage, width: u16, height: u16) -> String {
     stage.screen(width, height).split_whitespace().collect::<Vec<_>>().join(" ")
 }
 
-fn assert_shows(stage: &Stage, wanted: &[&str]) {
+#[track_caller]
+pub fn assert_shows(stage: &Stage, wanted: &[&str]) {
     let shown = words(stage, 80, 24);
     for text in wanted {
         assert!(shown.contains(text), "{text:?} is not in\n{}", stage.screen(80, 24));
@@ -27,7 +28,7 @@ fn the_first_screen_follows_a_failure_from_its_cause_to_its_end() {
         &stage,
         &["Recovering automatically: web, nginx.", cause, "Node node2 offline for 1 s", "fencing:"],
     );
-    assert_shows(&stage, &["node2 has to be", "In service: db, postgres on node1; mail on node3"]);
+    assert_shows(&stage, &["node2 has to be", "In service: db, postgres on node1; mail, wiki on node3"]);
     stage.wait(6);
     assert_shows(
         &stage,

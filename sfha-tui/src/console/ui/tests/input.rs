@@ -42,7 +42,8 @@ const TYPED_WORDS: &[&str] = &[
 ];
 
 /// Methods that change nothing.
-pub(super) const READ_ONLY_METHODS: &[&str] = &["simulate", "mesh.tokens", "stonith.check"];
+pub(super) const READ_ONLY_METHODS: &[&str] =
+    &["simulate", "mesh.tokens", "stonith.check", "service.logs", "service.inspect"];
 
 #[test]
 fn no_word_that_is_typed_anywhere_changes_the_cluster() {

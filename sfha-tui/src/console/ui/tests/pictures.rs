@@ -24,7 +24,8 @@ const MARGIN_PX: f64 = 12.0;
 /// Sizes of the terminal, in columns and lines.
 const SIZES: [(u16, u16); 3] = [(80, 24), (120, 40), (200, 60)];
 const LANGUAGES: [(&str, Lang); 2] = [("fr", Lang::French), ("en", Lang::English)];
-const TONES: [(Palette, &str); 2] = [(Palette::Dark, "dark"), (Palette::Light, "light")];
+const TONES: [(Palette, &str); 3] =
+    [(Palette::Dark, "dark"), (Palette::Light, "light"), (Palette::Mono, "mono")];
 
 /// What a picture shows before any key is pressed.
 enum Of {
@@ -49,6 +50,11 @@ const SCENES: &[(&str, Of, &str)] = &[
     ("mesh", Demo(28), "2j"),
     ("matrix", Demo(22), "2x"),
     ("resources", Demo(23), "3jj"),
+    ("service", Demo(19), "3jjjjj<enter>"),
+    ("service-facts", Demo(19), "3jjjjj<enter>x"),
+    ("service-database", Demo(45), "3jjjj<enter>"),
+    ("service-log", Demo(18), "3jjjl<8s>kk"),
+    ("sites", Demo(6), "4"),
     ("nodes", Demo(28), "4"),
     ("fencing", Demo(22), "5"),
     ("fencing-stuck", State("fencing"), "5"),
@@ -137,20 +143,21 @@ fn pictures() {
     for (language, lang) in LANGUAGES {
         i18n::set(lang);
         for (name, of, keys) in SCENES {
+            let look = Look { palette: Palette::Dark, utf8: true };
+            let mut stage = match of {
+                Demo(seconds) => Stage::demo(small(), look, *seconds),
+                Large(seconds) => Stage::demo(large(), look, *seconds),
+                State(name) => Stage::of(&fixture(name), look),
+                Nothing => Stage::without_daemon(look),
+            };
+            stage.press(keys);
             for (palette, tone) in TONES {
-                let look = Look { palette, utf8: true };
-                let mut stage = match of {
-                    Demo(seconds) => Stage::demo(small(), look, *seconds),
-                    Large(seconds) => Stage::demo(large(), look, *seconds),
-                    State(name) => Stage::of(&fixture(name), look),
-                    Nothing => Stage::without_daemon(look),
-                };
-                stage.press(keys);
+                stage.app.look.palette = palette;
                 SIZES.iter().for_each(|size| write(&format!("{name}-{tone}"), language, &stage, *size));
             }
         }
         for (palette, tone) in
-            [(Palette::Contrast, "contrast"), (Palette::Sixteen, "16"), (Palette::Mono, "mono")]
+            [(Palette::Contrast, "contrast"), (Palette::Sixteen, "16"), (Palette::Mono, "ascii")]
         {
             let stage = Stage::demo(small(), Look { palette, utf8: palette != Palette::Mono }, 28);
             write(&format!("overview-{tone}"), language, &stage, (80, 24));

@@ -9,7 +9,7 @@ use ratatui::buffer::Buffer;
 use sfha_proto::status::ClusterStatus;
 use sfha_proto::{ErrorCode, Failure};
 
-use crate::client::link::LinkEvent;
+use crate::client::link::{LinkEvent, Request};
 use crate::console::app::keymap;
 use crate::console::app::{App, Effect, Look, Msg, Palette, View, record};
 use crate::console::ui;
@@ -41,6 +41,8 @@ pub struct Stage {
     pub world: Option<World>,
     /// Methods and unit actions that the dashboard has requested.
     pub requested: Vec<String>,
+    /// The requests that no simulated cluster has taken.
+    pub unanswered: Vec<Request>,
     ms: i64,
 }
 
@@ -51,6 +53,7 @@ impl Stage {
             app: App::new(at(0), TimeZone::UTC, look, false),
             world: None,
             requested: Vec::new(),
+            unanswered: Vec::new(),
             ms: 0,
         };
         stage.receive(LinkEvent::Connected { right: sfha_proto::message::Right::Root });
@@ -111,6 +114,7 @@ impl Stage {
             }
             match (effect, &mut self.world) {
                 (Effect::Send(request), Some(world)) => world.take(request),
+                (Effect::Send(request), None) => self.unanswered.push(request),
                 (Effect::Record(line), _) => record(&line),
                 (Effect::MakeKeys, _) => {
                     let keys = Keys { private: PEER_KEYS[0].into(), public: PEER_KEYS[1].to_owned() };

@@ -1,0 +1,132 @@
+//! What only the screen of a service shows: its checks, its volume, its containers, its copies, its last failure.
+
+use jiff::Timestamp;
+use ratatui::text::{Line, Span};
+use sfha_proto::inspect::{Container, ContainerState};
+use sfha_proto::status::ServiceStatus;
+
+use super::{Lines, log};
+use crate::console::app::{App, Zoom};
+use crate::console::ui::details::Pair;
+use crate::console::ui::grid::{Column, Grid, Row};
+use crate::console::ui::incident::marked;
+use crate::console::ui::{rule, theme};
+use crate::text::escape::visible;
+use crate::text::words::{self, Tone};
+use crate::text::{format, t};
+
+/// Lines of a failure's log while the facts share the screen.
+const FAILURE_LINES: usize = 4;
+const MAX_NAME_COLUMNS: usize = 24;
+
+pub fn pairs(app: &App, service: &ServiceStatus) -> Vec<Pair> {
+    let Some(status) = &app.feed.status else { return Vec::new() };
+    let mut pairs = Vec::new();
+    for check in status.health.iter().filter(|it| it.service.as_ref() == Some(&service.name)) {
+        let (tone, state) = words::check(check, status);
+        let state = check.last_error.as_ref().map_or(state, words::check_error);
+        let text = format!("{} ({}), {state}", check.name, words::probe(&check.kind));
+        pairs.push((t!("pair-check"), visible(&text), tone));
+    }
+    let primary = service.copies.iter().find(|copy| Some(&copy.node) == service.holder.as_ref());
+    if let Some(volume) = primary.and_then(|copy| copy.volume.as_ref()) {
+        let (free, size) = (format::size(volume.free_bytes), format::size(volume.size_bytes));
+        pairs.push((t!("pair-volume"), t!("screen-volume", free = free, size = size), Tone::Plain));
+    }
+    if !service.folders.is_empty() {
+        pairs.push((t!("pair-folders"), visible(&service.folders.join(", ")), Tone::Plain));
+    }
+    pairs
+}
+
+pub fn containers(app: &App, width: usize) -> Lines {
+    let screen = &app.service;
+    // The log shows an error that both have.
+    if let Some(error) =
+        screen.inspections.error.as_ref().filter(|it| Some(*it) != screen.logs.error.as_ref())
+    {
+        return marked(app, Tone::Warn, error, width);
+    }
+    let containers = &screen.inspected.containers;
+    if containers.is_empty() {
+        return Vec::new();
+    }
+    let mut grid = Grid::new([u8::MAX, u8::MAX, 1, 2].map(|rank| Column::left(String::new(), rank)).into());
+    for container in containers {
+        let (tone, state) = state(container);
+        let since = container.started_at.filter(|_| container.state != ContainerState::Exited);
+        let since =
+            since.map(|at| t!("incident-since", age = format::age(app.now.as_second().saturating_sub(at))));
+        let cells = vec![
+            Span::styled(
+                theme::cut(&visible(&container.service), MAX_NAME_COLUMNS, app.look.utf8),
+                theme::plain(app),
+            ),
+            Span::styled(state, theme::tone(app, tone)),
+            Span::styled(since.unwrap_or_default(), theme::dim(app)),
+            Span::styled(visible(&container.image), theme::plain(app)),
+        ];
+        grid.row(Row { mark: theme::mark(app, tone), cells, selected: false });
+    }
+    let mut lines = grid.lines(app, width, &[], |_| true);
+    lines[0] = rule(app, width, t!("screen-containers", count = containers.len()), "");
+    lines
+}
+
+/// Never red: the state of the service tells whether to act.
+fn state(container: &Container) -> (Tone, String) {
+    match (&container.state, container.exit_code) {
+        (ContainerState::Exited, Some(0)) => (Tone::Dim, t!("screen-container-done")),
+        (ContainerState::Exited, Some(code)) => (Tone::Warn, t!("screen-container-exit", code = code)),
+        (state, _) => {
+            let tone = if *state == ContainerState::Running { Tone::Good } else { Tone::Warn };
+            (tone, t!("screen-container-state", state = visible(state.as_str())))
+        }
+    }
+}
+
+/// The graphs of all copies have the same scale.
+pub fn copies(app: &App, service: &ServiceStatus, width: usize) -> Lines {
+    let columns = (width / 3).max(1);
+    let graphs: Vec<_> =
+        service.copies.iter().map(|it| app.feed.lags.peaks(&service.name, &it.node, columns)).collect();
+    let Some(seconds) = graphs.iter().map(|(_, seconds)| *seconds).max() else { return Vec::new() };
+    let highest = graphs.iter().flat_map(|(peaks, _)| peaks).flatten().copied().max().unwrap_or(0);
+    let time = format::age(i64::try_from(seconds).unwrap_or(0));
+    let scale = t!("screen-lag", time = time, most = format::millis(highest.into()));
+    let mut lines = vec![rule(app, width, t!("screen-copies"), &scale)];
+    let names = service.copies.iter().map(|copy| copy.node.len()).max().unwrap_or(0);
+    let room = width.saturating_sub(columns + 1);
+    for (copy, (peaks, _)) in service.copies.iter().zip(graphs) {
+        let (tone, state) = words::copies::state(service, copy, app.now);
+        let bar = |ms: u32| theme::bar(ms.into(), highest.into(), app.look.utf8);
+        let graph: String = peaks.into_iter().map(|peak| peak.map_or(' ', bar)).collect();
+        let node = Span::styled(format!(" {:names$}  ", copy.node), theme::plain(app));
+        let mut first = Line::from(vec![Span::raw(" "), theme::mark(app, tone), node]);
+        let indent = first.width();
+        let room = room.saturating_sub(indent).max(10);
+        let mut parts = crate::console::ui::logs::wrap(&state, room).into_iter();
+        first.push_span(Span::styled(
+            format!("{:room$}", parts.next().unwrap_or_default()),
+            theme::plain(app),
+        ));
+        first.push_span(Span::styled(format!("{graph:>columns$}"), theme::graph(app)));
+        lines.push(first);
+        lines.extend(parts.map(|part| Line::styled(format!("{:indent$}{part}", ""), theme::plain(app))));
+    }
+    lines
+}
+
+pub fn failure(app: &App, width: usize) -> Lines {
+    let Some(failure) = &app.service.inspected.last_failure else { return Vec::new() };
+    let at = Timestamp::from_millisecond(failure.time_ms).unwrap_or_default();
+    let time = format::moment_to_the_second(at, app.now, &app.zone);
+    let place = t!("screen-failure-at", time = time, node = visible(&failure.node));
+    let mut lines = vec![rule(app, width, t!("screen-failure"), &place)];
+    let why = failure.problem.as_ref().map_or_else(|| t!("service-failed"), words::problem);
+    lines.extend(marked(app, Tone::Warn, &visible(&why), width));
+    let hidden =
+        if app.service.zoom == Zoom::Facts { 0 } else { failure.lines.len().saturating_sub(FAILURE_LINES) };
+    lines.extend(failure.lines[hidden..].iter().flat_map(|line| log::rows(app, &line.into(), width)));
+    lines
+}

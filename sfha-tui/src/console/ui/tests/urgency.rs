@@ -1,0 +1,74 @@
+//! Red means that an operator has to act, on every screen alike.
+
+use ratatui::style::Color;
+use serde_json::{Value, from_value, json};
+use sfha_core::config::resources::Service;
+use sfha_core::{Command, Event, UnitState};
+
+use super::*;
+use crate::model::assess;
+
+/// Whether the screens have red, whether there is an incident, and whether monitoring reports it as critical.
+fn judged(mut service: Value) -> (bool, bool, bool) {
+    (service["name"], service["unit"], service["failures"]) = (json!("app"), json!("app.service"), json!(2));
+    let stopped =
+        json!({"name": "store", "unit": "store.service", "failures": 0, "state": "stopped", "stopped": true});
+    let mut status = fixture("healthy");
+    status.services = from_value(json!([service, stopped])).unwrap();
+    let mut stage = Stage::of(&status, look());
+    let is_incident = stage.app.shows_incident();
+    let has_red = ["1", "2", "3/app<enter>", "<enter>"].map(|keys| {
+        stage.press(keys);
+        stage.buffer(120, 40).content().iter().any(|cell| cell.fg == Color::Red)
+    });
+    assert_eq!(has_red, [has_red[0]; 4], "{service}");
+    (has_red[0], is_incident, assess::concerns(&status).iter().any(|it| it.is_critical))
+}
+
+#[test]
+fn a_service_is_red_only_if_it_stays_down_without_an_operator() {
+    let waiting = |code, name| json!({"state": "stopped", "waits_for": {"code": code, "name": name}});
+    for (service, expected) in [
+        (json!({"state": "stopped", "stopped": true}), (false, false, false)),
+        (json!({"state": "starting", "target": "node1"}), (false, false, false)),
+        (json!({"state": "stopped", "target": "node2"}), (false, false, true)),
+        (json!({"state": "stopped", "holder": "node1", "maintenance": true}), (false, false, true)),
+        (waiting("dependency", "store"), (false, false, true)),
+        (waiting("node-may-still-run-it", "node2"), (false, false, true)),
+        (
+            json!({"state": "failed", "problem": "start-failed", "target": "node2", "retrying": true}),
+            (false, true, true),
+        ),
+        (json!({"state": "failed", "problem": "start-failed"}), (true, true, true)),
+        (json!({"state": "failed", "problem": "start-failed", "target": "node1"}), (true, true, true)),
+        (json!({"state": "failed", "problem": "stop-failed", "stopped": true}), (true, true, true)),
+        (json!({"state": "active", "problem": "writes-wait", "holder": "node1"}), (true, true, true)),
+        (waiting("current-copy", "node2"), (true, true, true)),
+        (json!({"state": "stopped"}), (true, true, true)),
+    ] {
+        assert_eq!(judged(service.clone()), expected, "{service}");
+    }
+}
+
+#[test]
+fn the_cluster_reports_a_retry_until_it_gives_up() {
+    i18n::set(Lang::English);
+    let mut stage = Stage::demo(stage::small(), look(), 1);
+    let service = Service {
+        restarts: 1,
+        only: vec!["node1".into()],
+        start_timeout_ms: 1200,
+        stop_timeout_ms: 100,
+        ..Service::new("app.service")
+    };
+    let added = Command::AddService { name: "app".into(), service: Box::new(service), check: None };
+    stage.world.as_mut().unwrap().propose(added);
+    for outlook in ["○ Recovering automatically: app.", "✗ You have to act. Out of service: app."] {
+        stage.wait(2);
+        for state in [UnitState::Active, UnitState::Failed] {
+            stage.world.as_mut().unwrap().group.push(1, Event::UnitChanged { name: "app".into(), state });
+        }
+        stage.wait_half();
+        super::incident::assert_shows(&stage, &[outlook]);
+    }
+}
