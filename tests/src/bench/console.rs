@@ -22,11 +22,23 @@ const ROWS: u16 = 40;
 /// States a second of a cluster in which much happens.
 const BUSY_STATES_PER_SECOND: u32 = 10;
 
+/// New lines in each answer about a busy log. The console asks every second.
+const BUSY_LOG_LINES: u64 = 200;
+
 /// Between two states of a cluster in which little happens: what a mesh measures of itself changes then.
 const QUIET_STATE_INTERVAL: Duration = Duration::from_secs(2);
 
 const SMALL: Size = Size { nodes: 3, vips: 3, services: 2 };
 const LARGE: Size = Size { nodes: 16, vips: 100, services: 200 };
+
+/// The name in the series, the keys that lead there, and a text that it shows.
+const VIEWS: [(&str, &str, &str); 5] = [
+    ("overview", "1", "quorum"),
+    ("mesh", "2", "HANDSHAKE"),
+    ("resources", "3", "Pourquoi"),
+    ("nodes", "4", "Liaisons"),
+    ("service", "3/service000\r\r", "GET /page"),
+];
 
 /// Starts it, leaves it alone, and gives it much to show.
 pub(super) fn run(plan: Plan, report: &mut Report) -> Result<()> {
@@ -54,25 +66,33 @@ pub(super) fn run(plan: Plan, report: &mut Report) -> Result<()> {
         }
         let mut terminal = open(&daemon)?;
         terminal.see(&["en direct"], MAX_WAIT)?;
-        for run in 0..plan.runs * 2 {
-            // Not in step with anything that the console does by itself.
-            terminal.read_for(Duration::from_millis(1100 + 37 * (run as u64 % 20)));
-            let on = run % 2 == 0;
-            let began = Instant::now();
-            daemon.maintenance(on);
-            let at = terminal.wait(MAX_WAIT, |shown| shown.contains("MAINTENANCE") == on)?;
-            report.add_ms("console", &format!("event_{name}"), at.saturating_duration_since(began));
-        }
         let each = plan.idle / 3;
-        for (view, keys) in [("overview", "1"), ("mesh", "2"), ("resources", "3")] {
+        for (view, keys, text) in VIEWS {
             terminal.press(keys)?;
+            terminal.see(&[text], MAX_WAIT)?;
             terminal.read_for(Duration::from_secs(1));
+            daemon.log_lines(0);
             let little = watch(&mut terminal, &daemon, each, QUIET_STATE_INTERVAL)?;
             report.add("console", &format!("idle_cpu_{name}_{view}"), little.share);
             report.add("console", &format!("idle_bytes_{name}_{view}"), little.bytes);
+            daemon.log_lines(BUSY_LOG_LINES);
             let much = watch(&mut terminal, &daemon, each, Duration::from_secs(1) / BUSY_STATES_PER_SECOND)?;
             report.add("console", &format!("busy_cpu_{name}_{view}"), much.share);
             report.add("console", &format!("busy_bytes_{name}_{view}"), much.bytes);
+            for run in 0..plan.runs.div_ceil(2) * 2 {
+                // Among ten states a second, and not in step with anything that the console does by itself.
+                watch(
+                    &mut terminal,
+                    &daemon,
+                    Duration::from_secs(1),
+                    Duration::from_secs(1) / BUSY_STATES_PER_SECOND,
+                )?;
+                terminal.read_for(Duration::from_millis(37 * run as u64 % 100));
+                let on = run % 2 == 0;
+                let sent = daemon.maintenance(on);
+                let at = terminal.wait(MAX_WAIT, |shown| shown.contains("MAINTENANCE") == on)?;
+                report.add_ms("console", &format!("event_{name}"), at.saturating_duration_since(sent));
+            }
         }
         close(terminal)?;
     }

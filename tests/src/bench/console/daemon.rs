@@ -4,6 +4,7 @@ use std::io::{BufRead as _, BufReader, Write as _};
 use std::os::unix::net::{UnixListener, UnixStream};
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::time::Instant;
 
 use anyhow::Result;
 use serde_json::{Value, json};
@@ -28,6 +29,7 @@ struct Shared {
     /// Counts the states.
     state: u64,
     maintenance: bool,
+    log_lines: u64,
     subscribers: Vec<UnixStream>,
 }
 
@@ -39,7 +41,7 @@ impl Daemon {
     /// Listens.
     pub fn start(size: Size) -> Result<Self> {
         let folder = tempfile::tempdir()?;
-        let shared = Shared { size, state: 0, maintenance: false, subscribers: Vec::new() };
+        let shared = Shared { size, state: 0, maintenance: false, log_lines: 0, subscribers: Vec::new() };
         let daemon = Self { shared: Arc::new(Mutex::new(shared)), folder };
         let listener = UnixListener::bind(daemon.socket())?;
         let shared = Arc::clone(&daemon.shared);
@@ -57,11 +59,16 @@ impl Daemon {
         Path::new(self.folder.path()).join("sfhad.sock")
     }
 
-    /// A change that is visible at once.
-    pub fn maintenance(&self, on: bool) {
+    /// A change that is visible at once. Returns when the daemon began to send it.
+    pub fn maintenance(&self, on: bool) -> Instant {
         let mut shared = lock(&self.shared);
         shared.maintenance = on;
-        shared.publish();
+        shared.publish()
+    }
+
+    /// Sets the number of new lines in each answer to `service.logs`.
+    pub fn log_lines(&self, count: u64) {
+        lock(&self.shared).log_lines = count;
     }
 
     /// What a cluster does all the time: counters go up, latencies change, a service fails its check, a VIP moves.
@@ -71,10 +78,23 @@ impl Daemon {
 }
 
 impl Shared {
-    fn publish(&mut self) {
+    fn publish(&mut self) -> Instant {
         self.state += 1;
         let line = format!("{}\n", json!({"event": "status", "seq": self.state, "data": self.status()}));
+        let sent = Instant::now();
         self.subscribers.retain_mut(|stream| stream.write_all(line.as_bytes()).is_ok());
+        sent
+    }
+
+    fn log(&self) -> Value {
+        let time_ms = jiff::Timestamp::now().as_millisecond();
+        let line = |number: u64| {
+            let page = (self.state * 1000 + number) * 7919;
+            let text = format!("GET /page/{page} 200 {}", format!("{page:x} ").repeat(page as usize % 16));
+            json!({"time_ms": time_ms, "source": "app", "text": text})
+        };
+        let lines: Value = (0..self.log_lines).map(line).collect();
+        json!({"node": "node1", "cursor": self.state.to_string(), "lines": lines})
     }
 
     fn status(&self) -> Value {
@@ -85,6 +105,7 @@ impl Shared {
         let node = |number: u32| {
             json!({"name": name(number), "id": number + 1, "online": true, "daemon": true, "standby": false,
                    "leader": number == 0, "address": format!("10.100.0.{}", number + 1), "program": "0.1.0",
+                   "site": format!("site{}", number % 3),
                    "state": {"epoch": 4, "version": 17, "hash": "5d41402abc4b2a76"}})
         };
         let vip = |number: u32| {
@@ -112,6 +133,12 @@ impl Shared {
         status["nodes"] = (0..nodes).map(node).collect();
         status["vips"] = (0..vips).map(vip).collect();
         status["services"] = (0..services).map(service).collect();
+        let copy = |number: u32| {
+            let state = if number == 0 { "primary" } else { "following" };
+            json!({"node": name(number), "state": state, "lag_ms": self.state * u64::from(number) % 90})
+        };
+        status["services"][0]["copies"] = (0..3).map(copy).collect();
+        status["services"][0]["in_sync"] = (0..3).map(name).collect();
         status["constraints"] = (0..services.min(vips)).map(constraint).collect();
         status["mesh_detail"] = self.mesh();
         status
@@ -153,9 +180,12 @@ fn serve(mut stream: UnixStream, shared: &Mutex<Shared>) {
         let result = match request["method"].as_str() {
             Some("history") => json!({"schema": 1, "events": [], "dropped": 0}),
             Some("mesh.status") => shared.mesh(),
+            Some("service.logs") => shared.log(),
             _ => json!({}),
         };
-        if writeln!(stream, "{}", json!({"id": request["id"], "result": result})).is_err() {
+        // In one piece, as the daemon sends it.
+        let answer = format!("{}\n", json!({"id": request["id"], "result": result}));
+        if stream.write_all(answer.as_bytes()).is_err() {
             return;
         }
         // The second subscription is to events: there are none.

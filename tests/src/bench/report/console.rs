@@ -3,7 +3,7 @@
 /// Sizes of cluster in the names of series, and what they are.
 const CLUSTERS: [(&str, &str); 2] = [("small", "3 nodes"), ("large", "16 nodes")];
 
-const VIEWS: [&str; 3] = ["overview", "mesh", "resources"];
+const VIEWS: [&str; 5] = ["overview", "mesh", "resources", "nodes", "service"];
 
 /// The costs of a console: name, description, unit, and the limits (if any) for a quiet and for a large, busy cluster.
 const COSTS: [(&str, &str, f64, Option<f64>); 2] =

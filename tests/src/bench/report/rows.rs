@@ -84,8 +84,8 @@ pub(super) const LIMITS: &[Promise] = &[
     ("wireguard", "cpu_ratio_1", "CPU per byte, one stream: sfha-wg : wireguard-go", 1.0, false),
     ("wireguard", "cpu_ratio_4", "CPU per byte, four streams: sfha-wg : wireguard-go", 1.0, false),
     ("console", "first_small", "console: from the start to the cluster on the screen, ms", 50.0, false),
-    ("console", "event_small", "console, 3 nodes: from a change to the screen, ms", 100.0, true),
-    ("console", "event_large", "console, 16 nodes: from a change to the screen, ms", 100.0, true),
+    ("console", "event_small", "console, 3 nodes: from a change to the screen, ms", 20.0, true),
+    ("console", "event_large", "console, 16 nodes: from a change to the screen, ms", 20.0, true),
 ];
 
 /// Name of the ratio, our system, Pacemaker's system, and the series.
