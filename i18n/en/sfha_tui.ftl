@@ -1141,6 +1141,7 @@ qdevice-script =
     sfha qdevice setup HOST --certificate FILE
 qdevice-not-signed = No certificate from { $host }: ssh or the signing there failed.
 qdevice-not-signed-next = Without ssh: “sfha qdevice setup” prints a script to run on that machine.
+qdevice-needs-key = The console needs an SSH key and a known host. With a password, run: sfha qdevice setup { $host }
 qdevice-silent-next = The setting is saved. To follow up: sfha qdevice status
 ask-qdevice-remove = Do without the qdevice? If the link between two nodes fails, both keep the VIPs.
 done-qdevice = Qdevice { $host } is voting.
@@ -3402,6 +3403,8 @@ plan-local-data = This data stays on one node, so a takeover would start without
     Use --replicate, or shared storage. If that is meant, use --local-data, or “local_data: true” in config.yml.
 plan-local-data-meant = Each node has its own: { $names }
 plan-writable = Users other than root can change { $path }. They can become root through this project.
+plan-check-passes = The health check passes on { $node }.
+plan-check-fails = The health check fails on { $node } now: { $why }. If it keeps failing, the cluster treats that as an outage.
 ask-database = Replicate this database?
 ask-rebuild = Replace the data of { $name } on { $node } by a copy of the primary's? It will be moved aside, not deleted.
 ask-accept-loss = { $since ->

@@ -1157,6 +1157,7 @@ qdevice-script =
     sfha qdevice setup HÔTE --certificate FICHIER
 qdevice-not-signed = Aucun certificat reçu de { $host } : échec de ssh ou de la signature.
 qdevice-not-signed-next = Sans ssh : « sfha qdevice setup » affiche un script à lancer sur cette machine.
+qdevice-needs-key = La console exige une clé SSH et un hôte déjà connu. Avec un mot de passe : sfha qdevice setup { $host }
 qdevice-silent-next = Le réglage est enregistré. Pour suivre : sfha qdevice status
 ask-qdevice-remove = Retirer le qdevice ? Si la liaison entre deux nœuds est coupée, les deux garderont les VIP.
 done-qdevice = Le qdevice { $host } vote.
@@ -3417,6 +3418,8 @@ plan-local-data = Ces données restent sur un seul nœud ; une reprise se ferai
     Utilisez --replicate, ou un stockage partagé. Si c’est voulu : --local-data, ou local_data à true dans config.yml.
 plan-local-data-meant = Données propres à chaque nœud : { $names }
 plan-writable = D’autres utilisateurs que root peuvent modifier { $path }. Ce projet leur permet de devenir root.
+plan-check-passes = Le contrôle de santé réussit sur { $node }.
+plan-check-fails = Le contrôle de santé échoue sur { $node } : { $why }. Si cela persiste, le cluster le traitera comme une panne.
 ask-database = Répliquer cette base ?
 ask-rebuild = Remplacer les données de { $name } sur { $node } par une copie du primaire ? Elles seront mises de côté, sans être supprimées.
 ask-accept-loss = { $since ->

@@ -69,7 +69,7 @@ const CLUSTER: &[&str] = &[
 const DOCUMENTS: &[&str] = &["ClusterState", "Hello", "ClusterStatus", "ServiceStatus"];
 
 /// Modules of `sfha-tui/src`, lowest first.
-const CONSOLE: &[&str] = &["text", "client", "demo", "model", "console", "cli"];
+const CONSOLE: &[&str] = &["text", "client", "demo", "model", "jobs", "console", "cli"];
 
 const PROGRAMS: [&str; 3] = ["sfha-daemon", "sfha-proto", "sfha-tui"];
 const EVERYTHING: [&str; 4] = ["sfha-daemon", "sfha-proto", "sfha-tui", "tests"];

@@ -16,6 +16,7 @@ use tokio::time::{MissedTickBehavior, interval};
 
 use crate::client::link::{LinkEvent, Request};
 
+mod calls;
 mod joining;
 mod log;
 mod mesh;
@@ -25,6 +26,7 @@ mod services;
 mod start;
 mod world;
 
+pub use calls::{Call, Caller};
 pub use start::Size;
 pub use world::World;
 

@@ -7,6 +7,7 @@ mod cli;
 mod client;
 mod console;
 mod demo;
+mod jobs;
 mod model;
 mod text;
 

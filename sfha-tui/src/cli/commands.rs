@@ -17,7 +17,9 @@ use sfha_proto::{ErrorCode, Failure};
 use crate::cli::{
     EventFilter, ForeignProgram, Global, NodeTask, SecretTask, ServiceTask, Switch, Task, VipTask,
 };
-use crate::client::Connection;
+use crate::jobs::{CHANGE_TIMEOUT, Daemon, READ_TIMEOUT, Session, input, programs};
+use crate::text::words::Sentence;
+
 use crate::console::Look;
 use crate::console::{self, End, Source};
 use crate::demo::World;
@@ -37,15 +39,13 @@ mod doctor;
 mod firewall;
 mod history;
 mod import;
-mod input;
+
 mod keep;
 mod members;
 mod mesh;
 mod moves;
 mod peer;
-mod programs;
 mod qdevice;
-mod rolling;
 mod rotate;
 mod service_logs;
 mod services;
@@ -53,16 +53,10 @@ mod set;
 mod setup;
 mod show;
 mod simulate;
-mod start;
 mod stonith;
 mod vips;
 mod volumes;
 mod wait;
-
-/// Time limit of a request that changes nothing.
-const READ_TIMEOUT: Duration = Duration::from_secs(10);
-/// Time limit of a change, which every member writes to its disk.
-const CHANGE_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// Carries out the task and prints its result.
 pub fn run(global: &Global, task: Option<Task>) -> Result<(), Problem> {
@@ -223,7 +217,7 @@ async fn run_task(global: &Global, task: Option<Task>) -> Result<(), Problem> {
         Task::Propagate => config::propagate(global).await,
         Task::Profile { name } => config::profile(global, name).await,
         Task::Doctor => doctor::run(global),
-        Task::Firewall { change, database_port } => firewall::run(global, change.as_deref(), &database_port),
+        Task::Firewall { change, database_port } => firewall::run(global, change, &database_port),
         Task::Simulate { events } => simulate::run(global, events).await,
         Task::Report { file } => keep::report(global, file),
         Task::Backup { file } => keep::backup(global, &file),
@@ -284,11 +278,26 @@ async fn check_only(global: &Global, only: &[String]) -> Result<(), Problem> {
 
 /// Refuses an option that a daemon without that feature would misread.
 async fn check_version(global: &Global, option: &str, feature: Feature) -> Result<(), Problem> {
-    if !feature.is_in(&Connection::open(&global.socket).await?.greeting.sfha) {
-        let (text, next) = (t!("daemon-outdated", option = option), t!("daemon-restart"));
-        return Err(Problem::local("daemon-outdated", 1, text, Some(next)));
-    }
-    Ok(())
+    session(global).check_version(option, feature).await
+}
+
+/// Progress goes to the error output, unless JSON is asked for.
+fn session(global: &Global) -> Session {
+    let is_quiet = global.json;
+    Session::new(Daemon::Socket(global.socket.clone()), move |line| {
+        if !is_quiet {
+            note(line);
+        }
+    })
+}
+
+fn note(line: Sentence) {
+    paint::err(Paint::stderr().lines(&[line]).trim_end());
+}
+
+/// Prints the outcome of a job.
+fn show_done(global: &Global, lines: &[Sentence]) -> Result<(), Problem> {
+    show(global, &documents::done(), |_, paint| paint.lines(lines))
 }
 
 async fn status(global: &Global) -> Result<ClusterStatus, Problem> {
@@ -300,18 +309,17 @@ async fn status(global: &Global) -> Result<ClusterStatus, Problem> {
 
 async fn call<P: Serialize, T: DeserializeOwned>(
     global: &Global,
-    method: &str,
+    method: &'static str,
     params: &P,
     limit: Duration,
 ) -> Result<T, Problem> {
-    let mut connection = Connection::open(&global.socket).await?;
-    Ok(connection.call(method, params, limit, drop).await?)
+    session(global).call(method, params, limit).await
 }
 
 /// Sends a change whose result has no content; `done` reports its success.
 async fn change<P: Serialize>(
     global: &Global,
-    method: &str,
+    method: &'static str,
     params: &P,
     done: String,
 ) -> Result<(), Problem> {

@@ -13,6 +13,7 @@ use sfha_proto::carrier::Via;
 use sfha_proto::history::HistoryParams;
 
 use super::{DashboardArgs, ServiceSetArgs, VipSetArgs};
+use crate::jobs::firewall;
 use crate::model::fencing_setup::SetupOptions;
 use crate::model::values;
 use crate::text::t;
@@ -126,8 +127,8 @@ pub enum Task {
     },
     Doctor,
     Firewall {
-        #[arg(value_name = "open|close", value_parser = ["open", "close"], help = t!("arg-firewall"))]
-        change: Option<String>,
+        #[arg(value_name = "open|close", help = t!("arg-firewall"))]
+        change: Option<firewall::Change>,
         #[arg(long, value_name = "PORT", value_parser = values::port, help = t!("arg-database-port"))]
         database_port: Vec<u16>,
     },

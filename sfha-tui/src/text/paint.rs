@@ -3,7 +3,7 @@
 use std::io::{self, IsTerminal, Write};
 
 use crate::text::escape::harmless;
-use crate::text::words::{self, Tone};
+use crate::text::words::{self, Sentence, Tone};
 
 /// What a stream can show.
 #[derive(Debug, Clone, Copy)]
@@ -39,6 +39,15 @@ impl Paint {
     /// The mark of `tone`, coloured.
     pub fn mark(self, tone: Tone) -> String {
         self.tone(tone, words::mark(tone, self.utf8))
+    }
+
+    /// One line for each. A plain one has no mark.
+    pub fn lines(self, sentences: &[Sentence]) -> String {
+        let line = |(tone, text): &Sentence| match tone {
+            Tone::Plain => format!("{text}\n"),
+            _ => format!("{} {text}\n", self.mark(*tone)),
+        };
+        sentences.iter().map(line).collect()
     }
 
     fn code(self, code: &str, text: &str) -> String {

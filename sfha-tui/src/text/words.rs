@@ -40,6 +40,9 @@ pub enum Tone {
     Bad,
 }
 
+/// A line of a plan, of progress or of an outcome.
+pub type Sentence = (Tone, String);
+
 /// The mark of a tone, for screens without colours.
 pub fn mark(tone: Tone, utf8: bool) -> &'static str {
     match (tone, utf8) {

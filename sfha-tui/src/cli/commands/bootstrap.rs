@@ -15,10 +15,10 @@ use sfha_proto::message::{InitMesh, InitParams, JoinParams, NameParams, method};
 use sfha_proto::{ErrorCode, Failure};
 use wireguard_control::Key;
 
-use super::programs::{DAEMON, answer_to};
 use super::{CHANGE_TIMEOUT, call, firewall, input, members, setup, show};
 use crate::cli::{BootstrapArgs, Global};
 use crate::client::user;
+use crate::jobs::programs::{DAEMON, answer_to};
 use crate::text::problem::Problem;
 use crate::text::{paint, t};
 

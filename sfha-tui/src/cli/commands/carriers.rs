@@ -12,10 +12,10 @@ use sfha_proto::status::{ResourceProblem, VipState, VipStatus};
 use sfha_proto::{ErrorCode, Failure, Secret};
 use tokio::time::{Instant, sleep};
 
-use super::start::RETRY_TIMEOUT;
 use super::{CHANGE_TIMEOUT, ask, call, show, status};
 use crate::cli::table::Table;
 use crate::cli::{CarrierArgs, Global};
+use crate::jobs::start::RETRY_TIMEOUT;
 use crate::text::paint::{self, Paint};
 use crate::text::problem::Problem;
 use crate::text::t;

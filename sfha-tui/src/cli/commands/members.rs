@@ -1,21 +1,17 @@
 //! `sfha node` and `sfha leave`
 
-use std::path::Path;
 use std::time::Duration;
 
 use serde_json::Value;
+use sfha_proto::ErrorCode;
 use sfha_proto::documents;
-use sfha_proto::message::{ForceParams, NameParams, SiteParams, method};
-use sfha_proto::{ErrorCode, SOCKET_PATH};
+use sfha_proto::message::{NameParams, SiteParams, method};
 
-use super::{CHANGE_TIMEOUT, ask, call, change, show};
+use super::{CHANGE_TIMEOUT, ask, call, change, session, show, show_done};
 use crate::cli::Global;
-use crate::model::units;
+use crate::jobs::leave;
 use crate::text::problem::Problem;
 use crate::text::{paint, t};
-
-/// Time limit of leaving, the hand-over of the node's resources included.
-const LEAVE_TIMEOUT: Duration = Duration::from_secs(90);
 
 /// Quorum may be gone for a moment while the next node joins.
 const SITE_RETRIES: u32 = 20;
@@ -60,11 +56,5 @@ pub async fn remove_node(global: &Global, name: String) -> Result<(), Problem> {
 
 pub async fn leave(global: &Global, force: bool) -> Result<(), Problem> {
     ask::destructive(global, &if force { t!("ask-leave-force") } else { t!("ask-leave") })?;
-    let _: Value = call(global, method::LEAVE, &ForceParams { force }, LEAVE_TIMEOUT).await?;
-    // systemd manages only the daemon at the default socket.
-    if global.socket == Path::new(SOCKET_PATH) && !units::disable().await {
-        paint::err(&t!("not-disabled"));
-    }
-    let done = t!("done-left");
-    show(global, &documents::done(), |_, _| format!("{done}\n"))
+    show_done(global, &leave::run(&session(global), force).await?)
 }

@@ -11,16 +11,15 @@ use sfha_proto::replication::{CopyState, CopyStatus};
 use sfha_proto::status::{ClusterStatus, Phase, ResourceProblem};
 use tokio::time::Instant;
 
-use super::start::PROGRESS_DELAY;
-use super::{CHANGE_TIMEOUT, ask, call, copies, show, simulate, status};
+use super::{CHANGE_TIMEOUT, ask, call, session, show, simulate, status};
 use crate::cli::Global;
 use crate::client::Connection;
+use crate::jobs::start::PROGRESS_DELAY;
+use crate::jobs::{MOVE_TIMEOUT, copies};
 use crate::text::paint::{self, Paint};
 use crate::text::problem::Problem;
 use crate::text::{t, words};
 
-/// The daemon gives up earlier: services may take ten minutes.
-pub const MOVE_TIMEOUT: Duration = Duration::from_secs(620);
 /// Time between two checks of what a node still holds.
 const STATUS_INTERVAL: Duration = Duration::from_millis(200);
 /// As often as the primary measures the lag of its copies.
@@ -76,7 +75,7 @@ async fn move_when_caught_up(global: &Global, params: &FailoverParams) -> Result
                 && params.to.iter().all(|to| *to == copy.node)
         };
         if begun.elapsed() > MOVE_TIMEOUT
-            || !copies::find(global, name).await.is_ok_and(|it| it.copies.iter().any(is_coming))
+            || !copies::find(&session(global), name).await.is_ok_and(|it| it.copies.iter().any(is_coming))
         {
             return Err(problem);
         }

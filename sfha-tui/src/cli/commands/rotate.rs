@@ -3,16 +3,15 @@
 use std::time::Duration;
 
 use serde_json::json;
-use sfha_core::config::replicas::redis_instance;
 use sfha_proto::message::{
-    Credentials, Notification, NotificationKind, Progress, RotateDone, RotateParams, RotateStep,
-    SecretsRotated, method,
+    Notification, NotificationKind, Progress, RotateDone, RotateParams, RotateStep, method,
 };
 
 use super::setup::steps::Steps;
-use super::{READ_TIMEOUT, ask, call, show, status};
+use super::{READ_TIMEOUT, ask, call, session, show};
 use crate::cli::Global;
 use crate::client::Connection;
+use crate::jobs::secrets;
 use crate::model::peer_config;
 use crate::text::paint::{self, Paint};
 use crate::text::problem::Problem;
@@ -22,9 +21,6 @@ use crate::text::{format, t};
 /// Time limit for all steps of one node.
 const NODE_TIMEOUT: Duration = Duration::from_secs(60);
 const MAX_NODES: u32 = 16;
-
-/// The daemon waits for a renewal that is under way, and then for its own.
-const SECRETS_TIMEOUT: Duration = Duration::from_secs(70);
 
 pub async fn run(global: &Global, params: RotateParams) -> Result<(), Problem> {
     // If the mesh cannot be read, the rotation says why.
@@ -69,21 +65,6 @@ fn text(done: &RotateDone, params: &RotateParams, paint: Paint) -> String {
 }
 
 pub async fn secrets(global: &Global) -> Result<(), Problem> {
-    let done: SecretsRotated = call(global, method::ROTATE_SECRETS, &json!({}), SECRETS_TIMEOUT).await?;
-    // The schema of `not_renewed` allows no further value.
-    let has_redis = status(global)
-        .await
-        .is_ok_and(|status| status.services.iter().any(|it| redis_instance(&it.unit).is_some()));
-    show(global, &done, |done, paint| {
-        let away = (!done.away.is_empty()).then(|| t!("secrets-away", nodes = done.away.join(", ")));
-        let left = done.not_renewed.iter().map(|credentials| match credentials {
-            Credentials::Fencing => t!("secrets-left-fencing"),
-            Credentials::Providers => t!("secrets-left-providers"),
-            Credentials::Qdevice => t!("secrets-left-qdevice"),
-        });
-        let left = left.chain(has_redis.then(|| t!("secrets-left-redis")));
-        let notes: String =
-            away.into_iter().chain(left).map(|note| format!("{} {note}\n", paint.mark(Tone::Warn))).collect();
-        format!("{} {}\n{notes}", paint.mark(Tone::Good), t!("done-secrets"))
-    })
+    let (done, lines) = secrets::renew(&session(global)).await?;
+    show(global, &done, |_, paint| paint.lines(&lines))
 }

@@ -2,30 +2,24 @@
 
 use std::time::Duration;
 
-use serde_json::Value;
+use sfha_core::config::ServiceKind;
 use sfha_core::config::replicas::Driver;
-use sfha_core::config::{ServiceKind, compose};
-use sfha_proto::ErrorCode;
-use sfha_proto::compat::Feature;
-use sfha_proto::documents::{self, Services, versioned};
-use sfha_proto::message::{NameParams, ServiceAddParams, ServiceChecked, method};
-use sfha_proto::replication::CopyParams;
+use sfha_proto::documents::{Services, versioned};
+use sfha_proto::message::{NameParams, ServiceAddParams, method};
+use sfha_proto::replication::{CopyParams, CopyState};
 use sfha_proto::status::ServiceStatus;
 use sfha_proto::volume::Replicate;
 
-use super::{
-    CHANGE_TIMEOUT, ask, call, change, check_only, check_version, copies, rolling, show, start, status,
-    volumes,
-};
+use super::copies::rebuild;
+use super::{ask, change, note, session, show, show_done, status};
 use crate::cli::{Global, ServiceTask, spelling};
-use crate::client::Connection;
-use crate::text::escape::visible;
-use crate::text::paint::{self, Paint};
+use crate::jobs::{checks, copies, new_service, rolling, start, volumes};
 use crate::text::problem::Problem;
 use crate::text::t;
-use crate::text::words::{self, Tone};
+use crate::text::words::{self, Sentence, Tone};
 
 pub async fn run(global: &Global, task: ServiceTask) -> Result<(), Problem> {
+    let session = &session(global);
     match task {
         ServiceTask::Set(args) => super::set::service(global, args).await,
         ServiceTask::Logs(args) => super::service_logs::run(global, args).await,
@@ -54,17 +48,10 @@ pub async fn run(global: &Global, task: ServiceTask) -> Result<(), Problem> {
             check,
         } => {
             let (name, unit) = spelling::service(name, unit);
-            check_only(global, &only).await?;
             let millis = |time: Duration| u64::try_from(time.as_millis()).unwrap_or(u64::MAX);
-            // A daemon of that version ignores `with`, and would run the service anywhere.
-            if !with.is_empty()
-                && !Feature::ExtendedSettings.is_in(&Connection::open(&global.socket).await?.greeting.sfha)
-            {
-                let (text, next) = (t!("daemon-outdated", option = "--with"), t!("daemon-restart"));
-                return Err(Problem::local("daemon-outdated", 1, text, Some(next)));
-            }
+
             let (start_timeout_ms, stop_timeout_ms) = (start_timeout.map(millis), stop_timeout.map(millis));
-            let driver = Driver::with_unit(&unit).map(|(driver, _)| driver);
+            let replace_copies = Driver::with_unit(&unit).is_some();
             let params = ServiceAddParams {
                 name,
                 unit,
@@ -78,7 +65,7 @@ pub async fn run(global: &Global, task: ServiceTask) -> Result<(), Problem> {
                 cut_off_timeout_ms: cut_off_timeout.map(millis),
                 parameters: parameters.into_iter().collect(),
                 standby_unit,
-                replace_copies: driver.is_some(),
+                replace_copies,
                 async_nodes,
                 local_data,
                 check,
@@ -88,31 +75,31 @@ pub async fn run(global: &Global, task: ServiceTask) -> Result<(), Problem> {
                     max_lag_ms: volume.max_lag.map(millis),
                 }),
             };
-            add(global, &params, driver).await
+            add(global, &params).await
         }
         ServiceTask::Remove { name } => {
             ask::confirm(global, &t!("ask-service-remove", name = name.as_str()))?;
             let params = NameParams { name };
-            let has_volume = copies::find(global, &params.name).await.is_ok_and(|it| !it.folders.is_empty());
-            let _: Value = call(global, method::SERVICE_REMOVE, &params, CHANGE_TIMEOUT).await?;
-            let more = copies::wait_released(global, &params.name, has_volume).await?;
-            show(global, &documents::done(), |_, _| {
-                format!("{}\n{more}", t!("done-service-removed", name = params.name.as_str()))
-            })
+            let has_volume = copies::find(session, &params.name).await.is_ok_and(|it| !it.folders.is_empty());
+            session.change(method::SERVICE_REMOVE, &params).await?;
+            let more = copies::wait_released(session, &params.name, has_volume).await?;
+            let done = t!("done-service-removed", name = params.name.as_str());
+            show_done(global, &[vec![(Tone::Plain, done)], more].concat())
         }
-        ServiceTask::Rebuild { name, node } => copies::rebuild(global, CopyParams { name, node }).await,
+        ServiceTask::Rebuild { name, node } => rebuild(global, CopyParams { name, node }).await,
         ServiceTask::Stop { name } => {
             ask::confirm(global, &t!("ask-service-stop", name = name.as_str()))?;
             let params = NameParams { name };
-            let _: Value = call(global, method::SERVICE_STOP, &params, CHANGE_TIMEOUT).await?;
-            start::wait_stopped(global, &params.name).await?;
-            let more = volumes::wait_editable(global, &params.name).await.unwrap_or_default();
-            show(global, &documents::done(), |_, _| {
-                t!("done-service-stopped", name = params.name.as_str()) + "\n" + &more
-            })
+            session.change(method::SERVICE_STOP, &params).await?;
+            start::wait_stopped(session, &params.name).await?;
+            let mut lines = vec![(Tone::Plain, t!("done-service-stopped", name = params.name.as_str()))];
+            lines.extend(volumes::wait_editable(session, &params.name).await.map(|text| (Tone::Plain, text)));
+            show_done(global, &lines)
         }
         ServiceTask::Start { name } => start_by(global, method::SERVICE_START, name).await,
-        ServiceTask::Restart { name, all_copies: true } => Box::pin(rolling::restart(global, &name)).await,
+        ServiceTask::Restart { name, all_copies: true } => {
+            show_done(global, &Box::pin(rolling::restart(session, &name)).await?)
+        }
         ServiceTask::Restart { name, all_copies: false } => {
             start_by(global, method::SERVICE_RESTART, name).await
         }
@@ -123,67 +110,53 @@ pub async fn run(global: &Global, task: ServiceTask) -> Result<(), Problem> {
     }
 }
 
-async fn add(global: &Global, params: &ServiceAddParams, driver: Option<Driver>) -> Result<(), Problem> {
-    if !params.async_nodes.is_empty() {
-        check_version(global, "--async", Feature::AsyncCopies).await?;
-    }
+async fn add(global: &Global, params: &ServiceAddParams) -> Result<(), Problem> {
+    let (session, name) = (&session(global), params.name.as_str());
+    confirm(global, params).await?;
+    new_service::add(session, params).await?;
     if params.replicate.is_some() {
-        return Box::pin(volumes::add(global, params)).await;
+        volumes::wait_imported(session, name, &session.status().await?.node).await?;
     }
-    if let Some(driver) = &driver {
-        copies::confirm_takeover(global, params, driver).await?;
-    } else if params.unit.starts_with(compose::PREFIX) || params.local_data {
-        warn(global, params).await?;
+    let (status, first) = start::wait(session, name).await?;
+    let mut lines = vec![(Tone::Plain, t!("done-service-added", name = name, unit = params.unit.as_str()))];
+    lines.extend(first);
+    if params.replicate.is_some() {
+        let ready = copies::wait(session, name, None, |service, copy| {
+            copy.state == CopyState::Unknown || words::copies::keeps_up(service, copy)
+        });
+        lines.extend(ready.await?);
+        lines.push((Tone::Plain, t!("volume-cd")));
+    } else if params.replace_copies {
+        lines.extend(copies::wait(session, name, None, words::copies::keeps_up).await?);
+    } else {
+        lines.extend(status.iter().flat_map(|it| &it.services).filter(|it| it.name == name).flat_map(notes));
     }
-    let _: Value = call(global, method::SERVICE_ADD, params, CHANGE_TIMEOUT).await?;
-    let (status, first) = start::wait(global, &params.name).await?;
-    let service = status.iter().flat_map(|it| &it.services).find(|it| it.name == params.name);
-    let more = match driver {
-        Some(_) => copies::wait(global, &params.name, None, words::copies::keeps_up).await?,
-        None => service.map(|it| notes(it, Paint::stdout())).unwrap_or_default(),
-    };
-    let done = t!("done-service-added", name = params.name.as_str(), unit = params.unit.as_str());
-    show(global, &documents::done(), |_, _| format!("{done}\n{first}{more}"))
+    show_done(global, &lines)
 }
 
-/// Names the data that the service would lose or leave behind. Scripts get it, too, on the error output.
-pub async fn warn(global: &Global, params: &ServiceAddParams) -> Result<(), Problem> {
-    let found: ServiceChecked = match call(global, method::SERVICE_CHECK, params, CHANGE_TIMEOUT).await {
-        Err(problem) if problem.is(ErrorCode::UnknownMethod) && params.local_data => {
-            let (text, next) = (t!("daemon-outdated", option = "--local-data"), t!("daemon-restart"));
-            return Err(Problem::local("daemon-outdated", 1, text, Some(next)));
-        }
-        Err(problem) if problem.is(ErrorCode::UnknownMethod) => return Ok(()),
-        found => found?,
-    };
-    print_warnings(found, params);
-    Ok(())
-}
-
-pub fn print_warnings(found: ServiceChecked, params: &ServiceAddParams) {
-    let listed = |names: &[String]| (!names.is_empty()).then(|| visible(&names.join(", ")));
-    let warnings = [
-        listed(&found.unlogged_tables).map(|names| t!("plan-unlogged", names = names)),
-        listed(&found.local_data).map(|names| match params.local_data {
-            true => t!("plan-local-data-meant", names = names),
-            false => t!("plan-local-data", names = names),
-        }),
-        found.writable_by_others.map(|path| t!("plan-writable", path = visible(&path))),
-    ];
-    for text in warnings.into_iter().flatten() {
-        paint::err(&format!("{} {text}", Paint::stderr().mark(Tone::Warn)));
+/// Scripts get the warnings, too, on the error output.
+async fn confirm(global: &Global, params: &ServiceAddParams) -> Result<(), Problem> {
+    let session = &session(global);
+    let mut plan = new_service::plan(session, params).await?;
+    plan.extend(checks::try_once(session, params.check.as_deref(), None).await?);
+    plan.into_iter().filter(|(tone, _)| !global.json || *tone >= Tone::Warn).for_each(note);
+    if params.replicate.is_some() {
+        ask::confirm(global, &t!("ask-volume"))
+    } else if params.replace_copies {
+        ask::destructive(global, &t!("ask-database"))
+    } else {
+        Ok(())
     }
 }
 
 async fn start_by(global: &Global, method: &'static str, name: String) -> Result<(), Problem> {
-    let params = NameParams { name };
-    let _: Value = call(global, method, &params, CHANGE_TIMEOUT).await?;
-    let (_, line) = start::wait(global, &params.name).await?;
-    show(global, &documents::done(), |_, _| line.clone())
+    let (session, params) = (&session(global), NameParams { name });
+    session.change(method, &params).await?;
+    show_done(global, start::wait(session, &params.name).await?.1.as_slice())
 }
 
 /// What an operator should know about a new service. Units of OCF agents and of Compose never start at boot.
-fn notes(service: &ServiceStatus, paint: Paint) -> String {
+fn notes(service: &ServiceStatus) -> Vec<Sentence> {
     let (name, mut lines) = (service.name.as_str(), Vec::new());
     if ServiceKind::of(&service.unit) == ServiceKind::Systemd {
         lines.push((Tone::Dim, t!("service-at-boot", unit = service.unit.as_str())));
@@ -191,5 +164,5 @@ fn notes(service: &ServiceStatus, paint: Paint) -> String {
     lines.push((Tone::Dim, t!("service-cut-off", name = name)));
     lines.extend(words::standby_units(service));
     lines.extend(words::service_advice(service));
-    lines.into_iter().map(|(tone, text)| format!("{} {text}\n", paint.mark(tone))).collect()
+    lines
 }

@@ -2,14 +2,16 @@
 
 use serde_json::Value;
 use sfha_proto::carrier::Via;
-use sfha_proto::documents::{self, Vips, versioned};
+use sfha_proto::documents::{Vips, versioned};
 use sfha_proto::message::{NameParams, VipAddParams, VipAnnounceParams, VipsAnnounced, method};
 
-use super::{CHANGE_TIMEOUT, ask, call, carriers, change, check_only, show, start, status};
+use super::{CHANGE_TIMEOUT, ask, call, carriers, change, check_only, session, show, show_done, status};
 use crate::cli::{Global, VipTask, spelling};
+use crate::jobs::start;
 use crate::model::values;
 use crate::text::problem::Problem;
 use crate::text::t;
+use crate::text::words::Tone;
 
 pub async fn run(global: &Global, task: VipTask) -> Result<(), Problem> {
     match task {
@@ -41,8 +43,8 @@ pub async fn run(global: &Global, task: VipTask) -> Result<(), Problem> {
             let done = t!("done-vip-added", name = name.as_str(), address = address.as_str());
             let params = VipAddParams { name, address, interface, only };
             let _: Value = call(global, method::VIP_ADD, &params, CHANGE_TIMEOUT).await?;
-            let (_, first) = start::wait(global, &params.name).await?;
-            show(global, &documents::done(), |_, _| format!("{done}\n{first}"))
+            let (_, first) = start::wait(&session(global), &params.name).await?;
+            show_done(global, &Vec::from_iter([(Tone::Plain, done)].into_iter().chain(first)))
         }
         VipTask::Remove { name } => {
             ask::confirm(global, &t!("ask-vip-remove", name = name.as_str()))?;

@@ -3,6 +3,7 @@ use std::collections::BTreeSet;
 use serde_json::Map;
 
 use serde_json::json;
+use sfha_proto::doctor::Observation;
 
 use super::*;
 use crate::text::i18n::tests::{DOCTOR, shapes};

@@ -6,13 +6,11 @@ use jiff::Timestamp;
 use sfha_proto::status::{ClusterStatus, Phase, ServiceState};
 use tokio::time::{Instant, sleep};
 
-use super::status;
-use crate::cli::Global;
-use crate::text::paint::{self, Paint};
+use super::Session;
 use crate::text::problem::Problem;
 use crate::text::t;
 use crate::text::words::start::Start;
-use crate::text::words::{Tone, remains};
+use crate::text::words::{Sentence, Tone, remains};
 
 const STATUS_INTERVAL: Duration = Duration::from_millis(50);
 /// After a failure, the cluster tries again or tries the next node within this time.
@@ -29,13 +27,16 @@ pub const PROGRESS_DELAY: Duration = Duration::from_secs(1);
 ///
 /// # Errors
 /// `not-started`: no node can start it. It remains in the configuration.
-pub async fn wait(global: &Global, name: &str) -> Result<(Option<ClusterStatus>, String), Problem> {
-    let (begun, mut is_reported) = (Instant::now(), global.json);
+pub async fn wait(
+    session: &Session,
+    name: &str,
+) -> Result<(Option<ClusterStatus>, Option<Sentence>), Problem> {
+    let (begun, mut is_reported) = (Instant::now(), false);
     let mut tried = begun;
     loop {
-        let Ok(status) = status(global).await else { return Ok((None, String::new())) };
+        let Ok(status) = session.status().await else { return Ok((None, None)) };
         let Some(start) = Start::of(&status, name, Timestamp::now()) else {
-            return Ok((None, String::new()));
+            return Ok((None, None));
         };
         let is_over = match &start {
             Start::Active(_) => true,
@@ -53,12 +54,11 @@ pub async fn wait(global: &Global, name: &str) -> Result<(Option<ClusterStatus>,
                 return Err(problem);
             }
             start if is_over || begun.elapsed() > START_TIMEOUT => {
-                let (tone, text) = start.sentence();
-                return Ok((Some(status), format!("{} {text}\n", Paint::stdout().mark(tone))));
+                return Ok((Some(status), Some(start.sentence())));
             }
             Start::UnderWay(text) if !is_reported && begun.elapsed() > PROGRESS_DELAY => {
                 is_reported = true;
-                paint::err(&format!("{} {text}", Paint::stderr().mark(Tone::Warn)));
+                session.progress(Tone::Warn, text);
             }
             _ => {}
         }
@@ -70,10 +70,10 @@ pub async fn wait(global: &Global, name: &str) -> Result<(Option<ClusterStatus>,
 ///
 /// # Errors
 /// `not-stopped`: its stop has failed, its node is lost, or another operator has started it.
-pub async fn wait_stopped(global: &Global, name: &str) -> Result<(), Problem> {
+pub async fn wait_stopped(session: &Session, name: &str) -> Result<(), Problem> {
     let begun = Instant::now();
     loop {
-        let status = status(global).await?;
+        let status = session.status().await?;
         let Some(service) = status.services.iter().find(|service| service.name == name) else {
             return Ok(());
         };

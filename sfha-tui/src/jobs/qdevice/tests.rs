@@ -19,9 +19,8 @@ fn device(certutil: &str) -> (tempfile::TempDir, String) {
     (root, format!("PATH=\"{}:$PATH\"\n{script}", programs.display()))
 }
 
-fn args(ssh: &Path) -> QdeviceArgs {
-    let (user, ssh) = ("root".to_owned(), ssh.display().to_string());
-    QdeviceArgs { host: None, port: None, user, ssh, certificate: None }
+fn args(ssh: &Path) -> Ssh {
+    Ssh { program: ssh.display().to_string(), user: "root".to_owned(), has_terminal: true }
 }
 
 /// Runs what follows the host, like ssh.

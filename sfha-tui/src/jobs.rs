@@ -1,0 +1,21 @@
+//! Work that takes several requests, or a program of this machine. Commands and wizards share it.
+//!
+//! A job neither asks nor prints. It reports its progress to its [`Session`], and returns sentences.
+
+pub mod archives;
+pub mod checks;
+pub mod copies;
+pub mod doctor;
+pub mod firewall;
+pub mod input;
+pub mod leave;
+pub mod new_service;
+pub mod programs;
+pub mod qdevice;
+pub mod rolling;
+pub mod secrets;
+mod session;
+pub mod start;
+pub mod volumes;
+
+pub use session::{CHANGE_TIMEOUT, Daemon, MOVE_TIMEOUT, READ_TIMEOUT, SURVEY_TIMEOUT, Session};

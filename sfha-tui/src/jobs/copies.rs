@@ -1,0 +1,161 @@
+//! Follows the copies of a replicated service until the status shows the result of a request.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use jiff::Timestamp;
+use sfha_proto::replication::{CopyParams, CopyState, CopyStatus, DriverProblem};
+use sfha_proto::status::{ServiceState, ServiceStatus, WaitCause};
+use sfha_proto::{ErrorCode, Failure};
+use tokio::time::{Instant, sleep};
+
+use super::Session;
+use crate::text::problem::Problem;
+use crate::text::t;
+use crate::text::words::{Sentence, Tone, copies};
+
+pub const STATUS_INTERVAL: Duration = Duration::from_millis(200);
+
+/// A job gives up when it has seen nothing but trouble for this long. The cluster keeps trying.
+const TROUBLE_TIMEOUT: Duration = Duration::from_secs(30);
+
+/// A job waits this long for a copy that has only its replay left.
+const REPLAY_TIMEOUT: Duration = Duration::from_secs(600);
+
+/// The status shows a request within this time.
+const STATUS_DELAY: Duration = Duration::from_secs(1);
+
+/// A database has this long to stop and start as a plain server.
+const RELEASE_TIMEOUT: Duration = Duration::from_secs(90);
+
+pub async fn find(session: &Session, name: &str) -> Result<ServiceStatus, Problem> {
+    let found =
+        session.status().await?.services.into_iter().find(|it| it.name == name && it.in_sync.is_some());
+    found.ok_or_else(|| sfha_core::refusal::invalid("name", name, "not-replicated").into())
+}
+
+/// Shows the progress until the service is active, and the copy of that node or of all is ready.
+pub async fn wait(
+    session: &Session,
+    name: &str,
+    node: Option<&str>,
+    is_ready: fn(&ServiceStatus, &CopyStatus) -> bool,
+) -> Result<Vec<Sentence>, Problem> {
+    let (mut shown, mut hopeful) = (BTreeMap::new(), Instant::now());
+    let (begun, mut failing) = (hopeful, Duration::ZERO);
+    loop {
+        let (service, now) = (find(session, name).await?, Timestamp::now());
+        let watched = || service.copies.iter().filter(|copy| node.is_none_or(|node| node == copy.node));
+        let mut missing = watched().filter(|copy| !is_ready(&service, copy)).peekable();
+        let is_active =
+            service.state == ServiceState::Active && service.holder.iter().all(|it| service.is_in_sync(it));
+        let lines = watched().map(|copy| copies::line(&service, copy, now));
+        if is_active && missing.peek().is_none() {
+            return Ok(lines.collect());
+        }
+        let advances = |copy: &CopyStatus| {
+            copy.state == CopyState::Rebuilding
+                || copy.lag_ms > Some(0)
+                || copy.problem == Some(DriverProblem::Recovering)
+                || (copy.replay_late && begun.elapsed() < REPLAY_TIMEOUT)
+        };
+        if missing.any(advances) || service.waits_until.is_some() {
+            hopeful = Instant::now();
+        }
+        // A rebuild that fails each time looks like progress in between.
+        if watched().any(|copy| copy.state == CopyState::Outdated && copy.problem.is_some()) {
+            failing += STATUS_INTERVAL;
+        }
+        if hopeful.elapsed().max(failing) > TROUBLE_TIMEOUT {
+            let lines: Vec<String> = lines.map(|(_, text)| text).chain([t!("copies-missing-next")]).collect();
+            return Err(Problem::local(
+                "not-in-sync",
+                1,
+                t!("copies-missing", name = name),
+                Some(lines.join("\n  ")),
+            ));
+        }
+        for copy in watched().filter(|copy| copy.state == CopyState::Rebuilding) {
+            let percent = copy.percent.unwrap_or(0);
+            if shown.insert(copy.node.clone(), percent / 5) != Some(percent / 5) {
+                let text = t!("copy-progress", node = copy.node.as_str(), percent = percent);
+                session.progress(Tone::Warn, text);
+            }
+        }
+        sleep(STATUS_INTERVAL).await;
+    }
+}
+
+/// The copy runs, and keeps up.
+pub fn works(service: &ServiceStatus, copy: &CopyStatus) -> bool {
+    matches!(copy.state, CopyState::Primary | CopyState::Following) && copies::keeps_up(service, copy)
+}
+
+/// Has a replica restarted or rebuilt, and waits until it works again.
+pub async fn carry_out(
+    session: &Session,
+    method: &'static str,
+    params: &CopyParams,
+) -> Result<Vec<Sentence>, Problem> {
+    session.change(method, params).await?;
+    sleep(STATUS_DELAY).await;
+    let lines = wait(session, &params.name, Some(&params.node), works).await?;
+    // A promotion cancels the request.
+    if find(session, &params.name).await?.holder.as_ref() == Some(&params.node) {
+        return Err(Failure::new(ErrorCode::AlreadySo).with("what", "is-primary").into());
+    }
+    Ok(lines)
+}
+
+/// After a removal: waits until the nodes that are here have undone sfha's settings. Returns the remaining notes.
+pub async fn wait_released(
+    session: &Session,
+    name: &str,
+    has_volume: bool,
+) -> Result<Vec<Sentence>, Problem> {
+    let (begun, mut was_replicated) = (Instant::now(), false);
+    loop {
+        let status = match session.status().await {
+            Err(_) if !was_replicated => return Ok(Vec::new()),
+            status => status?,
+        };
+        let Some(left) = status.releasing.get(name) else {
+            return Ok(match was_replicated {
+                _ if has_volume => vec![(Tone::Plain, t!("done-volume-released", name = name))],
+                true => vec![(Tone::Plain, t!("done-released"))],
+                false => Vec::new(),
+            });
+        };
+        was_replicated = true;
+        let text = t!("concern-releasing", name = name, nodes = left.join(", "));
+        if !status.nodes.iter().any(|node| node.daemon && left.contains(&node.name)) {
+            return Ok(vec![(Tone::Warn, text)]);
+        }
+        if begun.elapsed() > RELEASE_TIMEOUT {
+            return Err(Problem::local("not-released", 1, text, Some(t!("releasing-next"))));
+        }
+        sleep(STATUS_INTERVAL).await;
+    }
+}
+
+/// What is lost if the copy of that node becomes the primary; `None` if a plain move does it.
+pub fn loss(service: &ServiceStatus, node: &str, now: Timestamp) -> Option<String> {
+    let is_behind = service
+        .waits_for
+        .as_ref()
+        .is_some_and(|it| it.code == WaitCause::CopyAhead && it.name.as_deref() != Some(node));
+    let is_stale = |copy: &&CopyStatus| {
+        is_behind
+            || !(service.is_in_sync(node) || copy.replay_late || copy.behind)
+            || copy.state == CopyState::Foreign
+    };
+    let copy = service.copies.iter().find(|copy| copy.node == node).filter(is_stale)?;
+    let since = if copy.state == CopyState::Foreign {
+        "none".to_owned()
+    } else if copy.is_async {
+        "async".to_owned()
+    } else {
+        copies::stale_since(copy, now)
+    };
+    Some(t!("ask-accept-loss", name = service.name.as_str(), node = node, since = since))
+}

@@ -1,0 +1,109 @@
+//! Adds a service, and says first what that does to its data.
+
+use serde_json::Value;
+use sfha_core::config::compose;
+use sfha_core::config::replicas::{Driver, MIN_NODES};
+use sfha_proto::compat::Feature;
+use sfha_proto::message::{ServiceAddParams, ServiceChecked, method};
+use sfha_proto::status::ClusterStatus;
+use sfha_proto::volume::VolumePlan;
+use sfha_proto::{ErrorCode, Failure};
+
+use super::{CHANGE_TIMEOUT, SURVEY_TIMEOUT, Session};
+use crate::text::escape::visible;
+use crate::text::problem::Problem;
+use crate::text::words::{Sentence, Tone};
+use crate::text::{format, t};
+
+/// Has the daemon examine the service. Changes nothing.
+pub async fn plan(session: &Session, params: &ServiceAddParams) -> Result<Vec<Sentence>, Problem> {
+    check_version(session, params).await?;
+    let mut lines = match Driver::with_unit(&params.unit) {
+        _ if params.replicate.is_some() => Vec::new(),
+        Some((driver, _)) => takeover(&session.status().await?, params, &driver)?,
+        None if params.unit.starts_with(compose::PREFIX) || params.local_data => Vec::new(),
+        None => return Ok(Vec::new()),
+    };
+    let found: ServiceChecked = match session.call(method::SERVICE_CHECK, params, time_limit(params)).await {
+        Err(problem) if problem.is(ErrorCode::UnknownMethod) => return Ok(lines),
+        found => found?,
+    };
+    if let Some(plan) = &found.volume {
+        lines.extend(volume(&params.name, &session.status().await?.node, plan));
+    }
+    lines.extend(warnings(found, params));
+    Ok(lines)
+}
+
+pub async fn add(session: &Session, params: &ServiceAddParams) -> Result<(), Problem> {
+    session.call::<Value>(method::SERVICE_ADD, params, time_limit(params)).await.map(drop)
+}
+
+fn time_limit(params: &ServiceAddParams) -> std::time::Duration {
+    if params.replicate.is_some() { SURVEY_TIMEOUT } else { CHANGE_TIMEOUT }
+}
+
+/// An older daemon ignores what it does not know.
+async fn check_version(session: &Session, params: &ServiceAddParams) -> Result<(), Problem> {
+    for (is_used, option, feature) in [
+        (!params.only.is_empty(), "--only", Feature::OneResource),
+        (!params.with.is_empty(), "--with", Feature::ExtendedSettings),
+        (!params.async_nodes.is_empty(), "--async", Feature::AsyncCopies),
+        (params.replicate.is_some(), "--replicate", Feature::Volumes),
+        (params.replace_copies, &params.unit, Feature::Replicas),
+        (params.local_data, "--local-data", Feature::LocalData),
+        (params.check.is_some(), "--check", Feature::ServiceTools),
+    ] {
+        if is_used {
+            session.check_version(option, feature).await?;
+        }
+    }
+    Ok(())
+}
+
+fn takeover(
+    status: &ClusterStatus,
+    params: &ServiceAddParams,
+    driver: &Driver,
+) -> Result<Vec<Sentence>, Failure> {
+    if status.nodes.len() < MIN_NODES {
+        return Err(Failure::new(ErrorCode::NeedsThreeNodes).with("name", params.name.as_str()));
+    }
+    let nodes = status.nodes.iter().map(|node| node.name.clone());
+    let others: Vec<String> = nodes
+        .filter(|node| *node != status.node && (params.only.is_empty() || params.only.contains(node)))
+        .collect();
+    let unit = params.unit.as_str();
+    let mut lines = vec![
+        (Tone::Plain, t!("plan-database", unit = unit, node = status.node.as_str())),
+        (Tone::Plain, if *driver == Driver::Redis { t!("plan-redis") } else { t!("plan-postgresql") }),
+    ];
+    if !others.is_empty() {
+        lines.push((Tone::Plain, t!("plan-copies", unit = unit, nodes = others.join(", "))));
+    }
+    Ok(lines)
+}
+
+fn volume(name: &str, node: &str, plan: &VolumePlan) -> [Sentence; 2] {
+    let folder = |(path, bytes): &(String, u64)| format!("\n  {} ({})", visible(path), format::size(*bytes));
+    let folders: String = plan.folders.iter().map(folder).collect();
+    let (size, time) = (format::size(plan.size_bytes), format::span(plan.max_lag_ms / 1000));
+    [
+        (Tone::Plain, t!("plan-volume", name = name, node = node) + &folders),
+        (Tone::Plain, t!("plan-volume-copies", size = size, nodes = plan.nodes.join(", "), time = time)),
+    ]
+}
+
+/// Names the data that the service would lose or leave behind.
+fn warnings(found: ServiceChecked, params: &ServiceAddParams) -> impl Iterator<Item = Sentence> {
+    let listed = |names: &[String]| (!names.is_empty()).then(|| visible(&names.join(", ")));
+    let warnings = [
+        listed(&found.unlogged_tables).map(|names| t!("plan-unlogged", names = names)),
+        listed(&found.local_data).map(|names| match params.local_data {
+            true => t!("plan-local-data-meant", names = names),
+            false => t!("plan-local-data", names = names),
+        }),
+        found.writable_by_others.map(|path| t!("plan-writable", path = visible(&path))),
+    ];
+    warnings.into_iter().flatten().map(|text| (Tone::Warn, text))
+}
