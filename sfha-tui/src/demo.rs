@@ -19,10 +19,12 @@ use crate::client::link::{LinkEvent, Request};
 mod calls;
 mod joining;
 mod log;
+pub mod machine;
 mod mesh;
 mod requests;
 mod rotation;
 mod services;
+mod settings;
 mod start;
 mod world;
 

@@ -8,20 +8,20 @@ use serde_json::value::to_raw_value;
 use serde_json::{Value, json};
 use sfha_core::action::Answered;
 use sfha_core::config::fencing_settings::{FencingSettings, Trust};
-use sfha_core::config::resources::{Configured, Service};
+use sfha_core::config::resources::Configured;
 use sfha_core::fencing::{Cause, FencingCommand};
 use sfha_core::refusal::{invalid, not_found};
 use sfha_core::simulate::{SimEvent, simulate};
-use sfha_core::{Command, Event, NodeId, Time, unit};
+use sfha_core::{Command, Event, NodeId, Time};
 use sfha_proto::fencing::{FenceParams, FencingPower, FencingSettingsParams, FencingTest, FencingTested};
 use sfha_proto::message::{
-    FailoverDone, FailoverParams, NodeParams, Params, PeerAddParams, Request as Asked, ServiceAddParams,
-    VipAddParams, VipsAnnounced,
+    FailoverDone, FailoverParams, NodeParams, Params, PeerAddParams, Request as Asked, VipAddParams,
+    VipsAnnounced,
 };
 use sfha_proto::simulate::{SimulateParams, Simulation};
 use sfha_proto::{ErrorCode, Failure, SCHEMA};
 
-use super::start::{quick, timed};
+use super::start::timed;
 use super::world::World;
 use crate::client::link::{LinkEvent, Request};
 
@@ -40,15 +40,15 @@ pub struct Pending {
     result: Answer,
 }
 
-enum Answer {
+pub enum Answer {
     Done,
     /// The id of a new token.
     Token(String),
-    Plan(Value),
+    Given(Value),
 }
 
 /// How a request continues.
-enum Next {
+pub enum Next {
     /// It is answered.
     Now(Value),
     /// A core answers this event, which contains the number of the request.
@@ -58,7 +58,7 @@ enum Next {
 }
 
 impl Next {
-    fn propose(command: Command, result: Answer) -> Self {
+    pub fn propose(command: Command, result: Answer) -> Self {
         Self::Ask(Box::new(|request| Event::Propose { request, command }), result)
     }
 }
@@ -99,7 +99,7 @@ impl World {
                 self.state().with_only(Command::AddVip { name, address: parsed, interface }, only)?
             }
             Asked::VipRemove(params) => Command::RemoveVip { name: decode(params)?.name },
-            Asked::ServiceAdd(params) => add_service(decode(params)?)?,
+
             Asked::ServiceRemove(params) => Command::RemoveService { name: decode(params)?.name },
             Asked::ServiceCleanup(params) => {
                 let name = decode(params)?.name;
@@ -165,7 +165,7 @@ impl World {
                 };
                 return Ok(Next::Ask(Box::new(event), Answer::Done));
             }
-            _ => return Err(ErrorCode::UnknownMethod.into()),
+            other => return self.begin_setting(other),
         };
         Ok(Next::propose(command, Answer::Done))
     }
@@ -185,7 +185,7 @@ impl World {
                 (Answered::Applied(_), Answer::Done) | (Answered::Delivered, _) => {
                     self.answer(tag, Ok(json!({})));
                 }
-                (Answered::Applied(_), Answer::Plan(plan)) => self.answer(tag, Ok(plan)),
+                (Answered::Applied(_), Answer::Given(plan)) => self.answer(tag, Ok(plan)),
                 (Answered::Applied(_), Answer::Token(id)) => {
                     let made = self.token_made(&id);
                     self.answer(tag, made);
@@ -227,7 +227,7 @@ impl World {
         }
         let cause = Cause::Requested { by: OPERATOR.to_owned() };
         let command = fencing(FencingCommand::Suspect { node, cause, at: self.now.as_second() });
-        Ok(Next::propose(command, Answer::Plan(plan)))
+        Ok(Next::propose(command, Answer::Given(plan)))
     }
 
     fn simulate(&self, params: SimulateParams) -> Result<Simulation, Failure> {
@@ -274,23 +274,6 @@ impl World {
     }
 }
 
-fn add_service(params: ServiceAddParams) -> Result<Command, Failure> {
-    let unit = unit::whole_name(&params.unit).ok_or_else(|| invalid("unit", &params.unit, "unit"))?;
-    let service = quick(Service::restarted_then_moved(&unit));
-    let standby =
-        |text: String| unit::whole_name(&text).ok_or_else(|| invalid("standby_unit", &text, "unit"));
-    let service = Service {
-        standby_unit: params.standby_unit.map(standby).transpose()?,
-        prefer: params.prefer,
-        only: params.only,
-        with: params.with,
-        critical: params.critical.unwrap_or(service.critical),
-        restarts: params.restarts.unwrap_or(service.restarts),
-        ..service
-    };
-    Ok(Command::AddService { name: params.name, service: Box::new(service), check: None })
-}
-
 fn add_peer(params: PeerAddParams) -> Result<Command, Failure> {
     let PeerAddParams { name, ip, public_key, endpoint } = params;
     let address = ip.parse().map_err(|_| invalid("ip", &ip, "address"))?;
@@ -305,10 +288,10 @@ fn settings(params: FencingSettingsParams) -> Result<FencingSettings, Failure> {
     serde_json::from_value(params.settings).map_err(|_| invalid("settings", "", "json"))
 }
 
-fn now(result: impl Serialize) -> Result<Next, Failure> {
+pub fn now(result: impl Serialize) -> Result<Next, Failure> {
     Ok(Next::Now(serde_json::to_value(result).unwrap_or_default()))
 }
 
-fn decode<T: DeserializeOwned>(params: Params<T>) -> Result<T, Failure> {
+pub fn decode<T: DeserializeOwned>(params: Params<T>) -> Result<T, Failure> {
     params.decode().map_err(|error| invalid("params", "", &error.to_string()))
 }

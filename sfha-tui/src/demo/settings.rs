@@ -1,0 +1,104 @@
+//! Answers the requests that add a service, or change a setting.
+
+use serde_json::json;
+use sfha_config::{Shared, settings};
+use sfha_core::config::compose;
+use sfha_core::config::replicas::Driver;
+use sfha_core::config::resources::{Configured, Service};
+use sfha_core::refusal::invalid;
+use sfha_core::{Command, unit};
+use sfha_proto::config::{Applied, Reloaded};
+use sfha_proto::message::{Request as Asked, SecretsRotated, ServiceAddParams};
+use sfha_proto::settings::{ServiceSettings, SetParams};
+use sfha_proto::{ErrorCode, Failure, SCHEMA};
+
+use super::machine;
+use super::requests::{Answer, Next, decode, now};
+use super::start::quick;
+use super::world::{HERE, World};
+
+type Setter<T> = fn(&mut Configured, &str, &T) -> Result<(), Failure>;
+
+impl World {
+    pub fn begin_setting(&self, request: Asked) -> Result<Next, Failure> {
+        let propose = |command| Ok(Next::propose(command, Answer::Done));
+        match request {
+            Asked::Status => now(self.status()),
+            Asked::Settings => now(settings::read(&self.state().configured())),
+            Asked::ServiceFind => now(machine::found(self.state())),
+            Asked::ServiceCheck(params) => now(machine::examine(self.state(), decode(params)?)),
+            Asked::CheckTest(params) => {
+                now(machine::try_check(self.state().node_name(HERE), &decode(params)?.target))
+            }
+            Asked::ServiceAdd(params) => self.configure(false, |it| add_service(it, decode(params)?)),
+            Asked::ServiceSet(params) => self.set(decode(params)?, settings::set_service),
+            Asked::VipSet(params) => self.set(decode(params)?, settings::set_vip),
+            Asked::CheckSet(params) => self.set(decode(params)?, settings::set_check),
+            Asked::CheckRemove(params) => {
+                self.configure(false, |it| settings::remove_check(it, &decode(params)?.name))
+            }
+            Asked::Reload(params) => self.configure(decode(params)?.dry_run, |_| Ok(())),
+            Asked::NodeSetSite(params) => {
+                let params = decode(params)?;
+                propose(Command::SetSite { node: self.node(&params.node)?, site: params.site })
+            }
+            Asked::Profile(params) => propose(Command::SetProfile { profile: decode(params)?.name }),
+            Asked::MeshRevoke(params) => propose(Command::RevokeInvite { id: decode(params)?.name }),
+            Asked::RotateSecrets => {
+                now(SecretsRotated { schema: SCHEMA, away: Vec::new(), not_renewed: Vec::new() })
+            }
+            // The mesh and the copies are made up, and stay as they are.
+            Asked::MeshHosts(_)
+            | Asked::MeshSetMtu(_)
+            | Asked::MeshSetEndpoint(_)
+            | Asked::MeshAutoRemove(_) => now(json!({})),
+            Asked::ServiceRebuild(_)
+            | Asked::ServiceRestartCopy(_)
+            | Asked::VolumeGrow(_)
+            | Asked::VolumeRestore(_) => now(json!({})),
+            _ => Err(ErrorCode::UnknownMethod.into()),
+        }
+    }
+
+    fn set<T>(&self, params: SetParams<T>, set: Setter<T>) -> Result<Next, Failure> {
+        self.configure(params.dry_run, |it| set(it, &params.name, &params.settings))
+    }
+
+    fn configure(
+        &self,
+        dry_run: bool,
+        edit: impl FnOnce(&mut Configured) -> Result<(), Failure>,
+    ) -> Result<Next, Failure> {
+        let mut configured = Box::new(self.state().configured());
+        let before = Shared::from(&*configured);
+        edit(&mut configured)?;
+        let changes =
+            Vec::from_iter(before.changes_to(&Shared::from(&*configured)).iter().map(|it| it.report()));
+        let applied: Applied = Applied {
+            changed: !changes.is_empty(),
+            done: Reloaded { schema: SCHEMA, dry_run, changes, warnings: Vec::new() },
+        };
+        if dry_run || !applied.changed {
+            return now(applied);
+        }
+        Ok(Next::propose(
+            Command::Configure { revision: self.state().revision, configured },
+            Answer::Given(json!(applied)),
+        ))
+    }
+}
+
+fn add_service(configured: &mut Configured, params: ServiceAddParams) -> Result<(), Failure> {
+    let unit = match (params.unit.strip_prefix(compose::PREFIX), Driver::with_unit(&params.unit)) {
+        (Some(folder), _) => compose::unit(folder),
+        (_, Some((_, unit))) => Some(unit),
+        _ => unit::whole_name(&params.unit),
+    };
+    let unit = unit.ok_or_else(|| invalid("unit", &params.unit, "unit"))?;
+    let ServiceAddParams { name, prefer, only, with, local_data, check, .. } = params;
+    configured.services.insert(
+        name.clone(),
+        Service { prefer, only, with, local_data, ..quick(Service::restarted_then_moved(&unit)) },
+    );
+    settings::set_service(configured, &name, &ServiceSettings { check, ..ServiceSettings::default() })
+}
