@@ -14,6 +14,7 @@ use tokio::time::{Instant, MissedTickBehavior, interval_at};
 use crate::client::link::{self, LinkEvent, Request};
 use crate::client::user;
 use crate::demo;
+use crate::jobs::Daemon;
 use crate::model::fencing_setup;
 use crate::model::host::{self, Need};
 use crate::model::peer_config::Keys;
@@ -23,12 +24,14 @@ use crate::text::problem::Problem;
 
 mod app;
 mod pace;
+mod runner;
 mod terminal;
 mod ui;
 
 pub use app::Look;
 use app::{App, Effect, Msg, UnitAction, keymap};
 use pace::{Cause, Pace};
+use runner::Runner;
 use terminal::Screen;
 use ui::Spots;
 
@@ -53,24 +56,31 @@ pub async fn run(source: Source, look: Look) -> Result<End, Problem> {
     let (events_tx, events) = mpsc::channel(64);
     let (requests, requests_rx) = mpsc::channel(16);
     let (answers, answers_rx) = mpsc::channel(4);
-    let socket = match &source {
-        Source::Daemon(socket) => socket.clone(),
-        Source::Demo(_) => PathBuf::new(),
+    let (calls, calls_rx) = mpsc::channel(4);
+    let (socket, daemon) = match &source {
+        Source::Daemon(socket) => (socket.clone(), Daemon::Socket(socket.clone())),
+        Source::Demo(_) => (PathBuf::new(), Daemon::Demo(demo::Caller(calls))),
     };
+    let mut jobs = Runner::new(daemon);
     let feed = tokio::spawn(async move {
         match source {
             Source::Daemon(socket) => link::run(&socket, events_tx, requests_rx).await,
-            Source::Demo(size) => demo::run(size, events_tx, requests_rx).await,
+            Source::Demo(size) => demo::run(size, events_tx, requests_rx, calls_rx).await,
         }
     });
     app::prepare_logs();
     let app = App::new(Timestamp::now(), format::zone(), look, demo);
     // Signals are handled before the terminal is changed, so that none can leave it changed.
-    let signals = Signals::new().map_err(|error| Problem::program("signal", &error))?;
+    let mut signals = Signals::new().map_err(|error| Problem::program("signal", &error))?;
     let screen = Screen::enter().map_err(|error| Problem::program("terminal", &error))?;
     let end = Console { app, screen, spots: Spots::default(), events, requests, answers, answers_rx, socket }
-        .run(signals)
+        .run(&mut signals, &mut jobs)
         .await;
+    tokio::select! {
+        () = jobs.finish() => {}
+        _ = signals.interrupt.recv() => {}
+        _ = signals.terminate.recv() => {}
+    }
     feed.abort();
     end.map_err(|error| Problem::program("terminal", &error))
 }
@@ -89,7 +99,7 @@ struct Console {
 }
 
 impl Console {
-    async fn run(mut self, mut signals: Signals) -> io::Result<End> {
+    async fn run(mut self, signals: &mut Signals, jobs: &mut Runner) -> io::Result<End> {
         // The first frame is drawn before anything is waited for.
         let mut pace = Pace::new();
         self.draw(&mut pace)?;
@@ -137,6 +147,7 @@ impl Console {
                     effects
                 }
                 Some(answer) = self.answers_rx.recv() => self.app.update(answer),
+                Some(report) = jobs.next() => self.app.update(report),
                 _ = seconds.tick() => self.app.update(Msg::Tick(Timestamp::now())),
                 () = pace.due() => {
                     self.draw(&mut pace)?;
@@ -150,6 +161,7 @@ impl Console {
                     Effect::Suspend => self.screen.suspend()?,
                     Effect::Redraw => self.screen.clear()?,
                     Effect::Send(request) => self.send(request),
+                    Effect::Run(tag, job) => jobs.start(tag, job),
                     Effect::Unit(action) => self.unit(action),
                     Effect::ReadFencing => self.read_fencing(),
                     Effect::Check(need) => self.check(need),

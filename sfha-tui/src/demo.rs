@@ -35,7 +35,12 @@ pub use world::World;
 const STEP_INTERVAL: Duration = Duration::from_millis(500);
 
 /// Runs until the dashboard closes its end.
-pub async fn run(size: Size, events: Sender<LinkEvent>, mut requests: Receiver<Request>) {
+pub async fn run(
+    size: Size,
+    events: Sender<LinkEvent>,
+    mut requests: Receiver<Request>,
+    mut calls: Receiver<Call>,
+) {
     let mut world = World::new(size, Timestamp::now());
     if events.send(LinkEvent::Connected { right: sfha_proto::message::Right::Root }).await.is_err() {
         return;
@@ -45,6 +50,10 @@ pub async fn run(size: Size, events: Sender<LinkEvent>, mut requests: Receiver<R
     loop {
         let changed = tokio::select! {
             _ = steps.tick() => world.step(Timestamp::now()),
+            Some(call) = calls.recv() => {
+                world.serve(call);
+                true
+            }
             request = requests.recv() => match request {
                 None => return,
                 Some(request) => {

@@ -15,6 +15,7 @@ mod lags;
 mod lists;
 mod logs;
 mod look;
+mod menu;
 mod msg;
 mod nav;
 mod rates;
@@ -34,7 +35,7 @@ pub use nav::{Item, Navigation, Pane, Popup, View};
 pub use rates::{Rates, Sample};
 pub use service::{ServiceScreen, Zoom};
 pub use service_log::LogEntry;
-pub use wizard::{Field, Invite, Kind, Stage, Wizard, Wizards};
+pub use wizard::{Field, Group, Invite, Kind, Stage, Wizard, Wizards};
 
 /// Seconds that a notice stays on the screen.
 const NOTICE_S: i64 = 8;
@@ -99,6 +100,8 @@ impl App {
             }
             Msg::Fencing(settings) => self.feed.fencing_settings = Some(settings),
             Msg::UnitAnswer(action, outcome) => self.unit_answered(action, outcome),
+            Msg::JobProgress(tag, line) => self.job_progress(tag, line),
+            Msg::JobEnded(tag, outcome) => self.job_ended(tag, outcome),
             Msg::Quit => self.out.push(Effect::Quit),
             Msg::Suspend => self.out.push(Effect::Suspend),
             Msg::Redraw => self.out.push(Effect::Redraw),
@@ -106,6 +109,7 @@ impl App {
             Msg::Show(view) => self.show(view),
             Msg::NextView => self.show(self.nav.view.step(1)),
             Msg::PreviousView => self.show(self.nav.view.step(View::TABS.len() - 1)),
+            Msg::Move(by) if self.wizards.open.is_some() => self.scroll_wizard(by),
             Msg::Move(by) => self.shift(by),
             Msg::Page(by) => self.shift(by * PAGE_LINES),
             Msg::First => self.shift(-i32::from(i16::MAX)),
@@ -118,6 +122,7 @@ impl App {
                 let list = self.nav.list_mut();
                 list.reverse = !list.reverse;
             }
+            Msg::Search if self.shows_menu() => self.nav.search = Some(Input::default()),
             Msg::Search => {
                 self.leave();
                 self.nav.popup = None;
@@ -143,11 +148,16 @@ impl App {
             Msg::Concerns => self.nav.popup = self.feed.status.is_some().then_some(Popup::Concerns(0)),
             Msg::Menu => self.menu(),
             Msg::Pick(line) => self.pick(line),
+            Msg::Point(line) => self.nav.popup = Some(Popup::Menu(line)),
+            Msg::Group(by) => self.next_group(by),
+            Msg::Close if self.shows_menu() && self.nav.search.is_some() => self.nav.search = None,
             Msg::Close => self.close(),
             Msg::Leave => self.leave(),
             Msg::Begin(kind) => self.begin_here(kind),
+            Msg::Edit(request) if self.shows_menu() => self.search_menu(request),
             Msg::Edit(request) => self.edit(request),
             Msg::Focus(by) => self.focus(by),
+            Msg::Next if self.shows_menu() => self.open(),
             Msg::Next if self.nav.search.is_some() => self.nav.search = None,
             Msg::Next => self.go_on(),
             Msg::Copy => self.copy(),

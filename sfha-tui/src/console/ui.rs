@@ -30,6 +30,7 @@ mod help;
 mod incident;
 mod logs;
 mod matrix;
+mod menu;
 mod mesh;
 mod nodes;
 mod overview;

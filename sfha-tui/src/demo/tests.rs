@@ -160,7 +160,7 @@ fn a_node_joins_with_each_token() {
 async fn it_sends_what_a_daemon_sends() {
     let (events_tx, mut events) = tokio::sync::mpsc::channel(16);
     let (requests, requests_rx) = tokio::sync::mpsc::channel(16);
-    tokio::spawn(run(Size::Small, events_tx, requests_rx));
+    tokio::spawn(run(Size::Small, events_tx, requests_rx, tokio::sync::mpsc::channel(1).1));
     assert!(matches!(events.recv().await, Some(LinkEvent::Connected { .. })));
     requests
         .send(Request { tag: 3, method: method::MAINTENANCE, params: json!({"on": true}) })

@@ -33,7 +33,7 @@ thread_local! {
     static CURRENT: Cell<Lang> = const { Cell::new(Lang::French) };
 }
 
-/// Sets the language of this thread. All texts are made on the main thread.
+/// Sets the language of this thread.
 pub fn set(lang: Lang) {
     CURRENT.set(lang);
 }

@@ -55,6 +55,10 @@ impl Problem {
         Self::local("connection-lost", 1, t!("connection-lost"), Some(t!("connection-lost-next")))
     }
 
+    pub fn not_in_demo() -> Self {
+        Self::local("usage", 2, t!("demo-needs-machine"), None)
+    }
+
     /// The daemon uses another version of the protocol.
     pub fn protocol(theirs: u32, version: &str) -> Self {
         let ours = sfha_proto::PROTOCOL;

@@ -138,7 +138,7 @@ async fn add(global: &Global, params: &ServiceAddParams) -> Result<(), Problem> 
 async fn confirm(global: &Global, params: &ServiceAddParams) -> Result<(), Problem> {
     let session = &session(global);
     let mut plan = new_service::plan(session, params).await?;
-    plan.extend(checks::try_once(session, params.check.as_deref(), None).await?);
+    plan.extend(checks::try_once(session, params.check.as_deref(), None).await);
     plan.into_iter().filter(|(tone, _)| !global.json || *tone >= Tone::Warn).for_each(note);
     if params.replicate.is_some() {
         ask::confirm(global, &t!("ask-volume"))

@@ -6,14 +6,15 @@ use serde::Serialize;
 use sfha_proto::compat::Feature;
 use sfha_proto::config::Applied;
 use sfha_proto::message::method;
-use sfha_proto::settings::{CheckTestParams, CheckTested, ServiceSettings, SetParams, VipSettings};
+use sfha_proto::settings::{ServiceSettings, SetParams, VipSettings};
 
-use super::{CHANGE_TIMEOUT, ask, call, check_version, show, status};
+use super::{CHANGE_TIMEOUT, ask, call, check_version, session, show, status};
 use crate::cli::{Global, ServiceSetArgs, SetArgs, VipSetArgs};
+use crate::jobs::checks;
 use crate::text::paint::{self, Paint};
 use crate::text::problem::Problem;
 use crate::text::t;
-use crate::text::words::{self, Tone, changes};
+use crate::text::words::{Tone, changes};
 
 pub async fn service(global: &Global, args: ServiceSetArgs) -> Result<(), Problem> {
     let SetArgs { check, no_check, prefer, only, dry_run } = args.common;
@@ -53,7 +54,7 @@ pub async fn vip(global: &Global, args: VipSetArgs) -> Result<(), Problem> {
 
 async fn set<T: Serialize + Default + PartialEq>(
     global: &Global,
-    method: &str,
+    method: &'static str,
     params: SetParams<T>,
     target: Option<String>,
 ) -> Result<(), Problem> {
@@ -108,16 +109,8 @@ async fn warn_if_failing(global: &Global, name: &str, target: String) -> Result<
         warn(t!("set-check-untried", name = name));
         return Ok(false);
     }
-    let params = CheckTestParams { target, resource: Some(name.to_owned()) };
-    match call(global, method::CHECK_TEST, &params, CHANGE_TIMEOUT).await {
-        Ok(CheckTested { error: None, .. }) => return Ok(false),
-        Ok(CheckTested { node, error: Some(error) }) => {
-            warn(t!("set-check-fails", name = name, node = node, why = words::check_error(&error)));
-        }
-        // Its holder may run an older version.
-        Err(problem) => warn(t!("set-check-unknown", why = problem.message)),
-    }
-    Ok(true)
+    let tried = checks::try_once(&session(global), Some(&target), Some(name)).await;
+    Ok(tried.filter(|(tone, _)| *tone != Tone::Good).map(|(_, text)| warn(text)).is_some())
 }
 
 fn listed(applied: &Applied, paint: Paint) -> String {

@@ -95,7 +95,7 @@ const VIEWS_BUT_HELP: &[Context] =
 const LISTS: &[Context] = &[Overview, Mesh, Resources, Nodes, Fencing, Events];
 const SORTED: &[Context] = &[Mesh, Resources, Nodes, Fencing];
 /// What lies over a view and has letters as keys.
-const OVERLAYS_WITH_LETTERS: &[Context] = &[Over, Alerts, Menu, Running, Token, Peer, Outcome];
+const OVERLAYS_WITH_LETTERS: &[Context] = &[Over, Alerts, Running, Token, Peer, Outcome];
 /// Where something is selected that an operation can act on.
 const SELECTIONS: &[Context] = &[Overview, Mesh, Resources, Nodes, Fencing, Events, Over, Service];
 /// Where the arrows to the left and right have no other use.
@@ -135,6 +135,14 @@ pub const BINDINGS: &[Binding] = &[
     bind!(&[Mesh], [ch('n')], Msg::Begin(Kind::Token), 5, t!("key-token")),
     bind!(&[Mesh, Resources, Nodes, Over, Service], [ch('d')], Msg::Begin(Kind::Remove), 3, t!("key-remove")),
     bind!(&[Resources], [ch('n')], Msg::Begin(Kind::VipAdd), 5, t!("key-vip-add")),
+    bind!(&[Overview, Resources], [ch('p')], Msg::Begin(Kind::Protect), 7, t!("key-protect")),
+    bind!(
+        &[Overview, Resources, Nodes, Service, Over],
+        [ch('e')],
+        Msg::Begin(Kind::ServiceSet),
+        5,
+        t!("key-edit")
+    ),
     bind!(&[Overview], [ch('d')], Msg::Begin(Kind::Remove)),
     bind!(
         &[Overview, Resources, Over, Service],
@@ -206,6 +214,11 @@ pub const BINDINGS: &[Binding] = &[
     bind!(&[Over, Alerts, Menu], [key(KeyCode::Up), ch('k')], Msg::Move(-1), 5, t!("key-up")),
     bind!(&[Over, Alerts, Menu], [key(KeyCode::Down), ch('j')], Msg::Move(1), 5, t!("key-down")),
     bind!(&[Alerts, Menu], [key(KeyCode::Esc), ch('q')], Msg::Close, 8, t!("key-close")),
+    bind!(&[Menu], [key(KeyCode::Right), key(KeyCode::Tab), ch('l')], Msg::Group(1), 7, t!("key-next-group")),
+    bind!(&[Menu], [key(KeyCode::Left), key(KeyCode::BackTab), ch('h')], Msg::Group(-1)),
+    bind!(&[Menu], [ch('/')], Msg::Search, 6, t!("key-search")),
+    bind!(&[Search, Confirm, Typed, Outcome], [key(KeyCode::Up)], Msg::Move(-1)),
+    bind!(&[Search, Confirm, Typed, Outcome], [key(KeyCode::Down)], Msg::Move(1)),
     bind!(&[Search], [key(KeyCode::Enter)], Msg::Next, 9, t!("key-keep")),
     bind!(&[Search], [key(KeyCode::Esc)], Msg::Close, 8, t!("key-cancel")),
     bind!(&[Form], [key(KeyCode::Enter)], Msg::Next, 9, t!("key-next")),
@@ -235,7 +248,7 @@ pub fn context(app: &App) -> Context {
             Stage::Form => Form,
             Stage::Review { .. } if wizard.password().is_some() => Typed,
             Stage::Review { .. } => Confirm,
-            Stage::Running { .. } => Running,
+            Stage::Loading { .. } | Stage::Running { .. } => Running,
             Stage::Token(_) => Token,
             Stage::Peer { .. } => Peer,
             Stage::Done { .. } | Stage::Failed(_) => Outcome,
@@ -318,7 +331,7 @@ pub fn paste(app: &App, text: &str) -> Vec<Msg> {
 
 /// The message for the mouse, given what is drawn under it.
 pub fn mouse(app: &App, event: MouseEvent, under: Option<Msg>) -> Option<Msg> {
-    let reading = app.wizards.open.is_some() || app.nav.search.is_some();
+    let reading = app.nav.search.is_some();
     match event.kind {
         MouseEventKind::Down(MouseButton::Left) => under,
         MouseEventKind::ScrollUp if !reading => Some(Msg::Move(-3)),

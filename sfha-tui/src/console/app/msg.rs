@@ -10,9 +10,11 @@ use tui_logger::TuiWidgetEvent;
 
 use super::{Item, Kind, View};
 use crate::client::link::{LinkEvent, Request};
+use crate::jobs::Job;
 use crate::model::host::Need;
 use crate::model::peer_config::Keys;
 use crate::text::problem::Problem;
+use crate::text::words::Sentence;
 
 /// An action of the service manager on the daemon's unit.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -30,6 +32,9 @@ pub enum Msg {
     Received(LinkEvent, Timestamp),
     /// The service manager answered.
     UnitAnswer(UnitAction, Result<(), Problem>),
+    /// From the job with that tag.
+    JobProgress(u64, Sentence),
+    JobEnded(u64, Result<Vec<Sentence>, Problem>),
     /// The fencing settings in this node's `config.yml`.
     Fencing(Box<FencingSettings>),
     /// This machine lacks what a new resource needs, and the sentence for it.
@@ -78,6 +83,10 @@ pub enum Msg {
     Concerns,
     /// Show the menu of operations.
     Menu,
+    /// Select that line of the menu.
+    Point(usize),
+    /// Select the next group of the menu, or the previous one.
+    Group(i32),
     /// Begin the order in that line of the menu.
     Pick(usize),
     /// Close what is on top, or go back.
@@ -109,6 +118,8 @@ pub enum Effect {
     Redraw,
     /// Send a request to the daemon.
     Send(Request),
+    /// Start a job, which reports with that tag.
+    Run(u64, Job),
     /// Ask the service manager.
     Unit(UnitAction),
     /// Read the fencing settings in `config.yml`.

@@ -238,22 +238,6 @@ impl App {
         };
     }
 
-    pub(super) fn menu(&mut self) {
-        if self.offered().is_empty() {
-            self.refuse();
-        } else {
-            self.nav.popup = Some(Popup::Menu(0));
-        }
-    }
-
-    /// Begins the operation in that line of the menu, with the selection as the proposed answer.
-    pub(super) fn pick(&mut self, line: usize) {
-        if let Some(kind) = self.offered().get(line).copied() {
-            let target = (kind.operation().target)(self, self.subject().as_ref()).ok().flatten();
-            self.begin(kind, target.as_deref(), false);
-        }
-    }
-
     /// Closes what is on top: the search, the wizard, the popup, a filter, the view.
     pub(super) fn close(&mut self) {
         if self.nav.search.take().is_some() {

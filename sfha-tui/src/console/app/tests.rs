@@ -185,8 +185,6 @@ fn each_wizard_asks_about_what_it_brings_about() {
     assert_eq!(asked(Kind::Failover, &[" ", "w"]), "failover:to=node1,name=web");
     assert_eq!(asked(Kind::VipAdd, &["blog", "10.77.0.9/24", ""]), "vip-add:blog=10.77.0.9/24");
     assert_eq!(asked(Kind::VipRemove, &[""]), "vip-remove:web");
-    assert_eq!(asked(Kind::ServiceAdd, &["cron", "cron", "", ""]), "service-add:cron=cron");
-    assert_eq!(asked(Kind::ServiceAdd, &["cron", "cron", "w", ""]), "service-add:cron=cron,with=web");
     assert_eq!(asked(Kind::Maintenance, &[""]), "maintenance:on");
 }
 

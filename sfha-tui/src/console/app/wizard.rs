@@ -1,9 +1,9 @@
 //! A wizard leads through one [`Operation`](operations::Operation): its form, its plan, the confirmation, its progress, its outcome.
 //!
 //! ```text
-//! Form ──▶ Review ──▶ Running ──▶ Done | Token | Peer
-//!   ▲         │          └──────▶ Failed
-//!   └─────────┴─────────────────────┘
+//! Loading ──▶ Form ──▶ Review ──▶ Running ──▶ Done | Token | Peer
+//!               ▲         │          └──────▶ Failed
+//!               └─────────┴─────────────────────┘
 //! ```
 //!
 //! A wizard that the operator leaves is parked. If it is running, it goes on. The next time its operation is chosen, it
@@ -21,19 +21,25 @@ use tui_input::{Input, InputRequest};
 use super::{App, Effect};
 use crate::model::peer_config::Keys;
 use crate::text::problem::Problem;
+use crate::text::words::Sentence;
 
 mod begin;
 mod field;
 mod forecast;
+mod jobs;
+mod load;
 mod operations;
 mod run;
+mod valid;
 
 use field::Choice;
 pub use field::{Field, Name};
 pub use forecast::Forecast;
-pub use operations::Kind;
+use jobs::Preview;
+use load::Loaded;
+use operations::MethodCall;
 use operations::setup::TestedSettings;
-use operations::{MethodCall, Sentence};
+pub use operations::{Group, Kind};
 use run::Purpose;
 
 /// Milliseconds that a plan is on the screen before it can be confirmed. Keys that were typed before it appeared
@@ -43,6 +49,13 @@ const MIN_REVIEW_MS: i64 = 1000;
 /// The stage that a wizard is in.
 #[derive(Debug, Clone)]
 pub enum Stage {
+    /// Waits for what the form offers.
+    Loading {
+        /// Tag of the request.
+        tag: u64,
+        /// What was selected.
+        target: Option<String>,
+    },
     /// Asks the questions.
     Form,
     /// Shows the plan and waits for the confirmation.
@@ -62,7 +75,7 @@ pub enum Stage {
     /// It succeeded.
     Done {
         /// The outcome.
-        lines: Vec<String>,
+        lines: Vec<Sentence>,
     },
     /// A token was made; waits for the new node.
     Token(Box<Invite>),
@@ -124,6 +137,11 @@ pub struct Wizard {
     pub complaining: bool,
     /// What the simulator expects.
     forecast: Forecast,
+    preview: Preview,
+    /// What its job has reported so far.
+    pub progress: Vec<Sentence>,
+    /// Lines of a long plan or outcome that are scrolled out.
+    pub scroll: usize,
     /// Fencing settings that were tested.
     tested: Option<Box<TestedSettings>>,
     /// Whether the form was on the screen: only then does Esc lead back to it.
@@ -145,6 +163,9 @@ impl Wizard {
             complaining: false,
             forecast: Forecast::default(),
             tested: None,
+            preview: Preview::default(),
+            progress: Vec::new(),
+            scroll: 0,
             unmet: None,
             keys: None,
         }
@@ -163,6 +184,11 @@ impl Wizard {
     /// The same, or an empty text.
     fn text(&self, name: Name) -> String {
         self.value(name).unwrap_or_default()
+    }
+
+    /// The same, if the operator changed it. A field that was emptied has an empty text.
+    fn changed(&self, name: Name) -> Option<String> {
+        self.fields.iter().any(|field| field.name == name && field.touched()).then(|| self.text(name))
     }
 
     /// The name that the operator has to type to confirm.
@@ -193,6 +219,7 @@ pub struct Wizards {
     /// Pending requests, by tag.
     requests: BTreeMap<u64, Purpose>,
     last_tag: u64,
+    loaded: Loaded,
     /// The operation that reverses the last one, with its answers.
     undo: Option<(Kind, Vec<Field>)>,
 }
@@ -205,6 +232,7 @@ impl Wizards {
             review_since: now,
             requests: BTreeMap::new(),
             last_tag: 0,
+            loaded: Loaded::default(),
             undo: None,
         }
     }
@@ -227,14 +255,16 @@ impl Wizards {
         let shown_ms = now.as_millisecond() - self.review_since.as_millisecond();
         // Negative if the clock was set back.
         !(0..MIN_REVIEW_MS).contains(&shown_ms)
-            && self.open.as_ref().is_some_and(|wizard| !wizard.awaits_forecast(now))
+            && self.open.as_ref().is_some_and(|wizard| {
+                !wizard.awaits_forecast(now) && !matches!(wizard.preview, Preview::Pending(_))
+            })
     }
 }
 
 impl App {
     /// The error in the answer, if there is one.
     pub fn complaint(&self, field: &Field) -> Option<String> {
-        field::validate(self, field).err().map(|complaint| complaint.0)
+        valid::validate(self, field).err().map(|complaint| complaint.0)
     }
 
     /// Applies a key to the text that has the focus: a search, a field, or the name that confirms.
@@ -267,6 +297,9 @@ impl App {
         else {
             return;
         };
+        if wizard.fields.get(wizard.focus).is_some_and(|field| field.is_list) {
+            return self.edit(if by < 0 { InputRequest::GoToPrevChar } else { InputRequest::GoToNextChar });
+        }
         let last = wizard.fields.len().saturating_sub(1);
         let by = isize::try_from(by).unwrap_or(0);
         wizard.focus = wizard.focus.saturating_add_signed(by).min(last);
@@ -285,7 +318,7 @@ impl App {
                     wizard.complaining = true;
                 }
             }
-            Stage::Running { .. } => self.leave(),
+            Stage::Loading { .. } | Stage::Running { .. } => self.leave(),
             Stage::Done { .. } | Stage::Token(_) | Stage::Peer { .. } => self.wizards.open = None,
             Stage::Failed(_) => self.back(),
         }
@@ -316,18 +349,27 @@ impl App {
         if let Some(wizard) = &mut self.wizards.open {
             wizard.stage = Stage::Review { typed: Input::default() };
             (wizard.forecast, wizard.unmet) = (Forecast::default(), None);
+            wizard.scroll = 0;
             self.out.extend((wizard.kind.operation().need)(wizard).map(Effect::Check));
         }
         self.simulate();
+        self.preview();
     }
 
     /// Goes back to the form, or closes the wizard.
     pub(super) fn back(&mut self) {
         let Some(wizard) = &mut self.wizards.open else { return };
         match wizard.stage {
+            Stage::Form
+                if wizard.focus > 0 && wizard.fields.iter().take(wizard.focus + 1).any(|it| it.is_list) =>
+            {
+                wizard.focus = 0
+            }
             Stage::Review { .. } if !wizard.has_shown_form => self.leave(),
             Stage::Review { .. } | Stage::Failed(_) if !wizard.fields.is_empty() => {
-                (wizard.stage, wizard.focus, wizard.has_shown_form) = (Stage::Form, 0, true);
+                // A list would hide the answers.
+                let first = wizard.fields.iter().position(|field| !field.is_list).unwrap_or(0);
+                (wizard.stage, wizard.focus, wizard.has_shown_form) = (Stage::Form, first, true);
             }
             _ => self.leave(),
         }
@@ -341,7 +383,7 @@ impl App {
             Stage::Review { .. } => wizard.has_shown_form,
             Stage::Running { .. } => true,
             Stage::Token(invite) => invite.is_open(),
-            Stage::Done { .. } | Stage::Peer { .. } | Stage::Failed(_) => false,
+            Stage::Loading { .. } | Stage::Done { .. } | Stage::Peer { .. } | Stage::Failed(_) => false,
         };
         if unfinished {
             self.wizards.parked.push(wizard);

@@ -293,6 +293,7 @@ pub fn footer(app: &App, frame: &mut Frame<'_>, area: Rect, spots: &mut Spots) {
 fn searching(app: &App, frame: &mut Frame<'_>, area: Rect, search: &Input) {
     let label = format!(" {} ", t!("search"));
     let found = match app.nav.view {
+        _ if app.shows_menu() => String::new(),
         View::Logs | View::Help | View::Service => String::new(),
         view => t!("search-found", shown = app.listing(view).len(), total = app.total(view)),
     };

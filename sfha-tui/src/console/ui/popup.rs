@@ -9,8 +9,8 @@ use ratatui::widgets::{Block, Clear, Padding, Paragraph, Wrap};
 use unicode_width::UnicodeWidthStr;
 
 use super::{Spots, details, events, theme};
-use crate::console::app::keymap;
-use crate::console::app::{App, Item, Msg, Popup, Stage};
+
+use crate::console::app::{App, Item, Popup};
 use crate::model::assess;
 use crate::text::t;
 use crate::text::words::Tone;
@@ -43,7 +43,7 @@ pub fn draw(app: &App, frame: &mut Frame<'_>, area: Rect, spots: &mut Spots) {
             let (title, tone, lines) = concerns(app, *at, area);
             show(app, frame, area, title, tone, lines, None);
         }
-        Popup::Menu(at) => menu(app, frame, area, *at, spots),
+        Popup::Menu(at) => super::menu::draw(app, frame, area, *at, spots),
     }
 }
 
@@ -116,7 +116,7 @@ fn wrapped(text: &Paragraph<'_>, width: usize) -> usize {
     (0..area.height).rev().find(|row| used(*row)).map_or(1, |row| usize::from(row) + 1)
 }
 
-fn pointer(app: &App, is_selected: bool) -> Span<'static> {
+pub fn pointer(app: &App, is_selected: bool) -> Span<'static> {
     let sign = match (is_selected, app.look.utf8) {
         (false, _) => "  ",
         (true, true) => "▸ ",
@@ -126,7 +126,7 @@ fn pointer(app: &App, is_selected: bool) -> Span<'static> {
 }
 
 /// The number of entries above and below those on the screen; empty if there are none.
-fn more(app: &App, above: usize, below: usize) -> Line<'static> {
+pub fn more(app: &App, above: usize, below: usize) -> Line<'static> {
     let signs = if app.look.utf8 { ["▲", "▼"] } else { ["^", "v"] };
     let hidden = signs.into_iter().zip([above, below]).filter(|(_, count)| *count > 0);
     let text: String =
@@ -161,50 +161,4 @@ fn concerns(app: &App, at: usize, area: Rect) -> (String, Tone, Vec<Line<'static
         _ => {}
     }
     (t!("concerns-title"), worst, lines)
-}
-
-/// The operations that are offered, with the state of those that are parked.
-fn menu(app: &App, frame: &mut Frame<'_>, area: Rect, at: usize, spots: &mut Spots) {
-    let kinds = app.offered();
-    let titles: Vec<String> = kinds.iter().map(|kind| kind.title(app)).collect();
-    let widest = titles.iter().map(|title| title.width()).max().unwrap_or(0);
-    let room = usize::from(area.height.saturating_sub(6));
-    let first = (at + 1).saturating_sub(room.max(1));
-    let mut lines: Vec<Line<'static>> = Vec::new();
-    for (number, (kind, title)) in kinds.iter().zip(&titles).enumerate().skip(first).take(room.max(1)) {
-        let selected = number == at;
-        let parked = app.wizards.parked.iter().find(|wizard| wizard.kind == *kind);
-        let state = match parked.map(|wizard| &wizard.stage) {
-            None => String::new(),
-            Some(Stage::Running { .. } | Stage::Token(_)) => t!("menu-running"),
-            Some(Stage::Failed(_)) => t!("menu-failed"),
-            Some(_) => t!("menu-begun"),
-        };
-        let key = keymap::BINDINGS
-            .iter()
-            .find(|binding| {
-                matches!(binding.msg, Msg::Begin(bound) if app.for_selection(bound) == *kind)
-                    && binding.contexts.contains(&keymap::of(app))
-            })
-            .and_then(|binding| binding.keys.first())
-            .map(|key| keymap::name(*key, app.look.utf8))
-            .unwrap_or_default();
-        let style = if selected { theme::chosen() } else { theme::ground(app) };
-        let pad = " ".repeat(widest - title.width());
-        lines.push(Line::from(vec![
-            pointer(app, selected),
-            Span::styled(format!("{title}{pad}"), style),
-            Span::styled(format!("  {key:2}"), theme::key(app)),
-            Span::styled(state, theme::fresh(app, Tone::Warn)),
-        ]));
-    }
-    let shown = lines.len();
-    lines.push(more(app, first, kinds.len() - (first + shown).min(kinds.len())));
-    let about = kinds.get(at).map(|kind| kind.about(app)).unwrap_or_default();
-    lines.push(Line::from(Span::styled(about, theme::fresh(app, Tone::Dim))));
-    let text = show(app, frame, area, t!("menu-title"), Tone::Plain, lines, None);
-    for row in 0..shown {
-        let y = text.y + u16::try_from(row).unwrap_or(u16::MAX);
-        spots.add(Rect { y, height: 1, ..text }, Msg::Pick(first + row));
-    }
 }

@@ -326,7 +326,7 @@ pub fn vips(app: &App, items: &[Item]) -> Option<Section> {
             state: state(app),
             grid,
             items: shown,
-            empty: empty(app, t!("no-vips")),
+            empty: empty(app, t!("no-vips-yet")),
             more: None,
         }
         .hiding(app, status.vips.len(), View::Resources),
@@ -374,7 +374,7 @@ pub fn services(app: &App, items: &[Item]) -> Option<Section> {
             state: String::new(),
             grid,
             items: shown,
-            empty: empty(app, t!("no-services")),
+            empty: empty(app, t!("no-services-yet")),
             more: None,
         }
         .hiding(app, status.services.len(), View::Resources),

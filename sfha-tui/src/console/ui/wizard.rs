@@ -12,17 +12,15 @@ use unicode_width::UnicodeWidthStr;
 
 use super::{logs, popup, theme};
 use crate::console::app::keymap;
-use crate::console::app::{App, Field, Invite, Kind, Stage, Wizard};
-use crate::text::words::{self, Tone};
+use crate::console::app::{App, Invite, Kind, Stage, Wizard};
+use crate::text::escape::visible;
+use crate::text::words::{self, Sentence, Tone};
 use crate::text::{format, t};
+
+mod form;
 
 /// The window keeps its place and width through all stages.
 const ANCHOR: popup::Anchor = popup::Anchor { width: 72, height: 20 };
-/// Lines reserved for the hint or the error of a field.
-const MIN_HINT_LINES: usize = 2;
-/// Fields or sentences of the plan that are shown rather than the explanation above them.
-const MIN_BODY_LINES: usize = 3;
-
 pub fn draw(app: &App, frame: &mut Frame<'_>, area: Rect) {
     let Some(wizard) = &app.wizards.open else { return };
     let width = ANCHOR.width.min(usize::from(area.width.saturating_sub(6)));
@@ -30,56 +28,31 @@ pub fn draw(app: &App, frame: &mut Frame<'_>, area: Rect) {
     let mut lines = vec![stages(app, wizard, width), Line::default()];
     let mut cursor = None;
     match &wizard.stage {
-        Stage::Form => {
-            // The longest hint, so that moving through the fields moves nothing else.
-            let hints =
-                wizard.fields.iter().map(|field| logs::wrap(&field.hint, width.saturating_sub(2)).len());
-            let help = hints.max().unwrap_or(0).max(MIN_HINT_LINES);
-            about(
-                app,
-                wizard,
-                &mut lines,
-                width,
-                room.saturating_sub(wizard.fields.len().min(MIN_BODY_LINES) + 1 + help),
-            );
-            let rows = room.saturating_sub(lines.len() + 1 + help).max(1);
-            cursor = form(app, wizard, &mut lines, width, rows);
-            let all = lines.len() + help;
-            if let Some((tone, text)) = hint_or_error(app, wizard) {
-                marked(app, &mut lines, tone, &text, width);
-            }
-            lines.resize(all.max(lines.len()), Line::default());
-        }
+        Stage::Form => cursor = form::draw(app, wizard, &mut lines, width, room),
+        Stage::Loading { .. } => marked(app, &mut lines, Tone::Dim, &t!("plan-examining"), width),
         Stage::Review { typed } => {
-            about(app, wizard, &mut lines, width, room.saturating_sub(MIN_BODY_LINES + 3));
-            plan(app, wizard, &mut lines, width, room);
+            let plan = scrolled(app, wizard, width, room.saturating_sub(5).max(2));
+            about(app, wizard, &mut lines, width, room.saturating_sub(plan.len() + 3));
+            lines.push(Line::from(Span::styled(t!("wizard-plan"), theme::title(app))));
+            lines.extend(plan);
             lines.push(Line::default());
             cursor = confirmation(app, wizard, typed, &mut lines);
         }
         Stage::Running { since, steps, .. } => running(app, wizard, *since, steps, &mut lines, width),
-        Stage::Done { lines: done } => {
-            let accepted = if wizard.kind.operation().follow_up.is_some() { Tone::Plain } else { Tone::Good };
-            done.iter().for_each(|line| marked(app, &mut lines, accepted, line, width));
-            if let Some((tone, text)) = app.follow_up(wizard) {
-                marked(app, &mut lines, tone, &text, width);
-            }
+        Stage::Done { .. } | Stage::Failed(_) => {
+            lines.extend(scrolled(app, wizard, width, room.saturating_sub(2)))
         }
         Stage::Peer { .. } => return,
         Stage::Token(invite) => token(app, invite, &mut lines, width),
-        Stage::Failed(problem) => {
-            problem.message.lines().for_each(|line| marked(app, &mut lines, Tone::Bad, line, width));
-            if let Some(next) = &problem.next {
-                lines.push(Line::default());
-                text(app, &mut lines, next, Tone::Plain, width);
-            }
-        }
     }
-    let tone = match wizard.stage {
+    let tone = match &wizard.stage {
         Stage::Failed(_) => Tone::Bad,
         Stage::Done { .. } if wizard.kind.operation().follow_up.is_some() => {
-            app.follow_up(wizard).map_or(Tone::Plain, |(tone, _)| tone)
+            app.follow_up(wizard).first().map_or(Tone::Plain, |(tone, _)| *tone)
         }
-        Stage::Done { .. } => Tone::Good,
+        Stage::Done { lines } => {
+            lines.iter().map(|(tone, _)| *tone).filter(|it| *it >= Tone::Warn).max().unwrap_or(Tone::Good)
+        }
         Stage::Review { .. } if wizard.kind.operation().destroys => Tone::Warn,
         _ => Tone::Plain,
     };
@@ -102,33 +75,35 @@ fn about(app: &App, wizard: &Wizard, lines: &mut Vec<Line<'static>>, width: usiz
     }
 }
 
-/// What the operation will do, within the `room` of the window.
-fn plan(app: &App, wizard: &Wizard, lines: &mut Vec<Line<'static>>, width: usize, room: usize) {
-    lines.push(Line::from(Span::styled(t!("wizard-plan"), theme::title(app))));
-    let first = lines.len();
-    for (tone, sentence) in app.plan(wizard) {
-        marked(app, lines, tone, &sentence, width);
+/// The plan or the outcome within that many rows. Of a plan that does not fit, the warnings come first.
+fn scrolled(app: &App, wizard: &Wizard, width: usize, rows: usize) -> Vec<Line<'static>> {
+    let blocks = |sentences: &[Sentence]| {
+        Vec::from_iter(sentences.iter().flat_map(|(tone, text)| paragraphs(app, *tone, text, width)))
+    };
+    let mut sentences = app.sentences(wizard);
+    let all = blocks(&sentences).concat();
+    if all.len() <= rows {
+        return all;
     }
-    // The confirmation, and the end of the plan, are always visible.
-    let most = room.saturating_sub(first + 2).max(1);
-    let over = (lines.len() - first).saturating_sub(most);
-    if over > 0 {
-        let hidden = over + 1;
-        lines.drain(first..first + hidden);
-        lines.insert(first, Line::from(format!("  {}", t!("more-concerns", count = hidden))));
+    if matches!(wizard.stage, Stage::Review { .. }) {
+        sentences.sort_by_key(|(tone, _)| std::cmp::Reverse(Tone::Dim.max(*tone)));
     }
+    let (blocks, rows) = (blocks(&sentences), rows.saturating_sub(1));
+    let above = blocks.iter().take(wizard.scroll).map(Vec::len).sum::<usize>().min(all.len() - rows);
+    let more = popup::more(app, above, all.len() - above - rows);
+    blocks.into_iter().flatten().skip(above).take(rows).chain([more]).collect()
 }
 
 /// The stages, with the current one marked. Without room for all, only the current one.
 fn stages(app: &App, wizard: &Wizard, width: usize) -> Line<'static> {
     let here = match wizard.stage {
-        Stage::Form => 0,
+        Stage::Loading { .. } | Stage::Form => 0,
         Stage::Review { .. } => 1,
         Stage::Running { .. } => 2,
         Stage::Done { .. } | Stage::Token(_) | Stage::Peer { .. } | Stage::Failed(_) => 3,
     };
     let names = [t!("stage-form"), t!("stage-review"), t!("stage-running"), t!("stage-done")];
-    let skip = usize::from(wizard.fields.is_empty());
+    let skip = usize::from(wizard.fields.is_empty() && here > 0);
     let alone = format!(" {}/{} {} ", here + 1 - skip, names.len() - skip, names[here]);
     let arrow = if app.look.utf8 { " › " } else { " > " };
     let mut spans = Vec::new();
@@ -155,96 +130,19 @@ fn text(app: &App, lines: &mut Vec<Line<'static>>, text: &str, tone: Tone, width
 }
 
 fn marked(app: &App, lines: &mut Vec<Line<'static>>, tone: Tone, text: &str, width: usize) {
-    let mut mark = Span::styled(words::mark(tone, app.look.utf8), theme::fresh(app, tone));
-    for part in logs::wrap(text, width.saturating_sub(2)) {
-        lines.push(Line::from(vec![mark, Span::raw(format!(" {part}"))]));
-        mark = Span::raw(" ");
-    }
+    lines.extend(paragraphs(app, tone, text, width).concat());
 }
 
-/// As many fields as fit around the one that has the focus. Returns the position of the cursor.
-fn form(
-    app: &App,
-    wizard: &Wizard,
-    lines: &mut Vec<Line<'static>>,
-    width: usize,
-    rows: usize,
-) -> Option<(u16, u16)> {
-    let label = wizard.fields.iter().map(|field| field.label.width()).max().unwrap_or(0);
-    let mut cursor = None;
-    let first = (wizard.focus + 1 + rows / 2).min(wizard.fields.len()).saturating_sub(rows);
-    for (number, field) in wizard.fields.iter().enumerate().skip(first).take(rows) {
-        let here = number == wizard.focus;
-        let complaint = app.complaint(field);
-        let typed = !field.input.value().is_empty();
-        let tone = match (&complaint, typed || wizard.complaining) {
-            (None, _) if field.value().is_some() => Tone::Good,
-            (Some(_), true) => Tone::Bad,
-            _ => Tone::Dim,
-        };
-        let sign = match (here, app.look.utf8) {
-            (false, _) => "  ",
-            (true, true) => "▸ ",
-            (true, false) => "> ",
-        };
-        let pad = " ".repeat(label - field.label.width());
-        let name = if here { theme::key(app) } else { Style::new() };
-        let room = width.saturating_sub(label + 7);
-        let (value, at) = value(app, field, here, room);
-        if here && field.choices.is_empty() {
-            let y = u16::try_from(lines.len()).unwrap_or(u16::MAX);
-            cursor = u16::try_from(2 + label + 2 + 2 + at).ok().map(|x| (x, y));
-        }
-        let mut spans = vec![
-            Span::styled(sign, theme::key(app)),
-            Span::styled(format!("{}{pad}  ", field.label), name),
-            Span::styled(words::mark(tone, app.look.utf8), theme::fresh(app, tone)),
-            Span::raw(" "),
-        ];
-        spans.extend(value);
-        lines.push(Line::from(spans));
-    }
-    lines.push(Line::default());
-    cursor
-}
-
-/// The hint of the field, or its error.
-fn hint_or_error(app: &App, wizard: &Wizard) -> Option<(Tone, String)> {
-    let field = wizard.fields.get(wizard.focus)?;
-    let asked = !field.input.value().is_empty() || wizard.complaining;
-    let complaint = app.complaint(field).filter(|_| asked);
-    Some(complaint.map_or_else(|| (Tone::Dim, field.hint.clone()), |complaint| (Tone::Bad, complaint)))
-}
-
-/// The content of a field, and the column of the cursor in it.
-fn value(app: &App, field: &Field, here: bool, room: usize) -> (Vec<Span<'static>>, usize) {
-    if let Some(choice) = field.choices.get(field.chosen) {
-        let (left, right) = match (here && field.choices.len() > 1, app.look.utf8) {
-            (false, _) => ("", ""),
-            (true, true) => ("◂ ", " ▸"),
-            (true, false) => ("< ", " >"),
-        };
-        let style = if here { Style::new().add_modifier(Modifier::BOLD) } else { Style::new() };
-        let label = theme::cut(&choice.label, room.saturating_sub(4), app.look.utf8);
-        let spans = vec![
-            Span::styled(left, theme::key(app)),
-            Span::styled(label, style),
-            Span::styled(right, theme::key(app)),
-        ];
-        return (spans, 0);
-    }
-    let scroll = field.input.visual_scroll(room.saturating_sub(1));
-    let shown: String = if field.secret() {
-        // A mask of the same length.
-        let count = field.input.value().chars().count().saturating_sub(scroll);
-        (if app.look.utf8 { "•" } else { "*" }).repeat(count.min(room))
-    } else {
-        field.input.value().chars().skip(scroll).take(room).collect()
+/// Each line of the text, wrapped. Paths and errors of other programs may have any character.
+fn paragraphs(app: &App, tone: Tone, text: &str, width: usize) -> Vec<Vec<Line<'static>>> {
+    let mut mark = Some(Span::styled(words::mark(tone, app.look.utf8), theme::fresh(app, tone)));
+    let mut row = |part: String| {
+        Line::from(vec![mark.take().unwrap_or_else(|| Span::raw(" ")), Span::raw(format!(" {part}"))])
     };
-    let pad = room.saturating_sub(shown.width()).min(32);
-    let style = Style::new().add_modifier(Modifier::UNDERLINED);
-    let line = Span::styled(format!("{shown}{}", " ".repeat(pad)), style);
-    (vec![line], field.input.visual_cursor().saturating_sub(scroll))
+    let parts = |line: String| {
+        if line.width() + 2 <= width { vec![line] } else { logs::wrap(&line, width.saturating_sub(2)) }
+    };
+    text.lines().map(|line| parts(visible(line)).into_iter().map(&mut row).collect()).collect()
 }
 
 /// The key that confirms, or the name to type.
@@ -302,6 +200,7 @@ fn running(
             ]));
         }
     }
+    wizard.progress.iter().for_each(|(tone, text)| marked(app, lines, *tone, text, width));
     if !lines.last().is_some_and(|line| line.spans.is_empty()) {
         lines.push(Line::default());
     }

@@ -3,7 +3,7 @@
 use sfha_proto::message::Right;
 use tui_input::Input;
 
-use super::{Field, Kind, Stage, Wizard};
+use super::{Field, Kind, Name, Stage, Wizard};
 use crate::console::app::{App, Item, Link};
 use crate::text::problem::Complaint;
 use crate::text::t;
@@ -16,11 +16,6 @@ impl App {
         self.feed.standby(&self.node_of(&self.subject()?)?)
     }
 
-    /// The operations that the menu offers now.
-    pub fn offered(&self) -> Vec<Kind> {
-        Kind::ALL.iter().copied().filter(|kind| self.offers(*kind)).collect()
-    }
-
     /// Whether the menu offers that operation now.
     pub fn offers(&self, kind: Kind) -> bool {
         let is_parked = self.wizards.parked.iter().any(|wizard| wizard.kind == kind);
@@ -29,7 +24,12 @@ impl App {
 
     /// The operation that a key stands for with this selection: `d` removes whatever is selected.
     pub fn for_selection(&self, kind: Kind) -> Kind {
+        let is_check = matches!(self.nav.selected(), Some(Item::Check(_)));
         match (kind, self.subject()) {
+            (Kind::Remove, _) if is_check => Kind::CheckRemove,
+            (Kind::ServiceSet, _) if is_check => Kind::CheckSet,
+            (Kind::ServiceSet, Some(Item::Vip(_))) => Kind::VipSet,
+            (Kind::ServiceSet, Some(Item::Node(_))) => Kind::Site,
             (Kind::Remove, Some(Item::Vip(_))) => Kind::VipRemove,
             (Kind::Remove, Some(Item::Service(_))) => Kind::ServiceRemove,
             _ => kind,
@@ -50,18 +50,25 @@ impl App {
     pub(in crate::console::app) fn begin(&mut self, kind: Kind, target: Option<&str>, skips_form: bool) {
         self.nav.popup = None;
         let fields = (kind.operation().fields)(self, target);
+        let skips_form = skips_form && fields.len() == 1;
         if let Some(at) = self.wizards.parked.iter().position(|wizard| wizard.kind == kind) {
             let wizard = self.wizards.parked.remove(at);
+            let is_confirmed = !matches!(wizard.stage, Stage::Form | Stage::Review { .. });
+            let is_same = target.is_none() || target == wizard.value(Name::Target).as_deref();
             // A form is resumed only while the operation still asks one.
-            if wizard.busy() || !skips_form && !fields.is_empty() {
+            if wizard.busy() || !skips_form && (is_confirmed || is_same && !fields.is_empty()) {
                 self.wizards.open = Some(wizard);
+                self.preview();
                 return self.simulate();
             }
         }
-        self.open_wizard(kind, fields, skips_form);
+        match kind.operation().loads {
+            Some(load) if self.offers(kind) => self.load(kind, load, target),
+            _ => self.open_wizard(kind, fields, skips_form),
+        }
     }
 
-    fn open_wizard(&mut self, kind: Kind, fields: Vec<Field>, skips_form: bool) {
+    pub(super) fn open_wizard(&mut self, kind: Kind, fields: Vec<Field>, skips_form: bool) {
         if !self.offers(kind) {
             return self.refuse();
         }
@@ -69,6 +76,7 @@ impl App {
         let stage = if is_complete { Stage::Review { typed: Input::default() } } else { Stage::Form };
         self.wizards.open = Some(Wizard::new(kind, fields, stage));
         (kind.operation().opened)(self);
+        self.preview();
         self.simulate();
     }
 

@@ -1,21 +1,9 @@
-//! The fields of a form, and what is valid in them.
+//! The fields of a form.
 
-use std::net::IpAddr;
-
-use base64::Engine as _;
-use base64::engine::general_purpose::STANDARD;
-use sfha_proto::mesh::PeerStatus;
 use tui_input::{Input, InputRequest};
 
-use super::App;
-use super::operations::setup::is_proxmox;
 use crate::model::values;
-use crate::model::{fencing_setup, token};
-use crate::text::problem::Complaint;
-use crate::text::t;
-
-/// Longest name of a cluster, node, peer or resource, in characters.
-const MAX_NAME_LENGTH: usize = 63;
+use crate::text::escape::visible;
 
 /// What a field asks for.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -44,10 +32,49 @@ pub enum Name {
     PublicIp,
     /// A DNS name that follows a VIP.
     Record,
-    /// A systemd unit.
+    /// A unit, as `service add` takes it.
     Unit,
-    /// The VIP or service that a new service goes with.
+    /// The VIP of a new service.
+    Address,
+    /// What becomes of the data of a new service.
+    Data,
+    /// The VIPs and services that a service goes with.
     With,
+    /// Name of a new health check.
+    NewCheck,
+    /// What a health check asks.
+    Check,
+    /// The service or VIP for which a check counts.
+    Checked,
+    /// Lists of nodes.
+    Prefer,
+    Only,
+    Async,
+    /// The node of a copy.
+    Node,
+    /// A number of restarts, or of failures.
+    Count,
+    StartTimeout,
+    StopTimeout,
+    CutOffTimeout,
+    MaxLag,
+    Interval,
+    Timeout,
+    Grace,
+    StandbyUnit,
+    LocalData,
+    Folders,
+    Size,
+    Snapshot,
+    Site,
+    Mtu,
+    AutoRemove,
+    /// On or off; open or close.
+    Switch,
+    Host,
+    Port,
+    User,
+    File,
     /// Whether a service moves when it fails.
     Critical,
     /// A network interface.
@@ -97,7 +124,7 @@ pub struct Choice {
 
 impl Choice {
     pub(super) fn new(value: &str, label: String) -> Self {
-        Self { value: Some(value.to_owned()), label }
+        Self { value: Some(value.to_owned()), label: visible(&label) }
     }
 }
 
@@ -116,7 +143,9 @@ pub struct Field {
     pub choices: Vec<Choice>,
     /// Index of the current choice.
     pub chosen: usize,
-    optional: bool,
+    /// While it has the focus, all its choices are shown in place of the form.
+    pub is_list: bool,
+    pub(super) optional: bool,
     /// Text and choice as they were offered.
     initial: (String, usize),
 }
@@ -131,13 +160,18 @@ impl std::fmt::Debug for Field {
 impl Field {
     pub(super) fn text(name: Name, label: String, hint: String) -> Self {
         let (input, choices, initial) = (Input::default(), Vec::new(), (String::new(), 0));
-        Self { name, label, hint, input, choices, chosen: 0, optional: false, initial }
+        Self { name, label, hint, input, choices, chosen: 0, optional: false, is_list: false, initial }
     }
 
     /// With a default that the operator can change.
     pub(super) fn filled(mut self, value: &str) -> Self {
-        self.input = Input::new(value.to_owned());
-        self.initial.0 = value.to_owned();
+        self.initial.0 = visible(value);
+        self.input = Input::new(self.initial.0.clone());
+        self
+    }
+
+    pub(super) fn listed(mut self) -> Self {
+        self.is_list = true;
         self
     }
 
@@ -155,7 +189,17 @@ impl Field {
     ) -> Self {
         let chosen = choices.iter().position(|choice| choice.value.as_deref() == value).unwrap_or(0);
         let initial = (String::new(), chosen);
-        Self { name, label, hint, input: Input::default(), choices, chosen, optional: true, initial }
+        Self {
+            name,
+            label,
+            hint,
+            input: Input::default(),
+            choices,
+            chosen,
+            optional: true,
+            is_list: false,
+            initial,
+        }
     }
 
     /// The answer; `None` if the field is empty.
@@ -204,151 +248,11 @@ impl Field {
     }
 }
 
-/// Checks an answer.
-pub(super) fn validate(app: &App, field: &Field) -> Result<(), Complaint> {
-    let Some(value) = field.value() else {
-        let empty = field.choices.is_empty() && !field.optional;
-        return ensure(!empty, t!("wrong-empty"));
-    };
-    let status = app.feed.status.as_ref();
-    match field.name {
-        Name::New => {
-            name(&value)?;
-            let vip = status.is_some_and(|status| status.vips.iter().any(|vip| vip.name == value));
-            let service = status.is_some_and(|status| status.services.iter().any(|s| s.name == value));
-            let node = status.is_some_and(|status| status.nodes.iter().any(|node| node.name == value));
-            let peer = peers(app).any(|peer| peer.name == value);
-            ensure(!(vip || service || node || peer), t!("wrong-taken"))
-        }
-        Name::Cluster | Name::Here => name(&value),
-        Name::Expires => values::duration(&value).map(drop).map_err(sentence),
-        Name::Until => {
-            values::until_from(&value, &app.now.to_zoned(app.zone.clone())).map(drop).map_err(sentence)
-        }
-        Name::MeshIp => {
-            let ip: IpAddr =
-                values::ip(&value).map_err(sentence)?.parse().map_err(|_| Complaint(t!("wrong-empty")))?;
-            if let Some(mesh) = &app.feed.mesh
-                && !within(ip, &mesh.address)
-            {
-                return Err(Complaint(t!("wrong-network", network = mesh.address.as_str())));
-            }
-            let own = app.feed.mesh.as_ref().and_then(|mesh| mesh.address.split('/').next());
-            let taken = own == Some(value.as_str()) || peers(app).any(|peer| peer.ip == value);
-            ensure(!taken, t!("wrong-taken"))
-        }
-        Name::MeshCidr | Name::VipCidr => {
-            let bare = values::ip(&value).ok().filter(|_| field.name == Name::VipCidr);
-            let cidr = bare.map_or_else(|| values::cidr(&value), Ok).map_err(sentence)?;
-            let address = cidr.split('/').next();
-            let taken =
-                status.is_some_and(|s| s.vips.iter().any(|vip| vip.address.split('/').next() == address));
-            ensure(field.name != Name::VipCidr || !taken, t!("wrong-taken"))
-        }
-        Name::PublicIp => values::ip(&value).map(drop).map_err(sentence),
-        Name::Record => ensure(sfha_core::config::provider::domain(&value).is_some(), t!("wrong-record")),
-        Name::PublicKey => {
-            let key = STANDARD.decode(&value).ok().filter(|bytes| bytes.len() == 32);
-            key.map(drop).ok_or_else(|| Complaint(t!("wrong-key")))
-        }
-        Name::Endpoint => endpoint(&value),
-        Name::Token if !value.starts_with(token::PREFIX) => Err(Complaint(t!("wrong-token"))),
-        Name::Unit if value.contains(|c: char| c.is_whitespace() || c == '/') => {
-            Err(Complaint(t!("wrong-unit")))
-        }
-        Name::Url if is_proxmox(app) => ensure(fencing_setup::is_https(&value), t!("wrong-https")),
-        Name::Url | Name::StatusUrl | Name::UnfenceUrl => {
-            let scheme = value.starts_with("http://") || value.starts_with("https://");
-            ensure(scheme, t!("wrong-url"))
-        }
-        Name::TokenId => {
-            ensure(fencing_setup::is_token_id(&value), t!("wrong-token-id", example = "sfha@pve!fence"))
-        }
-        Name::Fingerprint => ensure(fencing_setup::is_fingerprint(&value), t!("wrong-fingerprint")),
-        Name::Program => {
-            let agent = value.starts_with("fence_") && fencing_setup::is_provider(&value);
-            ensure(agent, t!("wrong-program"))
-        }
-        Name::Guest if is_proxmox(app) => ensure(fencing_setup::is_guest(&value), t!("wrong-guest")),
-        Name::Guest | Name::Options | Name::Secret | Name::Provider | Name::Resources | Name::With => Ok(()),
-        Name::Proof | Name::Second => Ok(()),
-        Name::Unit | Name::Critical | Name::Target | Name::Interface | Name::Token | Name::Profile => Ok(()),
-    }
+/// The entries of an answer with commas.
+pub(super) fn list(text: &str) -> Vec<String> {
+    text.split(',').map(str::trim).filter(|it| !it.is_empty()).map(str::to_owned).collect()
 }
 
-fn ensure(valid: bool, error: String) -> Result<(), Complaint> {
-    if valid { Ok(()) } else { Err(Complaint(error)) }
-}
-
-/// Turns an error of the command line, which follows a colon there, into a sentence.
-fn sentence(text: String) -> Complaint {
-    let mut chars = text.chars();
-    let first = chars.next().into_iter().flat_map(char::to_uppercase);
-    Complaint(first.chain(chars).chain(['.']).collect())
-}
-
-fn peers(app: &App) -> impl Iterator<Item = &PeerStatus> {
-    app.feed.mesh.iter().flat_map(|mesh| &mesh.peers)
-}
-
-fn name(value: &str) -> Result<(), Complaint> {
-    let fits = |c: char| c.is_ascii_alphanumeric() || matches!(c, '-' | '_' | '.');
-    let valid = value.len() <= MAX_NAME_LENGTH && value.chars().all(fits) && !value.starts_with(['-', '.']);
-    ensure(valid, t!("wrong-name"))
-}
-
-/// Accepts `HOST` and `HOST:PORT`; an IPv6 address with a port needs brackets.
-fn endpoint(value: &str) -> Result<(), Complaint> {
-    if value.contains(char::is_whitespace) {
-        return Err(Complaint(t!("wrong-endpoint")));
-    }
-    if value.parse::<IpAddr>().is_ok() {
-        return Ok(());
-    }
-    match value.rsplit_once(':') {
-        None => Ok(()),
-        Some((host, port)) if !host.is_empty() => values::port(port).map(drop).map_err(sentence),
-        Some(_) => Err(Complaint(t!("wrong-endpoint"))),
-    }
-}
-
-/// Whether the address is in the network, given as `ADDRESS/PREFIX`.
-fn within(ip: IpAddr, network: &str) -> bool {
-    let Some((base, prefix)) = network.split_once('/') else { return true };
-    let (Ok(base), Ok(prefix)) = (base.parse::<IpAddr>(), prefix.parse::<u32>()) else { return true };
-    let bits = |ip: IpAddr| match ip {
-        IpAddr::V4(ip) => (u128::from(u32::from(ip)) << 96, 32),
-        IpAddr::V6(ip) => (u128::from(ip), 128),
-    };
-    let ((a, length), (b, other)) = (bits(ip), bits(base));
-    let shift = 128_u32.saturating_sub(prefix);
-    length == other && (prefix == 0 || a >> shift == b >> shift)
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn an_address_is_in_its_network_or_not() {
-        let is = |ip: &str, network: &str| within(ip.parse().unwrap(), network);
-        assert!(is("10.100.0.7", "10.100.0.1/24"));
-        assert!(!is("10.100.1.7", "10.100.0.1/24"));
-        assert!(!is("fd00::7", "10.100.0.1/24"));
-        assert!(is("fd00::7", "fd00::1/64"));
-        assert!(is("10.9.9.9", "0.0.0.0/0"));
-    }
-
-    #[test]
-    fn endpoints_are_hosts_with_or_without_a_port() {
-        for good in
-            ["node2.example.org", "192.0.2.1", "192.0.2.1:51820", "[2001:db8::1]:51820", "2001:db8::1"]
-        {
-            assert_eq!(endpoint(good), Ok(()), "{good}");
-        }
-        for bad in ["192.0.2.1:99999", "host:", ":51820", "two words"] {
-            let Complaint(complaint) = endpoint(bad).unwrap_err();
-            assert!(complaint.starts_with(char::is_uppercase) && complaint.ends_with('.'), "{complaint}");
-        }
-    }
+pub(super) fn millis(text: &str) -> Option<u64> {
+    sfha_config::values::duration(text)?.as_millis().try_into().ok()
 }

@@ -94,6 +94,7 @@ impl App {
     /// What will happen if the operation is confirmed.
     pub fn plan(&self, wizard: &Wizard) -> Vec<Sentence> {
         let mut plan = (wizard.kind.operation().plan)(self, wizard);
+        plan.extend(wizard.preview.lines());
         match &wizard.unmet {
             // The simulator assumes that nodes have what a resource needs.
             Some(warning) if !wizard.is_refused() => plan.push((Tone::Bad, warning.clone())),

@@ -1,6 +1,6 @@
-//! What the console can do to a cluster, one file per operation: its form, its plan, its request, its outcome.
+//! What the console can do to a cluster, one file for an operation or a few related ones: its form, its plan, its request, its outcome.
 //!
-//! To add an operation: write a file with its `OPERATION`, declare the module, and add a line to the table of [`Kind`].
+//! To add an operation: write its [`Operation`], and add a line to the table of [`Kind`].
 
 use serde::Serialize;
 use serde_json::{Value, json};
@@ -9,31 +9,38 @@ use sfha_proto::mesh::TokenMade;
 use sfha_proto::message::{NameParams, NodeParams, Right, method};
 use sfha_proto::status::{ClusterStatus, NodeStatus, Phase};
 
+use super::field::{list, millis};
+use super::load::Load;
 use super::{Choice, Field, Name, Wizard};
 use crate::console::app::{App, Item};
+use crate::jobs::Job;
 use crate::model::host::Need;
 use crate::text::problem::Complaint;
-use crate::text::words::Tone;
 use crate::text::words::start::Start;
+use crate::text::words::{Sentence, Tone};
 use crate::text::{format, t};
 use sfha_proto::status::ServiceStatus;
 
+mod checks;
 mod confirm;
+mod copies;
 mod failover;
 mod fence;
 mod init;
 mod join;
 mod maintenance;
+mod members;
 mod peer_add;
+mod protect;
 mod remove;
 mod resource_maintenance;
 mod rotate;
-mod service_add;
 mod service_cleanup;
 mod service_remove;
 mod service_restart;
 mod service_start;
 mod service_stop;
+mod settings;
 pub(super) mod setup;
 mod standby;
 mod start;
@@ -42,51 +49,104 @@ mod unfence;
 mod unstandby;
 mod vip_add;
 mod vip_add_via;
+mod vip_announce;
 mod vip_remove;
+mod watch;
 
 macro_rules! operations {
-    ($($kind:ident: $file:ident,)*) => {
+    ($($group:ident { $($kind:ident: $operation:path,)* })*) => {
+        /// A page of the menu.
+        #[derive(Debug, Clone, Copy, PartialEq, Eq)]
+        pub enum Group { $($group),* }
+
         /// Names an operation.
         #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-        pub enum Kind { $($kind),* }
+        pub enum Kind { $($($kind,)*)* }
 
         impl Kind {
-            pub const ALL: &[Self] = &[$(Self::$kind),*];
+            pub const ALL: &[Self] = &[$($(Self::$kind,)*)*];
 
             pub fn operation(self) -> &'static Operation {
-                match self { $(Self::$kind => &$file::OPERATION),* }
+                match self { $($(Self::$kind => &$operation,)*)* }
+            }
+
+            pub fn group(self) -> Group {
+                match self { $($(Self::$kind)|* => Group::$group),* }
             }
         }
     };
 }
 
-// In the operation of the menu.
+// In the order of the menu.
 operations! {
-    Start: start,
-    Init: init,
-    Join: join,
-    Token: token,
-    VipAdd: vip_add,
-    VipAddVia: vip_add_via,
-    VipRemove: vip_remove,
-    ServiceAdd: service_add,
-    ServiceRemove: service_remove,
-    ServiceStop: service_stop,
-    ServiceStart: service_start,
-    ServiceRestart: service_restart,
-    ServiceCleanup: service_cleanup,
-    Failover: failover,
-    Standby: standby,
-    Unstandby: unstandby,
-    Maintenance: maintenance,
-    ResourceMaintenance: resource_maintenance,
-    Rotate: rotate,
-    PeerAdd: peer_add,
-    Remove: remove,
-    Setup: setup,
-    Fence: fence,
-    Unfence: unfence,
-    Confirm: confirm,
+    Services {
+        Protect: protect::OPERATION,
+        ServiceSet: settings::SERVICE,
+        ServiceStop: service_stop::OPERATION,
+        ServiceStart: service_start::OPERATION,
+        ServiceRestart: service_restart::OPERATION,
+        ServiceCleanup: service_cleanup::OPERATION,
+        ResourceMaintenance: resource_maintenance::OPERATION,
+        ServiceRemove: service_remove::OPERATION,
+        CheckAdd: checks::ADD,
+        CheckSet: checks::SET,
+        CheckRemove: checks::REMOVE,
+    }
+    Vips {
+        VipAdd: vip_add::OPERATION,
+        VipAddVia: vip_add_via::OPERATION,
+        VipSet: settings::VIP,
+        VipAnnounce: vip_announce::OPERATION,
+        VipRemove: vip_remove::OPERATION,
+    }
+    Data {
+        RestartCopies: copies::RESTART,
+        Rebuild: copies::REBUILD,
+        AcceptLoss: copies::ACCEPT_LOSS,
+    }
+    Nodes {
+        Failover: failover::OPERATION,
+        Standby: standby::OPERATION,
+        Unstandby: unstandby::OPERATION,
+        Token: token::OPERATION,
+        Revoke: members::REVOKE,
+        Site: members::SITE,
+        Remove: remove::OPERATION,
+        Leave: members::LEAVE,
+    }
+    Mesh {
+        PeerAdd: peer_add::OPERATION,
+        Rotate: rotate::OPERATION,
+    }
+    Failures {
+        Setup: setup::OPERATION,
+        Fence: fence::OPERATION,
+        Unfence: unfence::OPERATION,
+        Confirm: confirm::OPERATION,
+        Profile: members::PROFILE,
+    }
+    Cluster {
+        Start: start::OPERATION,
+        Init: init::OPERATION,
+        Join: join::OPERATION,
+        Maintenance: maintenance::OPERATION,
+        Reload: settings::RELOAD,
+        Secrets: members::SECRETS,
+    }
+}
+
+impl Group {
+    pub fn title(self) -> String {
+        match self {
+            Self::Services => t!("menu-services"),
+            Self::Vips => t!("menu-vips"),
+            Self::Data => t!("menu-data"),
+            Self::Nodes => t!("menu-nodes"),
+            Self::Mesh => t!("menu-mesh"),
+            Self::Failures => t!("menu-failures"),
+            Self::Cluster => t!("menu-cluster"),
+        }
+    }
 }
 
 impl Kind {
@@ -101,11 +161,10 @@ impl Kind {
     }
 }
 
-/// A line of a plan.
-pub type Sentence = (Tone, String);
 /// A method of the daemon and its parameters.
 pub type MethodCall = (&'static str, Value);
-type FollowUp = fn(&App, &Wizard) -> Option<Sentence>;
+type FollowUp = fn(&App, &Wizard) -> Vec<Sentence>;
+type MakeJob = fn(&App, &Wizard) -> Job;
 type Undo = Option<(Kind, Vec<Field>)>;
 
 /// The parts of an operation. Most operations need only some of them; [`Operation::DEFAULT`] has the rest.
@@ -128,16 +187,22 @@ pub struct Operation {
     pub offered: fn(&App) -> bool,
     /// The target that follows from the selection, if any; an error is shown instead of the form.
     pub target: fn(&App, Option<&Item>) -> Result<Option<String>, Complaint>,
+    /// What the form needs first.
+    pub loads: Option<Load>,
     /// The questions of the form, with the target filled in if it is known. Without questions there is no form.
     pub fields: fn(&App, Option<&str>) -> Vec<Field>,
     /// What will happen. The simulator adds what will move.
     pub plan: fn(&App, &Wizard) -> Vec<Sentence>,
+    /// A job that changes nothing, and completes the plan.
+    pub preview: Option<MakeJob>,
     /// The event that the simulator is asked about, as `sfha simulate` spells it; `None` if nothing can move.
     pub event: fn(&App, &Wizard) -> Option<String>,
     /// The sentence for an event that moves nothing.
     pub nothing_moves: fn() -> String,
     /// The request that carries it out.
     pub request: fn(&App, &Wizard) -> MethodCall,
+    /// Or the job that does, which has its own outcome.
+    pub job: Option<MakeJob>,
     /// The lines that report its success, from the daemon's result.
     pub outcome: fn(&Wizard, Value) -> Vec<String>,
     /// What a node needs to run the resource that it adds.
@@ -167,6 +232,9 @@ impl Operation {
         right: Right::Write,
         need: |_| None,
         follow_up: None,
+        loads: None,
+        preview: None,
+        job: None,
         undo: |_, _| None,
         offered: |app| app.feed.cluster().is_some(),
         target: |_, _| Ok(None),
@@ -214,8 +282,10 @@ fn reversed(kind: Kind, wizard: &Wizard, name: Name) -> Undo {
 }
 
 /// Where the new resource runs, or why it does not.
-fn started(app: &App, wizard: &Wizard) -> Option<Sentence> {
-    Start::of(app.feed.status.as_ref()?, &wizard.text(Name::New), app.now).map(Start::sentence)
+fn started(app: &App, wizard: &Wizard) -> Vec<Sentence> {
+    let start =
+        app.feed.status.as_ref().and_then(|status| Start::of(status, &wizard.text(Name::New), app.now));
+    Vec::from_iter(start.map(Start::sentence))
 }
 
 /// One choice for each name.
@@ -229,13 +299,33 @@ fn services(app: &App, fits: fn(&ServiceStatus) -> bool) -> impl Iterator<Item =
     all.filter(move |service| fits(service)).map(|service| service.name.clone())
 }
 
+/// The service of that name, or the first that fits.
+fn service<'a>(
+    app: &'a App,
+    name: Option<&str>,
+    fits: fn(&ServiceStatus) -> bool,
+) -> Option<&'a ServiceStatus> {
+    app.feed.status.as_ref()?.services.iter().find(|it| fits(it) && name.is_none_or(|name| name == it.name))
+}
+
+/// Asks for one of the services that fit.
+fn service_field(app: &App, target: Option<&str>, fits: fn(&ServiceStatus) -> bool) -> Vec<Field> {
+    target_field(t!("field-service"), names(services(app, fits)), target)
+}
+
+/// Asks yes or no, with the texts of both in this order. Only yes is an answer.
+fn switch(name: Name, label: String, hint: String, [yes, no]: [String; 2], is_on: bool) -> Field {
+    let choices = vec![Choice::new("yes", yes), Choice { value: None, label: no }];
+    Field::choice(name, label, hint, choices, is_on.then_some("yes"))
+}
+
 /// The selected service, if it fits.
 fn selected_service(app: &App, selected: Option<&Item>, fits: fn(&ServiceStatus) -> bool) -> Option<String> {
     services(app, fits).find(|name| matches!(selected, Some(Item::Service(it)) if it == name))
 }
 
 /// The names of all VIPs and services.
-fn resources(app: &App) -> impl Iterator<Item = String> {
+pub(super) fn resources(app: &App) -> impl Iterator<Item = String> {
     let status = app.feed.cluster();
     let vips = status.into_iter().flat_map(|status| &status.vips).map(|vip| vip.name.clone());
     vips.chain(status.into_iter().flat_map(|status| &status.services).map(|service| service.name.clone()))
@@ -297,13 +387,13 @@ mod tests {
     use crate::console::app::{Look, Palette};
 
     #[test]
-    fn every_operation_has_a_title_an_explanation_and_a_request() {
+    fn every_operation_has_a_title_an_explanation_and_a_request_or_a_job() {
         let look = Look { palette: Palette::Sixteen, utf8: true };
         let app = App::new(jiff::Timestamp::UNIX_EPOCH, jiff::tz::TimeZone::UTC, look, false);
         for kind in Kind::ALL {
             assert!(!kind.title(&app).is_empty() && !kind.about(&app).is_empty(), "{kind:?}");
             let (method, _) = (kind.operation().request)(&app, &Wizard::new(*kind, Vec::new(), Stage::Form));
-            assert!(!method.is_empty(), "{kind:?}");
+            assert_eq!(method.is_empty(), kind.operation().job.is_some(), "{kind:?}");
         }
     }
 }

@@ -3,6 +3,7 @@
 use serde_json::Value;
 use sfha_proto::message::Progress;
 
+use super::load::Load;
 use super::{App, Invite, Kind, MethodCall, Sentence, Stage, Wizard};
 use crate::client::ClientError;
 use crate::client::link::Request;
@@ -21,6 +22,8 @@ pub(super) enum Purpose {
     ListTokens,
     /// Shows what an operation would move.
     Simulate,
+    /// Fills a form.
+    Load(Load),
     /// Tests fencing settings.
     TestFencing,
 }
@@ -30,13 +33,22 @@ impl App {
     pub(super) fn start(&mut self) {
         let Some(wizard) = &self.wizards.open else { return };
         let operation = wizard.kind.operation();
-        let call = (self.feed.link == Link::Up).then(|| (operation.request)(self, wizard));
-        let tag = call.map(|call| self.send(call, Purpose::Operation));
+        let tag = match operation.job.map(|job| job(self, wizard)) {
+            Some(job) => {
+                self.wizards.undo.take_if(|_| !job.is_read_only());
+                Some(self.run_job(job))
+            }
+            None if self.feed.link == Link::Up => {
+                Some(self.send((operation.request)(self, wizard), Purpose::Operation))
+            }
+            None => None,
+        };
         if tag.is_none() && operation.starts_daemon {
             self.out.push(Effect::Unit(UnitAction::Start));
         }
         let since = self.now;
         let Some(wizard) = &mut self.wizards.open else { return };
+        (wizard.progress, wizard.scroll) = (Vec::new(), 0);
         wizard.stage = if tag.is_some() || operation.starts_daemon {
             Stage::Running { tag, since, steps: Vec::new() }
         } else {
@@ -97,8 +109,8 @@ impl App {
     }
 
     /// What has become of an operation since the daemon accepted it.
-    pub fn follow_up(&self, wizard: &Wizard) -> Option<Sentence> {
-        wizard.kind.operation().follow_up?(self, wizard)
+    pub fn follow_up(&self, wizard: &Wizard) -> Vec<Sentence> {
+        wizard.kind.operation().follow_up.map(|follow_up| follow_up(self, wizard)).unwrap_or_default()
     }
 
     /// Adds a step to the wizard that waits for that request.
@@ -115,6 +127,7 @@ impl App {
         match self.wizards.requests.remove(&tag) {
             Some(Purpose::Operation) => self.finished(tag, answer),
             Some(Purpose::ListTokens) => self.tokens_listed(tag, answer),
+            Some(Purpose::Load(load)) => self.loaded(tag, load, answer),
             Some(Purpose::Simulate) => self.simulated(tag, answer),
             Some(Purpose::TestFencing) => self.fencing_tested(tag, answer),
             None => {}
@@ -164,13 +177,14 @@ impl App {
             return;
         }
         let text = lines.join(" ");
-        wizard.stage = Stage::Done { lines };
+        let tone = if operation.follow_up.is_some() { Tone::Plain } else { Tone::Good };
+        wizard.stage = Stage::Done { lines: lines.into_iter().map(|line| (tone, line)).collect() };
         if operation.founds {
             self.out.push(Effect::Unit(UnitAction::Enable));
         }
         if !in_front {
-            self.wizards.parked.retain(|wizard| !matches!(wizard.stage, Stage::Done { .. }));
-            self.notify(if operation.follow_up.is_some() { Tone::Plain } else { Tone::Good }, text);
+            self.wizards.parked.retain(|wizard| wizard.kind != kind);
+            self.notify(tone, text);
         } else if operation.closes_when_done {
             self.wizards.open = None;
             self.notify(Tone::Good, text);

@@ -51,7 +51,7 @@ pub static OPERATION: Operation = Operation {
     ..Operation::DEFAULT
 };
 
-fn profiles() -> Vec<Choice> {
+pub(super) fn profiles() -> Vec<Choice> {
     vec![
         Choice { value: None, label: t!("profile-auto") },
         Choice::new("lan", t!("profile-lan")),

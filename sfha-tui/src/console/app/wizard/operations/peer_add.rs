@@ -63,7 +63,7 @@ impl App {
                     peer_config::text(mesh, &wizard.text(Name::MeshIp), keys.as_ref(), here.flatten());
                 Stage::Peer { config, has_key: keys.is_some(), as_qr_code: false }
             }
-            None => Stage::Done { lines: vec![news.clone()] },
+            None => Stage::Done { lines: vec![(Tone::Good, news.clone())] },
         };
         self.notify(Tone::Good, news);
     }

@@ -15,7 +15,18 @@ pub static OPERATION: Operation = Operation {
         let services = app.feed.status.iter().flat_map(|status| &status.services);
         target_field(t!("field-service"), names(services.map(|service| service.name.clone())), target)
     },
-    plan: |_, wizard| vec![(Tone::Bad, t!("plan-service-remove", name = wizard.text(Name::Target)))],
+    plan: |app, wizard| {
+        let name = wizard.text(Name::Target);
+        let data = service(app, Some(&name), |it| it.in_sync.is_some());
+        match data.map(|it| it.folders.is_empty()) {
+            Some(true) => vec![(Tone::Bad, t!("plan-database-remove", name = name))],
+            Some(false) => vec![
+                (Tone::Bad, t!("plan-service-remove", name = name)),
+                (Tone::Plain, t!("plan-volume-remove")),
+            ],
+            None => vec![(Tone::Bad, t!("plan-service-remove", name = name))],
+        }
+    },
     event: |_, wizard| wizard.event("service-remove"),
     nothing_moves: || t!("plan-nothing-else"),
     request: |_, wizard| call(method::SERVICE_REMOVE, NameParams { name: wizard.text(Name::Target) }),

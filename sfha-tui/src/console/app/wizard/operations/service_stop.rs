@@ -13,7 +13,7 @@ pub static OPERATION: Operation = Operation {
     right: Right::Operate,
     offered: |app| services(app, fits).next().is_some(),
     target: |app, selected| Ok(selected_service(app, selected, fits)),
-    fields: |app, target| target_field(t!("field-service"), names(services(app, fits)), target),
+    fields: |app, target| service_field(app, target, fits),
     plan: |_, wizard| vec![(Tone::Plain, t!("plan-service-stop", name = wizard.text(Name::Target)))],
     request: |_, wizard| call(method::SERVICE_STOP, NameParams { name: wizard.text(Name::Target) }),
     outcome: |wizard, _| vec![t!("done-service-stopping", name = wizard.text(Name::Target))],

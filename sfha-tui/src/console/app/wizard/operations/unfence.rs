@@ -25,6 +25,8 @@ pub static OPERATION: Operation = Operation {
             .any(|it| it.name == node && it.switching_on);
         last.filter(|event| !is_pending && event.at >= app.wizards.review_since)
             .map(|event| (event.tone, event.text.clone()))
+            .into_iter()
+            .collect()
     }),
     ..Operation::DEFAULT
 };

@@ -1,0 +1,40 @@
+//! Follows a resource after a change, up to "All OK".
+
+use sfha_proto::status::HealthStatus;
+
+use super::*;
+use crate::model::assess;
+use crate::text::words;
+
+pub fn target(app: &App, wizard: &Wizard) -> Vec<Sentence> {
+    resource(app, &wizard.text(Name::Target))
+}
+
+/// The verdict, then where it runs, its copies and checks, and what else keeps the cluster from being healthy.
+pub fn resource(app: &App, name: &str) -> Vec<Sentence> {
+    let Some(status) = app.feed.cluster() else { return vec![(Tone::Warn, t!("notice-no-link"))] };
+    let mut lines = Vec::from_iter(Start::of(status, name, app.now).map(Start::sentence));
+    if let Some(service) = service(app, Some(name), |_| true) {
+        lines.extend(service.copies.iter().map(|copy| words::copies::line(service, copy, app.now)));
+    }
+    let is_own = |check: &&HealthStatus| {
+        check.name == name || check.service.iter().chain(&check.vip).any(|it| it == name)
+    };
+    lines.extend(status.health.iter().filter(is_own).map(|check| {
+        let (tone, state) = words::check(check, status);
+        (
+            if tone == Tone::Good { tone } else { tone.max(Tone::Warn) },
+            t!("watch-check", name = check.name.as_str(), state = state),
+        )
+    }));
+    // While it starts, the alerts only repeat these lines.
+    if lines.iter().all(|(tone, _)| *tone != Tone::Warn) {
+        lines.extend(assess::concerns(status).into_iter().map(|concern| (concern.tone, concern.text)));
+    }
+    let verdict = match lines.iter().map(|(tone, _)| *tone).max() {
+        Some(Tone::Bad) => (Tone::Bad, t!("watch-act")),
+        Some(Tone::Warn) | None => (Tone::Warn, t!("watch-waiting")),
+        Some(_) => (Tone::Good, t!("watch-ok")),
+    };
+    [vec![verdict], lines].concat()
+}

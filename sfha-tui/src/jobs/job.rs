@@ -1,0 +1,80 @@
+//! The jobs of the wizards as values, so that the console's state can ask for one without running it.
+
+use std::path::PathBuf;
+use std::process::Stdio;
+
+use sfha_proto::volume::SnapshotParams;
+
+use super::edit::Edit;
+use super::protect::Protection;
+use super::{Session, archives, doctor, firewall, leave, qdevice, rolling, secrets, volumes};
+use crate::demo;
+use crate::text::problem::Problem;
+use crate::text::t;
+use crate::text::words::{Sentence, Tone};
+
+#[derive(Debug, Clone, PartialEq)]
+pub enum Job {
+    PlanProtection(Box<Protection>),
+    Protect(Box<Protection>),
+    PlanEdit(Box<Edit>),
+    /// Of this service.
+    RestartCopies(String),
+    PlanRestore(SnapshotParams),
+    Restore(SnapshotParams),
+    SetUpDevice(qdevice::Device),
+    RenewSecrets,
+    Leave,
+    Doctor,
+    Firewall {
+        change: Option<firewall::Change>,
+        database_port: Option<u16>,
+    },
+    Backup(PathBuf),
+    Report(PathBuf),
+}
+
+impl Job {
+    /// It needs no confirmation, and may be abandoned.
+    pub fn is_read_only(&self) -> bool {
+        matches!(
+            self,
+            Self::PlanProtection(_)
+                | Self::PlanEdit(_)
+                | Self::PlanRestore(_)
+                | Self::Doctor
+                | Self::Firewall { change: None, .. }
+        )
+    }
+
+    /// May block its thread.
+    pub async fn run(self, session: &Session) -> Result<Vec<Sentence>, Problem> {
+        match self {
+            Self::PlanProtection(protection) => protection.plan(session).await,
+            Self::Protect(protection) => protection.carry_out(session).await,
+            Self::PlanEdit(edit) => edit.plan(session).await,
+            Self::RestartCopies(name) => rolling::restart(session, &name).await,
+            Self::PlanRestore(params) => {
+                Ok(vec![(Tone::Warn, volumes::plan_restore(session, &params).await?)])
+            }
+            Self::Restore(params) => volumes::restore(session, &params).await,
+            Self::SetUpDevice(device) => Ok(qdevice::set_up(session, device).await?.1),
+            Self::RenewSecrets => Ok(secrets::renew(session).await?.1),
+            Self::Leave => leave::run(session, false).await,
+            // The rest runs on this machine, which the demo leaves alone.
+            Self::Doctor if session.is_demo() => Ok(doctor::lines(&demo::machine::diagnosis())),
+            Self::Firewall { change, .. } if session.is_demo() => {
+                Ok(firewall::lines(&demo::machine::firewall(), change))
+            }
+            _ if session.is_demo() => Err(Problem::not_in_demo()),
+            Self::Doctor => Ok(doctor::lines(&doctor::diagnose(Stdio::null())?)),
+            Self::Firewall { change, database_port } => {
+                Ok(firewall::lines(&firewall::run(change, database_port.as_slice())?, change))
+            }
+            Self::Backup(file) => Ok(archives::backup(&file)?.lines()),
+            Self::Report(file) => {
+                Ok(vec![(Tone::Plain, t!("done-report", path = archives::report(&file)?.0))])
+            }
+        }
+    }
+}
