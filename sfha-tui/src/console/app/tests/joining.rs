@@ -141,7 +141,11 @@ fn a_member_without_its_daemon_is_offered_to_start_it_and_no_second_cluster() {
         let mut app = known.map_or_else(without_a_daemon, app);
         app.feed.membership = crate::model::host::Membership::Member;
         receive(&mut app, LinkEvent::Lost(Failure::new(ErrorCode::NoDaemon).into()), 1);
-        assert_eq!(app.offered(), [Kind::Start], "{known:?}");
+        assert_eq!(
+            app.offered(),
+            [Kind::Start, Kind::Doctor, Kind::Firewall, Kind::Backup, Kind::Report],
+            "{known:?}"
+        );
         begin(&mut app, Kind::Start);
         assert_eq!(press(&mut app, Msg::Next), [Effect::Unit(UnitAction::Start)]);
         let effects = receive(&mut app, LinkEvent::Connected { right: sfha_proto::message::Right::Root }, 3);

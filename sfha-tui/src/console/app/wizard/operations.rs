@@ -28,10 +28,13 @@ mod failover;
 mod fence;
 mod init;
 mod join;
+mod machine;
 mod maintenance;
 mod members;
+mod mesh;
 mod peer_add;
 mod protect;
+mod qdevice;
 mod remove;
 mod resource_maintenance;
 mod rotate;
@@ -51,6 +54,7 @@ mod vip_add;
 mod vip_add_via;
 mod vip_announce;
 mod vip_remove;
+mod volumes;
 mod watch;
 
 macro_rules! operations {
@@ -103,6 +107,9 @@ operations! {
         RestartCopies: copies::RESTART,
         Rebuild: copies::REBUILD,
         AcceptLoss: copies::ACCEPT_LOSS,
+        VolumeGrow: volumes::GROW,
+        VolumeRestore: volumes::RESTORE,
+        VolumeForget: volumes::FORGET,
     }
     Nodes {
         Failover: failover::OPERATION,
@@ -117,12 +124,18 @@ operations! {
     Mesh {
         PeerAdd: peer_add::OPERATION,
         Rotate: rotate::OPERATION,
+        Hosts: mesh::HOSTS,
+        Endpoint: mesh::ENDPOINT,
+        Mtu: mesh::MTU,
+        AutoRemove: mesh::AUTO_REMOVE,
     }
     Failures {
         Setup: setup::OPERATION,
         Fence: fence::OPERATION,
         Unfence: unfence::OPERATION,
         Confirm: confirm::OPERATION,
+        DeviceSet: qdevice::SET,
+        DeviceRemove: qdevice::REMOVE,
         Profile: members::PROFILE,
     }
     Cluster {
@@ -130,8 +143,12 @@ operations! {
         Init: init::OPERATION,
         Join: join::OPERATION,
         Maintenance: maintenance::OPERATION,
+        Doctor: machine::DOCTOR,
+        Firewall: machine::FIREWALL,
         Reload: settings::RELOAD,
         Secrets: members::SECRETS,
+        Backup: machine::BACKUP,
+        Report: machine::REPORT,
     }
 }
 
