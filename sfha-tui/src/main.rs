@@ -26,6 +26,9 @@ mod fixtures;
 #[path = "../../tests/src/pages.rs"]
 #[allow(dead_code, reason = "the tests of the binary use a part of it")]
 mod pages;
+#[cfg(test)]
+#[path = "../../tests/src/picture.rs"]
+mod picture;
 
 use tracing_subscriber::filter::{LevelFilter, Targets};
 use tracing_subscriber::layer::SubscriberExt as _;

@@ -114,7 +114,8 @@ impl Application {
     }
 }
 
-fn install_docker(node: &Node) -> Result<()> {
+/// Debian's Docker and Compose, on a node with a volatile disk.
+pub fn install_docker(node: &Node) -> Result<()> {
     ["docker.io", "docker-compose"].iter().try_for_each(|package| install_in(node, package))?;
     let settings = format!(r#"{{"storage-driver": "overlay2", "data-root": "{PLAIN_FOLDER}/docker"}}"#);
     node.write_file("/etc/docker/daemon.json", &settings)?;

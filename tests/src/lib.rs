@@ -20,6 +20,8 @@ pub mod pages;
 #[cfg(feature = "tools")]
 pub mod recipe;
 // The simulation's generator, without compiling the simulation.
+#[cfg(feature = "tools")]
+pub mod picture;
 #[path = "../sim/src/rng.rs"]
 pub mod rng;
 #[cfg(feature = "tools")]

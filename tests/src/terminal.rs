@@ -10,6 +10,8 @@ use std::time::{Duration, Instant};
 
 use anyhow::{Context as _, Result, bail, ensure};
 
+use crate::picture::{DARK, Screen, Style};
+
 /// The program, until it is dropped.
 pub struct Terminal {
     child: Child,
@@ -57,6 +59,25 @@ impl Terminal {
     #[must_use]
     pub fn shown(&self) -> String {
         self.screen.screen().contents()
+    }
+
+    /// The same with its colours, for a program that names them by their values.
+    #[must_use]
+    pub fn picture(&self) -> Screen {
+        let hex = |colour, default: &str| match colour {
+            vt100::Color::Rgb(r, g, b) => format!("#{r:02x}{g:02x}{b:02x}"),
+            _ => default.to_owned(),
+        };
+        let cell = |cell: &vt100::Cell| {
+            let (fore, back) = (hex(cell.fgcolor(), DARK.0), hex(cell.bgcolor(), DARK.1));
+            let (fore, back) = if cell.inverse() { (back, fore) } else { (fore, back) };
+            (
+                Style { fore, back, bold: cell.bold(), dim: cell.dim(), underlined: cell.underline() },
+                format!("{:1}", cell.contents()),
+            )
+        };
+        let row = |y| Vec::from_iter((0..).map_while(|x| self.screen.screen().cell(y, x)).map(cell));
+        (0..).map(row).take_while(|cells| !cells.is_empty()).collect()
     }
 
     /// Bytes that were written to the terminal so far, as far as they were read.

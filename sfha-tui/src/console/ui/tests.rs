@@ -16,6 +16,7 @@ mod service;
 mod sites;
 pub mod stage;
 mod urgency;
+mod wizards;
 
 use stage::{Stage, fixture, look};
 
@@ -72,7 +73,7 @@ fn no_state_moves_a_column() {
             assert!(!before.is_empty());
             for half in 0..100 {
                 if half == 80 {
-                    stage.press("wjjjjjjjjj<enter><right><enter><yes><1s>");
+                    stage.press("<do:Standby><right><enter><yes><1s>");
                     let standby =
                         stage.app.feed.status.iter().flat_map(|s| &s.nodes).any(|node| node.standby);
                     assert!(standby, "{}", stage.screen(width, 45));
@@ -203,23 +204,28 @@ snapshots! {
     token_waits: demo(2), "2n<enter><enter><yes><4s>", 80 x 24;
     token_used: demo(2), "2n<enter><enter><yes><15s>", 80 x 24;
     vip_add_review: demo(2), "3nblog<enter>192.0.2.90/24<enter><enter><1s>", 80 x 24;
-    public_vip: demo(2), "wjj<enter><right><enter>shop<enter>203.0.113.7<enter>me<enter>hush", 80 x 24;
-    public_vip_done: demo(2), "wjj<enter><enter>shop<enter>203.0.113.7<enter>hush<enter><yes><1s>", 80 x 24;
-    service_add: demo(2), "wjjjj<enter>cron<enter>cron.service<enter><enter><enter><1s>", 80 x 24;
+    public_vip: demo(2), "<do:VipAddVia><right><enter>shop<enter>203.0.113.7<enter>me<enter>hush", 80 x 24;
+    public_vip_done: demo(2), "<do:VipAddVia><enter>shop<enter>203.0.113.7<enter>hush<enter><yes><1s>", 80 x 24;
+    protect_found: demo(2), "p", 80 x 24;
+    protect_form: demo(2), "p<enter>", 80 x 24;
+    protect_plan: demo(2), "p<plan><1s>", 80 x 24;
+    protect_done: demo(2), "p<plan><yes><2s>", 80 x 24;
+    service_set: demo(2), "<do:ServiceSet>", 80 x 24;
+    doctor: demo(2), "<do:Doctor>", 80 x 24;
     vip_remove: demo(2), "3jjdwe", 80 x 24;
-    service_remove: demo(2), "wjjjjj<enter><enter>ng", 80 x 24;
+    service_remove: demo(2), "<do:ServiceRemove><enter>ng", 80 x 24;
     remove_node: demo(2), "4jd", 80 x 24;
-    rotation_runs: demo(2), "wjjjjjjjjjjjj<enter><enter><yes><4s>", 80 x 24;
-    rotation_done: demo(2), "wjjjjjjjjjjjj<enter><enter><yes><8s>", 80 x 24;
-    rotation_refused: demo(26), "wjjjjjjjjjjjj<enter><enter><yes>", 80 x 24;
+    rotation_runs: demo(2), "<do:Rotate><enter><yes><4s>", 80 x 24;
+    rotation_done: demo(2), "<do:Rotate><enter><yes><8s>", 80 x 24;
+    rotation_refused: demo(26), "<do:Rotate><enter><yes>", 80 x 24;
     failover_review: demo(2), "f<right><enter><enter><1s>", 80 x 24;
     failover_done: demo(2), "f<enter><enter><yes><2s>", 80 x 24;
     standby_small: demo(2), "js<1s>", 60 x 20;
     unstandby: demo(2), "js<yes><2s>S<1s>", 80 x 24;
     maintenance: demo(2), "m2h<enter><1s>", 80 x 24;
     maintenance_ends: demo(2), "m<enter><yes><20s>m<1s>", 80 x 24;
-    peer_add: demo(2), "wjjjjjjjjjjjjj<enter>laptop<enter><enter>clef", 80 x 24;
-    peer_configuration: demo(2), "wjjjjjjjjjjjjj<enter>laptop<enter><enter><enter><enter><yes><1s>", 80 x 24;
+    peer_add: demo(2), "<do:PeerAdd>laptop<enter><enter>clef", 80 x 24;
+    peer_configuration: demo(2), "<do:PeerAdd>laptop<enter><enter><enter><enter><yes><1s>", 80 x 24;
     menu_small: demo(2), "wjjjjj", 60 x 15;
     left_and_running: demo(2), "2n<enter><enter><yes><esc>w", 80 x 24;
     init: state("unconfigured"), "w<enter>prod<enter>", 80 x 24;
@@ -351,11 +357,11 @@ fn nothing_is_cut_at_eighty_columns_in_either_language() {
                 assert!(shown.lines().nth(23).is_some_and(|footer| footer.len() > 5));
             }
         }
-        for menu in 0..11 {
-            for keys in ["<enter>", "<enter><enter>", "<enter><enter><enter>"] {
-                let keys = format!("w{}{keys}", "j".repeat(menu));
-                let shown = demo(2, &keys, 80, 24);
-                assert_eq!(cut(&shown), None, "{lang:?} {keys}");
+        for kind in Stage::demo(stage::small(), look(), 2).app.offered() {
+            let mut stage = Stage::demo(stage::small(), look(), 2);
+            for keys in [&format!("<do:{kind:?}>"), "<enter>", "<enter>"] {
+                stage.press(keys);
+                assert_eq!(cut(&stage.screen(80, 24)), None, "{lang:?} {kind:?}");
             }
         }
     }
@@ -399,7 +405,8 @@ fn clicks_hit_tabs_rows_keys_and_lines_of_the_menu() {
     assert_eq!(at(&stage, "● mail "), Some(Msg::Select(Item::Vip("mail".into()))));
     assert_eq!(at(&stage, "w actions"), Some(Msg::Menu));
     stage.press("w");
-    assert_eq!(at(&stage, "Supprimer une VIP"), Some(Msg::Pick(3)));
+    assert_eq!(at(&stage, "Modifier un service"), Some(Msg::Pick(1)));
+    assert_eq!(at(&stage, "Données"), Some(Msg::Point(stage.app.groups()[2].1)));
     // What lies under the menu cannot be clicked.
     assert_eq!(spots(&stage).at(1, 1), None);
 }

@@ -42,8 +42,27 @@ const TYPED_WORDS: &[&str] = &[
 ];
 
 /// Methods that change nothing.
-pub(super) const READ_ONLY_METHODS: &[&str] =
-    &["simulate", "mesh.tokens", "stonith.check", "service.logs", "service.inspect"];
+pub(super) const READ_ONLY_METHODS: &[&str] = &[
+    "simulate",
+    "mesh.tokens",
+    "stonith.check",
+    "status",
+    "subscribe",
+    "history",
+    "mesh.status",
+    "propagate",
+    "settings",
+    "config.export",
+    "check.test",
+    "vip.test",
+    "service.check",
+    "service.find",
+    "service.logs",
+    "service.inspect",
+    "stonith.status",
+    "stonith.history",
+    "stonith.test",
+];
 
 #[test]
 fn no_word_that_is_typed_anywhere_changes_the_cluster() {

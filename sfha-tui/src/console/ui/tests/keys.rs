@@ -36,6 +36,7 @@ fn harmless(app: &App, code: KeyCode) -> Option<App> {
             Effect::Send(request) => {
                 assert!(super::input::READ_ONLY_METHODS.contains(&request.method), "{code}: {request:?}")
             }
+            Effect::Run(_, job) => assert!(job.is_read_only(), "{code}: {job:?}"),
             Effect::Unit(action) => panic!("{code}: {action:?}"),
             _ => {}
         }
@@ -89,7 +90,7 @@ fn a_key_acts_on_what_the_selected_row_is_about() {
         ("2jf<enter><enter>", "de node3 à"),
         ("3/web-http<enter>f<enter><enter>", "de node2 à"),
         ("1jjjjd", "192.0.2.25/24 ne répond plus"),
-        ("3jwjjj<enter><enter>", "192.0.2.25/24 ne répond plus"),
+        ("3j<do:VipRemove><enter>", "192.0.2.25/24 ne répond plus"),
     ] {
         let stage = demo(keys);
         let wizard = stage.app.wizards.open.as_ref().unwrap_or_else(|| panic!("{keys}"));
@@ -183,7 +184,7 @@ fn a_new_resource_is_checked_before_and_followed_after() {
 
 #[test]
 fn the_qr_code_of_a_peer_is_shown_if_it_fits() {
-    let stage = demo("wjjjjjjjjjjjjj<enter>laptop<enter><enter><enter><enter><yes><1s>x");
+    let stage = demo("<do:PeerAdd>laptop<enter><enter><enter><enter><yes><1s>x");
     assert!(stage.screen(80, 50).starts_with("▄▄▄▄"), "{}", stage.screen(80, 50));
     assert!(stage.screen(80, 24).starts_with("Le code QR demande un terminal"), "{}", stage.screen(80, 24));
 }

@@ -3,23 +3,17 @@
 
 use std::cell::RefCell;
 use std::collections::BTreeSet;
-use std::fmt::Write as _;
 use std::fs;
 use std::path::Path;
 
 use ratatui::buffer::{Buffer, Cell};
 use ratatui::style::{Color, Modifier};
-use unicode_width::UnicodeWidthStr;
 
 use super::answered;
 use super::stage::{Stage, fixture, large, small};
 use crate::console::app::{Look, Palette};
+use crate::picture::{self, Style};
 use crate::text::i18n::{self, Lang};
-
-/// Size of a character, in pixels.
-const CELL_WIDTH_PX: f64 = 8.4;
-const CELL_HEIGHT_PX: f64 = 18.0;
-const MARGIN_PX: f64 = 12.0;
 
 /// Sizes of the terminal, in columns and lines.
 const SIZES: [(u16, u16); 3] = [(80, 24), (120, 40), (200, 60)];
@@ -74,16 +68,35 @@ const SCENES: &[(&str, Of, &str)] = &[
     ("wizard-joined", Demo(2), "2n<enter><enter><yes><15s>"),
     ("wizard-vip-add", Demo(5), "3nblog<enter>192.0.2.90/24<enter><enter><1s>"),
     ("wizard-vip-remove", Demo(5), "3jjdwe"),
-    ("wizard-service-add", Demo(2), "wjjjj<enter>cron<enter>cron.service<enter><enter><enter><1s>"),
-    ("wizard-service-remove", Demo(2), "wjjjjj<enter><enter>ng"),
+    ("wizard-protect-found", Demo(2), "p"),
+    ("wizard-protect", Demo(2), "p<enter>"),
+    ("wizard-protect-plan", Demo(2), "p<plan><1s>"),
+    ("wizard-protect-database", Demo(2), "p<down><plan><1s>"),
+    ("wizard-protect-done", Demo(2), "p<plan><yes><2s>"),
+    ("wizard-service-set", Demo(2), "<do:ServiceSet>"),
+    (
+        "wizard-service-set-plan",
+        Demo(2),
+        "<do:ServiceSet><tab><clear>tcp:127.0.0.1:9999<tab><tab>node3<plan><1s>",
+    ),
+    ("wizard-check-add", Demo(2), "<do:CheckAdd>"),
+    ("wizard-rebuild", Demo(2), "<do:Rebuild><enter>"),
+    ("wizard-restore", Demo(2), "<do:VolumeRestore><enter>"),
+    ("wizard-restore-plan", Demo(2), "<do:VolumeRestore><plan><1s>"),
+    ("wizard-doctor", Demo(2), "<do:Doctor>"),
+    ("wizard-firewall", Demo(2), "<do:Firewall><plan><1s>"),
+    ("wizard-qdevice", Demo(2), "<do:DeviceSet>"),
+    ("wizard-profile", Demo(2), "<do:Profile>"),
+    ("wizard-backup", Demo(2), "<do:Backup><plan><1s>"),
+    ("wizard-service-remove", Demo(2), "<do:ServiceRemove><enter>ng"),
     ("wizard-remove", Demo(5), "4jd"),
-    ("wizard-rotate", Demo(2), "wjjjjjjjjjjjj<enter><enter><yes><4s>"),
+    ("wizard-rotate", Demo(2), "<do:Rotate><enter><yes><4s>"),
     ("wizard-failover", Demo(2), "f<right><enter><enter><1s>"),
     ("wizard-failover-done", Demo(2), "f<right><enter><enter><yes><2s>"),
     ("wizard-standby", Demo(2), "js<1s>"),
     ("wizard-unstandby", Demo(2), "js<yes><2s>S<1s>"),
     ("wizard-maintenance", Demo(2), "m2h<enter><1s>"),
-    ("wizard-peer-add", Demo(2), "wjjjjjjjjjjjjj<enter>laptop<enter><enter>clef"),
+    ("wizard-peer-add", Demo(2), "<do:PeerAdd>laptop<enter><enter>clef"),
     ("wizard-fencing", Demo(2), "5n<enter>https://pve1:8006"),
     ("wizard-fencing-certificate", Demo(2), concat!(answered!(), "qemu/103<enter><enter>")),
     (
@@ -116,11 +129,12 @@ fn pictures() {
     let target = std::env::var_os("CARGO_TARGET_DIR").unwrap_or_else(|| "target".into());
     let folder = root.join(target).join("pictures");
     fs::create_dir_all(&folder).unwrap();
-    // The pictures in the documentation, until they are drawn. The benchmarks draw their own.
+    // The pictures in the documentation, until they are drawn. The benchmarks and the lab draw their own.
     let shown = root.join("docs/pictures");
     let names = fs::read_dir(&shown).unwrap().map(|entry| entry.unwrap().file_name().into_string().unwrap());
-    let stale: RefCell<BTreeSet<String>> =
-        RefCell::new(names.filter(|name| name != "benchmarks.svg").collect());
+    let stale: RefCell<BTreeSet<String>> = RefCell::new(
+        names.filter(|name| name != "benchmarks.svg" && !name.starts_with("power-cut.")).collect(),
+    );
     // The library keeps the log of the whole program: what is shown of it comes first, and in all languages and tones
     // from the same cluster.
     let mut logs = Stage::demo(small(), Look { palette: Palette::Dark, utf8: true }, 28);
@@ -171,7 +185,7 @@ fn terminal(palette: Palette) -> (&'static str, &'static str) {
     match palette {
         Palette::Light => ("#24292f", "#fbfbf8"),
         Palette::Contrast => ("#ffffff", "#000000"),
-        _ => ("#d3d7de", "#11151c"),
+        _ => picture::DARK,
     }
 }
 
@@ -185,16 +199,6 @@ fn hex(colour: Color, default: &str) -> String {
         _ => default,
     };
     named.to_owned()
-}
-
-/// Adjacent cells of the same style.
-#[derive(PartialEq)]
-struct Style {
-    fore: String,
-    back: String,
-    bold: bool,
-    dim: bool,
-    underlined: bool,
 }
 
 fn style(cell: &Cell, (fore, back): (&str, &str)) -> Style {
@@ -213,80 +217,7 @@ fn style(cell: &Cell, (fore, back): (&str, &str)) -> Style {
 
 fn svg(buffer: &Buffer, palette: Palette) -> String {
     let colours = terminal(palette);
-    let (mut backs, mut texts) = (String::new(), String::new());
-    for y in 0..buffer.area.height {
-        let mut x = 0;
-        while x < buffer.area.width {
-            let style = self::style(&buffer[(x, y)], colours);
-            let mut text = String::new();
-            let begin = x;
-            while x < buffer.area.width && self::style(&buffer[(x, y)], colours) == style {
-                text.push_str(buffer[(x, y)].symbol());
-                x += 1;
-            }
-            run(&mut backs, &mut texts, (begin, y), &text, &style, colours.1);
-        }
-    }
-    let width = 2.0 * MARGIN_PX + f64::from(buffer.area.width) * CELL_WIDTH_PX;
-    let height = 2.0 * MARGIN_PX + f64::from(buffer.area.height) * CELL_HEIGHT_PX;
-    format!(
-        "<svg xmlns=\"http://www.w3.org/2000/svg\" viewBox=\"0 0 {width:.0} {height:.0}\" width=\"{width:.0}\" \
-         font-family=\"DejaVu Sans Mono, Menlo, Consolas, monospace\" font-size=\"14\" shape-rendering=\"crispEdges\" xml:space=\"preserve\">\n\
-         <rect width=\"100%\" height=\"100%\" rx=\"8\" fill=\"{}\"/>\n{backs}{texts}</svg>\n",
-        colours.1
-    )
-}
-
-fn run(backs: &mut String, texts: &mut String, (x, y): (u16, u16), text: &str, style: &Style, ground: &str) {
-    let left = MARGIN_PX + f64::from(x) * CELL_WIDTH_PX;
-    let top = MARGIN_PX + f64::from(y) * CELL_HEIGHT_PX;
-    let width = text.width() as f64 * CELL_WIDTH_PX;
-    if style.back != ground {
-        let fill = &style.back;
-        let _ = writeln!(
-            backs,
-            "<rect x=\"{left:.1}\" y=\"{top}\" width=\"{width:.1}\" height=\"{CELL_HEIGHT_PX}\" fill=\"{fill}\"/>"
-        );
-    }
-    if style.underlined {
-        let (fill, under) = (&style.fore, top + 16.0);
-        let _ = writeln!(
-            backs,
-            "<rect x=\"{left:.1}\" y=\"{under}\" width=\"{width:.1}\" height=\"1\" fill=\"{fill}\"/>"
-        );
-    }
-    // Bars are drawn as rectangles, since those of a font leave gaps between the lines.
-    let eighths = |c: char| ('▁'..='█').contains(&c).then(|| f64::from(u32::from(c) - 0x2580));
-    let chars: Vec<char> = text.chars().collect();
-    let mut number = 0;
-    for bar in chars.chunk_by(|a, b| a == b) {
-        if let Some(eighths) = eighths(bar[0]) {
-            let (x, high) = (left + number as f64 * CELL_WIDTH_PX, CELL_HEIGHT_PX * eighths / 8.0);
-            let (y, fill, wide) =
-                (top + CELL_HEIGHT_PX - high, &style.fore, bar.len() as f64 * CELL_WIDTH_PX);
-            let _ = writeln!(
-                backs,
-                "<rect x=\"{x:.1}\" y=\"{y:.2}\" width=\"{wide:.1}\" height=\"{high:.2}\" fill=\"{fill}\"/>"
-            );
-        }
-        number += bar.len();
-    }
-    let rest: String = chars.iter().map(|c| if eighths(*c).is_some() { ' ' } else { *c }).collect();
-    let text = rest.as_str();
-    if text.trim().is_empty() {
-        return;
-    }
-    // Spaces at both ends are left out, to save bytes.
-    let kept = text.trim_start_matches(' ');
-    let left = left + (text.width() - kept.width()) as f64 * CELL_WIDTH_PX;
-    let kept = kept.trim_end_matches(' ');
-    let width = kept.width() as f64 * CELL_WIDTH_PX;
-    let bold = if style.bold { " font-weight=\"bold\"" } else { "" };
-    let dim = if style.dim { " opacity=\"0.65\"" } else { "" };
-    let kept = kept.replace('&', "&amp;").replace('<', "&lt;").replace('>', "&gt;");
-    let (fill, base) = (&style.fore, top + 13.5);
-    let _ = writeln!(
-        texts,
-        "<text x=\"{left:.1}\" y=\"{base}\" textLength=\"{width:.1}\" fill=\"{fill}\"{bold}{dim}>{kept}</text>"
-    );
+    let cell = |cell: &Cell| (style(cell, colours), cell.symbol().to_owned());
+    let rows = buffer.content.chunks(usize::from(buffer.area.width));
+    picture::svg(&[rows.map(|row| row.iter().map(cell).collect()).collect()], colours.1)
 }

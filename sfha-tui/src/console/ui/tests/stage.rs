@@ -1,5 +1,7 @@
 //! A dashboard with a simulated cluster behind it: takes keys, carries out effects, lets time pass.
 
+use std::time::Duration;
+
 use crossterm::event::{KeyCode, KeyEvent, KeyModifiers};
 use jiff::tz::TimeZone;
 use jiff::{SignedDuration, Timestamp};
@@ -9,12 +11,14 @@ use ratatui::buffer::Buffer;
 use sfha_proto::status::ClusterStatus;
 use sfha_proto::{ErrorCode, Failure};
 
+use super::input::READ_ONLY_METHODS;
 use crate::client::link::{LinkEvent, Request};
 use crate::console::app::keymap;
 use crate::console::app::{App, Effect, Look, Msg, Palette, View, record};
 use crate::console::ui;
-use crate::demo::{Size, World};
+use crate::demo::{Caller, Size, World};
 pub use crate::fixtures::fixture;
+use crate::jobs::{Daemon, Job, Session};
 use crate::model::peer_config::Keys;
 
 /// The private and the public key that a new peer gets.
@@ -109,12 +113,14 @@ impl Stage {
         for effect in effects {
             match &effect {
                 Effect::Send(request) => self.requested.push(request.method.to_owned()),
+                Effect::Run(_, job) if !job.is_read_only() => self.requested.push("job".to_owned()),
                 Effect::Unit(action) => self.requested.push(format!("{action:?}")),
                 _ => {}
             }
             match (effect, &mut self.world) {
                 (Effect::Send(request), Some(world)) => world.take(request),
                 (Effect::Send(request), None) => self.unanswered.push(request),
+                (Effect::Run(tag, job), Some(_)) => self.run(tag, job),
                 (Effect::Record(line), _) => record(&line),
                 (Effect::MakeKeys, _) => {
                     let keys = Keys { private: PEER_KEYS[0].into(), public: PEER_KEYS[1].to_owned() };
@@ -125,6 +131,42 @@ impl Stage {
         }
         let messages = self.world.as_mut().map(|world| world.messages(false)).unwrap_or_default();
         messages.into_iter().for_each(|event| self.receive(event));
+    }
+
+    /// Runs a job to its end, in simulated time.
+    fn run(&mut self, tag: u64, job: Job) {
+        let (caller, mut calls) = tokio::sync::mpsc::channel(1);
+        let (session, is_read_only) = (Session::new(Daemon::Demo(Caller(caller)), drop), job.is_read_only());
+        let runtime = tokio::runtime::Builder::new_current_thread().enable_time().start_paused(true).build();
+        let outcome = runtime.unwrap().block_on(async {
+            let (mut work, mut steps) =
+                (Box::pin(job.run(&session)), tokio::time::interval(Duration::from_millis(500)));
+            steps.reset();
+            loop {
+                tokio::select! {
+                    biased;
+                    outcome = &mut work => return outcome,
+                    Some(call) = calls.recv() => {
+                        if call.request.params["dry_run"] != true {
+                            let method = call.request.method;
+                            assert!(!is_read_only || READ_ONLY_METHODS.contains(&method), "{method}");
+                            self.requested.push(method.to_owned());
+                        }
+                        self.world.as_mut().unwrap().serve(call);
+                    }
+                    _ = steps.tick() => self.wait_half(),
+                }
+            }
+        });
+        self.app.update(Msg::JobEnded(tag, outcome));
+    }
+
+    /// Chooses an operation in the menu.
+    fn pick(&mut self, name: &str) {
+        self.press("w");
+        let line = self.app.offered().iter().position(|kind| format!("{kind:?}") == name);
+        self.app.update(Msg::Point(line.unwrap_or_else(|| panic!("{name} is not offered"))));
+        self.press("<enter>");
     }
 
     pub fn wait(&mut self, seconds: i64) {
@@ -146,6 +188,7 @@ impl Stage {
     }
 
     /// Types keys: `<enter>` and the like, `<5s>` to wait, `<yes>` to wait and confirm, any other character as it is.
+    /// `<do:Rotate>` chooses in the menu, and `<plan>` accepts the rest of a form.
     pub fn press(&mut self, keys: &str) {
         let mut rest = keys;
         while let Some(c) = rest.chars().next() {
@@ -157,7 +200,21 @@ impl Stage {
                         rest = left;
                         continue;
                     }
+                    if let Some(kind) = name.strip_prefix("do:") {
+                        self.pick(kind);
+                        rest = left;
+                        continue;
+                    }
+                    if name == "plan" {
+                        self.press(&"<enter>".repeat(
+                            self.app.wizards.open.as_ref().map_or(0, |it| it.fields.len() - it.focus),
+                        ));
+                        rest = left;
+                        continue;
+                    }
                     let code = match name {
+                        "clear" => KeyCode::Char('u'),
+                        "down" => KeyCode::Down,
                         "tab" => KeyCode::Tab,
                         "enter" => KeyCode::Enter,
                         "esc" => KeyCode::Esc,
