@@ -1,5 +1,8 @@
 //! The console on a node with a real daemon: keys are typed, and the 80 x 24 screen is checked, in French.
 
+#[path = "console/protect.rs"]
+mod protect;
+
 use sfha_tests::cluster::{Cluster, MAX_WAIT};
 use sfha_tests::lab::LabOptions;
 use sfha_tests::terminal::Terminal;
@@ -12,10 +15,14 @@ struct Console(Terminal);
 
 impl Console {
     fn open(cluster: &Cluster, node: usize) -> Self {
+        Self::with(cluster, node, &["--lang", "fr"])
+    }
+
+    fn with(cluster: &Cluster, node: usize, options: &[&str]) -> Self {
         // It is noon in this zone. A time on another day is shown with its date, which changes the layout.
         let hour = sfha_tests::cluster::now() / 3_600_000_000_000 % 24;
         let zone = format!("TZ=NOON{}", i128::try_from(hour).unwrap() - 12);
-        let command = cluster.node(node).command(&["env", &zone, "sfha", "--lang", "fr"]).unwrap();
+        let command = cluster.node(node).command(&[&["env", &zone, "sfha"], options].concat()).unwrap();
         Self(Terminal::start(command, 80, 24).unwrap())
     }
 
@@ -35,12 +42,7 @@ impl Console {
 
     /// Chooses from the menu.
     fn pick(&mut self, title: &str) {
-        self.press("w");
-        self.see(&["▸ ", title]);
-        let shown = self.0.shown();
-        let line = |text: &str| shown.lines().position(|line| line.contains(text)).unwrap();
-        let down = "j".repeat(line(title) - line("▸ "));
-        self.press(&down);
+        self.press(&format!("w/{title}"));
         self.see(&[&format!("▸ {title}")]);
         self.press(ENTER);
     }
