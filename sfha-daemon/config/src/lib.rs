@@ -138,7 +138,7 @@ fn check_with(
     let text = if text.len() > MAX_TEXT { text } else { text.trim_start_matches(text::BOM) };
     let mut reader = reader::Reader::new(text);
     let root = yaml::parse(text, &mut reader.findings)
-        .and_then(|mut root| masks::fill(&mut root, "", secrets, &mut reader.findings).then_some(root));
+        .and_then(|mut root| masks::fill(&mut root, "", secrets, &mut reader).then_some(root));
     let Some(root) = root else {
         return Checked { config: None, findings: reader.findings.into_vec() };
     };

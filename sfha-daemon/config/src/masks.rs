@@ -5,7 +5,7 @@
 use sfha_core::config::provider::PRIVATE_IPS;
 use sfha_proto::config::FindingCode;
 
-use crate::findings::Findings;
+use crate::reader::Reader;
 use crate::render::{Field, Written};
 use crate::secret_names::{is_secret, is_secret_key};
 use crate::yaml::{Node, Value};
@@ -64,15 +64,16 @@ fn is_free_form(path: &str) -> bool {
 }
 
 /// Replaces the masks in a tree. Reports those without a value, and then returns `false`.
-pub fn fill(node: &mut Node, path: &str, lookup: Lookup<'_>, findings: &mut Findings<'_>) -> bool {
+pub fn fill(node: &mut Node, path: &str, lookup: Lookup<'_>, reader: &mut Reader<'_>) -> bool {
     if node.text_of(KEY) == Some(VALUE) {
+        reader.places.masks.insert(node.at.offset);
         match lookup(path) {
             Some(Written::Text(text)) => *node = node.with_text(&text),
             Some(Written::Texts(texts)) => {
                 node.value = Value::List(texts.iter().map(|it| node.with_text(it)).collect())
             }
             _ => {
-                findings.error(FindingCode::Masked, path, node.at);
+                reader.findings.error(FindingCode::Masked, path, node.at);
                 return false;
             }
         }
@@ -87,13 +88,13 @@ pub fn fill(node: &mut Node, path: &str, lookup: Lookup<'_>, findings: &mut Find
         Value::Map(pairs) => {
             for (key, value) in pairs {
                 let path = format!("{path}.{}", key.text().unwrap_or_default());
-                is_complete &= fill(value, path.trim_start_matches('.'), lookup, findings);
+                is_complete &= fill(value, path.trim_start_matches('.'), lookup, reader);
             }
         }
         Value::List(items) => {
             for item in items {
                 let path = format!("{path}[{}]", item.text_of("name").unwrap_or_default());
-                is_complete &= fill(item, &path, lookup, findings);
+                is_complete &= fill(item, &path, lookup, reader);
             }
         }
         Value::Scalar { .. } | Value::Refused => {}

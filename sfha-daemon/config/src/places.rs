@@ -1,5 +1,7 @@
 //! Positions of entries in the text, for the checks that compare entries with each other.
 
+use std::collections::BTreeSet;
+
 use sfha_core::config::resources::Constraint;
 
 use crate::yaml::Mark;
@@ -34,6 +36,8 @@ pub struct Places {
     pub vip_references: Vec<(String, String, Mark)>,
     /// Services without a setting for failures: key, name, position.
     pub without_remedy: Vec<(String, String, Mark)>,
+    /// Offsets of the values that are masked in the text.
+    pub masks: BTreeSet<usize>,
     /// Position of the cluster's name.
     pub cluster: Option<Mark>,
     /// Position of the node's name.

@@ -182,16 +182,7 @@ fn a_changed_entry_keeps_its_unchanged_lines() {
     let changed = differs(FILE, |shared| {
         shared.services.get_mut("nginx").unwrap().check.as_mut().unwrap().fall = 5;
     });
-    assert_eq!(
-        changed,
-        [
-            "-    type: tcp      # quick",
-            "-    target: x:80",
-            "+    type: tcp",
-            "+    target: x:80",
-            "+    failures_before_unhealthy: 5",
-        ]
-    );
+    assert_eq!(changed, ["+    failures_before_unhealthy: 5",]);
 }
 
 #[test]

@@ -152,7 +152,9 @@ pub fn not_for(kind: &str, keys: &[&str], fields: &Fields<'_>, reader: &mut Read
 /// Warns that the file itself contains a secret. [`crate::Checked::in_file`] removes this if the file is protected.
 pub fn warn_about_secret(fields: &Fields<'_>, name: &str, reader: &mut Reader<'_>) {
     let (key, at) = (fields.path_of(name), fields.place(name));
-    reader.findings.warning(FindingCode::SecretInFile, &key, at).with("name", name);
+    if !reader.places.masks.contains(&at.offset) {
+        reader.findings.warning(FindingCode::SecretInFile, &key, at).with("name", name);
+    }
 }
 
 /// Whether this is an HTTP or HTTPS URL with a host and without credentials.

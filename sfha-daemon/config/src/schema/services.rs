@@ -208,7 +208,11 @@ pub fn parameters(fields: &Fields<'_>, key: &str, reader: &mut Reader<'_>) -> Te
         let finding = reader.findings.error(FindingCode::BadName, &path, fields.place(key));
         finding.with("value", name.as_str());
     }
-    if let Some(name) = parameters.keys().find(|name| is_secret(name)) {
+    let is_masked = |name: &str| {
+        let pair = fields.get(key).and_then(|map| map.get(name));
+        pair.is_some_and(|(_, value)| reader.places.masks.contains(&value.at.offset))
+    };
+    if let Some(name) = parameters.keys().find(|name| is_secret(name) && !is_masked(name)) {
         let finding = reader.findings.warning(FindingCode::SecretInFile, &path, fields.place(key));
         finding.with("name", name.as_str());
     }

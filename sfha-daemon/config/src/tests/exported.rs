@@ -32,7 +32,9 @@ fn applied_again_it_changes_nothing() {
     for shared in [shared_of(ALL_KINDS), check(EXAMPLE, &context).config.unwrap().shared, Shared::default()] {
         let text = export("prod", &shared).text;
         assert_eq!(check_if_shared(&text, &context).unwrap().strict().errors().next(), None, "{text}");
-        assert_eq!(check_shared(&text, &context, &shared).strict().valid().unwrap().shared, shared);
+        let checked = check_shared(&text, &context, &shared).strict();
+        assert_eq!(checked.valid().unwrap().shared, shared);
+        assert_eq!(checked.warnings().find(|it| it.code == FindingCode::SecretInFile), None);
     }
 }
 
