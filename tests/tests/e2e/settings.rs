@@ -51,8 +51,12 @@ fn a_running_service_is_changed_exported_and_applied_again() {
     for text in ["# ours", "elsewhere: report", "restarts: 5", "start_grace: 2m", "key=hush"] {
         assert!(file.contains(text), "{text}: {file}");
     }
-    let history = sh(2, "sfha --lang en history --resource app");
-    assert!(history.contains("root on node3") && !history.contains("hush"), "{history}");
+    let history = sh(2, "sfha --lang en history");
+    assert!(
+        history.lines().any(|it| it.contains("start_timeout") && it.contains("root on node3"))
+            && !history.contains("hush"),
+        "{history}"
+    );
     assert!(sh(1, "sfha service logs app").contains("GET /"));
 
     sh(

@@ -182,7 +182,7 @@ fn a_changed_entry_keeps_its_unchanged_lines() {
     let changed = differs(FILE, |shared| {
         shared.services.get_mut("nginx").unwrap().check.as_mut().unwrap().fall = 5;
     });
-    assert_eq!(changed, ["+    failures_before_unhealthy: 5",]);
+    assert_eq!(changed, ["+    failures_before_unhealthy: 5"]);
 }
 
 #[test]
