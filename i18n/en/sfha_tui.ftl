@@ -2247,6 +2247,7 @@ menu-mesh = Mesh
 menu-failures = Failures
 menu-cluster = Cluster
 key-protect = protect
+key-submit = review
 key-edit = edit
 key-next-group = next group
 stage-form = Input

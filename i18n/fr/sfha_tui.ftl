@@ -2261,6 +2261,7 @@ menu-mesh = Maillage
 menu-failures = Pannes
 menu-cluster = Cluster
 key-protect = protéger
+key-submit = vérifier
 key-edit = modifier
 key-next-group = groupe suivant
 stage-form = Saisie

@@ -160,6 +160,7 @@ impl App {
             Msg::Next if self.shows_menu() => self.open(),
             Msg::Next if self.nav.search.is_some() => self.nav.search = None,
             Msg::Next => self.go_on(),
+            Msg::Submit => self.submit(),
             Msg::Copy => self.copy(),
             Msg::Undo => self.undo(),
             Msg::Match(by) => self.next_match(by),

@@ -224,6 +224,7 @@ pub const BINDINGS: &[Binding] = &[
     bind!(&[Form], [key(KeyCode::Enter)], Msg::Next, 9, t!("key-next")),
     bind!(&[Form], [key(KeyCode::Up), key(KeyCode::BackTab)], Msg::Focus(-1), 5, t!("key-field-before")),
     bind!(&[Form], [key(KeyCode::Down), key(KeyCode::Tab)], Msg::Focus(1), 6, t!("key-field-after")),
+    bind!(&[Form], [ctrl('s')], Msg::Submit, 7, t!("key-submit")),
     // Neither a word that is typed by mistake nor the Enter after it may confirm an operation.
     bind!(&[Confirm, Typed], [YES], Msg::Next, 9, t!("key-confirm")),
     bind!(&[Form, Typed, Confirm], [key(KeyCode::Esc)], Msg::Close, 8, t!("key-back")),
@@ -373,7 +374,9 @@ pub fn possible(app: &App, msg: &Msg) -> bool {
             Stage::Token(invite) => invite.is_open(),
             stage => matches!(stage, Stage::Peer { .. }),
         }),
-        Msg::Focus(_) => app.wizards.open.as_ref().is_some_and(|wizard| wizard.fields.len() > 1),
+        Msg::Focus(_) | Msg::Submit => app.wizards.open.as_ref().is_some_and(|wizard| {
+            wizard.fields.len() > 1 && wizard.fields.get(wizard.focus).is_some_and(|field| !field.is_list)
+        }),
         _ => true,
     }
 }

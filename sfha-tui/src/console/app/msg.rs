@@ -101,6 +101,8 @@ pub enum Msg {
     Focus(i32),
     /// Go on to the next field or stage, or end the search.
     Next,
+    /// Accept the rest of the form as it is.
+    Submit,
     /// Copy the token or the peer's configuration again.
     Copy,
     /// Begin the order that reverses the last one.

@@ -324,6 +324,13 @@ impl App {
         }
     }
 
+    pub(super) fn submit(&mut self) {
+        if let Some(wizard) = &mut self.wizards.open {
+            wizard.focus = wizard.fields.len().saturating_sub(1);
+        }
+        self.next_field();
+    }
+
     /// Moves to the next field. After the last one: to the first invalid field, or to the next stage.
     fn next_field(&mut self) {
         let Some(wizard) = &self.wizards.open else { return };

@@ -14,6 +14,7 @@ use crate::recipes::on_all;
 
 const ESC: &str = "\x1b";
 const DOWN: &str = "\x1b[B";
+const CTRL_S: &str = "\x13";
 const CTRL_U: &str = "\x15";
 
 /// A web server that stores a note in a named volume, and logs it with a password and an escape sequence.
@@ -70,8 +71,7 @@ impl Console {
     }
 
     fn finish_form(&mut self, plan: &[&str]) {
-        // One too many confirms nothing.
-        self.press(&ENTER.repeat(16));
+        self.press(CTRL_S);
         self.see(plan);
         self.confirm();
     }
@@ -216,7 +216,7 @@ fn protected_services_are_changed_repaired_and_restored() {
 
     console.press("3/compose\re");
     console.see(&["Modifier un service", "http://127.0.0.1:8080/"]);
-    console.press(&format!("{DOWN}typo{}", ENTER.repeat(16)));
+    console.press(&format!("{DOWN}typo{CTRL_S}"));
     console.see(&["Le contrôle de santé échoue sur node1", "404"]);
     console.press(ESC);
     console.see(&["▸ Service"]);

@@ -205,14 +205,9 @@ impl Stage {
                         rest = left;
                         continue;
                     }
-                    if name == "plan" {
-                        self.press(&"<enter>".repeat(
-                            self.app.wizards.open.as_ref().map_or(0, |it| it.fields.len() - it.focus),
-                        ));
-                        rest = left;
-                        continue;
-                    }
+
                     let code = match name {
+                        "plan" => KeyCode::Char('s'),
                         "clear" => KeyCode::Char('u'),
                         "down" => KeyCode::Down,
                         "tab" => KeyCode::Tab,
