@@ -3,7 +3,7 @@
 use serde_json::json;
 use sfha_proto::inspect::{Candidate, Found};
 use sfha_proto::message::method;
-use sfha_proto::status::{ClusterStatus, QuorumDevice};
+use sfha_proto::status::{ClusterStatus, QuorumDevice, ServiceState};
 
 use super::input::READ_ONLY_METHODS;
 use super::stage::{Stage, look, small};
@@ -140,7 +140,8 @@ fn all_is_ok_only_once_the_check_passes_and_the_copies_are_in_sync() {
     let mut stage = demo("p<plan><yes><2s>");
     assert_shows(&stage, "● Tout va bien.");
     let healthy = stage.app.feed.status.clone().unwrap();
-    let changes: [fn(&mut ClusterStatus); 3] = [
+    let changes: [fn(&mut ClusterStatus); 4] = [
+        |status| (status.services[0].state, status.services[0].retrying) = (ServiceState::Failed, true),
         |status| status.health.iter_mut().for_each(|check| check.healthy = None),
         |status| status.services[0].in_sync = Some(Vec::new()),
         |status| status.maintenance = true,

@@ -1,6 +1,6 @@
 //! Follows a resource after a change, up to "All OK".
 
-use sfha_proto::status::HealthStatus;
+use sfha_proto::status::{HealthStatus, ServiceState};
 
 use super::*;
 use crate::model::assess;
@@ -14,7 +14,10 @@ pub fn target(app: &App, wizard: &Wizard) -> Vec<Sentence> {
 pub fn resource(app: &App, name: &str) -> Vec<Sentence> {
     let Some(status) = app.feed.cluster() else { return vec![(Tone::Warn, t!("notice-no-link"))] };
     let mut lines = Vec::from_iter(Start::of(status, name, app.now).map(Start::sentence));
-    if let Some(service) = service(app, Some(name), |_| true) {
+    let service = service(app, Some(name), |_| true);
+    if let Some(service) = service {
+        // A failed start is not red while the cluster tries again.
+        lines.iter_mut().for_each(|(tone, _)| *tone = words::service(service, status).0);
         lines.extend(service.copies.iter().map(|copy| words::copies::line(service, copy, app.now)));
     }
     let is_own = |check: &&HealthStatus| {
@@ -27,9 +30,12 @@ pub fn resource(app: &App, name: &str) -> Vec<Sentence> {
             t!("watch-check", name = check.name.as_str(), state = state),
         )
     }));
-    // While it starts, the alerts only repeat these lines.
-    if lines.iter().all(|(tone, _)| *tone != Tone::Warn) {
-        lines.extend(assess::concerns(status).into_iter().map(|concern| (concern.tone, concern.text)));
+    // Until it runs, the warnings only say that no node is ready.
+    let is_starting = service.is_some_and(|it| it.state != ServiceState::Active);
+    for concern in assess::concerns(status).into_iter().filter(|it| !is_starting || it.tone == Tone::Bad) {
+        if lines.iter().all(|(_, text)| *text != concern.text) {
+            lines.push((concern.tone, concern.text));
+        }
     }
     let verdict = match lines.iter().map(|(tone, _)| *tone).max() {
         Some(Tone::Bad) => (Tone::Bad, t!("watch-act")),
