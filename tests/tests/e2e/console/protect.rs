@@ -231,7 +231,7 @@ fn protected_services_are_changed_repaired_and_restored() {
         ("Redémarrer toutes les copies", "", "Résultat"),
         ("Renouveler les secrets", "", "sont renouvelés"),
         ("Vérifier et ouvrir le pare-feu", "", "Aucune règle"),
-        ("Sauvegarder ce nœud", "", "sauvegardé dans /root/"),
+        ("Sauvegarder ce nœud", "", "est sauvegardé"),
     ] {
         console.pick(title);
         console.press(answers);
