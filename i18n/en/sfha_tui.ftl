@@ -1929,6 +1929,7 @@ screen-container-state = { $state ->
        *[other] { $state }
     }
 screen-copies = Copies
+screen-placement = Placement
 screen-lag = lag over { $time }: up to { $most }
 screen-failure = Last failure
 screen-failure-at = { $time } on { $node }

@@ -1943,6 +1943,7 @@ screen-container-state = { $state ->
        *[other] { $state }
     }
 screen-copies = Copies
+screen-placement = Placement
 screen-lag = retard sur { $time } : { $most } au plus
 screen-failure = Dernier échec
 screen-failure-at = { $time } sur { $node }
@@ -2679,7 +2680,7 @@ key-level-less = moins
 key-level-more = plus
 key-focus = ce module
 key-targets = modules
-key-off-targets = masquer les modules inactifs
+key-off-targets = masquer les inactifs
 key-follow = suivre
 key-previous-view = vue précédente
 key-mesh = maillage

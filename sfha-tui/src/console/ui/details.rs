@@ -322,10 +322,7 @@ fn spans(app: &App, (label, value, tone): &Pair, name: usize, width: usize) -> V
 
 /// Why the item is in its state, in sentences wrapped to that width.
 pub fn reasons(app: &App, item: &Item, width: usize) -> Vec<Line<'static>> {
-    sentences(app, why::reasons(app, item), width)
-}
-
-pub fn sentences(app: &App, reasons: Vec<(Tone, String)>, width: usize) -> Vec<Line<'static>> {
+    let reasons = why::reasons(app, item);
     if reasons.is_empty() {
         return Vec::new();
     }

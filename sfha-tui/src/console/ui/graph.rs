@@ -125,8 +125,12 @@ fn draw(
         body,
     );
     let foot = Rect { x: body.x, width: body.width, ..foot };
-    frame.render_widget(Line::styled(t!("graph-past", minutes = minutes), theme::dim(app)), foot);
-    frame.render_widget(Line::styled(t!("graph-now"), theme::dim(app)).right_aligned(), foot);
+    let [past, now] = [t!("graph-past", minutes = minutes), t!("graph-now")]
+        .map(|text| Line::styled(text, theme::dim(app)));
+    if past.width() + now.width() < usize::from(foot.width) {
+        frame.render_widget(now.right_aligned(), foot);
+    }
+    frame.render_widget(past, foot);
 }
 
 /// The period that is shown, in minutes, and the highest value in each column, the oldest first. A column between two

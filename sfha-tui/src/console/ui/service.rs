@@ -59,7 +59,9 @@ fn columns(app: &App, service: &ServiceStatus, item: &Item, area: Rect) -> Vec<(
     let copies: Vec<_> =
         service.copies.iter().map(|copy| words::copies::line(service, copy, app.now)).collect();
     reasons.retain(|reason| !copies.contains(reason));
-    let reasons = details::sentences(app, reasons, width.saturating_sub(2));
+    let title = (!reasons.is_empty()).then(|| rule(app, width, t!("screen-placement"), ""));
+    let reasons = reasons.iter().flat_map(|(tone, text)| incident::marked(app, *tone, text, width));
+    let reasons: Lines = title.into_iter().chain(reasons).collect();
     let width = usize::from(right.width);
     let mut parts =
         [facts::containers(app, width), facts::copies(app, service, width), facts::failure(app, width)];

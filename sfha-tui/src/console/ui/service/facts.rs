@@ -17,6 +17,8 @@ use crate::text::{format, t};
 
 /// Lines of a failure's log while the facts share the screen.
 const FAILURE_LINES: usize = 4;
+/// Keeps the graphs of adjacent copies apart.
+const HEADROOM: f64 = 1.4;
 const MAX_NAME_COLUMNS: usize = 24;
 
 pub fn pairs(app: &App, service: &ServiceStatus) -> Vec<Pair> {
@@ -99,7 +101,7 @@ pub fn copies(app: &App, service: &ServiceStatus, width: usize) -> Lines {
     let room = width.saturating_sub(columns + 1);
     for (copy, (peaks, _)) in service.copies.iter().zip(graphs) {
         let (tone, state) = words::copies::state(service, copy, app.now);
-        let bar = |ms: u32| theme::bar(ms.into(), highest.into(), app.look.utf8);
+        let bar = |ms: u32| theme::bar(ms.into(), f64::from(highest) * HEADROOM, app.look.utf8);
         let graph: String = peaks.into_iter().map(|peak| peak.map_or(' ', bar)).collect();
         let node = Span::styled(format!(" {:names$}  ", copy.node), theme::plain(app));
         let mut first = Line::from(vec![Span::raw(" "), theme::mark(app, tone), node]);

@@ -134,7 +134,7 @@ fn the_end_of_a_long_line_and_of_the_facts_can_be_reached() {
     stage.press("<left><left>x");
     assert_shows(&stage, &["Last failure", "Cause 0."]);
     stage.press("G");
-    assert_shows(&stage, &["Cause 29.", "Why"]);
+    assert_shows(&stage, &["Cause 29.", "Placement"]);
 }
 
 #[test]
