@@ -72,7 +72,8 @@ impl Incoming {
                 Some(Err(CodecError::TooLong)) => tracing::warn!("a line of the daemon was too long"),
                 Some(Err(error)) => return Err(internal("socket", error)),
                 None => {
-                    let mut chunk = [0; 16 * 1024];
+                    // An array would be part of every future that calls the daemon, and overflow the stack.
+                    let mut chunk = vec![0; 16 * 1024];
                     match self.socket.read(&mut chunk).await {
                         Ok(0) => return Err(ClientError::Lost),
                         Ok(count) => self.lines.push(&chunk[..count]),
