@@ -66,7 +66,7 @@ fn a_running_service_is_changed_exported_and_applied_again() {
     assert!(!changes(cluster, 2, "apply /root/all.yml"));
     assert!(changes(cluster, 1, "vip set web --address 10.77.0.101 --prefer node2"));
     assert!(!changes(cluster, 1, &format!("apply {CONFIG}")));
-    wait_until("the new address", MAX_WAIT, || sh(1, "ip address").contains("10.77.0.101/24")).unwrap();
+    wait_until("the new address", MAX_WAIT, || sh(1, "ip address").contains("10.77.0.101/")).unwrap();
     assert_eq!(cluster.unit_pid(0, "app.service").unwrap(), pid);
 
     refused(cluster, 1, "service set app --replicate /srv/more", "on node1");

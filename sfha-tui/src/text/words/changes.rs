@@ -143,7 +143,7 @@ mod tests {
         assert_eq!(
             Vec::from_iter(lines(&[change]).into_iter().map(|(_, text)| text)),
             [
-                "replicas.max_lag: 2 min → 10 s",
+                "replicas.max_lag: 2 minutes → 10 s",
                 "only: n1, n2 → (none)",
                 "restarts: 0 → 3",
                 "start_timeout: 30 s → 90 s",
