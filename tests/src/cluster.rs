@@ -9,7 +9,7 @@ mod host;
 mod many;
 mod noted;
 mod package;
-mod socket;
+pub mod socket;
 
 use std::time::{Duration, Instant};
 

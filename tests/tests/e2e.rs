@@ -65,6 +65,8 @@ mod host_names;
 mod hostile;
 #[path = "e2e/impostor.rs"]
 mod impostor;
+#[path = "e2e/inspect.rs"]
+mod inspect;
 #[path = "e2e/internet.rs"]
 mod internet;
 #[path = "e2e/interrupted.rs"]
