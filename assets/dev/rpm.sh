@@ -16,6 +16,12 @@ dpkg --compare-versions "$glibc" le 2.34 || die "these programs need glibc $glib
 
 rm -r "$tree/usr/share/lintian" "$tree/usr/share/doc/sfha/changelog.Debian.gz"
 mv "$tree/usr/share/zsh/vendor-completions" "$tree/usr/share/zsh/site-functions"
+# SELinux labels the files in /usr/lib as libraries, and those in /usr/libexec as programs.
+mkdir "$tree/usr/libexec"
+mv "$tree/usr/lib/sfha" "$tree/usr/libexec/"
+find "$tree/usr/share/man" -type f -exec gzip -d {} +
+find "$tree/usr/share/man" "$tree/usr/lib/systemd" -type f -exec sed -i 's|/usr/lib/sfha/|/usr/libexec/sfha/|' {} +
+find "$tree/usr/share/man" -type f -exec gzip -9n {} +
 
 # script SECTION FILE LINE: a script of the .deb, after a line that gives it dpkg's arguments. rpm passes the number of
 # versions that will be installed.
