@@ -6,7 +6,8 @@ use std::process::{Command, Stdio};
 use std::time::Duration;
 
 use serde_json::Value;
-use sfha_tests::cluster::{Cluster, MAX_WAIT, VIP, install_in, package};
+use sfha_tests::cluster::{Cluster, MAX_WAIT, VIP, install_in, package, socket};
+use sfha_tests::database;
 use sfha_tests::lab::{Lab, LabOptions, Output};
 use sfha_tests::pages::root;
 
@@ -144,6 +145,13 @@ fn many_hosts_join_at_the_same_time() {
     cluster.wait_in_step(&all, MAX_WAIT).unwrap();
 }
 
+const SEEMS_OLD: &str = "sed -i '/^Package: sfha$/,/^$/s/^Version: .*/Version: 0.0.1/' /var/lib/dpkg/status";
+
+/// The package that the role has copied becomes the only one that apt knows.
+const REPOSITORY: &str =
+    "mkdir /srv/apt; cd /srv/apt; cp /var/cache/sfha.deb .; dpkg-scanpackages . >Packages
+    rm -f /etc/apt/sources.list.d/*; echo 'deb [trusted=yes] file:/srv/apt ./' >/etc/apt/sources.list";
+
 #[test]
 fn ansible_sets_up_bare_machines_once_and_upgrades_them_in_turn() {
     let cluster = Cluster::on(Lab::up(&LabOptions::unique("ansible").nodes(3)).unwrap());
@@ -174,7 +182,7 @@ fn ansible_sets_up_bare_machines_once_and_upgrades_them_in_turn() {
         ssh.display()
     );
     write("ansible.cfg", &settings);
-    let unchanged_hosts = |options: &[&str]| {
+    let play = |options: &[&str]| {
         let mut ansible = Command::new("ansible-playbook");
         ansible
             .arg("sfha.yml")
@@ -182,7 +190,10 @@ fn ansible_sets_up_bare_machines_once_and_upgrades_them_in_turn() {
             .current_dir(&folder)
             .env("LC_ALL", "C.UTF-8")
             .stdin(Stdio::null());
-        let output = ansible.output().unwrap();
+        ansible.output().unwrap()
+    };
+    let unchanged_hosts = |options: &[&str]| {
+        let output = play(options);
         let text = String::from_utf8_lossy(&output.stdout);
         assert!(output.status.success(), "{text}{}", String::from_utf8_lossy(&output.stderr));
         text.matches(" changed=0 ").count()
@@ -195,8 +206,7 @@ fn ansible_sets_up_bare_machines_once_and_upgrades_them_in_turn() {
         || cluster.all().into_iter().map(|node| cluster.unit_pid(node, "sfha").unwrap()).collect::<Vec<_>>();
     let before = daemons();
     on_all(&cluster, |node| {
-        node.sh("sed -i '/^Package: sfha$/,/^$/s/^Version: .*/Version: 0.0.1/' /var/lib/dpkg/status")
-            .unwrap();
+        node.sh(SEEMS_OLD).unwrap();
     });
     assert_eq!(unchanged_hosts(&[]), 0);
     assert!(daemons().iter().all(|pid| !before.contains(pid)));
@@ -204,6 +214,32 @@ fn ansible_sets_up_bare_machines_once_and_upgrades_them_in_turn() {
         let history = cluster.node(node).journal(&["-o", "cat"]).unwrap();
         assert!(!history.contains(secret.as_str()), "the secret is in the log");
     }
+
+    let first = cluster.node(0);
+    let refusal = |variables: &str| {
+        let output = play(&["--limit=node1", "--extra-vars", variables]);
+        assert!(!output.status.success(), "{variables}");
+        String::from_utf8(output.stdout).unwrap()
+    };
+    let said = refusal("{sfha_config: {health_checks: [{name: a, command: [/bin/x, -phush], tpye: x}]}}");
+    assert!(said.contains("tpye") && !said.contains("hush"), "{said}");
+
+    (0..2).for_each(|node| database::install(cluster.node(node), "").unwrap());
+    cluster.node(2).sh("rm -rf /etc/postgresql/15 /usr/lib/postgresql/15/bin/postgres").unwrap();
+    let add = serde_json::json!({"name": "db", "unit": "postgresql:15/main", "replace_copies": true});
+    socket::request(first, "service.add", add, MAX_WAIT).unwrap().unwrap();
+    database::wait_in_sync(&cluster, &[0, 1]).unwrap();
+    for (variables, reason) in
+        [("{}", "would remove db."), ("{sfha_config: {}}", "db gets no copy on node3.")]
+    {
+        let said = refusal(variables);
+        assert!(said.contains(reason), "{said}");
+    }
+
+    first.sh(&format!("{SEEMS_OLD}\n{REPOSITORY}")).unwrap();
+    unchanged_hosts(&["--limit=node1", "--extra-vars", "{sfha_package: sfha, sfha_remove: [db]}"]);
+    assert!(!first.sh("dpkg-query -W sfha").unwrap().contains("0.0.1"));
+    assert!(cluster.status(0).unwrap().services.is_empty());
 }
 
 #[test]
@@ -246,12 +282,15 @@ fn the_rpm_installs_upgrades_and_goes() {
     );
     cluster.init(0).unwrap();
     let daemon = cluster.unit_pid(0, "sfha").unwrap();
+    node.sh("systemctl start sfha-guard").unwrap();
+    let guard = node.sh("readlink /proc/$(systemctl show -P MainPID sfha-guard)/exe").unwrap();
+    assert_eq!(guard, "/usr/libexec/sfha/sfha-guard\n");
     let said = node
         .sh("rpm --force-debian --nodeps -U --replacepkgs /root/sfha-*.rpm; rpm -V --nodeps sfha")
         .unwrap();
     assert!(said.contains("systemctl try-restart sfha"), "{said}");
     assert_eq!(cluster.unit_pid(0, "sfha").unwrap(), daemon);
     node.sh("rpm --force-debian -e sfha").unwrap();
-    node.sh("! systemctl is-active sfha && test ! -e /usr/lib/sfha && test -e /etc/sfha/cluster.key")
+    node.sh("! systemctl is-active sfha && test ! -e /usr/libexec/sfha && test -e /etc/sfha/cluster.key")
         .unwrap();
 }

@@ -2,6 +2,8 @@
 - name: Install the package from a repository
   ansible.builtin.apt:
     name: "{{ sfha_package }}"
+    state: "{{ 'latest' if sfha_upgrade | bool and '=' not in sfha_package else 'present' }}"
+    update_cache: "{{ sfha_upgrade | bool }}"
   when: not sfha_package.endswith('.deb')
 
 - name: Copy the package

@@ -33,5 +33,4 @@
       changed_when: false
 
 - name: Wait until all is OK
-  ansible.builtin.command: sfha status --wait {{ sfha_timeout }}s
-  changed_when: false
+  ansible.builtin.import_tasks: wait.yml
