@@ -50,7 +50,12 @@ impl Forms {
         if is_secret_variable(name) && !is_switch && !is_path(value) {
             self.add_password(value);
         }
-        value.split_whitespace().filter_map(url_password).for_each(|it| self.add_password(it));
+        let is_no_user = |it: &&str| value.contains(&format!(":{it}@")) || is_key_like(it);
+        value
+            .split_whitespace()
+            .filter_map(url_password)
+            .filter(is_no_user)
+            .for_each(|it| self.add_password(it));
     }
 
     /// Adds a text that is certainly secret. A log has each of its lines in an entry of its own.
@@ -202,6 +207,7 @@ mod tests {
             ("DATABASE", "mysql://app:in-the-url@db"),
             ("USE_TOKEN", "true"),
             ("MODE", "production"),
+            ("CACHE", "redis://production@cache"),
         ] {
             forms.add_variable(name, value);
         }
