@@ -1,13 +1,36 @@
-//! Joins an edit of the file and a change of the cluster to the same entry.
+//! Joins the edits of a file and the changes of the cluster.
 
 use crate::edit::{fields, list_of};
 use crate::reader::Reader;
 use crate::render::{self, Field, Written};
-use crate::shared::{Entry, Key};
+use crate::shared::{Change, Entry, Key, Shared};
 use crate::{schema, yaml};
 
+impl Shared {
+    /// The changes that a file with the content `self` needs, if the replicated state was `base` at the last
+    /// comparison and is `state` now. Changes of the state are applied; edits of the file to other keys are kept.
+    #[must_use]
+    pub fn follow(&self, base: &Self, state: &Self) -> Vec<Change> {
+        let mine = self.entries();
+        let mut changes = base.changes_to(state);
+        changes.retain_mut(|change| {
+            let file = mine.get(&change.key);
+            if let (Some(base), Some(file), Some(state)) = (&change.from, file, &change.to)
+                && file != base
+                && file != state
+                && let Some(both) = entries(&change.key, base, file, state)
+            {
+                change.to = Some(both);
+            }
+            change.from = file.cloned();
+            change.from != change.to
+        });
+        changes
+    }
+}
+
 /// The entry of the file with the keys that differ between `base` and `state`; `None` if that is no valid item.
-pub fn entries(key: &Key, base: &Entry, file: &Entry, state: &Entry) -> Option<Entry> {
+fn entries(key: &Key, base: &Entry, file: &Entry, state: &Entry) -> Option<Entry> {
     let [base, file, state] = [base, file, state].map(|entry| {
         let mut fields = fields(key, entry);
         // This default is written or not, depending on `restarts`.

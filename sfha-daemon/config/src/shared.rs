@@ -243,27 +243,6 @@ impl Shared {
             }
         }
     }
-
-    /// The changes that a file with the content `self` needs, if the replicated state was `base` at the last
-    /// comparison and is `state` now. Changes of the state are applied; edits of the file to other keys are kept.
-    #[must_use]
-    pub fn follow(&self, base: &Self, state: &Self) -> Vec<Change> {
-        let mine = self.entries();
-        let mut changes = base.changes_to(state);
-        changes.retain_mut(|change| {
-            let file = mine.get(&change.key);
-            if let (Some(base), Some(file), Some(state)) = (&change.from, file, &change.to)
-                && file != base
-                && file != state
-                && let Some(both) = crate::merge::entries(&change.key, base, file, state)
-            {
-                change.to = Some(both);
-            }
-            change.from = file.cloned();
-            change.from != change.to
-        });
-        changes
-    }
 }
 
 impl Change {
