@@ -152,6 +152,14 @@ impl ConfigSync {
             if let Some(wanted) = &plan.wanted {
                 let services = wanted.services.iter().map(|(name, managed)| (name, &managed.service));
                 ocf::check_changed(&state.services, services).await?;
+                let command =
+                    Command::Configure { revision: state.revision, configured: Box::new(wanted.into()) };
+                if dry_run
+                    && let Err(failure) = ClusterState::clone(&state).apply(&command)
+                    && failure.code != ErrorCode::AlreadySo
+                {
+                    return Err(failure);
+                }
             }
             if !dry_run {
                 match self.carry_out(&plan, &state).await {

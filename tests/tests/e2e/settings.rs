@@ -53,7 +53,7 @@ fn a_running_service_is_changed_exported_and_applied_again() {
     }
     let history = sh(2, "sfha --lang en history");
     assert!(
-        history.lines().any(|it| it.contains("start_timeout") && it.contains("root on node3"))
+        history.lines().any(|it| it.contains("timeout") && it.contains("root on node3"))
             && !history.contains("hush"),
         "{history}"
     );
@@ -71,7 +71,10 @@ fn a_running_service_is_changed_exported_and_applied_again() {
 
     refused(cluster, 1, "service set app --replicate /srv/more", "on node1");
     refused(cluster, 0, "service set app --replicate /srv/none", "existing folder");
-    assert!(changes(cluster, 0, "service set app --replicate /srv/more --no-check"));
+    assert!(changes(cluster, 0, "service set app --replicate /srv/more"));
+    cluster.wait_in_step(&cluster.all(), MAX_WAIT).unwrap();
+    refused(cluster, 2, "apply /root/all.yml --dry-run", "cannot leave its volume");
+    assert!(changes(cluster, 0, "service set app --no-check"));
     let has_arrived = || cluster.node(1).sh("grep node1 /srv/more/origin").is_ok();
     wait_until("the new folder", 2 * MAX_WAIT, has_arrived).unwrap();
     wait_in_sync(cluster, &cluster.all()).unwrap();

@@ -195,7 +195,12 @@ fn differences(from: Option<&Value>, to: Option<&Value>, paint: Paint) -> String
     };
     let names: std::collections::BTreeSet<&String> = from.keys().chain(to.keys()).collect();
     let differ = names.into_iter().filter(|name| from.get(*name) != to.get(*name));
-    let one = |name: &String| format!("{name} {} {arrow} {}", plain(from.get(name)), plain(to.get(name)));
+    let one = |name: &String| {
+        let (from, to) = (from.get(name), to.get(name));
+        let inner = differences(from, to, paint);
+        let is_section = from.is_some_and(Value::is_object) && to.is_some_and(Value::is_object);
+        if is_section { format!("{name} ({inner})") } else { format!("{name} {inner}") }
+    };
     differ.map(one).collect::<Vec<_>>().join(", ")
 }
 
@@ -203,6 +208,7 @@ fn plain(value: Option<&Value>) -> String {
     match value {
         None => "-".to_owned(),
         Some(Value::String(text)) => text.clone(),
+        Some(section @ Value::Object(_)) => format!("({})", facts(section)),
         Some(other) => other.to_string(),
     }
 }

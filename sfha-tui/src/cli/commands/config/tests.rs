@@ -36,6 +36,12 @@ fn a_difference_shows_what_is_added_removed_and_changed() {
             PLAIN.mark(Tone::Plain)
         )
     );
+    let from = json!({"replicas": {"driver": "volume", "size": "1G"}});
+    let to = json!({"replicas": {"driver": "volume", "size": "2G"}, "healthcheck": {"target": "h:1"}});
+    assert_eq!(
+        differences(Some(&from), Some(&to), PLAIN),
+        "healthcheck - → (target h:1), replicas (size 1G → 2G)"
+    );
     let nothing = Reloaded { schema: 1, dry_run: false, changes: Vec::new(), warnings: Vec::new() };
     assert!(reloaded(&nothing, PLAIN).contains("Rien à changer"));
 }
