@@ -12,6 +12,7 @@ use tracing::info;
 
 use super::Project;
 use super::plan::{Need, Until};
+use crate::io::cgroups;
 use crate::io::docker::{self, Container, Health};
 
 /// As in Docker: the pause before a restart doubles, and begins anew after a run of this length.
@@ -121,7 +122,8 @@ impl Watched {
     pub fn problem(&self) -> Option<ContainerProblem> {
         let restarting =
             self.ending_since.filter(|_| !self.is_stable()).map(|_| ContainerProblem::Restarting);
-        restarting.or(self.unhealthy_since.map(|_| ContainerProblem::Unhealthy)).filter(|_| !self.is_done())
+        let is_unhealthy = self.unhealthy_since.is_some() || cgroups::is_frozen(self.container.state.pid);
+        restarting.or(is_unhealthy.then_some(ContainerProblem::Unhealthy)).filter(|_| !self.is_done())
     }
 
     pub async fn meets(&mut self, need: Need<'_>) -> bool {
