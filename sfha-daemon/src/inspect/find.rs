@@ -25,6 +25,9 @@ use ports::Ports;
 /// A project without containers is found one level below these.
 const PROJECT_ROOTS: [&str; 2] = ["/srv", "/opt"];
 
+/// A folder below these in which a unit works is taken for its own.
+const APPLICATION_ROOTS: [&str; 3] = ["/srv", "/opt", "/var/www"];
+
 /// What these have in `/var/lib` is temporary, or belongs to the package.
 const WITHOUT_DATA: [&str; 6] = ["apache2", "haproxy", "httpd", "nginx", "unbound", "varnish"];
 
@@ -146,6 +149,12 @@ fn data_of(unit: &Listed, var_lib: &Path) -> Vec<String> {
         }));
     }
     folders.retain(|it| !WITHOUT_DATA.contains(&it.as_str()));
+    let is_own = |it: &&String| {
+        Path::new(it)
+            .parent()
+            .is_some_and(|above| APPLICATION_ROOTS.iter().any(|root| above.starts_with(root)))
+    };
+    folders.extend(unit.work_folders.iter().filter(is_own).cloned());
     let real = folders.iter().flat_map(|it| fs::canonicalize(var_lib.join(it))).filter(|it| it.is_dir());
     let mut real: Vec<_> = real.collect();
     real.sort();

@@ -96,8 +96,7 @@ pub async fn read(subject: &Subject, range: &Range) -> Result<ServiceLog> {
     let database = sfha_drivers::logs(unit).unwrap_or_default();
     let mut units: Vec<String> = subject.service.units().cloned().collect();
     units.extend(systemd.triggered(unit).await?);
-    let journal = journal::read(&[units.clone(), helpers(subject)].concat(), range.start_of(JOURNAL))
-        .context("journalctl")?;
+    let journal = journal::read(&units, &helpers(subject), range.start_of(JOURNAL)).context("journalctl")?;
     let mut sources = BTreeMap::from([(JOURNAL.to_owned(), journal)]);
     for (index, log) in database.files.iter().enumerate() {
         let key = format!("file{index}");

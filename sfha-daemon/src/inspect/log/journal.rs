@@ -9,30 +9,33 @@ use jiff::Timestamp;
 use super::{Entry, MAX_LINES, Start};
 use crate::io::lines;
 
-pub fn read(units: &[String], start: Start<'_>) -> Result<Vec<Entry>> {
+/// That systemd has started or stopped one of the `helpers` is left out.
+pub fn read(units: &[String], helpers: &[String], start: Start<'_>) -> Result<Vec<Entry>> {
     let mut command = Command::new("journalctl");
     command.args([
         "--quiet",
         "--output=export",
-        "--output-fields=MESSAGE,SYSLOG_IDENTIFIER,_COMM,_LINE_BREAK",
+        "--output-fields=MESSAGE,SYSLOG_IDENTIFIER,_COMM,_LINE_BREAK,UNIT,PRIORITY",
     ]);
-    command.args(units.iter().map(|unit| format!("--unit={unit}")));
+    command.args(units.iter().chain(helpers).map(|unit| format!("--unit={unit}")));
     match start {
         Start::After(cursor) => command.arg(format!("--after-cursor={cursor}")),
-        // Forwards, journalctl counts the lines before it looks at their times.
-        Start::Last { lines, until } => command
-            .args(["--reverse", &format!("--lines={lines}")])
+        Start::Last { until, .. } => command
+            .arg("--reverse")
             .args(until.map(|it| format!("--until=@{:.6}", it.as_duration().as_secs_f64()))),
     };
     let mut child = command.stdin(Stdio::null()).stdout(Stdio::piped()).stderr(Stdio::null()).spawn()?;
     let mut output = BufReader::new(child.stdout.take().context("no output")?);
-    let mut pieces: Vec<Piece> = std::iter::from_fn(|| next(&mut output)).take(MAX_LINES).collect();
+    let most = if let Start::Last { lines, .. } = start { lines } else { MAX_LINES };
+    let is_wanted = |it: &Piece| it.is_warning || !helpers.contains(&it.about);
+    let mut pieces: Vec<Piece> =
+        std::iter::from_fn(|| next(&mut output)).filter(is_wanted).take(most).collect();
     // This ends a journalctl that has more.
     drop(output);
     let status = child.wait()?;
     let has_failed = !status.success() && pieces.is_empty();
     match start {
-        Start::After(_) if has_failed => return read(units, Start::UNKNOWN),
+        Start::After(_) if has_failed => return read(units, helpers, Start::UNKNOWN),
         Start::Last { .. } if has_failed => bail!(status),
         Start::After(_) => {}
         Start::Last { .. } => pieces.reverse(),
@@ -48,6 +51,9 @@ pub fn read(units: &[String], start: Start<'_>) -> Result<Vec<Entry>> {
 struct Piece {
     entry: Entry,
     goes_on: bool,
+    /// The unit that a message of systemd is about.
+    about: String,
+    is_warning: bool,
 }
 
 /// Reads the Journal Export Format.
@@ -72,6 +78,8 @@ fn next(input: &mut impl BufRead) -> Option<Piece> {
             "MESSAGE" => piece.entry.text = value,
             "SYSLOG_IDENTIFIER" => piece.entry.program = value,
             "_COMM" if piece.entry.program.is_empty() => piece.entry.program = value,
+            "UNIT" => piece.about = value,
+            "PRIORITY" => piece.is_warning = value.parse().is_ok_and(|it: i32| it <= libc::LOG_WARNING),
             "_LINE_BREAK" => piece.goes_on = value == "line-max",
             _ => {}
         }

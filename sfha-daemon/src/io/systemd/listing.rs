@@ -14,6 +14,8 @@ pub struct Listed {
     pub group: String,
     /// `StateDirectory=`, below `/var/lib`.
     pub state_folders: Vec<String>,
+    /// `WorkingDirectory=` and `ReadWritePaths=`.
+    pub work_folders: Vec<String>,
 }
 
 impl Systemd {
@@ -31,11 +33,15 @@ impl Systemd {
                 let it = self.properties(&unit).await?;
                 if !it.transient {
                     let known_as = [it.names, it.triggered_by].concat();
+                    let paths = it.read_write_paths.iter().chain([&it.working_directory]);
+                    let work_folders =
+                        paths.map(|path| path.trim_start_matches(['-', '+', '!']).to_owned()).collect();
                     all.push(Listed {
                         unit,
                         known_as,
                         group: it.control_group,
                         state_folders: it.state_directory,
+                        work_folders,
                     });
                 }
             }

@@ -63,6 +63,10 @@ pub(super) struct Properties {
     pub state_directory: Vec<String>,
     #[serde(with = "as_variant")]
     pub transient: bool,
+    #[serde(with = "as_variant")]
+    pub working_directory: String,
+    #[serde(with = "as_variant")]
+    pub read_write_paths: Vec<String>,
 }
 
 impl Systemd {
