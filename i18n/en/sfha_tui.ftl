@@ -582,6 +582,9 @@ error-invalid-parameter = Invalid value for “{ $parameter }”{ $value ->
         [local-data] --local-data is only for a Compose project, such as compose:/srv/wiki.
         [project-docker] Docker does not answer.
         [project-image] this node lacks the image. Run first: docker compose pull; docker compose build
+        [project-other-name] the project was started under this name, which its volumes have. Add to its .env: COMPOSE_PROJECT_NAME={ $value }
+        [project-other-files] the project was started from other files than sfha would read. Add to its .env: COMPOSE_FILE={ $value }
+        [project-other-variables] sfha only reads the project's .env. Copy the variables of this file into it.
         [project-slow] Compose takes too long to read the project.
         [project-path] give the absolute path of the project's folder, such as compose:/srv/wiki.
         [replicated-unit] write postgresql:15/main (version 15 or later) or redis:default. Your own driver needs a .service unit, and no standby unit.

@@ -598,6 +598,9 @@ error-invalid-parameter = Valeur refusée pour « { $parameter } »{ $value ->
         [local-data] --local-data ne concerne qu’un projet Compose, par exemple compose:/srv/wiki.
         [project-docker] Docker ne répond pas.
         [project-image] image absente de ce nœud. Lancez d’abord : docker compose pull; docker compose build
+        [project-other-name] le projet a été lancé sous ce nom, que portent ses volumes. Ajoutez à son .env : COMPOSE_PROJECT_NAME={ $value }
+        [project-other-files] le projet a été lancé avec d’autres fichiers que ceux par défaut. Ajoutez à son .env : COMPOSE_FILE={ $value }
+        [project-other-variables] sfha ne lit que le .env du projet. Copiez-y les variables de ce fichier.
         [project-slow] Compose met trop de temps à lire le projet.
         [project-path] indiquez le chemin absolu du dossier du projet, par exemple compose:/srv/wiki.
         [replicated-unit] écrivez postgresql:15/main (version 15 ou ultérieure) ou redis:default. Un pilote personnalisé exige une unité .service, sans unité secondaire.

@@ -36,6 +36,7 @@ mod mounts;
 mod namesakes;
 mod notes;
 mod obstacles;
+mod options;
 pub(crate) mod outline;
 mod plan;
 mod readiness;
@@ -86,9 +87,10 @@ impl Project {
     /// Whether it can be added on this node. Returns what it writes to that stays on one node.
     ///
     /// # Errors
-    /// `invalid-parameter`: Compose cannot read it. `project-name-taken`.
+    /// `invalid-parameter`: Compose cannot read it, or it was started with options. `project-name-taken`.
     pub async fn check(&self) -> Result<Vec<String>, Failure> {
         let model = self.checked_model().await?;
+        self.check_options(&model).await?;
         match self.namesakes(&model).await {
             Ok(Namesakes::Clash(other)) => {
                 Err(Failure::new(ErrorCode::ProjectNameTaken).with("name", model.name()).with("path", other))

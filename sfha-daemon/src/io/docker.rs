@@ -126,7 +126,7 @@ struct Config {
 }
 
 impl Container {
-    fn label(&self, name: &str) -> &str {
+    pub fn label(&self, name: &str) -> &str {
         self.config.labels.get(name).map_or("", String::as_str)
     }
 

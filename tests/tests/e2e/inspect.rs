@@ -13,12 +13,14 @@ use crate::containers::prepared;
 
 /// The unit and the containers print what is appended to their file in `/root`.
 const SERVICES: &str = r#"
-touch /root/shop /root/wiki /root/terminal; mkdir /opt/idle
+touch /root/shop /root/wiki /root/terminal; mkdir /opt/idle /srv/shop
 echo DB_PASS=hush-of-shop >/etc/default/shop
 cat >/etc/systemd/system/shop.service <<END
 [Service]
 EnvironmentFile=/etc/default/shop
 StateDirectory=shop
+WorkingDirectory=/srv/shop
+ReadWritePaths=/srv /tmp
 ExecStart=sh -c 'setpriv --reuid=nobody busybox httpd -p 127.0.0.1:8181 -h /srv; exec tail -n0 -f /root/shop'
 END
 cat >/srv/wiki/compose.yaml <<END
@@ -35,7 +37,8 @@ services:
 volumes: {files: {}}
 END
 echo 'services: {a: {image: a, ports: ["82:80"], volumes: ["./data:/data"]}}' >/opt/idle/docker-compose.yml
-systemctl start shop redis-server; cd /srv/wiki; docker-compose up -d
+systemctl start shop redis-server; cd /srv/wiki; cp compose.yaml prod.yaml; echo A=b >prod.env
+docker-compose -p prod -f prod.yaml --env-file prod.env up -d
 "#;
 
 fn call<T: DeserializeOwned>(cluster: &Cluster, node: usize, method: &str, params: Value) -> T {
@@ -105,11 +108,11 @@ fn services_are_found_and_their_logs_are_read_from_another_node() {
     (0..2).for_each(|node| database::install(cluster.node(node), "").unwrap());
     holder.sh(SERVICES).unwrap();
     let expected = [
-        "compose:/srv/wiki true [8080] false Some(http://127.0.0.1:8080/) [wiki_files]",
+        "compose:/srv/wiki true [8080] false Some(http://127.0.0.1:8080/) [prod_files]",
         "compose:/opt/idle false [82] false None [/opt/idle/data]",
         "postgresql:15/main true [5432] false None []",
         "redis:default true [6379] true None []",
-        "shop.service true [8181] true Some(tcp:127.0.0.1:8181) [/var/lib/shop]",
+        "shop.service true [8181] true Some(tcp:127.0.0.1:8181) [/srv/shop, /var/lib/shop]",
     ];
     assert_eq!(found(cluster), expected);
     cluster.lab().client().exec_ok(&["ip", "addr", "add", "10.77.0.240/24", "dev", "eth0"]).unwrap();
@@ -118,11 +121,21 @@ fn services_are_found_and_their_logs_are_read_from_another_node() {
     cluster.sfha(0, &["vip", "add", "inner", &mesh_address.unwrap()]).unwrap().ok().unwrap();
 
     add(cluster, "shop", "shop --only node1");
+    for (option, remedy) in [
+        ("--project-name", "COMPOSE_PROJECT_NAME=prod"),
+        ("--file", "COMPOSE_FILE=prod.yaml"),
+        ("--env-file", "A=b"),
+    ] {
+        let said = holder.sh("! sfha service add wiki compose:/srv/wiki --local-data --yes 2>&1").unwrap();
+        assert!(said.contains(option), "{said}");
+        holder.sh(&format!("echo {remedy} >>/srv/wiki/.env")).unwrap();
+    }
     add(cluster, "wiki", "compose:/srv/wiki --only node1 --local-data");
     add(cluster, "db", "postgresql:15/main --only node1,node2");
     add(cluster, "cache", "redis-server --only node1");
     add(cluster, "agent", "ocf:heartbeat:Dummy --only node1");
     assert_eq!(found(cluster), expected[1..2]);
+    assert_eq!(holder.sh("/usr/bin/docker volume ls -q").unwrap(), "prod_files\n");
 
     let test = |resource| {
         call::<Value>(
@@ -137,6 +150,7 @@ fn services_are_found_and_their_logs_are_read_from_another_node() {
 
     let has_source = |name, source: &str| log(cluster, name, None).lines.iter().any(|it| it.source == source);
     assert!(has_source("wiki", "sfhad") && has_source("db", "postgres") && has_source("agent", "systemd"));
+    assert!(!format!("{:?}", log(cluster, "db", None)).contains("Started sfha-driver"));
     for (name, file) in [("shop", "shop"), ("wiki", "wiki"), ("wiki", "terminal")] {
         check_output(cluster, name, file);
     }
@@ -180,6 +194,12 @@ fn check_failures(cluster: &Cluster) {
     let containers: Vec<_> =
         inspect("wiki").containers.into_iter().map(|it| (it.service, it.state)).collect();
     assert_eq!(containers, ["terminal", "web"].map(|it| (it.to_owned(), ContainerState::Running)));
+
+    for (verb, problems) in [("pause", 1), ("unpause", 0)] {
+        cluster.node(0).sh(&format!("/usr/bin/docker {verb} prod_web_1")).unwrap();
+        let shown = || Some(cluster.look(1)?.services.iter().flat_map(|it| &it.container_problems).count());
+        wait_until(verb, MAX_WAIT, || shown() == Some(problems)).unwrap();
+    }
 
     assert_eq!(inspect("shop"), Inspected::default());
     cluster.signal(0, "shop", UnixSignal::SIGKILL).unwrap();

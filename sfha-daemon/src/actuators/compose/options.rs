@@ -1,0 +1,68 @@
+//! Projects that were started with `-p`, `-f` or `--env-file`. sfha passes none of these, and would run them on other
+//! volumes or with other settings.
+
+use std::collections::BTreeSet;
+use std::ffi::OsStr;
+use std::path::Path;
+
+use sfha_core::refusal::invalid;
+use sfha_proto::Failure;
+
+use super::model::Model;
+use super::{Project, inputs, mounts};
+use crate::io::docker::{self, Container};
+use crate::storage::files;
+
+impl Project {
+    /// Judges by the containers that run, or else by the newest one.
+    pub(super) async fn check_options(&self, model: &Model) -> Result<(), Failure> {
+        let mut all = docker::containers_of_all_projects().await.unwrap_or_default();
+        let (project, model) = (self.clone(), model.clone());
+        files::off_loop(move || {
+            let real = mounts::resolved(&project.folder);
+            all.retain(|it| it.folder() == project.folder || it.folder() == real);
+            if all.iter().any(|it| it.state.running) {
+                all.retain(|it| it.state.running);
+            } else {
+                all.truncate(1);
+            }
+            all.iter().filter(|it| !project.has_created(it)).try_for_each(|it| check(it, &model))
+        })
+        .await
+    }
+}
+
+fn check(container: &Container, model: &Model) -> Result<(), Failure> {
+    let (folder, variables) = (Path::new(container.folder()), &model.inputs.variables);
+    let name = container.label("com.docker.compose.project");
+    if name != model.name() {
+        return Err(invalid("--project-name", name, "project-other-name"));
+    }
+    let used = container.label("com.docker.compose.project.config_files").replace(',', ":");
+    if !used.is_empty() && !are_default(&used, variables.get("COMPOSE_FILE"), folder) {
+        return Err(invalid("--file", &used, "project-other-files"));
+    }
+    let used = container.label("com.docker.compose.project.environment_file");
+    let texts: Vec<_> = used.split(',').map(|file| inputs::content(&folder.join(file))).collect();
+    let wanted = inputs::variables(&String::from_utf8_lossy(&texts.join(&b'\n')));
+    if wanted.iter().any(|(name, value)| variables.get(name) != Some(value)) {
+        return Err(invalid("--env-file", used, "project-other-variables"));
+    }
+    Ok(())
+}
+
+/// Whether Compose reads the `used` files by itself. Version 1 records paths as they were typed, so only names count.
+fn are_default(used: &str, chosen: Option<&String>, folder: &Path) -> bool {
+    fn names(list: &str) -> BTreeSet<&OsStr> {
+        list.split(':').filter_map(|it| Path::new(it).file_name()).collect()
+    }
+    let files = inputs::project_files(folder);
+    let usual: BTreeSet<_> =
+        files.iter().filter(|it| inputs::is_usual(it)).filter_map(|it| it.file_name()).collect();
+    let overrides =
+        |names: &BTreeSet<&OsStr>| names.iter().any(|it| it.to_string_lossy().contains(".override."));
+    match (names(used), chosen) {
+        (used, Some(chosen)) => used == names(chosen),
+        (used, None) => used.is_subset(&usual) && overrides(&used) == overrides(&usual),
+    }
+}
