@@ -1,6 +1,6 @@
 //! Runs the dashboard: takes keys and reports, draws frames, carries out effects.
 
-use std::io;
+use std::io::{self, IsTerminal as _};
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
@@ -79,7 +79,8 @@ pub async fn run(source: Source, look: Look) -> Result<End, Problem> {
     tokio::select! {
         () = jobs.finish() => {}
         _ = signals.interrupt.recv() => {}
-        _ = signals.terminate.recv() => {}
+        // logind sends it together with the hang-up.
+        _ = signals.terminate.recv(), if io::stdout().is_terminal() => {}
     }
     feed.abort();
     end.map_err(|error| Problem::program("terminal", &error))

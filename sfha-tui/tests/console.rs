@@ -250,6 +250,7 @@ fn a_terminal_that_goes_away_ends_it() {
         assert!(Instant::now() < end, "it did not end");
         std::thread::sleep(Duration::from_millis(10));
     }
+    assert!(matches!(child.wait().unwrap().code(), Some(0 | 1)), "it has panicked");
 }
 
 #[test]

@@ -1,6 +1,7 @@
 //! Sets the terminal up, and always restores it: at the end, on a panic, on a signal, on Ctrl-Z.
 
 use std::io::{self, Stdout, Write};
+use std::mem::ManuallyDrop;
 use std::sync::Once;
 use std::sync::atomic::{AtomicBool, Ordering};
 
@@ -26,7 +27,8 @@ const INPUT_OFF: &str = "\x1b[?2004l\x1b[?1006l\x1b[?1000l";
 static IS_SET_UP: AtomicBool = AtomicBool::new(false);
 
 pub struct Screen {
-    terminal: Terminal<CrosstermBackend<Stdout>>,
+    /// Never dropped: ratatui would panic if the terminal is gone, and end the jobs that are still running.
+    terminal: ManuallyDrop<Terminal<CrosstermBackend<Stdout>>>,
 }
 
 impl Screen {
@@ -42,7 +44,7 @@ impl Screen {
         });
         set_up()?;
         match Terminal::new(CrosstermBackend::new(io::stdout())) {
-            Ok(terminal) => Ok(Self { terminal }),
+            Ok(terminal) => Ok(Self { terminal: ManuallyDrop::new(terminal) }),
             Err(error) => {
                 restore();
                 Err(error)
@@ -63,7 +65,7 @@ impl Screen {
         // `Terminal::clear` would ask the terminal for the position of the cursor, and the thread that reads keys may
         // take the answer.
         io::stdout().execute(Clear(ClearType::All))?;
-        self.terminal = Terminal::new(CrosstermBackend::new(io::stdout()))?;
+        *self.terminal = Terminal::new(CrosstermBackend::new(io::stdout()))?;
         Ok(())
     }
 
