@@ -2552,6 +2552,7 @@ hint-database-port = Only for a database that is not in the cluster yet, such as
 field-file = File
 hint-file = A full path on this node.
 wrong-check = Expected a URL with http:// or https://, or tcp:HOST:PORT.
+wrong-masked = A part of this URL is hidden. Clear the field with Ctrl-U, and type all of it.
 wrong-number = Expected a whole number.
 wrong-path = A full path starts with /.
 wrong-names = Choose from these, with commas: { $names }

@@ -2566,6 +2566,7 @@ hint-database-port = Seulement pour une base pas encore ajoutée, par exemple 54
 field-file = Fichier
 hint-file = Un chemin complet sur ce nœud.
 wrong-check = Saisissez une URL en http:// ou https://, ou tcp:HÔTE:PORT.
+wrong-masked = Une partie de cette URL est masquée. Videz le champ avec Ctrl-U et saisissez-la en entier.
 wrong-number = Saisissez un nombre entier.
 wrong-path = Un chemin complet commence par /.
 wrong-names = Choisissez parmi ces noms, avec des virgules : { $names }

@@ -78,6 +78,9 @@ pub(super) fn validate(app: &App, field: &Field) -> Result<(), Complaint> {
         Name::Unit | Name::StandbyUnit if !value.contains(':') && value.contains([' ', '/']) => {
             Err(Complaint(t!("wrong-unit")))
         }
+        // As the daemon reports it, a URL has its secrets masked.
+        Name::Check if !field.touched() => Ok(()),
+        Name::Check if value.contains('…') => Err(Complaint(t!("wrong-masked"))),
         Name::Check => ensure(sfha_config::settings::probe(&value).is_ok(), t!("wrong-check")),
         Name::Prefer | Name::Only | Name::Async => {
             known(&value, status.iter().flat_map(|it| &it.nodes).map(|node| node.name.clone()))

@@ -292,3 +292,11 @@ fn the_menu_is_searched_without_accents_and_turned_by_groups() {
     }
     assert_shows(&demo("w/xyz<enter>"), "Aucune action");
 }
+
+#[test]
+fn a_masked_url_does_not_block_other_changes() {
+    let mut stage = demo("3/nginx<enter>e<tab>http://127.0.0.1/?token=hush<plan><yes><1s><esc>e");
+    assert!(!stage.screen(80, 24).contains("hush"));
+    stage.press("<tab><tab><tab>node3<plan>");
+    assert_eq!(confirmed(&mut stage).len(), 1);
+}

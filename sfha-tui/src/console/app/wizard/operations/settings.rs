@@ -104,7 +104,7 @@ fn service_fields(app: &App, target: Option<&str>) -> Vec<Field> {
                 .filled(it)
                 .optional()
         }),
-        now.local_data.map(|it| {
+        now.local_data.filter(|_| now.folders.is_none()).map(|it| {
             switch(
                 Name::LocalData,
                 t!("field-data"),
