@@ -223,6 +223,7 @@ concern-health = { $nodes ->
         [no-value] Health check { $name } is failing.
        *[other] Health check { $name } is failing on { $nodes }.
     }
+concern-health-pending = Health check { $name } does not pass yet: { $why }.
 concern-fencing = Fencing pending: { $names }.
 unconfigured = This node is not in a cluster.
 unconfigured-next =

@@ -228,6 +228,7 @@ concern-health = { $nodes ->
         [no-value] Contrôle de santé { $name } en échec.
        *[other] Contrôle de santé { $name } en échec sur { $nodes }.
     }
+concern-health-pending = Le contrôle de santé { $name } ne réussit pas encore : { $why }.
 concern-fencing = Fencing en attente : { $names }.
 unconfigured = Ce nœud n’appartient à aucun cluster.
 unconfigured-next =

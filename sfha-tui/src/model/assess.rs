@@ -339,6 +339,14 @@ fn others(status: &ClusterStatus, found: &mut Vec<Concern>) {
             about: About::Check(check.name.clone()),
         });
     }
+    // During the grace after a start, which can last minutes.
+    for check in status.health.iter().filter(|check| check.healthy.is_none() && check.service.is_some()) {
+        if let Some(error) = &check.last_error {
+            let text =
+                t!("concern-health-pending", name = check.name.as_str(), why = words::check_error(error));
+            push(found, &About::Check(check.name.clone()), Tone::Warn, text);
+        }
+    }
     if status.config_file == Some(FileState::Invalid) {
         push(found, &About::Cluster, Tone::Warn, t!("concern-config", node = status.node.as_str()));
     }

@@ -7,6 +7,7 @@ use sfha_core::{Command, Event, UnitState};
 
 use super::*;
 use crate::model::assess;
+use crate::text::words::{self, Tone};
 
 /// Whether the screens have red, whether there is an incident, and whether monitoring reports it as critical.
 fn judged(mut service: Value) -> (bool, bool, bool) {
@@ -71,4 +72,12 @@ fn the_cluster_reports_a_retry_until_it_gives_up() {
         stage.wait_half();
         super::incident::assert_shows(&stage, &[outlook]);
     }
+}
+
+#[test]
+fn a_check_that_fails_during_its_grace_is_a_warning() {
+    let mut status = stage::small().status();
+    (status.health[0].healthy, status.health[0].last_error) = (None, Some("refused".into()));
+    let found = Vec::from_iter(assess::concerns(&status).iter().map(|it| (it.tone, it.is_critical)));
+    assert_eq!(found, [(Tone::Warn, false)]);
 }

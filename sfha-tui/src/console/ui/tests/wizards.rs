@@ -1,6 +1,6 @@
 //! What the wizards ask of the daemon.
 
-use serde_json::json;
+use serde_json::{from_value, json};
 use sfha_proto::inspect::{Candidate, Found};
 use sfha_proto::message::method;
 use sfha_proto::status::{ClusterStatus, QuorumDevice, ServiceState};
@@ -140,7 +140,11 @@ fn all_is_ok_only_once_the_check_passes_and_the_copies_are_in_sync() {
     let mut stage = demo("p<plan><yes><2s>");
     assert_shows(&stage, "● Tout va bien.");
     let healthy = stage.app.feed.status.clone().unwrap();
-    let changes: [fn(&mut ClusterStatus); 4] = [
+    let changes: [fn(&mut ClusterStatus); 5] = [
+        |status| {
+            status.services[0].not_ready =
+                from_value(json!([{"node": "node3", "reason": "no-docker"}])).unwrap()
+        },
         |status| (status.services[0].state, status.services[0].retrying) = (ServiceState::Failed, true),
         |status| status.health.iter_mut().for_each(|check| check.healthy = None),
         |status| status.services[0].in_sync = Some(Vec::new()),
@@ -262,7 +266,7 @@ fn what_exists_can_be_removed() {
     assert_shows(&demo("<do:Revoke>"), "Aucun jeton");
     assert_shows(&demo("2n<plan><yes><esc><do:Revoke><plan><yes>"), "révoqué");
     let mut stage = edited(|status| {
-        status.quorum.device = serde_json::from_value::<QuorumDevice>(json!({"host": "witness"})).ok();
+        status.quorum.device = from_value::<QuorumDevice>(json!({"host": "witness"})).ok();
         status.services[2].copies[0].kept = Some(vec!["/snapshots/kept-1".to_owned()]);
     });
     stage.press("<do:DeviceRemove><yes><esc><do:VolumeForget><plan>wiki<yes>");

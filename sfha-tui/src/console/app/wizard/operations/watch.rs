@@ -1,5 +1,6 @@
 //! Follows a resource after a change, up to "All OK".
 
+use sfha_proto::readiness::Obstacle;
 use sfha_proto::status::{HealthStatus, ServiceState};
 
 use super::*;
@@ -32,8 +33,11 @@ pub fn resource(app: &App, name: &str) -> Vec<Sentence> {
     }));
     // Until it runs, the warnings only say that no node is ready.
     let is_starting = service.is_some_and(|it| it.state != ServiceState::Active);
+    let hindered =
+        words::readiness::hindered(status.readiness().filter(|it| it.name == name && !is_starting));
+    lines.extend(hindered.iter().filter(|it| *it.reason != Obstacle::NotInSync).map(|it| it.advice()));
     for concern in assess::concerns(status).into_iter().filter(|it| !is_starting || it.tone == Tone::Bad) {
-        if lines.iter().all(|(_, text)| *text != concern.text) {
+        if lines.iter().all(|(_, text)| !text.starts_with(&concern.text)) {
             lines.push((concern.tone, concern.text));
         }
     }
