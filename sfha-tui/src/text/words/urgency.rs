@@ -74,6 +74,9 @@ fn of_vip(vip: &VipStatus, status: &ClusterStatus, depth: usize) -> Prospect {
     match (vip.state, &vip.waits_for) {
         _ if is_cut_off(status) => Prospect::NeedsOperator,
         (VipState::Failed | VipState::Conflict, _) => Prospect::NeedsOperator,
+        (VipState::Stopped, _) if depth > 0 && goes_with_coming_copy(&vip.name, status, depth - 1) => {
+            Prospect::Coming
+        }
         (VipState::Stopped, _) => without_node(&vip.name, status),
         (_, Some(waits)) => of_wait(waits, status, depth),
         (VipState::Acquiring, None) => Prospect::coming_if(!status.maintenance),
@@ -102,6 +105,16 @@ fn of_wait(waits: &WaitsFor, status: &ClusterStatus, depth: usize) -> Prospect {
         WaitCause::Dependency | WaitCause::Maintenance | WaitCause::FailureExpiry => Prospect::NeedsOperator,
         _ => Prospect::Coming,
     }
+}
+
+/// The VIP of a replicated service has no node until a copy is ready.
+fn goes_with_coming_copy(vip: &str, status: &ClusterStatus, depth: usize) -> bool {
+    let goes_with = |service: &&ServiceStatus| {
+        status.constraints.iter().any(|it| matches!(it, ConstraintStatus::Colocation { resource, with } if *resource == service.name && with == vip))
+    };
+    let mut replicated =
+        status.services.iter().filter(|it| it.in_sync.is_some() && it.state == ServiceState::Stopped);
+    replicated.find(goes_with).is_some_and(|it| of_service(it, status, depth) == Prospect::Coming)
 }
 
 /// A resource without a node is down on purpose if it goes with a service that is.

@@ -81,3 +81,16 @@ fn a_check_that_fails_during_its_grace_is_a_warning() {
     let found = Vec::from_iter(assess::concerns(&status).iter().map(|it| (it.tone, it.is_critical)));
     assert_eq!(found, [(Tone::Warn, false)]);
 }
+
+#[test]
+fn the_vip_of_a_database_is_red_only_if_no_copy_is_coming() {
+    for (copy, tone) in [("starting", Tone::Warn), ("failed", Tone::Bad)] {
+        let mut status = stage::small().status();
+        status.vips[0].state = sfha_proto::status::VipState::Stopped;
+        let database = &mut status.services[1];
+        database.state = "stopped".into();
+        database.waits_for = from_value(json!({"code": "current-copy", "name": "node1"})).unwrap();
+        database.copies.iter_mut().for_each(|it| it.state = copy.into());
+        assert_eq!(words::vip(&status.vips[0], &status).0, tone);
+    }
+}
