@@ -2254,6 +2254,7 @@ menu-cluster = Cluster
 key-protect = protect
 key-submit = review
 key-edit = edit
+key-restart = (re)start
 key-next-group = next group
 stage-form = Input
 stage-review = Review

@@ -2268,6 +2268,7 @@ menu-cluster = Cluster
 key-protect = protéger
 key-submit = vérifier
 key-edit = modifier
+key-restart = (re)démarrer
 key-next-group = groupe suivant
 stage-form = Saisie
 stage-review = Vérification

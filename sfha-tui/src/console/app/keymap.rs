@@ -148,7 +148,7 @@ pub const BINDINGS: &[Binding] = &[
         &[Overview, Resources, Over, Service],
         [ch('c')],
         Msg::Begin(Kind::ServiceCleanup),
-        5,
+        8,
         t!("key-cleanup")
     ),
     bind!(SELECTIONS, [ch('s')], Msg::Begin(Kind::Standby), 4, t!("key-standby")),
@@ -178,6 +178,7 @@ pub const BINDINGS: &[Binding] = &[
     bind!(&[Service], [key(KeyCode::Down), ch('j')], Msg::Move(1)),
     bind!(&[Service], [key(KeyCode::Left), ch('h')], Msg::Sideways(-1)),
     bind!(&[Service], [key(KeyCode::Right), ch('l')], Msg::Sideways(1), 1, t!("key-sideways")),
+    bind!(&[Overview, Resources, Service], [ch('r')], Msg::Begin(Kind::ServiceRestart), 5, t!("key-restart")),
     bind!(&[Service], [ch('x')], Msg::Pane, 8, t!("key-zoom")),
     bind!(&[Service], [ch('n')], Msg::LogNode, 7, t!("key-log-node")),
     bind!(&[Service], [ch('z'), ch('u')], Msg::Undo),

@@ -26,6 +26,16 @@ impl App {
     pub fn for_selection(&self, kind: Kind) -> Kind {
         let is_check = matches!(self.nav.selected(), Some(Item::Check(_)));
         match (kind, self.subject()) {
+            (Kind::ServiceRestart, Some(Item::Service(name)))
+                if self
+                    .feed
+                    .status
+                    .iter()
+                    .flat_map(|it| &it.services)
+                    .any(|it| it.name == name && it.stopped) =>
+            {
+                Kind::ServiceStart
+            }
             (Kind::Remove, _) if is_check => Kind::CheckRemove,
             (Kind::ServiceSet, _) if is_check => Kind::CheckSet,
             (Kind::ServiceSet, Some(Item::Vip(_))) => Kind::VipSet,

@@ -284,12 +284,14 @@ fn the_demo_writes_no_file_on_this_machine() {
 }
 
 #[test]
-fn the_menu_is_searched_without_accents_and_turned_by_groups() {
+fn an_operation_is_reached_by_search_group_or_key() {
     for (keys, kind) in [
         ("w/PROTEG", Kind::Protect),
         ("w/site noeud", Kind::Site),
         ("w/doctor", Kind::Doctor),
         ("w<right>", Kind::VipAdd),
+        ("3/nginx<enter>r", Kind::ServiceRestart),
+        ("3/nginx<enter><do:ServiceStop><plan><yes><2s>r", Kind::ServiceStart),
         ("w<left>", Kind::Maintenance),
     ] {
         assert_eq!(demo(&format!("{keys}<enter>")).app.wizards.open.map(|it| it.kind), Some(kind), "{keys}");
