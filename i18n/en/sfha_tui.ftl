@@ -1407,7 +1407,7 @@ not-ready-remedy = { $reason ->
         [local-data] Replicate that data (--replicate, or “replicas.folders”), or put it on shared storage. If each node is meant to have its own, set “local_data: true” in config.yml.
         [not-in-sync] If it does not catch up, see its log there.
         [replay-late] If this lasts, look for a long query or a paused replay there.
-        [other-settings] Use the same on all nodes (PostgreSQL: pg_hba.conf, pg_ident.conf), then reload.
+        [other-settings] Use the same on all nodes (PostgreSQL: pg_hba.conf, pg_ident.conf; a volume: the UIDs), then reload.
         [too-few-nodes] It takes three nodes, and more copies in sync than min_copies.
         [check-pending] Details: sfha health
         [no-interface] Check the interface and its address, or change “interface” in config.yml.

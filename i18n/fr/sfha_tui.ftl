@@ -1420,7 +1420,7 @@ not-ready-remedy = { $reason ->
         [local-data] Répliquez ces données (--replicate, ou replicas.folders), ou placez-les sur un stockage partagé. Si chaque nœud doit avoir les siennes, mettez local_data à true dans config.yml.
         [not-in-sync] Si le retard persiste, consultez son journal sur ce nœud.
         [replay-late] Si cela dure, cherchez sur ce nœud une requête longue ou un rejeu suspendu.
-        [other-settings] Alignez-les sur tous les nœuds (PostgreSQL : pg_hba.conf, pg_ident.conf), puis rechargez.
+        [other-settings] Alignez-les sur tous les nœuds (PostgreSQL : pg_hba.conf, pg_ident.conf ; volume : les UID), puis rechargez.
         [too-few-nodes] Il faut trois nœuds, et plus de copies à jour que min_copies.
         [check-pending] Détails : sfha health
         [no-interface] Vérifiez l’interface et son adresse, ou modifiez « interface » dans config.yml.

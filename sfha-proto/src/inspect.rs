@@ -45,7 +45,7 @@ pub struct LogParams {
     pub name: String,
     /// Default: the node that runs it, or that last did or tried to.
     pub node: Option<String>,
-    /// At most this many of the last lines; default: 200.
+    /// Without a cursor, at most this many of the last lines; default: 200.
     pub lines: Option<u32>,
     /// The `cursor` of an earlier result: only what came since. That of another node is ignored.
     pub after: Option<String>,

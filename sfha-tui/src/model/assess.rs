@@ -389,6 +389,7 @@ fn next_failure(status: &ClusterStatus, found: &mut Vec<Concern>) {
             | Obstacle::Disk
             | Obstacle::ReplayLate
             | Obstacle::NotInSync => false,
+            Obstacle::NoDocker | Obstacle::NoUnit if has_volume_there(status, &hindered) => true,
             // A node that only votes lacks units and interfaces on purpose.
             _ => hindered.resources.iter().any(|name| at_risk.contains(name)),
         };
@@ -405,6 +406,14 @@ fn next_failure(status: &ClusterStatus, found: &mut Vec<Concern>) {
         };
         push(found, &About::Mesh, Tone::Warn, text);
     }
+}
+
+/// A node that keeps a copy of the files is meant to run the service, too.
+fn has_volume_there(status: &ClusterStatus, hindered: &words::readiness::Hindered<'_>) -> bool {
+    let services = status.services.iter().filter(|it| hindered.resources.contains(&it.name.as_str()));
+    services
+        .flat_map(|it| &it.copies)
+        .any(|it| it.volume.is_some() && hindered.nodes.contains(&it.node.as_str()))
 }
 
 fn has_failed(fencing: &FencingSummary, name: &str) -> bool {

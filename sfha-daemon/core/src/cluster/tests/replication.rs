@@ -183,12 +183,15 @@ fn two_nodes_are_refused_and_two_that_are_left_change_nothing_alone() {
 }
 
 #[test]
-fn a_copy_that_admits_other_clients_is_not_ready() {
+fn a_copy_that_admits_other_clients_or_has_other_uids_is_not_ready() {
     let mut lab = lab(service(&[], 1));
     lab.copies.of(3).settings = Some("other".into());
     lab.pass(3000);
     let ServiceStatus { ready_on, not_ready, .. } = status(&lab, 1);
     assert_eq!((ready_on.join(" "), &not_ready[0].reason), ("n1 n2".into(), &Obstacle::OtherSettings));
+    lab.copies.of(1).warnings = vec![sfha_proto::replication::CopyWarning::parse("other-owners app=999")];
+    lab.pass(3000);
+    assert_eq!(status(&lab, 1).ready_on, ["n2"]);
 }
 
 #[test]

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use sfha_proto::readiness::Obstacle;
-use sfha_proto::replication::{CopyState, CopyStatus, DriverProblem};
+use sfha_proto::replication::{CopyState, CopyStatus, CopyWarningCode, DriverProblem};
 use sfha_proto::status::{WaitCause, WaitsFor};
 
 use super::View;
@@ -112,7 +112,9 @@ impl View<'_> {
         } else if holder.is_some() && (self.state.nodes.len() < MIN_NODES || !has_spare) {
             Some(Obstacle::TooFewNodes)
         } else {
-            (settings(holder?)? != settings(node)?).then_some(Obstacle::OtherSettings)
+            let mut warnings = self.ledger.copy(name, node)?.position.iter().flat_map(|it| &it.warnings);
+            let has_other_owners = warnings.any(|it| it.code == CopyWarningCode::OtherOwners);
+            (settings(holder?)? != settings(node)? || has_other_owners).then_some(Obstacle::OtherSettings)
         }
     }
 

@@ -94,3 +94,13 @@ fn the_vip_of_a_database_is_red_only_if_no_copy_is_coming() {
         assert_eq!(words::vip(&status.vips[0], &status).0, tone);
     }
 }
+
+#[test]
+fn a_node_may_lack_a_program_unless_it_has_a_copy_of_its_files() {
+    for (service, concerns) in [("nginx", 0), ("wiki", 1)] {
+        let mut status = stage::small().status();
+        let service = status.services.iter_mut().find(|it| it.name == service).unwrap();
+        service.not_ready = from_value(json!([{"node": "node1", "reason": "no-unit"}])).unwrap();
+        assert_eq!(assess::concerns(&status).len(), concerns);
+    }
+}
