@@ -47,15 +47,10 @@ impl World {
             Asked::RotateSecrets => {
                 now(SecretsRotated { schema: SCHEMA, away: Vec::new(), not_renewed: Vec::new() })
             }
-            // The mesh and the copies are made up, and stay as they are.
-            Asked::MeshHosts(_)
-            | Asked::MeshSetMtu(_)
-            | Asked::MeshSetEndpoint(_)
-            | Asked::MeshAutoRemove(_) => now(json!({})),
-            Asked::ServiceRebuild(_)
-            | Asked::ServiceRestartCopy(_)
-            | Asked::VolumeGrow(_)
-            | Asked::VolumeRestore(_) => now(json!({})),
+            // The copies are made up, and stay as they are.
+            Asked::ServiceRebuild(_) | Asked::ServiceRestartCopy(_) | Asked::VolumeRestore(_) => {
+                now(json!({}))
+            }
             _ => Err(ErrorCode::UnknownMethod.into()),
         }
     }

@@ -6,10 +6,10 @@ use std::time::Duration;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
+use sfha_proto::SOCKET_PATH;
 use sfha_proto::compat::Feature;
 use sfha_proto::message::method;
 use sfha_proto::status::ClusterStatus;
-use sfha_proto::{ErrorCode, SOCKET_PATH};
 
 use crate::client::Connection;
 use crate::demo::Caller;
@@ -69,10 +69,7 @@ impl Session {
                 Ok(Connection::open(path).await?.call(method, params, limit, drop).await?)
             }
             Daemon::Demo(caller) => {
-                caller.call(method, params).await.map_err(|error| match Problem::from(error) {
-                    problem if problem.is(ErrorCode::UnknownMethod) => Problem::not_in_demo(),
-                    problem => problem,
-                })
+                caller.call(method, params).await.map_err(|error| Problem::from(error).of_demo())
             }
         }
     }

@@ -55,6 +55,11 @@ impl Problem {
         Self::local("connection-lost", 1, t!("connection-lost"), Some(t!("connection-lost-next")))
     }
 
+    /// As an answer of the simulated daemon, which lacks some methods.
+    pub fn of_demo(self) -> Self {
+        if self.is(ErrorCode::UnknownMethod) { Self::not_in_demo() } else { self }
+    }
+
     pub fn not_in_demo() -> Self {
         Self::local("usage", 2, t!("demo-needs-machine"), None)
     }

@@ -143,7 +143,8 @@ impl App {
         let result = match answer {
             Ok(result) => result,
             Err(error) => {
-                wizard.stage = Stage::Failed(error.into());
+                let problem = Problem::from(error);
+                wizard.stage = Stage::Failed(if self.demo { problem.of_demo() } else { problem });
                 if !in_front {
                     let title = kind.title(self);
                     self.notify(Tone::Bad, t!("notice-failed-aside", title = title));
