@@ -169,7 +169,7 @@ fn the_large_invented_cluster_is_shown_and_scrolled() {
     });
     session.press("3G");
     session.see("the last constraint of the last service, under its heading", |screen| {
-        screen.contains("▸● service200 ") && screen.contains("── Contraintes ")
+        screen.contains("▸● wiki ") && screen.contains("── Contraintes ")
     });
     session.press("q");
     assert_eq!(session.end().code(), Some(0));
