@@ -56,18 +56,15 @@ impl Console {
         self.0.wait(MAX_WAIT, |shown| !shown.contains('╭')).unwrap();
     }
 
-    /// Accepts all that is proposed for the first find. Returns the address that the wizard names at its end.
-    fn protect(&mut self, unit: &str, form: &[&str], plan: &[&str]) -> Ipv4Addr {
+    /// Accepts all that is proposed for the first find.
+    fn protect(&mut self, unit: &str, form: &[&str], plan: &[&str], address: Ipv4Addr) {
         self.press("p");
         self.see(&["Protéger un service", unit]);
         self.press(ENTER);
         self.see(form);
         self.finish_form(plan);
-        self.see_later(&["● Tout va bien.", "DNS vers ", "╰"]);
-        let shown = self.0.shown();
-        let address = shown.split_once("DNS vers ").unwrap().1.split(' ').next().unwrap();
+        self.see_later(&["● Tout va bien.", &format!("DNS vers {address}.")]);
         self.close();
-        address.trim_end_matches('.').parse().unwrap()
     }
 
     fn finish_form(&mut self, plan: &[&str]) {
@@ -123,12 +120,16 @@ fn prepared(label: &str) -> Cluster {
 fn protect_both(console: &mut Console) -> [Ipv4Addr; 2] {
     console.see(&["Nœuds 3/3", "Aucune VIP"]);
     let form = ["http://127.0.0.1:8080/", "répliquées sur les autres nœuds", "10.77.0."];
-    let wiki = console.protect(
+    // The first free addresses of the lab's network.
+    let [wiki, sql] = [240, 239].map(|host| Ipv4Addr::new(10, 77, 0, host));
+    console.protect(
         "compose:/srv/wiki",
         &form,
         &["wiki_notes", "Le contrôle de santé réussit sur node1"],
+        wiki,
     );
-    [wiki, console.protect("postgresql:15/main", &["10.77.0."], &["devient le primaire"])]
+    console.protect("postgresql:15/main", &["10.77.0."], &["devient le primaire"], sql);
+    [wiki, sql]
 }
 
 fn wait_page(cluster: &Cluster, address: Ipv4Addr, path: &str, text: &str) {
