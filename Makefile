@@ -52,6 +52,7 @@ test-lab: ## most other tests on whole nodes, in 25 minutes
 test-all: setup test test-lab ## these, and the slow ones: emulated guests, random faults, DRBD, upgrades from the releases, fuzzing
 	@$(WITH_DEB) ./assets/dev/test.sh slow
 	@$(MAKE) soak-degraded SECONDS=25
+	@$(MAKE) demo </dev/null
 	@$(MAKE) test-drbd
 	@for release in $(RELEASES); do $(MAKE) upgrade-from REV="$$release" || exit; done
 	@FUZZ_SEED=1 $(MAKE) fuzz SECONDS=30
