@@ -18,10 +18,10 @@ pub mod lab;
 #[cfg(feature = "tools")]
 pub mod pages;
 #[cfg(feature = "tools")]
+pub mod picture;
+#[cfg(feature = "tools")]
 pub mod recipe;
 // The simulation's generator, without compiling the simulation.
-#[cfg(feature = "tools")]
-pub mod picture;
 #[path = "../sim/src/rng.rs"]
 pub mod rng;
 #[cfg(feature = "tools")]
