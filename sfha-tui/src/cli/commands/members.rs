@@ -7,10 +7,11 @@ use sfha_proto::ErrorCode;
 use sfha_proto::documents;
 use sfha_proto::message::{NameParams, SiteParams, method};
 
-use super::{CHANGE_TIMEOUT, ask, call, change, session, show, show_done};
+use super::{CHANGE_TIMEOUT, ask, call, change, note, session, show, show_done};
 use crate::cli::Global;
 use crate::jobs::leave;
 use crate::text::problem::Problem;
+use crate::text::words::Tone;
 use crate::text::{paint, t};
 
 /// Quorum may be gone for a moment while the next node joins.
@@ -56,5 +57,8 @@ pub async fn remove_node(global: &Global, name: String) -> Result<(), Problem> {
 
 pub async fn leave(global: &Global, force: bool) -> Result<(), Problem> {
     ask::destructive(global, &if force { t!("ask-leave-force") } else { t!("ask-leave") })?;
-    show_done(global, &leave::run(&session(global), force).await?)
+    let mut lines = leave::run(&session(global), force).await?;
+    // Scripts get the warnings, too, on the error output.
+    lines.extract_if(.., |(tone, _)| *tone == Tone::Warn).for_each(note);
+    show_done(global, &lines)
 }
