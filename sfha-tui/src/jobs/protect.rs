@@ -56,10 +56,13 @@ impl Protection {
             let (method, params) = Edit::Vip(vip.to_owned(), settings).request(false);
             session.change(method, &params).await?;
         }
-        // The service would stop, and wait for an address that another host has.
+        // The service would stop, and wait for an address that may never come.
         let (_, line) =
             start::wait(session, vip).await.map_err(|problem| Problem { next: None, ..problem })?;
-        line.into_iter().for_each(|(tone, text)| session.progress(tone, text));
+        match line.ok_or_else(Problem::connection_lost)? {
+            (Tone::Good, text) => session.progress(Tone::Good, text),
+            (_, text) => return Err(Problem::local("not-started", 1, text, None)),
+        }
         self.service.with.push(vip.to_owned());
         new_service::add(session, &self.service).await
     }

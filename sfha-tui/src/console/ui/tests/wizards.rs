@@ -306,3 +306,10 @@ fn a_masked_url_does_not_block_other_changes() {
     stage.press("<tab><tab><tab>node3<plan>");
     assert_eq!(confirmed(&mut stage).len(), 1);
 }
+
+#[test]
+fn no_service_is_tied_to_a_vip_that_does_not_become_active() {
+    let stage = demo("m<enter><yes><1s>p<plan><yes><1s>");
+    assert!(!stage.requested.iter().any(|it| it == method::SERVICE_ADD));
+    assert_shows(&stage, "Rien n’a été ajouté");
+}
