@@ -22,7 +22,7 @@ fn clones_form_a_cluster(label: &str, init: &[&str], join: &[&str]) {
     cluster.wait_in_step(&cluster.all(), MAX_WAIT).unwrap();
     for node in [0, 1] {
         let log = cluster.node(node).journal(&["-u", "corosync", "-o", "cat"]).unwrap();
-        assert!(log.contains("Config reload") && !log.contains("A processor failed"), "{log}");
+        assert!(log.contains("A new membership") && !log.contains("A processor failed"), "{log}");
     }
 
     // It still works after a reboot.

@@ -65,14 +65,16 @@ fn new_secrets_interrupt_nothing_and_the_old_ones_open_nothing() {
     assert_eq!((rings(), watched.watcher.report().holdings.len(), watched.holder()), (before, moves, holder));
     let secret = cluster.node(0).read_file("/etc/sfha/cluster.key").unwrap();
     for node in members {
-        assert!(journal(cluster, node, "corosync").contains("crypto reconfigured"));
         assert!(!journal(cluster, node, "sfha").contains(secret.trim()));
         assert!(!cluster.node(node).read_file("/var/lib/sfha/state.json").unwrap().contains(secret.trim()));
     }
 
+    // Only this shows that each Corosync has switched: it may lose the lines that it logs during a reload.
+    let refusals = |node| journal(cluster, node, "corosync").matches("Unable to decrypt").count();
+    let before = members.map(refusals);
     cluster.node(3).boot().unwrap();
-    wait_until("the old key to fail", MAX_WAIT, || {
-        journal(cluster, 0, "corosync").contains("Unable to decrypt")
+    wait_until("the old key to fail on every member", MAX_WAIT, || {
+        members.iter().all(|node| refusals(*node) > before[*node])
     })
     .unwrap();
     assert!(!cluster.status(3).unwrap().quorum.quorate && used.contains(&keys(cluster, 3)[0]));
