@@ -394,9 +394,12 @@ impl HistoryParams {
     /// Whether an event matches the filters; the limit is ignored.
     #[must_use]
     pub fn wants(&self, event: &HistoryEvent) -> bool {
-        let is =
-            |wanted: &Option<String>, found: &[&Option<String>]| wanted.is_none() || found.contains(&wanted);
-        is(&self.resource, &[&event.resource]) && is(&self.node, &[&event.node, &event.from, &event.to])
+        let is = |wanted: &Option<String>, found: &[&Option<String>], kinds: &[EntryKind]| {
+            let is_changed = |it: &Difference| kinds.contains(&it.kind) && it.name == *wanted;
+            wanted.is_none() || found.contains(&wanted) || event.changes.iter().any(is_changed)
+        };
+        is(&self.resource, &[&event.resource], &[EntryKind::Vip, EntryKind::Service, EntryKind::HealthCheck])
+            && is(&self.node, &[&event.node, &event.from, &event.to], &[EntryKind::Node])
     }
 }
 
@@ -414,7 +417,28 @@ pub struct History {
 
 #[cfg(test)]
 mod tests {
+    use serde_json::{from_value, json};
+
     use super::*;
+
+    #[test]
+    fn a_filter_finds_changes_of_settings() {
+        for (kind, filter, name, is_found) in [
+            ("service", "resource", "web", true),
+            ("service", "resource", "db", false),
+            ("service", "node", "web", false),
+            ("node", "node", "web", true),
+            ("node", "resource", "web", false),
+        ] {
+            let changes = from_value(json!([{"kind": kind, "name": "web", "action": "changed"}])).unwrap();
+            let event = HistoryEvent {
+                changes,
+                ..HistoryEvent::new(1, String::new(), EventKind::ConfigChanged, String::new())
+            };
+            let params: HistoryParams = from_value(json!({filter: name})).unwrap();
+            assert_eq!(params.wants(&event), is_found, "{kind} --{filter} {name}");
+        }
+    }
 
     #[test]
     fn every_kind_has_a_unique_name_and_unknown_ones_are_recognised() {
