@@ -21,6 +21,8 @@ pub fn lines(entry: &Entry, secrets: &Forms) -> Vec<ServiceLogLine> {
         source: source.clone(),
         text: text.trim_end().replace('\n', " "),
     };
+    // A progress bar ends its lines with a carriage return alone.
+    let text = text.replace("\r\n", "\n").replace('\r', "\n");
     text.trim_end().splitn(MAX_LINES_OF_ENTRY, '\n').map(line).collect()
 }
 
@@ -61,6 +63,11 @@ mod tests {
     fn escape_sequences_are_dropped() {
         let text = "\x1b[1;31mred\x1b(B\x1b[m \x1b]0;title\x07a \x1b]8;;url\x1b\\link\r\n\x1bé\x1b[\n";
         assert_eq!(shown(text), ["red a link", "é"]);
+    }
+
+    #[test]
+    fn each_state_of_a_progress_bar_is_a_line() {
+        assert_eq!(shown("10%\r90%\r\ndone\r"), ["10%", "90%", "done"]);
     }
 
     #[test]
