@@ -23,7 +23,7 @@ const TROUBLE_TIMEOUT: Duration = Duration::from_secs(30);
 const REPLAY_TIMEOUT: Duration = Duration::from_secs(600);
 
 /// The status shows a request within this time.
-const STATUS_DELAY: Duration = Duration::from_secs(1);
+pub const STATUS_DELAY: Duration = Duration::from_secs(1);
 
 /// A database has this long to stop and start as a plain server.
 const RELEASE_TIMEOUT: Duration = Duration::from_secs(90);

@@ -142,6 +142,8 @@ pub struct Wizard {
     pub progress: Vec<Sentence>,
     /// Lines of a long plan or outcome that are scrolled out.
     pub scroll: usize,
+    /// When its request or its job has ended.
+    ended_at: Timestamp,
     /// Fencing settings that were tested.
     tested: Option<Box<TestedSettings>>,
     /// Whether the form was on the screen: only then does Esc lead back to it.
@@ -166,6 +168,7 @@ impl Wizard {
             preview: Preview::default(),
             progress: Vec::new(),
             scroll: 0,
+            ended_at: Timestamp::UNIX_EPOCH,
             unmet: None,
             keys: None,
         }

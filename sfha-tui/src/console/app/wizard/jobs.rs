@@ -74,6 +74,7 @@ impl App {
         }
         if let Some(wizard) = self.wizards.iter_mut().find(|wizard| wizard.runs(tag)) {
             wizard.stage = outcome.map_or_else(Stage::Failed, |lines| Stage::Done { lines });
+            wizard.ended_at = self.now;
         }
     }
 

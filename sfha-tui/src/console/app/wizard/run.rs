@@ -177,6 +177,7 @@ impl App {
             }
             return;
         }
+        wizard.ended_at = now;
         let text = lines.join(" ");
         let tone = if operation.follow_up.is_some() { Tone::Plain } else { Tone::Good };
         wizard.stage = Stage::Done { lines: lines.into_iter().map(|line| (tone, line)).collect() };

@@ -159,6 +159,17 @@ fn all_is_ok_only_once_the_check_passes_and_the_copies_are_in_sync() {
 }
 
 #[test]
+fn the_status_from_before_a_change_gives_no_verdict() {
+    let mut stage = edited(|_| {});
+    stage.press("<do:Rebuild><plan>postgres");
+    let Some(Effect::Send(request)) = confirmed(&mut stage).pop() else { panic!("{}", stage.screen(80, 24)) };
+    stage.receive(LinkEvent::Answer { tag: request.tag, outcome: Ok(json!(null)) });
+    assert_shows(&stage, "pas encore prêt");
+    stage.wait(1);
+    assert_shows(&stage, "● Tout va bien.");
+}
+
+#[test]
 fn nothing_is_confirmed_before_its_own_plan_was_read() {
     let mut stage = edited(|_| {});
     stage.press("<do:Firewall><plan><esc><plan><30s>");

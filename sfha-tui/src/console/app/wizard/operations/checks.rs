@@ -31,7 +31,7 @@ pub static ADD: Operation = Operation {
     preview: Some(|_, wizard| Job::PlanEdit(Box::new(edit(wizard)))),
     request: |_, wizard| edit(wizard).request(false),
     outcome: |_, _| vec![t!("done-settings")],
-    follow_up: Some(|app, wizard| watch::resource(app, &wizard.text(Name::NewCheck))),
+    follow_up: Some(|app, wizard| watch::resource(app, wizard, &wizard.text(Name::NewCheck))),
     ..Operation::DEFAULT
 };
 

@@ -35,7 +35,7 @@ pub static OPERATION: Operation = Operation {
         None => (vip_add::OPERATION.need)(wizard),
     },
     follow_up: Some(|app, wizard| {
-        let mut lines = watch::resource(app, &wizard.text(Name::New));
+        let mut lines = watch::resource(app, wizard, &wizard.text(Name::New));
         lines.extend(
             address(app, wizard).map(|address| (Tone::Plain, t!("protect-clients", address = address))),
         );

@@ -4,15 +4,16 @@ use sfha_proto::readiness::Obstacle;
 use sfha_proto::status::{HealthStatus, ServiceState};
 
 use super::*;
+use crate::jobs::copies::STATUS_DELAY;
 use crate::model::assess;
 use crate::text::words;
 
 pub fn target(app: &App, wizard: &Wizard) -> Vec<Sentence> {
-    resource(app, &wizard.text(Name::Target))
+    resource(app, wizard, &wizard.text(Name::Target))
 }
 
 /// The verdict, then where it runs, its copies and checks, and what else keeps the cluster from being healthy.
-pub fn resource(app: &App, name: &str) -> Vec<Sentence> {
+pub fn resource(app: &App, wizard: &Wizard, name: &str) -> Vec<Sentence> {
     let Some(status) = app.feed.cluster() else { return vec![(Tone::Warn, t!("notice-no-link"))] };
     let mut lines = Vec::from_iter(Start::of(status, name, app.now).map(Start::sentence));
     let service = service(app, Some(name), |_| true);
@@ -41,7 +42,9 @@ pub fn resource(app: &App, name: &str) -> Vec<Sentence> {
             lines.push((concern.tone, concern.text));
         }
     }
-    let verdict = match lines.iter().map(|(tone, _)| *tone).max() {
+    // At first, the status may still be the one from before the change.
+    let is_current = app.now.duration_since(wizard.ended_at).unsigned_abs() >= STATUS_DELAY;
+    let verdict = match lines.iter().map(|(tone, _)| *tone).max().filter(|_| is_current) {
         Some(Tone::Bad) => (Tone::Bad, t!("watch-act")),
         Some(Tone::Warn) | None => (Tone::Warn, t!("watch-waiting")),
         Some(_) => (Tone::Good, t!("watch-ok")),
