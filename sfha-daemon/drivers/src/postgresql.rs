@@ -71,13 +71,16 @@ pub fn logs(version: u32, name: &str, call: &Call) -> Result<Logs> {
 
 pub fn run(verb: Verb, version: u32, name: &str, call: &Call) -> Result<u8> {
     let (programs, config) = folders(version, name);
-    if verb == Verb::Release && !config.exists() {
+    let is_installed = programs.join("postgres").exists();
+    // `apt remove` leaves the configuration.
+    let has_nothing_to_undo = !config.exists() || !(is_installed || system::is_extended(&call.unit));
+    if verb == Verb::Release && has_nothing_to_undo {
         return system::restore_unit(&call.unit).map(|()| DONE);
     }
     if verb == Verb::Prepare {
         package::ensure_settled(&format!("postgresql-{version}"))?;
     }
-    ensure!(programs.join("postgres").exists(), DriverProblem::NotInstalled);
+    ensure!(is_installed, DriverProblem::NotInstalled);
     if verb == Verb::Prepare && !config.join("postgresql.conf").exists() {
         // An empty cluster must never stand in for the data.
         ensure!(call.address != call.primary_address, DriverProblem::NotInstalled);

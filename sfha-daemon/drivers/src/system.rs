@@ -267,6 +267,10 @@ pub fn extend_unit(unit: &str, settings: &str) -> Result<()> {
     Ok(())
 }
 
+pub fn is_extended(unit: &str) -> bool {
+    drop_in(unit).exists()
+}
+
 pub fn restore_unit(unit: &str) -> Result<()> {
     remove(&drop_in(unit))?;
     systemctl(&["daemon-reload"]).map(drop)

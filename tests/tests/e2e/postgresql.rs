@@ -315,3 +315,15 @@ fn a_surviving_replica_serves_alone_once_an_operator_has_chosen_it() {
     writer.check(third).unwrap();
     cluster.down().unwrap();
 }
+
+#[test]
+fn a_node_that_never_had_the_server_holds_up_no_removal() {
+    let cluster = installed(Debian::Bookworm, "pg-absent", |lab| {
+        lab.nodes()[2].sh(&format!("systemctl stop {UNIT}; rm /usr/lib/postgresql/*/bin/postgres")).unwrap();
+    });
+    let add = ["sfha", "service", "add", "db", "postgresql:15/main", "--yes"];
+    let added = cluster.node(0).exec_within(5 * MAX_WAIT, &add).unwrap();
+    assert!(added.stderr.contains("node3"), "{added:?}");
+    cluster.sfha(0, &["service", "remove", "db", "--yes"]).unwrap().ok().unwrap();
+    assert!(cluster.status(0).unwrap().releasing.is_empty());
+}
