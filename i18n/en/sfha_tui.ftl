@@ -1947,6 +1947,7 @@ screen-log-column = from column { $column }
 screen-log-chosen = chosen node
 screen-log-waiting = Reading the log.
 screen-log-empty = No lines on this node.
+log-unread = Cannot read the output of { $sources }. Check Docker and its logging driver on { $node }.
 section-site = Site { $site } { $online }/{ $count }
 section-no-site = No site { $online }/{ $count }
 section-site-lines = Lines between the sites

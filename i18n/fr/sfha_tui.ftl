@@ -1961,6 +1961,7 @@ screen-log-column = dès la colonne { $column }
 screen-log-chosen = nœud choisi
 screen-log-waiting = Lecture du journal en cours.
 screen-log-empty = Aucune ligne sur ce nœud.
+log-unread = Impossible de lire la sortie de { $sources }. Vérifiez Docker et son pilote de journalisation sur { $node }.
 section-site = Site { $site } { $online }/{ $count }
 section-no-site = Sans site { $online }/{ $count }
 section-site-lines = Liaisons entre les sites

@@ -59,6 +59,9 @@ pub struct ServiceLog {
     pub lines: Vec<ServiceLogLine>,
     /// Marks the end of these lines.
     pub cursor: String,
+    /// The services of a Compose project whose output could not be read; `docker` if it does not answer at all.
+    #[serde(default)]
+    pub unread: Vec<String>,
 }
 
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]

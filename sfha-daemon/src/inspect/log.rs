@@ -103,11 +103,15 @@ pub async fn read(subject: &Subject, range: &Range) -> Result<ServiceLog> {
         sources.insert(key.clone(), file::read(log, database.program, range.start_of(&key))?);
     }
     let containers = containers::of(unit).await;
+    let mut unread = Vec::from_iter(containers.is_none().then(|| "docker".to_owned()));
     for it in containers.iter().flatten() {
         let key: String = it.id.chars().take(12).collect();
         // Fails with the logging driver `none`.
-        sources.insert(key.clone(), container::read(it, range.start_of(&key)).unwrap_or_default());
+        let entries = container::read(it, range.start_of(&key));
+        unread.extend(entries.is_err().then(|| it.service().to_owned()));
+        sources.insert(key, entries.unwrap_or_default());
     }
+    unread.dedup();
     let mut forms = Forms::default();
     if sources.values().any(|entries| !entries.is_empty()) {
         forms = secrets(subject, containers.as_deref().unwrap_or_default());
@@ -118,7 +122,7 @@ pub async fn read(subject: &Subject, range: &Range) -> Result<ServiceLog> {
     // While Docker does not answer, the containers are not known to be gone.
     positions.retain(|key, _| containers.is_none() || sources.contains_key(key));
     let cursor = serde_json::to_string(&(&subject.node, &subject.name, positions))?;
-    Ok(ServiceLog { node: subject.node.clone(), lines, cursor })
+    Ok(ServiceLog { node: subject.node.clone(), lines, cursor, unread })
 }
 
 /// The units that sfha runs beside a service.

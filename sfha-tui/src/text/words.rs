@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use sfha_proto::inspect::ServiceLog;
 use sfha_proto::mesh::{Backend, EndpointProblem, LinkStatus, PeerState, PeerStatus, Rotating, TokenState};
 use sfha_proto::message::{FailoverDone, RotateStep, Step};
 use sfha_proto::simulate::{Change, Unserved};
@@ -492,4 +493,10 @@ pub fn load(load: &Load) -> String {
     let age = format::age(i64::try_from(load.uptime_s).unwrap_or(i64::MAX));
     let since = t!("load-since", age = age);
     cpu.into_iter().chain(memory).chain([since]).collect::<Vec<_>>().join(", ")
+}
+
+/// Names the containers whose lines a log lacks.
+pub fn unread_log(log: &ServiceLog) -> Option<String> {
+    let sources = visible(&log.unread.join(", "));
+    (!sources.is_empty()).then(|| t!("log-unread", sources = sources, node = visible(&log.node)))
 }

@@ -34,6 +34,7 @@ services:
     stop_signal: SIGKILL
   terminal:
     {image: *image, command: busybox tail -n+1 -f /node/terminal, tty: true, volumes: ["/root:/node:ro"], stop_signal: SIGKILL}
+  silent: {image: *image, command: busybox sleep 1d, logging: {driver: none}, stop_signal: SIGKILL}
 volumes: {files: {}}
 END
 echo 'services: {a: {image: a, ports: ["82:80"], volumes: ["./data:/data"]}}' >/opt/idle/docker-compose.yml
@@ -154,6 +155,8 @@ fn services_are_found_and_their_logs_are_read_from_another_node() {
     for (name, file) in [("shop", "shop"), ("wiki", "wiki"), ("wiki", "terminal")] {
         check_output(cluster, name, file);
     }
+    let warned = holder.sh("sfha --lang en service logs wiki 2>&1 >/dev/null").unwrap();
+    assert!(warned.contains("Cannot read the output of silent."), "{warned}");
     check_databases(cluster);
     check_failures(cluster);
 
@@ -193,7 +196,7 @@ fn check_failures(cluster: &Cluster) {
     let inspect = |name| call::<Inspected>(cluster, 1, "service.inspect", json!({"name": name}));
     let containers: Vec<_> =
         inspect("wiki").containers.into_iter().map(|it| (it.service, it.state)).collect();
-    assert_eq!(containers, ["terminal", "web"].map(|it| (it.to_owned(), ContainerState::Running)));
+    assert_eq!(containers, ["silent", "terminal", "web"].map(|it| (it.to_owned(), ContainerState::Running)));
 
     for (verb, problems) in [("pause", 1), ("unpause", 0)] {
         cluster.node(0).sh(&format!("/usr/bin/docker {verb} prod_web_1")).unwrap();

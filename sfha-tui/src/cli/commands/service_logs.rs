@@ -14,7 +14,7 @@ use crate::cli::{Global, ServiceLogsArgs};
 use crate::text::escape::visible;
 use crate::text::paint::{self, Paint};
 use crate::text::problem::Problem;
-use crate::text::words::Tone;
+use crate::text::words::{self, Tone};
 use crate::text::{format, t};
 
 const FOLLOW_INTERVAL: Duration = Duration::from_secs(1);
@@ -27,12 +27,30 @@ pub async fn run(global: &Global, args: ServiceLogsArgs) -> Result<(), Problem> 
         paint::err(&t!("service-logs-empty", name = params.name.as_str(), node = log.node.as_str()));
     }
     print(global, &log)?;
-    if args.follow { follow(global, LogParams { after: Some(log.cursor), ..params }).await } else { Ok(()) }
+    let mut warning = Warning::default();
+    warning.set(words::unread_log(&log));
+    if args.follow {
+        follow(global, LogParams { after: Some(log.cursor), ..params }, warning).await
+    } else {
+        Ok(())
+    }
+}
+
+/// What is wrong with the log. It is printed when it changes.
+#[derive(Default)]
+struct Warning(Option<String>);
+
+impl Warning {
+    fn set(&mut self, text: Option<String>) {
+        if let Some(new) = text.as_ref().filter(|_| text != self.0) {
+            paint::err(&format!("{} {new}", Paint::stderr().mark(Tone::Warn)));
+        }
+        self.0 = text;
+    }
 }
 
 /// Goes on through a failover, until the service is removed or this node's daemon stops.
-async fn follow(global: &Global, mut params: LogParams) -> Result<(), Problem> {
-    let mut is_reported = false;
+async fn follow(global: &Global, mut params: LogParams, mut warning: Warning) -> Result<(), Problem> {
     loop {
         tokio::time::sleep(FOLLOW_INTERVAL).await;
         match fetch(global, &params).await {
@@ -40,14 +58,11 @@ async fn follow(global: &Global, mut params: LogParams) -> Result<(), Problem> {
                 if !log.lines.is_empty() {
                     print(global, &log)?;
                 }
-                (params.after, is_reported) = (Some(log.cursor), false);
+                warning.set(words::unread_log(&log));
+                params.after = Some(log.cursor);
             }
             Err(problem) if is_final(&problem) => return Err(problem),
-            Err(_) if is_reported => {}
-            Err(problem) => {
-                paint::err(&format!("{} {}", Paint::stderr().mark(Tone::Warn), problem.message));
-                is_reported = true;
-            }
+            Err(problem) => warning.set(Some(problem.message)),
         }
     }
 }

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, VecDeque};
 use sfha_proto::inspect::{ServiceLog, ServiceLogLine};
 
 use crate::text::escape::{log_text, visible};
-use crate::text::t;
+use crate::text::{t, words};
 
 const MAX_LINES: usize = 2000;
 const MAX_LINE_BYTES: usize = 4096;
@@ -49,6 +49,8 @@ pub struct LogBuffer {
     /// The node of the last answer.
     pub node: Option<String>,
     pub(super) cursor: Option<String>,
+    /// What the last answer lacks.
+    pub warning: Option<String>,
     /// Time of the last line of each node: when the service returns to one, earlier lines are sent again.
     read_until: BTreeMap<String, i64>,
     /// Index of the entry that the operator has scrolled to. Without one, the screen follows the end.
@@ -58,7 +60,9 @@ pub struct LogBuffer {
 }
 
 impl LogBuffer {
-    pub(super) fn append(&mut self, ServiceLog { node, mut lines, cursor }: ServiceLog) {
+    pub(super) fn append(&mut self, log: ServiceLog) {
+        self.warning = words::unread_log(&log);
+        let ServiceLog { node, mut lines, cursor, .. } = log;
         // Reading resumes at the same cursor, rather than push out the lines that the operator is looking at.
         if self.paused_at.is_some() {
             return;

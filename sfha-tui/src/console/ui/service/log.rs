@@ -34,7 +34,8 @@ pub fn draw(app: &App, frame: &mut Frame<'_>, area: Rect) {
     let notes = notes.into_iter().flatten().collect::<Vec<_>>().join(", ");
     let mut lines =
         vec![rule(app, width, t!("screen-log", name = screen.name.as_str(), node = node), &notes)];
-    lines.extend(problem.iter().flat_map(|text| marked(app, Tone::Warn, text, width)));
+    let warning = problem.as_ref().or(screen.log.warning.as_ref());
+    lines.extend(warning.iter().flat_map(|text| marked(app, Tone::Warn, text, width)));
     lines.extend(window(app, filter, width, usize::from(area.height).saturating_sub(lines.len())));
     if lines.len() == 1 {
         let text = match screen.log.node {

@@ -161,6 +161,9 @@ fn text_of_other_programs_stays_text() {
 #[test]
 fn a_log_that_cannot_be_read_is_explained() {
     let mut stage = opened();
+    let partial = json!({"node": "node1", "lines": [line(0, "Started")], "cursor": "", "unread": ["db"]});
+    answer(&mut stage, method::SERVICE_LOGS, Ok(partial));
+    assert_shows(&stage, &["Cannot read the output of db", "Started"]);
     answer(&mut stage, method::SERVICE_LOGS, Err(ErrorCode::UnknownMethod.into()));
     assert_shows(&stage, &["sfha is too old"]);
     let mut stage = Stage::of(&fixture("failing-over"), look());
