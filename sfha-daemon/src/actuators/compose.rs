@@ -9,7 +9,7 @@
 //! the slice is frozen, because a Docker that hung could still carry out a start.
 
 use std::fs;
-use std::io::{self, ErrorKind};
+use std::io;
 use std::os::unix::fs::MetadataExt as _;
 use std::path::PathBuf;
 use std::time::Duration;
@@ -52,6 +52,7 @@ pub(crate) use inputs::{content, variables};
 use model::{Model, Unread};
 use namesakes::Namesakes;
 use notes::{Note, Settings};
+pub use options::check_added;
 pub use readiness::{Findings, watch_projects};
 pub use run::{Step, execute};
 pub use version::{Version, Versions};
@@ -90,7 +91,7 @@ impl Project {
     /// `invalid-parameter`: Compose cannot read it, or it was started with options. `project-name-taken`.
     pub async fn check(&self) -> Result<Vec<String>, Failure> {
         let model = self.checked_model().await?;
-        self.check_options(&model).await?;
+        self.check_options().await?;
         match self.namesakes(&model).await {
             Ok(Namesakes::Clash(other)) => {
                 Err(Failure::new(ErrorCode::ProjectNameTaken).with("name", model.name()).with("path", other))
@@ -225,12 +226,7 @@ impl Project {
 
     /// The containers that were created without sfha, and run or may start at boot.
     async fn foreign(&self) -> io::Result<Vec<Container>> {
-        let mut all = match docker::containers(&self.folder).await {
-            Err(error) if [ErrorKind::NotFound, ErrorKind::ConnectionRefused].contains(&error.kind()) => {
-                Vec::new()
-            }
-            all => all?,
-        };
+        let mut all = docker::containers(&self.folder).await.or_else(docker::none_if_stopped)?;
         all.retain(|it| (it.state.running || it.restarts()) && !self.has_created(it));
         Ok(all)
     }

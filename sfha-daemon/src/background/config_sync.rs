@@ -27,7 +27,7 @@ use tokio::sync::{Mutex, watch};
 use tokio::time::{Duration, Instant};
 use tracing::{info, warn};
 
-use crate::actuators::ocf;
+use crate::actuators::{compose, ocf};
 use crate::background::members::propose;
 use crate::engine::event_loop::CoreHandle;
 use crate::storage::backup;
@@ -151,7 +151,8 @@ impl ConfigSync {
             let plan = self.plan(&state, other.clone()).await?;
             if let Some(wanted) = &plan.wanted {
                 let services = wanted.services.iter().map(|(name, managed)| (name, &managed.service));
-                ocf::check_changed(&state.services, services).await?;
+                ocf::check_changed(&state.services, services.clone()).await?;
+                compose::check_added(&state.services, services).await?;
                 let command =
                     Command::Configure { revision: state.revision, configured: Box::new(wanted.into()) };
                 if dry_run

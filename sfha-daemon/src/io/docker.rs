@@ -211,6 +211,14 @@ pub async fn containers_of_all_projects() -> io::Result<Vec<Container>> {
     labelled(FOLDER_LABEL.to_owned()).await
 }
 
+/// No containers where Docker is stopped or not installed. One that hangs stays an error.
+pub fn none_if_stopped(error: io::Error) -> io::Result<Vec<Container>> {
+    match error.kind() {
+        io::ErrorKind::NotFound | io::ErrorKind::ConnectionRefused => Ok(Vec::new()),
+        _ => Err(error),
+    }
+}
+
 async fn labelled(label: String) -> io::Result<Vec<Container>> {
     #[derive(Deserialize)]
     struct Listed {

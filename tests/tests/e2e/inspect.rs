@@ -122,13 +122,16 @@ fn services_are_found_and_their_logs_are_read_from_another_node() {
     cluster.sfha(0, &["vip", "add", "inner", &mesh_address.unwrap()]).unwrap().ok().unwrap();
 
     add(cluster, "shop", "shop --only node1");
+    holder.write_file("/root/wiki.yml", "services: [{name: wiki, unit: 'compose:/srv/wiki'}]").unwrap();
     for (option, remedy) in [
         ("--project-name", "COMPOSE_PROJECT_NAME=prod"),
         ("--file", "COMPOSE_FILE=prod.yaml"),
         ("--env-file", "A=b"),
     ] {
-        let said = holder.sh("! sfha service add wiki compose:/srv/wiki --local-data --yes 2>&1").unwrap();
-        assert!(said.contains(option), "{said}");
+        for command in ["service add wiki compose:/srv/wiki --local-data", "apply /root/wiki.yml"] {
+            let said = holder.sh(&format!("! sfha {command} --yes 2>&1")).unwrap();
+            assert!(said.contains(option), "{said}");
+        }
         holder.sh(&format!("echo {remedy} >>/srv/wiki/.env")).unwrap();
     }
     add(cluster, "wiki", "compose:/srv/wiki --only node1 --local-data");

@@ -1,10 +1,11 @@
 //! Projects that were started with `-p`, `-f` or `--env-file`. sfha passes none of these, and would run them on other
 //! volumes or with other settings.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::ffi::OsStr;
 use std::path::Path;
 
+use sfha_core::config::resources::Service;
 use sfha_core::refusal::invalid;
 use sfha_proto::Failure;
 
@@ -13,22 +14,50 @@ use super::{Project, inputs, mounts};
 use crate::io::docker::{self, Container};
 use crate::storage::files;
 
+/// Checks the projects that a file adds, as far as this node has their containers.
+///
+/// # Errors
+/// `invalid-parameter`: one was started with options, or Docker hangs.
+pub async fn check_added(
+    now: &BTreeMap<String, Service>,
+    wanted: impl Iterator<Item = (&String, &Service)>,
+) -> Result<(), Failure> {
+    for (_, Service { unit, .. }) in wanted {
+        if let Some(project) = Project::of(unit)
+            && now.values().all(|it| it.unit != *unit)
+        {
+            project.check_options().await?;
+        }
+    }
+    Ok(())
+}
+
 impl Project {
-    /// Judges by the containers that run, or else by the newest one.
-    pub(super) async fn check_options(&self, model: &Model) -> Result<(), Failure> {
-        let mut all = docker::containers_of_all_projects().await.unwrap_or_default();
-        let (project, model) = (self.clone(), model.clone());
-        files::off_loop(move || {
-            let real = mounts::resolved(&project.folder);
-            all.retain(|it| it.folder() == project.folder || it.folder() == real);
-            if all.iter().any(|it| it.state.running) {
-                all.retain(|it| it.state.running);
-            } else {
-                all.truncate(1);
-            }
-            all.iter().filter(|it| !project.has_created(it)).try_for_each(|it| check(it, &model))
-        })
-        .await
+    pub(super) async fn check_options(&self) -> Result<(), Failure> {
+        let containers = self.started_by_hand().await?;
+        if containers.is_empty() {
+            return Ok(());
+        }
+        let model = self.checked_model().await?;
+        files::off_loop(move || containers.iter().try_for_each(|it| check(it, &model))).await
+    }
+
+    /// The containers that run, or else the newest one, unless sfha has created them.
+    async fn started_by_hand(&self) -> Result<Vec<Container>, Failure> {
+        let mut all = docker::containers_of_all_projects()
+            .await
+            .or_else(docker::none_if_stopped)
+            .map_err(|_| invalid("folder", &self.folder, "project-docker"))?;
+        let folder = self.folder.clone();
+        let real = files::off_loop(move || Ok(mounts::resolved(&folder))).await?;
+        all.retain(|it| it.folder() == self.folder || it.folder() == real);
+        if all.iter().any(|it| it.state.running) {
+            all.retain(|it| it.state.running);
+        } else {
+            all.truncate(1);
+        }
+        all.retain(|it| !self.has_created(it));
+        Ok(all)
     }
 }
 
