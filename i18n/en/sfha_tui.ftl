@@ -549,6 +549,9 @@ error-invalid-parameter = Invalid value for “{ $parameter }”{ $value ->
     }: { $reason ->
         [no-value] it was rejected.
         [address] not an IP address.
+        [address-answers] a machine already has this address. Choose a free one.
+        [interface-nowhere] no node that may hold the VIP has this interface. To list them: ip link
+        [network-nowhere] no node that may hold the VIP is in this network. Correct it, or name the interface.
         [cidr] expected an address with its prefix, like 10.100.0.1/24.
         [record] expected a DNS name, such as www.example.org.
         [in-mesh] only the mesh can route an address of its own network.

@@ -565,6 +565,9 @@ error-invalid-parameter = Valeur refusée pour « { $parameter } »{ $value ->
     } : { $reason ->
         [no-value] elle est invalide.
         [address] ce n’est pas une adresse IP.
+        [address-answers] une machine utilise déjà cette adresse. Choisissez-en une libre.
+        [interface-nowhere] aucun nœud susceptible de porter la VIP n’a cette interface. Pour les lister : ip link
+        [network-nowhere] aucun nœud susceptible de porter la VIP n’est dans ce réseau. Corrigez-la, ou indiquez l’interface.
         [cidr] une adresse et son préfixe sont attendus, comme 10.100.0.1/24.
         [record] un nom DNS est attendu, comme www.example.org.
         [in-mesh] seul le maillage peut router une adresse de son réseau.

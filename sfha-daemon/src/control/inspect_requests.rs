@@ -90,7 +90,11 @@ pub async fn test_check(runtime: &Runtime, params: CheckTestParams) -> Result<Ch
     Ok(CheckTested { error: ask(runtime, &node, Question::Check(params.target.into())).await?, node })
 }
 
-async fn ask<T: DeserializeOwned>(runtime: &Runtime, node: &str, question: Question) -> Result<T, Failure> {
+pub(super) async fn ask<T: DeserializeOwned>(
+    runtime: &Runtime,
+    node: &str,
+    question: Question,
+) -> Result<T, Failure> {
     let (state, status) = (runtime.core.state(), status(runtime));
     let node = status.nodes.iter().find(|it| it.name == node).ok_or_else(|| not_found("node", node))?;
     if node.id == runtime.node.me {

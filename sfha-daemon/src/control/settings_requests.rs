@@ -2,20 +2,26 @@
 
 use std::time::Duration;
 
+use futures_util::future::join_all;
 use sfha_config::shared::Change;
 use sfha_config::{Shared, settings};
-use sfha_core::config::resources::Configured;
+use sfha_core::config::resources::{Configured, Vip};
+use sfha_core::refusal::invalid;
 use sfha_core::{ClusterState, Command};
+use sfha_proto::carrier::Via;
 use sfha_proto::config::{Applied, Exported, Reloaded};
 use sfha_proto::message::NameParams;
 use sfha_proto::settings::{CheckSettings, ServiceSettings, SetParams, Settings, VipSettings};
+use sfha_proto::status::ResourceProblem;
 use sfha_proto::{ErrorCode, Failure, SCHEMA};
 use tokio::time::{Instant, timeout_at};
 
+use super::inspect_requests::ask;
 use super::volume_requests;
 use crate::actuators::ocf;
 use crate::background::members::propose;
 use crate::lifecycle::runtime::Runtime;
+use crate::peers::inspect::Question;
 
 /// How long a change is tried while other changes come first, or the members synchronise.
 const DEADLINE: Duration = Duration::from_secs(15);
@@ -80,7 +86,7 @@ async fn change(
     }
 }
 
-/// What the command would change, if the core, the OCF agents and the disks permit it.
+/// What the command would change, if the core, the OCF agents, the disks and the network permit it.
 async fn examine(runtime: &Runtime, state: &ClusterState, command: &Command) -> Result<Vec<Change>, Failure> {
     let mut next = state.clone();
     if let Err(failure) = next.apply(command) {
@@ -90,5 +96,33 @@ async fn examine(runtime: &Runtime, state: &ClusterState, command: &Command) -> 
     for name in next.services.keys() {
         volume_requests::check_change(runtime, name, state, &next).await?;
     }
+    for (name, new) in &next.vips {
+        if let Some(old) = state.vips.get(name) {
+            check_address(runtime, old, new).await?;
+        }
+    }
     Ok(Shared::from(&state.configured()).changes_to(&Shared::from(&next.configured())))
+}
+
+/// Refuses to change a VIP so that no online node could serve it: a typo would take it down.
+async fn check_address(runtime: &Runtime, old: &Vip, new: &Vip) -> Result<(), Failure> {
+    let (ip, is_new) = (new.address.addr(), new.address.addr() != old.address.addr());
+    if new.via != Via::Lan || !is_new && new.interface == old.interface {
+        return Ok(());
+    }
+    let status = runtime.core.watch_status().borrow().clone();
+    let nodes =
+        status.nodes.iter().filter(|it| it.daemon && (new.only.is_empty() || new.only.contains(&it.name)));
+    let question = Question::Address { ip, interface: new.interface.clone(), is_new };
+    let answers = join_all(nodes.map(|it| ask(runtime, &it.name, question.clone()))).await;
+    let obstacles: Vec<Option<ResourceProblem>> =
+        answers.into_iter().map(Result::unwrap_or_default).collect();
+    if obstacles.contains(&Some(ResourceProblem::DuplicateAddress)) {
+        return Err(invalid("address", &ip.to_string(), "address-answers"));
+    }
+    match &new.interface {
+        _ if obstacles.is_empty() || obstacles.contains(&None) => Ok(()),
+        Some(name) => Err(invalid("interface", name, "interface-nowhere")),
+        None => Err(invalid("address", &ip.to_string(), "network-nowhere")),
+    }
 }

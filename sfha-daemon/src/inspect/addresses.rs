@@ -1,10 +1,11 @@
-//! Proposes addresses for a new VIP.
+//! Proposes addresses for a new VIP, and tries those that an operator has chosen.
 
 use std::collections::BTreeSet;
 use std::net::IpAddr;
 
 use ipnet::IpNet;
 use sfha_core::{ClusterState, NodeId};
+use sfha_proto::status::ResourceProblem;
 
 use crate::io::conflict;
 use crate::io::netlink::Netlink;
@@ -36,6 +37,26 @@ pub async fn on_lan(state: &ClusterState, me: NodeId, online: &BTreeSet<NodeId>)
     IpNet::new(free, own.address.prefix_len())
         .ok()
         .filter(|_| nodes.iter().all(|ip| answered.contains_key(ip)))
+}
+
+/// Why this node could not serve a VIP on its LAN; `None` also if it cannot tell. Unless the address `is_new`, the
+/// cluster itself answers for it.
+pub async fn obstacle(ip: IpAddr, interface: Option<String>, is_new: bool) -> Option<ResourceProblem> {
+    let netlink = Netlink::open_quiet().ok()?;
+    let interface = match interface {
+        None => netlink.interface_for(&netlink.snapshot().await.ok()?, ip).await.ok()?,
+        named => named,
+    };
+    let Some(interface) = interface else { return Some(ResourceProblem::NoInterface) };
+    let Some(link) = netlink.link_info(&interface).await.ok()? else {
+        return Some(ResourceProblem::NoInterface);
+    };
+    if !is_new {
+        return None;
+    }
+    let is_own = netlink.local_addresses().await.ok()?.iter().any(|it| it.address.addr() == ip);
+    let is_used = is_own || !conflict::probe(link.index, link.mac?, &[ip].into()).await.ok()?.is_empty();
+    is_used.then_some(ResourceProblem::DuplicateAddress)
 }
 
 /// The addresses of the other nodes in the network of `own`, if it is private and all have one.

@@ -1,6 +1,7 @@
-//! Questions that only the node of a service can answer.
+//! Questions that only one node can answer.
 
 use std::collections::BTreeSet;
+use std::net::IpAddr;
 use std::time::Duration;
 
 use serde::de::DeserializeOwned;
@@ -19,7 +20,7 @@ use super::client::{self, Connection, Server};
 use super::limits::{MAX_BURST, REFILL_INTERVAL};
 use crate::actuators::probes;
 use crate::inspect::log::{Range, Subject};
-use crate::inspect::{self, Task};
+use crate::inspect::{self, Task, addresses};
 use crate::io::systemd::Systemd;
 use crate::io::wireguard::PrivateKey;
 use crate::storage::store::Node;
@@ -36,6 +37,15 @@ pub enum Question {
     Containers(String),
     /// The answer is the error of a health check with this target, if it fails.
     Check(#[serde(serialize_with = "secret::reveal")] Secret<String>),
+    /// The answer is why the node could not serve such a VIP, if it could not.
+    Address {
+        /// Without its prefix length.
+        ip: IpAddr,
+        /// `None`: the one in its network.
+        interface: Option<String>,
+        /// The VIP has another address so far.
+        is_new: bool,
+    },
 }
 
 impl Question {
@@ -58,8 +68,10 @@ impl Question {
             Self::Check(target) => {
                 let probe = sfha_config::settings::probe(target.reveal())?;
                 let outcome = probes::once(&probe, Duration::from_millis(default_timeout_ms())).await;
-                return to_raw_value(&outcome.err())
-                    .map_err(|error| crate::error::internal("encode", &error));
+                return encoded(&outcome.err());
+            }
+            Self::Address { ip, interface, is_new } => {
+                return encoded(&addresses::obstacle(ip, interface, is_new).await);
             }
         };
         task.run(&Systemd::default()).await
@@ -81,6 +93,10 @@ impl Question {
             _ => Err(silent(&node.name)),
         }
     }
+}
+
+fn encoded(answer: &impl Serialize) -> Result<Box<RawValue>, Failure> {
+    to_raw_value(answer).map_err(|error| crate::error::internal("encode", &error))
 }
 
 /// The daemon of that node does not answer.

@@ -64,6 +64,15 @@ fn a_running_service_is_changed_exported_and_applied_again() {
         "sfha config-export >/root/all.yml && ! grep hush /root/all.yml && sfha config-check /root/all.yml",
     );
     assert!(!changes(cluster, 2, "apply /root/all.yml"));
+    for (typo, why) in [
+        ("--interface eht0", "has this interface"),
+        ("--address 10.78.0.101", "is in this network"),
+        ("--address 10.77.0.250", "already has"),
+        ("--address 10.77.0.2", "10.77.0.2"),
+    ] {
+        refused(cluster, 1, &format!("vip set web {typo}"), why);
+    }
+    assert!(changes(cluster, 1, "vip set web --interface eth0 --dry-run"));
     assert!(changes(cluster, 1, "vip set web --address 10.77.0.101 --prefer node2"));
     assert!(!changes(cluster, 1, &format!("apply {CONFIG}")));
     wait_until("the new address", MAX_WAIT, || sh(1, "ip address").contains("10.77.0.101/")).unwrap();
