@@ -945,6 +945,7 @@ error-unreachable = { $kind ->
         [database] The database's port { $port } (TCP) is blocked on the way to { $nodes }. Nothing was changed.
         [in-tunnel] The tunnel to { $name } works, but its port { $port } (TCP) does not respond.
         [other-program] Another program uses port { $port } (TCP) of { $name }.
+        [qdevice] { $name } does not respond on port { $port } (TCP). The current qdevice stays.
         [lan] No response from { $endpoint } within { $seconds } s.
        *[other] No response from { $endpoint } through the tunnel within { $seconds } s.
     }
@@ -954,6 +955,7 @@ error-unreachable = { $kind ->
         [database] On { $nodes }, run: sfha firewall open --database-port { $port }
         [in-tunnel] On { $name }, check that sfha is running, and open its ports: sfha firewall open
         [other-program] Stop that program. To find it, on { $name }: sfha doctor
+        [qdevice] Check the address, the port, and that corosync-qnetd runs there.
         [lan] Check that the other node is running and that this TCP port is open (firewall).
        *[other] Check that the other node is running and that this UDP port is open (firewall, NAT forwarding).
     }

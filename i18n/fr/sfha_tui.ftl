@@ -961,6 +961,7 @@ error-unreachable = { $kind ->
         [database] Le port { $port } (TCP) de la base est bloqué vers { $nodes }. Rien n’a été modifié.
         [in-tunnel] Le tunnel vers { $name } fonctionne, mais son port { $port } (TCP) ne répond pas.
         [other-program] Un autre programme utilise le port { $port } (TCP) de { $name }.
+        [qdevice] { $name } ne répond pas sur le port { $port } (TCP). Le qdevice actuel est conservé.
         [lan] Pas de réponse de { $endpoint } en { $seconds } s.
        *[other] Pas de réponse de { $endpoint } par le tunnel en { $seconds } s.
     }
@@ -970,6 +971,7 @@ error-unreachable = { $kind ->
         [database] Sur { $nodes }, lancez : sfha firewall open --database-port { $port }
         [in-tunnel] Sur { $name }, vérifiez que sfha tourne, et ouvrez ses ports : sfha firewall open
         [other-program] Arrêtez ce programme. Pour le trouver, sur { $name } : sfha doctor
+        [qdevice] Vérifiez l’adresse, le port, et que corosync-qnetd y est démarré.
         [lan] Vérifiez que l’autre nœud est en marche et que ce port TCP est ouvert (pare-feu).
        *[other] Vérifiez que l’autre nœud est en marche et que ce port UDP est ouvert (pare-feu, redirection NAT).
     }

@@ -10,12 +10,15 @@ use sfha_core::config::resources::Configured;
 use sfha_core::state::secrets::device_password;
 use sfha_proto::message::{QdeviceParams, QdeviceRequest};
 use sfha_proto::{ErrorCode, Failure};
+use tokio::net::TcpStream;
 
 use crate::background::qdevice::{certificate, choose_profile};
 use crate::lifecycle::runtime::Runtime;
 
 /// How long a request waits until no node uses the previous device.
 const CHANGE_DEADLINE: Duration = Duration::from_secs(15);
+
+const CONNECT_TIMEOUT: Duration = Duration::from_secs(4);
 
 /// Attempts to save the settings when other changes of the configuration come first.
 const MAX_CONFIGURE_ATTEMPTS: usize = 3;
@@ -27,14 +30,17 @@ pub async fn request(runtime: &Runtime) -> Result<QdeviceRequest, Failure> {
 }
 
 pub async fn set(runtime: &Runtime, params: QdeviceParams) -> Result<(), Failure> {
-    let present = runtime.core.state().corosync.qdevice.as_ref().map(|device| device.algorithm);
+    let present = runtime.core.state().corosync.qdevice.clone();
     let device = Qdevice {
         host: params.host,
         port: params.port.unwrap_or(QDEVICE_PORT),
-        algorithm: present.unwrap_or(Algorithm::Ffsplit),
+        algorithm: present.as_ref().map_or(Algorithm::Ffsplit, |it| it.algorithm),
         tls: Tls::Required,
     };
     device.check()?;
+    if present.is_some_and(|it| (&it.host, it.port) != (&device.host, device.port)) {
+        check_reachable(&device).await?;
+    }
     let node = &runtime.node;
     let password = device_password(node.secret.own().reveal(), &[]);
     let certificate = certificate::accept(&node.paths, &password, &params.certificates).await?;
@@ -46,6 +52,17 @@ pub async fn set(runtime: &Runtime, params: QdeviceParams) -> Result<(), Failure
     // The change goes on after that. The status shows it.
     let _ = tokio::time::timeout(CHANGE_DEADLINE, changed).await;
     Ok(())
+}
+
+/// A typo must not cost the cluster the vote that it has.
+async fn check_reachable(Qdevice { host, port, .. }: &Qdevice) -> Result<(), Failure> {
+    match tokio::time::timeout(CONNECT_TIMEOUT, TcpStream::connect((host.as_str(), *port))).await {
+        Ok(Ok(_)) => Ok(()),
+        _ => Err(Failure::new(ErrorCode::Unreachable)
+            .with("kind", "qdevice")
+            .with("name", host.as_str())
+            .with("port", port.to_string())),
+    }
 }
 
 pub async fn remove(runtime: &Runtime) -> Result<(), Failure> {
