@@ -21,15 +21,19 @@ const STATUS_INTERVAL: Duration = Duration::from_millis(200);
 pub async fn until_all_ok(global: &Global, limit: Duration, mixed_versions: bool) -> Result<(), Problem> {
     let begun = Instant::now();
     loop {
+        let is_over = begun.elapsed() >= limit;
         let wrong = match status(global).await {
             Ok(status) => match concerns(status.clone(), mixed_versions) {
-                wrong if wrong.is_empty() => return show(global, &status, show::status),
+                // A check that has not failed yet is waited for, but is no error: it may have a long interval.
+                wrong if wrong.is_empty() && (is_over || !awaits_check(&status)) => {
+                    return show(global, &status, show::status);
+                }
                 wrong => wrong,
             },
             Err(problem) if problem.is(ErrorCode::NotPermitted) => return Err(problem),
             Err(problem) => vec![problem.message],
         };
-        if begun.elapsed() >= limit {
+        if is_over {
             let time = format::age(i64::try_from(limit.as_secs()).unwrap_or(i64::MAX));
             let message = format!("{}\n  {}", t!("not-all-ok", time = time), wrong.join("\n  "));
             let code = ErrorCode::TimedOut;
@@ -37,6 +41,10 @@ pub async fn until_all_ok(global: &Global, limit: Duration, mixed_versions: bool
         }
         sleep(STATUS_INTERVAL).await;
     }
+}
+
+fn awaits_check(status: &ClusterStatus) -> bool {
+    status.health.iter().any(|check| check.healthy.is_none() && !check.nodes.is_empty())
 }
 
 fn concerns(mut status: ClusterStatus, mixed_versions: bool) -> Vec<String> {
@@ -51,6 +59,16 @@ fn concerns(mut status: ClusterStatus, mixed_versions: bool) -> Vec<String> {
 mod tests {
     use super::*;
     use crate::demo::{Size, World};
+
+    #[test]
+    fn a_check_is_awaited_while_a_node_runs_it_without_a_result() {
+        let mut status = World::new(Size::Small, jiff::Timestamp::now()).status();
+        assert!(!awaits_check(&status));
+        status.health[0].healthy = None;
+        assert!(awaits_check(&status));
+        status.health[0].nodes.clear();
+        assert!(!awaits_check(&status));
+    }
 
     #[test]
     fn different_versions_are_a_concern_unless_they_are_expected() {
