@@ -152,7 +152,8 @@ fn endpoint(value: &str) -> Result<(), Complaint> {
     if value.contains(char::is_whitespace) {
         return Err(Complaint(t!("wrong-endpoint")));
     }
-    if value.parse::<IpAddr>().is_ok() {
+    let bare = value.strip_prefix('[').and_then(|it| it.strip_suffix(']')).unwrap_or(value);
+    if bare.parse::<IpAddr>().is_ok() {
         return Ok(());
     }
     match value.rsplit_once(':') {
@@ -191,9 +192,14 @@ mod tests {
 
     #[test]
     fn endpoints_are_hosts_with_or_without_a_port() {
-        for good in
-            ["node2.example.org", "192.0.2.1", "192.0.2.1:51820", "[2001:db8::1]:51820", "2001:db8::1"]
-        {
+        for good in [
+            "node2.example.org",
+            "192.0.2.1",
+            "192.0.2.1:51820",
+            "[2001:db8::1]:51820",
+            "2001:db8::1",
+            "[2001:db8::1]",
+        ] {
             assert_eq!(endpoint(good), Ok(()), "{good}");
         }
         for bad in ["192.0.2.1:99999", "host:", ":51820", "two words"] {
