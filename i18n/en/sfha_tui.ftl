@@ -2426,6 +2426,9 @@ need-network = { $address } is in no network of this node: name the interface.
 plan-remove-node = { $node } loses its keys and configuration. To return, it will need a new token.
 plan-remove-peer = { $name } loses access to the mesh.
 plan-remove-away = { $node } is unreachable and may still hold addresses: power it off first.
+plan-leave-replicated = With fewer than three nodes, replicated services no longer fail over: { $names }.
+plan-leave-two = Two nodes remain, without a qdevice to break a tie.
+plan-leave-moves = What runs on this node stops first, and moves if another node can take it.
 plan-remove-votes = { $count ->
         [one] { $count } vote left
        *[other] { $count } votes left

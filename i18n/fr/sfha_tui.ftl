@@ -2440,6 +2440,9 @@ need-network = { $address } n’est dans aucun réseau de ce nœud : indiquez l
 plan-remove-node = { $node } perd ses clés et sa configuration. Pour revenir, il lui faudra un nouveau jeton.
 plan-remove-peer = { $name } n’a plus accès au maillage.
 plan-remove-away = { $node } est injoignable et détient peut-être encore des adresses : éteignez-le d’abord.
+plan-leave-replicated = À moins de trois nœuds, les services répliqués ne basculent plus : { $names }.
+plan-leave-two = Il restera deux nœuds, sans qdevice pour les départager.
+plan-leave-moves = Ses ressources s’arrêtent d’abord, et basculent si un autre nœud peut les reprendre.
 plan-remove-votes = { $count ->
         [one] { $count } vote restant
        *[other] { $count } votes restants

@@ -1,9 +1,11 @@
-//! Takes this node out of its cluster.
+//! Takes this node out of its cluster, and says what a cluster loses with a node.
 
 use std::time::Duration;
 
 use serde_json::Value;
+use sfha_core::config::replicas::MIN_NODES;
 use sfha_proto::message::{ForceParams, method};
+use sfha_proto::status::ClusterStatus;
 
 use super::Session;
 use crate::model::units;
@@ -21,4 +23,16 @@ pub async fn run(session: &Session, force: bool) -> Result<Vec<Sentence>, Proble
         lines.push((Tone::Warn, t!("not-disabled")));
     }
     Ok(lines)
+}
+
+/// What the cluster no longer survives with one node less.
+pub fn warnings(status: &ClusterStatus) -> Vec<Sentence> {
+    let left = status.nodes.len().saturating_sub(1);
+    let replicated = status.services.iter().filter(|it| it.in_sync.is_some() && left < MIN_NODES);
+    let names = Vec::from_iter(replicated.map(|it| it.name.as_str())).join(", ");
+    let warnings = [
+        (!names.is_empty()).then(|| t!("plan-leave-replicated", names = names)),
+        (left == 2 && status.quorum.device.is_none()).then(|| t!("plan-leave-two")),
+    ];
+    warnings.into_iter().flatten().map(|text| (Tone::Warn, text)).collect()
 }

@@ -50,12 +50,22 @@ async fn set_site(global: &Global, params: &SiteParams) -> Result<bool, Problem>
 }
 
 pub async fn remove_node(global: &Global, name: String) -> Result<(), Problem> {
+    warn_of_fewer_nodes(global).await;
     ask::destructive(global, &t!("ask-node-remove", node = name.as_str()))?;
     let done = format!("{}\n{}", t!("done-node-removed", node = name.as_str()), t!("node-removed-secrets"));
     change(global, method::NODE_REMOVE, &NameParams { name }, done).await
 }
 
+async fn warn_of_fewer_nodes(global: &Global) {
+    if ask::asks(global)
+        && let Ok(status) = session(global).status().await
+    {
+        leave::warnings(&status).into_iter().for_each(note);
+    }
+}
+
 pub async fn leave(global: &Global, force: bool) -> Result<(), Problem> {
+    warn_of_fewer_nodes(global).await;
     ask::destructive(global, &if force { t!("ask-leave-force") } else { t!("ask-leave") })?;
     let mut lines = leave::run(&session(global), force).await?;
     // Scripts get the warnings, too, on the error output.

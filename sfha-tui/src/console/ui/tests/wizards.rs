@@ -129,6 +129,19 @@ fn data_that_would_stay_behind_is_named() {
 }
 
 #[test]
+fn the_loss_of_the_third_node_is_announced_as_the_end_of_failovers() {
+    for keys in ["<do:Leave><plan>", "<do:Remove><plan>"] {
+        let mut three = edited(|_| {});
+        three.press(keys);
+        assert_shows(&three, "ne basculent plus");
+        assert_shows(&three, "sans qdevice");
+        let mut four = edited(|status| status.nodes.push(status.nodes[2].clone()));
+        four.press(keys);
+        assert!(!four.screen(80, 24).contains("ne basculent plus"));
+    }
+}
+
+#[test]
 fn a_refused_service_leaves_no_vip() {
     let stage = demo("pa<enter>nginx<enter>twice<plan><yes><1s>");
     assert_shows(&stage, "Rien n’a été ajouté");

@@ -4,6 +4,7 @@ use sfha_proto::mesh::TokenListed;
 use sfha_proto::message::SiteParams;
 
 use super::*;
+use crate::jobs::leave;
 use crate::model::values;
 use crate::text::words;
 
@@ -102,7 +103,11 @@ pub static LEAVE: Operation = Operation {
     about: |_| t!("about-leave"),
     destroys: true,
     fields: |app, _| node_field(app, None, |status, node| node.name == status.node),
-    plan: |_, _| vec![(Tone::Bad, t!("ask-leave"))],
+    plan: |app, _| {
+        let mut plan = vec![(Tone::Bad, t!("ask-leave")), (Tone::Plain, t!("plan-leave-moves"))];
+        plan.extend(app.feed.status.iter().flat_map(leave::warnings));
+        plan
+    },
     job: Some(|_, _| Job::Leave),
     ..Operation::DEFAULT
 };

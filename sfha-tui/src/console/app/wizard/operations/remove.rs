@@ -1,6 +1,7 @@
 //! Removes another node, or a peer, for good.
 
 use super::*;
+use crate::jobs::leave;
 
 pub static OPERATION: Operation = Operation {
     title: |_| t!("wizard-remove"),
@@ -43,6 +44,7 @@ fn plan(status: &ClusterStatus, wizard: &Wizard) -> Vec<Sentence> {
     if wizard.is_refused() {
         return plan;
     }
+    plan.extend(leave::warnings(status));
     // Of two votes one is enough (`two_node`). A quorum device has a vote while at least two nodes are left.
     let device = status.quorum.device.is_some() && status.nodes.len() > 2;
     let left = status.nodes.len() - 1 + usize::from(device);
