@@ -2,12 +2,18 @@
 
 #[path = "console/protect.rs"]
 mod protect;
+#[path = "console/settings.rs"]
+mod settings;
 
 use sfha_tests::cluster::{Cluster, MAX_WAIT};
 use sfha_tests::lab::LabOptions;
 use sfha_tests::terminal::Terminal;
 
 const ENTER: &str = "\r";
+const ESC: &str = "\x1b";
+const DOWN: &str = "\x1b[B";
+const CTRL_S: &str = "\x13";
+const CTRL_U: &str = "\x15";
 const CTRL_Y: &str = "\x19";
 
 /// `sfha` on a terminal in a node.
@@ -38,6 +44,22 @@ impl Console {
     fn confirm(&mut self) {
         self.see(&["Ctrl-Y confirmer"]);
         self.press(CTRL_Y);
+    }
+
+    /// For what copies data, or starts containers.
+    fn see_later(&mut self, wanted: &[&str]) {
+        self.0.see(wanted, 3 * MAX_WAIT).unwrap_or_else(|error| panic!("{error:#}"));
+    }
+
+    fn close(&mut self) {
+        self.press(ESC);
+        self.0.wait(MAX_WAIT, |shown| !shown.contains('╭')).unwrap();
+    }
+
+    fn finish_form(&mut self, plan: &[&str]) {
+        self.press(CTRL_S);
+        self.see(plan);
+        self.confirm();
     }
 
     /// Chooses from the menu.

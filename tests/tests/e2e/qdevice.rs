@@ -259,8 +259,8 @@ fn wait_problem(cluster: &Cluster, node: usize, problem: Option<&str>) {
         .unwrap_or_else(|error| panic!("{error:#}: {:?} instead of {problem:?}", found()));
 }
 
-/// Sets the device up with the command, as for a machine without SSH.
-fn set_up(cluster: &Cluster, witness: usize) {
+/// Starts the device, and gives the first node the certificates, as for a machine without SSH.
+pub fn sign(cluster: &Cluster, witness: usize) {
     let witness = cluster.node(witness);
     // A frozen device would soon fill the default backlog, and be unreachable.
     let options = "COROSYNC_QNETD_OPTIONS=\"-S listen_backlog=128\"\n";
@@ -270,7 +270,11 @@ fn set_up(cluster: &Cluster, witness: usize) {
     witness.write_file("/root/sign.sh", asked["script"].as_str().unwrap()).unwrap();
     let signed = witness.exec_ok(&["sh", "/root/sign.sh"]).unwrap();
     cluster.node(0).write_file("/root/qdevice.pem", &signed).unwrap();
-    let host = witness.ip().to_string();
+}
+
+fn set_up(cluster: &Cluster, witness: usize) {
+    sign(cluster, witness);
+    let host = cluster.node(witness).ip().to_string();
     let args = ["qdevice", "setup", &host, "--certificate", "/root/qdevice.pem"];
     let done: serde_json::Value = cluster.ask(0, &args).unwrap();
     assert_eq!(done["device"]["votes"], true, "{done}");

@@ -12,11 +12,6 @@ use sfha_tests::picture::{self, Screen};
 use super::*;
 use crate::recipes::on_all;
 
-const ESC: &str = "\x1b";
-const DOWN: &str = "\x1b[B";
-const CTRL_S: &str = "\x13";
-const CTRL_U: &str = "\x15";
-
 /// A web server that stores a note in a named volume, and logs it with a password and an escape sequence.
 const PROJECT: &str = r#"
 mkdir -p /image/bin /image/www/cgi-bin /srv/wiki; cd /image
@@ -46,16 +41,6 @@ docker-compose up -d
 "#;
 
 impl Console {
-    /// For what copies data, or starts containers.
-    fn see_later(&mut self, wanted: &[&str]) {
-        self.0.see(wanted, 3 * MAX_WAIT).unwrap_or_else(|error| panic!("{error:#}"));
-    }
-
-    fn close(&mut self) {
-        self.press(ESC);
-        self.0.wait(MAX_WAIT, |shown| !shown.contains('╭')).unwrap();
-    }
-
     /// Accepts all that is proposed for the first find.
     fn protect(&mut self, unit: &str, form: &[&str], plan: &[&str], address: Ipv4Addr) {
         self.press("p");
@@ -65,12 +50,6 @@ impl Console {
         self.finish_form(plan);
         self.see_later(&["● Tout va bien.", &format!("DNS vers {address}.")]);
         self.close();
-    }
-
-    fn finish_form(&mut self, plan: &[&str]) {
-        self.press(CTRL_S);
-        self.see(plan);
-        self.confirm();
     }
 }
 
@@ -202,6 +181,21 @@ fn a_project_and_a_database_are_protected_and_survive_a_power_cut() {
 #[test]
 fn protected_services_are_changed_repaired_and_restored() {
     let cluster = prepared("operate");
+    let mut console = Console::open(&cluster, 0);
+
+    // A project with another name is refused until its `.env` has that name.
+    cluster.node(0).sh("echo COMPOSE_PROJECT_NAME=other >/srv/wiki/.env").unwrap();
+    console.see(&["Nœuds 3/3"]);
+    console.press("p");
+    console.see(&["compose:/srv/wiki"]);
+    console.press(&format!("\r{CTRL_S}"));
+    console.see(&["COMPOSE_PROJECT_NAME=wiki"]);
+    cluster.node(0).sh("echo COMPOSE_PROJECT_NAME=wiki >/srv/wiki/.env").unwrap();
+    console.press(ENTER);
+    console.see(&["répliquées sur les autres nœuds"]);
+    console.press(CTRL_S);
+    console.see(&["wiki_notes", "Ctrl-Y confirmer"]);
+    console.quit();
     let mut console = Console::open(&cluster, 0);
 
     // The client has this address. The project keeps running, and nothing stays in the cluster.
