@@ -47,7 +47,7 @@ pub struct LogParams {
     pub node: Option<String>,
     /// Without a cursor, at most this many of the last lines; default: 200.
     pub lines: Option<u32>,
-    /// The `cursor` of an earlier result: only what came since. That of another node is ignored.
+    /// The `cursor` of an earlier result: only what came since. It remembers each node that was read.
     pub after: Option<String>,
 }
 

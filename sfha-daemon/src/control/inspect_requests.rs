@@ -15,7 +15,7 @@ use sfha_proto::status::{ClusterStatus, NodeStatus, ServiceStatus};
 use sfha_proto::{ErrorCode, Failure};
 
 use crate::inspect::find::Taken;
-use crate::inspect::log::Range;
+use crate::inspect::log::{Cursor, Range};
 use crate::inspect::{Task, addresses};
 use crate::io::systemd::Systemd;
 use crate::lifecycle::runtime::Runtime;
@@ -55,8 +55,11 @@ pub async fn log(runtime: &Runtime, params: LogParams) -> Result<ServiceLog, Fai
     };
     let node = node.or(service.holder).or_else(last).or(service.target).unwrap_or_else(|| own_name(runtime));
     let last_lines = Range::Last { lines: lines.map_or(DEFAULT_LINES, |it| it as usize), until: None };
-    let range = after.and_then(|it| Range::after(&it, &node, &name)).unwrap_or(last_lines);
-    ask(runtime, &node, Question::Log(name, range)).await
+    let mut cursor = Cursor::parse(&after.unwrap_or_default(), &name);
+    let range = cursor.rest_on(&node).unwrap_or(last_lines);
+    let log: ServiceLog = ask(runtime, &node, Question::Log(name, range)).await?;
+    cursor.advance(&log.cursor);
+    Ok(ServiceLog { cursor: cursor.to_string(), ..log })
 }
 
 /// What a node does not answer is left out.

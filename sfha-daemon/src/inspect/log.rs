@@ -19,10 +19,13 @@ use crate::masking::{self, Forms};
 use crate::storage::paths::Paths;
 
 mod container;
+mod cursor;
 mod file;
 mod journal;
 mod page;
 mod text;
+
+pub use cursor::Cursor;
 
 /// Of an answer, and of what is read from one source.
 const MAX_LINES: usize = 2000;
@@ -53,12 +56,6 @@ pub enum Range {
 type Positions = BTreeMap<String, String>;
 
 impl Range {
-    /// `None` unless the cursor is of that log.
-    pub fn after(cursor: &str, node: &str, name: &str) -> Option<Self> {
-        let (of_node, of_name, positions): (String, String, _) = serde_json::from_str(cursor).ok()?;
-        (of_node == node && of_name == name).then_some(Self::After(positions))
-    }
-
     fn start_of(&self, source: &str) -> Start<'_> {
         match self {
             // Even for no lines, the last one gives the position.
@@ -121,7 +118,7 @@ pub async fn read(subject: &Subject, range: &Range) -> Result<ServiceLog> {
     let (lines, mut positions) = page::select(&sources, range, &forms);
     // While Docker does not answer, the containers are not known to be gone.
     positions.retain(|key, _| containers.is_none() || sources.contains_key(key));
-    let cursor = serde_json::to_string(&(&subject.node, &subject.name, positions))?;
+    let cursor = Cursor::at(&subject.name, &subject.node, positions).to_string();
     Ok(ServiceLog { node: subject.node.clone(), lines, cursor, unread })
 }
 

@@ -1,5 +1,7 @@
 //! Settings that are changed by commands, exported, and applied again.
 
+use std::collections::BTreeSet;
+
 use serde_json::Value;
 use sfha_tests::cluster::{Cluster, MAX_WAIT, VIP};
 use sfha_tests::database::wait_in_sync;
@@ -87,4 +89,30 @@ fn a_running_service_is_changed_exported_and_applied_again() {
     let has_arrived = || cluster.node(1).sh("grep node1 /srv/more/origin").is_ok();
     wait_until("the new folder", 2 * MAX_WAIT, has_arrived).unwrap();
     wait_in_sync(cluster, &cluster.all()).unwrap();
+}
+
+#[test]
+fn a_followed_log_has_each_line_once_through_a_move_and_back() {
+    const COUNTER: &str = r#"cat >/etc/systemd/system/app.service <<'END'
+[Service]
+ExecStart=sh -c 'for i in `seq 9999`; do echo "run $INVOCATION_ID line $$i"; sleep 0.2; done'
+END
+systemctl daemon-reload"#;
+    let cluster = &Cluster::formed("follow", 3).unwrap();
+    let sh = |node, script: &str| cluster.node(node).sh(script).unwrap();
+    (0..3).for_each(|node| drop(sh(node, COUNTER)));
+    sh(0, "sfha service add app app --prefer node1");
+    sh(2, "systemd-run -p StandardOutput=file:/root/followed sfha service logs app -f -n 1");
+    let lines = || {
+        let text = sh(2, "cat /root/followed");
+        Vec::from_iter(text.lines().filter_map(|it| Some(it.split_once("  run ")?.1.to_owned())))
+    };
+    for (runs, next) in [(1, Some("node2")), (2, Some("node1")), (3, None)] {
+        let seen = || BTreeSet::from_iter(lines().into_iter().filter(|it| it.ends_with(" 15"))).len();
+        wait_until("the lines of the next run", MAX_WAIT, || seen() == runs).unwrap();
+        next.map(|node| sh(0, &format!("sfha failover app --to {node} --yes")));
+    }
+    let lines = lines();
+    assert!(lines.iter().filter(|it| it.ends_with(" 1")).count() >= 2, "{lines:?}");
+    assert_eq!(BTreeSet::from_iter(&lines).len(), lines.len(), "{lines:?}");
 }

@@ -30,7 +30,8 @@ pub async fn run(global: &Global, args: ServiceLogsArgs) -> Result<(), Problem> 
     let mut warning = Warning::default();
     warning.set(words::unread_log(&log));
     if args.follow {
-        follow(global, LogParams { after: Some(log.cursor), ..params }, warning).await
+        // After a failover, `-n` would cut off the start on the next node.
+        follow(global, LogParams { after: Some(log.cursor), lines: None, ..params }, warning).await
     } else {
         Ok(())
     }

@@ -1,6 +1,6 @@
 //! The last lines of a service's log, ready to be shown, and the place in them that the operator reads.
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::VecDeque;
 
 use sfha_proto::inspect::{ServiceLog, ServiceLogLine};
 
@@ -51,8 +51,6 @@ pub struct LogBuffer {
     pub(super) cursor: Option<String>,
     /// What the last answer lacks.
     pub warning: Option<String>,
-    /// Time of the last line of each node: when the service returns to one, earlier lines are sent again.
-    read_until: BTreeMap<String, i64>,
     /// Index of the entry that the operator has scrolled to. Without one, the screen follows the end.
     pub paused_at: Option<usize>,
     /// Characters that are left out at the start of each text.
@@ -62,7 +60,7 @@ pub struct LogBuffer {
 impl LogBuffer {
     pub(super) fn append(&mut self, log: ServiceLog) {
         self.warning = words::unread_log(&log);
-        let ServiceLog { node, mut lines, cursor, .. } = log;
+        let ServiceLog { node, lines, cursor, .. } = log;
         // Reading resumes at the same cursor, rather than push out the lines that the operator is looking at.
         if self.paused_at.is_some() {
             return;
@@ -70,9 +68,7 @@ impl LogBuffer {
         let node = visible(&node);
         if self.node.as_ref().is_some_and(|last| *last != node) {
             self.entries.push_back(LogEntry::Marker(t!("screen-log-moved", node = node.as_str())));
-            lines.retain(|line| self.read_until.get(&node).is_none_or(|until| line.time_ms > *until));
         }
-        self.read_until.extend(lines.last().map(|line| (node.clone(), line.time_ms)));
         self.entries.extend(lines.iter().map(LogEntry::from));
         self.entries.drain(..self.entries.len().saturating_sub(MAX_LINES));
         (self.node, self.cursor) = (Some(node), Some(cursor));

@@ -85,10 +85,10 @@ fn the_log_is_followed_by_one_request_at_a_time_and_only_on_its_screen() {
 }
 
 #[test]
-fn a_change_of_node_is_marked_and_no_line_is_repeated() {
+fn a_change_of_node_is_marked() {
     let mut stage = opened();
     stage.press("xx");
-    for (node, numbers) in [("node3", 0..2), ("node1", 5..6), ("node3", 0..3)] {
+    for (node, numbers) in [("node3", 0..2), ("node1", 5..6), ("node3", 2..3)] {
         log(&mut stage, node, numbers);
     }
     assert_shows(
