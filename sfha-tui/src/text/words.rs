@@ -266,6 +266,13 @@ pub fn service(service: &ServiceStatus, status: &ClusterStatus) -> (Tone, String
         ServiceState::Active if service.problem == Some(ResourceProblem::WritesWait) => {
             (Tone::Bad, t!("service-active"))
         }
+        ServiceState::Active if service.healthy == Some(false) => (Tone::Bad, t!("service-degraded")),
+        ServiceState::Active if !service.container_problems.is_empty() => {
+            (Tone::Warn, t!("service-degraded"))
+        }
+        ServiceState::Active if pending_checks(service, status).any(|it| it.last_error.is_some()) => {
+            (Tone::Warn, t!("service-starting"))
+        }
         ServiceState::Active => (Tone::Good, t!("service-active")),
         ServiceState::Starting => (tone(), t!("service-starting")),
         ServiceState::Stopping => (Tone::Warn, t!("service-stopping")),
@@ -273,6 +280,14 @@ pub fn service(service: &ServiceStatus, status: &ClusterStatus) -> (Tone, String
         ServiceState::Failed => (tone(), t!("service-failed")),
         ServiceState::Unknown | ServiceState::Other(_) => (Tone::Warn, t!("service-unknown")),
     }
+}
+
+/// The checks of a service that have no verdict yet.
+pub fn pending_checks<'a>(
+    service: &'a ServiceStatus,
+    status: &'a ClusterStatus,
+) -> impl Iterator<Item = &'a HealthStatus> {
+    status.health.iter().filter(|it| it.healthy.is_none() && it.service.as_ref() == Some(&service.name))
 }
 
 /// The state of a service within a sentence.

@@ -72,6 +72,11 @@ fn is_service_troubled(service: &ServiceStatus, status: &ClusterStatus) -> bool 
     }
 }
 
+/// Its unit is active, but a container or a pending check says otherwise. A failed check has its own row.
+fn is_service_degraded(service: &ServiceStatus, status: &ClusterStatus) -> bool {
+    service.state == ServiceState::Active && words::service(service, status).0 == Tone::Warn
+}
+
 impl App {
     /// Whether the overview shows an incident. A search shows the usual lists instead.
     pub fn shows_incident(&self) -> bool {
@@ -97,7 +102,10 @@ impl App {
         let Some(status) = &self.feed.status else { return Vec::new() };
         let nodes = status.nodes.iter().filter(|node| is_down(node));
         let vips = status.vips.iter().filter(|it| is_vip_troubled(it, status));
-        let services = status.services.iter().filter(|service| is_service_troubled(service, status));
+        let services = status
+            .services
+            .iter()
+            .filter(|it| is_service_troubled(it, status) || is_service_degraded(it, status));
         let checks = status.health.iter().filter(|check| check.healthy == Some(false));
         (nodes.map(|node| Item::Node(node.name.clone())))
             .chain(vips.map(|vip| Item::Vip(vip.name.clone())))
@@ -182,6 +190,8 @@ fn outlook(status: &ClusterStatus) -> (Tone, String) {
     let services = status.services.iter().filter(|service| is_service_troubled(service, status));
     let services = services.map(|it| (&it.name, words::service(it, status).0 == Tone::Warn));
     let (coming, down): (Vec<_>, Vec<_>) = vips.chain(services).partition(|(_, comes)| *comes);
+    let degraded = status.services.iter().filter(|it| is_service_degraded(it, status));
+    let degraded = Vec::from_iter(degraded.map(|it| it.name.clone()));
     let names =
         |list: &[(&String, bool)]| words::some_of(list.iter().map(|it| it.0.clone()).collect(), MAX_NAMES);
     match status.assess_safety().failures_survived {
@@ -189,6 +199,9 @@ fn outlook(status: &ClusterStatus) -> (Tone, String) {
         _ if !coming.is_empty() => (Tone::Warn, t!("outlook-wait", names = names(&coming))),
         _ if status.health.iter().any(|check| check.healthy == Some(false)) => {
             (Tone::Bad, t!("outlook-check"))
+        }
+        _ if !degraded.is_empty() => {
+            (Tone::Warn, t!("outlook-degraded", names = words::some_of(degraded, MAX_NAMES)))
         }
         Some(0) if status.spare_nodes() == Some(0) => (Tone::Warn, t!("outlook-last")),
         Some(0) => (Tone::Warn, t!("outlook-single-point")),

@@ -3,8 +3,6 @@
 use ratatui::text::{Line, Span};
 use unicode_width::UnicodeWidthStr;
 
-use sfha_proto::status::ServiceState;
-
 use super::theme;
 use crate::console::app::App;
 use crate::text::t;
@@ -30,8 +28,10 @@ pub fn places(app: &App) -> Vec<Place<'_>> {
     up.map(|node| {
         let here = |holder: &Option<String>| holder.as_ref() == Some(&node.name);
         let vips = status.vips.iter().filter(|it| here(&it.holder) && words::vip(it, status).0 == Tone::Good);
-        let services =
-            status.services.iter().filter(|it| here(&it.holder) && it.state == ServiceState::Active);
+        let services = status
+            .services
+            .iter()
+            .filter(|it| here(&it.holder) && words::service(it, status).0 == Tone::Good);
         Place {
             node: &node.name,
             tone: words::node(node, status).0,

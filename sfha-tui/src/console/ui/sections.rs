@@ -350,8 +350,10 @@ pub fn services(app: &App, items: &[Item]) -> Option<Section> {
         let Some(service) = named(&status.services, name, |service| &service.name) else { continue };
         let (tone, state) = words::service(service, status);
         let health = match service.healthy {
-            None => (Tone::Dim, words::none(app.look.utf8)),
-            Some(_) => words::service_health(service, status),
+            None if words::pending_checks(service, status).next().is_none() => {
+                (Tone::Dim, words::none(app.look.utf8))
+            }
+            _ => words::service_health(service, status),
         };
         grid.row(Row {
             mark: theme::mark(app, tone),

@@ -104,3 +104,22 @@ fn a_node_may_lack_a_program_unless_it_has_a_copy_of_its_files() {
         assert_eq!(assess::concerns(&status).len(), concerns);
     }
 }
+
+#[test]
+fn a_running_service_that_does_not_work_is_neither_green_nor_in_service() {
+    i18n::set(Lang::English);
+    let check = json!({"name": "nginx", "type": "http", "healthy": null, "last_error": "refused", "service": "nginx"});
+    for (containers, checks, state) in
+        [(json!({"web": "restarting"}), json!([]), "degraded"), (json!({}), json!([check]), "starting")]
+    {
+        let mut status = stage::small().status();
+        status.health = from_value(checks).unwrap();
+        status.services.retain(|it| it.name == "nginx");
+        status.services[0].container_problems = from_value(containers).unwrap();
+        assert_eq!(words::service(&status.services[0], &status), (Tone::Warn, state.to_owned()));
+        status.nodes[2].online = false;
+        let shown = super::incident::words(&Stage::of(&status, look()), 120, 40);
+        let (troubles, served) = shown.split_once("In service:").unwrap();
+        assert!(troubles.contains("not working properly: nginx.") && !served.contains("nginx on"), "{shown}");
+    }
+}
