@@ -345,6 +345,7 @@ done-vip-added = VIP { $name } ({ $address }) added on all nodes.
 done-vip-removed = VIP { $name } removed from all nodes.
 done-service-added = Service { $name } ({ $unit }) added to the cluster.
 service-runs = { $name } is running on { $node }.
+service-runs-unchecked = { $name } is running on { $node }. Its health check has not passed yet.
 vip-runs = { $name } is active on { $node }.
 start-failed = { $name } is configured, but does not start: { $why }.
 start-remedy-vip = { $problem ->

@@ -15,6 +15,8 @@ use crate::text::words::{Sentence, Tone, remains};
 const STATUS_INTERVAL: Duration = Duration::from_millis(50);
 /// After a failure, the cluster tries again or tries the next node within this time.
 pub const RETRY_TIMEOUT: Duration = Duration::from_secs(2);
+/// systemd calls most units active before their program has read its configuration.
+const SETTLING_TIME: Duration = Duration::from_millis(500);
 /// How long a resource is watched that no node tries to start.
 const IDLE_TIMEOUT: Duration = Duration::from_secs(3);
 /// The longest start timeout of a service, and a margin.
@@ -32,14 +34,20 @@ pub async fn wait(
     name: &str,
 ) -> Result<(Option<ClusterStatus>, Option<Sentence>), Problem> {
     let (begun, mut is_reported) = (Instant::now(), false);
-    let mut tried = begun;
+    let (mut tried, mut running_since) = (begun, None);
     loop {
         let Ok(status) = session.status().await else { return Ok((None, None)) };
         let Some(start) = Start::of(&status, name, Timestamp::now()) else {
             return Ok((None, None));
         };
+        let service = status.services.iter().find(|it| it.name == name);
+        let run = service.map(|it| (it.state.clone(), it.failures));
+        running_since.take_if(|(seen, _)| *seen != run);
         let is_over = match &start {
-            Start::Active(_) => true,
+            Start::Active(_) => {
+                tried = Instant::now();
+                service.is_none() || running_since.get_or_insert((run, tried)).1.elapsed() >= SETTLING_TIME
+            }
             Start::UnderWay(_) => {
                 tried = Instant::now();
                 false

@@ -95,3 +95,21 @@ fn a_log_is_followed_through_a_failover_and_stays_text() {
     let cursors = Value::from_iter(fake.requests().iter().map(|it| it["params"]["after"].clone()));
     assert_eq!(cursors, json!([null, "node1", "node1", "node2"]));
 }
+
+#[test]
+fn the_restart_of_a_program_that_ends_at_once_is_no_success() {
+    let asked = AtomicUsize::new(0);
+    let fake = Fake::start(move |request| {
+        if request["method"] != "status" {
+            return result(request, json!({}));
+        }
+        let state = if asked.fetch_add(1, Ordering::Relaxed) == 0 { "active" } else { "failed" };
+        let mut status = fixture("healthy");
+        status["services"] =
+            json!([{"name": "app", "unit": "app.service", "state": state, "holder": "node1", "failures": 0}]);
+        result(request, status)
+    });
+    let output = run(fake.socket(), "service restart app --json");
+    assert_eq!(output.status.code(), Some(1));
+    assert!((stdout(&output) + &stderr(&output)).contains("not-started"), "{}", stdout(&output));
+}

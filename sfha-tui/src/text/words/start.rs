@@ -63,6 +63,11 @@ impl Start {
         // The service was found on a node that cannot stop it.
         let left = super::remains::sentences(service);
         match (&service.state, service.holder.as_deref(), problem) {
+            (ServiceState::Active, Some(node), _)
+                if super::pending_checks(service, status).next().is_some() =>
+            {
+                Self::Active(t!("service-runs-unchecked", name = name, node = node))
+            }
             (ServiceState::Active, Some(node), _) => {
                 Self::Active(t!("service-runs", name = name, node = node))
             }
