@@ -90,6 +90,9 @@ pub struct CheckTestParams {
     /// The holder of this service or VIP asks; default, or if there is none: the node that serves the request.
     #[serde(default)]
     pub resource: Option<String>,
+    /// If this check exists, its other settings apply, such as `ca_file` and `timeout`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub check: Option<String>,
 }
 
 /// Result of `check.test`.

@@ -15,7 +15,7 @@ mod checks;
 mod services;
 mod vips;
 
-pub use checks::{new_service_check, probe, remove_check, set_check};
+pub use checks::{new_service_check, probe, remove_check, set_check, with_target};
 pub use services::set_service;
 pub use vips::set_vip;
 

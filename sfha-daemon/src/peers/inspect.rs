@@ -7,7 +7,6 @@ use std::time::Duration;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use serde_json::value::{RawValue, to_raw_value};
-use sfha_core::config::resources::default_timeout_ms;
 use sfha_core::refusal::not_found;
 use sfha_core::state::secrets::replication_password;
 use sfha_core::{ClusterState, NodeId};
@@ -35,8 +34,8 @@ pub enum Question {
     Log(String, Range),
     /// The answer is the list of that service's containers.
     Containers(String),
-    /// The answer is the error of a health check with this target, if it fails.
-    Check(#[serde(serialize_with = "secret::reveal")] Secret<String>),
+    /// The answer is the error of a health check with this target, if it fails. The named check gives its other settings.
+    Check(#[serde(serialize_with = "secret::reveal")] Secret<String>, Option<String>),
     /// The answer is why the node could not serve such a VIP, if it could not.
     Address {
         /// Without its prefix length.
@@ -65,10 +64,11 @@ impl Question {
                 Task::Log(subject, range)
             }
             Self::Containers(name) => Task::Containers { unit: service(&name)?.unit },
-            Self::Check(target) => {
-                let probe = sfha_config::settings::probe(target.reveal())?;
-                let outcome = probes::once(&probe, Duration::from_millis(default_timeout_ms())).await;
-                return encoded(&outcome.err());
+            Self::Check(target, name) => {
+                let old = name.and_then(|it| state.checks.get(&it));
+                let check = sfha_config::settings::with_target(old, target.reveal(), None)?;
+                let limit = Duration::from_millis(check.timeout_ms).min(inspect::TIMEOUT);
+                return encoded(&probes::once(&check.probe, limit).await.err());
             }
             Self::Address { ip, interface, is_new } => {
                 return encoded(&addresses::obstacle(ip, interface, is_new).await);

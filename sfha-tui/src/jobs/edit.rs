@@ -35,13 +35,13 @@ impl Edit {
 
     /// Tries the new health check, if there is one.
     async fn try_check(&self, session: &Session) -> Option<Sentence> {
-        let (target, resource) = match self {
-            Self::Service(name, settings) => (&settings.check, Some(name)),
-            Self::Vip(name, settings) => (&settings.check, Some(name)),
-            Self::Check(_, settings) => (&settings.target, settings.resource.as_ref()),
+        let (name, target, resource) = match self {
+            Self::Service(name, settings) => (name, &settings.check, Some(name)),
+            Self::Vip(name, settings) => (name, &settings.check, Some(name)),
+            Self::Check(name, settings) => (name, &settings.target, settings.resource.as_ref()),
             Self::File => return None,
         };
-        checks::try_once(session, target.as_deref(), resource.map(String::as_str)).await
+        checks::try_once(session, target.as_deref(), resource.map(String::as_str), Some(name)).await
     }
 
     pub async fn plan(&self, session: &Session) -> Result<Vec<Sentence>, Problem> {

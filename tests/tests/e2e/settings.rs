@@ -85,6 +85,10 @@ fn a_running_service_is_changed_exported_and_applied_again() {
     assert!(changes(cluster, 0, "service set app --replicate /srv/more"));
     cluster.wait_in_step(&cluster.all(), MAX_WAIT).unwrap();
     refused(cluster, 2, "apply /root/all.yml --dry-run", "cannot leave its volume");
+    // A new target is tried with what else the check expects.
+    sh(0, &format!(r"sed -i 's/^\( *\)url: .*/&\n\1body: Directory/' {CONFIG}; sfha reload"));
+    sh(0, "echo other >/srv/app/page");
+    refused(cluster, 1, "service set app --check http://127.0.0.1:8080/page", "fails on node1");
     assert!(changes(cluster, 0, "service set app --no-check"));
     let has_arrived = || cluster.node(1).sh("grep node1 /srv/more/origin").is_ok();
     wait_until("the new folder", 2 * MAX_WAIT, has_arrived).unwrap();

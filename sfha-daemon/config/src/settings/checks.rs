@@ -130,7 +130,10 @@ pub(super) fn follow_start_timeout(configured: &mut Configured, name: &str, old:
 }
 
 /// The other settings stay, except those of an agent's monitor, for which one failure is enough.
-fn with_target(
+///
+/// # Errors
+/// `invalid-parameter`
+pub fn with_target(
     old: Option<&HealthCheck>,
     target: &str,
     service: Option<&Service>,
