@@ -75,6 +75,8 @@ pub(super) fn validate(app: &App, field: &Field) -> Result<(), Complaint> {
         }
         Name::Endpoint => endpoint(&value),
         Name::Token if !value.starts_with(token::PREFIX) => Err(Complaint(t!("wrong-token"))),
+        // The folder of a Compose project.
+        Name::Unit if value.starts_with('/') => Ok(()),
         Name::Unit | Name::StandbyUnit if !value.contains(':') && value.contains([' ', '/']) => {
             Err(Complaint(t!("wrong-unit")))
         }

@@ -104,6 +104,12 @@ fn each_kind_of_service_gets_its_own_proposal() {
 }
 
 #[test]
+fn a_typed_folder_is_a_compose_project() {
+    let service = protection("p<left><enter>/srv/b/shop<tab>shop<plan>").service;
+    assert_eq!((service.unit.as_str(), service.replicate.is_some()), ("compose:/srv/b/shop", true));
+}
+
+#[test]
 fn answers_stay_until_another_service_is_chosen() {
     let Protection { service, new_vip } = protection("p<enter>2<tab>w<tab>up<tab><left><plan><esc>3<plan>");
     assert_eq!(

@@ -30,7 +30,7 @@ pub static OPERATION: Operation = Operation {
     plan,
     preview: Some(|app, wizard| Job::PlanProtection(protection(app, wizard))),
     job: Some(|app, wizard| Job::Protect(protection(app, wizard))),
-    need: |wizard| match wizard.value(Name::Unit).filter(|unit| !unit.contains(':')) {
+    need: |wizard| match wizard.value(Name::Unit).filter(|unit| !unit.contains([':', '/'])) {
         Some(unit) => sfha_core::unit::whole_name(&unit).map(Need::Unit),
         None => (vip_add::OPERATION.need)(wizard),
     },
@@ -66,6 +66,7 @@ impl Sort {
 /// What the form is about: at first the best find, then the chosen one, or what was typed.
 fn candidate(app: &App, wizard: Option<&Wizard>) -> Candidate {
     let unit = wizard.map(|it| it.value(Name::Target).unwrap_or_else(|| it.text(Name::Unit)));
+    let unit = unit.map(|it| if it.starts_with('/') { format!("{}{it}", compose::PREFIX) } else { it });
     let mut found = app.wizards.loaded.found.candidates.iter();
     let found = found.find(|it| unit.as_ref().is_none_or(|unit| *unit == it.unit));
     found.cloned().unwrap_or_else(|| Candidate { unit: unit.unwrap_or_default(), ..Candidate::default() })
