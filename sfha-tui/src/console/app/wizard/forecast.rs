@@ -119,8 +119,9 @@ impl App {
             let problem = Problem::from(failure.clone());
             return vec![(Tone::Bad, t!("plan-refused", why = problem.message))];
         }
-        // The operation's own plan has what is removed.
-        let changes = step.changes.iter().filter(|change| change.why.as_ref() != Some(&Unserved::Removed));
+        // The operation's own plan has what is removed or stopped.
+        let changes =
+            step.changes.iter().filter(|it| !matches!(it.why, Some(Unserved::Removed | Unserved::Stopped)));
         let mut lines = sentences(groups(changes));
         if lines.is_empty() {
             lines.push((Tone::Plain, (operation.nothing_moves)()));

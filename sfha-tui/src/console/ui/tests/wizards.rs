@@ -343,3 +343,10 @@ fn no_service_is_tied_to_a_vip_that_does_not_become_active() {
     assert!(!stage.requested.iter().any(|it| it == method::SERVICE_ADD));
     assert_shows(&stage, "Rien n’a été ajouté");
 }
+
+#[test]
+fn the_plan_of_a_stop_does_not_report_it_as_a_failure() {
+    let stage = demo("<do:ServiceStop><plan><1s>");
+    let plan = stage.app.plan(stage.app.wizards.open.as_ref().unwrap());
+    assert!(plan.len() > 1 && plan.iter().all(|(tone, _)| *tone != Tone::Bad), "{plan:?}");
+}

@@ -18,5 +18,6 @@ pub static OPERATION: Operation = Operation {
     request: |_, wizard| call(method::SERVICE_STOP, NameParams { name: wizard.text(Name::Target) }),
     outcome: |wizard, _| vec![t!("done-service-stopping", name = wizard.text(Name::Target))],
     event: |_, wizard| wizard.event("service-stop"),
+    nothing_moves: || t!("plan-nothing-else"),
     ..Operation::DEFAULT
 };
