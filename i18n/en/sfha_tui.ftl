@@ -618,7 +618,7 @@ error-invalid-parameter = Invalid value for “{ $parameter }”{ $value ->
         [replicas-changed] the name, unit and driver of a replicated service cannot change. Remove the service first.
         [last-copy] that would leave a replicated service without a copy in sync. Wait for another, or use: sfha failover SERVICE --to NODE --accept-loss
         [needs-consent] run “sfha service add” on the node that has the data; it shows what will be replaced.
-        [project] Compose is missing on this node, or cannot read the project. In that folder, run: docker compose config
+        [project] Compose is missing on this node, or cannot read the project. In that folder, run: docker compose config (Debian 12: docker-compose config)
         [without-agent] only OCF agents have parameters, such as ocf:heartbeat:Filesystem.
         [agent-parameter] no agent can have this parameter, or its value is too long.
         [unknown-resource] no VIP or service has this name.
@@ -1401,7 +1401,7 @@ not-ready = { $nodes } cannot take over { $names }: { $why }.
 not-ready-data = A takeover of { $names } by { $nodes } would leave behind { $data }.
 not-ready-remedy = { $reason ->
         [no-docker] Install Docker there, or start it: systemctl restart docker
-        [no-project] In that folder, run: docker compose config
+        [no-project] In that folder, run: docker compose config (Debian 12: docker-compose config)
         [no-image] Fetch it there, or copy it if it is built: docker pull { $name }
         [slow-compose] Check the load of that node, and its disks.
         [other-project] Put the same Compose and .env files on all nodes. If they are new, restart the service.
@@ -3599,7 +3599,7 @@ driver-problem = { $problem ->
         [unsafe-settings] writes could be lost; turn on fsync, full_page_writes and synchronous_commit, with max_wal_senders at 4 or more
         [primary-refuses-login] it refuses sfha's login, so a lost replica cannot be dropped; check locks on its catalog, its connection limit, and “local all postgres peer” in pg_hba.conf or requirepass in redis.conf
         [replica-refuses-login] it refuses sfha's login, so it cannot be promoted; check its connection limit, and “local all postgres peer” in pg_hba.conf or requirepass in redis.conf
-        [local-only] Redis only accepts local clients; set bind and requirepass in its configuration, then restart it
+        [local-only] Redis only accepts local clients; set bind and requirepass in its configuration on each node, then restart it
        *[other] { $problem }
     }
 plan-database = { $unit } on { $node } becomes the primary. It restarts once; from then on, only sfha makes it writable.
@@ -3638,7 +3638,7 @@ done-volume-grown = The volume of { $name } now has { $size }.
 done-volume-restored = { $name } is back at { $snapshot }. To undo this, restore the newest kept- snapshot of: sfha volume list
 done-volume-forgotten = { $snapshot } deleted.
 done-volume-released = Its files are plain folders again; the last primary has the newest. When you no longer need the snapshots, delete /var/lib/sfha-volumes/{ $name }.img.sfha-old-* on each node.
-volume-resumed = { $name } resumed on { $node } with its files as of { $time }. Any later write stayed on the former primary.
+volume-resumed = { $name } resumed on { $node } with its files as of { $time }. Later writes, if there were any, stayed on the former primary.
 volume-snapshots = Snapshots on { $node } (UTC):
 volume-kept-next = Copy what you need from there, then free its space: sfha volume forget { $name } SNAPSHOT
 no-volumes = No volumes. To create one: sfha service add NAME compose:FOLDER --replicate

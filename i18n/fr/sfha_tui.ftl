@@ -634,7 +634,7 @@ error-invalid-parameter = Valeur refusée pour « { $parameter } »{ $value ->
         [replicas-changed] le nom, l’unité et le pilote d’un service répliqué ne sont pas modifiables. Retirez d’abord le service.
         [last-copy] un service répliqué n’aurait plus de copie à jour. Attendez-en une autre, ou utilisez : sfha failover SERVICE --to NŒUD --accept-loss
         [needs-consent] lancez « sfha service add » sur le nœud qui détient les données ; la commande détaille les remplacements.
-        [project] Compose est absent de ce nœud, ou ne peut pas lire le projet. Dans ce dossier, lancez : docker compose config
+        [project] Compose est absent de ce nœud, ou ne peut pas lire le projet. Dans ce dossier, lancez : docker compose config (Debian 12 : docker-compose config)
         [without-agent] seuls les agents OCF ont des paramètres, comme ocf:heartbeat:Filesystem.
         [agent-parameter] aucun agent ne peut avoir ce paramètre, ou sa valeur est trop longue.
         [unknown-resource] aucune VIP ni aucun service ne porte ce nom.
@@ -1414,7 +1414,7 @@ not-ready = Reprise de { $names } impossible sur { $nodes } : { $why }.
 not-ready-data = Une reprise de { $names } par { $nodes } se ferait sans { $data }.
 not-ready-remedy = { $reason ->
         [no-docker] Installez-y Docker, ou démarrez-le : systemctl restart docker
-        [no-project] Dans ce dossier, lancez : docker compose config
+        [no-project] Dans ce dossier, lancez : docker compose config (Debian 12 : docker-compose config)
         [no-image] Téléchargez-la sur ce nœud (ou copiez-la, si elle est construite) : docker pull { $name }
         [slow-compose] Vérifiez la charge de ce nœud et ses disques.
         [other-project] Mettez les mêmes fichiers Compose et .env sur tous les nœuds. S’ils sont nouveaux, redémarrez le service.
@@ -3614,7 +3614,7 @@ driver-problem = { $problem ->
         [unsafe-settings] risque de perte d’écritures ; activez fsync, full_page_writes et synchronous_commit, avec max_wal_senders à 4 au moins
         [primary-refuses-login] connexion de sfha refusée, donc impossible d’écarter un réplica perdu ; vérifiez les verrous du catalogue, la limite de connexions, et « local all postgres peer » dans pg_hba.conf ou requirepass dans redis.conf
         [replica-refuses-login] connexion de sfha refusée, donc promotion impossible ; vérifiez la limite de connexions, et « local all postgres peer » dans pg_hba.conf ou requirepass dans redis.conf
-        [local-only] Redis n’accepte que les clients locaux ; réglez bind et requirepass dans sa configuration, puis redémarrez-le
+        [local-only] Redis n’accepte que les clients locaux ; réglez bind et requirepass dans sa configuration sur chaque nœud, puis redémarrez-le
        *[other] { $problem }
     }
 plan-database = { $unit } sur { $node } devient le primaire. Il redémarre une fois ; ensuite, seul sfha y autorise les écritures.
@@ -3653,7 +3653,7 @@ done-volume-grown = Le volume de { $name } fait maintenant { $size }.
 done-volume-restored = { $name } est revenu à { $snapshot }. Pour annuler, restaurez le dernier instantané kept- de : sfha volume list
 done-volume-forgotten = { $snapshot } supprimé.
 done-volume-released = Ses fichiers sont de nouveau des dossiers ordinaires ; le dernier primaire a les plus récents. Quand les instantanés ne serviront plus, supprimez /var/lib/sfha-volumes/{ $name }.img.sfha-old-* sur chaque nœud.
-volume-resumed = { $name } a repris sur { $node } avec ses fichiers datés de { $time }. Toute écriture ultérieure est restée sur l’ancien primaire.
+volume-resumed = { $name } a repris sur { $node } avec ses fichiers datés de { $time }. Les écritures suivantes, s’il y en a eu, sont restées sur l’ancien primaire.
 volume-snapshots = Instantanés sur { $node } (UTC) :
 volume-kept-next = Récupérez-y ce qu’il vous faut, puis libérez la place : sfha volume forget { $name } INSTANTANÉ
 no-volumes = Aucun volume. Pour en créer un : sfha service add NOM compose:DOSSIER --replicate

@@ -165,7 +165,7 @@ pub fn advice(service: &ServiceStatus) -> Vec<(Tone, String)> {
     let has_failed = |copy: &CopyStatus| {
         copy.state == CopyState::Failed
             && service.holder.is_some()
-            && copy.problem != Some(DriverProblem::Upgrading)
+            && !matches!(copy.problem, Some(DriverProblem::Upgrading | DriverProblem::LocalOnly))
             && (service.folders.is_empty() || matches!(copy.problem, Some(DriverProblem::Other(_))))
     };
     let line = |copy: &CopyStatus| match copy.node.as_str() {
