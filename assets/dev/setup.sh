@@ -58,12 +58,12 @@ for what in "$@"; do
 		;;
 	test)
 		packages="$packages wireguard-tools fence-agents corosync-qnetd keepalived mmdebstrap
-			python3 python3-venv bind9 bind9-utils bind9-dnsutils knot zsh fish"
+			python3 python3-venv bind9 bind9-utils bind9-dnsutils knot zsh fish btrfs-progs kmod"
 		;;
 	lab)
 		packages="$packages corosync-qdevice tcpdump busybox-static curl lintian
 			libpam-systemd resource-agents nginx haproxy postgresql patroni python3-pysyncobj
-			conntrack conntrackd bird2 frr btrfs-progs kmod ansible-core python3-apt"
+			conntrack conntrackd bird2 frr ansible-core python3-apt"
 		;;
 	all)
 		packages="$packages qemu-system-x86 linux-image-amd64 drbd-utils nfs-kernel-server libfaketime"
