@@ -149,6 +149,11 @@ impl Lab {
         self.switch.set_cable(id, plugged);
     }
 
+    /// Limits the traffic to the node, or lifts the limit.
+    pub fn set_rate(&self, id: u32, kbit: Option<u32>) {
+        self.switch.set_rate(id, kbit);
+    }
+
     /// Unplugs the cable first, so that nothing sent by the dying processes arrives.
     pub fn cut_power(&mut self, id: u32) -> Instant {
         self.cable(id, false);

@@ -100,6 +100,13 @@ impl Switch {
     pub fn set_cable(&self, port: u32, plugged: bool) {
         self.0.ip(&format!("link set port{port} {}", if plugged { "up" } else { "down" }));
     }
+
+    /// Limits what a port sends to its node; the rest waits in a queue. `None` lifts the limit.
+    pub fn set_rate(&self, port: u32, kbit: Option<u32>) {
+        let queue =
+            kbit.map_or("pfifo".into(), |kbit| format!("tbf rate {kbit}kbit burst 1600 limit 100000"));
+        self.0.run(move || run("tc", &format!("qdisc replace dev port{port} root {queue}")));
+    }
 }
 
 /// Runs an async test in a namespace of its own.
