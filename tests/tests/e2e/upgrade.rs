@@ -8,6 +8,7 @@ use std::process::Command;
 use std::time::Duration;
 
 use serde_json::Value;
+use sfha_proto::compat::Feature;
 use sfha_tests::cluster::{Cluster, MAX_WAIT, VIP, package};
 use sfha_tests::database::{self, Primaries, Writer, wait_in_sync};
 use sfha_tests::lab::{Debian, Lab, LabOptions, ProbeReport, Silence, wait_until};
@@ -160,17 +161,58 @@ fn an_upgrade_node_by_node_loses_no_packet_but_while_an_address_is_handed_over()
     cluster.down().unwrap();
 }
 
-/// Each of the two is away for a change, and asks the only daemon of the other version when it boots.
-#[test]
-fn nodes_of_both_versions_catch_up_from_each_other() {
-    let folder = tempfile::tempdir().unwrap();
-    let options = LabOptions::unique("mixed").package(previous(folder.path()));
+/// Only the first node is upgraded.
+fn mixed_cluster(folder: &Path) -> Cluster {
+    let options = LabOptions::unique("mixed").package(previous(folder));
     let cluster = Cluster::on(Lab::up(&options).unwrap());
     cluster.form().unwrap();
     let new = cluster.node(0);
     fs::copy(package().unwrap(), new.disk().join("root/new.deb")).unwrap();
     new.sh("dpkg --force-unsafe-io --install /root/new.deb; systemctl try-restart sfha").unwrap();
     cluster.wait_in_step(&cluster.all(), MAX_WAIT).unwrap();
+    cluster
+}
+
+#[test]
+fn a_service_on_an_old_node_is_changed_from_a_new_one_and_its_log_names_the_version() {
+    let folder = tempfile::tempdir().unwrap();
+    let cluster = mixed_cluster(folder.path());
+    let sh = |node, script: &str| cluster.node(node).sh(script).unwrap();
+    on_all(&cluster, |node| {
+        node.write_file("/etc/systemd/system/app.service", "[Service]\nExecStart=busybox httpd -f -p 8080\n")
+            .unwrap();
+        node.exec_ok(&["systemctl", "daemon-reload"]).unwrap();
+    });
+    sh(0, "sfha service add app app --prefer node2");
+    sh(0, "sfha service set app --restarts 4 --check tcp:127.0.0.1:8080 --yes");
+    let is_healthy = || cluster.look(1).is_some_and(|it| it.services[0].healthy == Some(true));
+    wait_until("the check to pass", MAX_WAIT, is_healthy).unwrap();
+    assert_eq!(holder(&cluster, "app", &[]), 1);
+    assert_eq!(stored_state(&cluster, 1)["services"]["app"]["restarts"], 4);
+
+    let old = cluster.look(1).unwrap().version;
+    let expected =
+        if Feature::ServiceTools.is_in(&old) { "Started".into() } else { format!("node2 runs sfha {old}") };
+    let said = sh(0, "sfha --lang en service logs app 2>&1 || true");
+    assert!(said.contains(&expected), "{said}");
+
+    // 0.1.0 would drop the check from this command.
+    sh(0, "sfha service remove app --yes");
+    let added = cluster.node(0).sh("sfha --lang en service add app app --check tcp:127.0.0.1:8080");
+    cluster.wait_in_step(&cluster.all(), MAX_WAIT).unwrap();
+    match added {
+        Ok(_) => assert!(stored_state(&cluster, 1)["checks"]["app"].is_object()),
+        Err(error) => assert!(format!("{error:#}").contains("node2 runs sfha 0.1.0"), "{error:#}"),
+    }
+    cluster.check_journals(&cluster.all()).unwrap();
+    cluster.down().unwrap();
+}
+
+/// Each of the two is away for a change, and asks the only daemon of the other version when it boots.
+#[test]
+fn nodes_of_both_versions_catch_up_from_each_other() {
+    let folder = tempfile::tempdir().unwrap();
+    let cluster = mixed_cluster(folder.path());
     for (away, name, ip) in [(2, "one", "10.77.0.101"), (0, "two", "10.77.0.102")] {
         cluster.node(away).cut().unwrap();
         let rest = if away == 2 { [0, 1] } else { [1, 2] };

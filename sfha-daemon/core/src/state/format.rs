@@ -48,6 +48,8 @@ impl ClusterState {
     pub fn format_for(&self, command: &Command) -> u32 {
         let own = match command {
             Command::SetProfile { .. } => EXTENDED_STATE_FORMAT,
+            // The first release stores such a check, but drops it from this command.
+            Command::AddService { check: Some(_), .. } => EXTENDED_STATE_FORMAT,
             Command::SetSite { .. } => Feature::Sites.format(),
             Command::PinProfile { .. } => Feature::RoundTrips.format(),
             Command::RecordRun { .. } => Feature::LastRuns.format(),

@@ -166,6 +166,16 @@ fn a_service_goes_with_existing_resources_which_stay_as_long_as_it_does() {
 }
 
 #[test]
+fn adding_a_service_with_its_check_needs_a_newer_format_than_storing_both() {
+    let mut state = cluster();
+    let (service, check) = (Box::new(Service::new("app.service")), Some(Box::new(check(None))));
+    let add = Command::AddService { name: "app".into(), service, check };
+    assert_eq!(state.format_for(&add), EXTENDED_STATE_FORMAT);
+    state.apply(&add).unwrap();
+    assert_eq!(state.format, STATE_FORMAT);
+}
+
+#[test]
 fn a_service_with_an_agent_brings_its_check_and_the_extended_format() {
     let mut state = cluster();
     let unit = ocf::unit("heartbeat:Filesystem", "fs");
