@@ -93,6 +93,9 @@ pub struct CheckTestParams {
     /// If this check exists, its other settings apply, such as `ca_file` and `timeout`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub check: Option<String>,
+    /// Replaces the timeout of that check. A trial ends after 10 s in any case.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub timeout_ms: Option<u64>,
 }
 
 /// Result of `check.test`.

@@ -90,7 +90,8 @@ pub async fn test_check(runtime: &Runtime, params: CheckTestParams) -> Result<Ch
     let holder =
         holders.find(|(name, _)| Some(*name) == params.resource.as_ref()).and_then(|it| it.1.clone());
     let node = holder.unwrap_or_else(|| own_name(runtime));
-    let question = Question::Check(params.target.into(), params.check);
+    let question =
+        Question::Check { target: params.target.into(), name: params.check, timeout_ms: params.timeout_ms };
     Ok(CheckTested { error: ask(runtime, &node, question).await?, node })
 }
 

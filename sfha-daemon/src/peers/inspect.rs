@@ -34,8 +34,16 @@ pub enum Question {
     Log(String, Range),
     /// The answer is the list of that service's containers.
     Containers(String),
-    /// The answer is the error of a health check with this target, if it fails. The named check gives its other settings.
-    Check(#[serde(serialize_with = "secret::reveal")] Secret<String>, Option<String>),
+    /// The answer is the error of a health check with this target, if it fails.
+    Check {
+        /// A URL may hold a password.
+        #[serde(serialize_with = "secret::reveal")]
+        target: Secret<String>,
+        /// The check that gives the other settings.
+        name: Option<String>,
+        /// Replaces that check's timeout.
+        timeout_ms: Option<u64>,
+    },
     /// The answer is why the node could not serve such a VIP, if it could not.
     Address {
         /// Without its prefix length.
@@ -64,10 +72,11 @@ impl Question {
                 Task::Log(subject, range)
             }
             Self::Containers(name) => Task::Containers { unit: service(&name)?.unit },
-            Self::Check(target, name) => {
+            Self::Check { target, name, timeout_ms } => {
                 let old = name.and_then(|it| state.checks.get(&it));
                 let check = sfha_config::settings::with_target(old, target.reveal(), None)?;
-                let limit = Duration::from_millis(check.timeout_ms).min(inspect::TIMEOUT);
+                let limit =
+                    Duration::from_millis(timeout_ms.unwrap_or(check.timeout_ms)).min(inspect::TIMEOUT);
                 return encoded(&probes::once(&check.probe, limit).await.err());
             }
             Self::Address { ip, interface, is_new } => {

@@ -1,6 +1,6 @@
 //! Tries a health check before it counts: one with a typo would take a healthy service down.
 
-use sfha_proto::message::method;
+use sfha_proto::message::{ServiceAddParams, method};
 use sfha_proto::settings::{CheckTestParams, CheckTested};
 
 use super::{CHANGE_TIMEOUT, Session};
@@ -8,19 +8,26 @@ use super::{CHANGE_TIMEOUT, Session};
 use crate::text::t;
 use crate::text::words::{self, Sentence, Tone};
 
-/// Asks on the holder of the resource, or on this node, with the other settings of `check`. `None` without a target.
-pub async fn try_once(
-    session: &Session,
-    target: Option<&str>,
-    resource: Option<&str>,
-    check: Option<&str>,
-) -> Option<Sentence> {
-    let target = target.filter(|it| !it.is_empty())?;
-    let params = CheckTestParams {
-        target: target.to_owned(),
-        resource: resource.filter(|it| !it.is_empty()).map(str::to_owned),
-        check: check.map(str::to_owned),
-    };
+/// The trial of the check of a service that is not added yet, on this node.
+pub fn of_new_service(service: &ServiceAddParams) -> CheckTestParams {
+    CheckTestParams { target: service.check.clone().unwrap_or_default(), ..Default::default() }
+}
+
+/// The trial of a new target for the own check of a service or VIP, on its holder.
+pub fn of_resource(name: &str, target: String) -> CheckTestParams {
+    CheckTestParams {
+        target,
+        resource: Some(name.to_owned()),
+        check: Some(name.to_owned()),
+        timeout_ms: None,
+    }
+}
+
+/// `None` without a target.
+pub async fn try_once(session: &Session, params: CheckTestParams) -> Option<Sentence> {
+    if params.target.is_empty() {
+        return None;
+    }
     Some(match session.call(method::CHECK_TEST, &params, CHANGE_TIMEOUT).await {
         Ok(CheckTested { node, error: None }) => (Tone::Good, t!("plan-check-passes", node = node)),
         Ok(CheckTested { node, error: Some(error) }) => {

@@ -3,7 +3,7 @@
 use serde_json::{Value, json};
 use sfha_proto::config::Reloaded;
 use sfha_proto::message::method;
-use sfha_proto::settings::{CheckSettings, ServiceSettings, SetParams, VipSettings};
+use sfha_proto::settings::{CheckSettings, CheckTestParams, ServiceSettings, SetParams, VipSettings};
 
 use super::{SURVEY_TIMEOUT, Session, checks};
 use crate::text::problem::Problem;
@@ -33,15 +33,16 @@ impl Edit {
         }
     }
 
-    /// Tries the new health check, if there is one.
-    async fn try_check(&self, session: &Session) -> Option<Sentence> {
-        let (name, target, resource) = match self {
-            Self::Service(name, settings) => (name, &settings.check, Some(name)),
-            Self::Vip(name, settings) => (name, &settings.check, Some(name)),
-            Self::Check(name, settings) => (name, &settings.target, settings.resource.as_ref()),
+    /// The trial of the new health check, if there is one.
+    fn trial(&self) -> Option<CheckTestParams> {
+        Some(match self.clone() {
+            Self::Service(name, settings) => checks::of_resource(&name, settings.check?),
+            Self::Vip(name, settings) => checks::of_resource(&name, settings.check?),
+            Self::Check(name, CheckSettings { target, resource, timeout_ms, .. }) => {
+                CheckTestParams { target: target?, resource, check: Some(name), timeout_ms }
+            }
             Self::File => return None,
-        };
-        checks::try_once(session, target.as_deref(), resource.map(String::as_str), Some(name)).await
+        })
     }
 
     pub async fn plan(&self, session: &Session) -> Result<Vec<Sentence>, Problem> {
@@ -53,7 +54,9 @@ impl Edit {
         }
         lines.extend(changes::interruption(&found.changes).map(|text| (Tone::Warn, text)));
         lines.extend(found.warnings.iter().map(|it| (Tone::Warn, finding::explained(it).message)));
-        lines.extend(self.try_check(session).await);
+        if let Some(trial) = self.trial() {
+            lines.extend(checks::try_once(session, trial).await);
+        }
         Ok(lines)
     }
 }

@@ -19,7 +19,7 @@ pub struct Protection {
 impl Protection {
     pub async fn plan(&self, session: &Session) -> Result<Vec<Sentence>, Problem> {
         let mut lines = new_service::plan(session, &self.service).await?;
-        lines.extend(checks::try_once(session, self.service.check.as_deref(), None, None).await);
+        lines.extend(checks::try_once(session, checks::of_new_service(&self.service)).await);
         Ok(lines)
     }
 

@@ -139,7 +139,7 @@ async fn confirm(global: &Global, params: &ServiceAddParams) -> Result<(), Probl
     let session = &session(global);
     let mut plan = new_service::plan(session, params).await?;
     // The service need not be running yet.
-    let tried = checks::try_once(session, params.check.as_deref(), None, None).await;
+    let tried = checks::try_once(session, checks::of_new_service(params)).await;
     plan.extend(tried.map(|(tone, text)| (tone.min(Tone::Warn), text)));
     plan.into_iter().filter(|(tone, _)| !global.json || *tone >= Tone::Warn).for_each(note);
     if params.replicate.is_some() {

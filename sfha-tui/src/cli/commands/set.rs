@@ -109,7 +109,7 @@ async fn warn_if_failing(global: &Global, name: &str, target: String) -> Result<
         warn(t!("set-check-untried", name = name));
         return Ok(false);
     }
-    let tried = checks::try_once(&session(global), Some(&target), Some(name), Some(name)).await;
+    let tried = checks::try_once(&session(global), checks::of_resource(name, target)).await;
     Ok(tried.filter(|(tone, _)| *tone != Tone::Good).map(|(_, text)| warn(text)).is_some())
 }
 

@@ -5,8 +5,7 @@ use sfha_tests::lab::wait_until;
 
 use super::*;
 
-/// Goes through a wizard, and leaves the console open.
-fn run(cluster: &Cluster, node: usize, title: &str, answers: &str) -> Console {
+fn open(cluster: &Cluster, node: usize, title: &str) -> Console {
     let mut console = Console::open(cluster, node);
     console.see(&["● en direct", "quorum"]);
     console.pick(title);
@@ -16,6 +15,12 @@ fn run(cluster: &Cluster, node: usize, title: &str, answers: &str) -> Console {
             shown.contains("Vérification") && (shown.contains("│ ▸") || shown.contains("Ctrl-Y"))
         })
         .unwrap_or_else(|error| panic!("{error:#}"));
+    console
+}
+
+/// Goes through a wizard, and leaves the console open.
+fn run(cluster: &Cluster, node: usize, title: &str, answers: &str) -> Console {
+    let mut console = open(cluster, node, title);
     console.press(answers);
     console.finish_form(&[]);
     console
@@ -58,4 +63,23 @@ fn settings_and_members_are_changed_from_the_console() {
     console.see(&["ne répond pas sur le port 5404"]);
     console.quit();
     change(1, "Retirer le qdevice", "", &format!("! {votes}"));
+}
+
+#[test]
+fn a_new_target_is_tried_with_the_timeout_of_the_same_form() {
+    const SLOW_PAGE: &str = r"mkdir -p /srv/cgi-bin; cd /srv/cgi-bin
+        printf '#!/bin/sh\nsleep 4; echo Content-Type: text/plain; echo\n' >slow; chmod +x slow
+        systemd-run -p Type=forking busybox httpd -p 8080 -h /srv";
+    let cluster = &Cluster::formed("trial", 1).unwrap();
+    cluster.node(0).sh(SLOW_PAGE).unwrap();
+    let mut console = run(cluster, 0, "Ajouter un contrôle de santé", "page\rtcp:127.0.0.1:8080");
+    console.see(&["Échap fermer"]);
+    console.quit();
+    for (timeout, verdict) in [("1s", "échoue sur node1"), ("9s", "réussit sur node1")] {
+        let mut console = open(cluster, 0, "Modifier un contrôle de santé");
+        console.press(&format!("{DOWN}{CTRL_U}http://127.0.0.1:8080/cgi-bin/slow"));
+        console.press(&format!("\r\r\r\r{CTRL_U}{timeout}{CTRL_S}"));
+        console.see(&[verdict]);
+        console.quit();
+    }
 }
