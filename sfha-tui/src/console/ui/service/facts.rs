@@ -2,7 +2,7 @@
 
 use jiff::Timestamp;
 use ratatui::text::{Line, Span};
-use sfha_proto::inspect::{Container, ContainerState};
+use sfha_proto::inspect::{Container, ContainerState, ServiceLogLine};
 use sfha_proto::status::ServiceStatus;
 
 use super::{Lines, log};
@@ -127,8 +127,16 @@ pub fn failure(app: &App, width: usize) -> Lines {
     let mut lines = vec![rule(app, width, t!("screen-failure"), &place)];
     let why = failure.problem.as_ref().map_or_else(|| t!("service-failed"), words::problem);
     lines.extend(marked(app, Tone::Warn, &visible(&why), width));
-    let hidden =
-        if app.service.zoom == Zoom::Facts { 0 } else { failure.lines.len().saturating_sub(FAILURE_LINES) };
-    lines.extend(failure.lines[hidden..].iter().flat_map(|line| log::rows(app, &line.into(), width)));
+    let count = if app.service.zoom == Zoom::Facts { failure.lines.len() } else { FAILURE_LINES };
+    lines.extend(excerpt(&failure.lines, count).flat_map(|line| log::rows(app, &line.into(), width)));
     lines
+}
+
+/// The last lines. Half of them are kept for the program's own, which systemd's account of its end would push out.
+fn excerpt(lines: &[ServiceLogLine], count: usize) -> impl Iterator<Item = &ServiceLogLine> {
+    let newest = || (0..lines.len()).rev();
+    let mut kept = Vec::from_iter(newest().filter(|at| lines[*at].source != "systemd").take(count / 2));
+    kept.extend(Vec::from_iter(newest().filter(|at| !kept.contains(at)).take(count - kept.len())));
+    kept.sort_unstable();
+    kept.into_iter().map(|at| &lines[at])
 }

@@ -121,6 +121,21 @@ fn a_flood_neither_moves_what_is_being_read_nor_fills_the_memory() {
 }
 
 #[test]
+fn the_last_failure_shows_the_last_words_of_the_program_and_of_systemd() {
+    let mut stage = opened();
+    let mut status = stage::small().status();
+    status.services[2].state = "failed".into();
+    stage.app.feed.status = Some(status);
+    let mut lines = Vec::from_iter((0..9).map(|number| line(number, &format!("Cause {number}."))));
+    lines[4..].iter_mut().for_each(|line| line["source"] = json!("systemd"));
+    let failure = json!({"node": "node1", "time_ms": 0, "problem": "start-failed", "lines": lines});
+    answer(&mut stage, method::SERVICE_INSPECT, Ok(json!({"last_failure": failure})));
+    let shown = words(&stage, 80, 24);
+    let numbers = Vec::from_iter(shown.split("Cause ").skip(1).map(|rest| &rest[..1]));
+    assert_eq!(numbers, ["2", "3", "7", "8"], "{shown}");
+}
+
+#[test]
 fn the_end_of_a_long_line_and_of_the_facts_can_be_reached() {
     let mut stage = opened();
     let lines = [line(0, &format!("{}END", "界".repeat(180)))];
