@@ -306,11 +306,9 @@ fn others(status: &ClusterStatus, found: &mut Vec<Concern>) {
         for text in words::remains::sentences(service) {
             push(found, &about, Tone::Bad, text);
         }
-        let copies = words::copies::lines(service, Timestamp::now());
-        for (tone, text) in
-            words::standby_units(service).into_iter().chain(copies).filter(|(tone, _)| *tone == Tone::Warn)
-        {
-            push(found, &about, tone, text);
+        let standby = words::standby_units(service).into_iter().filter(|(tone, _)| *tone == Tone::Warn);
+        for (tone, text) in standby.chain(words::copies::troubles(service, Timestamp::now())) {
+            found.push(Concern { tone, is_critical: false, text, about: about.clone() });
         }
     }
     for (name, nodes) in &status.releasing {

@@ -49,9 +49,11 @@ pub fn state(service: &ServiceStatus, copy: &CopyStatus, now: Timestamp) -> (Ton
     parts.extend(copy.pending.as_ref().map(|task| t!("copy-pending", task = task.as_str())));
     let text = parts.join(", ");
     let works = matches!(copy.state, CopyState::Primary | CopyState::Following) || service.stopped;
+    // The cluster never replaces other data by itself.
+    let trouble = if copy.state == CopyState::Foreign { Tone::Bad } else { Tone::Warn };
     match &copy.problem {
-        Some(why) => (Tone::Warn, format!("{text} ({})", problem(why))),
-        None => (if keeps_up(service, copy) && works { Tone::Good } else { Tone::Warn }, text),
+        Some(why) => (trouble, format!("{text} ({})", problem(why))),
+        None => (if keeps_up(service, copy) && works { Tone::Good } else { trouble }, text),
     }
 }
 
@@ -161,20 +163,33 @@ pub fn advice(service: &ServiceStatus) -> Vec<(Tone, String)> {
         let is_lost = !service.copies.iter().any(|copy| may_come(copy) || is_held_back(copy));
         return is_lost.then(|| (Tone::Bad, t!("copy-accept-loss", name = name))).into_iter().collect();
     }
+    service.copies.iter().filter_map(|copy| Some((Tone::Warn, remedy(service, copy)?))).collect()
+}
+
+/// How to replace a copy that may never catch up.
+fn remedy(service: &ServiceStatus, copy: &CopyStatus) -> Option<String> {
+    let (name, node) = (service.name.as_str(), copy.node.as_str());
     // Only the database's own words tell damaged data from a bad setting.
-    let has_failed = |copy: &CopyStatus| {
-        copy.state == CopyState::Failed
-            && service.holder.is_some()
-            && !matches!(copy.problem, Some(DriverProblem::Upgrading | DriverProblem::LocalOnly))
-            && (service.folders.is_empty() || matches!(copy.problem, Some(DriverProblem::Other(_))))
-    };
-    let line = |copy: &CopyStatus| match copy.node.as_str() {
-        node if copy.state == CopyState::Foreign => {
-            Some((Tone::Warn, t!("copy-replace", name = name, node = node)))
+    let has_failed = copy.state == CopyState::Failed
+        && service.holder.is_some()
+        && !matches!(copy.problem, Some(DriverProblem::Upgrading | DriverProblem::LocalOnly))
+        && (service.folders.is_empty() || matches!(copy.problem, Some(DriverProblem::Other(_))));
+    match copy.state {
+        CopyState::Foreign => Some(t!("copy-replace", name = name, node = node)),
+        _ => has_failed.then(|| t!("copy-damaged", name = name, node = node)),
+    }
+}
+
+/// The copies in trouble and the warnings. A remedy is only named while there is a primary to copy from.
+pub fn troubles(service: &ServiceStatus, now: Timestamp) -> Vec<(Tone, String)> {
+    let copies = service.copies.iter().map(|copy| {
+        let (tone, line) = line(service, copy, now);
+        match remedy(service, copy).filter(|_| service.holder.as_ref().is_some_and(|it| *it != copy.node)) {
+            Some(remedy) => (tone, format!("{line} {remedy}")),
+            None => (tone, line),
         }
-        node => has_failed(copy).then(|| (Tone::Warn, t!("copy-damaged", name = name, node = node))),
-    };
-    service.copies.iter().filter_map(line).collect()
+    });
+    copies.chain(warnings(service)).filter(|(tone, _)| *tone >= Tone::Warn).collect()
 }
 
 #[cfg(test)]

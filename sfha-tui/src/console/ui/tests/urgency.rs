@@ -96,6 +96,23 @@ fn the_vip_of_a_database_is_red_only_if_no_copy_is_coming() {
 }
 
 #[test]
+fn a_copy_with_other_data_is_red_and_its_alert_has_the_remedy() {
+    for (state, tone, has_remedy) in
+        [("foreign", Tone::Bad, true), ("failed", Tone::Warn, true), ("rebuilding", Tone::Warn, false)]
+    {
+        let mut status = stage::small().status();
+        let database = &mut status.services[1];
+        let copy = database.copies.iter_mut().find(|it| Some(&it.node) != database.holder.as_ref()).unwrap();
+        copy.state = state.into();
+        let remedy = format!("sfha service rebuild {} {}", database.name, copy.node);
+        let found = assess::concerns(&status);
+        let found =
+            Vec::from_iter(found.iter().map(|it| (it.tone, it.text.contains(&remedy), it.is_critical)));
+        assert_eq!(found, [(tone, has_remedy, false)], "{state}");
+    }
+}
+
+#[test]
 fn a_node_may_lack_a_program_unless_it_has_a_copy_of_its_files() {
     for (service, concerns) in [("nginx", 0), ("wiki", 1)] {
         let mut status = stage::small().status();

@@ -39,6 +39,7 @@ pub fn resource(app: &App, wizard: &Wizard, name: &str) -> Vec<Sentence> {
     lines.extend(hindered.iter().filter(|it| *it.reason != Obstacle::NotInSync).map(|it| it.advice()));
     for concern in assess::concerns(status).into_iter().filter(|it| !is_starting || it.tone == Tone::Bad) {
         if lines.iter().all(|(_, text)| !text.starts_with(&concern.text)) {
+            lines.retain(|(_, text)| !concern.text.starts_with(text));
             lines.push((concern.tone, concern.text));
         }
     }
