@@ -105,6 +105,7 @@ fn starts_in_order_and_restarts_in_place(cluster: &Cluster) {
     run(first, "rm /root/crash-db; touch /root/db-ready");
     wait_said(first, "cat /root/starts", "web 4512e87\nweb 4512e87\nweb");
     wait_said(first, "sfha status --lang en", "container web is restarting");
+    wait_said(first, "sfha status --lang en", "degraded");
     run(first, "rm /root/crash-web");
     wait_wiki(cluster, "calm, without a failure", |it| it.container_problems.is_empty() && it.failures == 0);
     let config = first.read_file("/etc/sfha/config.yml").unwrap();

@@ -46,6 +46,7 @@ fn is_incident(status: &ClusterStatus) -> bool {
             || status.nodes.iter().any(is_down)
             || status.vips.iter().any(|vip| is_vip_broken(vip, status))
             || status.services.iter().any(|service| is_service_broken(service, status))
+            || status.services.iter().any(|service| has_broken_container(service, status))
             || status.health.iter().any(|check| check.healthy == Some(false)))
 }
 
@@ -62,6 +63,11 @@ fn is_vip_broken(vip: &VipStatus, status: &ClusterStatus) -> bool {
 fn is_service_broken(service: &ServiceStatus, status: &ClusterStatus) -> bool {
     is_service_troubled(service, status)
         && (service.state == ServiceState::Failed || words::service(service, status).0 == Tone::Bad)
+}
+
+fn has_broken_container(service: &ServiceStatus, status: &ClusterStatus) -> bool {
+    let is_maintained = status.maintenance || service.maintenance;
+    is_service_degraded(service, status) && !service.container_problems.is_empty() && !is_maintained
 }
 
 /// Not serving, and not on purpose.

@@ -138,7 +138,7 @@ fn lines(
 
 /// Where the active resources are; their number if the names do not fit into one line.
 fn well(app: &App, width: usize) -> Vec<Line<'static>> {
-    let mut places = placement::places(app);
+    let mut places = placement::places(app, Tone::Good);
     places.retain(|place| !place.names().is_empty());
     if places.is_empty() {
         return Vec::new();

@@ -1,6 +1,7 @@
 //! Which node runs what, for screens with room for it.
 
 use ratatui::text::{Line, Span};
+use sfha_proto::status::ServiceState;
 use unicode_width::UnicodeWidthStr;
 
 use super::theme;
@@ -22,16 +23,16 @@ impl Place<'_> {
     }
 }
 
-pub fn places(app: &App) -> Vec<Place<'_>> {
+/// Leaves out the services whose state is worse than `worst`.
+pub fn places(app: &App, worst: Tone) -> Vec<Place<'_>> {
     let Some(status) = &app.feed.status else { return Vec::new() };
     let up = status.nodes.iter().filter(|node| node.online && node.daemon);
     up.map(|node| {
         let here = |holder: &Option<String>| holder.as_ref() == Some(&node.name);
         let vips = status.vips.iter().filter(|it| here(&it.holder) && words::vip(it, status).0 == Tone::Good);
-        let services = status
-            .services
-            .iter()
-            .filter(|it| here(&it.holder) && words::service(it, status).0 == Tone::Good);
+        let services = status.services.iter().filter(|it| {
+            here(&it.holder) && it.state == ServiceState::Active && words::service(it, status).0 <= worst
+        });
         Place {
             node: &node.name,
             tone: words::node(node, status).0,
@@ -44,7 +45,7 @@ pub fn places(app: &App) -> Vec<Place<'_>> {
 
 /// A title, and a line for each node.
 pub fn lines(app: &App, width: usize) -> Vec<Line<'static>> {
-    let places = places(app);
+    let places = places(app, Tone::Bad);
     let columns = places.iter().map(|place| place.node.width()).max().unwrap_or(0);
     let mut lines = vec![super::rule(app, width, t!("section-placement"), "")];
     for place in &places {

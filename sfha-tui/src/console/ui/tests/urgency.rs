@@ -140,3 +140,17 @@ fn a_running_service_that_does_not_work_is_neither_green_nor_in_service() {
         assert!(troubles.contains("not working properly: nginx.") && !served.contains("nginx on"), "{shown}");
     }
 }
+
+#[test]
+fn a_container_that_keeps_ending_is_an_incident_except_in_maintenance_and_stays_on_its_node() {
+    for maintenance in [false, true] {
+        let mut status = stage::small().status();
+        let wiki = status.services.iter_mut().find(|it| it.name == "wiki").unwrap();
+        wiki.container_problems = from_value(json!({"web": "restarting"})).unwrap();
+        wiki.maintenance = maintenance;
+        let stage = Stage::of(&status, look());
+        assert_eq!(stage.app.shows_incident(), !maintenance);
+        let placed = crate::console::ui::placement::lines(&stage.app, 120);
+        assert!(placed.iter().any(|line| line.to_string().split(' ').any(|it| it == "wiki")), "{placed:?}");
+    }
+}
