@@ -30,9 +30,17 @@ pub fn read(runtime: &Runtime) -> Settings {
     settings::read(&runtime.core.state().configured())
 }
 
+/// The source of a replicated service is its present primary: a cluster that is built from the file starts with that data.
 pub fn export(runtime: &Runtime) -> Exported {
     let state = runtime.core.state();
-    sfha_config::export(&state.cluster, &Shared::from(&state.configured()))
+    let mut configured = state.configured();
+    for (name, service) in &mut configured.services {
+        let source = service.replicas.as_mut().and_then(|it| it.source.as_mut());
+        if let Some((source, record)) = source.zip(state.copies.get(name)) {
+            *source = state.node_name(record.primary);
+        }
+    }
+    sfha_config::export(&state.cluster, &Shared::from(&configured))
 }
 
 pub async fn set_service(runtime: &Runtime, params: SetParams<ServiceSettings>) -> Result<Applied, Failure> {

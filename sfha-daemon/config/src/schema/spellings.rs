@@ -46,15 +46,17 @@ fn has(pairs: &[(Node, Node)], name: &str) -> bool {
     pairs.iter().any(|(key, _)| key.text() == Some(name))
 }
 
-/// `sfha service add` detects the source and the port of a database. A file with its spelling need not repeat them.
+/// The source of a replicated service only counts when it is added. `sfha service add` detects the port of a database,
+/// which a file with its spelling need not repeat.
 pub fn keep_detected(root: &Node, wanted: &mut Shared, current: &Shared) {
     let Some((_, Node { value: Value::List(items), .. })) = root.get("services") else { return };
-    for name in items.iter().filter(|item| expand(item).is_some()).filter_map(|item| item.text_of("name")) {
+    for item in items {
+        let Some(name) = item.text_of("name") else { continue };
         let new = wanted.services.get_mut(name).and_then(|it| it.service.replicas.as_mut());
         let old = current.services.get(name).and_then(|it| it.service.replicas.as_ref());
         let Some((new, old)) = new.zip(old) else { continue };
-        new.source = new.source.take().or_else(|| old.source.clone());
-        if let Some((key, port)) = old.options.get_key_value("port") {
+        new.source = old.source.clone().or(new.source.take());
+        if let Some((key, port)) = old.options.get_key_value("port").filter(|_| expand(item).is_some()) {
             new.options.entry(key.clone()).or_insert_with(|| port.clone());
         }
     }

@@ -64,6 +64,13 @@ fn a_database_keeps_the_source_and_the_port_that_the_command_found() {
 }
 
 #[test]
+fn another_source_does_not_change_a_service_that_the_cluster_has() {
+    let with = |node| service(&format!("replicas: {{driver: volume, folders: /srv/a, source: {node}}}"));
+    let current = shared_of(&with("n"));
+    assert_eq!(check_shared(&with("m"), &Context::default(), &current).valid().unwrap().shared, current);
+}
+
+#[test]
 fn the_port_of_the_mesh_is_only_a_warning() {
     assert_eq!(found("mesh: {port: 51820}"), ["ignored mesh.port 3:14 name=port"]);
 }
