@@ -605,7 +605,7 @@ error-invalid-parameter = Invalid value for “{ $parameter }”{ $value ->
         [volume-nested] this folder, or one above it, is replicated already.
         [volume-dropped] a folder cannot leave its volume. Remove the service, then add it again.
         [volume-size] use 512M to 16T, and at least one and a half times the data.
-        [volume-shrinks] give the new total size; a volume cannot shrink.
+        [volume-shrinks] a volume cannot shrink. Give its total size, at least that in: sfha volume list
         [volume-releasing] a node still has the volume of the removed service. Wait for it, or remove that node. See: sfha status
         [volume-in-use] stop the service first.
         [no-volume] no service of this name has a volume. To list them: sfha volume list
@@ -613,6 +613,7 @@ error-invalid-parameter = Invalid value for “{ $parameter }”{ $value ->
         [snapshot-elsewhere] the last primary does not have it. First move the service to the node that does: sfha failover SERVICE --to NODE
         [not-kept] name a snapshot that begins with kept-; the others expire by themselves. To list them: sfha volume list
         [source] “replicas.source” must name the node that has the data, and “only” must include it.
+        [source-is-old] { $name } last ran on { $node }, whose data may be newer. Name that node. To start from other data, use “sfha service add” where it is.
         [not-replicated] name one replicated service. To list them: sfha service list
         [no-primary] this service has no primary. To see what it waits for: sfha status
         [replicas-changed] the name, unit and driver of a replicated service cannot change. Remove the service first.
@@ -3612,6 +3613,7 @@ plan-local-data = This data stays on one node, so a takeover would start without
     Use --replicate, or shared storage. If that is meant, use --local-data, or “local_data: true” in config.yml.
 plan-local-data-meant = Each node has its own: { $names }
 plan-writable = Users other than root can change { $path }. They can become root through this project.
+plan-last-holder = { $name } last ran on { $node }, whose data may be newer. To keep that data, add the service on { $node }.
 plan-check-passes = The health check passes on { $node }.
 plan-check-fails = The health check fails on { $node } now: { $why }. If it keeps failing, the cluster treats that as an outage.
 ask-database = Replicate this database?

@@ -621,7 +621,7 @@ error-invalid-parameter = Valeur refusée pour « { $parameter } »{ $value ->
         [volume-nested] ce dossier, ou un dossier parent, est déjà répliqué.
         [volume-dropped] un dossier ne peut pas quitter son volume. Retirez le service, puis ajoutez-le de nouveau.
         [volume-size] indiquez de 512M à 16T, et au moins une fois et demie la taille des données.
-        [volume-shrinks] indiquez la nouvelle taille totale ; un volume ne peut pas rétrécir.
+        [volume-shrinks] un volume ne peut pas rétrécir. Indiquez sa taille totale, au moins celle qu’affiche : sfha volume list
         [volume-releasing] un nœud a encore le volume du service retiré. Attendez-le, ou retirez ce nœud. Voir : sfha status
         [volume-in-use] arrêtez d’abord le service.
         [no-volume] aucun service de ce nom n’a de volume. Pour les lister : sfha volume list
@@ -629,6 +629,7 @@ error-invalid-parameter = Valeur refusée pour « { $parameter } »{ $value ->
         [snapshot-elsewhere] le dernier primaire ne l’a pas. Déplacez d’abord le service vers le nœud qui l’a : sfha failover SERVICE --to NŒUD
         [not-kept] indiquez un instantané qui commence par kept- ; les autres expirent d’eux-mêmes. Pour les lister : sfha volume list
         [source] « replicas.source » doit désigner le nœud qui détient les données, et « only » doit l’inclure.
+        [source-is-old] { $name } tournait en dernier sur { $node }, dont les données sont peut-être plus récentes. Indiquez ce nœud. Pour partir d’autres données, lancez « sfha service add » là où elles sont.
         [not-replicated] indiquez un seul service répliqué. Pour les lister : sfha service list
         [no-primary] ce service n’a pas de primaire. Pour en voir la raison : sfha status
         [replicas-changed] le nom, l’unité et le pilote d’un service répliqué ne sont pas modifiables. Retirez d’abord le service.
@@ -3627,6 +3628,7 @@ plan-local-data = Ces données restent sur un seul nœud ; une reprise se ferai
     Utilisez --replicate, ou un stockage partagé. Si c’est voulu : --local-data, ou local_data à true dans config.yml.
 plan-local-data-meant = Données propres à chaque nœud : { $names }
 plan-writable = D’autres utilisateurs que root peuvent modifier { $path }. Ce projet leur permet de devenir root.
+plan-last-holder = { $name } tournait en dernier sur { $node }, dont les données sont peut-être plus récentes. Pour les garder, ajoutez le service depuis { $node }.
 plan-check-passes = Le contrôle de santé réussit sur { $node }.
 plan-check-fails = Le contrôle de santé échoue sur { $node } : { $why }. Si cela persiste, le cluster le traitera comme une panne.
 ask-database = Répliquer cette base ?

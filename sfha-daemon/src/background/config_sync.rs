@@ -144,6 +144,18 @@ impl ConfigSync {
         Ok(Applied { changed: !done.changes.is_empty(), done })
     }
 
+    /// The present state, and that after a reload or after that `other` file. `None` if the file changes nothing, or
+    /// is refused.
+    pub async fn outcome(&self, other: Option<ApplyParams>) -> Option<(Arc<ClusterState>, ClusterState)> {
+        let _turn = self.turn.lock().await;
+        let state = self.core.state();
+        let wanted = self.plan(&state, other.map(Arc::new)).await.ok()?.wanted?;
+        let mut next = ClusterState::clone(&state);
+        next.apply(&Command::Configure { revision: state.revision, configured: Box::new((&wanted).into()) })
+            .ok()?;
+        Some((state, next))
+    }
+
     async fn send(&self, other: Option<Arc<ApplyParams>>, dry_run: bool) -> Result<Reloaded, Failure> {
         let _turn = self.turn.lock().await;
         for _ in 0..MAX_RELOAD_ATTEMPTS {

@@ -147,6 +147,11 @@ async fn examine_service(
     {
         PortTest { state, me, key: runtime.key() }.prove(service, &runtime.status().nodes).await?;
     }
+    if matches!(&command, Command::AddService { service, .. } if service.replicas.is_some()) {
+        let here = runtime.core.state().node_name(me);
+        found.last_holder =
+            super::inspect_requests::last_holder(runtime, &params.name).filter(|it| *it != here);
+    }
     Ok((command, found))
 }
 

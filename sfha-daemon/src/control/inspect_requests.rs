@@ -125,10 +125,24 @@ fn last_event(runtime: &Runtime, name: &str, kinds: &[EventKind]) -> Option<Arc<
     let counts = |it: &HistoryEvent| {
         it.kind == EventKind::ServiceRemoved || kinds.contains(&it.kind) && it.node.is_some()
     };
+    newest(runtime, name, counts).filter(|it| kinds.contains(&it.kind))
+}
+
+/// The member on which a service with this name last ran, as far as the history goes. It may have been removed since.
+pub(super) fn last_holder(runtime: &Runtime, name: &str) -> Option<String> {
+    let is_start = |it: &HistoryEvent| matches!(it.kind, EventKind::ServiceStarted | EventKind::ServiceMoved);
+    newest(runtime, name, is_start)?.node.clone().filter(|it| runtime.core.state().node_id(it).is_some())
+}
+
+fn newest(
+    runtime: &Runtime,
+    name: &str,
+    counts: impl Fn(&HistoryEvent) -> bool,
+) -> Option<Arc<HistoryEvent>> {
     let events =
         runtime.history.after(0).into_iter().filter(|it| it.resource.as_deref() == Some(name) && counts(it));
     // Events that were fetched from other nodes are out of order.
-    events.max_by_key(|it| it.time.parse::<Timestamp>().ok()).filter(|it| kinds.contains(&it.kind))
+    events.max_by_key(|it| it.time.parse::<Timestamp>().ok())
 }
 
 fn find_service(runtime: &Runtime, name: &str) -> Result<ServiceStatus, Failure> {

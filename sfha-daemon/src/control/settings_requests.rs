@@ -1,4 +1,4 @@
-//! Requests that read the shared configuration, or change single settings of it.
+//! Requests that read the shared configuration, or change it by a file or by single settings.
 
 use std::time::Duration;
 
@@ -9,14 +9,14 @@ use sfha_core::config::resources::{Configured, Vip};
 use sfha_core::refusal::invalid;
 use sfha_core::{ClusterState, Command};
 use sfha_proto::carrier::Via;
-use sfha_proto::config::{Applied, Exported, Reloaded};
+use sfha_proto::config::{Applied, ApplyParams, Exported, Reloaded};
 use sfha_proto::message::NameParams;
 use sfha_proto::settings::{CheckSettings, ServiceSettings, SetParams, Settings, VipSettings};
 use sfha_proto::status::ResourceProblem;
 use sfha_proto::{ErrorCode, Failure, SCHEMA};
 use tokio::time::{Instant, timeout_at};
 
-use super::inspect_requests::ask;
+use super::inspect_requests::{ask, last_holder};
 use super::volume_requests;
 use crate::actuators::ocf;
 use crate::background::members::propose;
@@ -41,6 +41,32 @@ pub fn export(runtime: &Runtime) -> Exported {
         }
     }
     sfha_config::export(&state.cluster, &Shared::from(&configured))
+}
+
+pub async fn apply(runtime: &Runtime, file: ApplyParams) -> Result<Applied, Failure> {
+    examine_file(runtime, Some(file.clone())).await?;
+    runtime.config.apply(file).await
+}
+
+pub async fn reload(runtime: &Runtime, dry_run: bool) -> Result<Reloaded, Failure> {
+    examine_file(runtime, None).await?;
+    runtime.config.reload(dry_run).await
+}
+
+/// Refuses what would harm replicated data: taking it out of the file again would not undo that.
+async fn examine_file(runtime: &Runtime, file: Option<ApplyParams>) -> Result<(), Failure> {
+    let Some((state, next)) = runtime.config.outcome(file).await else { return Ok(()) };
+    for (name, record) in &next.copies {
+        let source = next.node_name(record.primary);
+        if state.services.contains_key(name) {
+            volume_requests::check_change(runtime, name, &state, &next).await?;
+        } else if let Some(last) = last_holder(runtime, name).filter(|it| *it != source) {
+            return Err(invalid("source", &source, "source-is-old")
+                .with("name", name.as_str())
+                .with("node", last));
+        }
+    }
+    Ok(())
 }
 
 pub async fn set_service(runtime: &Runtime, params: SetParams<ServiceSettings>) -> Result<Applied, Failure> {

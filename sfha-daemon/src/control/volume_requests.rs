@@ -68,7 +68,7 @@ pub async fn plan(
     }
     check_size(replicas.volume.size, 0, total)?;
     let nodes: Vec<NodeId> = state.data_nodes(name).collect();
-    check_nodes(runtime, name, &nodes, &replicas.volume.folders, replicas.volume.size).await?;
+    check_nodes(runtime, name, &nodes, Some((me, &replicas.volume.folders)), replicas.volume.size).await?;
     let plan = VolumePlan {
         folders: replicas.volume.folders.iter().cloned().zip(bytes).collect(),
         size_bytes: replicas.volume.size.0,
@@ -109,15 +109,19 @@ pub async fn check_change(
 ) -> Result<(), Failure> {
     let (Some(old), Some(new)) = (now.volume_of(name), next.volume_of(name)) else { return Ok(()) };
     let added = Vec::from_iter(new.folders.iter().filter(|it| !old.folders.contains(it)).cloned());
+    let primary = now.copies.get(name).map_or(runtime.node.me, |it| it.primary);
     if !added.is_empty() {
         let volumes = find(runtime, name)?.copies.into_iter().filter_map(|it| it.volume);
         let used = volumes.map(|it| it.size_bytes.saturating_sub(it.free_bytes)).max();
-        let bytes = survey(runtime, runtime.node.me, name, added.clone()).await?.bytes;
+        let Survey { bytes, absent, .. } = survey(runtime, primary, name, added.clone()).await?;
+        if let Some(folder) = absent.first() {
+            return Err(invalid("folders", folder, "volume-folder"));
+        }
         check_size(new.size, used.unwrap_or_default(), bytes.iter().sum())?;
     }
     let mut nodes = Vec::from_iter(next.data_nodes(name));
     nodes.retain(|node| old != new || !now.allows(name, *node));
-    check_nodes(runtime, name, &nodes, &added, new.size).await
+    check_nodes(runtime, name, &nodes, Some((primary, &added)), new.size).await
 }
 
 fn check_size(size: Size, used_bytes: u64, new_bytes: u64) -> Result<(), Failure> {
@@ -158,7 +162,7 @@ pub async fn grow(runtime: &Runtime, params: GrowParams) -> Result<(), Failure> 
     let (size, mut state) = (Size::at_least(params.size_bytes), (*runtime.core.state()).clone());
     let command = Command::GrowVolume { name: params.name.clone(), size };
     state.apply(&command)?;
-    check_nodes(runtime, &params.name, &Vec::from_iter(state.data_nodes(&params.name)), &[], size).await?;
+    check_nodes(runtime, &params.name, &Vec::from_iter(state.data_nodes(&params.name)), None, size).await?;
     runtime.core.propose(command).await
 }
 
@@ -209,11 +213,12 @@ fn has_kept(copy: &CopyStatus, name: &str) -> bool {
 }
 
 /// A node that is away shows its problems in the status when it returns. The core refuses an older one.
+/// New folders come with the node that has measured them already.
 async fn check_nodes(
     runtime: &Runtime,
     name: &str,
     nodes: &[NodeId],
-    folders: &[String],
+    new: Option<(NodeId, &[String])>,
     size: Size,
 ) -> Result<(), Failure> {
     let mut here = runtime.status().nodes;
@@ -221,8 +226,8 @@ async fn check_nodes(
         it.daemon && nodes.contains(&it.id) && it.program.iter().all(|it| Feature::Volumes.is_in(it))
     });
     let checks = here.into_iter().map(|node| async move {
-        // Those of this node were measured already.
-        let folders = if node.id == runtime.node.me { Vec::new() } else { folders.to_vec() };
+        let folders =
+            new.filter(|(measured, _)| *measured != node.id).map_or(Vec::new(), |(_, it)| it.to_vec());
         match survey(runtime, node.id, name, folders).await?.room < size.0 {
             true => Err(failed(runtime, node.id, &DriverProblem::DiskFull).with("path", HOME)),
             false => Ok(()),

@@ -98,6 +98,7 @@ fn volume(name: &str, node: &str, plan: &VolumePlan) -> [Sentence; 2] {
 fn warnings(found: ServiceChecked, params: &ServiceAddParams) -> impl Iterator<Item = Sentence> {
     let listed = |names: &[String]| (!names.is_empty()).then(|| visible(&names.join(", ")));
     let warnings = [
+        found.last_holder.map(|node| t!("plan-last-holder", name = params.name.as_str(), node = node)),
         listed(&found.unlogged_tables).map(|names| t!("plan-unlogged", names = names)),
         listed(&found.local_data).map(|names| match params.local_data {
             true => t!("plan-local-data-meant", names = names),

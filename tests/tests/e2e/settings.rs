@@ -85,14 +85,40 @@ fn a_running_service_is_changed_exported_and_applied_again() {
     assert!(changes(cluster, 0, "service set app --replicate /srv/more"));
     cluster.wait_in_step(&cluster.all(), MAX_WAIT).unwrap();
     refused(cluster, 2, "apply /root/all.yml --dry-run", "cannot leave its volume");
+    let has_arrived = || cluster.node(1).sh("grep node1 /srv/more/origin").is_ok();
+    wait_until("the new folder", 2 * MAX_WAIT, has_arrived).unwrap();
+    wait_until("the check to pass again", MAX_WAIT, is_healthy).unwrap();
     // A new target is tried with what else the check expects.
     sh(0, &format!(r"sed -i 's/^\( *\)url: .*/&\n\1body: Directory/' {CONFIG}; sfha reload"));
     sh(0, "echo other >/srv/app/page");
     refused(cluster, 1, "service set app --check http://127.0.0.1:8080/page", "fails on node1");
     assert!(changes(cluster, 0, "service set app --no-check"));
-    let has_arrived = || cluster.node(1).sh("grep node1 /srv/more/origin").is_ok();
-    wait_until("the new folder", 2 * MAX_WAIT, has_arrived).unwrap();
     wait_in_sync(cluster, &cluster.all()).unwrap();
+
+    // Files do no harm to the data, whatever their age.
+    sh(2, "sfha config-export >/root/old.yml; sfha failover app --to node2 --yes");
+    for (edit, why) in
+        [("s,/srv/more,&\\, /srv/typo,", "existing folder"), ("s/size: .*/size: 512M/", "cannot shrink")]
+    {
+        sh(2, &format!("sed '{edit}' /root/old.yml >/root/edited.yml"));
+        refused(cluster, 2, "apply /root/edited.yml", why);
+    }
+    sh(2, "sfha config-export >/root/new.yml; grep 'source: node2' /root/new.yml");
+    assert!(!changes(cluster, 2, "apply /root/new.yml"));
+    sh(1, "echo later >/srv/app/page; sfha service remove app --yes");
+    let is_released = || cluster.node(2).sh("sfha apply /root/new.yml --dry-run").is_ok();
+    wait_until("the release of the volume", MAX_WAIT, is_released).unwrap();
+    refused(cluster, 2, "apply /root/old.yml", "last ran on node2");
+    assert!(changes(cluster, 2, "apply /root/new.yml"));
+    wait_in_sync(cluster, &cluster.all()).unwrap();
+    cluster.sfha(2, &["failover", "app", "--to", "node1", "--yes"]).unwrap();
+    sh(0, "grep later /srv/app/page; sfha service remove app --yes");
+    wait_until("the second release", MAX_WAIT, || {
+        let said = sh(2, "sfha --lang en service add app app --replicate /srv/app --size 512M 2>&1 || true");
+        assert!(said.contains("still has the volume") || said.contains("last ran on node1"), "{said}");
+        said.contains("last ran on node1")
+    })
+    .unwrap();
 }
 
 #[test]

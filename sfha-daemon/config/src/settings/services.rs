@@ -115,11 +115,7 @@ fn set_replicas(replicas: Option<&mut Replicas>, name: &str, asked: &ServiceSett
     set_names(&mut replicas.async_nodes, asked.async_nodes.as_deref());
     replicas.max_lag_ms = asked.max_lag_ms.unwrap_or(replicas.max_lag_ms);
     let volume = &mut replicas.volume;
-    let size = asked.size_bytes.map_or(volume.size, Size::at_least);
-    if size < volume.size {
-        return Err(invalid("size", &size.to_string(), "volume-shrinks"));
-    }
-    volume.size = size;
+    volume.size = asked.size_bytes.map_or(volume.size, Size::at_least);
     for folder in asked.folders.iter().flatten() {
         if !volume.folders.iter().any(|it| Path::new(folder).starts_with(it)) {
             volume.folders.push(folder.trim_end_matches('/').to_owned());

@@ -96,7 +96,6 @@ fn a_refusal_has_its_reason_and_changes_nothing() {
         ("service app", json!({"folders": []}), "replicate-later"),
         ("service app", json!({"local_data": true}), "local-data"),
         ("service app", json!({"parameters": {"a": "hush"}}), "without-agent"),
-        ("service wiki", json!({"size_bytes": 1 << 30}), "volume-shrinks"),
         ("service wiki", json!({"folders": ["/etc"]}), "volume-folder"),
         ("service db", json!({"size_bytes": 1}), "volume-unit"),
         ("service db", json!({"check": "tcp:h:1"}), "check-name"),

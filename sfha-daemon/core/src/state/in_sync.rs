@@ -260,6 +260,9 @@ impl ClusterState {
             if let Some(dropped) = folders.find(|it| !service.replicated_folders().contains(it)) {
                 return Err(invalid("folders", dropped, "volume-dropped"));
             }
+            if old.and_then(Service::volume).is_some_and(|old| replicas.volume.size < old.size) {
+                return Err(invalid("size", &replicas.volume.size.to_string(), "volume-shrinks"));
+            }
             if !(1..=self.data_nodes(name).count()).contains(&replicas.min_copies) {
                 return Err(invalid("min_copies", &replicas.min_copies.to_string(), "min-copies"));
             }

@@ -101,6 +101,9 @@ pub struct Settings {
 pub struct Survey {
     /// Of each folder.
     pub bytes: Vec<u64>,
+    /// The folders that do not exist.
+    #[serde(default)]
+    pub absent: Vec<String>,
     /// The largest volume that fits.
     pub room: u64,
 }

@@ -106,6 +106,7 @@ impl Server {
         };
         Ok(Survey {
             bytes: paths.iter().map(measure).collect::<Result<_, _>>()?,
+            absent: paths.iter().filter(|it| !std::path::Path::new(it).exists()).cloned().collect(),
             room: image::room(&image.file) + image.allocated(),
         })
     }

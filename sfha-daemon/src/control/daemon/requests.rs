@@ -64,9 +64,7 @@ impl Daemon {
             }
             Request::Status => answer(Ok(cluster::status(&*self.running().await?).await)),
             Request::Propagate => answer(Ok(self.running().await?.config.propagated().await)),
-            Request::Apply(params) => {
-                self.on_cluster(params, async |runtime, file| runtime.config.apply(file).await).await
-            }
+            Request::Apply(params) => self.on_cluster(params, settings::apply).await,
             Request::ConfigExport => answer(Ok(settings::export(&*self.running().await?))),
             Request::Settings => answer(Ok(settings::read(&*self.running().await?))),
             Request::ServiceSet(params) => Box::pin(self.on_cluster(params, settings::set_service)).await,
@@ -267,7 +265,7 @@ impl Daemon {
             }
             Mode::Running(runtime) => {
                 self.check_files().await?;
-                runtime.config.reload(params.dry_run).await
+                settings::reload(&runtime, params.dry_run).await
             }
             Mode::Broken(_) | Mode::MeshDown => {
                 self.check_files().await?;

@@ -65,6 +65,17 @@ fn the_unit_is_stopped_on_a_copy() {
 }
 
 #[test]
+fn no_configuration_shrinks_a_volume() {
+    let mut lab = lab(application("/srv/a"));
+    let state = lab.nodes[&1].state().clone();
+    let mut configured = Box::new(state.configured());
+    configured.services.get_mut("db").unwrap().replicas.as_mut().unwrap().volume.size = Size(1 << 30);
+    lab.propose(1, 2, Command::Configure { revision: state.revision, configured });
+    lab.pass(1000);
+    assert_eq!(reason(&lab, 2), "volume-shrinks");
+}
+
+#[test]
 fn a_folder_has_one_volume_until_all_nodes_have_handed_it_back() {
     let mut lab = lab(application("/srv/a"));
     let inner =
