@@ -77,6 +77,25 @@ fn a_removal_or_a_restart_is_confirmed_on_a_terminal_only() {
 }
 
 #[test]
+fn apply_asks_again_about_a_resource_that_was_added_during_its_question() {
+    let trials = AtomicUsize::new(0);
+    let fake = Fake::start(move |request| {
+        let count = if trials.fetch_add(1, Ordering::Relaxed) == 0 { 1 } else { 2 };
+        let removal = |name| json!({"kind": "vip", "name": name, "from": {}, "to": null});
+        let changes = Value::from_iter(["old", "late"].into_iter().take(count).map(removal));
+        result(
+            request,
+            json!({"schema": 1, "changed": true, "dry_run": true, "changes": changes, "warnings": []}),
+        )
+    });
+    let mut dialogue = terminal::start(&fake, "apply /dev/null");
+    dialogue.answer("Appliquer ce fichier", "o");
+    dialogue.expect("late");
+    dialogue.answer("Appliquer ce fichier", "n");
+    assert_eq!((dialogue.end().0, has_changed(&fake)), (1, false));
+}
+
+#[test]
 fn a_log_is_followed_through_a_failover_and_stays_text() {
     let calls = AtomicUsize::new(0);
     let fake = Fake::start(move |request| {

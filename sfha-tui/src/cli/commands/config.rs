@@ -62,16 +62,20 @@ pub async fn apply(global: &Global, file: &Path, dry_run: bool) -> Result<(), Pr
     show(global, &document, |_, paint| changes(&applied.done, &path, paint))
 }
 
+/// Asks again if another operator has added a resource while the question was open.
 async fn confirm_removals(global: &Global, file: ApplyParams) -> Result<(), Problem> {
-    let plan: Applied =
-        call(global, method::APPLY, &ApplyParams { dry_run: true, ..file }, CHANGE_TIMEOUT).await?;
+    let (trial, mut confirmed) = (ApplyParams { dry_run: true, ..file }, Vec::new());
     let is_removal = |it: &&Change| it.to.is_none() && matches!(it.kind, EntryKind::Service | EntryKind::Vip);
-    let removed: String =
-        plan.done.changes.iter().filter(is_removal).map(|it| line(it, Paint::stderr())).collect();
-    if removed.is_empty() {
-        return Ok(());
+    loop {
+        let plan: Applied = call(global, method::APPLY, &trial, CHANGE_TIMEOUT).await?;
+        let removed =
+            Vec::from_iter(plan.done.changes.iter().filter(is_removal).map(|it| line(it, Paint::stderr())));
+        if removed.iter().all(|it| confirmed.contains(it)) {
+            return Ok(());
+        }
+        ask::confirm(global, &format!("{}\n{}{}", t!("apply-removes"), removed.concat(), t!("ask-apply")))?;
+        confirmed = removed;
     }
-    ask::confirm(global, &format!("{}\n{removed}{}", t!("apply-removes"), t!("ask-apply")))
 }
 
 fn explained(done: &Reloaded) -> Reloaded<ReloadWarning> {
