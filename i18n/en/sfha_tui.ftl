@@ -587,7 +587,10 @@ error-invalid-parameter = Invalid value for “{ $parameter }”{ $value ->
         [unit-of-the-cluster] the cluster itself depends on this unit.
         [local-data] --local-data is only for a Compose project, such as compose:/srv/wiki.
         [project-docker] Docker does not answer.
-        [project-image] this node lacks the image. Run first: docker compose pull; docker compose build
+        [project-image] { $node ->
+            [no-value] this node
+           *[other] { $node }
+        } lacks the image. Correct its name, or first run there: docker compose pull; docker compose build
         [project-other-name] the project was started under this name, which its volumes have. Add to its .env: COMPOSE_PROJECT_NAME={ $value }
         [project-other-files] the project was started from other files than sfha would read. Add to its .env: COMPOSE_FILE={ $value }
         [project-other-variables] sfha only reads the project's .env. Copy the variables of this file into it.

@@ -603,7 +603,10 @@ error-invalid-parameter = Valeur refusée pour « { $parameter } »{ $value ->
         [unit-of-the-cluster] le cluster lui-même dépend de cette unité.
         [local-data] --local-data ne concerne qu’un projet Compose, par exemple compose:/srv/wiki.
         [project-docker] Docker ne répond pas.
-        [project-image] image absente de ce nœud. Lancez d’abord : docker compose pull; docker compose build
+        [project-image] image absente { $node ->
+            [no-value] de ce nœud
+           *[other] de { $node }
+        }. Corrigez son nom, ou lancez-y d’abord : docker compose pull; docker compose build
         [project-other-name] le projet a été lancé sous ce nom, que portent ses volumes. Ajoutez à son .env : COMPOSE_PROJECT_NAME={ $value }
         [project-other-files] le projet a été lancé avec d’autres fichiers que ceux par défaut. Ajoutez à son .env : COMPOSE_FILE={ $value }
         [project-other-variables] sfha ne lit que le .env du projet. Copiez-y les variables de ce fichier.

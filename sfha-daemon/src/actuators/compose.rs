@@ -137,9 +137,19 @@ impl Project {
     }
 
     /// # Errors
-    /// `invalid-parameter`: it runs here, and Compose cannot read its files any more.
-    pub async fn check_restart(&self) -> Result<(), Failure> {
-        if self.has_processes() { self.checked_model().await.map(drop) } else { Ok(()) }
+    /// `invalid-parameter`: it runs here, and Compose cannot read its files any more. Or it lacks an image and
+    /// `is_replicated`: its files would carry the failure to every node.
+    pub async fn check_restart(&self, is_replicated: bool) -> Result<(), Failure> {
+        if !self.has_processes() {
+            return Ok(());
+        }
+        let model = self.checked_model().await?;
+        for image in model.images().into_iter().filter(|_| is_replicated) {
+            if let Ok(None) = local_image(&image).await {
+                return Err(invalid("image", &image, "project-image"));
+            }
+        }
+        Ok(())
     }
 
     /// Gives a new service the timeouts that its project needs. All nodes have to know how long a stop may take.

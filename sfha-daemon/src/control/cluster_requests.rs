@@ -24,10 +24,12 @@ use tokio::time::Instant;
 use crate::actuators::compose::Project;
 use crate::actuators::services;
 use crate::background::members;
+use crate::control::inspect_requests::{ask, last_holder};
 use crate::control::{hosts, volume_requests};
 use crate::io::systemd::Systemd;
 use crate::lifecycle::runtime::Runtime;
 use crate::mesh::own_endpoint;
+use crate::peers::inspect::Question;
 use crate::peers::port_test::PortTest;
 use crate::peers::rotation::rotate;
 use crate::peers::secrets;
@@ -149,17 +151,23 @@ async fn examine_service(
     }
     if matches!(&command, Command::AddService { service, .. } if service.replicas.is_some()) {
         let here = runtime.core.state().node_name(me);
-        found.last_holder =
-            super::inspect_requests::last_holder(runtime, &params.name).filter(|it| *it != here);
+        found.last_holder = last_holder(runtime, &params.name).filter(|it| *it != here);
     }
     Ok((command, found))
 }
 
 pub async fn restart_service(runtime: &Runtime, params: NameParams) -> Result<(), Failure> {
-    if let Some(project) =
-        runtime.core.state().services.get(&params.name).and_then(|it| Project::of(&it.unit))
+    let project = runtime
+        .status()
+        .services
+        .into_iter()
+        .find(|it| it.name == params.name && Project::of(&it.unit).is_some());
+    // An older holder cannot tell.
+    if let Some(holder) = project.and_then(|it| it.holder)
+        && let Ok(Some::<Failure>(obstacle)) =
+            ask(runtime, &holder, Question::Restart(params.name.clone())).await
     {
-        project.check_restart().await?;
+        return Err(obstacle.with("node", holder));
     }
     runtime.core.restart(params.name).await
 }

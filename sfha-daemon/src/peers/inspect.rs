@@ -17,6 +17,7 @@ use tokio::time::Instant;
 use super::api::Request;
 use super::client::{self, Connection, Server};
 use super::limits::{MAX_BURST, REFILL_INTERVAL};
+use crate::actuators::compose::Project;
 use crate::actuators::probes;
 use crate::inspect::log::{Range, Subject};
 use crate::inspect::{self, Task, addresses};
@@ -34,6 +35,8 @@ pub enum Question {
     Log(String, Range),
     /// The answer is the list of that service's containers.
     Containers(String),
+    /// The answer is why that service would not start again, if its node can tell.
+    Restart(String),
     /// The answer is the error of a health check with this target, if it fails.
     Check {
         /// A URL may hold a password.
@@ -72,6 +75,11 @@ impl Question {
                 Task::Log(subject, range)
             }
             Self::Containers(name) => Task::Containers { unit: service(&name)?.unit },
+            Self::Restart(name) => {
+                let service = service(&name)?;
+                let Some(project) = Project::of(&service.unit) else { return encoded(&None::<Failure>) };
+                return encoded(&project.check_restart(service.volume().is_some()).await.err());
+            }
             Self::Check { target, name, timeout_ms } => {
                 let old = name.and_then(|it| state.checks.get(&it));
                 let check = sfha_config::settings::with_target(old, target.reveal(), None)?;

@@ -226,6 +226,11 @@ fn a_built_image_and_an_anonymous_volume_follow_a_replicated_project() {
     let old = run(first, image);
     wait_said(second, image, &old);
 
+    run(first, "sed -i 's/build: \\./image: typo/' compose.yaml");
+    let said = second.sh("! sfha --lang en service restart wiki 2>&1").unwrap();
+    assert!(said.contains("node1 lacks the image"), "{said}");
+    run(first, "sed -i 's/image: typo/build: ./' compose.yaml");
+
     run(first, "docker exec web sh -c 'echo after | busybox tee -a /data/log /files/log'");
     run(first, "echo ENV VERSION=2 >>Dockerfile; docker-compose build; sfha service restart wiki");
     wait_said(first, version, "version 2");
