@@ -2,13 +2,15 @@
 
 use sfha_config::secret_names::is_secret;
 
+use super::forms::is_key_like;
+
 /// Replaces a secret.
 pub const HIDDEN: &str = "(hidden)";
 
 /// Masks what the words around it show to be secret.
 #[must_use]
 pub fn mask_credentials(text: &str) -> String {
-    let mask_url = |word: &str| match url_password(word) {
+    let mask_url = |word: &str| match url_password(word).or_else(|| dsn_password(word)) {
         Some(password) => word.replace(&format!(":{password}@"), &format!(":{HIDDEN}@")),
         None => word.to_owned(),
     };
@@ -18,11 +20,18 @@ pub fn mask_credentials(text: &str) -> String {
 
 /// The password of a URL, or its user if there is none: that may be a token.
 pub fn url_password(word: &str) -> Option<&str> {
-    let (user, _) = word.split_once("://")?.1.rsplit_once('@')?;
+    // PHP escapes slashes in JSON.
+    let (user, _) = word.split_once("://").or_else(|| word.split_once(r":\/\/"))?.1.rsplit_once('@')?;
     let (name, password) = user.split_once(':').unwrap_or((user, user));
     // As in `http://host:3000/@alice`.
-    let is_port = password.split_once('/').is_some_and(|(port, _)| port.parse::<u16>().is_ok());
+    let is_port = password.split_once(['/', '\\']).is_some_and(|(port, _)| port.parse::<u16>().is_ok());
     (!name.contains(['/', '[']) && !is_port && !password.is_empty()).then_some(password)
+}
+
+/// The password in `user:password@tcp(host)/database`, as programs in Go name a MySQL server.
+fn dsn_password(word: &str) -> Option<&str> {
+    let (user, _) = word.split_once("@tcp(").or_else(|| word.split_once("@unix("))?;
+    Some(user.split_once(':')?.1).filter(|it| !it.is_empty())
 }
 
 /// Also `DB_PASS` and `APP_KEY`, as applications name their variables.
@@ -35,7 +44,7 @@ fn is_of_name(c: char) -> bool {
     c.is_ascii_alphanumeric() || "-_".contains(c)
 }
 
-/// Masks `"token": "VALUE"`, SQL's `PASSWORD 'VALUE'` and `Authorization: Bearer VALUE`.
+/// Masks `"token": "VALUE"`, `password: VALUE`, SQL's `PASSWORD 'VALUE'` and `Authorization: Bearer VALUE`.
 fn mask_fields(text: &str) -> String {
     let (mut out, mut rest) = (String::with_capacity(text.len()), text);
     while let Some(start) = rest.find(is_of_name) {
@@ -54,16 +63,31 @@ fn mask_fields(text: &str) -> String {
 
 /// If a secret comes `after` this name: the text from there on, and the length of the secret.
 fn secret_field<'a>(name: &str, after: &'a str) -> Option<(&'a str, usize)> {
-    let assigned = after.trim_start_matches(['"', '\'']).trim_start_matches(' ').strip_prefix([':', '=']);
+    let assigned =
+        after.trim_start_matches(['"', '\'', '\\']).trim_start_matches(' ').strip_prefix([':', '=']);
     let in_sql = after.strip_prefix(' ').filter(|_| name.eq_ignore_ascii_case("password"));
     let value = assigned.or(in_sql).filter(|_| is_secret_variable(name))?.trim_start_matches(' ');
     if let Some(token) = value.strip_prefix("Bearer ").or(value.strip_prefix("Basic ")) {
         return Some((token, token.find(char::is_whitespace).unwrap_or(token.len())));
     }
-    let inside = value.strip_prefix(['"', '\''])?;
+    // JSON in a string of JSON.
+    if let Some(inside) = value.strip_prefix("\\\"") {
+        return Some((inside, inside.find("\\\"").unwrap_or(inside.len())));
+    }
+    let Some(inside) = value.strip_prefix(['"', '\'']) else {
+        return assigned.filter(|it| it.starts_with(' ')).and_then(|_| Some((value, bare_secret(value)?)));
+    };
     let is_end =
         |&(at, c): &(usize, char)| c == '\n' || value.starts_with(c) && !inside[..at].ends_with('\\');
     Some((inside, inside.char_indices().find(is_end).map_or(inside.len(), |(at, _)| at)))
+}
+
+/// The length of a value without quotes. In `secret: permission denied`, a sentence follows instead.
+fn bare_secret(value: &str) -> Option<usize> {
+    let word = value.split(char::is_whitespace).next()?;
+    let ends_line = value[word.len()..].chars().next().is_none_or(|c| c == '\n' || c == '\r');
+    let is_setting = ["true", "false", "null", "yes", "no", HIDDEN].contains(&word.to_lowercase().as_str());
+    (!word.is_empty() && !is_setting && (ends_line || is_key_like(word))).then_some(word.len())
 }
 
 /// Masks the values of `NAME=VALUE` with a secret name, as in environments, command lines and URLs.
@@ -104,6 +128,12 @@ mod tests {
             ("DB_PASS='%' LANG=C", "a b"),
             ("APP_KEY=% public_key=abc", "abc"),
             ("Authorization: Bearer % sent", "abc"),
+            ("  password: %\n  user: app", "abc"),
+            ("DB_PASSWORD = % (from the environment)", "abcdefg1"),
+            (r#"{"url":"postgres:\/\/app:%@db\/app"}"#, "abc"),
+            (r#"{"msg":"read {\"password\":\"%\"}"}"#, "a b"),
+            ("open app:%@tcp(db:3306)/app", "a:c"),
+            ("cannot read the secret: permission denied; using password: YES", ""),
             ("GET http://host:3000/@alice http://host/a:b@c", ""),
             ("password authentication failed for user \"app\": unexpected token '<'", ""),
         ] {
