@@ -1954,6 +1954,7 @@ screen-log = { $node ->
        *[other] Log of { $name } on { $node }
     }
 screen-log-moved = continued on { $node }
+screen-log-skipped = too many lines: some are left out
 screen-log-filter = only “{ $filter }”
 screen-log-column = from column { $column }
 screen-log-chosen = chosen node

@@ -1968,6 +1968,7 @@ screen-log = { $node ->
        *[other] Journal de { $name } sur { $node }
     }
 screen-log-moved = suite sur { $node }
+screen-log-skipped = trop de lignes : certaines sont omises
 screen-log-filter = filtre « { $filter } »
 screen-log-column = dès la colonne { $column }
 screen-log-chosen = nœud choisi

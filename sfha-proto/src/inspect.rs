@@ -62,6 +62,9 @@ pub struct ServiceLog {
     /// The services of a Compose project whose output could not be read; `docker` if it does not answer at all.
     #[serde(default)]
     pub unread: Vec<String>,
+    /// The lines after the cursor did not all fit into this answer.
+    #[serde(default)]
+    pub more: bool,
 }
 
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]

@@ -115,11 +115,11 @@ pub async fn read(subject: &Subject, range: &Range) -> Result<ServiceLog> {
         database.passwords.iter().for_each(|it| forms.add_password(it));
         add_environments(&mut forms, &systemd, &units).await?;
     }
-    let (lines, mut positions) = page::select(&sources, range, &forms);
+    let page::Page { lines, mut positions, more } = page::select(&sources, range, &forms);
     // While Docker does not answer, the containers are not known to be gone.
     positions.retain(|key, _| containers.is_none() || sources.contains_key(key));
     let cursor = Cursor::at(&subject.name, &subject.node, positions).to_string();
-    Ok(ServiceLog { node: subject.node.clone(), lines, cursor, unread })
+    Ok(ServiceLog { node: subject.node.clone(), lines, cursor, unread, more })
 }
 
 /// The units that sfha runs beside a service.

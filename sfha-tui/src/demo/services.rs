@@ -64,7 +64,7 @@ impl World {
         let numbers = (last - i64::from(params.lines.unwrap_or(200))).max(read) + 1..=last;
         let numbers = numbers.filter(|_| service.holder.as_ref() == Some(&node));
         let lines = numbers.map(|n| line(script[n as usize % script.len()], n * LINE_INTERVAL_MS)).collect();
-        Ok(ServiceLog { cursor: format!("{node} {last}"), node, lines, unread: Vec::new() })
+        Ok(ServiceLog { cursor: format!("{node} {last}"), node, lines, ..ServiceLog::default() })
     }
 
     pub fn inspect(&self, name: &str) -> Result<Inspected, Failure> {

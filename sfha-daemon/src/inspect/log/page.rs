@@ -12,23 +12,37 @@ const FULL_BYTES: usize = sfha_proto::MAX_LINE / 2;
 
 type Sources = BTreeMap<String, Vec<Entry>>;
 
-/// The lines, oldest first, and where the next answer begins.
-pub fn select(sources: &Sources, range: &Range, secrets: &Forms) -> (Vec<ServiceLogLine>, Positions) {
+pub struct Page {
+    /// The oldest first.
+    pub lines: Vec<ServiceLogLine>,
+    /// Where the next answer begins.
+    pub positions: Positions,
+    pub more: bool,
+}
+
+pub fn select(sources: &Sources, range: &Range, secrets: &Forms) -> Page {
     let mut all = merged(sources);
     let position = |(source, entry): &(&String, &Entry)| ((*source).clone(), entry.position.clone());
     match range {
         Range::After(before) => {
             let shown = fitting(all.iter().map(|it| it.1), MAX_LINES, secrets);
-            (
-                shown.concat(),
-                before.clone().into_iter().chain(all[..shown.len()].iter().map(position)).collect(),
-            )
+            Page {
+                lines: shown.concat(),
+                positions: before
+                    .clone()
+                    .into_iter()
+                    .chain(all[..shown.len()].iter().map(position))
+                    .collect(),
+                // No source is read further than an answer goes.
+                more: shown.len() < all.len() || shown.len() >= MAX_LINES,
+            }
         }
         Range::Last { lines, until } => {
             all.retain(|(_, entry)| until.is_none_or(|until| entry.time <= until));
             let shown = fitting(all.iter().rev().map(|it| it.1), MAX_LINES.min(*lines), secrets);
             let mut shown: Vec<_> = shown.into_iter().rev().flatten().collect();
-            (shown.split_off(shown.len().saturating_sub(*lines)), all.iter().map(position).collect())
+            let lines = shown.split_off(shown.len().saturating_sub(*lines));
+            Page { lines, positions: all.iter().map(position).collect(), more: false }
         }
     }
 }
@@ -76,7 +90,7 @@ mod tests {
     }
 
     fn seconds(sources: &Sources, range: &Range) -> (Vec<i64>, Vec<String>) {
-        let (lines, positions) = select(sources, range, &Forms::default());
+        let Page { lines, positions, .. } = select(sources, range, &Forms::default());
         assert!(serde_json::to_vec(&lines).unwrap().len() < sfha_proto::MAX_LINE);
         (lines.iter().map(|it| it.time_ms / 1000).collect(), positions.into_values().collect())
     }
@@ -96,5 +110,13 @@ mod tests {
         let (shown, positions) = seconds(&sources, &Range::After([("b".into(), "0".into())].into()));
         assert_eq!(shown[..2], [1, 2]);
         assert_eq!(positions, [shown.len().to_string(), "0".into()]);
+    }
+
+    #[test]
+    fn a_full_answer_says_that_there_is_more() {
+        for (count, width, more) in [(1999, 1, false), (2000, 1, true), (200, 4000, true)] {
+            let sources = [source("a", 0..count, &"x ".repeat(width / 2 + 1))].into();
+            assert_eq!(select(&sources, &Range::After([].into()), &Forms::default()).more, more, "{count}");
+        }
     }
 }

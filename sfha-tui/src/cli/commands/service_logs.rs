@@ -23,7 +23,7 @@ pub async fn run(global: &Global, args: ServiceLogsArgs) -> Result<(), Problem> 
     check_version(global, "service logs", Feature::ServiceTools).await?;
     let params = LogParams { name: args.name, node: args.node, lines: args.lines, after: None };
     let log = fetch(global, &params).await?;
-    if log.lines.is_empty() && !args.follow && !global.json {
+    if log.lines.is_empty() && params.lines != Some(0) && !args.follow && !global.json {
         paint::err(&t!("service-logs-empty", name = params.name.as_str(), node = log.node.as_str()));
     }
     print(global, &log)?;
@@ -52,15 +52,18 @@ impl Warning {
 
 /// Goes on through a failover, until the service is removed or this node's daemon stops.
 async fn follow(global: &Global, mut params: LogParams, mut warning: Warning) -> Result<(), Problem> {
+    let mut is_behind = false;
     loop {
-        tokio::time::sleep(FOLLOW_INTERVAL).await;
+        if !std::mem::take(&mut is_behind) {
+            tokio::time::sleep(FOLLOW_INTERVAL).await;
+        }
         match fetch(global, &params).await {
             Ok(log) => {
                 if !log.lines.is_empty() {
                     print(global, &log)?;
                 }
                 warning.set(words::unread_log(&log));
-                params.after = Some(log.cursor);
+                (params.after, is_behind) = (Some(log.cursor), log.more);
             }
             Err(problem) if is_final(&problem) => return Err(problem),
             Err(problem) => warning.set(Some(problem.message)),

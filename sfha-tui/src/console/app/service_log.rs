@@ -60,10 +60,15 @@ pub struct LogBuffer {
 impl LogBuffer {
     pub(super) fn append(&mut self, log: ServiceLog) {
         self.warning = words::unread_log(&log);
-        let ServiceLog { node, lines, cursor, .. } = log;
+        let ServiceLog { node, lines, cursor, more, .. } = log;
         // Reading resumes at the same cursor, rather than push out the lines that the operator is looking at.
         if self.paused_at.is_some() {
             return;
+        }
+        // The service writes faster than its log is read: the next request asks for the newest lines.
+        if more {
+            self.cursor = None;
+            return self.entries.push_back(LogEntry::Marker(t!("screen-log-skipped")));
         }
         let node = visible(&node);
         if self.node.as_ref().is_some_and(|last| *last != node) {

@@ -121,6 +121,16 @@ fn a_flood_neither_moves_what_is_being_read_nor_fills_the_memory() {
 }
 
 #[test]
+fn a_log_that_cannot_be_followed_skips_to_its_newest_lines() {
+    let mut stage = opened();
+    log(&mut stage, "node3", 0..1);
+    let full = json!({"node": "node3", "lines": [line(1, "Line 1.")], "cursor": "2", "more": true});
+    answer(&mut stage, method::SERVICE_LOGS, Ok(full));
+    assert_eq!(log(&mut stage, "node3", 900..901)["after"], Value::Null);
+    assert_shows(&stage, &["Line 0. -- too many lines: some are left out -- 18:00:00 app Line 900."]);
+}
+
+#[test]
 fn the_last_failure_shows_the_last_words_of_the_program_and_of_systemd() {
     let mut stage = opened();
     let mut status = stage::small().status();
