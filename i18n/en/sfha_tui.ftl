@@ -2624,6 +2624,7 @@ wrong-token = A token starts with sfha-join://.
 done-init-next = Next: invite another node (w, “Invite a node”).
 token-on-new-node = On the new node, as root: sfha join, then paste this token:
 token-copied = Copied to the clipboard if the terminal allows it (OSC 52).
+token-too-long = Enlarge the terminal to see the token.
 token-line = Token { $id }, { $ip ->
         [no-value] { "" }
        *[other] address { $ip }, { "" }

@@ -2638,6 +2638,7 @@ wrong-token = Un jeton commence par sfha-join://.
 done-init-next = Étape suivante : inviter un autre nœud (w, « Inviter un nœud »).
 token-on-new-node = Sur le nouveau nœud, en root : sfha join, puis collez ce jeton :
 token-copied = Copié dans le presse-papiers si le terminal le permet (OSC 52).
+token-too-long = Agrandissez le terminal pour voir le jeton.
 token-line = Jeton { $id }, { $ip ->
         [no-value] { "" }
        *[other] adresse { $ip }, { "" }

@@ -6,6 +6,7 @@ use ratatui::Frame;
 use ratatui::layout::Rect;
 use ratatui::style::{Modifier, Style};
 use ratatui::text::{Line, Span};
+use ratatui::widgets::{Clear, Paragraph};
 use sfha_proto::mesh::TokenState;
 use sfha_proto::message::{Progress, Step};
 use unicode_width::UnicodeWidthStr;
@@ -43,7 +44,12 @@ pub fn draw(app: &App, frame: &mut Frame<'_>, area: Rect) {
             lines.extend(scrolled(app, wizard, width, room.saturating_sub(2)))
         }
         Stage::Peer { .. } => return,
-        Stage::Token(invite) => token(app, invite, &mut lines, width),
+        Stage::Token(invite) => {
+            token(app, invite, &mut lines, width);
+            if lines.len() > room && invite.is_open() {
+                return token_alone(app, frame, area, invite);
+            }
+        }
     }
     let tone = match &wizard.stage {
         Stage::Failed(_) => Tone::Bad,
@@ -280,16 +286,33 @@ fn token(app: &App, invite: &Invite, lines: &mut Vec<Line<'static>>, width: usiz
             marked(app, lines, Tone::Warn, &t!("token-waiting"), width)
         }
     }
-    // The token is last, since it is long and may be cut on a small screen. The clipboard has all of it.
     if invite.is_open() {
         if news.is_none() {
             lines.push(Line::default());
         }
         text(app, lines, &t!("token-on-new-node"), Tone::Plain, width);
-        let chars: Vec<char> = made.token.chars().collect();
-        for part in chars.chunks(width.max(1)) {
-            lines.push(Line::from(Span::styled(part.iter().collect::<String>(), theme::key(app))));
-        }
+        lines.extend(token_rows(app, invite, width));
         text(app, lines, &t!("token-copied"), Tone::Dim, width);
     }
+}
+
+fn token_rows(app: &App, invite: &Invite, width: usize) -> Vec<Line<'static>> {
+    let chars: Vec<char> = invite.made.token.chars().collect();
+    chars.chunks(width.max(1)).map(|part| Line::styled(String::from_iter(part), theme::key(app))).collect()
+}
+
+/// A token that is too long for the window gets all lines above the footer. A part of it would only be copied in vain.
+fn token_alone(app: &App, frame: &mut Frame<'_>, body: Rect, invite: &Invite) {
+    let area = Rect { y: 0, height: body.bottom(), ..body };
+    let (width, mut lines) = (usize::from(area.width), Vec::new());
+    invite.news.iter().for_each(|news| marked(app, &mut lines, Tone::Good, news, width));
+    text(app, &mut lines, &t!("token-on-new-node"), Tone::Plain, width);
+    lines.extend(token_rows(app, invite, width));
+    if lines.len() > usize::from(area.height) {
+        lines.clear();
+        marked(app, &mut lines, Tone::Warn, &t!("token-too-long"), width);
+    }
+    text(app, &mut lines, &t!("token-copied"), Tone::Dim, width);
+    frame.render_widget(Clear, area);
+    frame.render_widget(Paragraph::new(lines).style(theme::ground(app)), area);
 }

@@ -8,7 +8,7 @@ use sfha_proto::status::{ClusterStatus, QuorumDevice, ServiceState};
 use super::input::READ_ONLY_METHODS;
 use super::stage::{Stage, look, small};
 use crate::client::link::LinkEvent;
-use crate::console::app::{Effect, Kind, Msg};
+use crate::console::app::{Effect, Kind, Msg, Stage as Step};
 use crate::jobs::Job;
 use crate::jobs::protect::Protection;
 use crate::text::problem::Problem;
@@ -349,4 +349,16 @@ fn the_plan_of_a_stop_does_not_report_it_as_a_failure() {
     let stage = demo("<do:ServiceStop><plan><1s>");
     let plan = stage.app.plan(stage.app.wizards.open.as_ref().unwrap());
     assert!(plan.len() > 1 && plan.iter().all(|(tone, _)| *tone != Tone::Bad), "{plan:?}");
+}
+
+#[test]
+fn a_token_is_shown_whole_or_not_at_all() {
+    for (length, shown) in [(300, 300), (1000, 1000), (1700, 1700), (2000, 0)] {
+        let mut stage = demo("2n<plan><yes>");
+        let Some(Step::Token(invite)) = stage.app.wizards.open.as_mut().map(|it| &mut it.stage) else {
+            panic!("{}", stage.screen(80, 24))
+        };
+        invite.made.token = "#".repeat(length);
+        assert_eq!(stage.screen(80, 24).matches('#').count(), shown, "{}", stage.screen(80, 24));
+    }
 }
