@@ -195,8 +195,8 @@ impl App {
                     self.keep_selection();
                     self.poll_service();
                 }
-                if let Some(old) = old.filter(|_| self.wizards.open.is_some()) {
-                    self.simulate_again(&old);
+                if let Some(old) = old {
+                    self.follow_cluster(&old);
                 }
             }
             LinkEvent::Mesh(mesh) => {

@@ -63,8 +63,25 @@ impl App {
         }
     }
 
+    /// Keeps plans and forms true to a cluster that has changed.
+    pub(in crate::console::app) fn follow_cluster(&mut self, old: &ClusterStatus) {
+        let Some(new) = &self.feed.status else { return };
+        if old.nodes.len() != new.nodes.len() {
+            // Their choices depend on the nodes.
+            self.wizards.parked.retain(|it| {
+                !matches!(it.stage, Stage::Form | Stage::Review { .. }) || it.kind.operation().loads.is_none()
+            });
+        }
+        if self.wizards.in_review() {
+            if old.state != new.state {
+                self.preview_again();
+            }
+            self.simulate_again(old);
+        }
+    }
+
     /// Asks again if the cluster has changed in a way that matters to the forecast.
-    pub(in crate::console::app) fn simulate_again(&mut self, old: &ClusterStatus) {
+    fn simulate_again(&mut self, old: &ClusterStatus) {
         let Some(new) = &self.feed.status else { return };
         let same = old.nodes == new.nodes
             && old.leader == new.leader

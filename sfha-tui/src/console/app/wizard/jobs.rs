@@ -1,5 +1,6 @@
 //! Wizards whose plan or work is a job, and the text that they show.
 
+use super::load::Load;
 use super::{App, Sentence, Stage, Wizard};
 use crate::console::app::Effect;
 use crate::jobs::Job;
@@ -18,6 +19,8 @@ pub enum Preview {
     /// With the tag of the job.
     Pending(u64),
     Ready(Vec<Sentence>),
+    /// The job runs again. Until it finds something else, the plan can be confirmed.
+    Renewing(u64, Vec<Sentence>),
 }
 
 impl Preview {
@@ -25,7 +28,7 @@ impl Preview {
         match self {
             Self::None => Vec::new(),
             Self::Pending(_) => vec![(Tone::Dim, t!("plan-examining"))],
-            Self::Ready(lines) => lines.clone(),
+            Self::Ready(lines) | Self::Renewing(_, lines) => lines.clone(),
         }
     }
 }
@@ -49,6 +52,23 @@ impl App {
         }
     }
 
+    /// Another operator may have changed the setting that the plan is about.
+    pub(super) fn preview_again(&mut self) {
+        let Some(wizard) =
+            self.wizards.open.as_ref().filter(|it| it.kind.operation().loads == Some(Load::Settings))
+        else {
+            return;
+        };
+        let before = wizard.preview.clone();
+        self.preview();
+        if let (Preview::Ready(lines) | Preview::Renewing(_, lines), Some(wizard)) =
+            (before, &mut self.wizards.open)
+            && let Preview::Pending(tag) = wizard.preview
+        {
+            wizard.preview = Preview::Renewing(tag, lines);
+        }
+    }
+
     pub(in crate::console::app) fn job_progress(&mut self, tag: u64, line: Sentence) {
         if let Some(wizard) = self.wizards.iter_mut().find(|wizard| wizard.runs(tag)) {
             wizard.progress.push(line);
@@ -57,9 +77,11 @@ impl App {
     }
 
     pub(in crate::console::app) fn job_ended(&mut self, tag: u64, outcome: Result<Vec<Sentence>, Problem>) {
-        let previews = |it: &&mut Wizard| matches!((&it.stage, &it.preview), (Stage::Review { .. }, Preview::Pending(own)) if *own == tag);
+        let previews = |it: &&mut Wizard| matches!((&it.stage, &it.preview), (Stage::Review { .. }, Preview::Pending(own) | Preview::Renewing(own, _)) if *own == tag);
         if let Some(wizard) = self.wizards.open.as_mut().filter(previews) {
-            self.wizards.review_since = self.now;
+            if !outcome.as_ref().is_ok_and(|lines| *lines == wizard.preview.lines() && !lines.is_empty()) {
+                self.wizards.review_since = self.now;
+            }
             match outcome {
                 Ok(lines) => wizard.preview = Preview::Ready(lines),
                 Err(problem) => wizard.stage = Stage::Failed(problem),

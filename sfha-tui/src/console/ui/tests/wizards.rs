@@ -7,7 +7,7 @@ use sfha_proto::status::{ClusterStatus, QuorumDevice, ServiceState};
 
 use super::input::READ_ONLY_METHODS;
 use super::stage::{Stage, look, small};
-use crate::client::link::LinkEvent;
+use crate::client::link::{LinkEvent, Request};
 use crate::console::app::{Effect, Kind, Msg, Stage as Step};
 use crate::jobs::Job;
 use crate::jobs::protect::Protection;
@@ -361,4 +361,26 @@ fn a_token_is_shown_whole_or_not_at_all() {
         invite.made.token = "#".repeat(length);
         assert_eq!(stage.screen(80, 24).matches('#').count(), shown, "{}", stage.screen(80, 24));
     }
+}
+
+#[test]
+fn a_plan_follows_what_another_operator_changes() {
+    let mut stage = demo("3/nginx<enter>e<tab><tab><tab>node3<plan><1s>");
+    assert_shows(&stage, "(vide) → node3");
+    let params = json!({"name": "nginx", "settings": {"prefer": ["node2"]}});
+    stage.world.as_mut().unwrap().take(Request { tag: u64::MAX, method: method::SERVICE_SET, params });
+    stage.wait_half();
+    assert_shows(&stage, "node2 → node3");
+    assert_eq!(stage.app.update(Msg::Next), []);
+    assert_eq!(confirmed(&mut stage).len(), 1);
+}
+
+#[test]
+fn a_form_that_was_left_is_asked_anew_once_a_node_has_joined() {
+    let mut stage = demo("p<enter>2<esc><esc>");
+    assert_eq!(stage.app.wizards.parked.len(), 1);
+    stage.press("2n<plan><yes><15s><esc>1p");
+    assert_eq!(stage.app.feed.status.as_ref().unwrap().nodes.len(), 4);
+    stage.press("<plan><1s>");
+    assert_shows(&stage, "cloud-vip");
 }
