@@ -265,6 +265,7 @@ no-services-yet = No services. Press p to protect one that runs on this node.
 no-vips-yet = No VIPs. Press p to protect a service, or w for all actions.
 no-health = No health checks.
 no-peers = No peers. To invite a node: sfha mesh token
+no-peers-yet = No peers. To invite a node: w, “{ wizard-token }”
 no-tokens = No tokens. To create one: sfha mesh token
 interface-auto = auto
 
@@ -2625,6 +2626,7 @@ done-init-next = Next: invite another node (w, “Invite a node”).
 token-on-new-node = On the new node, as root: sfha join, then paste this token:
 token-copied = Copied to the clipboard if the terminal allows it (OSC 52).
 token-too-long = Enlarge the terminal to see the token.
+remedy-wizard = { $remedy } (or w, “{ $title }”)
 token-line = Token { $id }, { $ip ->
         [no-value] { "" }
        *[other] address { $ip }, { "" }

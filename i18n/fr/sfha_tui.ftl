@@ -270,6 +270,7 @@ no-services-yet = Aucun service. Appuyez sur p pour protéger un service de ce n
 no-vips-yet = Aucune VIP. Touche p pour protéger un service, w pour les autres actions.
 no-health = Aucun contrôle de santé.
 no-peers = Aucun pair. Pour inviter un nœud : sfha mesh token
+no-peers-yet = Aucun pair. Pour inviter un nœud : w, « { wizard-token } »
 no-tokens = Aucun jeton. Pour en créer un : sfha mesh token
 interface-auto = auto
 
@@ -2639,6 +2640,7 @@ done-init-next = Étape suivante : inviter un autre nœud (w, « Inviter un n�
 token-on-new-node = Sur le nouveau nœud, en root : sfha join, puis collez ce jeton :
 token-copied = Copié dans le presse-papiers si le terminal le permet (OSC 52).
 token-too-long = Agrandissez le terminal pour voir le jeton.
+remedy-wizard = { $remedy } (ou w, « { $title } »)
 token-line = Jeton { $id }, { $ip ->
         [no-value] { "" }
        *[other] adresse { $ip }, { "" }

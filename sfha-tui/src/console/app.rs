@@ -19,6 +19,7 @@ mod menu;
 mod msg;
 mod nav;
 mod rates;
+mod remedies;
 mod selection;
 mod service;
 mod service_log;

@@ -329,7 +329,7 @@ pub fn reasons(app: &App, item: &Item, width: usize) -> Vec<Line<'static>> {
     let mut lines = vec![Line::from(Span::styled(format!("  {}", t!("why")), theme::dim(app)))];
     for (tone, text) in reasons {
         let mut mark = theme::mark(app, tone);
-        for part in super::logs::wrap(&text, width.saturating_sub(3).max(10)) {
+        for part in super::logs::wrap(&app.with_wizards(&text), width.saturating_sub(3).max(10)) {
             let text = Span::styled(format!(" {part}"), theme::plain(app));
             lines.push(Line::from(vec![Span::raw("  "), mark, text]));
             mark = Span::raw(" ");

@@ -81,7 +81,7 @@ pub fn marked(app: &App, tone: Tone, text: &str, width: usize) -> Vec<Line<'stat
         let text = Span::styled(format!(" {part}"), theme::plain(app));
         Line::from(vec![Span::raw(" "), mark.take().unwrap_or(Span::raw(" ")), text])
     };
-    logs::wrap(text, width.saturating_sub(4).max(10)).into_iter().map(line).collect()
+    logs::wrap(&app.with_wizards(text), width.saturating_sub(4).max(10)).into_iter().map(line).collect()
 }
 
 /// The lines of the troubles, and the index of the last one of the selected trouble.
@@ -126,7 +126,7 @@ fn lines(
     if trouble.since.is_some() {
         first.push_span(Span::styled(format!("{}  ", age(app, trouble.since)), theme::dim(app)));
     }
-    let notes = trouble.notes.join(&t!("incident-and"));
+    let notes = Vec::from_iter(trouble.notes.iter().map(|it| app.with_wizards(it))).join(&t!("incident-and"));
     if first.width() + notes.width() < width {
         first.push_span(Span::styled(notes, theme::plain(app)));
         return vec![first];

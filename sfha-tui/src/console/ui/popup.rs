@@ -146,7 +146,7 @@ fn concerns(app: &App, at: usize, area: Rect) -> (String, Tone, Vec<Line<'static
             spans.push(Span::styled(format!(" {part}"), theme::plain(app)));
             Line::from(spans)
         };
-        super::logs::wrap(&concern.text, width).into_iter().map(line).collect()
+        super::logs::wrap(&app.with_wizards(&concern.text), width).into_iter().map(line).collect()
     };
     let entries: Vec<Vec<Line<'static>>> = concerns.iter().enumerate().map(entry).collect();
     let room = usize::from(area.height.saturating_sub(3));

@@ -509,7 +509,7 @@ pub fn peers(app: &App, items: &[Item], width: u16) -> Option<Section> {
             state: state(app),
             grid,
             items: shown,
-            empty: empty(app, t!("no-peers")),
+            empty: empty(app, t!("no-peers-yet")),
             more: None,
         }
         .hiding(app, mesh.peers.len(), View::Mesh),

@@ -148,7 +148,10 @@ fn paragraphs(app: &App, tone: Tone, text: &str, width: usize) -> Vec<Vec<Line<'
     let parts = |line: String| {
         if line.width() + 2 <= width { vec![line] } else { logs::wrap(&line, width.saturating_sub(2)) }
     };
-    text.lines().map(|line| parts(visible(line)).into_iter().map(&mut row).collect()).collect()
+    app.with_wizards(text)
+        .lines()
+        .map(|line| parts(visible(line)).into_iter().map(&mut row).collect())
+        .collect()
 }
 
 /// The key that confirms, or the name to type.

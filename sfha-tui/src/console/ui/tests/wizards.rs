@@ -384,3 +384,13 @@ fn a_form_that_was_left_is_asked_anew_once_a_node_has_joined() {
     stage.press("<plan><1s>");
     assert_shows(&stage, "cloud-vip");
 }
+
+#[test]
+fn a_remedy_names_its_wizard_to_those_who_may_use_it() {
+    let mut stage = edited(|status| status.services[2].copies[0].state = "foreign".into());
+    stage.press("a");
+    let names_it = |stage: &Stage| super::incident::words(stage, 80, 24).contains("(ou w,");
+    assert!(names_it(&stage), "{}", stage.screen(80, 24));
+    stage.receive(LinkEvent::Connected { right: sfha_proto::message::Right::Read });
+    assert!(!names_it(&stage));
+}
