@@ -1621,6 +1621,7 @@ change-removed = Removal: { $what }
 change-value = { $key }: { $from } → { $to }
 change-new-value = { $key }: { $to }
 change-secret = A secret value changes.
+change-of-check = health check, { $what }
 change-none = (none)
 change-imports = { $name } restarts. On the other nodes, the new folders are moved aside.
 change-restarts = { $name } restarts, with the resources that depend on it.
@@ -2098,8 +2099,10 @@ event-difference-of = { $kind ->
         [stonith] fencing
        *[other] { $kind } { $name }
     }
-event-difference-field = { $field ->
+setting-name = { $field ->
         [address] address
+        [ip] address
+        [cidr] prefix length
         [interface] interface
         [prefer] preferred nodes
         [only] allowed nodes
@@ -2113,26 +2116,26 @@ event-difference-field = { $field ->
         [local_data] local data
         [critical] failover on failure
         [restarts] restarts
-        [failure_expiry_s] failure expiry
-        [start_timeout_ms] start timeout
-        [stop_timeout_ms] stop timeout
-        [cut_off_timeout_ms] cut-off timeout
-        [replicas-async] asynchronous copies
-        [replicas-min_copies] minimum of copies
-        [replicas-max_lag_ms] lag limit
-        [replicas-volume-folders] replicated folders
-        [replicas-volume-size] volume size
+        [failure_expiry] failure expiry
+        [start_timeout] start timeout
+        [stop_timeout] stop timeout
+        [cut_off_timeout] cut-off timeout
+        [async] asynchronous copies
+        [min_copies] minimum of copies
+        [max_lag] lag limit
+        [folders] replicated folders
+        [size] volume size
         [in_sync] copies in sync
         [rebuild] copies to rebuild
         [restart] copies to restart
-        [probe-type] type
-        [probe-target] target
-        [probe-url] URL
-        [interval_ms] interval
-        [timeout_ms] timeout
+        [type] type
+        [target] target
+        [url] URL
+        [interval] interval
+        [timeout] timeout
         [fall] failure threshold
         [rise] recovery threshold
-        [start_grace_ms] grace period
+        [start_grace] grace period
         [service] service
         [vip] VIP
         [public_key] key
@@ -2144,7 +2147,7 @@ event-difference-field = { $field ->
         [maintenance_until] end of maintenance
         [profile] profile
         [failback] failback
-        [auto_remove_after_s] removal delay
+        [auto_remove_after] removal delay
         [mtu] MTU
         [hosts] host names
         [secret] secret

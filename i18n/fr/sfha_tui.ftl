@@ -1634,6 +1634,7 @@ change-removed = Retrait : { $what }
 change-value = { $key } : { $from } → { $to }
 change-new-value = { $key } : { $to }
 change-secret = Une valeur secrète change.
+change-of-check = contrôle de santé, { $what }
 change-none = (vide)
 change-imports = { $name } redémarre. Sur les autres nœuds, les dossiers ajoutés sont mis de côté.
 change-restarts = { $name } redémarre, avec les ressources qui en dépendent.
@@ -2112,8 +2113,10 @@ event-difference-of = { $kind ->
         [stonith] du fencing
        *[other] de { $kind } { $name }
     }
-event-difference-field = { $field ->
+setting-name = { $field ->
         [address] adresse
+        [ip] adresse
+        [cidr] longueur du préfixe
         [interface] interface
         [prefer] nœuds préférés
         [only] nœuds autorisés
@@ -2127,26 +2130,26 @@ event-difference-field = { $field ->
         [local_data] données locales
         [critical] bascule sur échec
         [restarts] redémarrages
-        [failure_expiry_s] délai d’oubli des échecs
-        [start_timeout_ms] délai de démarrage
-        [stop_timeout_ms] délai d’arrêt
-        [cut_off_timeout_ms] délai d’isolement
-        [replicas-async] copies asynchrones
-        [replicas-min_copies] minimum de copies
-        [replicas-max_lag_ms] retard maximal
-        [replicas-volume-folders] dossiers répliqués
-        [replicas-volume-size] taille du volume
+        [failure_expiry] délai d’oubli des échecs
+        [start_timeout] délai de démarrage
+        [stop_timeout] délai d’arrêt
+        [cut_off_timeout] délai d’isolement
+        [async] copies asynchrones
+        [min_copies] minimum de copies
+        [max_lag] retard maximal
+        [folders] dossiers répliqués
+        [size] taille du volume
         [in_sync] copies à jour
         [rebuild] copies à reconstruire
         [restart] copies à redémarrer
-        [probe-type] type
-        [probe-target] cible
-        [probe-url] URL
-        [interval_ms] intervalle
-        [timeout_ms] délai de réponse
+        [type] type
+        [target] cible
+        [url] URL
+        [interval] intervalle
+        [timeout] délai de réponse
         [fall] seuil d’échec
         [rise] seuil de rétablissement
-        [start_grace_ms] délai de grâce
+        [start_grace] délai de grâce
         [service] service
         [vip] VIP
         [public_key] clé
@@ -2158,7 +2161,7 @@ event-difference-field = { $field ->
         [maintenance_until] fin de la maintenance
         [profile] profil
         [failback] retour automatique
-        [auto_remove_after_s] délai de retrait automatique
+        [auto_remove_after] délai de retrait automatique
         [mtu] MTU
         [hosts] noms d’hôtes
         [secret] secret
@@ -2508,7 +2511,7 @@ field-key = Clé publique
 field-vip-cidr = Adresse
 field-interface = Interface
 field-unit = Unité
-field-with = Accompagne
+field-with = Associé à
 field-critical = En cas d’échec
 field-service = Service
 hint-protect = Services trouvés sur ce nœud : choisissez avec ↑ ↓, puis Entrée. Pour ceux d’un autre nœud, ouvrez-y la console.

@@ -34,7 +34,7 @@ fn only_the_named_settings_are_sent() {
     let fake = changing(json!({"restarts": 3}));
     let output =
         run(fake.socket(), "service set app --restarts 3 --prefer= --no-check --critical=no --max-lag 1m");
-    assert!(stdout(&output).contains("restarts"), "{}", stderr(&output));
+    assert!(stdout(&output).contains("redémarrages"), "{}", stderr(&output));
     let mut sent = fake.requests().pop().unwrap()["params"]["settings"].take();
     sent.as_object_mut().unwrap().retain(|_, value| !value.is_null());
     let wanted = json!({"restarts": 3, "prefer": [""], "check": "", "critical": false, "max_lag_ms": 60_000,

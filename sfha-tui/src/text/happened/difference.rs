@@ -4,6 +4,7 @@ use sfha_core::config::spelled;
 use sfha_proto::config::EntryKind;
 use sfha_proto::history::{Difference, Edit};
 
+use crate::text::words::changes::setting_name;
 use crate::text::{format, t};
 
 pub fn phrase(difference: &Difference) -> String {
@@ -18,7 +19,7 @@ pub fn phrase(difference: &Difference) -> String {
     if let ("stopped", Some(to)) = (key, to) {
         return t!("event-difference-stopped", stopped = to.as_str(), what = what);
     }
-    let field = t!("event-difference-field", field = key.replace('.', "-"), key = key);
+    let field = setting_name(key);
     let [from, to] = [from, to].map(|text| text.as_deref().map(|text| value(key, text)));
     let with =
         |value: Option<String>| value.map_or_else(|| what.clone(), |value| format!("{what} ({value})"));

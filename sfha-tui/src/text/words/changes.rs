@@ -1,4 +1,4 @@
-//! What a change of settings does, with the keys of `config.yml`.
+//! What a change of settings does.
 
 use std::collections::BTreeSet;
 
@@ -64,6 +64,19 @@ pub fn entry(change: &Change) -> String {
     format!("{} {}", t!("change-kind", kind = change.kind.as_str()), change.name).trim_end().to_owned()
 }
 
+/// The words for a key of `config.yml` or of the stored state. One without words is quoted.
+pub fn setting_name(key: &str) -> String {
+    let (section, inner) = key.split_once('.').unwrap_or(("", key));
+    if matches!(section, "check" | "healthcheck") {
+        return t!("change-of-check", what = setting_name(inner));
+    }
+    let word = match section {
+        "" | "probe" | "replicas" => inner.trim_start_matches("volume."),
+        _ => "",
+    };
+    t!("setting-name", field = word.trim_end_matches("_ms").trim_end_matches("_s"), key = key)
+}
+
 /// Compares two maps that have these keys.
 fn differences(prefix: &str, keys: &[KeyInfo], from: Option<&Value>, to: &Value) -> Vec<String> {
     let maps = from.into_iter().chain([to]).filter_map(Value::as_object);
@@ -86,7 +99,7 @@ fn differences(prefix: &str, keys: &[KeyInfo], from: Option<&Value>, to: &Value)
             continue;
         }
         match (from.map(|from| setting(from, name, key)), setting(to, name, key)) {
-            (None, new) => lines.push(t!("change-new-value", key = path, to = new)),
+            (None, new) => lines.push(t!("change-new-value", key = setting_name(&path), to = new)),
             (Some(old), new) if old != new => lines.push(replaced(&path, old, new)),
             _ => {}
         }
@@ -95,7 +108,7 @@ fn differences(prefix: &str, keys: &[KeyInfo], from: Option<&Value>, to: &Value)
 }
 
 fn replaced(key: &str, from: String, to: String) -> String {
-    t!("change-value", key = key, from = from, to = to)
+    t!("change-value", key = setting_name(key), from = from, to = to)
 }
 
 /// The value of a key, or its default.
@@ -143,11 +156,11 @@ mod tests {
         assert_eq!(
             Vec::from_iter(lines(&[change]).into_iter().map(|(_, text)| text)),
             [
-                "replicas.max_lag: 2 minutes → 10 s",
-                "only: n1, n2 → (none)",
+                "lag limit: 2 minutes → 10 s",
+                "allowed nodes: n1, n2 → (none)",
                 "restarts: 0 → 3",
-                "start_timeout: 30 s → 90 s",
-                r"healthcheck.url: http://h/\u001B",
+                "start timeout: 30 s → 90 s",
+                r"health check, URL: http://h/\u001B",
             ]
         );
     }
