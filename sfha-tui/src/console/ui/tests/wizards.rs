@@ -394,3 +394,11 @@ fn a_remedy_names_its_wizard_to_those_who_may_use_it() {
     stage.receive(LinkEvent::Connected { right: sfha_proto::message::Right::Read });
     assert!(!names_it(&stage));
 }
+
+#[test]
+fn a_snapshot_has_its_local_time() {
+    let mut stage = demo("");
+    stage.app.zone = jiff::tz::TimeZone::fixed(jiff::tz::offset(1));
+    stage.press("<do:VolumeRestore><enter>");
+    assert_shows(&stage, "18:00:00  20261122T170000Z");
+}

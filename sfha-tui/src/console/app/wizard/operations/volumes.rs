@@ -118,9 +118,20 @@ fn fields(
     snapshots: fn(&ServiceStatus) -> Vec<Choice>,
 ) -> Vec<Field> {
     let mut fields = service_field(app, target, fits);
-    let choices = service(app, target, fits).map(snapshots).unwrap_or_default();
+    let mut choices = service(app, target, fits).map(snapshots).unwrap_or_default();
+    for choice in &mut choices {
+        if let Some(time) = taken_at(&choice.label) {
+            choice.label =
+                format!("{}  {}", format::moment_to_the_second(time, app.now, &app.zone), choice.label);
+        }
+    }
     fields.push(Field::choice(Name::Snapshot, t!("field-snapshot"), t!("hint-list"), choices, None).listed());
     fields
+}
+
+/// The name of a snapshot has its time in UTC.
+fn taken_at(name: &str) -> Option<jiff::Timestamp> {
+    name.trim_start_matches("kept-").split('-').next()?.parse().ok()
 }
 
 fn size(wizard: &Wizard) -> u64 {
