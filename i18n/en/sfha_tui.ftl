@@ -2404,9 +2404,14 @@ plan-protect-vip = The new VIP { $vip } ({ $address }) follows { $name }.
 plan-protect-here = It prefers { $node }, where it runs now.
 plan-protect-project = Each node needs the project's folder and its images.
 plan-protect-left = Another node would start without this data: { $names }
+plan-protect-unseen = sfha has not looked for the data of { $unit }. If it keeps files, another node would start without them.
 plan-protect-bound = { $name } does not listen on all addresses, so the VIP will not reach it. Change its settings first.
 plan-database-remove = { $name } is no longer replicated. Its primary restarts as a plain server; the replicas stop and keep their data.
-plan-volume-remove = Its files become plain folders again. The last primary has the newest.
+plan-volume-remove = Its files become plain folders again. { $node ->
+        [no-value] The last primary has the newest.
+       *[other] The newest are on { $node }.
+    }
+plan-vip-stays = The VIP { $name } stays in the cluster.
 plan-check-remove = The failures that { $name } detects will go unnoticed.
 plan-restart-copies = The replicas of { $name } restart one by one, then the primary, by a planned move if possible. Clients have to reconnect.
 plan-loss-needless = A copy in sync is back: cancel with Esc.

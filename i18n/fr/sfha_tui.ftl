@@ -2418,9 +2418,14 @@ plan-protect-vip = La nouvelle VIP { $vip } ({ $address }) suit { $name }.
 plan-protect-here = Son nœud préféré est { $node }, où il tourne déjà.
 plan-protect-project = Chaque nœud doit avoir le dossier du projet et ses images.
 plan-protect-left = Un autre nœud démarrerait sans ces données : { $names }
+plan-protect-unseen = sfha n’a pas cherché les données de { $unit }. Si cette unité garde des fichiers, un autre nœud démarrerait sans eux.
 plan-protect-bound = { $name } n’écoute pas sur toutes les adresses : la VIP ne l’atteindra pas. Modifiez d’abord sa configuration.
 plan-database-remove = { $name } n’est plus répliqué. Son primaire redémarre en serveur simple ; les réplicas s’arrêtent et gardent leurs données.
-plan-volume-remove = Ses fichiers retournent dans des dossiers ordinaires. Le dernier primaire a les plus récents.
+plan-volume-remove = Ses fichiers retournent dans des dossiers ordinaires. { $node ->
+        [no-value] Le dernier primaire a les plus récents.
+       *[other] Les plus récents sont sur { $node }.
+    }
+plan-vip-stays = La VIP { $name } reste dans le cluster.
 plan-check-remove = Les pannes détectées par { $name } passeront inaperçues.
 plan-restart-copies = Les réplicas de { $name } redémarrent un par un, puis le primaire, si possible par une bascule. Les clients devront se reconnecter.
 plan-loss-needless = Une copie à jour est de retour : annulez avec Échap.

@@ -25,6 +25,8 @@ use ports::Ports;
 /// A project without containers is found one level below these.
 const PROJECT_ROOTS: [&str; 2] = ["/srv", "/opt"];
 
+const OWN_UNITS: &str = "/etc/systemd/system";
+
 /// A folder below these in which a unit works is taken for its own.
 const APPLICATION_ROOTS: [&str; 3] = ["/srv", "/opt", "/var/www"];
 
@@ -105,31 +107,41 @@ async fn projects(taken: &Taken, ports: &Ports) -> Vec<Candidate> {
 }
 
 async fn databases_and_units(taken: &Taken, ports: &Ports) -> Result<Vec<Candidate>> {
-    let running =
-        Systemd::default().running(|unit| !names::is_of_system(unit) && !taken.units.contains(unit)).await?;
-    let (protected, running): (Vec<_>, Vec<_>) =
-        running.iter().partition(|it| it.known_as.iter().any(|name| taken.units.contains(name)));
+    let is_wanted = |unit: &str| !names::is_of_system(unit) && !taken.units.contains(unit);
+    let listed = Systemd::default().services(&own_units(), is_wanted).await?;
+    let (protected, listed): (Vec<_>, Vec<_>) =
+        listed.iter().partition(|it| it.known_as.iter().any(|name| taken.units.contains(name)));
     let mut servers = sfha_drivers::installed();
     servers.retain(|unit| !taken.units.contains(unit) && !protected.iter().any(|it| it.unit == *unit));
     let databases = servers.iter().map(|unit| {
-        let open = running.iter().find(|it| it.unit == *unit).map(|it| ports.of_group(&it.group));
+        let open =
+            listed.iter().find(|it| it.is_running && it.unit == *unit).map(|it| ports.of_group(&it.group));
         let mut candidate = ports::listening_on(open.as_deref().unwrap_or_default());
         // The driver of PostgreSQL has it listen on all addresses.
         candidate.bound_to_node &= replicas::postgresql_cluster(unit).is_none();
         // A driver watches its server, and knows its data.
         Candidate { unit: spelled(unit, true), running: open.is_some(), ..candidate }
     });
-    let units = running.iter().filter(|it| !servers.contains(&it.unit)).map(async |it| {
+    let units = listed.iter().filter(|it| !servers.contains(&it.unit)).map(async |it| {
         let open = ports.of_group(&it.group);
         Candidate {
             unit: it.unit.clone(),
-            running: true,
+            running: it.is_running,
             check: ports.check(&open).await,
             data: data_of(it, "/var/lib".as_ref()),
             ..ports::listening_on(&open)
         }
     });
     Ok([ranked(databases.collect()), ranked(join_all(units).await)].concat())
+}
+
+/// Those that the administrator has written. They are offered even while they are stopped, as after a removal.
+fn own_units() -> Vec<String> {
+    let files = fs::read_dir(OWN_UNITS).into_iter().flatten().flatten();
+    let names = files
+        .filter(|it| it.file_type().is_ok_and(|it| it.is_file()))
+        .flat_map(|it| it.file_name().into_string());
+    names.filter(|it| it.ends_with(".service") && !it.ends_with("@.service")).collect()
 }
 
 fn ranked(mut all: Vec<Candidate>) -> Vec<Candidate> {

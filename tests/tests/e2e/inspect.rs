@@ -23,6 +23,9 @@ WorkingDirectory=/srv/shop
 ReadWritePaths=/srv /tmp
 ExecStart=sh -c 'setpriv --reuid=nobody busybox httpd -p 127.0.0.1:8181 -h /srv; exec tail -n0 -f /root/shop'
 END
+mkdir /srv/notes; cd /etc/systemd/system
+printf '[Service]\nWorkingDirectory=/srv/notes\nExecStart=sleep 1d\n' >notes.service
+printf '[Service]\nType=oneshot\nExecStart=true\n' >once.service
 cat >/srv/wiki/compose.yaml <<END
 services:
   web:
@@ -114,6 +117,7 @@ fn services_are_found_and_their_logs_are_read_from_another_node() {
         "postgresql:15/main true [5432] false None []",
         "redis:default true [6379] true None []",
         "shop.service true [8181] true Some(tcp:127.0.0.1:8181) [/srv/shop, /var/lib/shop]",
+        "notes.service false [] false None [/srv/notes]",
     ];
     assert_eq!(found(cluster), expected);
     cluster.lab().client().exec_ok(&["ip", "addr", "add", "10.77.0.240/24", "dev", "eth0"]).unwrap();
@@ -138,7 +142,7 @@ fn services_are_found_and_their_logs_are_read_from_another_node() {
     add(cluster, "db", "postgresql:15/main --only node1,node2");
     add(cluster, "cache", "redis-server --only node1");
     add(cluster, "agent", "ocf:heartbeat:Dummy --only node1");
-    assert_eq!(found(cluster), expected[1..2]);
+    assert_eq!(found(cluster), [expected[1], expected[5]]);
     assert_eq!(holder.sh("/usr/bin/docker volume ls -q").unwrap(), "prod_files\n");
 
     let test = |resource| {
@@ -212,7 +216,7 @@ fn check_failures(cluster: &Cluster) {
     wait_for("the failure", MAX_WAIT, || inspect("shop").last_failure).unwrap();
     let cursor = log(cluster, "wiki", None).cursor;
     cluster.signal(0, "docker", UnixSignal::SIGSTOP).unwrap();
-    assert_eq!(found(cluster).len(), 1);
+    assert_eq!(found(cluster).len(), 2);
     let cursor = log(cluster, "wiki", Some(&cursor)).cursor;
     cluster.signal(0, "docker", UnixSignal::SIGCONT).unwrap();
     assert!(log(cluster, "wiki", Some(&cursor)).lines.iter().all(|it| it.source == "sfhad"));

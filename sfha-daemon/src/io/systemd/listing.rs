@@ -1,13 +1,17 @@
 //! The services that run on this node, and their environment.
 
+use std::collections::BTreeSet;
+
 use super::properties::path_of;
 use super::{Systemd, SystemdError, service};
 
-/// A running service with a unit file.
+/// A service with a unit file.
 #[derive(Debug, Default)]
 pub struct Listed {
     /// Its main name.
     pub unit: String,
+    /// Otherwise it has no control group.
+    pub is_running: bool,
     /// All its names, and the timers and sockets that start it.
     pub known_as: Vec<String>,
     /// Its control group.
@@ -19,8 +23,12 @@ pub struct Listed {
 }
 
 impl Systemd {
-    /// The running services with a wanted name.
-    pub async fn running(&self, is_wanted: impl Fn(&str) -> bool) -> Result<Vec<Listed>, SystemdError> {
+    /// The services with a wanted name that run, and those of the `others` that would keep running.
+    pub async fn services(
+        &self,
+        others: &[String],
+        is_wanted: impl Fn(&str) -> bool,
+    ) -> Result<Vec<Listed>, SystemdError> {
         const PATTERN: &str = "*.service";
         let read = async {
             let units = self
@@ -29,15 +37,19 @@ impl Systemd {
                 .list_units_by_patterns(vec!["running".into()], vec![PATTERN.into()])
                 .await?;
             let mut all = Vec::new();
-            for unit in units.into_iter().map(|it| it.0).filter(|it| is_wanted(it)) {
+            let units = BTreeSet::from_iter(units.into_iter().map(|it| it.0).chain(others.iter().cloned()));
+            for unit in units.into_iter().filter(|it| is_wanted(it)) {
                 let it = self.properties(&unit).await?;
-                if !it.transient {
+                let is_running = it.sub_state == "running";
+                if !it.transient && (is_running || it.service_type != "oneshot" && it.triggered_by.is_empty())
+                {
                     let known_as = [it.names, it.triggered_by].concat();
                     let paths = it.read_write_paths.iter().chain([&it.working_directory]);
                     let work_folders =
                         paths.map(|path| path.trim_start_matches(['-', '+', '!']).to_owned()).collect();
                     all.push(Listed {
                         unit,
+                        is_running,
                         known_as,
                         group: it.control_group,
                         state_folders: it.state_directory,

@@ -402,3 +402,20 @@ fn a_snapshot_has_its_local_time() {
     stage.press("<do:VolumeRestore><enter>");
     assert_shows(&stage, "18:00:00  20261122T170000Z");
 }
+
+#[test]
+fn a_service_that_was_removed_gets_its_vip_back() {
+    let mut stage = demo("p<plan><yes><2s><esc><esc>3/compose:/srv/cloud<enter>d<1s>");
+    assert_shows(&stage, "La VIP cloud-vip reste");
+    assert_shows(&stage, "sont sur node1");
+    stage.press("cloud<yes><2s><esc>1p<plan>");
+    let Some(Effect::Run(_, Job::Protect(again))) = confirmed(&mut stage).pop() else {
+        panic!("{}", stage.screen(80, 24))
+    };
+    assert_eq!((again.new_vip, again.service.with), (None, vec!["cloud-vip".to_owned()]));
+}
+
+#[test]
+fn a_typed_unit_is_not_taken_to_have_no_data() {
+    assert_shows(&demo("pa<enter>other.service<enter>other<plan>"), "n’a pas cherché les données");
+}

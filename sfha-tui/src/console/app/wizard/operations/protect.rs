@@ -112,7 +112,10 @@ fn address_fields(app: &App, found: &Candidate) -> Vec<Field> {
     let vips = app.feed.status.iter().flat_map(|status| &status.vips);
     choices.extend(vips.map(|vip| Choice::new(&vip.name, format!("{} ({})", vip.name, vip.address))));
     choices.push(Choice { value: None, label: t!("protect-no-address") });
+    // The removal of a service leaves its VIP, and its clients know that address.
+    let earlier = first_vip_name(&found.name);
     let proposed = match (&free.lan_address, &free.mesh_address) {
+        _ if choices.iter().any(|it| it.value.as_ref() == Some(&earlier)) => Some(earlier.as_str()),
         _ if found.running && found.ports.is_empty() => None,
         (None, Some(_)) => Some(NEW_IN_MESH),
         _ => Some(NEW_ON_LAN),
@@ -186,9 +189,13 @@ fn protection(app: &App, wizard: &Wizard) -> Box<Protection> {
     Box::new(Protection { service, new_vip })
 }
 
-/// A free name after the service's, within the length of names.
+/// Within the length of names.
+fn first_vip_name(service: &str) -> String {
+    format!("{service:.56}-vip")
+}
+
 fn vip_name(app: &App, service: &str) -> String {
-    let first = format!("{service:.56}-vip");
+    let first = first_vip_name(service);
     let mut names = [first.clone()].into_iter().chain((2..1000).map(|number| format!("{first}{number}")));
     names.find(|name| resources(app).all(|taken| taken != *name)).unwrap_or_default()
 }
@@ -222,8 +229,12 @@ fn plan(app: &App, wizard: &Wizard) -> Vec<Sentence> {
         Sort::Project | Sort::Database => {}
     }
     // The daemon names the data of a project itself.
-    if sort == Sort::Unit && wizard.value(Name::Data).is_none() && !found.data.is_empty() {
-        lines.push((Tone::Warn, t!("plan-protect-left", names = found.data.join(", "))));
+    if sort == Sort::Unit && wizard.value(Name::Data).is_none() {
+        if !found.data.is_empty() {
+            lines.push((Tone::Warn, t!("plan-protect-left", names = found.data.join(", "))));
+        } else if !app.wizards.loaded.found.candidates.contains(&found) {
+            lines.push((Tone::Warn, t!("plan-protect-unseen", unit = unit)));
+        }
     }
     if found.bound_to_node && sort != Sort::Database && wizard.value(Name::Address).is_some() {
         lines.push((Tone::Bad, t!("plan-protect-bound", name = name)));

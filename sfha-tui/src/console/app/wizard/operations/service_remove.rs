@@ -1,5 +1,7 @@
 //! Takes a service out of the cluster.
 
+use sfha_proto::status::ConstraintStatus;
+
 use super::*;
 
 pub static OPERATION: Operation = Operation {
@@ -18,14 +20,29 @@ pub static OPERATION: Operation = Operation {
     plan: |app, wizard| {
         let name = wizard.text(Name::Target);
         let data = service(app, Some(&name), |it| it.in_sync.is_some());
-        match data.map(|it| it.folders.is_empty()) {
-            Some(true) => vec![(Tone::Bad, t!("plan-database-remove", name = name))],
-            Some(false) => vec![
-                (Tone::Bad, t!("plan-service-remove", name = name)),
-                (Tone::Plain, t!("plan-volume-remove")),
-            ],
-            None => vec![(Tone::Bad, t!("plan-service-remove", name = name))],
-        }
+        let stops = (Tone::Bad, t!("plan-service-remove", name = name.as_str()));
+        let mut lines = match data {
+            Some(it) if it.folders.is_empty() => {
+                vec![(Tone::Bad, t!("plan-database-remove", name = name.as_str()))]
+            }
+            Some(it) => {
+                vec![
+                    stops,
+                    (
+                        Tone::Plain,
+                        t!("plan-volume-remove", node = it.holder.as_deref().unwrap_or("no-value")),
+                    ),
+                ]
+            }
+            None => vec![stops],
+        };
+        let vips = app.feed.status.iter().flat_map(|status| {
+            let tie =
+                |vip: &String| ConstraintStatus::Colocation { resource: name.clone(), with: vip.clone() };
+            status.vips.iter().filter(move |vip| status.constraints.contains(&tie(&vip.name)))
+        });
+        lines.extend(vips.map(|vip| (Tone::Plain, t!("plan-vip-stays", name = vip.name.as_str()))));
+        lines
     },
     event: |_, wizard| wizard.event("service-remove"),
     nothing_moves: || t!("plan-nothing-else"),
