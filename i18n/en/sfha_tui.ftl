@@ -3535,6 +3535,7 @@ copy-state = { $state ->
        *[unknown] no news
     }
 copy-in-sync = in sync
+copy-first = waiting for its first complete copy
 copy-async = asynchronous
 copy-behind = would take over without the last writes
 copy-stale = { $since ->

@@ -3550,6 +3550,7 @@ copy-state = { $state ->
        *[unknown] sans réponse
     }
 copy-in-sync = à jour
+copy-first = en attente de sa première copie complète
 copy-async = asynchrone
 copy-behind = prendrait le relais sans les dernières écritures
 copy-stale = { $since ->

@@ -28,6 +28,13 @@ pub fn problem(problem: &DriverProblem) -> String {
 
 pub fn state(service: &ServiceStatus, copy: &CopyStatus, now: Timestamp) -> (Tone, String) {
     let is_in_sync = service.is_in_sync(&copy.node);
+    if copy.problem == Some(DriverProblem::Incomplete)
+        && copy.stale_since.is_none()
+        && !is_in_sync
+        && copy.percent.is_none()
+    {
+        return (Tone::Warn, t!("copy-first"));
+    }
     let mut parts = vec![t!("copy-state", state = copy.state.as_str())];
     parts.extend(copy.percent.map(|percent| format::share(f64::from(percent) / 100.0)));
     if copy.state != CopyState::Primary {
@@ -195,6 +202,20 @@ pub fn troubles(service: &ServiceStatus, now: Timestamp) -> Vec<(Tone, String)> 
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_copy_that_never_had_the_data_has_not_failed() {
+        let service: ServiceStatus = serde_json::from_value(serde_json::json!({
+            "name": "app", "unit": "app.service", "state": "stopped", "failures": 0, "in_sync": [],
+            "copies": [
+                {"node": "a", "state": "failed", "problem": "incomplete"},
+                {"node": "b", "state": "failed", "problem": "incomplete", "stale_since": 1},
+            ],
+        }))
+        .unwrap();
+        let has_failed = |copy| state(&service, copy, Timestamp::UNIX_EPOCH).1.contains("échec");
+        assert_eq!(Vec::from_iter(service.copies.iter().map(has_failed)), [false, true]);
+    }
 
     #[test]
     fn an_async_copy_is_a_concern_unless_it_follows_within_a_minute() {
