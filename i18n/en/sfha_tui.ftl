@@ -621,6 +621,7 @@ error-invalid-parameter = Invalid value for “{ $parameter }”{ $value ->
         [not-replicated] name one replicated service. To list them: sfha service list
         [no-primary] this service has no primary. To see what it waits for: sfha status
         [replicas-changed] the name, unit and driver of a replicated service cannot change. Remove the service first.
+        [replicated-critical] a replicated service always moves if it fails.
         [last-copy] that would leave a replicated service without a copy in sync. Wait for another, or use: sfha failover SERVICE --to NODE --accept-loss
         [needs-consent] run “sfha service add” on the node that has the data; it shows what will be replaced.
         [project] Compose is missing on this node, or cannot read the project. In that folder, run: docker compose config (Debian 12: docker-compose config)

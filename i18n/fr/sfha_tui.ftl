@@ -637,6 +637,7 @@ error-invalid-parameter = Valeur refusée pour « { $parameter } »{ $value ->
         [not-replicated] indiquez un seul service répliqué. Pour les lister : sfha service list
         [no-primary] ce service n’a pas de primaire. Pour en voir la raison : sfha status
         [replicas-changed] le nom, l’unité et le pilote d’un service répliqué ne sont pas modifiables. Retirez d’abord le service.
+        [replicated-critical] un service répliqué bascule toujours en cas d’échec.
         [last-copy] un service répliqué n’aurait plus de copie à jour. Attendez-en une autre, ou utilisez : sfha failover SERVICE --to NŒUD --accept-loss
         [needs-consent] lancez « sfha service add » sur le nœud qui détient les données ; la commande détaille les remplacements.
         [project] Compose est absent de ce nœud, ou ne peut pas lire le projet. Dans ce dossier, lancez : docker compose config (Debian 12 : docker-compose config)

@@ -21,7 +21,7 @@ pub(super) fn read(service: &Service, check: Option<String>) -> ServiceSettings 
         prefer: Some(service.prefer.clone()),
         only: Some(service.only.clone()),
         with: Some(service.with.clone()),
-        critical: Some(service.critical),
+        critical: replicas.is_none().then_some(service.critical),
         restarts: Some(service.restarts),
         start_timeout_ms: Some(service.start_timeout_ms),
         stop_timeout_ms: Some(service.stop_timeout_ms),
@@ -45,6 +45,9 @@ pub fn set_service(configured: &mut Configured, name: &str, asked: &ServiceSetti
     set_names(&mut service.prefer, asked.prefer.as_deref());
     set_names(&mut service.only, asked.only.as_deref());
     set_names(&mut service.with, asked.with.as_deref());
+    if service.replicas.is_some() && asked.critical == Some(false) {
+        return Err(invalid("critical", "no", "replicated-critical"));
+    }
     service.critical = asked.critical.unwrap_or(service.critical);
     set_count("restarts", &mut service.restarts, asked.restarts, 0..=MAX_COUNT)?;
     for (key, field, asked, least) in [
@@ -110,7 +113,7 @@ fn set_replicas(replicas: Option<&mut Replicas>, name: &str, asked: &ServiceSett
         };
     };
     if needs_volume && replicas.driver != Driver::Volume {
-        return Err(invalid("name", name, "volume-unit"));
+        return Err(invalid("name", name, "no-volume"));
     }
     set_names(&mut replicas.async_nodes, asked.async_nodes.as_deref());
     replicas.max_lag_ms = asked.max_lag_ms.unwrap_or(replicas.max_lag_ms);
