@@ -620,7 +620,7 @@ error-invalid-parameter = Invalid value for “{ $parameter }”{ $value ->
         [source-is-old] { $name } last ran on { $node }, whose data may be newer. Name that node. To start from other data, use “sfha service add” where it is.
         [not-replicated] name one replicated service. To list them: sfha service list
         [no-primary] this service has no primary. To see what it waits for: sfha status
-        [replicas-changed] the name, unit and driver of a replicated service cannot change. Remove the service first.
+        [replicas-changed] a service cannot gain or lose its “replicas”, and a replicated one keeps its name, unit and driver. Remove the service first.
         [replicated-critical] a replicated service always moves if it fails.
         [last-copy] that would leave a replicated service without a copy in sync. Wait for another, or use: sfha failover SERVICE --to NODE --accept-loss
         [needs-consent] run “sfha service add” on the node that has the data; it shows what will be replaced.
@@ -739,6 +739,7 @@ error-already-so = { $what ->
         [member] This node is already a cluster member.
         [auto-remove] This removal delay is already set.
         [mtu] The mesh already has this MTU.
+        [site] This node already has that site.
         [mesh-up] The mesh is not down on this node.
         [mesh-down] The mesh is already down on this node.
         [expired] This token has already expired.
@@ -787,7 +788,7 @@ error-not-in-sync = { $resource } was not moved: { $what ->
     .next = If “replicas.async” names it, remove it there. Try again once it is in sync: sfha service list
 error-not-replicable = Cannot take over { $name } on this node: { $problem }.
     .bare = Cannot take over the database on this node.
-    .next = Nothing was changed. The server must be running on the node where you type this command.
+    .next = Nothing was changed. The server must be running on this node.
 error-volume-failed = Volume on { $node }{ $path ->
         [no-value] {""}
        *[other] {" "}({ $path })
@@ -965,7 +966,7 @@ error-unreachable = { $kind ->
         [other-program] Stop that program. To find it, on { $name }: sfha doctor
         [qdevice] Check the address, the port, and that corosync-qnetd runs there.
         [lan] Check that the other node is running and that this TCP port is open (firewall).
-       *[other] Check that the other node is running and that this UDP port is open (firewall, NAT forwarding).
+       *[other] Check that the other node is running and that this UDP port is open (firewall, NAT forwarding). A token that was used or revoked gets no response either.
     }
 error-no-address-left = No free addresses in { $network }.
     .bare = No free addresses in the mesh network.
@@ -1604,8 +1605,8 @@ reload-would = Dry run: { $count ->
        *[other] { $count } entries would change.
     }
 reload-done = { $count ->
-        [one] { $count } entry changed on all nodes.
-       *[other] { $count } entries changed on all nodes.
+        [one] { $count } entry changed in the cluster.
+       *[other] { $count } entries changed in the cluster.
     }
 change-kind = { $kind ->
         [vip] VIP
@@ -1627,7 +1628,7 @@ change-none = (none)
 change-imports = { $name } restarts. On the other nodes, the new folders are moved aside.
 change-restarts = { $name } restarts, with the resources that depend on it.
 change-moves = { $name } may move to another node.
-set-help = Other settings stay as they are. An empty value removes one: --prefer=
+set-help = Other settings stay as they are. An empty value clears a list: --prefer=
 set-no-option = No setting was given.
 set-no-option-next = To list the options: sfha { $command } --help
 set-nothing = Nothing to change: { $name } already has these settings.
@@ -1773,7 +1774,7 @@ finding-bad-resource-agent = “{ $value }” is not the name of an OCF agent.
 finding-shared-secret = { $name }: a secret cannot be in the configuration shared by all nodes.
     .next = Put it in the agent's options_file.
 finding-masked = “sfha config-export” has masked this value.
-    .next = Write the real value. Only “sfha apply” can keep one, if the cluster has it under the same name.
+    .next = Write the real value, from the config.yml of the exported cluster. A mask only works for an entry that this cluster has.
 finding-unknown-placeholder = { $nodes ->
         [no-value] No node has a value for “{ $name }”.
        *[other] “{ $name }” has no value for { $nodes }.
@@ -3617,7 +3618,7 @@ driver-problem = { $problem ->
         [unsafe-settings] writes could be lost; turn on fsync, full_page_writes and synchronous_commit, with max_wal_senders at 4 or more
         [primary-refuses-login] it refuses sfha's login, so a lost replica cannot be dropped; check locks on its catalog, its connection limit, and “local all postgres peer” in pg_hba.conf or requirepass in redis.conf
         [replica-refuses-login] it refuses sfha's login, so it cannot be promoted; check its connection limit, and “local all postgres peer” in pg_hba.conf or requirepass in redis.conf
-        [local-only] Redis only accepts local clients; set bind and requirepass in its configuration on each node, then restart it
+        [local-only] Redis only accepts local clients; on each node, add “bind * -::*” and “requirepass PASSWORD” to /etc/redis/redis.conf, then restart it
        *[other] { $problem }
     }
 plan-database = { $unit } on { $node } becomes the primary. It restarts once; from then on, only sfha makes it writable.

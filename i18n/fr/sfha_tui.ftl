@@ -636,7 +636,7 @@ error-invalid-parameter = Valeur refusée pour « { $parameter } »{ $value ->
         [source-is-old] { $name } tournait en dernier sur { $node }, dont les données sont peut-être plus récentes. Indiquez ce nœud. Pour partir d’autres données, lancez « sfha service add » là où elles sont.
         [not-replicated] indiquez un seul service répliqué. Pour les lister : sfha service list
         [no-primary] ce service n’a pas de primaire. Pour en voir la raison : sfha status
-        [replicas-changed] le nom, l’unité et le pilote d’un service répliqué ne sont pas modifiables. Retirez d’abord le service.
+        [replicas-changed] un service ne peut ni gagner ni perdre ses « replicas » ; répliqué, il garde son nom, son unité et son pilote. Retirez d’abord le service.
         [replicated-critical] un service répliqué bascule toujours en cas d’échec.
         [last-copy] un service répliqué n’aurait plus de copie à jour. Attendez-en une autre, ou utilisez : sfha failover SERVICE --to NŒUD --accept-loss
         [needs-consent] lancez « sfha service add » sur le nœud qui détient les données ; la commande détaille les remplacements.
@@ -755,6 +755,7 @@ error-already-so = { $what ->
         [member] Ce nœud est déjà membre du cluster.
         [auto-remove] Ce délai de retrait est déjà en vigueur.
         [mtu] Le maillage a déjà cette MTU.
+        [site] Le site de ce nœud est déjà celui-ci.
         [mesh-up] Le maillage de ce nœud n’est pas coupé.
         [mesh-down] Le maillage de ce nœud est déjà coupé.
         [expired] Ce jeton a déjà expiré.
@@ -803,7 +804,7 @@ error-not-in-sync = { $resource } n’a pas basculé : { $what ->
     .next = Si elle figure dans « replicas.async », retirez-la. Réessayez quand elle sera à jour : sfha service list
 error-not-replicable = Prise en charge de { $name } impossible sur ce nœud : { $problem }.
     .bare = Prise en charge de la base impossible sur ce nœud.
-    .next = Rien n’a été modifié. Le serveur doit tourner sur le nœud où vous lancez cette commande.
+    .next = Rien n’a été modifié. Le serveur doit tourner sur ce nœud.
 error-volume-failed = Volume sur { $node }{ $path ->
         [no-value] {""}
        *[other] {" "}({ $path })
@@ -981,7 +982,7 @@ error-unreachable = { $kind ->
         [other-program] Arrêtez ce programme. Pour le trouver, sur { $name } : sfha doctor
         [qdevice] Vérifiez l’adresse, le port, et que corosync-qnetd y est démarré.
         [lan] Vérifiez que l’autre nœud est en marche et que ce port TCP est ouvert (pare-feu).
-       *[other] Vérifiez que l’autre nœud est en marche et que ce port UDP est ouvert (pare-feu, redirection NAT).
+       *[other] Vérifiez que l’autre nœud est en marche et que ce port UDP est ouvert (pare-feu, redirection NAT). Un jeton déjà utilisé ou révoqué reste lui aussi sans réponse.
     }
 error-no-address-left = Aucune adresse libre dans { $network }.
     .bare = Aucune adresse libre dans le réseau du maillage.
@@ -1617,8 +1618,8 @@ reload-would = Simulation : { $count ->
        *[other] { $count } entrées changeraient.
     }
 reload-done = { $count ->
-        [one] { $count } entrée modifiée sur tous les nœuds.
-       *[other] { $count } entrées modifiées sur tous les nœuds.
+        [one] { $count } entrée modifiée dans le cluster.
+       *[other] { $count } entrées modifiées dans le cluster.
     }
 change-kind = { $kind ->
         [vip] VIP
@@ -1640,7 +1641,7 @@ change-none = (vide)
 change-imports = { $name } redémarre. Sur les autres nœuds, les dossiers ajoutés sont mis de côté.
 change-restarts = { $name } redémarre, avec les ressources qui en dépendent.
 change-moves = { $name } peut basculer vers un autre nœud.
-set-help = Les autres réglages sont conservés. Une valeur vide en efface un : --prefer=
+set-help = Les autres réglages sont conservés. Une valeur vide efface une liste : --prefer=
 set-no-option = Aucun réglage indiqué.
 set-no-option-next = Pour lister les options : sfha { $command } --help
 set-nothing = Rien à changer : { $name } a déjà ces réglages.
@@ -1786,7 +1787,7 @@ finding-bad-resource-agent = « { $value } » n’est pas le nom d’un agent 
 finding-shared-secret = { $name } : un secret ne peut pas être dans la configuration partagée par tous les nœuds.
     .next = Mettez-le dans le fichier options_file de l’agent.
 finding-masked = « sfha config-export » a masqué cette valeur.
-    .next = Écrivez la vraie valeur. Seul « sfha apply » peut la conserver, si le cluster la connaît sous le même nom.
+    .next = Écrivez la vraie valeur, lue dans le config.yml du cluster exporté. Un masque ne vaut que pour une entrée que ce cluster possède.
 finding-unknown-placeholder = { $nodes ->
         [no-value] Aucun nœud n’a de valeur pour « { $name } ».
        *[other] « { $name } » n’a pas de valeur pour { $nodes }.
@@ -3632,7 +3633,7 @@ driver-problem = { $problem ->
         [unsafe-settings] risque de perte d’écritures ; activez fsync, full_page_writes et synchronous_commit, avec max_wal_senders à 4 au moins
         [primary-refuses-login] connexion de sfha refusée, donc impossible d’écarter un réplica perdu ; vérifiez les verrous du catalogue, la limite de connexions, et « local all postgres peer » dans pg_hba.conf ou requirepass dans redis.conf
         [replica-refuses-login] connexion de sfha refusée, donc promotion impossible ; vérifiez la limite de connexions, et « local all postgres peer » dans pg_hba.conf ou requirepass dans redis.conf
-        [local-only] Redis n’accepte que les clients locaux ; réglez bind et requirepass dans sa configuration sur chaque nœud, puis redémarrez-le
+        [local-only] Redis n’accepte que les clients locaux ; sur chaque nœud, ajoutez « bind * -::* » et « requirepass MOT_DE_PASSE » à /etc/redis/redis.conf, puis redémarrez-le
        *[other] { $problem }
     }
 plan-database = { $unit } sur { $node } devient le primaire. Il redémarre une fois ; ensuite, seul sfha y autorise les écritures.

@@ -74,6 +74,9 @@ fn a_running_service_is_changed_exported_and_applied_again() {
     ] {
         refused(cluster, 1, &format!("vip set web {typo}"), why);
     }
+    sh(1, "sfha vip add front 10.77.0.102/24");
+    refused(cluster, 1, "vip set front --address 10.77.0.100", "in use (web)");
+    sh(1, "sfha vip remove front --yes");
     assert!(changes(cluster, 1, "vip set web --interface eth0 --dry-run"));
     assert!(changes(cluster, 1, "vip set web --address 10.77.0.101 --prefer node2"));
     assert!(!changes(cluster, 1, &format!("apply {CONFIG}")));

@@ -20,17 +20,16 @@ pub fn expand(item: &Node) -> Option<Node> {
     pairs.retain(|(_, value)| value != at && !value.is_null());
     if let Some(folder) = text.strip_prefix(compose::PREFIX) {
         pairs.extend([pair("type", "compose"), pair("folder", folder)]);
+        name_driver(&mut pairs, pair("driver", &Driver::Volume.to_string()));
     } else if text.starts_with(ocf::PREFIX) && !text.contains('@') {
         pairs.extend([pair("type", "ocf"), pair("agent", text)]);
     } else {
         let (driver, unit) = Driver::with_unit(text)?;
         pairs.push(pair("unit", &unit));
-        let driver = pair("driver", &driver.to_string());
-        match pairs.iter_mut().find(|(key, _)| key.text() == Some("replicas")) {
-            Some((_, Node { value: Value::Map(inner), .. })) if !has(inner, "driver") => inner.push(driver),
-            Some(_) => {}
-            None => pairs.push((at.with_text("replicas"), Node { value: Value::Map(vec![driver]), ..*at })),
+        if !has(&pairs, "replicas") {
+            pairs.push((at.with_text("replicas"), Node { value: Value::Map(Vec::new()), ..*at }));
         }
+        name_driver(&mut pairs, pair("driver", &driver.to_string()));
     }
     let Service { critical, restarts, .. } = Service::restarted_then_moved("");
     if !has(&pairs, "critical") {
@@ -40,6 +39,16 @@ pub fn expand(item: &Node) -> Option<Node> {
         pairs.push(pair("restarts", &restarts.to_string()));
     }
     Some(Node { value: Value::Map(pairs), ..*item })
+}
+
+/// Completes a section `replicas` that names none.
+fn name_driver(pairs: &mut [(Node, Node)], driver: (Node, Node)) {
+    let replicas = pairs.iter_mut().find(|(key, _)| key.text() == Some("replicas"));
+    if let Some((_, Node { value: Value::Map(inner), .. })) = replicas
+        && !has(inner, "driver")
+    {
+        inner.push(driver);
+    }
 }
 
 fn has(pairs: &[(Node, Node)], name: &str) -> bool {

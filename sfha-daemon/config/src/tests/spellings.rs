@@ -11,6 +11,10 @@ fn service(keys: &str) -> String {
 fn they_stand_for_the_long_keys_with_the_defaults_of_the_command() {
     for (short, long) in [
         ("unit: compose:/srv/wiki", "type: compose, folder: /srv/wiki"),
+        (
+            "unit: compose:/srv/a, replicas: {folders: /srv/a}",
+            "type: compose, folder: /srv/a, replicas: {driver: volume, folders: /srv/a}",
+        ),
         ("unit: ocf:heartbeat:Dummy", "type: ocf, agent: heartbeat:Dummy"),
         ("unit: redis:default", "unit: redis-server, replicas: {driver: redis}"),
         (

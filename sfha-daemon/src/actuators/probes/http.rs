@@ -120,8 +120,11 @@ pub fn failure(error: reqwest::Error) -> CheckError {
 /// The error code of the first cause that has one. An `io::Error` does not list the error it wraps among its sources,
 /// and rustls' errors are wrapped like that.
 fn known_cause(error: &(dyn std::error::Error + 'static)) -> Option<CheckError> {
-    if error.is::<rustls::Error>() {
-        return Some(CheckError::Certificate);
+    match error.downcast_ref::<rustls::Error>() {
+        // The port does not speak TLS.
+        Some(rustls::Error::InvalidMessage(_)) => return Some(CheckError::Answer),
+        Some(_) => return Some(CheckError::Certificate),
+        None => {}
     }
     let inside = match error.downcast_ref::<std::io::Error>() {
         Some(error) if error.kind() == std::io::ErrorKind::ConnectionRefused => {

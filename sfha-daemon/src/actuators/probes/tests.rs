@@ -223,6 +223,18 @@ async fn https_trusts_only_the_configured_authority() {
 }
 
 #[tokio::test]
+async fn a_port_without_tls_is_not_said_to_have_a_bad_certificate() {
+    let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
+    let mut http = Http::new(format!("https://{}/", listener.local_addr().unwrap()), None, None, None);
+    let server = async {
+        let (mut stream, _) = listener.accept().await.unwrap();
+        stream.write_all(b"HTTP/1.1 400 Bad Request\r\n\r\n").await.unwrap();
+        stream
+    };
+    assert_eq!(tokio::join!(http.probe(), server).0, Err(CheckError::Answer));
+}
+
+#[tokio::test]
 async fn a_replaced_authority_is_read_after_a_failure() {
     let (address, authority) = serve_https().await;
     let (_, foreign) = serve_https().await;

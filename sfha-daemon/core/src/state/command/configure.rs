@@ -34,7 +34,10 @@ impl ClusterState {
         let (mut next, removed) = (self.clone(), self.removed_but_named());
         next.vips.clear();
         next.services.clear();
-        for (name, vip) in &configured.vips {
+        // If two VIPs conflict, the refusal is about the one that has changed.
+        let (kept, changed): (Vec<_>, Vec<_>) =
+            configured.vips.iter().partition(|(name, vip)| self.vips.get(*name) == Some(vip));
+        for (name, vip) in kept.into_iter().chain(changed) {
             match vip.record() {
                 Some(record) => next.add_record(name, record, vip)?,
                 None => next.add_vip(name, vip.address, vip.interface.as_deref())?,
