@@ -141,7 +141,8 @@ fn own_units() -> Vec<String> {
     let names = files
         .filter(|it| it.file_type().is_ok_and(|it| it.is_file()))
         .flat_map(|it| it.file_name().into_string());
-    names.filter(|it| it.ends_with(".service") && !it.ends_with("@.service")).collect()
+    // systemd refuses a question about a template, or about "app (copy).service".
+    names.filter(|it| it.ends_with(".service") && sfha_core::unit::whole_name(it).is_some()).collect()
 }
 
 fn ranked(mut all: Vec<Candidate>) -> Vec<Candidate> {

@@ -26,6 +26,7 @@ END
 mkdir /srv/notes; cd /etc/systemd/system
 printf '[Service]\nWorkingDirectory=/srv/notes\nExecStart=sleep 1d\n' >notes.service
 printf '[Service]\nType=oneshot\nExecStart=true\n' >once.service
+cp notes.service 'notes (copy).service'; cp notes.service notes@.service
 cat >/srv/wiki/compose.yaml <<END
 services:
   web:
