@@ -220,27 +220,22 @@ fn a_node_with_an_outdated_file_exits_and_the_others_are_not_affected() {
     // Corosync compares the versions only once, when it forms its first ring apart from the initial one. If the first
     // attempt to join the others fails, that is a ring of its own, and the node keeps running with its old file
     // (sfhad detects that and reloads the file). With a consensus timeout longer than links need to come up on both
-    // ends (200 ms), the first attempt succeeds.
-    let mut lab = Lab::new(3, Profile::Wan);
+    // ends (200 ms), the first attempt succeeds. That takes a single peer: of two, one may hear the node too late.
+    let mut lab = Lab::cluster(2, Profile::Wan);
+    lab.configure(1, 5, &[1, 2]);
+    lab.node(2).stop_corosync();
+    lab.node(1).wait_until("its stop", |known| known.ring == [1]);
+    lab.node(1).ask("reload").unwrap();
+    lab.configure(2, 4, &[1, 2]);
+    lab.node(2).start_corosync();
+    lab.node(2).wait_for_corosync_to_exit();
+    let node = lab.node(1);
+    node.wait_until("its end", |known| known.ring == [1]);
+    assert_eq!((node.known().quorate, node.known().losses), (Some(true), 0));
+    lab.configure(2, 5, &[1, 2]);
+    lab.node(2).start_corosync();
     for id in [1, 2] {
-        lab.configure(id, 5, &[1, 2, 3]);
-        start(&mut lab, id);
-    }
-    for id in [1, 2] {
-        lab.node(id).wait_until("quorum", |known| known.quorate == Some(true) && known.group == [1, 2]);
-    }
-    lab.configure(3, 4, &[1, 2, 3]);
-    start(&mut lab, 3);
-    lab.node(3).wait_for_corosync_to_exit();
-    for id in [1, 2] {
-        let node = lab.node(id);
-        node.wait_until("its end", |known| known.ring == [1, 2]);
-        assert_eq!((node.known().quorate, node.known().losses), (Some(true), 0));
-    }
-    lab.configure(3, 5, &[1, 2, 3]);
-    lab.node(3).start_corosync();
-    for id in [1, 2, 3] {
-        lab.node(id).wait_until("all", |known| known.quorate == Some(true) && known.group == [1, 2, 3]);
+        lab.node(id).wait_until("all", |known| known.quorate == Some(true) && known.group == [1, 2]);
     }
 }
 
