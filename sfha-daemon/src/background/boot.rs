@@ -6,6 +6,8 @@
 //! enables.
 
 use std::collections::BTreeSet;
+use std::io;
+use std::path::Path;
 
 use sfha_core::ClusterState;
 use sfha_core::config::resources::Service;
@@ -13,10 +15,14 @@ use tracing::{info, warn};
 
 use crate::engine::event_loop::CoreHandle;
 use crate::error::describe;
-use crate::io::systemd::Systemd;
+use crate::io::systemd::{Systemd, SystemdError};
+use crate::storage::files;
 
 /// What `systemctl disable` runs for an init script.
 const SYSV_INSTALL: &str = "/lib/systemd/systemd-sysv-install";
+
+/// Has the links that enable units, mostly in folders such as `multi-user.target.wants`.
+const LINKS: &str = "/etc/systemd/system";
 
 /// Runs until the event loop has ended. `joined`: this node has just become a member.
 pub async fn disable_new_units(systemd: Systemd, core: CoreHandle, joined: bool) {
@@ -105,8 +111,28 @@ async fn disable(systemd: &Systemd, unit: &str) {
             "a generator starts this unit at boot, and sfha cannot disable it: see sfha doctor"
         );
     }
-    match systemd.disable(unit).await {
+    match disable_on_disk(systemd, unit).await {
         Ok(()) => info!(unit, "disabled at boot: sfha starts this service"),
         Err(error) => warn!(unit, error = describe(&error), "cannot disable the start of a service at boot"),
     }
+}
+
+/// Disables a unit at boot, so that a power cut does not enable it again.
+///
+/// # Errors
+/// Those of systemd. A failed sync is only logged: a bad disk must not keep a node out of its cluster.
+pub async fn disable_on_disk(systemd: &Systemd, unit: &str) -> Result<(), SystemdError> {
+    let sync = || sync_links().map_err(|error| files::write_failed(Path::new(LINKS), &error));
+    if systemd.disable(unit).await?
+        && let Err(failure) = files::off_loop(sync).await
+    {
+        warn!(unit, %failure, "a power cut may enable this unit again");
+    }
+    Ok(())
+}
+
+fn sync_links() -> io::Result<()> {
+    let entries = std::fs::read_dir(LINKS)?.flatten().map(|entry| entry.path());
+    entries.filter(|path| path.is_dir()).try_for_each(|folder| files::sync(&folder))?;
+    files::sync(Path::new(LINKS))
 }

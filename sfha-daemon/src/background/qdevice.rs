@@ -18,6 +18,7 @@ use tokio::sync::watch;
 use tokio::time::{Duration, Instant, timeout};
 use tracing::{debug, info, warn};
 
+use crate::background::boot;
 use crate::clock;
 use crate::engine::event_loop::{CoreHandle, DeviceSeen};
 use crate::error::describe;
@@ -182,7 +183,7 @@ impl Keeper {
             self.blocked = Some(DeviceProblem::NoCertificate);
             return Ok(());
         }
-        self.systemd.disable(QDEVICE).await.map_err(|error| describe(&error))?;
+        boot::disable_on_disk(&self.systemd, QDEVICE).await.map_err(|error| describe(&error))?;
         if let Err(error) = self.systemd.start(QDEVICE).await {
             self.blocked = Some(DeviceProblem::StartFailed);
             return Err(describe(&error));

@@ -359,12 +359,13 @@ impl Systemd {
         self.call("inspect", unit, read).await
     }
 
-    /// Disables a unit at boot. Succeeds if it is not installed.
-    pub async fn disable(&self, unit: &str) -> Result<(), SystemdError> {
+    /// Disables a unit at boot. Succeeds if it is not installed. Returns whether a link was removed, which systemd does
+    /// not sync.
+    pub async fn disable(&self, unit: &str) -> Result<bool, SystemdError> {
         let bus = |source| SystemdError::Bus { action: "disable", unit: unit.to_owned(), source };
         let manager = self.manager().await.map_err(bus)?;
         let changes = manager.disable_unit_files(vec![unit.to_owned()], false).await.map_err(bus)?;
-        if changes.is_empty() { Ok(()) } else { manager.reload().await.map_err(bus) }
+        if changes.is_empty() { Ok(false) } else { manager.reload().await.map(|()| true).map_err(bus) }
     }
 
     /// The unit file's state: `enabled`, `disabled`, `static`, `masked`, …; `None` if the unit is not installed.

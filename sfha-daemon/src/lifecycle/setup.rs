@@ -184,7 +184,10 @@ impl Undo {
         for path in files {
             if path.exists() {
                 let copy = replaced(path);
-                std::fs::copy(path, &copy).map_err(|error| files::write_failed(&copy, &error))?;
+                std::fs::copy(path, &copy)
+                    .and_then(|_| files::sync(&copy))
+                    .and_then(|()| files::sync_parent(&copy))
+                    .map_err(|error| files::write_failed(&copy, &error))?;
                 self.replaced.push(path.clone());
             } else {
                 self.created.push(path.clone());

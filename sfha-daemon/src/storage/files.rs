@@ -29,9 +29,45 @@ pub fn write_atomic(path: &Path, content: &[u8], mode: u32) -> Result<(), Failur
 
 fn try_write(path: &Path, content: &[u8], mode: u32) -> io::Result<()> {
     let folder = folder_of(path)?;
-    fs::create_dir_all(folder)?;
+    create_folders(folder)?;
     prepared(folder, content, mode)?.persist(path).map_err(|error| error.error)?;
     File::open(folder)?.sync_all()
+}
+
+/// Creates a folder and those above it. Each new one is synced into its parent: a power cut could otherwise lose it, with
+/// all the files that were synced in it.
+///
+/// # Errors
+/// Those of the file system.
+pub fn create_folders(folder: &Path) -> io::Result<()> {
+    let missing = folder.ancestors().take_while(|above| !above.exists()).count();
+    fs::create_dir_all(folder)?;
+    folder.ancestors().take(missing).try_for_each(sync_parent)
+}
+
+/// Writes the content of a file, or the entries of a folder, to disk.
+///
+/// # Errors
+/// Those of the file system.
+pub fn sync(path: &Path) -> io::Result<()> {
+    File::open(path)?.sync_all()
+}
+
+/// Writes to disk that this name was created or removed.
+///
+/// # Errors
+/// Those of the file system.
+pub fn sync_parent(path: &Path) -> io::Result<()> {
+    sync(path.parent().filter(|folder| !folder.as_os_str().is_empty()).unwrap_or(Path::new(".")))
+}
+
+/// Writes the whole file system that has this folder to disk, after another program has changed unknown files in it. This
+/// can take seconds, so it is for one-shot commands.
+///
+/// # Errors
+/// Those of the file system.
+pub fn sync_file_system(folder: &Path) -> io::Result<()> {
+    Ok(nix::unistd::syncfs(File::open(folder)?)?)
 }
 
 fn folder_of(path: &Path) -> io::Result<&Path> {
@@ -212,12 +248,12 @@ pub fn unknown_version(path: &Path, text: &str, key: &str, version: u32) -> Fail
     invalid_at(path, line, &format!("{key} {version} is not known to this program"))
 }
 
-/// Removes a file if it exists.
+/// Removes a file if it exists, and syncs its folder.
 ///
 /// # Errors
 /// `file-write`.
 pub fn remove(path: &Path) -> Result<(), Failure> {
-    match fs::remove_file(path) {
+    match fs::remove_file(path).and_then(|()| sync_parent(path)) {
         Err(error) if error.kind() != io::ErrorKind::NotFound => Err(write_failed(path, &error)),
         _ => Ok(()),
     }

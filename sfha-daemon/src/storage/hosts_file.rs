@@ -29,7 +29,7 @@ pub fn update(paths: &Paths) -> Result<(), Failure> {
     let old = fs::read(&path).map_err(failed)?;
     let new = with_block(&old, &block);
     if is_mounted(&path) {
-        fs::write(&path, new).map_err(failed)
+        fs::write(&path, new).and_then(|()| files::sync(&path)).map_err(failed)
     } else {
         files::replace(&path, &old, &new).map(drop)
     }

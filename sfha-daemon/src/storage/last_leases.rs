@@ -19,5 +19,5 @@ pub fn load(paths: &Paths) -> UnitLeases {
 /// `file-write`.
 pub fn save(paths: &Paths, leases: &UnitLeases) -> Result<(), Failure> {
     let (path, text) = (paths.last_leases(), serde_json::to_vec(leases).unwrap_or_default());
-    files::write_atomic(&path, &text, 0o600).inspect_err(|_| drop(std::fs::remove_file(&path)))
+    files::write_atomic(&path, &text, 0o600).inspect_err(|_| drop(files::remove(&path)))
 }

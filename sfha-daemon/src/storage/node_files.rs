@@ -94,7 +94,7 @@ pub fn put_back(path: &Path) -> Result<bool, Failure> {
     if !replaced.exists() {
         return Ok(false);
     }
-    std::fs::rename(&replaced, path).map_err(|error| files::write_failed(path, &error))?;
+    files::rename(&replaced, path)?;
     Ok(true)
 }
 

@@ -7,6 +7,7 @@
 //! Only what is blocked is opened, and marked as sfha's. `close` removes what has that mark.
 
 use std::net::SocketAddr;
+use std::path::Path;
 use std::time::Duration;
 
 use sfha_proto::firewall::{Firewall, FirewallTool, Need};
@@ -16,7 +17,7 @@ use crate::io::program;
 use crate::storage::config_file::ConfigFile;
 use crate::storage::mesh_file::MeshFile;
 use crate::storage::paths::Paths;
-use crate::storage::store;
+use crate::storage::{files, store};
 
 mod commands;
 pub(super) mod databases;
@@ -68,6 +69,9 @@ pub async fn run(
         output(command).await?;
     }
     if !commands.is_empty() {
+        // ufw and firewalld keep their rules there, and promise no sync.
+        let etc = Path::new("/etc");
+        files::sync_file_system(etc).map_err(|error| files::write_failed(etc, &error))?;
         found = Found::read().await?;
     }
     Ok(found.report(&packets, !commands.is_empty()))

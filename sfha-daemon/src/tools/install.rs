@@ -121,7 +121,7 @@ pub fn uninstall() -> Result<String> {
     // The daemon's unit last: it marks an installation, so that an interrupted removal can be repeated.
     let others = COMPLETIONS.iter().chain(TEXTS.iter().rev()).map(|(path, _)| local(path));
     for path in PROGRAMS.into_iter().map(program).chain(others) {
-        match fs::remove_file(&path) {
+        match fs::remove_file(&path).and_then(|()| files::sync_parent(&path)) {
             Ok(()) => report.push(format!("removed {}", path.display())),
             Err(error) if error.kind() == ErrorKind::NotFound => {}
             Err(error) => bail!("cannot remove {}: {error}", path.display()),
@@ -199,11 +199,12 @@ fn check_rights(command: &str) -> Result<()> {
     Ok(())
 }
 
-/// Runs a maintainer script of the package as dpkg would.
+/// Runs a maintainer script of the package as dpkg would, and syncs the groups and the links of units that it has changed.
 fn run_script(script: &str, action: &str) -> Result<()> {
     let mut shell = Command::new("/bin/sh");
     shell.args(["-c", script, "sfhad", action]).env_clear().env("PATH", "/usr/sbin:/usr/bin:/sbin:/bin");
-    output(&mut shell).map(drop).context("cannot set up systemd, which sfha needs")
+    output(&mut shell).context("cannot set up systemd, which sfha needs")?;
+    files::sync_file_system(Path::new("/etc")).context("cannot write /etc to disk")
 }
 
 /// What a program prints. Its errors go to the terminal.

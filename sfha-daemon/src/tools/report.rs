@@ -152,6 +152,7 @@ pub async fn write(paths: &Paths, to: &Path) -> Result<Written, Failure> {
     if !status.success() {
         return Err(failed(&io::Error::other("tar failed")));
     }
+    files::sync(to).and_then(|()| files::sync_parent(to)).map_err(|error| failed(&error))?;
     Ok(Written { path: to.display().to_string(), parts: report.files.len() })
 }
 

@@ -80,7 +80,9 @@ fn store(made: &Value, file: &Path) -> Result<(), Problem> {
         let mut to = OpenOptions::new().write(true).create_new(true).mode(0o600).open(&draft)?;
         let written =
             writeln!(to, "{made}").and_then(|()| to.sync_all()).and_then(|()| fs::rename(&draft, file));
-        written.inspect_err(|_| drop(fs::remove_file(&draft)))
+        written.inspect_err(|_| drop(fs::remove_file(&draft)))?;
+        // The new name is only on disk once its folder is.
+        File::open(file.with_file_name("."))?.sync_all()
     };
     write().map_err(|error| file_problem(ErrorCode::FileWrite, file, "cause", &error))
 }

@@ -1,5 +1,6 @@
 //! The daemon's systemd unit, as far as `init`, `join` and `leave` need it.
 
+use std::fs::File;
 use std::process::Stdio;
 
 use tokio::process::Command;
@@ -18,7 +19,7 @@ pub trait Units {
 
 /// Has it no longer start at boot. A running daemon goes on.
 pub async fn disable() -> bool {
-    systemctl("disable").arg("--quiet").status().await.is_ok_and(|status| status.success())
+    change_links("disable").await
 }
 
 pub struct Systemd;
@@ -43,8 +44,15 @@ impl Units for Systemd {
     }
 
     async fn enable(&self) -> bool {
-        systemctl("enable").arg("--quiet").status().await.is_ok_and(|status| status.success())
+        change_links("enable").await
     }
+}
+
+/// Returns whether the change is on disk. systemd does not sync the links that enable a unit.
+async fn change_links(verb: &str) -> bool {
+    let sync = || File::open("/etc/systemd/system").is_ok_and(|folder| nix::unistd::syncfs(folder).is_ok());
+    systemctl(verb).arg("--quiet").status().await.is_ok_and(|status| status.success())
+        && tokio::task::spawn_blocking(sync).await.unwrap_or(false)
 }
 
 fn systemctl(verb: &str) -> Command {

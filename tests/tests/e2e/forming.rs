@@ -18,7 +18,7 @@ const JOIN_LIMIT: Duration = Duration::from_secs(5);
 
 #[test]
 fn three_nodes_become_a_cluster_with_one_command_each() {
-    let cluster = Cluster::fresh(LabOptions::unique("forming").nodes(3)).unwrap();
+    let cluster = Cluster::fresh(LabOptions::unique("forming").nodes(3).with_volatile_disks()).unwrap();
     nothing_runs_before_it_is_asked_for(&cluster);
     let spy = ArgumentSpy::start(cluster.lab().nodes());
 
@@ -54,6 +54,30 @@ fn three_nodes_become_a_cluster_with_one_command_each() {
     secrets::assert_kept(&cluster, &secrets::of(&cluster, &[first_token, second_token]), &arguments);
     the_data_plane_outlives_the_daemon(&cluster);
     cluster.check_journals(&[0, 1, 2]).unwrap();
+    what_is_reported_as_done_outlasts_a_power_cut(&cluster);
+}
+
+/// The power goes right after `leave`, `join` and `backup`.
+fn what_is_reported_as_done_outlasts_a_power_cut(cluster: &Cluster) {
+    let node = cluster.node(2);
+    let cut_after = |args: &[&str]| {
+        node.sync_disk().unwrap();
+        cluster.sfha(2, args).unwrap().ok().unwrap();
+        node.cut().unwrap();
+        node.boot().unwrap();
+    };
+    let is_enabled = || node.exec(&["systemctl", "is-enabled", "-q", "sfha.service"]).unwrap().success();
+
+    cut_after(&["leave", "--yes"]);
+    assert!(!is_enabled() && node.read_file("/etc/sfha/cluster.key").is_err());
+    cluster.wait_in_step(&[0, 1], MAX_WAIT).unwrap();
+
+    cut_after(&["join", &cluster.token(0).unwrap().token]);
+    assert!(is_enabled());
+    cluster.wait_in_step(&[0, 1, 2], MAX_WAIT).unwrap();
+
+    cut_after(&["backup", "/root/backup.json"]);
+    node.exec_ok(&["test", "-s", "/root/backup.json"]).unwrap();
 }
 
 fn nothing_runs_before_it_is_asked_for(cluster: &Cluster) {

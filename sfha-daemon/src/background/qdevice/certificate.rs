@@ -61,6 +61,7 @@ pub async fn request(paths: &Paths, cluster: &str) -> Result<Vec<u8>, Failure> {
     let new = folder.join("request.new");
     database.certutil(&["-R", "-s", &format!("CN={cluster}"), "-z", text(&noise), "-o", text(&new)]).await?;
     files::remove(&noise)?;
+    database.sync()?;
     files::rename(&new, &file)?;
     let request = files::read_bytes(&file)?.ok_or_else(|| files::invalid(&file, "missing"))?;
     Ok(request.to_vec())
@@ -129,6 +130,7 @@ pub async fn install(paths: &Paths, password: &[u8], certificate: &DeviceCertifi
     files::write_atomic(&packed, &key, 0o600)?;
     database.pk12util("-i", &packed, password, &[]).await?;
     files::remove(&packed)?;
+    database.sync()?;
     files::write_atomic(&new.join(INSTALLED_ID), certificate.id().as_bytes(), 0o600)?;
     if installed(paths).is_none() && folder.exists() && !before.exists() {
         files::rename(&folder, &before)?;
@@ -172,7 +174,7 @@ fn blocks(text: &str) -> Vec<String> {
 }
 
 fn remove_folder(path: &Path) -> Result<(), Failure> {
-    match fs::remove_dir_all(path) {
+    match fs::remove_dir_all(path).and_then(|()| files::sync_parent(path)) {
         Err(error) if error.kind() != io::ErrorKind::NotFound => Err(files::write_failed(path, &error)),
         _ => Ok(()),
     }
@@ -192,12 +194,19 @@ impl Database {
     /// Replaces what is in the folder.
     async fn create(folder: &Path) -> Result<Self, Failure> {
         remove_folder(folder)?;
-        fs::create_dir_all(folder).map_err(|error| files::write_failed(folder, &error))?;
+        files::create_folders(folder).map_err(|error| files::write_failed(folder, &error))?;
         let private = std::os::unix::fs::PermissionsExt::from_mode(0o700);
         fs::set_permissions(folder, private).map_err(|error| files::write_failed(folder, &error))?;
         let database = Self { folder: folder.to_owned() };
         database.certutil(&["-N", "--empty-password"]).await?;
         Ok(database)
+    }
+
+    /// Writes to disk what the programs have left in the folder.
+    fn sync(&self) -> Result<(), Failure> {
+        fs::read_dir(&self.folder)
+            .and_then(|mut entries| entries.try_for_each(|entry| files::sync(&entry?.path())))
+            .map_err(|error| files::write_failed(&self.folder, &error))
     }
 
     /// Adds a certificate in PEM.

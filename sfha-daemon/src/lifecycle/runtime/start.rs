@@ -167,7 +167,7 @@ async fn start_corosync(
         return Ok(());
     }
     // Corosync needs the mesh: only sfhad starts it from now on.
-    if let Err(error) = systemd.disable(COROSYNC).await {
+    if let Err(error) = boot::disable_on_disk(systemd, COROSYNC).await {
         warn!(error = describe(&error), "cannot disable the start of corosync at boot");
     }
     systemd.start(COROSYNC).await.map_err(|error| corosync_failed(&error))

@@ -14,7 +14,7 @@ use crate::jobs::archives::{self, file_problem, text, texts};
 use crate::jobs::programs::{DAEMON, answer};
 use crate::model::units::{Systemd, Units};
 use crate::text::problem::Problem;
-use crate::text::t;
+use crate::text::{paint, t};
 
 pub fn report(global: &Global, file: Option<PathBuf>) -> Result<(), Problem> {
     let (path, parts) =
@@ -48,7 +48,9 @@ pub async fn restore(global: &Global, file: &Path, alone: bool) -> Result<(), Pr
     }
     let restored = answer(&mut command)?;
     Systemd.start().await?;
-    Systemd.enable().await;
+    if !Systemd.enable().await {
+        paint::err(&t!("not-enabled"));
+    }
     let (cluster, node) = (text(&restored, "cluster"), text(&restored, "node"));
     let document = versioned(Restore { cluster: &cluster, node: &node, nodes: &texts(&restored, "nodes") });
     show(global, &document, |_, _| {
