@@ -17,11 +17,15 @@
 //! (`fence_delay_on_node_left`): its daemon or its Corosync is restarting, or it was lost and came back a short while
 //! ago, as in a network that keeps failing. An operator can set this delay for every fencing.
 //!
+//! An order to power a node off cannot be withdrawn. If the node returns, its fencing pauses and the node takes nothing.
+//! The fencing goes on if the node is lost again, and ends once the order has timed out.
+//!
 //! With two nodes both sides of a split keep quorum (`two_node`). The side that holds fewer resources then waits
 //! longer, so that only one node fences the other. A watchdog proves nothing there: it is fed as long as there is
 //! quorum.
 
 mod event;
+mod orders;
 pub mod outlook;
 mod progress;
 mod status;
@@ -41,6 +45,7 @@ pub use crate::state::fencing_state::{Cause, FencingState, Held, Phase, Problem,
 pub use event::{FencingAction, FencingEvent, Outcome, Power, PowerCall, RunId};
 pub use status::{FencingStatus, NodeFencing, Plan};
 
+use orders::Orders;
 use progress::Run;
 
 /// Fencings that started within this time count against the limit.
@@ -107,10 +112,13 @@ pub struct Fencing {
     runs: BTreeMap<NodeId, Run>,
     /// The member that acts on each fencing in progress, as seen by this member.
     acting: BTreeMap<NodeId, NodeId>,
-    /// When the power state of a node was last asked for, while its fencing is being verified.
+    /// When the power state of a node was last asked for in the present phase.
     asked: BTreeMap<NodeId, Time>,
     /// Why asking for the power state failed.
     status_problems: BTreeMap<NodeId, Problem>,
+    orders: Orders,
+    /// Nodes that were seen off while the minimum delay held their fencing back.
+    found_off: BTreeSet<NodeId>,
 
     next_run: u64,
     actions: VecDeque<FencingAction>,
@@ -147,6 +155,8 @@ impl Fencing {
             acting: BTreeMap::new(),
             asked: BTreeMap::new(),
             status_problems: BTreeMap::new(),
+            orders: Orders::default(),
+            found_off: BTreeSet::new(),
             next_run: 0,
             actions: VecDeque::new(),
             wake: None,
@@ -254,14 +264,18 @@ impl Fencing {
             self.runs.clear();
             self.actions.clear();
         }
-        // A node that comes back has been restarted: a fencing still in progress, in the group or at a driver, says
-        // nothing about it.
+        // A node that comes back may have been restarted: what a driver has seen until now says nothing about it.
         for node in &members {
             let joined = !self.group.members.is_empty() && !self.group.members.contains(node);
             if let Some(record) = state.records.get(node)
                 && (joined || matches!(record.phase, Phase::Fenced(_)))
             {
-                self.outdated.insert(*node, record.episode);
+                self.found_off.remove(node);
+                self.runs.retain(|of, run| of != node || run.call == PowerCall::On);
+                // A fencing that only pauses can still end with the answer to a new call.
+                if !record.phase.is_under_way() || record.cause.concerns_members() {
+                    self.outdated.insert(*node, record.episode);
+                }
             }
             if joined
                 && self.seen.contains(node)
@@ -320,6 +334,9 @@ impl Fencing {
         if let FencingCommand::HandOver { to, .. } = command {
             self.acting.insert(node, *to);
         }
+        if let Some((_, phase)) = &before {
+            self.orders.applied(command, phase, now);
+        }
         let after = phase_of(state, node);
         if before != after {
             self.entered.insert(node, now);
@@ -327,6 +344,9 @@ impl Fencing {
             // A call of the last phase is of no use in the next one.
             self.runs.retain(|of, run| *of != node || run.call == PowerCall::On);
             self.status_problems.remove(&node);
+            if !matches!(after, Some((_, Phase::Delayed))) {
+                self.found_off.remove(&node);
+            }
         }
         match after {
             Some((_, Phase::Fencing(_))) if matches!(before, Some((_, Phase::Delayed))) => {
@@ -368,6 +388,8 @@ impl Fencing {
         self.acting.clear();
         self.asked.clear();
         self.status_problems.clear();
+        self.found_off.clear();
+        self.orders.restored(state, now);
     }
 
     pub(crate) fn wall(&self, now: Time) -> i64 {

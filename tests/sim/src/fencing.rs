@@ -25,13 +25,15 @@ pub struct Fencing {
     pub watchdog: Option<u64>,
     /// Milliseconds between a loss and its fencing; `None`: only a node that may return by itself has time to do so.
     pub delay_ms: Option<u64>,
+    /// Least time between two fencings of one node, in milliseconds.
+    pub min_delay_ms: u64,
 }
 
 impl Fencing {
     /// Such drivers, no watchdogs, no limit in effect.
     #[must_use]
     pub const fn with(drivers: Drivers) -> Self {
-        Self { drivers, limit: 64, watchdog: None, delay_ms: Some(400) }
+        Self { drivers, limit: 64, watchdog: None, delay_ms: Some(400), min_delay_ms: 0 }
     }
 }
 
@@ -42,6 +44,8 @@ pub enum Drivers {
     Good,
     /// Slow, failing, wrong, silent, or unreachable for seconds.
     Bad,
+    /// The device accepts an order at once, and cuts the power 4 to 8 s later. Some of its answers are lost.
+    Late,
     /// There are none.
     None,
     /// They never answer while faults continue.
@@ -84,7 +88,7 @@ pub fn settings(fencing: Fencing) -> FencingSettings {
     }
     let safety = &mut settings.safety;
     safety.watchdog_margin_ms = 2000;
-    safety.min_delay_between_fence_ms = 0;
+    safety.min_delay_between_fence_ms = fencing.min_delay_ms;
     safety.max_fences_per_5min = fencing.limit;
     safety.startup_grace_ms = 5000;
     safety.delay_ms = fencing.delay_ms.unwrap_or(safety.delay_ms);
@@ -93,7 +97,7 @@ pub fn settings(fencing: Fencing) -> FencingSettings {
     safety.backoff_ms = 500;
     safety.backoff_max_ms = 2000;
     safety.call_ms = 2000;
-    safety.verify_ms = 2000;
+    safety.verify_ms = if fencing.drivers == Drivers::Late { 10_000 } else { 2000 };
     safety.verify_every_ms = 200;
     settings
 }
@@ -121,6 +125,7 @@ impl World {
         }
         let result = match self.rng.below(100) {
             _ if down => CallResult::Fails,
+            0..20 if drivers == Some(Drivers::Late) => CallResult::DoneAndFails,
             _ if !bad => CallResult::Done,
             0..60 => CallResult::Done,
             60..80 => CallResult::Fails,
@@ -135,7 +140,9 @@ impl World {
     pub(super) fn driver_answers(&mut self, call: FenceCall) {
         let FenceCall { by, pid, id, target, call, result } = call;
         let does = matches!(result, CallResult::Done | CallResult::DoneAndFails);
+        let is_late = self.scenario.fencing.is_some_and(|fencing| fencing.drivers == Drivers::Late);
         match call {
+            PowerCall::Off if does && is_late => self.accept_order(target),
             PowerCall::Off if does => self.fenced(target),
             PowerCall::On if does => self.boot(target),
             _ => {}
@@ -161,6 +168,21 @@ impl World {
         }
         // A frozen process reads the answer later.
         self.push(by, 2, 10, Event::FenceFinished { id, outcome });
+    }
+
+    fn accept_order(&mut self, target: NodeId) {
+        if self.machines.get(&target).is_some_and(|it| it.powered) && !self.power_offs.contains_key(&target) {
+            self.log(|| format!("-- the device accepts to power node {target} off"));
+            let wait = self.rng.millis(4000, 8000);
+            self.power_offs.insert(target, self.now + wait);
+            self.after(wait, Scheduled::PowerOff(target));
+        }
+    }
+
+    pub(super) fn carry_out_order(&mut self, target: NodeId) {
+        if self.power_offs.get(&target).is_some_and(|due| *due <= self.now) {
+            self.fenced(target);
+        }
     }
 
     fn fenced(&mut self, target: NodeId) {
@@ -257,10 +279,14 @@ impl World {
     }
 
     /// No node outside this node's group has that thing, as far as the group can know: it was released in order, the
-    /// node was seen off or confirmed by an operator, or its watchdog must have reset it.
+    /// node was seen off or confirmed by an operator, or its watchdog must have reset it. Nor is this node about to
+    /// lose its power to a device that is in time.
     pub(super) fn check_harmless(&mut self, node: NodeId, thing: &str) {
         let Some(fencing) = self.scenario.fencing else { return };
         let now = self.now;
+        if self.power_offs.get(&node).is_some_and(|due| now <= *due) {
+            self.violate(|| format!("node {node} takes {thing} while its power-off is under way"));
+        }
         let Some(daemon) = self.daemon(node) else { return };
         let members = daemon.core.daemons();
         let dangerous = self.machines.values().find(|machine| {

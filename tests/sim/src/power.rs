@@ -27,6 +27,7 @@ impl World {
         }
         machine.foreign.clear();
         machine.watchdog.fed = None;
+        self.power_offs.remove(&node);
         self.log(|| format!("-- node {node} loses power"));
         self.crash_copy(node);
         self.end_process(node);

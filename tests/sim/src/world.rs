@@ -84,6 +84,7 @@ pub(super) enum Scheduled {
     UnitGone(NodeId, String),
     Retire(NodeId),
     Fence(FenceCall),
+    PowerOff(NodeId),
     Provider(Box<provider::Request>),
     Driver(Box<DriverCall>),
     Write,
@@ -133,6 +134,8 @@ pub struct World {
     pub(super) device: Option<Device>,
     /// Until then no driver reaches anything.
     pub(super) api_down_until: u64,
+    /// When a late fencing device cuts the power of each node. It forgets the order if the node goes off before.
+    pub(super) power_offs: BTreeMap<NodeId, u64>,
     /// No more faults.
     pub(super) settling: bool,
     /// When a node last took or released something.
@@ -216,6 +219,7 @@ impl World {
             units: Units::default(),
             device: scenario_device,
             api_down_until: 0,
+            power_offs: BTreeMap::new(),
             settling: false,
             last_change: 0,
             story: record.then(VecDeque::new),
@@ -364,6 +368,7 @@ impl World {
             Scheduled::Line(..) if self.settling => {}
             Scheduled::Line(node, line) => self.set_line(node, line),
             Scheduled::Fence(call) => self.driver_answers(call),
+            Scheduled::PowerOff(node) => self.carry_out_order(node),
             Scheduled::Provider(request) => self.provider_answers(*request),
             Scheduled::Driver(call) => self.end_step(*call),
             Scheduled::Write => self.write(),

@@ -72,13 +72,17 @@ impl Grants {
         cx.membership.standing() == Standing::Take
             && self.fencing.watchdog_is_known(cx)
             && self.fencing.is_return_written()
+            && !fencing::awaits_power_off(cx.state, cx.me)
     }
 
     /// The node holds that resource and need not release it.
     pub(super) fn is_given_to(&self, cx: &GroupContext<'_>, name: &str, node: NodeId) -> bool {
         // Nothing moves in maintenance, or while the members do not agree.
         let stays = cx.state.is_maintained(name) || !cx.membership.is_operational();
-        self.ledger.is_held_by(name, node) && (stays || self.ledger.target(name) == Some(node))
+        // Nor does anything move to a node that may be about to lose its power, unless the holder is shutting down.
+        let waits = |next| fencing::awaits_power_off(cx.state, next) && !self.ledger.leaving.contains(&node);
+        self.ledger.is_held_by(name, node)
+            && (stays || self.ledger.target(name).is_some_and(|next| next == node || waits(next)))
     }
 
     /// This node is given something, or is about to be.

@@ -50,8 +50,45 @@ impl Fencing {
                 self.check_node(state, node, now);
             }
         }
+        self.check_alone(state, now);
         let overdue = self.runs.values().map(|run| run.until).min();
         self.wake_at(overdue, "a driver's call is overdue");
+    }
+
+    /// The only member ends its own fencing, since no other can.
+    fn check_alone(&mut self, state: &FencingState, now: Time) {
+        let me = self.me;
+        if let Some(record) = state.records.get(&me).filter(|record| record.phase.is_under_way())
+            && self.group.leader == Some(me)
+            && self.actor(me).is_none()
+            && !self.proposed.contains_key(&me)
+        {
+            self.clear_member(me, record, now);
+        }
+    }
+
+    /// Ends the fencing of a member, once no device is expected to power it off any more.
+    fn clear_member(&mut self, node: NodeId, record: &Record, now: Time) {
+        match self.order_timeout(node, record).filter(|over| now < *over) {
+            None => self.propose(FencingCommand::Clear { node, at: self.wall(now) }),
+            over => self.wake_at(over, "an order to power a member off times out"),
+        }
+    }
+
+    /// When the last order that a device may have accepted in this fencing times out.
+    fn order_timeout(&self, node: NodeId, record: &Record) -> Option<Time> {
+        let (safety, latest) = (&self.settings.safety, self.orders.latest(node));
+        let accepted = match &record.phase {
+            phase if !phase.is_under_way() || !self.settings.gates() => None,
+            Phase::Verifying(tried) if self.settings.answer_is_proof(&tried.level) => None,
+            // This member does not learn when the call of another one ends.
+            Phase::Fencing(_) if self.acting.get(&node) != Some(&self.me) => {
+                let since = latest.max(self.entered.get(&node).copied())?;
+                Some(since + ms(safety.retry_ms) + ms(safety.call_ms))
+            }
+            _ => latest,
+        };
+        Some(accepted? + ms(safety.verify_ms))
     }
 
     /// A member that had stopped in order may hold resources again. This counts even if fencing is turned on later.
@@ -111,7 +148,7 @@ impl Fencing {
             };
             if fenced || !wanted || self.is_outdated(node, record.episode) {
                 if acts {
-                    self.propose(FencingCommand::Clear { node, at: self.wall(now) });
+                    self.clear_member(node, &record, now);
                 }
                 return;
             }
@@ -194,7 +231,12 @@ impl Fencing {
                 why if why != *held => {
                     self.step(node, record, Phase::Suspected { held: why }, None, now);
                 }
-                why => self.wake_at(self.held_until(node, why), "a fencing is held back"),
+                why => {
+                    self.wake_at(self.held_until(node, why), "a fencing is held back");
+                    if why == Some(Held::TooSoon) {
+                        self.ask_whether_off(node, now);
+                    }
+                }
             },
             Phase::Delayed => {
                 let over = entered + self.delay(node, &record.cause);
@@ -225,6 +267,25 @@ impl Fencing {
                 }
             }
             Phase::Fenced(_) => {}
+        }
+    }
+
+    /// The minimum delay protects a node that runs, not one that is off. The levels are asked in turn, since a device may
+    /// have lost its power with the node.
+    fn ask_whether_off(&mut self, node: NodeId, now: Time) {
+        if self.runs.contains_key(&node) || self.group.members.contains(&node) || !self.settings.gates() {
+            return;
+        }
+        let pause = ms(self.settings.safety.verify_every_ms).max(FIRST_PAUSE);
+        if let Some(next) = self.asked.get(&node).map(|asked| *asked + pause).filter(|next| now < *next) {
+            self.wake_at(Some(next), "a node's status is asked for");
+            return;
+        }
+        let turn = usize::try_from(self.next_run).unwrap_or_default() % self.drivers(node).count().max(1);
+        let level = self.drivers(node).nth(turn).map(|(_, level)| level.clone());
+        if let Some(level) = level {
+            self.asked.insert(node, now);
+            self.call(node, level, PowerCall::Status, now);
         }
     }
 
@@ -284,6 +345,9 @@ impl Fencing {
         let deadline_ms = self.settings.safety.call_ms;
         let longest_ms = self.settings.longest_call_ms(&level);
         self.runs.insert(node, Run { id, call, until: now + ms(longest_ms) + CALL_GRACE });
+        if call == PowerCall::Off {
+            self.orders.sent(node, id, level.clone(), now + ms(longest_ms));
+        }
         let name = self.name(node);
         self.actions.push_back(FencingAction::Run { id, node, name, level, call, deadline_ms });
     }
@@ -299,6 +363,7 @@ impl Fencing {
     }
 
     pub(super) fn finished(&mut self, id: RunId, outcome: Outcome, state: &FencingState, now: Time) {
+        self.orders.answered(id, outcome.as_ref().err(), now);
         let Some(node) = self.runs.iter().find(|(_, run)| run.id == id).map(|(node, _)| *node) else {
             return;
         };
@@ -312,7 +377,7 @@ impl Fencing {
             return;
         }
         let Some(record) = state.records.get(&node).cloned() else { return };
-        // The node returned while it was being switched off: it is no longer to be fenced.
+        // The node returned while it was being switched off: its fencing pauses.
         if self.group.members.contains(&node) && !record.cause.concerns_members() {
             return;
         }
@@ -334,6 +399,12 @@ impl Fencing {
             }
             (Phase::Fencing(tried), PowerCall::Off, Err(problem)) => {
                 self.try_failed(node, &record, tried, problem, now);
+            }
+            // The state only accepts proof after an order, so the fencing still takes all its steps.
+            (Phase::Suspected { .. }, PowerCall::Status, Ok(Power::Off))
+                if !self.is_storm(state, node, now) =>
+            {
+                self.found_off.insert(node);
             }
             // Not off yet, or the call failed: asked again until the time limit.
             (Phase::Verifying(_), PowerCall::Status, outcome) => {
@@ -384,11 +455,17 @@ impl Fencing {
             return Some(Held::Maintenance);
         }
         let least = ms(self.settings.safety.min_delay_between_fence_ms);
-        if self.begun.iter().any(|(of, at)| *of == node && now.since(*at) < least) {
+        let is_soon = self.begun.iter().any(|(of, at)| *of == node && now.since(*at) < least);
+        if is_soon && !self.found_off.contains(&node) {
             return Some(Held::TooSoon);
         }
+        self.is_storm(state, node, now).then_some(Held::Storm)
+    }
+
+    /// Whether a fencing of that node would exceed the limit.
+    fn is_storm(&self, state: &FencingState, node: NodeId, now: Time) -> bool {
         let storm = self.begun.iter().filter(|(_, at)| now.since(*at) < STORM_WINDOW).count();
-        if storm + self.beginning(state, node) >= self.storm_limit() { Some(Held::Storm) } else { None }
+        storm + self.beginning(state, node) >= self.storm_limit()
     }
 
     /// Starts for other nodes that are proposed and not applied yet.
@@ -427,7 +504,7 @@ impl Fencing {
     /// resources waits longer.
     pub(super) fn delay(&self, node: NodeId, cause: &Cause) -> Duration {
         let safety = &self.settings.safety;
-        if cause.concerns_members() {
+        if cause.concerns_members() || self.found_off.contains(&node) {
             return Duration::ZERO;
         }
         match self.group.two_node {

@@ -2,6 +2,7 @@
 
 pub(super) mod harness;
 mod operators;
+mod orders;
 mod property;
 mod table;
 
@@ -130,22 +131,6 @@ fn a_node_that_comes_back_within_the_delay_is_not_fenced() {
     group.pass(Duration::from_secs(60));
     assert!(group.calls().is_empty());
     assert!(group.phase(3).is_none());
-}
-
-#[test]
-fn a_node_that_returns_during_its_fencing_is_fenced_again_if_it_is_lost_again() {
-    let mut group = Group::new(3, &settings(&[Level::Proxmox]));
-    group.lose(3);
-    group.pass(Duration::from_secs(10));
-    group.come_back(3);
-    group.answer(3, Ok(Power::Unknown));
-    assert!(group.phase(3).is_none() && !group.harmless(3));
-    group.lose(3);
-    assert!(!group.harmless(3));
-    assert!(matches!(group.phase(3), Some(Phase::Suspected { held: Some(Held::TooSoon) })));
-    group.pass(Duration::from_secs(61));
-    group.pass(Duration::from_secs(10));
-    assert_eq!(group.calls(), [(1, 3, PowerCall::Off)]);
 }
 
 #[test]

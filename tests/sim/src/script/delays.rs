@@ -32,6 +32,8 @@ pub enum Delay {
     Exit(NodeId),
     /// The node's watchdog resets it.
     Reset(NodeId),
+    /// A late fencing device cuts the node's power.
+    PowerOff(NodeId),
     /// The node notices that it has lost the quorum device.
     DeviceTimeout(NodeId),
 }
@@ -44,6 +46,7 @@ impl Delay {
             Scheduled::HandedOver(..) => Self::Handovers,
             Scheduled::Done(.., Work::Reload { .. }) => Self::Reloads,
             Scheduled::WatchdogReset(node, _) => Self::Reset(*node),
+            Scheduled::PowerOff(node) => Self::PowerOff(*node),
             Scheduled::Boot(node) => Self::Boot(*node),
             Scheduled::DaemonStart(node) => Self::Daemon(*node),
             Scheduled::CorosyncStart(node) => Self::Corosync(*node),

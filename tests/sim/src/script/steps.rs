@@ -122,6 +122,12 @@ impl Run {
         }
     }
 
+    /// A late fencing device has accepted to power the node off, and has yet to do it.
+    #[must_use]
+    pub fn is_ordered_off(&self, node: NodeId) -> bool {
+        self.world.power_offs.contains_key(&node)
+    }
+
     /// The node boots.
     pub fn power_on(&mut self, node: NodeId) {
         self.allow(Delay::Boot(node));

@@ -42,3 +42,52 @@ fn a_node_starts_nothing_while_the_others_rely_on_a_watchdog_that_it_has_lost() 
             s.until(|s| s.holds(1, "app"));
         });
 }
+
+const LATE: Fencing = Fencing { delay_ms: None, min_delay_ms: 60_000, ..Fencing::with(Drivers::Late) };
+
+/// Node 1 is cut off until the device has accepted to power it off. The script decides when the device acts.
+fn return_after_the_order(s: &mut Run) {
+    s.delay(Delay::Boot(1));
+    s.delay(Delay::PowerOff(1));
+    s.isolate(&[1]);
+    s.until(|s| s.is_ordered_off(1));
+    s.heal();
+    s.until(|s| s.core(2, |core| core.is_established() && core.daemons().contains(&1)));
+}
+
+/// The limit allows no second fencing: the first one has to go on.
+#[test]
+fn a_node_that_returns_takes_nothing_while_its_power_off_is_under_way() {
+    Script::nodes(3).leased().vip_on(1).app_on(1).fencing(Fencing { limit: 1, ..LATE }).run(|s| {
+        return_after_the_order(s);
+        s.within(secs(2), |s| {
+            s.shows(2, |it| it.vips[0].waits_for.iter().any(|it| it.code == WaitCause::Fencing))
+        });
+        s.allow(Delay::PowerOff(1));
+        s.until(|s| !s.is_ordered_off(1));
+        s.within(secs(8), |s| s.holds(2, "vip") && s.holds(2, "app"));
+    });
+}
+
+#[test]
+fn nothing_moves_to_a_node_whose_power_off_is_under_way() {
+    Script::nodes(3).leased().vip_on(2).app_on(2).fencing(LATE).run(|s| {
+        return_after_the_order(s);
+        s.move_to(1, "vip");
+        s.move_to(1, "app");
+        s.throughout(secs(3), |s| s.holds(2, "vip") && s.holds(2, "app"));
+        s.within(secs(12), |s| s.holds(1, "vip"));
+        s.until(|s| s.holds(1, "app"));
+        s.power_off(&[1]);
+    });
+}
+
+#[test]
+fn a_node_that_goes_off_after_its_order_has_timed_out_is_replaced_despite_the_minimum_delay() {
+    Script::nodes(3).leased().vip_on(1).fencing(LATE).run(|s| {
+        return_after_the_order(s);
+        s.within(secs(14), |s| s.holds(1, "vip"));
+        s.allow(Delay::PowerOff(1));
+        s.within(secs(8), |s| s.holds(2, "vip"));
+    });
+}

@@ -46,6 +46,19 @@ fn nothing_is_taken_too_early_when_fencing_waits_only_for_nodes_that_may_return(
     summary.no_overlap().includes(|runs| runs.fenced > 0);
 }
 
+/// The device accepts an order at once and acts seconds later, when the node may be a member again.
+#[test]
+fn a_node_takes_nothing_before_a_late_device_has_acted() {
+    let scenario = Scenario {
+        services: (0, 2),
+        fencing: Some(Fencing { min_delay_ms: 15_000, ..Fencing::with(Drivers::Late) }),
+        ..Scenario::strict((3, 5), LOSSES)
+    };
+    let test = "a_node_takes_nothing_before_a_late_device_has_acted";
+    let summary = sfha_sim::check_at_least(40, test, 690_000, 400, &scenario);
+    summary.no_overlap().includes(|runs| runs.fenced > 0);
+}
+
 /// However the network flaps, no more fencings start automatically than allowed, and the status reports what delays the
 /// others.
 #[test]

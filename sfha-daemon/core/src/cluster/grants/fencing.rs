@@ -65,6 +65,17 @@ pub(crate) fn settings(state: &ClusterState) -> FencingSettings {
     settings
 }
 
+/// Whether a device may be about to power that node off. Placement ignores this, since older releases have to place
+/// resources alike.
+pub(crate) fn awaits_power_off(state: &ClusterState, node: NodeId) -> bool {
+    let record = state.fencing.records.get(&node).filter(|_| state.stonith.gates());
+    record.is_some_and(|record| match record.phase {
+        // A fencing that is meant for a member is repeated for as long as it fails, so that wait would have no end.
+        Phase::Failed { .. } => !record.cause.concerns_members(),
+        _ => record.phase.is_under_way(),
+    })
+}
+
 impl ClusterFencing {
     pub(crate) fn new(me: NodeId, state: &ClusterState) -> Self {
         let mut coordinator = Fencing::new(me, settings(state));

@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 use super::Local;
 use crate::cluster::dirty::{Dirty, Names};
 use crate::cluster::grants::GrantContext;
+use crate::cluster::grants::fencing::awaits_power_off;
 use crate::cluster::outbox::Outbox;
 use crate::time::Time;
 
@@ -18,6 +19,8 @@ pub(crate) struct Circumstances {
     leaving: bool,
     operational: bool,
     acquires: bool,
+    /// The number of nodes that a device may be about to power off.
+    power_offs: usize,
     maintenance: bool,
     revision: u64,
 }
@@ -38,6 +41,13 @@ impl Local {
             leaving: cx.membership.leaving.is_announced(),
             operational: cx.membership.is_operational(),
             acquires: cx.grants.may_acquire(cx),
+            power_offs: cx
+                .state
+                .fencing
+                .records
+                .keys()
+                .filter(|node| awaits_power_off(cx.state, **node))
+                .count(),
             maintenance: cx.state.maintenance,
             revision: cx.state.revision,
         };

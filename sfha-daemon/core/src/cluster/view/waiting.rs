@@ -67,6 +67,7 @@ impl View<'_> {
             }
             Blocked::StillRuns(node) | Blocked::OpenNode(node) => on(WaitCause::NodeMayStillRunIt, node),
             Blocked::LostNode(until) => (wait_for(WaitCause::NodeMayStillRunIt, None).0, Some(until)),
+            Blocked::PowerOff => on(WaitCause::Fencing, holder),
             Blocked::Probe(node) => on(WaitCause::Probe, node),
             Blocked::Standing | Blocked::NotEntitled | Blocked::Proof | Blocked::Lease => {
                 on(WaitCause::Agreement, holder)

@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 use super::{Hold, Phase, Resource, resource_to_start};
 use crate::action::Action;
 use crate::cluster::grants::GrantContext;
+use crate::cluster::grants::fencing::awaits_power_off;
 use crate::cluster::local::Local;
 use crate::cluster::local::findings::stray_node;
 use crate::cluster::local::order::doubted_vip;
@@ -18,6 +19,8 @@ use crate::time::Time;
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Blocked<'a> {
     Maintenance,
+    /// A fencing device may be about to power the node off.
+    PowerOff,
     /// That resource has to be active first.
     Dependency(&'a str),
     /// That member has yet to stop the service.
@@ -66,6 +69,7 @@ impl Local {
         let is_here = node == cx.me && !self.held.contains(name);
         (is_service && cx.state.is_maintained(name))
             .then_some(Blocked::Maintenance)
+            .or_else(|| awaits_power_off(cx.state, node).then_some(Blocked::PowerOff))
             .or_else(|| self.awaited_dependency(cx, name).map(Blocked::Dependency))
             .or_else(|| is_service.then(|| self.blocked_by_members(cx, name, node))?)
             .or_else(|| is_here.then(|| self.blocked_here(cx, name, is_service))?)
