@@ -3603,6 +3603,7 @@ driver-problem = { $problem ->
         [no-loop-devices] this host has no loop devices, as in LXC; use a virtual or physical machine
         [bad-folder] a folder is a mount point, contains one, or has a symbolic link in its path; use a plain subfolder
         [disk-full] the disk is too small; free some space or choose a smaller size
+        [expired] this snapshot has expired; choose another one from sfha volume list
         [volume-full] the volume is full; enlarge it with sfha volume grow
         [no-project] Docker does not answer, lacks an image, or cannot read the project
         [upgrading] its package is being upgraded; if this lasts, finish the upgrade

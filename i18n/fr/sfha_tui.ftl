@@ -3618,6 +3618,7 @@ driver-problem = { $problem ->
         [no-loop-devices] cet hôte n’a pas de périphériques loop, comme sous LXC ; prenez une machine virtuelle ou physique
         [bad-folder] un dossier est un point de montage, en contient un, ou passe par un lien symbolique ; prenez un sous-dossier ordinaire
         [disk-full] le disque est trop petit ; libérez de la place ou choisissez une taille moindre
+        [expired] cet instantané a expiré ; choisissez-en un autre dans sfha volume list
         [volume-full] le volume est plein ; agrandissez-le avec sfha volume grow
         [no-project] Docker ne répond pas, ne peut pas lire le projet, ou il manque une image
         [upgrading] mise à jour du paquet en cours ; si cela dure, terminez-la

@@ -149,6 +149,8 @@ codes! {
         VolumeFull = "volume-full",
         /// Compose or Docker cannot tell what is to be imported.
         NoProject = "no-project",
+        /// The snapshot has been deleted since it was listed.
+        Expired = "expired",
     }
 }
 

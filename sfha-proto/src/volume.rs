@@ -73,7 +73,7 @@ pub struct GrowParams {
 pub struct SnapshotParams {
     pub name: String,
     pub snapshot: String,
-    /// Only check that the snapshot is there.
+    /// Only check that the snapshot is there. For a restore, it then stays for half an hour.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub dry_run: bool,
 }

@@ -27,6 +27,8 @@ mod server;
 mod spool;
 mod state;
 mod store;
+#[cfg(test)]
+mod tests;
 mod upkeep;
 
 pub use protocol::{Destination, Order, RELAY, Request, Settings, Survey, Unfit, socket};

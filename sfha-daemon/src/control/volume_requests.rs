@@ -176,7 +176,9 @@ pub async fn restore(runtime: &Runtime, params: SnapshotParams) -> Result<(), Fa
     };
     if params.dry_run {
         return match Vec::from_iter(service.copies.iter().filter(has_it).map(|it| &it.node)) {
-            nodes if nodes.contains(&&state.node_name(primary)) => Ok(()),
+            nodes if nodes.contains(&&state.node_name(primary)) => {
+                choose(runtime, primary, &service, &params.snapshot).await
+            }
             nodes => Err(invalid(
                 "snapshot",
                 &params.snapshot,
@@ -188,6 +190,21 @@ pub async fn restore(runtime: &Runtime, params: SnapshotParams) -> Result<(), Fa
         return Err(invalid("name", &params.name, "volume-in-use"));
     }
     change(runtime, primary, &params.name, Request::Restore { snapshot: params.snapshot }).await
+}
+
+async fn choose(
+    runtime: &Runtime,
+    primary: NodeId,
+    service: &ServiceStatus,
+    snapshot: &str,
+) -> Result<(), Failure> {
+    match ask_if_known(runtime, primary, &service.name, Request::Choose { snapshot: snapshot.to_owned() })
+        .await?
+    {
+        Some(Answer::Failed(problem)) => Err(failed(runtime, primary, &problem)),
+        None if !service.stopped => Err(invalid("name", &service.name, "volume-in-use")),
+        _ => Ok(()),
+    }
 }
 
 pub async fn forget(runtime: &Runtime, params: SnapshotParams) -> Result<(), Failure> {
@@ -259,13 +276,25 @@ async fn ask<T: DeserializeOwned>(
     name: &str,
     request: Request,
 ) -> Result<T, Failure> {
+    ask_if_known(runtime, node, name, request)
+        .await?
+        .ok_or_else(|| failed(runtime, node, &DriverProblem::Killed))
+}
+
+/// `None` if the unit hangs up, as an older one does at a request that it does not know.
+async fn ask_if_known<T: DeserializeOwned>(
+    runtime: &Runtime,
+    node: NodeId,
+    name: &str,
+    request: Request,
+) -> Result<Option<T>, Failure> {
     let state = runtime.core.state();
     let opened = match node == runtime.node.me {
         true => connect_here(name).await,
         false => stream::open(&state, runtime.key(), node, Purpose::Volume(name.to_owned())).await,
     };
     let stream = opened.map_err(|failure| failure.with("node", state.node_name(node)))?;
-    volume::ask(stream, &request, |_| {}).await.map_err(|problem| failed(runtime, node, &problem))
+    Ok(volume::ask(stream, &request, |_| {}).await.ok())
 }
 
 fn failed(runtime: &Runtime, node: NodeId, problem: &DriverProblem) -> Failure {

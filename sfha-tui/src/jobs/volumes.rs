@@ -26,7 +26,7 @@ pub async fn plan_restore(session: &Session, params: &SnapshotParams) -> Result<
 
 /// A service that an operator has stopped stays so.
 pub async fn restore(session: &Session, params: &SnapshotParams) -> Result<Vec<Sentence>, Problem> {
-    // Old snapshots expire, also while the operator reads the question.
+    // The daemon only keeps the snapshot for a while, and the question may have been open for longer.
     plan_restore(session, params).await?;
     let (service, snapshot) = (NameParams { name: params.name.clone() }, params.snapshot.clone());
     let name = service.name.as_str();

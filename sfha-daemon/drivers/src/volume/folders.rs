@@ -28,7 +28,11 @@ fn mounts() -> Vec<Mount> {
         let point = fields.get(4)?.replace("\\040", " ").replace("\\134", "\\").into();
         Some(Mount { device: fields[2].to_owned(), point, source: source.to_owned() })
     };
-    system::read("/proc/self/mountinfo".as_ref()).unwrap_or_default().lines().filter_map(read).collect()
+    system::read("/proc/thread-self/mountinfo".as_ref())
+        .unwrap_or_default()
+        .lines()
+        .filter_map(read)
+        .collect()
 }
 
 pub fn mount_on(path: &Path) -> Option<Mount> {

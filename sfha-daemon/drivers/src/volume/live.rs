@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::fs;
 use std::os::unix::fs::MetadataExt as _;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::time::Instant;
 
@@ -11,7 +11,7 @@ use anyhow::{Context as _, Result, ensure};
 use jiff::Timestamp;
 use nix::mount::{MntFlags, umount2};
 use nix::unistd::User;
-use sfha_proto::replication::DriverProblem::{DiskFull, Incomplete};
+use sfha_proto::replication::DriverProblem::{DiskFull, Expired, Incomplete};
 
 use super::btrfs::{self, Access};
 use super::state::{Live, Snapshot, State};
@@ -162,15 +162,21 @@ impl Writer<'_> {
         })
     }
 
+    /// Keeps a snapshot for a restore, and returns its path. The stop before the restore could otherwise push it out.
+    pub fn choose(&self, name: &str) -> Result<PathBuf> {
+        let Some(snapshot) = self.state().snapshots.into_iter().find(|it| it.label() == name) else {
+            return self.kept().into_iter().find(|it| it.ends_with(name)).context(Expired);
+        };
+        self.save(|state| state.choose(name, Timestamp::now().as_second()))?;
+        Ok(self.path(&snapshot))
+    }
+
     /// For the copies, this is one more snapshot.
     pub fn restore(&self, name: &str) -> Result<()> {
         ensure!(self.state().live != Live::Open, "the application runs");
+        let source = self.choose(name)?;
         self.seal()?;
         let state = self.state();
-        let chosen = state.snapshots.iter().find(|it| it.label() == name).copied();
-        let source =
-            chosen.map(|it| self.path(&it)).or(self.kept().into_iter().find(|it| it.ends_with(name)));
-        let (source, _hold) = (source.with_context(|| format!("{name} has expired"))?, self.hold(chosen));
         self.keep(&state.newest().context(Incomplete)?)?;
         self.save(|state| state.live = Live::Unused)?;
         self.show()?;

@@ -41,6 +41,10 @@ pub enum Request {
     Digest {
         snapshot: String,
     },
+    /// Keeps this snapshot for a restore.
+    Choose {
+        snapshot: String,
+    },
     /// Keeps the present, and makes the files of this snapshot the newest.
     Restore {
         snapshot: String,

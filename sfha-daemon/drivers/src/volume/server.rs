@@ -72,6 +72,9 @@ impl Server {
             }
             Request::Feed { copy, generation } => return feed::feed(&*store()?, &mut link, copy, generation),
             Request::Digest { snapshot } => return digest::answer(&*store()?, &link, &snapshot),
+            Request::Choose { snapshot } => {
+                store().and_then(|it| it.writer().choose(&snapshot)).map(|_| Answer::Done)
+            }
             Request::Restore { snapshot } => {
                 let mut follower = lock(&self.follower);
                 *follower = None;

@@ -17,6 +17,9 @@ const MAX_ERAS: usize = 16;
 /// A node that was away for longer may need a full copy.
 const PIN_SECONDS: i64 = 7 * 86_400;
 
+/// A snapshot that an operator has chosen outlasts the question and the longest stop of the application.
+const CHOICE_SECONDS: i64 = 1800;
+
 /// Of each of the last three such periods with a change, the last snapshot stays.
 const PERIODS: [i64; 4] = [60, 900, 3600, 86_400];
 
@@ -112,6 +115,9 @@ pub struct State {
     pub verified_at: Option<i64>,
     /// The label of a snapshot on which nothing can be built. It takes a full copy.
     pub damaged: Option<String>,
+    /// The labels of the snapshots that an operator wants to restore, and until when no retention deletes them.
+    #[serde(default)]
+    pub chosen: BTreeMap<String, i64>,
 }
 
 /// How many snapshots stay.
@@ -149,12 +155,21 @@ impl State {
                 self.snapshots.windows(2).filter(|pair| pair[0].time / period != pair[1].time / period);
             chosen.extend(ends.rev().take(3).map(|pair| &pair[0]));
         }
-        self.snapshots.iter().filter(|it| chosen.contains(it)).copied().collect()
+        self.snapshots.iter().filter(|it| chosen.contains(it) || self.is_chosen(it)).copied().collect()
+    }
+
+    pub fn choose(&mut self, label: &str, now: i64) {
+        self.chosen.insert(label.to_owned(), now + CHOICE_SECONDS);
+    }
+
+    fn is_chosen(&self, snapshot: &Snapshot) -> bool {
+        self.chosen.contains_key(&snapshot.label())
     }
 
     pub fn prune(&mut self, retention: Retention, in_use: &[Snapshot]) {
         let count = if let Retention::Last(count) = retention { count } else { 3 };
         let mut needed: BTreeSet<u64> = self.snapshots.iter().rev().take(count).map(|it| it.number).collect();
+        needed.extend(self.snapshots.iter().filter(|it| self.is_chosen(it)).map(|it| it.number));
         if retention == Retention::Usual {
             let limit = self.newest().map_or(0, |it| it.time - PIN_SECONDS);
             let recent = self.snapshots.iter().filter(|it| it.time > limit).map(|it| it.number);

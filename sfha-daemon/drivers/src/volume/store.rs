@@ -213,6 +213,7 @@ impl Writer<'_> {
         if state.newest() != before.newest() {
             self.memory().changed = Instant::now();
         }
+        state.chosen.retain(|_, until| *until > jiff::Timestamp::now().as_second());
         state.prune(self.retention()?, &self.in_use());
         let text = serde_json::to_vec(&state)?;
         reserve::lend(self.top(), || system::write(&self.top().join("state.json"), &text, 0o600))?;

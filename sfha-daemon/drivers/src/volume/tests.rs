@@ -1,0 +1,67 @@
+//! One volume on a loop device, without a cluster. Each test has its own `/srv`, `/run` and `/var/lib`.
+
+use std::collections::BTreeMap;
+use std::process::Command;
+
+use nix::sched::{CloneFlags, unshare};
+use sfha_core::config::volume::Size;
+
+use super::image::Image;
+use super::protocol::Settings;
+use super::store::Store;
+use crate::system::output;
+
+fn sh(script: &str) -> String {
+    output(Command::new("sh").args(["-ec", script]), "").unwrap_or_else(|error| panic!("{script}: {error}"))
+}
+
+fn settings(folders: &[&str]) -> Settings {
+    let mut settings = Settings::default();
+    (settings.volume.folders, settings.volume.size) =
+        (folders.iter().map(ToString::to_string).collect(), Size(128 << 20));
+    settings
+}
+
+/// An empty volume for a folder that has one file.
+fn new_volume(folder: &str) -> Store {
+    unshare(CloneFlags::CLONE_NEWNS).unwrap();
+    sh(
+        "mount --make-rprivate /; for it in /srv /run /var/lib; do mount -t tmpfs -o size=1G,mode=755 none $it; done",
+    );
+    sh(&format!("mkdir -p {folder}; echo first >{folder}/file"));
+    Image::of("app").create(settings(&[]).volume.size.0).unwrap();
+    open(&[folder])
+}
+
+/// As after a restart of the unit.
+fn open(folders: &[&str]) -> Store {
+    Store::open("app", settings(folders)).unwrap()
+}
+
+fn start(store: Store) -> Store {
+    store.writer().import(&BTreeMap::new()).unwrap();
+    store.writer().lead(1).unwrap();
+    store
+}
+
+/// Returns the label of the snapshot.
+fn stop(store: &Store) -> String {
+    store.memory().active_since = Some(std::time::Instant::now());
+    store.writer().seal().unwrap();
+    store.state().newest().unwrap().label()
+}
+
+#[test]
+#[ignore = "needs root"]
+fn a_chosen_snapshot_outlasts_any_number_of_stops() {
+    let store = start(new_volume("/srv/a"));
+    let wanted = stop(&store);
+    store.writer().choose(&wanted).unwrap();
+    for _ in 0..4 {
+        let store = start(open(&["/srv/a"]));
+        sh("rm -f /srv/a/file");
+        stop(&store);
+    }
+    open(&["/srv/a"]).writer().restore(&wanted).unwrap();
+    assert_eq!(sh("cat /srv/a/file"), "first");
+}
