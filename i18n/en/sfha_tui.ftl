@@ -3568,6 +3568,7 @@ copy-warning = { $name } on { $nodes }: { $code ->
         [archive-fails] archiving is stuck at { $names }, and the disk will fill up. Check archive_command.
         [volume-filling] the volume is over { $names }% full. Enlarge it: sfha volume grow { $name } SIZE
         [volume-fails] { $names }.
+        [open-parents] every user can reach the files below { $names }. Give these folders the owner and mode that they have on the primary.
         [subvolumes] the subvolumes in { $names } are not replicated. Replace them by plain folders.
         [other-owners] the service could not use its files there. Give these users the primary's UID: { $names }
         [differs] snapshot { $names } does not match the primary's. A full copy replaces it.

@@ -3583,6 +3583,7 @@ copy-warning = { $name } sur { $nodes } : { $code ->
         [archive-fails] l’archivage est bloqué sur { $names }, et le disque va se remplir. Vérifiez archive_command.
         [volume-filling] le volume est plein à plus de { $names } %. Agrandissez-le : sfha volume grow { $name } TAILLE
         [volume-fails] { $names }.
+        [open-parents] tous les utilisateurs peuvent accéder aux fichiers situés sous { $names }. Donnez à ces dossiers le propriétaire et les droits qu’ils ont sur le primaire.
         [subvolumes] les sous-volumes de { $names } ne sont pas répliqués. Remplacez-les par des dossiers ordinaires.
         [other-owners] le service n’y aurait pas accès à ses fichiers. Donnez à ces utilisateurs l’UID du primaire : { $names }
         [differs] l’instantané { $names } ne correspond pas à celui du primaire. Une copie complète le remplace.

@@ -195,6 +195,8 @@ codes! {
         Differs = "differs",
         /// Its upkeep fails with this problem.
         VolumeFails = "volume-fails",
+        /// These folders above replicated ones keep other users out on the primary, but not on this node.
+        OpenParents = "open-parents",
     }
 }
 

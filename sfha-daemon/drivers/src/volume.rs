@@ -13,12 +13,14 @@
 
 mod btrfs;
 mod digest;
+mod direct;
 mod feed;
 mod folders;
 mod follower;
 mod image;
 mod link;
 mod live;
+mod parents;
 mod protocol;
 mod receive;
 mod report;

@@ -17,6 +17,7 @@ use sfha_proto::replication::DriverProblem::NotConnected;
 
 use super::btrfs;
 use super::link::{Link, MAX_BYTES};
+use super::parents::Parents;
 use super::reserve::Space;
 use super::spool::Begun;
 use super::state::{Lineage, Live, Snapshot, pins};
@@ -37,6 +38,9 @@ pub struct Want {
     pub is_damaged: bool,
     /// The name of a snapshot of which it has the beginning.
     pub begun: Option<String>,
+    /// Those that the primary has not named. After a failover under 0.4.0, only a copy may know their rights.
+    #[serde(default)]
+    pub parents: Parents,
 }
 
 #[derive(Debug, Serialize, Deserialize)]
@@ -75,6 +79,8 @@ fn send_all(store: &Store, link: &mut Link, copy: IpAddr, mut want: Want) -> Res
         let writer = store.writer();
         let state = writer.state();
         ensure!(state.live != Live::Unused, NotConnected);
+        want.parents.retain(|path, _| !state.lineage.parents.contains_key(path));
+        writer.note_parents(want.parents)?;
         let (snapshot, parent) =
             (state.next_for(&want.has, want.begun.as_deref()), state.shared_with(&want.has));
         let parent = parent.filter(|_| !want.is_damaged);

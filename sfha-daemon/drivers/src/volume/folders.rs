@@ -11,6 +11,8 @@ use nix::mount::{MntFlags, MsFlags, mount, umount2};
 use sfha_proto::replication::DriverProblem;
 use walkdir::WalkDir;
 
+use super::direct::Direct;
+use super::parents::{self, Parents};
 use crate::system::{self, output, output_within};
 
 const DOCKER_TIMEOUT: Duration = Duration::from_secs(60);
@@ -40,21 +42,20 @@ pub fn mount_on(path: &Path) -> Option<Mount> {
     mounts().into_iter().rfind(|it| it.point == path)
 }
 
+pub fn leads_to_mount(path: &Path) -> bool {
+    mounts().iter().any(|it| it.point.starts_with(path))
+}
+
 /// Where a subvolume has a folder.
 pub fn inside(subvolume: &Path, folder: &str) -> PathBuf {
     subvolume.join(folder.trim_start_matches('/'))
-}
-
-/// Whether a path leads through a symbolic link after its part `base`.
-fn has_link(base: &Path, path: &Path) -> bool {
-    path.ancestors().take_while(|it| *it != base).any(Path::is_symlink)
 }
 
 /// A folder must be movable, and be all that its name stands for. `top` is where its volume is mounted.
 pub fn check(top: &Path, folder: &str) -> Result<()> {
     let own = mount_on(top).map(|it| it.device);
     let is_foreign = |it: &Mount| it.point.starts_with(folder) && Some(&it.device) != own.as_ref();
-    if has_link("/".as_ref(), folder.as_ref()) || mounts().iter().any(is_foreign) {
+    if Path::new(folder).ancestors().any(Path::is_symlink) || mounts().iter().any(is_foreign) {
         return Err(anyhow!("{folder}").context(DriverProblem::BadFolder));
     }
     Ok(())
@@ -81,20 +82,20 @@ pub fn is_attached(subvolume: &Path, folder: &str) -> bool {
 }
 
 /// Mounts a folder from a subvolume, unless that lacks it.
-pub fn attach(top: &Path, subvolume: &Path, folder: &str) -> Result<()> {
+pub fn attach(top: &Path, subvolume: &Path, folder: &str, parents: &Parents) -> Result<()> {
     let (source, path) = (inside(subvolume, folder), Path::new(folder));
-
-    if has_link(subvolume, &source) {
-        return Err(anyhow!("{}", source.display()).context(DriverProblem::BadFolder));
-    } else if !source.exists() || is_attached(subvolume, folder) {
+    if !source.exists() || is_attached(subvolume, folder) {
         return Ok(());
     }
+    let source = Direct::open(&source)?;
     vacate(top, folder)?;
     if !path.exists() {
-        fs::create_dir_all(path.parent().unwrap_or(path))?;
-        if source.is_dir() { fs::create_dir(path) } else { File::create(path).map(drop) }?;
+        parents::create(path, parents)?;
+        let new = Direct::entry(path)?;
+        if source.is_dir() { fs::create_dir(&*new) } else { File::create_new(&*new).map(drop) }?;
     }
-    mount(Some(&source), path, None::<&str>, MsFlags::MS_BIND, None::<&str>).context(folder.to_owned())
+    mount(Some(&*source), &*Direct::open(path)?, None::<&str>, MsFlags::MS_BIND, None::<&str>)
+        .context(folder.to_owned())
 }
 
 /// Leaves nothing at that path but an empty folder or file. What the host had there is moved aside.
@@ -102,13 +103,14 @@ pub fn vacate(top: &Path, folder: &str) -> Result<()> {
     let path = Path::new(folder);
     check(top, folder)?;
     while mount_on(path).is_some() {
-        umount2(path, MntFlags::MNT_DETACH).context(folder.to_owned())?;
+        umount2(&*Direct::entry(path)?, MntFlags::MNT_DETACH | MntFlags::UMOUNT_NOFOLLOW)
+            .context(folder.to_owned())?;
     }
     match fs::metadata(path) {
         Err(_) => create_docker_volume(path),
         Ok(found) if found.is_file() && found.len() == 0 => Ok(()),
         Ok(found) if found.is_dir() && fs::read_dir(path)?.next().is_none() => Ok(()),
-        Ok(_) => system::move_aside(path),
+        Ok(_) => system::move_aside(&Direct::entry(path)?),
     }
 }
 

@@ -49,7 +49,10 @@ impl Source {
 
 fn ask(store: &Store, link: &mut Link) -> Result<Offer> {
     let state = store.state();
+    let mut parents = store.known_parents();
+    parents.retain(|path, _| !state.lineage.parents.contains_key(path));
     link.send(&Want {
+        parents,
         has: state.snapshots,
         is_damaged: state.damaged.is_some(),
         begun: spool::begun(store),

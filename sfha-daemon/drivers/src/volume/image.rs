@@ -1,7 +1,7 @@
 //! The file that holds a volume, and what the host needs for it.
 
 use std::fs::{self, DirBuilder, File};
-use std::os::unix::fs::{DirBuilderExt as _, MetadataExt as _, OpenOptionsExt as _};
+use std::os::unix::fs::{DirBuilderExt as _, MetadataExt as _, OpenOptionsExt as _, PermissionsExt as _};
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
@@ -11,6 +11,7 @@ use sfha_core::config::volume::HOME;
 use sfha_proto::replication::DriverProblem::{DiskFull, NoBtrfs, NoBtrfsProgs, NoLoopDevices, OldKernel};
 
 use super::folders::mount_on;
+use super::reserve;
 use crate::system::{self, output};
 
 /// Older ones fail to send a snapshot that has an open, deleted file.
@@ -48,7 +49,8 @@ pub struct Image {
 
 impl Image {
     pub fn of(name: &str) -> Self {
-        let top = Path::new(HOME).join(name);
+        // An operator may have made it a link to another disk.
+        let top = fs::canonicalize(HOME).unwrap_or_else(|_| HOME.into()).join(name);
         Self { file: top.with_added_extension("img"), top }
     }
 
@@ -83,6 +85,12 @@ impl Image {
                 Command::new("mount").args(["-t", "btrfs", "-o", OPTIONS]).args([&self.file, &self.top]),
                 "",
             )?;
+        }
+        // Below it, the files lack the protection of their usual parents.
+        if fs::metadata(&self.top)?.mode() & 0o077 != 0 {
+            reserve::lend(&self.top, || {
+                Ok(fs::set_permissions(&self.top, fs::Permissions::from_mode(0o700))?)
+            })?;
         }
         Ok(())
     }

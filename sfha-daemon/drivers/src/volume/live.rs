@@ -14,6 +14,7 @@ use nix::unistd::User;
 use sfha_proto::replication::DriverProblem::{DiskFull, Expired, Incomplete};
 
 use super::btrfs::{self, Access};
+use super::parents::Parents;
 use super::state::{Live, Snapshot, State};
 use super::store::Writer;
 use super::{folders, image, reserve, spool};
@@ -67,6 +68,7 @@ impl Writer<'_> {
         self.take(next, |state| {
             (state.live, state.led, state.resumed_from) = (Live::Open, generation, resumed_from);
             (state.lineage.owners, state.damaged) = (owners, None);
+            state.lineage.parents.extend(self.known_parents());
         })?;
         reserve::fill(self.top())?;
         self.show()
@@ -88,6 +90,16 @@ impl Writer<'_> {
         };
         let settings = self.settings();
         settings.volume.folders.iter().filter(|_| !settings.is_project).filter_map(owner).collect()
+    }
+
+    /// On the primary. The copies learn of a change with the next snapshot.
+    pub fn note_parents(&self, parents: Parents) -> Result<()> {
+        let noted = self.state().lineage.parents;
+        if parents.iter().any(|(path, rights)| noted.get(path) != Some(rights)) {
+            self.save(|state| state.lineage.parents.extend(parents))?;
+            self.memory().is_owed = true;
+        }
+        Ok(())
     }
 
     /// Takes a snapshot if the application has written anything.

@@ -82,6 +82,7 @@ fn warnings(store: &Store, state: &State, space: &Space) -> Vec<CopyWarning> {
             (space.percent() >= WARNING_PERCENT).then(|| (space.percent() / 10 * 10).min(90).to_string()),
         ),
         (Code::VolumeFails, trouble.map(String::from)),
+        (Code::OpenParents, Some(store.open_parents().join(", ")).filter(|it| !it.is_empty())),
         (Code::Differs, state.damaged.clone()),
         (Code::Subvolumes, btrfs::has_subvolumes(&store.live()).then(|| store.live().display().to_string())),
         (Code::OtherOwners, (!owners.is_empty()).then(|| owners.join(", "))),

@@ -6,6 +6,8 @@ use std::net::IpAddr;
 use jiff::Timestamp;
 use serde::{Deserialize, Serialize};
 
+use super::parents::Parents;
+
 pub const FORMAT: u32 = 1;
 
 /// Every so many snapshots is a mark. No copy skips the newest one, so that any two copies have one in common.
@@ -76,6 +78,9 @@ pub struct Lineage {
     pub pins: BTreeMap<IpAddr, BTreeSet<u64>>,
     /// The users who own the folders on the primary.
     pub owners: BTreeMap<String, u32>,
+    /// The folders above the replicated ones, as the primary has them.
+    #[serde(default)]
+    pub parents: Parents,
 }
 
 impl Lineage {

@@ -65,3 +65,48 @@ fn a_chosen_snapshot_outlasts_any_number_of_stops() {
     open(&["/srv/a"]).writer().restore(&wanted).unwrap();
     assert_eq!(sh("cat /srv/a/file"), "first");
 }
+
+#[test]
+#[ignore = "needs root"]
+fn no_user_reaches_files_that_their_parent_has_hidden() {
+    let store = new_volume("/srv/alice/app");
+    sh("chmod 755 /var/lib/sfha-volumes; chown 33:33 /srv/alice; chmod 750 /srv/alice");
+    let store = start(store);
+    sh("! setpriv --reuid=65534 cat /var/lib/sfha-volumes/app/live/srv/alice/app/file");
+
+    let on_another_node = |script: &str| {
+        sh(&format!("umount -R /srv; mount -t tmpfs none /srv; {script}"));
+        store.writer().show().unwrap();
+    };
+    let rights = || sh("stat -c '%u %a' /srv/alice");
+    on_another_node("");
+    assert_eq!(rights(), "33 750");
+    // As 0.4.0 has left it.
+    on_another_node("mkdir -m 755 /srv/alice");
+    store.correct_parents().unwrap();
+    assert_eq!(rights(), "33 750");
+    on_another_node("mkdir -m 755 /srv/alice /srv/alice/own");
+    store.correct_parents().unwrap();
+    assert_eq!((rights().as_str(), store.open_parents()), ("0 755", vec!["/srv/alice".into()]));
+}
+
+#[test]
+#[ignore = "needs root"]
+fn a_link_that_comes_and_goes_never_redirects_a_mount() {
+    use rustix::fs::{CWD, RenameFlags, renameat_with};
+    let store = start(new_volume("/srv/git/a/data"));
+    sh("mkdir -p /srv/other/data; ln -s /srv/other /srv/git/link");
+    std::thread::scope(|scope| {
+        let mounts = scope.spawn(|| {
+            for _ in 0..3000 {
+                // Both fail while the link is in place.
+                let _ = nix::mount::umount("/srv/git/a/data");
+                let _ = store.writer().show();
+                assert!(!std::fs::exists("/srv/other/data/file").unwrap());
+            }
+        });
+        while !mounts.is_finished() {
+            renameat_with(CWD, "/srv/git/a", CWD, "/srv/git/link", RenameFlags::EXCHANGE).unwrap();
+        }
+    });
+}

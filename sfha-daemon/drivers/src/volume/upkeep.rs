@@ -67,7 +67,11 @@ impl Writer<'_> {
             self.save(|_| {})?;
             btrfs::clean(self.top())?;
         }
-        if state.live == Live::Open { reserve::fill(self.top()) } else { Ok(()) }
+        if state.live == Live::Open {
+            reserve::fill(self.top())?;
+            self.note_parents(self.known_parents())?;
+        }
+        self.correct_parents()
     }
 
     /// What decides whether this node is ready: which folders there are, and the files of a project.
