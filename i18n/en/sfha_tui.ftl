@@ -3605,6 +3605,10 @@ driver-problem = { $problem ->
         [bad-folder] a folder is a mount point, contains one, or has a symbolic link in its path; use a plain subfolder
         [disk-full] the disk is too small; free some space or choose a smaller size
         [expired] this snapshot has expired; choose another one from sfha volume list
+        [new-folder] the service stops while a new folder is copied into its volume
+        [lacks-folder] waiting for the new folder { $names }, without which the service does not start there
+        [no-folder] the files of { $names } are not on this node; put them back, or create the folder if it is meant to be empty
+        [no-image] /var/lib/sfha-volumes/{ $names }.img is missing; mount its disk, or if it is lost for good, delete /var/lib/sfha/volumes/{ $names }.json to get a new copy
         [volume-full] the volume is full; enlarge it with sfha volume grow
         [no-project] Docker does not answer, lacks an image, or cannot read the project
         [upgrading] its package is being upgraded; if this lasts, finish the upgrade

@@ -3620,6 +3620,10 @@ driver-problem = { $problem ->
         [bad-folder] un dossier est un point de montage, en contient un, ou passe par un lien symbolique ; prenez un sous-dossier ordinaire
         [disk-full] le disque est trop petit ; libérez de la place ou choisissez une taille moindre
         [expired] cet instantané a expiré ; choisissez-en un autre dans sfha volume list
+        [new-folder] le service s’arrête le temps de copier un nouveau dossier dans son volume
+        [lacks-folder] attend le nouveau dossier { $names }, sans lequel le service n’y démarre pas
+        [no-folder] les fichiers de { $names } ne sont pas sur ce nœud ; remettez-les en place, ou créez le dossier s’il doit être vide
+        [no-image] /var/lib/sfha-volumes/{ $names }.img est introuvable ; montez son disque ou, s’il est définitivement perdu, supprimez /var/lib/sfha/volumes/{ $names }.json pour obtenir une nouvelle copie
         [volume-full] le volume est plein ; agrandissez-le avec sfha volume grow
         [no-project] Docker ne répond pas, ne peut pas lire le projet, ou il manque une image
         [upgrading] mise à jour du paquet en cours ; si cela dure, terminez-la

@@ -151,6 +151,31 @@ codes! {
         NoProject = "no-project",
         /// The snapshot has been deleted since it was listed.
         Expired = "expired",
+        /// The primary has to stop, to copy a new folder into its volume.
+        NewFolder = "new-folder",
+        /// This copy has not received a new folder yet. A colon and the folder follow.
+        LacksFolder = "lacks-folder",
+        /// A folder that is to be imported does not exist. A colon and the folder follow.
+        NoFolder = "no-folder",
+        /// The image of a volume that this node has had is gone. A colon and the volume's name follow.
+        NoImage = "no-image",
+    }
+}
+
+impl DriverProblem {
+    /// The problem together with what it is about: `CODE: NAMES`.
+    #[must_use]
+    pub fn about(&self, names: &str) -> Self {
+        Self::Other(format!("{self}: {names}"))
+    }
+
+    /// The reverse of [`Self::about`].
+    #[must_use]
+    pub fn parts(&self) -> (Self, &str) {
+        match self.as_str().split_once(": ").map(|(code, names)| (code.into(), names)) {
+            Some((Self::Other(_), _)) | None => (self.clone(), ""),
+            Some(parts) => parts,
+        }
     }
 }
 

@@ -18,6 +18,8 @@ mod feed;
 mod folders;
 mod follower;
 mod image;
+mod import;
+mod inventory;
 mod link;
 mod live;
 mod parents;

@@ -18,7 +18,7 @@ use crate::io::systemd::Systemd;
 
 const QUERY_TIMEOUT: Duration = Duration::from_secs(10);
 
-/// A promotion imports the folders that were added since the last one.
+/// A promotion waits until the disk has stored what the copy was receiving.
 const LEAD_TIMEOUT: Duration = Duration::from_secs(600);
 
 const START_TIMEOUT: Duration = Duration::from_secs(20);
@@ -97,15 +97,16 @@ impl<'a> Volume<'a> {
 
     pub async fn step(&self, step: Step, context: &Context, progress: impl Fn(u8)) -> Answer {
         let Context { generation, replace, is_idle, .. } = *context;
+        let is_primary = Some(context.address.is_some() && context.address == context.primary_address);
         let (order, limit) = match (step, context.address.zip(context.primary_address)) {
             (Step::Stop, _) => return self.end().await,
             (Step::Start, Some((me, source))) if me == source && generation == 0 => {
                 match self.origins().await {
-                    Some(origins) => (Order::Start { import: Some(origins) }, Duration::MAX),
+                    Some(origins) => (Order::Start { import: Some(origins), is_primary }, Duration::MAX),
                     None => return Answer::Failed(DriverProblem::NoProject),
                 }
             }
-            (Step::Start, _) => (Order::Start { import: None }, Duration::MAX),
+            (Step::Start, _) => (Order::Start { import: None, is_primary }, Duration::MAX),
             (Step::Position, _) => (Order::Position { is_idle }, QUERY_TIMEOUT),
             // Not `Lead`, which could arrive after the stop.
             (Step::Lead, _) => (Order::Confirm, QUERY_TIMEOUT),

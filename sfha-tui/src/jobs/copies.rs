@@ -148,6 +148,7 @@ pub fn loss(service: &ServiceStatus, node: &str, now: Timestamp) -> Option<Strin
         is_behind
             || !(service.is_in_sync(node) || copy.replay_late || copy.behind)
             || copy.state == CopyState::Foreign
+            || copies::problem_code(copy) == Some(DriverProblem::LacksFolder)
     };
     let copy = service.copies.iter().find(|copy| copy.node == node).filter(is_stale)?;
     let since = if copy.state == CopyState::Foreign {

@@ -71,7 +71,10 @@ pub fn copy_beside(from: &Path, to: &Path) -> Result<PathBuf> {
     let new = system::beside(to, "new");
     if new.is_dir() { system::remove_folder(&new) } else { system::remove(&new) }?;
     fs::create_dir_all(new.parent().unwrap_or(to))?;
-    output(Command::new("cp").args(["--archive", "--no-target-directory"]).arg(from).arg(&new), "")?;
+    output(
+        Command::new("cp").args(["--archive", "--reflink=auto", "--no-target-directory"]).arg(from).arg(&new),
+        "",
+    )?;
     system::sync_disk(&new)?;
     Ok(new)
 }

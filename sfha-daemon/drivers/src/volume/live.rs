@@ -4,7 +4,6 @@ use std::collections::BTreeMap;
 use std::fs;
 use std::os::unix::fs::MetadataExt as _;
 use std::path::{Path, PathBuf};
-use std::process::Command;
 use std::time::Instant;
 
 use anyhow::{Context as _, Result, ensure};
@@ -18,50 +17,35 @@ use super::parents::Parents;
 use super::state::{Live, Snapshot, State};
 use super::store::Writer;
 use super::{folders, image, reserve, spool};
-use crate::system::{self, output};
+use crate::system;
 
 impl Writer<'_> {
-    /// Makes the first snapshot from the folders of this node. They are only moved aside once it is on disk.
-    pub fn import(&self, origins: &BTreeMap<String, String>) -> Result<()> {
-        if self.state().newest().is_some() {
-            return Ok(());
-        }
-        self.discard_unused_live()?;
-        output(Command::new("btrfs").args(["subvolume", "sync"]).arg(self.top()), "")?;
-        output(Command::new("btrfs").args(["subvolume", "create"]).arg(self.live()), "")?;
-        self.import_missing(origins)?;
-        let data_id = format!("{:016x}", getrandom::u64()?);
-        self.save(|state| state.lineage.data_id = data_id)?;
-        self.close(u32::MAX)
-    }
-
-    fn import_missing(&self, origins: &BTreeMap<String, String>) -> Result<()> {
+    /// Gives `live` the folders that it lacks and another subvolume has. They share their blocks.
+    pub fn complete_from(&self, subvolume: &Path) -> Result<()> {
         for folder in &self.settings().volume.folders {
-            let (from, to) =
-                (Path::new(origins.get(folder).unwrap_or(folder)), folders::inside(&self.live(), folder));
-            if to.exists() {
-                continue;
-            }
-            folders::check(self.top(), folder)?;
-            match from.try_exists()? {
-                true => system::rename(&folders::copy_beside(from, &to)?, &to)?,
-                false => fs::create_dir_all(&to)?,
+            let (from, to) = (folders::inside(subvolume, folder), folders::inside(&self.live(), folder));
+            if from.try_exists()? && !to.try_exists()? {
+                system::rename(&folders::copy_beside(&from, &to)?, &to)?;
             }
         }
         Ok(())
     }
 
+    /// Makes `live` writable, with the newest files.
+    pub fn open_live(&self) -> Result<()> {
+        let state = self.state();
+        if state.live == Live::Unused {
+            return self.begin_from(&self.path(&state.newest().context(Incomplete)?));
+        }
+        self.save(|state| state.live = Live::Open)?;
+        Ok(btrfs::set_access(&self.live(), Access::Writable)?)
+    }
+
     pub fn lead(&self, generation: u64) -> Result<()> {
         let state = self.state();
         let newest = state.newest().context(Incomplete)?;
-        match state.live {
-            Live::Unused => self.begin_from(&self.path(&newest))?,
-            Live::Open | Live::Editable | Live::Sealed => {
-                self.save(|state| state.live = Live::Open)?;
-                btrfs::set_access(&self.live(), Access::Writable)?;
-            }
-        }
-        self.import_missing(&BTreeMap::new())?;
+        self.check_complete()?;
+        self.open_live()?;
         let (owners, resumed_from) =
             (self.owners(), (state.live == Live::Unused && newest.ran.is_none()).then_some(newest.time));
         let next = Snapshot { generation: generation.max(newest.generation + 1), ..self.next() };
@@ -143,7 +127,7 @@ impl Writer<'_> {
         self.close(since.map_or(0, |it| it.elapsed().as_secs() as u32 + 1))
     }
 
-    fn close(&self, ran: u32) -> Result<()> {
+    pub fn close(&self, ran: u32) -> Result<()> {
         system::sync_disk(self.top())?;
         btrfs::set_access(&self.live(), Access::ReadOnly)?;
         self.take(Snapshot { ran: Some(ran), ..self.next() }, |state| {
@@ -188,12 +172,12 @@ impl Writer<'_> {
         ensure!(self.state().live != Live::Open, "the application runs");
         let source = self.choose(name)?;
         self.seal()?;
-        let state = self.state();
-        self.keep(&state.newest().context(Incomplete)?)?;
+        let newest = self.state().newest().context(Incomplete)?;
+        self.keep(&newest)?;
         self.save(|state| state.live = Live::Unused)?;
         self.show()?;
         self.begin_from(&source)?;
-        self.import_missing(&BTreeMap::new())?;
+        self.complete_from(&self.path(&newest))?;
         self.close(0)?;
         self.allow_edits()
     }
@@ -227,6 +211,7 @@ impl Writer<'_> {
         system::sync_disk(self.top())?;
         umount2(self.top(), MntFlags::MNT_DETACH)?;
         fs::remove_dir(self.top())?;
+        super::inventory::forget(&self.name)?;
         if is_empty { system::remove(&self.image.file) } else { system::move_aside(&self.image.file) }
     }
 }

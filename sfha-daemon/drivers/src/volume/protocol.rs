@@ -67,6 +67,8 @@ pub enum Order {
     /// Creates the volume if there is none. The first primary imports its folders, some from other places.
     Start {
         import: Option<BTreeMap<String, String>>,
+        /// The record names this node, so it imports the folders that were added since. A daemon of 0.4.0 does not tell.
+        is_primary: Option<bool>,
     },
     Position {
         is_idle: bool,

@@ -45,6 +45,10 @@ pub fn position(store: &Store) -> Result<Position> {
         (memory.state.clone(), memory.is_owed && memory.state.live == Live::Open)
     };
     let (newest, space) = (state.newest().context(DriverProblem::Incomplete)?, Space::of(store.top())?);
+    // Without a position, a copy is not promoted.
+    if state.live != Live::Open {
+        store.check_complete()?;
+    }
     let volume = VolumeStatus {
         size_bytes: space.size,
         free_bytes: space.free,

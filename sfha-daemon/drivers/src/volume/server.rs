@@ -11,7 +11,9 @@ use std::{process, thread};
 use anyhow::{Context as _, Result, anyhow, ensure};
 use nix::sys::stat::{Mode, umask};
 use sfha_core::driver::Answer;
-use sfha_proto::replication::DriverProblem::{Incomplete, NotConnected, NotRunning, OtherData};
+use sfha_proto::replication::DriverProblem::{
+    Incomplete, LacksFolder, NewFolder, NotConnected, NotRunning, OtherData,
+};
 
 use super::follower::{self, Follower, Source};
 use super::image::{self, Image};
@@ -21,7 +23,7 @@ use super::report::{position, problem};
 use super::reserve::Space;
 use super::state::Live;
 use super::store::{Store, lock};
-use super::{btrfs, digest, feed, folders, upkeep};
+use super::{btrfs, digest, feed, folders, inventory, upkeep};
 use crate::system;
 
 const PROGRESS_INTERVAL: Duration = Duration::from_millis(100);
@@ -49,7 +51,7 @@ pub fn serve(name: &str) -> Result<()> {
 }
 
 fn log(error: &anyhow::Error) {
-    if ![Incomplete, NotConnected, NotRunning].contains(&problem(error)) {
+    if ![Incomplete, LacksFolder, NotConnected, NotRunning].contains(&problem(error).parts().0) {
         eprintln!("{error:#}");
     }
 }
@@ -101,7 +103,9 @@ impl Server {
 
     fn survey(&self, paths: &[String]) -> Result<Survey, Unfit> {
         let image = Image::of(&self.name);
-        image::check_host().map_err(|error| Unfit { problem: problem(&error), path: None })?;
+        image::check_host()
+            .and_then(|()| inventory::check_all())
+            .map_err(|error| Unfit { problem: problem(&error), path: None })?;
         let measure = |path: &String| {
             folders::check(&image.top, path)
                 .map_err(|error| Unfit { problem: problem(&error), path: Some(path.clone()) })?;
@@ -118,7 +122,10 @@ impl Server {
     fn open(&self, order: &Order, settings: Settings) -> Result<Option<Arc<Store>>> {
         let (mut open, image) = (lock(&self.store), Image::of(&self.name));
         if let Some(store) = &*open {
-            store.memory().settings = settings;
+            if store.settings() != settings {
+                inventory::note(&self.name, &settings);
+                store.memory().settings = settings;
+            }
             return Ok(open.clone());
         }
         if matches!(order, Order::Rebuild { replace: true, .. })
@@ -126,12 +133,18 @@ impl Server {
             && image.mount().is_err()
         {
             image::check_host()?;
+            inventory::forget(&self.name)?;
             system::move_aside(&image.file)?;
         }
         match order {
             _ if image.is_mounted() || image.file.try_exists()? => {}
-            Order::Start { .. } | Order::Rebuild { .. } => image.create(settings.volume.size.0)?,
-            _ => return Ok(None),
+            Order::Rebuild { replace: true, .. } => image.create(settings.volume.size.0)?,
+            Order::Start { .. } | Order::Rebuild { .. } => {
+                inventory::check(&self.name).and_then(|()| inventory::check_all())?;
+                image.create(settings.volume.size.0)?;
+            }
+            Order::Seal { .. } => return Ok(None),
+            _ => return inventory::check(&self.name).map(|()| None),
         }
         let store = Arc::clone(open.insert(Arc::new(Store::open(&self.name, settings)?)));
         thread::spawn(move || upkeep::run(&store));
@@ -168,15 +181,15 @@ impl Server {
                 }
                 return position(&store).map(Answer::At);
             }
-            Order::Confirm => {
-                let are_attached =
-                    store.settings().volume.folders.iter().all(|it| folders::is_attached(&store.live(), it));
-                ensure!(is_open && are_attached, OtherData);
-                store.memory().active_since.get_or_insert_with(Instant::now);
-            }
-            Order::Start { import } => {
-                import.map_or(Ok(()), |origins| import_with_progress(&store, &origins, &progress))?;
+            Order::Confirm => return confirm(&store),
+            Order::Start { import, is_primary } => {
                 store.writer().seal()?;
+                let state = store.state();
+                let may_add = state.newest().is_some() && is_primary.unwrap_or(state.live != Live::Unused);
+                if import.is_some() || may_add {
+                    let _role = unfollowed();
+                    import_with_progress(&store, &import.unwrap_or_default(), &progress)?;
+                }
                 store.writer().show()?;
             }
             Order::Lead { generation } => {
@@ -210,17 +223,38 @@ impl Server {
     }
 }
 
+fn confirm(store: &Store) -> Result<Answer> {
+    let new = store.lacking_folders();
+    let is_in_place = |it: &String| new.contains(it) || folders::is_attached(&store.live(), it);
+    ensure!(
+        store.state().live == Live::Open && store.settings().volume.folders.iter().all(is_in_place),
+        OtherData
+    );
+    store.memory().active_since.get_or_insert_with(Instant::now);
+    if new.is_empty() {
+        return Ok(Answer::Done);
+    }
+    // The application is not stopped for an import that cannot succeed.
+    let checked = store.writer().check_importable(&new);
+    Ok(checked.map_or_else(|error| Answer::Warning(problem(&error)), |()| Answer::Failed(NewFolder)))
+}
+
 fn import_with_progress(
     store: &Store,
     origins: &BTreeMap<String, String>,
     progress: &dyn Fn(u8),
 ) -> Result<()> {
-    let folders = store.settings().volume.folders;
+    let (folders, before) = (store.lacking_folders(), Space::of(store.top())?.used());
+    if folders.is_empty() {
+        return Ok(());
+    }
     let total: u64 = folders.iter().map(|it| folders::bytes(origins.get(it).unwrap_or(it).as_ref())).sum();
     thread::scope(|scope| {
         let import = scope.spawn(|| store.writer().import(origins));
         while !import.is_finished() {
-            progress((100 * Space::of(store.top())?.used() / total.max(1)).min(99) as u8);
+            progress(
+                (100 * Space::of(store.top())?.used().saturating_sub(before) / total.max(1)).min(99) as u8
+            );
             thread::sleep(PROGRESS_INTERVAL);
         }
         import.join().map_err(|_| anyhow!(Incomplete))?

@@ -8,15 +8,15 @@ use std::path::{Path, PathBuf};
 use std::sync::{Condvar, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
-use anyhow::{Context as _, Result, ensure};
+use anyhow::{Context as _, Result, anyhow, ensure};
 use sfha_proto::replication::DriverProblem;
 
 use super::btrfs::{self, Access};
-use super::folders;
 use super::image::Image;
 use super::protocol::Settings;
 use super::reserve::{self, Space};
 use super::state::{FORMAT, Live, Retention, Snapshot, State};
+use super::{folders, inventory};
 use crate::system;
 
 /// From this use on, a volume only keeps the snapshots that its replication needs.
@@ -110,6 +110,7 @@ impl Store {
         let state: State =
             serde_json::from_slice(&system::read_bytes(&file)?).context(file.display().to_string())?;
         ensure!(state.format == FORMAT, "{}: format {}", file.display(), state.format);
+        inventory::note(name, &settings);
         let (era, now) = (getrandom::u32()?, Instant::now());
         let (fed, shown, trouble, unreadable, in_use) = Default::default();
         let memory = Memory {
@@ -145,6 +146,28 @@ impl Store {
 
     pub fn path(&self, snapshot: &Snapshot) -> PathBuf {
         self.top().join("snapshots").join(snapshot.name())
+    }
+
+    /// The subvolume that has the newest files.
+    pub fn current(&self) -> Option<PathBuf> {
+        let state = &self.memory().state;
+        state.newest().map(|newest| if state.live == Live::Unused { self.path(&newest) } else { self.live() })
+    }
+
+    pub fn has_folder(&self, folder: &str) -> bool {
+        let Some(current) = self.current() else { return false };
+        // A newer snapshot may have replaced that one meanwhile.
+        folders::inside(&current, folder).exists()
+            || (self.current() != Some(current) && self.has_folder(folder))
+    }
+
+    pub fn lacking_folders(&self) -> Vec<String> {
+        self.settings().volume.folders.into_iter().filter(|it| !self.has_folder(it)).collect()
+    }
+
+    /// No application starts on a copy that lacks one of its folders.
+    pub fn check_complete(&self) -> Result<()> {
+        self.lacking_folders().first().map_or(Ok(()), |it| Err(anyhow!(DriverProblem::LacksFolder.about(it))))
     }
 
     /// The oldest first.

@@ -8,6 +8,7 @@ use sfha_core::config::volume::Size;
 
 use super::image::Image;
 use super::protocol::Settings;
+use super::report::{position, problem};
 use super::store::Store;
 use crate::system::output;
 
@@ -109,4 +110,23 @@ fn a_link_that_comes_and_goes_never_redirects_a_mount() {
             renameat_with(CWD, "/srv/git/a", CWD, "/srv/git/link", RenameFlags::EXCHANGE).unwrap();
         }
     });
+}
+
+fn refusal<T: std::fmt::Debug>(outcome: anyhow::Result<T>) -> String {
+    problem(&outcome.unwrap_err()).into()
+}
+
+#[test]
+#[ignore = "needs root"]
+fn a_new_folder_only_counts_once_it_is_imported_and_outlasts_a_restore() {
+    let before = stop(&start(new_volume("/srv/a")));
+    let store = open(&["/srv/a", "/srv/b"]);
+    assert_eq!(refusal(store.writer().import(&BTreeMap::new())), "no-folder: /srv/b");
+    sh("mkdir /srv/b; echo new >/srv/b/file");
+    assert_eq!(refusal(position(&store)), "lacks-folder: /srv/b");
+    assert_eq!(refusal(store.writer().lead(2)), "lacks-folder: /srv/b");
+    let store = start(store);
+    stop(&store);
+    store.writer().restore(&before).unwrap();
+    assert_eq!(sh("cd /var/lib/sfha-volumes/app/live/srv; cat a/file b/file"), "first\nnew");
 }

@@ -23,7 +23,13 @@ pub fn keeps_up(service: &ServiceStatus, copy: &CopyStatus) -> bool {
 
 /// What is not one of sfha's codes is shown as it is.
 pub fn problem(problem: &DriverProblem) -> String {
-    t!("driver-problem", problem = visible(problem.as_str()))
+    let (code, names) = problem.parts();
+    t!("driver-problem", problem = visible(code.as_str()), names = visible(names))
+}
+
+/// The problem of a copy, without what it is about.
+pub fn problem_code(copy: &CopyStatus) -> Option<DriverProblem> {
+    copy.problem.as_ref().map(|it| it.parts().0)
 }
 
 pub fn state(service: &ServiceStatus, copy: &CopyStatus, now: Timestamp) -> (Tone, String) {
@@ -34,6 +40,9 @@ pub fn state(service: &ServiceStatus, copy: &CopyStatus, now: Timestamp) -> (Ton
         && copy.percent.is_none()
     {
         return (Tone::Warn, t!("copy-first"));
+    }
+    if let Some(why) = copy.problem.as_ref().filter(|it| it.parts().0 == DriverProblem::LacksFolder) {
+        return (Tone::Warn, problem(why));
     }
     let mut parts = vec![t!("copy-state", state = copy.state.as_str())];
     parts.extend(copy.percent.map(|percent| format::share(f64::from(percent) / 100.0)));
@@ -180,7 +189,7 @@ fn remedy(service: &ServiceStatus, copy: &CopyStatus) -> Option<String> {
     let has_failed = copy.state == CopyState::Failed
         && service.holder.is_some()
         && !matches!(copy.problem, Some(DriverProblem::Upgrading | DriverProblem::LocalOnly))
-        && (service.folders.is_empty() || matches!(copy.problem, Some(DriverProblem::Other(_))));
+        && (service.folders.is_empty() || matches!(problem_code(copy), Some(DriverProblem::Other(_))));
     match copy.state {
         CopyState::Foreign => Some(t!("copy-replace", name = name, node = node)),
         _ => has_failed.then(|| t!("copy-damaged", name = name, node = node)),

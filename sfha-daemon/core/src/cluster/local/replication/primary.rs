@@ -232,6 +232,8 @@ impl Local {
                 (database.copy.report.problem, primary.failing_since) = (Some(problem), Some(now));
                 return;
             }
+            // The copy imports the folder at its next start. A failure could take the service from the only node that has it.
+            Answer::Failed(DriverProblem::NewFolder) => return self.held.restart_on_request(cx, out, name),
             // The driver has been patient already.
             Answer::Failed(problem) if must_move => {
                 (problem, database.service.start_timeout_ms.saturating_sub(default_start_timeout_ms()))

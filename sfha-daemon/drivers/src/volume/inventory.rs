@@ -1,0 +1,43 @@
+//! The volumes that this node has, noted on its system disk. Without that note, a disk that is not mounted would look like
+//! one that has no volumes yet.
+
+use std::path::PathBuf;
+
+use anyhow::{Result, ensure};
+use sfha_proto::replication::DriverProblem::NoImage;
+
+use super::image::Image;
+use super::protocol::Settings;
+use crate::system;
+
+const FOLDER: &str = "/var/lib/sfha/volumes";
+
+fn file(name: &str) -> PathBuf {
+    format!("{FOLDER}/{name}.json").into()
+}
+
+pub fn names() -> Vec<String> {
+    system::names_in(FOLDER).iter().filter_map(|it| Some(it.strip_suffix(".json")?.to_owned())).collect()
+}
+
+/// A full system disk does not stop a volume.
+pub fn note(name: &str, settings: &Settings) {
+    if let Err(error) = system::write(&file(name), serde_json::to_vec(settings).unwrap_or_default(), 0o600) {
+        eprintln!("{error:#}");
+    }
+}
+
+pub fn forget(name: &str) -> Result<()> {
+    system::remove(&file(name))
+}
+
+/// Fails if this node has had the volume, and its image is gone.
+pub fn check(name: &str) -> Result<()> {
+    ensure!(Image::of(name).file.try_exists()? || !file(name).try_exists()?, NoImage.about(name));
+    Ok(())
+}
+
+/// While any image is missing, a new one would probably be created on the wrong disk.
+pub fn check_all() -> Result<()> {
+    names().iter().try_for_each(|name| check(name))
+}
