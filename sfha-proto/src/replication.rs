@@ -159,6 +159,8 @@ codes! {
         NoFolder = "no-folder",
         /// The image of a volume that this node has had is gone. A colon and the volume's name follow.
         NoImage = "no-image",
+        /// Other programs keep files open for writing in a folder that is to be replaced. A colon and their names follow.
+        FolderInUse = "folder-in-use",
     }
 }
 

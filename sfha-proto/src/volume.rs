@@ -59,6 +59,19 @@ pub struct VolumePlan {
     pub max_lag_ms: u64,
     /// All that get a copy.
     pub nodes: Vec<String>,
+    #[serde(default)]
+    pub users: Vec<FolderUsers>,
+}
+
+/// What uses a folder on one node, besides the service that is to replicate it.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct FolderUsers {
+    pub node: String,
+    pub folder: String,
+    /// Docker's containers. sfha stops them while it replaces the folder, and starts them again.
+    pub containers: Vec<String>,
+    /// Other processes. They see the old files, read-only, until they open the folder again.
+    pub programs: Vec<String>,
 }
 
 /// Parameters of `volume.grow`.

@@ -162,11 +162,20 @@ pub fn print_kept(path: &Path) -> bool {
     !kept.is_empty()
 }
 
+/// Unlike rename(2), it also moves a folder out of the lower layer of an overlay.
+pub fn move_to(from: &Path, to: &Path) -> Result<()> {
+    match fs::rename(from, to) {
+        Err(error) if error.kind() == ErrorKind::CrossesDevices => {
+            output(Command::new("mv").arg("-T").args([from, to]), "").map(drop)
+        }
+        renamed => renamed.with_context(|| format!("cannot rename {}", from.display())),
+    }
+}
+
 pub fn move_aside(path: &Path) -> Result<()> {
     if path.exists() {
         let kept = aside(path);
-        // Unlike rename(2), it also moves a folder out of the lower layer of an overlay.
-        output(Command::new("mv").arg("-T").arg(path).arg(&kept), "")?;
+        move_to(path, &kept)?;
         sync_parent(path)?;
         eprintln!("{} is kept as {}", path.display(), kept.display());
     }

@@ -5,6 +5,7 @@
 //!    live/srv/wiki                   of the last primary; mounted on /srv/wiki, and writable while it leads
 //!    snapshots/TIME-NUMBER-ERA       read-only; complete only if state.json names it
 //!    kept/kept-TIME-NUMBER           what the primary lacks; only an operator deletes it
+//!    import, preview                 folders on their way in, and what their paths show meanwhile
 //!    reserve.N                       room that the application cannot take
 //! ```
 //!
@@ -12,6 +13,7 @@
 //! any time, and the application goes on.
 
 mod btrfs;
+mod containers;
 mod digest;
 mod direct;
 mod feed;
@@ -22,6 +24,8 @@ mod import;
 mod inventory;
 mod link;
 mod live;
+mod open_files;
+mod originals;
 mod parents;
 mod protocol;
 mod receive;
@@ -31,9 +35,11 @@ mod server;
 mod spool;
 mod state;
 mod store;
+mod survey;
 #[cfg(test)]
 mod tests;
+mod tree;
 mod upkeep;
 
-pub use protocol::{Destination, Order, RELAY, Request, Settings, Survey, Unfit, socket};
+pub use protocol::{Content, Destination, Order, RELAY, Request, Settings, Survey, Unfit, socket};
 pub use server::serve;

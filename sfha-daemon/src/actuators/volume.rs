@@ -80,8 +80,11 @@ pub(super) struct Volume<'a> {
 
 impl<'a> Volume<'a> {
     pub fn of(systemd: &'a Systemd, name: &'a str, service: &'a Service) -> Option<Self> {
-        let settings =
-            Settings { volume: service.volume()?.clone(), is_project: Project::of(&service.unit).is_some() };
+        let settings = Settings {
+            volume: service.volume()?.clone(),
+            is_project: Project::of(&service.unit).is_some(),
+            unit: service.unit.clone(),
+        };
         Some(Self { systemd, name, service, settings })
     }
 

@@ -70,6 +70,7 @@ pub async fn plan(
     let nodes: Vec<NodeId> = state.data_nodes(name).collect();
     check_nodes(runtime, name, &nodes, Some((me, &replicas.volume.folders)), replicas.volume.size).await?;
     let plan = VolumePlan {
+        users: Vec::new(),
         folders: replicas.volume.folders.iter().cloned().zip(bytes).collect(),
         size_bytes: replicas.volume.size.0,
         max_lag_ms: replicas.max_lag_ms,
@@ -259,7 +260,8 @@ async fn survey(
     name: &str,
     folders: Vec<String>,
 ) -> Result<Survey, Failure> {
-    let found: Result<Survey, Unfit> = ask(runtime, node, name, Request::Survey { folders }).await?;
+    let found: Result<Survey, Unfit> =
+        ask(runtime, node, name, Request::Survey { folders, unit: None }).await?;
     found.map_err(|Unfit { problem, path }| {
         path.into_iter().fold(failed(runtime, node, &problem), |it, path| it.with("path", path))
     })

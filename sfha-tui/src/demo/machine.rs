@@ -59,6 +59,7 @@ pub fn examine(state: &ClusterState, params: ServiceAddParams) -> ServiceChecked
     };
     let project = params.unit.strip_prefix(compose::PREFIX).map(str::to_owned);
     let plan = VolumePlan {
+        users: Vec::new(),
         folders: project.into_iter().chain(asked.folders).map(|path| (path, FOLDER_BYTES)).collect(),
         size_bytes: asked.size_bytes.unwrap_or(Size::for_data(FOLDER_BYTES).0),
         max_lag_ms: Driver::Volume.default_max_lag_ms(),

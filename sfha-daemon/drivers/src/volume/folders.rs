@@ -1,40 +1,47 @@
 //! The folders of the application on the host, and what is mounted on them.
 
 use std::fs::{self, File};
+use std::io::ErrorKind;
 use std::os::unix::fs::MetadataExt as _;
 use std::path::{Path, PathBuf};
-use std::process::Command;
-use std::time::Duration;
 
 use anyhow::{Context as _, Result, anyhow};
 use nix::mount::{MntFlags, MsFlags, mount, umount2};
+use rustix::fs::{RenameFlags, renameat_with};
 use sfha_proto::replication::DriverProblem;
-use walkdir::WalkDir;
 
 use super::direct::Direct;
-use super::parents::{self, Parents};
-use crate::system::{self, output, output_within};
-
-const DOCKER_TIMEOUT: Duration = Duration::from_secs(60);
+use super::protocol::Content;
+use super::tree;
+use crate::system::{self, output};
 
 pub struct Mount {
-    device: String,
-    point: PathBuf,
+    pub device: String,
+    pub point: PathBuf,
     pub source: String,
+    pub is_writable: bool,
 }
 
-fn mounts() -> Vec<Mount> {
+/// `process` is its folder in `/proc`.
+pub fn mounts_of(process: &Path) -> Vec<Mount> {
     let read = |line: &str| {
         let (fields, source) =
             (Vec::from_iter(line.split(' ')), line.split_once(" - ")?.1.split(' ').nth(1)?);
         let point = fields.get(4)?.replace("\\040", " ").replace("\\134", "\\").into();
-        Some(Mount { device: fields[2].to_owned(), point, source: source.to_owned() })
+        let is_writable = fields.get(5)?.starts_with("rw");
+        Some(Mount { device: fields[2].to_owned(), point, source: source.to_owned(), is_writable })
     };
-    system::read("/proc/thread-self/mountinfo".as_ref())
-        .unwrap_or_default()
-        .lines()
-        .filter_map(read)
-        .collect()
+    system::read(&process.join("mountinfo")).unwrap_or_default().lines().filter_map(read).collect()
+}
+
+fn mounts() -> Vec<Mount> {
+    mounts_of("/proc/thread-self".as_ref())
+}
+
+/// The device that has a path, or would have it without a mount on it.
+pub fn disk_of(path: &Path) -> String {
+    let above = mounts().into_iter().filter(|it| path.starts_with(&it.point) && it.point != path);
+    above.max_by_key(|it| it.point.as_os_str().len()).map(|it| it.device).unwrap_or_default()
 }
 
 pub fn mount_on(path: &Path) -> Option<Mount> {
@@ -61,20 +68,33 @@ pub fn check(top: &Path, folder: &str) -> Result<()> {
     Ok(())
 }
 
-/// What a copy of it takes. Files may come and go meanwhile.
-pub fn bytes(path: &Path) -> u64 {
-    WalkDir::new(path).into_iter().filter_map(|it| it.ok()?.metadata().ok()).map(|it| it.blocks() * 512).sum()
+pub fn content(folder: &str) -> Result<Content> {
+    let path = Path::new(folder);
+    if !path.try_exists()? {
+        return Ok(Content::Absent);
+    }
+    let found = Direct::open(path)?;
+    Ok(if mount_on(path).is_some() {
+        Content::Volume
+    } else if !is_empty(&found)? {
+        Content::Files
+    } else if tree::is_locked(&found) {
+        Content::Volume
+    } else {
+        Content::Empty
+    })
+}
+
+fn is_empty(path: &Path) -> Result<bool> {
+    Ok(if path.is_dir() { fs::read_dir(path)?.next().is_none() } else { path.metadata()?.len() == 0 })
 }
 
 /// Copies a folder or file to a name beside `to`, and returns that name.
 pub fn copy_beside(from: &Path, to: &Path) -> Result<PathBuf> {
     let new = system::beside(to, "new");
-    if new.is_dir() { system::remove_folder(&new) } else { system::remove(&new) }?;
+    tree::remove(&new)?;
     fs::create_dir_all(new.parent().unwrap_or(to))?;
-    output(
-        Command::new("cp").args(["--archive", "--reflink=auto", "--no-target-directory"]).arg(from).arg(&new),
-        "",
-    )?;
+    output(&mut tree::cp(from, &new), "")?;
     system::sync_disk(&new)?;
     Ok(new)
 }
@@ -84,53 +104,73 @@ pub fn is_attached(subvolume: &Path, folder: &str) -> bool {
     identity(&inside(subvolume, folder)).is_some_and(|it| Some(it) == identity(folder.as_ref()))
 }
 
-/// Mounts a folder from a subvolume, unless that lacks it.
-pub fn attach(top: &Path, subvolume: &Path, folder: &str, parents: &Parents) -> Result<()> {
-    let (source, path) = (inside(subvolume, folder), Path::new(folder));
-    if !source.exists() || is_attached(subvolume, folder) {
-        return Ok(());
-    }
-    let source = Direct::open(&source)?;
-    vacate(top, folder)?;
-    if !path.exists() {
-        parents::create(path, parents)?;
-        let new = Direct::entry(path)?;
-        if source.is_dir() { fs::create_dir(&*new) } else { File::create_new(&*new).map(drop) }?;
-    }
-    mount(Some(&*source), &*Direct::open(path)?, None::<&str>, MsFlags::MS_BIND, None::<&str>)
-        .context(folder.to_owned())
-}
-
-/// Leaves nothing at that path but an empty folder or file. What the host had there is moved aside.
-pub fn vacate(top: &Path, folder: &str) -> Result<()> {
-    let path = Path::new(folder);
+/// Unmounts a folder. Returns whether it was mounted.
+pub fn detach(top: &Path, folder: &str) -> Result<bool> {
+    let (path, mut was_mounted) = (Path::new(folder), false);
     check(top, folder)?;
     while mount_on(path).is_some() {
         umount2(&*Direct::entry(path)?, MntFlags::MNT_DETACH | MntFlags::UMOUNT_NOFOLLOW)
             .context(folder.to_owned())?;
+        was_mounted = true;
     }
-    match fs::metadata(path) {
-        Err(_) => create_docker_volume(path),
-        Ok(found) if found.is_file() && found.len() == 0 => Ok(()),
-        Ok(found) if found.is_dir() && fs::read_dir(path)?.next().is_none() => Ok(()),
-        Ok(_) => system::move_aside(&Direct::entry(path)?),
+    Ok(was_mounted)
+}
+
+/// The empty folder or file below a mount. It is locked, so that nothing is written there while the mount is missing.
+pub fn placeholder(folder: &str, is_folder: bool) -> Result<Direct> {
+    let entry = Direct::entry(folder.as_ref())?;
+    match if is_folder { fs::create_dir(&*entry) } else { File::create_new(&*entry).map(drop) } {
+        Err(error) if error.kind() == ErrorKind::AlreadyExists => {}
+        created => created.context(folder.to_owned())?,
+    }
+    let placeholder = Direct::open(folder.as_ref())?;
+    // Some file systems cannot lock.
+    if !tree::is_locked(&placeholder) && tree::set_locked(&placeholder, true).is_ok() {
+        placeholder.file.sync_all()?;
+    }
+    Ok(placeholder)
+}
+
+fn unlock(folder: &str) {
+    // Fails if there is none, or its file system cannot lock.
+    let _ = Direct::open(folder.as_ref()).and_then(|it| tree::set_locked(&it, false));
+}
+
+pub fn mount_over(source: &Path, placeholder: &Direct) -> Result<()> {
+    Ok(mount(Some(&*Direct::open(source)?), &**placeholder, None::<&str>, MsFlags::MS_BIND, None::<&str>)?)
+}
+
+/// Renames a folder to `kept`, and returns the placeholder that has taken its name.
+pub fn move_aside(folder: &str, kept: &Path, is_folder: bool) -> Result<Direct> {
+    unlock(folder);
+    let entry = Direct::entry(folder.as_ref())?;
+    system::move_to(&entry, &Direct::entry(kept)?)?;
+    loop {
+        let placeholder = placeholder(folder, is_folder)?;
+        if !is_folder || is_empty(&placeholder)? {
+            entry.file.sync_all()?;
+            return Ok(placeholder);
+        }
+        // A program has written there before it was locked.
+        unlock(folder);
+        let original = Direct::open(kept)?;
+        for late in fs::read_dir(&*placeholder)? {
+            let name = PathBuf::from(late?.file_name());
+            let rename = |to: &Path| {
+                renameat_with(&placeholder.file, &name, &original.file, to, RenameFlags::NOREPLACE)
+            };
+            rename(&name).or_else(|_| rename(&system::beside(&name, "late")))?;
+        }
     }
 }
 
-/// Otherwise Docker would create it at the takeover, and give the application's folder to root. A Docker that does not
-/// run finds it at its start.
-fn create_docker_volume(path: &Path) -> Result<()> {
-    let volume = path
-        .parent()
-        .filter(|it| path.ends_with("_data") && it.parent().is_some_and(|it| it.ends_with("volumes")));
-    let socket = "/run/docker.sock";
-    if let Some(name) = volume.and_then(Path::file_name)
-        && std::os::unix::net::UnixStream::connect(socket).is_ok()
-    {
-        let mut docker = Command::new("docker");
-        docker.args(["--host", &format!("unix://{socket}"), "volume", "create", "--"]).arg(name);
-        output_within(&mut docker, "", DOCKER_TIMEOUT)
-            .map_err(|error| anyhow!("docker volume create: {error}"))?;
+/// Gives plain files the name of a folder, in place of its mount and its placeholder.
+pub fn put_in_place(top: &Path, files: &Path, folder: &str) -> Result<()> {
+    detach(top, folder)?;
+    unlock(folder);
+    let entry = Direct::entry(folder.as_ref())?;
+    if content(folder)? == Content::Files {
+        system::move_aside(&entry)?;
     }
-    Ok(())
+    system::rename(files, &entry)
 }

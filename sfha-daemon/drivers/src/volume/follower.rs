@@ -133,7 +133,7 @@ pub fn rebuild(store: &Store, source: Source, replace: bool, progress: &dyn Fn(u
 /// The primary has all of it, or it is kept.
 fn drop_old_copy(store: &Store) -> Result<()> {
     let writer = store.writer();
-    store.settings().volume.folders.iter().try_for_each(|it| folders::vacate(store.top(), it))?;
+    store.settings().volume.folders.iter().try_for_each(|it| folders::detach(store.top(), it).map(drop))?;
     store.memory().shown = None;
     writer.save(|state| (state.snapshots, state.live) = (Vec::new(), Live::Unused))?;
     writer.discard_unused_live()?;

@@ -5,34 +5,79 @@ use std::fs;
 use std::path::Path;
 use std::process::Command;
 
-use anyhow::{Result, ensure};
+use anyhow::{Context as _, Result, ensure};
 use sfha_proto::replication::DriverProblem::NoFolder;
 
+use super::protocol::Content;
 use super::store::Writer;
-use super::{btrfs, folders};
+use super::tree::Draft;
+use super::{btrfs, folders, survey};
 use crate::system::{self, output};
+
+const SCRATCH: &str = "import";
+const PREVIEW: &str = "preview";
 
 impl Writer<'_> {
     /// Adds the folders that the volume lacks, all in one snapshot. `origins` names those whose files are elsewhere so far.
     pub fn import(&self, origins: &BTreeMap<String, String>) -> Result<()> {
-        let (new, scratch) = (self.lacking_folders(), self.top().join("import"));
+        self.tidy_import()?;
+        let new = self.lacking_folders();
         if new.is_empty() {
             return Ok(());
         }
         self.check_importable(&new)?;
-        if scratch.exists() {
-            btrfs::delete(&scratch)?;
+        let imported = self.draft(&new, origins).and_then(|drafts| self.finish(&drafts));
+        imported.and(self.tidy_import())
+    }
+
+    /// Copies the folders while other programs can still write to them.
+    pub fn draft(&self, new: &[String], origins: &BTreeMap<String, String>) -> Result<Vec<(String, Draft)>> {
+        let (scratch, mut drafts) = (self.top().join(SCRATCH), Vec::new());
+        for folder in new {
+            survey::other_users(folder, &self.settings().unit)?;
+        }
+        if self.state().newest().is_none() {
+            // The room of an earlier attempt has to be free again.
+            self.discard_unused_live()?;
+            output(Command::new("btrfs").args(["subvolume", "sync"]).arg(self.top()), "")?;
         }
         output(Command::new("btrfs").args(["subvolume", "create"]).arg(&scratch), "")?;
-        for folder in &new {
-            let (from, to) =
-                (Path::new(origins.get(folder).unwrap_or(folder)), folders::inside(&scratch, folder));
-            match from.try_exists()? {
-                true => system::rename(&folders::copy_beside(from, &to)?, &to)?,
-                false => fs::create_dir_all(&to)?,
+        for folder in new {
+            let to = folders::inside(&scratch, folder);
+            match origins.get(folder) {
+                Some(origin) => {
+                    drop(Draft::copy(&fs::canonicalize(origin).context(NoFolder.about(origin))?, &to)?)
+                }
+                None if fs::exists(folder)? => {
+                    drafts.push((folder.clone(), Draft::copy(folder.as_ref(), &to)?))
+                }
+                None => fs::create_dir_all(&to)?,
             }
         }
+        Ok(drafts)
+    }
+
+    /// Copies what they have written meanwhile. From now on, the folders show the drafts, read-only.
+    pub fn finish(&self, drafts: &[(String, Draft)]) -> Result<()> {
+        let [scratch, preview] = [SCRATCH, PREVIEW].map(|name| self.top().join(name));
+        btrfs::snapshot(&scratch, &preview, btrfs::Access::ReadOnly)?;
+        for (folder, draft) in drafts {
+            let original = self.replace(folder, &folders::inside(&preview, folder))?;
+            draft.finish(&original.kept, !original.handles.is_empty())?;
+        }
         self.adopt(&scratch)
+    }
+
+    /// Undoes an import that has failed or was interrupted, and removes what any import leaves behind.
+    pub fn tidy_import(&self) -> Result<()> {
+        self.put_back_originals()?;
+        for subvolume in [SCRATCH, PREVIEW].map(|name| self.top().join(name)).iter().filter(|it| it.exists())
+        {
+            self.show()?;
+            btrfs::delete(subvolume)?;
+            btrfs::clean(self.top())?;
+        }
+        Ok(())
     }
 
     /// An absent folder is not an empty one, unless Docker would have created it at the project's first start.
@@ -40,7 +85,12 @@ impl Writer<'_> {
         let may_be_absent = self.settings().is_project && self.state().newest().is_none();
         for folder in new {
             folders::check(self.top(), folder)?;
-            ensure!(may_be_absent || Path::new(folder).try_exists()?, NoFolder.about(folder));
+            let is_here = match folders::content(folder)? {
+                Content::Absent => may_be_absent,
+                Content::Volume => false,
+                Content::Empty | Content::Files => true,
+            };
+            ensure!(is_here, NoFolder.about(folder));
         }
         Ok(())
     }
@@ -50,10 +100,8 @@ impl Writer<'_> {
         if self.state().newest().is_some() {
             self.open_live()?;
             self.complete_from(scratch)?;
-            btrfs::delete(scratch)?;
             return self.close(0);
         }
-        self.discard_unused_live()?;
         system::rename(scratch, &self.live())?;
         let data_id = format!("{:016x}", getrandom::u64()?);
         self.save(|state| state.lineage.data_id = data_id)?;

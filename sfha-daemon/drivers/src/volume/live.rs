@@ -193,7 +193,7 @@ impl Writer<'_> {
         } else {
             self.live()
         };
-        let (mut copies, total) = (Vec::new(), folders::bytes(&subvolume));
+        let (mut copies, total) = (Vec::new(), super::tree::bytes(&subvolume));
         let has_room =
             |folder: &String| Path::new(folder).parent().is_some_and(|it| image::room(it) >= total);
         ensure!(self.settings().volume.folders.iter().all(has_room), DiskFull);
@@ -204,8 +204,7 @@ impl Writer<'_> {
             }
         }
         for (copy, folder) in copies {
-            folders::vacate(self.top(), &folder)?;
-            system::rename(&copy, folder.as_ref())?;
+            folders::put_in_place(self.top(), &copy, &folder)?;
         }
         let is_empty = newest.is_none() && self.kept().is_empty();
         system::sync_disk(self.top())?;

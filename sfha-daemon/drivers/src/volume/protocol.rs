@@ -7,6 +7,7 @@ use std::path::PathBuf;
 use serde::{Deserialize, Serialize};
 use sfha_core::config::volume::Volume;
 use sfha_proto::replication::DriverProblem;
+use sfha_proto::volume::FolderUsers;
 
 /// The daemon's socket. After a [`Destination`], it leads to the unit of that node.
 pub const RELAY: &str = "/run/sfha/volumes.sock";
@@ -31,6 +32,8 @@ pub enum Request {
     /// Changes nothing. The reply is a [`Survey`], or [`Unfit`].
     Survey {
         folders: Vec<String>,
+        /// Of the service. Its processes are not among the other users of a folder.
+        unit: Option<String>,
     },
     /// A copy wants the snapshots of the primary of that generation.
     Feed {
@@ -101,15 +104,34 @@ pub struct Settings {
     pub volume: Volume,
     /// The first folder is that of a Compose project, and the owners of files are no users of the host.
     pub is_project: bool,
+    /// Of the service. A daemon of 0.4.0 leaves it out.
+    #[serde(default)]
+    pub unit: String,
 }
 
-#[derive(Debug, Serialize, Deserialize)]
+/// What a node has at the path of a folder.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum Content {
+    Absent,
+    Empty,
+    Files,
+    /// The mount of a volume, or its placeholder.
+    Volume,
+}
+
+#[derive(Debug, Default, Serialize, Deserialize)]
+#[serde(default)]
 pub struct Survey {
     /// Of each folder.
     pub bytes: Vec<u64>,
     /// The folders that do not exist.
-    #[serde(default)]
     pub absent: Vec<String>,
+    /// Of each folder. A node with 0.4.0 tells none.
+    pub contents: Vec<Content>,
+    pub users: Vec<FolderUsers>,
+    /// The node has a volume of that name.
+    pub has_image: bool,
     /// The largest volume that fits.
     pub room: u64,
 }

@@ -18,12 +18,12 @@ use sfha_proto::replication::DriverProblem::{
 use super::follower::{self, Follower, Source};
 use super::image::{self, Image};
 use super::link::Link;
-use super::protocol::{Order, Request, Settings, Survey, Unfit, socket};
+use super::protocol::{Order, Request, Settings, socket};
 use super::report::{position, problem};
 use super::reserve::Space;
 use super::state::Live;
 use super::store::{Store, lock};
-use super::{btrfs, digest, feed, folders, inventory, upkeep};
+use super::{btrfs, digest, feed, folders, inventory, survey, tree, upkeep};
 use crate::system;
 
 const PROGRESS_INTERVAL: Duration = Duration::from_millis(100);
@@ -68,8 +68,8 @@ impl Server {
         let store = || lock(&self.store).clone().context(NotRunning);
         let outcome = match link.receive()? {
             Request::Order(order, settings) => self.carry_out(order, settings, &link),
-            Request::Survey { folders } => {
-                let survey = self.survey(&folders);
+            Request::Survey { folders, unit } => {
+                let survey = survey::survey(&self.name, &folders, unit.as_deref());
                 return if store().is_ok() { link.send(&survey) } else { self.end(&link, &survey) };
             }
             Request::Feed { copy, generation } => return feed::feed(&*store()?, &mut link, copy, generation),
@@ -101,23 +101,6 @@ impl Server {
         process::exit(0)
     }
 
-    fn survey(&self, paths: &[String]) -> Result<Survey, Unfit> {
-        let image = Image::of(&self.name);
-        image::check_host()
-            .and_then(|()| inventory::check_all())
-            .map_err(|error| Unfit { problem: problem(&error), path: None })?;
-        let measure = |path: &String| {
-            folders::check(&image.top, path)
-                .map_err(|error| Unfit { problem: problem(&error), path: Some(path.clone()) })?;
-            Ok(folders::bytes(path.as_ref()))
-        };
-        Ok(Survey {
-            bytes: paths.iter().map(measure).collect::<Result<_, _>>()?,
-            absent: paths.iter().filter(|it| !std::path::Path::new(it).exists()).cloned().collect(),
-            room: image::room(&image.file) + image.allocated(),
-        })
-    }
-
     /// `None` if there is no volume, and the order creates none.
     fn open(&self, order: &Order, settings: Settings) -> Result<Option<Arc<Store>>> {
         let (mut open, image) = (lock(&self.store), Image::of(&self.name));
@@ -147,7 +130,10 @@ impl Server {
             _ => return inventory::check(&self.name).map(|()| None),
         }
         let store = Arc::clone(open.insert(Arc::new(Store::open(&self.name, settings)?)));
-        thread::spawn(move || upkeep::run(&store));
+        for work in [upkeep::run, upkeep::tend_originals] {
+            let store = Arc::clone(&store);
+            thread::spawn(move || work(&store));
+        }
         Ok(open.clone())
     }
 
@@ -248,7 +234,7 @@ fn import_with_progress(
     if folders.is_empty() {
         return Ok(());
     }
-    let total: u64 = folders.iter().map(|it| folders::bytes(origins.get(it).unwrap_or(it).as_ref())).sum();
+    let total: u64 = folders.iter().map(|it| tree::bytes(origins.get(it).unwrap_or(it).as_ref())).sum();
     thread::scope(|scope| {
         let import = scope.spawn(|| store.writer().import(origins));
         while !import.is_finished() {

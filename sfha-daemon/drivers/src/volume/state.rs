@@ -6,6 +6,7 @@ use std::net::IpAddr;
 use jiff::Timestamp;
 use serde::{Deserialize, Serialize};
 
+use super::originals::Original;
 use super::parents::Parents;
 
 pub const FORMAT: u32 = 1;
@@ -123,6 +124,12 @@ pub struct State {
     /// The labels of the snapshots that an operator wants to restore, and until when no retention deletes them.
     #[serde(default)]
     pub chosen: BTreeMap<String, i64>,
+    /// The folders of this node that were moved aside, until nothing is left to do about them.
+    #[serde(default)]
+    pub originals: Vec<Original>,
+    /// The IDs of other containers that were stopped for that, until they are started again.
+    #[serde(default)]
+    pub stopped_containers: Vec<String>,
 }
 
 /// How many snapshots stay.

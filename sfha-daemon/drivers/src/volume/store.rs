@@ -284,7 +284,7 @@ impl Writer<'_> {
         let is_copy = state.live == Live::Unused;
         let source = if is_copy { self.path(&newest) } else { self.live() };
         for folder in &self.settings().volume.folders {
-            folders::attach(self.top(), &source, folder, &state.lineage.parents)?;
+            self.attach(&source, folder)?;
         }
         self.memory().shown = is_copy.then(|| (newest, Instant::now()));
         self.discard_unused_live()

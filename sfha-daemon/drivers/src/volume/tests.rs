@@ -130,3 +130,68 @@ fn a_new_folder_only_counts_once_it_is_imported_and_outlasts_a_restore() {
     store.writer().restore(&before).unwrap();
     assert_eq!(sh("cd /var/lib/sfha-volumes/app/live/srv; cat a/file b/file"), "first\nnew");
 }
+
+/// A shell that has run `first`, and runs `then` once it is waited for.
+fn waiting_shell(first: &str, then: &str) -> std::process::Child {
+    use std::process::Stdio;
+    let script = format!("{first}; echo; read -r _; {then}");
+    let mut child = Command::new("sh")
+        .args(["-c", &script])
+        .stdin(Stdio::piped())
+        .stdout(Stdio::piped())
+        .spawn()
+        .unwrap();
+    std::io::Read::read_exact(child.stdout.as_mut().unwrap(), &mut [0]).unwrap();
+    child
+}
+
+#[test]
+#[ignore = "needs root"]
+fn all_that_is_written_during_an_import_reaches_the_volume() {
+    let store = new_volume("/srv/a");
+    sh(
+        "cd /srv/a; mkdir one two gone kind; echo 1 >one/f; echo 2 >two/f; touch gone/f kind/f same; ln file hard; ln -s one link",
+    );
+    let drafts = store.writer().draft(&store.lacking_folders(), &BTreeMap::new()).unwrap();
+    sh(r"cd /srv/a; touch -r file /run/time; echo later >file; touch -r /run/time file
+        mv one x; mv two one; mv x two; chown 33 one; chmod 2750 one; rm -r gone kind link; ln -s /etc kind; mkdir -p link/new
+        echo new >'link/new/-é \n
+        b'; mkfifo pipe");
+    let sum = "tar --sort=name --numeric-owner --mtime=@0 -cC /srv a | sha256sum";
+    let written = sh(sum);
+    store.writer().finish(&drafts).unwrap();
+    sh("! touch /srv/a/refused");
+    start(store);
+    assert_eq!(sh(sum), written);
+    sh("umount /srv/a; ! touch /srv/a/refused");
+}
+
+#[test]
+#[ignore = "needs root"]
+fn no_program_writes_to_the_renamed_original() {
+    let store = new_volume("/srv/a");
+    let mut logger = waiting_shell("exec 3>>/srv/a/file", "echo second >&3");
+    assert_eq!(
+        refusal(store.writer().import(&BTreeMap::new())),
+        format!("folder-in-use: sh (PID {})", logger.id())
+    );
+    logger.wait().unwrap();
+
+    let mut visitor = waiting_shell("cd /srv/a", "touch new || echo lost >>file");
+    let store = start(store);
+    assert!(!visitor.wait().unwrap().success());
+    assert_eq!(sh("cat /srv/a/file"), "first\nsecond");
+    store.unlock_originals(|_| true).unwrap();
+    sh("rm -r /srv/a.sfha-old-*");
+}
+
+#[test]
+#[ignore = "needs root"]
+fn an_interrupted_import_gives_the_folder_back() {
+    let store = new_volume("/srv/a");
+    store.writer().draft(&store.lacking_folders(), &BTreeMap::new()).unwrap();
+    store.writer().replace("/srv/a", &store.top().join("import/srv/a")).unwrap();
+    sh("umount /srv/a");
+    open(&["/srv/a"]).writer().tidy_import().unwrap();
+    assert_eq!(sh("touch /srv/a/new; ls /srv; cat /srv/a/file"), "a\nfirst");
+}

@@ -6,6 +6,7 @@ use std::time::{Duration, Instant};
 
 use anyhow::Result;
 
+use super::open_files::Handle;
 use super::report::problem;
 use super::reserve::{self, Space};
 use super::state::{Live, Retention, Snapshot};
@@ -16,6 +17,24 @@ const MAX_PAUSE: Duration = Duration::from_secs(1);
 
 /// The folders of a copy show a snapshot for this long. systemd logs each change of a mount.
 const SHOW_TIME: Duration = Duration::from_secs(300);
+
+/// Other containers wait this long for their folder to become writable.
+const LEAD_TIME: Duration = Duration::from_secs(20);
+
+/// Finishes what follows the replacement of a folder. It has its own thread, because Docker and large folders take time.
+pub fn tend_originals(store: &Store) -> ! {
+    let tend = || {
+        store.writer().tidy_import()?;
+        if store.state().live != Live::Sealed || store.memory().looked.elapsed() > LEAD_TIME {
+            store.start_containers()?;
+        }
+        store.unlock_originals(|it| !it.handles.iter().any(Handle::is_open))
+    };
+    loop {
+        tend().unwrap_or_else(|error| eprintln!("{error:#}"));
+        sleep(MAX_PAUSE);
+    }
+}
 
 pub fn run(store: &Store) -> ! {
     let (mut due, mut allocated) = (Instant::now(), None);

@@ -1,0 +1,97 @@
+//! What a volume asks of Docker. A container keeps what was at a path when it started, whatever is mounted there later.
+
+use std::os::unix::net::UnixStream;
+use std::path::{Path, PathBuf};
+use std::process::Command;
+use std::time::Duration;
+
+use anyhow::{Result, anyhow};
+use serde::Deserialize;
+use sfha_core::config::ServiceKind;
+
+use crate::system::output_within;
+
+const SOCKET: &str = "/run/docker.sock";
+
+const TIMEOUT: Duration = Duration::from_secs(180);
+
+/// The fields of [`Container`], in their order.
+const FORMAT: &str = r#"[{{json .Id}}, {{json .Name}}, {{json .HostConfig.AutoRemove}}, {{json .Config.Labels}}, {{json .Mounts}}]"#;
+
+#[derive(Deserialize)]
+pub struct Container {
+    pub id: String,
+    name: String,
+    /// A stop would delete it.
+    is_temporary: bool,
+    labels: serde_json::Value,
+    mounts: Option<Vec<Mount>>,
+}
+
+#[derive(Deserialize)]
+#[serde(rename_all = "PascalCase")]
+struct Mount {
+    source: PathBuf,
+    propagation: String,
+}
+
+impl Container {
+    pub fn name(&self) -> &str {
+        self.name.trim_start_matches('/')
+    }
+
+    /// Whether it belongs to the Compose project of that unit.
+    pub fn is_of(&self, unit: &str) -> bool {
+        let folder = &self.labels["com.docker.compose.project.working_dir"];
+        ServiceKind::of(unit).project().is_some_and(|it| *folder == it.folder)
+    }
+
+    /// Whether it would miss a new mount on that folder.
+    fn mounts(&self, folder: &Path) -> bool {
+        self.mounts.iter().flatten().any(|Mount { source, propagation }| {
+            let follows_host = propagation.ends_with("slave") || propagation.ends_with("shared");
+            source
+                .canonicalize()
+                .is_ok_and(|it| it.starts_with(folder) || (folder.starts_with(it) && !follows_host))
+        })
+    }
+}
+
+pub fn is_docker_running() -> bool {
+    UnixStream::connect(SOCKET).is_ok()
+}
+
+pub fn docker(arguments: &[&str]) -> Result<String> {
+    let mut command = Command::new("docker");
+    command.args(["--host", &format!("unix://{SOCKET}")]).args(arguments);
+    output_within(&mut command, "", TIMEOUT).map_err(|error| anyhow!("docker {}: {error}", arguments[0]))
+}
+
+/// The running containers that have to be stopped and started again when that folder is replaced.
+pub fn using(folder: &str) -> Result<Vec<Container>> {
+    let running = || if is_docker_running() { docker(&["ps", "--quiet"]) } else { Ok(String::new()) };
+    let ids = running()?;
+    if ids.is_empty() {
+        return Ok(Vec::new());
+    }
+    let described =
+        match docker(&Vec::from_iter(["inspect", "--format", FORMAT].into_iter().chain(ids.lines()))) {
+            // One of them has been removed meanwhile.
+            Err(_) if running()? != ids => return using(folder),
+            described => described?,
+        };
+    let all: Vec<Container> = described.lines().map(serde_json::from_str).collect::<Result<_, _>>()?;
+    Ok(all.into_iter().filter(|it| !it.is_temporary && it.mounts(folder.as_ref())).collect())
+}
+
+/// Otherwise Docker would create the volume at the takeover, and give the application's folder to root. A Docker that does not
+/// run finds it at its start.
+pub fn create_volume_for(path: &Path) -> Result<()> {
+    let volume = path
+        .parent()
+        .filter(|it| path.ends_with("_data") && it.parent().is_some_and(|it| it.ends_with("volumes")));
+    match volume.and_then(|it| it.file_name()?.to_str()) {
+        Some(name) if is_docker_running() => docker(&["volume", "create", "--", name]).map(drop),
+        _ => Ok(()),
+    }
+}

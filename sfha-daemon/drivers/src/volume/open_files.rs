@@ -1,0 +1,98 @@
+//! The processes that can reach a folder without its path. A mount on that path, or a new name, does not stop their writes.
+
+use std::collections::{BTreeSet, HashSet};
+use std::fs;
+use std::os::unix::fs::MetadataExt as _;
+use std::path::{Path, PathBuf};
+use std::time::Duration;
+
+use anyhow::{Result, ensure};
+use rustix::fs::{AtFlags, CWD, FileType, StatxFlags, makedev, statx};
+use serde::{Deserialize, Serialize};
+use sfha_proto::replication::DriverProblem::FolderInUse;
+
+use super::{folders, tree};
+use crate::system;
+
+const MAX_NAMED: usize = 5;
+
+/// A process has a file open for writing, or has a folder open, mounted or as its working directory.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Handle {
+    pid: u32,
+    /// Its link in `/proc`.
+    link: PathBuf,
+    /// The device and the inode.
+    target: (u64, u64),
+    is_folder: bool,
+}
+
+impl Handle {
+    /// It does not wait for a file server.
+    fn at(pid: u32, link: PathBuf) -> Option<Self> {
+        let flags = AtFlags::STATX_DONT_SYNC | AtFlags::NO_AUTOMOUNT;
+        let found = statx(CWD, &link, flags, StatxFlags::INO | StatxFlags::TYPE).ok()?;
+        let kind = FileType::from_raw_mode(found.stx_mode.into());
+        let target = (makedev(found.stx_dev_major, found.stx_dev_minor), found.stx_ino);
+        (kind.is_dir() || kind.is_file()).then_some(Self { pid, link, target, is_folder: kind.is_dir() })
+    }
+
+    pub fn is_open(&self) -> bool {
+        Self::at(self.pid, self.link.clone()).as_ref() == Some(self)
+    }
+
+    fn read(&self, file: &str) -> String {
+        system::read(format!("/proc/{}/{file}", self.pid).as_ref()).unwrap_or_default()
+    }
+
+    pub fn program(&self) -> String {
+        format!("{} (PID {})", self.read("comm").trim(), self.pid)
+    }
+
+    /// Whether the control group of its process has one of these in its path.
+    pub fn is_of(&self, groups: &[String]) -> bool {
+        let own = self.read("cgroup");
+        groups.iter().any(|it| own.contains(it))
+    }
+}
+
+/// The handles of all other processes on a folder and on what is in it.
+pub fn find(root: &Path) -> Vec<Handle> {
+    let (mut all, mut namespaces, disk) = (Vec::new(), HashSet::new(), folders::disk_of(root));
+    let pids = system::names_in("/proc").into_iter().flat_map(|it| it.parse::<u32>());
+    for pid in pids.filter(|pid| *pid != std::process::id()) {
+        let process = PathBuf::from(format!("/proc/{pid}"));
+        let mut add = |link: PathBuf, is_writable: bool| {
+            all.extend(Handle::at(pid, link).filter(|it| it.is_folder || is_writable))
+        };
+        add(process.join("cwd"), false);
+        // The mode of such a link tells how its file was opened.
+        let is_writable = |link: &fs::DirEntry| link.metadata().is_ok_and(|it| it.mode() & 0o200 != 0);
+        let links = |name| fs::read_dir(process.join(name)).into_iter().flatten().flatten();
+        links("fd").for_each(|it| add(it.path(), is_writable(&it)));
+        links("map_files").filter(is_writable).for_each(|it| add(it.path(), true));
+        if fs::read_link(process.join("ns/mnt")).is_ok_and(|it| namespaces.insert(it)) {
+            for mount in folders::mounts_of(&process).into_iter().filter(|it| it.device == disk) {
+                add(
+                    folders::inside(&process.join("root"), &mount.point.to_string_lossy()),
+                    mount.is_writable,
+                );
+            }
+        }
+    }
+    let mut elsewhere: HashSet<(u64, u64)> = all.iter().map(|it| it.target).collect();
+    for (_, found) in tree::walk(root).flatten() {
+        elsewhere.remove(&(found.dev(), found.ino()));
+    }
+    all.retain(|it| !elsewhere.contains(&it.target));
+    all
+}
+
+/// Fails if a file is still open for writing after that time.
+pub fn wait_closed(handles: &[Handle], limit: Duration) -> Result<()> {
+    let writers = || handles.iter().filter(|it| !it.is_folder && it.is_open());
+    let names =
+        || Vec::from_iter(BTreeSet::from_iter(writers().map(Handle::program)).into_iter().take(MAX_NAMED));
+    ensure!(system::soon(limit, || Ok(writers().next().is_none()))?, FolderInUse.about(&names().join(", ")));
+    Ok(())
+}

@@ -1,0 +1,138 @@
+//! What a node had at a path before the volume took its place. It is kept as `*.sfha-old-DATE`, and gets no more writes:
+//!
+//! | who else uses the folder | what happens |
+//! |---|---|
+//! | a program that uses its path | it finds a locked placeholder, or the mount |
+//! | a container | it is stopped, and started again on the mount |
+//! | a program with a file open for writing | sfha waits until it is closed |
+//! | a program that has entered the folder | the original is locked until it has left |
+//!
+//! Each step is in the volume's state before it is taken, so that it is finished or undone after a crash.
+
+use std::fs;
+use std::path::{Path, PathBuf};
+use std::time::Duration;
+
+use anyhow::Result;
+use serde::{Deserialize, Serialize};
+
+use super::direct::Direct;
+use super::open_files::{self, Handle};
+use super::protocol::Content;
+use super::store::{Store, Writer};
+use super::{containers, folders, parents, survey, tree};
+use crate::system;
+
+/// How long a write that is under way may take.
+const WRITE_TIMEOUT: Duration = Duration::from_secs(60);
+
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Original {
+    folder: String,
+    pub kept: PathBuf,
+    /// It is locked as long as one of these is open.
+    pub handles: Vec<Handle>,
+}
+
+impl Original {
+    fn unlock(&self) -> Result<()> {
+        if self.handles.is_empty() || !self.kept.exists() {
+            return Ok(());
+        }
+        tree::set_all_locked(&self.kept, false);
+        system::sync_disk(&Direct::open(&self.kept)?)
+    }
+}
+
+impl Writer<'_> {
+    /// Mounts a folder from a subvolume, unless that lacks it.
+    pub fn attach(&self, subvolume: &Path, folder: &str) -> Result<()> {
+        let source = folders::inside(subvolume, folder);
+        if !source.exists() || folders::is_attached(subvolume, folder) {
+            return Ok(());
+        }
+        let was_mounted = folders::detach(self.top(), folder)?;
+        match folders::content(folder)? {
+            Content::Files => {
+                survey::other_users(folder, &self.settings().unit)?;
+                let original = self.replace(folder, &source)?;
+                if !original.handles.is_empty() {
+                    tree::set_all_locked(&original.kept, true);
+                }
+                return Ok(());
+            }
+            Content::Absent => {
+                containers::create_volume_for(folder.as_ref())?;
+                parents::create(folder.as_ref(), &self.state().lineage.parents)?;
+            }
+            Content::Empty if !was_mounted => self.stop_containers(folder)?,
+            _ => {}
+        }
+        folders::mount_over(&source, &folders::placeholder(folder, source.is_dir())?)
+    }
+
+    /// Moves a folder aside, and mounts `source` in its place. The caller locks an original that has handles.
+    pub fn replace(&self, folder: &str, source: &Path) -> Result<Original> {
+        self.stop_containers(folder)?;
+        let mut original =
+            Original { folder: folder.to_owned(), kept: system::aside(folder.as_ref()), handles: Vec::new() };
+        self.save(|state| state.originals.push(original.clone()))?;
+        folders::mount_over(source, &folders::move_aside(folder, &original.kept, source.is_dir())?)?;
+        eprintln!("{folder} is kept as {}", original.kept.display());
+        original.handles = open_files::find(&original.kept);
+        open_files::wait_closed(&original.handles, WRITE_TIMEOUT)?;
+        self.save(|state| {
+            state.originals.pop();
+            state.originals.push(original.clone());
+        })?;
+        Ok(original)
+    }
+
+    pub fn stop_containers(&self, folder: &str) -> Result<()> {
+        for container in containers::using(folder)?.iter().filter(|it| !it.is_of(&self.settings().unit)) {
+            eprintln!("stopping the container {}, which uses {folder}", container.name());
+            self.save(|state| state.stopped_containers.push(container.id.clone()))?;
+            containers::docker(&["stop", &container.id])?;
+        }
+        Ok(())
+    }
+
+    /// Puts back the originals of an import that has not reached the volume.
+    pub fn put_back_originals(&self) -> Result<()> {
+        for original in self.state().originals.iter().filter(|it| !self.has_folder(&it.folder)) {
+            if original.kept.try_exists()? {
+                original.unlock()?;
+                folders::put_in_place(self.top(), &Direct::entry(&original.kept)?, &original.folder)?;
+                eprintln!("{} is back in its place", original.folder);
+            }
+            self.save(|state| state.originals.retain(|it| it != original))?;
+        }
+        Ok(())
+    }
+}
+
+impl Store {
+    /// Leaves originals to the operator once `is_done` with them. No snapshot waits for this.
+    pub fn unlock_originals(&self, is_done: impl Fn(&Original) -> bool) -> Result<()> {
+        let originals = self.writer().state().originals;
+        for original in originals.iter().filter(|it| self.has_folder(&it.folder) && is_done(it)) {
+            original.unlock()?;
+            // Fails unless it is empty.
+            let _ = Direct::entry(&original.kept).map(|it| fs::remove_dir(&*it));
+            self.writer().save(|state| state.originals.retain(|it| it != original))?;
+        }
+        Ok(())
+    }
+
+    pub fn start_containers(&self) -> Result<()> {
+        let stopped = self.writer().state().stopped_containers;
+        for id in stopped.iter().filter(|_| containers::is_docker_running()) {
+            // Its owner may have replaced it.
+            if let Err(error) = containers::docker(&["start", id]) {
+                eprintln!("{error:#}");
+            }
+            self.writer().save(|state| state.stopped_containers.retain(|it| it != id))?;
+        }
+        Ok(())
+    }
+}

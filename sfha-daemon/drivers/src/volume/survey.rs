@@ -1,0 +1,57 @@
+//! What this node has in folders that are to be replicated, and what else uses them. It changes nothing.
+
+use std::collections::BTreeSet;
+use std::time::Duration;
+
+use anyhow::Result;
+use sfha_proto::volume::FolderUsers;
+
+use super::image::{self, Image};
+use super::open_files::{self, Handle};
+use super::protocol::{Content, Survey, Unfit};
+use super::report::problem;
+use super::{containers, folders, inventory, tree};
+
+/// A program that closes its file within this time does not keep it open.
+const WRITE_TIME: Duration = Duration::from_secs(3);
+
+const MAX_NAMED: usize = 10;
+
+/// A daemon of 0.4.0 names no `unit`, and asks for no users.
+pub fn survey(name: &str, paths: &[String], unit: Option<&str>) -> Result<Survey, Unfit> {
+    let image = Image::of(name);
+    let unfit = |error, path: Option<&String>| Unfit { problem: problem(&error), path: path.cloned() };
+    image::check_host().and_then(|()| inventory::check_all()).map_err(|error| unfit(error, None))?;
+    let room = image::room(&image.file) + image.allocated();
+    let mut survey = Survey { room, has_image: image.file.exists(), ..Survey::default() };
+    for path in paths {
+        let mut examine = || {
+            folders::check(&image.top, path)?;
+            let content = folders::content(path)?;
+            survey.bytes.push(tree::bytes(path.as_ref()));
+            survey.contents.push(content);
+            survey.absent.extend((content == Content::Absent).then(|| path.clone()));
+            survey.users.extend(unit.map(|unit| other_users(path, unit)).transpose()?);
+            Ok(())
+        };
+        examine().map_err(|error| unfit(error, Some(path)))?;
+    }
+    survey.users.retain(|it| !it.containers.is_empty() || !it.programs.is_empty());
+    Ok(survey)
+}
+
+/// Fails if a program that sfha does not stop keeps a file open for writing.
+pub fn other_users(folder: &str, unit: &str) -> Result<FolderUsers> {
+    let (containers, mut handles) = (containers::using(folder)?, open_files::find(folder.as_ref()));
+    let units = [unit, "sfha.service"].into_iter().filter(|it| !it.is_empty()).map(|it| format!("/{it}"));
+    let groups = Vec::from_iter(units.chain(containers.iter().map(|it| it.id.clone())));
+    handles.retain(|it| !it.is_of(&groups));
+    open_files::wait_closed(&handles, WRITE_TIME)?;
+    let programs = BTreeSet::from_iter(handles.iter().filter(|it| it.is_open()).map(Handle::program));
+    Ok(FolderUsers {
+        node: String::new(),
+        folder: folder.to_owned(),
+        containers: containers.iter().filter(|it| !it.is_of(unit)).map(|it| it.name().to_owned()).collect(),
+        programs: programs.into_iter().filter(|it| !it.starts_with("sfha ")).take(MAX_NAMED).collect(),
+    })
+}
