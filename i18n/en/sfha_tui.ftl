@@ -637,6 +637,8 @@ error-invalid-parameter = Invalid value for “{ $parameter }”{ $value ->
         [check-critical] only a check of the whole node can be critical. Set this on the service instead.
         [check-name] another health check has this name. Rename or remove it first.
         [replicate-later] this service is not replicated. Remove it (its files stay), then add it with --replicate on the node that has the data.
+        [volume-elsewhere] the service would start with this folder empty, although { $node } has files in it. Replicate it from { $node }, or move those files away.
+        [volume-left-over] { $node } still has a volume from an earlier cluster. Get its files back first, there: systemctl stop sfha; sfhad hand-back; systemctl start sfha
         [volume-holder] add the folder on { $node }, which has the service's data.
         [provider-address] a provider routes this VIP. Add a VIP with the new address, then remove this one.
         [route-family] the VIP's routes are of the other address family. Change both in config.yml.
@@ -3655,6 +3657,8 @@ plan-volume = { $name } stops on { $node } while these folders are copied into a
 plan-volume-copies = It takes { $size } in /var/lib/sfha-volumes on { $nodes }.
     What each node has in these folders is kept as *.sfha-old-DATE.
     A failure loses the last seconds of writes; during a large upload, up to { $time }.
+plan-folder-containers = Other containers use { $path } on { $node }: { $names }. sfha restarts them. They can only write there while the service runs on { $node }, and need a restart after each move.
+plan-folder-programs = Other programs use { $path } on { $node }: { $names }. They will see the old files, read-only, until they are restarted or leave the folder.
 ask-volume = Replicate these files?
 volume-editable = The files of { $name } can be edited on { $node }.
 volume-cd = A shell that is in one of these folders still sees the old one. Type there: cd .

@@ -653,6 +653,8 @@ error-invalid-parameter = Valeur refusée pour « { $parameter } »{ $value ->
         [check-critical] seul un contrôle du nœud entier peut être critique. Réglez plutôt le service.
         [check-name] un autre contrôle de santé porte ce nom. Renommez-le ou supprimez-le d’abord.
         [replicate-later] ce service n’est pas répliqué. Retirez-le (ses fichiers restent), puis ajoutez-le avec --replicate sur le nœud qui a les données.
+        [volume-elsewhere] le service démarrerait avec ce dossier vide, alors que { $node } y a des fichiers. Répliquez-le depuis { $node }, ou déplacez ces fichiers.
+        [volume-left-over] { $node } a encore un volume d’un ancien cluster. Récupérez-y d’abord ses fichiers : systemctl stop sfha; sfhad hand-back; systemctl start sfha
         [volume-holder] ajoutez le dossier depuis { $node }, qui détient les données du service.
         [provider-address] un fournisseur achemine cette VIP. Ajoutez une VIP à la nouvelle adresse, puis supprimez celle-ci.
         [route-family] les routes de la VIP sont de l’autre famille d’adresses. Modifiez l’ensemble dans config.yml.
@@ -3670,6 +3672,8 @@ plan-volume = { $name } s’arrête sur { $node }, le temps de copier ces dossie
 plan-volume-copies = Il occupe { $size } dans /var/lib/sfha-volumes sur { $nodes }.
     Sur chaque nœud, le contenu actuel de ces dossiers est conservé sous *.sfha-old-DATE.
     Une panne fait perdre les dernières secondes d’écritures ; pendant un gros envoi, jusqu’à { $time }.
+plan-folder-containers = D’autres conteneurs utilisent { $path } sur { $node } : { $names }. sfha les redémarre. Ils ne pourront y écrire que si le service tourne sur { $node }, et devront être redémarrés après chaque bascule.
+plan-folder-programs = D’autres programmes utilisent { $path } sur { $node } : { $names }. Ils verront les anciens fichiers, en lecture seule, jusqu’à ce qu’ils redémarrent ou quittent le dossier.
 ask-volume = Répliquer ces fichiers ?
 volume-editable = Les fichiers de { $name } sont modifiables sur { $node }.
 volume-cd = Un shell ouvert dans l’un de ces dossiers voit encore l’ancien. Tapez-y : cd .

@@ -236,6 +236,9 @@ pub struct Reloaded<Warning = Finding> {
     /// Empty if there was nothing to do.
     pub changes: Vec<Change>,
     pub warnings: Vec<Warning>,
+    /// What else uses the folders that the changes replicate.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub folder_users: Vec<crate::volume::FolderUsers>,
 }
 
 /// Parameters of `apply`.

@@ -183,7 +183,13 @@ impl ConfigSync {
                 self.update(&now).await;
             }
             let Plan { changes, warnings, .. } = plan;
-            return Ok(Reloaded { schema: sfha_proto::SCHEMA, dry_run, changes, warnings });
+            return Ok(Reloaded {
+                schema: sfha_proto::SCHEMA,
+                dry_run,
+                changes,
+                warnings,
+                folder_users: Vec::new(),
+            });
         }
         Err(Failure::new(ErrorCode::ConfigChanged).with("revision", self.core.state().revision))
     }

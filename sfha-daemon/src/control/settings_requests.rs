@@ -13,6 +13,7 @@ use sfha_proto::config::{Applied, ApplyParams, Exported, Reloaded};
 use sfha_proto::message::NameParams;
 use sfha_proto::settings::{CheckSettings, ServiceSettings, SetParams, Settings, VipSettings};
 use sfha_proto::status::ResourceProblem;
+use sfha_proto::volume::FolderUsers;
 use sfha_proto::{ErrorCode, Failure, SCHEMA};
 use tokio::time::{Instant, timeout_at};
 
@@ -44,29 +45,42 @@ pub fn export(runtime: &Runtime) -> Exported {
 }
 
 pub async fn apply(runtime: &Runtime, file: ApplyParams) -> Result<Applied, Failure> {
-    examine_file(runtime, Some(file.clone())).await?;
-    runtime.config.apply(file).await
+    let folder_users = examine_file(runtime, Some(file.clone())).await?;
+    let Applied { changed, done } = runtime.config.apply(file).await?;
+    Ok(Applied { changed, done: Reloaded { folder_users, ..done } })
 }
 
 pub async fn reload(runtime: &Runtime, dry_run: bool) -> Result<Reloaded, Failure> {
-    examine_file(runtime, None).await?;
-    runtime.config.reload(dry_run).await
+    let folder_users = examine_file(runtime, None).await?;
+    Ok(Reloaded { folder_users, ..runtime.config.reload(dry_run).await? })
 }
 
 /// Refuses what would harm replicated data: taking it out of the file again would not undo that.
-async fn examine_file(runtime: &Runtime, file: Option<ApplyParams>) -> Result<(), Failure> {
-    let Some((state, next)) = runtime.config.outcome(file).await else { return Ok(()) };
+async fn examine_file(runtime: &Runtime, file: Option<ApplyParams>) -> Result<Vec<FolderUsers>, Failure> {
+    let Some((state, next)) = runtime.config.outcome(file).await else { return Ok(Vec::new()) };
     for (name, record) in &next.copies {
         let source = next.node_name(record.primary);
-        if state.services.contains_key(name) {
-            volume_requests::check_change(runtime, name, &state, &next).await?;
-        } else if let Some(last) = last_holder(runtime, name).filter(|it| *it != source) {
+        if !state.services.contains_key(name)
+            && let Some(last) = last_holder(runtime, name).filter(|it| *it != source)
+        {
             return Err(invalid("source", &source, "source-is-old")
                 .with("name", name.as_str())
                 .with("node", last));
         }
     }
-    Ok(())
+    examine_volumes(runtime, &state, &next).await
+}
+
+async fn examine_volumes(
+    runtime: &Runtime,
+    now: &ClusterState,
+    next: &ClusterState,
+) -> Result<Vec<FolderUsers>, Failure> {
+    let mut users = Vec::new();
+    for name in next.services.keys() {
+        users.extend(volume_requests::check_change(runtime, name, now, next).await?);
+    }
+    Ok(users)
 }
 
 pub async fn set_service(runtime: &Runtime, params: SetParams<ServiceSettings>) -> Result<Applied, Failure> {
@@ -95,13 +109,16 @@ async fn change(
     dry_run: bool,
     edit: impl Fn(&mut Configured) -> Result<(), Failure>,
 ) -> Result<Applied, Failure> {
-    let (until, mut states) = (Instant::now() + DEADLINE, runtime.core.watch_state());
+    let (mut until, mut states) = (None, runtime.core.watch_state());
     loop {
         let state = runtime.core.state();
         let mut configured = Box::new(state.configured());
         edit(&mut configured)?;
         let command = Command::Configure { revision: state.revision, configured };
-        let changes = Vec::from_iter(examine(runtime, &state, &command).await?.iter().map(Change::report));
+        let (changes, folder_users) = examine(runtime, &state, &command).await?;
+        // From here: the survey of a large folder takes longer than that.
+        let until = *until.get_or_insert_with(|| Instant::now() + DEADLINE);
+        let changes = Vec::from_iter(changes.iter().map(Change::report));
         let changed = !changes.is_empty();
         if changed && !dry_run {
             match propose(&runtime.core, command, until).await {
@@ -115,27 +132,29 @@ async fn change(
         }
         return Ok(Applied {
             changed,
-            done: Reloaded { schema: SCHEMA, dry_run, changes, warnings: Vec::new() },
+            done: Reloaded { schema: SCHEMA, dry_run, changes, warnings: Vec::new(), folder_users },
         });
     }
 }
 
 /// What the command would change, if the core, the OCF agents, the disks and the network permit it.
-async fn examine(runtime: &Runtime, state: &ClusterState, command: &Command) -> Result<Vec<Change>, Failure> {
+async fn examine(
+    runtime: &Runtime,
+    state: &ClusterState,
+    command: &Command,
+) -> Result<(Vec<Change>, Vec<FolderUsers>), Failure> {
     let mut next = state.clone();
     if let Err(failure) = next.apply(command) {
-        return if failure.code == ErrorCode::AlreadySo { Ok(Vec::new()) } else { Err(failure) };
+        return if failure.code == ErrorCode::AlreadySo { Ok(Default::default()) } else { Err(failure) };
     }
     ocf::check_changed(&state.services, next.services.iter()).await?;
-    for name in next.services.keys() {
-        volume_requests::check_change(runtime, name, state, &next).await?;
-    }
+    let users = examine_volumes(runtime, state, &next).await?;
     for (name, new) in &next.vips {
         if let Some(old) = state.vips.get(name) {
             check_address(runtime, old, new).await?;
         }
     }
-    Ok(Shared::from(&state.configured()).changes_to(&Shared::from(&next.configured())))
+    Ok((Shared::from(&state.configured()).changes_to(&Shared::from(&next.configured())), users))
 }
 
 /// Refuses to change a VIP so that no online node could serve it: a typo would take it down.

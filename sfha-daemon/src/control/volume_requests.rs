@@ -13,12 +13,12 @@ use sfha_core::config::volume::{HOME, Size};
 use sfha_core::driver::Answer;
 use sfha_core::refusal::invalid;
 use sfha_core::{ClusterState, Command, NodeId};
-use sfha_drivers::volume::{Request, Survey, Unfit};
+use sfha_drivers::volume::{Content, Request, Survey, Unfit};
 use sfha_proto::compat::Feature;
 use sfha_proto::message::ServiceAddParams;
 use sfha_proto::replication::{CopyStatus, DriverProblem};
 use sfha_proto::status::ServiceStatus;
-use sfha_proto::volume::{GrowParams, Replicate, SnapshotParams, VolumePlan};
+use sfha_proto::volume::{FolderUsers, GrowParams, Replicate, SnapshotParams, VolumePlan};
 use sfha_proto::{ErrorCode, Failure};
 
 use super::cluster_requests::find_node;
@@ -61,16 +61,18 @@ pub async fn plan(
     state.apply(&Command::AddService { name: name.clone(), service: Box::new(first), check: None })?;
 
     let origins = places.into_iter().map(|it| it.origin.unwrap_or(it.path)).collect();
-    let bytes = survey(runtime, me, name, origins).await?.bytes;
-    let total = bytes.iter().sum();
+    let own = survey(runtime, me, name, &service.unit, origins).await?;
+    let (bytes, total) = (own.bytes.clone(), own.bytes.iter().sum());
+    let new = NewFolders { paths: &replicas.volume.folders, unit: &service.unit, source: me, own };
+    new.check_source(runtime, name)?;
     if asked.size_bytes.is_none() {
         replicas.volume.size = Size::for_data(total);
     }
     check_size(replicas.volume.size, 0, total)?;
     let nodes: Vec<NodeId> = state.data_nodes(name).collect();
-    check_nodes(runtime, name, &nodes, Some((me, &replicas.volume.folders)), replicas.volume.size).await?;
+    let users = check_nodes(runtime, name, &nodes, Some(new), replicas.volume.size).await?;
     let plan = VolumePlan {
-        users: Vec::new(),
+        users,
         folders: replicas.volume.folders.iter().cloned().zip(bytes).collect(),
         size_bytes: replicas.volume.size.0,
         max_lag_ms: replicas.max_lag_ms,
@@ -101,28 +103,72 @@ pub async fn new_folders(runtime: &Runtime, name: &str, named: &[String]) -> Res
     Ok(folders)
 }
 
-/// Checks the new folders, the new size and the new nodes of a volume.
+/// Checks the new folders, the new size and the new nodes of a volume, which may itself be new. Returns what else uses these folders.
 pub async fn check_change(
     runtime: &Runtime,
     name: &str,
     now: &ClusterState,
     next: &ClusterState,
-) -> Result<(), Failure> {
-    let (Some(old), Some(new)) = (now.volume_of(name), next.volume_of(name)) else { return Ok(()) };
-    let added = Vec::from_iter(new.folders.iter().filter(|it| !old.folders.contains(it)).cloned());
-    let primary = now.copies.get(name).map_or(runtime.node.me, |it| it.primary);
-    if !added.is_empty() {
-        let volumes = find(runtime, name)?.copies.into_iter().filter_map(|it| it.volume);
-        let used = volumes.map(|it| it.size_bytes.saturating_sub(it.free_bytes)).max();
-        let Survey { bytes, absent, .. } = survey(runtime, primary, name, added.clone()).await?;
-        if let Some(folder) = absent.first() {
-            return Err(invalid("folders", folder, "volume-folder"));
-        }
-        check_size(new.size, used.unwrap_or_default(), bytes.iter().sum())?;
-    }
+) -> Result<Vec<FolderUsers>, Failure> {
+    let (old, Some(new)) = (now.volume_of(name), next.volume_of(name)) else { return Ok(Vec::new()) };
+    let mut added = new.folders.clone();
+    added.retain(|it| old.is_none_or(|old| !old.folders.contains(it)));
     let mut nodes = Vec::from_iter(next.data_nodes(name));
-    nodes.retain(|node| old != new || !now.allows(name, *node));
-    check_nodes(runtime, name, &nodes, Some((primary, &added)), new.size).await
+    nodes.retain(|node| old != Some(new) || !now.allows(name, *node));
+    if added.is_empty() {
+        return check_nodes(runtime, name, &nodes, None, new.size).await;
+    }
+    let (source, unit) =
+        (next.copies.get(name).map_or(runtime.node.me, |it| it.primary), &next.services[name].unit);
+    let own = survey(runtime, source, name, unit, added.clone()).await?;
+    // Docker creates the folders of a project that has never run.
+    if let Some(folder) = own.absent.first().filter(|_| old.is_some() || Project::of(unit).is_none()) {
+        return Err(invalid("folders", folder, "volume-folder"));
+    }
+    let volumes = find(runtime, name).into_iter().flat_map(|it| it.copies).filter_map(|it| it.volume);
+    let used = volumes.map(|it| it.size_bytes.saturating_sub(it.free_bytes)).max();
+    check_size(new.size, used.unwrap_or_default(), own.bytes.iter().sum())?;
+    let folders = NewFolders { paths: &added, unit, source, own };
+    folders.check_source(runtime, name)?;
+    let users = check_nodes(runtime, name, &nodes, Some(folders), new.size).await?;
+    // The service may have moved during a long survey.
+    match runtime.core.state().copies.get(name).filter(|it| it.primary != source) {
+        Some(record) => {
+            Err(invalid("folders", &added[0], "volume-holder").with("node", next.node_name(record.primary)))
+        }
+        None => Ok(users),
+    }
+}
+
+/// Folders that are to be imported, and what their source has in them.
+struct NewFolders<'a> {
+    paths: &'a [String],
+    unit: &'a str,
+    source: NodeId,
+    own: Survey,
+}
+
+impl NewFolders<'_> {
+    /// A node keeps its volumes when it leaves a cluster. A new service may resume from one, but not from a part of it.
+    fn check_source(&self, runtime: &Runtime, name: &str) -> Result<(), Failure> {
+        let state = runtime.core.state();
+        let resumes = self.own.has_image && !state.services.contains_key(name);
+        let hidden = if resumes { Content::Files } else { Content::Volume };
+        match self.paths.iter().zip(&self.own.contents).find(|(_, it)| **it == hidden) {
+            Some((path, _)) => {
+                Err(invalid("folders", path, "volume-left-over").with("node", state.node_name(self.source)))
+            }
+            None => Ok(()),
+        }
+    }
+
+    /// A folder in which the source has nothing, and another node has files.
+    fn only_in(&self, other: &Survey) -> Option<&String> {
+        let mut both = self.own.contents.iter().zip(&other.contents);
+        self.paths.get(both.position(|it| {
+            matches!(it, (Content::Absent | Content::Empty, Content::Files | Content::Volume))
+        })?)
+    }
 }
 
 fn check_size(size: Size, used_bytes: u64, new_bytes: u64) -> Result<(), Failure> {
@@ -231,37 +277,45 @@ fn has_kept(copy: &CopyStatus, name: &str) -> bool {
 }
 
 /// A node that is away shows its problems in the status when it returns. The core refuses an older one.
-/// New folders come with the node that has measured them already.
+/// Returns what else uses the new folders.
 async fn check_nodes(
     runtime: &Runtime,
     name: &str,
     nodes: &[NodeId],
-    new: Option<(NodeId, &[String])>,
+    new: Option<NewFolders<'_>>,
     size: Size,
-) -> Result<(), Failure> {
+) -> Result<Vec<FolderUsers>, Failure> {
     let mut here = runtime.status().nodes;
     here.retain(|it| {
         it.daemon && nodes.contains(&it.id) && it.program.iter().all(|it| Feature::Volumes.is_in(it))
     });
+    let new = new.as_ref();
     let checks = here.into_iter().map(|node| async move {
-        let folders =
-            new.filter(|(measured, _)| *measured != node.id).map_or(Vec::new(), |(_, it)| it.to_vec());
-        match survey(runtime, node.id, name, folders).await?.room < size.0 {
-            true => Err(failed(runtime, node.id, &DriverProblem::DiskFull).with("path", HOME)),
-            false => Ok(()),
+        let found = match new {
+            Some(new) if new.source == node.id => new.own.clone(),
+            Some(new) => survey(runtime, node.id, name, new.unit, new.paths.to_vec()).await?,
+            None => survey(runtime, node.id, name, "", Vec::new()).await?,
+        };
+        if found.room < size.0 {
+            return Err(failed(runtime, node.id, &DriverProblem::DiskFull).with("path", HOME));
         }
+        if let Some(folder) = new.and_then(|it| it.only_in(&found)) {
+            return Err(invalid("folders", folder, "volume-elsewhere").with("node", node.name));
+        }
+        Ok(Vec::from_iter(found.users.into_iter().map(|it| FolderUsers { node: node.name.clone(), ..it })))
     });
-    try_join_all(checks).await.map(drop)
+    Ok(try_join_all(checks).await?.concat())
 }
 
 async fn survey(
     runtime: &Runtime,
     node: NodeId,
     name: &str,
+    unit: &str,
     folders: Vec<String>,
 ) -> Result<Survey, Failure> {
     let found: Result<Survey, Unfit> =
-        ask(runtime, node, name, Request::Survey { folders, unit: None }).await?;
+        ask(runtime, node, name, Request::Survey { folders, unit: Some(unit.to_owned()) }).await?;
     found.map_err(|Unfit { problem, path }| {
         path.into_iter().fold(failed(runtime, node, &problem), |it, path| it.with("path", path))
     })

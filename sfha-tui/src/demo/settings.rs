@@ -71,7 +71,13 @@ impl World {
             Vec::from_iter(before.changes_to(&Shared::from(&*configured)).iter().map(|it| it.report()));
         let applied: Applied = Applied {
             changed: !changes.is_empty(),
-            done: Reloaded { schema: SCHEMA, dry_run, changes, warnings: Vec::new() },
+            done: Reloaded {
+                schema: SCHEMA,
+                dry_run,
+                changes,
+                warnings: Vec::new(),
+                folder_users: Vec::new(),
+            },
         };
         if dry_run || !applied.changed {
             return now(applied);

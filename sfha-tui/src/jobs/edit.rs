@@ -7,7 +7,7 @@ use sfha_proto::settings::{CheckSettings, CheckTestParams, ServiceSettings, SetP
 
 use super::{SURVEY_TIMEOUT, Session, checks};
 use crate::text::problem::Problem;
-use crate::text::words::{Sentence, Tone, changes};
+use crate::text::words::{Sentence, Tone, changes, copies};
 use crate::text::{finding, t};
 
 /// The first field is the name of the entry.
@@ -53,6 +53,7 @@ impl Edit {
             lines.push((Tone::Plain, t!("plan-no-change")));
         }
         lines.extend(changes::interruption(&found.changes).map(|text| (Tone::Warn, text)));
+        lines.extend(copies::folder_users(&found.folder_users));
         lines.extend(found.warnings.iter().map(|it| (Tone::Warn, finding::explained(it).message)));
         if let Some(trial) = self.trial() {
             lines.extend(checks::try_once(session, trial).await);

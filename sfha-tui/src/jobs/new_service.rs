@@ -12,7 +12,7 @@ use sfha_proto::{ErrorCode, Failure};
 use super::{CHANGE_TIMEOUT, SURVEY_TIMEOUT, Session};
 use crate::text::escape::visible;
 use crate::text::problem::Problem;
-use crate::text::words::{Sentence, Tone};
+use crate::text::words::{Sentence, Tone, copies};
 use crate::text::{format, t};
 
 /// Has the daemon examine the service. Changes nothing.
@@ -30,6 +30,7 @@ pub async fn plan(session: &Session, params: &ServiceAddParams) -> Result<Vec<Se
     };
     if let Some(plan) = &found.volume {
         lines.extend(volume(&params.name, &session.status().await?.node, plan));
+        lines.extend(copies::folder_users(&plan.users));
     }
     lines.extend(warnings(found, params));
     Ok(lines)

@@ -120,7 +120,7 @@ pub enum Content {
     Volume,
 }
 
-#[derive(Debug, Default, Serialize, Deserialize)]
+#[derive(Debug, Clone, Default, Serialize, Deserialize)]
 #[serde(default)]
 pub struct Survey {
     /// Of each folder.

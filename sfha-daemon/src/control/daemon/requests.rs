@@ -270,7 +270,13 @@ impl Daemon {
             Mode::Broken(_) | Mode::MeshDown => {
                 self.check_files().await?;
                 let (dry_run, changes, warnings) = (params.dry_run, Vec::new(), Vec::new());
-                Ok(Reloaded { schema: sfha_proto::SCHEMA, dry_run, changes, warnings })
+                Ok(Reloaded {
+                    schema: sfha_proto::SCHEMA,
+                    dry_run,
+                    changes,
+                    warnings,
+                    folder_users: Vec::new(),
+                })
             }
         }
     }

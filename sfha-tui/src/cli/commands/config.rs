@@ -13,9 +13,10 @@ use sfha_proto::documents::{ConfigChecked, ConfigExample, ExplainedFinding, Relo
 use sfha_proto::message::method;
 use sfha_proto::{ErrorCode, Failure};
 
-use super::{CHANGE_TIMEOUT, READ_TIMEOUT, ask, call, check_version, show};
+use super::{READ_TIMEOUT, ask, call, check_version, show};
 use crate::cli::Global;
 use crate::cli::table::Table;
+use crate::jobs::SURVEY_TIMEOUT;
 use crate::model::host::{self, CONFIG};
 use crate::text::escape::visible;
 use crate::text::finding;
@@ -42,7 +43,7 @@ pub async fn export(global: &Global) -> Result<(), Problem> {
 
 /// `sfha reload`
 pub async fn reload(global: &Global, dry_run: bool) -> Result<(), Problem> {
-    let done: Reloaded = call(global, method::RELOAD, &ReloadParams { dry_run }, CHANGE_TIMEOUT).await?;
+    let done: Reloaded = call(global, method::RELOAD, &ReloadParams { dry_run }, SURVEY_TIMEOUT).await?;
     show(global, &explained(&done), |_, paint| reloaded(&done, paint))
 }
 
@@ -57,7 +58,7 @@ pub async fn apply(global: &Global, file: &Path, dry_run: bool) -> Result<(), Pr
     if !dry_run && ask::asks(global) {
         confirm_removals(global, params.clone()).await?;
     }
-    let applied: Applied = call(global, method::APPLY, &params, CHANGE_TIMEOUT).await?;
+    let applied: Applied = call(global, method::APPLY, &params, SURVEY_TIMEOUT).await?;
     let document = Applied { changed: applied.changed, done: explained(&applied.done) };
     show(global, &document, |_, paint| changes(&applied.done, &path, paint))
 }
@@ -67,7 +68,7 @@ async fn confirm_removals(global: &Global, file: ApplyParams) -> Result<(), Prob
     let (trial, mut confirmed) = (ApplyParams { dry_run: true, ..file }, Vec::new());
     let is_removal = |it: &&Change| it.to.is_none() && matches!(it.kind, EntryKind::Service | EntryKind::Vip);
     loop {
-        let plan: Applied = call(global, method::APPLY, &trial, CHANGE_TIMEOUT).await?;
+        let plan: Applied = call(global, method::APPLY, &trial, SURVEY_TIMEOUT).await?;
         let removed =
             Vec::from_iter(plan.done.changes.iter().filter(is_removal).map(|it| line(it, Paint::stderr())));
         if removed.iter().all(|it| confirmed.contains(it)) {
@@ -85,7 +86,13 @@ fn explained(done: &Reloaded) -> Reloaded<ReloadWarning> {
         next,
     };
     let warnings = done.warnings.iter().map(finding::explained).map(warning).collect();
-    Reloaded { schema: done.schema, dry_run: done.dry_run, changes: done.changes.clone(), warnings }
+    Reloaded {
+        schema: done.schema,
+        dry_run: done.dry_run,
+        changes: done.changes.clone(),
+        warnings,
+        folder_users: done.folder_users.clone(),
+    }
 }
 
 /// `sfha propagate`
@@ -166,6 +173,9 @@ fn changes(done: &Reloaded, path: &str, paint: Paint) -> String {
     let mut text = format!("{} {head}\n", paint.mark(tone));
     for change in &done.changes {
         text.push_str(&line(change, paint));
+    }
+    for (tone, line) in words::copies::folder_users(&done.folder_users) {
+        text.push_str(&format!("{} {line}\n", paint.mark(tone)));
     }
     text + &findings(&done.warnings, path)
 }

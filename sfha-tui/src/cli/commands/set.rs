@@ -8,13 +8,13 @@ use sfha_proto::config::Applied;
 use sfha_proto::message::method;
 use sfha_proto::settings::{ServiceSettings, SetParams, VipSettings};
 
-use super::{CHANGE_TIMEOUT, ask, call, check_version, session, show, status};
+use super::{ask, call, check_version, session, show, status};
 use crate::cli::{Global, ServiceSetArgs, SetArgs, VipSetArgs};
-use crate::jobs::checks;
+use crate::jobs::{SURVEY_TIMEOUT, checks};
 use crate::text::paint::{self, Paint};
 use crate::text::problem::Problem;
 use crate::text::t;
-use crate::text::words::{Tone, changes};
+use crate::text::words::{Tone, changes, copies};
 
 pub async fn service(global: &Global, args: ServiceSetArgs) -> Result<(), Problem> {
     let SetArgs { check, no_check, prefer, only, dry_run } = args.common;
@@ -69,7 +69,7 @@ async fn set<T: Serialize + Default + PartialEq>(
     }
     check_version(global, &command, Feature::ServiceTools).await?;
     let trial = SetParams { name: name.to_owned(), settings: &params.settings, dry_run: true };
-    let mut applied: Applied = call(global, method, &trial, CHANGE_TIMEOUT).await?;
+    let mut applied: Applied = call(global, method, &trial, SURVEY_TIMEOUT).await?;
     let is_failing = match target.filter(|_| applied.changed) {
         Some(target) => warn_if_failing(global, name, target).await?,
         None => false,
@@ -84,7 +84,7 @@ async fn set<T: Serialize + Default + PartialEq>(
                 &format!("{}{effect}\n{}", listed(&applied, Paint::stderr()), t!("ask-set", name = name)),
             )?;
         }
-        applied = call(global, method, &params, CHANGE_TIMEOUT).await?;
+        applied = call(global, method, &params, SURVEY_TIMEOUT).await?;
     }
     applied.done.dry_run = params.dry_run;
     show(global, &applied, |applied, paint| {
@@ -114,7 +114,8 @@ async fn warn_if_failing(global: &Global, name: &str, target: String) -> Result<
 }
 
 fn listed(applied: &Applied, paint: Paint) -> String {
-    let lines = changes::lines(&applied.done.changes);
+    let lines =
+        [changes::lines(&applied.done.changes), copies::folder_users(&applied.done.folder_users)].concat();
     let text: String = lines.iter().map(|(tone, text)| format!("  {}\n", paint.tone(*tone, text))).collect();
     if paint.utf8 { text } else { text.replace('→', "->") }
 }

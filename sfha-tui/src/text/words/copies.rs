@@ -5,6 +5,7 @@ use sfha_core::agreement::replication::LATE_MS;
 use sfha_proto::readiness::Obstacle;
 use sfha_proto::replication::{CopyState, CopyStatus, CopyWarning, CopyWarningCode, DriverProblem};
 use sfha_proto::status::{ServiceStatus, WaitCause};
+use sfha_proto::volume::FolderUsers;
 
 use super::Tone;
 use crate::text::escape::visible;
@@ -99,6 +100,21 @@ pub fn lines(service: &ServiceStatus, now: Timestamp) -> Vec<(Tone, String)> {
         .chain(resumed)
         .chain(editable(service).map(|it| (Tone::Dim, it)))
         .collect()
+}
+
+/// What happens to the other users of folders that are to be replicated.
+pub fn folder_users(all: &[FolderUsers]) -> Vec<(Tone, String)> {
+    let lines = all.iter().flat_map(|users| {
+        let (node, path) = (users.node.as_str(), visible(&users.folder));
+        let listed = |names: &[String]| (!names.is_empty()).then(|| visible(&names.join(", ")));
+        [
+            listed(&users.containers)
+                .map(|names| t!("plan-folder-containers", path = path.as_str(), node = node, names = names)),
+            listed(&users.programs)
+                .map(|names| t!("plan-folder-programs", path = path.as_str(), node = node, names = names)),
+        ]
+    });
+    lines.flatten().map(|text| (Tone::Warn, text)).collect()
 }
 
 /// Where to repair the files of a service that runs nowhere.

@@ -26,7 +26,7 @@ fn a_difference_shows_what_is_added_removed_and_changed() {
         change("failback", "", json!(true), json!(false)),
         change("priority", "node1", json!(100), json!(50)),
     ];
-    let done = Reloaded { schema: 1, dry_run: true, changes, warnings: Vec::new() };
+    let done = Reloaded { schema: 1, dry_run: true, changes, warnings: Vec::new(), folder_users: Vec::new() };
     assert_eq!(
         reloaded(&done, PLAIN),
         format!(
@@ -42,7 +42,13 @@ fn a_difference_shows_what_is_added_removed_and_changed() {
         differences(Some(&from), Some(&to), PLAIN),
         "healthcheck - → (target h:1), replicas (size 1G → 2G)"
     );
-    let nothing = Reloaded { schema: 1, dry_run: false, changes: Vec::new(), warnings: Vec::new() };
+    let nothing = Reloaded {
+        schema: 1,
+        dry_run: false,
+        changes: Vec::new(),
+        warnings: Vec::new(),
+        folder_users: Vec::new(),
+    };
     assert!(reloaded(&nothing, PLAIN).contains("Rien à changer"));
 }
 
