@@ -3612,6 +3612,7 @@ driver-problem = { $problem ->
         [no-folder] the files of { $names } are not on this node; put them back, or create the folder if it is meant to be empty
         [no-image] /var/lib/sfha-volumes/{ $names }.img is missing; mount its disk, or if it is lost for good, delete /var/lib/sfha/volumes/{ $names }.json to get a new copy
         [folder-in-use] files are kept open for writing by { $names }; stop these programs until the folder is replicated
+        [no-room] the disk lacks room for the files as plain folders; free space for { $names }
         [volume-full] the volume is full; enlarge it with sfha volume grow
         [no-project] Docker does not answer, lacks an image, or cannot read the project
         [upgrading] its package is being upgraded; if this lasts, finish the upgrade
@@ -3652,6 +3653,12 @@ ask-accept-loss = { $since ->
     } Other copies that differ will be moved aside.
 done-released = The last primary runs as a plain server. The replicas are stopped and keep their data.
 concern-releasing = { $name } was removed, but its data is not handed back yet on { $nodes }.
+releasing-progress = Copying the files out of the volume on { $node }
+releasing-failed = On { $node }: { $problem }. The cluster keeps trying.
+released-start = The application is stopped. To start it without sfha, type on { $node ->
+        [no-value] its last primary
+       *[other] { $node }
+    }: { $command }
 releasing-next = The cluster keeps trying. To see why, run there: sfha logs
 plan-volume = { $name } stops on { $node } while these folders are copied into a volume:
 plan-volume-copies = It takes { $size } in /var/lib/sfha-volumes on { $nodes }.

@@ -3627,6 +3627,7 @@ driver-problem = { $problem ->
         [no-folder] les fichiers de { $names } ne sont pas sur ce nœud ; remettez-les en place, ou créez le dossier s’il doit être vide
         [no-image] /var/lib/sfha-volumes/{ $names }.img est introuvable ; montez son disque ou, s’il est définitivement perdu, supprimez /var/lib/sfha/volumes/{ $names }.json pour obtenir une nouvelle copie
         [folder-in-use] des fichiers restent ouverts en écriture par { $names } ; arrêtez ces programmes le temps de répliquer le dossier
+        [no-room] le disque manque de place pour remettre les fichiers dans des dossiers ordinaires ; libérez de l’espace pour { $names }
         [volume-full] le volume est plein ; agrandissez-le avec sfha volume grow
         [no-project] Docker ne répond pas, ne peut pas lire le projet, ou il manque une image
         [upgrading] mise à jour du paquet en cours ; si cela dure, terminez-la
@@ -3667,6 +3668,12 @@ ask-accept-loss = { $since ->
     } Les autres copies qui diffèrent seront mises de côté.
 done-released = Le dernier primaire tourne en serveur autonome. Les réplicas sont arrêtés et conservent leurs données.
 concern-releasing = { $name } a été retiré, mais ses données ne sont pas encore restituées sur { $nodes }.
+releasing-progress = Copie des fichiers hors du volume sur { $node }
+releasing-failed = Sur { $node } : { $problem }. Le cluster continue d’essayer.
+released-start = L’application est arrêtée. Pour la démarrer sans sfha, tapez sur { $node ->
+        [no-value] son dernier primaire
+       *[other] { $node }
+    } : { $command }
 releasing-next = Le cluster continue ses tentatives. Pour connaître la cause, lancez sur ce nœud : sfha logs
 plan-volume = { $name } s’arrête sur { $node }, le temps de copier ces dossiers dans un volume :
 plan-volume-copies = Il occupe { $size } dans /var/lib/sfha-volumes sur { $nodes }.

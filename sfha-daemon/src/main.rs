@@ -77,6 +77,8 @@ enum Action {
     Driver { verb: sfha_drivers::Verb, unit: String },
     /// Keep this node's copy of the files of a service (the command of sfha-volume@.service).
     Volume { name: String },
+    /// Turn this node's volumes into plain folders, without its cluster. The daemon must be stopped.
+    HandBack,
     /// Print the port in the configuration of a unit of Redis.
     #[command(hide = true)]
     RedisPort { unit: String },
@@ -154,6 +156,7 @@ fn main() -> ExitCode {
             run(async { print(&sfha_daemon::tools::report::write(&Paths::system(), &file).await) })
         }
         Some(Action::Replay { file }) => replay::run(&file),
+        Some(Action::HandBack) => return show(hand_back()),
         Some(Action::Install) => return show(install::install()),
         Some(Action::Uninstall) => return show(install::uninstall()),
         None => run(daemon(logs)),
@@ -180,6 +183,14 @@ fn show(outcome: anyhow::Result<String>) -> ExitCode {
             ExitCode::FAILURE
         }
     }
+}
+
+fn hand_back() -> anyhow::Result<String> {
+    anyhow::ensure!(nix::unistd::geteuid().is_root(), "sfhad must run as root");
+    let paths = Paths::system();
+    std::fs::create_dir_all(paths.run()).context("/run/sfha")?;
+    let _lock = lock(&paths).context("stop the daemon first (systemctl stop sfha)")?;
+    sfha_drivers::volume::hand_back()
 }
 
 /// The daemon reads the last line of the error output.

@@ -144,7 +144,7 @@ codes! {
         NoLoopDevices = "no-loop-devices",
         /// A folder has a mount on or below it, or a symbolic link in its path.
         BadFolder = "bad-folder",
-        /// The disk has no room for the volume, or for its files as plain folders.
+        /// The disk has no room for the volume.
         DiskFull = "disk-full",
         VolumeFull = "volume-full",
         /// Compose or Docker cannot tell what is to be imported.
@@ -161,6 +161,8 @@ codes! {
         NoImage = "no-image",
         /// Other programs keep files open for writing in a folder that is to be replaced. A colon and their names follow.
         FolderInUse = "folder-in-use",
+        /// A disk has no room for the files of a volume as plain folders. A colon and the folder follow.
+        NoRoom = "no-room",
     }
 }
 

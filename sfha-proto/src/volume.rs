@@ -3,7 +3,7 @@
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use crate::replication::CopyStatus;
+use crate::replication::{CopyStatus, DriverProblem};
 
 /// A volume on one node. Times are Unix times in seconds.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
@@ -72,6 +72,21 @@ pub struct FolderUsers {
     pub containers: Vec<String>,
     /// Other processes. They see the old files, read-only, until they open the folder again.
     pub programs: Vec<String>,
+}
+
+/// How far a node is with turning the volume of a removed service into plain folders.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Release {
+    pub is_copying: bool,
+    /// Why its last attempt has failed.
+    pub problem: Option<DriverProblem>,
+}
+
+/// Result of `volume.releases`.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Releases {
+    /// By name, the nodes that are not done and can tell.
+    pub nodes: std::collections::BTreeMap<String, Release>,
 }
 
 /// Parameters of `volume.grow`.

@@ -15,6 +15,7 @@ pub mod new_service;
 pub mod programs;
 pub mod protect;
 pub mod qdevice;
+pub mod removal;
 pub mod rolling;
 pub mod secrets;
 mod session;

@@ -29,6 +29,7 @@ mod originals;
 mod parents;
 mod protocol;
 mod receive;
+mod release;
 mod report;
 mod reserve;
 mod server;
@@ -42,4 +43,5 @@ mod tree;
 mod upkeep;
 
 pub use protocol::{Content, Destination, Order, RELAY, Request, Settings, Survey, Unfit, socket};
+pub use release::hand_back;
 pub use server::serve;

@@ -156,6 +156,11 @@ async fn examine_service(
     Ok((command, found))
 }
 
+pub async fn remove_service(runtime: &Runtime, params: NameParams) -> Result<(), Failure> {
+    volume_requests::check_removal(runtime, &params.name).await?;
+    runtime.core.propose(Command::RemoveService { name: params.name }).await
+}
+
 pub async fn restart_service(runtime: &Runtime, params: NameParams) -> Result<(), Failure> {
     let project = runtime
         .status()

@@ -76,6 +76,9 @@ async fn examine_volumes(
     now: &ClusterState,
     next: &ClusterState,
 ) -> Result<Vec<FolderUsers>, Failure> {
+    for name in now.services.keys().filter(|name| !next.services.contains_key(*name)) {
+        volume_requests::check_removal(runtime, name).await?;
+    }
     let mut users = Vec::new();
     for name in next.services.keys() {
         users.extend(volume_requests::check_change(runtime, name, now, next).await?);

@@ -15,10 +15,10 @@ use sfha_core::refusal::invalid;
 use sfha_core::{ClusterState, Command, NodeId};
 use sfha_drivers::volume::{Content, Request, Survey, Unfit};
 use sfha_proto::compat::Feature;
-use sfha_proto::message::ServiceAddParams;
+use sfha_proto::message::{NameParams, ServiceAddParams};
 use sfha_proto::replication::{CopyStatus, DriverProblem};
 use sfha_proto::status::ServiceStatus;
-use sfha_proto::volume::{FolderUsers, GrowParams, Replicate, SnapshotParams, VolumePlan};
+use sfha_proto::volume::{FolderUsers, GrowParams, Releases, Replicate, SnapshotParams, VolumePlan};
 use sfha_proto::{ErrorCode, Failure};
 
 use super::cluster_requests::find_node;
@@ -265,6 +265,33 @@ pub async fn forget(runtime: &Runtime, params: SnapshotParams) -> Result<(), Fai
         change(runtime, find_node(runtime, &copy.node)?, &params.name, request).await?;
     }
     Ok(())
+}
+
+/// Refuses to remove a service whose files a node could not turn into plain folders.
+pub async fn check_removal(runtime: &Runtime, name: &str) -> Result<(), Failure> {
+    let (state, mut nodes) = (runtime.core.state(), runtime.status().nodes);
+    nodes.retain(|it| it.daemon && state.volume_of(name).is_some() && state.allows(name, it.id));
+    let checks = nodes.into_iter().map(|node| async move {
+        match ask_if_known(runtime, node.id, name, Request::CheckRelease).await? {
+            Some(Answer::Failed(problem)) => Err(failed(runtime, node.id, &problem)),
+            _ => Ok(()),
+        }
+    });
+    try_join_all(checks).await.map(drop)
+}
+
+pub async fn releases(runtime: &Runtime, params: NameParams) -> Result<Releases, Failure> {
+    let (state, mut found) = (runtime.core.state(), Releases::default());
+    let retired = state.retired.get(&params.name).filter(|it| it.service.volume().is_some());
+    for node in runtime.status().nodes {
+        if node.daemon
+            && retired.is_some_and(|it| it.nodes.contains(&node.id))
+            && let Ok(release) = ask(runtime, node.id, &params.name, Request::WatchRelease).await
+        {
+            found.nodes.insert(node.name, release);
+        }
+    }
+    Ok(found)
 }
 
 fn find(runtime: &Runtime, name: &str) -> Result<ServiceStatus, Failure> {

@@ -116,7 +116,7 @@ pub fn uninstall() -> Result<String> {
         "sfhad install has installed nothing in {PREFIX}.\nTo remove the package: {} remove sfha",
         package_manager()
     );
-    run_script(PRERM, "remove")?;
+    ensure!(run_script(PRERM, "remove").is_ok(), "nothing was uninstalled");
     let mut report = Vec::new();
     // The daemon's unit last: it marks an installation, so that an interrupted removal can be repeated.
     let others = COMPLETIONS.iter().chain(TEXTS.iter().rev()).map(|(path, _)| local(path));

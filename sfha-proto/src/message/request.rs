@@ -186,6 +186,8 @@ requests! {
     VOLUME_RESTORE "volume.restore" VolumeRestore(SnapshotParams) -> "{}"
     /// Deletes a kept snapshot.
     VOLUME_FORGET "volume.forget" VolumeForget(SnapshotParams) -> "{}"
+    /// How far the nodes are with the volume of a removed service.
+    VOLUME_RELEASES "volume.releases" VolumeReleases(NameParams) -> "Releases"
     /// A method of its own, because earlier versions would ignore the name and suspend the whole cluster.
     RESOURCE_MAINTENANCE "resource.maintenance" ResourceMaintenance(ResourceMaintenanceParams) -> "{}"
     STANDBY "standby" Standby(NodeParams) -> "{}"

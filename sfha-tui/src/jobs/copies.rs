@@ -25,9 +25,6 @@ const REPLAY_TIMEOUT: Duration = Duration::from_secs(600);
 /// The status shows a request within this time.
 pub const STATUS_DELAY: Duration = Duration::from_secs(1);
 
-/// A database has this long to stop and start as a plain server.
-const RELEASE_TIMEOUT: Duration = Duration::from_secs(90);
-
 pub async fn find(session: &Session, name: &str) -> Result<ServiceStatus, Problem> {
     let found =
         session.status().await?.services.into_iter().find(|it| it.name == name && it.in_sync.is_some());
@@ -105,37 +102,6 @@ pub async fn carry_out(
         return Err(Failure::new(ErrorCode::AlreadySo).with("what", "is-primary").into());
     }
     Ok(lines)
-}
-
-/// After a removal: waits until the nodes that are here have undone sfha's settings. Returns the remaining notes.
-pub async fn wait_released(
-    session: &Session,
-    name: &str,
-    has_volume: bool,
-) -> Result<Vec<Sentence>, Problem> {
-    let (begun, mut was_replicated) = (Instant::now(), false);
-    loop {
-        let status = match session.status().await {
-            Err(_) if !was_replicated => return Ok(Vec::new()),
-            status => status?,
-        };
-        let Some(left) = status.releasing.get(name) else {
-            return Ok(match was_replicated {
-                _ if has_volume => vec![(Tone::Plain, t!("done-volume-released", name = name))],
-                true => vec![(Tone::Plain, t!("done-released"))],
-                false => Vec::new(),
-            });
-        };
-        was_replicated = true;
-        let text = t!("concern-releasing", name = name, nodes = left.join(", "));
-        if !status.nodes.iter().any(|node| node.daemon && left.contains(&node.name)) {
-            return Ok(vec![(Tone::Warn, text)]);
-        }
-        if begun.elapsed() > RELEASE_TIMEOUT {
-            return Err(Problem::local("not-released", 1, text, Some(t!("releasing-next"))));
-        }
-        sleep(STATUS_INTERVAL).await;
-    }
 }
 
 /// What is lost if the copy of that node becomes the primary; `None` if a plain move does it.

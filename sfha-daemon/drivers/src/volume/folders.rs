@@ -13,7 +13,7 @@ use sfha_proto::replication::DriverProblem;
 use super::direct::Direct;
 use super::protocol::Content;
 use super::tree;
-use crate::system::{self, output};
+use crate::system;
 
 pub struct Mount {
     pub device: String,
@@ -89,16 +89,6 @@ fn is_empty(path: &Path) -> Result<bool> {
     Ok(if path.is_dir() { fs::read_dir(path)?.next().is_none() } else { path.metadata()?.len() == 0 })
 }
 
-/// Copies a folder or file to a name beside `to`, and returns that name.
-pub fn copy_beside(from: &Path, to: &Path) -> Result<PathBuf> {
-    let new = system::beside(to, "new");
-    tree::remove(&new)?;
-    fs::create_dir_all(new.parent().unwrap_or(to))?;
-    output(&mut tree::cp(from, &new), "")?;
-    system::sync_disk(&new)?;
-    Ok(new)
-}
-
 pub fn is_attached(subvolume: &Path, folder: &str) -> bool {
     let identity = |path: &Path| fs::symlink_metadata(path).map(|it| (it.dev(), it.ino())).ok();
     identity(&inside(subvolume, folder)).is_some_and(|it| Some(it) == identity(folder.as_ref()))
@@ -131,7 +121,7 @@ pub fn placeholder(folder: &str, is_folder: bool) -> Result<Direct> {
     Ok(placeholder)
 }
 
-fn unlock(folder: &str) {
+pub fn unlock(folder: &str) {
     // Fails if there is none, or its file system cannot lock.
     let _ = Direct::open(folder.as_ref()).and_then(|it| tree::set_locked(&it, false));
 }

@@ -35,10 +35,18 @@ pub fn check_host() -> Result<()> {
     output(Command::new("mkfs.btrfs").arg("--version"), "").context(NoBtrfsProgs).map(drop)
 }
 
+fn free(path: &Path) -> u64 {
+    path.ancestors().find_map(|it| statvfs(it).ok()).map_or(0, |it| it.f_bavail * it.f_frsize)
+}
+
 /// What can be written at a path that may not exist yet.
 pub fn room(path: &Path) -> u64 {
-    let disk = path.ancestors().find_map(|it| statvfs(it).ok());
-    disk.map_or(0, |it| it.f_bavail * it.f_frsize).saturating_sub(SPARE_BYTES)
+    free(path).saturating_sub(SPARE_BYTES)
+}
+
+/// What has to be freed before so many bytes can be written there.
+pub fn lacking(path: &Path, bytes: u64) -> u64 {
+    (bytes + SPARE_BYTES).saturating_sub(free(path))
 }
 
 pub struct Image {

@@ -3,7 +3,7 @@
 
 use std::path::PathBuf;
 
-use anyhow::{Result, ensure};
+use anyhow::{Context as _, Result, ensure};
 use sfha_proto::replication::DriverProblem::NoImage;
 
 use super::image::Image;
@@ -25,6 +25,11 @@ pub fn note(name: &str, settings: &Settings) {
     if let Err(error) = system::write(&file(name), serde_json::to_vec(settings).unwrap_or_default(), 0o600) {
         eprintln!("{error:#}");
     }
+}
+
+pub fn settings(name: &str) -> Result<Settings> {
+    serde_json::from_slice(&system::read_bytes(&file(name))?)
+        .with_context(|| file(name).display().to_string())
 }
 
 pub fn forget(name: &str) -> Result<()> {

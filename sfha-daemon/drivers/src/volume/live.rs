@@ -1,4 +1,4 @@
-//! The subvolume that the application writes to: from its import to the day when its files are plain folders again.
+//! The subvolume that the application writes to, and its snapshots.
 
 use std::collections::BTreeMap;
 use std::fs;
@@ -8,15 +8,14 @@ use std::time::Instant;
 
 use anyhow::{Context as _, Result, ensure};
 use jiff::Timestamp;
-use nix::mount::{MntFlags, umount2};
 use nix::unistd::User;
-use sfha_proto::replication::DriverProblem::{DiskFull, Expired, Incomplete};
+use sfha_proto::replication::DriverProblem::{Expired, Incomplete};
 
 use super::btrfs::{self, Access};
 use super::parents::Parents;
 use super::state::{Live, Snapshot, State};
 use super::store::Writer;
-use super::{folders, image, reserve, spool};
+use super::{folders, reserve, tree};
 use crate::system;
 
 impl Writer<'_> {
@@ -25,7 +24,12 @@ impl Writer<'_> {
         for folder in &self.settings().volume.folders {
             let (from, to) = (folders::inside(subvolume, folder), folders::inside(&self.live(), folder));
             if from.try_exists()? && !to.try_exists()? {
-                system::rename(&folders::copy_beside(&from, &to)?, &to)?;
+                let new = system::beside(&to, "new");
+                tree::remove(&new)?;
+                fs::create_dir_all(to.parent().unwrap_or(&to))?;
+                system::output(&mut tree::cp(&from, &new), "")?;
+                system::sync_disk(&new)?;
+                system::rename(&new, &to)?;
             }
         }
         Ok(())
@@ -180,37 +184,5 @@ impl Writer<'_> {
         self.complete_from(&self.path(&newest))?;
         self.close(0)?;
         self.allow_edits()
-    }
-
-    /// Puts plain folders in place of the mounts. The image stays under another name, with all its snapshots.
-    pub fn release(&self) -> Result<()> {
-        self.seal()?;
-        spool::discard(self)?;
-        self.image.trim();
-        let newest = self.state().newest();
-        let subvolume = if self.state().live == Live::Unused {
-            self.path(&newest.unwrap_or_default())
-        } else {
-            self.live()
-        };
-        let (mut copies, total) = (Vec::new(), super::tree::bytes(&subvolume));
-        let has_room =
-            |folder: &String| Path::new(folder).parent().is_some_and(|it| image::room(it) >= total);
-        ensure!(self.settings().volume.folders.iter().all(has_room), DiskFull);
-        for folder in self.settings().volume.folders {
-            let source = folders::inside(&subvolume, &folder);
-            if source.exists() {
-                copies.push((folders::copy_beside(&source, folder.as_ref())?, folder));
-            }
-        }
-        for (copy, folder) in copies {
-            folders::put_in_place(self.top(), &copy, &folder)?;
-        }
-        let is_empty = newest.is_none() && self.kept().is_empty();
-        system::sync_disk(self.top())?;
-        umount2(self.top(), MntFlags::MNT_DETACH)?;
-        fs::remove_dir(self.top())?;
-        super::inventory::forget(&self.name)?;
-        if is_empty { system::remove(&self.image.file) } else { system::move_aside(&self.image.file) }
     }
 }

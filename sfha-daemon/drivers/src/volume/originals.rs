@@ -48,7 +48,7 @@ impl Writer<'_> {
     /// Mounts a folder from a subvolume, unless that lacks it.
     pub fn attach(&self, subvolume: &Path, folder: &str) -> Result<()> {
         let source = folders::inside(subvolume, folder);
-        if !source.exists() || folders::is_attached(subvolume, folder) {
+        if !source.exists() || folders::is_attached(subvolume, folder) || self.is_released(folder) {
             return Ok(());
         }
         let was_mounted = folders::detach(self.top(), folder)?;

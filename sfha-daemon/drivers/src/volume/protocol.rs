@@ -61,6 +61,10 @@ pub enum Request {
         copy: Option<IpAddr>,
         wait_ms: u64,
     },
+    /// Fails if [`Order::Release`] would. Changes nothing.
+    CheckRelease,
+    /// The reply is a [`Release`](sfha_proto::volume::Release).
+    WatchRelease,
     End,
 }
 

@@ -14,6 +14,7 @@ use sfha_core::driver::Answer;
 use sfha_proto::replication::DriverProblem::{
     Incomplete, LacksFolder, NewFolder, NotConnected, NotRunning, OtherData,
 };
+use sfha_proto::volume::Release;
 
 use super::follower::{self, Follower, Source};
 use super::image::{self, Image};
@@ -42,8 +43,12 @@ pub fn serve(name: &str) -> Result<()> {
     umask(Mode::from_bits_truncate(0o077));
     let listener = UnixListener::bind(socket(name))?;
     umask(Mode::from_bits_truncate(0o022));
-    let server =
-        Arc::new(Server { name: name.to_owned(), store: Mutex::default(), follower: Mutex::default() });
+    let server = Arc::new(Server {
+        name: name.to_owned(),
+        store: Mutex::default(),
+        follower: Mutex::default(),
+        release: Mutex::default(),
+    });
     loop {
         let (link, server) = (Link::new(listener.accept()?.0), Arc::clone(&server));
         thread::spawn(move || server.answer(link).map_err(|error| log(&error)));
@@ -61,12 +66,28 @@ struct Server {
     store: Mutex<Option<Arc<Store>>>,
     /// Also held while the role changes.
     follower: Mutex<Option<Follower>>,
+    release: Mutex<Release>,
 }
 
 impl Server {
     fn answer(&self, mut link: Link) -> Result<()> {
         let store = || lock(&self.store).clone().context(NotRunning);
         let outcome = match link.receive()? {
+            Request::Order(Order::Release, settings) => {
+                lock(&self.release).is_copying = true;
+                let outcome = self.carry_out(Order::Release, settings, &link);
+                *lock(&self.release) =
+                    Release { is_copying: false, problem: outcome.as_ref().err().map(problem) };
+                outcome
+            }
+            Request::CheckRelease => store()
+                .map_or_else(|_| inventory::check(&self.name), |it| it.check_release())
+                .map(|()| Answer::Done),
+            Request::WatchRelease => {
+                let release = lock(&self.release).clone();
+                let is_over = release == Release::default() && !Image::of(&self.name).file.exists();
+                return if is_over { self.end(&link, &release) } else { link.send(&release) };
+            }
             Request::Order(order, settings) => self.carry_out(order, settings, &link),
             Request::Survey { folders, unit } => {
                 let survey = survey::survey(&self.name, &folders, unit.as_deref());
@@ -171,6 +192,10 @@ impl Server {
             Order::Start { import, is_primary } => {
                 store.writer().seal()?;
                 let state = store.state();
+                // `sfhad hand-back` was interrupted, and the service still exists.
+                if !state.released.is_empty() {
+                    store.writer().save(|state| state.released.clear())?;
+                }
                 let may_add = state.newest().is_some() && is_primary.unwrap_or(state.live != Live::Unused);
                 if import.is_some() || may_add {
                     let _role = unfollowed();
@@ -200,8 +225,7 @@ impl Server {
                 follower::rebuild(&store, Source { me, primary, generation }, replace, &progress)?;
             }
             Order::Release => {
-                let (_role, writer) = (unfollowed(), store.writer());
-                writer.release()?;
+                let (_role, _writer) = (unfollowed(), store.release()?);
                 self.end(link, &Answer::Done);
             }
         }

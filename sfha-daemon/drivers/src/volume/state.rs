@@ -130,6 +130,9 @@ pub struct State {
     /// The IDs of other containers that were stopped for that, until they are started again.
     #[serde(default)]
     pub stopped_containers: Vec<String>,
+    /// The inodes of the plain folders that a release has made.
+    #[serde(default)]
+    pub released: BTreeMap<String, u64>,
 }
 
 /// How many snapshots stay.

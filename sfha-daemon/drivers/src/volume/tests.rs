@@ -195,3 +195,20 @@ fn an_interrupted_import_gives_the_folder_back() {
     open(&["/srv/a"]).writer().tidy_import().unwrap();
     assert_eq!(sh("touch /srv/a/new; ls /srv; cat /srv/a/file"), "a\nfirst");
 }
+
+#[test]
+#[ignore = "needs root"]
+fn a_release_is_refused_without_room_and_can_be_repeated() {
+    let store = start(new_volume("/srv/a"));
+    sh("head -c 20M /dev/zero >/srv/a/big; sync -f /srv/a; mount -o remount,size=266M /srv");
+    assert_eq!(refusal(store.check_release()), "no-room: /srv/a (+11M)");
+    sh("touch /srv/a/still-writable; mount -o remount,size=277M /srv");
+    store.check_release().unwrap();
+    store.writer().copy_out().unwrap();
+    sh("echo second >>/srv/a/file");
+
+    let store = open(&["/srv/a"]);
+    store.writer().show().unwrap();
+    store.release().unwrap();
+    assert_eq!(sh("! mountpoint -q /srv/a && cat /srv/a/file"), "first\nsecond");
+}

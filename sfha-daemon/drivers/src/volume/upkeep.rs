@@ -62,7 +62,8 @@ impl Writer<'_> {
     fn keep_size(&self, allocated: &mut Option<u64>) -> Result<()> {
         let size = self.settings().volume.size.0;
         let grows = Space::of(self.top())?.size < size;
-        if grows || self.image.allocated() < allocated.unwrap_or(size) {
+        // After a release, the plain folders need that room.
+        if self.state().released.is_empty() && (grows || self.image.allocated() < allocated.unwrap_or(size)) {
             self.image.allocate(size)?;
             // A host that compresses never reaches the size.
             *allocated = Some(self.image.allocated().min(size));

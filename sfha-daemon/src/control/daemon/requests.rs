@@ -104,9 +104,7 @@ impl Daemon {
                 self.propose(params, |runtime, it| cluster::change_copy(runtime, it, CopyCommand::AcceptLoss))
                     .await
             }
-            Request::ServiceRemove(params) => {
-                self.propose(params, |_, it| Ok(Command::RemoveService { name: it.name })).await
-            }
+            Request::ServiceRemove(params) => self.on_cluster(params, cluster::remove_service).await,
             Request::ServiceCleanup(params) => {
                 self.on_cluster(params, async |runtime, it| runtime.core.clean_up(it.name).await).await
             }
@@ -124,6 +122,7 @@ impl Daemon {
             Request::VolumeGrow(params) => self.on_cluster(params, volume::grow).await,
             Request::VolumeRestore(params) => self.on_cluster(params, volume::restore).await,
             Request::VolumeForget(params) => self.on_cluster(params, volume::forget).await,
+            Request::VolumeReleases(params) => self.on_cluster(params, volume::releases).await,
             Request::ResourceMaintenance(params) => {
                 self.propose(params, |_, it| Ok(Command::SetMaintained { name: it.name, on: it.on })).await
             }

@@ -13,7 +13,7 @@ use sfha_proto::volume::Replicate;
 use super::copies::rebuild;
 use super::{ask, change, note, session, show, show_done, status};
 use crate::cli::{Global, ServiceTask, spelling};
-use crate::jobs::{checks, copies, new_service, rolling, start, volumes};
+use crate::jobs::{checks, copies, new_service, removal, rolling, start, volumes};
 use crate::text::problem::Problem;
 use crate::text::t;
 use crate::text::words::{self, Sentence, Tone};
@@ -79,12 +79,7 @@ pub async fn run(global: &Global, task: ServiceTask) -> Result<(), Problem> {
         }
         ServiceTask::Remove { name } => {
             ask::confirm(global, &t!("ask-service-remove", name = name.as_str()))?;
-            let params = NameParams { name };
-            let has_volume = copies::find(session, &params.name).await.is_ok_and(|it| !it.folders.is_empty());
-            session.change(method::SERVICE_REMOVE, &params).await?;
-            let more = copies::wait_released(session, &params.name, has_volume).await?;
-            let done = t!("done-service-removed", name = params.name.as_str());
-            show_done(global, &[vec![(Tone::Plain, done)], more].concat())
+            show_done(global, &removal::run(session, &name).await?)
         }
         ServiceTask::Rebuild { name, node } => rebuild(global, CopyParams { name, node }).await,
         ServiceTask::Stop { name } => {

@@ -46,7 +46,6 @@ pub static OPERATION: Operation = Operation {
     },
     event: |_, wizard| wizard.event("service-remove"),
     nothing_moves: || t!("plan-nothing-else"),
-    request: |_, wizard| call(method::SERVICE_REMOVE, NameParams { name: wizard.text(Name::Target) }),
-    outcome: |wizard, _| vec![t!("done-service-removed", name = wizard.text(Name::Target))],
+    job: Some(|_, wizard| Job::RemoveService(wizard.text(Name::Target))),
     ..Operation::DEFAULT
 };

@@ -1,0 +1,163 @@
+//! The way out: plain folders take the place of the mounts. The image stays under another name, with all its snapshots.
+
+use std::collections::BTreeMap;
+use std::fs::{self, DirBuilder};
+use std::os::unix::fs::{DirBuilderExt as _, MetadataExt as _};
+use std::path::{Path, PathBuf};
+
+use anyhow::{Context as _, Result, ensure};
+use nix::mount::{MntFlags, umount2};
+use sfha_proto::replication::DriverProblem::{BadFolder, NoRoom};
+
+use super::direct::Direct;
+use super::image::Image;
+use super::protocol::Content;
+use super::reserve::Space;
+use super::store::{Store, Writer};
+use super::{folders, image, inventory, parents, spool, tree};
+use crate::system::{self, output};
+
+/// The name of a copy in its [`staging`] folder.
+const COPY: &str = "files";
+
+/// Only root can enter it while a folder is copied there.
+fn staging(folder: &str) -> PathBuf {
+    system::beside(folder.as_ref(), "new")
+}
+
+/// Releases all volumes of a node whose daemon is stopped. Returns what it has done.
+///
+/// # Errors
+/// A volume cannot be opened, or a disk lacks room.
+pub fn hand_back() -> Result<String> {
+    system::systemctl(&["stop", "sfha-volume@*.service"])?;
+    let mut report = Vec::new();
+    for name in inventory::names() {
+        let file = Image::of(&name).file;
+        inventory::check(&name).with_context(|| format!("mount the disk that has {}", file.display()))?;
+        let store = Store::open(&name, inventory::settings(&name)?)?;
+        store.release().with_context(|| format!("cannot copy the files of {name} out of their volume"))?;
+        let folders = store.settings().volume.folders.join(", ");
+        report.extend(store.state().newest().map(|it| format!("{name}: {folders}, as of {}", it.label())));
+    }
+    report.push(format!(
+        "Volumes that are plain folders again: {}. Other nodes may have newer files.",
+        report.len()
+    ));
+    Ok(report.join("\n"))
+}
+
+impl Store {
+    /// An earlier attempt has made it a plain folder, which may have been written to since.
+    pub fn is_released(&self, folder: &str) -> bool {
+        let copy = self.memory().state.released.get(folder).copied();
+        copy.is_some_and(|inode| {
+            fs::symlink_metadata(folder).is_ok_and(|it| it.ino() == inode)
+                && folders::content(folder).is_ok_and(|it| it != Content::Volume)
+        })
+    }
+
+    /// The folders that are left to copy, each with its place in the volume.
+    fn unreleased(&self) -> Vec<(String, PathBuf)> {
+        let left = self
+            .settings()
+            .volume
+            .folders
+            .into_iter()
+            .filter(|it| self.has_folder(it) && !self.is_released(it));
+        left.filter_map(|folder| Some((folder.clone(), folders::inside(&self.current()?, &folder)))).collect()
+    }
+
+    /// Fails if a release would. It changes nothing, and the application may still run.
+    pub fn check_release(&self) -> Result<()> {
+        let (_hold, left) = {
+            let writer = self.writer();
+            (self.hold(writer.state().newest()), writer.unreleased())
+        };
+        let space = Space::of(self.top())?;
+        self.check_room(&left, self.image.allocated().saturating_sub(space.size - space.free))
+    }
+
+    /// `freed`: the bytes that the image will give back to its disk first.
+    fn check_room(&self, left: &[(String, PathBuf)], freed: u64) -> Result<()> {
+        let mut needed = BTreeMap::new();
+        for (folder, source) in left {
+            folders::check(self.top(), folder)?;
+            needed.entry(folders::disk_of(folder.as_ref())).or_insert((folder, 0)).1 += tree::bytes(source);
+        }
+        for (disk, (folder, bytes)) in needed {
+            let freed = if disk == folders::disk_of(&self.image.file) { freed } else { 0 };
+            let lacking = image::lacking(&staging(folder), bytes).saturating_sub(freed).div_ceil(1 << 20);
+            ensure!(lacking == 0, NoRoom.about(&format!("{folder} (+{lacking}M)")));
+        }
+        Ok(())
+    }
+
+    /// Nothing may use the volume afterwards. If it is interrupted, it can be repeated.
+    pub fn release(&self) -> Result<Writer<'_>> {
+        self.writer().copy_out()?;
+        self.start_containers()?;
+        self.unlock_originals(|_| true)?;
+        let writer = self.writer();
+        let is_empty = self.state().newest().is_none() && self.kept().is_empty();
+        system::sync_disk(self.top())?;
+        umount2(self.top(), MntFlags::MNT_DETACH)?;
+        fs::remove_dir(self.top())?;
+        inventory::forget(&self.name)?;
+        if is_empty { system::remove(&self.image.file) } else { system::move_aside(&self.image.file) }?;
+        Ok(writer)
+    }
+}
+
+impl Writer<'_> {
+    pub fn copy_out(&self) -> Result<()> {
+        self.tidy_import()?;
+        self.seal()?;
+        spool::discard(self)?;
+        self.remove_staged()?;
+        self.image.trim();
+        let left = self.unreleased();
+        self.check_room(&left, 0)?;
+        let outcome = self.replace_mounts(&left);
+        outcome.and(self.remove_staged())?;
+        // This node has no files for these, and an empty folder would pass for them.
+        for folder in self.lacking_folders() {
+            if folders::content(&folder).is_ok_and(|it| it == Content::Volume) {
+                folders::unlock(&folder);
+                let placeholder = Direct::entry(folder.as_ref())?;
+                fs::remove_dir(&*placeholder).or_else(|_| fs::remove_file(&*placeholder))?;
+            }
+        }
+        Ok(())
+    }
+
+    fn remove_staged(&self) -> Result<()> {
+        let all = self.settings().volume.folders.into_iter().map(|it| staging(&it));
+        all.filter(|it| it.symlink_metadata().is_ok()).try_for_each(|it| tree::remove(&Direct::entry(&it)?))
+    }
+
+    fn replace_mounts(&self, left: &[(String, PathBuf)]) -> Result<()> {
+        let staged: Vec<Direct> =
+            left.iter().map(|(folder, source)| self.stage(folder, source)).collect::<Result<_>>()?;
+        for ((folder, _), staged) in left.iter().zip(staged) {
+            // A container that keeps running can only read the old files.
+            self.stop_containers(folder).unwrap_or_else(|error| eprintln!("{error:#}"));
+            let inode = staged.join(COPY).symlink_metadata()?.ino();
+            self.save(|state| state.released.extend([(folder.clone(), inode)]))?;
+            folders::put_in_place(self.top(), &staged.join(COPY), folder)?;
+        }
+        Ok(())
+    }
+
+    fn stage(&self, folder: &str, source: &Path) -> Result<Direct> {
+        parents::create(folder.as_ref(), &self.state().lineage.parents)?;
+        DirBuilder::new().mode(0o700).create(&*Direct::entry(&staging(folder))?)?;
+        let staged = Direct::open(&staging(folder))?;
+        let found = staged.file.metadata()?;
+        ensure!(found.uid() == 0 && found.mode() & 0o077 == 0, BadFolder);
+        match output(&mut tree::cp(&Direct::entry(source)?, &staged.join(COPY)), "") {
+            Err(error) if super::reserve::is_full(&error) => Err(error.context(NoRoom.about(folder))),
+            copied => copied.and_then(|_| system::sync_disk(&staged)).map(|()| staged),
+        }
+    }
+}

@@ -1,0 +1,97 @@
+//! Removes a service, and waits until the nodes have handed its data back.
+
+use std::time::Duration;
+
+use serde_json::Value;
+use sfha_core::config::ServiceKind;
+use sfha_proto::message::{NameParams, method};
+use sfha_proto::status::ServiceStatus;
+use sfha_proto::volume::Releases;
+use tokio::time::{Instant, sleep};
+
+use super::copies::{self, STATUS_INTERVAL};
+use super::{CHANGE_TIMEOUT, MOVE_TIMEOUT, READ_TIMEOUT, SURVEY_TIMEOUT, Session};
+use crate::text::escape::visible;
+use crate::text::problem::Problem;
+use crate::text::t;
+use crate::text::words::{self, Sentence, Tone};
+
+/// A database has this long to stop and start as a plain server.
+const DATABASE_TIMEOUT: Duration = Duration::from_secs(90);
+
+/// Time between two questions to the volumes.
+const WATCH_INTERVAL: Duration = Duration::from_secs(3);
+
+pub async fn run(session: &Session, name: &str) -> Result<Vec<Sentence>, Problem> {
+    let (params, replicated) = (NameParams { name: name.to_owned() }, copies::find(session, name).await.ok());
+    let has_volume = replicated.as_ref().is_some_and(|it| !it.folders.is_empty());
+    session
+        .call::<Value>(
+            method::SERVICE_REMOVE,
+            &params,
+            if has_volume { SURVEY_TIMEOUT } else { CHANGE_TIMEOUT },
+        )
+        .await?;
+    let mut lines = vec![(Tone::Plain, t!("done-service-removed", name = name))];
+    if let Some(service) = replicated {
+        lines.extend(wait_released(session, &params, has_volume).await?);
+        lines.extend(has_volume.then(|| (Tone::Plain, how_to_start(&service))));
+    }
+    Ok(lines)
+}
+
+/// Waits for the nodes that are here. There is no time limit while one of them copies files.
+async fn wait_released(
+    session: &Session,
+    params: &NameParams,
+    has_volume: bool,
+) -> Result<Option<Sentence>, Problem> {
+    let (name, limit) = (params.name.as_str(), if has_volume { MOVE_TIMEOUT } else { DATABASE_TIMEOUT });
+    let (mut hopeful, mut asked, mut shown, mut has_begun) =
+        (Instant::now(), Instant::now(), Vec::new(), false);
+    loop {
+        let status = session.status().await?;
+        let Some(left) = status.releasing.get(name) else {
+            let done = if has_volume { t!("done-volume-released", name = name) } else { t!("done-released") };
+            return Ok((has_volume || has_begun).then_some((Tone::Plain, done)));
+        };
+        has_begun = true;
+        let text = t!("concern-releasing", name = name, nodes = left.join(", "));
+        if !status.nodes.iter().any(|node| node.daemon && left.contains(&node.name)) {
+            return Ok(Some((Tone::Warn, text)));
+        }
+        if has_volume && asked.elapsed() > WATCH_INTERVAL {
+            // An older daemon cannot tell.
+            let found: Releases =
+                session.call(method::VOLUME_RELEASES, params, READ_TIMEOUT).await.unwrap_or_default();
+            asked = Instant::now();
+            for (node, release) in found.nodes {
+                if let Some(problem) = &release.problem {
+                    let next = t!("releasing-failed", node = node, problem = words::copies::problem(problem));
+                    return Err(Problem::local("not-released", 1, text, Some(next)));
+                }
+                hopeful = if release.is_copying { asked } else { hopeful };
+                if release.is_copying && !shown.contains(&node) {
+                    session.progress(Tone::Warn, t!("releasing-progress", node = node.as_str()));
+                    shown.push(node);
+                }
+            }
+        }
+        if hopeful.elapsed() > limit {
+            return Err(Problem::local("not-released", 1, text, Some(t!("releasing-next"))));
+        }
+        sleep(STATUS_INTERVAL).await;
+    }
+}
+
+fn how_to_start(service: &ServiceStatus) -> String {
+    let editable = service.copies.iter().find(|it| it.volume.as_ref().is_some_and(|it| it.editable));
+    let node = service.holder.as_ref().or(editable.map(|it| &it.node)).map_or("no-value", String::as_str);
+    let command = match ServiceKind::of(&service.unit).project() {
+        Some(project) => {
+            format!("cd '{}' && docker compose up --detach", project.folder.replace('\'', r"'\''"))
+        }
+        None => format!("systemctl enable --now {}", service.unit),
+    };
+    t!("released-start", node = node, command = visible(&command))
+}
