@@ -97,7 +97,7 @@ impl Project {
                 Err(Failure::new(ErrorCode::ProjectNameTaken).with("name", model.name()).with("path", other))
             }
             _ => {
-                let stores = async { data::stores(&model, &docker::info().await?).await };
+                let stores = async { data::stores(&model, &docker::info().await?, &[]).await };
                 Ok(data::left_behind(&stores.await.unwrap_or_default(), &[]))
             }
         }

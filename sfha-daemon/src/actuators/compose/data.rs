@@ -84,7 +84,7 @@ impl Project {
         let all_volumes = format!("{}/volumes", info.docker_root_dir);
         let stays = |path: &String| is_of_node(path) || Path::new(&all_volumes).starts_with(path);
         let mut places = vec![Place { path: mounts::resolved(&self.folder), origin: None }];
-        for Store { kind, path } in stores(model, &info).await? {
+        for Store { kind, path } in stores(model, &info, &[]).await? {
             let origin = kind.unnamed(&containers).next().map(|(_, folder)| folder.to_owned());
             places.extend(path.filter(|it| !stays(it)).map(|path| Place { path, origin }));
         }
@@ -116,7 +116,7 @@ impl Kind {
     }
 }
 
-pub async fn stores(model: &Model, info: &Info) -> io::Result<Vec<Store>> {
+pub async fn stores(model: &Model, info: &Info, replicated: &[String]) -> io::Result<Vec<Store>> {
     let mut all = Vec::new();
     let bind = |source: &str| Store {
         kind: Kind::Bind { source: source.to_owned() },
@@ -124,6 +124,12 @@ pub async fn stores(model: &Model, info: &Info) -> io::Result<Vec<Store>> {
     };
     for (service, entry) in model.services() {
         let mut anonymous = local_image(&model.image_of(service)).await?.unwrap_or_default().volumes;
+        // The image may be missing, or may not tell. The replicated folders have recorded what it declares.
+        let recorded = replicated.iter().filter_map(|folder| anonymous_in(model, folder));
+        for (_, target) in recorded.filter(|(owner, _)| *owner == service) {
+            anonymous.retain(|it| key_of_anonymous(service, it) != key_of_anonymous(service, &target));
+            anonymous.push(target);
+        }
         anonymous.retain(|target| !is_covered(model, service, target));
         for mount in list(&entry["volumes"]).filter_map(Mount::read).filter(|it| it.is_written) {
             match mount.source {
@@ -186,6 +192,25 @@ fn key_of_anonymous(service: &str, target: &str) -> String {
     format!("sfha_{service}_{}", target.trim_matches('/').bytes().map(one).collect::<String>())
 }
 
+/// The service and the path of the anonymous volume that a folder replaces: the reverse of [`key_of_anonymous`].
+fn anonymous_in<'a>(model: &'a Model, folder: &str) -> Option<(&'a String, String)> {
+    let name = folder.strip_suffix("/_data")?.rsplit('/').next()?;
+    let target_for = |service: &str| {
+        let escaped =
+            name.strip_prefix(&model.volume_name(&key_of_anonymous(service, "")))?.replace('.', "/");
+        let mut parts = escaped.split('_');
+        let mut bytes = format!("/{}", parts.next()?).into_bytes();
+        for part in parts {
+            let (code, rest) = part.split_at_checked(2)?;
+            bytes.push(u8::from_str_radix(code, 16).ok()?);
+            bytes.extend(rest.bytes());
+        }
+        String::from_utf8(bytes).ok()
+    };
+    let owners = model.services().filter_map(|(service, _)| Some((service, target_for(service)?)));
+    owners.max_by_key(|(service, _)| service.len())
+}
+
 /// Docker keeps a volume as it was created, whatever the file says by now.
 async fn storage(model: &Model, key: &str) -> io::Result<Storage> {
     Ok(match docker::volume(&model.volume_name(key)).await? {
@@ -210,18 +235,20 @@ pub fn left_behind(stores: &[Store], replicated: &[String]) -> Vec<String> {
     names.collect::<BTreeSet<_>>().into_iter().collect()
 }
 
-/// The replicated folder of a volume that Docker keeps elsewhere on this node.
+/// The replicated folder of a volume that Docker keeps elsewhere on this node, or that several containers would need.
 pub fn misplaced<'a>(stores: &[Store], replicated: &'a [String]) -> Option<&'a String> {
     stores.iter().find_map(|Store { kind, path }| {
         let (Kind::Named { name, .. } | Kind::Anonymous { name, .. }) = kind else { return None };
-        path.as_ref().filter(|path| !is_inside(path, replicated))?;
+        if path.as_ref().is_some_and(|path| is_inside(path, replicated)) {
+            return None;
+        }
         replicated.iter().find(|it| it.ends_with(&format!("/{name}/_data")))
     })
 }
 
 /// Makes the project use the volumes whose folders replication has made. Fails if it would start without `replicated` data.
 pub async fn adopt_volumes(model: &mut Model, info: &Info, replicated: &[String]) -> io::Result<()> {
-    let (stores, table) = (stores(model, info).await?, mounts::table());
+    let (stores, table) = (stores(model, info, replicated).await?, mounts::table());
     // Docker 23 unmounts the folders of all volumes when it starts.
     let is_unmounted = |it: &&String| {
         it.ends_with("/_data")
@@ -276,6 +303,17 @@ mod tests {
             outermost(places.into()).iter().map(|it| &it.path).collect::<Vec<_>>(),
             ["/srv/a", "/b", "/bc"]
         );
+    }
+
+    #[test]
+    fn a_replicated_folder_names_the_anonymous_volume_that_it_replaces() {
+        let model = Model::of(json!({"services": {"db": {}, "db_old": {}}}));
+        for (service, target) in [("db", "/var/lib/a.b_é"), ("db_old", "/2e"), ("db", "/data")] {
+            let folder =
+                format!("/d/volumes/{}/_data", model.volume_name(&key_of_anonymous(service, target)));
+            assert_eq!(anonymous_in(&model, &folder), Some((&service.into(), target.into())));
+        }
+        assert_eq!(anonymous_in(&model, "/d/volumes/_db/_data"), None);
     }
 
     #[test]

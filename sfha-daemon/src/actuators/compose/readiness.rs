@@ -115,7 +115,8 @@ impl Watcher {
             Some(info) => info,
             none => none.insert(docker::info().await?),
         };
-        let (stores, replicated) = (data::stores(model, info).await?, service.replicated_folders());
+        let replicated = service.replicated_folders();
+        let stores = data::stores(model, info, replicated).await?;
         let left = data::left_behind(&stores, replicated);
         if !service.local_data && !left.is_empty() {
             found.local_data.insert(name.to_owned(), left);
