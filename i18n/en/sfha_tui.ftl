@@ -3640,6 +3640,7 @@ plan-unlogged = These unlogged tables will be emptied, now and at each restart o
 plan-local-data = This data stays on one node, so a takeover would start without it: { $names }
     Use --replicate, or shared storage. If that is meant, use --local-data, or “local_data: true” in config.yml.
 plan-local-data-meant = Each node has its own: { $names }
+plan-exposed = A container can change the project's files through { $path }, and so become root. sfha only runs such changes after “service restart” or “service start”: read the files first, or mount them read-only.
 plan-writable = Users other than root can change { $path }. They can become root through this project.
 plan-last-holder = { $name } last ran on { $node }, whose data may be newer. To keep that data, add the service on { $node }.
 plan-check-passes = The health check passes on { $node }.

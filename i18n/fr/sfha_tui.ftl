@@ -3655,6 +3655,7 @@ plan-unlogged = Ces tables non journalisées seront vidées, maintenant et à ch
 plan-local-data = Ces données restent sur un seul nœud ; une reprise se ferait sans elles : { $names }
     Utilisez --replicate, ou un stockage partagé. Si c’est voulu : --local-data, ou local_data à true dans config.yml.
 plan-local-data-meant = Données propres à chaque nœud : { $names }
+plan-exposed = Un conteneur peut modifier les fichiers du projet via { $path }, et ainsi devenir root. sfha n’applique ces modifications qu’après « service restart » ou « service start » : relisez les fichiers avant, ou montez-les en lecture seule.
 plan-writable = D’autres utilisateurs que root peuvent modifier { $path }. Ce projet leur permet de devenir root.
 plan-last-holder = { $name } tournait en dernier sur { $node }, dont les données sont peut-être plus récentes. Pour les garder, ajoutez le service depuis { $node }.
 plan-check-passes = Le contrôle de santé réussit sur { $node }.

@@ -435,6 +435,9 @@ pub struct ServiceChecked {
     pub local_data: Vec<String>,
     /// A file or folder through which a user other than root can change what that project runs.
     pub writable_by_others: Option<String>,
+    /// A mount through which its own containers can change that.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub writable_by_containers: Option<String>,
     /// Another node, on which a service with this name last ran: it may have newer data than this one.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub last_holder: Option<String>,

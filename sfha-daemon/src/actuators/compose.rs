@@ -28,6 +28,7 @@ use crate::io::docker::{self, Container};
 use crate::io::ownership::writable_by_others;
 use crate::io::systemd::Systemd;
 
+mod approval;
 mod data;
 mod inputs;
 mod leftovers;
@@ -164,7 +165,7 @@ impl Project {
     }
 
     /// Passes the settings of its service to the unit. Returns the start timeout: the project's, unless the service has its own.
-    pub async fn prepare_start(&self, service: &Service) -> Duration {
+    pub async fn prepare_start(&self, name: &str, service: &Service) -> Duration {
         let mut start_timeout = Duration::from_millis(service.start_timeout_ms);
         if service.start_timeout_ms == default_start_timeout_ms()
             && let Ok(Ok(model)) = tokio::time::timeout(start_timeout, self.model()).await
@@ -173,7 +174,8 @@ impl Project {
         }
         let (stop_timeout, replicated) =
             (Duration::from_millis(service.stop_timeout_ms), service.replicated_folders().to_vec());
-        self.note(Note::Settings, &Settings { start_timeout, stop_timeout, replicated });
+        let approval_file = Some(self.approval_file(name, service));
+        self.note(Note::Settings, &Settings { start_timeout, stop_timeout, replicated, approval_file });
         start_timeout
     }
 

@@ -334,7 +334,7 @@ impl Task {
 
     async fn start(&self, service: &Service, ends: u64) -> Result<(), ResourceProblem> {
         let limit = match Project::of(&service.unit) {
-            Some(project) => project.prepare_start(service).await,
+            Some(project) => project.prepare_start(&self.name, service).await,
             None => Duration::from_millis(service.start_timeout_ms),
         };
         self.list_and_lease(service, ends).await?;

@@ -162,19 +162,34 @@ pub async fn remove_service(runtime: &Runtime, params: NameParams) -> Result<(),
 }
 
 pub async fn restart_service(runtime: &Runtime, params: NameParams) -> Result<(), Failure> {
-    let project = runtime
-        .status()
-        .services
-        .into_iter()
-        .find(|it| it.name == params.name && Project::of(&it.unit).is_some());
-    // An older holder cannot tell.
-    if let Some(holder) = project.and_then(|it| it.holder)
-        && let Ok(Some::<Failure>(obstacle)) =
-            ask(runtime, &holder, Question::Restart(params.name.clone())).await
-    {
-        return Err(obstacle.with("node", holder));
-    }
+    announce_start(runtime, &params.name).await?;
     runtime.core.restart(params.name).await
+}
+
+pub async fn start_service(runtime: &Runtime, params: NameParams) -> Result<(), Failure> {
+    if runtime.core.state().stopped.contains(&params.name) {
+        announce_start(runtime, &params.name).await?;
+    }
+    runtime.core.propose(Command::SetStopped { name: params.name, stopped: false }).await
+}
+
+/// Has the nodes on which an operator can edit a project examine and approve its files.
+async fn announce_start(runtime: &Runtime, name: &str) -> Result<(), Failure> {
+    let (state, mut nodes) = (runtime.core.state(), runtime.status().nodes);
+    let is_project = state.services.get(name).is_some_and(|it| Project::of(&it.unit).is_some());
+    nodes.retain(|node| {
+        is_project
+            && state.allows(name, node.id)
+            && state.copies.get(name).is_none_or(|it| it.primary == node.id)
+    });
+    let answers = nodes.into_iter().map(|node| async move {
+        match ask(runtime, &node.name, Question::Restart(name.to_owned())).await {
+            Ok(Some::<Failure>(obstacle)) => Err(obstacle.with("node", node.name)),
+            // An older node cannot tell, nor one that is away.
+            _ => Ok(()),
+        }
+    });
+    futures_util::future::try_join_all(answers).await.map(drop)
 }
 
 pub fn change_copy(

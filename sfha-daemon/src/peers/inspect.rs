@@ -35,6 +35,7 @@ pub enum Question {
     Log(String, Range),
     /// The answer is the list of that service's containers.
     Containers(String),
+    /// An operator is about to start or restart it, which approves its files.
     /// The answer is why that service would not start again, if its node can tell.
     Restart(String),
     /// The answer is the error of a health check with this target, if it fails.
@@ -78,7 +79,11 @@ impl Question {
             Self::Restart(name) => {
                 let service = service(&name)?;
                 let Some(project) = Project::of(&service.unit) else { return encoded(&None::<Failure>) };
-                return encoded(&project.check_restart(service.volume().is_some()).await.err());
+                let obstacle = project.check_restart(service.volume().is_some()).await.err();
+                if obstacle.is_none() {
+                    project.approve(&name, &service).await;
+                }
+                return encoded(&obstacle);
             }
             Self::Check { target, name, timeout_ms } => {
                 let old = name.and_then(|it| state.checks.get(&it));

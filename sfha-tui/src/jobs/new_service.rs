@@ -105,6 +105,7 @@ fn warnings(found: ServiceChecked, params: &ServiceAddParams) -> impl Iterator<I
             true => t!("plan-local-data-meant", names = names),
             false => t!("plan-local-data", names = names),
         }),
+        found.writable_by_containers.map(|path| t!("plan-exposed", path = visible(&path))),
         found.writable_by_others.map(|path| t!("plan-writable", path = visible(&path))),
     ];
     warnings.into_iter().flatten().map(|text| (Tone::Warn, text))

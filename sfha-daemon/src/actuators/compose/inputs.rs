@@ -23,6 +23,9 @@ pub struct Inputs {
     pub has_project: bool,
     /// Those of `.env`.
     pub variables: BTreeMap<String, String>,
+    /// Some may not exist.
+    #[serde(default)]
+    pub files: BTreeSet<PathBuf>,
 }
 
 impl Inputs {
@@ -47,6 +50,9 @@ impl Inputs {
             files.extend(named.iter().map(|name| folder.join(name)));
         }
         files.extend(candidates.iter().filter(|_| !is_complete).cloned());
+        files.extend(
+            variables.get("COMPOSE_FILE").iter().flat_map(|it| it.split(':')).map(|it| folder.join(it)),
+        );
         let mut all = Sha256::new();
         for file in files.iter().filter(|it| it.exists()) {
             let content = content(file);
@@ -55,7 +61,7 @@ impl Inputs {
             all.update(Sha256::digest(content));
         }
         let has_project = !usual.is_empty() || variables.contains_key("COMPOSE_FILE");
-        Self { digest: all.finalize().into(), is_complete, has_project, variables }
+        Self { digest: all.finalize().into(), is_complete, has_project, variables, files }
     }
 }
 

@@ -1,4 +1,4 @@
-//! A project as Compose reads it, and the commands of Compose. It may hold secrets, and is never logged or written to a disk.
+//! A project as Compose reads it, and the commands of Compose. It may hold secrets, and is never logged.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
@@ -37,6 +37,9 @@ pub struct Model {
     document: Value,
     name: String,
     pub inputs: Inputs,
+    /// The folder has another version by now, whose `.env` Compose must not read.
+    #[serde(skip)]
+    is_earlier: bool,
 }
 
 impl Model {
@@ -57,7 +60,8 @@ impl Model {
                 .map_or_else(|| name_in_version_1(folder, &inputs.variables), str::to_owned);
             // A file may have changed meanwhile.
             inputs.is_complete &= inputs == Inputs::of(folder).await;
-            let mut model = Self { program, folder: folder.to_owned(), document, name, inputs };
+            let mut model =
+                Self { program, folder: folder.to_owned(), document, name, inputs, is_earlier: false };
             model.drop_inactive();
             return Ok(model);
         }
@@ -85,6 +89,19 @@ impl Model {
 
     pub fn digest(&self) -> Digest {
         Sha256::digest(self.document.to_string()).into()
+    }
+
+    /// Two versions of Compose resolve the same files differently.
+    pub fn is_same(&self, other: &Self) -> bool {
+        (self.inputs.is_complete && self.inputs == other.inputs)
+            || (self.name == other.name
+                && self.document == other.document
+                && self.inputs.variables == other.inputs.variables)
+    }
+
+    /// This earlier version, to be run by this node's Compose.
+    pub fn in_place_of(self, present: Option<Self>) -> Self {
+        Self { program: present.map_or(self.program, |it| it.program), is_earlier: true, ..self }
     }
 
     /// The entries of `volumes`, `networks`, `secrets` or `configs`.
@@ -183,6 +200,9 @@ impl Model {
     /// Runs a command of Compose on the confined project. Its messages go to the unit's journal, and the last error is returned.
     pub async fn run(&self, parent: &str, arguments: &[&str]) -> Result<()> {
         let mut command = command(&self.program, &self.folder);
+        if self.is_earlier {
+            command.args(["--env-file", "/dev/null", "--project-name", &self.name]);
+        }
         command
             .args(["--project-directory", &self.folder, "--file", "-"])
             .args(arguments)

@@ -26,6 +26,8 @@ pub enum Note {
     Problems,
     /// The IDs of the containers whose health check has ever passed.
     Passed,
+    /// The digest of the model that an operator has approved for the next start.
+    Approved,
     /// Why the last run has failed.
     Failure,
 }
@@ -39,6 +41,8 @@ pub struct Settings {
     pub start_timeout: Duration,
     pub stop_timeout: Duration,
     pub replicated: Vec<String>,
+    /// Has the [approved](super::approval) version.
+    pub approval_file: Option<PathBuf>,
 }
 
 impl Project {

@@ -77,7 +77,10 @@ pub async fn watch_projects(
             found.lacks.extend(lack.unwrap_or(Some((Obstacle::NoDocker, None))).map(|it| (name.clone(), it)));
             watchers.insert(service.unit.clone(), watcher);
         }
-        earlier.values().for_each(|removed| removed.project.forget(Note::Model));
+        for removed in earlier.values() {
+            removed.project.forget(Note::Model);
+            removed.project.forget_approval().await;
+        }
         findings.send_replace(found);
         tokio::select! {
             changed = states.changed() => if changed.is_err() { return },

@@ -52,7 +52,12 @@ pub async fn execute(step: Step, unit: &str) -> Result<()> {
                 project.forget(Note::Model);
             })
         }
-        Step::End => Ok(()),
+        Step::End => {
+            if let Err(error) = project.end_approval().await {
+                warn!(%error, "edits of the project's files only apply after `sfha service restart`");
+            }
+            Ok(())
+        }
     }
 }
 
@@ -72,12 +77,13 @@ impl Project {
     }
 
     async fn run(&self) -> Result<()> {
-        let (model, info) = tokio::join!(self.model(), docker::info());
+        let (model, info) = tokio::join!(self.approved_model(), docker::info());
         let (info, written) = (info.context("Docker does not answer")?, model?);
         let settings = self.noted(Note::Settings).unwrap_or_else(|| Settings {
             start_timeout: plan::start_timeout(&written),
             stop_timeout: plan::stop_timeout(&written),
             replicated: Vec::new(),
+            approval_file: None,
         });
         let options: &[&str] = match self.namesakes(&written).await.context("Docker does not answer")? {
             Namesakes::OwnOrphans => &["--remove-orphans"],

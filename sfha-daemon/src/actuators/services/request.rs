@@ -97,6 +97,7 @@ async fn project_unit(folder: &str, found: &mut ServiceChecked) -> Result<String
     let project = Project::of(&unit).ok_or_else(|| invalid("folder", folder, "project"))?;
     found.local_data = project.check().await?;
     found.writable_by_others = project.writable_by_others().map(|path| path.display().to_string());
+    found.writable_by_containers = project.writable_by_containers().await;
     Ok(unit)
 }
 

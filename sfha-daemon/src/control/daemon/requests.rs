@@ -111,9 +111,7 @@ impl Daemon {
             Request::ServiceStop(params) => {
                 self.propose(params, |_, it| Ok(Command::SetStopped { name: it.name, stopped: true })).await
             }
-            Request::ServiceStart(params) => {
-                self.propose(params, |_, it| Ok(Command::SetStopped { name: it.name, stopped: false })).await
-            }
+            Request::ServiceStart(params) => self.on_cluster(params, cluster::start_service).await,
             Request::ServiceRestart(params) => self.on_cluster(params, cluster::restart_service).await,
             Request::ServiceFind => answer(inspect::find(&*self.running().await?, &self.systemd).await),
             Request::ServiceLogs(params) => self.on_cluster(params, inspect::log).await,
