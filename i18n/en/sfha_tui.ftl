@@ -3564,6 +3564,7 @@ copy-warning = { $name } on { $nodes }: { $code ->
         [unsafe-commits] a failover can lose the commits of { $names }. Reset their synchronous_commit.
         [tablespaces] tablespaces prevent any rebuild: { $names }. Move their data, then drop them.
         [slots] a failover loses these replication slots: { $names }. Create them again afterwards.
+        [other-collation] the indexes of { $names } were built with another version of glibc or ICU, and may give wrong results. Run the same system on all nodes, then REINDEX and ALTER DATABASE NAME REFRESH COLLATION VERSION.
         [slow-save] a stop may leave too little time to save the data. Set stop_timeout to { $names }.
         [low-space] the disk of { $names } is almost full. Free some space.
         [other-port] port { $names } is not the one that the copies connect to. Change it back, or remove the service and add it again.
@@ -3600,6 +3601,7 @@ driver-problem = { $problem ->
         [hung] the server runs, but does not answer
         [recovering] replaying its log
         [replay-paused] its replay is paused; run SELECT pg_wal_replay_resume() there
+        [no-locale] a database needs the locale { $names }; install it on this node with dpkg-reconfigure locales
         [old-kernel] volumes need Linux 6.1 or later
         [no-btrfs] the kernel has no btrfs, as on Red Hat and in many containers
         [no-btrfs-progs] install btrfs-progs

@@ -3579,6 +3579,7 @@ copy-warning = { $name } sur { $nodes } : { $code ->
         [unsafe-commits] une bascule peut perdre les transactions de { $names }. Rétablissez leur synchronous_commit.
         [tablespaces] des tablespaces empêchent toute reconstruction : { $names }. Déplacez leurs données, puis supprimez-les.
         [slots] slots de réplication perdus en cas de bascule : { $names }. Recréez-les ensuite.
+        [other-collation] les index de { $names } ont été construits avec une autre version de glibc ou d’ICU, et peuvent donner des résultats faux. Installez le même système sur tous les nœuds, puis lancez REINDEX et ALTER DATABASE NOM REFRESH COLLATION VERSION.
         [slow-save] un arrêt risque d’interrompre l’enregistrement des données. Portez stop_timeout à { $names }.
         [low-space] le disque de { $names } est presque plein. Libérez de l’espace.
         [other-port] le port { $names } n’est pas celui qu’utilisent les copies. Rétablissez l’ancien, ou retirez le service puis ajoutez-le de nouveau.
@@ -3615,6 +3616,7 @@ driver-problem = { $problem ->
         [hung] le serveur tourne, mais ne répond plus
         [recovering] rejeu du journal en cours
         [replay-paused] rejeu en pause ; exécutez-y SELECT pg_wal_replay_resume()
+        [no-locale] une base a besoin de la locale { $names } ; installez-la sur ce nœud avec dpkg-reconfigure locales
         [old-kernel] les volumes demandent Linux 6.1 ou ultérieur
         [no-btrfs] le noyau n’a pas btrfs, comme sous Red Hat et dans bien des conteneurs
         [no-btrfs-progs] installez btrfs-progs

@@ -163,6 +163,8 @@ codes! {
         FolderInUse = "folder-in-use",
         /// A disk has no room for the files of a volume as plain folders. A colon and the folder follow.
         NoRoom = "no-room",
+        /// The node lacks the locale of a database. A colon and its name follow.
+        NoLocale = "no-locale",
     }
 }
 
@@ -226,6 +228,8 @@ codes! {
         VolumeFails = "volume-fails",
         /// These folders above replicated ones keep other users out on the primary, but not on this node.
         OpenParents = "open-parents",
+        /// The indexes of these databases were built with another version of glibc or ICU than this node has.
+        OtherCollation = "other-collation",
     }
 }
 

@@ -5,6 +5,7 @@ mod closed;
 mod control;
 mod follow;
 mod lead;
+mod locales;
 mod lost_log;
 mod obstacles;
 mod position;

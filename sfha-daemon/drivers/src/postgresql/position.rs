@@ -4,6 +4,7 @@ use anyhow::{Context as _, Result, ensure};
 use sfha_proto::replication::DriverProblem;
 
 use super::RECEIVED;
+use super::locales::Locales;
 use super::rebuild::Stage;
 use super::server::{Phase, Server, is_closed, lsn};
 use crate::system;
@@ -36,6 +37,7 @@ impl Server<'_> {
              from pg_is_in_recovery() replica"
         ))?;
         let (number, replayed) = (lsn(&number)?, lsn(&replayed).ok());
+        self.check_locales(survey.as_ref().map_or(&Locales::new(), |it| &it.locales))?;
         let ends_record = number % PAGE_BYTES != 0;
         if let Some(replayed) = replayed.filter(|_| ends_record || waits != "t") {
             println!("replayed {replayed}");
@@ -55,6 +57,7 @@ impl Server<'_> {
     }
 
     fn closed_position(&self) -> Result<u64> {
+        self.check_locales(&Locales::new())?;
         // It was to lower its limits as the primary, and another has become that.
         if self.postmaster()?.phase == Phase::NeverOpens && self.configured()?.contains("primary_conninfo") {
             println!("restart");

@@ -10,6 +10,7 @@ use std::path::Path;
 use anyhow::Result;
 use serde::{Deserialize, Serialize};
 
+use super::locales::Locales;
 use super::server::{ROLE, Server};
 use super::settings::{AUTO_FILE, is_shared};
 use super::survey::Survey;
@@ -36,6 +37,7 @@ pub struct Shared {
     changes: ByName<Option<String>>,
     settings: ByName<String>,
     pub libraries: BTreeSet<String>,
+    locales: Locales,
 }
 
 fn differing<'a, T: PartialEq>(one: &'a ByName<T>, other: &'a ByName<T>) -> impl Iterator<Item = &'a String> {
@@ -93,6 +95,10 @@ impl Server<'_> {
             .filter(|it| !it.primary.is_empty() && it.primary == self.call.primary_address)
     }
 
+    pub fn last_primary_locales(&self) -> Result<Locales> {
+        Ok(Shared::parse(&self.stored()?).locales)
+    }
+
     pub fn libraries(&self) -> BTreeSet<String> {
         let files = fs::read_dir(self.library_folder()).into_iter().flatten().flatten();
         files
@@ -104,7 +110,12 @@ impl Server<'_> {
     /// On the primary.
     pub fn publish_settings(&self, survey: &Survey, announced: &str) -> Result<()> {
         let Some(settings) = survey.shared() else { return Ok(()) };
-        let mut shared = Shared { settings, libraries: self.libraries(), ..Shared::parse(&self.stored()?) };
+        let mut shared = Shared {
+            settings,
+            libraries: self.libraries(),
+            locales: survey.locales.clone(),
+            ..Shared::parse(&self.stored()?)
+        };
         shared.note_changes(&self.call.address, &read(&self.data.join(AUTO_FILE))?);
         let text = serde_json::to_string(&shared)?;
         write(&self.data.join(FILE), &text, 0o600)?;

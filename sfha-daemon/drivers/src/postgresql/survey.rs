@@ -7,6 +7,7 @@ use std::path::PathBuf;
 use anyhow::Result;
 use serde::Deserialize;
 
+use super::locales::Locales;
 use super::server::{Server, columns};
 use super::settings::{NODE_FILE, OWN_FILE, ROLE_SETTINGS, is_shared};
 
@@ -17,6 +18,9 @@ pub struct Survey {
     /// The limits, and what waits for a restart.
     pub running: Vec<Running>,
     pub unsafe_commits: Vec<String>,
+    pub locales: Locales,
+    /// The databases whose indexes were built with another version of glibc or ICU.
+    pub other_collations: Vec<String>,
     pub tablespaces: Vec<String>,
     /// The oldest file whose archiving fails or hangs.
     pub unarchived: Option<String>,

@@ -60,6 +60,7 @@ impl Server<'_> {
         warn(&Code::OtherPort, port);
         warn(&Code::DisabledLines, self.disabled_lines(survey));
         warn(&Code::MissingFiles, missing.iter().map(|path| path.display()));
+        warn(&Code::OtherCollation, &survey.other_collations);
         warn(&Code::Slots, &survey.slots);
         warn(&Code::LowSpace, self.is_short_of_space().then(|| self.data.display()));
         if is_primary {

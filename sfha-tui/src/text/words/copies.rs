@@ -204,7 +204,10 @@ fn remedy(service: &ServiceStatus, copy: &CopyStatus) -> Option<String> {
     // Only the database's own words tell damaged data from a bad setting.
     let has_failed = copy.state == CopyState::Failed
         && service.holder.is_some()
-        && !matches!(copy.problem, Some(DriverProblem::Upgrading | DriverProblem::LocalOnly))
+        && !matches!(
+            problem_code(copy),
+            Some(DriverProblem::NoLocale | DriverProblem::Upgrading | DriverProblem::LocalOnly)
+        )
         && (service.folders.is_empty() || matches!(problem_code(copy), Some(DriverProblem::Other(_))));
     match copy.state {
         CopyState::Foreign => Some(t!("copy-replace", name = name, node = node)),
