@@ -3667,7 +3667,7 @@ plan-volume = { $name } stops on { $node } while these folders are copied into a
 plan-volume-copies = It takes { $size } in /var/lib/sfha-volumes on { $nodes }.
     What each node has in these folders is kept as *.sfha-old-DATE.
     A failure loses the last seconds of writes; during a large upload, up to { $time }.
-plan-folder-containers = Other containers use { $path } on { $node }: { $names }. sfha restarts them. They can only write there while the service runs on { $node }, and need a restart after each move.
+plan-folder-containers = Other containers use { $path } on { $node }: { $names }. sfha restarts them. They can only use the folder while the service runs on { $node }.
 plan-folder-programs = Other programs use { $path } on { $node }: { $names }. They will see the old files, read-only, until they are restarted or leave the folder.
 ask-volume = Replicate these files?
 volume-editable = The files of { $name } can be edited on { $node }.

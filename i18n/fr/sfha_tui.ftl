@@ -3682,7 +3682,7 @@ plan-volume = { $name } s’arrête sur { $node }, le temps de copier ces dossie
 plan-volume-copies = Il occupe { $size } dans /var/lib/sfha-volumes sur { $nodes }.
     Sur chaque nœud, le contenu actuel de ces dossiers est conservé sous *.sfha-old-DATE.
     Une panne fait perdre les dernières secondes d’écritures ; pendant un gros envoi, jusqu’à { $time }.
-plan-folder-containers = D’autres conteneurs utilisent { $path } sur { $node } : { $names }. sfha les redémarre. Ils ne pourront y écrire que si le service tourne sur { $node }, et devront être redémarrés après chaque bascule.
+plan-folder-containers = D’autres conteneurs utilisent { $path } sur { $node } : { $names }. sfha les redémarre. Ils ne pourront utiliser ce dossier que si le service tourne sur { $node }.
 plan-folder-programs = D’autres programmes utilisent { $path } sur { $node } : { $names }. Ils verront les anciens fichiers, en lecture seule, jusqu’à ce qu’ils redémarrent ou quittent le dossier.
 ask-volume = Répliquer ces fichiers ?
 volume-editable = Les fichiers de { $name } sont modifiables sur { $node }.

@@ -13,15 +13,17 @@ use crate::system::output_within;
 
 const SOCKET: &str = "/run/docker.sock";
 
-const TIMEOUT: Duration = Duration::from_secs(180);
+const QUERY_TIMEOUT: Duration = Duration::from_secs(20);
+const CHANGE_TIMEOUT: Duration = Duration::from_secs(180);
 
 /// The fields of [`Container`], in their order.
-const FORMAT: &str = r#"[{{json .Id}}, {{json .Name}}, {{json .HostConfig.AutoRemove}}, {{json .Config.Labels}}, {{json .Mounts}}]"#;
+const FORMAT: &str = r#"[{{json .Id}}, {{json .Name}}, {{json .State.StartedAt}}, {{json .HostConfig.AutoRemove}}, {{json .Config.Labels}}, {{json .Mounts}}]"#;
 
 #[derive(Deserialize)]
 pub struct Container {
     pub id: String,
     name: String,
+    pub started_at: jiff::Timestamp,
     /// A stop would delete it.
     is_temporary: bool,
     labels: serde_json::Value,
@@ -62,14 +64,19 @@ pub fn is_docker_running() -> bool {
 }
 
 pub fn docker(arguments: &[&str]) -> Result<String> {
+    run(arguments, CHANGE_TIMEOUT)
+}
+
+fn run(arguments: &[&str], limit: Duration) -> Result<String> {
     let mut command = Command::new("docker");
     command.args(["--host", &format!("unix://{SOCKET}")]).args(arguments);
-    output_within(&mut command, "", TIMEOUT).map_err(|error| anyhow!("docker {}: {error}", arguments[0]))
+    output_within(&mut command, "", limit).map_err(|error| anyhow!("docker {}: {error}", arguments[0]))
 }
 
 /// The running containers that have to be stopped and started again when that folder is replaced.
 pub fn using(folder: &str) -> Result<Vec<Container>> {
-    let running = || if is_docker_running() { docker(&["ps", "--quiet"]) } else { Ok(String::new()) };
+    let running =
+        || if is_docker_running() { run(&["ps", "--quiet"], QUERY_TIMEOUT) } else { Ok(String::new()) };
     let ids = running()?;
     if ids.is_empty() {
         return Ok(Vec::new());

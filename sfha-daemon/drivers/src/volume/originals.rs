@@ -65,10 +65,14 @@ impl Writer<'_> {
                 containers::create_volume_for(folder.as_ref())?;
                 parents::create(folder.as_ref(), &self.state().lineage.parents)?;
             }
-            Content::Empty if !was_mounted => self.stop_containers(folder)?,
-            _ => {}
+            Content::Empty | Content::Volume => {}
         }
-        folders::mount_over(&source, &folders::placeholder(folder, source.is_dir())?)
+        folders::mount_over(&source, &folders::placeholder(folder, source.is_dir())?)?;
+        // Not for each snapshot that a copy shows.
+        if !was_mounted || subvolume == self.live() {
+            self.memory().remounted.insert(folder.to_owned(), jiff::Timestamp::now());
+        }
+        Ok(())
     }
 
     /// Moves a folder aside, and mounts `source` in its place. The caller locks an original that has handles.
@@ -120,6 +124,20 @@ impl Store {
             // Fails unless it is empty.
             let _ = Direct::entry(&original.kept).map(|it| fs::remove_dir(&*it));
             self.writer().save(|state| state.originals.retain(|it| it != original))?;
+        }
+        Ok(())
+    }
+
+    /// After a boot, they would go on with the empty placeholder, and after a promotion with a snapshot.
+    pub fn restart_outdated_containers(&self) -> Result<()> {
+        let remounted = std::mem::take(&mut self.memory().remounted);
+        for (folder, at) in remounted {
+            for container in containers::using(&folder)? {
+                if container.started_at < at && !container.is_of(&self.settings().unit) {
+                    eprintln!("restarting the container {}, which uses {folder}", container.name());
+                    containers::docker(&["restart", &container.id])?;
+                }
+            }
         }
         Ok(())
     }

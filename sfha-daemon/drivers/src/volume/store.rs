@@ -53,6 +53,8 @@ pub struct Memory {
     pub fed: BTreeMap<IpAddr, Fed>,
     /// What is mounted on the folders of a copy, and since when.
     pub shown: Option<(Snapshot, Instant)>,
+    /// Containers that were started before these times have an older mount of these folders.
+    pub remounted: BTreeMap<String, jiff::Timestamp>,
     /// Why the last upkeep has failed.
     pub trouble: Option<DriverProblem>,
     /// Why this primary could not read a snapshot for its last comparison.
@@ -120,6 +122,7 @@ impl Store {
             looked: now,
             is_owed: true,
             active_since: None,
+            remounted: BTreeMap::new(),
             fed,
             shown,
             trouble,

@@ -27,6 +27,7 @@ pub fn tend_originals(store: &Store) -> ! {
         store.writer().tidy_import()?;
         if store.state().live != Live::Sealed || store.memory().looked.elapsed() > LEAD_TIME {
             store.start_containers()?;
+            store.restart_outdated_containers()?;
         }
         store.unlock_originals(|it| !it.handles.iter().any(Handle::is_open))
     };
