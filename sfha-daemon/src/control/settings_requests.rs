@@ -57,7 +57,7 @@ pub async fn reload(runtime: &Runtime, dry_run: bool) -> Result<Reloaded, Failur
 
 /// Refuses what would harm replicated data: taking it out of the file again would not undo that.
 async fn examine_file(runtime: &Runtime, file: Option<ApplyParams>) -> Result<Vec<FolderUsers>, Failure> {
-    let Some((state, next)) = runtime.config.outcome(file).await else { return Ok(Vec::new()) };
+    let Some((state, next)) = runtime.config.outcome(file.clone()).await else { return Ok(Vec::new()) };
     for (name, record) in &next.copies {
         let source = next.node_name(record.primary);
         if !state.services.contains_key(name)
@@ -68,7 +68,13 @@ async fn examine_file(runtime: &Runtime, file: Option<ApplyParams>) -> Result<Ve
                 .with("node", last));
         }
     }
-    examine_volumes(runtime, &state, &next).await
+    match examine_volumes(runtime, &state, &next).await {
+        // Another node may have applied the same file, and begun the import.
+        Err(_) if runtime.core.state().revision != state.revision => {
+            Box::pin(examine_file(runtime, file)).await
+        }
+        outcome => outcome,
+    }
 }
 
 async fn examine_volumes(

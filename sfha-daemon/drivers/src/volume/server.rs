@@ -70,7 +70,9 @@ struct Server {
 }
 
 impl Server {
-    fn answer(&self, mut link: Link) -> Result<()> {
+    fn answer(self: &Arc<Self>, mut link: Link) -> Result<()> {
+        // The listener has the other reference.
+        let is_alone = || Arc::strong_count(self) == 2;
         let store = || lock(&self.store).clone().context(NotRunning);
         let outcome = match link.receive()? {
             Request::Order(Order::Release, settings) => {
@@ -85,13 +87,18 @@ impl Server {
                 .map(|()| Answer::Done),
             Request::WatchRelease => {
                 let release = lock(&self.release).clone();
-                let is_over = release == Release::default() && !Image::of(&self.name).file.exists();
+                let is_over =
+                    release == Release::default() && is_alone() && !Image::of(&self.name).file.exists();
                 return if is_over { self.end(&link, &release) } else { link.send(&release) };
             }
             Request::Order(order, settings) => self.carry_out(order, settings, &link),
             Request::Survey { folders, unit } => {
                 let survey = survey::survey(&self.name, &folders, unit.as_deref());
-                return if store().is_ok() { link.send(&survey) } else { self.end(&link, &survey) };
+                return if store().is_ok() || !is_alone() {
+                    link.send(&survey)
+                } else {
+                    self.end(&link, &survey)
+                };
             }
             Request::Feed { copy, generation } => return feed::feed(&*store()?, &mut link, copy, generation),
             Request::Digest { snapshot } => return digest::answer(&*store()?, &link, &snapshot),
