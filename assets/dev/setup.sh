@@ -62,7 +62,7 @@ for what in "$@"; do
 		;;
 	lab)
 		packages="$packages corosync-qdevice tcpdump busybox-static curl lintian
-			libpam-systemd resource-agents nginx haproxy postgresql patroni python3-pysyncobj
+			libpam-systemd resource-agents nginx haproxy postgresql locales patroni python3-pysyncobj
 			conntrack conntrackd bird2 frr ansible-core python3-apt"
 		;;
 	all)

@@ -243,4 +243,58 @@ fn a_built_image_and_an_anonymous_volume_follow_a_replicated_project() {
         "before\nafter\nafter"
     );
     run(second, &format!("docker image inspect {old}"));
+
+    // Compose only builds the image once sfha has chosen the volumes.
+    run(
+        second,
+        "sfha service stop wiki --yes; sfha service set wiki --only node2 --yes; docker rm web; docker rmi wiki_web",
+    );
+    run(second, "sfha service start wiki");
+    wait_said(second, "docker exec web busybox cat /data/log", "before\nafter");
+}
+
+#[test]
+fn a_neighbour_loses_no_write_and_a_container_cannot_change_its_project() {
+    let cluster =
+        Cluster::formed_in(lab_of(Debian::Bookworm, "neighbour").nodes(3).with_volatile_disks()).unwrap();
+    let cluster = &prepared_in(cluster, Debian::Bookworm, "docker", &["docker.io", "docker-compose"]);
+    let (first, second) = (cluster.node(0), cluster.node(1));
+    let project = format!(
+        "services: {{web: {{image: {IMAGE}, container_name: web, stop_grace_period: 0s, privileged: false, volumes: ['.:/app', '/data/media:/media']}}}}"
+    );
+    first.write_file("/srv/wiki/compose.yaml", &project).unwrap();
+    let writes = "exec 3>>/media/log; while busybox sleep 0.05; do n=$(/bin/date +%s%N); echo >/media/$n && echo $n; done";
+    run(
+        first,
+        &format!(
+            "docker-compose up --detach; docker run -d --name other --stop-timeout 0 -v /data/media:/media {IMAGE} sh -c '{writes}'"
+        ),
+    );
+    let loses_nothing = || {
+        run(first, "touch /root/now");
+        wait_said(first, "find /data/media -type f -newer /root/now", "/media/1");
+        run(first, "for n in $(docker logs other 2>/dev/null); do ls /data/media/$n; done");
+    };
+    let plan = run(
+        first,
+        "sfha --lang en service add wiki compose:/srv/wiki --replicate --size 512M --only node1,node2 --yes 2>&1",
+    );
+    assert!(plan.contains("/data/media on node1: other.") && plan.contains("become root"), "{plan}");
+    loses_nothing();
+
+    let privileged = |node| run(node, "docker inspect --format '{{.HostConfig.Privileged}}' web");
+    run(first, "docker exec web busybox sed -i s/false/true/ /app/compose.yaml");
+    wait_lack(cluster, 1, None);
+    assert_eq!(moved(cluster, "wiki", &[]), 1);
+    assert_eq!(privileged(second), "false\n");
+    let version = "docker exec web busybox env";
+    run(second, "sed -i 's/privileged: true/environment: [V=2]/' compose.yaml; sfha service restart wiki");
+    wait_said(second, version, "V=2");
+    wait_lack(cluster, 0, None);
+    assert_eq!(moved(cluster, "wiki", &[]), 0);
+    wait_said(first, version, "V=2");
+
+    loses_nothing();
+    run(first, "sfha service remove wiki --yes");
+    loses_nothing();
 }

@@ -41,6 +41,11 @@ fn previous(folder: &Path) -> PathBuf {
     file
 }
 
+fn has_file(package: &Path, name: &str) -> bool {
+    let contents = Command::new("dpkg-deb").arg("--contents").arg(package).output().unwrap().stdout;
+    String::from_utf8_lossy(&contents).contains(name)
+}
+
 /// Interruptions that have ended; the last probes may still be answered.
 fn ended(report: &ProbeReport) -> impl Iterator<Item = &Silence> {
     report.silences.iter().filter(|silence| silence.ended)
@@ -240,8 +245,7 @@ fn nodes_of_both_versions_catch_up_from_each_other() {
 fn databases_and_a_compose_project_keep_their_data_through_an_upgrade() {
     let folder = tempfile::tempdir().unwrap();
     let old = previous(folder.path());
-    let contents = Command::new("dpkg-deb").arg("--contents").arg(&old).output().unwrap().stdout;
-    if !String::from_utf8_lossy(&contents).contains("sfha-compose@") {
+    if !has_file(&old, "sfha-compose@") {
         return println!("that revision has neither");
     }
     let options = LabOptions::unique("upgrade-data").with_volatile_disks().package(old);
@@ -279,7 +283,12 @@ fn databases_and_a_compose_project_keep_their_data_through_an_upgrade() {
         containers::wait_writes(&cluster, holder(&cluster, "wiki", &[]));
         assert_eq!([0, 1].map(|node| redis(cluster.node(node), "get before")), ["yes"; 2]);
         // The record gets its floor once no node is old.
-        let format = if server.index() == 2 { 4 } else { 3 };
+        let format = if server.index() == 2 || Feature::WatchedCopies.is_in(&cluster.look(2).unwrap().version)
+        {
+            4
+        } else {
+            3
+        };
         wait_until("the format", MAX_WAIT, || stored_state(&cluster, server.index())["format"] == format)
             .unwrap();
     }
@@ -292,4 +301,69 @@ fn databases_and_a_compose_project_keep_their_data_through_an_upgrade() {
     writer.check(cluster.node(wait_in_sync(&cluster, &cluster.all()).unwrap())).unwrap();
     primaries.check().unwrap();
     cluster.down().unwrap();
+}
+
+/// Stores a number, and then confirms it.
+const UPLOADS: &str =
+    "[Service]\nExecStart=busybox nc -ll -p 8080 -e sh -c 'read n; echo >/srv/alice/app/$$n && echo $$n'\n";
+
+#[test]
+fn a_volume_and_a_database_lose_no_write_of_their_clients_in_an_upgrade() {
+    let folder = tempfile::tempdir().unwrap();
+    let old = previous(folder.path());
+    if !has_file(&old, "sfha-volume@") {
+        return println!("that revision has no volumes");
+    }
+    let cluster = Cluster::on(
+        Lab::up(&LabOptions::unique("upgrade-volume").with_volatile_disks().package(old)).unwrap(),
+    );
+    cluster.form().unwrap();
+    let sh = |node, script: &str| {
+        cluster.node(node).exec_within(4 * MAX_WAIT, &["sh", "-ec", script]).unwrap().ok().unwrap()
+    };
+    on_all(&cluster, |node| {
+        database::install(node, "--wal-segsize=1").unwrap();
+        node.write_file("/etc/systemd/system/app.service", UPLOADS).unwrap();
+        node.sh("systemctl daemon-reload; mkdir -m 755 /var/lib/sfha-volumes").unwrap();
+    });
+    database::admit_client(cluster.node(0)).unwrap();
+    database::replicate(&cluster, "--stop-timeout 10s").unwrap();
+    cluster.vip_add(0, WEB, "10.77.0.101").unwrap();
+    sh(0, "install -d -o 33 -m 700 /srv/alice; mkdir /srv/alice/app; echo secret >/srv/alice/app/old");
+    sh(
+        0,
+        &format!(
+            "sfha service add app app --with {WEB} --replicate /srv/alice/app --size 512M; sfha failover app --to node2"
+        ),
+    );
+    let writer = Writer::start(cluster.lab(), &[VIP.parse().unwrap()]).unwrap();
+    sh(
+        0,
+        "systemd-run -u client sh -c 'while sleep 0.1; do date +%s%N | timeout 1 busybox nc 10.77.0.101 8080 >>/root/confirmed; done'",
+    );
+    let confirmed = || sh(0, "cat /root/confirmed || true");
+
+    for server in cluster.lab().nodes() {
+        fs::copy(package().unwrap(), server.disk().join("root/new.deb")).unwrap();
+        server.sh("dpkg --force-unsafe-io --install /root/new.deb; systemctl try-restart sfha").unwrap();
+        cluster.wait_in_step(&cluster.all(), MAX_WAIT).unwrap();
+        // Each version sends its snapshots to the other.
+        let wait = "sfha status --wait 60s --mixed-versions";
+        sh(0, &format!("{wait}; sfha failover app --to {}; {wait}", server.name()));
+        writer.wait_written().unwrap();
+        let before = confirmed();
+        wait_until("an upload", MAX_WAIT, || confirmed() != before).unwrap();
+    }
+    sh(0, "systemctl stop client");
+    for node in cluster.all() {
+        assert_eq!(sh(node, "stat -c '%u %a' /var/lib/sfha-volumes/app /srv/alice"), "0 700\n33 700\n");
+    }
+    sh(
+        2,
+        &format!(
+            "sfha service remove app --yes; cd /srv/alice/app; ls old {}",
+            confirmed().replace('\n', " ")
+        ),
+    );
+    writer.check(cluster.node(wait_in_sync(&cluster, &cluster.all()).unwrap())).unwrap();
 }

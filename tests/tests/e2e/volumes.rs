@@ -77,6 +77,48 @@ fn set(node: &Node, line: &str) {
     .unwrap();
 }
 
+fn refusal(node: &Node, command: &str) -> String {
+    node.sh(&format!("! SFHA_LANG=en {command} 2>&1")).unwrap()
+}
+
+fn wait_problem(cluster: &Cluster, node: usize, problem: &str) {
+    wait_copy(cluster, node, problem, |it| it.problem.as_ref().is_some_and(|it| it.as_str() == problem));
+}
+
+/// Until the next boot, a copy takes so many seconds more. `/run/copying` shows that it has begun.
+fn slow_down_copies(node: &Node, seconds: u32) {
+    let script = "#!/bin/sh\n[ ! -e /run/slow ] || { touch /run/copying; sleep $(cat /run/slow); }\nexec /usr/bin/cp \"$@\"\n";
+    node.write_file("/usr/local/bin/cp", script).unwrap();
+    node.sh(&format!("chmod +x /usr/local/bin/cp; echo {seconds} >/run/slow; sync -f /")).unwrap();
+}
+
+/// The third node is the holder, and loses power while it imports a folder.
+fn add_folder_through_power_cut(cluster: &Cluster) {
+    let [second, third] = [1, 2].map(|node| cluster.node(node));
+    let add = "sfha service set app --replicate /srv/photos --yes";
+    second.sh("mkdir /srv/photos; echo stale >/srv/photos/a").unwrap();
+    third.sh("mkdir /srv/photos").unwrap();
+    assert!(refusal(third, add).contains("node2 has files"));
+    third.sh("echo real >/srv/photos/a").unwrap();
+    slow_down_copies(third, 600);
+    assert!(third.sh(&format!("cd /srv/photos; {add}; true")).unwrap().contains("sh (PID"));
+    wait_until("the import", MAX_WAIT, || third.sh("test -e /run/copying").is_ok()).unwrap();
+    third.cut().unwrap();
+    cluster.wait_in_step(&[0, 1], MAX_WAIT).unwrap();
+    (0..2).for_each(|node| wait_problem(cluster, node, "lacks-folder: /srv/photos"));
+    cluster.boot_after_power_cut(2).unwrap();
+    assert_eq!(wait_in_sync(cluster, ALL).unwrap(), 2);
+    wait_until("the folder", MAX_WAIT, || second.sh("grep real /srv/photos/a").is_ok()).unwrap();
+}
+
+fn start_without_the_data_disk(cluster: &Cluster) {
+    let first = cluster.node(0);
+    first.sh("systemctl stop sfha sfha-volume@app; umount -a -t btrfs; mv /var/lib/sfha-volumes /disk; systemctl start sfha").unwrap();
+    wait_problem(cluster, 0, "no-image: app");
+    first.sh("test ! -e /var/lib/sfha-volumes && mv /disk /var/lib/sfha-volumes").unwrap();
+    wait_in_sync(cluster, ALL).unwrap();
+}
+
 #[test]
 fn files_follow_go_back_in_time_and_are_handed_back() {
     let cluster = replicated("volume");
@@ -98,6 +140,11 @@ fn files_follow_go_back_in_time_and_are_handed_back() {
     assert!(
         third.sh("! sfha --lang en volume restore app never --yes 2>&1").unwrap().contains("no node has")
     );
+    // One more stop would push that snapshot out.
+    for _ in 0..2 {
+        first.sh("sfha service restart app").unwrap();
+        wait_in_sync(&cluster, ALL).unwrap();
+    }
     third.sh(&format!("sfha volume restore app {} --yes", last_stop(&volume))).unwrap();
     move_to(&cluster, 2);
     assert_eq!(in_folder(third, "cat version; tail -1 b"), "good\n99999");
@@ -108,9 +155,23 @@ fn files_follow_go_back_in_time_and_are_handed_back() {
     first.sh(&format!("test ! -e {kept}")).unwrap();
     assert_eq!([first, second, third].map(|node| full_copies(node).len()), [0, 1, 1]);
 
-    in_folder(third, "echo last >version");
+    add_folder_through_power_cut(&cluster);
+    start_without_the_data_disk(&cluster);
+    let run = cluster.unit_pid(2, "app.service").unwrap();
+    assert!(refusal(third, "dpkg --remove sfha").contains("sfha service remove app"));
+    in_folder(third, "head -c 130M /dev/zero >big");
+    wait_copy(&cluster, 1, "the large file", |it| {
+        it.volume.as_ref().is_some_and(|it| it.free_bytes < 340 << 20)
+    });
+    second.fill_disk().unwrap();
+    let said = refusal(first, "sfha service remove app");
+    assert!(said.contains("node2") && said.contains("lacks room"), "{said}");
+    second.free_disk().unwrap();
+    assert_eq!(cluster.unit_pid(2, "app.service").unwrap(), run);
+
+    in_folder(third, "rm big; echo last >version");
     let before = third.sh(SUM).unwrap();
-    first.sh("sfha service remove app").unwrap();
+    assert!(first.sh("sfha --lang en service remove app").unwrap().contains("on node3: systemctl"));
     assert_eq!(third.sh(SUM).unwrap(), before);
     for node in [first, second, third] {
         in_folder(
@@ -241,7 +302,9 @@ fn a_folder_is_added_later_and_a_lost_mount_or_another_owner_is_noticed() {
         .unwrap();
     wait_copy(&cluster, 1, "the owner", |it| warns(it, "other-owners"));
     wait_until("the folder", MAX_WAIT, || cluster.node(1).sh("ls /srv/more/file").is_ok()).unwrap();
-    first.sh("umount /srv/more; touch /srv/more/below").unwrap();
+    first
+        .sh("umount /srv/more; ! touch /srv/more/below && chattr -i /srv/more && touch /srv/more/below")
+        .unwrap();
     wait_until("the mount", MAX_WAIT, || first.sh("ls /srv/more/file /srv/more.sfha-old-*/below").is_ok())
         .unwrap();
     first.sh("sed -i 's|, /srv/more||' /etc/sfha/config.yml; ! sfha reload --yes").unwrap();
@@ -282,13 +345,42 @@ fn files_that_keep_the_service_from_starting_are_repaired_on_its_last_primary() 
 }
 
 #[test]
+fn a_lost_new_folder_is_given_up_on_request_and_a_slow_or_lone_node_gets_its_files_back() {
+    let cluster = replicated("volume-out");
+    let [first, second, third] = [0, 1, 2].map(|node| cluster.node(node));
+    slow_down_copies(first, 600);
+    first
+        .sh("mkdir /srv/b; touch /srv/b/own; sync -f /; sfha service set app --replicate /srv/b --yes")
+        .unwrap();
+    wait_until("the import", MAX_WAIT, || first.sh("test -e /run/copying").is_ok()).unwrap();
+    first.cut().unwrap();
+    cluster.wait_in_step(&[1, 2], MAX_WAIT).unwrap();
+    wait_problem(&cluster, 1, "lacks-folder: /srv/b");
+    let accept = "mkdir /srv/b; touch /srv/b/of-backup; sfha failover app --to node2 --accept-loss --yes";
+    second.exec_within(4 * MAX_WAIT, &["sh", "-c", accept]).unwrap().ok().unwrap();
+    cluster.boot_after_power_cut(0).unwrap();
+    assert_eq!(wait_in_sync(&cluster, ALL).unwrap(), 1);
+    wait_until("both", MAX_WAIT, || first.sh("ls /srv/b/of-backup /srv/b.sfha-old-*/own").is_ok()).unwrap();
+
+    assert!(refusal(third, "sfhad hand-back").contains("systemctl stop sfha"));
+    third.sh("systemctl stop sfha && sfhad hand-back && dpkg --purge sfha").unwrap();
+    third.cut().unwrap();
+    third.boot().unwrap();
+    assert_eq!(in_folder(third, "touch new; cat origin"), "node1");
+
+    // For each of three folders.
+    slow_down_copies(second, 32);
+    first.exec_within(10 * MAX_WAIT, &["sfha", "service", "remove", "app"]).unwrap().ok().unwrap();
+    in_folder(second, "touch new");
+}
+
+#[test]
 fn a_host_without_loop_devices_is_refused_before_anything_changes() {
     let cluster = prepared(LabOptions::unique("volume-refused"));
     let first = cluster.node(0);
-    let refusal = |command: &str| first.sh(&format!("! {command} 2>&1")).unwrap();
     first.sh("systemctl start app").unwrap();
-    assert!(refusal(ADD).contains("LXC"));
-    assert!(refusal(&ADD.replace("/app.conf", "")).contains("not one of the system"));
+    assert!(refusal(first, ADD).contains("LXC"));
+    assert!(refusal(first, &ADD.replace("/app.conf", "")).contains("not one of the system"));
     first.sh("systemctl is-active app && test ! -e /var/lib/sfha-volumes").unwrap();
     assert!(cluster.status(0).unwrap().services.is_empty());
 }

@@ -3,6 +3,7 @@
 use std::time::Instant;
 
 use clap::ValueEnum as _;
+use sfha_proto::replication::{CopyStatus, CopyWarning};
 use sfha_tests::cluster::{Cluster, MAX_WAIT, VIP};
 use sfha_tests::database::{self, Batch, Primaries, sql};
 use sfha_tests::lab::{Debian, Node};
@@ -48,7 +49,34 @@ fn drawn() -> Vec<Round> {
 
 #[test]
 fn no_acknowledged_write_is_lost_and_no_two_nodes_accept_writes() {
-    play(Debian::Bookworm, &named("planned-move,hung-and-cut-off,raises-limit,blackout-in-batch"));
+    let cluster =
+        play(Debian::Bookworm, &named("planned-move,hung-and-cut-off,raises-limit,blackout-in-batch"));
+    a_copy_needs_the_locales_of_the_databases(&cluster);
+}
+
+fn a_copy_needs_the_locales_of_the_databases(cluster: &Cluster) {
+    let [primary, fit, lacking] = all_ok(cluster);
+    let install = "localedef -i C -f UTF-8 xx_XX.UTF-8";
+    // Outside the archive, a running server finds it.
+    for node in [primary, fit] {
+        run(node, &format!("{install} --no-archive"));
+    }
+    sql(
+        primary,
+        "create database app locale 'xx_XX.UTF-8' template template0 encoding utf8 strategy file_copy",
+    )
+    .unwrap();
+    let wait_copy = |what, is_so: &dyn Fn(&CopyStatus) -> bool| {
+        database::wait_service(cluster, primary.index(), what, |it| is_so(&it.copies[lacking.index()]))
+            .unwrap()
+    };
+    wait_copy("the locale", &|it| it.problem == Some("no-locale: xx_XX.UTF-8".into()));
+    run(primary, &format!("! sfha failover db --to {}", lacking.name()));
+    run(lacking, install);
+    all_ok(cluster);
+    run(lacking, "runuser -u postgres -- psql app -c select");
+    sql(primary, "update pg_database set datcollversion = '2.1' where datname = 'app'").unwrap();
+    wait_copy("the version", &|it| it.warnings == [CopyWarning::parse("other-collation app")]);
 }
 
 #[test]
@@ -77,8 +105,8 @@ fn repaired(cluster: &Cluster) -> [&Node; 3] {
     all_ok(cluster)
 }
 
-fn play(debian: Debian, all: &[Round]) {
-    let cluster = &installed(debian, "pg-faults", |lab| {
+fn play(debian: Debian, all: &[Round]) -> Cluster {
+    let cluster = installed(debian, "pg-faults", |lab| {
         let rows = rounds("SFHA_DATABASE_MB", 1) * 900;
         let ballast =
             format!("create table ballast as select repeat('x', 1000) from generate_series(1, {rows})");
@@ -91,6 +119,11 @@ fn play(debian: Debian, all: &[Round]) {
             sql(lab.node(0), statement).unwrap();
         }
     });
+    play_in(&cluster, all);
+    cluster
+}
+
+fn play_in(cluster: &Cluster, all: &[Round]) {
     let (_logs, mut rng) = (Logs(cluster), rng());
     database::replicate(cluster, "--stop-timeout 10s").unwrap();
     let (writer, primaries) = (&writer(cluster), Primaries::watch(cluster.lab()).unwrap());

@@ -23,6 +23,8 @@ pub(super) struct Copies {
     wait_for: Vec<String>,
     /// What all calls of `position` fail with.
     problem: Option<DriverProblem>,
+    /// The answer to the next `lead`.
+    next_lead: Option<Answer>,
 }
 
 impl Copies {
@@ -35,6 +37,7 @@ impl Copies {
             Step::Position if let Some(problem) = self.problem.clone() => return Answer::Failed(problem),
             Step::Position => return Answer::At(self.of(node).clone()),
             Step::Rebuild => self.of(node).data_id = context.data_id.unwrap(),
+            Step::Lead if let Some(answer) = self.next_lead.take() => return answer,
             Step::Lead => self.wait_for = context.wait_for,
             Step::Follow => assert_eq!(Some(&self.of(node).data_id), context.data_id.as_ref(), "other data"),
             Step::Start | Step::Stop | Step::Release => {}

@@ -55,6 +55,17 @@ fn a_restart_of_the_primary_makes_no_copy_younger() {
 }
 
 #[test]
+fn a_new_folder_restarts_the_service_in_place_and_is_no_failure() {
+    let mut lab = lab(application("/srv/a"));
+    lab.copies.next_lead = Some(Answer::Failed(DriverProblem::NewFolder));
+    lab.done.clear();
+    lab.pass(10_000);
+    lab.done.retain(|it| ["stop db", "Start db", "promote db"].iter().any(|step| it.ends_with(step)));
+    assert_eq!(lab.done, ["2 stop db", "2 Start db", "2 promote db"]);
+    assert_eq!(status(&lab, 1).failures, 0);
+}
+
+#[test]
 fn the_unit_is_stopped_on_a_copy() {
     let mut lab = lab(application("/srv/a"));
     lab.done.clear();
