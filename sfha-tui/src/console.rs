@@ -163,7 +163,16 @@ impl Console {
                     Effect::Redraw => self.screen.clear()?,
                     Effect::Send(request) => self.send(request),
                     Effect::Run(tag, job) => jobs.start(tag, job),
-                    Effect::Unit(action) => self.unit(action),
+                    // No frame shows a join as done before the node would come back from a power cut.
+                    Effect::Unit(UnitAction::Enable) => {
+                        let answer = self.unit(UnitAction::Enable).await;
+                        self.app.update(answer);
+                    }
+                    Effect::Unit(action) => {
+                        let (answer, answers) = (self.unit(action), self.answers.clone());
+                        // Fails if the dashboard has ended.
+                        tokio::spawn(async move { answers.send(answer.await).await.is_ok() });
+                    }
                     Effect::ReadFencing => self.read_fencing(),
                     Effect::Check(need) => self.check(need),
                     Effect::MakeKeys => {
@@ -197,11 +206,11 @@ impl Console {
         }
     }
 
-    /// Asks the service manager, in a task of its own.
-    fn unit(&self, action: UnitAction) {
+    /// Asks the service manager.
+    fn unit(&self, action: UnitAction) -> impl Future<Output = Msg> + use<> {
         // systemd manages only the daemon at the default socket.
-        let (answers, managed) = (self.answers.clone(), self.socket == Path::new(SOCKET_PATH));
-        tokio::spawn(async move {
+        let managed = self.socket == Path::new(SOCKET_PATH);
+        async move {
             let outcome = match action {
                 _ if !managed => Err(Failure::new(ErrorCode::NoDaemon)),
                 UnitAction::Start if !nix::unistd::geteuid().is_root() => {
@@ -211,9 +220,8 @@ impl Console {
                 UnitAction::Enable if Systemd.enable().await => Ok(()),
                 UnitAction::Enable => Err(Failure::new(ErrorCode::Internal)),
             };
-            // Fails if the dashboard has ended.
-            let _ = answers.send(Msg::UnitAnswer(action, outcome.map_err(Problem::from))).await;
-        });
+            Msg::UnitAnswer(action, outcome.map_err(Problem::from))
+        }
     }
 
     /// Looks whether this machine has what a new resource needs. A simulated cluster has it.

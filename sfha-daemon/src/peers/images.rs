@@ -131,6 +131,9 @@ impl Wish {
                 stream::open(&api.core.state(), api.key(), *holder, Purpose::Image(image.id.clone())).await;
             images::load(opened.map_err(|failure| anyhow!("{failure}"))?).await?;
         }
+        // With its name, the image counts as present. Docker does not sync the files of its layers.
+        let root = docker::info().await?.docker_root_dir;
+        tokio::task::spawn_blocking(move || crate::storage::files::sync_file_system(root.as_ref())).await??;
         images::tag(&image.id, &fetched_name(name)).await?;
         info!(service, image = name, id = image.id, "this node has the holder's image");
         Ok(())
