@@ -3664,6 +3664,7 @@ plan-check-passes = Le contrôle de santé réussit sur { $node }.
 plan-check-fails = Le contrôle de santé échoue sur { $node } : { $why }. Si cela persiste, le cluster le traitera comme une panne.
 ask-database = Répliquer cette base ?
 ask-rebuild = Remplacer les données de { $name } sur { $node } par une copie du primaire ? Elles seront mises de côté, sans être supprimées.
+loss-of-folder = { $node } n’a pas reçu { $path }. Son propre dossier de ce nom le remplacera, et doit exister.
 ask-accept-loss = { $since ->
         [async] La copie asynchrone de { $node } devient le primaire de { $name }. Les écritures qu’elle n’a pas reçues seront perdues.
         [none] Les données de { $node } deviennent celles de { $name }. Toute écriture peut y manquer, et il peut s’agir d’une autre base.

@@ -10,6 +10,7 @@ use sfha_proto::{ErrorCode, Failure};
 use tokio::time::{Instant, sleep};
 
 use super::Session;
+use crate::text::escape::visible;
 use crate::text::problem::Problem;
 use crate::text::t;
 use crate::text::words::{Sentence, Tone, copies};
@@ -124,5 +125,11 @@ pub fn loss(service: &ServiceStatus, node: &str, now: Timestamp) -> Option<Strin
     } else {
         copies::stale_since(copy, now)
     };
-    Some(t!("ask-accept-loss", name = service.name.as_str(), node = node, since = since))
+    let question = t!("ask-accept-loss", name = service.name.as_str(), node = node, since = since);
+    Some(match copy.problem.as_ref().map(DriverProblem::parts) {
+        Some((DriverProblem::LacksFolder, path)) => {
+            format!("{}\n{question}", t!("loss-of-folder", node = node, path = visible(path)))
+        }
+        _ => question,
+    })
 }

@@ -1,5 +1,6 @@
 //! Why an operator's command is refused. Each floor has its own reasons.
 
+use sfha_proto::replication::DriverProblem;
 use sfha_proto::{ErrorCode, Failure};
 
 use super::View;
@@ -41,7 +42,14 @@ impl View<'_> {
         {
             return Some(already("in-sync"));
         }
-        let has_data = self.ledger.copy(service, *node).is_some_and(|copy| copy.position.is_some());
+        // As the primary of the record, such a copy imports that folder from its own node.
+        let lacks_folder = |it: &DriverProblem| {
+            it.parts().0 == DriverProblem::LacksFolder && !self.ledger.is_active(service)
+        };
+        let has_data = self
+            .ledger
+            .copy(service, *node)
+            .is_some_and(|copy| copy.position.is_some() || copy.problem.as_ref().is_some_and(lacks_folder));
         let is_able =
             has_data && self.grants.candidates(self).contains(node) && !self.ledger.is_unable(service, *node);
         let failure = Failure::new(ErrorCode::NoCandidate).with("name", self.state.node_name(*node));
