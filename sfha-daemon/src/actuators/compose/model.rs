@@ -200,8 +200,10 @@ impl Model {
     /// Runs a command of Compose on the confined project. Its messages go to the unit's journal, and the last error is returned.
     pub async fn run(&self, parent: &str, arguments: &[&str]) -> Result<()> {
         let mut command = command(&self.program, &self.folder);
-        if self.is_earlier {
-            command.args(["--env-file", "/dev/null", "--project-name", &self.name]);
+        // Version 1 refuses /dev/null.
+        let no_variables = self.is_earlier.then(|| tempfile::NamedTempFile::new_in("/run")).transpose()?;
+        if let Some(file) = &no_variables {
+            command.args(["--project-name", &self.name, "--env-file"]).arg(file.path());
         }
         command
             .args(["--project-directory", &self.folder, "--file", "-"])
