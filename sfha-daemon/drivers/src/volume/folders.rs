@@ -4,9 +4,11 @@ use std::fs::{self, File};
 use std::io::ErrorKind;
 use std::os::unix::fs::MetadataExt as _;
 use std::path::{Path, PathBuf};
+use std::thread;
 
-use anyhow::{Context as _, Result, anyhow};
+use anyhow::{Context as _, Result, anyhow, ensure};
 use nix::mount::{MntFlags, MsFlags, mount, umount2};
+use nix::sched::{CloneFlags, unshare};
 use rustix::fs::{RenameFlags, renameat_with};
 use sfha_proto::replication::DriverProblem;
 
@@ -156,11 +158,27 @@ pub fn move_aside(folder: &str, kept: &Path, is_folder: bool) -> Result<Direct> 
 
 /// Gives plain files the name of a folder, in place of its mount and its placeholder.
 pub fn put_in_place(top: &Path, files: &Path, folder: &str) -> Result<()> {
-    detach(top, folder)?;
-    unlock(folder);
     let entry = Direct::entry(folder.as_ref())?;
-    if content(folder)? == Content::Files {
-        system::move_aside(&entry)?;
+    let replace = || {
+        detach(top, folder)?;
+        unlock(folder);
+        if content(folder)? == Content::Files {
+            let kept = system::aside(folder.as_ref());
+            system::move_to(&entry, &Direct::entry(&kept)?)?;
+            eprintln!("{folder} is kept as {}", kept.display());
+        }
+        system::rename(files, &entry)
+    };
+    // Only this thread sees the unlocked placeholder. For all others, the rename itself removes the read-only mount.
+    let unseen = || {
+        unshare(CloneFlags::CLONE_NEWNS)?;
+        mount(None::<&str>, "/", None::<&str>, MsFlags::MS_REC | MsFlags::MS_PRIVATE, None::<&str>)?;
+        detach(top, folder)?;
+        ensure!(content(folder)? != Content::Files, "the mount would move aside with these files");
+        replace()
+    };
+    match thread::scope(|scope| scope.spawn(unseen).join()) {
+        Ok(Err(_)) if files.try_exists()? => replace(),
+        outcome => outcome.map_err(|_| anyhow!(DriverProblem::Killed))?,
     }
-    system::rename(files, &entry)
 }

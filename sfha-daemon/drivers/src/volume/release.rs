@@ -139,7 +139,11 @@ impl Writer<'_> {
     fn replace_mounts(&self, left: &[(String, PathBuf)]) -> Result<()> {
         let staged: Vec<Direct> =
             left.iter().map(|(folder, source)| self.stage(folder, source)).collect::<Result<_>>()?;
-        for ((folder, _), staged) in left.iter().zip(staged) {
+        for ((folder, source), staged) in left.iter().zip(staged) {
+            // After a boot, nothing covers the placeholder yet.
+            if folders::content(folder)? == Content::Volume && folders::mount_on(folder.as_ref()).is_none() {
+                folders::mount_over(source, &Direct::open(folder.as_ref())?)?;
+            }
             // A container that keeps running can only read the old files.
             self.stop_containers(folder).unwrap_or_else(|error| eprintln!("{error:#}"));
             let inode = staged.join(COPY).symlink_metadata()?.ino();

@@ -212,3 +212,25 @@ fn a_release_is_refused_without_room_and_can_be_repeated() {
     store.release().unwrap();
     assert_eq!(sh("! mountpoint -q /srv/a && cat /srv/a/file"), "first\nsecond");
 }
+
+#[test]
+#[ignore = "needs root"]
+fn a_write_during_a_release_is_refused_or_kept() {
+    use std::io::Write as _;
+    let folders = Vec::from_iter((0..16).map(|number| format!("/srv/{number}")));
+    new_volume("/srv/0");
+    sh(&format!("mkdir -p {}", folders.join(" ")));
+    let store = start(open(&Vec::from_iter(folders.iter().map(String::as_str))));
+    let append = |folder: &&String| {
+        let opened = std::fs::File::options().append(true).create(true).open(format!("{folder}/log"));
+        opened.and_then(|mut it| it.write_all(b"x")).is_ok()
+    };
+    let mut accepted = 0;
+    std::thread::scope(|scope| {
+        let release = scope.spawn(|| drop(store.release().unwrap()));
+        while !release.is_finished() {
+            accepted += folders.iter().filter(append).count();
+        }
+    });
+    assert_eq!(sh("rm -rf /srv/*.sfha-old-*; cat /srv/*/log | wc -c"), accepted.to_string());
+}
