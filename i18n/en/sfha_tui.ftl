@@ -608,7 +608,7 @@ error-invalid-parameter = Invalid value for “{ $parameter }”{ $value ->
         [volume-folder] it must be the absolute path of an existing folder of the application, not one of the system. In a Compose file, mount such a folder read-only.
         [volume-nested] this folder, or one above it, is replicated already.
         [volume-dropped] a folder cannot leave its volume. Remove the service, then add it again.
-        [volume-size] use 512M to 16T, and at least one and a half times the data.
+        [volume-size] use a size (--size) of 512M to 16T, and at least one and a half times the data.
         [volume-shrinks] a volume cannot shrink. Give its total size, at least that in: sfha volume list
         [volume-releasing] a node still has the volume of the removed service. Wait for it, or remove that node. See: sfha status
         [volume-in-use] stop the service first.
@@ -639,6 +639,7 @@ error-invalid-parameter = Invalid value for “{ $parameter }”{ $value ->
         [replicate-later] this service is not replicated. Remove it (its files stay), then add it with --replicate on the node that has the data.
         [volume-elsewhere] the service would start with this folder empty, although { $node } has files in it. Replicate it from { $node }, or move those files away.
         [volume-left-over] { $node } still has a volume from an earlier cluster. Get its files back first, there: systemctl stop sfha; sfhad hand-back; systemctl start sfha
+        [volume-absent] it must be an existing folder on { $node }, from which the files are copied.
         [volume-holder] add the folder on { $node }, which has the service's data.
         [provider-address] a provider routes this VIP. Add a VIP with the new address, then remove this one.
         [route-family] the VIP's routes are of the other address family. Change both in config.yml.

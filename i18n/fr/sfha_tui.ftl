@@ -624,7 +624,7 @@ error-invalid-parameter = Valeur refusée pour « { $parameter } »{ $value ->
         [volume-folder] il faut le chemin absolu d’un dossier existant de l’application, et non du système. Dans un fichier Compose, montez un tel dossier en lecture seule.
         [volume-nested] ce dossier, ou un dossier parent, est déjà répliqué.
         [volume-dropped] un dossier ne peut pas quitter son volume. Retirez le service, puis ajoutez-le de nouveau.
-        [volume-size] indiquez de 512M à 16T, et au moins une fois et demie la taille des données.
+        [volume-size] indiquez une taille (--size) de 512M à 16T, et au moins une fois et demie la taille des données.
         [volume-shrinks] un volume ne peut pas rétrécir. Indiquez sa taille totale, au moins celle qu’affiche : sfha volume list
         [volume-releasing] un nœud a encore le volume du service retiré. Attendez-le, ou retirez ce nœud. Voir : sfha status
         [volume-in-use] arrêtez d’abord le service.
@@ -655,6 +655,7 @@ error-invalid-parameter = Valeur refusée pour « { $parameter } »{ $value ->
         [replicate-later] ce service n’est pas répliqué. Retirez-le (ses fichiers restent), puis ajoutez-le avec --replicate sur le nœud qui a les données.
         [volume-elsewhere] le service démarrerait avec ce dossier vide, alors que { $node } y a des fichiers. Répliquez-le depuis { $node }, ou déplacez ces fichiers.
         [volume-left-over] { $node } a encore un volume d’un ancien cluster. Récupérez-y d’abord ses fichiers : systemctl stop sfha; sfhad hand-back; systemctl start sfha
+        [volume-absent] ce dossier doit exister sur { $node }, d’où les fichiers sont copiés.
         [volume-holder] ajoutez le dossier depuis { $node }, qui détient les données du service.
         [provider-address] un fournisseur achemine cette VIP. Ajoutez une VIP à la nouvelle adresse, puis supprimez celle-ci.
         [route-family] les routes de la VIP sont de l’autre famille d’adresses. Modifiez l’ensemble dans config.yml.

@@ -123,7 +123,10 @@ pub async fn check_change(
     let own = survey(runtime, source, name, unit, added.clone()).await?;
     // Docker creates the folders of a project that has never run.
     if let Some(folder) = own.absent.first().filter(|_| old.is_some() || Project::of(unit).is_none()) {
-        return Err(invalid("folders", folder, "volume-folder"));
+        return Err(match source == runtime.node.me {
+            true => invalid("folders", folder, "volume-folder"),
+            false => invalid("folders", folder, "volume-absent").with("node", next.node_name(source)),
+        });
     }
     let volumes = find(runtime, name).into_iter().flat_map(|it| it.copies).filter_map(|it| it.volume);
     let used = volumes.map(|it| it.size_bytes.saturating_sub(it.free_bytes)).max();

@@ -1,5 +1,6 @@
 //! Removes a service, and waits until the nodes have handed its data back.
 
+use std::path::Path;
 use std::time::Duration;
 
 use serde_json::Value;
@@ -87,9 +88,18 @@ async fn wait_released(
 fn how_to_start(service: &ServiceStatus) -> String {
     let editable = service.copies.iter().find(|it| it.volume.as_ref().is_some_and(|it| it.editable));
     let node = service.holder.as_ref().or(editable.map(|it| &it.node)).map_or("no-value", String::as_str);
+    // Debian 12 only has the separate program.
+    let has_plugin = ["/usr/libexec", "/usr/lib", "/usr/local/lib"]
+        .iter()
+        .any(|it| Path::new(it).join("docker/cli-plugins/docker-compose").exists());
+    let compose = if !has_plugin && Path::new("/usr/bin/docker-compose").exists() {
+        "docker-compose"
+    } else {
+        "docker compose"
+    };
     let command = match ServiceKind::of(&service.unit).project() {
         Some(project) => {
-            format!("cd '{}' && docker compose up --detach", project.folder.replace('\'', r"'\''"))
+            format!("cd '{}' && {compose} up --detach", project.folder.replace('\'', r"'\''"))
         }
         None => format!("systemctl enable --now {}", service.unit),
     };

@@ -12,7 +12,7 @@ use anyhow::{Context as _, Result, anyhow, ensure};
 use nix::sys::stat::{Mode, umask};
 use sfha_core::driver::Answer;
 use sfha_proto::replication::DriverProblem::{
-    Incomplete, LacksFolder, NewFolder, NotConnected, NotRunning, OtherData,
+    Incomplete, LacksFolder, NewFolder, NoImage, NotConnected, NotRunning, OtherData,
 };
 use sfha_proto::volume::Release;
 
@@ -56,7 +56,7 @@ pub fn serve(name: &str) -> Result<()> {
 }
 
 fn log(error: &anyhow::Error) {
-    if ![Incomplete, LacksFolder, NotConnected, NotRunning].contains(&problem(error).parts().0) {
+    if ![Incomplete, LacksFolder, NoImage, NotConnected, NotRunning].contains(&problem(error).parts().0) {
         eprintln!("{error:#}");
     }
 }

@@ -192,7 +192,12 @@ pub fn advice(service: &ServiceStatus) -> Vec<(Tone, String)> {
             WaitCause::CurrentCopy | WaitCause::IntactDisks | WaitCause::BelowFloor | WaitCause::CopyAhead
         )
     }) {
-        let is_lost = !service.copies.iter().any(|copy| may_come(copy) || is_held_back(copy));
+        // Before the first copy, no node could take over with any loss.
+        let has_data = |copy: &CopyStatus| {
+            copy.state != CopyState::Unknown && copy.problem != Some(DriverProblem::Incomplete)
+        };
+        let is_lost = (service.folders.is_empty() || service.copies.iter().any(has_data))
+            && !service.copies.iter().any(|copy| may_come(copy) || is_held_back(copy));
         return is_lost.then(|| (Tone::Bad, t!("copy-accept-loss", name = name))).into_iter().collect();
     }
     service.copies.iter().filter_map(|copy| Some((Tone::Warn, remedy(service, copy)?))).collect()

@@ -59,6 +59,7 @@ pub(super) const READ_ONLY_METHODS: &[&str] = &[
     "service.find",
     "service.logs",
     "service.inspect",
+    "volume.releases",
     "stonith.status",
     "stonith.history",
     "stonith.test",

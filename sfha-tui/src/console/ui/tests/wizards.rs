@@ -64,6 +64,7 @@ fn every_method_that_changes_something_has_a_wizard_or_a_reason() {
         "p<plan>",
         "<do:RestartCopies><plan>",
         "<do:VolumeRestore><plan>wiki",
+        "<do:ServiceRemove><plan>nginx",
         "<do:Secrets>",
         "<do:Leave><plan>node1",
         "<do:DeviceSet>witness<plan>",
