@@ -3664,6 +3664,7 @@ released-start = The application is stopped. To start it without sfha, type on {
         [no-value] its last primary
        *[other] { $node }
     }: { $command }
+left-volumes = The replicated folders of this node will be empty after its next boot. To get their files back: systemctl stop sfha; sfhad hand-back
 releasing-next = The cluster keeps trying. To see why, run there: sfha logs
 plan-volume = { $name } stops on { $node } while these folders are copied into a volume:
 plan-volume-copies = It takes { $size } in /var/lib/sfha-volumes on { $nodes }.

@@ -3679,6 +3679,7 @@ released-start = L’application est arrêtée. Pour la démarrer sans sfha, tap
         [no-value] son dernier primaire
        *[other] { $node }
     } : { $command }
+left-volumes = Les dossiers répliqués de ce nœud seront vides à son prochain démarrage. Pour récupérer leurs fichiers : systemctl stop sfha; sfhad hand-back
 releasing-next = Le cluster continue ses tentatives. Pour connaître la cause, lancez sur ce nœud : sfha logs
 plan-volume = { $name } s’arrête sur { $node }, le temps de copier ces dossiers dans un volume :
 plan-volume-copies = Il occupe { $size } dans /var/lib/sfha-volumes sur { $nodes }.

@@ -93,7 +93,8 @@ pub async fn clean_up(marker: &Marker, rest: Rest, paths: &Paths, systemd: &Syst
 fn wipe(paths: &Paths, corosync_is_ours: bool) -> Result<(), Failure> {
     // First: without it this node has no cluster, whatever else is left.
     files::remove(&paths.config())?;
-    let kept = [paths.leaving(), paths.removed()];
+    // Volumes outlast the cluster, and `sfhad hand-back` needs their settings.
+    let kept = [vec![paths.leaving(), paths.removed()], files_in(&paths.lib().join("volumes"))].concat();
     let known = node_files(paths);
     let is_ours = |file: &PathBuf| {
         let text = file.to_string_lossy();

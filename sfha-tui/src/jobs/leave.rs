@@ -17,8 +17,15 @@ use crate::text::words::{Sentence, Tone};
 const LEAVE_TIMEOUT: Duration = Duration::from_secs(90);
 
 pub async fn run(session: &Session, force: bool) -> Result<Vec<Sentence>, Problem> {
+    let has_volume = session.status().await.is_ok_and(|status| {
+        status
+            .services
+            .iter()
+            .any(|it| !it.folders.is_empty() && it.copies.iter().any(|copy| copy.node == status.node))
+    });
     let _: Value = session.call(method::LEAVE, &ForceParams { force }, LEAVE_TIMEOUT).await?;
     let mut lines = vec![(Tone::Plain, t!("done-left"))];
+    lines.extend(has_volume.then(|| (Tone::Warn, t!("left-volumes"))));
     if session.has_unit() && !units::disable().await {
         lines.push((Tone::Warn, t!("not-disabled")));
     }

@@ -363,6 +363,9 @@ fn a_lost_new_folder_is_given_up_on_request_and_a_slow_or_lone_node_gets_its_fil
     wait_until("both", MAX_WAIT, || first.sh("ls /srv/b/of-backup /srv/b.sfha-old-*/own").is_ok()).unwrap();
 
     assert!(refusal(third, "sfhad hand-back").contains("systemctl stop sfha"));
+    assert!(third.sh("sfha leave --yes").unwrap().contains("hand-back"));
+    third.cut().unwrap();
+    third.boot().unwrap();
     third.sh("systemctl stop sfha && sfhad hand-back && dpkg --purge sfha").unwrap();
     third.cut().unwrap();
     third.boot().unwrap();

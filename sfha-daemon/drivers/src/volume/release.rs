@@ -5,8 +5,9 @@ use std::fs::{self, DirBuilder};
 use std::os::unix::fs::{DirBuilderExt as _, MetadataExt as _};
 use std::path::{Path, PathBuf};
 
-use anyhow::{Context as _, Result, ensure};
+use anyhow::{Context as _, Result, bail, ensure};
 use nix::mount::{MntFlags, umount2};
+use sfha_core::config::volume::HOME;
 use sfha_proto::replication::DriverProblem::{BadFolder, NoRoom};
 
 use super::direct::Direct;
@@ -39,6 +40,11 @@ pub fn hand_back() -> Result<String> {
         store.release().with_context(|| format!("cannot copy the files of {name} out of their volume"))?;
         let folders = store.settings().volume.folders.join(", ");
         report.extend(store.state().newest().map(|it| format!("{name}: {folders}, as of {}", it.label())));
+    }
+    let unknown = system::names_in(HOME).into_iter().filter(|it| it.ends_with(".img"));
+    if let Some(image) = unknown.min() {
+        report.push(format!("the folders of {HOME}/{image} are unknown: mount it with `mount -o loop`, and copy from live/ or snapshots/"));
+        bail!(report.join("\n"));
     }
     report.push(format!(
         "Volumes that are plain folders again: {}. Other nodes may have newer files.",
