@@ -110,7 +110,9 @@ impl<'a> Volume<'a> {
                 }
             }
             (Step::Start, _) => (Order::Start { import: None, is_primary }, Duration::MAX),
-            (Step::Position, _) => (Order::Position { is_idle }, QUERY_TIMEOUT),
+            (Step::Position, _) => {
+                (Order::Position { is_idle, is_primary: is_primary == Some(true) }, QUERY_TIMEOUT)
+            }
             // Not `Lead`, which could arrive after the stop.
             (Step::Lead, _) => (Order::Confirm, QUERY_TIMEOUT),
             (Step::Follow, Some((me, primary))) => (Order::Follow { me, primary, generation }, QUERY_TIMEOUT),

@@ -79,6 +79,9 @@ pub enum Order {
     },
     Position {
         is_idle: bool,
+        /// The record names this node.
+        #[serde(default)]
+        is_primary: bool,
     },
     Lead {
         generation: u64,

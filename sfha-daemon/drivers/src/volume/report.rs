@@ -35,7 +35,8 @@ pub fn problem(error: &anyhow::Error) -> DriverProblem {
     }
 }
 
-pub fn position(store: &Store) -> Result<Position> {
+/// `is_restarting`: this primary keeps its position, and so its service, while it imports a new folder.
+pub fn position(store: &Store, is_restarting: bool) -> Result<Position> {
     // So btrfs reacts to errors of the disk.
     ensure!(!statvfs(store.top())?.f_flag.contains(StatVfsMountFlags::RDONLY), Errno::EROFS);
     let (state, is_ahead) = {
@@ -46,7 +47,7 @@ pub fn position(store: &Store) -> Result<Position> {
     };
     let (newest, space) = (state.newest().context(DriverProblem::Incomplete)?, Space::of(store.top())?);
     // Without a position, a copy is not promoted.
-    if state.live != Live::Open {
+    if state.live != Live::Open && !is_restarting {
         store.check_complete()?;
     }
     let volume = VolumeStatus {

@@ -184,7 +184,7 @@ impl Server {
             follower
         };
         match order {
-            Order::Position { is_idle } => {
+            Order::Position { is_idle, is_primary } => {
                 match store.state().live {
                     Live::Sealed | Live::Editable if is_idle => {
                         let _role = unfollowed();
@@ -193,7 +193,7 @@ impl Server {
                     Live::Editable => store.writer().seal()?,
                     _ => {}
                 }
-                return position(&store).map(Answer::At);
+                return position(&store, is_primary && !is_idle).map(Answer::At);
             }
             Order::Confirm => return confirm(&store),
             Order::Start { import, is_primary } => {

@@ -123,7 +123,8 @@ fn a_new_folder_only_counts_once_it_is_imported_and_outlasts_a_restore() {
     let store = open(&["/srv/a", "/srv/b"]);
     assert_eq!(refusal(store.writer().import(&BTreeMap::new())), "no-folder: /srv/b");
     sh("mkdir /srv/b; echo new >/srv/b/file");
-    assert_eq!(refusal(position(&store)), "lacks-folder: /srv/b");
+    assert_eq!(refusal(position(&store, false)), "lacks-folder: /srv/b");
+    position(&store, true).unwrap();
     assert_eq!(refusal(store.writer().lead(2)), "lacks-folder: /srv/b");
     let store = start(store);
     stop(&store);
