@@ -14,6 +14,8 @@ pub(super) struct Orders {
     /// Own calls without an answer, with their deadlines. They stay here when their answer no longer counts as proof.
     sent: BTreeMap<NodeId, (RunId, Level, Time)>,
     accepted: BTreeMap<NodeId, Time>,
+    /// The episodes whose orders were given before this member got its state.
+    inherited: BTreeMap<NodeId, u64>,
 }
 
 impl Orders {
@@ -40,7 +42,13 @@ impl Orders {
     /// A snapshot does not say when its orders were given.
     pub(super) fn restored(&mut self, state: &FencingState, now: Time) {
         let open = state.records.iter().filter(|(_, record)| record.phase.is_under_way());
+        self.inherited = open.clone().map(|(node, record)| (*node, record.episode)).collect();
         self.accepted.extend(open.map(|(node, _)| (*node, now)));
+    }
+
+    /// This member cannot know whether that node has been off since the order.
+    pub(super) fn is_inherited(&self, node: NodeId, episode: u64) -> bool {
+        self.inherited.get(&node) == Some(&episode)
     }
 
     /// The latest time at which a device may have accepted an order for that node, or may still do so.

@@ -144,7 +144,8 @@ impl Fencing {
         if self.group.members.contains(&node) {
             let wanted = match &record.cause {
                 Cause::StopFailed { .. } => self.group.stuck.contains_key(&node),
-                cause => cause.is_requested(),
+                // One request never powers a node off twice.
+                cause => cause.is_requested() && !self.orders.is_inherited(node, record.episode),
             };
             if fenced || !wanted || self.is_outdated(node, record.episode) {
                 if acts {
