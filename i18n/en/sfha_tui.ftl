@@ -638,7 +638,7 @@ error-invalid-parameter = Invalid value for “{ $parameter }”{ $value ->
         [check-name] another health check has this name. Rename or remove it first.
         [replicate-later] this service is not replicated. Remove it (its files stay), then add it with --replicate on the node that has the data.
         [volume-elsewhere] the service would start with this folder empty, although { $node } has files in it. Replicate it from { $node }, or move those files away.
-        [volume-left-over] { $node } still has a volume from an earlier cluster. Get its files back first, there: systemctl stop sfha; sfhad hand-back; systemctl start sfha
+        [volume-left-over] { $node } still has a volume from an earlier cluster. Get its files back first, there: systemctl stop sfha && sfhad hand-back && systemctl start sfha
         [volume-absent] it must be an existing folder on { $node }, from which the files are copied.
         [volume-holder] add the folder on { $node }, which has the service's data.
         [provider-address] a provider routes this VIP. Add a VIP with the new address, then remove this one.
@@ -3664,7 +3664,7 @@ released-start = The application is stopped. To start it without sfha, type on {
         [no-value] its last primary
        *[other] { $node }
     }: { $command }
-left-volumes = The replicated folders of this node will be empty after its next boot. To get their files back: systemctl stop sfha; sfhad hand-back
+left-volumes = The replicated folders of this node will be empty after its next boot. To get their files back: systemctl stop sfha && sfhad hand-back
 releasing-next = The cluster keeps trying. To see why, run there: sfha logs
 plan-volume = { $name } stops on { $node } while these folders are copied into a volume:
 plan-volume-copies = It takes { $size } in /var/lib/sfha-volumes on { $nodes }.

@@ -654,7 +654,7 @@ error-invalid-parameter = Valeur refusée pour « { $parameter } »{ $value ->
         [check-name] un autre contrôle de santé porte ce nom. Renommez-le ou supprimez-le d’abord.
         [replicate-later] ce service n’est pas répliqué. Retirez-le (ses fichiers restent), puis ajoutez-le avec --replicate sur le nœud qui a les données.
         [volume-elsewhere] le service démarrerait avec ce dossier vide, alors que { $node } y a des fichiers. Répliquez-le depuis { $node }, ou déplacez ces fichiers.
-        [volume-left-over] { $node } a encore un volume d’un ancien cluster. Récupérez-y d’abord ses fichiers : systemctl stop sfha; sfhad hand-back; systemctl start sfha
+        [volume-left-over] { $node } a encore un volume d’un ancien cluster. Récupérez-y d’abord ses fichiers : systemctl stop sfha && sfhad hand-back && systemctl start sfha
         [volume-absent] ce dossier doit exister sur { $node }, d’où les fichiers sont copiés.
         [volume-holder] ajoutez le dossier depuis { $node }, qui détient les données du service.
         [provider-address] un fournisseur achemine cette VIP. Ajoutez une VIP à la nouvelle adresse, puis supprimez celle-ci.
@@ -3679,7 +3679,7 @@ released-start = L’application est arrêtée. Pour la démarrer sans sfha, tap
         [no-value] son dernier primaire
        *[other] { $node }
     } : { $command }
-left-volumes = Les dossiers répliqués de ce nœud seront vides à son prochain démarrage. Pour récupérer leurs fichiers : systemctl stop sfha; sfhad hand-back
+left-volumes = Les dossiers répliqués de ce nœud seront vides à son prochain démarrage. Pour récupérer leurs fichiers : systemctl stop sfha && sfhad hand-back
 releasing-next = Le cluster continue ses tentatives. Pour connaître la cause, lancez sur ce nœud : sfha logs
 plan-volume = { $name } s’arrête sur { $node }, le temps de copier ces dossiers dans un volume :
 plan-volume-copies = Il occupe { $size } dans /var/lib/sfha-volumes sur { $nodes }.

@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use serde_json::Value;
 use sfha_core::config::replicas::MIN_NODES;
+use sfha_core::config::volume;
 use sfha_proto::message::{ForceParams, method};
 use sfha_proto::status::ClusterStatus;
 
@@ -17,14 +18,11 @@ use crate::text::words::{Sentence, Tone};
 const LEAVE_TIMEOUT: Duration = Duration::from_secs(90);
 
 pub async fn run(session: &Session, force: bool) -> Result<Vec<Sentence>, Problem> {
-    let has_volume = session.status().await.is_ok_and(|status| {
-        status
-            .services
-            .iter()
-            .any(|it| !it.folders.is_empty() && it.copies.iter().any(|copy| copy.node == status.node))
-    });
     let _: Value = session.call(method::LEAVE, &ForceParams { force }, LEAVE_TIMEOUT).await?;
     let mut lines = vec![(Tone::Plain, t!("done-left"))];
+    let mut files = std::fs::read_dir(volume::HOME).into_iter().flatten().flatten();
+    let has_volume =
+        session.has_unit() && files.any(|it| it.path().extension().is_some_and(|it| it == "img"));
     lines.extend(has_volume.then(|| (Tone::Warn, t!("left-volumes"))));
     if session.has_unit() && !units::disable().await {
         lines.push((Tone::Warn, t!("not-disabled")));

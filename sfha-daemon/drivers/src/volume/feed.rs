@@ -38,7 +38,7 @@ pub struct Want {
     pub is_damaged: bool,
     /// The name of a snapshot of which it has the beginning.
     pub begun: Option<String>,
-    /// Those that the primary has not named. After a failover under 0.4.0, only a copy may know their rights.
+    /// Those that the primary has not named. After a failover under an older version, only a copy may know their rights.
     #[serde(default)]
     pub parents: Parents,
 }

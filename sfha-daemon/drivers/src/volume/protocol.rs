@@ -74,7 +74,7 @@ pub enum Order {
     /// Creates the volume if there is none. The first primary imports its folders, some from other places.
     Start {
         import: Option<BTreeMap<String, String>>,
-        /// The record names this node, so it imports the folders that were added since. A daemon of 0.4.0 does not tell.
+        /// The record names this node, so it imports the folders that were added since. An older daemon does not tell.
         is_primary: Option<bool>,
     },
     Position {
@@ -111,7 +111,7 @@ pub struct Settings {
     pub volume: Volume,
     /// The first folder is that of a Compose project, and the owners of files are no users of the host.
     pub is_project: bool,
-    /// Of the service. A daemon of 0.4.0 leaves it out.
+    /// Of the service. An older daemon leaves it out.
     #[serde(default)]
     pub unit: String,
 }
@@ -134,7 +134,7 @@ pub struct Survey {
     pub bytes: Vec<u64>,
     /// The folders that do not exist.
     pub absent: Vec<String>,
-    /// Of each folder. A node with 0.4.0 tells none.
+    /// Of each folder. An older node tells none.
     pub contents: Vec<Content>,
     pub users: Vec<FolderUsers>,
     /// The node has a volume of that name.

@@ -17,7 +17,7 @@ const WRITE_TIME: Duration = Duration::from_secs(3);
 
 const MAX_NAMED: usize = 10;
 
-/// A daemon of 0.4.0 names no `unit`, and asks for no users.
+/// An older daemon names no `unit`, and asks for no users.
 pub fn survey(name: &str, paths: &[String], unit: Option<&str>) -> Result<Survey, Unfit> {
     let image = Image::of(name);
     let unfit = |error, path: Option<&String>| Unfit { problem: problem(&error), path: path.cloned() };
