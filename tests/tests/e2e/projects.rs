@@ -263,7 +263,7 @@ fn a_neighbour_loses_no_write_and_a_container_cannot_change_its_project() {
         "services: {{web: {{image: {IMAGE}, container_name: web, stop_grace_period: 0s, privileged: false, volumes: ['.:/app', '/data/media:/media']}}}}"
     );
     first.write_file("/srv/wiki/compose.yaml", &project).unwrap();
-    let writes = "exec 3>>/media/log; while busybox sleep 0.05; do n=$(/bin/date +%s%N); echo >/media/$n && echo $n; done";
+    let writes = "(exec 3>>/media/log; busybox sleep 1d) & while busybox sleep 0.05; do n=$(/bin/date +%s%N); echo >/media/$n && echo $n; done";
     run(
         first,
         &format!(

@@ -156,6 +156,8 @@ impl Writer<'_> {
         reserve::lend(self.top(), || {
             Ok(btrfs::snapshot(&self.live(), &self.path(&snapshot), Access::ReadOnly)?)
         })?;
+        let changed_in = btrfs::inspect(&self.path(&snapshot))?.changed_in;
+        self.memory().snapshot_in = Some(changed_in);
         self.save(|state| {
             state.extend(snapshot);
             change(state);

@@ -56,8 +56,8 @@ impl Handle {
     }
 }
 
-/// The handles of all other processes on a folder and on what is in it.
-pub fn find(root: &Path) -> Vec<Handle> {
+/// The handles of all other processes. Of their mounts, only those from the disk of `root` are looked at.
+fn all_handles(root: &Path) -> Vec<Handle> {
     let (mut all, mut namespaces, disk) = (Vec::new(), HashSet::new(), folders::disk_of(root));
     let pids = system::names_in("/proc").into_iter().flat_map(|it| it.parse::<u32>());
     for pid in pids.filter(|pid| *pid != std::process::id()) {
@@ -80,6 +80,23 @@ pub fn find(root: &Path) -> Vec<Handle> {
             }
         }
     }
+    all
+}
+
+/// The files of a subvolume that are open for writing. btrfs accepts their writes even once it is read-only, or deleted.
+pub fn writers_in(subvolume: &Path) -> Result<Vec<Handle>> {
+    let device = fs::metadata(subvolume)?.dev();
+    // A mount of a single file is not open yet.
+    let is_mount = |it: &Handle| it.link.starts_with(format!("/proc/{}/root", it.pid));
+    Ok(all_handles(subvolume)
+        .into_iter()
+        .filter(|it| !it.is_folder && it.target.0 == device && !is_mount(it))
+        .collect())
+}
+
+/// The handles of all other processes on a folder and on what is in it.
+pub fn find(root: &Path) -> Vec<Handle> {
+    let mut all = all_handles(root);
     let mut elsewhere: HashSet<(u64, u64)> = all.iter().map(|it| it.target).collect();
     for (_, found) in tree::walk(root).flatten() {
         elsewhere.remove(&(found.dev(), found.ino()));

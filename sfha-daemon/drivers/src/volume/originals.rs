@@ -16,6 +16,7 @@ use std::time::Duration;
 use anyhow::Result;
 use serde::{Deserialize, Serialize};
 
+use super::containers::Container;
 use super::direct::Direct;
 use super::open_files::{self, Handle};
 use super::protocol::Content;
@@ -24,7 +25,7 @@ use super::{containers, folders, parents, survey, tree};
 use crate::system;
 
 /// How long a write that is under way may take.
-const WRITE_TIMEOUT: Duration = Duration::from_secs(60);
+pub const WRITE_TIMEOUT: Duration = Duration::from_secs(60);
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Original {
@@ -51,6 +52,7 @@ impl Writer<'_> {
         if !source.exists() || folders::is_attached(subvolume, folder) || self.is_released(folder) {
             return Ok(());
         }
+        let was_live = folders::is_attached(&self.live(), folder);
         let was_mounted = folders::detach(self.top(), folder)?;
         match folders::content(folder)? {
             Content::Files => {
@@ -69,7 +71,7 @@ impl Writer<'_> {
         }
         folders::mount_over(&source, &folders::placeholder(folder, source.is_dir())?)?;
         // Not for each snapshot that a copy shows.
-        if !was_mounted || subvolume == self.live() {
+        if !was_mounted || was_live || subvolume == self.live() {
             self.memory().remounted.insert(folder.to_owned(), jiff::Timestamp::now());
         }
         Ok(())
@@ -77,7 +79,7 @@ impl Writer<'_> {
 
     /// Moves a folder aside, and mounts `source` in its place. The caller locks an original that has handles.
     pub fn replace(&self, folder: &str, source: &Path) -> Result<Original> {
-        self.stop_containers(folder)?;
+        self.stop_containers(folder, |_| true)?;
         let mut original =
             Original { folder: folder.to_owned(), kept: system::aside(folder.as_ref()), handles: Vec::new() };
         self.save(|state| state.originals.push(original.clone()))?;
@@ -92,8 +94,10 @@ impl Writer<'_> {
         Ok(original)
     }
 
-    pub fn stop_containers(&self, folder: &str) -> Result<()> {
-        for container in containers::using(folder)?.iter().filter(|it| !it.is_of(&self.settings().unit)) {
+    pub fn stop_containers(&self, folder: &str, is_meant: impl Fn(&Container) -> bool) -> Result<()> {
+        for container in
+            containers::using(folder)?.iter().filter(|it| is_meant(it) && !it.is_of(&self.settings().unit))
+        {
             eprintln!("stopping the container {}, which uses {folder}", container.name());
             self.save(|state| state.stopped_containers.push(container.id.clone()))?;
             containers::docker(&["stop", &container.id])?;
@@ -128,7 +132,7 @@ impl Store {
         Ok(())
     }
 
-    /// After a boot, they would go on with the empty placeholder, and after a promotion with a snapshot.
+    /// After a boot, they would go on with the empty placeholder, and after a move with files that are no longer the service's.
     pub fn restart_outdated_containers(&self) -> Result<()> {
         let remounted = std::mem::take(&mut self.memory().remounted);
         for (folder, at) in remounted {

@@ -12,10 +12,12 @@ use sfha_proto::replication::DriverProblem::{BadFolder, NoRoom};
 
 use super::direct::Direct;
 use super::image::Image;
+use super::originals::WRITE_TIMEOUT;
 use super::protocol::Content;
 use super::reserve::Space;
+use super::state::Live;
 use super::store::{Store, Writer};
-use super::{folders, image, inventory, parents, spool, tree};
+use super::{folders, image, inventory, open_files, parents, spool, survey, tree};
 use crate::system::{self, output};
 
 /// The name of a copy in its [`staging`] folder.
@@ -76,10 +78,11 @@ impl Store {
 
     /// Fails if a release would. It changes nothing, and the application may still run.
     pub fn check_release(&self) -> Result<()> {
-        let (_hold, left) = {
-            let writer = self.writer();
-            (self.hold(writer.state().newest()), writer.unreleased())
-        };
+        // It does not wait for an import, which the removal is to end.
+        let (_hold, left) = (self.hold(self.state().newest()), self.unreleased());
+        for (folder, _) in left.iter().filter(|_| self.state().live != Live::Unused) {
+            survey::other_users(folder, &self.settings().unit)?;
+        }
         let space = Space::of(self.top())?;
         self.check_room(&left, self.image.allocated().saturating_sub(space.size - space.free))
     }
@@ -124,7 +127,7 @@ impl Writer<'_> {
         self.image.trim();
         let left = self.unreleased();
         self.check_room(&left, 0)?;
-        let outcome = self.replace_mounts(&left);
+        let outcome = self.end_writes(&left).and_then(|()| self.replace_mounts(&left));
         outcome.and(self.remove_staged())?;
         // This node has no files for these, and an empty folder would pass for them.
         for folder in self.lacking_folders() {
@@ -135,6 +138,17 @@ impl Writer<'_> {
             }
         }
         Ok(())
+    }
+
+    /// What is written to an open file after its copy would stay in the image.
+    fn end_writes(&self, left: &[(String, PathBuf)]) -> Result<()> {
+        let writers = self.current().map(|it| open_files::writers_in(&it)).transpose()?.unwrap_or_default();
+        for (folder, _) in left.iter().filter(|_| !writers.is_empty()) {
+            self.stop_containers(folder, |container| {
+                writers.iter().any(|it| it.is_of(std::slice::from_ref(&container.id)))
+            })?;
+        }
+        open_files::wait_closed(&writers, WRITE_TIMEOUT)
     }
 
     fn remove_staged(&self) -> Result<()> {
@@ -151,7 +165,7 @@ impl Writer<'_> {
                 folders::mount_over(source, &Direct::open(folder.as_ref())?)?;
             }
             // A container that keeps running can only read the old files.
-            self.stop_containers(folder).unwrap_or_else(|error| eprintln!("{error:#}"));
+            self.stop_containers(folder, |_| true).unwrap_or_else(|error| eprintln!("{error:#}"));
             let inode = staged.join(COPY).symlink_metadata()?.ino();
             self.save(|state| state.released.extend([(folder.clone(), inode)]))?;
             folders::put_in_place(self.top(), &staged.join(COPY), folder)?;

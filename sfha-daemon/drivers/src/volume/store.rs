@@ -16,7 +16,7 @@ use super::image::Image;
 use super::protocol::Settings;
 use super::reserve::{self, Space};
 use super::state::{FORMAT, Live, Retention, Snapshot, State};
-use super::{folders, inventory};
+use super::{folders, inventory, open_files};
 use crate::system;
 
 /// From this use on, a volume only keeps the snapshots that its replication needs.
@@ -48,6 +48,8 @@ pub struct Memory {
     /// The next snapshot is taken even if nothing seems to have changed. After a power cut, btrfs replays synced writes
     /// without counting them as a change.
     pub is_owed: bool,
+    /// The last transaction that had changed `live` when this process took its last snapshot.
+    pub snapshot_in: Option<u64>,
     /// When the application was first known to have started.
     pub active_since: Option<Instant>,
     pub fed: BTreeMap<IpAddr, Fed>,
@@ -122,6 +124,7 @@ impl Store {
             looked: now,
             is_owed: true,
             active_since: None,
+            snapshot_in: None,
             remounted: BTreeMap::new(),
             fed,
             shown,
@@ -293,21 +296,24 @@ impl Writer<'_> {
         self.discard_unused_live()
     }
 
+    /// Deletes `live`, or keeps it if it has files or writes that no snapshot has.
     pub fn discard_unused_live(&self) -> Result<()> {
         let (state, live) = (self.state(), self.live());
         if state.live != Live::Unused || !live.exists() {
-            Ok(())
-        } else if btrfs::has_subvolumes(&live) {
-            // No snapshot has their files.
-            btrfs::set_access(&live, Access::Writable)?;
-            system::rename(
-                &live,
-                &self
-                    .top()
-                    .join(format!("kept/kept-{}-subvolumes", state.newest().unwrap_or_default().label())),
-            )
-        } else {
-            Ok(btrfs::delete(&live)?)
+            return Ok(());
         }
+        let is_open = !open_files::writers_in(&live)?.is_empty();
+        system::sync_disk(self.top())?;
+        let (snapshot_in, changed_in) = (self.memory().snapshot_in.take(), btrfs::inspect(&live)?.changed_in);
+        let reason = if btrfs::has_subvolumes(&live) {
+            "subvolumes"
+        } else if is_open || snapshot_in.is_some_and(|it| it != changed_in) {
+            "open-files"
+        } else {
+            return Ok(btrfs::delete(&live)?);
+        };
+        let label = state.newest().unwrap_or_default().label();
+        btrfs::set_access(&live, Access::Writable)?;
+        system::rename(&live, &self.top().join(format!("kept/kept-{label}-{reason}")))
     }
 }

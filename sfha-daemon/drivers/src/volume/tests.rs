@@ -235,3 +235,20 @@ fn a_write_during_a_release_is_refused_or_kept() {
     });
     assert_eq!(sh("rm -rf /srv/*.sfha-old-*; cat /srv/*/log | wc -c"), accepted.to_string());
 }
+
+#[test]
+#[ignore = "needs root"]
+fn writes_to_a_file_that_stays_open_after_the_last_snapshot_are_kept() {
+    let store = start(new_volume("/srv/a"));
+    let mut logger = waiting_shell("exec 3>>/srv/a/file", "echo late >&3");
+    assert!(refusal(store.check_release()).starts_with("folder-in-use"));
+    let snapshot = stop(&store);
+    logger.wait().unwrap();
+    store.writer().restore(&snapshot).unwrap();
+
+    let mut logger = waiting_shell("exec 3>>/srv/a/file", "echo later >&3");
+    store.writer().restore(&snapshot).unwrap();
+    logger.wait().unwrap();
+    store.writer().restore(&snapshot).unwrap();
+    assert_eq!(sh("tail -qn1 /var/lib/sfha-volumes/app/kept/*-open-files/srv/a/file"), "late\nlater");
+}
