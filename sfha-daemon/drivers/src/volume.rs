@@ -5,6 +5,7 @@
 //!    live/srv/wiki                   of the last primary; mounted on /srv/wiki, and writable while it leads
 //!    snapshots/TIME-NUMBER-ERA       read-only; complete only if state.json names it
 //!    kept/kept-TIME-NUMBER           what the primary lacks; only an operator deletes it
+//!    kept-TIME-NUMBER-open-files     the same, for a `live` in which another program has kept a file open
 //!    import, preview                 folders on their way in, and what their paths show meanwhile
 //!    reserve.N                       room that the application cannot take
 //! ```

@@ -178,8 +178,13 @@ impl Store {
 
     /// The oldest first.
     pub fn kept(&self) -> Vec<PathBuf> {
-        let all = fs::read_dir(self.top().join("kept")).into_iter().flatten().flatten();
-        all.map(|it| it.path()).collect::<BTreeSet<_>>().into_iter().collect()
+        let all = [self.top().join("kept"), self.top().into()]
+            .into_iter()
+            .flat_map(fs::read_dir)
+            .flatten()
+            .flatten();
+        let kept = all.filter(|it| it.file_name().as_encoded_bytes().starts_with(b"kept-"));
+        kept.map(|it| (it.file_name(), it.path())).collect::<BTreeMap<_, _>>().into_values().collect()
     }
 
     pub fn memory(&self) -> MutexGuard<'_, Memory> {
@@ -305,15 +310,15 @@ impl Writer<'_> {
         let is_open = !open_files::writers_in(&live)?.is_empty();
         system::sync_disk(self.top())?;
         let (snapshot_in, changed_in) = (self.memory().snapshot_in.take(), btrfs::inspect(&live)?.changed_in);
-        let reason = if btrfs::has_subvolumes(&live) {
-            "subvolumes"
-        } else if is_open || snapshot_in.is_some_and(|it| it != changed_in) {
-            "open-files"
-        } else {
-            return Ok(btrfs::delete(&live)?);
-        };
         let label = state.newest().unwrap_or_default().label();
-        btrfs::set_access(&live, Access::Writable)?;
-        system::rename(&live, &self.top().join(format!("kept/kept-{label}-{reason}")))
+        if btrfs::has_subvolumes(&live) {
+            btrfs::set_access(&live, Access::Writable)?;
+            system::rename(&live, &self.top().join(format!("kept/kept-{label}-subvolumes")))
+        } else if is_open || snapshot_in.is_some_and(|it| it != changed_in) {
+            // To move into another folder it would have to be writable, and would accept new files again.
+            system::rename(&live, &self.top().join(format!("kept-{label}-open-files")))
+        } else {
+            Ok(btrfs::delete(&live)?)
+        }
     }
 }

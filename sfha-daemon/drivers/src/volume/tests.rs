@@ -250,5 +250,7 @@ fn writes_to_a_file_that_stays_open_after_the_last_snapshot_are_kept() {
     store.writer().restore(&snapshot).unwrap();
     logger.wait().unwrap();
     store.writer().restore(&snapshot).unwrap();
-    assert_eq!(sh("tail -qn1 /var/lib/sfha-volumes/app/kept/*-open-files/srv/a/file"), "late\nlater");
+    assert_eq!(store.kept().len(), 5);
+    sh("for it in /var/lib/sfha-volumes/app/kept-*; do test ! -w $it/srv/a; done");
+    assert_eq!(sh("tail -qn1 /var/lib/sfha-volumes/app/kept-*-open-files/srv/a/file"), "late\nlater");
 }
