@@ -161,9 +161,10 @@ fn files_follow_go_back_in_time_and_are_handed_back() {
     start_without_the_data_disk(&cluster);
     let run = cluster.unit_pid(2, "app.service").unwrap();
     assert!(refusal(third, "dpkg --remove sfha").contains("sfha service remove app"));
-    in_folder(third, "head -c 130M /dev/zero >big");
+    let written_at: i64 =
+        in_folder(third, "head -c 130M /dev/zero >big; sleep 1; date +%s; touch big").parse().unwrap();
     wait_copy(&cluster, 1, "the large file", |it| {
-        it.volume.as_ref().is_some_and(|it| it.free_bytes < 340 << 20)
+        it.volume.as_ref().is_some_and(|it| it.changed_at >= written_at)
     });
     second.fill_disk().unwrap();
     let said = refusal(first, "sfha service remove app");
