@@ -71,7 +71,7 @@ pub fn clean(path: &Path) -> io::Result<()> {
 }
 
 pub struct Subvolume {
-    id: u64,
+    pub id: u64,
     /// The last transaction that has changed its contents, as of the last sync.
     pub changed_in: u64,
     pub is_received: bool,

@@ -13,7 +13,7 @@ use sfha_proto::replication::DriverProblem::{Expired, Incomplete};
 
 use super::btrfs::{self, Access};
 use super::parents::Parents;
-use super::state::{Live, Snapshot, State};
+use super::state::{Live, Snapshot, State, Version};
 use super::store::Writer;
 use super::{folders, reserve, tree};
 use crate::system;
@@ -157,9 +157,10 @@ impl Writer<'_> {
             Ok(btrfs::snapshot(&self.live(), &self.path(&snapshot), Access::ReadOnly)?)
         })?;
         let changed_in = btrfs::inspect(&self.path(&snapshot))?.changed_in;
-        self.memory().snapshot_in = Some(changed_in);
+        let id = btrfs::inspect(&self.live())?.id;
         self.save(|state| {
             state.extend(snapshot);
+            state.snapshotted = Some(Version { id, changed_in });
             change(state);
         })
     }

@@ -91,6 +91,14 @@ impl Lineage {
     }
 }
 
+/// Tells whether a subvolume has been written to.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Version {
+    pub id: u64,
+    /// The last transaction that has changed its contents.
+    pub changed_in: u64,
+}
+
 /// What the subvolume `live` is.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
@@ -113,6 +121,9 @@ pub struct State {
     /// Those that are complete and on disk, the oldest first.
     pub snapshots: Vec<Snapshot>,
     pub live: Live,
+    /// What `live` was when its last snapshot was taken.
+    #[serde(default)]
+    pub snapshotted: Option<Version>,
     /// The generation of the cluster's record in which this node has last led.
     pub led: u64,
     pub resumed_from: Option<i64>,

@@ -48,8 +48,6 @@ pub struct Memory {
     /// The next snapshot is taken even if nothing seems to have changed. After a power cut, btrfs replays synced writes
     /// without counting them as a change.
     pub is_owed: bool,
-    /// The last transaction that had changed `live` when this process took its last snapshot.
-    pub snapshot_in: Option<u64>,
     /// When the application was first known to have started.
     pub active_since: Option<Instant>,
     pub fed: BTreeMap<IpAddr, Fed>,
@@ -124,7 +122,7 @@ impl Store {
             looked: now,
             is_owed: true,
             active_since: None,
-            snapshot_in: None,
+
             remounted: BTreeMap::new(),
             fed,
             shown,
@@ -309,12 +307,14 @@ impl Writer<'_> {
         }
         let is_open = !open_files::writers_in(&live)?.is_empty();
         system::sync_disk(self.top())?;
-        let (snapshot_in, changed_in) = (self.memory().snapshot_in.take(), btrfs::inspect(&live)?.changed_in);
+        let found = btrfs::inspect(&live)?;
         let label = state.newest().unwrap_or_default().label();
         if btrfs::has_subvolumes(&live) {
             btrfs::set_access(&live, Access::Writable)?;
             system::rename(&live, &self.top().join(format!("kept/kept-{label}-subvolumes")))
-        } else if is_open || snapshot_in.is_some_and(|it| it != changed_in) {
+        } else if is_open
+            || state.snapshotted.is_some_and(|it| it.id == found.id && it.changed_in != found.changed_in)
+        {
             // To move into another folder it would have to be writable, and would accept new files again.
             system::rename(&live, &self.top().join(format!("kept-{label}-open-files")))
         } else {

@@ -244,6 +244,7 @@ fn writes_to_a_file_that_stays_open_after_the_last_snapshot_are_kept() {
     assert!(refusal(store.check_release()).starts_with("folder-in-use"));
     let snapshot = stop(&store);
     logger.wait().unwrap();
+    let store = open(&["/srv/a"]);
     store.writer().restore(&snapshot).unwrap();
 
     let mut logger = waiting_shell("exec 3>>/srv/a/file", "echo later >&3");
