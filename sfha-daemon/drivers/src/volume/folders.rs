@@ -9,7 +9,7 @@ use std::thread;
 use anyhow::{Context as _, Result, anyhow, ensure};
 use nix::mount::{MntFlags, MsFlags, mount, umount2};
 use nix::sched::{CloneFlags, unshare};
-use rustix::fs::{RenameFlags, renameat_with};
+use rustix::fs::{CWD, RenameFlags, renameat_with};
 use sfha_proto::replication::DriverProblem;
 
 use super::direct::Direct;
@@ -132,9 +132,50 @@ pub fn mount_over(source: &Path, placeholder: &Direct) -> Result<()> {
     Ok(mount(Some(&*Direct::open(source)?), &**placeholder, None::<&str>, MsFlags::MS_BIND, None::<&str>)?)
 }
 
-/// Renames a folder to `kept`, and returns the placeholder that has taken its name.
-pub fn move_aside(folder: &str, kept: &Path, is_folder: bool) -> Result<Direct> {
+/// Unmounts and removes a placeholder, if there is one.
+pub fn remove_placeholder(top: &Path, folder: &str) -> Result<()> {
+    detach(top, folder)?;
+    if matches!(content(folder)?, Content::Empty | Content::Volume) {
+        unlock(folder);
+        let entry = Direct::entry(folder.as_ref())?;
+        fs::remove_dir(&*entry).or_else(|_| fs::remove_file(&*entry))?;
+    }
+    Ok(())
+}
+
+/// Runs in a thread whose unmounts no other one sees. It can rename what is a mount point for all others.
+fn with_private_mounts(work: impl FnOnce() -> Result<()> + Send) -> Result<()> {
+    let run = || {
+        unshare(CloneFlags::CLONE_NEWNS)?;
+        mount(None::<&str>, "/", None::<&str>, MsFlags::MS_REC | MsFlags::MS_PRIVATE, None::<&str>)?;
+        work()
+    };
+    thread::scope(|scope| scope.spawn(run).join()).map_err(|_| anyhow!(DriverProblem::Killed))?
+}
+
+/// Renames a folder to `kept` and mounts `source` in its place, in one step: the folder and a mount exchange their names.
+pub fn move_aside(top: &Path, folder: &str, kept: &Path, source: &Path) -> Result<()> {
+    let (name, from, to) = (kept.to_string_lossy(), Direct::entry(folder.as_ref())?, Direct::entry(kept)?);
+    let placeholder = placeholder(&name, source.is_dir())?;
+    mount_over(source, &placeholder)?;
     unlock(folder);
+    let exchanged = with_private_mounts(|| {
+        detach(top, &name)?;
+        unlock(&name);
+        Ok(renameat_with(CWD, &*from, CWD, &*to, RenameFlags::EXCHANGE)?)
+    });
+    if exchanged.is_err() {
+        remove_placeholder(top, &name)?;
+        return mount_over(source, &move_aside_in_steps(folder, kept, source.is_dir())?);
+    }
+    // Some file systems cannot lock.
+    let _ = tree::set_locked(&placeholder, true);
+    placeholder.file.sync_all()?;
+    Ok(from.file.sync_all()?)
+}
+
+/// For a file system that cannot exchange names, such as NFS. Returns the placeholder that has taken the folder's name.
+fn move_aside_in_steps(folder: &str, kept: &Path, is_folder: bool) -> Result<Direct> {
     let entry = Direct::entry(folder.as_ref())?;
     system::move_to(&entry, &Direct::entry(kept)?)?;
     loop {
@@ -171,14 +212,12 @@ pub fn put_in_place(top: &Path, files: &Path, folder: &str) -> Result<()> {
     };
     // Only this thread sees the unlocked placeholder. For all others, the rename itself removes the read-only mount.
     let unseen = || {
-        unshare(CloneFlags::CLONE_NEWNS)?;
-        mount(None::<&str>, "/", None::<&str>, MsFlags::MS_REC | MsFlags::MS_PRIVATE, None::<&str>)?;
         detach(top, folder)?;
         ensure!(content(folder)? != Content::Files, "the mount would move aside with these files");
         replace()
     };
-    match thread::scope(|scope| scope.spawn(unseen).join()) {
-        Ok(Err(_)) if files.try_exists()? => replace(),
-        outcome => outcome.map_err(|_| anyhow!(DriverProblem::Killed))?,
+    match with_private_mounts(unseen) {
+        Err(_) if files.try_exists()? => replace(),
+        outcome => outcome,
     }
 }

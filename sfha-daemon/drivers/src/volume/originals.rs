@@ -36,6 +36,15 @@ pub struct Original {
 }
 
 impl Original {
+    /// The placeholder still has the name that the original was to get.
+    fn has_never_moved(&self) -> Result<bool> {
+        Ok(match folders::content(&self.kept.to_string_lossy())? {
+            Content::Volume => self.handles.is_empty(),
+            Content::Empty => folders::content(&self.folder)? == Content::Files,
+            Content::Absent | Content::Files => false,
+        })
+    }
+
     fn unlock(&self) -> Result<()> {
         if self.handles.is_empty() || !self.kept.exists() {
             return Ok(());
@@ -83,7 +92,7 @@ impl Writer<'_> {
         let mut original =
             Original { folder: folder.to_owned(), kept: system::aside(folder.as_ref()), handles: Vec::new() };
         self.save(|state| state.originals.push(original.clone()))?;
-        folders::mount_over(source, &folders::move_aside(folder, &original.kept, source.is_dir())?)?;
+        folders::move_aside(self.top(), folder, &original.kept, source)?;
         eprintln!("{folder} is kept as {}", original.kept.display());
         original.handles = open_files::find(&original.kept);
         open_files::wait_closed(&original.handles, WRITE_TIMEOUT)?;
@@ -107,8 +116,12 @@ impl Writer<'_> {
 
     /// Puts back the originals of an import that has not reached the volume.
     pub fn put_back_originals(&self) -> Result<()> {
-        for original in self.state().originals.iter().filter(|it| !self.has_folder(&it.folder)) {
-            if original.kept.try_exists()? {
+        for original in &self.state().originals {
+            if original.has_never_moved()? {
+                folders::remove_placeholder(self.top(), &original.kept.to_string_lossy())?;
+            } else if self.has_folder(&original.folder) {
+                continue;
+            } else if original.kept.try_exists()? {
                 original.unlock()?;
                 folders::put_in_place(self.top(), &Direct::entry(&original.kept)?, &original.folder)?;
                 eprintln!("{} is back in its place", original.folder);

@@ -132,9 +132,7 @@ impl Writer<'_> {
         // This node has no files for these, and an empty folder would pass for them.
         for folder in self.lacking_folders() {
             if folders::content(&folder).is_ok_and(|it| it == Content::Volume) {
-                folders::unlock(&folder);
-                let placeholder = Direct::entry(folder.as_ref())?;
-                fs::remove_dir(&*placeholder).or_else(|_| fs::remove_file(&*placeholder))?;
+                folders::remove_placeholder(self.top(), &folder)?;
             }
         }
         Ok(())

@@ -195,6 +195,17 @@ fn an_interrupted_import_gives_the_folder_back() {
     sh("umount /srv/a");
     open(&["/srv/a"]).writer().tidy_import().unwrap();
     assert_eq!(sh("touch /srv/a/new; ls /srv; cat /srv/a/file"), "a\nfirst");
+
+    // The same just before the exchange: with the mount, after a boot, and with the placeholder unlocked.
+    for placeholder in ["mount --bind /var/lib/sfha-volumes/app/kept", "chattr +i", "true"] {
+        let store = open(&["/srv/a"]);
+        let original =
+            serde_json::from_str(r#"{"folder": "/srv/a", "kept": "/srv/b", "handles": []}"#).unwrap();
+        store.writer().save(|state| state.originals.push(original)).unwrap();
+        sh(&format!("mkdir /srv/b; {placeholder} /srv/b"));
+        store.writer().tidy_import().unwrap();
+        assert_eq!(sh("ls /srv; cat /srv/a/file"), "a\nfirst");
+    }
 }
 
 #[test]
@@ -214,26 +225,41 @@ fn a_release_is_refused_without_room_and_can_be_repeated() {
     assert_eq!(sh("! mountpoint -q /srv/a && cat /srv/a/file"), "first\nsecond");
 }
 
+/// Replicates many folders and single files. Returns them, and a file in each.
+fn many_places() -> (Store, Vec<String>) {
+    new_volume("/srv/0");
+    let logs = Vec::from_iter((0..16).map(|number| format!("/srv/{number}/log")));
+    logs.iter().for_each(|log| drop(sh(&format!("install -D /dev/null {log}"))));
+    let places =
+        logs.iter().zip([0, "/log".len()].into_iter().cycle()).map(|(log, cut)| &log[..log.len() - cut]);
+    (open(&Vec::from_iter(places)), logs)
+}
+
+/// Another process appends to these files during `work`. Each write that was accepted must be in its file afterwards.
+fn assert_no_write_is_lost(logs: &[String], work: impl FnOnce()) {
+    let script = format!(
+        "n=0; until [ -e /run/done ]; do for it in {}; do printf x >>$it && n=$((n + 1)); done; done 2>/dev/null; echo $n",
+        logs.join(" ")
+    );
+    let writer = std::thread::spawn(move || sh(&script));
+    work();
+    sh("touch /run/done");
+    assert_eq!(writer.join().unwrap(), sh(&format!("cat {} | wc -c", logs.join(" "))));
+}
+
+#[test]
+#[ignore = "needs root"]
+fn a_write_during_the_last_step_of_an_import_is_refused_or_kept() {
+    let (store, logs) = many_places();
+    assert_no_write_is_lost(&logs, || drop(start(store)));
+}
+
 #[test]
 #[ignore = "needs root"]
 fn a_write_during_a_release_is_refused_or_kept() {
-    use std::io::Write as _;
-    let folders = Vec::from_iter((0..16).map(|number| format!("/srv/{number}")));
-    new_volume("/srv/0");
-    sh(&format!("mkdir -p {}", folders.join(" ")));
-    let store = start(open(&Vec::from_iter(folders.iter().map(String::as_str))));
-    let append = |folder: &&String| {
-        let opened = std::fs::File::options().append(true).create(true).open(format!("{folder}/log"));
-        opened.and_then(|mut it| it.write_all(b"x")).is_ok()
-    };
-    let mut accepted = 0;
-    std::thread::scope(|scope| {
-        let release = scope.spawn(|| drop(store.release().unwrap()));
-        while !release.is_finished() {
-            accepted += folders.iter().filter(append).count();
-        }
-    });
-    assert_eq!(sh("rm -rf /srv/*.sfha-old-*; cat /srv/*/log | wc -c"), accepted.to_string());
+    let (store, logs) = many_places();
+    let store = start(store);
+    assert_no_write_is_lost(&logs, || drop(store.release().unwrap()));
 }
 
 #[test]
