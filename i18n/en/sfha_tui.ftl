@@ -638,6 +638,7 @@ error-invalid-parameter = Invalid value for “{ $parameter }”{ $value ->
         [check-name] another health check has this name. Rename or remove it first.
         [replicate-later] this service is not replicated. Remove it (its files stay), then add it with --replicate on the node that has the data.
         [volume-elsewhere] the service would start with this folder empty, although { $node } has files in it. Replicate it from { $node }, or move those files away.
+        [volume-unknown] this folder is empty, and { $node }, which may have files in it, is away. Wait until it is back, or leave it out with --only.
         [volume-left-over] { $node } still has a volume from an earlier cluster. Get its files back first, there: systemctl stop sfha && sfhad hand-back && systemctl start sfha
         [volume-absent] it must be an existing folder on { $node }, from which the files are copied.
         [volume-holder] add the folder on { $node }, which has the service's data.

@@ -654,6 +654,7 @@ error-invalid-parameter = Valeur refusée pour « { $parameter } »{ $value ->
         [check-name] un autre contrôle de santé porte ce nom. Renommez-le ou supprimez-le d’abord.
         [replicate-later] ce service n’est pas répliqué. Retirez-le (ses fichiers restent), puis ajoutez-le avec --replicate sur le nœud qui a les données.
         [volume-elsewhere] le service démarrerait avec ce dossier vide, alors que { $node } y a des fichiers. Répliquez-le depuis { $node }, ou déplacez ces fichiers.
+        [volume-unknown] ce dossier est vide, et { $node }, qui y a peut-être des fichiers, est absent. Attendez son retour, ou écartez-le avec --only.
         [volume-left-over] { $node } a encore un volume d’un ancien cluster. Récupérez-y d’abord ses fichiers : systemctl stop sfha && sfhad hand-back && systemctl start sfha
         [volume-absent] ce dossier doit exister sur { $node }, d’où les fichiers sont copiés.
         [volume-holder] ajoutez le dossier depuis { $node }, qui détient les données du service.

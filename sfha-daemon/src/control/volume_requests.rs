@@ -165,6 +165,11 @@ impl NewFolders<'_> {
         }
     }
 
+    fn first_empty(&self) -> Option<&String> {
+        self.paths
+            .get(self.own.contents.iter().position(|it| matches!(it, Content::Absent | Content::Empty))?)
+    }
+
     /// A folder in which the source has nothing, and another node has files.
     fn only_in(&self, other: &Survey) -> Option<&String> {
         let mut both = self.own.contents.iter().zip(&other.contents);
@@ -316,6 +321,10 @@ async fn check_nodes(
     size: Size,
 ) -> Result<Vec<FolderUsers>, Failure> {
     let mut here = runtime.status().nodes;
+    let away = here.iter().find(|it| !it.daemon && nodes.contains(&it.id));
+    if let Some((folder, node)) = new.as_ref().and_then(NewFolders::first_empty).zip(away) {
+        return Err(invalid("folders", folder, "volume-unknown").with("node", node.name.clone()));
+    }
     here.retain(|it| {
         it.daemon && nodes.contains(&it.id) && it.program.iter().all(|it| Feature::Volumes.is_in(it))
     });

@@ -115,7 +115,15 @@ fn add_folder_through_power_cut(cluster: &Cluster) {
 
 fn start_without_the_data_disk(cluster: &Cluster) {
     let first = cluster.node(0);
-    first.sh("systemctl stop sfha sfha-volume@app; umount -a -t btrfs; mv /var/lib/sfha-volumes /disk; systemctl start sfha").unwrap();
+    first
+        .sh("systemctl stop sfha sfha-volume@app; umount -a -t btrfs; mv /var/lib/sfha-volumes /disk")
+        .unwrap();
+    wait_until("the node to be away", MAX_WAIT, || cluster.look(2).is_some_and(|it| !it.nodes[0].daemon))
+        .unwrap();
+    cluster.node(2).sh("mkdir /srv/empty").unwrap();
+    let said = refusal(cluster.node(2), "sfha service set app --replicate /srv/empty --yes");
+    assert!(said.contains("node1, which may have files"), "{said}");
+    first.sh("systemctl start sfha").unwrap();
     wait_problem(cluster, 0, "no-image: app");
     first.sh("test ! -e /var/lib/sfha-volumes && mv /disk /var/lib/sfha-volumes").unwrap();
     wait_in_sync(cluster, ALL).unwrap();
