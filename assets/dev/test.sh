@@ -10,6 +10,8 @@ set -eu
 
 slow='binary_id(/^sfha-tests::(guest|chaos)$/) or test(/^clients::moto_|_debian_13$|^automation::(ansible|cloud_init)/)'
 slow="$slow$(sed -n 's/^[^#].*/ or test(=&)/p' tests/slow-tests.txt | tr -d '\n')"
+# They need the lab's packages, but no node.
+databases='binary_id(sfha-drivers::storage) and test(/^(postgresql|redis)::/)'
 on_nodes='binary_id(/^(sfha-tests::(lab|e2e|package)|sfha-daemon::corosync|sfha-wg::mesh)$/)'
 main_job='test(/^(forming|config)::/)
 	or test(/^failover::an_address_survives_the_power_cut/)
@@ -20,7 +22,7 @@ main_job='test(/^(forming|config)::/)
 # In the same programs, but they only read files.
 without_nodes='test(/^(contract|repository)::|^documented::(the_|every_command_of_the_pages_is_typed)/)
 	or test(/^quick_start::the_readme/)'
-lab=$(echo "$on_nodes and not ($main_job or $without_nodes)" | tr '\n\t' '  ')
+lab=$(echo "($on_nodes or $databases) and not ($main_job or $without_nodes)" | tr '\n\t' '  ')
 
 tier=${1:?quick, lab or slow}
 case "$tier" in

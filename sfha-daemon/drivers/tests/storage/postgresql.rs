@@ -1,0 +1,119 @@
+//! Two servers of PostgreSQL.
+
+use crate::database::{DATA_ID, Database, FOREIGN, OUTDATED};
+use crate::host::wait_for;
+
+const DATA: &str = "/var/lib/postgresql/15/main";
+const UNIT: &str = "postgresql@15-main.service";
+const CONTROL: &str = "pg_ctlcluster --skip-systemctl-redirect 15 main";
+const PSQL: &str = "setpriv --reuid postgres /usr/lib/postgresql/15/bin/psql -XqAt";
+
+fn start(server: &Database) {
+    server.call("starting", "");
+    server.host.sh(&format!(r#"{CONTROL} -o "$(cut -d= -f2- /run/sfha-{UNIT}.env)" start"#));
+}
+
+fn stop(server: &Database) {
+    server.host.sh(&format!("{CONTROL} stop"));
+}
+
+#[track_caller]
+fn sql(server: &Database, statement: &str) -> String {
+    server.host.sh(&format!(r#"{PSQL} -c "{statement}""#))
+}
+
+fn rows(server: &Database) -> String {
+    sql(server, "select string_agg(word, ' ') from words")
+}
+
+fn checksum(server: &Database, folder: &str) -> String {
+    server.host.sh(&format!("tar --sort=name --mtime=@0 -cC {folder} . | cksum"))
+}
+
+/// The first one leads. The second is stopped, and has a database of its own.
+fn installed() -> [Database; 2] {
+    let servers = Database::pair(UNIT);
+    for Database { host, .. } in &servers {
+        host.sh(&format!(
+            "mount -t tmpfs none /etc/postgresql; install -do postgres /run/postgresql /var/lib/postgresql
+             pg_createcluster -p 5432 -o ssl=off -o shared_buffers=8MB 15 main -- --no-sync --wal-segsize=1
+             echo {} >{DATA}/sfha.id; chown postgres {DATA}/sfha.id",
+            host.address
+        ));
+    }
+    start(&servers[0]);
+    servers[0].call("lead", "");
+    sql(&servers[0], "create table words as select 'common' as word");
+    servers
+}
+
+fn rebuild(server: &Database, more: &str) -> String {
+    server.call("rebuild", more);
+    let stage = server.host.sh(&format!("cat {DATA}.sfha-rebuild"));
+    start(server);
+    server.follow_until(0);
+    stage
+}
+
+fn replicated() -> [Database; 2] {
+    let [first, second] = installed();
+    rebuild(&second, "SFHA_REPLACE=yes");
+    [first, second]
+}
+
+/// The second one leads. The first is stopped, and has a row that the second lacks.
+fn diverged() -> [Database; 2] {
+    let [first, second] = replicated();
+    stop(&second);
+    sql(&first, "insert into words values ('unsent')");
+    stop(&first);
+    start(&second);
+    second.take_over_from(&first);
+    sql(&second, "insert into words values ('newer')");
+    start(&first);
+    first.follow_until(OUTDATED);
+    stop(&first);
+    [first, second]
+}
+
+#[test]
+#[ignore = "needs root"]
+fn another_database_is_only_replaced_on_request_and_is_kept() {
+    let [_first, second] = installed();
+    let before = checksum(&second, DATA);
+    second.follow_until(FOREIGN);
+    for verb in ["rebuild", "lead"] {
+        assert_eq!(second.attempt(verb, ""), (1, "other-data".into()));
+    }
+    assert_eq!(rebuild(&second, "SFHA_REPLACE=yes"), "Copied");
+    assert_eq!(rows(&second), "common");
+    assert_eq!(checksum(&second, &format!("{DATA}.sfha-old-*")), before);
+    assert!(second.call("position", "").lines().last().unwrap().starts_with(DATA_ID));
+}
+
+#[test]
+#[ignore = "needs root"]
+fn a_primary_that_has_diverged_is_left_alone_without_room_and_is_kept_when_it_is_rewound() {
+    let [first, _second] = diverged();
+    let before = checksum(&first, DATA);
+    first.host.sh("mount -o remount,size=200M /var/lib");
+    let (status, printed) = first.attempt("rebuild", "");
+    assert!(status == 1 && printed.ends_with("no-space"), "{printed}");
+    assert_eq!([checksum(&first, DATA), first.host.sh(&format!("ls -d {DATA}*"))], [&before, DATA]);
+
+    first.host.sh("mount -o remount,size=2G /var/lib");
+    assert_eq!(rebuild(&first, ""), "Rewound");
+    wait_for("common newer", || rows(&first));
+    assert_eq!(checksum(&first, &format!("{DATA}.sfha-old-*")), before);
+}
+
+#[test]
+#[ignore = "needs root"]
+fn a_failed_rewind_is_followed_by_a_full_copy() {
+    let [first, _second] = diverged();
+    first.host.sh(&format!("rm {DATA}/pg_wal/????????????????????????"));
+    let before = checksum(&first, DATA);
+    assert_eq!(rebuild(&first, ""), "Copied");
+    assert_eq!(rows(&first), "common newer");
+    assert_eq!(checksum(&first, &format!("{DATA}.sfha-old-*")), before);
+}

@@ -1,0 +1,156 @@
+//! The process of a volume on a host, and a relay in place of the daemons.
+
+use std::cell::Cell;
+use std::io::{self, BufRead as _, BufReader, Read as _, Write as _};
+use std::net::{IpAddr, Shutdown};
+use std::os::unix::net::{UnixListener, UnixStream};
+use std::path::PathBuf;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering::SeqCst};
+use std::thread;
+
+use sfha_core::config::volume::Size;
+use sfha_core::driver::{Answer, Position};
+use sfha_drivers::volume::{Order, RELAY, Request, Settings, socket};
+
+use crate::host::{Host, wait_for};
+
+pub const TOP: &str = "/var/lib/sfha-volumes/app";
+
+/// Its volume has the folder `/srv/app`.
+pub struct Unit {
+    pub host: Host,
+    pub megabytes: Cell<u64>,
+    peer: IpAddr,
+    /// Each new connection to the other host breaks once it has brought so many bytes.
+    limit: Arc<AtomicU64>,
+}
+
+impl Unit {
+    pub fn pair() -> [Self; 2] {
+        let hosts = Host::pair();
+        let mut peers = Vec::from(hosts.each_ref().map(|it| (it.address, it.path(socket("app")))));
+        hosts.map(|host| {
+            let ((peer, to), limit) = (peers.pop().unwrap(), Arc::new(AtomicU64::new(u64::MAX)));
+            relay(UnixListener::bind(host.path(RELAY)).unwrap(), to, Arc::clone(&limit));
+            let unit = Self { host, megabytes: 128.into(), peer, limit };
+            unit.restart();
+            unit
+        })
+    }
+
+    /// Kills the process, and starts another.
+    pub fn restart(&self) {
+        wait_for(1, || self.host.attempt("pkill -KILL -x 'sfhad|btrfs'").0);
+        self.host.sh("/run/sfhad volume app >>/run/log 2>&1 &");
+        wait_for(true, || UnixStream::connect(self.host.path(socket("app"))).is_ok());
+    }
+
+    pub fn break_streams_after(&self, bytes: u64) {
+        self.limit.store(bytes, SeqCst);
+    }
+
+    pub fn ask(&self, request: &Request) -> Answer {
+        let mut stream = UnixStream::connect(self.host.path(socket("app"))).unwrap();
+        writeln!(stream, "{}", serde_json::to_string(request).unwrap()).unwrap();
+        let mut answers =
+            BufReader::new(stream).lines().map(|line| serde_json::from_str(&line.unwrap()).unwrap());
+        answers.find(|it| !matches!(it, Answer::Progress(_))).unwrap()
+    }
+
+    pub fn order(&self, order: Order) -> Answer {
+        let mut settings = Settings::default();
+        let volume = &mut settings.volume;
+        (volume.folders, volume.size) = (vec!["/srv/app".into()], Size(self.megabytes.get() << 20));
+        (volume.interval_ms, volume.verify_interval_ms) = (100, 0);
+        self.ask(&Request::Order(order, settings))
+    }
+
+    #[track_caller]
+    pub fn carry_out(&self, order: Order) {
+        assert_eq!(self.order(order), Answer::Done);
+    }
+
+    pub fn import(&self, script: &str) {
+        self.host.sh("mkdir /srv/app");
+        self.in_folder(script);
+        self.carry_out(Order::Start { import: Some([].into()), is_primary: Some(true) });
+    }
+
+    #[track_caller]
+    pub fn lead(&self, generation: u64) {
+        self.carry_out(Order::Lead { generation });
+        self.carry_out(Order::Confirm);
+    }
+
+    pub fn stop(&self) {
+        self.carry_out(Order::Seal { wait_ms: 0 });
+    }
+
+    pub fn follow(&self) -> Answer {
+        self.order(Order::Follow { me: self.host.address, primary: self.peer, generation: 0 })
+    }
+
+    pub fn rebuild(&self, replace: bool) -> Answer {
+        self.order(Order::Rebuild { me: self.host.address, primary: self.peer, generation: 0, replace })
+    }
+
+    #[track_caller]
+    pub fn position(&self) -> Position {
+        match self.order(Order::Position { is_idle: false, is_primary: false }) {
+            Answer::At(position) => position,
+            other => panic!("{other:?}"),
+        }
+    }
+
+    /// A planned move.
+    #[track_caller]
+    pub fn take_over_from(&self, primary: &Self) {
+        primary.stop();
+        wait_for((Answer::Done, true), || {
+            (self.follow(), self.position().number == primary.position().number)
+        });
+        self.lead(1);
+    }
+
+    #[track_caller]
+    pub fn in_folder(&self, script: &str) -> String {
+        self.host.sh(&format!("cd /srv/app; {script}"))
+    }
+
+    /// The byte from which each full copy has begun.
+    pub fn full_copies(&self) -> Vec<u64> {
+        self.host.sh("sed -n 's/.*from byte //p' /run/log").lines().map(|it| it.parse().unwrap()).collect()
+    }
+}
+
+impl Drop for Unit {
+    fn drop(&mut self) {
+        if thread::panicking() {
+            eprintln!("--- {}\n{}", self.host.address, self.host.attempt("tail -n 20 /run/log").1);
+        }
+    }
+}
+
+fn relay(listener: UnixListener, to: PathBuf, limit: Arc<AtomicU64>) {
+    thread::spawn(move || {
+        for near in listener.incoming().flatten() {
+            let (to, limit) = (to.clone(), limit.load(SeqCst));
+            thread::spawn(move || join(&near, &UnixStream::connect(to)?, limit));
+        }
+    });
+}
+
+fn join(near: &UnixStream, far: &UnixStream, limit: u64) -> io::Result<()> {
+    let mut requests = BufReader::new(near);
+    // The first line names the destination.
+    requests.skip_until(b'\n')?;
+    let pass = |from: &mut dyn io::Read, mut to: &UnixStream| {
+        let copied = io::copy(from, &mut to);
+        near.shutdown(Shutdown::Both).and(far.shutdown(Shutdown::Both)).and(copied).map(drop)
+    };
+    thread::scope(|scope| {
+        scope.spawn(|| pass(&mut requests, far));
+        pass(&mut far.take(limit), near)
+    })
+}

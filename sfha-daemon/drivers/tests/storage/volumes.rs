@@ -1,0 +1,166 @@
+//! Two copies of a volume, each a btrfs on a loop device.
+
+use sfha_core::driver::Answer::{Done, Failed, Foreign, Outdated};
+use sfha_drivers::volume::{Order, Request};
+use sfha_proto::replication::DriverProblem::{Incomplete, NoImage, NotConnected, OtherData, VolumeFull};
+
+use crate::host::wait_for;
+use crate::unit::{TOP, Unit};
+
+const SUM: &str = "tar --sort=name --numeric-owner --mtime=@0 -c . | md5sum";
+
+/// The first one leads. The second has a copy, and does not follow yet.
+fn copied(script: &str) -> [Unit; 2] {
+    let [first, second] = Unit::pair();
+    first.import(script);
+    first.lead(1);
+    assert_eq!(second.rebuild(false), Done);
+    [first, second]
+}
+
+fn kept(unit: &Unit, file: &str) -> String {
+    unit.host.sh(&format!("cat {TOP}/kept/*/srv/app/{file}"))
+}
+
+#[test]
+#[ignore = "needs root"]
+fn files_move_there_and_back_without_a_second_full_copy_and_are_released() {
+    let [first, second] = copied("seq 99999 >a; ln a hard; ln -s /etc soft; mkfifo pipe; chown 33:33 . a");
+    for (from, to, change) in
+        [(&first, &second, "mv a b; echo >>hard"), (&second, &first, "cp --reflink b c; rm soft")]
+    {
+        let before = from.in_folder(&format!("{change}; {SUM}"));
+        to.take_over_from(from);
+        assert_eq!(to.in_folder(SUM), before);
+    }
+    assert_eq!([first.full_copies().len(), second.full_copies().len()], [0, 1]);
+    let before = first.in_folder(SUM);
+    for unit in [first, second] {
+        assert!(unit.position().kept.is_empty());
+        unit.carry_out(Order::Release);
+        assert_eq!(unit.in_folder(&format!("! mountpoint -q . && {SUM}")), before);
+    }
+}
+
+#[test]
+#[ignore = "needs root"]
+fn a_primary_that_has_diverged_keeps_its_writes_until_they_are_forgotten() {
+    let [first, second] = copied("echo common >file");
+    first.in_folder("echo unsent >file");
+    first.restart();
+    second.lead(2);
+    second.in_folder("echo newer >file");
+    wait_for(Outdated, || first.follow());
+    assert_eq!(first.rebuild(false), Done);
+    first.take_over_from(&second);
+    assert_eq!([first.in_folder("cat file"), kept(&first, "file")], ["newer", "unsent"]);
+    assert!(first.full_copies().is_empty());
+    assert_eq!(first.ask(&Request::Forget { snapshot: first.host.sh(&format!("ls {TOP}/kept")) }), Done);
+    assert!(first.position().kept.is_empty());
+}
+
+#[test]
+#[ignore = "needs root"]
+fn other_data_is_only_replaced_on_request_and_is_kept() {
+    let [first, second] = Unit::pair();
+    first.import("echo first >file");
+    second.import("echo second >file");
+    first.lead(1);
+    wait_for(Foreign, || second.follow());
+    assert_eq!([second.rebuild(false), second.rebuild(true)], [Failed(OtherData), Done]);
+    second.take_over_from(&first);
+    assert_eq!([second.in_folder("cat file"), kept(&second, "file")], ["first", "second"]);
+}
+
+#[test]
+#[ignore = "needs root"]
+fn a_copy_whose_parent_is_missing_gets_a_full_copy() {
+    let [first, second] = copied("echo old >file");
+    second.restart();
+    second.host.sh(&format!("umount /srv/app || true; btrfs subvolume delete {TOP}/snapshots/*"));
+    first.in_folder("echo new >file");
+    wait_for(Outdated, || second.follow());
+    assert_eq!(second.rebuild(false), Done);
+    second.take_over_from(&first);
+    assert_eq!((second.in_folder("cat file").as_str(), second.full_copies().len()), ("new", 2));
+}
+
+#[test]
+#[ignore = "needs root"]
+fn half_a_stream_never_counts_and_a_full_copy_resumes() {
+    let [first, second] = Unit::pair();
+    first.import("head -c 4M /dev/urandom >file");
+    first.lead(1);
+    second.break_streams_after(3 << 20);
+    assert_eq!(second.rebuild(false), Failed(NotConnected));
+    second.restart();
+    assert_eq!(second.order(Order::Lead { generation: 2 }), Failed(Incomplete));
+    assert_eq!(second.rebuild(false), Done);
+    assert!(second.full_copies()[1] > 2 << 20);
+
+    let before = first.in_folder(SUM);
+    // No snapshot may have only the beginning of the file.
+    first.restart();
+    first.in_folder("head -c 4M /dev/urandom >file");
+    first.stop();
+    second.follow();
+    wait_for(0, || second.host.attempt("grep 'not following.*not-connected' /run/log").0);
+    second.lead(2);
+    assert_eq!(second.in_folder(SUM), before);
+}
+
+#[test]
+#[ignore = "needs root"]
+fn a_full_volume_still_moves_and_grows() {
+    let [first, second] = copied("true");
+    first.in_folder("! cat /dev/zero >big");
+    let before = first.in_folder(SUM);
+    first.stop();
+    // The primary may have given up the last common snapshot.
+    assert_eq!(second.rebuild(false), Done);
+    second.take_over_from(&first);
+    assert_eq!(second.in_folder(SUM), before);
+    second.megabytes.set(256);
+    wait_for(256 << 20, || second.position().volume.unwrap().size_bytes);
+    second.in_folder("head -c 30M /dev/zero >more");
+}
+
+#[test]
+#[ignore = "needs root"]
+fn a_copy_without_room_says_so_and_keeps_its_files() {
+    let [first, second] = copied("echo old >file");
+    second.host.sh(&format!("head -c 100M /dev/zero >{TOP}/filler"));
+    first.restart();
+    first.in_folder("head -c 40M /dev/zero >file");
+    first.stop();
+    wait_for(Failed(VolumeFull), || second.follow());
+    wait_for("old", || second.host.attempt("cat /srv/app/file").1);
+    second.host.sh(&format!("rm {TOP}/filler"));
+    second.take_over_from(&first);
+    assert_eq!(second.in_folder(SUM), first.in_folder(SUM));
+}
+
+#[test]
+#[ignore = "needs root"]
+fn a_restore_keeps_the_present_and_reaches_the_copy() {
+    let [first, second] = copied("true");
+    first.in_folder("echo good >file");
+    first.stop();
+    let restore = Request::Restore { snapshot: first.position().volume.unwrap().snapshots.pop().unwrap() };
+    first.lead(2);
+    first.in_folder("echo bad >file");
+    assert_ne!(first.ask(&restore), Done);
+    first.stop();
+    assert_eq!(first.ask(&restore), Done);
+    second.take_over_from(&first);
+    assert_eq!([second.in_folder("cat file"), kept(&first, "file")], ["good", "bad"]);
+}
+
+#[test]
+#[ignore = "needs root"]
+fn a_missing_image_is_not_replaced_by_an_empty_one() {
+    let [_first, second] = copied("echo old >file");
+    second.restart();
+    second.host.sh(&format!("umount -l {TOP}; mv {TOP}.img /run"));
+    assert_eq!(second.rebuild(false), Failed(NoImage.about("app")));
+}
