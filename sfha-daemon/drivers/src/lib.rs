@@ -6,6 +6,7 @@
 
 mod logs;
 mod package;
+mod plan;
 mod postgresql;
 mod redis;
 mod system;

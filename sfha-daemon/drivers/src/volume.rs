@@ -35,7 +35,6 @@ mod report;
 mod reserve;
 mod server;
 mod spool;
-mod state;
 mod store;
 mod survey;
 #[cfg(test)]
@@ -43,6 +42,8 @@ mod tests;
 mod tree;
 mod upkeep;
 
-pub use protocol::{Content, Destination, Order, RELAY, Request, Settings, Survey, Unfit, socket};
+pub use protocol::{Content, Destination, Order, RELAY, Request, Survey, Unfit, socket};
 pub use release::hand_back;
 pub use server::serve;
+
+pub use crate::plan::volume::memory::Settings;

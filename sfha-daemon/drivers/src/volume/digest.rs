@@ -16,8 +16,8 @@ use walkdir::WalkDir;
 use super::link::Link;
 use super::protocol::Request;
 use super::report::problem;
-use super::state::Live;
 use super::store::Store;
+use crate::plan::volume::state::Live;
 
 /// In a snapshot, an empty folder with this number stands for a nested subvolume. No stream has it.
 const SUBVOLUME_STUB: u64 = 2;
@@ -113,7 +113,7 @@ pub fn verify(store: &Store, primary: IpAddr) -> Result<()> {
     let _hold = store.hold([snapshot]);
     drop(writer);
     let mut link = Link::ask(primary, &store.name, &Request::Digest { snapshot: snapshot.name() })?;
-    link.receive::<Option<super::state::Snapshot>>()?.context(Incomplete)?;
+    link.receive::<Option<crate::plan::volume::state::Snapshot>>()?.context(Incomplete)?;
     let own = of_tree(&store.path(&snapshot)).inspect_err(|error| eprintln!("{error:#}")).ok();
     let (other, now): (Option<String>, _) = (link.receive()?, Timestamp::now().as_second());
     store.writer().save(|state| {

@@ -12,16 +12,17 @@ use std::thread::{self, JoinHandle};
 use std::time::{Duration, Instant};
 
 use anyhow::{Result, ensure};
-use serde::{Deserialize, Serialize};
 use sfha_proto::replication::DriverProblem::NotConnected;
 
 use super::btrfs;
 use super::link::{Link, MAX_BYTES};
-use super::parents::Parents;
 use super::reserve::Space;
 use super::spool::Begun;
-use super::state::{Lineage, Live, Snapshot, pins};
-use super::store::{Fed, Memory, Store};
+use super::store::Store;
+use crate::plan::volume::memory::{Fed, Memory};
+use crate::plan::volume::retention::pins;
+use crate::plan::volume::state::{Live, Snapshot};
+use crate::plan::volume::stream::{Offer, Want};
 
 const CHECK_INTERVAL: Duration = Duration::from_secs(1);
 
@@ -30,28 +31,6 @@ const SILENCE: Duration = Duration::from_secs(5);
 
 /// Once one copy has the last snapshot, a stop waits this long for the others. They still get it afterwards.
 const GRACE: Duration = Duration::from_millis(300);
-
-#[derive(Debug, Serialize, Deserialize)]
-pub struct Want {
-    pub has: Vec<Snapshot>,
-    /// None of them can be a parent.
-    pub is_damaged: bool,
-    /// The name of a snapshot of which it has the beginning.
-    pub begun: Option<String>,
-    /// Those that the primary has not named. After a failover under an older version, only a copy may know their rights.
-    #[serde(default)]
-    pub parents: Parents,
-}
-
-#[derive(Debug, Serialize, Deserialize)]
-pub struct Offer {
-    pub lineage: Lineage,
-    /// `None`: the copy has the newest.
-    pub snapshot: Option<Snapshot>,
-    pub parent: Option<Snapshot>,
-    /// A full copy has at most about so many bytes.
-    pub bytes: u64,
-}
 
 /// Ends with the connection, or when this node follows another one.
 pub fn feed(store: &Store, link: &mut Link, copy: IpAddr, generation: u64) -> Result<()> {

@@ -11,15 +11,16 @@ use anyhow::{Result, ensure};
 use sfha_core::driver::Answer;
 use sfha_proto::replication::DriverProblem::{self, NotConnected, VolumeFull};
 
-use super::feed::{Offer, Want};
 use super::link::Link;
 use super::protocol::Request;
 use super::receive::receive;
 use super::report::problem;
 use super::reserve::Space;
-use super::state::{Live, Retention, State, pins};
 use super::store::{Store, lock};
 use super::{btrfs, digest, folders, spool};
+use crate::plan::volume::retention::{Retention, pins};
+use crate::plan::volume::state::{Live, State};
+use crate::plan::volume::stream::{Offer, Want};
 
 /// Time between two connections. It doubles while none succeeds.
 const FIRST_PAUSE: Duration = Duration::from_millis(250);

@@ -7,7 +7,7 @@ use anyhow::{Context as _, Result, ensure};
 use sfha_proto::replication::DriverProblem::NoImage;
 
 use super::image::Image;
-use super::protocol::Settings;
+use crate::plan::volume::memory::Settings;
 use crate::system;
 
 const FOLDER: &str = "/var/lib/sfha/volumes";

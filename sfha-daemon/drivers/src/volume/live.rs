@@ -12,10 +12,9 @@ use nix::unistd::User;
 use sfha_proto::replication::DriverProblem::{Expired, Incomplete};
 
 use super::btrfs::{self, Access};
-use super::parents::Parents;
-use super::state::{Live, Snapshot, State, Version};
 use super::store::Writer;
 use super::{folders, reserve, tree};
+use crate::plan::volume::state::{Live, Parents, Snapshot, State, Version};
 use crate::system;
 
 impl Writer<'_> {

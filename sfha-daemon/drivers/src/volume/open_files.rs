@@ -8,24 +8,13 @@ use std::time::Duration;
 
 use anyhow::{Result, ensure};
 use rustix::fs::{AtFlags, CWD, FileType, StatxFlags, makedev, statx};
-use serde::{Deserialize, Serialize};
 use sfha_proto::replication::DriverProblem::FolderInUse;
 
 use super::{folders, tree};
+use crate::plan::volume::state::Handle;
 use crate::system;
 
 const MAX_NAMED: usize = 5;
-
-/// A process has a file open for writing, or has a folder open, mounted or as its working directory.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Handle {
-    pid: u32,
-    /// Its link in `/proc`.
-    link: PathBuf,
-    /// The device and the inode.
-    target: (u64, u64),
-    is_folder: bool,
-}
 
 impl Handle {
     /// It does not wait for a file server.

@@ -10,30 +10,21 @@
 //! Each step is in the volume's state before it is taken, so that it is finished or undone after a crash.
 
 use std::fs;
-use std::path::{Path, PathBuf};
+use std::path::Path;
 use std::time::Duration;
 
 use anyhow::Result;
-use serde::{Deserialize, Serialize};
 
 use super::containers::Container;
 use super::direct::Direct;
-use super::open_files::{self, Handle};
 use super::protocol::Content;
 use super::store::{Store, Writer};
-use super::{containers, folders, parents, survey, tree};
+use super::{containers, folders, open_files, parents, survey, tree};
+use crate::plan::volume::state::Original;
 use crate::system;
 
 /// How long a write that is under way may take.
 pub const WRITE_TIMEOUT: Duration = Duration::from_secs(60);
-
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Original {
-    folder: String,
-    pub kept: PathBuf,
-    /// It is locked as long as one of these is open.
-    pub handles: Vec<Handle>,
-}
 
 impl Original {
     /// The placeholder still has the name that the original was to get.

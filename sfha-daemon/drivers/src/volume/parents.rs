@@ -1,33 +1,23 @@
 //! The folders above a replicated one. They often are all that keeps other users from its files.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::fs::{self, Permissions};
 use std::os::unix::fs::{MetadataExt as _, PermissionsExt as _, fchown};
 use std::path::{Path, PathBuf};
 
 use anyhow::{Result, ensure};
 use rustix::fs::{XattrFlags, fgetxattr, fsetxattr};
-use serde::{Deserialize, Serialize};
 use sfha_proto::replication::DriverProblem::BadFolder;
 
 use super::direct::Direct;
 use super::folders;
 use super::store::Store;
+use crate::plan::volume::state::{Parents, Rights};
 
 const ACL: &str = "system.posix_acl_access";
 
 /// A parent gets these if the primary has not named any.
 const DEFAULT: Rights = Rights { user: 0, group: 0, mode: 0o755, acl: Vec::new() };
-
-pub type Parents = BTreeMap<PathBuf, Rights>;
-
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Rights {
-    user: u32,
-    group: u32,
-    mode: u32,
-    acl: Vec<u8>,
-}
 
 impl Rights {
     fn of(folder: &Direct) -> Result<Self> {

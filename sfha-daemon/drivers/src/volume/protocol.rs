@@ -5,9 +5,10 @@ use std::net::IpAddr;
 use std::path::PathBuf;
 
 use serde::{Deserialize, Serialize};
-use sfha_core::config::volume::Volume;
 use sfha_proto::replication::DriverProblem;
 use sfha_proto::volume::FolderUsers;
+
+use crate::plan::volume::memory::Settings;
 
 /// The daemon's socket. After a [`Destination`], it leads to the unit of that node.
 pub const RELAY: &str = "/run/sfha/volumes.sock";
@@ -104,16 +105,6 @@ pub enum Order {
         replace: bool,
     },
     Release,
-}
-
-#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Settings {
-    pub volume: Volume,
-    /// The first folder is that of a Compose project, and the owners of files are no users of the host.
-    pub is_project: bool,
-    /// Of the service. An older daemon leaves it out.
-    #[serde(default)]
-    pub unit: String,
 }
 
 /// What a node has at the path of a folder.

@@ -8,11 +8,11 @@ use anyhow::{Context as _, Result, anyhow, ensure};
 use sfha_proto::replication::DriverProblem;
 
 use super::btrfs;
-use super::feed::Offer;
 use super::link::Link;
 use super::spool::{self, Spool};
-use super::state::Snapshot;
 use super::store::Store;
+use crate::plan::volume::state::Snapshot;
+use crate::plan::volume::stream::Offer;
 use crate::system;
 
 /// The caller holds the snapshot, and records it afterwards. `progress` gets percentages of a full copy.

@@ -15,9 +15,9 @@ use super::image::Image;
 use super::originals::WRITE_TIMEOUT;
 use super::protocol::Content;
 use super::reserve::Space;
-use super::state::Live;
 use super::store::{Store, Writer};
 use super::{folders, image, inventory, open_files, parents, spool, survey, tree};
+use crate::plan::volume::state::Live;
 use crate::system::{self, output};
 
 /// The name of a copy in its [`staging`] folder.

@@ -12,8 +12,8 @@ use sfha_proto::volume::VolumeStatus;
 
 use super::btrfs;
 use super::reserve::{Space, is_full};
-use super::state::{Live, Snapshot, State};
 use super::store::Store;
+use crate::plan::volume::state::{Live, Snapshot, State};
 
 const WARNING_PERCENT: u64 = 80;
 

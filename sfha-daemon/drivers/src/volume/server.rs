@@ -19,12 +19,13 @@ use sfha_proto::volume::Release;
 use super::follower::{self, Follower, Source};
 use super::image::{self, Image};
 use super::link::Link;
-use super::protocol::{Order, Request, Settings, socket};
+use super::protocol::{Order, Request, socket};
 use super::report::{position, problem};
 use super::reserve::Space;
-use super::state::Live;
 use super::store::{Store, lock};
 use super::{btrfs, digest, feed, folders, inventory, survey, tree, upkeep};
+use crate::plan::volume::memory::Settings;
+use crate::plan::volume::state::Live;
 use crate::system;
 
 const PROGRESS_INTERVAL: Duration = Duration::from_millis(100);

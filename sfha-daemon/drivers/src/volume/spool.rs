@@ -9,8 +9,8 @@ use serde::{Deserialize, Serialize};
 
 use super::digest::Sha256;
 use super::image;
-use super::state::Snapshot;
 use super::store::Store;
+use crate::plan::volume::state::Snapshot;
 use crate::system;
 
 /// A power cut costs no more than this.

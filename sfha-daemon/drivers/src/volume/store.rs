@@ -1,8 +1,7 @@
 //! A mounted volume: its state, and the snapshots that this names.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::fs;
-use std::net::IpAddr;
 use std::ops::Deref;
 use std::path::{Path, PathBuf};
 use std::sync::{Condvar, Mutex, MutexGuard, PoisonError};
@@ -13,10 +12,11 @@ use sfha_proto::replication::DriverProblem;
 
 use super::btrfs::{self, Access};
 use super::image::Image;
-use super::protocol::Settings;
 use super::reserve::{self, Space};
-use super::state::{FORMAT, Live, Retention, Snapshot, State};
 use super::{folders, inventory, open_files};
+use crate::plan::volume::memory::{Memory, Settings};
+use crate::plan::volume::retention::Retention;
+use crate::plan::volume::state::{FORMAT, Live, Snapshot, State};
 use crate::system;
 
 /// From this use on, a volume only keeps the snapshots that its replication needs.
@@ -36,39 +36,6 @@ pub struct Store {
     memory: Mutex<Memory>,
     news: Condvar,
     writing: Mutex<()>,
-}
-
-pub struct Memory {
-    /// As it is on disk.
-    pub state: State,
-    pub settings: Settings,
-    pub era: u32,
-    /// When `live` was last known to have no more than the newest snapshot.
-    pub looked: Instant,
-    /// The next snapshot is taken even if nothing seems to have changed. After a power cut, btrfs replays synced writes
-    /// without counting them as a change.
-    pub is_owed: bool,
-    /// When the application was first known to have started.
-    pub active_since: Option<Instant>,
-    pub fed: BTreeMap<IpAddr, Fed>,
-    /// What is mounted on the folders of a copy, and since when.
-    pub shown: Option<(Snapshot, Instant)>,
-    /// Containers that were started before these times have an older mount of these folders.
-    pub remounted: BTreeMap<String, jiff::Timestamp>,
-    /// Why the last upkeep has failed.
-    pub trouble: Option<DriverProblem>,
-    /// Why this primary could not read a snapshot for its last comparison.
-    pub unreadable: Option<DriverProblem>,
-    changed: Instant,
-    in_use: Vec<Snapshot>,
-}
-
-/// A copy that has followed this node.
-pub struct Fed {
-    pub pins: BTreeSet<u64>,
-    pub newest: Option<Snapshot>,
-    /// When it last got anything; `None` without a connection.
-    pub active: Option<Instant>,
 }
 
 /// Keeps snapshots from being deleted.

@@ -7,10 +7,10 @@ use anyhow::Result;
 use sfha_proto::volume::FolderUsers;
 
 use super::image::{self, Image};
-use super::open_files::{self, Handle};
 use super::protocol::{Content, Survey, Unfit};
 use super::report::problem;
-use super::{containers, folders, inventory, tree};
+use super::{containers, folders, inventory, open_files, tree};
+use crate::plan::volume::state::Handle;
 
 /// A program that closes its file within this time does not keep it open.
 const WRITE_TIME: Duration = Duration::from_secs(3);

@@ -7,9 +7,9 @@ use nix::sched::{CloneFlags, unshare};
 use sfha_core::config::volume::Size;
 
 use super::image::Image;
-use super::protocol::Settings;
 use super::report::{position, problem};
 use super::store::Store;
+use crate::plan::volume::memory::Settings;
 use crate::system::output;
 
 fn sh(script: &str) -> String {

@@ -6,12 +6,12 @@ use std::time::{Duration, Instant};
 
 use anyhow::Result;
 
-use super::open_files::Handle;
 use super::report::problem;
 use super::reserve::{self, Space};
-use super::state::{Live, Retention, Snapshot};
 use super::store::{Store, Writer};
 use super::{btrfs, folders};
+use crate::plan::volume::retention::Retention;
+use crate::plan::volume::state::{Handle, Live, Snapshot};
 
 const MAX_PAUSE: Duration = Duration::from_secs(1);
 

@@ -1,13 +1,11 @@
-//! `state.json` of a volume, and the rules about its snapshots. No IO.
+//! `state.json` of a volume.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
+use std::path::PathBuf;
 
 use jiff::Timestamp;
 use serde::{Deserialize, Serialize};
-
-use super::originals::Original;
-use super::parents::Parents;
 
 pub const FORMAT: u32 = 1;
 
@@ -16,19 +14,6 @@ const MARK: u64 = 30;
 
 /// What a node has from an earlier era counts as not replicated, and is kept.
 const MAX_ERAS: usize = 16;
-
-/// A node that was away for longer may need a full copy.
-const PIN_SECONDS: i64 = 7 * 86_400;
-
-/// A snapshot that an operator has chosen outlasts the question and the longest stop of the application.
-const CHOICE_SECONDS: i64 = 1800;
-
-/// Of each of the last three such periods with a change, the last snapshot stays.
-const PERIODS: [i64; 4] = [60, 900, 3600, 86_400];
-
-/// For each, the last three stops after a run of at least so many seconds stay. A version that keeps failing must not push
-/// out the last good one.
-const RUNS: [u32; 3] = [1, 20, 300];
 
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Snapshot {
@@ -64,7 +49,7 @@ impl Snapshot {
         (self.generation << 34) + self.number
     }
 
-    fn is_mark(&self) -> bool {
+    pub fn is_mark(&self) -> bool {
         self.number.is_multiple_of(MARK)
     }
 }
@@ -146,12 +131,34 @@ pub struct State {
     pub released: BTreeMap<String, u64>,
 }
 
-/// How many snapshots stay.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Retention {
-    Usual,
-    /// The volume is almost full.
-    Last(usize),
+pub type Parents = BTreeMap<PathBuf, Rights>;
+
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Rights {
+    pub user: u32,
+    pub group: u32,
+    pub mode: u32,
+    pub acl: Vec<u8>,
+}
+
+/// What a node had at a path before the volume took its place.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Original {
+    pub folder: String,
+    pub kept: PathBuf,
+    /// It is locked as long as one of these is open.
+    pub handles: Vec<Handle>,
+}
+
+/// A process has a file open for writing, or has a folder open, mounted or as its working directory.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Handle {
+    pub pid: u32,
+    /// Its link in `/proc`.
+    pub link: PathBuf,
+    /// The device and the inode.
+    pub target: (u64, u64),
+    pub is_folder: bool,
 }
 
 impl State {
@@ -172,40 +179,6 @@ impl State {
         self.snapshots.push(snapshot);
     }
 
-    /// The snapshots to which an operator can return.
-    pub fn history(&self) -> Vec<Snapshot> {
-        let stops = |seconds| self.snapshots.iter().rev().filter(move |it| it.ran >= Some(seconds)).take(3);
-        let mut chosen: Vec<&Snapshot> = RUNS.into_iter().flat_map(stops).collect();
-        for period in PERIODS {
-            let ends =
-                self.snapshots.windows(2).filter(|pair| pair[0].time / period != pair[1].time / period);
-            chosen.extend(ends.rev().take(3).map(|pair| &pair[0]));
-        }
-        self.snapshots.iter().filter(|it| chosen.contains(it) || self.is_chosen(it)).copied().collect()
-    }
-
-    pub fn choose(&mut self, label: &str, now: i64) {
-        self.chosen.insert(label.to_owned(), now + CHOICE_SECONDS);
-    }
-
-    fn is_chosen(&self, snapshot: &Snapshot) -> bool {
-        self.chosen.contains_key(&snapshot.label())
-    }
-
-    pub fn prune(&mut self, retention: Retention, in_use: &[Snapshot]) {
-        let count = if let Retention::Last(count) = retention { count } else { 3 };
-        let mut needed: BTreeSet<u64> = self.snapshots.iter().rev().take(count).map(|it| it.number).collect();
-        needed.extend(self.snapshots.iter().filter(|it| self.is_chosen(it)).map(|it| it.number));
-        if retention == Retention::Usual {
-            let limit = self.newest().map_or(0, |it| it.time - PIN_SECONDS);
-            let recent = self.snapshots.iter().filter(|it| it.time > limit).map(|it| it.number);
-            needed
-                .extend(recent.filter(|number| self.lineage.pins.values().any(|pins| pins.contains(number))));
-            needed.extend(pins(&self.snapshots).into_iter().chain(self.history().iter().map(|it| it.number)));
-        }
-        self.snapshots.retain(|it| needed.contains(&it.number) || in_use.contains(it));
-    }
-
     /// The newest snapshot that a copy has, too.
     pub fn shared_with(&self, has: &[Snapshot]) -> Option<Snapshot> {
         self.snapshots.iter().rfind(|it| has.contains(it)).copied()
@@ -224,67 +197,5 @@ impl State {
             .or(newer().find(|it| it.is_mark()))
             .or(newer().next())
             .copied()
-    }
-}
-
-/// Of a node that has these snapshots: the newest, and two marks.
-pub fn pins(has: &[Snapshot]) -> BTreeSet<u64> {
-    has.iter().rev().filter(|it| it.is_mark()).take(2).chain(has.last()).map(|it| it.number).collect()
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    fn take(state: &mut State, era: u32, time: i64, ran: Option<u32>) -> Snapshot {
-        let number = state.newest().map_or(0, |it| it.number + 1);
-        let snapshot = Snapshot { generation: 1, number, era, time, ran };
-        state.extend(snapshot);
-        state.prune(Retention::Usual, &[]);
-        snapshot
-    }
-
-    #[test]
-    fn what_was_announced_but_not_received_is_no_part_of_the_next_primary() {
-        let mut old = State::default();
-        let [first, second, third] = [7, 7, 8].map(|era| take(&mut old, era, 0, None));
-        let mut new = State { snapshots: vec![first], ..old.clone() };
-        let own = take(&mut new, 9, 0, None);
-        assert_eq!(
-            [first, second, third, own].map(|it| new.lineage.includes(&it)),
-            [true, false, false, true]
-        );
-        assert_eq!(
-            (new.shared_with(&old.snapshots), new.next_for(&old.snapshots, None)),
-            (Some(first), Some(own))
-        );
-    }
-
-    #[test]
-    fn copies_that_skip_snapshots_still_have_one_in_common() {
-        let (mut primary, mut copies) = (State::default(), [State::default(), State::default()]);
-        for time in 0..1000 {
-            take(&mut primary, 1, time, None);
-            for (copy, pace) in copies.iter_mut().zip([7, 11]).filter(|(_, pace)| time % pace == 0) {
-                copy.snapshots.extend(primary.next_for(&copy.snapshots, None));
-                copy.prune(Retention::Usual, &[]);
-                assert!(copy.newest().unwrap().time > time - pace);
-            }
-            assert!(copies[0].shared_with(&copies[1].snapshots).is_some(), "{time}");
-        }
-    }
-
-    #[test]
-    fn the_evening_and_the_stop_before_a_bad_version_stay_unless_room_is_short() {
-        let mut state = State::default();
-        let evening = (0..5000).map(|minute| take(&mut state, 1, 60 * minute, None)).last().unwrap();
-        let morning = evening.time + 50_000;
-        let stops: Vec<Snapshot> = (0..20)
-            .map(|attempt| take(&mut state, 1, morning + attempt, Some(if attempt == 0 { 30 } else { 2 })))
-            .collect();
-        assert!(state.history().contains(&evening) && state.history().contains(&stops[0]));
-        assert!(state.snapshots.len() < 25);
-        state.prune(Retention::Last(1), &[evening]);
-        assert_eq!(state.snapshots, [evening, stops[19]]);
     }
 }

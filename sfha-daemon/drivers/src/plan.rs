@@ -1,0 +1,3 @@
+//! The decisions that can cost data. No code here does IO or reads a clock.
+
+pub mod volume;

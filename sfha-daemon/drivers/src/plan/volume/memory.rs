@@ -1,0 +1,56 @@
+//! What the process of a volume knows. A restart loses all of it but the state.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::net::IpAddr;
+use std::time::Instant;
+
+use serde::{Deserialize, Serialize};
+use sfha_core::config::volume::Volume;
+use sfha_proto::replication::DriverProblem;
+
+use super::state::{Snapshot, State};
+
+/// Each order of the daemon carries them.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Settings {
+    /// As the operator has configured it.
+    pub volume: Volume,
+    /// The first folder is that of a Compose project, and the owners of files are no users of the host.
+    pub is_project: bool,
+    /// Of the service. An older daemon leaves it out.
+    #[serde(default)]
+    pub unit: String,
+}
+
+pub struct Memory {
+    /// As it is on disk.
+    pub state: State,
+    pub settings: Settings,
+    pub era: u32,
+    /// When `live` was last known to have no more than the newest snapshot.
+    pub looked: Instant,
+    /// The next snapshot is taken even if nothing seems to have changed. After a power cut, btrfs replays synced writes
+    /// without counting them as a change.
+    pub is_owed: bool,
+    /// When the application was first known to have started.
+    pub active_since: Option<Instant>,
+    pub fed: BTreeMap<IpAddr, Fed>,
+    /// What is mounted on the folders of a copy, and since when.
+    pub shown: Option<(Snapshot, Instant)>,
+    /// Containers that were started before these times have an older mount of these folders.
+    pub remounted: BTreeMap<String, jiff::Timestamp>,
+    /// Why the last upkeep has failed.
+    pub trouble: Option<DriverProblem>,
+    /// Why this primary could not read a snapshot for its last comparison.
+    pub unreadable: Option<DriverProblem>,
+    pub changed: Instant,
+    pub in_use: Vec<Snapshot>,
+}
+
+/// A copy that has followed this node.
+pub struct Fed {
+    pub pins: BTreeSet<u64>,
+    pub newest: Option<Snapshot>,
+    /// When it last got anything; `None` without a connection.
+    pub active: Option<Instant>,
+}

@@ -1,0 +1,27 @@
+//! What a copy and its primary agree on before each stream.
+
+use serde::{Deserialize, Serialize};
+
+use super::state::{Lineage, Parents, Snapshot};
+
+#[derive(Debug, Serialize, Deserialize)]
+pub struct Want {
+    pub has: Vec<Snapshot>,
+    /// None of them can be a parent.
+    pub is_damaged: bool,
+    /// The name of a snapshot of which it has the beginning.
+    pub begun: Option<String>,
+    /// Those that the primary has not named. After a failover under an older version, only a copy may know their rights.
+    #[serde(default)]
+    pub parents: Parents,
+}
+
+#[derive(Debug, Serialize, Deserialize)]
+pub struct Offer {
+    pub lineage: Lineage,
+    /// `None`: the copy has the newest.
+    pub snapshot: Option<Snapshot>,
+    pub parent: Option<Snapshot>,
+    /// A full copy has at most about so many bytes.
+    pub bytes: u64,
+}
