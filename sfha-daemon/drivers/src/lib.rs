@@ -4,6 +4,8 @@
 //! They touch the files of a database only as the user that owns them, and delete no data but a copy that they have just
 //! made. An error is a [`DriverProblem`](sfha_proto::replication::DriverProblem), or the words of the database.
 
+mod btrfs;
+mod discard;
 mod logs;
 mod package;
 mod plan;

@@ -16,8 +16,9 @@ use nix::unistd::User;
 use sfha_proto::replication::DriverProblem;
 
 use crate::package::ensure_settled;
+use crate::plan::Reason;
 use crate::system::{self, ANSWER_TIMEOUT, as_user, read, systemctl};
-use crate::{Call, DONE, Logs, Verb};
+use crate::{Call, DONE, Logs, Verb, discard};
 use explain::LastRun;
 use info::Info;
 use settings::{Settings, remove_replication};
@@ -134,7 +135,7 @@ pub fn run(verb: Verb, instance: &str, call: &Call) -> Result<u8> {
                 systemctl(&["enable", &call.unit])?;
                 systemctl(&["restart", &call.unit])?;
             }
-            as_user(&owner, || system::remove_folder(&server.notes()))?;
+            as_user(&owner, || discard::files(&server.notes(), Reason::NoUserData))?;
         }
     }
     Ok(DONE)
@@ -217,12 +218,12 @@ impl Server<'_> {
         self.info_of(&self.call.primary_address)?;
         system::write(&self.incomplete(), "", 0o600)?;
         system::remove(&self.stopped_at())?;
-        system::move_aside(&self.dump())?;
+        discard::move_aside(&self.dump())?;
         let log = self.log_name();
         for file in std::fs::read_dir(self.log_folder()).into_iter().flatten().flatten() {
             if file.file_name().to_str().is_some_and(|name| name.starts_with(log) && !name.contains(".sfha-"))
             {
-                system::move_aside(&file.path())?;
+                discard::move_aside(&file.path())?;
             }
         }
         system::set_data_id(&self.notes(), Some(&self.call.data_id))

@@ -116,14 +116,6 @@ pub fn remove(path: &Path) -> Result<()> {
     }
 }
 
-/// Only for folders that a driver has made.
-pub fn remove_folder(path: &Path) -> Result<()> {
-    if path.exists() {
-        fs::remove_dir_all(path).with_context(|| path.display().to_string())?;
-    }
-    Ok(())
-}
-
 pub fn rename(from: &Path, to: &Path) -> Result<()> {
     fs::rename(from, to)
         .and_then(|()| sync_parent(to))
@@ -135,7 +127,7 @@ pub fn sync_disk(path: &Path) -> Result<()> {
     Ok(nix::unistd::syncfs(File::open(path)?)?)
 }
 
-fn sync_parent(path: &Path) -> std::io::Result<()> {
+pub fn sync_parent(path: &Path) -> std::io::Result<()> {
     File::open(path.parent().unwrap_or(path))?.sync_all()
 }
 
@@ -170,16 +162,6 @@ pub fn move_to(from: &Path, to: &Path) -> Result<()> {
         }
         renamed => renamed.with_context(|| format!("cannot rename {}", from.display())),
     }
-}
-
-pub fn move_aside(path: &Path) -> Result<()> {
-    if path.exists() {
-        let kept = aside(path);
-        move_to(path, &kept)?;
-        sync_parent(path)?;
-        eprintln!("{} is kept as {}", path.display(), kept.display());
-    }
-    Ok(())
 }
 
 pub fn data_id(data: &Path) -> Result<Option<String>> {

@@ -13,7 +13,6 @@
 //! The core decides about roles. This program has no network and no secret: the daemons carry its streams. It can end at
 //! any time, and the application goes on.
 
-mod btrfs;
 mod containers;
 mod digest;
 mod direct;

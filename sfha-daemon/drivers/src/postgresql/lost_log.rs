@@ -7,7 +7,7 @@ use std::time::Duration;
 use anyhow::Result;
 
 use super::server::Server;
-use crate::system;
+use crate::discard;
 
 /// The last and the first segment that a recovery would read.
 pub const SEGMENTS: &str =
@@ -24,7 +24,7 @@ impl Server<'_> {
             for file in files {
                 let is_damaged = |name: &str| name.len() == last.len() && name <= last && self.is_lost(name);
                 if file.file_name().to_str().is_some_and(is_damaged) {
-                    system::move_aside(&file.path())?;
+                    discard::move_aside(&file.path())?;
                 }
             }
         }

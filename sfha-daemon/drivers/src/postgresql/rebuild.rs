@@ -14,6 +14,8 @@ use sfha_proto::replication::DriverProblem;
 use super::STANDBY_SIGNAL;
 use super::follow::Log;
 use super::server::Server;
+use crate::discard;
+use crate::plan::Reason;
 use crate::system::{self, beside, output};
 
 /// Room that a new copy leaves for the log, in bytes.
@@ -91,7 +93,7 @@ impl Server<'_> {
             self.take_settings(&new)?
         }
         if !self.is_empty()? {
-            system::move_aside(&self.data)?;
+            discard::move_aside(&self.data)?;
         }
         self.set_stage(Some(stage))?;
         system::rename(&new, &self.data)?;
@@ -133,8 +135,8 @@ impl Server<'_> {
 
 /// Has `work` make a new folder. Nothing is left of an earlier attempt, or if it fails.
 fn fill(new: &Path, work: impl FnOnce() -> Result<()>) -> Result<()> {
-    system::remove_folder(new)?;
-    work().or_else(|error| system::remove_folder(new).and(Err(error)))
+    discard::files(new, Reason::Scratch)?;
+    work().or_else(|error| discard::files(new, Reason::Scratch).and(Err(error)))
 }
 
 /// The free bytes for a folder that does not exist yet.

@@ -7,6 +7,8 @@ use anyhow::Result;
 
 use super::server::{ROLE, Server};
 use super::start::FORCED;
+use crate::discard;
+use crate::plan::Reason;
 
 use crate::system::{self, read, read_bytes, write};
 
@@ -136,7 +138,7 @@ impl Server<'_> {
             )?;
         }
         self.admit("")?;
-        system::remove_folder(&self.data.join(MIRROR))?;
+        discard::files(&self.data.join(MIRROR), Reason::NoUserData)?;
         system::remove(&self.password_file())
     }
 

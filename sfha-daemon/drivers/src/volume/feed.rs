@@ -14,11 +14,11 @@ use std::time::{Duration, Instant};
 use anyhow::{Result, ensure};
 use sfha_proto::replication::DriverProblem::NotConnected;
 
-use super::btrfs;
 use super::link::{Link, MAX_BYTES};
 use super::reserve::Space;
 use super::spool::Begun;
 use super::store::Store;
+use crate::btrfs;
 use crate::plan::volume::memory::{Fed, Memory};
 use crate::plan::volume::retention::pins;
 use crate::plan::volume::state::{Live, Snapshot};

@@ -11,8 +11,10 @@ use sfha_proto::replication::DriverProblem::NoFolder;
 use super::protocol::Content;
 use super::store::Writer;
 use super::tree::Draft;
-use super::{btrfs, folders, survey};
+use super::{folders, survey};
+use crate::plan::Reason;
 use crate::system::{self, output};
+use crate::{btrfs, discard};
 
 const SCRATCH: &str = "import";
 const PREVIEW: &str = "preview";
@@ -74,7 +76,7 @@ impl Writer<'_> {
         for subvolume in [SCRATCH, PREVIEW].map(|name| self.top().join(name)).iter().filter(|it| it.exists())
         {
             self.show()?;
-            btrfs::delete(subvolume)?;
+            discard::subvolume(subvolume, Reason::Scratch)?;
             btrfs::clean(self.top())?;
         }
         Ok(())

@@ -11,11 +11,12 @@ use jiff::Timestamp;
 use nix::unistd::User;
 use sfha_proto::replication::DriverProblem::{Expired, Incomplete};
 
-use super::btrfs::{self, Access};
 use super::store::Writer;
 use super::{folders, reserve, tree};
+use crate::btrfs::{self, Access};
+use crate::plan::Reason;
 use crate::plan::volume::state::{Live, Parents, Snapshot, State, Version};
-use crate::system;
+use crate::{discard, system};
 
 impl Writer<'_> {
     /// Gives `live` the folders that it lacks and another subvolume has. They share their blocks.
@@ -24,7 +25,7 @@ impl Writer<'_> {
             let (from, to) = (folders::inside(subvolume, folder), folders::inside(&self.live(), folder));
             if from.try_exists()? && !to.try_exists()? {
                 let new = system::beside(&to, "new");
-                tree::remove(&new)?;
+                discard::files(&new, Reason::Scratch)?;
                 fs::create_dir_all(to.parent().unwrap_or(&to))?;
                 system::output(&mut tree::cp(&from, &new), "")?;
                 system::sync_disk(&new)?;

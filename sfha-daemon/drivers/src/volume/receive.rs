@@ -7,13 +7,12 @@ use std::process::{Command, Stdio};
 use anyhow::{Context as _, Result, anyhow, ensure};
 use sfha_proto::replication::DriverProblem;
 
-use super::btrfs;
 use super::link::Link;
 use super::spool::{self, Spool};
 use super::store::Store;
 use crate::plan::volume::state::Snapshot;
 use crate::plan::volume::stream::Offer;
-use crate::system;
+use crate::{btrfs, system};
 
 /// The caller holds the snapshot, and records it afterwards. `progress` gets percentages of a full copy.
 pub fn receive(

@@ -17,6 +17,8 @@ use super::protocol::Content;
 use super::reserve::Space;
 use super::store::{Store, Writer};
 use super::{folders, image, inventory, open_files, parents, spool, survey, tree};
+use crate::discard;
+use crate::plan::Reason;
 use crate::plan::volume::state::Live;
 use crate::system::{self, output};
 
@@ -113,7 +115,11 @@ impl Store {
         umount2(self.top(), MntFlags::MNT_DETACH)?;
         fs::remove_dir(self.top())?;
         inventory::forget(&self.name)?;
-        if is_empty { system::remove(&self.image.file) } else { system::move_aside(&self.image.file) }?;
+        if is_empty {
+            discard::files(&self.image.file, Reason::NoUserData)
+        } else {
+            discard::move_aside(&self.image.file)
+        }?;
         Ok(writer)
     }
 }
@@ -151,7 +157,8 @@ impl Writer<'_> {
 
     fn remove_staged(&self) -> Result<()> {
         let all = self.settings().volume.folders.into_iter().map(|it| staging(&it));
-        all.filter(|it| it.symlink_metadata().is_ok()).try_for_each(|it| tree::remove(&Direct::entry(&it)?))
+        all.filter(|it| it.symlink_metadata().is_ok())
+            .try_for_each(|it| discard::files(&Direct::entry(&it)?, Reason::Scratch))
     }
 
     fn replace_mounts(&self, left: &[(String, PathBuf)]) -> Result<()> {

@@ -10,9 +10,9 @@ use sfha_core::driver::{MAX_KEPT, Position};
 use sfha_proto::replication::{CopyWarning, CopyWarningCode as Code, DriverProblem};
 use sfha_proto::volume::VolumeStatus;
 
-use super::btrfs;
 use super::reserve::{Space, is_full};
 use super::store::Store;
+use crate::btrfs;
 use crate::plan::volume::state::{Live, Snapshot, State};
 
 const WARNING_PERCENT: u64 = 80;

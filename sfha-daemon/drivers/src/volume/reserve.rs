@@ -7,8 +7,7 @@ use std::path::{Path, PathBuf};
 use anyhow::Result;
 use rustix::fs::{FallocateFlags, fallocate, statvfs};
 
-use super::btrfs;
-use crate::system;
+use crate::{btrfs, system};
 
 const MAX_BYTES: u64 = 2 << 30;
 

@@ -23,10 +23,11 @@ use super::protocol::{Order, Request, socket};
 use super::report::{position, problem};
 use super::reserve::Space;
 use super::store::{Store, lock};
-use super::{btrfs, digest, feed, folders, inventory, survey, tree, upkeep};
+use super::{digest, feed, folders, inventory, survey, tree, upkeep};
+use crate::plan::Reason;
 use crate::plan::volume::memory::Settings;
 use crate::plan::volume::state::Live;
-use crate::system;
+use crate::{btrfs, discard, system};
 
 const PROGRESS_INTERVAL: Duration = Duration::from_millis(100);
 
@@ -146,7 +147,7 @@ impl Server {
         {
             image::check_host()?;
             inventory::forget(&self.name)?;
-            system::move_aside(&image.file)?;
+            discard::move_aside(&image.file)?;
         }
         match order {
             _ if image.is_mounted() || image.file.try_exists()? => {}
@@ -281,7 +282,7 @@ fn import_with_progress(
 
 fn forget(store: &Store, name: &str) -> Result<Answer> {
     if let Some(path) = store.kept().into_iter().find(|it| it.file_name() == Some(name.as_ref())) {
-        btrfs::delete(&path).with_context(|| path.display().to_string())?;
+        discard::subvolume(&path, Reason::Forgotten)?;
         btrfs::clean(store.top())?;
     }
     Ok(Answer::Done)

@@ -10,8 +10,9 @@ use serde::{Deserialize, Serialize};
 use super::digest::Sha256;
 use super::image;
 use super::store::Store;
+use crate::plan::Reason;
 use crate::plan::volume::state::Snapshot;
-use crate::system;
+use crate::{discard, system};
 
 /// A power cut costs no more than this.
 const SYNC_BYTES: usize = 4 << 20;
@@ -43,7 +44,7 @@ pub fn begun(store: &Store) -> Option<String> {
 }
 
 pub fn discard(store: &Store) -> Result<()> {
-    system::remove_folder(&folder(store))
+    discard::files(&folder(store), Reason::Scratch)
 }
 
 pub struct Spool {

@@ -10,14 +10,15 @@ use std::time::{Duration, Instant};
 use anyhow::{Context as _, Result, anyhow, ensure};
 use sfha_proto::replication::DriverProblem;
 
-use super::btrfs::{self, Access};
 use super::image::Image;
 use super::reserve::{self, Space};
 use super::{folders, inventory, open_files};
+use crate::btrfs::{self, Access};
+use crate::plan::Reason;
 use crate::plan::volume::memory::{Memory, Settings};
 use crate::plan::volume::retention::Retention;
 use crate::plan::volume::state::{FORMAT, Live, Snapshot, State};
-use crate::system;
+use crate::{discard, system};
 
 /// From this use on, a volume only keeps the snapshots that its replication needs.
 const TIGHT_PERCENT: u64 = 90;
@@ -235,9 +236,9 @@ impl Writer<'_> {
         for entry in fs::read_dir(self.top().join("snapshots"))? {
             let path = entry?.path();
             if !needed.contains(&path)
-                && let Err(error) = btrfs::delete(&path)
+                && let Err(error) = discard::subvolume(&path, Reason::Unrecorded)
             {
-                eprintln!("cannot delete {}: {error}", path.display());
+                eprintln!("{error:#}");
             }
         }
         Ok(())
@@ -285,7 +286,7 @@ impl Writer<'_> {
             // To move into another folder it would have to be writable, and would accept new files again.
             system::rename(&live, &self.top().join(format!("kept-{label}-open-files")))
         } else {
-            Ok(btrfs::delete(&live)?)
+            discard::subvolume(&live, Reason::Snapshotted)
         }
     }
 }

@@ -14,7 +14,8 @@ use rustix::fs::{IFlags, ioctl_getflags, ioctl_setflags};
 use walkdir::WalkDir;
 
 use super::direct::Direct;
-use crate::system;
+use crate::plan::Reason;
+use crate::{discard, system};
 
 const BLOCK_BYTES: u64 = 4096;
 
@@ -50,15 +51,6 @@ pub fn cp(from: &Path, to: &Path) -> Command {
         .args([from, to])
         .env("LC_ALL", "C");
     command
-}
-
-/// Only for what sfha has copied itself.
-pub fn remove(path: &Path) -> Result<()> {
-    if path.symlink_metadata().is_ok_and(|it| it.is_dir()) {
-        system::remove_folder(path)
-    } else {
-        system::remove(path)
-    }
 }
 
 /// As `chattr +i` and `chattr -i`: not even root can change a locked file, or the entries of a locked folder.
@@ -160,7 +152,7 @@ fn remove_vanished(source: &Path, copy: &Path) -> Result<()> {
         if source.join(entry.file_name()).symlink_metadata().map(|it| it.file_type()).ok()
             != Some(entry.file_type()?)
         {
-            remove(&entry.path())?;
+            discard::files(&entry.path(), Reason::Scratch)?;
         }
     }
     Ok(())

@@ -6,10 +6,11 @@ use std::time::{Duration, Instant};
 
 use anyhow::Result;
 
+use super::folders;
 use super::report::problem;
 use super::reserve::{self, Space};
 use super::store::{Store, Writer};
-use super::{btrfs, folders};
+use crate::btrfs;
 use crate::plan::volume::retention::Retention;
 use crate::plan::volume::state::{Handle, Live, Snapshot};
 
