@@ -16,6 +16,7 @@
 mod containers;
 mod digest;
 mod direct;
+mod disk;
 mod feed;
 mod folders;
 mod follower;
@@ -23,7 +24,6 @@ mod image;
 mod import;
 mod inventory;
 mod link;
-mod live;
 mod open_files;
 mod originals;
 mod parents;

@@ -20,7 +20,7 @@ use super::spool::Begun;
 use super::store::Store;
 use crate::btrfs;
 use crate::plan::volume::memory::{Fed, Memory};
-use crate::plan::volume::retention::pins;
+use crate::plan::volume::primary;
 use crate::plan::volume::state::{Live, Snapshot};
 use crate::plan::volume::stream::{Offer, Want};
 
@@ -56,31 +56,12 @@ fn send_all(store: &Store, link: &mut Link, copy: IpAddr, mut want: Want) -> Res
     let mut held = store.hold(None);
     loop {
         let writer = store.writer();
-        let state = writer.state();
-        ensure!(state.live != Live::Unused, NotConnected);
-        want.parents.retain(|path, _| !state.lineage.parents.contains_key(path));
-        writer.note_parents(want.parents)?;
-        let (snapshot, parent) =
-            (state.next_for(&want.has, want.begun.as_deref()), state.shared_with(&want.has));
-        let parent = parent.filter(|_| !want.is_damaged);
+        let offer = primary::offer(&writer, copy, want, Space::of(store.top())?.used())?;
+        let Offer { snapshot, parent, .. } = offer;
         drop(std::mem::replace(&mut held, store.hold(snapshot.into_iter().chain(parent))));
-        let pins = pins(&want.has)
-            .into_iter()
-            .chain(snapshot.into_iter().chain(parent).map(|it| it.number))
-            .collect();
-        store
-            .memory()
-            .fed
-            .insert(copy, Fed { pins, newest: want.has.last().copied(), active: Some(Instant::now()) });
-        store.memory().is_owed |= want.is_damaged && snapshot.is_none();
         drop(writer);
 
-        link.send(&Offer {
-            lineage: state.lineage,
-            snapshot,
-            parent,
-            bytes: Space::of(store.top())?.used(),
-        })?;
+        link.send(&offer)?;
         if let Some(snapshot) = snapshot {
             send(store, link, copy, &snapshot, parent)?;
             drop(std::mem::replace(&mut held, store.hold([snapshot])));

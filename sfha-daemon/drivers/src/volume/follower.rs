@@ -1,5 +1,4 @@
-//! A copy's side of a stream of snapshots. It only gives up what it has in a rebuild, which the core orders once the copy
-//! has left the record.
+//! A copy's side of a stream of snapshots.
 
 use std::net::{IpAddr, Shutdown};
 use std::os::unix::net::UnixStream;
@@ -9,19 +8,17 @@ use std::time::{Duration, Instant};
 
 use anyhow::{Result, ensure};
 use sfha_core::driver::Answer;
-use sfha_proto::replication::DriverProblem::{self, NotConnected, VolumeFull};
+use sfha_proto::replication::DriverProblem::{self, NotConnected};
 
 use super::link::Link;
 use super::protocol::Request;
 use super::receive::receive;
 use super::report::problem;
-use super::reserve::Space;
 use super::store::{Store, lock};
-use super::{digest, folders, spool};
-use crate::btrfs;
-use crate::plan::volume::retention::{Retention, pins};
-use crate::plan::volume::state::{Live, State};
+use super::{digest, spool};
+use crate::plan::volume::copy::{self, Rebuild};
 use crate::plan::volume::stream::{Offer, Want};
+use crate::plan::volume::{cleanup, primary};
 
 /// Time between two connections. It doubles while none succeeds.
 const FIRST_PAUSE: Duration = Duration::from_millis(250);
@@ -62,88 +59,42 @@ fn ask(store: &Store, link: &mut Link) -> Result<Offer> {
     link.receive()
 }
 
-/// `Done` if the copy can take the offer as it is.
-fn judge(state: &State, offer: &Offer) -> Answer {
-    match state.newest() {
-        Some(_) if state.lineage.data_id != offer.lineage.data_id => Answer::Foreign,
-        Some(_) if offer.parent.is_none() || state.damaged.is_some() => Answer::Outdated,
-        Some(newest) if offer.lineage.includes(&newest) || offer.parent == Some(newest) => Answer::Done,
-        _ => Answer::Outdated,
-    }
-}
-
 fn take(store: &Store, link: &mut Link, source: Source, offer: Offer, progress: &dyn Fn(u8)) -> Result<()> {
     let Some(snapshot) = offer.snapshot else { return Ok(()) };
-    store.writer().sweep()?;
+    cleanup::sweep(&store.writer())?;
     let hold = store.hold(offer.parent.into_iter().chain([snapshot]));
     let received = receive(store, link, &offer, &snapshot, progress);
     let writer = store.writer();
     drop(hold);
     if let Err(error) = received {
-        writer.sweep()?;
-        btrfs::clean(store.top())?;
-        if problem(&error) == VolumeFull {
-            writer.save(|state| state.prune(Retention::Last(1), offer.parent.as_slice()))?;
-        }
-        return Err(error);
+        return copy::abandon(&writer, &offer, &problem(&error)).and(Err(error));
     }
-    writer.save(|state| {
-        // What came after the parent is not in the lineage, or came before this one.
-        let stays = |it: &_| offer.lineage.includes(it);
-        state
-            .snapshots
-            .retain(|it| offer.parent.is_some_and(|parent| it.number <= parent.number || stays(it)));
-        state.snapshots.push(snapshot);
-        state.damaged.take_if(|_| offer.parent.is_none());
-        (state.lineage, state.live) = (offer.lineage, Live::Unused);
-        state.lineage.pins.insert(source.primary, pins(&state.snapshots));
-    })
+    copy::accept(&writer, offer, source.primary)?;
+    spool::discard(store)
 }
 
 /// `replace`: an operator has asked for it, or has agreed that other data is replaced.
 pub fn rebuild(store: &Store, source: Source, replace: bool, progress: &dyn Fn(u8)) -> Result<()> {
-    store.writer().seal()?;
+    primary::seal(&store.writer())?;
     if replace {
         store.writer().save(|state| state.compared_at = 0)?;
     }
     let mut link = source.connect(store)?;
     loop {
-        let (offer, state) = (ask(store, &mut link)?, store.state());
-        match judge(&state, &offer) {
-            Answer::Done => return Ok(()),
-            verdict => ensure!(replace || verdict != Answer::Foreign, DriverProblem::OtherData),
+        let offer = ask(store, &mut link)?;
+        match copy::prepare_rebuild(&store.writer(), &offer, replace)? {
+            Rebuild::Needless => return Ok(()),
+            Rebuild::AskAgain => continue,
+            Rebuild::Receive => {}
         }
-        if offer.snapshot.is_none() {
-            continue;
-        }
-        if let Some(own) = state.newest().filter(|it| !offer.lineage.includes(it)) {
-            store.writer().keep(&own)?;
-        }
-        let (is_full, lacks_room) = (offer.parent.is_none(), Space::of(store.top())?.free < offer.bytes);
-        if replace && is_full && lacks_room && state.newest().is_some() {
-            drop_old_copy(store)?;
-        }
+        let is_full = offer.parent.is_none();
         return take(store, &mut link, source, offer, progress).or_else(|error| {
             if !is_full && matches!(problem(&error), DriverProblem::Other(_)) {
-                give_up_parents(store)?;
+                copy::give_up_parents(&store.writer())?;
             }
             Err(error)
         });
     }
-}
-
-/// The primary has all of it, or it is kept.
-fn drop_old_copy(store: &Store) -> Result<()> {
-    let writer = store.writer();
-    store.settings().volume.folders.iter().try_for_each(|it| folders::detach(store.top(), it).map(drop))?;
-    store.memory().shown = None;
-    writer.save(|state| (state.snapshots, state.live) = (Vec::new(), Live::Unused))?;
-    writer.discard_unused_live()?;
-    Ok(btrfs::clean(store.top())?)
-}
-
-fn give_up_parents(store: &Store) -> Result<()> {
-    store.writer().save(|state| state.damaged = state.newest().map(|it| it.label()))
 }
 
 /// Receives until it is dropped.
@@ -234,7 +185,7 @@ impl Shared {
         ensure!(!lock(&self.progress).is_over, NotConnected);
         loop {
             let offer = ask(store, &mut link)?;
-            match judge(&store.state(), &offer) {
+            match copy::judge(&store.state(), &offer) {
                 Answer::Done if *failures > 0 => {}
                 Answer::Done => self.note(|it| it.answer = Some(Answer::Done)),
                 verdict => return Ok(verdict),
@@ -242,7 +193,7 @@ impl Shared {
             if let Err(error) = take(store, &mut link, source, offer, &|_| {}) {
                 *failures += u32::from(problem(&error) != NotConnected);
                 if *failures >= MAX_FAILURES && matches!(problem(&error), DriverProblem::Other(_)) {
-                    give_up_parents(store)?;
+                    copy::give_up_parents(&store.writer())?;
                 }
                 return Err(error);
             }

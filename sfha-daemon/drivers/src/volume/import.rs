@@ -2,7 +2,6 @@
 
 use std::collections::BTreeMap;
 use std::fs;
-use std::path::Path;
 use std::process::Command;
 
 use anyhow::{Context as _, Result, ensure};
@@ -13,10 +12,11 @@ use super::store::Writer;
 use super::tree::Draft;
 use super::{folders, survey};
 use crate::plan::Reason;
-use crate::system::{self, output};
+use crate::plan::volume::disk::Subvolume;
+use crate::plan::volume::{cleanup, primary};
+use crate::system::output;
 use crate::{btrfs, discard};
 
-const SCRATCH: &str = "import";
 const PREVIEW: &str = "preview";
 
 impl Writer<'_> {
@@ -34,13 +34,13 @@ impl Writer<'_> {
 
     /// Copies the folders while other programs can still write to them.
     pub fn draft(&self, new: &[String], origins: &BTreeMap<String, String>) -> Result<Vec<(String, Draft)>> {
-        let (scratch, mut drafts) = (self.top().join(SCRATCH), Vec::new());
+        let (scratch, mut drafts) = (self.locate(&Subvolume::Import), Vec::new());
         for folder in new {
             survey::other_users(folder, &self.settings().unit)?;
         }
         if self.state().newest().is_none() {
             // The room of an earlier attempt has to be free again.
-            self.discard_unused_live()?;
+            cleanup::discard_unused_live(self)?;
             output(Command::new("btrfs").args(["subvolume", "sync"]).arg(self.top()), "")?;
         }
         output(Command::new("btrfs").args(["subvolume", "create"]).arg(&scratch), "")?;
@@ -61,21 +61,22 @@ impl Writer<'_> {
 
     /// Copies what they have written meanwhile. From now on, the folders show the drafts, read-only.
     pub fn finish(&self, drafts: &[(String, Draft)]) -> Result<()> {
-        let [scratch, preview] = [SCRATCH, PREVIEW].map(|name| self.top().join(name));
+        let [scratch, preview] = [self.locate(&Subvolume::Import), self.top().join(PREVIEW)];
         btrfs::snapshot(&scratch, &preview, btrfs::Access::ReadOnly)?;
         for (folder, draft) in drafts {
             let original = self.replace(folder, &folders::inside(&preview, folder))?;
             draft.finish(&original.kept, !original.handles.is_empty())?;
         }
-        self.adopt(&scratch)
+        primary::adopt_import(self)
     }
 
     /// Undoes an import that has failed or was interrupted, and removes what any import leaves behind.
     pub fn tidy_import(&self) -> Result<()> {
         self.put_back_originals()?;
-        for subvolume in [SCRATCH, PREVIEW].map(|name| self.top().join(name)).iter().filter(|it| it.exists())
+        for subvolume in
+            [self.locate(&Subvolume::Import), self.top().join(PREVIEW)].iter().filter(|it| it.exists())
         {
-            self.show()?;
+            cleanup::mount_folders(self)?;
             discard::subvolume(subvolume, Reason::Scratch)?;
             btrfs::clean(self.top())?;
         }
@@ -95,18 +96,5 @@ impl Writer<'_> {
             ensure!(is_here, NoFolder.about(folder));
         }
         Ok(())
-    }
-
-    /// Takes a snapshot that has the folders of `scratch`.
-    fn adopt(&self, scratch: &Path) -> Result<()> {
-        if self.state().newest().is_some() {
-            self.open_live()?;
-            self.complete_from(scratch)?;
-            return self.close(0);
-        }
-        system::rename(scratch, &self.live())?;
-        let data_id = format!("{:016x}", getrandom::u64()?);
-        self.save(|state| state.lineage.data_id = data_id)?;
-        self.close(u32::MAX)
     }
 }

@@ -8,11 +8,11 @@ use anyhow::{Context as _, Result, anyhow, ensure};
 use sfha_proto::replication::DriverProblem;
 
 use super::link::Link;
-use super::spool::{self, Spool};
+use super::spool::Spool;
 use super::store::Store;
+use crate::btrfs;
 use crate::plan::volume::state::Snapshot;
 use crate::plan::volume::stream::Offer;
-use crate::{btrfs, system};
 
 /// The caller holds the snapshot, and records it afterwards. `progress` gets percentages of a full copy.
 pub fn receive(
@@ -40,9 +40,7 @@ pub fn receive(
         link.receive::<Result<(), String>>()?.map_err(|text| anyhow!(text))
     })?;
     ensure!(btrfs::inspect(&store.path(snapshot))?.is_received, "the stream is incomplete");
-    // `btrfs receive` ends before the files are on disk.
-    system::sync_disk(store.top())?;
-    spool::discard(store)
+    Ok(())
 }
 
 /// The stream cannot name anything outside `folder`.
@@ -75,6 +73,7 @@ mod tests {
     use nix::sched::{CloneFlags, unshare};
 
     use super::*;
+    use crate::system;
     use crate::volume::image::Image;
 
     // Commands and attributes of version 1 of the stream.

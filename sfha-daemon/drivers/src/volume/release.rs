@@ -19,6 +19,7 @@ use super::store::{Store, Writer};
 use super::{folders, image, inventory, open_files, parents, spool, survey, tree};
 use crate::discard;
 use crate::plan::Reason;
+use crate::plan::volume::primary;
 use crate::plan::volume::state::Live;
 use crate::system::{self, output};
 
@@ -127,7 +128,7 @@ impl Store {
 impl Writer<'_> {
     pub fn copy_out(&self) -> Result<()> {
         self.tidy_import()?;
-        self.seal()?;
+        primary::seal(self)?;
         spool::discard(self)?;
         self.remove_staged()?;
         self.image.trim();

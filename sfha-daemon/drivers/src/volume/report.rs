@@ -13,6 +13,7 @@ use sfha_proto::volume::VolumeStatus;
 use super::reserve::{Space, is_full};
 use super::store::Store;
 use crate::btrfs;
+use crate::plan::volume::primary;
 use crate::plan::volume::state::{Live, Snapshot, State};
 
 const WARNING_PERCENT: u64 = 80;
@@ -35,21 +36,17 @@ pub fn problem(error: &anyhow::Error) -> DriverProblem {
     }
 }
 
-/// `is_restarting`: this primary keeps its position, and so its service, while it imports a new folder.
 pub fn position(store: &Store, is_restarting: bool) -> Result<Position> {
     // So btrfs reacts to errors of the disk.
     ensure!(!statvfs(store.top())?.f_flag.contains(StatVfsMountFlags::RDONLY), Errno::EROFS);
     let (state, is_ahead) = {
         let mut memory = store.memory();
-        memory.is_owed |= memory.state.live == Live::Open
+        memory.snapshot_required |= memory.state.live == Live::Open
             && memory.looked.elapsed() > Duration::from_millis(memory.settings.volume.interval_ms) + LATE;
-        (memory.state.clone(), memory.is_owed && memory.state.live == Live::Open)
+        (memory.state.clone(), memory.snapshot_required && memory.state.live == Live::Open)
     };
     let (newest, space) = (state.newest().context(DriverProblem::Incomplete)?, Space::of(store.top())?);
-    // Without a position, a copy is not promoted.
-    if state.live != Live::Open && !is_restarting {
-        store.check_complete()?;
-    }
+    primary::check_promotable(&state, is_restarting, &store.lacking_folders())?;
     let volume = VolumeStatus {
         size_bytes: space.size,
         free_bytes: space.free,

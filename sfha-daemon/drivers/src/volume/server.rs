@@ -24,10 +24,10 @@ use super::report::{position, problem};
 use super::reserve::Space;
 use super::store::{Store, lock};
 use super::{digest, feed, folders, inventory, survey, tree, upkeep};
-use crate::plan::Reason;
 use crate::plan::volume::memory::Settings;
 use crate::plan::volume::state::Live;
-use crate::{btrfs, discard, system};
+use crate::plan::volume::{cleanup, primary};
+use crate::{discard, system};
 
 const PROGRESS_INTERVAL: Duration = Duration::from_millis(100);
 
@@ -105,16 +105,18 @@ impl Server {
             Request::Feed { copy, generation } => return feed::feed(&*store()?, &mut link, copy, generation),
             Request::Digest { snapshot } => return digest::answer(&*store()?, &link, &snapshot),
             Request::Choose { snapshot } => {
-                store().and_then(|it| it.writer().choose(&snapshot)).map(|_| Answer::Done)
+                store().and_then(|it| primary::choose(&it.writer(), &snapshot)).map(|_| Answer::Done)
             }
             Request::Restore { snapshot } => {
                 let mut follower = lock(&self.follower);
                 *follower = None;
-                store().and_then(|it| it.writer().restore(&snapshot)).map(|()| Answer::Done)
+                store().and_then(|it| primary::restore(&it.writer(), &snapshot)).map(|()| Answer::Done)
             }
-            Request::Forget { snapshot } => store().and_then(|it| forget(&it, &snapshot)),
+            Request::Forget { snapshot } => {
+                store().and_then(|it| cleanup::forget(&it.writer(), &snapshot)).map(|()| Answer::Done)
+            }
             Request::Flush { copy, wait_ms } => store().and_then(|store| {
-                store.writer().look()?;
+                primary::snapshot_if_changed(&store.writer())?;
                 feed::drain(&store, copy, Duration::from_millis(wait_ms));
                 Ok(Answer::Done)
             }),
@@ -190,34 +192,33 @@ impl Server {
                 match store.state().live {
                     Live::Sealed | Live::Editable if is_idle => {
                         let _role = unfollowed();
-                        store.writer().allow_edits()?;
+                        primary::allow_edits(&store.writer())?;
                     }
-                    Live::Editable => store.writer().seal()?,
+                    Live::Editable => primary::seal(&store.writer())?,
                     _ => {}
                 }
                 return position(&store, is_primary && !is_idle).map(Answer::At);
             }
             Order::Confirm => return confirm(&store),
             Order::Start { import, is_primary } => {
-                store.writer().seal()?;
+                primary::seal(&store.writer())?;
                 let state = store.state();
                 // `sfhad hand-back` was interrupted, and the service still exists.
                 if !state.released.is_empty() {
                     store.writer().save(|state| state.released.clear())?;
                 }
-                let may_add = state.newest().is_some() && is_primary.unwrap_or(state.live != Live::Unused);
-                if import.is_some() || may_add {
+                if import.is_some() || primary::may_add_folders(&state, is_primary) {
                     let _role = unfollowed();
                     import_with_progress(&store, &import.unwrap_or_default(), &progress)?;
                 }
-                store.writer().show()?;
+                cleanup::mount_folders(&store.writer())?;
             }
             Order::Lead { generation } => {
                 let _role = unfollowed();
                 store.writer().lead(generation)?;
             }
             Order::Seal { wait_ms } if is_open => {
-                store.writer().seal()?;
+                primary::seal(&store.writer())?;
                 feed::drain(&store, None, Duration::from_millis(wait_ms));
             }
             Order::Seal { .. } => {}
@@ -225,7 +226,7 @@ impl Server {
                 let (source, mut follower) = (Source { me, primary, generation }, lock(&self.follower));
                 follower.take_if(|it| it.source != source);
                 if follower.is_none() {
-                    store.writer().seal()?;
+                    primary::seal(&store.writer())?;
                 }
                 return Ok(follower.get_or_insert_with(|| Follower::start(store, source)).poll());
             }
@@ -278,12 +279,4 @@ fn import_with_progress(
         }
         import.join().map_err(|_| anyhow!(Incomplete))?
     })
-}
-
-fn forget(store: &Store, name: &str) -> Result<Answer> {
-    if let Some(path) = store.kept().into_iter().find(|it| it.file_name() == Some(name.as_ref())) {
-        discard::subvolume(&path, Reason::Forgotten)?;
-        btrfs::clean(store.top())?;
-    }
-    Ok(Answer::Done)
 }

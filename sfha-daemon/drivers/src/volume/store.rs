@@ -7,24 +7,14 @@ use std::path::{Path, PathBuf};
 use std::sync::{Condvar, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
-use anyhow::{Context as _, Result, anyhow, ensure};
-use sfha_proto::replication::DriverProblem;
+use anyhow::{Context as _, Result, ensure};
 
 use super::image::Image;
-use super::reserve::{self, Space};
-use super::{folders, inventory, open_files};
-use crate::btrfs::{self, Access};
-use crate::plan::Reason;
+use super::{folders, inventory};
+use crate::plan::volume::disk::{OPEN_FILES, Subvolume};
 use crate::plan::volume::memory::{Memory, Settings};
-use crate::plan::volume::retention::Retention;
-use crate::plan::volume::state::{FORMAT, Live, Snapshot, State};
-use crate::{discard, system};
-
-/// From this use on, a volume only keeps the snapshots that its replication needs.
-const TIGHT_PERCENT: u64 = 90;
-
-/// After this time, all copies that follow have the newest snapshot.
-const SETTLE_TIME: Duration = Duration::from_secs(5);
+use crate::plan::volume::state::{FORMAT, Snapshot, State};
+use crate::system;
 
 pub fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
     mutex.lock().unwrap_or_else(PoisonError::into_inner)
@@ -59,6 +49,12 @@ pub struct Writer<'a> {
     _turn: MutexGuard<'a, ()>,
 }
 
+impl Drop for Writer<'_> {
+    fn drop(&mut self) {
+        self.announce();
+    }
+}
+
 impl Deref for Writer<'_> {
     type Target = Store;
 
@@ -81,24 +77,7 @@ impl Store {
             serde_json::from_slice(&system::read_bytes(&file)?).context(file.display().to_string())?;
         ensure!(state.format == FORMAT, "{}: format {}", file.display(), state.format);
         inventory::note(name, &settings);
-        let (era, now) = (getrandom::u32()?, Instant::now());
-        let (fed, shown, trouble, unreadable, in_use) = Default::default();
-        let memory = Memory {
-            state,
-            settings,
-            era,
-            looked: now,
-            is_owed: true,
-            active_since: None,
-
-            remounted: BTreeMap::new(),
-            fed,
-            shown,
-            trouble,
-            unreadable,
-            changed: now,
-            in_use,
-        };
+        let memory = Memory::new(state, settings, getrandom::u32()?, Instant::now());
         Ok(Self {
             name: name.to_owned(),
             image,
@@ -113,17 +92,27 @@ impl Store {
     }
 
     pub fn live(&self) -> PathBuf {
-        self.top().join("live")
+        self.locate(&Subvolume::Live)
     }
 
     pub fn path(&self, snapshot: &Snapshot) -> PathBuf {
-        self.top().join("snapshots").join(snapshot.name())
+        self.locate(&(*snapshot).into())
+    }
+
+    pub fn locate(&self, subvolume: &Subvolume) -> PathBuf {
+        match subvolume {
+            Subvolume::Live => self.top().join("live"),
+            Subvolume::Import => self.top().join("import"),
+            Subvolume::Snapshot(name) => self.top().join("snapshots").join(name),
+            // To move into another folder, `live` would have to be writable, and would accept new files again.
+            Subvolume::Kept(name) if name.ends_with(OPEN_FILES) => self.top().join(name),
+            Subvolume::Kept(name) => self.top().join("kept").join(name),
+        }
     }
 
     /// The subvolume that has the newest files.
     pub fn current(&self) -> Option<PathBuf> {
-        let state = &self.memory().state;
-        state.newest().map(|newest| if state.live == Live::Unused { self.path(&newest) } else { self.live() })
+        self.memory().state.current().map(|it| self.locate(&it))
     }
 
     pub fn has_folder(&self, folder: &str) -> bool {
@@ -135,11 +124,6 @@ impl Store {
 
     pub fn lacking_folders(&self) -> Vec<String> {
         self.settings().volume.folders.into_iter().filter(|it| !self.has_folder(it)).collect()
-    }
-
-    /// No application starts on a copy that lacks one of its folders.
-    pub fn check_complete(&self) -> Result<()> {
-        self.lacking_folders().first().map_or(Ok(()), |it| Err(anyhow!(DriverProblem::LacksFolder.about(it))))
     }
 
     /// The oldest first.
@@ -185,108 +169,5 @@ impl Store {
 
     pub fn writer(&self) -> Writer<'_> {
         Writer { store: self, _turn: lock(&self.writing) }
-    }
-
-    pub fn retention(&self) -> Result<Retention> {
-        let count = if self.memory().changed.elapsed() > SETTLE_TIME { 1 } else { 3 };
-        Ok(if Space::of(self.top())?.percent() < TIGHT_PERCENT {
-            Retention::Usual
-        } else {
-            Retention::Last(count)
-        })
-    }
-
-    fn in_use(&self) -> Vec<Snapshot> {
-        let memory = self.memory();
-        memory.in_use.iter().copied().chain(memory.shown.map(|(snapshot, _)| snapshot)).collect()
-    }
-}
-
-impl Writer<'_> {
-    /// Changes the state on disk, and then deletes the snapshots that are no longer needed.
-    pub fn save(&self, change: impl FnOnce(&mut State)) -> Result<()> {
-        let (before, mut state) = (self.state(), self.state());
-        change(&mut state);
-        if state.live != Live::Unused {
-            state.lineage.pins.extend(self.memory().fed.iter().map(|(copy, fed)| (*copy, fed.pins.clone())));
-        }
-        if state.newest() != before.newest() {
-            self.memory().changed = Instant::now();
-        }
-        state.chosen.retain(|_, until| *until > jiff::Timestamp::now().as_second());
-        state.prune(self.retention()?, &self.in_use());
-        let text = serde_json::to_vec(&state)?;
-        reserve::lend(self.top(), || system::write(&self.top().join("state.json"), &text, 0o600))?;
-        {
-            // In one step, or the position that is reported would go back.
-            let mut memory = self.memory();
-            if state.newest() != before.newest() {
-                (memory.is_owed, memory.looked) = (false, Instant::now());
-            }
-            memory.state = state;
-        }
-        self.announce();
-        self.sweep()
-    }
-
-    /// Deletes what the state does not name, such as half a snapshot.
-    pub fn sweep(&self) -> Result<()> {
-        let needed: Vec<PathBuf> =
-            self.state().snapshots.iter().chain(&self.in_use()).map(|it| self.path(it)).collect();
-        for entry in fs::read_dir(self.top().join("snapshots"))? {
-            let path = entry?.path();
-            if !needed.contains(&path)
-                && let Err(error) = discard::subvolume(&path, Reason::Unrecorded)
-            {
-                eprintln!("{error:#}");
-            }
-        }
-        Ok(())
-    }
-
-    /// Keeps a snapshot until an operator deletes it.
-    pub fn keep(&self, snapshot: &Snapshot) -> Result<()> {
-        let kept = self.top().join(format!("kept/kept-{}", snapshot.name()));
-        if !kept.exists() {
-            btrfs::snapshot(&self.path(snapshot), &kept, Access::ReadOnly)?;
-            eprintln!("kept as {}", kept.display());
-        }
-        Ok(())
-    }
-
-    /// Mounts the newest files on the folders.
-    pub fn show(&self) -> Result<()> {
-        let state = self.state();
-        let Some(newest) = state.newest() else { return Ok(()) };
-        let is_copy = state.live == Live::Unused;
-        let source = if is_copy { self.path(&newest) } else { self.live() };
-        for folder in &self.settings().volume.folders {
-            self.attach(&source, folder)?;
-        }
-        self.memory().shown = is_copy.then(|| (newest, Instant::now()));
-        self.discard_unused_live()
-    }
-
-    /// Deletes `live`, or keeps it if it has files or writes that no snapshot has.
-    pub fn discard_unused_live(&self) -> Result<()> {
-        let (state, live) = (self.state(), self.live());
-        if state.live != Live::Unused || !live.exists() {
-            return Ok(());
-        }
-        let is_open = !open_files::writers_in(&live)?.is_empty();
-        system::sync_disk(self.top())?;
-        let found = btrfs::inspect(&live)?;
-        let label = state.newest().unwrap_or_default().label();
-        if btrfs::has_subvolumes(&live) {
-            btrfs::set_access(&live, Access::Writable)?;
-            system::rename(&live, &self.top().join(format!("kept/kept-{label}-subvolumes")))
-        } else if is_open
-            || state.snapshotted.is_some_and(|it| it.id == found.id && it.changed_in != found.changed_in)
-        {
-            // To move into another folder it would have to be writable, and would accept new files again.
-            system::rename(&live, &self.top().join(format!("kept-{label}-open-files")))
-        } else {
-            discard::subvolume(&live, Reason::Snapshotted)
-        }
     }
 }

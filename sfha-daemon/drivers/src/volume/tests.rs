@@ -10,6 +10,7 @@ use super::image::Image;
 use super::report::{position, problem};
 use super::store::Store;
 use crate::plan::volume::memory::Settings;
+use crate::plan::volume::{cleanup, primary};
 use crate::system::output;
 
 fn sh(script: &str) -> String {
@@ -48,7 +49,7 @@ fn start(store: Store) -> Store {
 /// Returns the label of the snapshot.
 fn stop(store: &Store) -> String {
     store.memory().active_since = Some(std::time::Instant::now());
-    store.writer().seal().unwrap();
+    primary::seal(&store.writer()).unwrap();
     store.state().newest().unwrap().label()
 }
 
@@ -57,13 +58,13 @@ fn stop(store: &Store) -> String {
 fn a_chosen_snapshot_outlasts_any_number_of_stops() {
     let store = start(new_volume("/srv/a"));
     let wanted = stop(&store);
-    store.writer().choose(&wanted).unwrap();
+    primary::choose(&store.writer(), &wanted).unwrap();
     for _ in 0..4 {
         let store = start(open(&["/srv/a"]));
         sh("rm -f /srv/a/file");
         stop(&store);
     }
-    open(&["/srv/a"]).writer().restore(&wanted).unwrap();
+    primary::restore(&open(&["/srv/a"]).writer(), &wanted).unwrap();
     assert_eq!(sh("cat /srv/a/file"), "first");
 }
 
@@ -77,7 +78,7 @@ fn no_user_reaches_files_that_their_parent_has_hidden() {
 
     let on_another_node = |script: &str| {
         sh(&format!("umount -R /srv; mount -t tmpfs none /srv; {script}"));
-        store.writer().show().unwrap();
+        cleanup::mount_folders(&store.writer()).unwrap();
     };
     let rights = || sh("stat -c '%u %a' /srv/alice");
     on_another_node("");
@@ -102,7 +103,7 @@ fn a_link_that_comes_and_goes_never_redirects_a_mount() {
             for _ in 0..3000 {
                 // Both fail while the link is in place.
                 let _ = nix::mount::umount("/srv/git/a/data");
-                let _ = store.writer().show();
+                let _ = cleanup::mount_folders(&store.writer());
                 assert!(!std::fs::exists("/srv/other/data/file").unwrap());
             }
         });
@@ -128,7 +129,7 @@ fn a_new_folder_only_counts_once_it_is_imported_and_outlasts_a_restore() {
     assert_eq!(refusal(store.writer().lead(2)), "lacks-folder: /srv/b");
     let store = start(store);
     stop(&store);
-    store.writer().restore(&before).unwrap();
+    primary::restore(&store.writer(), &before).unwrap();
     assert_eq!(sh("cd /var/lib/sfha-volumes/app/live/srv; cat a/file b/file"), "first\nnew");
 }
 
@@ -220,7 +221,7 @@ fn a_release_is_refused_without_room_and_can_be_repeated() {
     sh("echo second >>/srv/a/file");
 
     let store = open(&["/srv/a"]);
-    store.writer().show().unwrap();
+    cleanup::mount_folders(&store.writer()).unwrap();
     store.release().unwrap();
     assert_eq!(sh("! mountpoint -q /srv/a && cat /srv/a/file"), "first\nsecond");
 }
@@ -271,12 +272,12 @@ fn writes_to_a_file_that_stays_open_after_the_last_snapshot_are_kept() {
     let snapshot = stop(&store);
     logger.wait().unwrap();
     let store = open(&["/srv/a"]);
-    store.writer().restore(&snapshot).unwrap();
+    primary::restore(&store.writer(), &snapshot).unwrap();
 
     let mut logger = waiting_shell("exec 3>>/srv/a/file", "echo later >&3");
-    store.writer().restore(&snapshot).unwrap();
+    primary::restore(&store.writer(), &snapshot).unwrap();
     logger.wait().unwrap();
-    store.writer().restore(&snapshot).unwrap();
+    primary::restore(&store.writer(), &snapshot).unwrap();
     assert_eq!(store.kept().len(), 5);
     sh("for it in /var/lib/sfha-volumes/app/kept-*; do test ! -w $it/srv/a; done");
     assert_eq!(sh("tail -qn1 /var/lib/sfha-volumes/app/kept-*-open-files/srv/a/file"), "late\nlater");

@@ -13,6 +13,7 @@ use super::store::{Store, Writer};
 use crate::btrfs;
 use crate::plan::volume::retention::Retention;
 use crate::plan::volume::state::{Handle, Live, Snapshot};
+use crate::plan::volume::{cleanup, primary};
 
 const MAX_PAUSE: Duration = Duration::from_secs(1);
 
@@ -42,10 +43,13 @@ pub fn run(store: &Store) -> ! {
     let (mut due, mut allocated) = (Instant::now(), None);
     loop {
         let (begun, interval) = (Instant::now(), Duration::from_millis(store.settings().volume.interval_ms));
-        let is_due = due <= begun || store.memory().is_owed;
+        let is_due = due <= begun || store.memory().snapshot_required;
         let writer = store.writer();
-        let steps =
-            [writer.keep_size(&mut allocated), if is_due { writer.look() } else { Ok(()) }, writer.tidy()];
+        let steps = [
+            writer.keep_size(&mut allocated),
+            if is_due { primary::snapshot_if_changed(&writer) } else { Ok(()) },
+            writer.tidy(),
+        ];
         drop(writer);
         let error = steps.into_iter().find_map(Result::err);
         let trouble = error.as_ref().map(problem);
@@ -74,7 +78,7 @@ impl Writer<'_> {
     }
 
     fn tidy(&self) -> Result<()> {
-        let (state, is_tight) = (self.state(), self.retention()? != Retention::Usual);
+        let (state, is_tight) = (self.state(), cleanup::retention(self)? != Retention::Usual);
         let shown = self.memory().shown;
         let is_stale = |(old, since): (Snapshot, Instant), new: Snapshot| {
             old != new
@@ -83,7 +87,7 @@ impl Writer<'_> {
         if state.live == Live::Unused
             && state.newest().is_some_and(|new| shown.is_none_or(|it| is_stale(it, new)))
         {
-            self.show()?;
+            cleanup::mount_folders(self)?;
         }
         if is_tight {
             self.save(|_| {})?;
@@ -91,7 +95,7 @@ impl Writer<'_> {
         }
         if state.live == Live::Open {
             reserve::fill(self.top())?;
-            self.note_parents(self.known_parents())?;
+            primary::note_parents(self, self.known_parents())?;
         }
         self.correct_parents()
     }

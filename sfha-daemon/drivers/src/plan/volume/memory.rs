@@ -22,6 +22,7 @@ pub struct Settings {
     pub unit: String,
 }
 
+#[derive(Clone)]
 pub struct Memory {
     /// As it is on disk.
     pub state: State,
@@ -31,7 +32,7 @@ pub struct Memory {
     pub looked: Instant,
     /// The next snapshot is taken even if nothing seems to have changed. After a power cut, btrfs replays synced writes
     /// without counting them as a change.
-    pub is_owed: bool,
+    pub snapshot_required: bool,
     /// When the application was first known to have started.
     pub active_since: Option<Instant>,
     pub fed: BTreeMap<IpAddr, Fed>,
@@ -43,11 +44,40 @@ pub struct Memory {
     pub trouble: Option<DriverProblem>,
     /// Why this primary could not read a snapshot for its last comparison.
     pub unreadable: Option<DriverProblem>,
+    /// When the newest snapshot was recorded.
     pub changed: Instant,
+    /// Snapshots that are being sent, received or read.
     pub in_use: Vec<Snapshot>,
 }
 
+impl Memory {
+    pub fn new(state: State, settings: Settings, era: u32, now: Instant) -> Self {
+        let (active_since, fed, shown, remounted, trouble, unreadable, in_use) = Default::default();
+        Self {
+            state,
+            settings,
+            era,
+            looked: now,
+            snapshot_required: true,
+            active_since,
+            fed,
+            shown,
+            remounted,
+            trouble,
+            unreadable,
+            changed: now,
+            in_use,
+        }
+    }
+
+    /// The snapshots that stay on disk, whatever the state says.
+    pub fn held(&self) -> Vec<Snapshot> {
+        self.in_use.iter().copied().chain(self.shown.map(|(snapshot, _)| snapshot)).collect()
+    }
+}
+
 /// A copy that has followed this node.
+#[derive(Clone)]
 pub struct Fed {
     pub pins: BTreeSet<u64>,
     pub newest: Option<Snapshot>,

@@ -7,6 +7,8 @@ use std::path::PathBuf;
 use jiff::Timestamp;
 use serde::{Deserialize, Serialize};
 
+use super::disk::Subvolume;
+
 pub const FORMAT: u32 = 1;
 
 /// Every so many snapshots is a mark. No copy skips the newest one, so that any two copies have one in common.
@@ -88,7 +90,7 @@ pub struct Version {
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Live {
-    /// If it exists, it has nothing of its own.
+    /// `live` holds no unsnapshotted data and may be deleted.
     #[default]
     Unused,
     /// It may have more than the newest snapshot.
@@ -164,6 +166,11 @@ pub struct Handle {
 impl State {
     pub fn newest(&self) -> Option<Snapshot> {
         self.snapshots.last().copied()
+    }
+
+    /// The subvolume that has the newest files.
+    pub fn current(&self) -> Option<Subvolume> {
+        self.newest().map(|newest| if self.live == Live::Unused { newest.into() } else { Subvolume::Live })
     }
 
     /// Adds a snapshot that this node has taken.

@@ -1,0 +1,105 @@
+//! Changes the state of a volume, and deletes what is then no longer needed.
+
+use std::time::Duration;
+
+use anyhow::Result;
+
+use super::disk::{Disk, Extra, OPEN_FILES, Step, Subvolume};
+use super::retention::Retention;
+use super::state::{Live, Snapshot, State};
+use crate::plan::Reason;
+
+/// From this use on, a volume only keeps the snapshots that its replication needs.
+const TIGHT_PERCENT: u64 = 90;
+
+/// After this time, all copies that follow have the newest snapshot.
+const SETTLE_TIME: Duration = Duration::from_secs(5);
+
+pub fn retention(disk: &impl Disk) -> Result<Retention> {
+    let count = if disk.instant() - disk.memory().changed > SETTLE_TIME { 1 } else { 3 };
+    Ok(if disk.usage()?.percent < TIGHT_PERCENT { Retention::Usual } else { Retention::Last(count) })
+}
+
+/// Changes the state on disk, and only then deletes the snapshots that it no longer names.
+pub fn save(disk: &impl Disk, change: impl FnOnce(&mut State)) -> Result<()> {
+    let (before, mut state) = (disk.recorded(), disk.recorded());
+    change(&mut state);
+    if state.live != Live::Unused {
+        state.lineage.pins.extend(disk.memory().fed.iter().map(|(copy, fed)| (*copy, fed.pins.clone())));
+    }
+    let has_advanced = state.newest() != before.newest();
+    if has_advanced {
+        disk.memory().changed = disk.instant();
+    }
+    state.chosen.retain(|_, until| *until > disk.unix_time());
+    let retention = retention(disk)?;
+    state.prune(retention, &disk.memory().held());
+    disk.apply(Step::Record(&state))?;
+    {
+        // In one step, or the position that is reported would go back.
+        let mut memory = disk.memory();
+        if has_advanced {
+            (memory.snapshot_required, memory.looked) = (false, disk.instant());
+        }
+        memory.state = state;
+    }
+    sweep(disk)
+}
+
+/// Deletes what the state does not name, such as half a snapshot.
+pub fn sweep(disk: &impl Disk) -> Result<()> {
+    let (state, held) = (disk.recorded(), disk.memory().held());
+    let needed = Vec::from_iter(state.snapshots.iter().copied().chain(held).map(Subvolume::from));
+    for snapshot in disk.snapshots()?.iter().filter(|it| !needed.contains(it)) {
+        // The next sweep tries again.
+        let _ = disk.apply(Step::Delete(snapshot, Reason::Unrecorded));
+    }
+    Ok(())
+}
+
+/// Keeps a snapshot until an operator deletes it.
+pub fn keep(disk: &impl Disk, snapshot: Snapshot) -> Result<()> {
+    let to = &Subvolume::Kept(format!("kept-{}", snapshot.name()));
+    if disk.has(to, "/")? { Ok(()) } else { disk.apply(Step::Snapshot { from: &snapshot.into(), to }) }
+}
+
+/// The kept subvolume that an operator has named.
+pub fn find_kept(disk: &impl Disk, name: &str) -> Option<Subvolume> {
+    disk.kept_names().into_iter().find(|it| it == name).map(Subvolume::Kept)
+}
+
+pub fn forget(disk: &impl Disk, name: &str) -> Result<()> {
+    let Some(kept) = find_kept(disk, name) else { return Ok(()) };
+    disk.apply(Step::Delete(&kept, Reason::Forgotten))?;
+    disk.apply(Step::Reclaim)
+}
+
+/// Mounts the newest files on the folders.
+pub fn mount_folders(disk: &impl Disk) -> Result<()> {
+    let state = disk.recorded();
+    let Some(current) = state.current() else { return Ok(()) };
+    disk.apply(Step::Mount(&current))?;
+    disk.memory().shown =
+        state.newest().filter(|_| state.live == Live::Unused).map(|it| (it, disk.instant()));
+    discard_unused_live(disk)
+}
+
+/// Deletes `live`, or keeps it if it has files or writes that no snapshot has.
+pub fn discard_unused_live(disk: &impl Disk) -> Result<()> {
+    let (state, live) = (disk.recorded(), &Subvolume::Live);
+    if state.live != Live::Unused || !disk.has(live, "/")? {
+        return Ok(());
+    }
+    // In this order: a file may be written to and closed in between.
+    let extra = disk.extra_in_live()?;
+    disk.apply(Step::Sync)?;
+    let found = disk.version(live)?;
+    let was_written = state.snapshotted.is_some_and(|it| it.id == found.id && it != found);
+    let suffix = match extra.or(was_written.then_some(Extra::OpenFiles)) {
+        None => return disk.apply(Step::Delete(live, Reason::Snapshotted)),
+        Some(Extra::OpenFiles) => OPEN_FILES,
+        Some(Extra::Subvolumes) => disk.apply(Step::SetLiveWritable(true)).map(|()| "-subvolumes")?,
+    };
+    let label = state.newest().unwrap_or_default().label();
+    disk.apply(Step::Rename { from: live, to: &Subvolume::Kept(format!("kept-{label}{suffix}")) })
+}

@@ -1,0 +1,94 @@
+//! What a copy does with the offers of its primary. It only gives up what it has in a rebuild, which the core orders once the
+//! copy has left the record.
+
+use std::net::IpAddr;
+
+use anyhow::{Result, ensure};
+use sfha_core::driver::Answer;
+use sfha_proto::replication::DriverProblem::{self, OtherData, VolumeFull};
+
+use super::cleanup::{discard_unused_live, keep, save, sweep};
+use super::disk::{Disk, Step};
+use super::retention::{Retention, pins};
+use super::state::{Live, Snapshot, State};
+use super::stream::Offer;
+
+/// `Done` if the copy can take the offer as it is.
+pub fn judge(state: &State, offer: &Offer) -> Answer {
+    match state.newest() {
+        Some(_) if state.lineage.data_id != offer.lineage.data_id => Answer::Foreign,
+        Some(_) if offer.parent.is_none() || state.damaged.is_some() => Answer::Outdated,
+        Some(newest) if offer.lineage.includes(&newest) || offer.parent == Some(newest) => Answer::Done,
+        _ => Answer::Outdated,
+    }
+}
+
+#[derive(Debug, PartialEq, Eq)]
+pub enum Rebuild {
+    /// The copy can follow as it is.
+    Needless,
+    /// The primary has to take another snapshot first.
+    AskAgain,
+    Receive,
+}
+
+/// Keeps what the primary lacks. `replace`: an operator has asked for the rebuild, or has agreed that other data is replaced.
+pub fn prepare_rebuild(disk: &impl Disk, offer: &Offer, replace: bool) -> Result<Rebuild> {
+    let state = disk.recorded();
+    match judge(&state, offer) {
+        Answer::Done => return Ok(Rebuild::Needless),
+        verdict => ensure!(replace || verdict != Answer::Foreign, OtherData),
+    }
+    if offer.snapshot.is_none() {
+        return Ok(Rebuild::AskAgain);
+    }
+    let Some(own) = state.newest() else { return Ok(Rebuild::Receive) };
+    if !offer.lineage.includes(&own) {
+        keep(disk, own)?;
+    }
+    if replace && offer.parent.is_none() && disk.usage()?.free_bytes < offer.bytes {
+        drop_old_copy(disk)?;
+    }
+    Ok(Rebuild::Receive)
+}
+
+/// The primary has all of it, or it is kept.
+fn drop_old_copy(disk: &impl Disk) -> Result<()> {
+    disk.apply(Step::Unmount)?;
+    disk.memory().shown = None;
+    save(disk, |state| (state.snapshots, state.live) = (Vec::new(), Live::Unused))?;
+    discard_unused_live(disk)?;
+    disk.apply(Step::Reclaim)
+}
+
+/// The snapshot of that offer has arrived.
+pub fn accept(disk: &impl Disk, offer: Offer, primary: IpAddr) -> Result<()> {
+    // `btrfs receive` ends before the files are on disk.
+    disk.apply(Step::Sync)?;
+    save(disk, |state| {
+        // What came after the parent is not in the lineage, or came before the new snapshot.
+        let stays = |it: &Snapshot| {
+            offer.parent.is_some_and(|parent| it.number <= parent.number || offer.lineage.includes(it))
+        };
+        state.snapshots.retain(stays);
+        state.snapshots.extend(offer.snapshot);
+        state.damaged.take_if(|_| offer.parent.is_none());
+        (state.lineage, state.live) = (offer.lineage, Live::Unused);
+        state.lineage.pins.insert(primary, pins(&state.snapshots));
+    })
+}
+
+/// The stream of that offer has failed.
+pub fn abandon(disk: &impl Disk, offer: &Offer, problem: &DriverProblem) -> Result<()> {
+    sweep(disk)?;
+    disk.apply(Step::Reclaim)?;
+    if *problem == VolumeFull {
+        save(disk, |state| state.prune(Retention::Last(1), offer.parent.as_slice()))?;
+    }
+    Ok(())
+}
+
+/// The next rebuild takes a full copy. The old one stays until that has arrived.
+pub fn give_up_parents(disk: &impl Disk) -> Result<()> {
+    save(disk, |state| state.damaged = state.newest().map(|it| it.label()))
+}

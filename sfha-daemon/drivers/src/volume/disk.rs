@@ -1,0 +1,145 @@
+//! Gives the planner its facts, and carries out its steps on btrfs.
+
+use std::collections::BTreeMap;
+use std::fs;
+use std::os::unix::fs::MetadataExt as _;
+use std::path::Path;
+use std::sync::MutexGuard;
+use std::time::Instant;
+
+use anyhow::Result;
+use nix::unistd::User;
+
+use super::reserve::{self, Space};
+use super::store::{Store, Writer};
+use super::{folders, open_files, tree};
+use crate::btrfs::{self, Access};
+use crate::plan::Reason;
+use crate::plan::volume::disk::{Disk, Extra, Step, Subvolume, Usage};
+use crate::plan::volume::memory::Memory;
+use crate::plan::volume::state::{State, Version};
+use crate::plan::volume::{cleanup, primary};
+use crate::{discard, system};
+
+fn access(is_writable: bool) -> Access {
+    if is_writable { Access::Writable } else { Access::ReadOnly }
+}
+
+impl Disk for Writer<'_> {
+    fn apply(&self, step: Step<'_>) -> Result<()> {
+        let top = self.top();
+        match step {
+            Step::Record(state) => {
+                let text = serde_json::to_vec(state)?;
+                reserve::lend(top, || system::write(&top.join("state.json"), &text, 0o600))?;
+            }
+            Step::Sync => system::sync_disk(top)?,
+            Step::Snapshot { from, to } => {
+                let access = access(*to == Subvolume::Live);
+                reserve::lend(top, || Ok(btrfs::snapshot(&self.locate(from), &self.locate(to), access)?))?;
+            }
+            Step::Rename { from, to } => system::rename(&self.locate(from), &self.locate(to))?,
+            Step::Delete(subvolume, reason) => {
+                discard::subvolume(&self.locate(subvolume), reason)
+                    .inspect_err(|error| eprintln!("{error:#}"))?;
+            }
+            Step::Reclaim => btrfs::clean(top)?,
+            Step::SetLiveWritable(is_writable) => btrfs::set_access(&self.live(), access(is_writable))?,
+            Step::CopyFolder { from, folder } => {
+                copy_whole(
+                    &folders::inside(&self.locate(from), folder),
+                    &folders::inside(&self.live(), folder),
+                )?;
+            }
+            Step::Mount(source) => {
+                self.folders().iter().try_for_each(|it| self.attach(&self.locate(source), it))?
+            }
+            Step::Unmount => self.folders().iter().try_for_each(|it| folders::detach(top, it).map(drop))?,
+            Step::FillReserve => reserve::fill(top)?,
+            Step::ReleaseReserve => reserve::release(top)?,
+        }
+        if let Step::Snapshot { to: kept @ Subvolume::Kept(_), .. }
+        | Step::Rename { to: kept @ Subvolume::Kept(_), .. } = step
+        {
+            eprintln!("kept as {}", self.locate(kept).display());
+        }
+        Ok(())
+    }
+
+    fn memory(&self) -> MutexGuard<'_, Memory> {
+        Store::memory(self)
+    }
+
+    fn instant(&self) -> Instant {
+        Instant::now()
+    }
+
+    fn unix_time(&self) -> i64 {
+        jiff::Timestamp::now().as_second()
+    }
+
+    fn random(&self) -> Result<u64> {
+        Ok(getrandom::u64()?)
+    }
+
+    fn usage(&self) -> Result<Usage> {
+        Space::of(self.top()).map(|it| Usage { percent: it.percent(), free_bytes: it.free })
+    }
+
+    fn has(&self, subvolume: &Subvolume, folder: &str) -> Result<bool> {
+        Ok(folders::inside(&self.locate(subvolume), folder).try_exists()?)
+    }
+
+    fn snapshots(&self) -> Result<Vec<Subvolume>> {
+        let all = fs::read_dir(self.top().join("snapshots"))?;
+        all.map(|entry| Ok(Subvolume::Snapshot(entry?.file_name().to_string_lossy().into()))).collect()
+    }
+
+    fn version(&self, subvolume: &Subvolume) -> Result<Version> {
+        let found = btrfs::inspect(&self.locate(subvolume))?;
+        Ok(Version { id: found.id, changed_in: found.changed_in })
+    }
+
+    fn extra_in_live(&self) -> Result<Option<Extra>> {
+        if btrfs::has_subvolumes(&self.live()) {
+            return Ok(Some(Extra::Subvolumes));
+        }
+        Ok(open_files::writers_in(&self.live())?.first().map(|_| Extra::OpenFiles))
+    }
+
+    fn kept_names(&self) -> Vec<String> {
+        self.kept().iter().filter_map(|it| Some(it.file_name()?.to_str()?.to_owned())).collect()
+    }
+}
+
+/// The copy shares the blocks of its source.
+fn copy_whole(from: &Path, to: &Path) -> Result<()> {
+    let new = system::beside(to, "new");
+    discard::files(&new, Reason::Scratch)?;
+    fs::create_dir_all(to.parent().unwrap_or(to))?;
+    system::output(&mut tree::cp(from, &new), "")?;
+    system::sync_disk(&new)?;
+    system::rename(&new, to)
+}
+
+impl Writer<'_> {
+    pub fn save(&self, change: impl FnOnce(&mut State)) -> Result<()> {
+        cleanup::save(self, change)
+    }
+
+    pub fn lead(&self, generation: u64) -> Result<()> {
+        primary::lead(self, generation, |lineage| {
+            lineage.owners = self.owners();
+            lineage.parents.extend(self.known_parents());
+        })
+    }
+
+    fn owners(&self) -> BTreeMap<String, u32> {
+        let owner = |folder: &String| {
+            let id = fs::metadata(folders::inside(&self.live(), folder)).ok()?.uid();
+            Some((User::from_uid(id.into()).ok()??.name, id))
+        };
+        let settings = self.settings();
+        settings.volume.folders.iter().filter(|_| !settings.is_project).filter_map(owner).collect()
+    }
+}
