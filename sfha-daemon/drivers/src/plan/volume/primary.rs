@@ -114,6 +114,8 @@ pub fn allow_edits(disk: &impl Disk) -> Result<()> {
     if disk.recorded().live == Live::Sealed {
         disk.memory().snapshot_required = false;
         save(disk, |state| state.live = Live::Editable)?;
+    }
+    if disk.recorded().live == Live::Editable {
         disk.apply(Step::SetLiveWritable(true))?;
     }
     mount_folders(disk)
