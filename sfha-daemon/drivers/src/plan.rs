@@ -1,5 +1,7 @@
 //! The decisions that can cost data. No code here does IO or reads a clock.
 
+pub mod postgresql;
+pub mod redis;
 pub mod volume;
 
 /// Why data may be deleted. [`crate::discard`] deletes nothing without one.

@@ -8,7 +8,8 @@ use anyhow::{Result, ensure};
 use sfha_proto::replication::DriverProblem;
 
 use super::processes::waits_for_log;
-use super::server::{Server, lsn};
+use super::server::Server;
+use crate::plan::postgresql::lsn;
 use crate::system::read;
 
 fn lsn_text(position: u64) -> String {

@@ -2,7 +2,8 @@
 
 use anyhow::{Context as _, Result};
 
-use super::server::{Server, lsn};
+use super::server::Server;
+use crate::plan::postgresql::lsn;
 use crate::system::output;
 
 /// The settings of which a replica needs at least the primary's value, and their fields.

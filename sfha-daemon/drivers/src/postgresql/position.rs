@@ -5,8 +5,8 @@ use sfha_proto::replication::DriverProblem;
 
 use super::RECEIVED;
 use super::locales::Locales;
-use super::rebuild::Stage;
-use super::server::{Phase, Server, is_closed, lsn};
+use super::server::{Phase, Server, is_closed};
+use crate::plan::postgresql::{Stage, lsn};
 use crate::system;
 
 /// The log is flushed and sent up to the end of a record, or of a page. Half a record is never replayed.

@@ -12,23 +12,14 @@ use nix::sys::statvfs::statvfs;
 use sfha_proto::replication::DriverProblem;
 
 use super::STANDBY_SIGNAL;
-use super::follow::Log;
 use super::server::Server;
 use crate::discard;
 use crate::plan::Reason;
+use crate::plan::postgresql::{Log, Stage};
 use crate::system::{self, beside, output};
 
 /// Room that a new copy leaves for the log, in bytes.
 const SPARE_ROOM: u64 = 256 << 20;
-
-/// Kept beside the data, from the start of a rebuild until the copy has followed.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Stage {
-    /// The data is unusable: an older driver was interrupted while it rewound it in place.
-    Rewinding,
-    Rewound,
-    Copied,
-}
 
 /// The size in bytes and the percentage in a line of pg_rewind or pg_basebackup: `4096/8192 kB (50%), 0/1 tablespace`.
 fn progress(line: &str) -> Option<(u64, u8)> {

@@ -205,9 +205,3 @@ pub fn columns<const N: usize>(row: &str) -> Result<[String; N]> {
     let columns: Vec<String> = row.splitn(N, '|').map(str::to_owned).collect();
     columns.try_into().map_err(|_| anyhow!("unexpected answer of PostgreSQL"))
 }
-
-/// A position in the log, such as `1/6B374D48`.
-pub fn lsn(text: &str) -> Result<u64> {
-    let (high, low) = text.split_once('/').context(DriverProblem::BadPosition)?;
-    Ok(u64::from_str_radix(high, 16)? << 32 | u64::from_str_radix(low, 16)?)
-}

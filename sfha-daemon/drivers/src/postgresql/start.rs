@@ -6,9 +6,9 @@ use anyhow::{Result, ensure};
 use sfha_proto::replication::DriverProblem;
 
 use super::STANDBY_SIGNAL;
-use super::rebuild::Stage;
 use super::server::Server;
 use super::settings::CLOSED;
+use crate::plan::postgresql::Stage;
 use crate::system;
 
 /// Whatever a restore or an operator has left in the files: a copy replays the primary's log, no other, and all of it.

@@ -1,37 +1,12 @@
 //! What Redis reports of itself, and whether the data of one server is contained in that of another.
 
-use std::fmt::{Display, Formatter};
-
 use anyhow::{Result, ensure};
 use sfha_proto::replication::DriverProblem;
 
+use crate::plan::redis::History;
+
 /// The answer to `INFO`.
 pub struct Info(pub String);
-
-/// The stream of writes that the data comes from, and how much of it has arrived.
-#[derive(Debug, PartialEq, Eq)]
-pub struct History {
-    pub id: String,
-    pub offset: i64,
-}
-
-impl History {
-    /// Reads `ID:OFFSET`.
-    pub fn parse(text: &str) -> Option<Self> {
-        let (id, offset) = text.split_once(':')?;
-        Some(Self { id: id.to_owned(), offset: offset.parse().ok()? })
-    }
-
-    pub fn contains(&self, other: &Self) -> bool {
-        self.id == other.id && other.offset <= self.offset
-    }
-}
-
-impl Display for History {
-    fn fmt(&self, f: &mut Formatter<'_>) -> std::fmt::Result {
-        write!(f, "{}:{}", self.id, self.offset)
-    }
-}
 
 impl Info {
     pub fn get(&self, key: &str) -> &str {

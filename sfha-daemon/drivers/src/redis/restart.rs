@@ -8,7 +8,8 @@ use anyhow::Result;
 
 use super::Server;
 use super::client::LOCAL;
-use super::info::{History, Info};
+use super::info::Info;
+use crate::plan::redis::History;
 use crate::system::{self, read};
 
 /// A primary that is about to stop accepts no writes for this long, in milliseconds.

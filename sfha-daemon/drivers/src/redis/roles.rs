@@ -10,7 +10,8 @@ use anyhow::{Result, ensure};
 use sfha_proto::replication::DriverProblem;
 
 use super::Server;
-use super::info::{History, Info};
+use super::info::Info;
+use crate::plan::redis::History;
 use crate::system::{self, sha256, soon};
 use crate::{Call, DONE, FOREIGN, OUTDATED};
 
