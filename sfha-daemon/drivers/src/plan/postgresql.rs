@@ -12,6 +12,71 @@ pub enum Stage {
     Copied,
 }
 
+/// What is known of a copy before the primary is asked.
+#[derive(Debug, Clone, Copy, Default)]
+pub struct Facts {
+    pub stage: Option<Stage>,
+    /// No database is left in its folder.
+    pub is_wiped: bool,
+    /// Its data has the identity of the cluster's record.
+    pub has_identity: bool,
+    pub is_running: bool,
+    /// An operator has asked for a rebuild, or has agreed that other data is moved aside.
+    pub may_replace: bool,
+    /// The record proves that the primary has every write that this copy has acknowledged.
+    pub is_covered: bool,
+}
+
+#[derive(Debug, PartialEq, Eq)]
+pub enum Follow {
+    /// It follows if the primary's [`Log`] continues its own.
+    CompareLogs,
+    Outdated,
+    Foreign,
+    /// The server does not start, and a rebuild would not help.
+    Down,
+}
+
+/// The old data is kept in any case.
+#[derive(Debug, PartialEq, Eq)]
+pub enum Rebuild {
+    /// If the [`Log`] does not allow that, or if it fails, the data is copied.
+    Rewind,
+    Copy,
+    Refuse(DriverProblem),
+}
+
+impl Facts {
+    pub fn is_own(self) -> bool {
+        self.has_identity || self.stage == Some(Stage::Rewinding)
+    }
+
+    pub fn follow(self) -> Follow {
+        match self.stage {
+            Some(Stage::Rewinding) => Follow::Outdated,
+            _ if self.is_wiped => Follow::Outdated,
+            _ if !self.has_identity => Follow::Foreign,
+            _ if self.is_running => Follow::CompareLogs,
+            Some(Stage::Rewound) => Follow::Outdated,
+            None if self.may_replace => Follow::Outdated,
+            // A fresh copy that does not start has a fault in its settings, which another would have, too.
+            Some(Stage::Copied) | None => Follow::Down,
+        }
+    }
+
+    pub fn rebuild(self) -> Rebuild {
+        if self.is_running {
+            Rebuild::Refuse("PostgreSQL runs outside of its unit".into())
+        } else if !(self.is_own() || self.may_replace || self.is_wiped) {
+            Rebuild::Refuse(DriverProblem::OtherData)
+        } else if self.has_identity && self.stage.is_none() && self.is_covered {
+            Rebuild::Rewind
+        } else {
+            Rebuild::Copy
+        }
+    }
+}
+
 /// The log of the primary.
 pub struct Log {
     pub timeline: u32,
@@ -30,6 +95,11 @@ impl Log {
             .rposition(|line| line.starts_with(|c: char| c.is_ascii_digit()))
             .map_or(0, |it| it + 1);
         self.history.lines().take(count).eq(lines.into_iter().take(count))
+    }
+
+    /// A rewound copy replays this log from its own last checkpoint, which is at `redo`.
+    pub fn can_rewind(&self, history: &str, redo: u64) -> bool {
+        self.descends_from(history) && self.start <= redo
     }
 
     /// Whether a copy at that position has nothing else, and finds all that it lacks.
@@ -60,6 +130,32 @@ mod tests {
 
     fn log() -> Log {
         Log { timeline: 3, start: 0x400, history: third(7).trim_end().to_owned() }
+    }
+
+    #[test]
+    fn a_copy_is_only_replaced_if_it_is_ours_or_an_operator_agrees() {
+        let other = Facts { is_covered: true, ..Facts::default() };
+        let own = Facts { has_identity: true, ..other };
+        for (facts, follow, rebuild) in [
+            (other, Follow::Foreign, Rebuild::Refuse(DriverProblem::OtherData)),
+            (Facts { may_replace: true, ..other }, Follow::Foreign, Rebuild::Copy),
+            (Facts { is_wiped: true, ..other }, Follow::Outdated, Rebuild::Copy),
+            (Facts { stage: Some(Stage::Rewinding), ..other }, Follow::Outdated, Rebuild::Copy),
+            (own, Follow::Down, Rebuild::Rewind),
+            (Facts { may_replace: true, is_covered: false, ..own }, Follow::Outdated, Rebuild::Copy),
+            (Facts { stage: Some(Stage::Rewound), ..own }, Follow::Outdated, Rebuild::Copy),
+            (Facts { stage: Some(Stage::Copied), may_replace: true, ..own }, Follow::Down, Rebuild::Copy),
+        ] {
+            assert_eq!((facts.follow(), facts.rebuild()), (follow, rebuild), "{facts:?}");
+            assert!(matches!(Facts { is_running: true, ..facts }.rebuild(), Rebuild::Refuse(_)), "{facts:?}");
+        }
+        assert_eq!(Facts { is_running: true, ..own }.follow(), Follow::CompareLogs);
+    }
+
+    #[test]
+    fn a_rewind_needs_a_common_past_and_the_log_since_the_last_checkpoint() {
+        let cases = [(SECOND, 0x400), (SECOND, 0x3ff), (&third(6), 0x400)];
+        assert_eq!(cases.map(|(history, redo)| log().can_rewind(history, redo)), [true, false, false]);
     }
 
     #[test]

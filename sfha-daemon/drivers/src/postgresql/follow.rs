@@ -12,7 +12,7 @@ use super::RECEIVED;
 use super::server::{AS_SENDER, Server, columns, is_closed};
 use super::settings::CLOSED;
 use super::shared::ANNOUNCED;
-use crate::plan::postgresql::{Log, Stage, lsn};
+use crate::plan::postgresql::{Facts, Follow, Log, Stage, lsn};
 use crate::system::{self, ANSWER_TIMEOUT, soon};
 use crate::{Call, DONE, FOREIGN, OUTDATED};
 
@@ -20,22 +20,16 @@ const CONNECT_TIMEOUT: Duration = Duration::from_millis(500);
 
 impl Server<'_> {
     pub fn follow(&self) -> Result<u8> {
-        let stage = self.stage()?;
-        if stage == Some(Stage::Rewinding) || self.is_wiped()? {
-            return Ok(OUTDATED);
-        }
-        if system::data_id(&self.data)?.as_ref() != Some(&self.call.data_id) {
-            return Ok(FOREIGN);
-        }
-        if !self.is_running() {
-            // A fresh copy that does not start has a fault in its settings, which another would have, too.
-            let may_help = stage == Some(Stage::Rewound) || (stage.is_none() && self.call.may_replace);
-            if may_help {
-                return Ok(OUTDATED);
+        let facts @ Facts { stage, .. } = self.facts()?;
+        match facts.follow() {
+            Follow::CompareLogs => {}
+            Follow::Outdated => return Ok(OUTDATED),
+            Follow::Foreign => return Ok(FOREIGN),
+            Follow::Down => {
+                // The operator may have corrected a setting. If the primary is away, the next call tries again.
+                let _ = self.fetch_settings(None);
+                return Err(self.why_down());
             }
-            // The operator may have corrected a setting. If the primary is away, the next call tries again.
-            let _ = self.fetch_settings(None);
-            return Err(self.why_down());
         }
         if self.admit_nodes()? {
             self.reload()?;
@@ -64,7 +58,7 @@ impl Server<'_> {
             }
             Err(error) => return Err(error),
         };
-        if !fits || !self.is_ancestor_of(&log)? {
+        if !fits || !log.descends_from(&self.newest_history()?) {
             return Ok(OUTDATED);
         }
         self.point_at(&log)?;
@@ -134,9 +128,9 @@ impl Server<'_> {
         Ok(Log { timeline: u32::from_str_radix(&timeline, 16)?, start, history })
     }
 
-    pub fn is_ancestor_of(&self, log: &Log) -> Result<bool> {
+    pub fn newest_history(&self) -> Result<String> {
         let newest = self.histories()?.pop_last();
-        Ok(log.descends_from(&newest.map(|(_, path)| system::read(&path)).transpose()?.unwrap_or_default()))
+        Ok(newest.map(|(_, path)| system::read(&path)).transpose()?.unwrap_or_default())
     }
 
     /// The history files by their timeline.

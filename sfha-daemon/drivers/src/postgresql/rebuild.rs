@@ -15,7 +15,7 @@ use super::STANDBY_SIGNAL;
 use super::server::Server;
 use crate::discard;
 use crate::plan::Reason;
-use crate::plan::postgresql::{Log, Stage};
+use crate::plan::postgresql::{Facts, Log, Rebuild, Stage};
 use crate::system::{self, beside, output};
 
 /// Room that a new copy leaves for the log, in bytes.
@@ -50,23 +50,30 @@ impl Server<'_> {
         }
     }
 
-    /// No database is left. A server that was still running may have written a few files since.
-    pub fn is_wiped(&self) -> Result<bool> {
-        Ok(self.is_empty()? || !(self.has_cluster() || self.data.join("global/pg_control").exists()))
+    pub fn facts(&self) -> Result<Facts> {
+        Ok(Facts {
+            stage: self.stage()?,
+            // A server that was still running may have written a few files since.
+            is_wiped: self.is_empty()?
+                || !(self.has_cluster() || self.data.join("global/pg_control").exists()),
+            has_identity: system::data_id(&self.data)?.as_ref() == Some(&self.call.data_id),
+            is_running: self.is_running(),
+            may_replace: self.call.may_replace,
+            is_covered: self.call.is_synchronous && !self.call.must_keep,
+        })
     }
 
     /// The old data stays in its place, untouched, until the new copy is complete.
     pub fn rebuild(&self) -> Result<()> {
-        ensure!(!self.is_running(), "PostgreSQL runs outside of its unit");
-        let stage = self.stage()?;
-        let is_own = stage == Some(Stage::Rewinding)
-            || system::data_id(&self.data)?.as_ref() == Some(&self.call.data_id);
-        ensure!(is_own || self.call.may_replace || self.is_wiped()?, DriverProblem::OtherData);
+        let facts = self.facts()?;
+        let may_rewind = match facts.rebuild() {
+            Rebuild::Refuse(problem) => bail!(problem),
+            plan => plan == Rebuild::Rewind,
+        };
         self.admit_nodes()?;
         let log = self.primary_log()?;
         let has_tablespaces = self.ask_primary("select count(*) > 2 from pg_tablespace")? == "t";
         ensure!(self.can_move_aside()? && !has_tablespaces, DriverProblem::Layout);
-        let may_rewind = is_own && stage.is_none() && self.call.is_synchronous && !self.call.must_keep;
         let new = beside(&self.data, "new");
         let stage = if may_rewind
             && self.can_rewind(&log).unwrap_or(false)
@@ -78,7 +85,7 @@ impl Server<'_> {
             Stage::Copied
         };
         system::write(&new.join(STANDBY_SIGNAL), "", 0o600)?;
-        if is_own {
+        if facts.is_own() {
             self.keep_settings(&new)?
         } else {
             self.take_settings(&new)?
@@ -91,11 +98,10 @@ impl Server<'_> {
         self.point_at(&log)
     }
 
-    /// A rewound copy replays the primary's log from a checkpoint of its own.
     fn can_rewind(&self, log: &Log) -> Result<bool> {
         // The duplicate would share a tablespace with the data.
         let has_tablespaces = fs::read_dir(self.data.join("pg_tblspc"))?.next().is_some();
-        Ok(!has_tablespaces && self.is_ancestor_of(log)? && log.start <= self.control()?.redo()?)
+        Ok(!has_tablespaces && log.can_rewind(&self.newest_history()?, self.control()?.redo()?))
     }
 
     /// Rewinds a duplicate of the data. On a file system that shares blocks, that takes little room.

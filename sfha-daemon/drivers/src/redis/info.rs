@@ -1,9 +1,9 @@
-//! What Redis reports of itself, and whether the data of one server is contained in that of another.
+//! What Redis reports of itself.
 
 use anyhow::{Result, ensure};
 use sfha_proto::replication::DriverProblem;
 
-use crate::plan::redis::History;
+use crate::plan::redis::{History, Link};
 
 /// The answer to `INFO`.
 pub struct Info(pub String);
@@ -29,11 +29,18 @@ impl Info {
         })
     }
 
-    /// Whether this server is known to have had all these writes.
-    pub fn contains(&self, other: &History) -> Result<bool> {
-        let is_before_promotion = other.id == self.get("master_replid2")
-            && other.offset < self.get("second_repl_offset").parse()?;
-        Ok(is_before_promotion || self.history()?.contains(other))
+    /// The writes that this server has had since its promotion, and before it.
+    pub fn past(&self) -> Result<Vec<History>> {
+        let offset = self.get("second_repl_offset").parse::<i64>()? - 1;
+        Ok(vec![self.history()?, History { id: self.get("master_replid2").to_owned(), offset }])
+    }
+
+    pub fn link_to(&self, primary: &str) -> Link {
+        match self.get("master_link_status") {
+            _ if self.get("master_host") != primary => Link::Elsewhere,
+            "up" => Link::Up,
+            _ => Link::Down,
+        }
     }
 }
 
@@ -54,7 +61,7 @@ mod tests {
             ("other", 0, false),
         ] {
             assert_eq!(
-                primary.contains(&History { id: id.into(), offset }).unwrap(),
+                primary.past().unwrap().iter().any(|it| it.contains(&History { id: id.into(), offset })),
                 is_contained,
                 "{id} {offset}"
             );

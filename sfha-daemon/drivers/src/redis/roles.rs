@@ -11,7 +11,7 @@ use sfha_proto::replication::DriverProblem;
 
 use super::Server;
 use super::info::Info;
-use crate::plan::redis::History;
+use crate::plan::redis::{Facts, History, Link, Plan};
 use crate::system::{self, sha256, soon};
 use crate::{Call, DONE, FOREIGN, OUTDATED};
 
@@ -80,23 +80,34 @@ impl Server<'_> {
             return Ok(FOREIGN);
         }
         let (own, Call { address, primary_address, .. }) = (self.info()?, self.call);
-        let is_pointed = own.get("master_host") == primary_address;
-        ensure!(!is_pointed || own.get("master_sync_in_progress") != "1", DriverProblem::Receiving);
-        let is_up = |info: &Info| info.get("master_link_status") == "up";
-        if !(is_pointed && is_up(&own) && self.logs_in_as_user()?) {
+        let link = own.link_to(primary_address);
+        ensure!(
+            link == Link::Elsewhere || own.get("master_sync_in_progress") != "1",
+            DriverProblem::Receiving
+        );
+        if !(link == Link::Up && self.logs_in_as_user()?) {
             let primary = self.info_of(primary_address)?;
             ensure!(primary.is_primary(), DriverProblem::NotConnected);
-            let (users, history) = (self.users(primary_address)?.unwrap_or_default(), self.history(&own)?);
-            let mut origins = users.iter().filter_map(|it| History::parse(it.strip_prefix(ORIGIN_PREFIX)?));
-            let is_contained = primary.contains(&history)? || origins.any(|it| it.contains(&history));
-            let would_lose = own.has_keys() && !(is_pointed && is_up(&own)) && !is_contained;
-            if (would_lose || (self.call.must_keep && !is_pointed)) && !self.incomplete().exists() {
+            let (users, mut past) = (self.users(primary_address)?.unwrap_or_default(), primary.past()?);
+            past.extend(users.iter().filter_map(|it| History::parse(it.strip_prefix(ORIGIN_PREFIX)?)));
+            let facts = Facts {
+                link,
+                has_keys: own.has_keys(),
+                history: &self.history(&own)?,
+                primary: &past,
+                must_keep: self.call.must_keep,
+                is_rebuilt: self.incomplete().exists(),
+            };
+            if facts.plan() == Plan::KeepFirst {
                 self.save_in_background(&own)?;
                 return Ok(OUTDATED);
             }
             self.log_in_to_primary(!users.is_empty())?;
             self.ask(address, &["REPLICAOF", primary_address, self.port()])?;
-            ensure!(soon(CONNECT_TIMEOUT, || Ok(is_up(&self.info()?)))?, DriverProblem::NotConnected);
+            ensure!(
+                soon(CONNECT_TIMEOUT, || Ok(self.info()?.link_to(primary_address) == Link::Up))?,
+                DriverProblem::NotConnected
+            );
         }
         system::remove(&self.incomplete())?;
         Ok(DONE)
