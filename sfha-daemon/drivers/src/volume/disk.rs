@@ -82,6 +82,10 @@ impl Disk for Writer<'_> {
         Ok(getrandom::u64()?)
     }
 
+    fn read_state(&self) -> Result<State> {
+        Ok(serde_json::from_slice(&fs::read(self.top().join("state.json"))?)?)
+    }
+
     fn usage(&self) -> Result<Usage> {
         Space::of(self.top()).map(|it| Usage { percent: it.percent(), free_bytes: it.free })
     }

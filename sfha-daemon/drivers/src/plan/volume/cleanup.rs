@@ -34,8 +34,9 @@ pub fn save(disk: &impl Disk, change: impl FnOnce(&mut State)) -> Result<()> {
     state.chosen.retain(|_, until| *until > disk.unix_time());
     let retention = retention(disk)?;
     state.prune(retention, &disk.memory().held());
-    disk.apply(Step::Record(&state))?;
-    {
+    let recorded = disk.apply(Step::Record(&state));
+    // It can fail after the file is replaced. The next sweep must not delete what that names.
+    if recorded.is_ok() || disk.read_state().is_ok_and(|it| it == state) {
         // In one step, or the position that is reported would go back.
         let mut memory = disk.memory();
         if has_advanced {
@@ -43,6 +44,7 @@ pub fn save(disk: &impl Disk, change: impl FnOnce(&mut State)) -> Result<()> {
         }
         memory.state = state;
     }
+    recorded?;
     sweep(disk)
 }
 

@@ -82,6 +82,8 @@ pub trait Disk {
     fn unix_time(&self) -> i64;
     fn random(&self) -> Result<u64>;
 
+    /// What `state.json` has.
+    fn read_state(&self) -> Result<State>;
     fn usage(&self) -> Result<Usage>;
     /// With `folder` = `/`: whether the subvolume exists.
     fn has(&self, subvolume: &Subvolume, folder: &str) -> Result<bool>;
