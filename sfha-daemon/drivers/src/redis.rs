@@ -31,7 +31,7 @@ struct Server<'a> {
     name: String,
     settings: Settings,
     /// For each answer of this server.
-    patience: Duration,
+    patience: Option<Duration>,
     call: &'a Call,
 }
 
@@ -48,7 +48,7 @@ fn find<'a>(instance: &str, call: &'a Call) -> Result<(User, Server<'a>)> {
     ensure!(file.exists(), DriverProblem::NotInstalled);
     let owner = system::owner(HOME.as_ref(), "redis")?;
     let settings = as_user(&owner, || Settings::read(&file))?;
-    Ok((owner, Server { name: name(instance), settings, patience: ANSWER_TIMEOUT, call }))
+    Ok((owner, Server { name: name(instance), settings, patience: Some(ANSWER_TIMEOUT), call }))
 }
 
 pub fn installed() -> Vec<String> {
@@ -82,7 +82,7 @@ pub fn run(verb: Verb, instance: &str, call: &Call) -> Result<u8> {
     let (owner, mut server) = find(instance, call)?;
     if matches!(verb, Verb::Save | Verb::Stopping) {
         // A busy server may have data that is on no disk.
-        server.patience = Duration::MAX;
+        server.patience = None;
     }
     match verb {
         Verb::Follow => return as_user(&owner, || server.follow()),

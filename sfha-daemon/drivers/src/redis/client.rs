@@ -4,25 +4,42 @@
 //! server last accepted, and asks the primary as the user of the replicas.
 
 use std::path::PathBuf;
-use std::process::Command;
 use std::time::Duration;
 
 use anyhow::{Error, Result, anyhow, ensure};
+use redis::{Client, Cmd, IntoConnectionInfo as _, RedisConnectionInfo, RedisError, Value};
 use sfha_proto::replication::DriverProblem;
 
 use super::Server;
 use super::info::Info;
-use crate::system::{self, output_within, read};
+use crate::system::{self, read};
 
 pub const LOCAL: &str = "127.0.0.1";
 
 const PRIMARY_TIMEOUT: Duration = Duration::from_secs(4);
 
-/// In the errors of a server that runs, and does not let the driver in.
-const REFUSALS: [&str; 5] = ["NOAUTH", "WRONGPASS", "AUTH failed", "NOPERM", "max number of clients"];
+/// Whether the server has answered with an error that has no code of its own, and begins so.
+fn says(error: &Error, words: &str) -> bool {
+    error.downcast_ref().and_then(RedisError::detail).is_some_and(|it| it.starts_with(words))
+}
 
+/// The server runs, and does not let the driver in.
 fn is_refusal(error: &Error) -> bool {
-    REFUSALS.iter().any(|it| error.to_string().contains(it))
+    matches!(error.downcast_ref().and_then(RedisError::code), Some("NOAUTH" | "WRONGPASS" | "NOPERM"))
+        || says(error, "max number of clients")
+}
+
+fn classify(error: RedisError) -> Error {
+    if error.is_timeout() { anyhow!(DriverProblem::Hung) } else { error.into() }
+}
+
+/// The items of a list are lines.
+fn text_of(answer: &Value) -> String {
+    match answer {
+        Value::BulkString(bytes) => String::from_utf8_lossy(bytes).trim_end().to_owned(),
+        Value::Array(items) => Vec::from_iter(items.iter().map(text_of)).join("\n").trim_end().to_owned(),
+        _ => String::new(),
+    }
 }
 
 fn is_hung(error: &Error) -> bool {
@@ -46,30 +63,41 @@ impl Server<'_> {
         read(&note).ok().filter(|it| note.exists() && it != self.setting("requirepass", ""))
     }
 
-    fn client(&self, host: &str, password: &str) -> Command {
-        let mut client = Command::new("/usr/bin/redis-cli");
-        client.env_clear().args(["-e", "-h", host, "-p", self.port()]);
-        client.envs((!password.is_empty()).then_some(("REDISCLI_AUTH", password)));
-        client
+    /// `login` is a password, or a user and a password. Without a `limit`, it waits for ever.
+    fn send(&self, host: &str, login: &[&str], command: &[&str], limit: Option<Duration>) -> Result<String> {
+        let address = (host, self.port().parse::<u16>()?).into_connection_info()?;
+        let client =
+            Client::open(address.set_redis_settings(RedisConnectionInfo::default().set_skip_set_lib_name()))?;
+        let mut connection = limit
+            .map_or_else(|| client.get_connection(), |it| client.get_connection_with_timeout(it))
+            .map_err(classify)?;
+        connection.set_read_timeout(limit)?;
+        if login != [""] {
+            match redis::cmd("AUTH").arg(login).exec(&mut connection).map_err(classify) {
+                Err(error) if is_hung(&error) || is_refusal(&error) => return Err(error),
+                // The server may have no password yet. An error about an unknown command would quote this one.
+                _ => {}
+            }
+        }
+        Ok(text_of(&Cmd::new().arg(command).query(&mut connection).map_err(classify)?))
     }
 
     pub(super) fn ask(&self, host: &str, command: &[&str]) -> Result<String> {
         if host == LOCAL || host == self.call.address {
-            return self.ask_own(host, command, "");
+            return self.ask_own(host, command);
         }
-        let ask = |client: &mut Command| output_within(client.args(command), "", PRIMARY_TIMEOUT);
-        let answer = match ask(self.client(host, &self.call.password).args(["--user", &self.user()])) {
+        let ask = |login: &[&str]| self.send(host, login, command, Some(PRIMARY_TIMEOUT));
+        let answer = match ask(&[&self.user(), &self.call.password]) {
             // The primary has no ACL, or an older version has promoted it.
-            Err(error) if is_refusal(&error) => ask(&mut self.client(host, self.setting("requirepass", ""))),
+            Err(error) if is_refusal(&error) => ask(&[self.setting("requirepass", "")]),
             answer => answer,
         };
         // A copy that reports a hang is restarted.
         answer.map_err(|error| if is_hung(&error) { anyhow!(DriverProblem::NotConnected) } else { error })
     }
 
-    pub(super) fn ask_own(&self, host: &str, command: &[&str], input: &str) -> Result<String> {
-        let ask =
-            |password: &str| output_within(self.client(host, password).args(command), input, self.patience);
+    fn ask_own(&self, host: &str, command: &[&str]) -> Result<String> {
+        let ask = |password: &str| self.send(host, &[password], command, self.patience);
         match self.earlier_password().map(|password| ask(&password)) {
             Some(answer) if !answer.as_ref().is_err_and(is_refusal) => answer,
             _ => ask(self.setting("requirepass", "")).inspect(|_| self.note_password()),
@@ -79,7 +107,7 @@ impl Server<'_> {
     /// For a command that operators may have disabled: `None` then.
     pub(super) fn ask_if_enabled(&self, host: &str, command: &[&str]) -> Result<Option<String>> {
         match self.ask(host, command) {
-            Err(error) if error.to_string().contains("unknown command") => Ok(None),
+            Err(error) if says(&error, "unknown command") => Ok(None),
             answer => answer.map(Some),
         }
     }
@@ -96,7 +124,7 @@ impl Server<'_> {
             Err(error) if !is_hung(&error) => Err(match self.info_of(LOCAL) {
                 Ok(_) => anyhow!(DriverProblem::LocalOnly),
                 Err(local) if is_refusal(&local) => system::refusal(self.promoted().exists()),
-                Err(_) if error.to_string().contains("Connection refused") => {
+                Err(_) if error.downcast_ref().is_some_and(RedisError::is_connection_refusal) => {
                     anyhow!(DriverProblem::NotRunning)
                 }
                 Err(_) => error,

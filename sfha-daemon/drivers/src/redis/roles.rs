@@ -125,7 +125,7 @@ impl Server<'_> {
             false => (String::new(), self.setting("requirepass", "")),
         };
         if self.ask_if_enabled(&self.call.address, &["CONFIG", "SET", "masteruser", &user])?.is_some() {
-            self.ask_own(&self.call.address, &["-x", "CONFIG", "SET", "masterauth"], password)?;
+            self.ask(&self.call.address, &["CONFIG", "SET", "masterauth", password])?;
         }
         Ok(())
     }

@@ -107,3 +107,10 @@ fn each_reason_why_a_server_does_not_answer_is_named() {
     second.host.sh("pkill -STOP redis-server");
     assert_eq!(problem(&second), "hung");
 }
+
+#[test]
+#[ignore = "needs root"]
+fn a_replica_follows_although_acl_is_disabled() {
+    let [_first, second] = replicated(r#"rename-command ACL """#);
+    assert_eq!(ask(&second, "get common"), "1");
+}
