@@ -11,3 +11,5 @@ pub mod primary;
 pub mod retention;
 pub mod state;
 pub mod stream;
+#[cfg(test)]
+mod tests;
