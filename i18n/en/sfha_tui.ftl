@@ -3602,6 +3602,7 @@ driver-problem = { $problem ->
         [bad-position] the driver must print IDENTITY NUMBER
         [hung] the server runs, but does not answer
         [recovering] replaying its log
+        [damaged-log] its promotion could not replay all the WAL that it had received; check its disk
         [replay-paused] its replay is paused; run SELECT pg_wal_replay_resume() there
         [no-locale] a database needs the locale { $names }; install it on this node with dpkg-reconfigure locales
         [old-kernel] volumes need Linux 6.1 or later

@@ -3617,6 +3617,7 @@ driver-problem = { $problem ->
         [bad-position] le pilote doit afficher IDENTITÉ NOMBRE
         [hung] le serveur tourne, mais ne répond plus
         [recovering] rejeu du journal en cours
+        [damaged-log] sa promotion n’a pas pu rejouer tout le WAL reçu ; vérifiez son disque
         [replay-paused] rejeu en pause ; exécutez-y SELECT pg_wal_replay_resume()
         [no-locale] une base a besoin de la locale { $names } ; installez-la sur ce nœud avec dpkg-reconfigure locales
         [old-kernel] les volumes demandent Linux 6.1 ou ultérieur

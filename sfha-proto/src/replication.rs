@@ -136,6 +136,8 @@ codes! {
         Upgrading = "upgrading",
         /// An operator has paused the replay, so it cannot follow a new primary.
         ReplayPaused = "replay-paused",
+        /// At its promotion, it could not replay all that it had received.
+        DamagedLog = "damaged-log",
         /// The kernel is too old for volumes.
         OldKernel = "old-kernel",
         NoBtrfs = "no-btrfs",

@@ -112,6 +112,17 @@ impl Log {
     }
 }
 
+/// The log is flushed and sent up to the end of a record, or of a page. Half a record is never replayed.
+pub fn is_end_of_record(position: u64) -> bool {
+    const PAGE_BYTES: u64 = 8192;
+    !position.is_multiple_of(PAGE_BYTES)
+}
+
+/// A promotion takes a damaged record for the end of the log, and drops the acknowledged writes after it.
+pub fn has_lost_log(received: u64, replayed: u64) -> bool {
+    replayed < received && is_end_of_record(received)
+}
+
 /// A position in the log, such as `1/6B374D48`.
 pub fn lsn(text: &str) -> Result<u64> {
     let (high, low) = text.split_once('/').context(DriverProblem::BadPosition)?;
@@ -156,6 +167,15 @@ mod tests {
     fn a_rewind_needs_a_common_past_and_the_log_since_the_last_checkpoint() {
         let cases = [(SECOND, 0x400), (SECOND, 0x3ff), (&third(6), 0x400)];
         assert_eq!(cases.map(|(history, redo)| log().can_rewind(history, redo)), [true, false, false]);
+    }
+
+    #[test]
+    fn a_promotion_may_only_leave_out_half_a_record() {
+        let cases = [(9000, 9000), (0, 9000), (16384, 9000), (9008, 9000)];
+        assert_eq!(
+            cases.map(|(received, replayed)| has_lost_log(received, replayed)),
+            [false, false, false, true]
+        );
     }
 
     #[test]

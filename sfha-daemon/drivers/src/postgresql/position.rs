@@ -6,11 +6,8 @@ use sfha_proto::replication::DriverProblem;
 use super::RECEIVED;
 use super::locales::Locales;
 use super::server::{Phase, Server, is_closed};
-use crate::plan::postgresql::{Stage, lsn};
+use crate::plan::postgresql::{Stage, is_end_of_record, lsn};
 use crate::system;
-
-/// The log is flushed and sent up to the end of a record, or of a page. Half a record is never replayed.
-const PAGE_BYTES: u64 = 8192;
 
 impl Server<'_> {
     pub fn print_position(&self) -> Result<()> {
@@ -38,7 +35,7 @@ impl Server<'_> {
         ))?;
         let (number, replayed) = (lsn(&number)?, lsn(&replayed).ok());
         self.check_locales(survey.as_ref().map_or(&Locales::new(), |it| &it.locales))?;
-        let ends_record = number % PAGE_BYTES != 0;
+        let ends_record = is_end_of_record(number);
         if let Some(replayed) = replayed.filter(|_| ends_record || waits != "t") {
             println!("replayed {replayed}");
         }

@@ -117,3 +117,20 @@ fn a_failed_rewind_is_followed_by_a_full_copy() {
     assert_eq!(rows(&first), "common newer");
     assert_eq!(checksum(&first, &format!("{DATA}.sfha-old-*")), before);
 }
+
+#[test]
+#[ignore = "needs root"]
+fn a_replica_that_cannot_replay_an_acknowledged_write_does_not_lead() {
+    let [first, second] = replicated();
+    first.call("lead", &format!("SFHA_WAIT_FOR={}", second.host.address));
+    sql(&second, "select pg_wal_replay_pause()");
+    // The replay reads ahead, up to 512 kB.
+    sql(&first, "create table filler as select generate_series(1, 30000)");
+    sql(&first, "insert into words values ('acknowledged')");
+    first.host.sh(&format!("{CONTROL} stop -m immediate"));
+    second.host.sh(&format!("sed -i s/acknowledged/rotten-bytes/ {DATA}/pg_wal/0*"));
+    for _ in 0..2 {
+        let (status, printed) = second.attempt("lead", "");
+        assert_eq!((status, printed.as_str()), (1, "damaged-log"), "{}", rows(&second));
+    }
+}
