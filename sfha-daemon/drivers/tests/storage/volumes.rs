@@ -164,3 +164,21 @@ fn a_missing_image_is_not_replaced_by_an_empty_one() {
     second.host.sh(&format!("umount -l {TOP}; mv {TOP}.img /run"));
     assert_eq!(second.rebuild(false), Failed(NoImage.about("app")));
 }
+
+/// Its file was `imported`, then `undone` by a restore, `snapshotted`, and `last` after the last snapshot.
+#[test]
+#[ignore = "needs root"]
+fn a_volume_of_the_last_release_opens_whole() {
+    let [first, second] = Unit::pair();
+    std::fs::write(first.host.path("/run/image.xz"), include_bytes!("written-by-0.4.0.img.xz")).unwrap();
+    first.host.sh(&format!("mkdir -p {TOP}; xz -dc /run/image.xz >{TOP}.img"));
+    first.carry_out(Order::Start { import: None, is_primary: Some(true) });
+    assert_eq!(second.rebuild(false), Done);
+    second.take_over_from(&first);
+    assert_eq!([second.in_folder("cat file"), kept(&first, "file")], ["last", "undone"]);
+    assert_eq!(
+        first.ask(&Request::Restore { snapshot: first.position().volume.unwrap().snapshots.remove(0) }),
+        Done
+    );
+    assert_eq!(first.in_folder("cat file"), "imported");
+}
