@@ -6,68 +6,62 @@ use std::os::fd::AsRawFd as _;
 use std::os::unix::ffi::OsStrExt as _;
 use std::path::Path;
 
-use libc::{_IO, _IOR, _IOW, _IOWR, Ioctl};
+use linux_raw_sys::btrfs::{
+    BTRFS_SUBVOL_RDONLY, btrfs_ioctl_get_subvol_info_args, btrfs_ioctl_get_subvol_rootref_args,
+    btrfs_ioctl_send_args, btrfs_ioctl_vol_args, btrfs_ioctl_vol_args_v2,
+};
+use linux_raw_sys::ioctl::{
+    BTRFS_IOC_GET_SUBVOL_INFO, BTRFS_IOC_GET_SUBVOL_ROOTREF, BTRFS_IOC_SEND, BTRFS_IOC_SNAP_CREATE_V2,
+    BTRFS_IOC_SNAP_DESTROY, BTRFS_IOC_SUBVOL_SETFLAGS, BTRFS_IOC_SYNC,
+};
 
-const MAGIC: u32 = 0x94;
-const READ_ONLY: u64 = 2;
-
-/// The arguments of most calls.
-type Page = [u8; 4096];
-
-/// `btrfs_ioctl_get_subvol_info_args`
-type Info = [u64; 63];
-
-/// `btrfs_ioctl_send_args`
-type Send = [u64; 9];
-
-const SYNC: Ioctl = _IO(MAGIC, 8);
-const SNAP_DESTROY: Ioctl = _IOW::<Page>(MAGIC, 15);
-const SNAP_CREATE_V2: Ioctl = _IOW::<Page>(MAGIC, 23);
-const SUBVOL_SETFLAGS: Ioctl = _IOW::<u64>(MAGIC, 26);
-const SEND: Ioctl = _IOW::<Send>(MAGIC, 38);
-const GET_SUBVOL_INFO: Ioctl = _IOR::<Info>(MAGIC, 60);
-const GET_SUBVOL_ROOTREF: Ioctl = _IOWR::<Page>(MAGIC, 61);
-
-fn call<T>(path: &Path, request: Ioctl, mut arguments: T) -> io::Result<T> {
+/// The arguments begin as zeros, and `fill` sets no pointer in them.
+fn call<T: Copy>(path: &Path, request: u32, fill: impl FnOnce(&mut T)) -> io::Result<T> {
     let folder = File::open(path)?;
-    // SAFETY: each request above names the type of its arguments, which are numbers and hold no pointer.
-    let status = unsafe { libc::ioctl(folder.as_raw_fd(), request, &raw mut arguments) };
+    // SAFETY: each caller in this file names the C type of its request, for which zeros are a valid value.
+    let mut arguments: T = unsafe { std::mem::zeroed() };
+    fill(&mut arguments);
+    // SAFETY: the kernel reads and writes only that value.
+    let status = unsafe { libc::ioctl(folder.as_raw_fd(), request as _, &raw mut arguments) };
     if status < 0 { Err(io::Error::last_os_error()) } else { Ok(arguments) }
 }
 
-/// For a call on the parent of `path`, whose arguments are these numbers and then the name.
-fn call_with_name(path: &Path, request: Ioctl, numbers: &[u64]) -> io::Result<()> {
-    let (parent, name) = path.parent().zip(path.file_name()).ok_or(io::ErrorKind::InvalidInput)?;
-    let start = [numbers.iter().flat_map(|it| it.to_ne_bytes()).collect(), name.as_bytes().to_vec()].concat();
-    let mut page: Page = [0; _];
-    page.get_mut(..start.len()).ok_or(io::ErrorKind::InvalidFilename)?.copy_from_slice(&start);
-    call(parent, request, page).map(drop)
+/// The parent of a path, and its name as a C string.
+fn split<const N: usize>(path: &Path) -> io::Result<(&Path, [libc::c_char; N])> {
+    let name = path.file_name().map(|it| it.as_bytes()).filter(|it| it.len() < N);
+    let (parent, name) = path.parent().zip(name).ok_or(io::ErrorKind::InvalidFilename)?;
+    Ok((parent, std::array::from_fn(|index| name.get(index).map_or(0, |byte| *byte as _))))
 }
 
 #[derive(Clone, Copy)]
-#[repr(u64)]
+#[repr(u32)]
 pub enum Access {
     Writable = 0,
-    ReadOnly = READ_ONLY,
+    ReadOnly = BTRFS_SUBVOL_RDONLY,
 }
 
 /// It is on disk when this returns.
 pub fn snapshot(source: &Path, target: &Path, access: Access) -> io::Result<()> {
-    let source = File::open(source)?;
-    call_with_name(target, SNAP_CREATE_V2, &[source.as_raw_fd() as u64, 0, access as u64, 0, 0, 0, 0])
+    let (source, (parent, name)) = (File::open(source)?, split(target)?);
+    let fill = |it: &mut btrfs_ioctl_vol_args_v2| {
+        (it.fd, it.flags) = (source.as_raw_fd().into(), access as u64);
+        it.__bindgen_anon_2.name = name;
+    };
+    call(parent, BTRFS_IOC_SNAP_CREATE_V2, fill).map(drop)
 }
 
 pub fn delete(subvolume: &Path) -> io::Result<()> {
-    call_with_name(subvolume, SNAP_DESTROY, &[0])
+    let (parent, name) = split(subvolume)?;
+    call(parent, BTRFS_IOC_SNAP_DESTROY, |it: &mut btrfs_ioctl_vol_args| it.name = name).map(drop)
 }
 
 pub fn set_access(subvolume: &Path, access: Access) -> io::Result<()> {
-    call(subvolume, SUBVOL_SETFLAGS, access as u64).map(drop)
+    call(subvolume, BTRFS_IOC_SUBVOL_SETFLAGS, |flags: &mut u64| *flags = access as u64).map(drop)
 }
 
 /// Syncs, and has the room of deleted snapshots freed now instead of within half a minute.
 pub fn clean(path: &Path) -> io::Result<()> {
-    call(path, SYNC, ())
+    call(path, BTRFS_IOC_SYNC, |_| {})
 }
 
 pub struct Subvolume {
@@ -78,13 +72,13 @@ pub struct Subvolume {
 }
 
 pub fn inspect(subvolume: &Path) -> io::Result<Subvolume> {
-    let info: Info = call(subvolume, GET_SUBVOL_INFO, [0; _])?;
-    Ok(Subvolume { id: info[0], is_received: info[41..43] != [0, 0], changed_in: info[43] })
+    let info: btrfs_ioctl_get_subvol_info_args = call(subvolume, BTRFS_IOC_GET_SUBVOL_INFO, |_| {})?;
+    Ok(Subvolume { id: info.treeid, is_received: info.received_uuid != [0; 16], changed_in: info.ctransid })
 }
 
 pub fn has_subvolumes(subvolume: &Path) -> bool {
-    match call::<Page>(subvolume, GET_SUBVOL_ROOTREF, [0; _]) {
-        Ok(page) => page[4088] > 0,
+    match call::<btrfs_ioctl_get_subvol_rootref_args>(subvolume, BTRFS_IOC_GET_SUBVOL_ROOTREF, |_| {}) {
+        Ok(found) => found.num_items > 0,
         Err(error) => error.raw_os_error() == Some(libc::EOVERFLOW),
     }
 }
@@ -93,5 +87,7 @@ pub fn has_subvolumes(subvolume: &Path) -> bool {
 /// that source on the node that has made it.
 pub fn send(snapshot: &Path, parent: Option<&Path>, to: PipeWriter) -> io::Result<()> {
     let parent = parent.map(inspect).transpose()?.map_or(0, |it| it.id);
-    call::<Send>(snapshot, SEND, [to.as_raw_fd() as u64, 0, 0, parent, 0, 0, 0, 0, 0]).map(drop)
+    let fill =
+        |it: &mut btrfs_ioctl_send_args| (it.send_fd, it.parent_root) = (to.as_raw_fd().into(), parent);
+    call(snapshot, BTRFS_IOC_SEND, fill).map(drop)
 }

@@ -182,3 +182,13 @@ fn a_volume_of_the_last_release_opens_whole() {
     );
     assert_eq!(first.in_folder("cat file"), "imported");
 }
+
+#[test]
+#[ignore = "needs root"]
+fn a_nested_subvolume_is_kept_after_a_move() {
+    let [first, second] = copied("true");
+    first.in_folder("btrfs subvolume create nested; echo inner >nested/file");
+    second.take_over_from(&first);
+    first.take_over_from(&second);
+    assert_eq!(kept(&first, "nested/file"), "inner");
+}
