@@ -43,6 +43,7 @@ mod plan;
 mod readiness;
 mod reason;
 mod run;
+mod supervision;
 mod version;
 mod watched;
 mod yaml;

@@ -211,7 +211,7 @@ impl Run<'_> {
             self.problems = problems;
             self.project.note(Note::Problems, &self.problems);
         }
-        for watched in self.watched.iter().filter(|it| it.has_passed) {
+        for watched in self.watched.iter().filter(|it| it.has_passed()) {
             if self.passed.insert(watched.container.id.clone()) {
                 self.project.note(Note::Passed, &self.passed);
             }
