@@ -2027,6 +2027,12 @@ event-disk-recovered = { $node } can write the cluster state again.
 event-copy-stale = The copy of { $name } on { $node } is out of sync.
 event-copy-late = The copy of { $name } on { $node } is late with its replay.
 event-copy-in-sync = The copy of { $name } on { $node } is in sync.
+event-snapshots-deleted = { $reason ->
+        [forgotten] An operator deleted the snapshot { $snapshot } of { $name } on { $node }
+        [no-room] { $node } deleted snapshots of { $name }, from { $snapshot } on, because the volume is almost full
+        [replaced] A full copy of { $name } replaced the snapshots on { $node }, from { $snapshot } on
+       *[other] { $node } deleted snapshots of { $name }
+    }
 event-copy-kept = Earlier data of { $name } is kept on { $node }, in { $path }.
 event-only-relay = If { $node } fails, other nodes lose their only relay.
 event-single-point-over = The cluster would survive the failure of { $node } again.

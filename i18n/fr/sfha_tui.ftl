@@ -2041,6 +2041,12 @@ event-disk-recovered = { $node } peut de nouveau enregistrer l’état du cluste
 event-copy-stale = La copie de { $name } sur { $node } n’est plus à jour.
 event-copy-late = Le rejeu de { $name } sur { $node } est en retard.
 event-copy-in-sync = La copie de { $name } sur { $node } est à jour.
+event-snapshots-deleted = { $reason ->
+        [forgotten] Un opérateur a supprimé l’instantané { $snapshot } de { $name } sur { $node }
+        [no-room] { $node } a supprimé des instantanés de { $name }, à partir de { $snapshot }, car le volume est presque plein
+        [replaced] Une copie complète de { $name } a remplacé les instantanés sur { $node }, à partir de { $snapshot }
+       *[other] { $node } a supprimé des instantanés de { $name }
+    }
 event-copy-kept = Les anciennes données de { $name } sont conservées sur { $node }, dans { $path }.
 event-only-relay = Si { $node } tombe en panne, d’autres nœuds perdent leur seul relais.
 event-single-point-over = Le cluster tolère de nouveau la panne de { $node }.

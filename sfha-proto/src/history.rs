@@ -280,6 +280,8 @@ event_kinds! {
     CopyKept: Warning,
     /// `node` has taken a volume over after a failure. `detail`: the Unix time of its files.
     VolumeResumed: Warning,
+    /// `node` has deleted snapshots of a volume before their time. `detail`: the reason, a space, and the oldest of them.
+    SnapshotsDeleted: Info,
     /// `detail`: the `problem` of that copy, often in the words of the database.
     CopyProblem: Warning,
     /// `detail`: the code of a warning about that copy, a space, and its names.

@@ -21,6 +21,31 @@ pub struct VolumeStatus {
     pub editable: bool,
     /// Names of the snapshots to which the application can return, the oldest first.
     pub snapshots: Vec<String>,
+    /// The last few times that this node has deleted snapshots before their time, the oldest first.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub deletions: Vec<Deletion>,
+}
+
+/// A node has deleted snapshots that an operator could miss.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct Deletion {
+    /// Unix time in seconds.
+    pub at: i64,
+    pub reason: DeletionReason,
+    /// The name of the oldest one.
+    pub snapshot: String,
+}
+
+crate::code::codes! {
+    /// Why snapshots were deleted.
+    DeletionReason {
+        /// An operator has deleted a kept snapshot.
+        Forgotten = "forgotten",
+        /// The volume is almost full. This is reported once a day.
+        NoRoom = "no-room",
+        /// A full copy takes their place.
+        Replaced = "replaced",
+    }
 }
 
 /// `sfha volume list --json`

@@ -183,6 +183,8 @@ pub struct Tracker {
     unnoticed_losses: BTreeMap<String, (u64, Time)>,
     /// What each copy had kept when that was last known, by service and node.
     kept: BTreeMap<(String, String), Vec<String>>,
+    /// The same for the deletions that each volume has reported.
+    deletions: BTreeMap<(String, String), Vec<sfha_proto::volume::Deletion>>,
     /// By service and node.
     troubles: BTreeMap<(String, String), Vec<copies::Trouble>>,
     conditions: BTreeMap<(Condition, String), Start>,
@@ -214,6 +216,7 @@ impl Tracker {
             departures: Departures::default(),
             unnoticed_losses: BTreeMap::new(),
             kept: BTreeMap::new(),
+            deletions: BTreeMap::new(),
             troubles: BTreeMap::new(),
             conditions: BTreeMap::new(),
             recent: VecDeque::new(),

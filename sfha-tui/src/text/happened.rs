@@ -159,6 +159,10 @@ fn fact(event: &HistoryEvent) -> String {
         EventKind::VolumeResumed => {
             words::copies::resumed(&name, &node, detail.parse().unwrap_or_default(), jiff::Timestamp::now())
         }
+        EventKind::SnapshotsDeleted => {
+            let (reason, snapshot) = detail.split_once(' ').unwrap_or(("", &detail));
+            t!("event-snapshots-deleted", name = name, node = node, reason = reason, snapshot = snapshot)
+        }
         EventKind::CopyKept => t!("event-copy-kept", name = name, node = node, path = detail),
         EventKind::CopyProblem => {
             t!("copy-line", name = name, node = node, state = copies::problem(&detail.into()))

@@ -163,6 +163,9 @@ fn files_follow_go_back_in_time_and_are_handed_back() {
     assert_eq!(first.sh(&format!("cat {kept}/srv/*/version")).unwrap(), "bad\n");
     second.sh(&format!("sfha volume forget app {kept} --yes")).unwrap();
     first.sh(&format!("test ! -e {kept}")).unwrap();
+    let reports =
+        || third.sh("sfha --lang en history").unwrap().matches("deleted the snapshot kept-").count();
+    wait_until("the deletion in the history", MAX_WAIT, || reports() == 1).unwrap();
     assert_eq!([first, second, third].map(|node| full_copies(node).len()), [0, 1, 1]);
 
     add_folder_through_power_cut(&cluster);

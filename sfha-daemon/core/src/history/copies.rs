@@ -71,6 +71,30 @@ impl Tracker {
         }
     }
 
+    pub(super) fn deleted_snapshots(&mut self, was: &ServiceStatus, service: &ServiceStatus) {
+        for copy in was.copies.iter().chain(&service.copies) {
+            let Some(reported) = copy.volume.as_ref().map(|it| &it.deletions) else { continue };
+            let known = self
+                .deletions
+                .entry((service.name.clone(), copy.node.clone()))
+                .or_insert_with(|| reported.clone());
+            let new = Vec::from_iter(reported.iter().filter(|it| !known.contains(it)));
+            // A report that an older member has passed on has none.
+            if !new.is_empty() {
+                known.clone_from(reported);
+            }
+            for deletion in new {
+                let detail = format!("{} {}", deletion.reason, deletion.snapshot);
+                self.emit(
+                    Draft::new(EventKind::SnapshotsDeleted)
+                        .resource(&service.name)
+                        .node(&copy.node)
+                        .detail(detail),
+                );
+            }
+        }
+    }
+
     pub(super) fn copy_troubles(&mut self, service: &ServiceStatus) {
         let now = self.now.at;
         for copy in &service.copies {

@@ -70,6 +70,7 @@ impl Tracker {
                     self.project(was, service);
                     self.copies(was, service);
                     self.kept_data(was, service);
+                    self.deleted_snapshots(was, service);
                     self.copy_troubles(service);
                 }
                 None => {

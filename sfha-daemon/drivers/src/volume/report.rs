@@ -53,6 +53,7 @@ pub fn position(store: &Store, is_restarting: bool) -> Result<Position> {
         changed_at: newest.time,
         verified_at: state.verified_at,
         resumed_from: state.resumed_from,
+        deletions: state.deletions.clone(),
         editable: state.live == Live::Editable,
         snapshots: state.history().iter().map(Snapshot::label).collect(),
     };

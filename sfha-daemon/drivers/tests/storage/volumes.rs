@@ -70,6 +70,7 @@ fn other_data_is_only_replaced_on_request_and_is_kept() {
     assert_eq!([second.rebuild(false), second.rebuild(true)], [Failed(OtherData), Done]);
     second.take_over_from(&first);
     assert_eq!([second.in_folder("cat file"), kept(&second, "file")], ["first", "second"]);
+    assert_eq!(second.position().volume.unwrap().deletions[0].reason.as_str(), "replaced");
 }
 
 #[test]

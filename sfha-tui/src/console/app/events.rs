@@ -102,6 +102,7 @@ impl Topic {
             | E::CopyInSync
             | E::CopyKept
             | E::VolumeResumed
+            | E::SnapshotsDeleted
             | E::CopyProblem
             | E::CopyWarning
             | E::ProjectProblem

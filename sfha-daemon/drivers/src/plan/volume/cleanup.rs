@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use anyhow::Result;
+use sfha_proto::volume::{Deletion, DeletionReason};
 
 use super::disk::{Disk, Extra, OPEN_FILES, Step, Subvolume};
 use super::retention::Retention;
@@ -33,7 +34,7 @@ pub fn save(disk: &impl Disk, change: impl FnOnce(&mut State)) -> Result<()> {
     }
     state.chosen.retain(|_, until| *until > disk.unix_time());
     let retention = retention(disk)?;
-    state.prune(retention, &disk.memory().held());
+    state.give_up(DeletionReason::NoRoom, disk.unix_time(), |it| it.prune(retention, &disk.memory().held()));
     let recorded = disk.apply(Step::Record(&state));
     // It can fail after the file is replaced. The next sweep must not delete what that names.
     if recorded.is_ok() || disk.read_state().is_ok_and(|it| it == state) {
@@ -73,7 +74,12 @@ pub fn find_kept(disk: &impl Disk, name: &str) -> Option<Subvolume> {
 pub fn forget(disk: &impl Disk, name: &str) -> Result<()> {
     let Some(kept) = find_kept(disk, name) else { return Ok(()) };
     disk.apply(Step::Delete(&kept, Reason::Forgotten))?;
-    disk.apply(Step::Reclaim)
+    disk.apply(Step::Reclaim)?;
+    let deletion =
+        Deletion { at: disk.unix_time(), reason: DeletionReason::Forgotten, snapshot: name.to_owned() };
+    // The snapshot is gone, even if a full volume has no room for the note yet.
+    let _ = save(disk, |state| state.note(deletion));
+    Ok(())
 }
 
 /// Mounts the newest files on the folders.

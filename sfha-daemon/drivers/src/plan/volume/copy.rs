@@ -6,11 +6,12 @@ use std::net::IpAddr;
 use anyhow::{Result, ensure};
 use sfha_core::driver::Answer;
 use sfha_proto::replication::DriverProblem::{self, OtherData, VolumeFull};
+use sfha_proto::volume::DeletionReason::{NoRoom, Replaced};
 
 use super::cleanup::{discard_unused_live, keep, save, sweep};
 use super::disk::{Disk, Step};
 use super::retention::{Retention, pins};
-use super::state::{Live, Snapshot, State};
+use super::state::{Live, State};
 use super::stream::Offer;
 
 /// `Done` if the copy can take the offer as it is.
@@ -56,7 +57,10 @@ pub fn prepare_rebuild(disk: &impl Disk, offer: &Offer, replace: bool) -> Result
 fn drop_old_copy(disk: &impl Disk) -> Result<()> {
     disk.apply(Step::Unmount)?;
     disk.memory().shown = None;
-    save(disk, |state| (state.snapshots, state.live) = (Vec::new(), Live::Unused))?;
+    save(disk, |state| {
+        state.give_up(Replaced, disk.unix_time(), |it| it.snapshots.clear());
+        state.live = Live::Unused;
+    })?;
     discard_unused_live(disk)?;
     disk.apply(Step::Reclaim)
 }
@@ -66,11 +70,13 @@ pub fn accept(disk: &impl Disk, offer: Offer, primary: IpAddr) -> Result<()> {
     // `btrfs receive` ends before the files are on disk.
     disk.apply(Step::Sync)?;
     save(disk, |state| {
-        // What came after the parent is not in the lineage, or came before the new snapshot.
-        let stays = |it: &Snapshot| {
-            offer.parent.is_some_and(|parent| it.number <= parent.number || offer.lineage.includes(it))
-        };
-        state.snapshots.retain(stays);
+        match offer.parent {
+            // What came after the parent is not in the lineage, or came before the new snapshot.
+            Some(parent) => {
+                state.snapshots.retain(|it| it.number <= parent.number || offer.lineage.includes(it))
+            }
+            None => state.give_up(Replaced, disk.unix_time(), |it| it.snapshots.clear()),
+        }
         state.snapshots.extend(offer.snapshot);
         state.damaged.take_if(|_| offer.parent.is_none());
         (state.lineage, state.live) = (offer.lineage, Live::Unused);
@@ -83,7 +89,10 @@ pub fn abandon(disk: &impl Disk, offer: &Offer, problem: &DriverProblem) -> Resu
     sweep(disk)?;
     disk.apply(Step::Reclaim)?;
     if *problem == VolumeFull {
-        save(disk, |state| state.prune(Retention::Last(1), offer.parent.as_slice()))?;
+        save(disk, |state| {
+            state
+                .give_up(NoRoom, disk.unix_time(), |it| it.prune(Retention::Last(1), offer.parent.as_slice()))
+        })?;
     }
     Ok(())
 }

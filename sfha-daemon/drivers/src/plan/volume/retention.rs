@@ -2,6 +2,8 @@
 
 use std::collections::BTreeSet;
 
+use sfha_proto::volume::{Deletion, DeletionReason};
+
 use super::state::{Snapshot, State};
 
 /// A node that was away for longer may need a full copy.
@@ -16,6 +18,12 @@ const PERIODS: [i64; 4] = [60, 900, 3600, 86_400];
 /// For each, the last three stops after a run of at least so many seconds stay. A version that keeps failing must not push
 /// out the last good one.
 const RUNS: [u32; 3] = [1, 20, 300];
+
+/// The daemon reads them every few seconds.
+const MAX_DELETIONS: usize = 4;
+
+/// A volume that stays almost full gives up a snapshot each minute.
+const NO_ROOM_QUIET_SECONDS: i64 = 86_400;
 
 /// How many snapshots stay.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -44,6 +52,23 @@ impl State {
 
     fn is_chosen(&self, snapshot: &Snapshot) -> bool {
         self.chosen.contains_key(&snapshot.label())
+    }
+
+    /// Has `drop` take snapshots out of the state, and notes it if an operator could miss one.
+    pub fn give_up(&mut self, reason: DeletionReason, now: i64, drop: impl FnOnce(&mut Self)) {
+        let listed = self.history();
+        drop(self);
+        if let Some(oldest) = listed.iter().find(|it| !self.snapshots.contains(it)) {
+            self.note(Deletion { at: now, reason, snapshot: oldest.label() });
+        }
+    }
+
+    pub fn note(&mut self, new: Deletion) {
+        let is_recent = |it: &Deletion| it.reason == new.reason && new.at - it.at < NO_ROOM_QUIET_SECONDS;
+        if new.reason != DeletionReason::NoRoom || !self.deletions.iter().any(is_recent) {
+            self.deletions.push(new);
+            self.deletions.drain(..self.deletions.len().saturating_sub(MAX_DELETIONS));
+        }
     }
 
     pub fn prune(&mut self, retention: Retention, in_use: &[Snapshot]) {
@@ -106,6 +131,18 @@ mod tests {
             }
             assert!(copies[0].shared_with(&copies[1].snapshots).is_some(), "{time}");
         }
+    }
+
+    #[test]
+    fn snapshots_that_go_for_lack_of_room_are_reported_once_a_day() {
+        let mut state = State::default();
+        for (hour, retention) in
+            (0..40).map(|it| (it, if it < 10 { Retention::Usual } else { Retention::Last(1) }))
+        {
+            let now = take(&mut state, 1, hour * 3600, None).time;
+            state.give_up(DeletionReason::NoRoom, now, |it| it.prune(retention, &[]));
+        }
+        assert_eq!(Vec::from_iter(state.deletions.iter().map(|it| it.at / 3600)), [10, 34]);
     }
 
     #[test]

@@ -6,6 +6,7 @@ use std::path::PathBuf;
 
 use jiff::Timestamp;
 use serde::{Deserialize, Serialize};
+use sfha_proto::volume::Deletion;
 
 use super::disk::Subvolume;
 
@@ -122,6 +123,9 @@ pub struct State {
     /// The labels of the snapshots that an operator wants to restore, and until when no retention deletes them.
     #[serde(default)]
     pub chosen: BTreeMap<String, i64>,
+    /// For the history.
+    #[serde(default)]
+    pub deletions: Vec<Deletion>,
     /// The folders of this node that were moved aside, until nothing is left to do about them.
     #[serde(default)]
     pub originals: Vec<Original>,
