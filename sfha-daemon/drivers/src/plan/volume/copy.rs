@@ -8,7 +8,7 @@ use sfha_core::driver::Answer;
 use sfha_proto::replication::DriverProblem::{self, OtherData, VolumeFull};
 use sfha_proto::volume::DeletionReason::{NoRoom, Replaced};
 
-use super::cleanup::{discard_unused_live, keep, save, sweep};
+use super::cleanup::{discard_unused_live, keep, mount_folders, save, sweep};
 use super::disk::{Disk, Step};
 use super::retention::{Retention, pins};
 use super::state::{Live, State};
@@ -42,6 +42,10 @@ pub fn prepare_rebuild(disk: &impl Disk, offer: &Offer, replace: bool) -> Result
     }
     if offer.snapshot.is_none() {
         return Ok(Rebuild::AskAgain);
+    }
+    // The folders may still show an earlier copy of that snapshot, which has its name.
+    if disk.memory().shown.map(|(snapshot, _)| snapshot) == offer.snapshot {
+        mount_folders(disk)?;
     }
     let Some(own) = state.newest() else { return Ok(Rebuild::Receive) };
     if !offer.lineage.includes(&own) {

@@ -15,6 +15,10 @@ use model::{FAULTS, Fault, Model};
 use world::{Order, World};
 
 const SEEDS: u64 = 100;
+
+/// Each has found a fault that the usual ones miss.
+const RARE_SEEDS: [u64; 1] = [599];
+
 const EVENTS: usize = 120;
 
 struct Story {
@@ -193,6 +197,7 @@ fn no_fault_at_any_step_loses_a_write_or_a_pinned_snapshot() {
     let number = |name| std::env::var(name).ok().map(|it| it.parse::<u64>().unwrap());
     let one = number("SFHA_DISK_SEED");
     let seeds = one.map_or(0..number("SFHA_DISK_SEEDS").unwrap_or(SEEDS), |it| it..it + 1);
+    let seeds = seeds.chain(RARE_SEEDS.into_iter().filter(|_| one.is_none()));
     let failed = Vec::from_iter(
         seeds.filter(|seed| catch_unwind(|| Story::tell(*seed, one.is_some())).is_err()).take(5),
     );
