@@ -16,8 +16,8 @@ fn rules() -> impl Iterator<Item = [BTreeSet<&'static str>; 3]> {
 #[test]
 fn each_mutation_belongs_to_one_rule_which_names_its_file() {
     let mut unlisted = BTreeMap::new();
-    for part in PATCH.split("+++ b/sfha-daemon/core/src/").skip(1) {
-        let file = part.lines().next().unwrap().trim_start_matches("cluster/");
+    for part in PATCH.split("+++ b/sfha-daemon/").skip(1) {
+        let file = part.lines().next().unwrap().split_once("/src/").unwrap().1.trim_start_matches("cluster/");
         unlisted.extend(part.split("mutated(\"").skip(1).map(|rest| (rest.split('"').next().unwrap(), file)));
     }
     for [files, _, mutations] in rules() {
