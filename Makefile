@@ -34,6 +34,11 @@ demo: ## three nodes on this machine: init, join, VIP, failover
 	@./assets/dev/deb.sh demo
 	@SFHA_DEB="$${SFHA_DEB:-$$(realpath $(TARGET)/demo-deb/sfha_*.deb)}" $(TARGET)/debug/sfha-demo
 
+.PHONY: test-unit
+test-unit: ## the tests that need no root, package or lab
+	@$(SETUP) build runner
+	@./assets/dev/test.sh unit
+
 .PHONY: test
 test: ## tests without the lab, and the main job in it; any one: make test ARGS='-E "test(name)"'
 	@$(SETUP) build test $(WITH_ARGS)
@@ -48,14 +53,15 @@ test-lab: ## most other tests on whole nodes, in 25 minutes
 	@./assets/dev/deb.sh lab
 	@$(WITH_DEB) ./assets/dev/test.sh lab $(ARGS)
 
-.PHONY: test-all
-test-all: setup test test-lab ## these, and the slow ones: emulated guests, random faults, DRBD, upgrades from the releases, fuzzing
+.PHONY: test-slow
+test-slow: setup ## the slow tests on whole nodes: emulated guests, random faults, scenarios that seldom break
+	@./assets/dev/deb.sh lab
 	@$(WITH_DEB) ./assets/dev/test.sh slow
-	@$(MAKE) soak-degraded SECONDS=25
-	@$(MAKE) demo </dev/null
-	@$(MAKE) test-drbd
-	@for release in $(RELEASES); do $(MAKE) upgrade-from REV="$$release" || exit; done
-	@FUZZ_SEED=1 $(MAKE) fuzz SECONDS=30
+
+.PHONY: test-all
+test-all: setup ## these, DRBD, upgrades from the releases and fuzzing; a second run goes on where the first has stopped
+	@./assets/dev/test-all.sh test test-lab test-slow 'soak-degraded SECONDS=25' demo test-drbd \
+		$(foreach release,$(RELEASES),'upgrade-from REV=$(release)') 'fuzz SECONDS=30 FUZZ_SEED=1'
 
 .PHONY: test-drbd
 test-drbd: setup ## the recipes with DRBD, in the guest
@@ -125,7 +131,7 @@ upgrade-from: ## a cluster that serves, upgraded from an older revision: make up
 	@./assets/dev/deb.sh lab
 	@./assets/dev/old-deb.sh "$(REV)"
 	@$(WITH_DEB) SFHA_OLD_DEB="$$(realpath $(TARGET)/upgrade/target/lab-deb/sfha_*_$(NATIVE).deb)" \
-		cargo nextest run --no-capture --test e2e --run-ignored all -E 'test(upgrade::)'
+		./assets/dev/test.sh upgrade
 
 .PHONY: soak-fencing
 soak-fencing: setup ## fencing in the lab, twenty rounds, fifty of two nodes, and twenty of a dead host
@@ -174,6 +180,6 @@ soak: ## the simulation with many more faults: make soak SEEDS=1000000 [FROM=500
 	@SFHA_SIM_SEEDS=$(SEEDS) $(if $(FROM),SFHA_SIM_FROM=$(FROM)) cargo nextest run --profile soak --cargo-profile soak -p sfha-sim $(ARGS)
 
 .PHONY: mutations
-mutations: ## whether the simulation bites: the core's rules broken, one at a time
+mutations: ## whether the tests bite: the rules of core and drivers broken, one at a time
 	@$(SETUP) build runner
 	@./assets/dev/mutations.sh $(ARGS)

@@ -52,6 +52,13 @@ changed() {
 	printf '%s\n' "${at:-$(stat -c %Y -- "$1")}"
 }
 
+# tests_with STATUS LOG: the tests whose last result in that output of cargo-nextest matches, as `BINARY NAME`.
+tests_with() {
+	[ -f "$2" ] || return 0
+	sed -nE 's/^ *([A-Z][A-Z0-9 +-]*) \[ *[0-9.]+s\] +(\([^)]*\) )?([^ ]+ [^ ]+)$/\3 \1/p' "$2" |
+		awk -v status="^($1)\$" '{ last[$1 " " $2] = $3 } END { for (name in last) if (last[name] ~ status) print name }' | sort
+}
+
 # What sfhad is linked with.
 # shellcheck disable=SC2034 # for the scripts that source this one
 corosync_libraries="libcpg-dev libquorum-dev libvotequorum-dev libcmap-dev libcfg-dev"

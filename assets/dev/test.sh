@@ -1,9 +1,12 @@
 #!/bin/sh
 # test.sh TIER [ARGUMENT...]: runs one tier of the tests, then lists the slowest ones.
+#   unit   those that need no root, package or lab, without the long scenarios of the simulation
 #   quick  all tests that need no lab, and the lab's tests of the main job
 #   lab    most other tests on whole nodes, within a budget (lab-budget.sh)
 #   slow   those in tests/slow-tests.txt, emulated guests, random faults, moto, Debian 13, Ansible and cloud-init
+#   upgrade  from the package SFHA_OLD_DEB, as far as it has the features
 # Arguments go to cargo-nextest, and select among the tests of all tiers.
+# With SFHA_TEST_LOG, the output is appended to that file, and the tests that have passed there are skipped.
 set -eu
 # shellcheck source-path=SCRIPTDIR
 . "$(dirname -- "$0")/common.sh"
@@ -24,8 +27,24 @@ without_nodes='test(/^(contract|repository)::|^documented::(the_|every_command_o
 	or test(/^quick_start::the_readme/)'
 lab=$(echo "($on_nodes or $databases) and not ($main_job or $without_nodes)" | tr '\n\t' '  ')
 
-tier=${1:?quick, lab or slow}
+list() {
+	cargo nextest list --run-ignored all --message-format oneline -E "$filter"
+}
+
+# skip_without FILE TEST: the old package must have that file.
+skip_without() {
+	dpkg-deb --contents "$SFHA_OLD_DEB" | grep -F "$1" >/dev/null || filter="$filter and not test($2)"
+}
+
+tier=${1:?unit, quick, lab, slow or upgrade}
 case "$tier" in
+unit) exec cargo nextest run -E "not ($on_nodes or package(sfha-tests) or binary_id(sfha-sim::simulation))" ;;
+upgrade)
+	filter='binary_id(sfha-tests::e2e) and test(upgrade::)'
+	skip_without sfha-compose@ upgrade::databases_and
+	skip_without sfha-volume@ upgrade::a_volume_and
+	exec cargo nextest run --no-capture --test e2e --run-ignored all -E "$filter"
+	;;
 quick) filter="not ($lab) and not ($slow)" ;;
 lab) filter="$lab and not ($slow)" ;;
 slow) filter=$slow ;;
@@ -34,11 +53,20 @@ esac
 shift
 budget=
 if [ $# -eq 0 ]; then
-	set -- -E "$filter"
 	[ "$tier" != lab ] || budget=${SFHA_LAB_TIMES:-check}
-fi
-if [ "$budget" = check ]; then
-	cargo nextest list --run-ignored all --message-format oneline "$@" | ./assets/dev/lab-budget.sh check
+	[ "$budget" != check ] || list | ./assets/dev/lab-budget.sh check
+	if dpkg --compare-versions "$(uname -r)" lt 6.6; then
+		say "skipped before Linux 6.6: failover::a_frozen_holder_that_is_cut_off"
+		filter="($filter) and not test(failover::a_frozen_holder_that_is_cut_off)"
+	fi
+	if [ -n "${SFHA_TEST_LOG:-}" ]; then
+		list >"$SFHA_TEST_LOG.all"
+		filter="($filter)$(tests_with 'PASS|LEAK' "$SFHA_TEST_LOG" | sed 's/\(.*\) \(.*\)/ - (binary_id(=\1) \& test(=\2))/' | tr -d '\n')"
+		# Those that have failed are in the log.
+		cargo nextest run --run-ignored all --no-fail-fast --no-tests pass --color never -E "$filter" 2>&1 | tee -a "$SFHA_TEST_LOG"
+		exit
+	fi
+	set -- -E "$filter"
 fi
 
 report=target/nextest/${NEXTEST_PROFILE:-default}/junit.xml
