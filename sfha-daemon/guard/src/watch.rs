@@ -105,9 +105,10 @@ mod tests {
     }
 
     #[test]
+    #[ignore = "needs root"]
     fn all_processes_of_a_lease_die_with_it_and_what_comes_back_too() {
         let (Some(one), Some(two)) = (Group::new("one"), Group::new("two")) else {
-            return eprintln!("needs root, and control groups of version 2 with cgroup.kill");
+            panic!("needs root, and control groups of version 2 with cgroup.kill");
         };
         let folder = tempfile::tempdir().unwrap();
         let table = Table::create(&folder.path().join("leases")).unwrap();

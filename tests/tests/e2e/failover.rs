@@ -169,14 +169,9 @@ fn a_frozen_holder_keeps_its_address_until_its_kernel_stops_answering() {
     watched.finish();
 }
 
-/// The others cannot probe it: only the filter keeps it from answering clients.
+/// The others cannot probe it: only the filter keeps it from answering clients. Before Linux 6.6, `test.sh` skips it.
 #[test]
 fn a_frozen_holder_that_is_cut_off_stops_answering_before_another_takes_over() {
-    let release = std::fs::read_to_string("/proc/sys/kernel/osrelease").unwrap();
-    let version: Vec<u32> = release.split('.').map_while(|number| number.parse().ok()).collect();
-    if version < vec![6, 6] {
-        return eprintln!("the filter needs Linux 6.6");
-    }
     let cluster = Cluster::fresh(LabOptions::unique("silent").nodes(3)).unwrap();
     cluster.form_as(MESH_IP, &["--profile", "fast"]).unwrap();
     let watched = Watched::over(cluster);

@@ -207,9 +207,6 @@ fn a_daemon_that_dies_or_is_upgraded_does_not_have_its_services_killed() {
 #[test]
 fn the_server_of_debians_postgresql_ends_with_its_lease() {
     let cluster = Cluster::formed("guard-postgresql", 3).unwrap();
-    if cluster.node(0).exec(&["test", "-e", "/usr/bin/pg_createcluster"]).unwrap().code != 0 {
-        return eprintln!("PostgreSQL is not installed");
-    }
     for node in cluster.lab().nodes() {
         node.sh("systemctl unmask postgresql; \
                  pg_lsclusters -h | grep -q . || pg_createcluster $(ls /usr/lib/postgresql | tail -n 1) main; \

@@ -41,11 +41,6 @@ fn previous(folder: &Path) -> PathBuf {
     file
 }
 
-fn has_file(package: &Path, name: &str) -> bool {
-    let contents = Command::new("dpkg-deb").arg("--contents").arg(package).output().unwrap().stdout;
-    String::from_utf8_lossy(&contents).contains(name)
-}
-
 /// Interruptions that have ended; the last probes may still be answered.
 fn ended(report: &ProbeReport) -> impl Iterator<Item = &Silence> {
     report.silences.iter().filter(|silence| silence.ended)
@@ -245,9 +240,6 @@ fn nodes_of_both_versions_catch_up_from_each_other() {
 fn databases_and_a_compose_project_keep_their_data_through_an_upgrade() {
     let folder = tempfile::tempdir().unwrap();
     let old = previous(folder.path());
-    if !has_file(&old, "sfha-compose@") {
-        return println!("that revision has neither");
-    }
     let options = LabOptions::unique("upgrade-data").with_volatile_disks().package(old);
     let cluster = Cluster::on(Lab::up(&options).unwrap());
     cluster.form().unwrap();
@@ -311,9 +303,6 @@ const UPLOADS: &str =
 fn a_volume_and_a_database_lose_no_write_of_their_clients_in_an_upgrade() {
     let folder = tempfile::tempdir().unwrap();
     let old = previous(folder.path());
-    if !has_file(&old, "sfha-volume@") {
-        return println!("that revision has no volumes");
-    }
     let cluster = Cluster::on(
         Lab::up(&LabOptions::unique("upgrade-volume").with_volatile_disks().package(old)).unwrap(),
     );

@@ -11,15 +11,16 @@ struct Device {
 }
 
 impl Device {
-    fn new() -> Option<Self> {
-        let program = fs::read_to_string("/usr/bin/corosync-qnetd-certutil").ok()?;
+    fn new() -> Self {
+        let program =
+            fs::read_to_string("/usr/bin/corosync-qnetd-certutil").expect("corosync-qnetd is installed");
         let root = tempfile::tempdir().unwrap();
         let ours = format!("CONFIG_DIR=\"{}\"", root.path().display());
         let program = program.replace("CONFIG_DIR=\"/etc/corosync/qnetd\"", &ours);
         assert!(program.contains(&ours), "its folder has another name");
         let device = Self { root, program };
         device.run(&["-i"]);
-        Some(device)
+        device
     }
 
     fn run(&self, args: &[&str]) -> Output {
@@ -61,8 +62,9 @@ async fn is_usable(paths: &Paths) -> bool {
 }
 
 #[tokio::test]
+#[ignore = "needs corosync-qnetd"]
 async fn a_certificate_that_the_device_signed_is_installed_on_every_node() {
-    let Some(device) = Device::new() else { return };
+    let device = Device::new();
     let (_root, first) = node();
     let asked = request(&first, "prod").await.unwrap();
     assert_eq!(request(&first, "prod").await.unwrap(), asked, "the answer may be on its way");
@@ -83,8 +85,9 @@ async fn a_certificate_that_the_device_signed_is_installed_on_every_node() {
 }
 
 #[tokio::test]
+#[ignore = "needs corosync-qnetd"]
 async fn a_certificate_for_another_request_or_from_another_device_is_refused() {
-    let (Some(device), Some(other)) = (Device::new(), Device::new()) else { return };
+    let (device, other) = (Device::new(), Device::new());
     let (_root, paths) = node();
     let reason = async |certificates: &str| {
         let failure = accept(&paths, SECRET, certificates).await.unwrap_err();
@@ -104,8 +107,9 @@ async fn a_certificate_for_another_request_or_from_another_device_is_refused() {
 }
 
 #[tokio::test]
+#[ignore = "needs corosync-qnetd"]
 async fn a_database_made_by_hand_comes_back_when_the_device_goes() {
-    let Some(device) = Device::new() else { return };
+    let device = Device::new();
     let (_root, paths) = node();
     let by_hand = paths.device_database().join("cert9.db");
     files::write_atomic(&by_hand, b"by hand", 0o600).unwrap();
