@@ -10,6 +10,9 @@ permissions:
   contents: read
 
 jobs:
+  test:
+    uses: ./.github/workflows/test.yml
+
   build:
     runs-on: ubuntu-24.04
     # The oldest supported Debian: programs built on a newer one would need a newer glibc.
@@ -43,7 +46,7 @@ jobs:
   # A job of its own: the build scripts of other people's crates never run next to the key.
   publish:
     if: github.event_name == 'push'
-    needs: build
+    needs: [build, test]
     runs-on: ubuntu-24.04
     timeout-minutes: 10
     permissions:
