@@ -62,6 +62,7 @@ impl Host {
         command.args([format!("--target={pid}"), format!("--pid=/proc/{pid}/ns/pid_for_children")]);
         command.args(["--mount", "--net", "--ipc", "sh", "-ec", script]).stdin(Stdio::null());
         command.env_clear().env("PATH", "/usr/sbin:/usr/bin:/sbin:/bin");
+        command.envs(std::env::vars().filter(|(name, _)| name == "SFHA_MUTATION"));
         command
     }
 
