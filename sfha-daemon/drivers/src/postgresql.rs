@@ -12,6 +12,7 @@ mod position;
 mod processes;
 mod promote;
 mod rebuild;
+mod replay;
 mod server;
 mod settings;
 mod shared;

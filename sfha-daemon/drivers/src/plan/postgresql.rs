@@ -118,8 +118,8 @@ pub fn is_end_of_record(position: u64) -> bool {
     !position.is_multiple_of(PAGE_BYTES)
 }
 
-/// A promotion takes a damaged record for the end of the log, and drops the acknowledged writes after it.
-pub fn has_lost_log(received: u64, replayed: u64) -> bool {
+/// No such replica is promoted. It would take a damaged record for the end of the log, and drop the writes after it.
+pub fn has_unreplayed_records(received: u64, replayed: u64) -> bool {
     replayed < received && is_end_of_record(received)
 }
 
@@ -173,7 +173,7 @@ mod tests {
     fn a_promotion_may_only_leave_out_half_a_record() {
         let cases = [(9000, 9000), (0, 9000), (16384, 9000), (9008, 9000)];
         assert_eq!(
-            cases.map(|(received, replayed)| has_lost_log(received, replayed)),
+            cases.map(|(received, replayed)| has_unreplayed_records(received, replayed)),
             [false, false, false, true]
         );
     }

@@ -14,7 +14,6 @@ use super::lost_log::SEGMENTS;
 use super::server::{ROLE, Server, is_closed};
 use super::settings::IS_SAFE;
 use super::shared::ANNOUNCED;
-use crate::plan::postgresql::{has_lost_log, lsn};
 use crate::system::{self, soon};
 
 const RELOAD_TIMEOUT: Duration = Duration::from_secs(3);
@@ -57,18 +56,14 @@ impl Server<'_> {
         }
         let verifier = verifier(&self.call.password);
         // If the driver is logged in as the role, that has its password.
-        let ([has_role, is_safe, announced, last, first, received, replayed, names], survey) = self.row_and_survey(&format!(
+        let ([has_role, is_safe, announced, last, first, names], survey) = self.row_and_survey(&format!(
             "select current_setting('is_superuser') as is_superuser, true as has_role \\gset
              \\if :is_superuser
              select exists (select from pg_authid where rolname = '{ROLE}' and rolpassword = '{verifier}'
                  and rolcanlogin and pg_has_role(oid, 'pg_monitor', 'member')) as has_role \\gset
              \\endif
-             select :'has_role', {IS_SAFE}, {ANNOUNCED}, {SEGMENTS}, pg_last_wal_receive_lsn(), pg_last_wal_replay_lsn(),
-                 current_setting('synchronous_standby_names')"
+             select :'has_role', {IS_SAFE}, {ANNOUNCED}, {SEGMENTS}, current_setting('synchronous_standby_names')"
         ))?;
-        // Both stay as the promotion has left them. A primary that already serves is not stopped for it.
-        let has_lost = matches!((lsn(&received), lsn(&replayed)), (Ok(received), Ok(replayed)) if has_lost_log(received, replayed));
-        ensure!(!has_lost || self.configured()?.ends_with(IN_EFFECT), DriverProblem::DamagedLog);
         // Before it may go on without its replicas.
         self.mend_log(&last, &first)?;
         let (before, in_effect) = (self.configured()?, format!("{setting}{IN_EFFECT}"));

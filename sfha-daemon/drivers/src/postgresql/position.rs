@@ -5,8 +5,9 @@ use sfha_proto::replication::DriverProblem;
 
 use super::RECEIVED;
 use super::locales::Locales;
+use super::replay::WAITS_FOR_LOG;
 use super::server::{Phase, Server, is_closed};
-use crate::plan::postgresql::{Stage, is_end_of_record, lsn};
+use crate::plan::postgresql::{Stage, has_unreplayed_records, is_end_of_record, lsn};
 use crate::system;
 
 impl Server<'_> {
@@ -29,8 +30,7 @@ impl Server<'_> {
             "select case when replica then {RECEIVED} else pg_current_wal_flush_lsn() end,
                  case when replica then pg_last_wal_replay_lsn() end,
                  case when replica then pg_is_wal_replay_paused() end,
-                 exists (select from pg_stat_get_activity(null)
-                         where wait_event in ('RecoveryWalStream', 'RecoveryRetrieveRetryInterval'))
+                 {WAITS_FOR_LOG}
              from pg_is_in_recovery() replica"
         ))?;
         let (number, replayed) = (lsn(&number)?, lsn(&replayed).ok());
@@ -41,6 +41,12 @@ impl Server<'_> {
         }
         if let Some(stored) = replayed.or(ends_record.then_some(number)) {
             println!("stored {stored}");
+        }
+        // It then reports what it can replay, and receives the rest again.
+        if waits == "t"
+            && replayed.is_some_and(|it| has_unreplayed_records(number, it) && self.is_stuck_at(it))
+        {
+            println!("restart");
         }
         if let Some(survey) = survey {
             if is_paused == "t"

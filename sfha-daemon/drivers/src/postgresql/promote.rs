@@ -3,11 +3,13 @@
 use std::fs::File;
 use std::time::Duration;
 
-use anyhow::Result;
+use anyhow::{Result, ensure};
 use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
+use sfha_proto::replication::DriverProblem::DamagedLog;
 
 use super::server::{Phase, Server, is_closed};
+use crate::plan::postgresql::has_unreplayed_records;
 use crate::system::{self, soon};
 
 /// Time between two looks at what holds up the replay.
@@ -22,6 +24,7 @@ const IN_THE_WAY: &str = "select pid from pg_stat_activity
 impl Server<'_> {
     /// Returns once it accepts writes.
     pub fn promote(&self) -> Result<()> {
+        self.finish_replay()?;
         self.mark_history()?;
         self.set_stage(None)?;
         // As `pg_ctl promote`. This also ends a pause of the replay.
@@ -32,13 +35,33 @@ impl Server<'_> {
             Ok(postmaster.phase == Phase::HasOpened && !self.is_replica())
         };
         while !soon(PATIENCE, is_over)? {
-            // A closed server has no clients, and a client may end by itself.
-            for pid in self.sql(IN_THE_WAY).unwrap_or_default().lines() {
-                let _ = kill(Pid::from_raw(pid.parse()?), Signal::SIGTERM);
-            }
+            self.end_clients_in_the_way()?;
         }
         let wait = "do $$ begin while pg_is_in_recovery() loop perform pg_sleep(0.005); end loop; end $$";
         self.ask("", wait, Duration::MAX).map(drop)
+    }
+
+    /// After the promotion it would be too late: its own records would put this copy ahead of an intact one. A closed server
+    /// cannot be asked, but its position is read from its files, and ends at any damage.
+    fn finish_replay(&self) -> Result<()> {
+        let mut goal = None;
+        while let Ok(now) = self.replay()
+            && has_unreplayed_records(*goal.get_or_insert(now.received), now.replayed)
+            // Only the superuser may end a pause.
+            && self.sql("select pg_wal_replay_resume()").is_ok()
+        {
+            ensure!(!(now.waits_for_log && self.is_stuck_at(now.replayed)), DamagedLog);
+            self.end_clients_in_the_way()?;
+        }
+        Ok(())
+    }
+
+    fn end_clients_in_the_way(&self) -> Result<()> {
+        // A closed server has no clients, and a client may end by itself.
+        for pid in self.sql(IN_THE_WAY).unwrap_or_default().lines() {
+            let _ = kill(Pid::from_raw(pid.parse()?), Signal::SIGTERM);
+        }
+        Ok(())
     }
 
     /// Two promotions can choose the same timeline. The new history is a copy of its parent's, comments included, so the

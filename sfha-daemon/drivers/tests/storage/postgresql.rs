@@ -129,8 +129,17 @@ fn a_replica_that_cannot_replay_an_acknowledged_write_does_not_lead() {
     sql(&first, "insert into words values ('acknowledged')");
     first.host.sh(&format!("{CONTROL} stop -m immediate"));
     second.host.sh(&format!("sed -i s/acknowledged/rotten-bytes/ {DATA}/pg_wal/0*"));
-    for _ in 0..2 {
-        let (status, printed) = second.attempt("lead", "");
-        assert_eq!((status, printed.as_str()), (1, "damaged-log"), "{}", rows(&second));
-    }
+    let position = || second.call("position", "").rsplit(' ').nth(1).unwrap().parse::<u64>().unwrap();
+    let received = position();
+    assert_eq!(second.attempt("lead", ""), (1, "damaged-log".into()));
+    wait_for(true, || second.call("position", "").lines().any(|it| it == "restart"));
+
+    // The core now prefers an intact copy, from which this one gets the rest.
+    stop(&second);
+    start(&second);
+    assert!(position() < received);
+    start(&first);
+    first.take_over_from(&second);
+    second.follow_until(0);
+    wait_for("common acknowledged", || rows(&second));
 }
