@@ -117,7 +117,8 @@ fn a_full_volume_still_moves_and_grows() {
     first.in_folder("! cat /dev/zero >big");
     let before = first.in_folder(SUM);
     first.stop();
-    // The primary may have given up the last common snapshot.
+    // The primary gives up the last common snapshot, too.
+    wait_for("1", || first.host.sh(&format!("ls {TOP}/snapshots | wc -l")));
     assert_eq!(second.rebuild(false), Done);
     second.take_over_from(&first);
     assert_eq!(second.in_folder(SUM), before);
