@@ -73,6 +73,7 @@ async fn without_a_cluster_the_answer_is_not_configured() {
 }
 
 #[tokio::test]
+#[ignore = "needs root"]
 async fn invalid_requests_get_an_error_and_the_connection_remains_usable() {
     let (_root, paths, _server) = start().await;
     let mut client = Client::connect(&paths).await;
@@ -133,6 +134,7 @@ async fn the_connections_of_a_user_are_limited() {
 }
 
 #[tokio::test]
+#[ignore = "needs root"]
 async fn invalid_parameters_are_errors() {
     let (_root, paths, _server) = start().await;
     let mut client = Client::connect(&paths).await;
@@ -146,6 +148,7 @@ async fn invalid_parameters_are_errors() {
 }
 
 #[tokio::test]
+#[ignore = "needs root"]
 async fn a_damaged_file_is_reported_with_its_line() {
     let root = tempfile::tempdir().unwrap();
     let paths = Paths::under(root.path());

@@ -184,6 +184,7 @@ mod tests {
     }
 
     #[test]
+    #[ignore = "needs root"]
     fn a_gateway_answers_on_its_network_and_behind_a_router() {
         let router = Namespace::new();
         let task = router.task;

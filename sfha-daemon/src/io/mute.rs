@@ -333,6 +333,7 @@ mod tests {
     }
 
     #[test]
+    #[ignore = "needs root"]
     fn an_address_is_mute_after_its_deadline_and_no_other_is() {
         blocking_in_namespace(|| {
             veth("v0", "v1");

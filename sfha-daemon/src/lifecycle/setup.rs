@@ -294,6 +294,7 @@ mod tests {
     }
 
     #[test]
+    #[ignore = "needs root"]
     fn only_the_route_to_a_network_overlaps_the_mesh() {
         sfha_netns::in_namespace(async || {
             sfha_netns::veth("v0", "v1");

@@ -81,6 +81,7 @@ mod tests {
 
     /// As Hetzner's images configure it: a host address, and a gateway on the interface.
     #[test]
+    #[ignore = "needs root"]
     fn the_address_of_the_default_route_is_found_beside_those_of_containers() {
         in_namespace(async || {
             veth("v0", "v1");

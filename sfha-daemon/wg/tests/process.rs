@@ -16,6 +16,7 @@ const KEY: &str = "77076d0a7318a57d3c16c17251b26645df4ae70f9e3a0a2ae6d8d0e2bb9d4
 const PEER: &str = "de9edb7d7b7dc1b4d35b61c2ece435373f8343c85b78674dadfc7e146f882b4f";
 
 #[test]
+#[ignore = "needs root"]
 fn it_notifies_the_service_manager_when_it_listens() {
     namespace().run(|| {
         let manager = UnixDatagram::bind("/run/notify").unwrap();
@@ -33,12 +34,14 @@ fn it_notifies_the_service_manager_when_it_listens() {
 }
 
 #[test]
+#[ignore = "needs root"]
 fn it_has_one_thread() {
     let process = namespace().run(Process::start);
     assert_eq!(std::fs::read_dir(format!("/proc/{}/task", process.0.id())).unwrap().count(), 1);
 }
 
 #[test]
+#[ignore = "needs root"]
 fn it_exits_on_sigterm_and_removes_interface_and_socket() {
     namespace().run(|| {
         let process = Process::start();
@@ -60,6 +63,7 @@ fn it_exits_on_sigterm_and_removes_interface_and_socket() {
 }
 
 #[test]
+#[ignore = "needs root"]
 fn it_does_not_take_over_an_existing_interface() {
     namespace().run(|| {
         ip(&format!("tuntap add dev {INTERFACE} mode tun"));
@@ -72,6 +76,7 @@ fn it_does_not_take_over_an_existing_interface() {
 }
 
 #[test]
+#[ignore = "needs root"]
 fn it_does_not_replace_a_socket_in_use() {
     namespace().run(|| {
         std::fs::create_dir("/var/run/wireguard").unwrap();
@@ -85,6 +90,7 @@ fn it_does_not_replace_a_socket_in_use() {
 }
 
 #[test]
+#[ignore = "needs root"]
 fn it_rejects_invalid_arguments() {
     namespace().run(|| {
         for name in ["a/b", "sixteen-letters-", "", "..", "a b", "a:b"] {
@@ -95,6 +101,7 @@ fn it_rejects_invalid_arguments() {
 }
 
 #[test]
+#[ignore = "needs root"]
 fn it_writes_no_core_dumps_and_logs_no_keys() {
     namespace().run(|| {
         let mut command = Command::new(env!("CARGO_BIN_EXE_sfha-wg"));
@@ -135,6 +142,7 @@ fn listens() -> bool {
 }
 
 #[test]
+#[ignore = "needs root"]
 fn a_connection_remains_usable_after_errors() {
     namespace().run(|| {
         let _process = Process::start();
@@ -156,6 +164,7 @@ fn a_connection_remains_usable_after_errors() {
 }
 
 #[test]
+#[ignore = "needs root"]
 fn a_key_can_be_set_after_the_peers_and_removed_and_set_again() {
     namespace().run(|| {
         let _process = Process::start();
@@ -182,6 +191,7 @@ fn a_key_can_be_set_after_the_peers_and_removed_and_set_again() {
 }
 
 #[test]
+#[ignore = "needs root"]
 fn a_port_in_use_is_an_error_unless_it_becomes_free_soon() {
     namespace().run(|| {
         let _process = Process::start();
@@ -199,6 +209,7 @@ fn a_port_in_use_is_an_error_unless_it_becomes_free_soon() {
 }
 
 #[test]
+#[ignore = "needs root"]
 fn wg_sets_and_shows_two_hundred_peers() {
     namespace().run(|| {
         let process = Process::start();

@@ -47,6 +47,7 @@ fn mean_size(node: &Node, direction: &str) -> usize {
 }
 
 #[test]
+#[ignore = "needs root"]
 fn a_stream_passes_both_interfaces_in_packets_larger_than_the_mtu() {
     for to in ["10.100.0.2", "fd00::2"] {
         let (_switch, nodes) = pair();
@@ -57,6 +58,7 @@ fn a_stream_passes_both_interfaces_in_packets_larger_than_the_mtu() {
 }
 
 #[test]
+#[ignore = "needs root"]
 fn the_largest_mtu_works_over_links_that_need_fragments() {
     let (_switch, nodes) = pair();
     for node in &nodes {
@@ -66,6 +68,7 @@ fn the_largest_mtu_works_over_links_that_need_fragments() {
 }
 
 #[test]
+#[ignore = "needs root"]
 fn a_stream_of_tiny_segments_arrives() {
     let (_switch, nodes) = pair();
     nodes[1].ip(&format!("route add 10.100.0.1 dev {INTERFACE} advmss 100"));

@@ -184,6 +184,7 @@ mod tests {
     use sfha_netns::{blocking_in_namespace, ip, veth};
 
     #[test]
+    #[ignore = "needs root"]
     fn an_interface_that_has_gone_leaves_the_others_filtered() {
         blocking_in_namespace(|| {
             veth("v0", "v1");

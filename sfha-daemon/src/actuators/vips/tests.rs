@@ -39,6 +39,7 @@ async fn start() -> (tempfile::TempDir, Vips, mpsc::UnboundedReceiver<Event>) {
 }
 
 #[test]
+#[ignore = "needs root"]
 fn each_address_has_a_lifetime_of_its_own_and_one_that_lapsed_is_given_up() {
     in_namespace(async || {
         veth("v0", "v1");
@@ -62,6 +63,7 @@ fn each_address_has_a_lifetime_of_its_own_and_one_that_lapsed_is_given_up() {
 }
 
 #[test]
+#[ignore = "needs root"]
 fn an_address_that_the_system_has_configured_serves_a_vip_of_a_provider_and_is_left_alone() {
     in_namespace(async || {
         veth("v0", "v1");
@@ -94,6 +96,7 @@ fn an_address_that_the_system_has_configured_serves_a_vip_of_a_provider_and_is_l
 
 /// As after a hang: announcements that were scheduled before run first.
 #[test]
+#[ignore = "needs root"]
 fn an_address_whose_lifetime_is_over_is_not_announced_any_more() {
     in_namespace(async || {
         veth("v0", "v1");
@@ -128,6 +131,7 @@ impl std::io::Write for Journal {
 }
 
 #[test]
+#[ignore = "needs root"]
 fn an_address_that_another_program_removes_is_logged_even_if_a_renewal_was_faster() {
     in_namespace(async || {
         let (lines, journal) = std::sync::mpsc::channel();
@@ -156,6 +160,7 @@ fn an_address_that_another_program_removes_is_logged_even_if_a_renewal_was_faste
 }
 
 #[test]
+#[ignore = "needs root"]
 fn what_a_node_lacks_is_reported_for_every_configured_vip() {
     in_namespace(async || {
         veth("v0", "v1");
@@ -205,6 +210,7 @@ fn what_a_node_lacks_is_reported_for_every_configured_vip() {
 
 /// As at the end of a DHCP lease.
 #[test]
+#[ignore = "needs root"]
 fn a_holder_that_loses_its_own_address_reports_it_and_still_answers_its_neighbours() {
     let routed = Vip { interface: Some("v0".into()), ..Vip::new("198.51.100.1/32".parse().unwrap()) };
     for web in [vip(1), Vip { interface: None, ..vip(1) }, routed] {
@@ -244,6 +250,7 @@ fn a_holder_that_loses_its_own_address_reports_it_and_still_answers_its_neighbou
 }
 
 #[test]
+#[ignore = "needs root"]
 fn a_gateway_that_stops_answering_is_reported_and_so_is_its_return() {
     in_namespace(async || {
         veth("v0", "v1");
@@ -271,6 +278,7 @@ fn a_gateway_that_stops_answering_is_reported_and_so_is_its_return() {
 
 /// An ARP request through the second card names the VIP as its sender, and the first card hears it.
 #[test]
+#[ignore = "needs root"]
 fn another_card_of_this_node_in_the_same_network_claims_nothing() {
     in_namespace(async || {
         veth("v0", "b0");
@@ -295,6 +303,7 @@ fn another_card_of_this_node_in_the_same_network_claims_nothing() {
 }
 
 #[test]
+#[ignore = "needs root"]
 fn routes_and_label_follow_the_vip_and_its_settings() {
     in_namespace(async || {
         veth("v0", "v1");

@@ -76,6 +76,7 @@ fn announcement(mut socket: &Socket) -> Option<(Vec<u8>, Instant)> {
 }
 
 #[test]
+#[ignore = "needs root"]
 fn the_neighbour_receives_these_frames() {
     blocking_in_namespace(|| {
         veth("v0", "v1");
@@ -94,6 +95,7 @@ fn the_neighbour_receives_these_frames() {
 }
 
 #[test]
+#[ignore = "needs root"]
 fn a_router_sets_the_router_flag() {
     blocking_in_namespace(|| {
         veth("v0", "v1");
@@ -108,6 +110,7 @@ fn a_router_sets_the_router_flag() {
 }
 
 #[test]
+#[ignore = "needs root"]
 fn a_neighbour_updates_its_cache_to_the_new_holder() {
     let (node, neighbour) = (Namespace::new(), Namespace::new());
     let task = neighbour.task;
@@ -143,6 +146,7 @@ fn a_neighbour_updates_its_cache_to_the_new_holder() {
 }
 
 #[test]
+#[ignore = "needs root"]
 fn a_burst_sends_five_announcements_in_a_second_and_does_not_block() {
     in_namespace(async || {
         veth("v0", "v1");
@@ -160,6 +164,7 @@ fn a_burst_sends_five_announcements_in_a_second_and_does_not_block() {
 }
 
 #[test]
+#[ignore = "needs root"]
 fn a_dropped_burst_sends_no_more() {
     in_namespace(async || {
         veth("v0", "v1");
@@ -173,6 +178,7 @@ fn a_dropped_burst_sends_no_more() {
 }
 
 #[test]
+#[ignore = "needs root"]
 fn a_missing_interface_or_one_that_is_down_is_an_error() {
     in_namespace(async || {
         ip("link add v0 type veth peer name v1");

@@ -59,6 +59,7 @@ mod tests {
     use sfha_netns::*;
 
     #[test]
+    #[ignore = "needs root"]
     fn only_unresolved_neighbours_of_the_interface_are_deleted() {
         in_namespace(async || {
             veth("v0", "v1");

@@ -250,6 +250,7 @@ mod tests {
     const VIP: IpAddr = IpAddr::V4(Ipv4Addr::new(192, 0, 2, 100));
 
     #[test]
+    #[ignore = "needs root"]
     fn renewals_cause_no_events_but_a_removal_does() {
         in_namespace(async || {
             veth("v0", "v1");

@@ -155,6 +155,7 @@ mod tests {
     }
 
     #[test]
+    #[ignore = "needs root"]
     fn routes_come_and_go_with_their_vip() {
         in_namespace(async || {
             veth("v0", "v1");
@@ -192,6 +193,7 @@ mod tests {
     }
 
     #[test]
+    #[ignore = "needs root"]
     fn a_network_keeps_its_congestion_control_when_the_vips_are_released() {
         in_namespace(async || {
             veth("v0", "v1");
@@ -213,6 +215,7 @@ mod tests {
     }
 
     #[test]
+    #[ignore = "needs root"]
     fn routes_for_ipv6_are_removed_one_by_one_or_all() {
         in_namespace(async || {
             veth("v0", "v1");

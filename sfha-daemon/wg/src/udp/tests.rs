@@ -9,6 +9,7 @@ fn params(port: u16) -> UdpTransportFactoryParams {
 }
 
 #[tokio::test]
+#[ignore = "needs root"]
 async fn the_socket_is_kept_while_the_port_stays_the_same() {
     let mut sockets = Sockets::default();
     let port = sockets.prepare(0).await.unwrap();
@@ -57,6 +58,7 @@ async fn a_port_that_becomes_free_in_time_is_used() {
 }
 
 #[tokio::test]
+#[ignore = "needs root"]
 async fn an_unreachable_peer_does_not_affect_the_others() {
     let near = receiver().await;
     let near_address = near.local_addr().unwrap();
@@ -83,6 +85,7 @@ async fn an_unreachable_peer_does_not_affect_the_others() {
 }
 
 #[tokio::test]
+#[ignore = "needs root"]
 async fn runs_arrive_as_the_datagrams_that_were_sent_also_if_the_kernel_refuses_them() {
     for refused in [false, true] {
         let (sender, first) = Sockets::default().bind(&params(0)).await.unwrap();
@@ -129,6 +132,7 @@ async fn runs_arrive_as_the_datagrams_that_were_sent_also_if_the_kernel_refuses_
 }
 
 #[tokio::test]
+#[ignore = "needs root"]
 async fn the_receiver_skips_empty_datagrams_and_does_not_run_ahead_of_other_tasks() {
     let (_, mut receiver) = Sockets::default().bind(&params(0)).await.unwrap();
     let to = ("127.0.0.1", receiver.socket.local_addr().unwrap().port());

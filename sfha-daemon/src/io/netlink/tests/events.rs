@@ -3,6 +3,7 @@ use tokio::time::sleep;
 use super::*;
 
 #[test]
+#[ignore = "needs root"]
 fn changes_by_other_programs_are_reported() {
     in_namespace(async || {
         veth("v0", "v1");
@@ -42,6 +43,7 @@ fn changes_by_other_programs_are_reported() {
 }
 
 #[test]
+#[ignore = "needs root"]
 fn a_slow_reader_gets_an_overrun() {
     in_namespace(async || {
         veth("v0", "v1");
@@ -62,6 +64,7 @@ fn a_slow_reader_gets_an_overrun() {
 }
 
 #[test]
+#[ignore = "needs root"]
 fn a_full_socket_buffer_causes_an_overrun_and_watching_continues() {
     in_namespace(async || {
         veth("v0", "v1");
@@ -89,6 +92,7 @@ fn a_full_socket_buffer_causes_an_overrun_and_watching_continues() {
 }
 
 #[test]
+#[ignore = "needs root"]
 fn a_cancelled_dump_does_not_disturb_the_next_one() {
     in_namespace(async || {
         veth("v0", "v1");

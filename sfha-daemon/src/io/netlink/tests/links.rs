@@ -1,6 +1,7 @@
 use super::*;
 
 #[test]
+#[ignore = "needs root"]
 fn a_missing_interface_is_an_error() {
     in_namespace(async || {
         let (netlink, _events, _directory) = open().await;
@@ -14,6 +15,7 @@ fn a_missing_interface_is_an_error() {
 }
 
 #[test]
+#[ignore = "needs root"]
 fn a_link_can_be_read_set_up_and_deleted() {
     in_namespace(async || {
         ip("link add v0 type veth peer name v1");
@@ -41,6 +43,7 @@ fn a_link_can_be_read_set_up_and_deleted() {
 }
 
 #[test]
+#[ignore = "needs root"]
 fn a_wireguard_link_is_created_if_the_kernel_supports_it() {
     in_namespace(async || {
         let (netlink, _events, _directory) = open().await;
@@ -58,6 +61,7 @@ fn a_wireguard_link_is_created_if_the_kernel_supports_it() {
 }
 
 #[test]
+#[ignore = "needs root"]
 fn the_mesh_address_is_permanent_and_added_once() {
     in_namespace(async || {
         veth("v0", "v1");
@@ -76,6 +80,7 @@ fn the_mesh_address_is_permanent_and_added_once() {
 }
 
 #[test]
+#[ignore = "needs root"]
 fn an_interface_is_found_by_subnet_and_by_default_route() {
     in_namespace(async || {
         veth("v0", "v1");
@@ -120,6 +125,7 @@ fn an_interface_is_found_by_subnet_and_by_default_route() {
 }
 
 #[test]
+#[ignore = "needs root"]
 fn the_kernels_route_decides_between_two_cards_in_one_network_and_without_a_subnet() {
     in_namespace(async || {
         veth("v0", "v1");

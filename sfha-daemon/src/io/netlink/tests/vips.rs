@@ -8,6 +8,7 @@ use tokio::time::sleep;
 use super::*;
 
 #[test]
+#[ignore = "needs root"]
 fn a_vip_has_the_tag_a_lifetime_and_no_route() {
     in_namespace(async || {
         veth("v0", "v1");
@@ -30,6 +31,7 @@ fn a_vip_has_the_tag_a_lifetime_and_no_route() {
 }
 
 #[test]
+#[ignore = "needs root"]
 fn one_snapshot_serves_several_vips_and_other_addresses_are_not_touched() {
     in_namespace(async || {
         veth("v0", "v1");
@@ -55,6 +57,7 @@ fn one_snapshot_serves_several_vips_and_other_addresses_are_not_touched() {
 }
 
 #[test]
+#[ignore = "needs root"]
 fn one_request_renews_only_vips_and_reports_any_failure() {
     in_namespace(async || {
         veth("v0", "v1");
@@ -85,6 +88,7 @@ fn one_request_renews_only_vips_and_reports_any_failure() {
 }
 
 #[test]
+#[ignore = "needs root"]
 fn a_vip_is_not_used_as_source_address() {
     in_namespace(async || {
         veth("v0", "v1");
@@ -100,6 +104,7 @@ fn a_vip_is_not_used_as_source_address() {
 }
 
 #[test]
+#[ignore = "needs root"]
 fn a_renewal_keeps_the_address_and_causes_no_event() {
     in_namespace(async || {
         veth("v0", "v1");
@@ -118,6 +123,7 @@ fn a_renewal_keeps_the_address_and_causes_no_event() {
 }
 
 #[test]
+#[ignore = "needs root"]
 fn a_lifetime_lasts_while_it_is_renewed_and_then_expires() {
     in_namespace(async || {
         veth("v0", "v1");
@@ -155,6 +161,7 @@ fn a_lifetime_lasts_while_it_is_renewed_and_then_expires() {
 }
 
 #[test]
+#[ignore = "needs root"]
 fn a_vip_is_removed_once_and_only_from_its_interface() {
     in_namespace(async || {
         veth("v0", "v1");
@@ -178,6 +185,7 @@ fn a_vip_is_removed_once_and_only_from_its_interface() {
 }
 
 #[test]
+#[ignore = "needs root"]
 fn a_foreign_address_is_not_taken_and_keeps_its_lifetime() {
     in_namespace(async || {
         veth("v0", "v1");
@@ -205,6 +213,7 @@ fn a_foreign_address_is_not_taken_and_keeps_its_lifetime() {
 }
 
 #[test]
+#[ignore = "needs root"]
 fn another_process_can_remove_the_vips_of_a_dead_one() {
     in_namespace(async || {
         veth("v0", "v1");
@@ -256,6 +265,7 @@ fn addresses_without_lifetimes(interface: &str) -> BTreeSet<String> {
 }
 
 #[test]
+#[ignore = "needs root"]
 fn foreign_addresses_are_never_changed() {
     let others = proptest::collection::vec(foreign(), 0..8);
     let vips = proptest::collection::vec((0..12u8, any::<bool>()), 0..8);
@@ -319,6 +329,7 @@ async fn put_and_remove(netlink: &Netlink, vips: &[(u8, bool)]) -> Vec<(String, 
 }
 
 #[test]
+#[ignore = "needs root"]
 fn concurrent_callers_are_served_in_turn() {
     in_namespace(async || {
         veth("v0", "v1");

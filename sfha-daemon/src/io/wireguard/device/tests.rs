@@ -25,6 +25,7 @@ fn links() -> Vec<(String, u64, bool)> {
 }
 
 #[test]
+#[ignore = "needs root"]
 fn a_foreign_interface_is_an_error_and_not_changed() {
     forbid();
     in_namespace(async || {
@@ -43,6 +44,7 @@ fn a_foreign_interface_is_an_error_and_not_changed() {
 }
 
 #[test]
+#[ignore = "needs root"]
 fn without_a_kernel_module_the_userspace_device_is_started() {
     forbid();
     in_namespace(async || match Device::ensure("wgt0", 1420, no_start).await {
@@ -56,6 +58,7 @@ fn without_a_kernel_module_the_userspace_device_is_started() {
 }
 
 #[test]
+#[ignore = "needs root"]
 fn an_invalid_interface_name_is_an_error() {
     forbid();
     in_namespace(async || {
@@ -67,6 +70,7 @@ fn an_invalid_interface_name_is_an_error() {
 }
 
 #[test]
+#[ignore = "needs root"]
 fn a_missing_device_is_reported_as_gone_and_no_program_is_started() {
     forbid();
     in_namespace(async || {
@@ -85,6 +89,7 @@ fn a_missing_device_is_reported_as_gone_and_no_program_is_started() {
 }
 
 #[test]
+#[ignore = "needs root"]
 fn a_port_is_busy_if_another_socket_uses_it() {
     blocking_in_namespace(|| {
         let rejected = io::Error::from(io::ErrorKind::InvalidInput);
