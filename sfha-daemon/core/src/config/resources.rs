@@ -12,6 +12,7 @@ use ipnet::IpNet;
 use serde::{Deserialize, Serialize};
 use sfha_proto::carrier::{Options, Via};
 
+use crate::config::ServiceKind;
 use crate::config::fencing_settings::FencingSettings;
 use crate::config::provider::{self, Providers, RECORD};
 use crate::config::qdevice::{DeviceCertificate, Qdevice};
@@ -322,6 +323,37 @@ impl Service {
             elsewhere: Elsewhere::default(),
             with: Vec::new(),
         }
+    }
+
+    /// It has a setting that the first release lacks. All fields are named, so that a new one does not compile before it has a
+    /// [format](crate::state::format).
+    pub(crate) fn is_extended(&self) -> bool {
+        let Self {
+            unit,
+            parameters,
+            standby_unit,
+            replicas: _,
+            local_data: _,
+            prefer: _,
+            only: _,
+            critical: _,
+            restarts: _,
+            failure_expiry_s: _,
+            start_timeout_ms: _,
+            stop_timeout_ms: _,
+            cut_off_timeout_ms,
+            elsewhere: _,
+            with,
+        } = self;
+        let is_newer_kind = match ServiceKind::of(unit) {
+            ServiceKind::Systemd => false,
+            ServiceKind::Ocf(_) | ServiceKind::Compose(_) => true,
+        };
+        is_newer_kind
+            || !parameters.is_empty()
+            || standby_unit.is_some()
+            || *cut_off_timeout_ms != default_cut_off_timeout_ms()
+            || !with.is_empty()
     }
 }
 

@@ -14,7 +14,7 @@ use super::in_sync::{CopyCommand, Record};
 use crate::config::ServiceKind;
 use crate::config::fencing_settings::Trust;
 use crate::config::provider::{BLOCK, PRIVATE_IPS};
-use crate::config::resources::{Constraint, HealthCheck, Probe, Service, Vip, default_cut_off_timeout_ms};
+use crate::config::resources::{Constraint, HealthCheck, Probe, Service, Vip};
 
 /// The profiles that all versions know.
 const FIRST_PROFILES: [&str; 3] = ["fast", "lan", "wan"];
@@ -106,7 +106,7 @@ impl ClusterState {
             return Feature::Replicas.format();
         }
         let is_extended = self.vips.values().any(|vip| is_extended_vip(vip) || self.is_on_several_links(vip))
-            || self.services.values().any(is_extended_service)
+            || self.services.values().any(Service::is_extended)
             || self.checks.values().any(is_extended_check)
             || !self.constraints.iter().all(Constraint::is_old)
             || !FIRST_PROFILES.contains(&self.corosync.profile.as_str())
@@ -153,35 +153,6 @@ fn is_extended_vip(vip: &Vip) -> bool {
         || *nonlocal_bind
         || !via.is_default()
         || !via_options.is_empty()
-}
-
-fn is_extended_service(service: &Service) -> bool {
-    let Service {
-        unit,
-        parameters,
-        standby_unit,
-        replicas: _,
-        local_data: _,
-        prefer: _,
-        only: _,
-        critical: _,
-        restarts: _,
-        failure_expiry_s: _,
-        start_timeout_ms: _,
-        stop_timeout_ms: _,
-        cut_off_timeout_ms,
-        elsewhere: _,
-        with,
-    } = service;
-    let is_newer_kind = match ServiceKind::of(unit) {
-        ServiceKind::Systemd => false,
-        ServiceKind::Ocf(_) | ServiceKind::Compose(_) => true,
-    };
-    is_newer_kind
-        || !parameters.is_empty()
-        || standby_unit.is_some()
-        || *cut_off_timeout_ms != default_cut_off_timeout_ms()
-        || !with.is_empty()
 }
 
 fn is_extended_check(check: &HealthCheck) -> bool {
