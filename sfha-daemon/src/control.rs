@@ -9,6 +9,7 @@ pub mod daemon;
 mod device_requests;
 #[cfg(test)]
 mod documented_limits;
+mod examine;
 mod fencing_requests;
 pub mod hooks;
 pub mod hosts;
@@ -19,6 +20,7 @@ mod load;
 mod local;
 pub mod log_feed;
 pub mod metrics;
+mod new_service;
 mod settings_requests;
 mod simulate;
 mod volume_requests;

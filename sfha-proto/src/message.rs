@@ -9,6 +9,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use crate::code::codes;
+use crate::settings::ServiceSettings;
 
 pub use crate::mesh::RotateStep;
 pub use line::{Greeting, Notification, NotificationKind, Outcome, Response, Right, ServerLine};
@@ -376,53 +377,26 @@ pub struct ServiceAddParams {
     pub name: String,
     /// Its systemd unit; `.service` is the default suffix.
     pub unit: String,
-    /// Names of preferred nodes, the best first.
-    #[serde(default)]
-    pub prefer: Vec<String>,
-    /// Names of the only nodes that may have it.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub only: Vec<String>,
-    /// Names of VIPs and services that it goes with.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub with: Vec<String>,
-    /// Whether it moves to another node after repeated failures; default: yes.
-    // The first release does not accept `null`.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub critical: Option<bool>,
-    /// Restarts on the same node before it moves; default: 2.
-    #[serde(default)]
-    pub restarts: Option<u32>,
-    /// Start timeout, in milliseconds.
-    #[serde(default)]
-    pub start_timeout_ms: Option<u64>,
-    /// Stop timeout, in milliseconds; then its processes are killed.
-    #[serde(default)]
-    pub stop_timeout_ms: Option<u64>,
-    /// Parameters of an OCF agent, if `unit` is one: `ocf:heartbeat:Filesystem`. Or the options of a driver.
-    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
-    pub parameters: BTreeMap<String, String>,
-    /// Longest time that it runs on a node that is cut off, in milliseconds.
-    // The first release does not know it.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub cut_off_timeout_ms: Option<u64>,
-    /// A unit for all other nodes.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub standby_unit: Option<String>,
     /// Required for `postgresql:` and `redis:`: what the other nodes have of that database may be moved aside.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub replace_copies: bool,
-    /// For these two: nodes whose copies no commit waits for.
-    #[serde(default, rename = "async", skip_serializing_if = "Vec::is_empty")]
-    pub async_nodes: Vec<String>,
-    /// For `compose:`: each node has its own volumes and folders, and that is meant.
-    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    pub local_data: bool,
     /// Its files follow it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub replicate: Option<crate::volume::Replicate>,
-    /// Its health check: a URL, or `tcp:HOST:PORT`.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub check: Option<String>,
+    /// What differs from the defaults.
+    #[serde(flatten, serialize_with = "without_absent")]
+    pub settings: ServiceSettings,
+}
+
+/// Older daemons do not accept `null` for all of these fields.
+fn without_absent<S: serde::Serializer>(
+    settings: &ServiceSettings,
+    serializer: S,
+) -> Result<S::Ok, S::Error> {
+    let all = serde_json::to_value(settings).map_err(serde::ser::Error::custom)?;
+    let fields = all.as_object().into_iter().flatten();
+    serializer
+        .collect_map(fields.filter(|(_, it)| !it.is_null() && it.as_object().is_none_or(|it| !it.is_empty())))
 }
 
 /// Result of `service.check`: what an operator should know before the service is added.

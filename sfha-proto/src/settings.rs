@@ -28,23 +28,32 @@ pub struct SetParams<T> {
     pub dry_run: bool,
 }
 
-/// [`ServiceAddParams`](crate::message::ServiceAddParams) explains the fields.
+/// Also among the parameters of `service.add`.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
 pub struct ServiceSettings {
+    /// Names of preferred nodes, the best first.
     pub prefer: Option<Vec<String>>,
+    /// Names of the only nodes that may have it.
     pub only: Option<Vec<String>>,
+    /// Names of VIPs and services that it goes with.
     pub with: Option<Vec<String>>,
+    /// Whether it moves to another node after repeated failures.
     pub critical: Option<bool>,
+    /// Restarts on the same node before it moves.
     pub restarts: Option<u32>,
     pub start_timeout_ms: Option<u64>,
     pub stop_timeout_ms: Option<u64>,
+    /// Longest time that it runs on a node that is cut off.
     pub cut_off_timeout_ms: Option<u64>,
-    /// Only these change. Never reported, because they may be secret.
+    /// For its OCF agent or its driver. Only these change. Never reported, because they may be secret.
     pub parameters: BTreeMap<String, String>,
+    /// A unit for all other nodes.
     pub standby_unit: Option<String>,
+    /// Nodes whose copies no commit waits for.
     #[serde(rename = "async")]
     pub async_nodes: Option<Vec<String>>,
+    /// Each node has its own volumes and folders of a Compose project, and that is meant.
     pub local_data: Option<bool>,
     /// The folders of its volume. A request adds to them.
     pub folders: Option<Vec<String>>,

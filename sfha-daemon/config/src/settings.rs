@@ -15,8 +15,8 @@ mod checks;
 mod services;
 mod vips;
 
-pub use checks::{new_service_check, probe, remove_check, set_check, with_target};
-pub use services::set_service;
+pub use checks::{probe, remove_check, set_check, with_target};
+pub use services::{add_service, set_service};
 pub use vips::set_vip;
 
 #[must_use]

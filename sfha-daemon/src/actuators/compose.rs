@@ -27,6 +27,7 @@ use crate::io::cgroups;
 use crate::io::docker::{self, Container};
 use crate::io::ownership::writable_by_others;
 use crate::io::systemd::Systemd;
+use crate::storage::files;
 
 mod approval;
 mod data;
@@ -54,7 +55,6 @@ pub(crate) use inputs::{content, variables};
 use model::{Model, Unread};
 use namesakes::Namesakes;
 use notes::{Note, Settings};
-pub use options::check_added;
 pub use readiness::{Findings, watch_projects};
 pub use run::{Step, execute};
 pub use version::{Version, Versions};
@@ -87,22 +87,35 @@ impl Project {
         Self { folder, slice }
     }
 
-    /// Whether it can be added on this node. Returns what it writes to that stays on one node.
+    /// Whether it can be added. A node that does not have its files cannot tell.
     ///
     /// # Errors
     /// `invalid-parameter`: Compose cannot read it, or it was started with options. `project-name-taken`.
-    pub async fn check(&self) -> Result<Vec<String>, Failure> {
-        let model = self.checked_model().await?;
+    pub async fn check(&self) -> Result<(), Failure> {
         self.check_options().await?;
+        let folder = PathBuf::from(&self.folder);
+        if files::off_loop(move || Ok(inputs::project_files(&folder).is_empty())).await?
+            || docker::ping().await.is_err()
+        {
+            return Ok(());
+        }
+        let model = self.checked_model().await?;
         match self.namesakes(&model).await {
             Ok(Namesakes::Clash(other)) => {
                 Err(Failure::new(ErrorCode::ProjectNameTaken).with("name", model.name()).with("path", other))
             }
-            _ => {
-                let stores = async { data::stores(&model, &docker::info().await?, &[]).await };
-                Ok(data::left_behind(&stores.await.unwrap_or_default(), &[]))
-            }
+            _ => Ok(()),
         }
+    }
+
+    /// What it writes to that stays on one node.
+    ///
+    /// # Errors
+    /// `invalid-parameter`: Compose cannot read it.
+    pub async fn local_data(&self) -> Result<Vec<String>, Failure> {
+        let model = self.checked_model().await?;
+        let stores = async { data::stores(&model, &docker::info().await?, &[]).await };
+        Ok(data::left_behind(&stores.await.unwrap_or_default(), &[]))
     }
 
     /// Compose only reads the project again if it may have changed.

@@ -44,7 +44,6 @@ mod leases;
 mod left_behind;
 mod processes;
 mod proof;
-pub mod request;
 mod stop;
 mod unit;
 

@@ -18,16 +18,13 @@ use sfha_config::edit::{Stuck, edit};
 use sfha_config::stonith::LocalSecrets;
 use sfha_config::{Checked, Context, Shared};
 use sfha_core::{ClusterState, Command};
-use sfha_proto::config::{
-    Applied, ApplyParams, Change, EntryKind, FileState, NodeVersion, Propagated, Reloaded,
-};
+use sfha_proto::config::{ApplyParams, Change, EntryKind, FileState, NodeVersion, Propagated};
 use sfha_proto::status::Phase;
 use sfha_proto::{ErrorCode, Failure};
 use tokio::sync::{Mutex, watch};
 use tokio::time::{Duration, Instant};
 use tracing::{info, warn};
 
-use crate::actuators::{compose, ocf};
 use crate::background::members::propose;
 use crate::engine::event_loop::CoreHandle;
 use crate::storage::backup;
@@ -40,9 +37,6 @@ mod set_delay;
 
 /// How long a reload is retried while the members synchronise their states.
 const SYNC_DEADLINE: Duration = Duration::from_secs(10);
-
-/// How often a reload is tried if the state changes meanwhile.
-const MAX_RELOAD_ATTEMPTS: usize = 5;
 
 /// How often an update of the file is tried if an operator edits it meanwhile, and the time in between.
 const MAX_EDIT_ATTEMPTS: usize = 20;
@@ -126,85 +120,26 @@ impl ConfigSync {
         self.state.send_replace(Some(after));
     }
 
-    /// Sends the edits of the file to the cluster.
+    /// The present state, and what the edits of `config.yml` or that `other` file would change in it.
     ///
     /// # Errors
-    /// `file-invalid` with all findings, or why the cluster refuses the change.
-    pub async fn reload(&self, dry_run: bool) -> Result<Reloaded, Failure> {
-        self.send(None, dry_run).await
-    }
-
-    /// Makes the shared settings those of another file. `config.yml` follows as after any change.
-    ///
-    /// # Errors
-    /// As [`Self::reload`].
-    pub async fn apply(&self, file: ApplyParams) -> Result<Applied, Failure> {
-        let dry_run = file.dry_run;
-        let done = self.send(Some(Arc::new(file)), dry_run).await?;
-        Ok(Applied { changed: !done.changes.is_empty(), done })
-    }
-
-    /// The present state, and that after a reload or after that `other` file. `None` if the file changes nothing, or
-    /// is refused.
-    pub async fn outcome(&self, other: Option<ApplyParams>) -> Option<(Arc<ClusterState>, ClusterState)> {
+    /// `file-invalid` with all findings.
+    pub async fn plan(&self, other: Option<Arc<ApplyParams>>) -> Result<(Arc<ClusterState>, Plan), Failure> {
         let _turn = self.turn.lock().await;
-        let state = self.core.state();
-        let wanted = self.plan(&state, other.map(Arc::new)).await.ok()?.wanted?;
-        let mut next = ClusterState::clone(&state);
-        next.apply(&Command::Configure { revision: state.revision, configured: Box::new((&wanted).into()) })
-            .ok()?;
-        Some((state, next))
-    }
-
-    async fn send(&self, other: Option<Arc<ApplyParams>>, dry_run: bool) -> Result<Reloaded, Failure> {
-        let _turn = self.turn.lock().await;
-        for _ in 0..MAX_RELOAD_ATTEMPTS {
-            let state = self.core.state();
-            let plan = self.plan(&state, other.clone()).await?;
-            if let Some(wanted) = &plan.wanted {
-                let services = wanted.services.iter().map(|(name, managed)| (name, &managed.service));
-                ocf::check_changed(&state.services, services.clone()).await?;
-                compose::check_added(&state.services, services).await?;
-                let command =
-                    Command::Configure { revision: state.revision, configured: Box::new(wanted.into()) };
-                if dry_run
-                    && let Err(failure) = ClusterState::clone(&state).apply(&command)
-                    && failure.code != ErrorCode::AlreadySo
-                {
-                    return Err(failure);
-                }
-            }
-            if !dry_run {
-                match self.carry_out(&plan, &state).await {
-                    Err(failure) if failure.code == ErrorCode::ConfigChanged => continue,
-                    other => other?,
-                }
-                let now = Shared::from(&self.core.state().configured());
-                self.update(&now).await;
-            }
-            let Plan { changes, warnings, .. } = plan;
-            return Ok(Reloaded {
-                schema: sfha_proto::SCHEMA,
-                dry_run,
-                changes,
-                warnings,
-                folder_users: Vec::new(),
-            });
-        }
-        Err(Failure::new(ErrorCode::ConfigChanged).with("revision", self.core.state().revision))
-    }
-
-    async fn plan(
-        &self,
-        state: &Arc<ClusterState>,
-        other: Option<Arc<ApplyParams>>,
-    ) -> Result<Plan, Failure> {
-        let (paths, state) = (self.paths.clone(), Arc::clone(state));
+        let (paths, state) = (self.paths.clone(), self.core.state());
         let (cluster, node) = (self.cluster.clone(), self.node.clone());
-        files::off_loop(move || Plan::make(&paths, &state, &cluster, &node, other.as_deref())).await
+        files::off_loop(move || {
+            Plan::make(&paths, &state, &cluster, &node, other.as_deref()).map(|plan| (state, plan))
+        })
+        .await
     }
 
-    async fn carry_out(&self, plan: &Plan, state: &ClusterState) -> Result<(), Failure> {
+    /// Sends a plan to the cluster. `config.yml` follows as after any change.
+    ///
+    /// # Errors
+    /// Why the cluster refuses it; `config-changed` if the settings are no longer those of `state`.
+    pub async fn carry_out(&self, plan: &Plan, state: &ClusterState) -> Result<(), Failure> {
+        let _turn = self.turn.lock().await;
         let until = Instant::now() + SYNC_DEADLINE;
         let fine = |outcome: Result<(), Failure>| match outcome {
             Err(failure) if failure.code == ErrorCode::AlreadySo => Ok(()),
@@ -221,6 +156,7 @@ impl ConfigSync {
         if !plan.changes.is_empty() {
             info!(changes = plan.changes.len(), "config.yml reloaded");
         }
+        self.update(&Shared::from(&self.core.state().configured())).await;
         Ok(())
     }
 
@@ -252,18 +188,27 @@ impl ConfigSync {
 }
 
 /// The effect of a reload.
-struct Plan {
+pub struct Plan {
     /// The new shared settings; `None` if they stay the same.
     wanted: Option<Shared>,
     /// This node's new priority; `None` if it stays the same.
     priority: Option<u32>,
-    changes: Vec<Change>,
+    pub(crate) changes: Vec<Change>,
     /// Secrets in `config.yml`, to be moved to files of this node.
     secrets: LocalSecrets,
-    warnings: Vec<sfha_proto::config::Finding>,
+    pub(crate) warnings: Vec<sfha_proto::config::Finding>,
 }
 
 impl Plan {
+    /// `None` if the shared settings stay the same.
+    #[must_use]
+    pub fn command(&self, state: &ClusterState) -> Option<Command> {
+        Some(Command::Configure {
+            revision: state.revision,
+            configured: Box::new(self.wanted.as_ref()?.into()),
+        })
+    }
+
     fn make(
         paths: &Paths,
         state: &ClusterState,

@@ -4,6 +4,7 @@ use std::net::IpAddr;
 use std::time::Duration;
 
 use ipnet::IpNet;
+use sfha_core::config::volume::Size;
 use sfha_core::refusal::invalid;
 use sfha_core::state::command::bare_interface;
 use sfha_core::state::in_sync::CopyCommand;
@@ -18,6 +19,7 @@ use sfha_proto::message::{
 };
 use sfha_proto::replication::{CopyParams, CopyTask};
 use sfha_proto::status::ClusterStatus;
+use sfha_proto::volume::GrowParams;
 use sfha_proto::{ErrorCode, Failure, SCHEMA};
 use tokio::time::Instant;
 
@@ -25,7 +27,7 @@ use crate::actuators::compose::Project;
 use crate::actuators::services;
 use crate::background::members;
 use crate::control::inspect_requests::{ask, last_holder};
-use crate::control::{hosts, volume_requests};
+use crate::control::{examine, hosts, volume_requests};
 use crate::io::systemd::Systemd;
 use crate::lifecycle::runtime::Runtime;
 use crate::mesh::own_endpoint;
@@ -125,40 +127,16 @@ pub fn add_vip(runtime: &Runtime, params: VipAddParams) -> Result<Command, Failu
     runtime.core.state().with_only(Command::AddVip { name, address, interface }, only)
 }
 
-pub async fn add_service(runtime: &Runtime, params: ServiceAddParams) -> Result<(), Failure> {
-    runtime.core.propose(examine_service(runtime, params).await?.0).await
-}
-
-pub async fn check_service(runtime: &Runtime, params: ServiceAddParams) -> Result<ServiceChecked, Failure> {
-    Ok(examine_service(runtime, params).await?.1)
-}
-
-async fn examine_service(
-    runtime: &Runtime,
-    params: ServiceAddParams,
-) -> Result<(Command, ServiceChecked), Failure> {
-    let state = runtime.core.state();
-    let me = runtime.node.me;
-    let (mut command, mut found) =
-        services::request::add(params.clone(), state.nodes.get(&me).ok_or(ErrorCode::NoDaemon)?).await?;
-    if let (Command::AddService { service, .. }, Some(asked)) = (&mut command, &params.replicate) {
-        found.volume = Some(volume_requests::plan(runtime, &params, asked, service).await?);
-        found.local_data.clear();
-    } else if let Command::AddService { service, .. } = &command
-        && service.is_database()
-    {
-        PortTest { state, me, key: runtime.key() }.prove(service, &runtime.status().nodes).await?;
-    }
-    if matches!(&command, Command::AddService { service, .. } if service.replicas.is_some()) {
-        let here = runtime.core.state().node_name(me);
-        found.last_holder = last_holder(runtime, &params.name).filter(|it| *it != here);
-    }
-    Ok((command, found))
-}
-
 pub async fn remove_service(runtime: &Runtime, params: NameParams) -> Result<(), Failure> {
-    volume_requests::check_removal(runtime, &params.name).await?;
-    runtime.core.propose(Command::RemoveService { name: params.name }).await
+    examine::submit(runtime, Command::RemoveService { name: params.name }).await
+}
+
+pub async fn grow_volume(runtime: &Runtime, params: GrowParams) -> Result<(), Failure> {
+    examine::submit(
+        runtime,
+        Command::GrowVolume { name: params.name, size: Size::at_least(params.size_bytes) },
+    )
+    .await
 }
 
 pub async fn restart_service(runtime: &Runtime, params: NameParams) -> Result<(), Failure> {

@@ -1,5 +1,6 @@
 //! Requests that read the shared configuration, or change it by a file or by single settings.
 
+use std::sync::Arc;
 use std::time::Duration;
 
 use futures_util::future::join_all;
@@ -17,7 +18,7 @@ use sfha_proto::volume::FolderUsers;
 use sfha_proto::{ErrorCode, Failure, SCHEMA};
 use tokio::time::{Instant, timeout_at};
 
-use super::inspect_requests::{ask, last_holder};
+use super::examine::{Examined, examine};
 use super::volume_requests;
 use crate::actuators::ocf;
 use crate::background::members::propose;
@@ -26,6 +27,9 @@ use crate::peers::inspect::Question;
 
 /// How long a change is tried while other changes come first, or the members synchronise.
 const DEADLINE: Duration = Duration::from_secs(15);
+
+/// How often a file is tried if the state changes meanwhile.
+const MAX_FILE_ATTEMPTS: usize = 5;
 
 pub fn read(runtime: &Runtime) -> Settings {
     settings::read(&runtime.core.state().configured())
@@ -45,51 +49,47 @@ pub fn export(runtime: &Runtime) -> Exported {
 }
 
 pub async fn apply(runtime: &Runtime, file: ApplyParams) -> Result<Applied, Failure> {
-    let folder_users = examine_file(runtime, Some(file.clone())).await?;
-    let Applied { changed, done } = runtime.config.apply(file).await?;
-    Ok(Applied { changed, done: Reloaded { folder_users, ..done } })
+    let done = send_file(runtime, file.dry_run, Some(Arc::new(file))).await?;
+    Ok(Applied { changed: !done.changes.is_empty(), done })
 }
 
 pub async fn reload(runtime: &Runtime, dry_run: bool) -> Result<Reloaded, Failure> {
-    let folder_users = examine_file(runtime, None).await?;
-    Ok(Reloaded { folder_users, ..runtime.config.reload(dry_run).await? })
+    send_file(runtime, dry_run, None).await
 }
 
-/// Refuses what would harm replicated data: taking it out of the file again would not undo that.
-async fn examine_file(runtime: &Runtime, file: Option<ApplyParams>) -> Result<Vec<FolderUsers>, Failure> {
-    let Some((state, next)) = runtime.config.outcome(file.clone()).await else { return Ok(Vec::new()) };
-    for (name, record) in &next.copies {
-        let source = next.node_name(record.primary);
-        if !state.services.contains_key(name)
-            && let Some(last) = last_holder(runtime, name).filter(|it| *it != source)
-        {
-            return Err(invalid("source", &source, "source-is-old")
-                .with("name", name.as_str())
-                .with("node", last));
-        }
-    }
-    match examine_volumes(runtime, &state, &next).await {
-        // Another node may have applied the same file, and begun the import.
-        Err(_) if runtime.core.state().revision != state.revision => {
-            Box::pin(examine_file(runtime, file)).await
-        }
-        outcome => outcome,
-    }
-}
-
-async fn examine_volumes(
+/// Sends what `config.yml`, or that `other` file, would change. If another change comes first, the file is read again.
+async fn send_file(
     runtime: &Runtime,
-    now: &ClusterState,
-    next: &ClusterState,
-) -> Result<Vec<FolderUsers>, Failure> {
-    for name in now.services.keys().filter(|name| !next.services.contains_key(*name)) {
-        volume_requests::check_removal(runtime, name).await?;
+    dry_run: bool,
+    other: Option<Arc<ApplyParams>>,
+) -> Result<Reloaded, Failure> {
+    for _ in 0..MAX_FILE_ATTEMPTS {
+        let (state, plan) = runtime.config.plan(other.clone()).await?;
+        let examined = match plan.command(&state) {
+            Some(command) => examine(runtime, &state, &command, None).await,
+            None => Ok(Examined::default()),
+        };
+        // Another node may have applied the same file, and begun the import.
+        if runtime.core.state().revision != state.revision {
+            continue;
+        }
+        let examined = examined?;
+        if !dry_run {
+            match runtime.config.carry_out(&plan, &state).await {
+                Err(failure) if failure.code == ErrorCode::ConfigChanged => continue,
+                outcome => outcome?,
+            }
+        }
+        let folder_users = examined.folder_users();
+        return Ok(Reloaded {
+            schema: SCHEMA,
+            dry_run,
+            changes: plan.changes,
+            warnings: plan.warnings,
+            folder_users,
+        });
     }
-    let mut users = Vec::new();
-    for name in next.services.keys() {
-        users.extend(volume_requests::check_change(runtime, name, now, next).await?);
-    }
-    Ok(users)
+    Err(Failure::new(ErrorCode::ConfigChanged).with("revision", runtime.core.state().revision))
 }
 
 pub async fn set_service(runtime: &Runtime, params: SetParams<ServiceSettings>) -> Result<Applied, Failure> {
@@ -124,11 +124,10 @@ async fn change(
         let mut configured = Box::new(state.configured());
         edit(&mut configured)?;
         let command = Command::Configure { revision: state.revision, configured };
-        let (changes, folder_users) = examine(runtime, &state, &command).await?;
+        let examined = examine(runtime, &state, &command, None).await?;
         // From here: the survey of a large folder takes longer than that.
         let until = *until.get_or_insert_with(|| Instant::now() + DEADLINE);
-        let changes = Vec::from_iter(changes.iter().map(Change::report));
-        let changed = !changes.is_empty();
+        let changed = !examined.changes.is_empty();
         if changed && !dry_run {
             match propose(&runtime.core, command, until).await {
                 Err(failure) if failure.code == ErrorCode::ConfigChanged && Instant::now() < until => {
@@ -139,52 +138,10 @@ async fn change(
             }
             runtime.config.write_back().await;
         }
+        let (folder_users, changes) = (examined.folder_users(), examined.changes);
         return Ok(Applied {
             changed,
             done: Reloaded { schema: SCHEMA, dry_run, changes, warnings: Vec::new(), folder_users },
         });
-    }
-}
-
-/// What the command would change, if the core, the OCF agents, the disks and the network permit it.
-async fn examine(
-    runtime: &Runtime,
-    state: &ClusterState,
-    command: &Command,
-) -> Result<(Vec<Change>, Vec<FolderUsers>), Failure> {
-    let mut next = state.clone();
-    if let Err(failure) = next.apply(command) {
-        return if failure.code == ErrorCode::AlreadySo { Ok(Default::default()) } else { Err(failure) };
-    }
-    ocf::check_changed(&state.services, next.services.iter()).await?;
-    let users = examine_volumes(runtime, state, &next).await?;
-    for (name, new) in &next.vips {
-        if let Some(old) = state.vips.get(name) {
-            check_address(runtime, old, new).await?;
-        }
-    }
-    Ok((Shared::from(&state.configured()).changes_to(&Shared::from(&next.configured())), users))
-}
-
-/// Refuses to change a VIP so that no online node could serve it: a typo would take it down.
-async fn check_address(runtime: &Runtime, old: &Vip, new: &Vip) -> Result<(), Failure> {
-    let (ip, is_new) = (new.address.addr(), new.address.addr() != old.address.addr());
-    if new.via != Via::Lan || !is_new && new.interface == old.interface {
-        return Ok(());
-    }
-    let status = runtime.core.watch_status().borrow().clone();
-    let nodes =
-        status.nodes.iter().filter(|it| it.daemon && (new.only.is_empty() || new.only.contains(&it.name)));
-    let question = Question::Address { ip, interface: new.interface.clone(), is_new };
-    let answers = join_all(nodes.map(|it| ask(runtime, &it.name, question.clone()))).await;
-    let obstacles: Vec<Option<ResourceProblem>> =
-        answers.into_iter().map(Result::unwrap_or_default).collect();
-    if obstacles.contains(&Some(ResourceProblem::DuplicateAddress)) {
-        return Err(invalid("address", &ip.to_string(), "address-answers"));
-    }
-    match &new.interface {
-        _ if obstacles.is_empty() || obstacles.contains(&None) => Ok(()),
-        Some(name) => Err(invalid("interface", name, "interface-nowhere")),
-        None => Err(invalid("address", &ip.to_string(), "network-nowhere")),
     }
 }

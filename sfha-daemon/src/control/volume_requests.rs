@@ -12,6 +12,7 @@ use sfha_core::config::resources::Service;
 use sfha_core::config::volume::{HOME, Size};
 use sfha_core::driver::Answer;
 use sfha_core::refusal::invalid;
+use sfha_core::state::Node;
 use sfha_core::{ClusterState, Command, NodeId};
 use sfha_drivers::volume::{Content, Request, Survey, Unfit};
 use sfha_proto::compat::Feature;
@@ -31,55 +32,40 @@ use crate::peers::volumes::connect_here;
 /// By then the core knows that a copy is behind, and refuses the move.
 const FLUSH_MS: u64 = 10_000;
 
-/// Gives a new service its volume, once all nodes that are here have shown that they can have it.
-pub async fn plan(
-    runtime: &Runtime,
-    params: &ServiceAddParams,
-    asked: &Replicate,
-    service: &mut Service,
-) -> Result<VolumePlan, Failure> {
-    let (name, me, mut state) = (&params.name, runtime.node.me, (*runtime.core.state()).clone());
-    if service.replicas.is_some() || service.local_data {
-        return Err(invalid("unit", &params.unit, "volume-unit"));
+/// The volume of a new service, with the named folders and those of its Compose project.
+pub async fn new_volume(source: &Node, unit: &str, asked: &Replicate) -> Result<Replicas, Failure> {
+    let mut replicas = Replicas { source: Some(source.name.clone()), ..Replicas::new(Driver::Volume) };
+    let volume = &mut replicas.volume;
+    if let Some(project) = Project::of(unit) {
+        volume.folders.extend(project.data().await?.into_iter().map(|it| it.path));
     }
-    let mut places = match Project::of(&service.unit) {
-        Some(project) => project.data().await?,
-        None => Vec::new(),
-    };
     for folder in &asked.folders {
         let path = resolve(folder).await?;
-        if !places.iter().any(|it| Path::new(&path).starts_with(&it.path)) {
-            places.push(Place { path, origin: None });
+        if !volume.folders.iter().any(|it| Path::new(&path).starts_with(it)) {
+            volume.folders.push(path);
         }
     }
-    let (source, async_nodes) = (Some(state.node_name(me)), params.async_nodes.clone());
-    let mut replicas = Replicas { source, async_nodes, ..Replicas::new(Driver::Volume) };
-    replicas.max_lag_ms = asked.max_lag_ms.unwrap_or(replicas.max_lag_ms);
-    replicas.volume.folders = places.iter().map(|it| it.path.clone()).collect();
-    replicas.volume.size = asked.size_bytes.map_or(replicas.volume.size, Size::at_least);
-    let first = Service { replicas: Some(Box::new(replicas.clone())), ..service.clone() };
-    state.apply(&Command::AddService { name: name.clone(), service: Box::new(first), check: None })?;
+    volume.size = asked.size_bytes.map_or(volume.size, Size::at_least);
+    Ok(Replicas { max_lag_ms: asked.max_lag_ms.unwrap_or(replicas.max_lag_ms), ..replicas })
+}
 
-    let origins = places.into_iter().map(|it| it.origin.unwrap_or(it.path)).collect();
-    let own = survey(runtime, me, name, &service.unit, origins).await?;
-    let (bytes, total) = (own.bytes.clone(), own.bytes.iter().sum());
-    let new = NewFolders { paths: &replicas.volume.folders, unit: &service.unit, source: me, own };
-    new.check_source(runtime, name)?;
-    if asked.size_bytes.is_none() {
-        replicas.volume.size = Size::for_data(total);
+/// Gives a new volume the default size for the files of this node.
+pub async fn choose_size(runtime: &Runtime, name: &str, service: &mut Service) -> Result<Survey, Failure> {
+    let own = survey(runtime, runtime.node.me, name, &service.unit, origins(service).await).await?;
+    if let Some(replicas) = &mut service.replicas {
+        replicas.volume.size = Size::for_data(own.bytes.iter().sum());
     }
-    check_size(replicas.volume.size, 0, total)?;
-    let nodes: Vec<NodeId> = state.data_nodes(name).collect();
-    let users = check_nodes(runtime, name, &nodes, Some(new), replicas.volume.size).await?;
-    let plan = VolumePlan {
-        users,
-        folders: replicas.volume.folders.iter().cloned().zip(bytes).collect(),
-        size_bytes: replicas.volume.size.0,
-        max_lag_ms: replicas.max_lag_ms,
-        nodes: nodes.into_iter().map(|node| state.node_name(node)).collect(),
+    Ok(own)
+}
+
+/// Where this node has the files of each folder so far. Those of an anonymous volume are elsewhere.
+async fn origins(service: &Service) -> Vec<String> {
+    let places = match Project::of(&service.unit) {
+        Some(project) => project.data().await.unwrap_or_default(),
+        None => Vec::new(),
     };
-    service.replicas = Some(Box::new(replicas));
-    Ok(plan)
+    let origin = |folder: &String| places.iter().find(|it| it.path == *folder)?.origin.as_ref();
+    service.replicated_folders().iter().map(|it| origin(it).unwrap_or(it).clone()).collect()
 }
 
 /// The folders that a volume does not have yet. If none is named, those of its Compose project.
@@ -103,24 +89,31 @@ pub async fn new_folders(runtime: &Runtime, name: &str, named: &[String]) -> Res
     Ok(folders)
 }
 
-/// Checks the new folders, the new size and the new nodes of a volume, which may itself be new. Returns what else uses these folders.
+/// Checks the new folders, the new size and the new nodes of a volume, which may itself be new. Returns the plan of its import.
 pub async fn check_change(
     runtime: &Runtime,
     name: &str,
     now: &ClusterState,
     next: &ClusterState,
-) -> Result<Vec<FolderUsers>, Failure> {
-    let (old, Some(new)) = (now.volume_of(name), next.volume_of(name)) else { return Ok(Vec::new()) };
+    surveyed: Option<&Survey>,
+) -> Result<Option<VolumePlan>, Failure> {
+    let (old, Some(new)) = (now.volume_of(name), next.volume_of(name)) else { return Ok(None) };
     let mut added = new.folders.clone();
     added.retain(|it| old.is_none_or(|old| !old.folders.contains(it)));
     let mut nodes = Vec::from_iter(next.data_nodes(name));
     nodes.retain(|node| old != Some(new) || !now.allows(name, *node));
     if added.is_empty() {
-        return check_nodes(runtime, name, &nodes, None, new.size).await;
+        return check_nodes(runtime, name, &nodes, None, new.size).await.map(|_| None);
     }
     let (source, unit) =
         (next.copies.get(name).map_or(runtime.node.me, |it| it.primary), &next.services[name].unit);
-    let own = survey(runtime, source, name, unit, added.clone()).await?;
+    let own = match surveyed {
+        Some(own) => own.clone(),
+        None if old.is_none() && source == runtime.node.me => {
+            survey(runtime, source, name, unit, origins(&next.services[name]).await).await?
+        }
+        None => survey(runtime, source, name, unit, added.clone()).await?,
+    };
     // Docker creates the folders of a project that has never run.
     if let Some(folder) = own.absent.first().filter(|_| old.is_some() || Project::of(unit).is_none()) {
         return Err(match source == runtime.node.me {
@@ -131,6 +124,7 @@ pub async fn check_change(
     let volumes = find(runtime, name).into_iter().flat_map(|it| it.copies).filter_map(|it| it.volume);
     let used = volumes.map(|it| it.size_bytes.saturating_sub(it.free_bytes)).max();
     check_size(new.size, used.unwrap_or_default(), own.bytes.iter().sum())?;
+    let sizes = added.iter().cloned().zip(own.bytes.clone()).collect();
     let folders = NewFolders { paths: &added, unit, source, own };
     folders.check_source(runtime, name)?;
     let users = check_nodes(runtime, name, &nodes, Some(folders), new.size).await?;
@@ -139,7 +133,13 @@ pub async fn check_change(
         Some(record) => {
             Err(invalid("folders", &added[0], "volume-holder").with("node", next.node_name(record.primary)))
         }
-        None => Ok(users),
+        None => Ok(Some(VolumePlan {
+            users,
+            folders: sizes,
+            size_bytes: new.size.0,
+            max_lag_ms: next.replicas_of(name).map_or(0, |it| it.max_lag_ms),
+            nodes: nodes.into_iter().map(|node| next.node_name(node)).collect(),
+        })),
     }
 }
 
@@ -211,14 +211,6 @@ pub async fn flush(runtime: &Runtime, from: Option<NodeId>, to: Option<NodeId>, 
             }
         }
     }
-}
-
-pub async fn grow(runtime: &Runtime, params: GrowParams) -> Result<(), Failure> {
-    let (size, mut state) = (Size::at_least(params.size_bytes), (*runtime.core.state()).clone());
-    let command = Command::GrowVolume { name: params.name.clone(), size };
-    state.apply(&command)?;
-    check_nodes(runtime, &params.name, &Vec::from_iter(state.data_nodes(&params.name)), None, size).await?;
-    runtime.core.propose(command).await
 }
 
 pub async fn restore(runtime: &Runtime, params: SnapshotParams) -> Result<(), Failure> {

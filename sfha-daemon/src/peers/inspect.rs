@@ -7,6 +7,8 @@ use std::time::Duration;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use serde_json::value::{RawValue, to_raw_value};
+use sfha_core::config::replicas::Replicas;
+use sfha_core::config::resources::Service;
 use sfha_core::refusal::not_found;
 use sfha_core::state::secrets::replication_password;
 use sfha_core::{ClusterState, NodeId};
@@ -18,7 +20,7 @@ use super::api::Request;
 use super::client::{self, Connection, Server};
 use super::limits::{MAX_BURST, REFILL_INTERVAL};
 use crate::actuators::compose::Project;
-use crate::actuators::probes;
+use crate::actuators::{driver, probes};
 use crate::inspect::log::{Range, Subject};
 use crate::inspect::{self, Task, addresses};
 use crate::io::systemd::Systemd;
@@ -47,6 +49,13 @@ pub enum Question {
         name: Option<String>,
         /// Replaces that check's timeout.
         timeout_ms: Option<u64>,
+    },
+    /// The answer is why a built-in driver could not take that server over, if it could not.
+    Database {
+        /// The unit of the server.
+        unit: String,
+        /// The driver and its options.
+        replicas: Box<Replicas>,
     },
     /// The answer is why the node could not serve such a VIP, if it could not.
     Address {
@@ -91,6 +100,15 @@ impl Question {
                 let limit =
                     Duration::from_millis(timeout_ms.unwrap_or(check.timeout_ms)).min(inspect::TIMEOUT);
                 return encoded(&probes::once(&check.probe, limit).await.err());
+            }
+            Self::Database { unit, replicas } => {
+                let own = state
+                    .nodes
+                    .get(&here.me)
+                    .filter(|_| replicas.driver.is_built_in())
+                    .ok_or(ErrorCode::NotFound)?;
+                replicas.check(&Service::new(&unit))?;
+                return encoded(&driver::check(&unit, &replicas, own.address).await.err());
             }
             Self::Address { ip, interface, is_new } => {
                 return encoded(&addresses::obstacle(ip, interface, is_new).await);

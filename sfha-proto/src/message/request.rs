@@ -226,7 +226,12 @@ mod tests {
             let mut line: RequestLine<Box<RawValue>> = serde_json::from_str(expected).unwrap();
             let (name, reencode) = METHODS.iter().find(|(name, _)| *name == line.method).unwrap();
             line.params = reencode(line.params);
-            assert_eq!(serde_json::to_string(&line).unwrap(), expected);
+            let mut expected: serde_json::Value = serde_json::from_str(expected).unwrap();
+            // Every release takes an absent setting for `null`.
+            if [method::SERVICE_ADD, method::SERVICE_CHECK].contains(name) {
+                expected["params"].as_object_mut().unwrap().retain(|_, value| !value.is_null());
+            }
+            assert_eq!(serde_json::to_value(&line).unwrap(), expected);
             untested.retain(|untested| untested != name);
         }
         assert_eq!(untested, [""; 0]);

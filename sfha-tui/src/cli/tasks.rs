@@ -4,7 +4,6 @@ use std::ffi::OsString;
 use std::path::PathBuf;
 use std::time::Duration;
 
-use clap::builder::BoolishValueParser;
 use clap::{ArgAction, Args, Subcommand, ValueEnum, value_parser};
 use clap_complete::Shell;
 use jiff::Timestamp;
@@ -12,6 +11,7 @@ use sfha_core::timing::Profile;
 use sfha_proto::carrier::Via;
 use sfha_proto::history::HistoryParams;
 
+use super::set_args::ServiceOptions;
 use super::{DashboardArgs, ServiceSetArgs, VipSetArgs};
 use crate::jobs::firewall;
 use crate::model::fencing_setup::SetupOptions;
@@ -432,43 +432,10 @@ pub enum ServiceTask {
         name: String,
         #[arg(value_name = t!("value-unit"), help = t!("arg-service-unit"))]
         unit: String,
-        #[arg(long, value_name = t!("value-unit"), help = t!("arg-service-standby-unit"))]
-        standby_unit: Option<String>,
-        #[arg(long, value_name = t!("value-nodes"), value_delimiter = ',', action = ArgAction::Set,
-              help = t!("arg-service-prefer"))]
-        prefer: Vec<String>,
-        #[arg(long, value_name = t!("value-nodes"), value_delimiter = ',', action = ArgAction::Set,
-              help = t!("arg-only"))]
-        only: Vec<String>,
-        #[arg(long, value_name = t!("value-names"), value_delimiter = ',', action = ArgAction::Set,
-              help = t!("arg-service-with"))]
-        with: Vec<String>,
-        #[arg(long, value_name = "yes|no", num_args = 0..=1, require_equals = true, default_missing_value = "yes",
-              value_parser = BoolishValueParser::new(), help = t!("arg-service-critical"))]
-        critical: Option<bool>,
-        #[arg(long, value_name = "N", help = t!("arg-service-restarts"))]
-        restarts: Option<u32>,
-        #[arg(long, value_name = t!("value-duration"), value_parser = values::duration,
-              help = t!("arg-service-start-timeout"))]
-        start_timeout: Option<Duration>,
-        #[arg(long, value_name = t!("value-duration"), value_parser = values::duration,
-              help = t!("arg-service-stop-timeout"))]
-        stop_timeout: Option<Duration>,
-        #[arg(long, value_name = t!("value-duration"), value_parser = values::duration,
-              help = t!("arg-service-cut-off-timeout"))]
-        cut_off_timeout: Option<Duration>,
-        #[arg(long = "async", value_name = t!("value-nodes"), value_delimiter = ',', action = ArgAction::Set,
-              help = t!("arg-service-async"))]
-        async_nodes: Vec<String>,
-        #[arg(long, help = t!("arg-service-local-data"))]
-        local_data: bool,
+        #[command(flatten)]
+        options: ServiceOptions,
         #[command(flatten)]
         volume: VolumeOptions,
-        #[arg(long = "parameter", value_name = format!("{}=…", t!("value-name")), value_parser = values::pair,
-              help = t!("arg-service-parameter"))]
-        parameters: Vec<(String, String)>,
-        #[arg(long, value_name = t!("value-target"), help = t!("arg-check"))]
-        check: Option<String>,
     },
     #[command(after_help = t!("set-help"))]
     Set(ServiceSetArgs),
@@ -568,7 +535,7 @@ pub enum StonithTask {
 
 #[derive(Debug, PartialEq, Eq, clap::Args)]
 pub struct VolumeOptions {
-    #[arg(long, value_name = t!("value-folders"), num_args = 0..=1, value_delimiter = ',', conflicts_with = "local_data",
+    #[arg(long, value_name = t!("value-folders"), num_args = 0..=1, value_delimiter = ',',
           help = t!("arg-service-replicate"))]
     pub replicate: Option<Vec<String>>,
     #[arg(long, value_name = t!("value-size"), value_parser = values::size, requires = "replicate",

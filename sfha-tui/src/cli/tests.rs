@@ -3,6 +3,8 @@ use std::time::Duration;
 
 use sfha_proto::SOCKET_PATH;
 
+use sfha_proto::settings::ServiceSettings;
+
 use super::*;
 use crate::model::fencing_setup::SetupOptions;
 
@@ -126,30 +128,32 @@ fn mesh_commands_are_read() {
 fn services_are_read_with_their_settings() {
     let line = "sfha service add db postgresql.service --prefer node2,node3 --with fs,web --critical --restarts 2 \
                 --start-timeout 2min --stop-timeout 90s --cut-off-timeout 3s --standby-unit replica";
-    let Task::Service(task) = run(line).1 else { panic!("not service") };
-    let expected = ServiceTask::Add {
-        name: "db".into(),
-        unit: "postgresql.service".into(),
+    let settings = |line: &str| match run(line).1 {
+        Task::Service(
+            ServiceTask::Add { options, .. } | ServiceTask::Set(ServiceSetArgs { options, .. }),
+        ) => ServiceSettings::from(options),
+        _ => panic!("another command"),
+    };
+    let expected = ServiceSettings {
         standby_unit: Some("replica".into()),
-        prefer: vec!["node2".into(), "node3".into()],
-        only: Vec::new(),
-        with: vec!["fs".into(), "web".into()],
+        prefer: Some(vec!["node2".into(), "node3".into()]),
+        with: Some(vec!["fs".into(), "web".into()]),
         critical: Some(true),
         restarts: Some(2),
-        start_timeout: Some(Duration::from_secs(120)),
-        stop_timeout: Some(Duration::from_secs(90)),
-        cut_off_timeout: Some(Duration::from_secs(3)),
-        async_nodes: Vec::new(),
-        local_data: false,
-        volume: VolumeOptions { replicate: None, size: None, max_lag: None },
-        parameters: Vec::new(),
-        check: None,
+        start_timeout_ms: Some(120_000),
+        stop_timeout_ms: Some(90_000),
+        cut_off_timeout_ms: Some(3000),
+        ..ServiceSettings::default()
     };
-    assert_eq!(task, expected);
-    let agent =
-        run("sfha service add fs ocf:heartbeat:Filesystem --parameter options=a=b --parameter force_fsck=").1;
-    let Task::Service(ServiceTask::Add { parameters, .. }) = agent else { panic!("not service add") };
-    assert_eq!(parameters, [("options".into(), "a=b".into()), ("force_fsck".into(), String::new())]);
+    assert_eq!(settings(line), expected);
+    assert_eq!(settings(&line.replace("add db postgresql.service", "set db")), expected);
+    let agent = settings(
+        "sfha service add fs ocf:heartbeat:Filesystem --parameter options=a=b --parameter force_fsck=",
+    );
+    assert_eq!(
+        agent.parameters,
+        [("options".into(), "a=b".into()), ("force_fsck".into(), String::new())].into()
+    );
     wrong(&[
         "sfha service add web",
         "sfha service add web nginx --restarts -1",

@@ -96,10 +96,6 @@ fn add_service(configured: &mut Configured, params: ServiceAddParams) -> Result<
         _ => unit::whole_name(&params.unit),
     };
     let unit = unit.ok_or_else(|| invalid("unit", &params.unit, "unit"))?;
-    let ServiceAddParams { name, prefer, only, with, local_data, check, .. } = params;
-    configured.services.insert(
-        name.clone(),
-        Service { prefer, only, with, local_data, ..quick(Service::restarted_then_moved(&unit)) },
-    );
-    settings::set_service(configured, &name, &ServiceSettings { check, ..ServiceSettings::default() })
+    configured.services.insert(params.name.clone(), quick(Service::restarted_then_moved(&unit)));
+    settings::set_service(configured, &params.name, &params.settings)
 }

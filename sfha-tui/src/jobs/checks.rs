@@ -10,7 +10,7 @@ use crate::text::words::{self, Sentence, Tone};
 
 /// The trial of the check of a service that is not added yet, on this node.
 pub fn of_new_service(service: &ServiceAddParams) -> CheckTestParams {
-    CheckTestParams { target: service.check.clone().unwrap_or_default(), ..Default::default() }
+    CheckTestParams { target: service.settings.check.clone().unwrap_or_default(), ..Default::default() }
 }
 
 /// The trial of a new target for the own check of a service or VIP, on its holder.

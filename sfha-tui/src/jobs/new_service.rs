@@ -21,7 +21,9 @@ pub async fn plan(session: &Session, params: &ServiceAddParams) -> Result<Vec<Se
     let mut lines = match Driver::with_unit(&params.unit) {
         _ if params.replicate.is_some() => Vec::new(),
         Some((driver, _)) => takeover(&session.status().await?, params, &driver)?,
-        None if params.unit.starts_with(compose::PREFIX) || params.local_data => Vec::new(),
+        None if params.unit.starts_with(compose::PREFIX) || params.settings.local_data == Some(true) => {
+            Vec::new()
+        }
         None => return Ok(Vec::new()),
     };
     let found: ServiceChecked = match session.call(method::SERVICE_CHECK, params, time_limit(params)).await {
@@ -47,13 +49,13 @@ fn time_limit(params: &ServiceAddParams) -> std::time::Duration {
 /// An older daemon ignores what it does not know.
 async fn check_version(session: &Session, params: &ServiceAddParams) -> Result<(), Problem> {
     for (is_used, option, feature) in [
-        (!params.only.is_empty(), "--only", Feature::OneResource),
-        (!params.with.is_empty(), "--with", Feature::ExtendedSettings),
-        (!params.async_nodes.is_empty(), "--async", Feature::AsyncCopies),
+        (params.settings.only.is_some(), "--only", Feature::OneResource),
+        (params.settings.with.is_some(), "--with", Feature::ExtendedSettings),
+        (params.settings.async_nodes.is_some(), "--async", Feature::AsyncCopies),
         (params.replicate.is_some(), "--replicate", Feature::Volumes),
         (params.replace_copies, &params.unit, Feature::Replicas),
-        (params.local_data, "--local-data", Feature::LocalData),
-        (params.check.is_some(), "--check", Feature::ServiceTools),
+        (params.settings.local_data == Some(true), "--local-data", Feature::LocalData),
+        (params.settings.check.is_some(), "--check", Feature::ServiceTools),
     ] {
         if is_used {
             session.check_version(option, feature).await?;
@@ -72,7 +74,7 @@ fn takeover(
     }
     let nodes = status.nodes.iter().map(|node| node.name.clone());
     let others: Vec<String> = nodes
-        .filter(|node| *node != status.node && (params.only.is_empty() || params.only.contains(node)))
+        .filter(|node| *node != status.node && params.settings.only.iter().all(|only| only.contains(node)))
         .collect();
     let unit = params.unit.as_str();
     let mut lines = vec![
@@ -101,7 +103,7 @@ fn warnings(found: ServiceChecked, params: &ServiceAddParams) -> impl Iterator<I
     let warnings = [
         found.last_holder.map(|node| t!("plan-last-holder", name = params.name.as_str(), node = node)),
         listed(&found.unlogged_tables).map(|names| t!("plan-unlogged", names = names)),
-        listed(&found.local_data).map(|names| match params.local_data {
+        listed(&found.local_data).map(|names| match params.settings.local_data == Some(true) {
             true => t!("plan-local-data-meant", names = names),
             false => t!("plan-local-data", names = names),
         }),

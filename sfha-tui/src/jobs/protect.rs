@@ -50,9 +50,9 @@ impl Protection {
     }
 
     async fn add_beside(&mut self, session: &Session, vip: &str) -> Result<(), Problem> {
-        if !self.service.prefer.is_empty() {
+        if self.service.settings.prefer.is_some() {
             let settings =
-                VipSettings { prefer: Some(self.service.prefer.clone()), ..VipSettings::default() };
+                VipSettings { prefer: self.service.settings.prefer.clone(), ..VipSettings::default() };
             let (method, params) = Edit::Vip(vip.to_owned(), settings).request(false);
             session.change(method, &params).await?;
         }
@@ -63,7 +63,7 @@ impl Protection {
             (Tone::Good, text) => session.progress(Tone::Good, text),
             (_, text) => return Err(Problem::local("not-started", 1, text, None)),
         }
-        self.service.with.push(vip.to_owned());
+        self.service.settings.with.get_or_insert_default().push(vip.to_owned());
         new_service::add(session, &self.service).await
     }
 }

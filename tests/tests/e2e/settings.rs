@@ -74,6 +74,11 @@ fn a_running_service_is_changed_exported_and_applied_again() {
     ] {
         refused(cluster, 1, &format!("vip set web {typo}"), why);
     }
+    for (edit, why) in [("s/10.77.0.100/10.77.0.250/", "already has"), ("s/size: .*/size: 1T/", "Volume on")]
+    {
+        sh(2, &format!("sed '{edit}' /root/all.yml >/root/edited.yml"));
+        refused(cluster, 2, "apply /root/edited.yml", why);
+    }
     sh(1, "sfha vip add front 10.77.0.102/24");
     refused(cluster, 1, "vip set front --address 10.77.0.100", "in use (web)");
     sh(1, "sfha vip remove front --yes");

@@ -21,12 +21,6 @@ pub fn probe(target: &str) -> Result<Probe, Failure> {
     probe.ok_or_else(|| invalid("check", &public_url(target), "check-target"))
 }
 
-/// The own check of a service that is being added.
-#[must_use]
-pub fn new_service_check(name: &str, service: &Service, probe: Probe) -> HealthCheck {
-    HealthCheck { service: Some(name.to_owned()), ..with_defaults(probe, Some(service)) }
-}
-
 /// Adds the check if there is none of that name.
 ///
 /// # Errors

@@ -1,13 +1,16 @@
 //! Services, with their copies and their volume.
 
+use std::collections::BTreeMap;
 use std::path::Path;
 
 use sfha_core::config::replicas::{Driver, Replicas};
-use sfha_core::config::resources::{Configured, MAX_SERVICE_TIMEOUT_MS, MIN_CUT_OFF_TIMEOUT_MS, Service};
+use sfha_core::config::resources::{
+    Configured, HealthCheck, MAX_SERVICE_TIMEOUT_MS, MIN_CUT_OFF_TIMEOUT_MS, Service,
+};
 use sfha_core::config::volume::Size;
 use sfha_core::config::{ServiceKind, ocf};
 use sfha_core::refusal::{invalid, not_found};
-use sfha_core::unit;
+use sfha_core::{Command, unit};
 use sfha_proto::Failure;
 use sfha_proto::settings::ServiceSettings;
 
@@ -35,6 +38,26 @@ pub(super) fn read(service: &Service, check: Option<String>) -> ServiceSettings 
         max_lag_ms: replicas.map(|it| it.max_lag_ms),
         check,
     }
+}
+
+/// The command that adds a service: its `defaults` and the `monitor` of its OCF agent, changed as by [`set_service`].
+///
+/// # Errors
+/// `invalid-parameter`
+pub fn add_service(
+    name: &str,
+    mut defaults: Service,
+    monitor: Option<HealthCheck>,
+    mut asked: ServiceSettings,
+) -> Result<Command, Failure> {
+    // As in a file, a new service may have an empty parameter, and `critical` beside copies.
+    defaults.critical = asked.critical.take().unwrap_or(defaults.critical);
+    parameters_of(&mut defaults).append(&mut asked.parameters);
+    let mut alone = Configured { services: [(name.to_owned(), defaults)].into(), ..Configured::default() };
+    set_service(&mut alone, name, &asked)?;
+    let (name, service) = alone.services.pop_first().ok_or_else(|| not_found("service", name))?;
+    let check = alone.checks.remove(&name).or(monitor).map(Box::new);
+    Ok(Command::AddService { name, service: Box::new(service), check })
 }
 
 /// # Errors
@@ -88,11 +111,15 @@ fn is_project(service: &Service) -> bool {
 }
 
 /// Those of a database go to its driver.
-fn set_parameters(service: &mut Service, asked: &ServiceSettings) {
-    let parameters = match &mut service.replicas {
+fn parameters_of(service: &mut Service) -> &mut BTreeMap<String, String> {
+    match &mut service.replicas {
         Some(replicas) if replicas.driver != Driver::Volume => &mut replicas.options,
         _ => &mut service.parameters,
-    };
+    }
+}
+
+fn set_parameters(service: &mut Service, asked: &ServiceSettings) {
+    let parameters = parameters_of(service);
     for (name, value) in &asked.parameters {
         match value.is_empty() {
             true => parameters.remove(name),

@@ -320,6 +320,15 @@ impl ClusterState {
         Ok(())
     }
 
+    /// The state that a command would lead to.
+    ///
+    /// # Errors
+    /// The command would be refused.
+    pub fn after(&self, command: &Command) -> Result<Self, Failure> {
+        let mut next = self.clone();
+        next.apply(command).map(|()| next)
+    }
+
     fn set_mtu(&mut self, mtu: u32) -> Result<(), Failure> {
         self.mesh.as_ref().ok_or_else(|| not_found("mesh", "mesh"))?;
         if !super::mesh::MTU.contains(&mtu) {

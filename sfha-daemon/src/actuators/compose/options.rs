@@ -1,11 +1,10 @@
 //! Projects that were started with `-p`, `-f` or `--env-file`. sfha passes none of these, and would run them on other
 //! volumes or with other settings.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::ffi::OsStr;
 use std::path::Path;
 
-use sfha_core::config::resources::Service;
 use sfha_core::refusal::invalid;
 use sfha_proto::Failure;
 
@@ -13,24 +12,6 @@ use super::model::Model;
 use super::{Project, inputs, mounts};
 use crate::io::docker::{self, Container};
 use crate::storage::files;
-
-/// Checks the projects that a file adds, as far as this node has their containers.
-///
-/// # Errors
-/// `invalid-parameter`: one was started with options, or Docker hangs.
-pub async fn check_added(
-    now: &BTreeMap<String, Service>,
-    wanted: impl Iterator<Item = (&String, &Service)>,
-) -> Result<(), Failure> {
-    for (_, Service { unit, .. }) in wanted {
-        if let Some(project) = Project::of(unit)
-            && now.values().all(|it| it.unit != *unit)
-        {
-            project.check_options().await?;
-        }
-    }
-    Ok(())
-}
 
 impl Project {
     pub(super) async fn check_options(&self) -> Result<(), Failure> {

@@ -18,7 +18,7 @@ use super::{Daemon, Mode};
 use crate::background::members;
 use crate::control::{
     carrier_requests as carrier, cluster_requests as cluster, device_requests as device,
-    fencing_requests as fencing, inspect_requests as inspect, settings_requests as settings,
+    fencing_requests as fencing, inspect_requests as inspect, new_service, settings_requests as settings,
     volume_requests as volume,
 };
 use crate::engine::history;
@@ -67,10 +67,10 @@ impl Daemon {
             Request::Apply(params) => self.on_cluster(params, settings::apply).await,
             Request::ConfigExport => answer(Ok(settings::export(&*self.running().await?))),
             Request::Settings => answer(Ok(settings::read(&*self.running().await?))),
-            Request::ServiceSet(params) => Box::pin(self.on_cluster(params, settings::set_service)).await,
-            Request::VipSet(params) => Box::pin(self.on_cluster(params, settings::set_vip)).await,
-            Request::CheckSet(params) => Box::pin(self.on_cluster(params, settings::set_check)).await,
-            Request::CheckRemove(params) => Box::pin(self.on_cluster(params, settings::remove_check)).await,
+            Request::ServiceSet(params) => self.on_cluster(params, settings::set_service).await,
+            Request::VipSet(params) => self.on_cluster(params, settings::set_vip).await,
+            Request::CheckSet(params) => self.on_cluster(params, settings::set_check).await,
+            Request::CheckRemove(params) => self.on_cluster(params, settings::remove_check).await,
             Request::Profile(params) => self.on_cluster(params, cluster::set_profile).await,
             Request::MeshStatus => answer(cluster::mesh_status(&*self.running().await?).await),
             Request::MeshToken(params) => {
@@ -96,8 +96,8 @@ impl Daemon {
                 self.propose(params, |_, it| Ok(Command::RemoveVip { name: it.name })).await
             }
             Request::VipAnnounce(params) => self.on_cluster(params, cluster::announce_vips).await,
-            Request::ServiceAdd(params) => self.on_cluster(params, cluster::add_service).await,
-            Request::ServiceCheck(params) => self.on_cluster(params, cluster::check_service).await,
+            Request::ServiceAdd(params) => self.on_cluster(params, new_service::add).await,
+            Request::ServiceCheck(params) => self.on_cluster(params, new_service::check).await,
             Request::ServiceRebuild(params) => self.propose(params, cluster::rebuild_copy).await,
             Request::ServiceRestartCopy(params) => self.propose(params, cluster::restart_copy).await,
             Request::ServiceAcceptLoss(params) => {
@@ -117,7 +117,7 @@ impl Daemon {
             Request::ServiceLogs(params) => self.on_cluster(params, inspect::log).await,
             Request::ServiceInspect(params) => self.on_cluster(params, inspect::service).await,
             Request::CheckTest(params) => self.on_cluster(params, inspect::test_check).await,
-            Request::VolumeGrow(params) => self.on_cluster(params, volume::grow).await,
+            Request::VolumeGrow(params) => self.on_cluster(params, cluster::grow_volume).await,
             Request::VolumeRestore(params) => self.on_cluster(params, volume::restore).await,
             Request::VolumeForget(params) => self.on_cluster(params, volume::forget).await,
             Request::VolumeReleases(params) => self.on_cluster(params, volume::releases).await,
@@ -164,7 +164,7 @@ impl Daemon {
         handler: impl AsyncFnOnce(&Runtime, P) -> Result<T, Failure>,
     ) -> Result<Value, Failure> {
         let runtime = self.running().await?;
-        answer(handler(&runtime, decode(params)?).await)
+        answer(Box::pin(handler(&runtime, decode(params)?)).await)
     }
 
     /// Proposes a command to the cluster.

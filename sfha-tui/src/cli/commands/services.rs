@@ -12,6 +12,7 @@ use sfha_proto::volume::Replicate;
 
 use super::copies::rebuild;
 use super::{ask, change, note, session, show, show_done, status};
+use crate::cli::set_args::millis;
 use crate::cli::{Global, ServiceTask, spelling};
 use crate::jobs::{checks, copies, new_service, removal, rolling, start, volumes};
 use crate::text::problem::Problem;
@@ -29,46 +30,13 @@ pub async fn run(global: &Global, task: ServiceTask) -> Result<(), Problem> {
                 show::services(&status, paint)
             })
         }
-        ServiceTask::Add {
-            name,
-            unit,
-            standby_unit,
-            prefer,
-            only,
-            with,
-            critical,
-            restarts,
-            start_timeout,
-            stop_timeout,
-            cut_off_timeout,
-            async_nodes,
-            local_data,
-            volume,
-            parameters,
-            check,
-        } => {
+        ServiceTask::Add { name, unit, options, volume } => {
             let (name, unit) = spelling::service(name, unit);
-            let millis = |time: Duration| u64::try_from(time.as_millis()).unwrap_or(u64::MAX);
-
-            let (start_timeout_ms, stop_timeout_ms) = (start_timeout.map(millis), stop_timeout.map(millis));
-            let replace_copies = Driver::with_unit(&unit).is_some();
             let params = ServiceAddParams {
                 name,
+                replace_copies: Driver::with_unit(&unit).is_some(),
                 unit,
-                prefer,
-                only,
-                with,
-                critical,
-                restarts,
-                start_timeout_ms,
-                stop_timeout_ms,
-                cut_off_timeout_ms: cut_off_timeout.map(millis),
-                parameters: parameters.into_iter().collect(),
-                standby_unit,
-                replace_copies,
-                async_nodes,
-                local_data,
-                check,
+                settings: options.into(),
                 replicate: volume.replicate.map(|folders| Replicate {
                     folders,
                     size_bytes: volume.size,

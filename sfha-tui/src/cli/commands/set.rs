@@ -1,7 +1,5 @@
 //! `sfha service set` and `sfha vip set`
 
-use std::time::Duration;
-
 use serde::Serialize;
 use sfha_proto::compat::Feature;
 use sfha_proto::config::Applied;
@@ -9,6 +7,7 @@ use sfha_proto::message::method;
 use sfha_proto::settings::{ServiceSettings, SetParams, VipSettings};
 
 use super::{ask, call, check_version, session, show, status};
+use crate::cli::set_args::{ResourceOptions, millis};
 use crate::cli::{Global, ServiceSetArgs, SetArgs, VipSetArgs};
 use crate::jobs::{SURVEY_TIMEOUT, checks};
 use crate::text::paint::{self, Paint};
@@ -17,25 +16,13 @@ use crate::text::t;
 use crate::text::words::{Tone, changes, copies};
 
 pub async fn service(global: &Global, args: ServiceSetArgs) -> Result<(), Problem> {
-    let SetArgs { check, no_check, prefer, only, dry_run } = args.common;
-    let millis = |time: Duration| u64::try_from(time.as_millis()).unwrap_or(u64::MAX);
+    let (SetArgs { no_check, dry_run }, check) = (args.common, args.options.resource.check.clone());
     let settings = ServiceSettings {
-        prefer,
-        only,
-        with: args.with,
-        critical: args.critical,
-        restarts: args.restarts,
-        start_timeout_ms: args.start_timeout.map(millis),
-        stop_timeout_ms: args.stop_timeout.map(millis),
-        cut_off_timeout_ms: args.cut_off_timeout.map(millis),
-        parameters: args.parameters.into_iter().collect(),
-        standby_unit: args.standby_unit,
-        async_nodes: args.async_nodes,
-        local_data: args.local_data,
         folders: args.replicate,
         size_bytes: args.size,
         max_lag_ms: args.max_lag.map(millis),
         check: check.clone().or(no_check.then(String::new)),
+        ..args.options.into()
     };
     set(global, method::SERVICE_SET, SetParams { name: args.name, settings, dry_run }, check).await
 }
@@ -45,7 +32,8 @@ pub async fn vip(global: &Global, args: VipSetArgs) -> Result<(), Problem> {
         name,
         address,
         interface,
-        common: SetArgs { check: target, no_check, prefer, only, dry_run },
+        options: ResourceOptions { check: target, prefer, only },
+        common: SetArgs { no_check, dry_run },
     } = args;
     let check = target.clone().or(no_check.then(String::new));
     let settings = VipSettings { address, interface, prefer, only, check };

@@ -86,14 +86,14 @@ fn every_method_that_changes_something_has_a_wizard_or_a_reason() {
 fn each_kind_of_service_gets_its_own_proposal() {
     let Protection { service, new_vip } = protection("p<plan>");
     assert_eq!(
-        (service.unit.as_str(), service.check.as_deref()),
+        (service.unit.as_str(), service.settings.check.as_deref()),
         ("compose:/srv/cloud", Some("http://127.0.0.1:8080/"))
     );
-    assert_eq!((service.replicate, service.prefer), (Some(Default::default()), Vec::new()));
+    assert_eq!((service.replicate, service.settings.prefer), (Some(Default::default()), None));
     assert_eq!(new_vip.map(|it| [it.name, it.address]).unwrap(), ["cloud-vip", "192.0.2.200/24"]);
 
     let database = protection("p<down><plan>").service;
-    assert_eq!((database.replace_copies, database.check, database.replicate), (true, None, None));
+    assert_eq!((database.replace_copies, database.settings.check, database.replicate), (true, None, None));
     assert_eq!(
         protection("p<down><down><down><plan>").service.replicate.unwrap().folders,
         ["/var/lib/gitea"]
@@ -101,7 +101,10 @@ fn each_kind_of_service_gets_its_own_proposal() {
 
     // Without a port it needs no address, and it stays where it runs.
     let Protection { service, new_vip } = protection("pi<plan>");
-    assert_eq!((new_vip, service.replicate, service.prefer), (None, None, vec!["node1".to_owned()]));
+    assert_eq!(
+        (new_vip, service.replicate, service.settings.prefer),
+        (None, None, Some(vec!["node1".to_owned()]))
+    );
 }
 
 #[test]
@@ -114,12 +117,12 @@ fn a_typed_folder_is_a_compose_project() {
 fn answers_stay_until_another_service_is_chosen() {
     let Protection { service, new_vip } = protection("p<enter>2<tab>w<tab>up<tab><left><plan><esc>3<plan>");
     assert_eq!(
-        (service.name.as_str(), service.check.as_deref()),
+        (service.name.as_str(), service.settings.check.as_deref()),
         ("cloud23", Some("http://127.0.0.1:8080/up"))
     );
     assert_eq!(
-        (new_vip, service.with, service.local_data, service.replicate),
-        (None, vec!["web".to_owned()], true, None)
+        (new_vip, service.settings.with, service.settings.local_data, service.replicate),
+        (None, Some(vec!["web".to_owned()]), Some(true), None)
     );
     assert_eq!(protection("p<enter><tab><right><plan>").new_vip.unwrap().address, "10.100.0.200/24");
     assert_eq!(protection("p<enter>2<esc>g<plan>").service.name, "gitea");
@@ -413,7 +416,7 @@ fn a_service_that_was_removed_gets_its_vip_back() {
     let Some(Effect::Run(_, Job::Protect(again))) = confirmed(&mut stage).pop() else {
         panic!("{}", stage.screen(80, 24))
     };
-    assert_eq!((again.new_vip, again.service.with), (None, vec!["cloud-vip".to_owned()]));
+    assert_eq!((again.new_vip, again.service.settings.with), (None, Some(vec!["cloud-vip".to_owned()])));
 }
 
 #[test]

@@ -4,6 +4,7 @@ use sfha_core::config::compose;
 use sfha_core::config::replicas::{Driver, MIN_NODES};
 use sfha_proto::inspect::Candidate;
 use sfha_proto::message::{ServiceAddParams, VipAddParams};
+use sfha_proto::settings::ServiceSettings;
 use sfha_proto::volume::Replicate;
 
 use super::*;
@@ -174,17 +175,21 @@ fn protection(app: &App, wizard: &Wizard) -> Box<Protection> {
     // Only here is it known to work. A replicated service starts here anyway.
     let stays = found.running && replicate.is_none() && sort != Sort::Database && with.is_empty();
     let here = app.feed.status.iter().map(|status| status.node.clone());
+    let given = |names: Vec<String>| (!names.is_empty()).then_some(names);
+    let settings = ServiceSettings {
+        with: given(with),
+        prefer: given(here.filter(|node| stays && (only.is_empty() || only.contains(node))).collect()),
+        only: given(only),
+        check: wizard.value(Name::Check),
+        local_data: (sort == Sort::Project && data == LOCAL).then_some(true),
+        ..ServiceSettings::default()
+    };
     let service = ServiceAddParams {
         name,
         unit: found.unit,
-        with,
-        prefer: here.filter(|node| stays && (only.is_empty() || only.contains(node))).collect(),
-        only,
-        check: wizard.value(Name::Check),
         replace_copies: sort == Sort::Database,
-        local_data: sort == Sort::Project && data == LOCAL,
         replicate,
-        ..ServiceAddParams::default()
+        settings,
     };
     Box::new(Protection { service, new_vip })
 }
@@ -212,7 +217,7 @@ fn plan(app: &App, wizard: &Wizard) -> Vec<Sentence> {
     let (name, unit, sort) = (service.name.as_str(), service.unit.as_str(), Sort::of(&service.unit));
     let mut lines = vec![(
         Tone::Plain,
-        match (&new_vip, service.with.first()) {
+        match (&new_vip, service.settings.with.iter().flatten().next()) {
             (Some(vip), _) => {
                 t!("plan-protect-vip", name = name, vip = vip.name.as_str(), address = vip.address.as_str())
             }
@@ -221,7 +226,12 @@ fn plan(app: &App, wizard: &Wizard) -> Vec<Sentence> {
         },
     )];
     lines.extend(
-        service.prefer.iter().map(|node| (Tone::Plain, t!("plan-protect-here", node = node.as_str()))),
+        service
+            .settings
+            .prefer
+            .iter()
+            .flatten()
+            .map(|node| (Tone::Plain, t!("plan-protect-here", node = node.as_str()))),
     );
     match sort {
         Sort::Unit => lines.push((Tone::Warn, t!("plan-service-unit", unit = unit))),
