@@ -74,6 +74,8 @@ pub enum Feature {
     Volumes,
     /// It changes single settings, adds a service with its check, and sends the log of a service.
     ServiceTools,
+    /// Its copy of a volume waits for an added folder. An older one creates that folder empty.
+    AddedFolders,
 }
 
 impl Feature {
@@ -112,6 +114,7 @@ impl Feature {
             | Self::WatchedCopies
             | Self::Volumes
             | Self::ServiceTools => Release::V0_4,
+            Self::AddedFolders => Release::V0_5,
         }
     }
 
@@ -133,7 +136,8 @@ impl Release {
     const V0_2: Self = Self(2);
     const V0_3: Self = Self(3);
     const V0_4: Self = Self(4);
-    pub const CURRENT: Self = Self::V0_4;
+    const V0_5: Self = Self(5);
+    pub const CURRENT: Self = Self::V0_5;
 
     /// The release of a program with this version. One that is not older has all that this one knows.
     #[must_use]
@@ -142,6 +146,7 @@ impl Release {
             V0_1 => Self::FIRST,
             V0_2 => Self::V0_2,
             V0_3 => Self::V0_3,
+            V0_4 => Self::V0_4,
             _ => Self::CURRENT,
         }
     }

@@ -64,12 +64,19 @@ impl ClusterState {
         let mut next = self.clone();
         match (next.apply(command), command) {
             (Err(_), _) => own,
+            (Ok(()), _) if next.adds_folders_to(self) => Feature::AddedFolders.format(),
             // Earlier versions refuse it.
             (Ok(()), Command::Configure { .. }) if !next.removed_but_named().is_empty() => {
                 Feature::OneResource.format().max(next.format_of_settings())
             }
             (Ok(()), _) => own.max(next.format_of_settings()),
         }
+    }
+
+    fn adds_folders_to(&self, before: &Self) -> bool {
+        let mut both =
+            self.services.keys().filter_map(|name| self.volume_of(name).zip(before.volume_of(name)));
+        both.any(|(new, old)| new.folders.len() > old.folders.len())
     }
 
     fn format_of_settings(&self) -> u32 {

@@ -107,3 +107,16 @@ fn a_folder_has_one_volume_until_all_nodes_have_handed_it_back() {
     lab.pass(10_000);
     assert!(lab.applied(6));
 }
+
+#[test]
+fn a_folder_is_only_added_if_no_node_would_create_it_empty() {
+    let state = lab(application("/srv/a")).nodes[&1].state().clone();
+    let format_with = |folders: &[&str]| {
+        let mut configured = Box::new(state.configured());
+        let replicas = configured.services.get_mut("db").unwrap().replicas.as_mut().unwrap();
+        replicas.max_lag_ms += 1000;
+        replicas.volume.folders.extend(folders.iter().map(ToString::to_string));
+        state.format_for(&Command::Configure { revision: state.revision, configured })
+    };
+    assert_eq!([format_with(&[]), format_with(&["/srv/b"])], [4, 5]);
+}
