@@ -76,6 +76,8 @@ pub enum Feature {
     ServiceTools,
     /// Its copy of a volume waits for an added folder. An older one creates that folder empty.
     AddedFolders,
+    /// The state remembers the last primary of a removed service.
+    LastPrimaries,
 }
 
 impl Feature {
@@ -114,7 +116,7 @@ impl Feature {
             | Self::WatchedCopies
             | Self::Volumes
             | Self::ServiceTools => Release::V0_4,
-            Self::AddedFolders => Release::V0_5,
+            Self::AddedFolders | Self::LastPrimaries => Release::V0_5,
         }
     }
 

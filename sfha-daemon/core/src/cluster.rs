@@ -661,6 +661,15 @@ impl Cluster {
         self.view().assumed_answer(name, step)
     }
 
+    /// Every node is known to have the feature. One that this daemon has never met may be older.
+    #[must_use]
+    pub fn all_nodes_have(&self, feature: Feature) -> bool {
+        self.state
+            .nodes
+            .keys()
+            .all(|node| self.membership.rounds.version(*node).is_some_and(|it| it.release.has(feature)))
+    }
+
     /// The status of the cluster. The daemon adds what it knows about the mesh.
     #[must_use]
     pub fn status(&self) -> ClusterStatus {

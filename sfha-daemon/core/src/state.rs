@@ -154,6 +154,9 @@ pub struct ClusterState {
     pub copies: BTreeMap<String, Record>,
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub retired: BTreeMap<String, Retired>,
+    /// The nodes that have the newest data of removed services.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub last_primaries: BTreeMap<String, NodeId>,
     #[serde(default, skip_serializing_if = "Secrets::is_default")]
     pub secrets: Secrets,
     /// Nodes keep the cluster's [`names`] in `/etc/hosts`.
@@ -335,6 +338,7 @@ impl ClusterState {
             copies: BTreeMap::new(),
             retired: BTreeMap::new(),
             secrets: Secrets::default(),
+            last_primaries: BTreeMap::new(),
             hosts: false,
         };
         state.format = state.needed_format();

@@ -4,9 +4,11 @@ use futures_util::future::join_all;
 use sfha_config::Shared;
 use sfha_core::config::resources::{Service, Vip};
 use sfha_core::refusal::invalid;
+use sfha_core::state::in_sync::CopyCommand;
 use sfha_core::{ClusterState, Command};
 use sfha_drivers::volume::Survey;
 use sfha_proto::carrier::Via;
+use sfha_proto::compat::Feature;
 use sfha_proto::config::Change;
 use sfha_proto::replication::DriverProblem;
 use sfha_proto::status::ResourceProblem;
@@ -27,9 +29,29 @@ pub struct Examined {
     pub changes: Vec<Change>,
     /// One for each volume that imports folders.
     pub volumes: Vec<VolumePlan>,
+    /// The replicated services that it removes.
+    removed: Vec<String>,
 }
 
 impl Examined {
+    /// Call it before the command is proposed.
+    pub async fn remember_primaries(&self, runtime: &Runtime) -> Result<(), Failure> {
+        for service in self.removed.iter().cloned() {
+            if runtime.core.inspect(|core, _| core.all_nodes_have(Feature::LastPrimaries)).await? {
+                match runtime
+                    .core
+                    .propose(Command::Copies { service, command: CopyCommand::RememberPrimary })
+                    .await
+                {
+                    // Another operator has removed it meanwhile.
+                    Err(failure) if failure.code == ErrorCode::InvalidParameter => {}
+                    outcome => outcome?,
+                }
+            }
+        }
+        Ok(())
+    }
+
     pub fn folder_users(&self) -> Vec<FolderUsers> {
         self.volumes.iter().flat_map(|it| it.users.clone()).collect()
     }
@@ -53,7 +75,9 @@ pub async fn examine(
             check_address(runtime, now, old, new).await?;
         }
     }
-    for name in now.services.keys().filter(|name| !next.services.contains_key(*name)) {
+    let removed =
+        Vec::from_iter(now.copies.keys().filter(|name| !next.services.contains_key(*name)).cloned());
+    for name in &removed {
         volume_requests::check_removal(runtime, name).await?;
     }
     let mut volumes = Vec::new();
@@ -68,18 +92,19 @@ pub async fn examine(
         volumes.extend(volume_requests::check_change(runtime, name, now, &next, survey.as_ref()).await?);
     }
     let changes = Shared::from(&now.configured()).changes_to(&Shared::from(&next.configured()));
-    Ok(Examined { changes: changes.iter().map(|it| it.report()).collect(), volumes })
+    Ok(Examined { changes: changes.iter().map(|it| it.report()).collect(), volumes, removed })
 }
 
 /// Examines a command, and has the cluster apply it.
 pub async fn submit(runtime: &Runtime, command: Command) -> Result<(), Failure> {
-    examine(runtime, &runtime.core.state(), &command, None).await?;
+    examine(runtime, &runtime.core.state(), &command, None).await?.remember_primaries(runtime).await?;
     runtime.core.propose(command).await
 }
 
-/// The node that has the newest data of a removed service.
+/// The node that has the newest data of a removed service. Only the history knows if it was removed beside an older node.
 pub fn last_primary(runtime: &Runtime, name: &str) -> Option<String> {
-    last_holder(runtime, name)
+    let state = runtime.core.state();
+    state.last_primaries.get(name).map(|node| state.node_name(*node)).or_else(|| last_holder(runtime, name))
 }
 
 fn check_source(runtime: &Runtime, next: &ClusterState, name: &str) -> Result<(), Failure> {

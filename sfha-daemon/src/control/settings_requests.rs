@@ -3,27 +3,19 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use futures_util::future::join_all;
-use sfha_config::shared::Change;
 use sfha_config::{Shared, settings};
-use sfha_core::config::resources::{Configured, Vip};
-use sfha_core::refusal::invalid;
-use sfha_core::{ClusterState, Command};
-use sfha_proto::carrier::Via;
+use sfha_core::Command;
+use sfha_core::config::resources::Configured;
 use sfha_proto::config::{Applied, ApplyParams, Exported, Reloaded};
 use sfha_proto::message::NameParams;
 use sfha_proto::settings::{CheckSettings, ServiceSettings, SetParams, Settings, VipSettings};
-use sfha_proto::status::ResourceProblem;
-use sfha_proto::volume::FolderUsers;
 use sfha_proto::{ErrorCode, Failure, SCHEMA};
 use tokio::time::{Instant, timeout_at};
 
 use super::examine::{Examined, examine};
 use super::volume_requests;
-use crate::actuators::ocf;
 use crate::background::members::propose;
 use crate::lifecycle::runtime::Runtime;
-use crate::peers::inspect::Question;
 
 /// How long a change is tried while other changes come first, or the members synchronise.
 const DEADLINE: Duration = Duration::from_secs(15);
@@ -75,6 +67,7 @@ async fn send_file(
         }
         let examined = examined?;
         if !dry_run {
+            examined.remember_primaries(runtime).await?;
             match runtime.config.carry_out(&plan, &state).await {
                 Err(failure) if failure.code == ErrorCode::ConfigChanged => continue,
                 outcome => outcome?,

@@ -31,6 +31,9 @@ pub const NEWEST_STATE_FORMAT: u32 = Release::CURRENT.format();
 impl ClusterState {
     /// The oldest format that holds this state.
     pub(super) fn needed_format(&self) -> u32 {
+        if !self.last_primaries.is_empty() {
+            return Feature::LastPrimaries.format();
+        }
         let records = if self.last_runs.is_empty() { STATE_FORMAT } else { Feature::LastRuns.format() };
         let mut copies = self.copies.values().chain(self.retired.values().map(|it| &it.record));
         let records = if copies.any(Record::is_extended) { Feature::WatchedCopies.format() } else { records };
@@ -54,6 +57,7 @@ impl ClusterState {
             Command::PinProfile { .. } => Feature::RoundTrips.format(),
             Command::RecordRun { .. } => Feature::LastRuns.format(),
             Command::Copies { command: CopyCommand::Ask(..), .. } => Feature::WatchedCopies.format(),
+            Command::Copies { command: CopyCommand::RememberPrimary, .. } => Feature::LastPrimaries.format(),
             Command::Copies { .. } => Feature::Replicas.format(),
             Command::SetMtu { .. } | Command::SetHosts { .. } | Command::Secret { .. } => {
                 Feature::MeshSettings.format()

@@ -113,6 +113,8 @@ pub enum CopyCommand {
     Replace(NodeId),
     /// An operator has this replica restarted or rebuilt, in place of any earlier request.
     Ask(NodeId, CopyTask),
+    /// The service is about to be removed. A command of its own, because older nodes apply the removal, too.
+    RememberPrimary,
     /// Changes nothing. Its sender learns from the acknowledgements that the removal of the service is on disk.
     ConfirmRemoval,
     /// The driver has undone its settings on this node.
@@ -166,6 +168,10 @@ impl ClusterState {
                 return Ok(());
             }
             _ if !self.is_replicated(name) => return Err(invalid("name", name, "not-replicated")),
+            CopyCommand::RememberPrimary => {
+                self.last_primaries.extend(old.map(|record| (name.to_owned(), record.primary)));
+                return Ok(());
+            }
             CopyCommand::Record(record) if record.version != old.map_or(0, |old| old.version) => {
                 return Err(ErrorCode::ConfigChanged.into());
             }
@@ -277,6 +283,7 @@ impl ClusterState {
         }
         volume::check_apart(self.services.values().flat_map(Service::replicated_folders))?;
         for (name, record) in new {
+            self.last_primaries.remove(&name);
             self.set_record(&name, record);
         }
         for name in before.copies.keys() {
@@ -318,6 +325,11 @@ impl ClusterState {
         let node = node
             .filter(|node| self.allows(name, *node))
             .ok_or_else(|| invalid("source", source, "source"))?;
+        if let Some(last) = self.last_primaries.get(name).filter(|last| **last != node && !may_replace) {
+            return Err(invalid("source", source, "source-is-old")
+                .with("name", name)
+                .with("node", self.node_name(*last)));
+        }
         Ok(Some(Record {
             replace: self.data_nodes(name).filter(|_| may_replace).collect(),
             ..Record::only(node)
@@ -355,6 +367,10 @@ impl ClusterState {
 
     pub(super) fn tidy_copies(&mut self) {
         self.copies.retain(|name, _| self.services.contains_key(name));
+        self.last_primaries.retain(|name, node| {
+            *node = self.copies.get(name).map_or(*node, |record| record.primary);
+            self.nodes.contains_key(node)
+        });
         self.retired.retain(|name, retired| {
             retired.nodes.retain(|node| self.nodes.contains_key(node));
             let is_back = |(other, it): (&String, &Service)| other == name || it.unit == retired.service.unit;

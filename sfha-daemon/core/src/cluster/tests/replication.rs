@@ -370,3 +370,18 @@ fn a_promotion_that_times_out_is_no_failure_while_the_replay_advances() {
         assert_eq!(status(&lab, 1).failures, failures);
     }
 }
+
+#[test]
+fn a_file_only_brings_a_removed_service_back_from_its_last_primary() {
+    let mut lab = lab(service(&[], 1));
+    ask(&mut lab, 2, CopyCommand::RememberPrimary);
+    lab.copies.of(3).number = 1;
+    keep(&mut lab, &[1, 3]);
+    lab.propose(1, 3, Command::RemoveService { name: "db".into() });
+    keep(&mut lab, &[1, 2, 3]);
+    assert_eq!((lab.disks[&2].format, lab.disks[&2].retired.len()), (5, 0));
+    configure(&mut lab, 4, |it| drop(it.services.insert("db".into(), service(&[], 1))));
+    assert_eq!(reason(&lab, 4), "source-is-old");
+    lab.propose(1, 5, add(service(&[], 1)));
+    assert!(lab.applied(5) && lab.disks[&2].last_primaries.is_empty());
+}
