@@ -10,7 +10,7 @@ use crate::config::FileState;
 use crate::fencing::FencingSummary;
 use crate::mesh::{LinkStatus, MeshStatus};
 use crate::readiness::NotReady;
-use crate::replication::CopyStatus;
+use crate::replication::{CopyState, CopyStatus};
 use crate::safety::Safety;
 
 mod codes;
@@ -412,7 +412,25 @@ crate::code::codes! {
     }
 }
 
+/// An `async` copy that is this far behind is a concern, as in the alert `SfhaCopyStale`.
+const MAX_ASYNC_LAG_MS: u64 = 60_000;
+
 impl ServiceStatus {
+    /// The copy is as current as it is meant to be.
+    #[must_use]
+    pub fn keeps_up(&self, copy: &CopyStatus) -> bool {
+        let follows = copy.state == CopyState::Following
+            && copy.lag_ms.max(copy.replay_lag_ms).is_none_or(|ms| ms < MAX_ASYNC_LAG_MS);
+        copy.pending.is_none()
+            && (self.is_in_sync(&copy.node) || (copy.is_async && (follows || self.stopped)))
+    }
+
+    /// The copy runs, and keeps up.
+    #[must_use]
+    pub fn works(&self, copy: &CopyStatus) -> bool {
+        matches!(copy.state, CopyState::Primary | CopyState::Following) && self.keeps_up(copy)
+    }
+
     #[must_use]
     pub fn is_in_sync(&self, node: &str) -> bool {
         self.in_sync.iter().flatten().any(|other| other == node)

@@ -84,11 +84,6 @@ pub async fn wait(
     }
 }
 
-/// The copy runs, and keeps up.
-pub fn works(service: &ServiceStatus, copy: &CopyStatus) -> bool {
-    matches!(copy.state, CopyState::Primary | CopyState::Following) && copies::keeps_up(service, copy)
-}
-
 /// Has a replica restarted or rebuilt, and waits until it works again.
 pub async fn carry_out(
     session: &Session,
@@ -97,7 +92,7 @@ pub async fn carry_out(
 ) -> Result<Vec<Sentence>, Problem> {
     session.change(method, params).await?;
     sleep(STATUS_DELAY).await;
-    let lines = wait(session, &params.name, Some(&params.node), works).await?;
+    let lines = wait(session, &params.name, Some(&params.node), ServiceStatus::works).await?;
     // A promotion cancels the request.
     if find(session, &params.name).await?.holder.as_ref() == Some(&params.node) {
         return Err(Failure::new(ErrorCode::AlreadySo).with("what", "is-primary").into());

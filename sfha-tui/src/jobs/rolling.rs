@@ -11,7 +11,7 @@ use sfha_proto::replication::{CopyParams, CopyState, CopyWarningCode};
 use sfha_proto::status::ServiceStatus;
 use tokio::time::sleep;
 
-use super::copies::{carry_out, find, wait, works};
+use super::copies::{carry_out, find, wait};
 use super::{MOVE_TIMEOUT, Session, start};
 use crate::text::problem::Problem;
 use crate::text::t;
@@ -23,7 +23,7 @@ const SETTLING_TIME: Duration = Duration::from_secs(5);
 pub async fn restart(session: &Session, name: &str) -> Result<Vec<Sentence>, Problem> {
     session.check_version("--all-copies", Feature::WatchedCopies).await?;
     restart_replicas(session, name).await?;
-    wait(session, name, None, works).await?;
+    wait(session, name, None, ServiceStatus::works).await?;
     let service = find(session, name).await?;
     let primary = primary(&service)?;
     let mut warnings = service.copies.iter().filter(|it| it.node == primary).flat_map(|it| &it.warnings);
@@ -44,7 +44,7 @@ pub async fn restart(session: &Session, name: &str) -> Result<Vec<Sentence>, Pro
     if is_lowering {
         restart_replicas(session, name).await?;
     }
-    wait(session, name, None, works).await
+    wait(session, name, None, ServiceStatus::works).await
 }
 
 async fn restart_replicas(session: &Session, name: &str) -> Result<(), Problem> {
@@ -59,7 +59,7 @@ async fn restart_replicas(session: &Session, name: &str) -> Result<(), Problem> 
     }
     let mut replicas: Vec<_> = service.copies.iter().filter(|it| it.state != CopyState::Primary).collect();
     // A copy that works is not stopped while another is down.
-    replicas.sort_by_key(|copy| works(&service, copy));
+    replicas.sort_by_key(|copy| service.works(copy));
     for copy in replicas {
         session.progress(Tone::Plain, t!("rolling-replica", node = copy.node.as_str()));
         let params = CopyParams { name: name.to_owned(), node: copy.node.clone() };

@@ -85,12 +85,12 @@ async fn add(global: &Global, params: &ServiceAddParams) -> Result<(), Problem> 
     lines.extend(first);
     if params.replicate.is_some() {
         let ready = copies::wait(session, name, None, |service, copy| {
-            copy.state == CopyState::Unknown || words::copies::keeps_up(service, copy)
+            copy.state == CopyState::Unknown || service.keeps_up(copy)
         });
         lines.extend(ready.await?);
         lines.push((Tone::Plain, t!("volume-cd")));
     } else if params.replace_copies {
-        lines.extend(copies::wait(session, name, None, words::copies::keeps_up).await?);
+        lines.extend(copies::wait(session, name, None, ServiceStatus::keeps_up).await?);
     } else {
         lines.extend(status.iter().flat_map(|it| &it.services).filter(|it| it.name == name).flat_map(notes));
     }

@@ -11,17 +11,6 @@ use super::Tone;
 use crate::text::escape::visible;
 use crate::text::{format, t};
 
-/// An `async` copy that is this far behind is a concern, as in the alert `SfhaCopyStale`.
-const MAX_ASYNC_LAG_MS: u64 = 60_000;
-
-/// The copy is as current as it is meant to be.
-pub fn keeps_up(service: &ServiceStatus, copy: &CopyStatus) -> bool {
-    let follows = copy.state == CopyState::Following
-        && copy.lag_ms.max(copy.replay_lag_ms).is_none_or(|ms| ms < MAX_ASYNC_LAG_MS);
-    copy.pending.is_none()
-        && (service.is_in_sync(&copy.node) || (copy.is_async && (follows || service.stopped)))
-}
-
 /// What is not one of sfha's codes is shown as it is.
 pub fn problem(problem: &DriverProblem) -> String {
     let (code, names) = problem.parts();
@@ -70,7 +59,7 @@ pub fn state(service: &ServiceStatus, copy: &CopyStatus, now: Timestamp) -> (Ton
     let trouble = if copy.state == CopyState::Foreign { Tone::Bad } else { Tone::Warn };
     match &copy.problem {
         Some(why) => (trouble, format!("{text} ({})", problem(why))),
-        None => (if keeps_up(service, copy) && works { Tone::Good } else { trouble }, text),
+        None => (if service.keeps_up(copy) && works { Tone::Good } else { trouble }, text),
     }
 }
 

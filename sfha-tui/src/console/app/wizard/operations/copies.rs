@@ -4,7 +4,7 @@ use jiff::Timestamp;
 use sfha_proto::replication::{CopyParams, CopyState, CopyStatus};
 
 use super::*;
-use crate::jobs::copies::{loss, works};
+use crate::jobs::copies::loss;
 use crate::text::words;
 
 pub static RESTART: Operation = Operation {
@@ -95,7 +95,7 @@ fn fields(
     let mut fields = service_field(app, target, fits);
     let Some(service) = service(app, target, fits) else { return fields };
     let mut copies = Vec::from_iter(service.copies.iter().filter(|copy| copy_fits(service, copy)));
-    copies.sort_by_key(|copy| (works(service, copy), std::cmp::Reverse(copy.position)));
+    copies.sort_by_key(|copy| (service.works(copy), std::cmp::Reverse(copy.position)));
     let choice = |copy: &CopyStatus| Choice::new(&copy.node, words::copies::line(service, copy, app.now).1);
     fields.push(
         Field::choice(
