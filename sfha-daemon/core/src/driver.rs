@@ -97,6 +97,9 @@ pub struct Position {
     /// Stands for settings that all copies have to share, such as who may connect.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub settings: Option<String>,
+    /// Stands for the settings that the primary has passed on, or that a replica has received from it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub carried: Option<String>,
     /// The paths under which rebuilds have kept earlier data, the oldest first.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub kept: Vec<String>,
@@ -117,7 +120,7 @@ impl Position {
     }
 
     /// Reads `IDENTITY NUMBER [SETTINGS]`, and in the lines before `kept PATH`, `replayed NUMBER`, `stored NUMBER`,
-    /// `restart` and `warning CODE NAMES`.
+    /// `carried WORD`, `restart` and `warning CODE NAMES`.
     #[must_use]
     pub fn parse(before: &[String], line: &str) -> Option<Self> {
         let mut words = line.split_whitespace().map(str::to_owned);
@@ -134,6 +137,7 @@ impl Position {
             needs_restart: before.iter().any(|it| it.trim() == "restart"),
             warnings: all("warning ").take(MAX_WARNINGS).map(CopyWarning::parse).collect(),
             settings: words.next(),
+            carried: all("carried ").next_back().map(|it| it.trim().to_owned()),
             kept,
             volume: None,
         };

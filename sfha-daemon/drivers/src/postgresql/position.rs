@@ -21,6 +21,7 @@ impl Server<'_> {
             number => number?,
         };
         system::print_kept(&self.data);
+        self.print_carried();
         println!("{id} {number} {}", self.access_hash()?);
         Ok(())
     }

@@ -128,6 +128,10 @@ impl Server<'_> {
         Ok(())
     }
 
+    pub fn print_carried(&self) {
+        println!("carried {:.16}", self.hash(&self.stored().unwrap_or_default()));
+    }
+
     /// Every user can read it, and settings may have secrets.
     fn hash(&self, text: &str) -> String {
         system::sha256(&format!("{} {text}", self.call.data_id))
