@@ -793,6 +793,9 @@ error-not-in-sync = { $resource } was not moved: { $what ->
 error-not-replicable = Cannot take over { $name } on this node: { $problem }.
     .bare = Cannot take over the database on this node.
     .next = Nothing was changed. The server must be running on this node.
+error-operation-running = Another operation on { $name } has not ended.
+    .bare = Another operation on this service has not ended.
+    .next = To follow it: sfha status
 error-volume-failed = Volume on { $node }{ $path ->
         [no-value] {""}
        *[other] {" "}({ $path })

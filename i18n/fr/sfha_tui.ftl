@@ -809,6 +809,9 @@ error-not-in-sync = { $resource } n’a pas basculé : { $what ->
 error-not-replicable = Prise en charge de { $name } impossible sur ce nœud : { $problem }.
     .bare = Prise en charge de la base impossible sur ce nœud.
     .next = Rien n’a été modifié. Le serveur doit tourner sur ce nœud.
+error-operation-running = Une autre opération est en cours sur { $name }.
+    .bare = Une autre opération est en cours sur ce service.
+    .next = Pour la suivre : sfha status
 error-volume-failed = Volume sur { $node }{ $path ->
         [no-value] {""}
        *[other] {" "}({ $path })

@@ -78,6 +78,8 @@ pub enum Feature {
     AddedFolders,
     /// The state remembers the last primary of a removed service.
     LastPrimaries,
+    /// The state records the steps of operations.
+    Operations,
 }
 
 impl Feature {
@@ -116,7 +118,7 @@ impl Feature {
             | Self::WatchedCopies
             | Self::Volumes
             | Self::ServiceTools => Release::V0_4,
-            Self::AddedFolders | Self::LastPrimaries => Release::V0_5,
+            Self::AddedFolders | Self::LastPrimaries | Self::Operations => Release::V0_5,
         }
     }
 

@@ -67,6 +67,8 @@ pub enum ErrorCode {
     NotReplicable,
     /// A node cannot have, or cannot change, a volume. Details: `node`, `problem`, `path`.
     VolumeFailed,
+    /// Another operation on that service has not ended. Details: `name`.
+    OperationRunning,
     /// The Compose project in another folder has the same name, and a service of the same name. Details: `name`, `path`.
     ProjectNameTaken,
     /// The name or address is already in use. Details: `kind`, `name`, `by`.
@@ -247,6 +249,7 @@ impl ErrorCode {
             | Self::AlreadySo
             | Self::ConfigChanged
             | Self::AlreadyExists
+            | Self::OperationRunning
             | Self::ProjectNameTaken
             | Self::StillNeeded
             | Self::NoCandidate
@@ -320,7 +323,7 @@ impl ErrorCode {
 }
 
 /// An error code with its details.
-#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema, thiserror::Error)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema, thiserror::Error)]
 #[error("{} {}", code.as_str(), loggable(details))]
 pub struct Failure {
     /// Stable; new codes may be added.

@@ -27,6 +27,7 @@ pub mod history;
 pub mod inspect;
 pub mod mesh;
 pub mod message;
+pub mod operation;
 pub mod readiness;
 pub mod replication;
 pub mod safety;

@@ -9,6 +9,7 @@ use crate::carrier::{CarrierReport, CarrierState, Via};
 use crate::config::FileState;
 use crate::fencing::FencingSummary;
 use crate::mesh::{LinkStatus, MeshStatus};
+use crate::operation::OperationStatus;
 use crate::readiness::NotReady;
 use crate::replication::{CopyState, CopyStatus};
 use crate::safety::Safety;
@@ -65,6 +66,9 @@ pub struct ClusterStatus {
     /// Replicated services that were removed, and the nodes that still have sfha's settings for them.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub releasing: BTreeMap<String, Vec<String>>,
+    /// What is being added, removed, restored, grown or restarted.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub operations: Vec<OperationStatus>,
     /// Corosync's timeouts.
     #[serde(default)]
     pub detection: Option<Detection>,

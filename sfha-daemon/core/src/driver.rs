@@ -67,7 +67,7 @@ pub enum Answer {
     /// Of `Lead`: done, but the operator should know this.
     Warning(DriverProblem),
     Failed(DriverProblem),
-    /// Of `Rebuild` and `Start`, in percent. Another answer follows.
+    /// Of `Rebuild`, `Start` and `Release`, in percent. Another answer follows.
     Progress(u8),
 }
 

@@ -26,6 +26,7 @@ use crate::ids::NodeId;
 use crate::state::fencing_state::FencingState;
 use crate::state::in_sync::{Record, Retired};
 use crate::state::last_run::LastRun;
+use crate::state::operation::Operations;
 use crate::state::rotation::Rotation;
 use crate::state::secrets::Secrets;
 use crate::timing::{Profile, Timing};
@@ -43,6 +44,7 @@ pub mod links;
 pub mod mesh;
 pub mod mesh_vips;
 pub mod names;
+pub mod operation;
 pub mod own_endpoint;
 pub mod rotation;
 pub mod secrets;
@@ -157,6 +159,8 @@ pub struct ClusterState {
     /// The nodes that have the newest data of removed services.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub last_primaries: BTreeMap<String, NodeId>,
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub operations: Operations,
     #[serde(default, skip_serializing_if = "Secrets::is_default")]
     pub secrets: Secrets,
     /// Nodes keep the cluster's [`names`] in `/etc/hosts`.
@@ -339,6 +343,7 @@ impl ClusterState {
             retired: BTreeMap::new(),
             secrets: Secrets::default(),
             last_primaries: BTreeMap::new(),
+            operations: Operations::new(),
             hosts: false,
         };
         state.format = state.needed_format();

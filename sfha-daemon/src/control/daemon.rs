@@ -249,6 +249,7 @@ fn blank_status(phase: Phase) -> ClusterStatus {
         outdated: false,
         rotating_secrets: None,
         releasing: Default::default(),
+        operations: Vec::new(),
         mesh_detail: None,
     }
 }

@@ -24,7 +24,7 @@ const PUBLIC: &str = "
 
     address all answer by ca-file cause cluster code endpoint fenced fingerprints guest held lan_address links mtu
     network next_key node off old_key path phase profile proof public_key resources restart_unit stage trust version
-    what data_id site";
+    what data_id site do end login problem snapshot step";
 
 const PUBLIC_ENDS: [&str; 3] = ["_file", "_ms", "_timeout"];
 
@@ -38,8 +38,18 @@ const COMMANDS: [&str; 2] = ["command", "program"];
 const FREE_FORM: [&str; 4] = ["headers", "options", "parameters", "via_options"];
 
 /// Maps whose keys are the names of their entries, and say nothing about the values.
-const BY_NAME: [&str; 9] =
-    ["agents", "checks", "fence_agents", "invites", "nodes", "peers", "services", "vip_checks", "vips"];
+const BY_NAME: [&str; 10] = [
+    "agents",
+    "checks",
+    "fence_agents",
+    "invites",
+    "nodes",
+    "operations",
+    "peers",
+    "services",
+    "vip_checks",
+    "vips",
+];
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Format {

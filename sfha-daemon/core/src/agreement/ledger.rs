@@ -102,6 +102,9 @@ pub struct Ledger {
     /// The copies of replicated services, by service and node. Every member reports its own.
     #[serde(skip)]
     pub copies: BTreeMap<String, BTreeMap<NodeId, CopyReport>>,
+    /// The percentage of the files of a removed service that each node has handed back. It decides nothing.
+    #[serde(skip)]
+    pub handed_back: BTreeMap<String, BTreeMap<NodeId, u8>>,
     /// What each node should only get if no other can take it. Every member reports its own, and all ignore it while
     /// one lacks [`Feature::Conditions`].
     #[serde(skip)]
@@ -279,6 +282,7 @@ impl Ledger {
         self.failures.retain(|name, _| state.services.contains_key(name));
         self.strays.retain(|(name, _)| state.services.contains_key(name));
         self.copies.retain(|name, _| state.is_replicated(name));
+        self.handed_back.retain(|name, _| state.retired.contains_key(name));
         self.standby_units.retain(|name, _| state.services.contains_key(name));
         if let Some(followers) = &mut self.followers {
             followers.retain(|name, _| state.has_two_roles(name));

@@ -12,6 +12,7 @@ mod copies;
 mod deadlines;
 mod hello;
 mod invariants;
+mod operations;
 mod readiness;
 mod refusals;
 mod service_status;

@@ -16,6 +16,7 @@ use crate::refusal::{already, invalid, not_found};
 use crate::state::fencing_command::FencingCommand;
 use crate::state::in_sync::CopyCommand;
 use crate::state::last_run::LastRun;
+use crate::state::operation::Change;
 use crate::state::secrets::SecretCommand;
 use crate::state::{ClusterState, MAX_VIPS, Node};
 use crate::timing::Profile;
@@ -209,6 +210,9 @@ pub enum Command {
         service: String,
         command: CopyCommand,
     },
+    Operation {
+        change: Box<Change>,
+    },
     /// A step of the renewal of the cluster's secret.
     Secret {
         command: SecretCommand,
@@ -228,6 +232,19 @@ impl ClusterState {
     /// # Errors
     /// The command is refused, and the state unchanged.
     pub fn apply(&mut self, command: &Command) -> Result<(), Failure> {
+        self.carry_out(command)?;
+        if !matches!(command, Command::BeginEpoch { .. }) {
+            self.keep_epoch();
+        }
+        self.tidy_last_runs();
+        self.tidy_copies();
+        self.tidy_suspensions();
+        self.format = self.needed_format();
+        self.version += 1;
+        Ok(())
+    }
+
+    pub(super) fn carry_out(&mut self, command: &Command) -> Result<(), Failure> {
         match command {
             Command::BeginEpoch { after } => self.begin_epoch(*after)?,
             Command::AddInvite { id, public_key, ip, expires, initiator } => {
@@ -302,6 +319,7 @@ impl ClusterState {
             }
             Command::RecordRun { service, run } => self.record_run(service, run)?,
             Command::Copies { service, command } => self.change_copies(service, command)?,
+            Command::Operation { change } => self.change_operation(change)?,
             Command::Secret { command } => self.change_secret(command)?,
             Command::SetHosts { on } => change(&mut self.hosts, on, "hosts")?,
             Command::Fencing { command } => {
@@ -309,14 +327,6 @@ impl ClusterState {
                 self.fencing.apply(command)?;
             }
         }
-        if !matches!(command, Command::BeginEpoch { .. }) {
-            self.keep_epoch();
-        }
-        self.tidy_last_runs();
-        self.tidy_copies();
-        self.tidy_suspensions();
-        self.format = self.needed_format();
-        self.version += 1;
         Ok(())
     }
 

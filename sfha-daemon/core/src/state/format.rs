@@ -31,6 +31,9 @@ pub const NEWEST_STATE_FORMAT: u32 = Release::CURRENT.format();
 impl ClusterState {
     /// The oldest format that holds this state.
     pub(super) fn needed_format(&self) -> u32 {
+        if !self.operations.is_empty() {
+            return Feature::Operations.format();
+        }
         if !self.last_primaries.is_empty() {
             return Feature::LastPrimaries.format();
         }
@@ -53,6 +56,7 @@ impl ClusterState {
             Command::SetProfile { .. } => EXTENDED_STATE_FORMAT,
             // The first release stores such a check, but drops it from this command.
             Command::AddService { check: Some(_), .. } => EXTENDED_STATE_FORMAT,
+            Command::Operation { .. } => Feature::Operations.format(),
             Command::SetSite { .. } => Feature::Sites.format(),
             Command::PinProfile { .. } => Feature::RoundTrips.format(),
             Command::RecordRun { .. } => Feature::LastRuns.format(),

@@ -357,6 +357,8 @@ impl ClusterState {
 
     /// A state from a backup does not know who has the last writes. Each service then waits for an operator.
     pub fn distrust_copies(&mut self) {
+        // A restore that has long ended must not run again.
+        self.operations.clear();
         for record in self.copies.values_mut() {
             record.in_sync.clear();
             record.replace.clear();

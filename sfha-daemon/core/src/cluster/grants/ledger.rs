@@ -183,6 +183,9 @@ impl AgreedLedger {
                     None => drop(nodes.remove(&from)),
                 }
             }
+            GroupMessage::Copy { name, report } if state.retired.contains_key(&name) => {
+                self.ledger.handed_back.entry(name).or_default().extend(report.percent.map(|it| (from, it)));
+            }
             GroupMessage::Copy { name, report } => {
                 self.ledger.copies.entry(name).or_default().insert(from, *report);
             }

@@ -180,7 +180,8 @@ impl Local {
                 database.service = service;
             }
             self.follow_copy(cx, proposals, out, &mut database, now);
-            let report = cx.state.is_replicated(&name).then(|| database.report());
+            let has_progress = database.copy.is_releasing() && database.copy.report.percent.is_some();
+            let report = (cx.state.is_replicated(&name) || has_progress).then(|| database.report());
             if let Some(report) = report.clone().filter(|report| database.reported.as_ref() != Some(report)) {
                 cx.send(out, GroupMessage::Copy { name: name.clone(), report: Box::new(report) });
             }

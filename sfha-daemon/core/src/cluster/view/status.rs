@@ -94,6 +94,7 @@ impl View<'_> {
             left_ring: self.membership.heartbeat.has_left(),
             outdated: self.membership.excluded.is_outdated(self),
             releasing: self.releasing(),
+            operations: self.operations(),
             rotating_secrets: (state.secret_waits_for(|id| self.membership.group.is_online(id)))
                 .map(|nodes| nodes.into_iter().map(|id| state.node_name(id)).collect()),
             detection: None,

@@ -148,6 +148,10 @@ impl LocalCopy {
         matches!(self.unit, Unit::Unknown | Unit::Stopped | Unit::Released) && self.running.is_none()
     }
 
+    pub fn is_releasing(&self) -> bool {
+        matches!(self.running, Some((_, Step::Release)))
+    }
+
     pub fn is_released(&self) -> bool {
         self.unit == Unit::Released
     }

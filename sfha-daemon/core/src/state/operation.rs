@@ -1,0 +1,190 @@
+//! The record of each operation. [`crate::operation`] decides its steps.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use serde::{Deserialize, Serialize};
+use sfha_proto::history::Author;
+use sfha_proto::operation::{OperationKind, OperationProblem, OperationStatus, OperationStep};
+use sfha_proto::{ErrorCode, Failure};
+
+use super::ClusterState;
+use super::command::Command;
+use crate::ids::NodeId;
+
+/// By service.
+pub type Operations = BTreeMap<String, Operation>;
+
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Operation {
+    pub id: u64,
+    /// Begins at `id`, and rises with each step.
+    pub version: u64,
+    pub by: Option<Author>,
+    pub task: Task,
+    pub end: Option<End>,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum Task {
+    Add(Addition),
+    Restore(Restore),
+    RestartCopies(Rolling),
+}
+
+/// A service that is added once its new VIP works.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Addition {
+    pub vip: String,
+    pub command: Box<Command>,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Restore {
+    pub snapshot: String,
+    /// The primary, which has pinned the snapshot.
+    pub node: NodeId,
+    /// This operation has stopped the service, and has yet to start it.
+    pub must_start: bool,
+    pub step: RestoreStep,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum RestoreStep {
+    Stop,
+    /// The primary had this position before.
+    Restore {
+        from: u64,
+    },
+    Start,
+    /// Another copy has to reach this position.
+    Replicate {
+        position: u64,
+    },
+}
+
+/// The copies of a service restart one at a time.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Rolling {
+    /// The nodes whose copies have yet to restart.
+    pub left: BTreeSet<NodeId>,
+    pub step: RollingStep,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum RollingStep {
+    Settings,
+    Replica {
+        node: NodeId,
+    },
+    /// The primary of that generation moves, or restarts where it is.
+    Primary {
+        node: NodeId,
+        generation: u64,
+        moves: bool,
+    },
+    CatchUp,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum End {
+    Done,
+    Failed {
+        problem: OperationProblem,
+        nodes: Vec<String>,
+        /// A [`Failure`] as JSON, so that a node that does not know its code stores the same state.
+        error: Option<String>,
+    },
+}
+
+/// Begins, advances or forgets an operation.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Change {
+    pub service: String,
+    /// The version that it replaces.
+    pub after: Option<u64>,
+    pub operation: Option<Operation>,
+    /// Takes effect together with the step, so that no crash separates the two.
+    pub command: Option<Command>,
+}
+
+impl Change {
+    /// # Errors
+    /// `config-changed`: another daemon has taken a step meanwhile.
+    pub fn apply_to(&self, operations: &mut Operations) -> Result<(), Failure> {
+        if operations.get(&self.service).map(|it| it.version) != self.after {
+            return Err(ErrorCode::ConfigChanged.into());
+        }
+        operations.remove(&self.service);
+        operations.extend(self.operation.clone().map(|it| (self.service.clone(), it)));
+        Ok(())
+    }
+}
+
+impl ClusterState {
+    pub(super) fn change_operation(&mut self, change: &Change) -> Result<(), Failure> {
+        let mut operations = self.operations.clone();
+        change.apply_to(&mut operations)?;
+        change.command.iter().try_for_each(|command| self.carry_out(command))?;
+        self.operations = operations;
+        Ok(())
+    }
+}
+
+impl Operation {
+    #[must_use]
+    pub fn status(&self, name: &str, state: &ClusterState) -> OperationStatus {
+        let (kind, (step, node), snapshot) = match &self.task {
+            Task::Add(_) => (OperationKind::Add, (OperationStep::Address, None), None),
+            Task::Restore(it) => (OperationKind::Restore, it.shown_step(), Some(it.snapshot.clone())),
+            Task::RestartCopies(it) => (OperationKind::RestartCopies, it.shown_step(), None),
+        };
+        let nodes = Vec::from_iter(node.map(|node| state.node_name(node)));
+        let status = OperationStatus {
+            id: Some(self.id),
+            by: self.by.clone(),
+            snapshot,
+            ..OperationStatus::new(name, kind, step, nodes)
+        };
+        match self.end.clone() {
+            None => status,
+            Some(End::Done) => OperationStatus { step: OperationStep::Done, nodes: Vec::new(), ..status },
+            Some(End::Failed { problem, nodes, error }) => {
+                let error = error.and_then(|text| serde_json::from_str(&text).ok());
+                OperationStatus {
+                    step: OperationStep::Failed,
+                    nodes,
+                    problem: Some(problem),
+                    error,
+                    ..status
+                }
+            }
+        }
+    }
+}
+
+impl Restore {
+    fn shown_step(&self) -> (OperationStep, Option<NodeId>) {
+        match self.step {
+            RestoreStep::Stop => (OperationStep::Stop, Some(self.node)),
+            RestoreStep::Restore { .. } => (OperationStep::Restore, Some(self.node)),
+            RestoreStep::Start => (OperationStep::Start, Some(self.node)),
+            RestoreStep::Replicate { .. } => (OperationStep::Replicate, None),
+        }
+    }
+}
+
+impl Rolling {
+    fn shown_step(&self) -> (OperationStep, Option<NodeId>) {
+        match self.step {
+            RollingStep::Settings => (OperationStep::Settings, None),
+            RollingStep::Replica { node } => (OperationStep::RestartReplica, Some(node)),
+            RollingStep::Primary { node, moves: true, .. } => (OperationStep::MovePrimary, Some(node)),
+            RollingStep::Primary { node, .. } => (OperationStep::RestartPrimary, Some(node)),
+            RollingStep::CatchUp => (OperationStep::CatchUp, None),
+        }
+    }
+}

@@ -1,0 +1,104 @@
+//! Work of several steps on one service. The daemons carry it out; clients ask and watch.
+
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
+use crate::Failure;
+use crate::code::codes;
+use crate::history::Author;
+
+/// An operation that is under way, or has just ended.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct OperationStatus {
+    /// Name of the service.
+    pub name: String,
+    pub kind: OperationKind,
+    pub step: OperationStep,
+    /// As returned by an `operation.*` method. An operation without one leaves the list as soon as it is done.
+    pub id: Option<u64>,
+    pub by: Option<Author>,
+    /// The nodes on which this step runs, or has failed.
+    pub nodes: Vec<String>,
+    /// Progress of the slowest of them.
+    pub percent: Option<u8>,
+    /// The snapshot to which a volume returns.
+    pub snapshot: Option<String>,
+    /// Why it has failed.
+    pub problem: Option<OperationProblem>,
+    /// What was refused.
+    pub error: Option<Failure>,
+}
+
+impl OperationStatus {
+    #[must_use]
+    pub fn new(name: &str, kind: OperationKind, step: OperationStep, nodes: Vec<String>) -> Self {
+        let (id, by, percent, snapshot, problem, error) = Default::default();
+        Self { name: name.to_owned(), kind, step, id, by, nodes, percent, snapshot, problem, error }
+    }
+
+    #[must_use]
+    pub fn has_ended(&self) -> bool {
+        matches!(self.step, OperationStep::Done | OperationStep::Failed)
+    }
+}
+
+codes! {
+    /// What an operation does to its service.
+    OperationKind {
+        Add = "add",
+        Remove = "remove",
+        Restore = "restore",
+        Grow = "grow",
+        RestartCopies = "restart-copies",
+    }
+}
+
+codes! {
+    /// How far an operation is.
+    OperationStep {
+        /// The new VIP has to work before the service is added.
+        Address = "address",
+        /// The folders are copied into the volume.
+        Import = "import",
+        /// The other nodes receive the data.
+        Replicate = "replicate",
+        /// The nodes turn their copies into plain folders or servers.
+        HandBack = "hand-back",
+        Grow = "grow",
+        Stop = "stop",
+        Restore = "restore",
+        Start = "start",
+        /// The primary's settings have to reach the replicas.
+        Settings = "settings",
+        RestartReplica = "restart-replica",
+        MovePrimary = "move-primary",
+        RestartPrimary = "restart-primary",
+        /// All copies have to be in sync again.
+        CatchUp = "catch-up",
+        Done = "done",
+        Failed = "failed",
+    }
+}
+
+codes! {
+    /// Why an operation has failed.
+    OperationProblem {
+        /// A step was refused; `error` says why.
+        Refused = "refused",
+        /// An operator has started, stopped or removed the service, or begun a maintenance.
+        Cancelled = "cancelled",
+        /// No node could serve the new VIP.
+        NoAddress = "no-address",
+        NotStopped = "not-stopped",
+        /// The primary was lost before its files were changed.
+        PrimaryLost = "primary-lost",
+        /// The primary was lost before a copy was known to have the restored files.
+        Unconfirmed = "unconfirmed",
+        /// The copies would not work after a restart.
+        BadSettings = "bad-settings",
+        /// A replica has not received the primary's settings.
+        SettingsMissing = "settings-missing",
+        /// A copy is not back in sync.
+        CopyDown = "copy-down",
+    }
+}
