@@ -46,6 +46,7 @@ const CORE: &[&str] = &[
     "cluster",
     "health",
     "history",
+    "operation",
     "record",
     "simulate",
 ];

@@ -65,6 +65,7 @@ use sfha_proto::status::{ClusterStatus, ResourceProblem};
 use crate::action::Action;
 use crate::agreement::ledger::CheckVerdict;
 use crate::agreement::message::{Asked, GroupMessage};
+use crate::agreement::replication::CopyReport;
 use crate::driver::{Answer, Step};
 use crate::event::{Event, UnitState};
 use crate::fencing::FencingView;
@@ -659,6 +660,11 @@ impl Cluster {
     /// For `sfha simulate`: a copy that works has everything, and any other stays as it is.
     pub(crate) fn assumed_answer(&self, name: &str, step: Step) -> Option<Answer> {
         self.view().assumed_answer(name, step)
+    }
+
+    /// What a node has last reported about its copy of a service.
+    pub(crate) fn copy_report(&self, name: &str, node: NodeId) -> Option<&CopyReport> {
+        self.grants.ledger.copy(name, node)
     }
 
     /// Every node is known to have the feature. One that this daemon has never met may be older.

@@ -43,6 +43,7 @@ pub mod health;
 pub mod history;
 pub mod ids;
 pub mod lease;
+pub mod operation;
 pub mod probing;
 pub mod record;
 pub mod refusal;

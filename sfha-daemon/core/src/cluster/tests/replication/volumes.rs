@@ -6,7 +6,7 @@ use super::*;
 use crate::config::volume::Size;
 use crate::event::UnitState;
 
-fn application(folder: &str) -> Service {
+pub(super) fn application(folder: &str) -> Service {
     let mut replicas = Replicas { source: Some("n2".into()), ..Replicas::new(Driver::Volume) };
     replicas.volume.folders = vec![folder.into()];
     Service {

@@ -1,0 +1,207 @@
+//! The next step of an operation, from its [record](crate::state::operation) and from what the nodes report.
+//!
+//! The coordinator runs one [`Runner`] for each operation. A runner only remembers timers and its last answer, so another
+//! daemon can take over at any moment. It may then repeat the last [`Order`].
+
+mod addition;
+mod restore;
+mod rolling;
+
+use std::time::Duration;
+
+use sfha_proto::history::Author;
+use sfha_proto::operation::OperationProblem;
+use sfha_proto::replication::{CopyStatus, DriverProblem};
+use sfha_proto::status::{ClusterStatus, Phase, ServiceStatus};
+use sfha_proto::{ErrorCode, Failure};
+
+pub use self::restore::begin as begin_restore;
+pub use self::rolling::begin as begin_rolling;
+use crate::agreement::replication::Question;
+use crate::cluster::Cluster;
+use crate::ids::NodeId;
+use crate::state::ClusterState;
+use crate::state::command::Command;
+use crate::state::operation::{Change, End, Operation, Task};
+use crate::time::Time;
+
+/// An operation gives up when it has seen nothing but trouble for this long.
+const TROUBLE_TIMEOUT: Duration = Duration::from_secs(30);
+
+/// The longest start or stop of a service, and a margin.
+const STEP_TIMEOUT: Duration = Duration::from_secs(620);
+
+/// A resource that no node has tried to start for this long will not start by itself.
+const IDLE_TIMEOUT: Duration = Duration::from_secs(3);
+
+/// How long the status shows an operation that is done, and one that has failed.
+const DONE_SHOWN: Duration = Duration::from_secs(60);
+const FAILURE_SHOWN: Duration = Duration::from_secs(600);
+
+/// What the daemon has to do next. It reports the result to [`Runner::answered`].
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum Order {
+    Record(Box<Change>),
+    /// Return the volume of the stopped service to that snapshot.
+    Restore {
+        node: NodeId,
+        snapshot: String,
+    },
+    MovePrimary,
+    RestartPrimary,
+}
+
+/// The change that begins a task together with its first command. `last` is the previous operation on that service.
+///
+/// # Errors
+/// `operation-running`, or why that command would be refused.
+pub fn begin(
+    state: &ClusterState,
+    service: &str,
+    last: Option<&Operation>,
+    by: Option<Author>,
+    (task, command): (Task, Option<Command>),
+) -> Result<Change, Failure> {
+    if last.is_some_and(|it| it.end.is_none()) {
+        return Err(Failure::new(ErrorCode::OperationRunning).with("name", service));
+    }
+    command.iter().try_for_each(|it| state.after(it).map(drop))?;
+    let after = last.map(|it| it.version);
+    let id = state.version.max(after.unwrap_or(0)) + 1;
+    let operation = Some(Operation { id, version: id, by, task, end: None });
+    Ok(Change { service: service.to_owned(), after, operation, command })
+}
+
+/// What a daemon has seen of the present step of one operation.
+#[derive(Debug, Clone, Default)]
+pub struct Runner {
+    /// The version of the record, and since when this daemon has watched it with quorum.
+    step: Option<(u64, Time)>,
+    /// Since when the step has not advanced.
+    stuck_since: Option<Time>,
+    /// The result of the last order.
+    answer: Option<Result<(), Failure>>,
+    /// The rounds of calls that the primary has begun.
+    rounds: Vec<Question>,
+}
+
+enum Verdict {
+    Wait,
+    Do(Order),
+    Advance(Task, Option<Command>),
+    Finish(Option<Command>),
+    /// With the names of the nodes that are the cause.
+    Fail(OperationProblem, Vec<String>),
+}
+
+struct Facts<'a> {
+    name: &'a str,
+    core: &'a Cluster,
+    state: &'a ClusterState,
+    status: ClusterStatus,
+    now: Time,
+    /// How long the present step has lasted.
+    elapsed: Duration,
+}
+
+impl Facts<'_> {
+    fn service(&self) -> Option<&ServiceStatus> {
+        self.status.services.iter().find(|it| it.name == self.name)
+    }
+
+    fn copy(&self, node: NodeId) -> Option<&CopyStatus> {
+        self.service()?.copies.iter().find(|it| self.state.node_id(&it.node) == Some(node))
+    }
+}
+
+impl Runner {
+    /// `None` while the operation waits.
+    pub fn next(&mut self, core: &Cluster, name: &str, operation: &Operation, now: Time) -> Option<Order> {
+        if self.step.is_none_or(|(version, _)| version != operation.version) {
+            *self = Self { step: Some((operation.version, now)), ..Self::default() };
+        }
+        let (state, elapsed) = (core.state(), now.since(self.step?.1));
+        let record = |next: Option<Operation>, command| {
+            let after = Some(operation.version);
+            Order::Record(Box::new(Change { service: name.to_owned(), after, operation: next, command }))
+        };
+        if let Some(end) = &operation.end {
+            return (elapsed >= if *end == End::Done { DONE_SHOWN } else { FAILURE_SHOWN })
+                .then(|| record(None, None));
+        }
+        let facts = Facts { name, core, state, status: core.status(), now, elapsed };
+        // In a maintenance, the service of a restore could not be started again.
+        let is_suspended =
+            matches!(operation.task, Task::Restore(_)) && state.check_unmaintained(name).is_err();
+        if facts.status.phase != Phase::Operational || is_suspended {
+            (self.step, self.stuck_since) = (Some((operation.version, now)), None);
+            return None;
+        }
+        let refusal = self.answer.clone().and_then(Result::err);
+        let verdict = match &operation.task {
+            _ if refusal.is_some() => Verdict::Fail(OperationProblem::Refused, Vec::new()),
+            Task::Add(task) => self.add(&facts, task),
+            Task::Restore(task) => self.restore(&facts, task),
+            Task::RestartCopies(task) => self.restart_copies(&facts, task),
+        };
+        let next = Operation { version: operation.version + 1, ..operation.clone() };
+        Some(match verdict {
+            Verdict::Wait => return None,
+            Verdict::Do(order) => order,
+            Verdict::Advance(task, command) => record(Some(Operation { task, ..next }), command),
+            Verdict::Finish(command) => record(Some(Operation { end: Some(End::Done), ..next }), command),
+            Verdict::Fail(problem, nodes) => {
+                let error = refusal.and_then(|it| serde_json::to_string(&it).ok());
+                // An operator may have done that already, or may use the VIP by now.
+                let undo = undo(name, &operation.task).filter(|it| state.after(it).is_ok());
+                record(Some(Operation { end: Some(End::Failed { problem, nodes, error }), ..next }), undo)
+            }
+        })
+    }
+
+    /// An order whose outcome is unknown is given again, as long as its step allows.
+    pub fn answered(&mut self, result: Result<(), Failure>) {
+        if !result.as_ref().is_err_and(may_pass) {
+            self.answer = Some(result);
+        }
+    }
+
+    /// Waits, unless the step has been stuck for that long.
+    fn wait(&mut self, facts: &Facts<'_>, is_stuck: bool, limit: Duration, then: Verdict) -> Verdict {
+        self.stuck_since = is_stuck.then(|| self.stuck_since.unwrap_or(facts.now));
+        if self.stuck_since.is_some_and(|since| facts.now.since(since) >= limit) {
+            then
+        } else {
+            Verdict::Wait
+        }
+    }
+}
+
+fn undo(name: &str, task: &Task) -> Option<Command> {
+    match task {
+        Task::Add(task) => Some(Command::RemoveVip { name: task.vip.clone() }),
+        Task::Restore(task) => task.must_start.then(|| restore::set_stopped(name, false)),
+        Task::RestartCopies(_) => None,
+    }
+}
+
+/// The failure says nothing about the order: a node or the group was in trouble, or another change came first.
+fn may_pass(failure: &Failure) -> bool {
+    use ErrorCode::{
+        AlreadySo, ConfigChanged, FileWrite, Maintenance, NoDaemon, NoQuorum, Synchronising, TimedOut,
+        Unreachable,
+    };
+    let problem = failure.details.get("problem").and_then(|it| it.as_str()).map(DriverProblem::from);
+    matches!(
+        failure.code,
+        AlreadySo
+            | ConfigChanged
+            | FileWrite
+            | Maintenance
+            | NoDaemon
+            | NoQuorum
+            | Synchronising
+            | TimedOut
+            | Unreachable
+    ) || matches!(problem, Some(DriverProblem::Killed | DriverProblem::NotRunning))
+}
