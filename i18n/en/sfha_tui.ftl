@@ -2685,7 +2685,6 @@ protect-no-data = none, or on shared storage
 protect-local = each node has its own
 protect-clients = Point your clients or your DNS at { $address }.
 protect-undone = Nothing was added. Press Enter to change your answers.
-protect-vip-left = The VIP { $name } stays in the cluster.
 
 ## Dashboard: keys
 
@@ -3583,12 +3582,49 @@ copy-warning = { $name } on { $nodes }: { $code ->
         [differs] snapshot { $names } does not match the primary's. A full copy replaces it.
        *[other] { $code } { $names }
     }
-rolling-settings = Waiting for the settings to reach the replicas
-rolling-replica = Restarting the replica on { $node }
-rolling-move = Moving the primary, to restart the copy on { $node }
-rolling-primary = Restarting the primary on { $node }
-rolling-refused = The copies would not work after a restart. Correct the settings that sfha status names first.
-rolling-stopped = The copy on { $node } is not back in sync. No further copy was restarted.
+operation = { $kind ->
+        [add] Adding { $name }
+        [remove] Removing { $name }
+        [restore] Restoring { $name }
+        [grow] Growing the volume of { $name }
+        [restart-copies] Restarting the copies of { $name }
+       *[other] Operation “{ $kind }” on { $name }
+    }
+operation-step = { $step ->
+        [address] waiting for its VIP
+        [import] copying the folders into the volume on { $nodes }
+        [replicate] sending the data to the other nodes
+        [hand-back] its data is not handed back yet on { $nodes }
+        [grow] waiting for { $nodes }
+        [stop] stopping the service on { $nodes }
+        [restore] returning to the snapshot on { $nodes }
+        [start] starting the service on { $nodes }
+        [settings] waiting for the settings to reach the replicas
+        [restart-replica] the replica on { $nodes } restarts
+        [move-primary] the primary moves, so that { $nodes } can restart
+        [restart-primary] the primary on { $nodes } restarts
+        [catch-up] waiting until all copies are in sync
+       *[other] { $step }
+    }
+operation-progress = { $percent ->
+        [no-value] { $title }: { $step }.
+       *[other] { $title }: { $step } ({ $percent }%).
+    }
+operation-failed = { $title } has failed. { $problem ->
+        [refused] A step was refused.
+        [cancelled] An operator's command has cancelled it.
+        [no-address] No node could serve the VIP.
+        [not-stopped] The service has not stopped on { $nodes }. Its files are unchanged.
+        [primary-lost] The copy on { $nodes } was lost or replaced first. The files are unchanged; choose a snapshot again.
+        [unconfirmed] It was interrupted on { $nodes }. The service has either all the restored files or none: check which.
+        [bad-settings] The copy on { $nodes } would not work after a restart. Correct the settings that sfha status names first.
+        [settings-missing] { $nodes } has not confirmed the primary's settings. Look for a long query or a paused replay there.
+        [copy-down] The copy on { $nodes } is not back in sync. No further copy was restarted.
+       *[other] { $problem }
+    }
+operation-goes-on = The cluster carries this out, even if you disconnect.
+operation-unknown = This node cannot tell how the operation on { $name } has ended.
+operation-unknown-next = On another node, run sfha status and sfha history.
 copy-progress = Copying to { $node }: { $percent }%
 copy-accept-loss = If no copy in sync can come back, give up its last writes: sfha failover { $name } --to NODE --accept-loss
 copy-replace = To move the data of { $node } aside and copy the primary's: sfha service rebuild { $name } { $node }

@@ -2699,7 +2699,6 @@ protect-no-data = aucune, ou sur un stockage partagé
 protect-local = propres à chaque nœud
 protect-clients = Faites pointer vos clients ou votre DNS vers { $address }.
 protect-undone = Rien n’a été ajouté. Appuyez sur Entrée pour modifier vos réponses.
-protect-vip-left = La VIP { $name } reste dans le cluster.
 
 ## Tableau de bord : touches
 
@@ -3598,12 +3597,49 @@ copy-warning = { $name } sur { $nodes } : { $code ->
         [differs] l’instantané { $names } ne correspond pas à celui du primaire. Une copie complète le remplace.
        *[other] { $code } { $names }
     }
-rolling-settings = Transmission des réglages aux réplicas
-rolling-replica = Redémarrage du réplica sur { $node }
-rolling-move = Bascule du primaire, pour redémarrer la copie de { $node }
-rolling-primary = Redémarrage du primaire sur { $node }
-rolling-refused = Les copies ne fonctionneraient plus après un redémarrage. Corrigez d’abord les paramètres signalés par sfha status.
-rolling-stopped = La copie de { $node } n’est toujours pas à jour. Redémarrages interrompus.
+operation = { $kind ->
+        [add] Ajout de { $name }
+        [remove] Retrait de { $name }
+        [restore] Restauration de { $name }
+        [grow] Agrandissement du volume de { $name }
+        [restart-copies] Redémarrage des copies de { $name }
+       *[other] Opération « { $kind } » sur { $name }
+    }
+operation-step = { $step ->
+        [address] en attente de sa VIP
+        [import] copie des dossiers dans le volume sur { $nodes }
+        [replicate] envoi des données aux autres nœuds
+        [hand-back] ses données ne sont pas encore restituées sur { $nodes }
+        [grow] en attente de { $nodes }
+        [stop] arrêt du service sur { $nodes }
+        [restore] retour à l’instantané sur { $nodes }
+        [start] démarrage du service sur { $nodes }
+        [settings] transmission des réglages aux réplicas
+        [restart-replica] le réplica redémarre sur { $nodes }
+        [move-primary] le primaire bascule pour que { $nodes } puisse redémarrer
+        [restart-primary] le primaire redémarre sur { $nodes }
+        [catch-up] les copies se remettent à jour
+       *[other] { $step }
+    }
+operation-progress = { $percent ->
+        [no-value] { $title } : { $step }.
+       *[other] { $title } : { $step } ({ $percent } %).
+    }
+operation-failed = { $title } : échec. { $problem ->
+        [refused] Une étape a été refusée.
+        [cancelled] Une commande d’un opérateur a annulé l’opération.
+        [no-address] Aucun nœud n’a pu porter la VIP.
+        [not-stopped] Le service ne s’est pas arrêté sur { $nodes }. Ses fichiers sont inchangés.
+        [primary-lost] La copie de { $nodes } a été perdue ou remplacée entre-temps. Les fichiers sont inchangés ; choisissez de nouveau un instantané.
+        [unconfirmed] L’opération a été interrompue sur { $nodes }. Le service a soit tous les fichiers restaurés, soit aucun : vérifiez-le.
+        [bad-settings] La copie de { $nodes } ne fonctionnerait plus après un redémarrage. Corrigez d’abord les réglages que signale sfha status.
+        [settings-missing] { $nodes } n’a pas confirmé les réglages du primaire. Cherchez-y une requête longue ou un rejeu suspendu.
+        [copy-down] La copie de { $nodes } n’est pas revenue à jour. Aucune autre copie n’a été redémarrée.
+       *[other] { $problem }
+    }
+operation-goes-on = Le cluster mène l’opération à son terme, même si vous vous déconnectez.
+operation-unknown = Ce nœud ignore comment s’est terminée l’opération sur { $name }.
+operation-unknown-next = Sur un autre nœud, lancez sfha status et sfha history.
 copy-progress = Copie vers { $node } : { $percent } %
 copy-accept-loss = Si aucune copie à jour ne peut revenir, renoncez aux dernières écritures : sfha failover { $name } --to NŒUD --accept-loss
 copy-replace = Pour mettre de côté les données de { $node } et copier celles du primaire : sfha service rebuild { $name } { $node }

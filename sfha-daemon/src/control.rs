@@ -21,6 +21,7 @@ mod local;
 pub mod log_feed;
 pub mod metrics;
 mod new_service;
+pub mod operations;
 mod settings_requests;
 mod simulate;
 mod volume_requests;

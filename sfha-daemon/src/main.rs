@@ -341,6 +341,7 @@ async fn daemon(logs: LogFeed) -> anyhow::Result<()> {
 
     let daemon = Daemon::new(paths.clone(), Systemd::default());
     tokio::spawn(sfha_daemon::control::hosts::keep(std::sync::Arc::clone(&daemon), paths.clone()));
+    tokio::spawn(sfha_daemon::control::operations::keep(std::sync::Arc::clone(&daemon)));
     tokio::spawn(isolation::keep(std::sync::Arc::clone(&daemon), paths));
     let serving = tokio::spawn(control_socket::serve(listener, std::sync::Arc::clone(&daemon), logs));
     let tally = Tally::default();

@@ -3,7 +3,7 @@
 mod line;
 mod request;
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -397,6 +397,21 @@ fn without_absent<S: serde::Serializer>(
     let fields = all.as_object().into_iter().flatten();
     serializer
         .collect_map(fields.filter(|(_, it)| !it.is_null() && it.as_object().is_none_or(|it| !it.is_empty())))
+}
+
+/// Parameters of `operation.add`.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct AddWithVipParams {
+    /// Its `with` gets the VIP, and the VIP gets its `prefer`.
+    pub service: ServiceAddParams,
+    pub vip: VipAddParams,
+}
+
+/// Result of the `operation.*` methods.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Begun {
+    /// That of the operation in the status; `null` if nothing is left to do.
+    pub id: Option<u64>,
 }
 
 /// Result of `service.check`: what an operator should know before the service is added.

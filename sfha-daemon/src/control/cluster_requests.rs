@@ -14,8 +14,8 @@ use sfha_proto::compat::Feature;
 use sfha_proto::mesh::MeshStatus;
 use sfha_proto::message::{
     AutoRemoveParams, Credentials, EndpointParams, FailoverDone, FailoverParams, HostsParams, MtuParams,
-    NameParams, NodeParams, PeerAddParams, RotateDone, RotateParams, SecretsRotated, ServiceAddParams,
-    ServiceChecked, SiteParams, VipAddParams, VipAnnounceParams, VipsAnnounced,
+    NameParams, NodeParams, PeerAddParams, RotateDone, RotateParams, SecretsRotated, SiteParams,
+    VipAddParams, VipAnnounceParams, VipsAnnounced,
 };
 use sfha_proto::replication::{CopyParams, CopyTask};
 use sfha_proto::status::ClusterStatus;
@@ -24,15 +24,13 @@ use sfha_proto::{ErrorCode, Failure, SCHEMA};
 use tokio::time::Instant;
 
 use crate::actuators::compose::Project;
-use crate::actuators::services;
 use crate::background::members;
-use crate::control::inspect_requests::{ask, last_holder};
+use crate::control::inspect_requests::ask;
 use crate::control::{examine, hosts, volume_requests};
 use crate::io::systemd::Systemd;
 use crate::lifecycle::runtime::Runtime;
 use crate::mesh::own_endpoint;
 use crate::peers::inspect::Question;
-use crate::peers::port_test::PortTest;
 use crate::peers::rotation::rotate;
 use crate::peers::secrets;
 use crate::progress::Progress;
@@ -152,7 +150,7 @@ pub async fn start_service(runtime: &Runtime, params: NameParams) -> Result<(), 
 }
 
 /// Has the nodes on which an operator can edit a project examine and approve its files.
-async fn announce_start(runtime: &Runtime, name: &str) -> Result<(), Failure> {
+pub async fn announce_start(runtime: &Runtime, name: &str) -> Result<(), Failure> {
     let (state, mut nodes) = (runtime.core.state(), runtime.status().nodes);
     let is_project = state.services.get(name).is_some_and(|it| Project::of(&it.unit).is_some());
     nodes.retain(|node| {

@@ -13,17 +13,17 @@ use sfha_core::config::volume::{HOME, Size};
 use sfha_core::driver::Answer;
 use sfha_core::refusal::invalid;
 use sfha_core::state::Node;
-use sfha_core::{ClusterState, Command, NodeId};
+use sfha_core::{ClusterState, NodeId};
 use sfha_drivers::volume::{Content, Request, Survey, Unfit};
 use sfha_proto::compat::Feature;
-use sfha_proto::message::{NameParams, ServiceAddParams};
+use sfha_proto::message::NameParams;
 use sfha_proto::replication::{CopyStatus, DriverProblem};
 use sfha_proto::status::ServiceStatus;
-use sfha_proto::volume::{FolderUsers, GrowParams, Releases, Replicate, SnapshotParams, VolumePlan};
+use sfha_proto::volume::{FolderUsers, Releases, Replicate, SnapshotParams, VolumePlan};
 use sfha_proto::{ErrorCode, Failure};
 
 use super::cluster_requests::find_node;
-use crate::actuators::compose::{Place, Project};
+use crate::actuators::compose::Project;
 use crate::actuators::volume;
 use crate::lifecycle::runtime::Runtime;
 use crate::peers::stream::{self, Purpose};
@@ -214,29 +214,48 @@ pub async fn flush(runtime: &Runtime, from: Option<NodeId>, to: Option<NodeId>, 
 }
 
 pub async fn restore(runtime: &Runtime, params: SnapshotParams) -> Result<(), Failure> {
-    let (service, state) = (find(runtime, &params.name)?, runtime.core.state());
-    let primary =
-        state.copies.get(&params.name).ok_or_else(|| invalid("name", &params.name, "no-primary"))?.primary;
+    if params.dry_run {
+        return pin(runtime, &params).await.map(drop);
+    }
+    let service = find(runtime, &params.name)?;
+    if !service.stopped || service.holder.is_some() {
+        return Err(invalid("name", &params.name, "volume-in-use"));
+    }
+    restore_on(runtime, primary(runtime, &params.name)?, &params.name, params.snapshot).await
+}
+
+pub async fn restore_on(
+    runtime: &Runtime,
+    node: NodeId,
+    name: &str,
+    snapshot: String,
+) -> Result<(), Failure> {
+    change(runtime, node, name, Request::Restore { snapshot }).await
+}
+
+/// Has the primary keep a snapshot for a restore, and returns that node.
+pub async fn pin(runtime: &Runtime, params: &SnapshotParams) -> Result<NodeId, Failure> {
+    let (service, primary) = (find(runtime, &params.name)?, primary(runtime, &params.name)?);
     let has_it = |copy: &&CopyStatus| {
         has_kept(copy, &params.snapshot)
             || copy.volume.as_ref().is_some_and(|it| it.snapshots.contains(&params.snapshot))
     };
-    if params.dry_run {
-        return match Vec::from_iter(service.copies.iter().filter(has_it).map(|it| &it.node)) {
-            nodes if nodes.contains(&&state.node_name(primary)) => {
-                choose(runtime, primary, &service, &params.snapshot).await
-            }
-            nodes => Err(invalid(
-                "snapshot",
-                &params.snapshot,
-                if nodes.is_empty() { "no-snapshot" } else { "snapshot-elsewhere" },
-            )),
-        };
+    let nodes = Vec::from_iter(service.copies.iter().filter(has_it).map(|it| &it.node));
+    if !nodes.contains(&&runtime.core.state().node_name(primary)) {
+        let reason = if nodes.is_empty() { "no-snapshot" } else { "snapshot-elsewhere" };
+        return Err(invalid("snapshot", &params.snapshot, reason));
     }
-    if !service.stopped || service.holder.is_some() {
-        return Err(invalid("name", &params.name, "volume-in-use"));
-    }
-    change(runtime, primary, &params.name, Request::Restore { snapshot: params.snapshot }).await
+    choose(runtime, primary, &service, &params.snapshot).await.map(|()| primary)
+}
+
+fn primary(runtime: &Runtime, name: &str) -> Result<NodeId, Failure> {
+    runtime
+        .core
+        .state()
+        .copies
+        .get(name)
+        .map(|it| it.primary)
+        .ok_or_else(|| invalid("name", name, "no-primary"))
 }
 
 async fn choose(

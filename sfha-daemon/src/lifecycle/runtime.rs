@@ -3,6 +3,7 @@
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
+use sfha_core::state::operation::Operations;
 use sfha_proto::mesh::{MeshStatus, PeerState};
 use sfha_proto::status::{ClusterStatus, MeshSummary, Phase};
 use sfha_proto::{ErrorCode, Failure};
@@ -59,6 +60,8 @@ pub struct Runtime {
     pub rotator: Option<Arc<Rotator>>,
     /// Past events.
     pub history: History,
+    /// The operations that the state cannot hold while a node may run an older version. They end with this daemon.
+    pub unrecorded: watch::Sender<Operations>,
     links: watch::Receiver<Links>,
     started: Instant,
     /// Services that this node has started and not stopped.
@@ -83,6 +86,8 @@ impl Runtime {
             status.mesh = summary(&mesh.view());
         }
         status.links = self.links.borrow().to_vec();
+        let state = self.core.state();
+        status.operations.extend(self.unrecorded.borrow().iter().map(|(name, it)| it.status(name, &state)));
         status.config_file = self.config.file_state();
         if status.fencing.enabled {
             status.fencing = self.core.fencing();

@@ -8,8 +8,8 @@ use serde_json::Value;
 use serde_json::value::RawValue;
 
 use super::{
-    AutoRemoveParams, EndpointParams, FailoverParams, ForceParams, HostsParams, InitParams, JoinParams,
-    MaintenanceParams, MtuParams, NameParams, NodeParams, PeerAddParams, QdeviceParams,
+    AddWithVipParams, AutoRemoveParams, EndpointParams, FailoverParams, ForceParams, HostsParams, InitParams,
+    JoinParams, MaintenanceParams, MtuParams, NameParams, NodeParams, PeerAddParams, QdeviceParams,
     ResourceMaintenanceParams, RotateParams, ServiceAddParams, SiteParams, SubscribeParams, TokenParams,
     VipAddParams, VipAnnounceParams,
 };
@@ -188,6 +188,12 @@ requests! {
     VOLUME_FORGET "volume.forget" VolumeForget(SnapshotParams) -> "{}"
     /// How far the nodes are with the volume of a removed service.
     VOLUME_RELEASES "volume.releases" VolumeReleases(NameParams) -> "Releases"
+    /// Adds a VIP and a service that goes with it: both, or neither. The `operation.*` methods respond once the cluster has
+    /// recorded the request. The status shows its steps.
+    OPERATION_ADD "operation.add" OperationAdd(AddWithVipParams) -> "Begun"
+    /// Stops a service, returns its volume to a snapshot, and starts it again.
+    OPERATION_RESTORE "operation.restore" OperationRestore(SnapshotParams) -> "Begun"
+    OPERATION_RESTART_COPIES "operation.restart_copies" OperationRestartCopies(NameParams) -> "Begun"
     /// A method of its own, because earlier versions would ignore the name and suspend the whole cluster.
     RESOURCE_MAINTENANCE "resource.maintenance" ResourceMaintenance(ResourceMaintenanceParams) -> "{}"
     STANDBY "standby" Standby(NodeParams) -> "{}"

@@ -1,7 +1,5 @@
 //! Answers the requests of the console, as the daemon does: most become commands for the cores.
 
-use std::net::IpAddr;
-
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 use serde_json::value::to_raw_value;
@@ -15,8 +13,7 @@ use sfha_core::simulate::{SimEvent, simulate};
 use sfha_core::{Command, Event, NodeId, Time};
 use sfha_proto::fencing::{FenceParams, FencingPower, FencingSettingsParams, FencingTest, FencingTested};
 use sfha_proto::message::{
-    FailoverDone, FailoverParams, NodeParams, Params, PeerAddParams, Request as Asked, VipAddParams,
-    VipsAnnounced,
+    FailoverDone, FailoverParams, NodeParams, Params, PeerAddParams, Request as Asked, VipsAnnounced,
 };
 use sfha_proto::simulate::{SimulateParams, Simulation};
 use sfha_proto::{ErrorCode, Failure, SCHEMA};
@@ -91,13 +88,7 @@ impl World {
                 let configured = sfha_config::carried::add(self.state().configured(), &decode(params)?)?;
                 Command::Configure { revision: self.state().revision, configured: Box::new(configured) }
             }
-            Asked::VipAdd(params) => {
-                let VipAddParams { name, address, interface, only } = decode(params)?;
-                // An address without a prefix length is its own network.
-                let parsed = address.parse().or_else(|_| address.parse::<IpAddr>().map(Into::into));
-                let parsed = parsed.map_err(|_| invalid("address", &address, "cidr"))?;
-                self.state().with_only(Command::AddVip { name, address: parsed, interface }, only)?
-            }
+            Asked::VipAdd(params) => self.add_vip(decode(params)?)?,
             Asked::VipRemove(params) => Command::RemoveVip { name: decode(params)?.name },
 
             Asked::ServiceRemove(params) => Command::RemoveService { name: decode(params)?.name },

@@ -1,5 +1,7 @@
 //! Answers the requests that add a service, or change a setting.
 
+use std::net::IpAddr;
+
 use serde_json::json;
 use sfha_config::{Shared, settings};
 use sfha_core::config::compose;
@@ -8,8 +10,10 @@ use sfha_core::config::resources::{Configured, Service};
 use sfha_core::refusal::invalid;
 use sfha_core::{Command, unit};
 use sfha_proto::config::{Applied, Reloaded};
-use sfha_proto::message::{Request as Asked, SecretsRotated, ServiceAddParams};
-use sfha_proto::settings::{ServiceSettings, SetParams};
+use sfha_proto::message::{
+    AddWithVipParams, Request as Asked, SecretsRotated, ServiceAddParams, VipAddParams,
+};
+use sfha_proto::settings::SetParams;
 use sfha_proto::{ErrorCode, Failure, SCHEMA};
 
 use super::machine;
@@ -31,6 +35,13 @@ impl World {
                 now(machine::try_check(self.state().node_name(HERE), &decode(params)?.target))
             }
             Asked::ServiceAdd(params) => self.configure(false, |it| add_service(it, decode(params)?)),
+            Asked::OperationAdd(_) if self.state().maintenance => Err(ErrorCode::Maintenance.into()),
+            Asked::OperationAdd(params) => self.configure(false, |it| {
+                let AddWithVipParams { mut service, vip } = decode(params)?;
+                *it = self.state().after(&self.add_vip(vip.clone())?)?.configured();
+                service.settings.with.get_or_insert_default().push(vip.name);
+                add_service(it, service)
+            }),
             Asked::ServiceSet(params) => self.set(decode(params)?, settings::set_service),
             Asked::VipSet(params) => self.set(decode(params)?, settings::set_vip),
             Asked::CheckSet(params) => self.set(decode(params)?, settings::set_check),
@@ -48,11 +59,22 @@ impl World {
                 now(SecretsRotated { schema: SCHEMA, away: Vec::new(), not_renewed: Vec::new() })
             }
             // The copies are made up, and stay as they are.
-            Asked::ServiceRebuild(_) | Asked::ServiceRestartCopy(_) | Asked::VolumeRestore(_) => {
-                now(json!({}))
-            }
+            Asked::ServiceRebuild(_)
+            | Asked::VolumeRestore(_)
+            | Asked::OperationRestore(_)
+            | Asked::OperationRestartCopies(_) => now(json!({})),
             _ => Err(ErrorCode::UnknownMethod.into()),
         }
+    }
+
+    pub fn add_vip(
+        &self,
+        VipAddParams { name, address, interface, only }: VipAddParams,
+    ) -> Result<Command, Failure> {
+        // An address without a prefix length is its own network.
+        let parsed = address.parse().or_else(|_| address.parse::<IpAddr>().map(Into::into));
+        let parsed = parsed.map_err(|_| invalid("address", &address, "cidr"))?;
+        self.state().with_only(Command::AddVip { name, address: parsed, interface }, only)
     }
 
     fn set<T>(&self, params: SetParams<T>, set: Setter<T>) -> Result<Next, Failure> {

@@ -4,12 +4,13 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use jiff::Timestamp;
+use sfha_proto::message::{NameParams, method};
 use sfha_proto::replication::{CopyParams, CopyState, CopyStatus, DriverProblem};
 use sfha_proto::status::{ServiceState, ServiceStatus, WaitCause};
 use sfha_proto::{ErrorCode, Failure};
 use tokio::time::{Instant, sleep};
 
-use super::Session;
+use super::{Session, operation};
 use crate::text::escape::visible;
 use crate::text::problem::Problem;
 use crate::text::t;
@@ -98,6 +99,18 @@ pub async fn carry_out(
         return Err(Failure::new(ErrorCode::AlreadySo).with("what", "is-primary").into());
     }
     Ok(lines)
+}
+
+pub async fn restart_all(session: &Session, name: &str) -> Result<Vec<Sentence>, Problem> {
+    operation::run(
+        session,
+        method::OPERATION_RESTART_COPIES,
+        name,
+        &NameParams { name: name.to_owned() },
+        |_| {},
+    )
+    .await?;
+    wait(session, name, None, ServiceStatus::works).await
 }
 
 /// What is lost if the copy of that node becomes the primary; `None` if a plain move does it.

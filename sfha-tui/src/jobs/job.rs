@@ -7,7 +7,7 @@ use sfha_proto::volume::SnapshotParams;
 
 use super::edit::Edit;
 use super::protect::Protection;
-use super::{Session, archives, doctor, firewall, leave, qdevice, removal, rolling, secrets, volumes};
+use super::{Session, archives, copies, doctor, firewall, leave, qdevice, removal, secrets, volumes};
 use crate::demo;
 use crate::text::problem::Problem;
 use crate::text::t;
@@ -54,7 +54,7 @@ impl Job {
             Self::PlanProtection(protection) => protection.plan(session).await,
             Self::Protect(protection) => protection.carry_out(session).await,
             Self::PlanEdit(edit) => edit.plan(session).await,
-            Self::RestartCopies(name) => rolling::restart(session, &name).await,
+            Self::RestartCopies(name) => copies::restart_all(session, &name).await,
             Self::RemoveService(name) => removal::run(session, &name).await,
             Self::PlanRestore(params) => {
                 Ok(vec![(Tone::Warn, volumes::plan_restore(session, &params).await?)])

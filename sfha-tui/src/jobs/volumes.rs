@@ -1,14 +1,12 @@
 //! Follows the volume of a service, and returns it to a snapshot.
 
-use serde_json::Value;
-use sfha_proto::ErrorCode;
-use sfha_proto::message::{NameParams, method};
+use sfha_proto::message::method;
 use sfha_proto::replication::{CopyState, CopyStatus};
 use sfha_proto::volume::SnapshotParams;
 use tokio::time::{Instant, sleep};
 
 use super::copies::{self, STATUS_INTERVAL};
-use super::{CHANGE_TIMEOUT, READ_TIMEOUT, SURVEY_TIMEOUT, Session, start};
+use super::{CHANGE_TIMEOUT, READ_TIMEOUT, Session, operation, start};
 use crate::text::problem::Problem;
 use crate::text::t;
 use crate::text::words::{self, Sentence, Tone};
@@ -26,31 +24,11 @@ pub async fn plan_restore(session: &Session, params: &SnapshotParams) -> Result<
 
 /// A service that an operator has stopped stays so.
 pub async fn restore(session: &Session, params: &SnapshotParams) -> Result<Vec<Sentence>, Problem> {
-    // The daemon only keeps the snapshot for a while, and the question may have been open for longer.
-    plan_restore(session, params).await?;
-    let (service, snapshot) = (NameParams { name: params.name.clone() }, params.snapshot.clone());
-    let name = service.name.as_str();
-    let was_stopped = copies::find(session, name).await?.stopped;
-    let order = async |method| match session.change(method, &service).await {
-        Err(problem) if !problem.is(ErrorCode::AlreadySo) => Err(problem),
-        _ => Ok(()),
-    };
-    order(method::SERVICE_STOP).await?;
-    let restored = async {
-        start::wait_stopped(session, name).await?;
-        wait_all(session, name, |copy| copy.state == CopyState::Stopped).await?;
-        // Only the last primary will have the restored files, so its failures must not rule it out.
-        order(method::SERVICE_CLEANUP).await?;
-        wait_editable(session, name).await;
-        session.call::<Value>(method::VOLUME_RESTORE, params, SURVEY_TIMEOUT).await
-    };
-    let restored = restored.await;
-    if !was_stopped {
-        order(method::SERVICE_START).await?;
-    }
-    restored?;
-    let line = if was_stopped { None } else { start::wait(session, name).await?.1 };
-    let done = t!("done-volume-restored", name = name, snapshot = snapshot.as_str());
+    let name = params.name.as_str();
+    operation::run(session, method::OPERATION_RESTORE, name, params, |_| {}).await?;
+    let line =
+        if copies::find(session, name).await?.stopped { None } else { start::wait(session, name).await?.1 };
+    let done = t!("done-volume-restored", name = name, snapshot = params.snapshot.as_str());
     Ok([(Tone::Plain, done)].into_iter().chain(line).collect())
 }
 

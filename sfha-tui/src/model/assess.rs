@@ -7,6 +7,7 @@ use jiff::Timestamp;
 use sfha_core::state::mesh::MTU;
 use sfha_proto::config::FileState;
 use sfha_proto::fencing::{FencingPhase, FencingSummary};
+use sfha_proto::operation::OperationProblem;
 use sfha_proto::readiness::{NotReady, Obstacle};
 use sfha_proto::safety::SinglePointCause;
 use sfha_proto::status::{
@@ -46,6 +47,7 @@ pub fn concerns(status: &ClusterStatus) -> Vec<Concern> {
     group(status, &mut found);
     waiting_fencing(&status.fencing, &mut found);
     maintained(status, &mut found);
+    operations(status, &mut found);
     nodes(status, &mut found);
     vips(status, &mut found);
     others(status, &mut found);
@@ -54,7 +56,8 @@ pub fn concerns(status: &ClusterStatus) -> Vec<Concern> {
     found
 }
 
-/// What a single further failure would bring about, the worst first. Monitoring does not report it.
+/// What a single further failure would bring about, the worst first, and the operations that have just failed.
+/// Monitoring reports neither.
 pub fn risks(status: &ClusterStatus) -> Vec<String> {
     if status.phase != Phase::Operational {
         return Vec::new();
@@ -67,11 +70,13 @@ pub fn risks(status: &ClusterStatus) -> Vec<String> {
     // If any node is one too many, so is any site.
     let sites = if last.is_some() { Vec::new() } else { status.assess_safety().critical_sites };
     let sites = sites.iter().map(words::safety::critical_site);
+    let uncancelled = status.operations.iter().filter(|it| it.problem != Some(OperationProblem::Cancelled));
     [last, advice(status), fencing_gap(status)]
         .into_iter()
         .flatten()
         .chain(sites)
         .chain(words::latency::risks(status))
+        .chain(uncancelled.filter_map(words::operations::failure))
         .collect()
 }
 
@@ -267,10 +272,24 @@ fn vips(status: &ClusterStatus, found: &mut Vec<Concern>) {
     }
 }
 
+fn operations(status: &ClusterStatus, found: &mut Vec<Concern>) {
+    for operation in status.operations.iter().filter(|it| !it.has_ended()) {
+        push(found, &About::Cluster, Tone::Warn, words::operations::progress(operation));
+    }
+}
+
 /// That a service is not active, or has a problem.
 fn of_service(service: &ServiceStatus, status: &ClusterStatus) -> Option<Concern> {
     let (name, state) = (service.name.as_str(), || words::service_phrase(service, status));
     let text = match words::service_problem(service) {
+        _ if service.stopped
+            && status
+                .operations
+                .iter()
+                .any(|it| it.name == name && it.snapshot.is_some() && !it.has_ended()) =>
+        {
+            return None;
+        }
         _ if service.stopped && service.state == ServiceState::Stopped => t!("concern-stopped", name = name),
         Some(why) => t!("concern-service-problem", name = name, state = state(), why = why),
         None if service.state == ServiceState::Active => return None,
@@ -311,7 +330,8 @@ fn others(status: &ClusterStatus, found: &mut Vec<Concern>) {
             found.push(Concern { tone, is_critical: false, text, about: about.clone() });
         }
     }
-    for (name, nodes) in &status.releasing {
+    // An older daemon lists no operations.
+    for (name, nodes) in status.releasing.iter().filter(|_| status.operations.is_empty()) {
         push(
             found,
             &About::Cluster,

@@ -18,6 +18,7 @@ pub mod carrier;
 pub mod changes;
 pub mod copies;
 pub mod latency;
+pub mod operations;
 mod problems;
 pub mod readiness;
 pub mod remains;

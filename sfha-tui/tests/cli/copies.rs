@@ -1,4 +1,6 @@
-//! Replicated services: their warnings, and the order of restarts.
+//! Replicated services: their warnings, and their operations.
+
+use std::sync::atomic::{AtomicUsize, Ordering};
 
 use super::*;
 
@@ -28,20 +30,24 @@ fn every_warning_is_shown_and_all_but_slots_end_all_ok() {
 }
 
 #[test]
-fn all_copies_restart_in_the_order_that_the_change_needs() {
-    let order = |warning| {
-        let fake = database(warning);
-        let output = run(fake.socket(), "service restart db --all-copies");
-        assert_eq!(code(&output), 0, "{}", stderr(&output));
-        let requests = fake.requests();
-        let changes = requests.iter().filter(|it| it["method"] != "status");
-        changes
-            .filter_map(|it| it["params"]["node"].as_str().or(it["method"].as_str()))
-            .collect::<Vec<_>>()
-            .join(" ")
-    };
-    std::thread::scope(|scope| {
-        scope.spawn(|| assert_eq!(order("restart-pending"), "node2 node3 failover"));
-        assert_eq!(order("lowering-pending"), "node2 node3 service.restart node2 node3");
+fn a_client_shows_the_steps_of_its_operation_through_a_lost_answer_and_names_the_failure() {
+    let polls = AtomicUsize::new(0);
+    let fake = Fake::start(move |request| {
+        let (id, step, problem) = match polls.fetch_add(1, Ordering::Relaxed) {
+            0 => return result(request, json!({"id": 7})),
+            1 => (3, "done", None),
+            2 => (7, "restart-replica", None),
+            3 => return error(request, "no-daemon", json!({})),
+            _ => (7, "failed", Some("copy-down")),
+        };
+        let mut status = fixture("healthy");
+        status["operations"] = json!([{"name": "db", "kind": "restart-copies", "id": id, "step": step, "nodes": ["node2"], "problem": problem}]);
+        result(request, status)
     });
+    let output = run(fake.socket(), "service restart db --all-copies --lang en");
+    let said = stderr(&output);
+    assert!(
+        code(&output) == 1 && said.contains("node2 restarts") && said.contains("node2 is not back"),
+        "{said}"
+    );
 }

@@ -18,8 +18,8 @@ use super::{Daemon, Mode};
 use crate::background::members;
 use crate::control::{
     carrier_requests as carrier, cluster_requests as cluster, device_requests as device,
-    fencing_requests as fencing, inspect_requests as inspect, new_service, settings_requests as settings,
-    volume_requests as volume,
+    fencing_requests as fencing, inspect_requests as inspect, new_service, operations,
+    settings_requests as settings, volume_requests as volume,
 };
 use crate::engine::history;
 use crate::lifecycle::init::init;
@@ -117,6 +117,11 @@ impl Daemon {
             Request::ServiceLogs(params) => self.on_cluster(params, inspect::log).await,
             Request::ServiceInspect(params) => self.on_cluster(params, inspect::service).await,
             Request::CheckTest(params) => self.on_cluster(params, inspect::test_check).await,
+            Request::OperationAdd(params) => self.on_cluster(params, operations::add).await,
+            Request::OperationRestore(params) => self.on_cluster(params, operations::restore).await,
+            Request::OperationRestartCopies(params) => {
+                self.on_cluster(params, operations::restart_copies).await
+            }
             Request::VolumeGrow(params) => self.on_cluster(params, cluster::grow_volume).await,
             Request::VolumeRestore(params) => self.on_cluster(params, volume::restore).await,
             Request::VolumeForget(params) => self.on_cluster(params, volume::forget).await,

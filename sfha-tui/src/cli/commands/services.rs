@@ -1,7 +1,5 @@
 //! `sfha service`
 
-use std::time::Duration;
-
 use sfha_core::config::ServiceKind;
 use sfha_core::config::replicas::Driver;
 use sfha_proto::documents::{Services, versioned};
@@ -14,7 +12,7 @@ use super::copies::rebuild;
 use super::{ask, change, note, session, show, show_done, status};
 use crate::cli::set_args::millis;
 use crate::cli::{Global, ServiceTask, spelling};
-use crate::jobs::{checks, copies, new_service, removal, rolling, start, volumes};
+use crate::jobs::{checks, copies, new_service, removal, start, volumes};
 use crate::text::problem::Problem;
 use crate::text::t;
 use crate::text::words::{self, Sentence, Tone};
@@ -61,7 +59,7 @@ pub async fn run(global: &Global, task: ServiceTask) -> Result<(), Problem> {
         }
         ServiceTask::Start { name } => start_by(global, method::SERVICE_START, name).await,
         ServiceTask::Restart { name, all_copies: true } => {
-            show_done(global, &Box::pin(rolling::restart(session, &name)).await?)
+            show_done(global, &copies::restart_all(session, &name).await?)
         }
         ServiceTask::Restart { name, all_copies: false } => {
             start_by(global, method::SERVICE_RESTART, name).await

@@ -15,7 +15,9 @@ use crate::text::problem::Problem;
 use crate::text::words::Tone;
 
 /// Methods that change something, and why the console does not offer them.
-const WITHOUT_WIZARD: [(&str, &str); 4] = [
+const WITHOUT_WIZARD: [(&str, &str); 6] = [
+    (method::VOLUME_RESTORE, "it is a step of operation.restore"),
+    (method::SERVICE_RESTART_COPY, "it is a step of operation.restart_copies"),
     (method::APPLY, "it is for automation, whose file replaces what wizards have set"),
     (method::NODE_REMOVE, "the wizard sends mesh.remove-peer, which does the same for a node"),
     (method::MESH_DOWN, "it takes this node, and so the console, out of the running cluster"),
@@ -62,6 +64,7 @@ fn every_method_that_changes_something_has_a_wizard_or_a_reason() {
     // The methods of a job only show when it runs.
     for keys in [
         "p<plan>",
+        "p<enter><tab><left><plan>",
         "<do:RestartCopies><plan>",
         "<do:VolumeRestore><plan>wiki",
         "<do:ServiceRemove><plan>nginx",
@@ -344,7 +347,7 @@ fn a_masked_url_does_not_block_other_changes() {
 #[test]
 fn no_service_is_tied_to_a_vip_that_does_not_become_active() {
     let stage = demo("m<enter><yes><1s>p<plan><yes><1s>");
-    assert!(!stage.requested.iter().any(|it| it == method::SERVICE_ADD));
+    assert!(stage.app.feed.cluster().unwrap().services.iter().all(|it| it.name != "cloud"));
     assert_shows(&stage, "Rien n’a été ajouté");
 }
 

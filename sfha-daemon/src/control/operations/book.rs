@@ -1,0 +1,36 @@
+//! Where the record of an operation is kept.
+
+use sfha_core::Command;
+use sfha_core::state::operation::{Change, Operations};
+use sfha_proto::Failure;
+
+use crate::lifecycle::runtime::Runtime;
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Book {
+    /// The coordinator runs the operation, whichever node that is.
+    State,
+    /// A node may run an older version. The operation outlives its client, but not this daemon.
+    Memory,
+}
+
+impl Book {
+    pub fn read(self, runtime: &Runtime) -> Operations {
+        match self {
+            Self::State => runtime.core.state().operations.clone(),
+            Self::Memory => runtime.unrecorded.borrow().clone(),
+        }
+    }
+
+    pub async fn write(self, runtime: &Runtime, change: Box<Change>) -> Result<(), Failure> {
+        if self == Self::State {
+            return runtime.core.propose(Command::Operation { change }).await;
+        }
+        if let Some(command) = change.command.clone() {
+            runtime.core.propose(command).await?;
+        }
+        let mut outcome = Ok(());
+        runtime.unrecorded.send_modify(|all| outcome = change.apply_to(all));
+        outcome
+    }
+}

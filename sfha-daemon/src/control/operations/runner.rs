@@ -1,0 +1,131 @@
+//! Carries out the orders of the operations that this daemon runs.
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+use std::time::Duration;
+
+use futures_util::StreamExt as _;
+use futures_util::stream::FuturesUnordered;
+use sfha_core::NodeId;
+use sfha_core::operation::{Order, Runner};
+use sfha_proto::message::{FailoverParams, NameParams};
+use sfha_proto::{ErrorCode, Failure};
+use tokio::time::sleep;
+use tracing::{info, warn};
+
+use super::book::Book;
+use crate::control::daemon::{Daemon, Mode};
+use crate::control::{cluster_requests, volume_requests};
+use crate::engine::author;
+use crate::lifecycle::runtime::Runtime;
+
+/// Time between two looks at an operation that waits.
+const INTERVAL: Duration = Duration::from_millis(100);
+
+/// The same for one that has ended, and the pause after an order has failed.
+const SLOW_INTERVAL: Duration = Duration::from_secs(1);
+
+/// Follows the mode of the daemon.
+pub async fn keep(daemon: Arc<Daemon>) {
+    let mut modes = daemon.watch_mode();
+    loop {
+        modes.mark_unchanged();
+        let work = async {
+            if let Mode::Running(runtime) = daemon.mode() {
+                run_all(&runtime).await;
+            }
+            std::future::pending().await
+        };
+        tokio::select! {
+            () = work => {}
+            _ = modes.changed() => {}
+        }
+    }
+}
+
+/// Returns when the event loop has ended.
+async fn run_all(runtime: &Runtime) {
+    let (mut states, mut unrecorded) = (runtime.core.watch_state(), runtime.unrecorded.subscribe());
+    let (mut known, mut running) = (BTreeSet::new(), FuturesUnordered::new());
+    loop {
+        for book in [Book::State, Book::Memory] {
+            for name in book.read(runtime).into_keys().filter(|name| known.insert((book, name.clone()))) {
+                running.push(async move { run(runtime, book, &name).await.map(|()| (book, name)) });
+            }
+        }
+        tokio::select! {
+            changed = states.changed() => if changed.is_err() { return },
+            _ = unrecorded.changed() => {}
+            Some(ended) = running.next() => match ended {
+                Ok(key) => drop(known.remove(&key)),
+                Err(_) => return,
+            },
+        }
+    }
+}
+
+/// Returns when the operation is forgotten, and fails when the event loop has ended.
+async fn run(runtime: &Runtime, book: Book, name: &str) -> Result<(), Failure> {
+    let mut runner = Runner::default();
+    while let Some(operation) = book.read(runtime).remove(name) {
+        let pause = if operation.end.is_none() { INTERVAL } else { SLOW_INTERVAL };
+        let (operator, service) = (operation.by.clone().map(Into::into), name.to_owned());
+        let decide = move |core: &sfha_core::Cluster, now| {
+            // The published state may be a turn behind the core's.
+            let is_own = book == Book::Memory
+                || (core.is_coordinator() && core.state().operations.get(&service) == Some(&operation));
+            if is_own {
+                (runner.next(core, &service, &operation, now), runner)
+            } else {
+                (None, Runner::default())
+            }
+        };
+        let order;
+        (order, runner) = runtime.core.inspect(decide).await?;
+        let Some(order) = order else {
+            sleep(pause).await;
+            continue;
+        };
+        let result = author::on_behalf_of(operator, carry_out(runtime, book, name, order)).await;
+        if let Err(failure) = &result {
+            warn!(service = name, %failure, "a step of an operation has failed");
+            sleep(SLOW_INTERVAL).await;
+        }
+        runner.answered(result);
+    }
+    Ok(())
+}
+
+async fn carry_out(runtime: &Runtime, book: Book, name: &str, order: Order) -> Result<(), Failure> {
+    match order {
+        Order::Record(change) => {
+            if let Some(next) = change.operation.as_ref().map(|it| it.status(name, &runtime.core.state())) {
+                info!(service = name, kind = %next.kind, step = %next.step, problem = ?next.problem, "next step of an operation");
+            }
+            book.write(runtime, change).await
+        }
+        Order::Restore { node, snapshot } => {
+            let mut statuses = runtime.core.watch_status();
+            let is_gone =
+                statuses.wait_for(|status| !status.nodes.iter().any(|it| it.id == node && it.daemon));
+            tokio::select! {
+                result = restore(runtime, node, name, snapshot) => result,
+                _ = is_gone => Err(ErrorCode::Unreachable.into()),
+            }
+        }
+        Order::MovePrimary => {
+            let params = FailoverParams { names: [name.to_owned()].into(), ..FailoverParams::default() };
+            cluster_requests::fail_over(runtime, params).await.map(drop)
+        }
+        Order::RestartPrimary => {
+            cluster_requests::restart_service(runtime, NameParams { name: name.to_owned() }).await
+        }
+    }
+}
+
+async fn restore(runtime: &Runtime, node: NodeId, name: &str, snapshot: String) -> Result<(), Failure> {
+    // Only this node will have the restored files, so its failures must not rule it out.
+    runtime.core.clean_up(name.to_owned()).await?;
+    volume_requests::restore_on(runtime, node, name, snapshot).await?;
+    cluster_requests::announce_start(runtime, name).await
+}

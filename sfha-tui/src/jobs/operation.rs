@@ -1,0 +1,84 @@
+//! Asks for an operation, and watches it. The cluster carries it out whether or not anybody watches.
+
+use std::time::Duration;
+
+use jiff::Timestamp;
+use serde::Serialize;
+use sfha_proto::compat::Feature;
+use sfha_proto::message::Begun;
+use sfha_proto::operation::{OperationProblem, OperationStatus};
+use sfha_proto::status::{ClusterStatus, Phase};
+use tokio::time::{Instant, sleep};
+
+use super::copies::STATUS_INTERVAL;
+use super::{SURVEY_TIMEOUT, Session};
+use crate::text::problem::Problem;
+use crate::text::t;
+use crate::text::words::{Tone, copies, operations, remains};
+
+/// The daemon may restart, or lose quorum, for this long.
+const ABSENCE_TIMEOUT: Duration = Duration::from_secs(45);
+
+/// Returns once the operation on that service is done. `watch` gets each status.
+pub async fn run(
+    session: &Session,
+    method: &'static str,
+    name: &str,
+    params: &impl Serialize,
+    mut watch: impl FnMut(&ClusterStatus),
+) -> Result<(), Problem> {
+    session.check_version(method, Feature::Operations).await?;
+    let Begun { id: id @ Some(_) } = session.call(method, params, SURVEY_TIMEOUT).await? else {
+        return Ok(());
+    };
+    session.progress(Tone::Dim, t!("operation-goes-on"));
+    let (mut seen, mut shown) = (Instant::now(), String::new());
+    while seen.elapsed() < ABSENCE_TIMEOUT {
+        if let Some(status) = session.status().await.ok().filter(|it| it.phase == Phase::Operational)
+            && let Some(operation) = status.operations.iter().find(|it| it.id == id && it.name == name)
+        {
+            watch(&status);
+            if operation.has_ended() {
+                return problem(operation, &status).map_or(Ok(()), Err);
+            }
+            seen = Instant::now();
+            if std::mem::replace(&mut shown, operations::progress(operation)) != shown {
+                session.progress(Tone::Plain, shown.clone());
+            }
+        }
+        sleep(STATUS_INTERVAL).await;
+    }
+    Err(Problem::local(
+        "connection-lost",
+        1,
+        t!("operation-unknown", name = name),
+        Some(t!("operation-unknown-next")),
+    ))
+}
+
+fn problem(operation: &OperationStatus, status: &ClusterStatus) -> Option<Problem> {
+    use OperationProblem::{BadSettings, CopyDown, NoAddress, NotStopped, SettingsMissing};
+    let code = match operation.problem.as_ref()? {
+        _ if let Some(error) = &operation.error => return Some(error.clone().into()),
+        BadSettings | CopyDown | SettingsMissing => "not-in-sync",
+        NoAddress => "not-started",
+        NotStopped => "not-stopped",
+        _ => "operation-failed",
+    };
+    let mut lines = Vec::new();
+    for service in status.services.iter().filter(|it| it.name == operation.name) {
+        let named =
+            service.copies.iter().filter(|it| operation.nodes.contains(&it.node) && it.problem.is_some());
+        lines.extend(
+            named
+                .map(|copy| copies::line(service, copy, Timestamp::now()).1)
+                .chain(remains::sentences(service)),
+        );
+    }
+    Some(Problem::local(
+        code,
+        1,
+        operations::failure(operation)?,
+        (!lines.is_empty()).then(|| lines.join("\n  ")),
+    ))
+}

@@ -1,0 +1,43 @@
+//! How far an operation is, and why it has failed.
+
+use sfha_proto::operation::OperationStatus;
+
+use crate::text::escape::visible;
+use crate::text::problem::Problem;
+use crate::text::t;
+
+pub fn title(kind: &str, name: &str) -> String {
+    t!("operation", kind = visible(kind), name = name)
+}
+
+pub fn progress(operation: &OperationStatus) -> String {
+    let step =
+        t!("operation-step", step = visible(operation.step.as_str()), nodes = operation.nodes.join(", "));
+    let percent = operation.percent.map_or_else(|| "no-value".to_owned(), |it| it.to_string());
+    t!(
+        "operation-progress",
+        title = title(operation.kind.as_str(), &operation.name),
+        step = step,
+        percent = percent
+    )
+}
+
+/// `None` unless it has failed.
+pub fn failure(operation: &OperationStatus) -> Option<String> {
+    let text = failed(
+        operation.kind.as_str(),
+        &operation.name,
+        operation.problem.as_ref()?.as_str(),
+        &operation.nodes.join(", "),
+    );
+    Some(
+        operation
+            .error
+            .iter()
+            .fold(text, |text, error| format!("{text} {}", Problem::from(error.clone()).message)),
+    )
+}
+
+pub fn failed(kind: &str, name: &str, problem: &str, nodes: &str) -> String {
+    t!("operation-failed", title = title(kind, name), problem = visible(problem), nodes = nodes)
+}
