@@ -2025,6 +2025,11 @@ event-disk-recovered = { $node } can write the cluster state again.
 event-copy-stale = The copy of { $name } on { $node } is out of sync.
 event-copy-late = The copy of { $name } on { $node } is late with its replay.
 event-copy-in-sync = The copy of { $name } on { $node } is in sync.
+event-operation-begun = { $snapshot ->
+        [no-value] { $title } has begun.
+       *[other] { $title } to the snapshot { $snapshot } has begun.
+    }
+event-operation-done = { $title } has succeeded.
 event-snapshots-deleted = { $reason ->
         [forgotten] An operator deleted the snapshot { $snapshot } of { $name } on { $node }
         [no-room] { $node } deleted snapshots of { $name }, from { $snapshot } on, because the volume is almost full

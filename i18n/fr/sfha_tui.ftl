@@ -2039,6 +2039,11 @@ event-disk-recovered = { $node } peut de nouveau enregistrer l’état du cluste
 event-copy-stale = La copie de { $name } sur { $node } n’est plus à jour.
 event-copy-late = Le rejeu de { $name } sur { $node } est en retard.
 event-copy-in-sync = La copie de { $name } sur { $node } est à jour.
+event-operation-begun = { $snapshot ->
+        [no-value] { $title } : début.
+       *[other] { $title } depuis l’instantané { $snapshot } : début.
+    }
+event-operation-done = { $title } : opération réussie.
 event-snapshots-deleted = { $reason ->
         [forgotten] Un opérateur a supprimé l’instantané { $snapshot } de { $name } sur { $node }
         [no-room] { $node } a supprimé des instantanés de { $name }, à partir de { $snapshot }, car le volume est presque plein

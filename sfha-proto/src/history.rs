@@ -282,6 +282,12 @@ event_kinds! {
     VolumeResumed: Warning,
     /// `node` has deleted snapshots of a volume before their time. `detail`: the reason, a space, and the oldest of them.
     SnapshotsDeleted: Info,
+    /// An operation on the service `resource` has begun. `detail`: its kind, and for a restore a space and the snapshot.
+    OperationBegun: Info,
+    /// `detail`: the same.
+    OperationDone: Info,
+    /// `detail`: its kind, its problem and the nodes, separated by spaces.
+    OperationFailed: Warning,
     /// `detail`: the `problem` of that copy, often in the words of the database.
     CopyProblem: Warning,
     /// `detail`: the code of a warning about that copy, a space, and its names.

@@ -32,6 +32,7 @@ mod differences;
 mod fencings;
 mod machines;
 mod network;
+mod operations;
 mod operator_actions;
 mod resources;
 #[cfg(test)]

@@ -159,6 +159,9 @@ fn fact(event: &HistoryEvent) -> String {
         EventKind::VolumeResumed => {
             words::copies::resumed(&name, &node, detail.parse().unwrap_or_default(), jiff::Timestamp::now())
         }
+        EventKind::OperationBegun | EventKind::OperationDone | EventKind::OperationFailed => {
+            words::operations::event(event.kind, &name, &detail)
+        }
         EventKind::SnapshotsDeleted => {
             let (reason, snapshot) = detail.split_once(' ').unwrap_or(("", &detail));
             t!("event-snapshots-deleted", name = name, node = node, reason = reason, snapshot = snapshot)

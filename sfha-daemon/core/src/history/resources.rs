@@ -47,6 +47,7 @@ impl Tracker {
     pub(super) fn compare_resources(&mut self, before: &ClusterStatus, status: &ClusterStatus) {
         let first = self.events.len();
         self.maintenance(before, status);
+        self.operations(before, status);
         for vip in &status.vips {
             let was = before.vips.iter().find(|was| was.name == vip.name);
             match was {

@@ -103,6 +103,9 @@ impl Topic {
             | E::CopyKept
             | E::VolumeResumed
             | E::SnapshotsDeleted
+            | E::OperationBegun
+            | E::OperationDone
+            | E::OperationFailed
             | E::CopyProblem
             | E::CopyWarning
             | E::ProjectProblem

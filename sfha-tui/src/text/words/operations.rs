@@ -1,12 +1,13 @@
 //! How far an operation is, and why it has failed.
 
+use sfha_proto::history::EventKind;
 use sfha_proto::operation::OperationStatus;
 
 use crate::text::escape::visible;
 use crate::text::problem::Problem;
 use crate::text::t;
 
-pub fn title(kind: &str, name: &str) -> String {
+fn title(kind: &str, name: &str) -> String {
     t!("operation", kind = visible(kind), name = name)
 }
 
@@ -38,6 +39,16 @@ pub fn failure(operation: &OperationStatus) -> Option<String> {
     )
 }
 
-pub fn failed(kind: &str, name: &str, problem: &str, nodes: &str) -> String {
+pub fn event(event: EventKind, name: &str, detail: &str) -> String {
+    let mut words = detail.split(' ');
+    let (kind, next) = (words.next().unwrap_or_default(), words.next().unwrap_or("no-value"));
+    match event {
+        EventKind::OperationBegun => t!("event-operation-begun", title = title(kind, name), snapshot = next),
+        EventKind::OperationDone => t!("event-operation-done", title = title(kind, name)),
+        _ => failed(kind, name, next, &Vec::from_iter(words).join(", ")),
+    }
+}
+
+fn failed(kind: &str, name: &str, problem: &str, nodes: &str) -> String {
     t!("operation-failed", title = title(kind, name), problem = visible(problem), nodes = nodes)
 }
