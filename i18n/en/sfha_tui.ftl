@@ -3705,7 +3705,6 @@ ask-accept-loss = { $since ->
     } Other copies that differ will be moved aside.
 done-released = The last primary runs as a plain server. The replicas are stopped and keep their data.
 concern-releasing = { $name } was removed, but its data is not handed back yet on { $nodes }.
-releasing-progress = Copying the files out of the volume on { $node }
 releasing-failed = On { $node }: { $problem }. The cluster keeps trying.
 released-start = The application is stopped. To start it without sfha, type on { $node ->
         [no-value] its last primary

@@ -3720,7 +3720,6 @@ ask-accept-loss = { $since ->
     } Les autres copies qui diffèrent seront mises de côté.
 done-released = Le dernier primaire tourne en serveur autonome. Les réplicas sont arrêtés et conservent leurs données.
 concern-releasing = { $name } a été retiré, mais ses données ne sont pas encore restituées sur { $nodes }.
-releasing-progress = Copie des fichiers hors du volume sur { $node }
 releasing-failed = Sur { $node } : { $problem }. Le cluster continue d’essayer.
 released-start = L’application est arrêtée. Pour la démarrer sans sfha, tapez sur { $node ->
         [no-value] son dernier primaire

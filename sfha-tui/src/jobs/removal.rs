@@ -48,8 +48,7 @@ async fn wait_released(
     has_volume: bool,
 ) -> Result<Option<Sentence>, Problem> {
     let (name, limit) = (params.name.as_str(), if has_volume { MOVE_TIMEOUT } else { DATABASE_TIMEOUT });
-    let (mut hopeful, mut asked, mut shown, mut has_begun) =
-        (Instant::now(), Instant::now(), Vec::new(), false);
+    let (mut hopeful, mut asked, mut shown, mut has_begun) = (Instant::now(), Instant::now(), None, false);
     loop {
         let status = session.status().await?;
         let Some(left) = status.releasing.get(name) else {
@@ -66,16 +65,17 @@ async fn wait_released(
             let found: Releases =
                 session.call(method::VOLUME_RELEASES, params, READ_TIMEOUT).await.unwrap_or_default();
             asked = Instant::now();
+            if let Some(removal) = status.operations.iter().find(|it| it.name == name && it.percent.is_some())
+                && std::mem::replace(&mut shown, removal.percent.map(|it| it / 5)) != shown
+            {
+                session.progress(Tone::Warn, words::operations::progress(removal));
+            }
             for (node, release) in found.nodes {
                 if let Some(problem) = &release.problem {
                     let next = t!("releasing-failed", node = node, problem = words::copies::problem(problem));
                     return Err(Problem::local("not-released", 1, text, Some(next)));
                 }
                 hopeful = if release.is_copying { asked } else { hopeful };
-                if release.is_copying && !shown.contains(&node) {
-                    session.progress(Tone::Warn, t!("releasing-progress", node = node.as_str()));
-                    shown.push(node);
-                }
             }
         }
         if hopeful.elapsed() > limit {

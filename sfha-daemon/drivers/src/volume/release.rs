@@ -79,6 +79,18 @@ impl Store {
         left.filter_map(|folder| Some((folder.clone(), folders::inside(&self.current()?, &folder)))).collect()
     }
 
+    pub fn unreleased_bytes(&self) -> u64 {
+        self.unreleased().iter().map(|(_, source)| tree::bytes(source)).sum()
+    }
+
+    /// The free bytes of the disks that get the plain folders.
+    pub fn free_beside_folders(&self) -> u64 {
+        let folders = self.settings().volume.folders.into_iter().map(PathBuf::from);
+        let disks =
+            folders.filter_map(|it| Some((folders::disk_of(&it), Space::of(it.parent()?).ok()?.free)));
+        BTreeMap::from_iter(disks).values().sum()
+    }
+
     /// Fails if a release would. It changes nothing, and the application may still run.
     pub fn check_release(&self) -> Result<()> {
         // It does not wait for an import, which the removal is to end.

@@ -235,7 +235,10 @@ impl Server {
                 follower::rebuild(&store, Source { me, primary, generation }, replace, &progress)?;
             }
             Order::Release => {
-                let (_role, _writer) = (unfollowed(), store.release()?);
+                let _role = unfollowed();
+                copy_out_with_progress(&store, &progress)?;
+                // It finds the folders in place, and only puts the image away.
+                let _writer = store.release()?;
                 self.end(link, &Answer::Done);
             }
         }
@@ -269,14 +272,35 @@ fn import_with_progress(
         return Ok(());
     }
     let total: u64 = folders.iter().map(|it| tree::bytes(origins.get(it).unwrap_or(it).as_ref())).sum();
+    let copied = || Space::of(store.top()).map_or(0, |it| it.used().saturating_sub(before));
+    with_progress(total, copied, progress, || store.writer().import(origins))
+}
+
+/// Other programs use that disk, too, so the percentage is an estimate.
+fn copy_out_with_progress(store: &Store, progress: &dyn Fn(u8)) -> Result<()> {
+    let (total, most_free) = (store.unreleased_bytes(), Cell::new(0));
+    let copied = || {
+        // The image first gives its unused room back.
+        let free = store.free_beside_folders();
+        most_free.set(most_free.get().max(free));
+        most_free.get() - free
+    };
+    with_progress(total, copied, progress, || store.writer().copy_out())
+}
+
+fn with_progress(
+    total: u64,
+    copied: impl Fn() -> u64,
+    progress: &dyn Fn(u8),
+    work: impl FnOnce() -> Result<()> + Send,
+) -> Result<()> {
     thread::scope(|scope| {
-        let import = scope.spawn(|| store.writer().import(origins));
-        while !import.is_finished() {
-            progress(
-                (100 * Space::of(store.top())?.used().saturating_sub(before) / total.max(1)).min(99) as u8
-            );
+        let (work, mut most) = (scope.spawn(work), 0);
+        while !work.is_finished() {
+            most = copied().max(most);
+            progress((100 * most / total.max(1)).min(99) as u8);
             thread::sleep(PROGRESS_INTERVAL);
         }
-        import.join().map_err(|_| anyhow!(Incomplete))?
+        work.join().map_err(|_| anyhow!(Incomplete))?
     })
 }
