@@ -117,10 +117,12 @@ impl Readiness<'_> {
         !self.ready_on.is_empty() || !self.not_ready.is_empty()
     }
 
-    /// The node has the resource or could take it.
+    /// The node has the resource or could take it. A late replica takes over once it has replayed its log.
     #[must_use]
     pub fn can_be_on(&self, node: &str) -> bool {
-        self.holder == Some(node) || self.ready_on.iter().any(|ready| ready == node)
+        self.holder == Some(node)
+            || self.ready_on.iter().any(|ready| ready == node)
+            || self.not_ready.iter().any(|it| it.node == node && it.reason == Obstacle::ReplayLate)
     }
 }
 

@@ -107,10 +107,10 @@ impl View<'_> {
             || self.log.restored.doubted_nodes(self).is_some()
         {
             Some(Obstacle::NotInSync)
-        } else if self.ledger.replays_late(name, node) {
-            Some(Obstacle::ReplayLate)
         } else if holder.is_some() && (self.state.nodes.len() < MIN_NODES || !has_spare) {
             Some(Obstacle::TooFewNodes)
+        } else if self.ledger.replays_late(name, node) {
+            Some(Obstacle::ReplayLate)
         } else {
             let mut warnings = self.ledger.copy(name, node)?.position.iter().flat_map(|it| &it.warnings);
             let has_other_owners = warnings.any(|it| it.code == CopyWarningCode::OtherOwners);
