@@ -71,6 +71,16 @@ service-container = { $problem ->
         [restarting] container { $name } is restarting
        *[unhealthy] container { $name } is unhealthy
     }
+project-no-docker = Docker does not answer
+project-no-compose = cannot run Compose
+project-unreadable = Compose is missing or cannot read the project; in its folder, run
+project-timed-out = timed out
+project-old-cgroups = Compose projects need version 2 of the control groups
+project-name-taken = another project has the same name
+project-nothing-runs = no container of the project runs
+project-escaped = runs outside of its slice, where sfha could not end it
+project-replaced = replaced without sfha
+project-removed = removed
 service-exit-reason = “{ $reason }” on { $node }
 health-good = OK
 health-bad = failing

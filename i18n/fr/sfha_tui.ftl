@@ -73,6 +73,16 @@ service-container = { $problem ->
         [restarting] conteneur { $name } en cours de redémarrage
        *[unhealthy] contrôle de santé du conteneur { $name } en échec
     }
+project-no-docker = Docker ne répond pas
+project-no-compose = impossible de lancer Compose
+project-unreadable = Compose est absent ou ne peut pas lire le projet ; dans son dossier, lancez
+project-timed-out = délai dépassé
+project-old-cgroups = les projets Compose exigent cgroup v2
+project-name-taken = un autre projet porte le même nom
+project-nothing-runs = aucun conteneur du projet ne tourne
+project-escaped = tourne hors de sa slice, où sfha ne pourrait pas l’arrêter
+project-replaced = remplacé sans passer par sfha
+project-removed = supprimé
 service-exit-reason = « { $reason } » sur { $node }
 health-good = OK
 health-bad = en échec

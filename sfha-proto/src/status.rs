@@ -407,6 +407,23 @@ pub struct ServiceStatus {
 }
 
 crate::code::codes! {
+    /// What sfha itself puts into the reason why a Compose project has failed. A reason has parts, separated by `: `.
+    /// These codes are English phrases, because scripts and older consoles show them as they are.
+    ProjectFailure {
+        NoDocker = "Docker does not answer",
+        NoCompose = "cannot run Compose",
+        Unreadable = "Compose is missing or cannot read the project; in its folder, run",
+        TimedOut = "timed out",
+        OldControlGroups = "Compose projects need version 2 of the control groups",
+        NameTaken = "another project has the same name",
+        NothingRuns = "no container of the project runs",
+        Escaped = "runs outside of its slice, where sfha could not end it",
+        Replaced = "replaced without sfha",
+        Removed = "removed",
+    }
+}
+
+crate::code::codes! {
     /// What is wrong with a container of a project that runs.
     ContainerProblem {
         /// It has ended, and has not run for ten seconds since.

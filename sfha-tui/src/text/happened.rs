@@ -154,7 +154,9 @@ fn fact(event: &HistoryEvent) -> String {
             t!("event-copy-late", name = name, node = node)
         }
         EventKind::CopyStale => t!("event-copy-stale", name = name, node = node),
-        EventKind::ProjectProblem => t!("event-project-problem", name = name, node = node, reason = detail),
+        EventKind::ProjectProblem => {
+            t!("event-project-problem", name = name, node = node, reason = words::project::reason(&detail))
+        }
         EventKind::CopyInSync => t!("event-copy-in-sync", name = name, node = node),
         EventKind::VolumeResumed => {
             words::copies::resumed(&name, &node, detail.parse().unwrap_or_default(), jiff::Timestamp::now())

@@ -20,6 +20,7 @@ pub mod copies;
 pub mod latency;
 pub mod operations;
 mod problems;
+pub mod project;
 pub mod readiness;
 pub mod remains;
 pub mod safety;
@@ -171,7 +172,11 @@ pub fn service_problem(service: &ServiceStatus) -> Option<String> {
     });
     let said = service.exit_reasons.iter().find(|(node, _)| own.is_some() || is_barred(node));
     let said = said.map(|(node, reason)| {
-        t!("service-exit-reason", node = node.as_str(), reason = copies::problem(&reason.as_str().into()))
+        t!(
+            "service-exit-reason",
+            node = node.as_str(),
+            reason = copies::problem(&project::reason(reason).into())
+        )
     });
     let found: Vec<String> = own
         .into_iter()

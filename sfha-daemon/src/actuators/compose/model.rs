@@ -8,6 +8,7 @@ use std::time::Duration;
 use anyhow::{Context as _, Result, ensure};
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value};
+use sfha_proto::status::ProjectFailure;
 use sha2::{Digest as _, Sha256};
 use tokio::io::{AsyncBufReadExt as _, AsyncWriteExt as _, BufReader};
 use tokio::process::Command;
@@ -24,9 +25,9 @@ const READ_TIMEOUT: Duration = Duration::from_secs(30);
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub enum Unread {
-    #[error("Compose is missing or cannot read the project; in its folder, run: docker compose config")]
+    #[error("{}: docker compose config", ProjectFailure::Unreadable)]
     Invalid,
-    #[error("docker compose config: timed out")]
+    #[error("docker compose config: {}", ProjectFailure::TimedOut)]
     TimedOut,
 }
 
@@ -210,12 +211,12 @@ impl Model {
             .args(arguments)
             .stdin(Stdio::piped())
             .stderr(Stdio::piped());
-        let mut compose = child::Running::start(&mut command).context("cannot run Compose")?;
+        let mut compose = child::Running::start(&mut command).context(ProjectFailure::NoCompose)?;
         if let Some(mut input) = compose.child.stdin.take() {
             input.write_all(self.confined(parent).to_string().as_bytes()).await?;
         }
         let mut lines =
-            BufReader::new(compose.child.stderr.take().context("cannot read from Compose")?).split(b'\n');
+            BufReader::new(compose.child.stderr.take().context(ProjectFailure::NoCompose)?).split(b'\n');
         let mut said = String::new();
         while let Some(line) = lines.next_segment().await? {
             let line = String::from_utf8_lossy(&line);

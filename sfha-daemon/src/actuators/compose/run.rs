@@ -8,6 +8,7 @@ use std::time::Duration;
 use anyhow::{Context as _, Result, anyhow, bail, ensure};
 use futures_util::future::{join_all, try_join_all};
 use sd_notify::NotifyState;
+use sfha_proto::status::ProjectFailure;
 use tokio::signal::unix::{SignalKind, signal};
 use tokio::time::sleep;
 use tracing::warn;
@@ -63,7 +64,7 @@ pub async fn execute(step: Step, unit: &str) -> Result<()> {
 
 impl Project {
     fn set(&self, file: &str, value: &str) -> Result<()> {
-        let folder = self.group_folder().context("Compose projects need version 2 of the control groups")?;
+        let folder = self.group_folder().context(ProjectFailure::OldControlGroups)?;
         fs::write(folder.join(file), value).with_context(|| format!("cannot write {file} of {}", self.slice))
     }
 
@@ -78,17 +79,17 @@ impl Project {
 
     async fn run(&self) -> Result<()> {
         let (model, info) = tokio::join!(self.approved_model(), docker::info());
-        let (info, written) = (info.context("Docker does not answer")?, model?);
+        let (info, written) = (info.context(ProjectFailure::NoDocker)?, model?);
         let settings = self.noted(Note::Settings).unwrap_or_else(|| Settings {
             start_timeout: plan::start_timeout(&written),
             stop_timeout: plan::stop_timeout(&written),
             replicated: Vec::new(),
             approval_file: None,
         });
-        let options: &[&str] = match self.namesakes(&written).await.context("Docker does not answer")? {
+        let options: &[&str] = match self.namesakes(&written).await.context(ProjectFailure::NoDocker)? {
             Namesakes::OwnOrphans => &["--remove-orphans"],
             Namesakes::Harmless => &[],
-            Namesakes::Clash(other) => bail!("the project in {other} is also named {}", written.name()),
+            Namesakes::Clash(other) => bail!("{}: {other}", ProjectFailure::NameTaken),
         };
         let (old, mut model) = (self.tidy(&written).await?, written.clone());
         data::adopt_volumes(&mut model, &info, &settings.replicated).await?;
@@ -153,7 +154,7 @@ impl Run<'_> {
             self.project.forget(Note::Failure);
             self.project.up(self.model, &self.parent, options, &services, old).await?;
             let all =
-                docker::containers_of_name(self.model.name()).await.context("Docker does not answer")?;
+                docker::containers_of_name(self.model.name()).await.context(ProjectFailure::NoDocker)?;
             for container in all.into_iter().filter(|it| services.contains(&it.service())) {
                 let (service, has_passed) =
                     (self.model.service(container.service()), self.passed.contains(&container.id));
@@ -184,10 +185,10 @@ impl Run<'_> {
     /// Only returns with an error.
     async fn serve(&mut self, written: &Model) -> Result<()> {
         let version = Version::of(written, self.watched.iter().map(|it| &it.container)).await;
-        self.project.note(Note::Version, &version.context("Docker does not answer")?);
+        self.project.note(Note::Version, &version.context(ProjectFailure::NoDocker)?);
         let mut is_ready = false;
         loop {
-            ensure!(!self.watched.iter().all(Watched::is_done), "no container of the project runs");
+            ensure!(!self.watched.iter().all(Watched::is_done), ProjectFailure::NothingRuns);
             if !std::mem::replace(&mut is_ready, true) {
                 sd_notify::notify(&[NotifyState::Ready])?;
             }
@@ -228,7 +229,7 @@ impl Run<'_> {
         if limit < needed {
             warn!(?limit, ?needed, "stop_timeout may cut the project's grace periods short");
         }
-        let all = self.project.containers(self.model).await.context("Docker does not answer")?;
+        let all = self.project.containers(self.model).await.context(ProjectFailure::NoDocker)?;
         for graces in plan::stops(self.model, limit) {
             let each =
                 all.iter().filter_map(|it| Some(docker::stop_within(&it.id, *graces.get(it.service())?)));

@@ -7,6 +7,7 @@ use std::time::Duration;
 use anyhow::{Context as _, Result, ensure};
 use serde_json::Value;
 use sfha_proto::status::ContainerProblem;
+use sfha_proto::status::ProjectFailure;
 use tokio::time::Instant;
 use tracing::info;
 
@@ -78,12 +79,7 @@ impl Watched {
             Life::Running { since } => {
                 self.inspect().await?;
                 let is_outside = project.has_in_slice(&self.container) == Some(false);
-                ensure!(
-                    !is_outside,
-                    "{} runs outside of {}: sfha could not end it",
-                    self.container.name,
-                    project.slice
-                );
+                ensure!(!is_outside, "{}: {}", self.container.name, ProjectFailure::Escaped);
                 // Docker learns of the end a moment later, and an operator may have restarted it.
                 if !self.container.state.running {
                     let code = self.container.state.exit_code;
@@ -101,7 +97,11 @@ impl Watched {
             }
             Life::Pausing { until } if until <= Instant::now() => {
                 let (service, foreign) = (self.container.service(), project.foreign().await?);
-                ensure!(foreign.iter().all(|it| it.service() != service), "{service}: replaced without sfha");
+                ensure!(
+                    foreign.iter().all(|it| it.service() != service),
+                    "{service}: {}",
+                    ProjectFailure::Replaced
+                );
                 self.observe(Observation::Restarted, limit)?;
                 let started = docker::start(&self.container.id).await;
                 // It may share the network of a container that is restarting, too.
@@ -119,8 +119,8 @@ impl Watched {
         let now = docker::container(&self.container.id).await;
         self.inspected = Instant::now();
         self.container = now
-            .context("Docker does not answer")?
-            .with_context(|| format!("{}: removed", self.container.service()))?;
+            .context(ProjectFailure::NoDocker)?
+            .with_context(|| format!("{}: {}", self.container.service(), ProjectFailure::Removed))?;
         Ok(())
     }
 
