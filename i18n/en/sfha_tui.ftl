@@ -71,6 +71,7 @@ service-container = { $problem ->
         [restarting] container { $name } is restarting
        *[unhealthy] container { $name } is unhealthy
     }
+project-data-elsewhere = this folder is not replicated; sfha service set --local-data starts without its files, which are on
 project-no-docker = Docker does not answer
 project-no-compose = cannot run Compose
 project-unreadable = Compose is missing or cannot read the project; in its folder, run

@@ -73,6 +73,7 @@ service-container = { $problem ->
         [restarting] conteneur { $name } en cours de redémarrage
        *[unhealthy] contrôle de santé du conteneur { $name } en échec
     }
+project-data-elsewhere = ce dossier n’est pas répliqué ; sfha service set --local-data démarre sans ses fichiers, qui sont sur
 project-no-docker = Docker ne répond pas
 project-no-compose = impossible de lancer Compose
 project-unreadable = Compose est absent ou ne peut pas lire le projet ; dans son dossier, lancez

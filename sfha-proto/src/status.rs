@@ -420,6 +420,7 @@ crate::code::codes! {
         Escaped = "runs outside of its slice, where sfha could not end it",
         Replaced = "replaced without sfha",
         Removed = "removed",
+        DataElsewhere = "this folder is not replicated, and its files are on",
     }
 }
 

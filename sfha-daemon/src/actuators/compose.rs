@@ -45,6 +45,7 @@ mod readiness;
 mod reason;
 mod run;
 mod supervision;
+mod unreplicated;
 mod version;
 mod watched;
 mod yaml;
@@ -189,7 +190,12 @@ impl Project {
         let (stop_timeout, replicated) =
             (Duration::from_millis(service.stop_timeout_ms), service.replicated_folders().to_vec());
         let approval_file = Some(self.approval_file(name, service));
-        self.note(Note::Settings, &Settings { start_timeout, stop_timeout, replicated, approval_file });
+        let hosts_file = service.volume().map(|_| unreplicated::hosts_file(name));
+        let local_data = service.local_data;
+        self.note(
+            Note::Settings,
+            &Settings { start_timeout, stop_timeout, replicated, approval_file, hosts_file, local_data },
+        );
         start_timeout
     }
 

@@ -244,6 +244,20 @@ fn a_built_image_and_an_anonymous_volume_follow_a_replicated_project() {
     );
     run(second, &format!("docker image inspect {old}"));
 
+    // The first node does not start without a volume that a new version has added.
+    run(
+        second,
+        "sed -i 's|files:/files|&, more:/more|; s|true}|&, more: {}|' compose.yaml; sfha service restart wiki",
+    );
+    wait_said(second, "docker exec web sh -c 'echo kept >/more/log && echo written'", "written");
+    wait_lack(cluster, 0, Some(Obstacle::LocalData));
+    run(second, "sfha standby --yes || true");
+    wait_said(first, "sfha --lang fr status", "n’est pas répliqué");
+    assert_eq!(containers(first, "docker"), 0);
+    run(second, "sfha unstandby; sfha service cleanup wiki");
+    wait_wiki(cluster, "the end of the start", |it| it.holder.is_some() && it.problem.is_none());
+    wait_said(second, "docker exec web busybox cat /more/log", "kept");
+
     // Compose only builds the image once sfha has chosen the volumes.
     run(
         second,

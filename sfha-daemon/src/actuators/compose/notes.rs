@@ -43,6 +43,10 @@ pub struct Settings {
     pub replicated: Vec<String>,
     /// Has the [approved](super::approval) version.
     pub approval_file: Option<PathBuf>,
+    /// Tells where the [unreplicated](super::unreplicated) folders of a project with a volume are.
+    pub hosts_file: Option<PathBuf>,
+    #[serde(default)]
+    pub local_data: bool,
 }
 
 impl Project {

@@ -18,7 +18,7 @@ use super::namesakes::Namesakes;
 use super::notes::{Note, Problems, Settings};
 use super::plan::{self, Stage};
 use super::watched::Watched;
-use super::{KILL_INTERVAL, Project, Version, data, reason, version};
+use super::{KILL_INTERVAL, Project, Version, data, reason, unreplicated, version};
 use crate::io::cgroups;
 use crate::io::docker::{self, Container};
 
@@ -85,12 +85,26 @@ impl Project {
             stop_timeout: plan::stop_timeout(&written),
             replicated: Vec::new(),
             approval_file: None,
+            hosts_file: None,
+            local_data: false,
         });
         let options: &[&str] = match self.namesakes(&written).await.context(ProjectFailure::NoDocker)? {
             Namesakes::OwnOrphans => &["--remove-orphans"],
             Namesakes::Harmless => &[],
             Namesakes::Clash(other) => bail!("{}: {other}", ProjectFailure::NameTaken),
         };
+        if let Some(file) = &settings.hosts_file {
+            let left = data::left_behind(
+                &data::stores(&written, &info, &settings.replicated).await?,
+                &settings.replicated,
+            );
+            unreplicated::claim(
+                file,
+                &left,
+                &nix::unistd::gethostname()?.to_string_lossy(),
+                settings.local_data,
+            )?;
+        }
         let (old, mut model) = (self.tidy(&written).await?, written.clone());
         data::adopt_volumes(&mut model, &info, &settings.replicated).await?;
         version::use_fetched(&mut model).await?;

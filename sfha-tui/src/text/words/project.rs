@@ -17,6 +17,7 @@ pub fn reason(text: &str) -> String {
         ProjectFailure::Escaped => t!("project-escaped"),
         ProjectFailure::Replaced => t!("project-replaced"),
         ProjectFailure::Removed => t!("project-removed"),
+        ProjectFailure::DataElsewhere => t!("project-data-elsewhere"),
         ProjectFailure::Other(text) => text,
     };
     Vec::from_iter(text.split(": ").map(part)).join(": ")

@@ -1,0 +1,66 @@
+//! Folders that a replicated project writes to outside its volume, such as one that a new Compose file has added.
+//!
+//! The volume notes on which host the project has last run with each of them. Another host would start it on an empty folder.
+
+use std::collections::BTreeMap;
+use std::fs;
+use std::io::ErrorKind;
+use std::path::{Path, PathBuf};
+
+use anyhow::{Result, bail};
+use sfha_core::config::volume::HOME;
+use sfha_proto::status::ProjectFailure;
+
+use super::data::is_of_node;
+use crate::storage::files;
+
+pub fn hosts_file(service: &str) -> PathBuf {
+    Path::new(HOME).join(service).join("live/sfha-unreplicated.json")
+}
+
+/// Notes that the project runs with the `folders` of this host. It fails if this host has nothing in a folder that another
+/// one has used, unless each node is meant to have its own `local_data`.
+pub fn claim(file: &Path, folders: &[String], host: &str, local_data: bool) -> Result<()> {
+    let noted: BTreeMap<String, String> = match fs::read(file) {
+        Err(error) if error.kind() == ErrorKind::NotFound => BTreeMap::new(),
+        read => serde_json::from_slice(&read?)?,
+    };
+    let folders = folders.iter().filter(|it| it.starts_with('/') && !is_of_node(it) && !local_data);
+    let claimed = BTreeMap::from_iter(folders.map(|folder| (folder.clone(), host.to_owned())));
+    for (folder, other) in &noted {
+        if other != host && claimed.contains_key(folder) && has_nothing(folder) {
+            bail!("{folder}: {}: {other}", ProjectFailure::DataElsewhere);
+        }
+    }
+    // A full volume must not keep the project from starting.
+    if claimed != noted
+        && let Err(failure) = files::write_atomic(file, &serde_json::to_vec(&claimed)?, 0o600)
+    {
+        tracing::warn!(%failure, "cannot note which host has the folders that are not replicated");
+    }
+    Ok(())
+}
+
+fn has_nothing(path: &str) -> bool {
+    fs::read_dir(path)
+        .map_or_else(|error| error.kind() != ErrorKind::NotADirectory, |mut it| it.next().is_none())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_the_first_host_starts_on_an_empty_folder_unless_that_is_meant() {
+        let root = tempfile::tempdir().unwrap();
+        let (file, folder) = (root.path().join("hosts"), root.path().join("uploads"));
+        let starts =
+            |host, local_data| claim(&file, &[folder.display().to_string()], host, local_data).is_ok();
+        assert!(starts("a", false) && !starts("b", false));
+        fs::create_dir(&folder).unwrap();
+        assert!(!starts("b", false) && starts("a", false));
+        assert!(starts("b", true) && starts("b", false) && !starts("a", false));
+        fs::write(folder.join("copied by hand"), "").unwrap();
+        assert!(starts("a", false));
+    }
+}
