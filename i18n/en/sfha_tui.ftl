@@ -3586,6 +3586,7 @@ copy-warning = { $name } on { $nodes }: { $code ->
         [tablespaces] tablespaces prevent any rebuild: { $names }. Move their data, then drop them.
         [slots] a failover loses these replication slots: { $names }. Create them again afterwards.
         [other-collation] the indexes of { $names } were built with another version of glibc or ICU, and may give wrong results. Run the same system on all nodes, then REINDEX and ALTER DATABASE NAME REFRESH COLLATION VERSION.
+        [old-dump] Redis has resumed from its dump of { $names }, and any later writes are lost. Set appendonly yes to keep them next time.
         [slow-save] a stop may leave too little time to save the data. Set stop_timeout to { $names }.
         [low-space] the disk of { $names } is almost full. Free some space.
         [other-port] port { $names } is not the one that the copies connect to. Change it back, or remove the service and add it again.

@@ -3601,6 +3601,7 @@ copy-warning = { $name } sur { $nodes } : { $code ->
         [tablespaces] des tablespaces empêchent toute reconstruction : { $names }. Déplacez leurs données, puis supprimez-les.
         [slots] slots de réplication perdus en cas de bascule : { $names }. Recréez-les ensuite.
         [other-collation] les index de { $names } ont été construits avec une autre version de glibc ou d’ICU, et peuvent donner des résultats faux. Installez le même système sur tous les nœuds, puis lancez REINDEX et ALTER DATABASE NOM REFRESH COLLATION VERSION.
+        [old-dump] Redis est reparti de son fichier RDB du { $names } ; les écritures ultérieures sont perdues. Pour l’éviter, réglez appendonly yes.
         [slow-save] un arrêt risque d’interrompre l’enregistrement des données. Portez stop_timeout à { $names }.
         [low-space] le disque de { $names } est presque plein. Libérez de l’espace.
         [other-port] le port { $names } n’est pas celui qu’utilisent les copies. Rétablissez l’ancien, ou retirez le service puis ajoutez-le de nouveau.

@@ -218,6 +218,8 @@ codes! {
         ArchiveFails = "archive-fails",
         /// A stop may end the server before it has saved its data. This `stop_timeout` would be enough.
         SlowSave = "slow-save",
+        /// Redis was promoted with a dump of this time, and has lost what was written since. This is shown for an hour.
+        OldDump = "old-dump",
         /// At least this percentage of a volume is in use.
         VolumeFilling = "volume-filling",
         /// The application has created subvolumes in this folder. They are not replicated.

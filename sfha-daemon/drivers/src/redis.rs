@@ -3,6 +3,7 @@
 mod client;
 mod explain;
 mod info;
+mod old_dump;
 mod restart;
 mod roles;
 mod settings;

@@ -17,6 +17,10 @@ impl Info {
         self.get("role") == "master"
     }
 
+    pub fn has_never_followed(&self) -> bool {
+        self.get("master_link_down_since_seconds") == "-1"
+    }
+
     pub fn has_keys(&self) -> bool {
         self.0.lines().any(|line| line.starts_with("db") && line.contains(":keys="))
     }

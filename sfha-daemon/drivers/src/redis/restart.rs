@@ -26,8 +26,7 @@ impl Server<'_> {
 
     pub(super) fn history(&self, own: &Info) -> Result<History> {
         let reported = own.history()?;
-        let has_never_followed = own.get("master_link_down_since_seconds") == "-1";
-        if has_never_followed
+        if own.has_never_followed()
             && own.get("aof_enabled") == "1"
             && own.has_keys()
             && let Some(noted) = History::parse(&read(&self.started_at())?)
@@ -39,6 +38,8 @@ impl Server<'_> {
 
     pub(super) fn starting(&self) -> Result<()> {
         self.note_password();
+        // A full disk must not keep the server from starting.
+        self.begin_run().unwrap_or_else(|error| eprintln!("{error:#}"));
         system::remove(&self.last_position())?;
         system::remove(&self.promoted())?;
         match self.stopped_at().exists() {
@@ -72,7 +73,7 @@ impl Server<'_> {
         {
             system::write(&self.stopped_at(), history.to_string(), 0o600)?;
         }
-        Ok(())
+        self.end_run(&own)
     }
 
     fn save_without_persistence(&self) -> Result<()> {

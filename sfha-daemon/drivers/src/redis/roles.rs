@@ -41,6 +41,9 @@ impl Server<'_> {
         if !own.is_primary() || !self.promoted().exists() {
             system::write(&self.promoted(), self.history(&own)?.to_string(), 0o600)?;
         }
+        if self.has_old_dump(&own) {
+            self.note_old_dump()?;
+        }
         let origin = format!("{ORIGIN_PREFIX}{}", system::read(&self.promoted())?);
         if let Some(users) = self.users(address)? {
             let password = format!("#{}", sha256(&self.call.password));

@@ -27,6 +27,7 @@ impl Server<'_> {
         warn(&Code::RestartPending, self.earlier_password().map(|_| "requirepass"));
         warn(&Code::MissingFiles, self.settings.missing.iter().map(|file| file.display()));
         warn(&Code::LowSpace, self.is_short_of_space().then(|| self.setting("dir", HOME)));
+        warn(&Code::OldDump, self.recent_old_dump());
         warn(&Code::SlowSave, self.needed_stop_minutes(own).map(|minutes| format!("{minutes}m")));
     }
 

@@ -114,3 +114,29 @@ fn a_replica_follows_although_acl_is_disabled() {
     let [_first, second] = replicated(r#"rename-command ACL """#);
     assert_eq!(ask(&second, "get common"), "1");
 }
+
+#[test]
+#[ignore = "needs root"]
+fn a_promotion_with_an_old_dump_is_announced() {
+    let [first, second] = replicated("save 3600 1");
+    // A power cut, a clean stop, and a stop that leaves no time to save.
+    for (is_stopped, signal, has_lost) in [(false, "KILL", true), (true, "TERM", false), (true, "KILL", true)]
+    {
+        // The transfer to the replica counts as a save.
+        wait_for(true, || ask(&first, "info").contains("rdb_bgsave_in_progress:0"));
+        ask(&first, "save");
+        let count = ask(&first, "incr count");
+        if is_stopped {
+            first.call("stopping", "");
+        }
+        kill(&first, signal);
+        start(&first);
+        first.take_over_from(&second);
+        let warns = first.call("position", "").contains("warning old-dump 2");
+        assert_eq!([ask(&first, "get count") != count, warns], [has_lost; 2], "{is_stopped} {signal}");
+        stop(&second);
+        second.call("rebuild", "");
+        start(&second);
+        second.follow_until(0);
+    }
+}
