@@ -31,16 +31,21 @@ impl Process {
         Some(Self { pid, parent, sleeps: *fields.first()? == "S", started })
     }
 
+    fn has_socket(&self) -> bool {
+        let mut files = fs::read_dir(format!("/proc/{}/fd", self.pid)).into_iter().flatten().flatten();
+        files.any(|it| fs::read_link(it.path()).is_ok_and(|it| it.to_string_lossy().starts_with("socket:")))
+    }
+
     fn title(&self) -> String {
         let title = read(format!("/proc/{}/cmdline", self.pid).as_ref()).unwrap_or_default();
         title.trim_end_matches(['\0', ' ']).to_owned()
     }
 }
 
-fn children(postmaster: Pid) -> impl Iterator<Item = Process> {
+fn children(parent: Pid) -> impl Iterator<Item = Process> {
     let all = fs::read_dir("/proc").into_iter().flatten().flatten();
     let all = all.filter_map(|it| Process::read(Pid::from_raw(it.file_name().to_str()?.parse().ok()?)));
-    all.filter(move |it| it.parent == postmaster)
+    all.filter(move |it| it.parent == parent)
 }
 
 /// Without clients, the process that replays only sleeps when it has nothing left.
@@ -62,11 +67,8 @@ pub fn unless_locked<T>(postmaster: Pid, session: impl FnOnce() -> T) -> Option<
     let watch = move || {
         let begun = Process::read(nix::unistd::gettid())?.started;
         while receiver.recv_timeout(LOCK_TIMEOUT) == Err(RecvTimeoutError::Timeout) {
-            let local = children(postmaster)
-                .filter(|it| it.started >= begun && it.title().contains(" postgres [local] "));
-            if let Some(own) = local.min_by_key(|it| it.started).filter(|it| it.title().ends_with(" waiting"))
-            {
-                return kill(own.pid, Signal::SIGTERM).ok();
+            if let Some(held_up) = held_up(postmaster, begun) {
+                return kill(held_up, Signal::SIGTERM).ok();
             }
         }
         None
@@ -74,4 +76,15 @@ pub fn unless_locked<T>(postmaster: Pid, session: impl FnOnce() -> T) -> Option<
     let (watcher, outcome) = (std::thread::spawn(watch), session());
     drop(is_running);
     watcher.join().ok().flatten().is_none().then_some(outcome)
+}
+
+/// The process to end if the driver's session, which has `begun` at that tick, waits for a lock. Nothing tells its backend from
+/// that of an administrator who has logged in since. In that case the client is ended, and its backend stays as long as the lock.
+fn held_up(postmaster: Pid, begun: u64) -> Option<Pid> {
+    let client = children(Pid::this()).find(|it| it.started >= begun && it.has_socket())?;
+    let is_candidate =
+        |it: &Process| it.started >= client.started && it.title().contains(" postgres [local] ");
+    let backends = Vec::from_iter(children(postmaster).filter(is_candidate));
+    let first = backends.iter().min_by_key(|it| it.started).filter(|it| it.title().ends_with(" waiting"))?;
+    Some(if backends.len() == 1 { first.pid } else { client.pid })
 }

@@ -143,3 +143,25 @@ fn a_replica_that_cannot_replay_an_acknowledged_write_does_not_lead() {
     second.follow_until(0);
     wait_for("common acknowledged", || rows(&second));
 }
+
+#[test]
+#[ignore = "needs root"]
+fn a_locked_catalog_costs_no_administrator_a_session() {
+    let [first, _] = installed();
+    first.host.sh(&format!(
+        r"printf '%s\n' 'begin; lock pg_class;' '\! touch /dev/shm/locked; sleep 600' | {PSQL} >/dev/null 2>&1 &"
+    ));
+    wait_for(0, || first.host.attempt("test -e /dev/shm/locked").0);
+    assert_eq!(first.attempt("position", "").1, "primary-refuses-login");
+    wait_for(1, || first.host.attempt("pgrep -f '^postgres.*waiting'").0);
+
+    // An administrator logs in just before the driver does.
+    first.host.sh(
+        r#"cd /usr/lib/postgresql/15/bin; mv psql real; printf '%s\n' '#!/bin/sh' \
+           "$PWD/real -XAtc 'select 42' </dev/null >/dev/shm/answer 2>&1 &" \
+           "until pgrep -f '^postgres.*waiting' >/dev/null; do :; done; sleep 0.02; exec $PWD/real \"\$@\"" >psql; chmod +x psql"#,
+    );
+    assert_eq!(first.attempt("position", "").1, "primary-refuses-login");
+    first.host.sh("pkill sleep");
+    wait_for("42", || first.host.sh("cat /dev/shm/answer"));
+}
