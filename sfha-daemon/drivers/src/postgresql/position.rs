@@ -10,6 +10,10 @@ use super::server::{Phase, Server, is_closed};
 use crate::plan::postgresql::{Stage, has_unreplayed_records, is_end_of_record, lsn};
 use crate::system;
 
+/// Whether a process waits for the disk of the log. PostgreSQL 17 has changed the case of these names.
+const WRITES_LOG: &str = "exists (select from pg_stat_get_activity(null) \
+    where lower(wait_event) in ('walwrite', 'walsync', 'walinitwrite', 'walinitsync'))";
+
 impl Server<'_> {
     pub fn print_position(&self) -> Result<()> {
         let stage = self.stage()?;
@@ -27,13 +31,16 @@ impl Server<'_> {
     }
 
     fn open_position(&self) -> Result<u64> {
-        let ([number, replayed, is_paused, waits], survey) = self.row_and_survey(&format!(
+        let ([number, replayed, is_paused, waits, writes], survey) = self.row_and_survey(&format!(
             "select case when replica then {RECEIVED} else pg_current_wal_flush_lsn() end,
                  case when replica then pg_last_wal_replay_lsn() end,
                  case when replica then pg_is_wal_replay_paused() end,
-                 {WAITS_FOR_LOG}
+                 {WAITS_FOR_LOG}, not replica and {WRITES_LOG}
              from pg_is_in_recovery() replica"
         ))?;
+        if writes == "t" {
+            self.check_log_advances()?;
+        }
         let (number, replayed) = (lsn(&number)?, lsn(&replayed).ok());
         self.check_locales(survey.as_ref().map_or(&Locales::new(), |it| &it.locales))?;
         let ends_record = is_end_of_record(number);
@@ -58,6 +65,23 @@ impl Server<'_> {
             self.print_warnings(&survey, replayed.is_none());
         }
         Ok(number)
+    }
+
+    /// Fails as for a server that hangs if the disk does. Such a primary still answers queries from its memory.
+    fn check_log_advances(&self) -> Result<()> {
+        let seconds = system::ANSWER_TIMEOUT.as_secs() + 1;
+        let wait = format!(
+            "do $$ declare flushed pg_lsn = pg_current_wal_flush_lsn(); begin
+                 while pg_current_wal_flush_lsn() = flushed and {WRITES_LOG} and clock_timestamp() < now() + '{seconds} s' loop
+                     perform pg_sleep(0.02), pg_stat_clear_snapshot();
+                 end loop;
+             end $$"
+        );
+        match self.sql(&wait) {
+            Err(error) if error.downcast_ref() == Some(&DriverProblem::Hung) => Err(error),
+            // Any other failure says nothing about the disk.
+            _ => Ok(()),
+        }
     }
 
     fn closed_position(&self) -> Result<u64> {

@@ -79,7 +79,7 @@ fn diverged() -> [Database; 2] {
 #[test]
 #[ignore = "needs root"]
 fn another_database_is_only_replaced_on_request_and_is_kept() {
-    let [_first, second] = installed();
+    let [first, second] = installed();
     let before = checksum(&second, DATA);
     second.follow_until(FOREIGN);
     for verb in ["rebuild", "lead"] {
@@ -89,6 +89,15 @@ fn another_database_is_only_replaced_on_request_and_is_kept() {
     assert_eq!(rows(&second), "common");
     assert_eq!(checksum(&second, &format!("{DATA}.sfha-old-*")), before);
     assert!(second.call("position", "").lines().last().unwrap().starts_with(DATA_ID));
+
+    let carried = |it: &Database| {
+        it.call("position", "").lines().find(|it| it.starts_with("carried")).unwrap().to_owned()
+    };
+    sql(&first, "alter system set work_mem = '8MB'");
+    first.call("lead", "");
+    assert_ne!(carried(&first), carried(&second));
+    wait_for(carried(&first), || second.call("follow", "") + &carried(&second));
+    second.host.sh(&format!("grep work_mem {DATA}/postgresql.auto.conf"));
 }
 
 #[test]
@@ -164,4 +173,26 @@ fn a_locked_catalog_costs_no_administrator_a_session() {
     assert_eq!(first.attempt("position", "").1, "primary-refuses-login");
     first.host.sh("pkill sleep");
     wait_for("42", || first.host.sh("cat /dev/shm/answer"));
+}
+
+#[test]
+#[ignore = "needs root"]
+fn a_primary_whose_disk_stalls_counts_as_hung_although_it_answers() {
+    let [first, _] = installed();
+    stop(&first);
+    first.host.sh(&format!(
+        "truncate -s 200M /srv/disk; mkfs.btrfs -q /srv/disk; mv {DATA}/pg_wal /srv; mkdir {DATA}/pg_wal
+         mount -o loop /srv/disk {DATA}/pg_wal; cp -a /srv/pg_wal/. {DATA}/pg_wal"
+    ));
+    start(&first);
+    first.call("lead", "");
+    let (_, printed) = first.host.attempt(&format!(
+        r#"fsfreeze --freeze {DATA}/pg_wal; {PSQL} -c "insert into words values ('late')" >/dev/null 2>&1 &
+           timeout 30 sh -c "until {PSQL} -c 'select wait_event from pg_stat_activity' | grep -x WALWrite; do :; done""#
+    ));
+    let answer = first.attempt("position", "");
+    // Before any assertion: nothing could end the frozen processes.
+    first.host.sh(&format!("fsfreeze --unfreeze {DATA}/pg_wal"));
+    assert_eq!(answer, (1, "hung".into()), "{printed}");
+    first.call("position", "");
 }
