@@ -415,6 +415,18 @@ impl Systemd {
         self.call("inspect", unit, read).await
     }
 
+    /// Whether a oneshot has started after that monotonic time, and has ended well.
+    ///
+    /// # Errors
+    /// systemd does not answer.
+    pub async fn has_run_since(&self, unit: &str, time: Duration) -> Result<bool, SystemdError> {
+        let (path, state) = self.unit_with_path(unit).await?;
+        let started = async {
+            service(&self.manager().await?, &path).await?.exec_main_start_timestamp_monotonic().await
+        };
+        Ok(state.is_done && Duration::from_micros(self.call("inspect", unit, started).await?) >= time)
+    }
+
     /// The current or last run of a service unit.
     async fn last_run(&self, unit: &str, path: &str) -> Result<Run, SystemdError> {
         let read = async {

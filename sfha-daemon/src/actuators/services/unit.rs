@@ -1,8 +1,10 @@
 //! Starts one unit.
 
 use std::pin::pin;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
+use nix::time::{ClockId, clock_gettime};
 use sfha_proto::status::ResourceProblem;
 use tokio::sync::Semaphore;
 use tokio::time::{Instant, sleep};
@@ -31,7 +33,17 @@ pub async fn start(
         // With `Persistent=true` it would repeat the jobs that other nodes ran since. Otherwise there is nothing to clean.
         let _ = systemd.clean_state(unit).await;
     }
-    let mut job = pin!(until_answered(|| systemd.start_within(unit, limit)));
+    let (begun, is_repeated) = (
+        clock_gettime(ClockId::CLOCK_MONOTONIC).map_or(Duration::MAX, Duration::from),
+        AtomicBool::new(false),
+    );
+    let mut job = pin!(until_answered(|| async {
+        // systemd may have carried out a call that it has not answered.
+        if is_repeated.swap(true, Ordering::Relaxed) && systemd.has_run_since(unit, begun).await? {
+            return Ok(());
+        }
+        systemd.start_within(unit, limit).await
+    }));
     let is_slow = async {
         sleep(MAX_TURN).await;
         // The next start waits as long as it is systemd that is slow, and not the unit.
