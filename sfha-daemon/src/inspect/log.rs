@@ -104,7 +104,7 @@ pub async fn read(subject: &Subject, range: &Range) -> Result<ServiceLog> {
     for it in containers.iter().flatten() {
         let key: String = it.id.chars().take(12).collect();
         // Fails with the logging driver `none`.
-        let entries = container::read(it, range.start_of(&key));
+        let entries = container::read(it, range.start_of(&key)).await;
         unread.extend(entries.is_err().then(|| it.service().to_owned()));
         sources.insert(key, entries.unwrap_or_default());
     }

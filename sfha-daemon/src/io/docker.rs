@@ -5,13 +5,16 @@ use std::net::{Ipv4Addr, SocketAddr};
 use std::path::Path;
 use std::time::Duration;
 
+use reqwest::Method;
+use reqwest::header::CONTENT_TYPE;
 use serde::Deserialize;
 use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
 use sfha_proto::Secret;
-use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
-use tokio::net::UnixStream;
 
+use self::http::{request, send, text};
+
+mod http;
 pub mod images;
 pub mod output;
 
@@ -24,10 +27,6 @@ const ANSWER_TIMEOUT: Duration = Duration::from_secs(10);
 pub const QUICK_TIMEOUT: Duration = Duration::from_secs(3);
 
 const CHANGE_TIMEOUT: Duration = Duration::from_secs(60);
-
-const MAX_ANSWER_BYTES: u64 = 16 << 20;
-
-const NOT_FOUND: u16 = 404;
 
 const FOLDER_LABEL: &str = "com.docker.compose.project.working_dir";
 
@@ -171,10 +170,11 @@ impl Container {
         let shell = self.config.shell.clone().unwrap_or_else(|| vec!["/bin/sh".into(), "-c".into()]);
         let command = if kind == "CMD-SHELL" { [&shell, words].concat() } else { words.to_vec() };
         let body = json!({"Cmd": command, "AttachStdout": true, "AttachStderr": true}).to_string();
-        let created = call("POST", &format!("/containers/{}/exec", self.id), &body, ANSWER_TIMEOUT).await?;
+        let created =
+            call(Method::POST, &format!("/containers/{}/exec", self.id), &body, ANSWER_TIMEOUT).await?;
         let created: Value = serde_json::from_str(&created.unwrap_or_default())?;
         let path = format!("/exec/{}", created["Id"].as_str().unwrap_or_default());
-        call("POST", &format!("{path}/start"), "{}", ANSWER_TIMEOUT).await?;
+        call(Method::POST, &format!("{path}/start"), "{}", ANSWER_TIMEOUT).await?;
         Ok(get::<Value>(&format!("{path}/json")).await?.is_some_and(|it| it["ExitCode"] == 0))
     }
 
@@ -244,7 +244,7 @@ pub async fn volume(name: &str) -> io::Result<Option<Value>> {
 }
 
 pub async fn ping() -> io::Result<()> {
-    call("GET", "/_ping", "", QUICK_TIMEOUT).await.map(drop)
+    call(Method::GET, "/_ping", "", QUICK_TIMEOUT).await.map(drop)
 }
 
 #[derive(Debug, Clone, Deserialize)]
@@ -273,27 +273,29 @@ pub async fn info() -> io::Result<Info> {
 
 /// `description` has at least a `Name`.
 pub async fn create_volume(description: &Value) -> io::Result<()> {
-    call("POST", "/volumes/create", &description.to_string(), CHANGE_TIMEOUT).await.map(drop)
+    call(Method::POST, "/volumes/create", &description.to_string(), CHANGE_TIMEOUT).await.map(drop)
 }
 
 /// Removes a stopped container. Its volumes stay.
 pub async fn remove(id: &str) -> io::Result<()> {
-    call("DELETE", &format!("/containers/{id}"), "", CHANGE_TIMEOUT).await.map(drop)
+    call(Method::DELETE, &format!("/containers/{id}"), "", CHANGE_TIMEOUT).await.map(drop)
 }
 
 /// By its name or its ID.
 pub async fn has_network(name: &str) -> io::Result<bool> {
-    Ok(call("GET", &format!("/networks/{}", escaped(name)), "", ANSWER_TIMEOUT).await?.is_some())
+    Ok(call(Method::GET, &format!("/networks/{}", escaped(name)), "", ANSWER_TIMEOUT).await?.is_some())
 }
 
 /// Removes the networks of a project on which no container runs.
 pub async fn remove_networks(project: &str) -> io::Result<()> {
     let filter = json!({"label": [format!("com.docker.compose.project={project}")]}).to_string();
-    call("POST", &format!("/networks/prune?filters={}", escaped(&filter)), "", CHANGE_TIMEOUT).await.map(drop)
+    call(Method::POST, &format!("/networks/prune?filters={}", escaped(&filter)), "", CHANGE_TIMEOUT)
+        .await
+        .map(drop)
 }
 
 pub async fn start(id: &str) -> io::Result<()> {
-    call("POST", &format!("/containers/{id}/start"), "", CHANGE_TIMEOUT).await.map(drop)
+    call(Method::POST, &format!("/containers/{id}/start"), "", CHANGE_TIMEOUT).await.map(drop)
 }
 
 /// Whether a client of Docker has asked the container to stop within that time.
@@ -304,7 +306,7 @@ pub async fn was_asked_to_stop(id: &str, within: Duration) -> io::Result<bool> {
     );
     let [since, until] = [now.saturating_sub(within), now].map(|it| it.as_secs_f64());
     let events = call(
-        "GET",
+        Method::GET,
         &format!("/events?since={since:.9}&until={until:.9}&filters={}", escaped(&filter)),
         "",
         ANSWER_TIMEOUT,
@@ -316,7 +318,7 @@ pub async fn was_asked_to_stop(id: &str, within: Duration) -> io::Result<bool> {
 
 /// Docker kills the container after `grace`.
 pub async fn stop_within(id: &str, grace: Duration) -> io::Result<()> {
-    call("POST", &format!("/containers/{id}/stop?t={}", grace.as_secs()), "", grace + ANSWER_TIMEOUT)
+    call(Method::POST, &format!("/containers/{id}/stop?t={}", grace.as_secs()), "", grace + ANSWER_TIMEOUT)
         .await
         .map(drop)
 }
@@ -324,8 +326,8 @@ pub async fn stop_within(id: &str, grace: Duration) -> io::Result<()> {
 /// Stops a container, and keeps Docker from starting it again. It is not removed.
 pub async fn stop(id: &str, limit: Duration) -> io::Result<()> {
     let never = r#"{"RestartPolicy":{"Name":"no"}}"#;
-    call("POST", &format!("/containers/{id}/update"), never, ANSWER_TIMEOUT).await?;
-    call("POST", &format!("/containers/{id}/stop"), "", limit).await.map(drop)
+    call(Method::POST, &format!("/containers/{id}/update"), never, ANSWER_TIMEOUT).await?;
+    call(Method::POST, &format!("/containers/{id}/stop"), "", limit).await.map(drop)
 }
 
 async fn get<T: DeserializeOwned>(path: &str) -> io::Result<Option<T>> {
@@ -333,35 +335,19 @@ async fn get<T: DeserializeOwned>(path: &str) -> io::Result<Option<T>> {
     let parse = |body: String| {
         serde_json::from_str(&body).map_err(|_| io::Error::other("unreadable answer of Docker"))
     };
-    call("GET", path, "", ANSWER_TIMEOUT).await?.map(parse).transpose()
+    call(Method::GET, path, "", ANSWER_TIMEOUT).await?.map(parse).transpose()
 }
 
-/// The body of the answer; `None` if there is no such object. With HTTP/1.0 it simply ends with the connection.
-async fn call(method: &str, path: &str, body: &str, limit: Duration) -> io::Result<Option<String>> {
+/// The body of the answer; `None` if there is no such object.
+async fn call(method: Method, path: &str, body: &str, limit: Duration) -> io::Result<Option<String>> {
+    let request = request(method, path)?.header(CONTENT_TYPE, "application/json").body(body.to_owned());
     let exchange = async {
-        let mut stream = UnixStream::connect(SOCKET).await?;
-        let head =
-            format!("Host: docker\r\nContent-Type: application/json\r\nContent-Length: {}", body.len());
-        stream.write_all(format!("{method} {path} HTTP/1.0\r\n{head}\r\n\r\n{body}").as_bytes()).await?;
-        answer(stream).await
+        match send(request).await? {
+            Some(answer) => text(answer).await.map(Some),
+            None => Ok(None),
+        }
     };
     tokio::time::timeout(limit, exchange).await?
-}
-
-async fn answer(stream: UnixStream) -> io::Result<Option<String>> {
-    let mut answer = Vec::new();
-    stream.take(MAX_ANSWER_BYTES).read_to_end(&mut answer).await?;
-    let answer = String::from_utf8_lossy(&answer);
-    let (head, body) = answer.split_once("\r\n\r\n").unwrap_or_default();
-    match head.split(' ').nth(1).and_then(|status| status.parse::<u16>().ok()) {
-        Some(200..400) => Ok(Some(body.to_owned())),
-        Some(NOT_FOUND) => Ok(None),
-        status => {
-            let said: Value = serde_json::from_str(body).unwrap_or_default();
-            let bare = || format!("Docker answers with status {}", status.unwrap_or_default());
-            Err(io::Error::other(said["message"].as_str().map_or_else(bare, str::to_owned)))
-        }
-    }
 }
 
 fn escaped(text: &str) -> String {

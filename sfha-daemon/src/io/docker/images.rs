@@ -1,15 +1,24 @@
 //! Docker's images.
 
 use std::io;
+use std::sync::Arc;
 use std::time::Duration;
 
+use futures_util::TryStreamExt as _;
+use http_body_util::StreamBody;
+use hyper::body::Frame;
+use reqwest::header::CONTENT_TYPE;
+use reqwest::{Body, Method};
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
-use tokio::io::{AsyncBufReadExt as _, AsyncRead, AsyncReadExt as _, AsyncWriteExt as _, BufReader};
+use tokio::io::AsyncBufRead;
 use tokio::net::UnixStream;
+use tokio::sync::Notify;
 use tokio::time::timeout;
+use tokio_util::io::ReaderStream;
 
-use super::{CHANGE_TIMEOUT, SOCKET, answer, call, escaped, get};
+use super::http::{reader, request, send, text};
+use super::{CHANGE_TIMEOUT, call, escaped, get};
 
 /// Docker packs a whole image before it sends the first byte, and unpacks it after the last.
 const PACK_TIMEOUT: Duration = Duration::from_secs(900);
@@ -58,36 +67,33 @@ pub async fn tag(id: &str, name: &str) -> io::Result<()> {
     let (repository, tag) =
         name.rsplit_once(':').filter(|(_, tag)| !tag.contains('/')).unwrap_or((name, "latest"));
     let path = format!("/images/{}/tag?repo={}&tag={}", escaped(id), escaped(repository), escaped(tag));
-    call("POST", &path, "", CHANGE_TIMEOUT).await?.map(drop).ok_or_else(|| io::Error::other("no such image"))
+    call(Method::POST, &path, "", CHANGE_TIMEOUT)
+        .await?
+        .map(drop)
+        .ok_or_else(|| io::Error::other("no such image"))
 }
 
 /// The archive of an image, without its names.
-pub async fn save(id: &str) -> io::Result<BufReader<UnixStream>> {
-    let mut stream = BufReader::with_capacity(1 << 16, UnixStream::connect(SOCKET).await?);
-    stream
-        .write_all(format!("GET /images/{}/get HTTP/1.0\r\nHost: docker\r\n\r\n", escaped(id)).as_bytes())
-        .await?;
-    let mut head = String::new();
-    while timeout(PACK_TIMEOUT, stream.read_line(&mut head)).await?? > "\r\n".len() {}
-    match head.split(' ').nth(1).unwrap_or_default() {
-        "200" => Ok(stream),
-        status => Err(io::Error::other(format!("Docker answers with status {status}"))),
-    }
+pub async fn save(id: &str) -> io::Result<impl AsyncBufRead + Unpin> {
+    let request = request(Method::GET, &format!("/images/{}/get", escaped(id)))?;
+    timeout(PACK_TIMEOUT, send(request)).await??.map(reader).ok_or_else(|| io::Error::other("no such image"))
 }
 
 /// Docker reports success before it has read the archive: look for the image afterwards.
-pub async fn load(mut archive: impl AsyncRead + Unpin) -> io::Result<()> {
-    let mut stream = UnixStream::connect(SOCKET).await?;
-    let head =
-        "Host: docker\r\nConnection: close\r\nContent-Type: application/x-tar\r\nTransfer-Encoding: chunked";
-    stream.write_all(format!("POST /images/load?quiet=1 HTTP/1.1\r\n{head}\r\n\r\n").as_bytes()).await?;
-    let mut buffer = vec![0; 1 << 16];
-    loop {
-        let length = timeout(PACK_TIMEOUT, archive.read(&mut buffer)).await??;
-        let chunk = [format!("{length:x}\r\n").as_bytes(), &buffer[..length], b"\r\n"].concat();
-        // Docker may answer, and close, before the last chunk.
-        if timeout(PACK_TIMEOUT, stream.write_all(&chunk)).await?.is_err() || length == 0 {
-            return timeout(PACK_TIMEOUT, answer(stream)).await?.map(drop);
-        }
+pub async fn load(archive: UnixStream) -> io::Result<()> {
+    let progress = Arc::new(Notify::new());
+    let frames = ReaderStream::with_capacity(archive, 1 << 16).map_ok(Frame::data).inspect_ok({
+        let progress = Arc::clone(&progress);
+        move |_| progress.notify_one()
+    });
+    let request = request(Method::POST, "/images/load?quiet=1")?.header(CONTENT_TYPE, "application/x-tar");
+    let exchange = async {
+        text(send(request.body(Body::wrap(StreamBody::new(frames)))).await?.ok_or(io::ErrorKind::NotFound)?)
+            .await
+    };
+    let stalls = async { while timeout(PACK_TIMEOUT, progress.notified()).await.is_ok() {} };
+    tokio::select! {
+        answer = exchange => answer.map(drop),
+        () = stalls => Err(io::ErrorKind::TimedOut.into()),
     }
 }

@@ -1,18 +1,21 @@
-//! What a container has printed. These calls block.
+//! What a container has printed.
 
-use std::io::{self, BufRead, BufReader, Write as _};
-use std::os::unix::net::UnixStream;
+use std::io::{self, BufRead};
 
 use jiff::Timestamp;
+use reqwest::Method;
+use sfha_carriers::client::http_client;
+use tokio_util::io::SyncIoBridge;
 
-use super::{Container, QUICK_TIMEOUT, SOCKET};
+use super::http::{reader, request_by, send};
+use super::{Container, QUICK_TIMEOUT};
 use crate::io::lines;
 
 /// Docker sends a longer line in pieces.
 const PIECE_BYTES: u64 = 16 << 10;
 
 /// The lines of a container, each with its time.
-pub struct Output<R> {
+struct Output<R> {
     stream: R,
     /// Without a terminal, each piece has a header.
     has_headers: bool,
@@ -22,20 +25,20 @@ pub struct Output<R> {
 
 impl Container {
     /// Docker first takes the `last` lines, and of those the ones `since` a time. Without `last` it reads its whole file.
-    pub fn output(&self, last: Option<usize>, since: Timestamp) -> io::Result<Output<impl BufRead>> {
-        let mut stream = UnixStream::connect(SOCKET)?;
-        stream.set_read_timeout(Some(QUICK_TIMEOUT))?;
+    pub async fn output(
+        &self,
+        last: Option<usize>,
+        since: Timestamp,
+        most: usize,
+    ) -> io::Result<Vec<(Timestamp, String)>> {
         let tail = last.map_or_else(|| "all".to_owned(), |it| it.to_string());
         let since = format!("{}.{:09}", since.as_second(), since.subsec_nanosecond());
         let path =
             format!("/containers/{}/logs?stdout=1&stderr=1&timestamps=1&tail={tail}&since={since}", self.id);
-        stream.write_all(format!("GET {path} HTTP/1.0\r\nHost: docker\r\n\r\n").as_bytes())?;
-        let mut stream = BufReader::new(stream);
-        if !lines::next(&mut stream).is_some_and(|(status, _)| status.contains(" 200 ")) {
-            return Err(io::Error::other("Docker has no log of the container"));
-        }
-        while lines::next(&mut stream).is_some_and(|(header, _)| header != "\r") {}
-        Ok(Output { stream, has_headers: !self.config.tty, is_inside_line: [false; 2] })
+        let answer = send(request_by(Method::GET, &path, http_client().read_timeout(QUICK_TIMEOUT))?).await?;
+        let stream = SyncIoBridge::new(reader(answer.ok_or(io::ErrorKind::NotFound)?));
+        let output = Output { stream, has_headers: !self.config.tty, is_inside_line: [false; 2] };
+        Ok(tokio::task::spawn_blocking(move || output.take(most).collect()).await?)
     }
 }
 
