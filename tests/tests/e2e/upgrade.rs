@@ -339,6 +339,10 @@ fn a_volume_and_a_database_lose_no_write_of_their_clients_in_an_upgrade() {
         // Each version sends its snapshots to the other.
         let wait = "sfha status --wait 60s --mixed-versions";
         sh(0, &format!("{wait}; sfha failover app --to {}; {wait}", server.name()));
+        if server.index() == 0 && sh(1, "sfha --version") != sh(0, "sfha --version") {
+            sh(0, "sfha service restart db --all-copies; mkdir /srv/more; touch /srv/more/file");
+            sh(0, "sfha --json service set app --replicate /srv/more --yes | grep node-outdated");
+        }
         writer.wait_written().unwrap();
         let before = confirmed();
         wait_until("an upload", MAX_WAIT, || confirmed() != before).unwrap();

@@ -1,5 +1,6 @@
 //! What happens to replicated folders in a year. `applications` has the failures under real programs.
 
+use sfha_proto::operation::{OperationProblem, OperationStatus, OperationStep};
 use sfha_proto::replication::{CopyState, CopyStatus};
 use sfha_proto::volume::VolumeStatus;
 use sfha_tests::cluster::{Cluster, MAX_WAIT};
@@ -129,6 +130,63 @@ fn start_without_the_data_disk(cluster: &Cluster) {
     wait_in_sync(cluster, ALL).unwrap();
 }
 
+/// The client is killed as soon as the cluster has the request.
+fn begin_restore(node: &Node, snapshot: &str) {
+    node.sh(&format!("sfha --lang en volume restore app {snapshot} --yes 2>&1 | {{ grep -qm1 disconnect && pkill -KILL -x sfha; }}")).unwrap();
+}
+
+fn wait_step(cluster: &Cluster, is_so: impl Fn(&OperationStatus) -> bool) -> OperationStatus {
+    let mut last = None;
+    let waited = wait_until("the step", 3 * MAX_WAIT, || {
+        last = cluster.look(1).and_then(|mut it| it.operations.pop());
+        last.as_ref().is_some_and(&is_so)
+    });
+    assert!(waited.is_ok(), "{last:?}");
+    last.unwrap()
+}
+
+#[test]
+fn a_restore_finishes_or_is_undone_after_a_power_cut_at_any_step() {
+    use OperationStep::{Done, Replicate, Restore, Start, Stop};
+    let cluster = replicated("volume-restore");
+    let steps = [Stop, Restore, Start, Replicate, Done];
+    // The first node coordinates, and the third is the primary.
+    for (index, victims) in (0..4).flat_map(|index| [&[0], &[2], ALL].map(|victims| (index, victims))) {
+        if wait_in_sync(&cluster, ALL).unwrap() != 2 {
+            move_to(&cluster, 2);
+        }
+        in_folder(cluster.node(2), "echo good | tee a b; sfha service restart app");
+        wait_in_sync(&cluster, ALL).unwrap();
+        let volume =
+            wait_copy(&cluster, 2, "the primary", |it| it.state == CopyState::Primary).volume.unwrap();
+        let written_at: i64 =
+            in_folder(cluster.node(2), "echo bad >a; cp a b; sleep 1; date +%s; touch a").parse().unwrap();
+        for node in [0, 1] {
+            wait_copy(&cluster, node, "the bad files", |it| {
+                it.volume.as_ref().is_some_and(|it| it.changed_at >= written_at)
+            });
+        }
+        begin_restore(cluster.node(1), last_stop(&volume));
+        let reached = wait_step(&cluster, |it| steps[index..].contains(&it.step)).step;
+        victims.iter().for_each(|node| cluster.node(*node).cut().unwrap());
+        if victims != ALL {
+            wait_step(&cluster, OperationStatus::has_ended);
+        }
+        for node in victims {
+            cluster.node(*node).boot().unwrap();
+        }
+        let problem = wait_step(&cluster, OperationStatus::has_ended).problem;
+        let files = in_folder(cluster.node(wait_in_sync(&cluster, ALL).unwrap()), "sort -u a b");
+        println!("{victims:?} cut at {reached}: {problem:?}, {files}");
+        match (problem, files.as_str()) {
+            (None, "good") => {}
+            (Some(OperationProblem::PrimaryLost), "bad")
+            | (Some(OperationProblem::Unconfirmed), "good" | "bad") => assert_ne!(victims, [0]),
+            other => panic!("{other:?}"),
+        }
+    }
+}
+
 #[test]
 fn files_follow_go_back_in_time_and_are_handed_back() {
     let cluster = replicated("volume");
@@ -155,7 +213,9 @@ fn files_follow_go_back_in_time_and_are_handed_back() {
         first.sh("sfha service restart app").unwrap();
         wait_in_sync(&cluster, ALL).unwrap();
     }
-    third.sh(&format!("sfha volume restore app {} --yes", last_stop(&volume))).unwrap();
+    begin_restore(third, last_stop(&volume));
+    assert_eq!(wait_step(&cluster, OperationStatus::has_ended).problem, None);
+    second.sh(&format!("sfha --lang en history | grep 'snapshot {} has begun'", last_stop(&volume))).unwrap();
     move_to(&cluster, 2);
     assert_eq!(in_folder(third, "cat version; tail -1 b"), "good\n99999");
     let listed: serde_json::Value = cluster.ask(1, &["volume", "list"]).unwrap();
@@ -387,7 +447,9 @@ fn a_lost_new_folder_is_given_up_on_request_and_a_slow_or_lone_node_gets_its_fil
 
     // For each of three folders.
     slow_down_copies(second, 32);
-    first.exec_within(10 * MAX_WAIT, &["sfha", "service", "remove", "app"]).unwrap().ok().unwrap();
+    let remove = "sfha --lang en service remove app 2>&1";
+    let said = first.exec_within(10 * MAX_WAIT, &["sh", "-c", remove]).unwrap().ok().unwrap();
+    assert!(said.contains("%)"), "{said}");
     in_folder(second, "touch new");
 }
 
