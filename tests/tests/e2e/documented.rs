@@ -103,6 +103,7 @@ const PAGES: &[(&str, &str)] = &[
     ("stockage", "storage"),
     ("versions", "versions"),
     ("vip", "vips"),
+    ("operations-longues", "long-operations"),
     ("volumes", "volumes"),
     ("webhooks", "webhooks"),
 ];
