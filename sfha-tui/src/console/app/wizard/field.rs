@@ -52,17 +52,11 @@ pub enum Name {
     Async,
     /// The node of a copy.
     Node,
-    /// A number of restarts, or of failures.
-    Count,
-    StartTimeout,
-    StopTimeout,
-    CutOffTimeout,
-    MaxLag,
-    Interval,
-    Timeout,
-    Grace,
+    /// Plain settings, by their key in `config.yml`.
+    Count(&'static str),
+    Duration(&'static str),
+    Flag(&'static str),
     StandbyUnit,
-    LocalData,
     Folders,
     Size,
     Snapshot,

@@ -88,14 +88,8 @@ pub(super) fn validate(app: &App, field: &Field) -> Result<(), Complaint> {
             known(&value, status.iter().flat_map(|it| &it.nodes).map(|node| node.name.clone()))
         }
         Name::With => known(&value, resources(app)),
-        Name::Count => ensure(value.parse::<u32>().is_ok(), t!("wrong-number")),
-        Name::StartTimeout
-        | Name::StopTimeout
-        | Name::CutOffTimeout
-        | Name::MaxLag
-        | Name::Interval
-        | Name::Timeout
-        | Name::Grace => millis(&value).map(drop).ok_or_else(|| sentence(t!("value-not-duration"))),
+        Name::Count(_) => ensure(value.parse::<u32>().is_ok(), t!("wrong-number")),
+        Name::Duration(_) => millis(&value).map(drop).ok_or_else(|| sentence(t!("value-not-duration"))),
         Name::Folders => ensure(list(&value).iter().all(|it| it.starts_with('/')), t!("wrong-path")),
         Name::File => ensure(value.starts_with('/'), t!("wrong-path")),
         Name::Size => values::size(&value).map(drop).map_err(sentence),

@@ -107,11 +107,23 @@ fn fields(app: &App, now: &CheckSettings) -> Vec<Field> {
                 now.critical == Some(true),
             )
         }),
-        duration_field(Name::Interval, t!("field-interval"), t!("hint-interval"), now.interval_ms),
-        duration_field(Name::Timeout, t!("field-timeout"), t!("hint-timeout"), now.timeout_ms),
-        now.fall
-            .map(|it| Field::text(Name::Count, t!("field-fall"), t!("hint-fall")).filled(&it.to_string())),
-        duration_field(Name::Grace, t!("field-grace"), t!("hint-grace"), now.start_grace_ms),
+        duration_field(
+            Name::Duration("interval"),
+            t!("field-interval"),
+            t!("hint-interval"),
+            now.interval_ms,
+        ),
+        duration_field(Name::Duration("timeout"), t!("field-timeout"), t!("hint-timeout"), now.timeout_ms),
+        now.fall.map(|it| {
+            Field::text(Name::Count("failures_before_unhealthy"), t!("field-fall"), t!("hint-fall"))
+                .filled(&it.to_string())
+        }),
+        duration_field(
+            Name::Duration("start_grace"),
+            t!("field-grace"),
+            t!("hint-grace"),
+            now.start_grace_ms,
+        ),
     ];
     fields.into_iter().flatten().collect()
 }
@@ -123,10 +135,10 @@ fn edit(wizard: &Wizard) -> Edit {
         // Also unchanged: a new target is tried on its holder.
         resource: wizard.value(Name::Checked),
         critical: wizard.fields.iter().find(|it| it.name == Name::Critical).map(|it| it.value().is_some()),
-        interval_ms: time(Name::Interval),
-        timeout_ms: time(Name::Timeout),
-        fall: wizard.changed(Name::Count).and_then(|it| it.parse().ok()),
-        start_grace_ms: time(Name::Grace),
+        interval_ms: time(Name::Duration("interval")),
+        timeout_ms: time(Name::Duration("timeout")),
+        fall: wizard.changed(Name::Count("failures_before_unhealthy")).and_then(|it| it.parse().ok()),
+        start_grace_ms: time(Name::Duration("start_grace")),
     };
     Edit::Check(wizard.value(Name::NewCheck).unwrap_or_else(|| wizard.text(Name::Target)), settings)
 }

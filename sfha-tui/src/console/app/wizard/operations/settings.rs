@@ -84,21 +84,27 @@ fn service_fields(app: &App, target: Option<&str>) -> Vec<Field> {
             )
         }),
         now.restarts.map(|it| {
-            Field::text(Name::Count, t!("field-restarts"), t!("hint-restarts")).filled(&it.to_string())
+            Field::text(Name::Count("restarts"), t!("field-restarts"), t!("hint-restarts"))
+                .filled(&it.to_string())
         }),
         duration_field(
-            Name::StartTimeout,
+            Name::Duration("start_timeout"),
             t!("field-start-timeout"),
             t!("hint-start-timeout"),
             now.start_timeout_ms,
         ),
         duration_field(
-            Name::StopTimeout,
+            Name::Duration("stop_timeout"),
             t!("field-stop-timeout"),
             t!("hint-stop-timeout"),
             now.stop_timeout_ms,
         ),
-        duration_field(Name::CutOffTimeout, t!("field-cut-off"), t!("hint-cut-off"), now.cut_off_timeout_ms),
+        duration_field(
+            Name::Duration("cut_off_timeout"),
+            t!("field-cut-off"),
+            t!("hint-cut-off"),
+            now.cut_off_timeout_ms,
+        ),
         now.standby_unit.as_ref().map(|it| {
             Field::text(Name::StandbyUnit, t!("field-standby-unit"), t!("hint-standby-unit"))
                 .filled(it)
@@ -106,7 +112,7 @@ fn service_fields(app: &App, target: Option<&str>) -> Vec<Field> {
         }),
         now.local_data.filter(|_| now.folders.is_none()).map(|it| {
             switch(
-                Name::LocalData,
+                Name::Flag("local_data"),
                 t!("field-data"),
                 t!("hint-choice"),
                 [t!("protect-local"), t!("protect-no-data")],
@@ -117,7 +123,7 @@ fn service_fields(app: &App, target: Option<&str>) -> Vec<Field> {
             .as_ref()
             .map(|_| list_field(Name::Folders, t!("field-more-folders"), t!("hint-folders"), &[])),
         now.async_nodes.as_ref().map(|it| list_field(Name::Async, t!("field-async"), t!("hint-async"), it)),
-        duration_field(Name::MaxLag, t!("field-max-lag"), t!("hint-max-lag"), now.max_lag_ms),
+        duration_field(Name::Duration("max_lag"), t!("field-max-lag"), t!("hint-max-lag"), now.max_lag_ms),
     ];
     fields.extend(more.into_iter().flatten());
     fields
@@ -133,15 +139,15 @@ fn service_edit(wizard: &Wizard) -> Edit {
         prefer: names(Name::Prefer),
         only: names(Name::Only),
         critical: is_on(Name::Critical),
-        restarts: wizard.changed(Name::Count).and_then(|it| it.parse().ok()),
-        start_timeout_ms: time(Name::StartTimeout),
-        stop_timeout_ms: time(Name::StopTimeout),
-        cut_off_timeout_ms: time(Name::CutOffTimeout),
+        restarts: wizard.changed(Name::Count("restarts")).and_then(|it| it.parse().ok()),
+        start_timeout_ms: time(Name::Duration("start_timeout")),
+        stop_timeout_ms: time(Name::Duration("stop_timeout")),
+        cut_off_timeout_ms: time(Name::Duration("cut_off_timeout")),
         standby_unit: wizard.changed(Name::StandbyUnit),
-        local_data: is_on(Name::LocalData),
+        local_data: is_on(Name::Flag("local_data")),
         folders: names(Name::Folders),
         async_nodes: names(Name::Async),
-        max_lag_ms: time(Name::MaxLag),
+        max_lag_ms: time(Name::Duration("max_lag")),
         ..ServiceSettings::default()
     };
     Edit::Service(wizard.text(Name::Target), Box::new(settings))
