@@ -18,11 +18,13 @@ test_of() {
 
 # run_tests TEST...
 run_tests() {
-	of_core=$(printf '%s\n' "$@" | sed '/^drivers::/d')
+	of_sim=$(printf '%s\n' "$@" | sed '/^drivers::/d; /^cluster::/d')
+	of_core=$(printf '%s\n' "$@" | sed -n '/^cluster::/p')
 	of_drivers=$(printf '%s\n' "$@" | sed -n 's/^drivers:://p')
 	# shellcheck disable=SC2086 # lists of names
 	{
-		[ -z "$of_core" ] || cargo test --quiet -p sfha-sim --tests -- --exact $of_core || return
+		[ -z "$of_sim" ] || cargo test --quiet -p sfha-sim --tests -- --exact $of_sim || return
+		[ -z "$of_core" ] || cargo test --quiet -p sfha-core --lib -- --exact $of_core || return
 		[ -z "$of_drivers" ] || cargo test --quiet -p sfha-drivers --tests -- --include-ignored --exact $of_drivers
 	}
 }
