@@ -824,6 +824,7 @@ error-already-exists = { $kind ->
         [peer] There is already a peer named “{ $name }”
         [key] The key for “{ $name }” is already in use
         [address] This address is already in use
+        [unit] This unit already belongs to another service
        *[other] “{ $name }” is already in use
     }{ $by ->
         [no-value] {""}
@@ -1326,6 +1327,7 @@ value-not-port = expected a port from 1 to 65535
 value-not-mtu = expected an MTU from 1280 to 9000
 value-not-until = expected a duration or a time, like { $duration } or { $time }
 value-not-duration = expected a duration of at least one second, like 90s, 1h or 2d
+value-not-timeout = expected a duration, like 500ms, 90s or 5min
 value-not-size = expected a size with its unit, such as 800M or 20G
 value-not-auto-remove = expected a duration of at least one minute, like { $example }, or off
 usage-unknown-command = Unknown command: “{ $name }”.

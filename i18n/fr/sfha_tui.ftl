@@ -840,6 +840,7 @@ error-already-exists = { $kind ->
         [peer] Un pair s’appelle déjà « { $name } »
         [key] La clé de « { $name } » est déjà utilisée
         [address] Cette adresse est déjà utilisée
+        [unit] Cette unité appartient déjà à un autre service
        *[other] « { $name } » est déjà utilisé
     }{ $by ->
         [no-value] {""}
@@ -1342,6 +1343,7 @@ value-not-port = port attendu, de 1 à 65535
 value-not-mtu = MTU attendue, de 1280 à 9000
 value-not-until = durée ou heure attendue, comme { $duration } ou { $time }
 value-not-duration = durée d’au moins une seconde attendue, comme 90s, 1h ou 2j
+value-not-timeout = durée attendue, comme 500ms, 90s ou 5min
 value-not-size = il faut une taille avec son unité, par exemple 800M ou 20G
 value-not-auto-remove = durée d’au moins une minute attendue, comme { $example }, ou off
 usage-unknown-command = Commande inconnue : « { $name } ».

@@ -75,13 +75,13 @@ pub struct ServiceOptions {
     pub critical: Option<bool>,
     #[arg(long, value_name = "N", help = t!("arg-service-restarts"))]
     pub restarts: Option<u32>,
-    #[arg(long, value_name = t!("value-duration"), value_parser = values::duration,
+    #[arg(long, value_name = t!("value-duration"), value_parser = values::timeout,
           help = t!("arg-service-start-timeout"))]
     pub start_timeout: Option<Duration>,
-    #[arg(long, value_name = t!("value-duration"), value_parser = values::duration,
+    #[arg(long, value_name = t!("value-duration"), value_parser = values::timeout,
           help = t!("arg-service-stop-timeout"))]
     pub stop_timeout: Option<Duration>,
-    #[arg(long, value_name = t!("value-duration"), value_parser = values::duration,
+    #[arg(long, value_name = t!("value-duration"), value_parser = values::timeout,
           help = t!("arg-service-cut-off-timeout"))]
     pub cut_off_timeout: Option<Duration>,
     #[arg(long, value_name = t!("value-unit"), help = t!("arg-service-standby-unit"))]

@@ -135,6 +135,11 @@ pub fn duration(text: &str) -> Result<Duration, String> {
         .ok_or_else(|| t!("value-not-duration"))
 }
 
+/// A timeout of a service. The daemon checks its range, as for a file.
+pub fn timeout(text: &str) -> Result<Duration, String> {
+    values::duration(text).filter(|span| !span.is_zero()).ok_or_else(|| t!("value-not-timeout"))
+}
+
 /// In bytes.
 pub fn size(text: &str) -> Result<u64, String> {
     sfha_core::config::volume::Size::parse(text).map(|size| size.0).ok_or_else(|| t!("value-not-size"))
