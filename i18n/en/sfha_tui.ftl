@@ -3675,7 +3675,7 @@ driver-problem = { $problem ->
         [lacks-folder] waiting for the new folder { $names }, without which the service does not start there
         [no-folder] the files of { $names } are not on this node; put them back, or create the folder if it is meant to be empty
         [no-image] /var/lib/sfha-volumes/{ $names }.img is missing; mount its disk, or if it is lost for good, delete /var/lib/sfha/volumes/{ $names }.json to get a new copy
-        [folder-in-use] files are kept open for writing by { $names }; stop these programs while sfha replaces the folder
+        [folder-in-use] { $names } could go on writing to the old files; stop these programs, or leave the folder, while sfha replaces it
         [no-room] the disk lacks room for the files as plain folders; free space for { $names }
         [volume-full] the volume is full; enlarge it with sfha volume grow
         [no-project] Docker does not answer, lacks an image, or cannot read the project

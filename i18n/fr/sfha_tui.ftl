@@ -3690,7 +3690,7 @@ driver-problem = { $problem ->
         [lacks-folder] attend le nouveau dossier { $names }, sans lequel le service n’y démarre pas
         [no-folder] les fichiers de { $names } ne sont pas sur ce nœud ; remettez-les en place, ou créez le dossier s’il doit être vide
         [no-image] /var/lib/sfha-volumes/{ $names }.img est introuvable ; montez son disque ou, s’il est définitivement perdu, supprimez /var/lib/sfha/volumes/{ $names }.json pour obtenir une nouvelle copie
-        [folder-in-use] des fichiers restent ouverts en écriture par { $names } ; arrêtez ces programmes le temps que sfha remplace le dossier
+        [folder-in-use] les anciens fichiers pourraient encore être modifiés par { $names } ; arrêtez ces programmes, ou quittez le dossier, le temps que sfha le remplace
         [no-room] le disque manque de place pour remettre les fichiers dans des dossiers ordinaires ; libérez de l’espace pour { $names }
         [volume-full] le volume est plein ; agrandissez-le avec sfha volume grow
         [no-project] Docker ne répond pas, ne peut pas lire le projet, ou il manque une image

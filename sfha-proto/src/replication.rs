@@ -161,7 +161,7 @@ codes! {
         NoFolder = "no-folder",
         /// The image of a volume that this node has had is gone. A colon and the volume's name follow.
         NoImage = "no-image",
-        /// Other programs keep files open for writing in a folder that is to be replaced. A colon and their names follow.
+        /// Other programs could go on writing to a folder that is to be replaced. A colon and their names follow.
         FolderInUse = "folder-in-use",
         /// A disk has no room for the files of a volume as plain folders. A colon and the folder follow.
         NoRoom = "no-room",

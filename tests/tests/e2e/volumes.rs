@@ -101,6 +101,8 @@ fn add_folder_through_power_cut(cluster: &Cluster) {
     third.sh("mkdir /srv/photos").unwrap();
     assert!(refusal(third, add).contains("node2 has files"));
     third.sh("echo real >/srv/photos/a").unwrap();
+    let said = third.sh(&format!("cd /srv/photos; ln a b; SFHA_LANG=en {add} 2>&1 || rm b")).unwrap();
+    assert!(said.contains("could go on writing"), "{said}");
     slow_down_copies(third, 600);
     assert!(third.sh(&format!("cd /srv/photos; {add}; true")).unwrap().contains("sh (PID"));
     wait_until("the import", MAX_WAIT, || third.sh("test -e /run/copying").is_ok()).unwrap();

@@ -3,7 +3,8 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use anyhow::Result;
+use anyhow::{Result, ensure};
+use sfha_proto::replication::DriverProblem::FolderInUse;
 use sfha_proto::volume::FolderUsers;
 
 use super::image::{self, Image};
@@ -31,7 +32,12 @@ pub fn survey(name: &str, paths: &[String], unit: Option<&str>) -> Result<Survey
             survey.bytes.push(tree::bytes(path.as_ref()));
             survey.contents.push(content);
             survey.absent.extend((content == Content::Absent).then(|| path.clone()));
-            survey.users.extend(unit.map(|unit| other_users(path, unit)).transpose()?);
+            let Some(users) = unit.map(|unit| other_users(path, unit)).transpose()? else { return Ok(()) };
+            // Only the lock keeps a program that is in the folder from writing to the original.
+            let is_safe =
+                users.programs.is_empty() || content != Content::Files || tree::is_lockable(path.as_ref());
+            ensure!(is_safe, FolderInUse.about(&users.programs.join(", ")));
+            survey.users.push(users);
             Ok(())
         };
         examine().map_err(|error| unfit(error, Some(path)))?;

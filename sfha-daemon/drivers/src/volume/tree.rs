@@ -74,6 +74,12 @@ fn try_lock(path: &Path, found: &Metadata, is_locked: bool) {
     }
 }
 
+/// Whether [`set_all_locked`] would leave no file writable.
+pub fn is_lockable(root: &Path) -> bool {
+    Direct::open(root).is_ok_and(|it| ioctl_getflags(&it.file).is_ok())
+        && walk(root).flatten().all(|(_, it)| !it.is_file() || it.nlink() == 1)
+}
+
 pub fn set_all_locked(root: &Path, is_locked: bool) {
     walk(root).flatten().for_each(|(path, found)| try_lock(&path, &found, is_locked));
 }
