@@ -13,7 +13,7 @@
 //!   other one follows the newest claim that it has received, directly or from a third node.
 //!
 //! ```text
-//!            either end: nothing received for SILENCE, and SETTLE later a relay has fresh reports of both
+//!            either end: nothing received for SILENCE, then a relay has fresh reports of both for SETTLE
 //!   Direct ───────────────────────────────────────────────────────────────────────────▶ Via(relay)
 //!      ▲                                                                                    │   │
 //!      ├── both ends: repeated successful handshakes over the direct path ──────────────────┘   │

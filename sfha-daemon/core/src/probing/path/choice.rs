@@ -60,13 +60,18 @@ impl Paths {
         match peer.route {
             Route::Direct => {
                 // A node that has just returned needs a moment to answer: claims from before its return do not count.
-                let since = peer.bad_since.map(|since| since.max(peer.heard_of_since));
-                let settled = since.is_some_and(|since| now - since >= SETTLE);
+                let Some(since) = peer.bad_since.map(|since| since.max(peer.heard_of_since)) else {
+                    return Route::Direct;
+                };
+                // An answer has crossed the path in both directions, whatever the other end has claimed before.
+                let is_dead = now - since >= SETTLE && !peer.is_connected(now);
                 // A node that sends no claims would not follow; its daemon may be down.
-                match theirs.filter(|_| settled).and_then(|_| self.best_relay(node, now)) {
-                    Some(relay) => Route::Via(relay),
-                    None => Route::Direct,
+                let relay = theirs.and_then(|_| self.best_relay(node, now));
+                // On a slow line, its answers come long after its claims, and to a relay first.
+                if let (None, Some(peer)) = (relay, self.peers.get_mut(&node)) {
+                    peer.bad_since = None;
                 }
+                relay.filter(|_| is_dead).map_or(Route::Direct, Route::Via)
             }
             Route::Via(relay) => {
                 if peer.direct && theirs.is_some_and(|theirs| theirs.direct) {

@@ -55,7 +55,7 @@ pub(super) struct Peer {
     pub report: Option<(Time, BTreeMap<NodeId, Entry>)>,
     /// Its endpoint on its own LAN, from that report.
     pub local: Option<SocketAddr>,
-    /// Since when either end has claimed that the direct path is dead.
+    /// Since when either end has claimed that the direct path is dead, while a relay reached both.
     pub bad_since: Option<Time>,
     /// Relays that did not forward, and until when they are excluded.
     pub avoided: BTreeMap<NodeId, Time>,

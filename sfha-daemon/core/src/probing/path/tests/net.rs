@@ -108,7 +108,7 @@ pub struct Net {
     pub nodes: BTreeMap<NodeId, Machine>,
     pub cut: BTreeSet<(NodeId, NodeId)>,
     pub loss_permille: u64,
-    latency: BTreeMap<(NodeId, NodeId), u64>,
+    pub latency: BTreeMap<(NodeId, NodeId), u64>,
     events: BinaryHeap<Reverse<Entry>>,
     count: u64,
     seed: u64,

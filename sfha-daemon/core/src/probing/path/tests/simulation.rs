@@ -85,6 +85,29 @@ fn nodes_behind_any_nat_are_reached() {
     }
 }
 
+/// Its two paths could each be given the other as a relay, which would cut it off again.
+#[test]
+fn a_node_whose_slow_line_returns_gets_no_relay() {
+    for seed in 0..200 {
+        let mut net = Net::new(seed, &[Nat::None; 3]);
+        let [before, away] = [20_000 + net.below(2000), 3000 + net.below(15_000)].map(Duration::from_millis);
+        net.run(before);
+        net.latency.extend([(1, 2), (2, 1), (2, 3), (3, 2)].map(|path| (path, 750)));
+        net.run(seconds(2));
+        cut(&mut net, 1, 2);
+        cut(&mut net, 2, 3);
+        net.run(away);
+        net.cut.clear();
+        net.run(seconds(10));
+        let switches = Vec::from_iter(net.nodes.values().flat_map(|machine| &machine.switches));
+        assert!(
+            switches.is_empty(),
+            "seed {seed}, back after {:?}: {switches:?}",
+            before + seconds(2) + away
+        );
+    }
+}
+
 #[test]
 fn a_relay_takes_over_within_ten_seconds_until_the_direct_path_is_back() {
     for seed in 0..40 {
