@@ -1,5 +1,5 @@
 #!/bin/sh
-# test.sh TIER [ARGUMENT...]: runs one tier of the tests, then lists the slowest ones.
+# test.sh TIER [ARGUMENT...]: runs one tier of the tests, then lists the slowest ones and the failures.
 #   unit   those that need no root, package or lab, without the long scenarios of the simulation
 #   quick  all tests that need no lab, and the lab's tests of the main job
 #   lab    most other tests on whole nodes, within a budget (lab-budget.sh)
@@ -77,6 +77,9 @@ cargo nextest run --run-ignored all "$@" || status=$?
 if [ -f "$report" ]; then
 	say "slowest tests, in seconds"
 	sed -n 's/.*<testcase name="\([^"]*\)".* time="\([0-9]*\)[^"]*".*/\2 \1/p' "$report" | sort -rn | sed -n '1,10p'
+	# Last, because the journals of a lab bury them, and CI may only keep the end of its log.
+	[ "$status" = 0 ] || say "why tests have failed"
+	grep -A 3 '<failure ' "$report" | sed "s/<[^>]*>//g; s/&apos;/'/g; s/&quot;/\"/g" | cut -c 1-300
 fi
 if [ "$budget" = record ] && [ "$status" = 0 ]; then
 	./assets/dev/lab-budget.sh record "$report"
