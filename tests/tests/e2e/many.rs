@@ -3,6 +3,8 @@
 use std::thread::sleep;
 use std::time::Duration;
 
+use nix::sys::signal::{Signal, kill};
+use nix::unistd::Pid;
 use sfha_core::config::resources::MAX_SERVICES;
 use sfha_core::state::MAX_VIPS;
 use sfha_tests::cluster::{Cluster, MAX_WAIT, many_addresses};
@@ -93,6 +95,36 @@ fn calls_that_the_bus_refuses_fail_no_service() {
     cluster.node(1).sh("systemctl reload dbus").unwrap();
     move_to_second(&cluster, 12);
     assert!(cluster.node(1).journal(&["-u", "dbus"]).unwrap().contains("max_replies_per_connection=2"));
+}
+
+#[test]
+fn a_oneshot_runs_once_although_systemd_answers_too_late() {
+    let cluster = Cluster::formed("no-reply", 1).unwrap();
+    let node = cluster.node(0);
+    let unit = "[Service]\nType=oneshot\nExecStart=/bin/sh -c 'echo once >>/run/once'\n";
+    node.write_file("/etc/systemd/system/once.service", unit).unwrap();
+    let limit = r#"<busconfig><limit name="reply_timeout">1000</limit></busconfig>"#;
+    node.write_file("/etc/dbus-1/system-local.conf", limit).unwrap();
+    node.sh("systemctl restart dbus; systemctl daemon-reload; systemctl restart sfha").unwrap();
+    cluster.wait_in_step(&[0], MAX_WAIT).unwrap();
+    node.sh("sfha service add once once.service; sfha service stop once --yes; rm /run/once").unwrap();
+    let wait_for = |test: &str| wait_until(test, 2 * MAX_WAIT, || node.sh(test).is_ok()).unwrap();
+    let _monitor = node.spawn(&["sh", "-c", "dbus-monitor --system member=StartUnit >/run/calls"]).unwrap();
+    wait_for("test -s /run/calls");
+
+    let [daemon, systemd] = [cluster.unit_pid(0, "sfha.service"), node.pid()]
+        .map(|pid| Pid::from_raw(i32::try_from(pid.unwrap()).unwrap()));
+    kill(systemd, Signal::SIGSTOP).unwrap();
+    let _start = node.spawn(&["sfha", "service", "start", "once"]).unwrap();
+    wait_for("grep -q once /run/calls");
+    // The bus gives up on the call, and the unit runs before the daemon can repeat it.
+    kill(daemon, Signal::SIGSTOP).unwrap();
+    sleep(Duration::from_millis(1200));
+    kill(systemd, Signal::SIGCONT).unwrap();
+    wait_for("test -s /run/once && systemctl is-active once | grep -x inactive");
+    kill(daemon, Signal::SIGCONT).unwrap();
+    wait_for("journalctl -u sfha | grep -c 'service started' | grep -x 2");
+    assert_eq!(node.read_file("/run/once").unwrap(), "once\n");
 }
 
 #[test]

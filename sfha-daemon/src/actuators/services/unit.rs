@@ -19,6 +19,8 @@ static STARTS: Semaphore = Semaphore::const_new(64);
 /// A start that takes longer no longer counts. It may be waiting for one that has not had its turn.
 const MAX_TURN: Duration = Duration::from_secs(5);
 
+const POLL_INTERVAL: Duration = Duration::from_millis(100);
+
 /// Starts a unit and waits until it is active, or has done its work (`Type=oneshot`). `after_job` runs before its state is read,
 /// so that an end in that time is noticed.
 pub async fn start(
@@ -39,8 +41,14 @@ pub async fn start(
     );
     let mut job = pin!(until_answered(|| async {
         // systemd may have carried out a call that it has not answered.
-        if is_repeated.swap(true, Ordering::Relaxed) && systemd.has_run_since(unit, begun).await? {
-            return Ok(());
+        if is_repeated.swap(true, Ordering::Relaxed) {
+            // A oneshot that still runs could end just before the next call.
+            while systemd.unit(unit).await?.active == "activating" && Instant::now() < deadline {
+                sleep(POLL_INTERVAL).await;
+            }
+            if systemd.has_run_since(unit, begun).await? {
+                return Ok(());
+            }
         }
         systemd.start_within(unit, limit).await
     }));
