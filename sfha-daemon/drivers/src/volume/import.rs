@@ -36,7 +36,7 @@ impl Writer<'_> {
     pub fn draft(&self, new: &[String], origins: &BTreeMap<String, String>) -> Result<Vec<(String, Draft)>> {
         let (scratch, mut drafts) = (self.locate(&Subvolume::Import), Vec::new());
         for folder in new {
-            survey::other_users(folder, &self.settings().unit)?;
+            survey::check_replaceable(folder, &self.settings().unit)?;
         }
         if self.state().newest().is_none() {
             // The room of an earlier attempt has to be free again.

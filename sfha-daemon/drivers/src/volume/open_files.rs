@@ -4,11 +4,11 @@ use std::collections::{BTreeSet, HashSet};
 use std::fs;
 use std::os::unix::fs::MetadataExt as _;
 use std::path::{Path, PathBuf};
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use anyhow::{Result, ensure};
 use rustix::fs::{AtFlags, CWD, FileType, StatxFlags, makedev, statx};
-use sfha_proto::replication::DriverProblem::FolderInUse;
+use sfha_proto::replication::DriverProblem;
 
 use super::{folders, tree};
 use crate::plan::volume::state::Handle;
@@ -90,15 +90,35 @@ pub fn find(root: &Path) -> Vec<Handle> {
     for (_, found) in tree::walk(root).flatten() {
         elsewhere.remove(&(found.dev(), found.ino()));
     }
-    all.retain(|it| !elsewhere.contains(&it.target));
+    // The command that waits for an import may have been typed in that folder.
+    let is_command = |it: &Handle| it.is_folder && it.read("comm").trim() == "sfha";
+    all.retain(|it| !elsewhere.contains(&it.target) && !is_command(it));
     all
 }
 
 /// Fails if a file is still open for writing after that time.
 pub fn wait_closed(handles: &[Handle], limit: Duration) -> Result<()> {
-    let writers = || handles.iter().filter(|it| !it.is_folder && it.is_open());
-    let names =
-        || Vec::from_iter(BTreeSet::from_iter(writers().map(Handle::program)).into_iter().take(MAX_NAMED));
-    ensure!(system::soon(limit, || Ok(writers().next().is_none()))?, FolderInUse.about(&names().join(", ")));
+    wait_for(&Vec::from_iter(handles.iter().filter(|it| !it.is_folder).cloned()), limit)
+}
+
+/// Fails if any process still has a handle on a folder after that time.
+pub fn wait_unused(root: &Path, limit: Duration) -> Result<()> {
+    let end = Instant::now() + limit;
+    // A program that closes a handle may have gone to a subfolder, or have left a child behind.
+    while let handles @ [_, ..] = find(root).as_slice() {
+        ensure!(Instant::now() < end, in_use(handles.iter()));
+        wait_for(handles, end.saturating_duration_since(Instant::now()))?;
+    }
     Ok(())
+}
+
+fn wait_for(handles: &[Handle], limit: Duration) -> Result<()> {
+    let open = || handles.iter().filter(|it| it.is_open());
+    ensure!(system::soon(limit, || Ok(open().next().is_none()))?, in_use(open()));
+    Ok(())
+}
+
+fn in_use<'a>(handles: impl Iterator<Item = &'a Handle>) -> DriverProblem {
+    let names = BTreeSet::from_iter(handles.map(Handle::program)).into_iter().take(MAX_NAMED);
+    DriverProblem::FolderInUse.about(&Vec::from_iter(names).join(", "))
 }

@@ -5,7 +5,7 @@
 //! | a program that uses its path | it finds a locked placeholder, or the mount |
 //! | a container | it is stopped, and started again on the mount |
 //! | a program with a file open for writing | sfha waits until it is closed |
-//! | a program that has entered the folder | the original is locked until it has left |
+//! | a program that has entered the folder | the original is locked until it has left. If it cannot be locked, sfha waits |
 //!
 //! Each step is in the volume's state before it is taken, so that it is finished or undone after a crash.
 
@@ -56,7 +56,7 @@ impl Writer<'_> {
         let was_mounted = folders::detach(self.top(), folder)?;
         match folders::content(folder)? {
             Content::Files => {
-                survey::other_users(folder, &self.settings().unit)?;
+                survey::check_replaceable(folder, &self.settings().unit)?;
                 let original = self.replace(folder, &source)?;
                 if !original.handles.is_empty() {
                     tree::set_all_locked(&original.kept, true);
@@ -87,6 +87,10 @@ impl Writer<'_> {
         eprintln!("{folder} is kept as {}", original.kept.display());
         original.handles = open_files::find(&original.kept);
         open_files::wait_closed(&original.handles, WRITE_TIMEOUT)?;
+        if !original.handles.is_empty() && !tree::is_lockable(&original.kept) {
+            open_files::wait_unused(&original.kept, WRITE_TIMEOUT)?;
+            original.handles.clear();
+        }
         self.save(|state| {
             state.originals.pop();
             state.originals.push(original.clone());

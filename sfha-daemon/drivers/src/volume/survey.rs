@@ -32,18 +32,23 @@ pub fn survey(name: &str, paths: &[String], unit: Option<&str>) -> Result<Survey
             survey.bytes.push(tree::bytes(path.as_ref()));
             survey.contents.push(content);
             survey.absent.extend((content == Content::Absent).then(|| path.clone()));
-            let Some(users) = unit.map(|unit| other_users(path, unit)).transpose()? else { return Ok(()) };
-            // Only the lock keeps a program that is in the folder from writing to the original.
-            let is_safe =
-                users.programs.is_empty() || content != Content::Files || tree::is_lockable(path.as_ref());
-            ensure!(is_safe, FolderInUse.about(&users.programs.join(", ")));
-            survey.users.push(users);
+            survey.users.extend(unit.map(|unit| check_replaceable(path, unit)).transpose()?);
             Ok(())
         };
         examine().map_err(|error| unfit(error, Some(path)))?;
     }
     survey.users.retain(|it| !it.containers.is_empty() || !it.programs.is_empty());
     Ok(survey)
+}
+
+/// As [`other_users`]. It also fails if a program is in the folder, and no lock could keep it from writing to the original.
+pub fn check_replaceable(folder: &str, unit: &str) -> Result<FolderUsers> {
+    let users = other_users(folder, unit)?;
+    let is_safe = users.programs.is_empty()
+        || folders::content(folder)? != Content::Files
+        || tree::is_lockable(folder.as_ref());
+    ensure!(is_safe, FolderInUse.about(&users.programs.join(", ")));
+    Ok(users)
 }
 
 /// Fails if a program that sfha does not stop keeps a file open for writing.
@@ -58,6 +63,6 @@ pub fn other_users(folder: &str, unit: &str) -> Result<FolderUsers> {
         node: String::new(),
         folder: folder.to_owned(),
         containers: containers.iter().filter(|it| !it.is_of(unit)).map(|it| it.name().to_owned()).collect(),
-        programs: programs.into_iter().filter(|it| !it.starts_with("sfha ")).take(MAX_NAMED).collect(),
+        programs: programs.into_iter().take(MAX_NAMED).collect(),
     })
 }

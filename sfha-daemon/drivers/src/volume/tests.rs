@@ -189,6 +189,34 @@ fn no_program_writes_to_the_renamed_original() {
 
 #[test]
 #[ignore = "needs root"]
+fn an_original_that_cannot_be_locked_is_only_given_up_once_no_program_is_in_it() {
+    // The first has a hard link, and the file system of the second has no locks.
+    for (folder, prepare) in [
+        ("/srv/a", "ln /srv/a/file /srv/a/link"),
+        ("/srv/b", "mount -t ramfs none /srv; mkdir /srv/b; echo first >/srv/b/file"),
+    ] {
+        let (store, enter) = (new_volume(folder), format!("cd {folder}"));
+        sh(&format!("{prepare}; mkdir {folder}/below"));
+        let draft = || store.writer().draft(&store.lacking_folders(), &BTreeMap::new());
+        let mut early = waiting_shell(&enter, "true");
+        assert_eq!(refusal(draft().map(drop)), format!("folder-in-use: sh (PID {})", early.id()));
+        early.wait().unwrap();
+
+        let mut command = waiting_shell(&format!("{enter}; printf sfha >/proc/$$/comm"), "true");
+        let drafts = draft().unwrap();
+        let write =
+            "until mountpoint -q $PWD; do :; done; sleep 1; cd -P below; sleep 1; echo late >>../file";
+        let mut late = waiting_shell(&enter, write);
+        drop(late.stdin.take());
+        store.writer().finish(&drafts).unwrap();
+        assert!(late.wait().unwrap().success() && command.wait().unwrap().success());
+        start(store);
+        assert_eq!(sh(&format!("cat {folder}/file")), "first\nlate");
+    }
+}
+
+#[test]
+#[ignore = "needs root"]
 fn an_interrupted_import_gives_the_folder_back() {
     let store = new_volume("/srv/a");
     store.writer().draft(&store.lacking_folders(), &BTreeMap::new()).unwrap();
