@@ -1,5 +1,7 @@
 //! Whether a copy of PostgreSQL follows, is rewound or is replaced.
 
+pub mod tail;
+
 use anyhow::{Context as _, Result};
 use sfha_proto::replication::DriverProblem;
 
@@ -114,13 +116,12 @@ impl Log {
 
 /// The log is flushed and sent up to the end of a record, or of a page. Half a record is never replayed.
 pub fn is_end_of_record(position: u64) -> bool {
-    const PAGE_BYTES: u64 = 8192;
-    !position.is_multiple_of(PAGE_BYTES)
+    !position.is_multiple_of(tail::PAGE_BYTES)
 }
 
 /// No such replica is promoted. It would take a damaged record for the end of the log, and drop the writes after it.
-pub fn has_unreplayed_records(received: u64, replayed: u64) -> bool {
-    replayed < received && is_end_of_record(received)
+pub fn has_unreplayed_records(received: u64, replayed: u64, is_half_a_record: impl FnOnce() -> bool) -> bool {
+    replayed < received && (is_end_of_record(received) || !is_half_a_record())
 }
 
 /// A position in the log, such as `1/6B374D48`.
@@ -171,10 +172,10 @@ mod tests {
 
     #[test]
     fn a_promotion_may_only_leave_out_half_a_record() {
-        let cases = [(9000, 9000), (0, 9000), (16384, 9000), (9008, 9000)];
+        let cases = [(9000, false), (0, false), (16384, true), (16384, false), (9008, true)];
         assert_eq!(
-            cases.map(|(received, replayed)| has_unreplayed_records(received, replayed)),
-            [false, false, false, true]
+            cases.map(|(received, is_half)| has_unreplayed_records(received, 9000, || is_half)),
+            [false, false, false, true, true]
         );
     }
 

@@ -37,7 +37,7 @@ impl Server<'_> {
         Ok(known)
     }
 
-    fn segment(&self, timeline: u32, position: u64, size: u64) -> PathBuf {
+    pub fn segment(&self, timeline: u32, position: u64, size: u64) -> PathBuf {
         self.data.join(format!(
             "pg_wal/{timeline:08X}{:08X}{:08X}",
             position >> 32,

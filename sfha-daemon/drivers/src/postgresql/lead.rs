@@ -125,7 +125,7 @@ impl Server<'_> {
              grant pg_monitor to {ROLE};
              grant select on pg_file_settings to {ROLE};
              grant connect on database postgres to {ROLE};
-             grant execute on function pg_show_all_file_settings(), pg_switch_wal(),
+             grant execute on function pg_show_all_file_settings(), pg_switch_wal(), pg_wal_replay_resume(),
                  pg_ls_dir(text, boolean, boolean), pg_stat_file(text, boolean),
                  pg_read_binary_file(text), pg_read_binary_file(text, bigint, bigint, boolean) to {ROLE};
              alter role {ROLE} login replication password '{verifier}';

@@ -7,7 +7,7 @@ use super::RECEIVED;
 use super::locales::Locales;
 use super::replay::WAITS_FOR_LOG;
 use super::server::{Phase, Server, is_closed};
-use crate::plan::postgresql::{Stage, has_unreplayed_records, is_end_of_record, lsn};
+use crate::plan::postgresql::{Stage, is_end_of_record, lsn};
 use crate::system;
 
 /// Whether a process waits for the disk of the log. PostgreSQL 17 has changed the case of these names.
@@ -52,7 +52,7 @@ impl Server<'_> {
         }
         // It then reports what it can replay, and receives the rest again.
         if waits == "t"
-            && replayed.is_some_and(|it| has_unreplayed_records(number, it) && self.is_stuck_at(it))
+            && replayed.is_some_and(|it| self.has_unreplayed_records(number, it) && self.is_stuck_at(it))
         {
             println!("restart");
         }

@@ -9,7 +9,6 @@ use nix::unistd::Pid;
 use sfha_proto::replication::DriverProblem::DamagedLog;
 
 use super::server::{Phase, Server, is_closed};
-use crate::plan::postgresql::has_unreplayed_records;
 use crate::system::{self, soon};
 
 /// Time between two looks at what holds up the replay.
@@ -41,19 +40,45 @@ impl Server<'_> {
         self.ask("", wait, Duration::MAX).map(drop)
     }
 
-    /// After the promotion it would be too late: its own records would put this copy ahead of an intact one. A closed server
-    /// cannot be asked, but its position is read from its files, and ends at any damage.
+    /// After the promotion it would be too late: its own records would put this copy ahead of an intact one.
     fn finish_replay(&self) -> Result<()> {
-        let mut goal = None;
-        while let Ok(now) = self.replay()
-            && has_unreplayed_records(*goal.get_or_insert(now.received), now.replayed)
-            // Only the superuser may end a pause.
-            && self.sql("select pg_wal_replay_resume()").is_ok()
-        {
-            ensure!(!(now.waits_for_log && self.is_stuck_at(now.replayed)), DamagedLog);
+        let goal = match self.replay() {
+            // Its position is read from its files, and ends at any damage.
+            Err(error) if is_closed(&error) => return Ok(()),
+            Ok(now) if now.replayed >= now.received => return Ok(()),
+            now => now?.received,
+        };
+        while !soon(PATIENCE, || self.has_replayed(goal))? {
             self.end_clients_in_the_way()?;
         }
         Ok(())
+    }
+
+    /// Ends a pause of the replay. Fails if the replay cannot reach the goal.
+    fn has_replayed(&self, goal: u64) -> Result<bool> {
+        let now = match self.replay() {
+            // It has replayed a lock that keeps all clients out.
+            Err(error) if is_closed(&error) => return self.has_replayed_while_closed(goal),
+            now => now?,
+        };
+        if !self.has_unreplayed_records(goal, now.replayed) {
+            return Ok(true);
+        }
+        if now.is_paused {
+            self.sql("select pg_wal_replay_resume()")?;
+        }
+        ensure!(!(now.waits_for_log && self.is_stuck_at(now.replayed)), DamagedLog);
+        Ok(false)
+    }
+
+    fn has_replayed_while_closed(&self, goal: u64) -> Result<bool> {
+        match self.end_of_log() {
+            Err(error) if is_closed(&error) => Ok(false),
+            end => {
+                ensure!(!self.has_unreplayed_records(goal, end?.1), DamagedLog);
+                Ok(true)
+            }
+        }
     }
 
     fn end_clients_in_the_way(&self) -> Result<()> {

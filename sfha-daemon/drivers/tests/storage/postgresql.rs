@@ -4,6 +4,7 @@ use crate::database::{DATA_ID, Database, FOREIGN, OUTDATED};
 use crate::host::wait_for;
 
 const DATA: &str = "/var/lib/postgresql/15/main";
+const RULES: &str = "/etc/postgresql/15/main/pg_hba.conf";
 const UNIT: &str = "postgresql@15-main.service";
 const CONTROL: &str = "pg_ctlcluster --skip-systemctl-redirect 15 main";
 const PSQL: &str = "setpriv --reuid postgres /usr/lib/postgresql/15/bin/psql -XqAt";
@@ -127,16 +128,47 @@ fn a_failed_rewind_is_followed_by_a_full_copy() {
     assert_eq!(checksum(&first, &format!("{DATA}.sfha-old-*")), before);
 }
 
-#[test]
-#[ignore = "needs root"]
-fn a_replica_that_cannot_replay_an_acknowledged_write_does_not_lead() {
+/// The first one is lost while it sends a large record. The second has not replayed the write before that, and lets no
+/// superuser in.
+fn lost_within_a_record() -> [Database; 2] {
     let [first, second] = replicated();
     first.call("lead", &format!("SFHA_WAIT_FOR={}", second.host.address));
     sql(&second, "select pg_wal_replay_pause()");
     // The replay reads ahead, up to 512 kB.
     sql(&first, "create table filler as select generate_series(1, 30000)");
     sql(&first, "insert into words values ('acknowledged')");
-    first.host.sh(&format!("{CONTROL} stop -m immediate"));
+    // Without these, only full segments are flushed.
+    first.host.sh("pkill -STOP -f '^postgres.*(writer|autovacuum|checkpointer)'");
+    let end =
+        sql(&first, "select div(pg_logical_emit_message(false, '', repeat('x', 1500000)) - '0/0', 8192)");
+    let is_within = format!(
+        "select at % 8192 = 0 and at <= {end} * 8192 from pg_wal_lsn_diff(pg_last_wal_receive_lsn(), '0/0') at"
+    );
+    wait_for("t", || sql(&second, &is_within));
+    first.host.sh("pkill -KILL postgres");
+    second.host.sh(&format!("sed -i '1i local all postgres reject' {RULES}; {CONTROL} reload"));
+    wait_for(2, || second.host.attempt(&format!("{PSQL} -c ''")).0);
+    [first, second]
+}
+
+fn admit_superuser(server: &Database) {
+    server.host.sh(&format!("sed -i '/^local all postgres reject/d' {RULES}; {CONTROL} reload"));
+    wait_for(0, || server.host.attempt(&format!("{PSQL} -c ''")).0);
+}
+
+#[test]
+#[ignore = "needs root"]
+fn half_a_record_keeps_no_replica_from_leading() {
+    let [_first, second] = lost_within_a_record();
+    second.call("lead", "");
+    admit_superuser(&second);
+    assert_eq!(rows(&second), "common acknowledged");
+}
+
+#[test]
+#[ignore = "needs root"]
+fn a_replica_that_cannot_replay_an_acknowledged_write_does_not_lead() {
+    let [first, second] = lost_within_a_record();
     second.host.sh(&format!("sed -i s/acknowledged/rotten-bytes/ {DATA}/pg_wal/0*"));
     let position = || second.call("position", "").rsplit(' ').nth(1).unwrap().parse::<u64>().unwrap();
     let received = position();
@@ -144,11 +176,15 @@ fn a_replica_that_cannot_replay_an_acknowledged_write_does_not_lead() {
     wait_for(true, || second.call("position", "").lines().any(|it| it == "restart"));
 
     // The core now prefers an intact copy, from which this one gets the rest.
+    admit_superuser(&second);
     stop(&second);
     start(&second);
     assert!(position() < received);
+    // Or it would receive the half record again, and be rebuilt for being ahead of the new primary.
+    stop(&second);
     start(&first);
     first.take_over_from(&second);
+    start(&second);
     second.follow_until(0);
     wait_for("common acknowledged", || rows(&second));
 }
