@@ -225,7 +225,7 @@ fn the_status_counts_on_a_late_replica_because_it_takes_over() {
     two_copies(postgresql()).run(|s| {
         s.befall(2, Mishap::PausedReplay, secs(20));
         s.until(|s| !is_shown(s, 2));
-        assert!(s.shows(3, |status| status.assess_safety().failures_survived == Some(1)));
+        s.throughout(secs(1), |s| s.shows(3, |status| status.assess_safety().failures_survived == Some(1)));
         s.power_off(&[1]);
         s.until(|s| s.holds(2, "db"));
     });
