@@ -67,12 +67,22 @@ impl Server<'_> {
         }
         self.reload()?;
         if !soon(CONNECT_TIMEOUT, || Ok(self.streams(log.timeline)?.0))? {
+            if self.is_past_the_primary().unwrap_or(false) {
+                return Ok(OUTDATED);
+            }
             let is_paused = self.sql("select pg_is_wal_replay_paused()").is_ok_and(|it| it == "t");
             bail!(if is_paused { DriverProblem::ReplayPaused } else { DriverProblem::NotConnected });
         }
 
         self.set_stage(None)?;
         Ok(DONE)
+    }
+
+    /// A replica with half a record of an earlier timeline may ask the primary for the rest, and never recovers from that.
+    fn is_past_the_primary(&self) -> Result<bool> {
+        // In this order, because both advance.
+        let (_, position) = self.replayed()?;
+        Ok(position > lsn(&self.ask_primary("select pg_current_wal_flush_lsn()")?)?)
     }
 
     /// The timeline comes after this. A primary that stops waits for a lost replica until `wal_sender_timeout`.
@@ -93,13 +103,17 @@ impl Server<'_> {
     fn streams(&self, timeline: u32) -> Result<(bool, Option<String>)> {
         let Call { node, primary_address, .. } = self.call;
         match self.row(&format!(
-            "select exists (select from pg_stat_wal_receiver
+            "select (select (latest_end_lsn >= flushed_lsn) is true from pg_stat_wal_receiver
                  where (status, sender_host, received_tli) = ('streaming', '{primary_address}', {timeline})), {ANNOUNCED}"
         )) {
             Err(error) if is_closed(&error) => {
-                let senders = self.ask_primary("select application_name from pg_stat_replication where state = 'streaming'")?;
-                Ok(( senders.lines().any(|name| name == node), None))
+                let senders = self.ask_primary(
+                    "select application_name from pg_stat_replication where state = 'streaming'",
+                )?;
+                Ok((senders.lines().any(|name| name == node), None))
             }
+            // A receiver claims to stream before the primary has accepted its position, and an idle primary sends nothing.
+            Ok([is_accepted, announced]) if is_accepted == "f" => Ok((!self.is_past_the_primary()?, Some(announced))),
             row => row.map(|[streams, announced]| (streams == "t", Some(announced))),
         }
     }

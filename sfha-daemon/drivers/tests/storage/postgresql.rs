@@ -144,6 +144,8 @@ fn lost_within_a_record() -> [Database; 2] {
     let is_within = format!(
         "select at % 8192 = 0 and at <= {end} * 8192 from pg_wal_lsn_diff(pg_last_wal_receive_lsn(), '0/0') at"
     );
+    // This wakes the sender.
+    sql(&first, "select pg_reload_conf()");
     wait_for("t", || sql(&second, &is_within));
     first.host.sh("pkill -KILL postgres");
     second.host.sh(&format!("sed -i '1i local all postgres reject' {RULES}; {CONTROL} reload"));
@@ -180,13 +182,22 @@ fn a_replica_that_cannot_replay_an_acknowledged_write_does_not_lead() {
     stop(&second);
     start(&second);
     assert!(position() < received);
-    // Or it would receive the half record again, and be rebuilt for being ahead of the new primary.
     stop(&second);
     start(&first);
     first.take_over_from(&second);
+    sql(&first, "insert into words values ('newer')");
     start(&second);
-    second.follow_until(0);
-    wait_for("common acknowledged", || rows(&second));
+    // Whether it gets past the half record without a rebuild depends on the version of PostgreSQL.
+    wait_for(0, || {
+        let (status, _) = second.attempt("follow", "");
+        if status == OUTDATED {
+            stop(&second);
+            second.call("rebuild", "");
+            start(&second);
+        }
+        status
+    });
+    wait_for("common acknowledged newer", || rows(&second));
 }
 
 #[test]
