@@ -168,8 +168,10 @@ pub fn kept(service: &ServiceStatus) -> Vec<(Tone, String)> {
 pub fn advice(service: &ServiceStatus) -> Vec<(Tone, String)> {
     let name = service.name.as_str();
     let may_come = |copy: &CopyStatus| {
-        service.is_in_sync(&copy.node)
-            && (copy.state == CopyState::Starting || copy.problem == Some(DriverProblem::ReplicaRefusesLogin))
+        let problem = copy.problem.as_ref().map(|it| it.parts().0);
+        let is_intact =
+            matches!(problem, Some(DriverProblem::ReplicaRefusesLogin | DriverProblem::FolderInUse));
+        service.is_in_sync(&copy.node) && (copy.state == CopyState::Starting || is_intact)
     };
     let is_held_back = |copy: &CopyStatus| {
         service.is_in_sync(&copy.node)
@@ -237,6 +239,19 @@ mod tests {
         .unwrap();
         let has_failed = |copy| state(&service, copy, Timestamp::UNIX_EPOCH).1.contains("échec");
         assert_eq!(Vec::from_iter(service.copies.iter().map(has_failed)), [false, true]);
+    }
+
+    #[test]
+    fn no_loss_is_advised_while_only_a_program_is_in_the_way() {
+        let advises_loss = |problem| {
+            let service = serde_json::json!({
+                "name": "app", "unit": "app.service", "state": "stopped", "failures": 0, "in_sync": ["a"],
+                "waits_for": {"code": WaitCause::CurrentCopy},
+                "copies": [{"node": "a", "state": "failed", "problem": problem}],
+            });
+            advice(&serde_json::from_value(service).unwrap()).iter().any(|it| it.1.contains("--accept-loss"))
+        };
+        assert_eq!(["folder-in-use: sh (PID 7)", "hung"].map(advises_loss), [false, true]);
     }
 
     #[test]
