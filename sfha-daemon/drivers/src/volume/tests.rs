@@ -283,6 +283,20 @@ fn a_write_during_the_last_step_of_an_import_is_refused_or_kept() {
     assert_no_write_is_lost(&logs, || drop(start(store)));
 }
 
+/// A program could create its own there, and the mount would hide that.
+#[test]
+#[ignore = "needs root"]
+fn the_name_of_a_folder_is_never_free_during_its_import() {
+    use rustix::fs::inotify::{self, CreateFlags, Reader, WatchFlags};
+    let (store, watcher) = (new_volume("/srv/a"), inotify::init(CreateFlags::NONBLOCK).unwrap());
+    inotify::add_watch(&watcher, "/srv", WatchFlags::CREATE).unwrap();
+    start(store);
+    let mut buffer = [std::mem::MaybeUninit::uninit(); 4096];
+    let mut events = Reader::new(watcher, &mut buffer);
+    let created = Vec::from_iter(std::iter::from_fn(|| Some(events.next().ok()?.file_name()?.to_owned())));
+    assert!(!created.is_empty() && !created.contains(&c"a".to_owned()), "{created:?}");
+}
+
 #[test]
 #[ignore = "needs root"]
 fn a_write_during_a_release_is_refused_or_kept() {
