@@ -166,35 +166,68 @@ pub fn move_aside(top: &Path, folder: &str, kept: &Path, source: &Path) -> Resul
     });
     if exchanged.is_err() {
         remove_placeholder(top, &name)?;
-        return mount_over(source, &move_aside_in_steps(folder, kept, source.is_dir())?);
+        return move_aside_in_steps(top, folder, kept, source);
     }
-    // Some file systems cannot lock.
-    let _ = tree::set_locked(&placeholder, true);
-    placeholder.file.sync_all()?;
-    Ok(from.file.sync_all()?)
+    lock_and_sync(&placeholder, &from)
 }
 
-/// For a file system that cannot exchange names, such as NFS. Returns the placeholder that has taken the folder's name.
-fn move_aside_in_steps(folder: &str, kept: &Path, is_folder: bool) -> Result<Direct> {
-    let entry = Direct::entry(folder.as_ref())?;
-    system::move_to(&entry, &Direct::entry(kept)?)?;
-    loop {
-        let placeholder = placeholder(folder, is_folder)?;
-        if !is_folder || is_empty(&placeholder)? {
-            entry.file.sync_all()?;
-            return Ok(placeholder);
+fn lock_and_sync(placeholder: &Direct, entry: &Direct) -> Result<()> {
+    // Some file systems cannot lock.
+    let _ = tree::set_locked(placeholder, true);
+    placeholder.file.sync_all()?;
+    Ok(entry.file.sync_all()?)
+}
+
+/// Where [`move_aside_in_steps`] prepares the mount of a folder.
+pub fn spare_name(folder: &str) -> String {
+    system::beside(folder.as_ref(), "mount").to_string_lossy().into_owned()
+}
+
+/// For a file system that cannot exchange names, such as NFS, or ZFS before 2.2. The placeholder already has its mount when it
+/// takes the folder's name, so no program ever writes to it.
+fn move_aside_in_steps(top: &Path, folder: &str, kept: &Path, source: &Path) -> Result<()> {
+    let spare = spare_name(folder);
+    let (entry, aside, prepared) =
+        (Direct::entry(folder.as_ref())?, Direct::entry(kept)?, Direct::entry(spare.as_ref())?);
+    let placeholder = placeholder(&spare, source.is_dir())?;
+    mount_over(source, &placeholder)?;
+    with_private_mounts(|| {
+        detach(top, &spare)?;
+        unlock(&spare);
+        // A file keeps its name until the rename replaces it. The name of a folder is free for a moment.
+        let moved =
+            if source.is_dir() { fs::rename(&*entry, &*aside) } else { fs::hard_link(&*entry, &*aside) };
+        moved.with_context(|| format!("cannot rename {folder}"))?;
+        loop {
+            match fs::rename(&*prepared, &*entry) {
+                Err(error)
+                    if matches!(error.kind(), ErrorKind::DirectoryNotEmpty | ErrorKind::AlreadyExists) => {}
+                renamed => return renamed.context(folder.to_owned()),
+            }
+            merge(folder.as_ref(), kept)?;
         }
-        // A program has written there before it was locked.
-        unlock(folder);
-        let original = Direct::open(kept)?;
-        for late in fs::read_dir(&*placeholder)? {
-            let name = PathBuf::from(late?.file_name());
-            let rename = |to: &Path| {
-                renameat_with(&placeholder.file, &name, &original.file, to, RenameFlags::NOREPLACE)
-            };
-            rename(&name).or_else(|_| rename(&system::beside(&name, "late")))?;
+    })?;
+    lock_and_sync(&placeholder, &entry)
+}
+
+/// Moves the entries of a folder that a program has created again into its original. Where a name is taken, both are kept.
+fn merge(late: &Path, original: &Path) -> Result<()> {
+    let (from, to) = (Direct::open(late)?, Direct::open(original)?);
+    for entry in fs::read_dir(&*from)? {
+        let name = PathBuf::from(entry?.file_name());
+        let (mut free, mut count) = (name.clone(), 0);
+        while to.join(&free).symlink_metadata().is_ok() {
+            count += 1;
+            free = system::beside(&name, &format!("late-{count}"));
         }
+        fs::rename(from.join(&name), to.join(&free))?;
+        eprintln!(
+            "{} was written during the import, and is now {}",
+            late.join(name).display(),
+            free.display()
+        );
     }
+    Ok(())
 }
 
 /// Gives plain files the name of a folder, in place of its mount and its placeholder.

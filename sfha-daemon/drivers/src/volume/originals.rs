@@ -112,6 +112,7 @@ impl Writer<'_> {
     /// Puts back the originals of an import that has not reached the volume.
     pub fn put_back_originals(&self) -> Result<()> {
         for original in &self.state().originals {
+            folders::remove_placeholder(self.top(), &folders::spare_name(&original.folder))?;
             if original.has_never_moved()? {
                 folders::remove_placeholder(self.top(), &original.kept.to_string_lossy())?;
             } else if self.has_folder(&original.folder) {

@@ -283,6 +283,27 @@ fn a_write_during_the_last_step_of_an_import_is_refused_or_kept() {
     assert_no_write_is_lost(&logs, || drop(start(store)));
 }
 
+/// FUSE stands for NFS and for ZFS before 2.2. It is unmounted when the shell is dropped.
+fn without_exchange_or_locks() -> std::process::Child {
+    waiting_shell("mkdir /run/srv; mv /srv/* /run/srv; bindfs /run/srv /srv || exit", "umount -l /srv")
+}
+
+#[test]
+#[ignore = "needs root"]
+fn no_write_is_hidden_below_a_mount_where_names_cannot_be_exchanged() {
+    let (store, logs) = many_places();
+    let mut mounted = without_exchange_or_locks();
+    // It writes to each file until that is read-only, and creates what is missing. A shell's `mkdir` would be too slow.
+    let append = r#"for $log (@ARGV) { do { mkdir $log =~ s|/log||r; $! = 0; open IT, ">>", $log and $n += syswrite IT, "x" and close IT }
+        until $!{EROFS} or -e "/run/done" } print $n"#;
+    let writer = std::thread::spawn(move || sh(&format!("perl -e '{append}' {}", logs.join(" "))));
+    let imported = store.writer().import(&BTreeMap::new());
+    sh("touch /run/done");
+    imported.unwrap();
+    assert_eq!(writer.join().unwrap(), sh("cat /var/lib/sfha-volumes/app/snapshots/*/srv/*/log* | wc -c"));
+    assert!(mounted.wait().unwrap().success());
+}
+
 /// A program could create its own there, and the mount would hide that.
 #[test]
 #[ignore = "needs root"]

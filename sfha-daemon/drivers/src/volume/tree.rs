@@ -10,7 +10,7 @@ use std::process::{Command, Stdio};
 use std::time::Duration;
 
 use anyhow::{Context as _, Result, ensure};
-use rustix::fs::{IFlags, ioctl_getflags, ioctl_setflags};
+use rustix::fs::{AtFlags, IFlags, StatxFlags, ioctl_getflags, ioctl_setflags, statx};
 use walkdir::WalkDir;
 
 use super::direct::Direct;
@@ -127,6 +127,8 @@ impl Draft {
         let source = Direct::open(from)?;
         if !source.is_dir() {
             try_lock(from, &source.metadata()?, must_lock);
+            // FUSE may have cached the size from before the last writes, which went through another name of this file.
+            statx(&source.file, "", AtFlags::EMPTY_PATH | AtFlags::STATX_FORCE_SYNC, StatxFlags::SIZE)?;
             return system::output(cp(&Direct::entry(from)?, &self.path).arg("--remove-destination"), "")
                 .map(drop);
         }
