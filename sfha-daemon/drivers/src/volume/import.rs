@@ -7,6 +7,7 @@ use std::process::Command;
 use anyhow::{Context as _, Result, ensure};
 use sfha_proto::replication::DriverProblem::NoFolder;
 
+use super::originals::WRITE_TIMEOUT;
 use super::protocol::Content;
 use super::store::Writer;
 use super::tree::Draft;
@@ -64,7 +65,7 @@ impl Writer<'_> {
         let [scratch, preview] = [self.locate(&Subvolume::Import), self.top().join(PREVIEW)];
         btrfs::snapshot(&scratch, &preview, btrfs::Access::ReadOnly)?;
         for (folder, draft) in drafts {
-            let original = self.replace(folder, &folders::inside(&preview, folder))?;
+            let original = self.replace(folder, &folders::inside(&preview, folder), WRITE_TIMEOUT)?;
             draft.finish(&original.kept, !original.handles.is_empty())?;
         }
         primary::adopt_import(self)

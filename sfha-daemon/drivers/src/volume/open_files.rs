@@ -16,6 +16,9 @@ use crate::system;
 
 const MAX_NAMED: usize = 5;
 
+/// A busy host never stops starting processes.
+const MAX_LISTINGS: usize = 20;
+
 impl Handle {
     /// It does not wait for a file server.
     fn at(pid: u32, link: PathBuf) -> Option<Self> {
@@ -45,11 +48,20 @@ impl Handle {
     }
 }
 
+/// It goes on with those that start meanwhile: one that ends before its turn may have left its handles to a child.
+fn other_processes() -> impl Iterator<Item = u32> {
+    let mut seen = HashSet::from([std::process::id()]);
+    let unseen = move || {
+        let all = system::names_in("/proc").into_iter().flat_map(|it| it.parse());
+        Some(Vec::from_iter(all.filter(|pid| seen.insert(*pid)))).filter(|it| !it.is_empty())
+    };
+    std::iter::from_fn(unseen).take(MAX_LISTINGS).flatten()
+}
+
 /// The handles of all other processes. Of their mounts, only those from the disk of `root` are looked at.
 fn all_handles(root: &Path) -> Vec<Handle> {
     let (mut all, mut namespaces, disk) = (Vec::new(), HashSet::new(), folders::disk_of(root));
-    let pids = system::names_in("/proc").into_iter().flat_map(|it| it.parse::<u32>());
-    for pid in pids.filter(|pid| *pid != std::process::id()) {
+    for pid in other_processes() {
         let process = PathBuf::from(format!("/proc/{pid}"));
         let mut add = |link: PathBuf, is_writable: bool| {
             all.extend(Handle::at(pid, link).filter(|it| it.is_folder || is_writable))
@@ -101,15 +113,22 @@ pub fn wait_closed(handles: &[Handle], limit: Duration) -> Result<()> {
     wait_for(&Vec::from_iter(handles.iter().filter(|it| !it.is_folder).cloned()), limit)
 }
 
-/// Fails if any process still has a handle on a folder after that time.
-pub fn wait_unused(root: &Path, limit: Duration) -> Result<()> {
+/// Waits until `find` has no handle that `can_write`, and returns the other ones.
+pub fn wait_for_writers(
+    find: impl Fn() -> Result<Vec<Handle>>,
+    can_write: impl Fn(&Handle) -> bool,
+    limit: Duration,
+) -> Result<Vec<Handle>> {
     let end = Instant::now() + limit;
     // A program that closes a handle may have gone to a subfolder, or have left a child behind.
-    while let handles @ [_, ..] = find(root).as_slice() {
-        ensure!(Instant::now() < end, in_use(handles.iter()));
-        wait_for(handles, end.saturating_duration_since(Instant::now()))?;
+    loop {
+        let (writers, others): (Vec<_>, Vec<_>) = find()?.into_iter().partition(&can_write);
+        if writers.is_empty() {
+            return Ok(others);
+        }
+        ensure!(Instant::now() < end, in_use(writers.iter()));
+        wait_for(&writers, end.saturating_duration_since(Instant::now()))?;
     }
-    Ok(())
 }
 
 fn wait_for(handles: &[Handle], limit: Duration) -> Result<()> {
@@ -121,4 +140,16 @@ fn wait_for(handles: &[Handle], limit: Duration) -> Result<()> {
 fn in_use<'a>(handles: impl Iterator<Item = &'a Handle>) -> DriverProblem {
     let names = BTreeSet::from_iter(handles.map(Handle::program)).into_iter().take(MAX_NAMED);
     DriverProblem::FolderInUse.about(&Vec::from_iter(names).join(", "))
+}
+
+#[cfg(test)]
+mod tests {
+    #[test]
+    fn a_process_that_starts_during_the_scan_is_looked_at() {
+        let mut processes = super::other_processes();
+        processes.next();
+        let mut child = std::process::Command::new("true").spawn().unwrap();
+        assert!(processes.any(|pid| pid == child.id()));
+        child.wait().unwrap();
+    }
 }

@@ -9,6 +9,7 @@
 //!
 //! Each step is in the volume's state before it is taken, so that it is finished or undone after a crash.
 
+use std::cell::LazyCell;
 use std::fs;
 use std::path::Path;
 use std::time::Duration;
@@ -20,7 +21,7 @@ use super::direct::Direct;
 use super::protocol::Content;
 use super::store::{Store, Writer};
 use super::{containers, folders, open_files, parents, survey, tree};
-use crate::plan::volume::state::Original;
+use crate::plan::volume::state::{Handle, Original};
 use crate::system;
 
 /// How long a write that is under way may take.
@@ -34,6 +35,10 @@ impl Original {
             Content::Empty => folders::content(&self.folder)? == Content::Files,
             Content::Absent | Content::Files => false,
         })
+    }
+
+    fn is_in_use(&self) -> bool {
+        self.handles.iter().any(Handle::is_open)
     }
 
     fn unlock(&self) -> Result<()> {
@@ -57,7 +62,7 @@ impl Writer<'_> {
         match folders::content(folder)? {
             Content::Files => {
                 survey::check_replaceable(folder, &self.settings().unit)?;
-                let original = self.replace(folder, &source)?;
+                let original = self.replace(folder, &source, WRITE_TIMEOUT)?;
                 if !original.handles.is_empty() {
                     tree::set_all_locked(&original.kept, true);
                 }
@@ -78,19 +83,19 @@ impl Writer<'_> {
     }
 
     /// Moves a folder aside, and mounts `source` in its place. The caller locks an original that has handles.
-    pub fn replace(&self, folder: &str, source: &Path) -> Result<Original> {
+    /// If a program can still write to the original after `limit`, the folder is put back.
+    pub fn replace(&self, folder: &str, source: &Path, limit: Duration) -> Result<Original> {
         self.stop_containers(folder, |_| true)?;
-        let mut original =
+        let original =
             Original { folder: folder.to_owned(), kept: system::aside(folder.as_ref()), handles: Vec::new() };
         self.save(|state| state.originals.push(original.clone()))?;
         folders::move_aside(self.top(), folder, &original.kept, source)?;
         eprintln!("{folder} is kept as {}", original.kept.display());
-        original.handles = open_files::find(&original.kept);
-        open_files::wait_closed(&original.handles, WRITE_TIMEOUT)?;
-        if !original.handles.is_empty() && !tree::is_lockable(&original.kept) {
-            open_files::wait_unused(&original.kept, WRITE_TIMEOUT)?;
-            original.handles.clear();
-        }
+        let is_lockable = LazyCell::new(|| tree::is_lockable(&original.kept));
+        let can_write = |it: &Handle| !it.is_folder || !*is_lockable;
+        let handles = open_files::wait_for_writers(|| Ok(open_files::find(&original.kept)), can_write, limit)
+            .or_else(|in_use| self.put_back(&original).and(Err(in_use)))?;
+        let original = Original { handles, ..original.clone() };
         self.save(|state| {
             state.originals.pop();
             state.originals.push(original.clone());
@@ -109,6 +114,13 @@ impl Writer<'_> {
         Ok(())
     }
 
+    fn put_back(&self, original: &Original) -> Result<()> {
+        original.unlock()?;
+        folders::put_in_place(self.top(), &Direct::entry(&original.kept)?, &original.folder)?;
+        eprintln!("{} is back in its place", original.folder);
+        self.save(|state| state.originals.retain(|it| it != original))
+    }
+
     /// Puts back the originals of an import that has not reached the volume.
     pub fn put_back_originals(&self) -> Result<()> {
         for original in &self.state().originals {
@@ -118,9 +130,7 @@ impl Writer<'_> {
             } else if self.has_folder(&original.folder) {
                 continue;
             } else if original.kept.try_exists()? {
-                original.unlock()?;
-                folders::put_in_place(self.top(), &Direct::entry(&original.kept)?, &original.folder)?;
-                eprintln!("{} is back in its place", original.folder);
+                self.put_back(original)?;
             }
             self.save(|state| state.originals.retain(|it| it != original))?;
         }
@@ -139,6 +149,27 @@ impl Store {
             self.writer().save(|state| state.originals.retain(|it| it != original))?;
         }
         Ok(())
+    }
+
+    /// Unlocks the originals that all programs have left.
+    pub fn unlock_unused_originals(&self) -> Result<()> {
+        let originals = self.writer().state().originals;
+        for old in originals.iter().filter(|it| !it.handles.is_empty() && !it.is_in_use()) {
+            // A program may only have gone to a subfolder, or have left a child behind.
+            let handles = open_files::find(&old.kept);
+            if handles.is_empty() {
+                self.unlock_originals(|it| it == old)?;
+            } else {
+                self.writer().save(|state| {
+                    state
+                        .originals
+                        .iter_mut()
+                        .filter(|it| *it == old)
+                        .for_each(|it| it.handles.clone_from(&handles));
+                })?;
+            }
+        }
+        self.unlock_originals(|it| it.handles.is_empty())
     }
 
     /// After a boot, they would go on with the empty placeholder, and after a move with files that are no longer the service's.

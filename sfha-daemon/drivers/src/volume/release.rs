@@ -159,13 +159,14 @@ impl Writer<'_> {
 
     /// What is written to an open file after its copy would stay in the image.
     fn end_writes(&self, left: &[(String, PathBuf)]) -> Result<()> {
-        let writers = self.current().map(|it| open_files::writers_in(&it)).transpose()?.unwrap_or_default();
+        let Some(current) = self.current() else { return Ok(()) };
+        let writers = open_files::writers_in(&current)?;
         for (folder, _) in left.iter().filter(|_| !writers.is_empty()) {
             self.stop_containers(folder, |container| {
                 writers.iter().any(|it| it.is_of(std::slice::from_ref(&container.id)))
             })?;
         }
-        open_files::wait_closed(&writers, WRITE_TIMEOUT)
+        open_files::wait_for_writers(|| open_files::writers_in(&current), |_| true, WRITE_TIMEOUT).map(drop)
     }
 
     fn remove_staged(&self) -> Result<()> {

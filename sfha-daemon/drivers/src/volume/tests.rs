@@ -1,7 +1,9 @@
 //! One volume on a loop device, without a cluster. Each test has its own `/srv`, `/run` and `/var/lib`.
 
 use std::collections::BTreeMap;
+use std::io::{Read as _, Write as _};
 use std::process::Command;
+use std::time::Duration;
 
 use nix::sched::{CloneFlags, unshare};
 use sfha_core::config::volume::Size;
@@ -143,7 +145,7 @@ fn waiting_shell(first: &str, then: &str) -> std::process::Child {
         .stdout(Stdio::piped())
         .spawn()
         .unwrap();
-    std::io::Read::read_exact(child.stdout.as_mut().unwrap(), &mut [0]).unwrap();
+    child.stdout.as_mut().unwrap().read_exact(&mut [0]).unwrap();
     child
 }
 
@@ -179,11 +181,17 @@ fn no_program_writes_to_the_renamed_original() {
     );
     logger.wait().unwrap();
 
-    let mut visitor = waiting_shell("cd /srv/a", "touch new || echo lost >>file");
+    let mut visitor = waiting_shell(
+        "cd /srv/a; mkdir below",
+        "cd -P below; echo; read -r _; touch new || echo lost >>../file",
+    );
     let store = start(store);
+    visitor.stdin.as_mut().unwrap().write_all(b"\n").unwrap();
+    visitor.stdout.as_mut().unwrap().read_exact(&mut [0]).unwrap();
+    store.unlock_unused_originals().unwrap();
     assert!(!visitor.wait().unwrap().success());
     assert_eq!(sh("cat /srv/a/file"), "first\nsecond");
-    store.unlock_originals(|_| true).unwrap();
+    store.unlock_unused_originals().unwrap();
     sh("rm -r /srv/a.sfha-old-*");
 }
 
@@ -217,10 +225,39 @@ fn an_original_that_cannot_be_locked_is_only_given_up_once_no_program_is_in_it()
 
 #[test]
 #[ignore = "needs root"]
+fn a_program_that_does_not_stop_writing_gets_its_folder_back() {
+    let store = new_volume("/srv/a");
+    let mut logger = waiting_shell("exec 3>>/srv/a/file", "echo second >&3");
+    let replaced = store.writer().replace("/srv/a", &store.top().join("kept"), Duration::ZERO);
+    assert_eq!(refusal(replaced), format!("folder-in-use: sh (PID {})", logger.id()));
+    logger.wait().unwrap();
+    assert_eq!(sh("ls /srv; cat /srv/a/file"), "a\nfirst\nsecond");
+}
+
+#[test]
+#[ignore = "needs root"]
+fn an_import_and_a_release_wait_for_the_child_that_has_inherited_a_file() {
+    let store = new_volume("/srv/a");
+    let beside_a_writer = |work: &dyn Fn()| {
+        let then = "while test -w /srv/a; do sleep 0.1; done; sleep 1; { sleep 2; echo late >&3; } &";
+        let parent = waiting_shell("exec 3>>/srv/a/file", then);
+        let ended = std::thread::spawn(|| parent.wait_with_output().unwrap());
+        work();
+        ended.join().unwrap();
+    };
+    let drafts = store.writer().draft(&store.lacking_folders(), &BTreeMap::new()).unwrap();
+    beside_a_writer(&|| store.writer().finish(&drafts).unwrap());
+    let store = start(store);
+    beside_a_writer(&|| drop(store.release().unwrap()));
+    assert_eq!(sh("cat /srv/a/file"), "first\nlate\nlate");
+}
+
+#[test]
+#[ignore = "needs root"]
 fn an_interrupted_import_gives_the_folder_back() {
     let store = new_volume("/srv/a");
     store.writer().draft(&store.lacking_folders(), &BTreeMap::new()).unwrap();
-    store.writer().replace("/srv/a", &store.top().join("import/srv/a")).unwrap();
+    store.writer().replace("/srv/a", &store.top().join("import/srv/a"), Duration::ZERO).unwrap();
     sh("umount /srv/a");
     open(&["/srv/a"]).writer().tidy_import().unwrap();
     assert_eq!(sh("touch /srv/a/new; ls /srv; cat /srv/a/file"), "a\nfirst");

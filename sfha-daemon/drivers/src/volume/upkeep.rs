@@ -12,7 +12,7 @@ use super::reserve::{self, Space};
 use super::store::{Store, Writer};
 use crate::btrfs;
 use crate::plan::volume::retention::Retention;
-use crate::plan::volume::state::{Handle, Live, Snapshot};
+use crate::plan::volume::state::{Live, Snapshot};
 use crate::plan::volume::{cleanup, primary};
 
 const MAX_PAUSE: Duration = Duration::from_secs(1);
@@ -31,7 +31,7 @@ pub fn tend_originals(store: &Store) -> ! {
             store.start_containers()?;
             store.restart_outdated_containers()?;
         }
-        store.unlock_originals(|it| !it.handles.iter().any(Handle::is_open))
+        store.unlock_unused_originals()
     };
     loop {
         tend().unwrap_or_else(|error| eprintln!("{error:#}"));
