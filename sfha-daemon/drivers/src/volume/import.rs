@@ -11,9 +11,10 @@ use super::originals::WRITE_TIMEOUT;
 use super::protocol::Content;
 use super::store::Writer;
 use super::tree::Draft;
-use super::{folders, survey};
+use super::{folders, open_files, survey};
 use crate::plan::Reason;
 use crate::plan::volume::disk::Subvolume;
+use crate::plan::volume::state::Original;
 use crate::plan::volume::{cleanup, primary};
 use crate::system::output;
 use crate::{btrfs, discard};
@@ -66,7 +67,7 @@ impl Writer<'_> {
         btrfs::snapshot(&scratch, &preview, btrfs::Access::ReadOnly)?;
         for (folder, draft) in drafts {
             let original = self.replace(folder, &folders::inside(&preview, folder), WRITE_TIMEOUT)?;
-            draft.finish(&original.kept, !original.handles.is_empty())?;
+            copy_difference(&original, draft)?;
         }
         primary::adopt_import(self)
     }
@@ -98,4 +99,16 @@ impl Writer<'_> {
         }
         Ok(())
     }
+}
+
+/// Completes a draft. The programs that are still in the original can no longer write to it afterwards.
+pub fn copy_difference(original: &Original, draft: &Draft) -> Result<()> {
+    if original.handles.is_empty() {
+        return draft.finish(&original.kept);
+    }
+    let draft = draft.lock_source(&original.kept)?;
+    // Most file systems accept writes to a file that was opened before its lock.
+    let find = || Ok(open_files::find(&original.kept));
+    open_files::wait_for_writers(find, |it| !it.is_folder, WRITE_TIMEOUT)?;
+    draft.finish(&original.kept)
 }

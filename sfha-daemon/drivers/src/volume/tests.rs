@@ -149,6 +149,12 @@ fn waiting_shell(first: &str, then: &str) -> std::process::Child {
     child
 }
 
+/// Lets such a shell run up to its next `echo`.
+fn go_on(shell: &mut std::process::Child) {
+    shell.stdin.as_mut().unwrap().write_all(b"\n").unwrap();
+    shell.stdout.as_mut().unwrap().read_exact(&mut [0]).unwrap();
+}
+
 #[test]
 #[ignore = "needs root"]
 fn all_that_is_written_during_an_import_reaches_the_volume() {
@@ -186,8 +192,7 @@ fn no_program_writes_to_the_renamed_original() {
         "cd -P below; echo; read -r _; touch new || echo lost >>../file",
     );
     let store = start(store);
-    visitor.stdin.as_mut().unwrap().write_all(b"\n").unwrap();
-    visitor.stdout.as_mut().unwrap().read_exact(&mut [0]).unwrap();
+    go_on(&mut visitor);
     store.unlock_unused_originals().unwrap();
     assert!(!visitor.wait().unwrap().success());
     assert_eq!(sh("cat /srv/a/file"), "first\nsecond");
@@ -221,6 +226,20 @@ fn an_original_that_cannot_be_locked_is_only_given_up_once_no_program_is_in_it()
         start(store);
         assert_eq!(sh(&format!("cat {folder}/file")), "first\nlate");
     }
+}
+
+#[test]
+#[ignore = "needs root"]
+fn an_import_waits_for_a_file_that_was_opened_just_before_its_lock() {
+    let store = new_volume("/srv/a");
+    let mut visitor = waiting_shell("cd /srv/a", "exec 3>>file; echo; sleep 2; echo late >&3");
+    let drafts = store.writer().draft(&store.lacking_folders(), &BTreeMap::new()).unwrap();
+    let original =
+        store.writer().replace("/srv/a", &store.top().join("import/srv/a"), Duration::ZERO).unwrap();
+    go_on(&mut visitor);
+    super::import::copy_difference(&original, &drafts[0].1).unwrap();
+    assert!(visitor.wait().unwrap().success());
+    assert_eq!(sh("cat /srv/a/file"), "first\nlate");
 }
 
 #[test]

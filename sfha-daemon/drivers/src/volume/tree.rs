@@ -119,14 +119,35 @@ impl Draft {
     }
 
     fn stamp(&self, name: &Path, found: &Metadata) -> u64 {
-        self.hasher.hash_one((name, found.ino(), found.len(), found.ctime(), found.ctime_nsec()))
+        self.hasher.hash_one((
+            name,
+            found.ino(),
+            found.len(),
+            found.modified().ok(),
+            found.ctime(),
+            found.ctime_nsec(),
+        ))
     }
 
-    /// Copies the difference from the source, which is at `from` by now. If programs can still reach that, it `must_lock` each entry.
-    pub fn finish(&self, from: &Path, must_lock: bool) -> Result<()> {
+    /// Locks each entry of the source, which is at `from` by now. Returns this draft with the stamps that the locks have changed.
+    pub fn lock_source(&self, from: &Path) -> Result<Self> {
+        let mut stamps = HashSet::new();
+        for entry in walk(from) {
+            let (path, before) = entry?;
+            let name = path.strip_prefix(from)?;
+            try_lock(&path, &before, true);
+            let after = path.symlink_metadata()?;
+            if self.stamps.contains(&self.stamp(name, &before)) && after.modified()? == before.modified()? {
+                stamps.insert(self.stamp(name, &after));
+            }
+        }
+        Ok(Self { path: self.path.clone(), stamps, hasher: self.hasher.clone() })
+    }
+
+    /// Copies the difference from the source, which is at `from` by now, and which no program can write to.
+    pub fn finish(&self, from: &Path) -> Result<()> {
         let source = Direct::open(from)?;
         if !source.is_dir() {
-            try_lock(from, &source.metadata()?, must_lock);
             // FUSE may have cached the size from before the last writes, which went through another name of this file.
             statx(&source.file, "", AtFlags::EMPTY_PATH | AtFlags::STATX_FORCE_SYNC, StatxFlags::SIZE)?;
             return system::output(cp(&Direct::entry(from)?, &self.path).arg("--remove-destination"), "")
@@ -136,11 +157,7 @@ impl Draft {
         for entry in walk(from) {
             let (path, found) = entry?;
             let name = path.strip_prefix(from)?;
-            let mut is_same = self.stamps.contains(&self.stamp(name, &found));
-            if must_lock {
-                try_lock(&path, &found, true);
-                is_same &= path.symlink_metadata()?.modified()? == found.modified()?;
-            }
+            let is_same = self.stamps.contains(&self.stamp(name, &found));
             let copy = self.path.join(name);
             if !is_same || copy.symlink_metadata().is_err() {
                 if found.is_dir() && copy.is_dir() {
