@@ -41,7 +41,8 @@ mod tests;
 mod tree;
 mod upkeep;
 
-pub use protocol::{Content, Destination, Order, RELAY, Request, Survey, Unfit, socket};
+pub use crate::plan::volume::folder::Content;
+pub use protocol::{Destination, Order, RELAY, Request, Survey, Unfit, socket};
 pub use release::hand_back;
 pub use server::serve;
 

@@ -13,8 +13,8 @@ use rustix::fs::{CWD, RenameFlags, renameat_with};
 use sfha_proto::replication::DriverProblem;
 
 use super::direct::Direct;
-use super::protocol::Content;
 use super::tree;
+use crate::plan::volume::folder::Content;
 use crate::system;
 
 pub struct Mount {

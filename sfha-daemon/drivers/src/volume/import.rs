@@ -8,12 +8,12 @@ use anyhow::{Context as _, Result, ensure};
 use sfha_proto::replication::DriverProblem::NoFolder;
 
 use super::originals::WRITE_TIMEOUT;
-use super::protocol::Content;
 use super::store::Writer;
 use super::tree::Draft;
 use super::{folders, open_files, survey};
 use crate::plan::Reason;
 use crate::plan::volume::disk::Subvolume;
+use crate::plan::volume::folder::may_import;
 use crate::plan::volume::state::Original;
 use crate::plan::volume::{cleanup, primary};
 use crate::system::output;
@@ -85,17 +85,11 @@ impl Writer<'_> {
         Ok(())
     }
 
-    /// An absent folder is not an empty one, unless Docker would have created it at the project's first start.
     pub fn check_importable(&self, new: &[String]) -> Result<()> {
-        let may_be_absent = self.settings().is_project && self.state().newest().is_none();
+        let is_new_project = self.settings().is_project && self.state().newest().is_none();
         for folder in new {
             folders::check(self.top(), folder)?;
-            let is_here = match folders::content(folder)? {
-                Content::Absent => may_be_absent,
-                Content::Volume => false,
-                Content::Empty | Content::Files => true,
-            };
-            ensure!(is_here, NoFolder.about(folder));
+            ensure!(may_import(folders::content(folder)?, is_new_project), NoFolder.about(folder));
         }
         Ok(())
     }

@@ -18,9 +18,9 @@ use anyhow::Result;
 
 use super::containers::Container;
 use super::direct::Direct;
-use super::protocol::Content;
 use super::store::{Store, Writer};
 use super::{containers, folders, open_files, parents, survey, tree};
+use crate::plan::volume::folder::{Content, Recovery, Replacement};
 use crate::plan::volume::state::{Handle, Original};
 use crate::system;
 
@@ -28,15 +28,6 @@ use crate::system;
 pub const WRITE_TIMEOUT: Duration = Duration::from_secs(60);
 
 impl Original {
-    /// The placeholder still has the name that the original was to get.
-    fn has_never_moved(&self) -> Result<bool> {
-        Ok(match folders::content(&self.kept.to_string_lossy())? {
-            Content::Volume => self.handles.is_empty(),
-            Content::Empty => folders::content(&self.folder)? == Content::Files,
-            Content::Absent | Content::Files => false,
-        })
-    }
-
     fn is_in_use(&self) -> bool {
         self.handles.iter().any(Handle::is_open)
     }
@@ -125,12 +116,18 @@ impl Writer<'_> {
     pub fn put_back_originals(&self) -> Result<()> {
         for original in &self.state().originals {
             folders::remove_placeholder(self.top(), &folders::spare_name(&original.folder))?;
-            if original.has_never_moved()? {
-                folders::remove_placeholder(self.top(), &original.kept.to_string_lossy())?;
-            } else if self.has_folder(&original.folder) {
-                continue;
-            } else if original.kept.try_exists()? {
-                self.put_back(original)?;
+            let aside = original.kept.to_string_lossy();
+            let found = Replacement {
+                folder: folders::content(&original.folder)?,
+                aside: folders::content(&aside)?,
+                had_visitors: !original.handles.is_empty(),
+                is_in_volume: self.has_folder(&original.folder),
+            };
+            match found.recovery() {
+                Recovery::LeaveAside => continue,
+                Recovery::RemovePlaceholder => folders::remove_placeholder(self.top(), &aside)?,
+                Recovery::PutBack => self.put_back(original)?,
+                Recovery::Forget => {}
             }
             self.save(|state| state.originals.retain(|it| it != original))?;
         }

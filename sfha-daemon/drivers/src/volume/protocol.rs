@@ -8,6 +8,7 @@ use serde::{Deserialize, Serialize};
 use sfha_proto::replication::DriverProblem;
 use sfha_proto::volume::FolderUsers;
 
+use crate::plan::volume::folder::Content;
 use crate::plan::volume::memory::Settings;
 
 /// The daemon's socket. After a [`Destination`], it leads to the unit of that node.
@@ -105,17 +106,6 @@ pub enum Order {
         replace: bool,
     },
     Release,
-}
-
-/// What a node has at the path of a folder.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(rename_all = "kebab-case")]
-pub enum Content {
-    Absent,
-    Empty,
-    Files,
-    /// The mount of a volume, or its placeholder.
-    Volume,
 }
 
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]

@@ -13,12 +13,12 @@ use sfha_proto::replication::DriverProblem::{BadFolder, NoRoom};
 use super::direct::Direct;
 use super::image::Image;
 use super::originals::WRITE_TIMEOUT;
-use super::protocol::Content;
 use super::reserve::Space;
 use super::store::{Store, Writer};
 use super::{folders, image, inventory, open_files, parents, spool, survey, tree};
 use crate::discard;
 use crate::plan::Reason;
+use crate::plan::volume::folder::{Content, is_released};
 use crate::plan::volume::primary;
 use crate::plan::volume::state::Live;
 use crate::system::{self, output};
@@ -59,12 +59,11 @@ pub fn hand_back() -> Result<String> {
 }
 
 impl Store {
-    /// An earlier attempt has made it a plain folder, which may have been written to since.
     pub fn is_released(&self, folder: &str) -> bool {
         let copy = self.memory().state.released.get(folder).copied();
-        copy.is_some_and(|inode| {
-            fs::symlink_metadata(folder).is_ok_and(|it| it.ino() == inode)
-                && folders::content(folder).is_ok_and(|it| it != Content::Volume)
+        copy.is_some_and(|copy| match (fs::symlink_metadata(folder), folders::content(folder)) {
+            (Ok(found), Ok(content)) => is_released(copy, found.ino(), content),
+            _ => false,
         })
     }
 

@@ -8,9 +8,10 @@ use sfha_proto::replication::DriverProblem::FolderInUse;
 use sfha_proto::volume::FolderUsers;
 
 use super::image::{self, Image};
-use super::protocol::{Content, Survey, Unfit};
+use super::protocol::{Survey, Unfit};
 use super::report::problem;
 use super::{containers, folders, inventory, open_files, tree};
+use crate::plan::volume::folder::Content;
 use crate::plan::volume::state::Handle;
 
 /// A program that closes its file within this time does not keep it open.

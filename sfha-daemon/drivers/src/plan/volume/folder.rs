@@ -1,0 +1,102 @@
+//! Whether a folder of the host is imported, put back after an interrupted import, or replaced at a removal.
+
+use serde::{Deserialize, Serialize};
+
+/// What a node has at the path of a folder.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum Content {
+    /// Nothing has that name.
+    Absent,
+    /// A folder without entries, or a file without bytes.
+    Empty,
+    /// A plain folder or file with data.
+    Files,
+    /// The mount of a volume, or its placeholder.
+    Volume,
+}
+
+/// An absent folder is not an empty one, unless Docker would have created it at the project's first start.
+pub fn may_import(content: Content, is_new_project: bool) -> bool {
+    match content {
+        Content::Absent => is_new_project,
+        Content::Volume => false,
+        Content::Empty | Content::Files => true,
+    }
+}
+
+/// Whether an earlier attempt of a removal has made it a plain folder, which may have been written to since. `copy` is the
+/// inode that the attempt was about to put there. A mount may have the same number.
+pub fn is_released(copy: u64, inode: u64, content: Content) -> bool {
+    inode == copy && content != Content::Volume
+}
+
+/// What is found where a mount was to take the place of a folder.
+#[derive(Debug, Clone, Copy)]
+pub struct Replacement {
+    pub folder: Content,
+    /// At the name that the original was to get.
+    pub aside: Content,
+    /// Programs were in the original, so it may be locked. If it is empty, it then looks like a placeholder.
+    pub had_visitors: bool,
+    pub is_in_volume: bool,
+}
+
+#[derive(Debug, PartialEq, Eq)]
+pub enum Recovery {
+    /// The original has never moved, and the placeholder still has its new name.
+    RemovePlaceholder,
+    LeaveAside,
+    PutBack,
+    Forget,
+}
+
+impl Replacement {
+    pub fn recovery(self) -> Recovery {
+        match self.aside {
+            Content::Volume if !self.had_visitors => Recovery::RemovePlaceholder,
+            Content::Empty if self.folder == Content::Files => Recovery::RemovePlaceholder,
+            _ if self.is_in_volume => Recovery::LeaveAside,
+            Content::Absent => Recovery::Forget,
+            Content::Volume | Content::Empty | Content::Files => Recovery::PutBack,
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::Content::{Absent, Empty, Files, Volume};
+    use super::Recovery::{Forget, LeaveAside, PutBack, RemovePlaceholder};
+    use super::*;
+
+    #[test]
+    fn only_a_new_project_imports_an_absent_folder() {
+        let verdicts =
+            |is_new_project| [Absent, Empty, Files, Volume].map(|it| may_import(it, is_new_project));
+        assert_eq!([false, true].map(verdicts), [[false, true, true, false], [true, true, true, false]]);
+    }
+
+    #[test]
+    fn a_released_folder_stays_released_when_its_owner_empties_it() {
+        let found = [(7, Files), (7, Empty), (7, Volume), (8, Files)];
+        assert_eq!(found.map(|(inode, content)| is_released(7, inode, content)), [true, true, false, false]);
+    }
+
+    #[test]
+    fn an_original_goes_back_unless_it_has_never_moved_or_the_volume_has_its_folder() {
+        for (folder, aside, had_visitors, outcomes) in [
+            (Files, Absent, false, [Forget, LeaveAside]),
+            (Files, Empty, false, [RemovePlaceholder, RemovePlaceholder]),
+            (Files, Volume, false, [RemovePlaceholder, RemovePlaceholder]),
+            (Absent, Files, false, [PutBack, LeaveAside]),
+            (Empty, Files, false, [PutBack, LeaveAside]),
+            (Volume, Files, true, [PutBack, LeaveAside]),
+            (Volume, Empty, false, [PutBack, LeaveAside]),
+            (Volume, Volume, true, [PutBack, LeaveAside]),
+        ] {
+            let recovery =
+                |is_in_volume| Replacement { folder, aside, had_visitors, is_in_volume }.recovery();
+            assert_eq!([false, true].map(recovery), outcomes, "{folder:?} {aside:?}");
+        }
+    }
+}
