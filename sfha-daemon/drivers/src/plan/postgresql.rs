@@ -114,6 +114,37 @@ impl Log {
     }
 }
 
+/// What a replica says of its own connection to the primary.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Receiver {
+    Absent,
+    /// It claims to stream before the primary has accepted its position, and an idle primary sends nothing.
+    Unconfirmed,
+    Confirmed,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Stream {
+    Flows,
+    Waits,
+    /// It asks for a position that the primary lacks, such as the rest of half a record, and never recovers from that.
+    PastThePrimary,
+}
+
+impl Receiver {
+    /// `positions`: the end of the replica's log and of the primary's, if both answer.
+    pub fn stream(self, positions: impl FnOnce() -> Option<(u64, u64)>) -> Stream {
+        if self == Self::Confirmed {
+            return Stream::Flows;
+        }
+        match positions() {
+            Some((own, primary)) if own > primary => Stream::PastThePrimary,
+            Some(_) if self == Self::Unconfirmed => Stream::Flows,
+            _ => Stream::Waits,
+        }
+    }
+}
+
 /// The log is flushed and sent up to the end of a record, or of a page. Half a record is never replayed.
 pub fn is_end_of_record(position: u64) -> bool {
     !position.is_multiple_of(tail::PAGE_BYTES)
@@ -168,6 +199,16 @@ mod tests {
     fn a_rewind_needs_a_common_past_and_the_log_since_the_last_checkpoint() {
         let cases = [(SECOND, 0x400), (SECOND, 0x3ff), (&third(6), 0x400)];
         assert_eq!(cases.map(|(history, redo)| log().can_rewind(history, redo)), [true, false, false]);
+    }
+
+    #[test]
+    fn a_replica_only_streams_from_a_primary_that_has_its_position() {
+        use Stream::{Flows, PastThePrimary, Waits};
+        let streams =
+            |receiver: Receiver| [Some((5, 5)), Some((6, 5)), None].map(|it| receiver.stream(|| it));
+        assert_eq!(streams(Receiver::Absent), [Waits, PastThePrimary, Waits]);
+        assert_eq!(streams(Receiver::Unconfirmed), [Flows, PastThePrimary, Waits]);
+        assert_eq!(Receiver::Confirmed.stream(|| unreachable!("the primary is not asked")), Flows);
     }
 
     #[test]

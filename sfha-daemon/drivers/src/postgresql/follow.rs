@@ -12,7 +12,7 @@ use super::RECEIVED;
 use super::server::{AS_SENDER, Server, columns, is_closed};
 use super::settings::CLOSED;
 use super::shared::ANNOUNCED;
-use crate::plan::postgresql::{Facts, Follow, Log, Stage, lsn};
+use crate::plan::postgresql::{Facts, Follow, Log, Receiver, Stage, Stream, lsn};
 use crate::system::{self, ANSWER_TIMEOUT, soon};
 use crate::{Call, DONE, FOREIGN, OUTDATED};
 
@@ -67,7 +67,7 @@ impl Server<'_> {
         }
         self.reload()?;
         if !soon(CONNECT_TIMEOUT, || Ok(self.streams(log.timeline)?.0))? {
-            if self.is_past_the_primary().unwrap_or(false) {
+            if Receiver::Absent.stream(|| self.positions()) == Stream::PastThePrimary {
                 return Ok(OUTDATED);
             }
             let is_paused = self.sql("select pg_is_wal_replay_paused()").is_ok_and(|it| it == "t");
@@ -78,11 +78,11 @@ impl Server<'_> {
         Ok(DONE)
     }
 
-    /// A replica with half a record of an earlier timeline may ask the primary for the rest, and never recovers from that.
-    fn is_past_the_primary(&self) -> Result<bool> {
+    /// The end of this replica's log, and of the primary's.
+    fn positions(&self) -> Option<(u64, u64)> {
         // In this order, because both advance.
-        let (_, position) = self.replayed()?;
-        Ok(position > lsn(&self.ask_primary("select pg_current_wal_flush_lsn()")?)?)
+        let (_, own) = self.replayed().ok()?;
+        Some((own, lsn(&self.ask_primary("select pg_current_wal_flush_lsn()").ok()?).ok()?))
     }
 
     /// The timeline comes after this. A primary that stops waits for a lost replica until `wal_sender_timeout`.
@@ -112,9 +112,14 @@ impl Server<'_> {
                 )?;
                 Ok((senders.lines().any(|name| name == node), None))
             }
-            // A receiver claims to stream before the primary has accepted its position, and an idle primary sends nothing.
-            Ok([is_accepted, announced]) if is_accepted == "f" => Ok((!self.is_past_the_primary()?, Some(announced))),
-            row => row.map(|[streams, announced]| (streams == "t", Some(announced))),
+            row => row.map(|[is_accepted, announced]| {
+                let receiver = match is_accepted.as_str() {
+                    "t" => Receiver::Confirmed,
+                    "f" => Receiver::Unconfirmed,
+                    _ => return (false, Some(announced)),
+                };
+                (receiver.stream(|| self.positions()) == Stream::Flows, Some(announced))
+            }),
         }
     }
 

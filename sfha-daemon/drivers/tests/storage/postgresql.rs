@@ -11,6 +11,11 @@ const PSQL: &str = "setpriv --reuid postgres /usr/lib/postgresql/15/bin/psql -Xq
 
 fn start(server: &Database) {
     server.call("starting", "");
+    run(server);
+}
+
+/// Without the driver, which would make it a replica.
+fn run(server: &Database) {
     server.host.sh(&format!(r#"{CONTROL} -o "$(cut -d= -f2- /run/sfha-{UNIT}.env)" start"#));
 }
 
@@ -99,6 +104,21 @@ fn another_database_is_only_replaced_on_request_and_is_kept() {
     assert_ne!(carried(&first), carried(&second));
     wait_for(carried(&first), || second.call("follow", "") + &carried(&second));
     second.host.sh(&format!("grep work_mem {DATA}/postgresql.auto.conf"));
+
+    // The primary goes back in time on its timeline, as after the rollback of a virtual machine.
+    stop(&first);
+    first.host.sh(&format!("rm -f {DATA}/standby.signal; cp -a {DATA} {DATA}.earlier"));
+    run(&first);
+    sql(
+        &first,
+        "create table filler as select generate_series(1, 30000); insert into words values ('later')",
+    );
+    second.follow_until(0);
+    wait_for("common later", || rows(&second));
+    stop(&first);
+    first.host.sh(&format!("rm -r {DATA}; mv {DATA}.earlier {DATA}"));
+    run(&first);
+    second.follow_until(OUTDATED);
 }
 
 #[test]
