@@ -41,7 +41,7 @@ mod tests;
 mod tree;
 mod upkeep;
 
-pub use crate::plan::volume::folder::Content;
+pub use crate::plan::volume::folder::{Content, is_data_elsewhere};
 pub use protocol::{Destination, Order, RELAY, Request, Survey, Unfit, socket};
 pub use release::hand_back;
 pub use server::serve;

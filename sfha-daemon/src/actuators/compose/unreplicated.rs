@@ -9,6 +9,7 @@ use std::path::{Path, PathBuf};
 
 use anyhow::{Result, bail};
 use sfha_core::config::volume::HOME;
+use sfha_drivers::volume::is_data_elsewhere;
 use sfha_proto::status::ProjectFailure;
 
 use super::data::is_of_node;
@@ -28,7 +29,7 @@ pub fn claim(file: &Path, folders: &[String], host: &str, local_data: bool) -> R
     let folders = folders.iter().filter(|it| it.starts_with('/') && !is_of_node(it) && !local_data);
     let claimed = BTreeMap::from_iter(folders.map(|folder| (folder.clone(), host.to_owned())));
     for (folder, other) in &noted {
-        if other != host && claimed.contains_key(folder) && has_nothing(folder) {
+        if claimed.contains_key(folder) && is_data_elsewhere(other, host, || has_nothing(folder)) {
             bail!("{folder}: {}: {other}", ProjectFailure::DataElsewhere);
         }
     }

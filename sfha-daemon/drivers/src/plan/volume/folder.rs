@@ -1,4 +1,4 @@
-//! Whether a folder of the host is imported, put back after an interrupted import, or replaced at a removal.
+//! Whether a folder of the host is used, imported, put back after an interrupted import, or replaced at a removal.
 
 use serde::{Deserialize, Serialize};
 
@@ -29,6 +29,11 @@ pub fn may_import(content: Content, is_new_project: bool) -> bool {
 /// inode that the attempt was about to put there. A mount may have the same number.
 pub fn is_released(copy: u64, inode: u64, content: Content) -> bool {
     inode == copy && content != Content::Volume
+}
+
+/// Whether a project must not start with a folder outside its volume, because the `last` host that ran it has the files.
+pub fn is_data_elsewhere(last: &str, this: &str, has_nothing: impl FnOnce() -> bool) -> bool {
+    last != this && has_nothing()
 }
 
 /// What is found where a mount was to take the place of a folder.
@@ -74,6 +79,15 @@ mod tests {
         let verdicts =
             |is_new_project| [Absent, Empty, Files, Volume].map(|it| may_import(it, is_new_project));
         assert_eq!([false, true].map(verdicts), [[false, true, true, false], [true, true, true, false]]);
+    }
+
+    #[test]
+    fn a_project_only_starts_on_an_empty_folder_where_it_has_left_it_empty() {
+        let cases = [("a", true), ("b", false), ("b", true)];
+        assert_eq!(
+            cases.map(|(this, is_empty)| is_data_elsewhere("a", this, || is_empty)),
+            [false, false, true]
+        );
     }
 
     #[test]
