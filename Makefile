@@ -106,7 +106,7 @@ bench: ## measure what users get (the release package), against keepalived and P
 
 .PHONY: reference
 reference: ## generated pages: docs/*/reference.md (keys of config.yml) and the schemas in docs/json/
-	@SFHA_RENEW=1 cargo nextest run --cargo-quiet -p sfha-config --test reference -E 'test(/^every_key/)'
+	@SFHA_RENEW=1 cargo nextest run --cargo-quiet -p sfha-config --test files -E 'test(reference::every_key)'
 	@SFHA_RENEW=1 cargo nextest run --cargo-quiet -p sfha-proto --test schemas
 
 .PHONY: pictures

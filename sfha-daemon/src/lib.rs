@@ -1,6 +1,6 @@
 //! The sfha daemon: everything that touches the machine. `sfha-core` makes the decisions.
 //!
-//! A folder imports only from those above it (`tests/floors.rs`):
+//! A folder imports only from those above it (`tests/daemon/floors.rs`):
 //!
 //! ```text
 //! clock, error, lock, progress
