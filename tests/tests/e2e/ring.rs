@@ -143,8 +143,12 @@ fn a_holder_that_loses_large_packets_holds_nothing_beside_another_node() {
         if !both_ways {
             cluster.lab().heal().unwrap();
             cluster.wait_in_step(&all, MAX_WAIT).unwrap();
-            let left = cluster.node(holder).sh("ls /dev/shm").unwrap();
-            assert_eq!(left.matches("blackbox-data").count(), 1, "of the Corosync that runs: {left}");
+            let left = cluster.node(holder).sh("ls /dev/shm | cut -d- -f2 | uniq").unwrap();
+            assert_eq!(
+                left,
+                cluster.node(holder).sh("pidof corosync").unwrap(),
+                "the owners of shared memory"
+            );
         }
     }
     let runs = cluster.noted_runs(&[]).unwrap();

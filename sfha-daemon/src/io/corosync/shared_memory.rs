@@ -1,7 +1,6 @@
-//! What a Corosync that was killed leaves in `/dev/shm`: 8 MiB for its black box, and 3 MiB for each client that was
-//! killed with it. Nothing else removes them before the next boot.
+//! What a Corosync that was killed leaves in `/dev/shm`: 3 MiB for each client that was killed with it, and 8 MiB for its
+//! black box if that was on. Nothing else removes them before the next boot.
 
-use std::collections::BTreeSet;
 use std::os::unix::fs::MetadataExt as _;
 use std::path::Path;
 use std::{fs, io};
@@ -19,18 +18,27 @@ fn remove_in(folder: &Path, runs: impl Fn(&str) -> bool) -> io::Result<()> {
     // Any user can create files there.
     let is_ours =
         |entry: &fs::DirEntry| entry.metadata().is_ok_and(|it| it.uid() == nix::unistd::geteuid().as_raw());
-    let entries = fs::read_dir(folder)?.flatten().filter(is_ours);
-    let names: Vec<String> = entries.filter_map(|entry| entry.file_name().into_string().ok()).collect();
-    let pids = names.iter().filter_map(|name| pid_after(name, "qb-corosync-"));
-    let ended: BTreeSet<&str> = pids.filter(|pid| !runs(pid)).collect();
-    for name in &names {
-        let pid = pid_after(name, "qb-corosync-").or_else(|| pid_after(name, "qb-"));
-        if pid.is_some_and(|pid| ended.contains(pid)) {
-            let path = folder.join(name);
-            if path.is_dir() { fs::remove_dir_all(path) } else { fs::remove_file(path) }?;
+    for entry in fs::read_dir(folder)?.flatten().filter(is_ours) {
+        let (name, path) = (entry.file_name(), entry.path());
+        let has_ended = |prefix| pid_after(&name.to_string_lossy(), prefix).is_some_and(|pid| !runs(pid));
+        if has_ended("qb-corosync-") {
+            fs::remove_file(path)?;
+        } else if has_ended("qb-") && is_of_corosync(&path) {
+            fs::remove_dir_all(path)?;
         }
     }
     Ok(())
+}
+
+/// Other programs use libqb, too. The files of a connection name its service, as in `qb-event-cpg-data`.
+fn is_of_corosync(connection: &Path) -> bool {
+    let names_service = |file: fs::DirEntry| {
+        matches!(
+            file.file_name().to_string_lossy().split('-').nth(2),
+            Some("cfg" | "cmap" | "cpg" | "quorum" | "votequorum")
+        )
+    };
+    fs::read_dir(connection).is_ok_and(|files| files.flatten().all(names_service))
 }
 
 fn pid_after<'a>(name: &'a str, prefix: &str) -> Option<&'a str> {
@@ -40,16 +48,26 @@ fn pid_after<'a>(name: &'a str, prefix: &str) -> Option<&'a str> {
 
 #[cfg(test)]
 mod tests {
+    use std::collections::BTreeSet;
+
     use super::*;
 
     #[test]
     fn only_what_an_ended_corosync_has_left_is_removed() {
         let folder = tempfile::tempdir().unwrap();
         let kept = ["other", "qb-380-9-1-x", "qb-77-5-1-x", "qb-corosync-77-blackbox-data"];
-        for name in kept.iter().chain(&["qb-corosync-38-blackbox-data", "qb-corosync-38-blackbox-header"]) {
-            fs::write(folder.path().join(name), "").unwrap();
+        for file in [
+            "other",
+            "qb-380-9-1-x/qb-event-usbguard-data",
+            "qb-77-5-1-x/qb-event-cpg-data",
+            "qb-corosync-77-blackbox-data",
+            "qb-corosync-38-blackbox-data",
+            "qb-39-31-28-dY6UGA/qb-event-cpg-data",
+        ] {
+            let path = folder.path().join(file);
+            fs::create_dir_all(path.parent().unwrap()).unwrap();
+            fs::write(path, "").unwrap();
         }
-        fs::create_dir_all(folder.path().join("qb-38-31-28-dY6UGA/inside")).unwrap();
         remove_in(folder.path(), |pid| pid == "77").unwrap();
         let names = fs::read_dir(folder.path()).unwrap().map(|entry| entry.unwrap().file_name());
         assert_eq!(names.collect::<BTreeSet<_>>(), kept.map(Into::into).into());
