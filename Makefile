@@ -7,6 +7,7 @@ SHELL := /bin/sh
 # The package that the tests install in their nodes; another one: SFHA_DEB=FILE.
 TARGET := $(or $(CARGO_TARGET_DIR),target)
 WITH_DEB = SFHA_DEB="$${SFHA_DEB:-$$(realpath $(TARGET)/lab-deb/sfha_*_$(NATIVE).deb)}"
+WITH_RELEASE = SFHA_DEB="$${SFHA_DEB:-$$(realpath $(TARGET)/debian/sfha_*_$(NATIVE).deb)}"
 NATIVE = $(shell dpkg --print-architecture)
 # The processors that a release is built for, by Debian's names.
 ARCHITECTURES = amd64 arm64
@@ -54,9 +55,8 @@ test-lab: ## most other tests on whole nodes, in 25 minutes
 	@$(WITH_DEB) ./assets/dev/test.sh lab $(ARGS)
 
 .PHONY: test-slow
-test-slow: setup ## the slow tests on whole nodes: emulated guests, random faults, scenarios that seldom break
-	@./assets/dev/deb.sh lab
-	@$(WITH_DEB) ./assets/dev/test.sh slow
+test-slow: setup deb ## the slow tests on whole nodes: emulated guests, random faults, scenarios that seldom break
+	@$(WITH_RELEASE) ./assets/dev/test.sh slow
 
 .PHONY: test-all
 test-all: setup ## these, DRBD, upgrades from the releases and fuzzing; a second run goes on where the first has stopped
@@ -64,9 +64,8 @@ test-all: setup ## these, DRBD, upgrades from the releases and fuzzing; a second
 		$(foreach release,$(RELEASES),'upgrade-from REV=$(release)') 'fuzz SECONDS=30 FUZZ_SEED=1'
 
 .PHONY: test-drbd
-test-drbd: setup ## the recipes with DRBD, in the guest
-	@./assets/dev/deb.sh lab
-	@$(WITH_DEB) cargo nextest run --ignore-default-filter --no-capture --test guest -E 'test(recipes_with_drbd)'
+test-drbd: setup deb ## the recipes with DRBD, in the guest
+	@$(WITH_RELEASE) cargo nextest run --ignore-default-filter --no-capture --test guest -E 'test(recipes_with_drbd)'
 
 .PHONY: check
 check: ## format, lints, documentation, licences, dependencies
@@ -102,7 +101,7 @@ lab-deb: ## the package, quick to build: target/lab-deb/
 bench: ## measure what users get (the release package), against keepalived and Pacemaker
 	@$(SETUP) build lab bench
 	@./assets/dev/deb.sh release
-	@SFHA_DEB="$${SFHA_DEB:-$$(realpath $(TARGET)/debian/sfha_*_$(NATIVE).deb)}" cargo run -q --profile lab -p sfha-tests --no-default-features --features tools --bin sfha-bench -- --write docs/benchmarks.md $(ARGS)
+	@$(WITH_RELEASE) cargo run -q --profile lab -p sfha-tests --no-default-features --features tools --bin sfha-bench -- --write docs/benchmarks.md $(ARGS)
 
 .PHONY: reference
 reference: ## generated pages: docs/*/reference.md (keys of config.yml) and the schemas in docs/json/
