@@ -10,7 +10,7 @@ use sfha_proto::replication::DriverProblem::NoFolder;
 use super::originals::WRITE_TIMEOUT;
 use super::store::Writer;
 use super::tree::Draft;
-use super::{folders, open_files, survey};
+use super::{folders, survey};
 use crate::plan::Reason;
 use crate::plan::volume::disk::Subvolume;
 use crate::plan::volume::folder::may_import;
@@ -101,8 +101,6 @@ pub fn copy_difference(original: &Original, draft: &Draft) -> Result<()> {
         return draft.finish(&original.kept);
     }
     let draft = draft.lock_source(&original.kept)?;
-    // Most file systems accept writes to a file that was opened before its lock.
-    let find = || Ok(open_files::find(&original.kept));
-    open_files::wait_for_writers(find, |it| !it.is_folder, WRITE_TIMEOUT)?;
+    original.wait_for_open_files()?;
     draft.finish(&original.kept)
 }

@@ -113,22 +113,15 @@ pub fn wait_closed(handles: &[Handle], limit: Duration) -> Result<()> {
     wait_for(&Vec::from_iter(handles.iter().filter(|it| !it.is_folder).cloned()), limit)
 }
 
-/// Waits until `find` has no handle that `can_write`, and returns the other ones.
-pub fn wait_for_writers(
-    find: impl Fn() -> Result<Vec<Handle>>,
-    can_write: impl Fn(&Handle) -> bool,
-    limit: Duration,
-) -> Result<Vec<Handle>> {
+/// Fails if `find` still has a handle after that time.
+pub fn wait_for_writers(find: impl Fn() -> Result<Vec<Handle>>, limit: Duration) -> Result<()> {
     let end = Instant::now() + limit;
     // A program that closes a handle may have gone to a subfolder, or have left a child behind.
-    loop {
-        let (writers, others): (Vec<_>, Vec<_>) = find()?.into_iter().partition(&can_write);
-        if writers.is_empty() {
-            return Ok(others);
-        }
+    while let writers @ [_, ..] = find()?.as_slice() {
         ensure!(Instant::now() < end, in_use(writers.iter()));
-        wait_for(&writers, end.saturating_duration_since(Instant::now()))?;
+        wait_for(writers, end.saturating_duration_since(Instant::now()))?;
     }
+    Ok(())
 }
 
 fn wait_for(handles: &[Handle], limit: Duration) -> Result<()> {

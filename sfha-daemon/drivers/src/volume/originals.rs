@@ -9,7 +9,6 @@
 //!
 //! Each step is in the volume's state before it is taken, so that it is finished or undone after a crash.
 
-use std::cell::LazyCell;
 use std::fs;
 use std::path::Path;
 use std::time::Duration;
@@ -30,6 +29,22 @@ pub const WRITE_TIMEOUT: Duration = Duration::from_secs(60);
 impl Original {
     fn is_in_use(&self) -> bool {
         self.handles.iter().any(Handle::is_open)
+    }
+
+    /// Lets the writes that are under way end. Returns the handles that the lock must stop: a busy program never pauses by itself.
+    fn wait_until_lockable(&self, limit: Duration) -> Result<Vec<Handle>> {
+        let handles = open_files::find(&self.kept);
+        if !handles.is_empty() && !tree::is_lockable(&self.kept) {
+            open_files::wait_for_writers(|| Ok(open_files::find(&self.kept)), limit)?;
+            return Ok(Vec::new());
+        }
+        open_files::wait_closed(&handles, limit).map(|()| handles)
+    }
+
+    /// Most file systems accept writes to a file that was opened before its lock.
+    pub fn wait_for_open_files(&self) -> Result<()> {
+        let files = || open_files::find(&self.kept).into_iter().filter(|it| !it.is_folder);
+        open_files::wait_for_writers(|| Ok(files().collect()), WRITE_TIMEOUT)
     }
 
     fn unlock(&self) -> Result<()> {
@@ -56,6 +71,7 @@ impl Writer<'_> {
                 let original = self.replace(folder, &source, WRITE_TIMEOUT)?;
                 if !original.handles.is_empty() {
                     tree::set_all_locked(&original.kept, true);
+                    self.or_put_back(&original, original.wait_for_open_files())?;
                 }
                 return Ok(());
             }
@@ -77,16 +93,12 @@ impl Writer<'_> {
     /// If a program can still write to the original after `limit`, the folder is put back.
     pub fn replace(&self, folder: &str, source: &Path, limit: Duration) -> Result<Original> {
         self.stop_containers(folder, |_| true)?;
-        let original =
+        let mut original =
             Original { folder: folder.to_owned(), kept: system::aside(folder.as_ref()), handles: Vec::new() };
         self.save(|state| state.originals.push(original.clone()))?;
         folders::move_aside(self.top(), folder, &original.kept, source)?;
         eprintln!("{folder} is kept as {}", original.kept.display());
-        let is_lockable = LazyCell::new(|| tree::is_lockable(&original.kept));
-        let can_write = |it: &Handle| !it.is_folder || !*is_lockable;
-        let handles = open_files::wait_for_writers(|| Ok(open_files::find(&original.kept)), can_write, limit)
-            .or_else(|in_use| self.put_back(&original).and(Err(in_use)))?;
-        let original = Original { handles, ..original.clone() };
+        original.handles = self.or_put_back(&original, original.wait_until_lockable(limit))?;
         self.save(|state| {
             state.originals.pop();
             state.originals.push(original.clone());
@@ -103,6 +115,10 @@ impl Writer<'_> {
             containers::docker(&["stop", &container.id])?;
         }
         Ok(())
+    }
+
+    fn or_put_back<T>(&self, original: &Original, waited: Result<T>) -> Result<T> {
+        waited.or_else(|in_use| self.put_back(original).and(Err(in_use)))
     }
 
     fn put_back(&self, original: &Original) -> Result<()> {

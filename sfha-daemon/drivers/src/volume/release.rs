@@ -165,7 +165,7 @@ impl Writer<'_> {
                 writers.iter().any(|it| it.is_of(std::slice::from_ref(&container.id)))
             })?;
         }
-        open_files::wait_for_writers(|| open_files::writers_in(&current), |_| true, WRITE_TIMEOUT).map(drop)
+        open_files::wait_for_writers(|| open_files::writers_in(&current), WRITE_TIMEOUT)
     }
 
     fn remove_staged(&self) -> Result<()> {

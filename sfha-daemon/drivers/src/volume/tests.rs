@@ -244,6 +244,18 @@ fn an_import_waits_for_a_file_that_was_opened_just_before_its_lock() {
 
 #[test]
 #[ignore = "needs root"]
+fn a_program_that_always_has_some_file_open_holds_up_no_import() {
+    let store = new_volume("/srv/a");
+    let write = "n=0; while exec 3>log$n; do echo $n >&3; n=$((n + 1)); sleep 0.3 3>&-; done";
+    let mut visitor = waiting_shell("cd /srv/a", write);
+    drop(visitor.stdin.take());
+    start(store);
+    visitor.wait().unwrap();
+    sh("test -s /srv/a/log0; diff -r /srv/a /srv/a.sfha-old-*");
+}
+
+#[test]
+#[ignore = "needs root"]
 fn a_program_that_does_not_stop_writing_gets_its_folder_back() {
     let store = new_volume("/srv/a");
     let mut logger = waiting_shell("exec 3>>/srv/a/file", "echo second >&3");
