@@ -92,8 +92,12 @@ fn is_empty(path: &Path) -> Result<bool> {
 }
 
 pub fn is_attached(subvolume: &Path, folder: &str) -> bool {
+    is_same_file(&inside(subvolume, folder), folder.as_ref())
+}
+
+fn is_same_file(one: &Path, other: &Path) -> bool {
     let identity = |path: &Path| fs::symlink_metadata(path).map(|it| (it.dev(), it.ino())).ok();
-    identity(&inside(subvolume, folder)).is_some_and(|it| Some(it) == identity(folder.as_ref()))
+    identity(one).is_some_and(|it| Some(it) == identity(other))
 }
 
 /// Unmounts a folder. Returns whether it was mounted.
@@ -233,6 +237,10 @@ fn merge(late: &Path, original: &Path) -> Result<()> {
 /// Gives plain files the name of a folder, in place of its mount and its placeholder.
 pub fn put_in_place(top: &Path, files: &Path, folder: &str) -> Result<()> {
     let entry = Direct::entry(folder.as_ref())?;
+    // An interrupted `move_aside_in_steps` has only given a file its second name.
+    if mount_on(folder.as_ref()).is_none() && is_same_file(files, &entry) {
+        return Ok(fs::remove_file(files)?);
+    }
     let replace = || {
         detach(top, folder)?;
         unlock(folder);

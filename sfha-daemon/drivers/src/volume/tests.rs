@@ -303,6 +303,15 @@ fn an_interrupted_import_gives_the_folder_back() {
         store.writer().tidy_import().unwrap();
         assert_eq!(sh("ls /srv; cat /srv/a/file"), "a\nfirst");
     }
+
+    // A single file, where names cannot be exchanged.
+    let store = open(&["/srv/a/file"]);
+    let original =
+        serde_json::from_str(r#"{"folder": "/srv/a/file", "kept": "/srv/a/old", "handles": []}"#).unwrap();
+    store.writer().save(|state| state.originals.push(original)).unwrap();
+    sh("cd /srv/a; rm new; ln file old; touch file.sfha-mount");
+    store.writer().tidy_import().unwrap();
+    assert_eq!(sh("ls /srv/a; cat /srv/a/file"), "file\nfirst");
 }
 
 #[test]
