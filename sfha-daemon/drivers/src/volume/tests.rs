@@ -246,7 +246,8 @@ fn an_import_waits_for_a_file_that_was_opened_just_before_its_lock() {
 #[ignore = "needs root"]
 fn a_program_that_always_has_some_file_open_holds_up_no_import() {
     let store = new_volume("/srv/a");
-    let write = "n=0; while exec 3>log$n; do echo $n >&3; n=$((n + 1)); sleep 0.3 3>&-; done";
+    let write =
+        "n=0; while [ $n -lt 300 ] && exec 3>log$n; do echo $n >&3; n=$((n + 1)); sleep 0.3 3>&-; done";
     let mut visitor = waiting_shell("cd /srv/a", write);
     drop(visitor.stdin.take());
     start(store);
@@ -381,7 +382,7 @@ fn no_write_is_hidden_below_a_mount_where_names_cannot_be_exchanged() {
     assert!(mounted.wait().unwrap().success());
 }
 
-/// A program could create its own there, and the mount would hide that.
+/// A program could create its own there, and its files would get other names.
 #[test]
 #[ignore = "needs root"]
 fn the_name_of_a_folder_is_never_free_during_its_import() {
@@ -392,7 +393,8 @@ fn the_name_of_a_folder_is_never_free_during_its_import() {
     let mut buffer = [std::mem::MaybeUninit::uninit(); 4096];
     let mut events = Reader::new(watcher, &mut buffer);
     let created = Vec::from_iter(std::iter::from_fn(|| Some(events.next().ok()?.file_name()?.to_owned())));
-    assert!(!created.is_empty() && !created.contains(&c"a".to_owned()), "{created:?}");
+    // Only the placeholder, under the name that it then exchanges with the folder.
+    assert!(matches!(&created[..], [only] if only.to_bytes().starts_with(b"a.sfha-old-")), "{created:?}");
 }
 
 #[test]
