@@ -112,6 +112,8 @@ impl Leases {
     pub fn set_guarded(&self, name: &str, service: &Service, groups: Vec<PathBuf>) {
         let leased = Leased { unit: service.unit.clone(), groups };
         let is_leased = self.0.table.as_ref().is_some_and(|table| table.set_groups(&leased));
+        // After a boot, a service can be active before the first renewal.
+        self.notice_guard();
         self.update_guarded(name, is_leased.then_some(service.cut_off_timeout_ms));
     }
 
@@ -145,8 +147,13 @@ impl Leases {
         } else if delay <= MAX_RENEWAL_DELAY {
             table.renew(now, grace);
         }
+        self.notice_guard();
+    }
+
+    /// Tells the core if the guard has started or ended.
+    fn notice_guard(&self) {
         let mut reported = lock(&self.0.reported);
-        let runs = table.is_guarded(now);
+        let runs = self.0.table.as_ref().is_some_and(|table| table.is_guarded(since_boot()));
         if std::mem::replace(&mut reported.guard_runs, runs) != runs {
             match runs {
                 true => info!("the guard of services runs"),
@@ -239,6 +246,15 @@ mod tests {
         // Without a lease there is nothing that the guard could end.
         leases.set_guarded("app", &app(), all);
         assert_eq!(lab.reported(), [("app".to_owned(), Some(3_600_000)), ("app".to_owned(), None)]);
+    }
+
+    #[test]
+    fn a_service_that_starts_before_the_first_renewal_is_reported_as_guarded() {
+        let mut lab = Lab::new();
+        lab.table().beat(1, since_boot());
+        lab.leases.grant(&app(), Vec::new(), lab.leases.ends());
+        lab.leases.set_guarded("app", &app(), Vec::new());
+        assert_eq!(lab.reported(), [("app".to_owned(), Some(3_600_000))]);
     }
 
     #[test]
