@@ -19,7 +19,7 @@ use super::containers::Container;
 use super::direct::Direct;
 use super::store::{Store, Writer};
 use super::{containers, folders, open_files, parents, survey, tree};
-use crate::plan::volume::folder::{Content, Recovery, Replacement};
+use crate::plan::volume::folder::{Content, Recovery, Replacement, must_be_left};
 use crate::plan::volume::state::{Handle, Original};
 use crate::system;
 
@@ -34,7 +34,7 @@ impl Original {
     /// Lets the writes that are under way end. Returns the handles that the lock must stop: a busy program never pauses by itself.
     fn wait_until_lockable(&self, limit: Duration) -> Result<Vec<Handle>> {
         let handles = open_files::find(&self.kept);
-        if !handles.is_empty() && !tree::is_lockable(&self.kept) {
+        if must_be_left(!handles.is_empty(), || tree::is_lockable(&self.kept)) {
             open_files::wait_for_writers(|| Ok(open_files::find(&self.kept)), limit)?;
             return Ok(Vec::new());
         }

@@ -11,7 +11,7 @@ use super::image::{self, Image};
 use super::protocol::{Survey, Unfit};
 use super::report::problem;
 use super::{containers, folders, inventory, open_files, tree};
-use crate::plan::volume::folder::Content;
+use crate::plan::volume::folder::{Content, must_be_left};
 use crate::plan::volume::state::Handle;
 
 /// A program that closes its file within this time does not keep it open.
@@ -45,9 +45,8 @@ pub fn survey(name: &str, paths: &[String], unit: Option<&str>) -> Result<Survey
 /// As [`other_users`]. It also fails if a program is in the folder, and no lock could keep it from writing to the original.
 pub fn check_replaceable(folder: &str, unit: &str) -> Result<FolderUsers> {
     let users = other_users(folder, unit)?;
-    let is_safe = users.programs.is_empty()
-        || folders::content(folder)? != Content::Files
-        || tree::is_lockable(folder.as_ref());
+    let has_visitors = !users.programs.is_empty() && folders::content(folder)? == Content::Files;
+    let is_safe = !must_be_left(has_visitors, || tree::is_lockable(folder.as_ref()));
     ensure!(is_safe, FolderInUse.about(&users.programs.join(", ")));
     Ok(users)
 }

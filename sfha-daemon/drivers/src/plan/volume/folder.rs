@@ -25,6 +25,11 @@ pub fn may_import(content: Content, is_new_project: bool) -> bool {
     }
 }
 
+/// Whether an original may only be given up once the programs in it have left, because no lock would keep them from writing.
+pub fn must_be_left(has_visitors: bool, is_lockable: impl FnOnce() -> bool) -> bool {
+    has_visitors && !is_lockable()
+}
+
 /// Whether an earlier attempt of a removal has made it a plain folder, which may have been written to since. `copy` is the
 /// inode that the attempt was about to put there. A mount may have the same number.
 pub fn is_released(copy: u64, inode: u64, content: Content) -> bool {
@@ -86,6 +91,15 @@ mod tests {
         let cases = [("a", true), ("b", false), ("b", true)];
         assert_eq!(
             cases.map(|(this, is_empty)| is_data_elsewhere("a", this, || is_empty)),
+            [false, false, true]
+        );
+    }
+
+    #[test]
+    fn programs_have_to_leave_an_original_that_cannot_be_locked() {
+        let cases = [(false, false), (true, true), (true, false)];
+        assert_eq!(
+            cases.map(|(has_visitors, locks)| must_be_left(has_visitors, || locks)),
             [false, false, true]
         );
     }
