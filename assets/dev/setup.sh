@@ -58,7 +58,8 @@ for what in "$@"; do
 		;;
 	test)
 		packages="$packages wireguard-tools fence-agents corosync-qnetd keepalived mmdebstrap
-			python3 python3-venv bind9 bind9-utils bind9-dnsutils knot zsh fish btrfs-progs kmod bindfs"
+			python3 python3-venv bind9 bind9-utils bind9-dnsutils knot zsh fish btrfs-progs kmod bindfs
+			xfsprogs acl libcap2-bin"
 		;;
 	lab)
 		packages="$packages corosync-qdevice tcpdump busybox-static curl lintian

@@ -24,6 +24,7 @@ mod image;
 mod import;
 mod inventory;
 mod link;
+mod mirror;
 mod open_files;
 mod originals;
 mod parents;

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::fs;
 use std::os::unix::fs::MetadataExt as _;
 use std::path::Path;
+use std::process::Command;
 use std::sync::MutexGuard;
 use std::time::Instant;
 
@@ -12,7 +13,7 @@ use nix::unistd::User;
 
 use super::reserve::{self, Space};
 use super::store::{Store, Writer};
-use super::{folders, open_files, tree};
+use super::{folders, open_files};
 use crate::btrfs::{self, Access};
 use crate::plan::Reason;
 use crate::plan::volume::disk::{Disk, Extra, Step, Subvolume, Usage};
@@ -121,7 +122,7 @@ fn copy_whole(from: &Path, to: &Path) -> Result<()> {
     let new = system::beside(to, "new");
     discard::files(&new, Reason::Scratch)?;
     fs::create_dir_all(to.parent().unwrap_or(to))?;
-    system::output(&mut tree::cp(from, &new), "")?;
+    system::output(Command::new("cp").args(["--archive", "--reflink=auto"]).args([from, &new]), "")?;
     system::sync_disk(&new)?;
     system::rename(&new, to)
 }

@@ -2,14 +2,15 @@
 
 use std::collections::BTreeMap;
 use std::fs;
+use std::path::Path;
 use std::process::Command;
 
 use anyhow::{Context as _, Result, ensure};
 use sfha_proto::replication::DriverProblem::NoFolder;
 
+use super::mirror::{Meter, Mirror};
 use super::originals::WRITE_TIMEOUT;
 use super::store::Writer;
-use super::tree::Draft;
 use super::{folders, survey};
 use crate::plan::Reason;
 use crate::plan::volume::disk::Subvolume;
@@ -30,12 +31,12 @@ impl Writer<'_> {
             return Ok(());
         }
         self.check_importable(&new)?;
-        let imported = self.draft(&new, origins).and_then(|drafts| self.finish(&drafts));
+        let imported = self.draft(&new, origins).and_then(|mut drafts| self.finish(&mut drafts));
         imported.and(self.tidy_import())
     }
 
     /// Copies the folders while other programs can still write to them.
-    pub fn draft(&self, new: &[String], origins: &BTreeMap<String, String>) -> Result<Vec<(String, Draft)>> {
+    pub fn draft(&self, new: &[String], origins: &BTreeMap<String, String>) -> Result<Vec<(String, Mirror)>> {
         let (scratch, mut drafts) = (self.locate(&Subvolume::Import), Vec::new());
         for folder in new {
             survey::check_replaceable(folder, &self.settings().unit)?;
@@ -47,13 +48,16 @@ impl Writer<'_> {
         }
         output(Command::new("btrfs").args(["subvolume", "create"]).arg(&scratch), "")?;
         for folder in new {
-            let to = folders::inside(&scratch, folder);
+            let (mut mirror, to) = (Mirror::default(), folders::inside(&scratch, folder));
             match origins.get(folder) {
-                Some(origin) => {
-                    drop(Draft::copy(&fs::canonicalize(origin).context(NoFolder.about(origin))?, &to)?)
-                }
+                Some(origin) => mirror.finish(
+                    &fs::canonicalize(origin).context(NoFolder.about(origin))?,
+                    &to,
+                    &Meter::default(),
+                )?,
                 None if fs::exists(folder)? => {
-                    drafts.push((folder.clone(), Draft::copy(folder.as_ref(), &to)?))
+                    mirror.catch_up(folder.as_ref(), &to, &Meter::default())?;
+                    drafts.push((folder.clone(), mirror));
                 }
                 None => fs::create_dir_all(&to)?,
             }
@@ -62,12 +66,12 @@ impl Writer<'_> {
     }
 
     /// Copies what they have written meanwhile. From now on, the folders show the drafts, read-only.
-    pub fn finish(&self, drafts: &[(String, Draft)]) -> Result<()> {
+    pub fn finish(&self, drafts: &mut [(String, Mirror)]) -> Result<()> {
         let [scratch, preview] = [self.locate(&Subvolume::Import), self.top().join(PREVIEW)];
         btrfs::snapshot(&scratch, &preview, btrfs::Access::ReadOnly)?;
         for (folder, draft) in drafts {
             let original = self.replace(folder, &folders::inside(&preview, folder), WRITE_TIMEOUT)?;
-            copy_difference(&original, draft)?;
+            copy_difference(&original, draft, &folders::inside(&scratch, folder))?;
         }
         primary::adopt_import(self)
     }
@@ -96,11 +100,10 @@ impl Writer<'_> {
 }
 
 /// Completes a draft. The programs that are still in the original can no longer write to it afterwards.
-pub fn copy_difference(original: &Original, draft: &Draft) -> Result<()> {
-    if original.handles.is_empty() {
-        return draft.finish(&original.kept);
+pub fn copy_difference(original: &Original, mirror: &mut Mirror, to: &Path) -> Result<()> {
+    if !original.handles.is_empty() {
+        mirror.lock_source(&original.kept)?;
+        original.wait_for_open_files()?;
     }
-    let draft = draft.lock_source(&original.kept)?;
-    original.wait_for_open_files()?;
-    draft.finish(&original.kept)
+    mirror.finish(&original.kept, to, &Meter::default())
 }

@@ -12,6 +12,7 @@ use sfha_proto::replication::DriverProblem::{BadFolder, NoRoom};
 
 use super::direct::Direct;
 use super::image::Image;
+use super::mirror::{Meter, Mirror};
 use super::originals::WRITE_TIMEOUT;
 use super::reserve::Space;
 use super::store::{Store, Writer};
@@ -21,7 +22,7 @@ use crate::plan::Reason;
 use crate::plan::volume::folder::{Content, is_released};
 use crate::plan::volume::primary;
 use crate::plan::volume::state::Live;
-use crate::system::{self, output};
+use crate::system;
 
 /// The name of a copy in its [`staging`] folder.
 const COPY: &str = "files";
@@ -197,9 +198,9 @@ impl Writer<'_> {
         let staged = Direct::open(&staging(folder))?;
         let found = staged.file.metadata()?;
         ensure!(found.uid() == 0 && found.mode() & 0o077 == 0, BadFolder);
-        match output(&mut tree::cp(&Direct::entry(source)?, &staged.join(COPY)), "") {
+        match Mirror::default().finish(source, &staged.join(COPY), &Meter::default()) {
             Err(error) if super::reserve::is_full(&error) => Err(error.context(NoRoom.about(folder))),
-            copied => copied.and_then(|_| system::sync_disk(&staged)).map(|()| staged),
+            copied => copied.and_then(|()| system::sync_disk(&staged)).map(|()| staged),
         }
     }
 }

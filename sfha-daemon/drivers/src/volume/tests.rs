@@ -15,7 +15,7 @@ use crate::plan::volume::memory::Settings;
 use crate::plan::volume::{cleanup, primary};
 use crate::system::output;
 
-fn sh(script: &str) -> String {
+pub fn sh(script: &str) -> String {
     output(Command::new("sh").args(["-ec", script]), "").unwrap_or_else(|error| panic!("{script}: {error}"))
 }
 
@@ -26,12 +26,16 @@ fn settings(folders: &[&str]) -> Settings {
     settings
 }
 
-/// An empty volume for a folder that has one file.
-fn new_volume(folder: &str) -> Store {
+pub fn isolate() {
     unshare(CloneFlags::CLONE_NEWNS).unwrap();
     sh(
         "mount --make-rprivate /; for it in /srv /run /var/lib; do mount -t tmpfs -o size=1G,mode=755 none $it; done",
     );
+}
+
+/// An empty volume for a folder that has one file.
+fn new_volume(folder: &str) -> Store {
+    isolate();
     sh(&format!("mkdir -p {folder}; echo first >{folder}/file"));
     Image::of("app").create(settings(&[]).volume.size.0).unwrap();
     open(&[folder])
@@ -162,14 +166,14 @@ fn all_that_is_written_during_an_import_reaches_the_volume() {
     sh(
         "cd /srv/a; mkdir one two gone kind; echo 1 >one/f; echo 2 >two/f; touch gone/f kind/f same; ln file hard; ln -s one link",
     );
-    let drafts = store.writer().draft(&store.lacking_folders(), &BTreeMap::new()).unwrap();
+    let mut drafts = store.writer().draft(&store.lacking_folders(), &BTreeMap::new()).unwrap();
     sh(r"cd /srv/a; touch -r file /run/time; echo later >file; touch -r /run/time file
         mv one x; mv two one; mv x two; chown 33 one; chmod 2750 one; rm -r gone kind link; ln -s /etc kind; mkdir -p link/new
         echo new >'link/new/-é \n
         b'; mkfifo pipe");
     let sum = "tar --sort=name --numeric-owner --mtime=@0 -cC /srv a | sha256sum";
     let written = sh(sum);
-    store.writer().finish(&drafts).unwrap();
+    store.writer().finish(&mut drafts).unwrap();
     sh("! touch /srv/a/refused");
     start(store);
     assert_eq!(sh(sum), written);
@@ -216,12 +220,12 @@ fn an_original_that_cannot_be_locked_is_only_given_up_once_no_program_is_in_it()
         early.wait().unwrap();
 
         let mut command = waiting_shell(&format!("{enter}; printf sfha >/proc/$$/comm"), "true");
-        let drafts = draft().unwrap();
+        let mut drafts = draft().unwrap();
         let write =
             "until mountpoint -q $PWD; do :; done; sleep 1; cd -P below; sleep 1; echo late >>../file";
         let mut late = waiting_shell(&enter, write);
         drop(late.stdin.take());
-        store.writer().finish(&drafts).unwrap();
+        store.writer().finish(&mut drafts).unwrap();
         assert!(late.wait().unwrap().success() && command.wait().unwrap().success());
         start(store);
         assert_eq!(sh(&format!("cat {folder}/file")), "first\nlate");
@@ -233,11 +237,11 @@ fn an_original_that_cannot_be_locked_is_only_given_up_once_no_program_is_in_it()
 fn an_import_waits_for_a_file_that_was_opened_just_before_its_lock() {
     let store = new_volume("/srv/a");
     let mut visitor = waiting_shell("cd /srv/a", "exec 3>>file; echo; sleep 2; echo late >&3");
-    let drafts = store.writer().draft(&store.lacking_folders(), &BTreeMap::new()).unwrap();
+    let mut drafts = store.writer().draft(&store.lacking_folders(), &BTreeMap::new()).unwrap();
     let original =
         store.writer().replace("/srv/a", &store.top().join("import/srv/a"), Duration::ZERO).unwrap();
     go_on(&mut visitor);
-    super::import::copy_difference(&original, &drafts[0].1).unwrap();
+    super::import::copy_difference(&original, &mut drafts[0].1, &store.top().join("import/srv/a")).unwrap();
     assert!(visitor.wait().unwrap().success());
     assert_eq!(sh("cat /srv/a/file"), "first\nlate");
 }
@@ -270,17 +274,17 @@ fn a_program_that_does_not_stop_writing_gets_its_folder_back() {
 #[ignore = "needs root"]
 fn an_import_and_a_release_wait_for_the_child_that_has_inherited_a_file() {
     let store = new_volume("/srv/a");
-    let beside_a_writer = |work: &dyn Fn()| {
+    let beside_a_writer = |work: &mut dyn FnMut()| {
         let then = "while test -w /srv/a; do sleep 0.1; done; sleep 1; { sleep 2; echo late >&3; } &";
         let parent = waiting_shell("exec 3>>/srv/a/file", then);
         let ended = std::thread::spawn(|| parent.wait_with_output().unwrap());
         work();
         ended.join().unwrap();
     };
-    let drafts = store.writer().draft(&store.lacking_folders(), &BTreeMap::new()).unwrap();
-    beside_a_writer(&|| store.writer().finish(&drafts).unwrap());
+    let mut drafts = store.writer().draft(&store.lacking_folders(), &BTreeMap::new()).unwrap();
+    beside_a_writer(&mut || store.writer().finish(&mut drafts).unwrap());
     let store = start(store);
-    beside_a_writer(&|| drop(store.release().unwrap()));
+    beside_a_writer(&mut || drop(store.release().unwrap()));
     assert_eq!(sh("cat /srv/a/file"), "first\nlate\nlate");
 }
 
