@@ -7,21 +7,22 @@ use std::os::unix::ffi::OsStrExt as _;
 use std::path::Path;
 
 use linux_raw_sys::btrfs::{
-    BTRFS_SUBVOL_RDONLY, btrfs_ioctl_get_subvol_info_args, btrfs_ioctl_get_subvol_rootref_args,
-    btrfs_ioctl_send_args, btrfs_ioctl_vol_args, btrfs_ioctl_vol_args_v2,
+    BTRFS_SEND_FLAG_NO_FILE_DATA, BTRFS_SUBVOL_RDONLY, btrfs_ioctl_get_subvol_info_args,
+    btrfs_ioctl_get_subvol_rootref_args, btrfs_ioctl_send_args, btrfs_ioctl_vol_args,
+    btrfs_ioctl_vol_args_v2,
 };
 use linux_raw_sys::ioctl::{
     BTRFS_IOC_GET_SUBVOL_INFO, BTRFS_IOC_GET_SUBVOL_ROOTREF, BTRFS_IOC_SEND, BTRFS_IOC_SNAP_CREATE_V2,
     BTRFS_IOC_SNAP_DESTROY, BTRFS_IOC_SUBVOL_SETFLAGS, BTRFS_IOC_SYNC,
 };
 
-/// The arguments begin as zeros, and `fill` sets no pointer in them.
+/// The arguments begin as zeros. A pointer that `fill` sets in them outlives the call.
 fn call<T: Copy>(path: &Path, request: u32, fill: impl FnOnce(&mut T)) -> io::Result<T> {
     let folder = File::open(path)?;
     // SAFETY: each caller in this file names the C type of its request, for which zeros are a valid value.
     let mut arguments: T = unsafe { std::mem::zeroed() };
     fill(&mut arguments);
-    // SAFETY: the kernel reads and writes only that value.
+    // SAFETY: the kernel reads and writes only that value, and reads what it points to.
     let status = unsafe { libc::ioctl(folder.as_raw_fd(), request as _, &raw mut arguments) };
     if status < 0 { Err(io::Error::last_os_error()) } else { Ok(arguments) }
 }
@@ -83,11 +84,24 @@ pub fn has_subvolumes(subvolume: &Path) -> bool {
     }
 }
 
-/// Unlike `btrfs send`, it does not offer the parent as a source of clones: before 6.10.1, `btrfs receive` does not find
-/// that source on the node that has made it.
-pub fn send(snapshot: &Path, parent: Option<&Path>, to: PipeWriter) -> io::Result<()> {
-    let parent = parent.map(inspect).transpose()?.map_or(0, |it| it.id);
-    let fill =
-        |it: &mut btrfs_ioctl_send_args| (it.send_fd, it.parent_root) = (to.as_raw_fd().into(), parent);
+/// What a stream has for the contents of files.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub enum Contents {
+    Data,
+    /// It refers to the parent for the blocks that the parent has.
+    DataOrClones,
+    Lengths,
+}
+
+pub fn send(snapshot: &Path, parent: Option<&Path>, contents: Contents, to: PipeWriter) -> io::Result<()> {
+    let mut parent = parent.map(inspect).transpose()?.map_or(0, |it| it.id);
+    let fill = |it: &mut btrfs_ioctl_send_args| {
+        (it.send_fd, it.parent_root) = (to.as_raw_fd().into(), parent);
+        match contents {
+            Contents::Data => {}
+            Contents::DataOrClones => (it.clone_sources, it.clone_sources_count) = (&raw mut parent, 1),
+            Contents::Lengths => it.flags = BTRFS_SEND_FLAG_NO_FILE_DATA.into(),
+        }
+    };
     call(snapshot, BTRFS_IOC_SEND, fill).map(drop)
 }

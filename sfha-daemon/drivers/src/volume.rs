@@ -36,6 +36,7 @@ mod reserve;
 mod server;
 mod spool;
 mod store;
+mod stream;
 mod survey;
 #[cfg(test)]
 mod tests;

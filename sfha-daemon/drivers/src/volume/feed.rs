@@ -6,9 +6,8 @@
 //!
 //! `Begun` and the offset are only for a full copy. The first offer comes at once, the others when there is news.
 
-use std::io::{self, PipeReader, Read as _};
+use std::io::{self, BufRead as _, Read as _};
 use std::net::IpAddr;
-use std::thread::{self, JoinHandle};
 use std::time::{Duration, Instant};
 
 use anyhow::{Result, ensure};
@@ -18,7 +17,8 @@ use super::link::{Link, MAX_BYTES};
 use super::reserve::Space;
 use super::spool::Begun;
 use super::store::Store;
-use crate::btrfs;
+use super::stream::{self, Stream};
+use crate::btrfs::Contents;
 use crate::plan::volume::memory::{Fed, Memory};
 use crate::plan::volume::primary;
 use crate::plan::volume::state::{Live, Snapshot};
@@ -55,7 +55,7 @@ fn note_activity(store: &Store, copy: IpAddr, at: Option<Instant>) {
 fn send_all(store: &Store, link: &mut Link, copy: IpAddr, mut want: Want) -> Result<()> {
     let mut held = store.hold(None);
     loop {
-        let writer = store.writer();
+        let (writer, takes_compact) = (store.writer(), want.takes_compact);
         let offer = primary::offer(&writer, copy, want, Space::of(store.top())?.used())?;
         let Offer { snapshot, parent, .. } = offer;
         drop(std::mem::replace(&mut held, store.hold(snapshot.into_iter().chain(parent))));
@@ -63,7 +63,8 @@ fn send_all(store: &Store, link: &mut Link, copy: IpAddr, mut want: Want) -> Res
 
         link.send(&offer)?;
         if let Some(snapshot) = snapshot {
-            send(store, link, copy, &snapshot, parent)?;
+            let sent = send(store, link, copy, (snapshot, parent), takes_compact)?;
+            link.send(&sent.map_err(|error| format!("btrfs send: {error}")))?;
             drop(std::mem::replace(&mut held, store.hold([snapshot])));
         }
         want = link.receive()?;
@@ -73,38 +74,48 @@ fn send_all(store: &Store, link: &mut Link, copy: IpAddr, mut want: Want) -> Res
     }
 }
 
+/// The inner error is that of the stream, which the copy is to be told.
 fn send(
     store: &Store,
     link: &mut Link,
     copy: IpAddr,
-    snapshot: &Snapshot,
-    parent: Option<Snapshot>,
-) -> Result<()> {
-    let begin = || -> io::Result<(PipeReader, JoinHandle<io::Result<()>>)> {
-        let ((stream, to), path, parent) =
-            (io::pipe()?, store.path(snapshot), parent.map(|it| store.path(&it)));
-        Ok((stream, thread::spawn(move || btrfs::send(&path, parent.as_deref(), to))))
-    };
-    let (mut stream, mut sender) = begin()?;
+    (snapshot, parent): (Snapshot, Option<Snapshot>),
+    takes_compact: bool,
+) -> Result<io::Result<()>> {
+    let base = parent.filter(|_| takes_compact);
+    let contents = if base.is_some() { Contents::DataOrClones } else { Contents::Data };
+    let begin = || Stream::of(&store.path(&snapshot), parent.map(|it| store.path(&it)).as_deref(), contents);
+    let mut stream = begin()?;
     if parent.is_none() {
         let begun: Begun = link.receive()?;
-        let fits = Begun::of((&mut stream).take(begun.bytes))? == begun;
+        let fits = Begun::of((&mut stream.bytes).take(begun.bytes))? == begun;
         if !fits {
-            (stream, sender) = begin()?;
+            stream = begin()?;
         }
         link.send(&if fits { begun.bytes } else { 0 })?;
     }
     let mut piece = Vec::with_capacity(MAX_BYTES);
-    loop {
-        piece.clear();
-        (&mut stream).take(MAX_BYTES as u64).read_to_end(&mut piece)?;
-        link.send_piece(&piece)?;
+    let mut write = |bytes: &[u8]| {
+        if piece.len() + bytes.len() > MAX_BYTES {
+            link.send_piece(&piece)?;
+            piece.clear();
+        }
+        piece.extend_from_slice(bytes);
         note_activity(store, copy, Some(Instant::now()));
-        if piece.is_empty() {
-            let outcome = sender.join().unwrap_or_else(|_| Err(io::ErrorKind::Other.into()));
-            return link.send(&outcome.map_err(|error| format!("btrfs send: {error}")));
+        Ok(())
+    };
+    if let Some(base) = base {
+        stream::compact(stream.commands(), &base.name(), write)?;
+    } else {
+        while let count @ 1.. = stream.bytes.fill_buf()?.len() {
+            write(stream.bytes.buffer())?;
+            stream.bytes.consume(count);
         }
     }
+    if !piece.is_empty() {
+        link.send_piece(&piece)?;
+    }
+    link.send_piece(&[]).map(|()| stream.end())
 }
 
 /// Waits until that copy, or any, has the snapshot that is the newest now.

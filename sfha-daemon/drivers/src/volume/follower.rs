@@ -30,6 +30,9 @@ const FIRST_WAIT: Duration = Duration::from_millis(500);
 /// Shortest time between two attempts to compare the copy.
 const VERIFY_PAUSE: Duration = Duration::from_secs(10);
 
+/// After a stream that btrfs has rejected, a copy asks for plain ones for this long.
+const PLAIN_TIME: Duration = Duration::from_secs(60);
+
 /// After so many streams in a row that btrfs has rejected, it takes a full copy.
 const MAX_FAILURES: u32 = 3;
 
@@ -50,13 +53,20 @@ fn ask(store: &Store, link: &mut Link) -> Result<Offer> {
     let state = store.state();
     let mut parents = store.known_parents();
     parents.retain(|path, _| !state.lineage.parents.contains_key(path));
+    let takes_compact = store.memory().rejected.is_none_or(|it| it.elapsed() > PLAIN_TIME);
     link.send(&Want {
+        takes_compact,
         parents,
         has: state.snapshots,
         is_damaged: state.damaged.is_some(),
         begun: spool::begun(store),
     })?;
     link.receive()
+}
+
+/// The stream has arrived and there is room, but it does not fit this copy.
+fn is_rejected(error: &anyhow::Error) -> bool {
+    matches!(problem(error), DriverProblem::Other(_))
 }
 
 fn take(store: &Store, link: &mut Link, source: Source, offer: Offer, progress: &dyn Fn(u8)) -> Result<()> {
@@ -67,6 +77,10 @@ fn take(store: &Store, link: &mut Link, source: Source, offer: Offer, progress: 
     let writer = store.writer();
     drop(hold);
     if let Err(error) = received {
+        if is_rejected(&error) {
+            eprintln!("{error:#}");
+            store.memory().rejected = Some(Instant::now());
+        }
         return copy::abandon(&writer, &offer, &problem(&error)).and(Err(error));
     }
     copy::accept(&writer, offer, source.primary)?;
@@ -87,13 +101,13 @@ pub fn rebuild(store: &Store, source: Source, replace: bool, progress: &dyn Fn(u
             Rebuild::AskAgain => continue,
             Rebuild::Receive => {}
         }
-        let is_full = offer.parent.is_none();
-        return take(store, &mut link, source, offer, progress).or_else(|error| {
-            if !is_full && matches!(problem(&error), DriverProblem::Other(_)) {
-                copy::give_up_parents(&store.writer())?;
-            }
-            Err(error)
-        });
+        let (is_full, was_plain) = (offer.parent.is_none(), store.memory().rejected.is_some());
+        match take(store, &mut link, source, offer, progress) {
+            Err(error) if is_full || !is_rejected(&error) => return Err(error),
+            Err(error) if was_plain => return copy::give_up_parents(&store.writer()).and(Err(error)),
+            Err(_) => link = source.connect(store)?,
+            Ok(()) => return Ok(()),
+        }
     }
 }
 
@@ -192,7 +206,7 @@ impl Shared {
             }
             if let Err(error) = take(store, &mut link, source, offer, &|_| {}) {
                 *failures += u32::from(problem(&error) != NotConnected);
-                if *failures >= MAX_FAILURES && matches!(problem(&error), DriverProblem::Other(_)) {
+                if *failures >= MAX_FAILURES && is_rejected(&error) {
                     copy::give_up_parents(&store.writer())?;
                 }
                 return Err(error);

@@ -10,6 +10,7 @@ use sfha_proto::replication::DriverProblem;
 use super::link::Link;
 use super::spool::Spool;
 use super::store::Store;
+use super::stream;
 use crate::btrfs;
 use crate::plan::volume::state::Snapshot;
 use crate::plan::volume::stream::Offer;
@@ -54,7 +55,8 @@ fn apply(folder: &Path, write: impl FnOnce(&mut dyn Write) -> Result<()>) -> Res
         .stderr(complaints.try_clone()?)
         .spawn()
         .context("btrfs")?;
-    let written = child.stdin.take().map_or(Ok(()), |mut input| write(&mut input));
+    let written =
+        child.stdin.take().inspect(|it| stream::widen(it)).map_or(Ok(()), |mut input| write(&mut input));
     let has_failed = !child.wait()?.success();
     // A stream that has broken off is the cause of the complaint; a broken pipe is its effect.
     let is_cause = |error: &anyhow::Error| error.is::<DriverProblem>() || !error.is::<std::io::Error>();
@@ -75,40 +77,24 @@ mod tests {
     use super::*;
     use crate::system;
     use crate::volume::image::Image;
+    use crate::volume::stream::{CTRANSID, DATA, END, HEADER, OFFSET, PATH, UUID, WRITE};
 
     // Commands and attributes of version 1 of the stream.
     const SUBVOL: u16 = 1;
     const MKFILE: u16 = 3;
     const MKNOD: u16 = 5;
     const SYMLINK: u16 = 8;
-    const WRITE: u16 = 15;
-    const END: u16 = 21;
-    const UUID: u16 = 1;
-    const CTRANSID: u16 = 2;
     const INO: u16 = 3;
     const MODE: u16 = 5;
     const RDEV: u16 = 8;
-    const PATH: u16 = 15;
     const PATH_LINK: u16 = 17;
-    const OFFSET: u16 = 18;
-    const DATA: u16 = 19;
 
     fn command(kind: u16, path: &str, attributes: &[(u16, &[u8])]) -> Vec<u8> {
-        let attribute = |(kind, value): (u16, &[u8])| {
-            [&kind.to_le_bytes(), &(value.len() as u16).to_le_bytes(), value].concat()
-        };
-        let body = Vec::from_iter(
-            attributes
-                .iter()
-                .copied()
-                .chain([(PATH, path.as_bytes()), (INO, &[1; 8][..])])
-                .flat_map(attribute),
-        );
-        let with = |crc: u32| {
-            [&(body.len() as u32).to_le_bytes()[..], &kind.to_le_bytes(), &crc.to_le_bytes(), &body].concat()
-        };
-        let step = |crc: u32, _| (crc >> 1) ^ (0x82f6_3b78 * (crc & 1));
-        with(with(0).into_iter().fold(0, |crc, byte| (0..8).fold(crc ^ u32::from(byte), step)))
+        stream::Command::new(
+            kind,
+            attributes.iter().copied().chain([(PATH, path.as_bytes()), (INO, &[1; 8][..])]),
+        )
+        .0
     }
 
     #[test]
@@ -132,9 +118,7 @@ mod tests {
         ] {
             let subvolume = command(SUBVOL, name, &[(UUID, &[1; 16]), (CTRANSID, &[0; 8])]);
             let write = command(WRITE, path, &[(OFFSET, &[0; 8]), (DATA, b"x")]);
-            let stream =
-                [b"btrfs-stream\0\x01\0\0\0".to_vec(), subvolume, first, write, command(END, "", &[])]
-                    .concat();
+            let stream = [HEADER.to_vec(), subvolume, first, write, command(END, "", &[])].concat();
             let outcome = apply(&image.top, |to| Ok(to.write_all(&stream)?));
             assert_eq!(outcome.is_ok(), name == "harmless", "{name}: {outcome:?}");
         }

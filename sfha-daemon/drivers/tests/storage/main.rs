@@ -2,9 +2,11 @@
 
 #![cfg(test)]
 
+mod churn;
 mod database;
 mod host;
 mod postgresql;
 mod redis;
+mod streams;
 mod unit;
 mod volumes;

@@ -118,6 +118,30 @@ impl Unit {
         self.host.sh(&format!("cd /srv/app; {script}"))
     }
 
+    /// What `btrfs receive` has read since the last call. The first call only begins to count.
+    pub fn received_bytes(&self) -> u64 {
+        self.wrap_receive("tee -a /run/streams");
+        self.host.sh("touch /run/streams; wc -c </run/streams; : >/run/streams").parse().unwrap()
+    }
+
+    /// Passes each stream through that command.
+    pub fn wrap_receive(&self, filter: &str) {
+        let script = format!(r#"[ $2 = receive ] || exec /bin/btrfs "$@"; {filter} | /bin/btrfs "$@""#);
+        std::fs::write(self.host.path("/run/btrfs"), format!("#!/bin/sh\n{script}")).unwrap();
+        self.host.sh("install /run/btrfs /usr/sbin/btrfs.new; mv /usr/sbin/btrfs.new /usr/sbin/btrfs");
+    }
+
+    /// Waits until this copy has all that the primary has written so far.
+    #[track_caller]
+    pub fn catch_up_with(&self, primary: &Self) {
+        assert_eq!(
+            primary.ask(&Request::Flush { copy: Some(primary.host.address), wait_ms: 0 }),
+            Answer::Done
+        );
+        let goal = primary.position().stored;
+        wait_for((Answer::Done, true), || (self.follow(), self.position().stored >= goal));
+    }
+
     /// The byte from which each full copy has begun.
     pub fn full_copies(&self) -> Vec<u64> {
         self.host.sh("sed -n 's/.*from byte //p' /run/log").lines().map(|it| it.parse().unwrap()).collect()

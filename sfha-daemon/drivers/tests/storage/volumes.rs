@@ -7,10 +7,10 @@ use sfha_proto::replication::DriverProblem::{Incomplete, NoImage, NotConnected, 
 use crate::host::wait_for;
 use crate::unit::{TOP, Unit};
 
-const SUM: &str = "tar --sort=name --numeric-owner --mtime=@0 -c . | md5sum";
+pub const SUM: &str = "tar --sort=name --numeric-owner --mtime=@0 -c . | md5sum";
 
 /// The first one leads. The second has a copy, and does not follow yet.
-fn copied(script: &str) -> [Unit; 2] {
+pub fn copied(script: &str) -> [Unit; 2] {
     let [first, second] = Unit::pair();
     first.import(script);
     first.lead(1);
@@ -114,7 +114,7 @@ fn half_a_stream_never_counts_and_a_full_copy_resumes() {
 #[ignore = "needs root"]
 fn a_full_volume_still_moves_and_grows() {
     let [first, second] = copied("true");
-    first.in_folder("! cat /dev/zero >big");
+    first.in_folder("! yes >big");
     let before = first.in_folder(SUM);
     first.stop();
     // The primary gives up the last common snapshot, too.
@@ -133,7 +133,7 @@ fn a_copy_without_room_says_so_and_keeps_its_files() {
     let [first, second] = copied("echo old >file");
     second.host.sh(&format!("head -c 100M /dev/zero >{TOP}/filler"));
     first.restart();
-    first.in_folder("head -c 40M /dev/zero >file");
+    first.in_folder("head -c 40M /dev/urandom >file");
     first.stop();
     wait_for(Failed(VolumeFull), || second.follow());
     wait_for("old", || second.host.attempt("cat /srv/app/file").1);

@@ -44,6 +44,8 @@ pub struct Memory {
     pub trouble: Option<DriverProblem>,
     /// Why this primary could not read a snapshot for its last comparison.
     pub unreadable: Option<DriverProblem>,
+    /// When this copy has last failed to apply a stream.
+    pub rejected: Option<Instant>,
     /// When the newest snapshot was recorded.
     pub changed: Instant,
     /// Snapshots that are being sent, received or read.
@@ -65,6 +67,7 @@ impl Memory {
             remounted,
             trouble,
             unreadable,
+            rejected: None,
             changed: now,
             in_use,
         }

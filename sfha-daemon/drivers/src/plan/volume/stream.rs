@@ -4,7 +4,7 @@ use serde::{Deserialize, Serialize};
 
 use super::state::{Lineage, Parents, Snapshot};
 
-#[derive(Debug, Serialize, Deserialize)]
+#[derive(Debug, Default, Serialize, Deserialize)]
 pub struct Want {
     pub has: Vec<Snapshot>,
     /// None of them can be a parent.
@@ -14,6 +14,9 @@ pub struct Want {
     /// Those that the primary has not named. After a failover under an older version, only a copy may know their rights.
     #[serde(default)]
     pub parents: Parents,
+    /// The stream may have holes, and clones from its parent. `btrfs receive` refuses holes before 5.19.
+    #[serde(default)]
+    pub takes_compact: bool,
 }
 
 #[derive(Debug, Serialize, Deserialize)]

@@ -207,12 +207,7 @@ impl World {
     fn ask(&self, node: usize) -> Result<Offer> {
         primary::seal(&self.nodes[node])?;
         let state = self.nodes[node].recorded();
-        let want = Want {
-            has: state.snapshots,
-            is_damaged: state.damaged.is_some(),
-            begun: None,
-            parents: [].into(),
-        };
+        let want = Want { has: state.snapshots, is_damaged: state.damaged.is_some(), ..Want::default() };
         primary::offer(&self.nodes[self.primary], address(node), want, 1)
     }
 

@@ -1,0 +1,71 @@
+//! What the streams of a volume carry.
+
+use crate::churn::{churn, describe};
+use crate::unit::Unit;
+use crate::volumes::{SUM, copied};
+
+/// A rejected stream is sent again in another form, so equal files do not show it.
+fn assert_nothing_rejected(unit: &Unit) {
+    assert_eq!(unit.host.attempt("grep btrfs /run/log").1, "");
+}
+
+#[test]
+#[ignore = "needs root"]
+fn little_is_sent_for_preallocated_sparse_and_cloned_files_in_both_directions() {
+    let [first, second] = copied("head -c 2M /dev/urandom >data");
+    for (from, to) in [(&first, &second), (&second, &first)] {
+        to.received_bytes();
+        for change in [
+            "rm -f log; fallocate -l 9M log",
+            "date | dd of=log conv=notrunc",
+            "date | dd of=log conv=notrunc seek=9",
+            "fallocate -l 18M log",
+            "seq 9999 >sparse; truncate -s 140M sparse",
+            "fallocate -p -o 4096 -l 1M sparse",
+            "cp --reflink data clone; mv clone data",
+        ] {
+            from.in_folder(change);
+            to.catch_up_with(from);
+            let bytes = to.received_bytes();
+            assert!((1..150_000).contains(&bytes), "{change}: {bytes}");
+        }
+        let before = from.in_folder("cksum *");
+        to.take_over_from(from);
+        assert_eq!(to.in_folder("cksum *"), before);
+        assert_nothing_rejected(to);
+    }
+}
+
+#[test]
+#[ignore = "needs root"]
+fn a_copy_that_rejects_a_compact_stream_gets_a_plain_one() {
+    let [first, second] = copied("head -c 1M /dev/urandom >data");
+    second.wrap_receive(r"sed 's|\.\./2.......T|x&|'");
+    first.restart();
+    let before = first.in_folder(&format!("cp --reflink data clone; rm data; {SUM}"));
+    second.take_over_from(&first);
+    assert_eq!((second.in_folder(SUM), second.full_copies().len()), (before, 1));
+    second.host.sh("grep 'btrfs receive' /run/log");
+}
+
+/// `SFHA_MOVES=N` plays more rounds.
+#[test]
+#[ignore = "needs root"]
+fn random_operations_arrive_whole_while_the_roles_change() {
+    let [mut from, mut to] = copied("true");
+    for seed in 0..std::env::var("SFHA_MOVES").map_or(8, |it| it.parse().unwrap()) {
+        let (folder, random) = (from.host.path("/srv/app"), &mut fastrand::Rng::with_seed(seed));
+        if seed % 8 == 0 {
+            from.in_folder("rm -rf *; mkdir a b");
+        }
+        for _ in 0..3 {
+            churn(&folder, random, 40);
+            to.catch_up_with(&from);
+        }
+        let before = describe(&folder);
+        to.take_over_from(&from);
+        assert_eq!(describe(&to.host.path("/srv/app")), before, "round {seed}");
+        assert_nothing_rejected(&to);
+        (from, to) = (to, from);
+    }
+}
