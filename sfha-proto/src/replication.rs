@@ -149,6 +149,12 @@ codes! {
         /// The disk has no room for the volume.
         DiskFull = "disk-full",
         VolumeFull = "volume-full",
+        /// The disk of a volume has stopped answering.
+        DiskStalled = "disk-stalled",
+        /// btrfs has made the volume read-only after an error of its disk.
+        DiskError = "disk-error",
+        /// The primary cannot read what it is to send. A colon and the error follow.
+        PrimaryUnreadable = "primary-unreadable",
         /// Compose or Docker cannot tell what is to be imported.
         NoProject = "no-project",
         /// The snapshot has been deleted since it was listed.

@@ -14,6 +14,7 @@
 //! any time, and the application goes on.
 
 mod containers;
+mod device;
 mod digest;
 mod direct;
 mod disk;

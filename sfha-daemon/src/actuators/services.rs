@@ -377,6 +377,9 @@ impl Task {
     async fn stop(&self, service: &Service) -> Result<(), ResourceProblem> {
         clock::give_way().await;
         let started = self.kept.add_for_stop(&self.name, service);
+        if self.kill_if_stalled(service).await {
+            return Ok(());
+        }
         if self.driver.needs_kill(service) {
             let outcome = self.systemd.kill(&service.unit).await;
             warn!(service = self.name, ?outcome, "killing the hung server");

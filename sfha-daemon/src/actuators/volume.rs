@@ -18,6 +18,9 @@ use crate::io::systemd::Systemd;
 
 const QUERY_TIMEOUT: Duration = Duration::from_secs(10);
 
+/// A stop waits this long to learn whether the disk has stalled.
+const CHECK_TIMEOUT: Duration = Duration::from_millis(500);
+
 /// A promotion waits until the disk has stored what the copy was receiving.
 const LEAD_TIMEOUT: Duration = Duration::from_secs(600);
 
@@ -96,6 +99,12 @@ impl<'a> Volume<'a> {
     pub async fn seal(&self) -> Answer {
         let wait_ms = self.service.stop_timeout_ms;
         self.order(Order::Seal { wait_ms }, Duration::from_millis(wait_ms) + QUERY_TIMEOUT, |_| {}).await
+    }
+
+    pub async fn has_stalled(&self) -> bool {
+        let Ok(stream) = UnixStream::connect(socket(self.name)).await else { return false };
+        timeout(CHECK_TIMEOUT, ask(stream, &Request::CheckDisk, |_| {})).await
+            == Ok(Ok(Answer::Failed(DriverProblem::DiskStalled)))
     }
 
     pub async fn step(&self, step: Step, context: &Context, progress: impl Fn(u8)) -> Answer {

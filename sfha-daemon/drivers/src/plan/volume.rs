@@ -3,6 +3,7 @@
 //! The planner asks a [`Disk`](disk::Disk) for facts and gives it one step at a time, because most steps depend on the result of
 //! the one before. Any step may fail, or be the last before a power cut.
 
+pub mod activity;
 pub mod cleanup;
 pub mod copy;
 pub mod disk;

@@ -15,8 +15,8 @@ use walkdir::WalkDir;
 
 use super::link::Link;
 use super::protocol::Request;
-use super::report::problem;
 use super::store::Store;
+use crate::plan::volume::memory::Chore;
 use crate::plan::volume::state::Live;
 
 /// In a snapshot, an empty folder with this number stands for a nested subvolume. No stream has it.
@@ -97,7 +97,7 @@ pub fn answer(store: &Store, link: &Link, name: &str) -> Result<()> {
     drop(writer);
     link.send(&snapshot)?;
     let digest = of_tree(&store.path(&snapshot.context(NotConnected)?));
-    store.memory().unreadable = digest.as_ref().err().map(problem);
+    store.note(Chore::Reading, digest.as_ref().err());
     link.send(&digest.ok())
 }
 

@@ -10,8 +10,8 @@ use std::io::{self, BufRead as _, Read as _};
 use std::net::IpAddr;
 use std::time::{Duration, Instant};
 
-use anyhow::{Result, ensure};
-use sfha_proto::replication::DriverProblem::NotConnected;
+use anyhow::{Result, anyhow, ensure};
+use sfha_proto::replication::DriverProblem::{NotConnected, PrimaryUnreadable};
 
 use super::link::{Link, MAX_BYTES};
 use super::reserve::Space;
@@ -19,7 +19,7 @@ use super::spool::Begun;
 use super::store::Store;
 use super::stream::{self, Stream};
 use crate::btrfs::Contents;
-use crate::plan::volume::memory::{Fed, Memory};
+use crate::plan::volume::memory::{Chore, Fed, Memory};
 use crate::plan::volume::primary;
 use crate::plan::volume::state::{Live, Snapshot};
 use crate::plan::volume::stream::{Offer, Want};
@@ -64,7 +64,14 @@ fn send_all(store: &Store, link: &mut Link, copy: IpAddr, mut want: Want) -> Res
         link.send(&offer)?;
         if let Some(snapshot) = snapshot {
             let sent = send(store, link, copy, (snapshot, parent), takes_compact)?;
-            link.send(&sent.map_err(|error| format!("btrfs send: {error}")))?;
+            store.note(
+                Chore::Sending,
+                sent.as_ref().err().map(|it| anyhow!(PrimaryUnreadable.about(&it.to_string()))).as_ref(),
+            );
+            if sent.is_err() {
+                avoid(store, snapshot, parent);
+            }
+            link.send(&sent.map_err(|error| error.to_string()))?;
             drop(std::mem::replace(&mut held, store.hold([snapshot])));
         }
         want = link.receive()?;
@@ -72,6 +79,17 @@ fn send_all(store: &Store, link: &mut Link, copy: IpAddr, mut want: Want) -> Res
         store.announce();
         wait(store, link, |it| it.state.newest().as_ref() != want.has.last())?;
     }
+}
+
+/// Has the next offer do without what could not be read.
+fn avoid(store: &Store, snapshot: Snapshot, parent: Option<Snapshot>) {
+    let is_readable = |it: &Snapshot| stream::difference(&store.path(it), None).is_ok();
+    let fits =
+        |parent: &Snapshot| stream::difference(&store.path(&snapshot), Some(&store.path(parent))).is_ok();
+    let bad_parent = parent.filter(|it| !fits(it) && is_readable(&snapshot));
+    let mut memory = store.memory();
+    (memory.unsendable, memory.snapshot_required) = (Some(snapshot), true);
+    memory.bad_parents.extend(bad_parent);
 }
 
 /// The inner error is that of the stream, which the copy is to be told.

@@ -49,11 +49,15 @@ impl Source {
     }
 }
 
+fn wants_plain(store: &Store) -> bool {
+    store.memory().rejected.is_some_and(|it| it.elapsed() < PLAIN_TIME)
+}
+
 fn ask(store: &Store, link: &mut Link) -> Result<Offer> {
     let state = store.state();
     let mut parents = store.known_parents();
     parents.retain(|path, _| !state.lineage.parents.contains_key(path));
-    let takes_compact = store.memory().rejected.is_none_or(|it| it.elapsed() > PLAIN_TIME);
+    let takes_compact = !wants_plain(store);
     link.send(&Want {
         takes_compact,
         parents,
@@ -66,7 +70,7 @@ fn ask(store: &Store, link: &mut Link) -> Result<Offer> {
 
 /// The stream has arrived and there is room, but it does not fit this copy.
 fn is_rejected(error: &anyhow::Error) -> bool {
-    matches!(problem(error), DriverProblem::Other(_))
+    matches!(problem(error).parts().0, DriverProblem::Other(_))
 }
 
 fn take(store: &Store, link: &mut Link, source: Source, offer: Offer, progress: &dyn Fn(u8)) -> Result<()> {
@@ -101,7 +105,7 @@ pub fn rebuild(store: &Store, source: Source, replace: bool, progress: &dyn Fn(u
             Rebuild::AskAgain => continue,
             Rebuild::Receive => {}
         }
-        let (is_full, was_plain) = (offer.parent.is_none(), store.memory().rejected.is_some());
+        let (is_full, was_plain) = (offer.parent.is_none(), wants_plain(store));
         match take(store, &mut link, source, offer, progress) {
             Err(error) if is_full || !is_rejected(&error) => return Err(error),
             Err(error) if was_plain => return copy::give_up_parents(&store.writer()).and(Err(error)),
@@ -198,6 +202,7 @@ impl Shared {
         lock(&self.progress).socket = Some(link.socket().try_clone()?);
         ensure!(!lock(&self.progress).is_over, NotConnected);
         loop {
+            let was_plain = wants_plain(store);
             let offer = ask(store, &mut link)?;
             match copy::judge(&store.state(), &offer) {
                 Answer::Done if *failures > 0 => {}
@@ -206,7 +211,7 @@ impl Shared {
             }
             if let Err(error) = take(store, &mut link, source, offer, &|_| {}) {
                 *failures += u32::from(problem(&error) != NotConnected);
-                if *failures >= MAX_FAILURES && is_rejected(&error) {
+                if *failures >= MAX_FAILURES && is_rejected(&error) && was_plain {
                     copy::give_up_parents(&store.writer())?;
                 }
                 return Err(error);

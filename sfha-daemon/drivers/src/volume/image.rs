@@ -6,16 +6,21 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use anyhow::{Context as _, Result, ensure};
-use rustix::fs::{FallocateFlags, IFlags, fallocate, ioctl_setflags, statvfs};
+use nix::mount::{MntFlags, umount2};
+use nix::sys::statfs::{BTRFS_SUPER_MAGIC, FsType, statfs};
+use rustix::fs::{FallocateFlags, IFlags, StatVfsMountFlags, fallocate, ioctl_setflags, statvfs};
 use sfha_core::config::volume::HOME;
 use sfha_proto::replication::DriverProblem::{DiskFull, NoBtrfs, NoBtrfsProgs, NoLoopDevices, OldKernel};
 
-use super::folders::mount_on;
+use super::device::Device;
+use super::folders::{detach, mount_on};
 use super::reserve;
 use crate::system::{self, output};
 
 /// Older ones fail to send a snapshot that has an open, deleted file.
 const MIN_KERNEL: [u32; 2] = [6, 1];
+
+const ZFS_SUPER_MAGIC: FsType = FsType(0x2fc1_2fc1);
 
 /// What a volume leaves free of the host's disk.
 const SPARE_BYTES: u64 = 256 << 20;
@@ -85,6 +90,24 @@ impl Image {
         mount_on(&self.top).is_some()
     }
 
+    /// After an error of its disk, btrfs stays read-only until its last mount is gone.
+    pub fn is_broken(&self) -> bool {
+        statvfs(&self.top).is_ok_and(|it| it.f_flag.contains(StatVfsMountFlags::RDONLY)) && self.is_mounted()
+    }
+
+    /// A program that still uses the volume keeps it alive.
+    pub fn unmount(&self, folders: &[String]) -> Result<()> {
+        folders.iter().try_for_each(|it| detach(&self.top, it).map(drop))?;
+        Ok(umount2(&self.top, MntFlags::MNT_DETACH)?)
+    }
+
+    /// On btrfs and ZFS, a write to reserved room can need new room.
+    pub fn may_lack_room(&self) -> bool {
+        let copies_on_write = statfs(&self.file)
+            .is_ok_and(|it| [BTRFS_SUPER_MAGIC, ZFS_SUPER_MAGIC].contains(&it.filesystem_type()));
+        copies_on_write && room(&self.file) < fs::metadata(&self.file).map_or(0, |it| it.len() / 10)
+    }
+
     pub fn mount(&self) -> Result<()> {
         if !self.is_mounted() {
             check_host()?;
@@ -94,6 +117,8 @@ impl Image {
                 "",
             )?;
         }
+        // Otherwise all data is cached twice. Some file systems refuse it.
+        let _ = Device::of(&self.top)?.set("--direct-io=on");
         // Below it, the files lack the protection of their usual parents.
         if fs::metadata(&self.top)?.mode() & 0o077 != 0 {
             reserve::lend(&self.top, || {
@@ -114,8 +139,7 @@ impl Image {
 
     /// Has the file system fill its file.
     pub fn expand(&self) -> Result<()> {
-        let device = mount_on(&self.top).context("not mounted")?.source;
-        output(Command::new("losetup").args(["--set-capacity", &device]), "")?;
+        Device::of(&self.top)?.set("--set-capacity")?;
         output(Command::new("btrfs").args(["filesystem", "resize", "max"]).arg(&self.top), "").map(drop)
     }
 

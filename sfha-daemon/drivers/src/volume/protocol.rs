@@ -67,6 +67,8 @@ pub enum Request {
     CheckRelease,
     /// The reply is a [`Release`](sfha_proto::volume::Release).
     WatchRelease,
+    /// Fails if the disk has stalled.
+    CheckDisk,
     End,
 }
 

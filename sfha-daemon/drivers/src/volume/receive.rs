@@ -38,7 +38,8 @@ pub fn receive(
             bytes += piece.len() as u64;
             progress((100 * bytes / offer.bytes.max(1)).min(99) as u8);
         }
-        link.receive::<Result<(), String>>()?.map_err(|text| anyhow!(text))
+        link.receive::<Result<(), String>>()?
+            .map_err(|text| anyhow!(DriverProblem::PrimaryUnreadable.about(&text)))
     })?;
     ensure!(btrfs::inspect(&store.path(snapshot))?.is_received, "the stream is incomplete");
     Ok(())
@@ -77,11 +78,10 @@ mod tests {
     use super::*;
     use crate::system;
     use crate::volume::image::Image;
-    use crate::volume::stream::{CTRANSID, DATA, END, HEADER, OFFSET, PATH, UUID, WRITE};
+    use crate::volume::stream::{CTRANSID, DATA, END, HEADER, MKFILE, OFFSET, PATH, UUID, WRITE};
 
     // Commands and attributes of version 1 of the stream.
     const SUBVOL: u16 = 1;
-    const MKFILE: u16 = 3;
     const MKNOD: u16 = 5;
     const SYMLINK: u16 = 8;
     const INO: u16 = 3;

@@ -2,10 +2,9 @@
 
 use std::time::Duration;
 
-use anyhow::{Context as _, Result, ensure};
-use nix::errno::Errno;
+use anyhow::{Context as _, Result};
 use nix::unistd::User;
-use rustix::fs::{StatVfsMountFlags, statvfs};
+use sfha_core::config::volume::HOME;
 use sfha_core::driver::{MAX_KEPT, Position};
 use sfha_proto::replication::{CopyWarning, CopyWarningCode as Code, DriverProblem};
 use sfha_proto::volume::VolumeStatus;
@@ -13,6 +12,7 @@ use sfha_proto::volume::VolumeStatus;
 use super::reserve::{Space, is_full};
 use super::store::Store;
 use crate::btrfs;
+use crate::plan::volume::memory::Chore;
 use crate::plan::volume::primary;
 use crate::plan::volume::state::{Live, Snapshot, State};
 
@@ -37,8 +37,6 @@ pub fn problem(error: &anyhow::Error) -> DriverProblem {
 }
 
 pub fn position(store: &Store, is_restarting: bool) -> Result<Position> {
-    // So btrfs reacts to errors of the disk.
-    ensure!(!statvfs(store.top())?.f_flag.contains(StatVfsMountFlags::RDONLY), Errno::EROFS);
     let (state, is_ahead) = {
         let mut memory = store.memory();
         memory.snapshot_required |= memory.state.live == Live::Open
@@ -75,10 +73,9 @@ fn warnings(store: &Store, state: &State, space: &Space) -> Vec<CopyWarning> {
     let differs = |(name, id): &(&String, &u32)| !matches!(User::from_name(name), Ok(Some(user)) if user.uid.as_raw() == **id);
     let owners =
         Vec::from_iter(state.lineage.owners.iter().filter(differs).map(|(name, id)| format!("{name}={id}")));
-    let trouble = {
-        let memory = store.memory();
-        memory.trouble.clone().or(memory.unreadable.clone().filter(|_| state.live == Live::Open))
-    };
+    let counts =
+        |chore: &Chore| state.live == Live::Open || !matches!(chore, Chore::Sending | Chore::Reading);
+    let trouble = store.memory().troubles.iter().find(|it| counts(it.0)).map(|it| it.1.clone());
     let found = [
         (
             Code::VolumeFilling,
@@ -86,6 +83,7 @@ fn warnings(store: &Store, state: &State, space: &Space) -> Vec<CopyWarning> {
         ),
         (Code::VolumeFails, trouble.map(String::from)),
         (Code::OpenParents, Some(store.open_parents().join(", ")).filter(|it| !it.is_empty())),
+        (Code::LowSpace, store.image.may_lack_room().then(|| HOME.to_owned())),
         (Code::Differs, state.damaged.clone()),
         (Code::Subvolumes, btrfs::has_subvolumes(&store.live()).then(|| store.live().display().to_string())),
         (Code::OtherOwners, (!owners.is_empty()).then(|| owners.join(", "))),

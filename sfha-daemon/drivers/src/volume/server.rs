@@ -12,7 +12,7 @@ use anyhow::{Context as _, Result, anyhow, ensure};
 use nix::sys::stat::{Mode, umask};
 use sfha_core::driver::Answer;
 use sfha_proto::replication::DriverProblem::{
-    Incomplete, LacksFolder, NewFolder, NoImage, NotConnected, NotRunning, OtherData,
+    DiskError, DiskStalled, Incomplete, LacksFolder, NewFolder, NoImage, NotConnected, NotRunning, OtherData,
 };
 use sfha_proto::volume::Release;
 
@@ -58,7 +58,9 @@ pub fn serve(name: &str) -> Result<()> {
 }
 
 fn log(error: &anyhow::Error) {
-    if ![Incomplete, LacksFolder, NoImage, NotConnected, NotRunning].contains(&problem(error).parts().0) {
+    if ![DiskError, DiskStalled, Incomplete, LacksFolder, NoImage, NotConnected, NotRunning]
+        .contains(&problem(error).parts().0)
+    {
         eprintln!("{error:#}");
     }
 }
@@ -120,6 +122,7 @@ impl Server {
                 feed::drain(&store, copy, Duration::from_millis(wait_ms));
                 Ok(Answer::Done)
             }),
+            Request::CheckDisk => self.check_disk().map(|()| Answer::Done),
             Request::End => self.end(&link, &Answer::Done),
         };
         link.send(&outcome.inspect_err(log).unwrap_or_else(|error| Answer::Failed(problem(&error))))
@@ -131,6 +134,29 @@ impl Server {
             .and_then(|()| link.send(reply))
             .unwrap_or_else(|error| log(&error));
         process::exit(0)
+    }
+
+    fn check_disk(&self) -> Result<()> {
+        ensure!(
+            !lock(&self.store).as_ref().is_some_and(|it| it.memory().activity.has_stalled()),
+            DiskStalled
+        );
+        Ok(())
+    }
+
+    /// Unless the application may still use it, a broken volume is unmounted. The next process mounts it again.
+    fn check_mount(&self, order: &Order, settings: &Settings, link: &Link) -> Result<()> {
+        let image = Image::of(&self.name);
+        if !image.is_broken() {
+            return Ok(());
+        }
+        ensure!(
+            !matches!(order, Order::Confirm | Order::Position { is_primary: true, is_idle: false }),
+            DiskError
+        );
+        eprintln!("the volume is read-only after an error of its disk, and is mounted again");
+        image.unmount(&settings.volume.folders)?;
+        self.end(link, &Answer::Failed(DiskError))
     }
 
     /// `None` if there is no volume, and the order creates none.
@@ -162,7 +188,7 @@ impl Server {
             _ => return inventory::check(&self.name).map(|()| None),
         }
         let store = Arc::clone(open.insert(Arc::new(Store::open(&self.name, settings)?)));
-        for work in [upkeep::run, upkeep::tend_originals] {
+        for work in [upkeep::run, upkeep::tend_originals, upkeep::watch_disk] {
             let store = Arc::clone(&store);
             thread::spawn(move || work(&store));
         }
@@ -170,6 +196,8 @@ impl Server {
     }
 
     fn carry_out(&self, order: Order, settings: Settings, link: &Link) -> Result<Answer> {
+        self.check_disk()?;
+        self.check_mount(&order, &settings, link)?;
         let last = Cell::new(None);
         let progress = |percent| {
             if last.replace(Some(percent)) != Some(percent) {

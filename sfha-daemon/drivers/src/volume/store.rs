@@ -9,10 +9,12 @@ use std::time::{Duration, Instant};
 
 use anyhow::{Context as _, Result, ensure};
 
+use super::device::Device;
 use super::image::Image;
+use super::report::problem;
 use super::{folders, inventory};
 use crate::plan::volume::disk::{OPEN_FILES, Subvolume};
-use crate::plan::volume::memory::{Memory, Settings};
+use crate::plan::volume::memory::{Chore, Memory, Settings};
 use crate::plan::volume::state::{FORMAT, Snapshot, State};
 use crate::system;
 
@@ -23,6 +25,7 @@ pub fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
 pub struct Store {
     pub name: String,
     pub image: Image,
+    pub device: Device,
     /// Never held while the disk is used, so that a report is not delayed by a large upload.
     memory: Mutex<Memory>,
     news: Condvar,
@@ -80,6 +83,7 @@ impl Store {
         let memory = Memory::new(state, settings, getrandom::u32()?, Instant::now());
         Ok(Self {
             name: name.to_owned(),
+            device: Device::of(&image.top)?,
             image,
             memory: memory.into(),
             news: Condvar::new(),
@@ -147,6 +151,14 @@ impl Store {
 
     pub fn settings(&self) -> Settings {
         self.memory().settings.clone()
+    }
+
+    /// The status shows the error of a chore until its next success. The log has it once.
+    pub fn note(&self, chore: Chore, error: Option<&anyhow::Error>) {
+        let Some(error) = error else { return drop(self.memory().troubles.remove(&chore)) };
+        if self.memory().troubles.insert(chore, problem(error)) != Some(problem(error)) {
+            eprintln!("{error:#}");
+        }
     }
 
     pub fn announce(&self) {

@@ -7,10 +7,10 @@ use std::time::{Duration, Instant};
 use anyhow::Result;
 
 use super::folders;
-use super::report::problem;
 use super::reserve::{self, Space};
 use super::store::{Store, Writer};
 use crate::btrfs;
+use crate::plan::volume::memory::Chore;
 use crate::plan::volume::retention::Retention;
 use crate::plan::volume::state::{Live, Snapshot};
 use crate::plan::volume::{cleanup, primary};
@@ -39,6 +39,15 @@ pub fn tend_originals(store: &Store) -> ! {
     }
 }
 
+/// This thread never touches the disk.
+pub fn watch_disk(store: &Store) -> ! {
+    loop {
+        let sampled = store.device.counters().map(|it| store.memory().activity.observe(it, Instant::now()));
+        store.note(Chore::Watching, sampled.err().as_ref());
+        sleep(MAX_PAUSE);
+    }
+}
+
 pub fn run(store: &Store) -> ! {
     let (mut due, mut allocated) = (Instant::now(), None);
     loop {
@@ -51,13 +60,7 @@ pub fn run(store: &Store) -> ! {
             writer.tidy(),
         ];
         drop(writer);
-        let error = steps.into_iter().find_map(Result::err);
-        let trouble = error.as_ref().map(problem);
-        if std::mem::replace(&mut store.memory().trouble, trouble.clone()) != trouble
-            && let Some(error) = error
-        {
-            eprintln!("{error:#}");
-        }
+        store.note(Chore::Snapshots, steps.into_iter().find_map(Result::err).as_ref());
         due = if is_due { begun + interval } else { due.min(begun + interval) };
         sleep(due.saturating_duration_since(Instant::now()).clamp(MAX_PAUSE / 20, MAX_PAUSE));
     }

@@ -4,6 +4,7 @@
 
 mod churn;
 mod database;
+mod disks;
 mod host;
 mod postgresql;
 mod redis;

@@ -4,13 +4,15 @@ use std::time::Duration;
 
 use sfha_core::config::resources::Service;
 use sfha_core::driver::{Answer, Context, Step};
+use sfha_core::timing::GUARD_MARGIN;
 use sfha_core::{ActionId, Event};
 use sfha_drivers::Verb;
 use sfha_proto::replication::DriverProblem;
 use sfha_proto::status::ResourceProblem;
 use tracing::{info, warn};
 
-use super::{Task, unit};
+use super::stop::KILL_DEADLINE;
+use super::{Task, killable, processes, unit};
 use crate::actuators::volume::Volume;
 use crate::lock::lock;
 
@@ -43,7 +45,10 @@ impl Task {
 
     async fn step(&self, step: Step, service: &Service, context: &Context, progress: impl Fn(u8)) -> Answer {
         if let Some(volume) = Volume::of(&self.systemd, &self.name, service) {
-            if step == Step::Stop && self.stop(service).await.is_err() {
+            // The stop that a stalled disk has left unfinished.
+            let is_left =
+                step == Step::Start && self.kept.contains(&self.name) && !volume.has_stalled().await;
+            if (step == Step::Stop || is_left) && self.stop(service).await.is_err() {
                 return Answer::Failed(DriverProblem::StopFailed);
             }
             return volume.step(step, context, progress).await;
@@ -89,6 +94,22 @@ impl Task {
                 _ => Answer::Failed(DriverProblem::NotRunning),
             },
         }
+    }
+
+    /// A process that waits for a stalled disk cannot end, but once it is killed it never runs again. Its last write can only
+    /// reach this node's copy. The service stays on the list, and the guard keeps it from restarting.
+    pub(super) async fn kill_if_stalled(&self, service: &Service) -> bool {
+        let Some(volume) = Volume::of(&self.systemd, &self.name, service) else { return false };
+        let kill = async {
+            let groups = killable::groups(&self.systemd, &service.unit).await.ok()?.ok()?;
+            self.leases.revoke(&self.name, &service.unit, groups.clone()).then_some(())?;
+            while !groups.iter().all(|it| processes::are_killed(it)) {
+                tokio::time::sleep(GUARD_MARGIN).await;
+            }
+            warn!(service = self.name, "the service is killed, because the disk of its volume has stalled");
+            Some(())
+        };
+        volume.has_stalled().await && tokio::time::timeout(KILL_DEADLINE, kill).await == Ok(Some(()))
     }
 
     pub(super) async fn seal_volume(&self, service: &Service) {

@@ -100,6 +100,13 @@ impl Leases {
         }
     }
 
+    /// Has the guard end a service now. Returns false if it cannot.
+    pub fn revoke(&self, name: &str, unit: &str, groups: Vec<PathBuf>) -> bool {
+        let (leased, now) = (Leased { unit: unit.to_owned(), groups }, since_boot());
+        let table = self.0.table.as_ref().filter(|it| it.is_guarded(now) && self.is_guarded(name));
+        table.is_some_and(|it| it.grant(&leased, Duration::ZERO, now, false).is_ok())
+    }
+
     /// Removes the lease of a unit that has certainly stopped, or that the guard cannot end.
     pub fn clear(&self, name: &str, unit: &str) {
         self.set_unguarded(name);

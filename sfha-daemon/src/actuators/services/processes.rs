@@ -34,6 +34,21 @@ pub fn name(pid: u32) -> Option<String> {
     Some(name.trim_end().replace(char::is_control, "?"))
 }
 
+/// Whether all processes in and below a control group are exiting, or will as soon as their system call returns.
+pub fn are_killed(group: &Path) -> bool {
+    let is_killed = |pid| fs::read_to_string(format!("/proc/{pid}/stat")).is_ok_and(|it| shows_kill(&it));
+    let mut below =
+        fs::read_dir(group).into_iter().flatten().flatten().map(|it| it.path()).filter(|it| it.is_dir());
+    numbers(&group.join("cgroup.threads")).into_iter().all(is_killed) && below.all(|it| are_killed(&it))
+}
+
+/// The fields are numbered as in proc_pid_stat(5).
+fn shows_kill(stat: &str) -> bool {
+    let field = |number: usize| stat.rsplit_once(") ")?.1.split(' ').nth(number - 3)?.parse::<u64>().ok();
+    field(9).is_some_and(|flags| flags & libc::PF_EXITING as u64 != 0)
+        || field(31).is_some_and(|pending| pending & (1 << (libc::SIGKILL - 1)) != 0)
+}
+
 /// The first of these processes that still exist.
 pub fn named(pids: impl Iterator<Item = u32>) -> Vec<Process> {
     let pids: BTreeSet<u32> = pids.collect();
@@ -73,7 +88,22 @@ fn foreign_group<'a>(text: &'a str, parts: &[Part]) -> Option<&'a str> {
 
 #[cfg(test)]
 mod tests {
+    use nix::sys::wait::{Id, WaitPidFlag, waitid};
+
     use super::*;
+
+    #[test]
+    fn a_process_only_counts_as_killed_after_its_kill() {
+        let mut child = std::process::Command::new("sleep").arg("600").spawn().unwrap();
+        let file = format!("/proc/{}/stat", child.id());
+        let before = shows_kill(&fs::read_to_string(&file).unwrap());
+        child.kill().unwrap();
+        let (pid, flags) =
+            (nix::unistd::Pid::from_raw(child.id() as i32), WaitPidFlag::WEXITED | WaitPidFlag::WNOWAIT);
+        waitid(Id::Pid(pid), flags).unwrap();
+        assert_eq!([before, shows_kill(&fs::read_to_string(file).unwrap())], [false, true]);
+        child.wait().unwrap();
+    }
 
     #[test]
     fn only_a_group_outside_of_the_units_is_foreign() {

@@ -8,6 +8,7 @@ use serde::{Deserialize, Serialize};
 use sfha_core::config::volume::Volume;
 use sfha_proto::replication::DriverProblem;
 
+use super::activity::Activity;
 use super::state::{Snapshot, State};
 
 /// Each order of the daemon carries them.
@@ -20,6 +21,16 @@ pub struct Settings {
     /// Of the service. An older daemon leaves it out.
     #[serde(default)]
     pub unit: String,
+}
+
+/// What a volume does by itself.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Chore {
+    Snapshots,
+    Watching,
+    Sending,
+    /// The primary reads a snapshot for a comparison.
+    Reading,
 }
 
 #[derive(Clone)]
@@ -40,10 +51,13 @@ pub struct Memory {
     pub shown: Option<(Snapshot, Instant)>,
     /// Containers that were started before these times have an older mount of these folders.
     pub remounted: BTreeMap<String, jiff::Timestamp>,
-    /// Why the last upkeep has failed.
-    pub trouble: Option<DriverProblem>,
-    /// Why this primary could not read a snapshot for its last comparison.
-    pub unreadable: Option<DriverProblem>,
+    /// Why the last attempt at each has failed.
+    pub troubles: BTreeMap<Chore, DriverProblem>,
+    pub activity: Activity,
+    /// The last snapshot that this primary could not send. A copy gets the newest in its place.
+    pub unsendable: Option<Snapshot>,
+    /// Snapshots that btrfs could not compare with a newer one. They serve as no parent.
+    pub bad_parents: Vec<Snapshot>,
     /// When this copy has last failed to apply a stream.
     pub rejected: Option<Instant>,
     /// When the newest snapshot was recorded.
@@ -54,7 +68,7 @@ pub struct Memory {
 
 impl Memory {
     pub fn new(state: State, settings: Settings, era: u32, now: Instant) -> Self {
-        let (active_since, fed, shown, remounted, trouble, unreadable, in_use) = Default::default();
+        let (active_since, fed, shown, remounted, troubles, activity, in_use) = Default::default();
         Self {
             state,
             settings,
@@ -65,8 +79,10 @@ impl Memory {
             fed,
             shown,
             remounted,
-            trouble,
-            unreadable,
+            troubles,
+            activity,
+            unsendable: None,
+            bad_parents: Vec::new(),
             rejected: None,
             changed: now,
             in_use,

@@ -196,11 +196,15 @@ pub fn offer(disk: &impl Disk, copy: IpAddr, mut want: Want, bytes: u64) -> Resu
     ensure!(state.live != Live::Unused, NotConnected);
     want.parents.retain(|path, _| !state.lineage.parents.contains_key(path));
     note_parents(disk, want.parents)?;
-    let snapshot = state.next_for(&want.has, want.begun.as_deref());
-    let parent = state.shared_with(&want.has).filter(|_| !want.is_damaged);
+    let mut memory = disk.memory();
+    let snapshot = match state.next_for(&want.has, want.begun.as_deref()) {
+        Some(next) if memory.unsendable.is_some_and(|it| next.number <= it.number) => state.newest(),
+        next => next,
+    };
+    let sound = Vec::from_iter(want.has.iter().copied().filter(|it| !memory.bad_parents.contains(it)));
+    let parent = state.shared_with(&sound).filter(|_| !want.is_damaged);
     let mut pins = pins(&want.has);
     pins.extend(snapshot.into_iter().chain(parent).map(|it| it.number));
-    let mut memory = disk.memory();
     memory.fed.insert(copy, Fed { pins, newest: want.has.last().copied(), active: Some(disk.instant()) });
     memory.snapshot_required |= want.is_damaged && snapshot.is_none();
     Ok(Offer { lineage: state.lineage, snapshot, parent, bytes })

@@ -133,6 +133,11 @@ impl Primary {
     }
 }
 
+/// A restart on the same node would not help.
+fn cannot_work(problem: &DriverProblem) -> bool {
+    matches!(problem, DriverProblem::Hung | DriverProblem::DiskStalled | DriverProblem::DiskError)
+}
+
 fn interval(replicas: &Replicas) -> Duration {
     if replicas.max_lag_ms == 0 { MAX_INTERVAL } else { MAX_INTERVAL.min(replicas.max_lag() / 2) }
 }
@@ -164,7 +169,12 @@ impl Local {
         let may_change = database.change.is_none() && can_record_copies(cx);
         // No copy can keep up with a primary that hangs, and one of them has to replace it.
         let may_hang = database.copy.is_busy()
-            || matches!(database.copy.report.problem, Some(DriverProblem::Hung | DriverProblem::Recovering));
+            || database
+                .copy
+                .report
+                .problem
+                .as_ref()
+                .is_some_and(|it| cannot_work(it) || *it == DriverProblem::Recovering);
         judge_copies(cx, name, primary, may_change && !may_hang, now);
         primary.floor.observe(cx, name);
         let next = next_record(cx, name, record, primary, now).filter(|_| may_change);
@@ -208,7 +218,7 @@ impl Local {
         let last = primary.samples.back().map_or(0, |sample| sample.number);
         (primary.is_read, database.copy.due) = (false, Some(now + interval(replicas)));
         let must_move =
-            answer == Answer::Failed(DriverProblem::Hung) && can_record_copies(cx) && has_successor(cx, name);
+            answer.problem().is_some_and(cannot_work) && can_record_copies(cx) && has_successor(cx, name);
         let (problem, patience_ms) = match answer {
             Answer::At(position) if Some(&position.data_id) == data_id && position.number >= last => {
                 if primary.samples.is_empty()
@@ -234,6 +244,13 @@ impl Local {
             }
             // The copy imports the folder at its next start. A failure could take the service from the only node that has it.
             Answer::Failed(DriverProblem::NewFolder) => return self.held.restart_on_request(cx, out, name),
+            // As on a single server, it goes on when its disk does.
+            Answer::Failed(problem @ DriverProblem::DiskStalled) if !must_move => (problem, u64::MAX),
+            Answer::Failed(problem @ (DriverProblem::DiskStalled | DriverProblem::DiskError))
+                if must_move =>
+            {
+                (problem, 0)
+            }
             // The driver has been patient already.
             Answer::Failed(problem) if must_move => {
                 (problem, database.service.start_timeout_ms.saturating_sub(default_start_timeout_ms()))

@@ -66,6 +66,16 @@ fn a_new_folder_restarts_the_service_in_place_and_is_no_failure() {
 }
 
 #[test]
+fn a_service_leaves_a_stalled_or_broken_disk_at_once_and_its_copies_stay_in_sync() {
+    for problem in [DriverProblem::DiskStalled, DriverProblem::DiskError] {
+        let mut lab = lab(Service { start_timeout_ms: 600_000, restarts: 2, ..application("/srv/a") });
+        lab.copies.next_lead = Some(Answer::Failed(problem));
+        lab.pass(10_000);
+        assert_eq!((lab.holders("db"), in_sync(&lab)), (vec![1], "n1 n2 n3".into()));
+    }
+}
+
+#[test]
 fn the_unit_is_stopped_on_a_copy() {
     let mut lab = lab(application("/srv/a"));
     lab.done.clear();

@@ -1,0 +1,85 @@
+//! Volumes on disks that fail.
+
+use sfha_core::driver::Answer::{Done, Failed};
+use sfha_drivers::volume::{Order, Request};
+use sfha_proto::replication::DriverProblem::{DiskError, DiskStalled, PrimaryUnreadable};
+
+use crate::host::wait_for;
+use crate::unit::{TOP, Unit};
+use crate::volumes::copied;
+
+/// It leads, and its volumes have a disk of their own.
+fn on_disk(file_system: &str) -> Unit {
+    let [unit, _] = Unit::pair();
+    unit.host.sh(&format!(
+        "cd /var/lib; truncate -s 600M disk; mkfs.{file_system} -q disk; mount --mkdir disk sfha-volumes"
+    ));
+    unit.import("echo old >file");
+    unit.lead(1);
+    unit
+}
+
+#[test]
+#[ignore = "needs root"]
+fn a_stalled_disk_is_named_until_it_answers_again() {
+    let unit = on_disk("ext4");
+    // It thaws by itself, because a frozen disk would outlast a failed test.
+    let freeze =
+        "cd /var/lib/sfha-volumes; fsfreeze -f .; touch /srv/app/new & timeout 50 cat || true; fsfreeze -u .";
+    let mut frozen = unit.host.shell(freeze).stdin(std::process::Stdio::piped()).spawn().unwrap();
+    wait_for(Failed(DiskStalled), || unit.ask(&Request::CheckDisk));
+    let answer = unit.order(Order::Confirm);
+    frozen.wait().unwrap();
+    assert_eq!(answer, Failed(DiskStalled));
+    wait_for(Done, || unit.order(Order::Confirm));
+}
+
+#[test]
+#[ignore = "needs root"]
+fn a_volume_recovers_once_its_host_has_room_again() {
+    let unit = on_disk("btrfs");
+    unit.host.sh("cd /var/lib/sfha-volumes; btrfs subvolume snapshot . copy; cat /dev/zero >filler || sync -f .; ! cat /dev/zero >>filler");
+    assert_eq!(unit.position().warnings[0].code.as_str(), "low-space");
+    wait_for(Failed(DiskError), || {
+        unit.host.attempt("head -c 1M /dev/urandom >/srv/app/new; sync -f /srv/app");
+        unit.order(Order::Confirm)
+    });
+    unit.host.sh("cd /var/lib/sfha-volumes; rm filler; sync -f .");
+    assert_eq!(unit.order(Order::Seal { wait_ms: 0 }), Failed(DiskError));
+    unit.restart();
+    unit.lead(2);
+    assert_eq!(unit.in_folder("touch more; sync -f .; cat file"), "old");
+}
+
+#[test]
+#[ignore = "needs root"]
+fn a_file_that_the_primary_cannot_read_condemns_no_copy() {
+    let [first, second] = copied("true");
+    first.in_folder(&format!(
+        "(echo MARKED; seq 9999) >bad; sync -f .; at=$(grep -abom1 MARKED {TOP}.img | cut -d: -f1)
+        echo rot | dd of={TOP}.img bs=1 seek=$at conv=notrunc"
+    ));
+    let problem = Failed(PrimaryUnreadable.about("Input/output error (os error 5)"));
+    wait_for(problem.clone(), || second.follow());
+    (0..3).for_each(|_| {
+        std::thread::sleep(std::time::Duration::from_secs(1));
+        assert_eq!(second.follow(), problem);
+    });
+    assert!(first.position().warnings[0].names.starts_with("primary-unreadable"));
+    first.in_folder("rm bad");
+    second.catch_up_with(&first);
+    assert_eq!((first.position().warnings, second.full_copies().len()), (vec![], 1));
+}
+
+#[test]
+#[ignore = "needs root"]
+fn a_parent_that_the_primary_has_lost_is_not_offered_again() {
+    let [first, second] = copied("true");
+    second.catch_up_with(&first);
+    second.restart();
+    first
+        .host
+        .sh(&format!("btrfs subvolume delete $(ls -d {TOP}/snapshots/* | tail -1); echo new >/srv/app/file"));
+    second.take_over_from(&first);
+    assert_eq!((second.in_folder("cat file").as_str(), second.full_copies().len()), ("new", 1));
+}
