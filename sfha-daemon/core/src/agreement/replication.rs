@@ -129,12 +129,35 @@ impl Ledger {
     /// The copy of a volume would take over, and lose more than a few seconds.
     #[must_use]
     pub fn is_behind(&self, state: &ClusterState, name: &str, node: NodeId) -> bool {
+        let lags = match self.copy(name, node) {
+            Some(_) if self.is_active(name) => !self.follows_closely(name, node),
+            copy => copy.and_then(CopyReport::number).is_some() && self.may_lack_edits(name, node),
+        };
         state.volume_of(name).is_some()
             && state.is_in_sync(name, node)
-            && self.is_active(name)
             && !self.is_held_by(name, node)
-            && self.copy(name, node).is_some()
-            && !self.follows_closely(name, node)
+            && lags
+    }
+
+    /// No copy follows while a service runs nowhere, but its files can be edited or restored on its last primary.
+    #[must_use]
+    pub fn may_lack_edits(&self, name: &str, node: NodeId) -> bool {
+        let own = self.copy(name, node).and_then(CopyReport::number);
+        !self.is_active(name)
+            && self
+                .copies
+                .get(name)
+                .into_iter()
+                .flatten()
+                .any(|(_, it)| it.is_editable() && it.number() > own)
+    }
+
+    /// The record only drops a failed copy of a volume while the service runs.
+    #[must_use]
+    pub fn has_failed_volume(&self, state: &ClusterState, name: &str, node: NodeId) -> bool {
+        state.volume_of(name).is_some()
+            && state.copies.get(name).is_some_and(|it| it.primary != node)
+            && self.copy(name, node).is_some_and(|it| it.state == CopyState::Failed)
     }
 
     /// The copy would get the last writes of a primary that stops now.

@@ -20,6 +20,8 @@ impl View<'_> {
                 && !self.ledger.is_below_floor(self.state, name, node)
                 && !self.ledger.replays_late(name, node)
                 && !self.ledger.is_behind(self.state, name, node)
+                && !self.ledger.may_lack_edits(name, node)
+                && !self.ledger.has_failed_volume(self.state, name, node)
         };
         let nodes = self.state.nodes.iter().filter(|(id, _)| is_known && counts(**id));
         self.state.is_replicated(name).then(|| nodes.map(|(_, node)| node.name.clone()).collect())

@@ -76,6 +76,21 @@ fn a_service_leaves_a_stalled_or_broken_disk_at_once_and_its_copies_stay_in_sync
 }
 
 #[test]
+fn a_copy_that_lacks_the_edits_of_a_stopped_service_is_not_shown_in_sync() {
+    let mut lab = lab(application("/srv/a"));
+    lab.tell(
+        1,
+        Event::Propose { request: 90, command: Command::SetStopped { name: "db".into(), stopped: true } },
+    );
+    lab.copies.of(2).volume = Some(Box::new(VolumeStatus { editable: true, ..VolumeStatus::default() }));
+    lab.pass(10_000);
+    assert_eq!(in_sync(&lab), "n1 n2 n3");
+    lab.copies.of(2).number += 1;
+    lab.pass(10_000);
+    assert_eq!((in_sync(&lab), status(&lab, 1).copies[0].behind), ("n2".into(), true));
+}
+
+#[test]
 fn the_unit_is_stopped_on_a_copy() {
     let mut lab = lab(application("/srv/a"));
     lab.done.clear();
