@@ -3680,6 +3680,7 @@ driver-problem = { $problem ->
         [disk-stalled] the disk of /var/lib/sfha-volumes does not answer; run dmesg there. The volume recovers when the disk does
         [disk-error] the disk of /var/lib/sfha-volumes is full or has failed a write; run df and dmesg there. sfha mounts the volume again once no program uses it
         [primary-unreadable] the primary cannot read its volume: { $names }. The copies are intact; run dmesg on the primary, and delete or replace a damaged file
+        [no-room-for-copy] a new copy does not fit beside the old one; enlarge the volume with sfha volume grow, or drop the old copy with sfha service rebuild
         [volume-full] the volume is full; enlarge it with sfha volume grow
         [no-project] Docker does not answer, lacks an image, or cannot read the project
         [upgrading] its package is being upgraded; if this lasts, finish the upgrade

@@ -3695,6 +3695,7 @@ driver-problem = { $problem ->
         [disk-stalled] le disque de /var/lib/sfha-volumes ne répond plus ; consultez dmesg sur ce nœud. Le volume repartira avec le disque
         [disk-error] le disque de /var/lib/sfha-volumes est plein ou a refusé une écriture ; consultez df et dmesg sur ce nœud. sfha remontera le volume dès qu’aucun programme ne l’utilisera
         [primary-unreadable] le primaire ne peut pas lire son volume : { $names }. Les copies sont intactes ; consultez dmesg sur le primaire, et supprimez ou remplacez le fichier endommagé
+        [no-room-for-copy] une nouvelle copie ne tient pas à côté de l’ancienne ; agrandissez le volume avec sfha volume grow, ou abandonnez l’ancienne avec sfha service rebuild
         [volume-full] le volume est plein ; agrandissez-le avec sfha volume grow
         [no-project] Docker ne répond pas, ne peut pas lire le projet, ou il manque une image
         [upgrading] mise à jour du paquet en cours ; si cela dure, terminez-la

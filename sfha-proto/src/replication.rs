@@ -149,6 +149,8 @@ codes! {
         /// The disk has no room for the volume.
         DiskFull = "disk-full",
         VolumeFull = "volume-full",
+        /// A full copy does not fit beside the old one, which only an operator may have dropped.
+        NoRoomForCopy = "no-room-for-copy",
         /// The disk of a volume has stopped answering.
         DiskStalled = "disk-stalled",
         /// btrfs has made the volume read-only after an error of its disk.

@@ -34,6 +34,7 @@ mod receive;
 mod release;
 mod report;
 mod reserve;
+mod room;
 mod server;
 mod spool;
 mod store;

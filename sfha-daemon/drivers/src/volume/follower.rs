@@ -15,7 +15,7 @@ use super::protocol::Request;
 use super::receive::receive;
 use super::report::problem;
 use super::store::{Store, lock};
-use super::{digest, spool};
+use super::{digest, spool, stream};
 use crate::plan::volume::copy::{self, Rebuild};
 use crate::plan::volume::stream::{Offer, Want};
 use crate::plan::volume::{cleanup, primary};
@@ -85,7 +85,7 @@ fn take(store: &Store, link: &mut Link, source: Source, offer: Offer, progress: 
             eprintln!("{error:#}");
             store.memory().rejected = Some(Instant::now());
         }
-        return copy::abandon(&writer, &offer, &problem(&error)).and(Err(error));
+        return copy::abandon(&writer, &problem(&error)).and(Err(error));
     }
     copy::accept(&writer, offer, source.primary)?;
     spool::discard(store)
@@ -99,7 +99,11 @@ pub fn rebuild(store: &Store, source: Source, replace: bool, progress: &dyn Fn(u
     }
     let mut link = source.connect(store)?;
     loop {
-        let offer = ask(store, &mut link)?;
+        let mut offer = ask(store, &mut link)?;
+        if let Some(own) = store.state().newest().filter(|_| offer.parent.is_none() && !replace) {
+            // The primary has counted its snapshots, too.
+            offer.bytes = offer.bytes.min(stream::difference(&store.path(&own), None).unwrap_or(u64::MAX));
+        }
         match copy::prepare_rebuild(&store.writer(), &offer, replace)? {
             Rebuild::Needless => return Ok(()),
             Rebuild::AskAgain => continue,

@@ -23,7 +23,7 @@ use super::protocol::{Order, Request, socket};
 use super::report::{position, problem};
 use super::reserve::Space;
 use super::store::{Store, lock};
-use super::{digest, feed, folders, inventory, survey, tree, upkeep};
+use super::{digest, feed, folders, inventory, room, survey, tree, upkeep};
 use crate::plan::volume::memory::Settings;
 use crate::plan::volume::state::Live;
 use crate::plan::volume::{cleanup, primary};
@@ -188,7 +188,7 @@ impl Server {
             _ => return inventory::check(&self.name).map(|()| None),
         }
         let store = Arc::clone(open.insert(Arc::new(Store::open(&self.name, settings)?)));
-        for work in [upkeep::run, upkeep::tend_originals, upkeep::watch_disk] {
+        for work in [upkeep::run, upkeep::tend_originals, upkeep::watch_disk, room::reclaim] {
             let store = Arc::clone(&store);
             thread::spawn(move || work(&store));
         }

@@ -6,12 +6,10 @@ use std::time::{Duration, Instant};
 
 use anyhow::Result;
 
-use super::folders;
 use super::reserve::{self, Space};
 use super::store::{Store, Writer};
-use crate::btrfs;
+use super::{folders, room};
 use crate::plan::volume::memory::Chore;
-use crate::plan::volume::retention::Retention;
 use crate::plan::volume::state::{Live, Snapshot};
 use crate::plan::volume::{cleanup, primary};
 
@@ -81,7 +79,7 @@ impl Writer<'_> {
     }
 
     fn tidy(&self) -> Result<()> {
-        let (state, is_tight) = (self.state(), cleanup::retention(self)? != Retention::Usual);
+        let (state, is_tight) = (self.state(), room::is_tight(self)?);
         let shown = self.memory().shown;
         let is_stale = |(old, since): (Snapshot, Instant), new: Snapshot| {
             old != new
@@ -91,10 +89,6 @@ impl Writer<'_> {
             && state.newest().is_some_and(|new| shown.is_none_or(|it| is_stale(it, new)))
         {
             cleanup::mount_folders(self)?;
-        }
-        if is_tight {
-            self.save(|_| {})?;
-            btrfs::clean(self.top())?;
         }
         if state.live == Live::Open {
             reserve::fill(self.top())?;

@@ -8,6 +8,7 @@ mod disks;
 mod host;
 mod postgresql;
 mod redis;
+mod room;
 mod streams;
 mod unit;
 mod volumes;

@@ -116,10 +116,6 @@ fn a_full_volume_still_moves_and_grows() {
     let [first, second] = copied("true");
     first.in_folder("! yes >big");
     let before = first.in_folder(SUM);
-    first.stop();
-    // The primary gives up the last common snapshot, too.
-    wait_for("1", || first.host.sh(&format!("ls {TOP}/snapshots | wc -l")));
-    assert_eq!(second.rebuild(false), Done);
     second.take_over_from(&first);
     assert_eq!(second.in_folder(SUM), before);
     second.megabytes.set(256);

@@ -1,24 +1,28 @@
 //! Changes the state of a volume, and deletes what is then no longer needed.
 
-use std::time::Duration;
-
 use anyhow::Result;
 use sfha_proto::volume::{Deletion, DeletionReason};
 
 use super::disk::{Disk, Extra, OPEN_FILES, Step, Subvolume};
-use super::retention::Retention;
 use super::state::{Live, Snapshot, State};
 use crate::plan::Reason;
 
-/// From this use on, a volume only keeps the snapshots that its replication needs.
-const TIGHT_PERCENT: u64 = 90;
+/// From this use on, a volume gives up snapshots for room.
+pub const TIGHT_PERCENT: u64 = 90;
 
-/// After this time, all copies that follow have the newest snapshot.
-const SETTLE_TIME: Duration = Duration::from_secs(5);
-
-pub fn retention(disk: &impl Disk) -> Result<Retention> {
-    let count = if disk.instant() - disk.memory().changed > SETTLE_TIME { 1 } else { 3 };
-    Ok(if disk.usage()?.percent < TIGHT_PERCENT { Retention::Usual } else { Retention::Last(count) })
+/// Gives up one snapshot, if the volume needs the room. Returns whether it has. See [`State::heaviest`] for the weights.
+pub fn make_room(disk: &impl Disk, weights: &[(Snapshot, u64)]) -> Result<bool> {
+    let (usage, held) = (disk.usage()?, disk.memory().held());
+    let is_tight = std::mem::take(&mut disk.memory().lacks_room) || usage.percent >= TIGHT_PERCENT;
+    let Some(heaviest) = disk.recorded().heaviest(weights, usage.free_bytes, &held).filter(|_| is_tight)
+    else {
+        return Ok(false);
+    };
+    save(disk, |state| {
+        state
+            .give_up(DeletionReason::NoRoom, disk.unix_time(), |it| it.snapshots.retain(|it| *it != heaviest))
+    })?;
+    disk.apply(Step::Reclaim).map(|()| true)
 }
 
 /// Changes the state on disk, and only then deletes the snapshots that it no longer names.
@@ -29,12 +33,8 @@ pub fn save(disk: &impl Disk, change: impl FnOnce(&mut State)) -> Result<()> {
         state.lineage.pins.extend(disk.memory().fed.iter().map(|(copy, fed)| (*copy, fed.pins.clone())));
     }
     let has_advanced = state.newest() != before.newest();
-    if has_advanced {
-        disk.memory().changed = disk.instant();
-    }
     state.chosen.retain(|_, until| *until > disk.unix_time());
-    let retention = retention(disk)?;
-    state.give_up(DeletionReason::NoRoom, disk.unix_time(), |it| it.prune(retention, &disk.memory().held()));
+    state.prune(&disk.memory().held());
     let recorded = disk.apply(Step::Record(&state));
     // It can fail after the file is replaced. The next sweep must not delete what that names.
     if recorded.is_ok() || disk.read_state().is_ok_and(|it| it == state) {

@@ -5,12 +5,12 @@ use std::net::IpAddr;
 
 use anyhow::{Result, ensure};
 use sfha_core::driver::Answer;
-use sfha_proto::replication::DriverProblem::{self, OtherData, VolumeFull};
-use sfha_proto::volume::DeletionReason::{NoRoom, Replaced};
+use sfha_proto::replication::DriverProblem::{self, NoRoomForCopy, OtherData, VolumeFull};
+use sfha_proto::volume::DeletionReason::Replaced;
 
 use super::cleanup::{discard_unused_live, keep, mount_folders, save, sweep};
 use super::disk::{Disk, Step};
-use super::retention::{Retention, pins};
+use super::retention::pins;
 use super::state::{Live, State};
 use super::stream::Offer;
 
@@ -51,7 +51,8 @@ pub fn prepare_rebuild(disk: &impl Disk, offer: &Offer, replace: bool) -> Result
     if !offer.lineage.includes(&own) {
         keep(disk, own)?;
     }
-    if replace && offer.parent.is_none() && disk.usage()?.free_bytes < offer.bytes {
+    if offer.parent.is_none() && disk.usage()?.free_bytes < offer.bytes {
+        ensure!(replace, NoRoomForCopy);
         drop_old_copy(disk)?;
     }
     Ok(Rebuild::Receive)
@@ -88,17 +89,11 @@ pub fn accept(disk: &impl Disk, offer: Offer, primary: IpAddr) -> Result<()> {
     })
 }
 
-/// The stream of that offer has failed.
-pub fn abandon(disk: &impl Disk, offer: &Offer, problem: &DriverProblem) -> Result<()> {
+/// A stream has failed.
+pub fn abandon(disk: &impl Disk, problem: &DriverProblem) -> Result<()> {
+    disk.memory().lacks_room = *problem == VolumeFull;
     sweep(disk)?;
-    disk.apply(Step::Reclaim)?;
-    if *problem == VolumeFull {
-        save(disk, |state| {
-            state
-                .give_up(NoRoom, disk.unix_time(), |it| it.prune(Retention::Last(1), offer.parent.as_slice()))
-        })?;
-    }
-    Ok(())
+    disk.apply(Step::Reclaim)
 }
 
 /// The next rebuild takes a full copy. The old one stays until that has arrived.

@@ -27,6 +27,7 @@ pub struct Settings {
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Chore {
     Snapshots,
+    Room,
     Watching,
     Sending,
     /// The primary reads a snapshot for a comparison.
@@ -60,8 +61,8 @@ pub struct Memory {
     pub bad_parents: Vec<Snapshot>,
     /// When this copy has last failed to apply a stream.
     pub rejected: Option<Instant>,
-    /// When the newest snapshot was recorded.
-    pub changed: Instant,
+    /// The last stream has not fitted into this copy.
+    pub lacks_room: bool,
     /// Snapshots that are being sent, received or read.
     pub in_use: Vec<Snapshot>,
 }
@@ -84,7 +85,7 @@ impl Memory {
             unsendable: None,
             bad_parents: Vec::new(),
             rejected: None,
-            changed: now,
+            lacks_room: false,
             in_use,
         }
     }

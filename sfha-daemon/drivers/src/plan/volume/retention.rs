@@ -25,13 +25,8 @@ const MAX_DELETIONS: usize = 4;
 /// A volume that stays almost full gives up a snapshot each minute.
 const NO_ROOM_QUIET_SECONDS: i64 = 86_400;
 
-/// How many snapshots stay.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Retention {
-    Usual,
-    /// The volume is almost full.
-    Last(usize),
-}
+/// A snapshot that holds less is never given up for room.
+const MIN_WEIGHT: u64 = 1 << 20;
 
 impl State {
     /// The snapshots to which an operator can return.
@@ -71,18 +66,38 @@ impl State {
         }
     }
 
-    pub fn prune(&mut self, retention: Retention, in_use: &[Snapshot]) {
-        let count = if let Retention::Last(count) = retention { count } else { 3 };
-        let mut needed: BTreeSet<u64> = self.snapshots.iter().rev().take(count).map(|it| it.number).collect();
-        needed.extend(self.snapshots.iter().filter(|it| self.is_chosen(it)).map(|it| it.number));
-        if retention == Retention::Usual {
-            let limit = self.newest().map_or(0, |it| it.time - PIN_SECONDS);
-            let recent = self.snapshots.iter().filter(|it| it.time > limit).map(|it| it.number);
-            needed
-                .extend(recent.filter(|number| self.lineage.pins.values().any(|pins| pins.contains(number))));
-            needed.extend(pins(&self.snapshots).into_iter().chain(self.history().iter().map(|it| it.number)));
-        }
-        self.snapshots.retain(|it| needed.contains(&it.number) || in_use.contains(it));
+    pub fn prune(&mut self, in_use: &[Snapshot]) {
+        let history = self.history();
+        let stays = |it: &&Snapshot| history.contains(it) || self.is_base(it) || in_use.contains(it);
+        let (old, last) = self.snapshots.split_at(self.snapshots.len().saturating_sub(3));
+        self.snapshots = old.iter().filter(stays).chain(last).copied().collect();
+    }
+
+    /// Without it, a node may need a full copy.
+    fn is_base(&self, snapshot: &Snapshot) -> bool {
+        pins(&self.snapshots).contains(&snapshot.number)
+            || (self.is_recent(snapshot)
+                && self.lineage.pins.values().any(|it| it.contains(&snapshot.number)))
+    }
+
+    fn is_recent(&self, snapshot: &Snapshot) -> bool {
+        self.newest().is_some_and(|it| snapshot.time > it.time - PIN_SECONDS)
+    }
+
+    /// Which snapshot an almost full volume gives up next. Each weight is the bytes that it holds and the newest one does not.
+    pub fn heaviest(
+        &self,
+        weights: &[(Snapshot, u64)],
+        free_bytes: u64,
+        in_use: &[Snapshot],
+    ) -> Option<Snapshot> {
+        let (_newest, older) = self.snapshots.split_last()?;
+        let may_go = |it: &Snapshot| older.contains(it) && !self.is_chosen(it) && !in_use.contains(it);
+        let heavy =
+            weights.iter().filter(|(it, bytes)| may_go(it) && *bytes >= MIN_WEIGHT.max(free_bytes / 10));
+        let is_last_of_a_node =
+            |it: &Snapshot| self.lineage.pins.values().any(|pins| pins.last() == Some(&it.number));
+        heavy.max_by_key(|(it, bytes)| (!self.is_base(it), !is_last_of_a_node(it), *bytes)).map(|it| it.0)
     }
 }
 
@@ -99,7 +114,7 @@ mod tests {
         let number = state.newest().map_or(0, |it| it.number + 1);
         let snapshot = Snapshot { generation: 1, number, era, time, ran };
         state.extend(snapshot);
-        state.prune(Retention::Usual, &[]);
+        state.prune(&[]);
         snapshot
     }
 
@@ -126,7 +141,7 @@ mod tests {
             take(&mut primary, 1, time, None);
             for (copy, pace) in copies.iter_mut().zip([7, 11]).filter(|(_, pace)| time % pace == 0) {
                 copy.snapshots.extend(primary.next_for(&copy.snapshots, None));
-                copy.prune(Retention::Usual, &[]);
+                copy.prune(&[]);
                 assert!(copy.newest().unwrap().time > time - pace);
             }
             assert!(copies[0].shared_with(&copies[1].snapshots).is_some(), "{time}");
@@ -136,17 +151,17 @@ mod tests {
     #[test]
     fn snapshots_that_go_for_lack_of_room_are_reported_once_a_day() {
         let mut state = State::default();
-        for (hour, retention) in
-            (0..40).map(|it| (it, if it < 10 { Retention::Usual } else { Retention::Last(1) }))
-        {
-            let now = take(&mut state, 1, hour * 3600, None).time;
-            state.give_up(DeletionReason::NoRoom, now, |it| it.prune(retention, &[]));
+        for hour in 0..40 {
+            let newest = take(&mut state, 1, hour * 3600, None);
+            state.give_up(DeletionReason::NoRoom, newest.time, |it| {
+                it.snapshots.retain(|it| hour < 10 || *it == newest)
+            });
         }
         assert_eq!(Vec::from_iter(state.deletions.iter().map(|it| it.at / 3600)), [10, 34]);
     }
 
     #[test]
-    fn the_evening_and_the_stop_before_a_bad_version_stay_unless_room_is_short() {
+    fn the_evening_and_the_stop_before_a_bad_version_stay() {
         let mut state = State::default();
         let evening = (0..5000).map(|minute| take(&mut state, 1, 60 * minute, None)).last().unwrap();
         let morning = evening.time + 50_000;
@@ -155,7 +170,21 @@ mod tests {
             .collect();
         assert!(state.history().contains(&evening) && state.history().contains(&stops[0]));
         assert!(state.snapshots.len() < 25);
-        state.prune(Retention::Last(1), &[evening]);
-        assert_eq!(state.snapshots, [evening, stops[19]]);
+    }
+
+    #[test]
+    fn only_snapshots_that_hold_much_go_for_room_and_the_base_of_an_absent_node_last() {
+        let mut state = State::default();
+        state.lineage.pins.insert([10, 0, 0, 3].into(), [1].into());
+        let all = [0, 100_000, 200_000, 205_000, 206_000, 206_100, 206_200]
+            .map(|time| take(&mut state, 1, time, None));
+        state.choose(&all[4].label(), 0);
+        let weights = Vec::from_iter(all.into_iter().zip([9, 900, 20, 30, 900, 900, 900].map(|it| it << 20)));
+        let mut gone = Vec::new();
+        while let Some(next) = state.heaviest(&weights, 100 << 20, &[all[5]]) {
+            state.snapshots.retain(|it| *it != next);
+            gone.push(next.number);
+        }
+        assert_eq!(gone, [3, 2, 1]);
     }
 }

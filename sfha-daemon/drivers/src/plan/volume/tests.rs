@@ -69,7 +69,10 @@ impl Story {
             24 => self.promote(primary),
             25 => self.restore(),
             26 => [Order::Seal, Order::AllowEdits].iter().for_each(|it| self.order(primary, it)),
-            27 => world.nodes[any].btrfs.borrow_mut().is_tight = stall == 0,
+            27 => {
+                world.nodes[any].btrfs.borrow_mut().is_tight = stall == 0;
+                self.order(any, &Order::MakeRoom);
+            }
             28 if world.source.is_none() => world.add_folder(),
             29 => copy::give_up_parents(&world.nodes[copy]).unwrap(),
             30 if let Some(name) = random.choice(world.nodes[any].kept_names()) => {
@@ -117,6 +120,7 @@ impl Story {
             self.insist(node, &Order::Choose(name.clone()));
         }
         self.insist(node, &Order::Seal);
+        self.order(node, &Order::MakeRoom);
         let had_position = self.world.has_position(node);
         self.order(node, &Order::Restore(name));
         assert_eq!(self.world.has_position(node), had_position, "a restore has dropped a folder");

@@ -23,6 +23,8 @@ pub enum Order {
     Start,
     Lead,
     Upkeep,
+    /// Each snapshot would free some.
+    MakeRoom,
     Seal,
     AllowEdits,
     /// The primary takes so many snapshots while the stream stalls.
@@ -144,6 +146,10 @@ impl World {
                     "the snapshot lacks a write"
                 );
             }
+            Order::MakeRoom => {
+                let weights = Vec::from_iter(disk.recorded().snapshots.into_iter().map(|it| (it, u64::MAX)));
+                while cleanup::make_room(disk, &weights)? {}
+            }
             Order::AllowEdits => primary::allow_edits(disk)?,
             Order::Follow { stall } => {
                 let offer = self.ask(node)?;
@@ -235,10 +241,8 @@ impl World {
         [from, to].iter().for_each(|it| it.memory().in_use.clear());
         match received {
             Ok(()) => copy::accept(to, offer, address(self.primary)),
-            Err(error) => {
-                copy::abandon(to, &offer, error.downcast_ref::<DriverProblem>().unwrap_or(&NotConnected))
-                    .and(Err(error))
-            }
+            Err(error) => copy::abandon(to, error.downcast_ref::<DriverProblem>().unwrap_or(&NotConnected))
+                .and(Err(error)),
         }
     }
 
