@@ -3747,6 +3747,7 @@ done-volume-restored = { $name } is back at { $snapshot }. To undo this, restore
 done-volume-forgotten = { $snapshot } deleted.
 done-volume-released = Its files are plain folders again; the last primary has the newest. When you no longer need the snapshots, delete /var/lib/sfha-volumes/{ $name }.img.sfha-old-* on each node.
 volume-resumed = { $name } resumed on { $node } with its files as of { $time }. Later writes, if there were any, stayed on the former primary.
+snapshot-before-crash = { $snapshot } (the last one before a failure)
 volume-snapshots = Snapshots on { $node } (UTC):
 volume-kept-next = Copy what you need from there, then free its space: sfha volume forget { $name } SNAPSHOT
 no-volumes = No volumes. To create one: sfha service add NAME compose:FOLDER --replicate

@@ -3762,6 +3762,7 @@ done-volume-restored = { $name } est revenu à { $snapshot }. Pour annuler, rest
 done-volume-forgotten = { $snapshot } supprimé.
 done-volume-released = Ses fichiers sont de nouveau des dossiers ordinaires ; le dernier primaire a les plus récents. Quand les instantanés ne serviront plus, supprimez /var/lib/sfha-volumes/{ $name }.img.sfha-old-* sur chaque nœud.
 volume-resumed = { $name } a repris sur { $node } avec ses fichiers datés de { $time }. Les écritures suivantes, s’il y en a eu, sont restées sur l’ancien primaire.
+snapshot-before-crash = { $snapshot } (le dernier avant une panne)
 volume-snapshots = Instantanés sur { $node } (UTC) :
 volume-kept-next = Récupérez-y ce qu’il vous faut, puis libérez la place : sfha volume forget { $name } INSTANTANÉ
 no-volumes = Aucun volume. Pour en créer un : sfha service add NOM compose:DOSSIER --replicate

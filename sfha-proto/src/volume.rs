@@ -21,6 +21,9 @@ pub struct VolumeStatus {
     pub editable: bool,
     /// Names of the snapshots to which the application can return, the oldest first.
     pub snapshots: Vec<String>,
+    /// Each of these snapshots was the last one before its primary failed.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub before_crashes: Vec<String>,
     /// The last few times that this node has deleted snapshots before their time, the oldest first.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub deletions: Vec<Deletion>,

@@ -52,6 +52,7 @@ pub fn position(store: &Store, is_restarting: bool) -> Result<Position> {
         verified_at: state.verified_at,
         resumed_from: state.resumed_from,
         deletions: state.deletions.clone(),
+        before_crashes: state.before_crashes().map(Snapshot::label).collect(),
         editable: state.live == Live::Editable,
         snapshots: state.history().iter().map(Snapshot::label).collect(),
     };

@@ -104,10 +104,14 @@ fn describe(service: &ServiceStatus, paint: Paint, now: Timestamp) -> String {
     let has_primary = service.copies.iter().any(|it| it.state == CopyState::Primary);
     for copy in service.copies.iter().filter(|it| !has_primary || it.state == CopyState::Primary) {
         if let Some(volume) = copy.volume.as_ref().filter(|it| !it.snapshots.is_empty()) {
+            let explained = |name: &String| match volume.before_crashes.contains(name) {
+                true => t!("snapshot-before-crash", snapshot = name.as_str()),
+                false => name.clone(),
+            };
             text += &format!(
                 "{}\n{}",
                 t!("volume-snapshots", node = copy.node.as_str()),
-                indented(&volume.snapshots)
+                indented(&Vec::from_iter(volume.snapshots.iter().map(explained)))
             );
         }
     }

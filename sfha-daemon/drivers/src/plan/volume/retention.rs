@@ -33,12 +33,22 @@ impl State {
     pub fn history(&self) -> Vec<Snapshot> {
         let stops = |seconds| self.snapshots.iter().rev().filter(move |it| it.ran >= Some(seconds)).take(3);
         let mut chosen: Vec<&Snapshot> = RUNS.into_iter().flat_map(stops).collect();
+        chosen.extend(self.before_crashes());
         for period in PERIODS {
             let ends =
                 self.snapshots.windows(2).filter(|pair| pair[0].time / period != pair[1].time / period);
             chosen.extend(ends.rev().take(3).map(|pair| &pair[0]));
         }
         self.snapshots.iter().filter(|it| chosen.contains(it) || self.is_chosen(it)).copied().collect()
+    }
+
+    /// The last snapshot of each recent run that has not ended with a stop, the newest first. The next one may have torn files.
+    pub fn before_crashes(&self) -> impl Iterator<Item = &Snapshot> {
+        self.snapshots
+            .iter()
+            .rev()
+            .filter(|it| it.ran.is_none() && self.lineage.has_ended_at(it) && self.is_recent(it))
+            .take(3)
     }
 
     pub fn choose(&mut self, label: &str, now: i64) {
@@ -170,6 +180,18 @@ mod tests {
             .collect();
         assert!(state.history().contains(&evening) && state.history().contains(&stops[0]));
         assert!(state.snapshots.len() < 25);
+    }
+
+    #[test]
+    fn the_last_snapshot_before_a_crash_outlasts_failed_starts_and_reaches_the_copies() {
+        let mut state = State::default();
+        let [first, _, last] = [0; 3].map(|time| take(&mut state, 1, time, None));
+        for number in 0..80 {
+            take(&mut state, 2 + number / 8, 1, (number % 2 == 1).then_some(1));
+        }
+        assert_eq!(Vec::from_iter(state.before_crashes()), [&last]);
+        assert!(state.history().contains(&last));
+        assert_eq!(state.next_for(&[first], None), Some(last));
     }
 
     #[test]

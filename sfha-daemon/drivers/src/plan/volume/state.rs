@@ -73,6 +73,11 @@ pub struct Lineage {
 }
 
 impl Lineage {
+    /// Another era has followed this snapshot.
+    pub fn has_ended_at(&self, snapshot: &Snapshot) -> bool {
+        self.eras.iter().rev().skip(1).any(|it| *it == (snapshot.era, snapshot.number))
+    }
+
     /// The primary's files descend from this snapshot.
     pub fn includes(&self, snapshot: &Snapshot) -> bool {
         self.eras.iter().any(|(era, last)| *era == snapshot.era && snapshot.number <= *last)
@@ -205,6 +210,7 @@ impl State {
         let newer = || self.snapshots.iter().rev().filter(|it| Some(it.number) > reached);
         newer()
             .find(|it| Some(it.name().as_str()) == begun)
+            .or(self.before_crashes().find(|it| reached.is_some_and(|number| number < it.number)))
             .or(newer().find(|it| it.is_mark()))
             .or(newer().next())
             .copied()
