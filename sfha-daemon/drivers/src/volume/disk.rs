@@ -13,7 +13,7 @@ use nix::unistd::User;
 
 use super::reserve::{self, Space};
 use super::store::{Store, Writer};
-use super::{folders, open_files};
+use super::{folders, open_files, stream};
 use crate::btrfs::{self, Access};
 use crate::plan::Reason;
 use crate::plan::volume::disk::{Disk, Extra, Step, Subvolume, Usage};
@@ -103,6 +103,10 @@ impl Disk for Writer<'_> {
     fn version(&self, subvolume: &Subvolume) -> Result<Version> {
         let found = btrfs::inspect(&self.locate(subvolume))?;
         Ok(Version { id: found.id, changed_in: found.changed_in })
+    }
+
+    fn have_same_files(&self, one: &Subvolume, other: &Subvolume) -> Result<bool> {
+        Ok(stream::difference(&self.locate(one), Some(&self.locate(other)))? == 0)
     }
 
     fn extra_in_live(&self) -> Result<Option<Extra>> {

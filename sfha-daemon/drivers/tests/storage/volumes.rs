@@ -190,3 +190,14 @@ fn a_nested_subvolume_is_kept_after_a_move() {
     first.take_over_from(&second);
     assert_eq!(kept(&first, "nested/file"), "inner");
 }
+
+#[test]
+#[ignore = "needs root"]
+fn a_primary_that_has_failed_while_idle_keeps_nothing() {
+    let [first, second] = copied("echo common >file");
+    second.catch_up_with(&first);
+    first.restart();
+    second.lead(2);
+    wait_for(Outdated, || first.follow());
+    assert_eq!((first.rebuild(false), first.position().kept), (Done, vec![]));
+}

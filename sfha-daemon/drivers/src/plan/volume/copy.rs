@@ -11,7 +11,7 @@ use sfha_proto::volume::DeletionReason::Replaced;
 use super::cleanup::{discard_unused_live, keep, mount_folders, save, sweep};
 use super::disk::{Disk, Step};
 use super::retention::pins;
-use super::state::{Live, State};
+use super::state::{Live, Snapshot, State};
 use super::stream::Offer;
 
 /// `Done` if the copy can take the offer as it is.
@@ -48,7 +48,10 @@ pub fn prepare_rebuild(disk: &impl Disk, offer: &Offer, replace: bool) -> Result
         mount_folders(disk)?;
     }
     let Some(own) = state.newest() else { return Ok(Rebuild::Receive) };
-    if !offer.lineage.includes(&own) {
+    let shared = state.snapshots.iter().rfind(|it| offer.lineage.includes(it));
+    let has_nothing_more =
+        |it: &Snapshot| *it == own || disk.have_same_files(&own.into(), &(*it).into()).unwrap_or(false);
+    if !shared.is_some_and(has_nothing_more) {
         keep(disk, own)?;
     }
     if offer.parent.is_none() && disk.usage()?.free_bytes < offer.bytes {

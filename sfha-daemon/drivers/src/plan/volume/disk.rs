@@ -91,6 +91,7 @@ pub trait Disk {
     fn snapshots(&self) -> Result<Vec<Subvolume>>;
     /// As of the last sync.
     fn version(&self, subvolume: &Subvolume) -> Result<Version>;
+    fn have_same_files(&self, one: &Subvolume, other: &Subvolume) -> Result<bool>;
     fn extra_in_live(&self) -> Result<Option<Extra>>;
     /// The names of the kept subvolumes.
     fn kept_names(&self) -> Vec<String>;

@@ -257,6 +257,10 @@ impl Disk for Model {
         self.call(false, |it| Ok(it.tree(subvolume)?.version))
     }
 
+    fn have_same_files(&self, one: &Subvolume, other: &Subvolume) -> Result<bool> {
+        self.call(false, |it| Ok(it.tree(one)?.files == it.tree(other)?.files))
+    }
+
     fn extra_in_live(&self) -> Result<Option<Extra>> {
         let live = self.call(false, |it| it.tree(&Subvolume::Live).copied())?;
         Ok((live.nested != 0).then_some(Extra::Subvolumes).or(live.is_open.then_some(Extra::OpenFiles)))
