@@ -3740,7 +3740,7 @@ ask-volume = Replicate these files?
 volume-editable = The files of { $name } can be edited on { $node }.
 volume-cd = A shell that is in one of these folders still sees the old one. Type there: cd .
 ask-volume-restore = Stop { $name } and return its files to { $snapshot }? The present ones will be kept.
-    If that snapshot has the settings of a bad version, first run sfha service stop, and edit them afterwards.
+    A Compose project also gets back the Compose files that it was running with.
 ask-volume-forget = Delete { $snapshot } for good? It may have the only copy of some writes.
 done-volume-grown = The volume of { $name } now has { $size }.
 done-volume-restored = { $name } is back at { $snapshot }. To undo this, restore the newest kept- snapshot of: sfha volume list

@@ -3755,7 +3755,7 @@ ask-volume = Répliquer ces fichiers ?
 volume-editable = Les fichiers de { $name } sont modifiables sur { $node }.
 volume-cd = Un shell ouvert dans l’un de ces dossiers voit encore l’ancien. Tapez-y : cd .
 ask-volume-restore = Arrêter { $name } et ramener ses fichiers à { $snapshot } ? Les fichiers actuels seront conservés.
-    Si cet instantané contient les réglages d’une mauvaise version, lancez d’abord sfha service stop, et corrigez-les ensuite.
+    Un projet Compose retrouve aussi les fichiers Compose avec lesquels il tournait.
 ask-volume-forget = Supprimer définitivement { $snapshot } ? Certaines écritures n’existent peut-être que là.
 done-volume-grown = Le volume de { $name } fait maintenant { $size }.
 done-volume-restored = { $name } est revenu à { $snapshot }. Pour annuler, restaurez le dernier instantané kept- de : sfha volume list

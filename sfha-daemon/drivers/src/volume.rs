@@ -29,6 +29,7 @@ mod mirror;
 mod open_files;
 mod originals;
 mod parents;
+mod project;
 mod protocol;
 mod receive;
 mod release;

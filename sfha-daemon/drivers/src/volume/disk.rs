@@ -52,6 +52,11 @@ impl Disk for Writer<'_> {
                     &folders::inside(&self.live(), folder),
                 )?;
             }
+            // A full volume must not keep the project from starting.
+            Step::NoteProject(generation) => {
+                self.note_project(generation).unwrap_or_else(|error| eprintln!("{error:#}"))
+            }
+            Step::RestoreProject(generation) => self.restore_project(generation)?,
             Step::Mount(source) => {
                 self.folders().iter().try_for_each(|it| self.attach(&self.locate(source), it))?
             }

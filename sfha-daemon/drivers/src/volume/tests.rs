@@ -428,3 +428,20 @@ fn writes_to_a_file_that_stays_open_after_the_last_snapshot_are_kept() {
     sh("for it in /var/lib/sfha-volumes/app/kept-*; do test ! -w $it/srv/a; done");
     assert_eq!(sh("tail -qn1 /var/lib/sfha-volumes/app/kept-*-open-files/srv/a/file"), "late\nlater");
 }
+
+#[test]
+#[ignore = "needs root"]
+fn a_restore_brings_back_the_compose_files_that_were_running() {
+    let store = new_volume("/srv/a");
+    store.memory().settings.is_project = true;
+    sh("cd /srv/a; echo good | tee compose.yaml .env data.yaml");
+    let store = start(store);
+    sh("cd /srv/a; echo edited | tee compose.yaml compose.override.yaml .env data.yaml");
+    let before = stop(&store);
+    let store = start(store);
+    stop(&store);
+    primary::restore(&store.writer(), &before).unwrap();
+    assert_eq!(sh("cd /srv/a; cat compose* .env data.yaml"), "good\ngood\nedited");
+    primary::restore(&store.writer(), &sh("ls /var/lib/sfha-volumes/app/kept")).unwrap();
+    assert_eq!(sh("cat /srv/a/compose*"), "edited\nedited");
+}

@@ -60,6 +60,10 @@ pub enum Step<'a> {
         from: &'a Subvolume,
         folder: &'a str,
     },
+    /// Notes in `live` with which Compose files that generation starts.
+    NoteProject(u64),
+    /// Puts those files back.
+    RestoreProject(u64),
     /// Mounts the folders that it has at their usual paths.
     Mount(&'a Subvolume),
     Unmount,

@@ -76,7 +76,9 @@ pub fn lead(disk: &impl Disk, generation: u64, describe: impl FnOnce(&mut Lineag
     }
     open_live(disk)?;
     let resumed_from = (state.live == Live::Unused && newest.ran.is_none()).then_some(newest.time);
-    take(disk, Snapshot { generation: generation.max(newest.generation + 1), ..next(disk) }, |state| {
+    let first = Snapshot { generation: generation.max(newest.generation + 1), ..next(disk) };
+    disk.apply(Step::NoteProject(first.generation))?;
+    take(disk, first, |state| {
         (state.live, state.led, state.resumed_from, state.damaged) =
             (Live::Open, generation, resumed_from, None);
         describe(&mut state.lineage);
@@ -186,6 +188,11 @@ pub fn restore(disk: &impl Disk, name: &str) -> Result<()> {
     mount_folders(disk)?;
     begin_from(disk, &source)?;
     complete_from(disk, &present.into())?;
+    // A kept snapshot comes back as it is, and so does one of a service that was being repaired.
+    if let Some(chosen) = disk.recorded().snapshots.iter().find(|it| it.label() == name && it.ran != Some(0))
+    {
+        disk.apply(Step::RestoreProject(chosen.generation))?;
+    }
     close(disk, 0)?;
     allow_edits(disk)
 }

@@ -136,6 +136,7 @@ impl Btrfs {
                 (live.files[index], live.is_dirty) = (source[index], true);
                 self.commit();
             }
+            Step::NoteProject(_) | Step::RestoreProject(_) => {}
             Step::Mount(_) | Step::Unmount | Step::FillReserve | Step::ReleaseReserve => {}
         }
         Ok(())
@@ -258,7 +259,7 @@ impl Disk for Model {
     }
 
     fn have_same_files(&self, one: &Subvolume, other: &Subvolume) -> Result<bool> {
-        self.call(false, |it| Ok(it.tree(one)?.files == it.tree(other)?.files))
+        self.call(false, |it| Ok({ it.tree(one)?.files } == it.tree(other)?.files))
     }
 
     fn extra_in_live(&self) -> Result<Option<Extra>> {

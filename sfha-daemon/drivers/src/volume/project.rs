@@ -1,0 +1,63 @@
+//! The Compose files with which a project was started. An operator edits them before a restart, so the last snapshots of the
+//! old version already have the files of the new one.
+
+use std::fs;
+use std::path::{Path, PathBuf};
+
+use anyhow::Result;
+
+use super::folders;
+use super::mirror::{Meter, Mirror};
+use super::store::Writer;
+use crate::plan::Reason;
+use crate::{discard, system};
+
+/// It is in `live`, and has one folder, which is named after the generation of the snapshots of that run.
+const STARTED: &str = "sfha-started";
+
+/// Other files in the project's folder may be the application's data.
+fn compose_files(folder: &Path) -> Vec<String> {
+    let is_compose = |name: &str| {
+        name.trim_start_matches("docker-").starts_with("compose.")
+            && (name.ends_with(".yaml") || name.ends_with(".yml"))
+    };
+    let mut names = system::names_in(&folder.to_string_lossy());
+    names.retain(|it| (it == ".env" || is_compose(it)) && !folder.join(it).is_dir());
+    names
+}
+
+fn copy_compose_files(from: &Path, to: &Path) -> Result<()> {
+    compose_files(from)
+        .iter()
+        .try_for_each(|it| Mirror::default().finish(&from.join(it), &to.join(it), &Meter::default()))
+}
+
+impl Writer<'_> {
+    fn project(&self) -> Option<PathBuf> {
+        let settings = self.settings();
+        settings
+            .volume
+            .folders
+            .first()
+            .filter(|_| settings.is_project)
+            .map(|it| folders::inside(&self.live(), it))
+    }
+
+    pub fn note_project(&self, generation: u64) -> Result<()> {
+        let (Some(project), notes) = (self.project(), self.live().join(STARTED)) else { return Ok(()) };
+        discard::files(&notes, Reason::Scratch)?;
+        fs::create_dir_all(notes.join("new"))?;
+        copy_compose_files(&project, &notes.join("new"))?;
+        Ok(fs::rename(notes.join("new"), notes.join(generation.to_string()))?)
+    }
+
+    /// `live` has just been made from a snapshot, which keeps the files that this replaces. An older primary has left no note.
+    pub fn restore_project(&self, generation: u64) -> Result<()> {
+        let noted = self.live().join(STARTED).join(generation.to_string());
+        let Some(project) = self.project().filter(|_| noted.exists()) else { return Ok(()) };
+        compose_files(&project)
+            .iter()
+            .try_for_each(|it| discard::files(&project.join(it), Reason::Snapshotted))?;
+        copy_compose_files(&noted, &project)
+    }
+}
