@@ -123,6 +123,7 @@ services:
     # With the driver volume, the unit runs on one node, and its files follow it:
     #   folders: [/var/www]
     #   size: 2G
+    #   auto_grow: true
     #   interval: 1s
     #   verify_interval: 24h
     prefer: [node1]

@@ -619,7 +619,7 @@ error-invalid-parameter = Invalid value for “{ $parameter }”{ $value ->
         [volume-folder] it must be the absolute path of an existing folder of the application, not one of the system. In a Compose file, mount such a folder read-only.
         [volume-nested] this folder, or one above it, is replicated already.
         [volume-dropped] a folder cannot leave its volume. Remove the service, then add it again.
-        [volume-size] use a size (--size) of 512M to 16T, and at least one and a half times the data.
+        [volume-size] use a size (--size) of 512M to 16T, and at least a quarter more than the data.
         [volume-shrinks] a volume cannot shrink. Give its total size, at least that in: sfha volume list
         [volume-releasing] a node still has the volume of the removed service. Wait for it, or remove that node. See: sfha status
         [volume-in-use] stop the service first.
@@ -2545,7 +2545,7 @@ field-folders = Folders
 field-more-folders = More folders
 hint-folders = The folders to replicate, separated by commas.
 field-size = Size
-hint-protect-size = Room on each node, such as 20G. Empty: three times the data. It can grow later.
+hint-protect-size = Room on each node, such as 20G. Empty: it grows with the data.
 hint-grow = Now { $size }, of which { $free } free. Type the new size, such as 20G.
 field-snapshot = Snapshot
 field-check = Health check
@@ -3748,6 +3748,7 @@ done-volume-forgotten = { $snapshot } deleted.
 done-volume-released = Its files are plain folders again; the last primary has the newest. When you no longer need the snapshots, delete /var/lib/sfha-volumes/{ $name }.img.sfha-old-* on each node.
 volume-resumed = { $name } resumed on { $node } with its files as of { $time }. Later writes, if there were any, stayed on the former primary.
 snapshot-before-crash = { $snapshot } (the last one before a failure)
+plan-volume-grows = The volume grows by itself while all these nodes have room.
 volume-snapshots = Snapshots on { $node } (UTC):
 volume-kept-next = Copy what you need from there, then free its space: sfha volume forget { $name } SNAPSHOT
 no-volumes = No volumes. To create one: sfha service add NAME compose:FOLDER --replicate

@@ -635,7 +635,7 @@ error-invalid-parameter = Valeur refusée pour « { $parameter } »{ $value ->
         [volume-folder] il faut le chemin absolu d’un dossier existant de l’application, et non du système. Dans un fichier Compose, montez un tel dossier en lecture seule.
         [volume-nested] ce dossier, ou un dossier parent, est déjà répliqué.
         [volume-dropped] un dossier ne peut pas quitter son volume. Retirez le service, puis ajoutez-le de nouveau.
-        [volume-size] indiquez une taille (--size) de 512M à 16T, et au moins une fois et demie la taille des données.
+        [volume-size] indiquez une taille (--size) de 512M à 16T, qui dépasse d’au moins un quart celle des données.
         [volume-shrinks] un volume ne peut pas rétrécir. Indiquez sa taille totale, au moins celle qu’affiche : sfha volume list
         [volume-releasing] un nœud a encore le volume du service retiré. Attendez-le, ou retirez ce nœud. Voir : sfha status
         [volume-in-use] arrêtez d’abord le service.
@@ -2559,7 +2559,7 @@ field-folders = Dossiers
 field-more-folders = Dossiers à ajouter
 hint-folders = Les dossiers à répliquer, séparés par des virgules.
 field-size = Taille
-hint-protect-size = Place sur chaque nœud, par exemple 20G. Vide : le triple des données. Elle pourra être augmentée.
+hint-protect-size = Place sur chaque nœud, par exemple 20G. Vide : elle suit les données.
 hint-grow = Actuellement { $size }, dont { $free } libres. Saisissez la nouvelle taille, par exemple 20G.
 field-snapshot = Instantané
 field-check = Contrôle de santé
@@ -3763,6 +3763,7 @@ done-volume-forgotten = { $snapshot } supprimé.
 done-volume-released = Ses fichiers sont de nouveau des dossiers ordinaires ; le dernier primaire a les plus récents. Quand les instantanés ne serviront plus, supprimez /var/lib/sfha-volumes/{ $name }.img.sfha-old-* sur chaque nœud.
 volume-resumed = { $name } a repris sur { $node } avec ses fichiers datés de { $time }. Les écritures suivantes, s’il y en a eu, sont restées sur l’ancien primaire.
 snapshot-before-crash = { $snapshot } (le dernier avant une panne)
+plan-volume-grows = Le volume s’agrandit de lui-même tant que tous ces nœuds ont de la place.
 volume-snapshots = Instantanés sur { $node } (UTC) :
 volume-kept-next = Récupérez-y ce qu’il vous faut, puis libérez la place : sfha volume forget { $name } INSTANTANÉ
 no-volumes = Aucun volume. Pour en créer un : sfha service add NOM compose:DOSSIER --replicate

@@ -80,6 +80,8 @@ pub enum Feature {
     LastPrimaries,
     /// The state records the steps of operations.
     Operations,
+    /// `replicas.auto_grow`.
+    GrowingVolumes,
 }
 
 impl Feature {
@@ -118,7 +120,9 @@ impl Feature {
             | Self::WatchedCopies
             | Self::Volumes
             | Self::ServiceTools => Release::V0_4,
-            Self::AddedFolders | Self::LastPrimaries | Self::Operations => Release::V0_5,
+            Self::AddedFolders | Self::LastPrimaries | Self::Operations | Self::GrowingVolumes => {
+                Release::V0_5
+            }
         }
     }
 

@@ -73,7 +73,7 @@ pub struct ListedVolume<'a> {
 pub struct Replicate {
     /// Those of a Compose project are added.
     pub folders: Vec<String>,
-    /// Default: three times the data.
+    /// Without one, the volume has a third more than its data, and grows by itself.
     pub size_bytes: Option<u64>,
     pub max_lag_ms: Option<u64>,
 }
@@ -84,6 +84,8 @@ pub struct VolumePlan {
     /// Each with its bytes.
     pub folders: Vec<(String, u64)>,
     pub size_bytes: u64,
+    #[serde(default)]
+    pub auto_grow: bool,
     pub max_lag_ms: u64,
     /// All that get a copy.
     pub nodes: Vec<String>,

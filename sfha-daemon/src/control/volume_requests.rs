@@ -9,7 +9,7 @@ use serde::de::DeserializeOwned;
 use sfha_core::agreement::placement::Constraints;
 use sfha_core::config::replicas::{Driver, Replicas};
 use sfha_core::config::resources::Service;
-use sfha_core::config::volume::{HOME, Size};
+use sfha_core::config::volume::{HOME, Size, Volume};
 use sfha_core::driver::Answer;
 use sfha_core::refusal::invalid;
 use sfha_core::state::Node;
@@ -53,7 +53,10 @@ pub async fn new_volume(source: &Node, unit: &str, asked: &Replicate) -> Result<
 pub async fn choose_size(runtime: &Runtime, name: &str, service: &mut Service) -> Result<Survey, Failure> {
     let own = survey(runtime, runtime.node.me, name, &service.unit, origins(service).await).await?;
     if let Some(replicas) = &mut service.replicas {
-        replicas.volume.size = Size::for_data(own.bytes.iter().sum());
+        let grows = runtime.core.inspect(|core, _| core.all_nodes_have(Feature::GrowingVolumes)).await?;
+        let size =
+            if grows { Size::with_margin(own.needed_bytes()) } else { Size::for_data(own.needed_bytes()) };
+        (replicas.volume.size, replicas.volume.auto_grow) = (size, grows);
     }
     Ok(own)
 }
@@ -123,11 +126,11 @@ pub async fn check_change(
     }
     let volumes = find(runtime, name).into_iter().flat_map(|it| it.copies).filter_map(|it| it.volume);
     let used = volumes.map(|it| it.size_bytes.saturating_sub(it.free_bytes)).max();
-    check_size(new.size, used.unwrap_or_default(), own.bytes.iter().sum())?;
+    let size = fitting_size(new, used.unwrap_or_default(), own.needed_bytes())?;
     let sizes = added.iter().cloned().zip(own.bytes.clone()).collect();
     let folders = NewFolders { paths: &added, unit, source, own };
     folders.check_source(runtime, name)?;
-    let users = check_nodes(runtime, name, &nodes, Some(folders), new.size).await?;
+    let users = check_nodes(runtime, name, &nodes, Some(folders), size).await?;
     // The service may have moved during a long survey.
     match runtime.core.state().copies.get(name).filter(|it| it.primary != source) {
         Some(record) => {
@@ -136,7 +139,8 @@ pub async fn check_change(
         None => Ok(Some(VolumePlan {
             users,
             folders: sizes,
-            size_bytes: new.size.0,
+            size_bytes: size.0,
+            auto_grow: new.auto_grow,
             max_lag_ms: next.replicas_of(name).map_or(0, |it| it.max_lag_ms),
             nodes: nodes.into_iter().map(|node| next.node_name(node)).collect(),
         })),
@@ -179,10 +183,14 @@ impl NewFolders<'_> {
     }
 }
 
-fn check_size(size: Size, used_bytes: u64, new_bytes: u64) -> Result<(), Failure> {
-    match size.0 < used_bytes + new_bytes + new_bytes / 2 {
-        true => Err(invalid("size", &size.to_string(), "volume-size")),
-        false => Ok(()),
+/// The size that a volume will have once it has its new folders.
+fn fitting_size(volume: &Volume, used_bytes: u64, new_bytes: u64) -> Result<Size, Failure> {
+    match volume.size {
+        size if volume.auto_grow => Ok(size.max(Size::with_margin(used_bytes + new_bytes))),
+        size if size.0 < used_bytes + new_bytes + new_bytes / 4 => {
+            Err(invalid("size", &size.to_string(), "volume-size"))
+        }
+        size => Ok(size),
     }
 }
 

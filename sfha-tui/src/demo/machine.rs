@@ -59,11 +59,12 @@ pub fn examine(state: &ClusterState, params: ServiceAddParams) -> ServiceChecked
     };
     let project = params.unit.strip_prefix(compose::PREFIX).map(str::to_owned);
     let plan = VolumePlan {
-        users: Vec::new(),
+        auto_grow: asked.size_bytes.is_none(),
         folders: project.into_iter().chain(asked.folders).map(|path| (path, FOLDER_BYTES)).collect(),
-        size_bytes: asked.size_bytes.unwrap_or(Size::for_data(FOLDER_BYTES).0),
+        size_bytes: asked.size_bytes.unwrap_or(Size::with_margin(FOLDER_BYTES).0),
         max_lag_ms: Driver::Volume.default_max_lag_ms(),
         nodes: state.nodes.values().map(|node| node.name.clone()).collect(),
+        ..VolumePlan::default()
     };
     ServiceChecked { volume: Some(plan), ..ServiceChecked::default() }
 }

@@ -32,6 +32,7 @@ pub async fn plan(session: &Session, params: &ServiceAddParams) -> Result<Vec<Se
     };
     if let Some(plan) = &found.volume {
         lines.extend(volume(&params.name, &session.status().await?.node, plan));
+        lines.extend(plan.auto_grow.then(|| (Tone::Plain, t!("plan-volume-grows"))));
         lines.extend(copies::folder_users(&plan.users));
     }
     lines.extend(warnings(found, params));

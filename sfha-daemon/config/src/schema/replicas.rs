@@ -13,7 +13,7 @@ use super::services::parameters;
 use crate::reader::{Fields, Reader};
 use crate::reference::Kind;
 use crate::render::Written;
-use crate::table::value::{duration, list, number, parsed, text, texts_by_name};
+use crate::table::value::{duration, flag, list, number, parsed, text, texts_by_name};
 use crate::table::{Key, Table};
 
 type Row = Key<Replicas>;
@@ -34,6 +34,7 @@ pub static KEYS: LazyLock<Table<Replicas>> = LazyLock::new(|| {
         Row::field("async", nodes(), |it| &mut it.async_nodes),
         Row::field("folders", list(folders), |it| &mut it.volume.folders),
         Row::field("size", parsed(Kind::Text, FindingCode::BadSize, Size::parse), |it| &mut it.volume.size),
+        Row::field("auto_grow", flag(), |it| &mut it.volume.auto_grow),
         Row::field("interval", duration(INTERVAL_RANGE_MS), |it| &mut it.volume.interval_ms),
         Row::field("verify_interval", duration(0..=30 * 86_400_000), |it| &mut it.volume.verify_interval_ms),
     ];

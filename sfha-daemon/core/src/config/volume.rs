@@ -16,7 +16,7 @@ pub const MAX_FOLDERS: usize = 64;
 
 pub const INTERVAL_RANGE_MS: RangeInclusive<u64> = 500..=3_600_000;
 
-const SIZE_RANGE: RangeInclusive<u64> = (512 << 20)..=(16 << 40);
+pub const SIZE_RANGE: RangeInclusive<u64> = (512 << 20)..=(16 << 40);
 
 /// Nothing in or above these is replicated.
 const FORBIDDEN: [&str; 16] = [
@@ -48,6 +48,9 @@ pub struct Volume {
     pub folders: Vec<String>,
     /// One that is larger already stays as it is.
     pub size: Size,
+    /// It grows beyond `size` as it fills, while all its hosts have room.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub auto_grow: bool,
     /// Time between two snapshots, if something has changed.
     pub interval_ms: u64,
     /// Time between two comparisons of a copy with the primary; 0: never.
@@ -59,6 +62,7 @@ impl Default for Volume {
         Self {
             folders: Vec::new(),
             size: Size::for_data(0),
+            auto_grow: false,
             interval_ms: 1000,
             verify_interval_ms: 86_400_000,
         }
@@ -110,7 +114,14 @@ fn may_be_replicated(folder: &str) -> bool {
 pub struct Size(pub u64);
 
 impl Size {
-    /// With room for growth and for snapshots.
+    /// For a volume that grows by itself: a margin of a third, and sfha's reserve.
+    #[must_use]
+    pub fn with_margin(bytes: u64) -> Self {
+        let usable = bytes + (bytes / 3).max(1280 << 20);
+        Self((usable + (usable / 9).min(2 << 30)).next_multiple_of(1 << 30))
+    }
+
+    /// For any other volume.
     #[must_use]
     pub fn for_data(bytes: u64) -> Self {
         Self(bytes.saturating_mul(3).div_ceil(1 << 30).max(2) << 30)

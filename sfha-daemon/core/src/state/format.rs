@@ -88,6 +88,10 @@ impl ClusterState {
     }
 
     fn format_of_settings(&self) -> u32 {
+        let retired = self.retired.values().map(|retired| &retired.service);
+        if self.services.values().chain(retired.clone()).filter_map(Service::volume).any(|it| it.auto_grow) {
+            return Feature::GrowingVolumes.format();
+        }
         if self.corosync.is_profile_pinned {
             return Feature::RoundTrips.format();
         }
@@ -97,7 +101,6 @@ impl ClusterState {
         if self.services.values().any(|service| service.local_data) {
             return Feature::LocalData.format();
         }
-        let retired = self.retired.values().map(|retired| &retired.service);
         if self.services.values().chain(retired.clone()).any(|service| service.volume().is_some()) {
             return Feature::Volumes.format();
         }

@@ -11,6 +11,7 @@ pub mod folder;
 pub mod memory;
 pub mod primary;
 pub mod retention;
+pub mod size;
 pub mod state;
 pub mod stream;
 #[cfg(test)]

@@ -56,7 +56,7 @@ fn send_all(store: &Store, link: &mut Link, copy: IpAddr, mut want: Want) -> Res
     let mut held = store.hold(None);
     loop {
         let (writer, takes_compact) = (store.writer(), want.takes_compact);
-        let offer = primary::offer(&writer, copy, want, Space::of(store.top())?.used())?;
+        let offer = primary::offer(&writer, copy, want, Space::of(store.top())?.used(), store.image.size()?)?;
         let Offer { snapshot, parent, .. } = offer;
         drop(std::mem::replace(&mut held, store.hold(snapshot.into_iter().chain(parent))));
         drop(writer);

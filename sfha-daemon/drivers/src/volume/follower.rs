@@ -15,8 +15,9 @@ use super::protocol::Request;
 use super::receive::receive;
 use super::report::problem;
 use super::store::{Store, lock};
-use super::{digest, spool, stream};
+use super::{digest, room, spool, stream};
 use crate::plan::volume::copy::{self, Rebuild};
+use crate::plan::volume::memory::Chore;
 use crate::plan::volume::stream::{Offer, Want};
 use crate::plan::volume::{cleanup, primary};
 
@@ -60,12 +61,16 @@ fn ask(store: &Store, link: &mut Link) -> Result<Offer> {
     let takes_compact = !wants_plain(store);
     link.send(&Want {
         takes_compact,
+        max_size: Some(store.image.max_size()?),
         parents,
         has: state.snapshots,
         is_damaged: state.damaged.is_some(),
         begun: spool::begun(store),
     })?;
-    link.receive()
+    let offer: Offer = link.receive()?;
+    // The snapshot may fit anyway.
+    store.note(Chore::Size, room::grow_to(store, offer.size).err().as_ref());
+    Ok(offer)
 }
 
 /// The stream has arrived and there is room, but it does not fit this copy.

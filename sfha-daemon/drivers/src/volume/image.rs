@@ -71,6 +71,16 @@ impl Image {
         fs::metadata(&self.file).map_or(0, |it| it.blocks() * 512)
     }
 
+    pub fn size(&self) -> Result<u64> {
+        Ok(fs::metadata(&self.file)?.len())
+    }
+
+    /// A volume that grows by itself leaves a tenth of its host's disk free.
+    pub fn max_size(&self) -> Result<u64> {
+        let disk = statvfs(&self.file)?;
+        Ok(self.size()? + (room(&self.file).saturating_sub(disk.f_blocks * disk.f_frsize / 10) >> 30 << 30))
+    }
+
     pub fn create(&self, size: u64) -> Result<()> {
         check_host()?;
         DirBuilder::new().recursive(true).mode(0o700).create(self.file.with_file_name(""))?;
@@ -133,7 +143,11 @@ impl Image {
         let file = File::options().write(true).open(&self.file)?;
         let size = size.max(file.metadata()?.len());
         ensure!(room(&self.file) >= size.saturating_sub(self.allocated()), DiskFull);
-        fallocate(&file, FallocateFlags::empty(), 0, size)?;
+        // XFS wants free room for the whole range of a call, also for what is allocated.
+        let start = Some(file.metadata()?.len()).filter(|it| *it <= self.allocated()).unwrap_or(0);
+        for offset in (start..size).step_by(SPARE_BYTES as usize / 2) {
+            fallocate(&file, FallocateFlags::empty(), offset, (SPARE_BYTES / 2).min(size - offset))?;
+        }
         Ok(file.sync_all()?)
     }
 

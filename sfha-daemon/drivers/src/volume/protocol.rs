@@ -10,6 +10,7 @@ use sfha_proto::volume::FolderUsers;
 
 use crate::plan::volume::folder::Content;
 use crate::plan::volume::memory::Settings;
+use crate::plan::volume::size::BYTES_PER_ENTRY;
 
 /// The daemon's socket. After a [`Destination`], it leads to the unit of that node.
 pub const RELAY: &str = "/run/sfha/volumes.sock";
@@ -115,6 +116,8 @@ pub enum Order {
 pub struct Survey {
     /// Of each folder.
     pub bytes: Vec<u64>,
+    /// The entries of all folders.
+    pub files: u64,
     /// The folders that do not exist.
     pub absent: Vec<String>,
     /// Of each folder. An older node tells none.
@@ -124,6 +127,14 @@ pub struct Survey {
     pub has_image: bool,
     /// The largest volume that fits.
     pub room: u64,
+}
+
+impl Survey {
+    /// What all folders take in a volume.
+    #[must_use]
+    pub fn needed_bytes(&self) -> u64 {
+        self.bytes.iter().sum::<u64>() + self.files * BYTES_PER_ENTRY
+    }
 }
 
 /// Why a node cannot have a volume.

@@ -15,7 +15,7 @@ use super::image::Image;
 use super::mirror::{Meter, Mirror};
 use super::originals::WRITE_TIMEOUT;
 use super::reserve::Space;
-use super::store::{Store, Writer};
+use super::store::{Store, Writer, lock};
 use super::{folders, image, inventory, open_files, parents, spool, survey, tree};
 use crate::discard;
 use crate::plan::Reason;
@@ -143,6 +143,7 @@ impl Writer<'_> {
         primary::seal(self)?;
         spool::discard(self)?;
         self.remove_staged()?;
+        let _size = lock(&self.allocated);
         self.image.trim();
         let left = self.unreleased();
         self.check_room(&left, 0)?;

@@ -5,17 +5,51 @@ use std::thread::sleep;
 use std::time::{Duration, Instant};
 
 use anyhow::Result;
+use sfha_core::config::volume::Size;
 
-use super::reserve::Space;
-use super::store::Store;
+use super::reserve::{self, Space};
+use super::store::{Store, lock};
 use super::stream;
 use crate::btrfs;
 use crate::plan::volume::cleanup::{self, TIGHT_PERCENT};
 use crate::plan::volume::memory::Chore;
+use crate::plan::volume::size;
 use crate::system::output;
 
 const PAUSE: Duration = Duration::from_secs(1);
 const MAX_PAUSE: Duration = Duration::from_secs(60);
+
+pub fn keep_size(store: &Store) -> ! {
+    let keep = || {
+        let limit =
+            store.memory().fed.values().filter(|it| it.active.is_some()).filter_map(|it| it.max_size).min();
+        let space = Space::of(store.top())?;
+        grow_to(store, size::grown(store.image.size()?, space.used(), space.free, limit.unwrap_or(u64::MAX)))
+    };
+    loop {
+        store.note(Chore::Size, keep().err().as_ref());
+        sleep(PAUSE / 2);
+    }
+}
+
+/// The volume gets its configured size. If it may grow by itself, it also gets as much of the `wanted` size as its host allows.
+pub fn grow_to(store: &Store, wanted: u64) -> Result<()> {
+    let (mut allocated, volume, image) = (lock(&store.allocated), store.settings().volume, &store.image);
+    let wanted = if volume.auto_grow { wanted.min(image.max_size()?) } else { 0 };
+    let size = wanted.max(volume.size.0).max(image.size()?);
+    let grows = Space::of(store.top())?.size < size;
+    // `fstrim` gives the unused room of the image away, whatever its mount says. After a release, the plain folders need it.
+    if store.memory().state.released.is_empty() && (grows || image.allocated() < allocated.unwrap_or(size)) {
+        image.allocate(size)?;
+        // A host that compresses never reaches the size.
+        *allocated = Some(image.allocated().min(size));
+    }
+    if grows {
+        reserve::lend(store.top(), || image.expand())?;
+        eprintln!("the volume has grown to {}", Size(size));
+    }
+    Ok(())
+}
 
 pub fn is_tight(store: &Store) -> Result<bool> {
     Ok(Space::of(store.top())?.percent() >= TIGHT_PERCENT || store.memory().lacks_room)

@@ -188,7 +188,8 @@ impl Server {
             _ => return inventory::check(&self.name).map(|()| None),
         }
         let store = Arc::clone(open.insert(Arc::new(Store::open(&self.name, settings)?)));
-        for work in [upkeep::run, upkeep::tend_originals, upkeep::watch_disk, room::reclaim] {
+        for work in [upkeep::run, upkeep::tend_originals, upkeep::watch_disk, room::reclaim, room::keep_size]
+        {
             let store = Arc::clone(&store);
             thread::spawn(move || work(&store));
         }

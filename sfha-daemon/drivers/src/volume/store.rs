@@ -30,6 +30,8 @@ pub struct Store {
     memory: Mutex<Memory>,
     news: Condvar,
     writing: Mutex<()>,
+    /// How much of the image its host has last allocated. It is locked while that changes.
+    pub allocated: Mutex<Option<u64>>,
 }
 
 /// Keeps snapshots from being deleted.
@@ -88,6 +90,7 @@ impl Store {
             memory: memory.into(),
             news: Condvar::new(),
             writing: Mutex::default(),
+            allocated: Mutex::default(),
         })
     }
 

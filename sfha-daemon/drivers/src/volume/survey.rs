@@ -30,7 +30,9 @@ pub fn survey(name: &str, paths: &[String], unit: Option<&str>) -> Result<Survey
         let mut examine = || {
             folders::check(&image.top, path)?;
             let content = folders::content(path)?;
-            survey.bytes.push(tree::bytes(path.as_ref()));
+            let (bytes, files) = tree::measure(path.as_ref());
+            survey.bytes.push(bytes);
+            survey.files += files;
             survey.contents.push(content);
             survey.absent.extend((content == Content::Absent).then(|| path.clone()));
             survey.users.extend(unit.map(|unit| check_replaceable(path, unit)).transpose()?);

@@ -7,7 +7,7 @@ use std::os::unix::fs::MetadataExt as _;
 use std::path::{Path, PathBuf};
 
 use anyhow::Result;
-use rustix::fs::{IFlags, ioctl_getflags, ioctl_setflags};
+use rustix::fs::{IFlags, SeekFrom, ioctl_getflags, ioctl_setflags, seek};
 use walkdir::WalkDir;
 
 use super::direct::Direct;
@@ -23,12 +23,23 @@ pub fn walk(root: &Path) -> impl Iterator<Item = walkdir::Result<(PathBuf, Metad
         .filter(move |it| !it.as_ref().is_err_and(is_gone))
 }
 
-/// What a copy of it takes.
-pub fn bytes(root: &Path) -> u64 {
+/// The bytes that a copy of it takes, and the number of its entries.
+pub fn measure(root: &Path) -> (u64, u64) {
     let mut linked = HashSet::new();
     let once =
         walk(root).flatten().filter(|(_, it)| it.is_dir() || it.nlink() == 1 || linked.insert(it.ino()));
-    once.map(|(_, it)| (it.blocks() * 512).max(if it.is_dir() { BLOCK_BYTES } else { 0 })).sum()
+    once.fold((0, 0), |(bytes, count), (path, found)| (bytes + size(&path, &found), count + 1))
+}
+
+/// A file with few blocks may have holes, or be on a disk that compresses.
+fn size(path: &Path, found: &Metadata) -> u64 {
+    let stored = (found.blocks() * 512).max(if found.is_dir() { BLOCK_BYTES } else { 0 });
+    let first_hole = || seek(Direct::open(path).ok()?.file, SeekFrom::Hole(0)).ok();
+    if found.is_file() && stored < found.len() { stored.max(first_hole().unwrap_or(0)) } else { stored }
+}
+
+pub fn bytes(root: &Path) -> u64 {
+    measure(root).0
 }
 
 /// As `chattr +i` and `chattr -i`: not even root can change a locked file, or the entries of a locked folder.

@@ -1,4 +1,4 @@
-//! What a volume does by itself: snapshots, its size and its reserve, and the mounts of a copy.
+//! What a volume does by itself: snapshots, its reserve, and the mounts of a copy.
 
 use std::fs;
 use std::thread::sleep;
@@ -6,7 +6,7 @@ use std::time::{Duration, Instant};
 
 use anyhow::Result;
 
-use super::reserve::{self, Space};
+use super::reserve;
 use super::store::{Store, Writer};
 use super::{folders, room};
 use crate::plan::volume::memory::Chore;
@@ -47,16 +47,12 @@ pub fn watch_disk(store: &Store) -> ! {
 }
 
 pub fn run(store: &Store) -> ! {
-    let (mut due, mut allocated) = (Instant::now(), None);
+    let mut due = Instant::now();
     loop {
         let (begun, interval) = (Instant::now(), Duration::from_millis(store.settings().volume.interval_ms));
         let is_due = due <= begun || store.memory().snapshot_required;
         let writer = store.writer();
-        let steps = [
-            writer.keep_size(&mut allocated),
-            if is_due { primary::snapshot_if_changed(&writer) } else { Ok(()) },
-            writer.tidy(),
-        ];
+        let steps = [if is_due { primary::snapshot_if_changed(&writer) } else { Ok(()) }, writer.tidy()];
         drop(writer);
         store.note(Chore::Snapshots, steps.into_iter().find_map(Result::err).as_ref());
         due = if is_due { begun + interval } else { due.min(begun + interval) };
@@ -65,19 +61,6 @@ pub fn run(store: &Store) -> ! {
 }
 
 impl Writer<'_> {
-    /// `fstrim` gives the unused room of the image away, whatever its mount says.
-    fn keep_size(&self, allocated: &mut Option<u64>) -> Result<()> {
-        let size = self.settings().volume.size.0;
-        let grows = Space::of(self.top())?.size < size;
-        // After a release, the plain folders need that room.
-        if self.state().released.is_empty() && (grows || self.image.allocated() < allocated.unwrap_or(size)) {
-            self.image.allocate(size)?;
-            // A host that compresses never reaches the size.
-            *allocated = Some(self.image.allocated().min(size));
-        }
-        if grows { reserve::lend(self.top(), || self.image.expand()) } else { Ok(()) }
-    }
-
     fn tidy(&self) -> Result<()> {
         let (state, is_tight) = (self.state(), room::is_tight(self)?);
         let shown = self.memory().shown;

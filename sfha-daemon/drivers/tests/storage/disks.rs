@@ -11,9 +11,7 @@ use crate::volumes::copied;
 /// It leads, and its volumes have a disk of their own.
 fn on_disk(file_system: &str) -> Unit {
     let [unit, _] = Unit::pair();
-    unit.host.sh(&format!(
-        "cd /var/lib; truncate -s 600M disk; mkfs.{file_system} -q disk; mount --mkdir disk sfha-volumes"
-    ));
+    unit.add_disk(file_system, "600M");
     unit.import("echo old >file");
     unit.lead(1);
     unit

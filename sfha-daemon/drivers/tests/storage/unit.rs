@@ -21,6 +21,7 @@ pub const TOP: &str = "/var/lib/sfha-volumes/app";
 pub struct Unit {
     pub host: Host,
     pub megabytes: Cell<u64>,
+    pub auto_grow: Cell<bool>,
     peer: IpAddr,
     /// Each new connection to the other host breaks once it has brought so many bytes.
     limit: Arc<AtomicU64>,
@@ -33,7 +34,7 @@ impl Unit {
         hosts.map(|host| {
             let ((peer, to), limit) = (peers.pop().unwrap(), Arc::new(AtomicU64::new(u64::MAX)));
             relay(UnixListener::bind(host.path(RELAY)).unwrap(), to, Arc::clone(&limit));
-            let unit = Self { host, megabytes: 128.into(), peer, limit };
+            let unit = Self { host, megabytes: 128.into(), auto_grow: false.into(), peer, limit };
             unit.restart();
             unit
         })
@@ -63,12 +64,18 @@ impl Unit {
         let volume = &mut settings.volume;
         (volume.folders, volume.size) = (vec!["/srv/app".into()], Size(self.megabytes.get() << 20));
         (volume.interval_ms, volume.verify_interval_ms) = (100, 0);
+        volume.auto_grow = self.auto_grow.get();
         self.ask(&Request::Order(order, settings))
     }
 
     #[track_caller]
     pub fn carry_out(&self, order: Order) {
         assert_eq!(self.order(order), Answer::Done);
+    }
+
+    /// Gives the volumes a disk of their own. Only what is written to it takes memory.
+    pub fn add_disk(&self, file_system: &str, size: &str) {
+        self.host.sh(&format!("cd /var/lib; truncate -s {size} disk; mkfs.{file_system} -q disk; mount --mkdir disk sfha-volumes"));
     }
 
     pub fn import(&self, script: &str) {

@@ -27,6 +27,7 @@ pub struct Settings {
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Chore {
     Snapshots,
+    Size,
     Room,
     Watching,
     Sending,
@@ -100,6 +101,7 @@ impl Memory {
 #[derive(Clone)]
 pub struct Fed {
     pub pins: BTreeSet<u64>,
+    pub max_size: Option<u64>,
     pub newest: Option<Snapshot>,
     /// When it last got anything; `None` without a connection.
     pub active: Option<Instant>,

@@ -198,7 +198,7 @@ pub fn restore(disk: &impl Disk, name: &str) -> Result<()> {
 }
 
 /// What a copy gets next. The caller holds the snapshot and its parent while it sends the stream.
-pub fn offer(disk: &impl Disk, copy: IpAddr, mut want: Want, bytes: u64) -> Result<Offer> {
+pub fn offer(disk: &impl Disk, copy: IpAddr, mut want: Want, bytes: u64, size: u64) -> Result<Offer> {
     let state = disk.recorded();
     ensure!(state.live != Live::Unused, NotConnected);
     want.parents.retain(|path, _| !state.lineage.parents.contains_key(path));
@@ -212,7 +212,10 @@ pub fn offer(disk: &impl Disk, copy: IpAddr, mut want: Want, bytes: u64) -> Resu
     let parent = state.shared_with(&sound).filter(|_| !want.is_damaged);
     let mut pins = pins(&want.has);
     pins.extend(snapshot.into_iter().chain(parent).map(|it| it.number));
-    memory.fed.insert(copy, Fed { pins, newest: want.has.last().copied(), active: Some(disk.instant()) });
+    memory.fed.insert(
+        copy,
+        Fed { pins, max_size: want.max_size, newest: want.has.last().copied(), active: Some(disk.instant()) },
+    );
     memory.snapshot_required |= want.is_damaged && snapshot.is_none();
-    Ok(Offer { lineage: state.lineage, snapshot, parent, bytes })
+    Ok(Offer { lineage: state.lineage, snapshot, parent, bytes, size })
 }

@@ -17,6 +17,8 @@ pub struct Want {
     /// The stream may have holes, and clones from its parent. `btrfs receive` refuses holes before 5.19.
     #[serde(default)]
     pub takes_compact: bool,
+    /// How large its host lets the copy grow.
+    pub max_size: Option<u64>,
 }
 
 #[derive(Debug, Serialize, Deserialize)]
@@ -27,4 +29,7 @@ pub struct Offer {
     pub parent: Option<Snapshot>,
     /// A full copy has at most about so many bytes.
     pub bytes: u64,
+    /// The size of the primary's volume; 0 from an older one.
+    #[serde(default)]
+    pub size: u64,
 }

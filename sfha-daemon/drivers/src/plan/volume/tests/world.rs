@@ -214,7 +214,7 @@ impl World {
         primary::seal(&self.nodes[node])?;
         let state = self.nodes[node].recorded();
         let want = Want { has: state.snapshots, is_damaged: state.damaged.is_some(), ..Want::default() };
-        primary::offer(&self.nodes[self.primary], address(node), want, 1)
+        primary::offer(&self.nodes[self.primary], address(node), want, 1, 0)
     }
 
     fn stream(&self, node: usize, offer: Offer, stall: usize) -> Result<()> {
