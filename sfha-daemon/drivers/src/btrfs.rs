@@ -7,14 +7,17 @@ use std::os::unix::ffi::OsStrExt as _;
 use std::path::Path;
 
 use linux_raw_sys::btrfs::{
-    BTRFS_SEND_FLAG_NO_FILE_DATA, BTRFS_SUBVOL_RDONLY, btrfs_ioctl_get_subvol_info_args,
-    btrfs_ioctl_get_subvol_rootref_args, btrfs_ioctl_send_args, btrfs_ioctl_vol_args,
+    BTRFS_BLOCK_GROUP_DATA, BTRFS_BLOCK_GROUP_METADATA, BTRFS_SEND_FLAG_NO_FILE_DATA,
+    BTRFS_SPACE_INFO_GLOBAL_RSV, BTRFS_SUBVOL_RDONLY, btrfs_ioctl_get_subvol_info_args,
+    btrfs_ioctl_get_subvol_rootref_args, btrfs_ioctl_send_args, btrfs_ioctl_space_info, btrfs_ioctl_vol_args,
     btrfs_ioctl_vol_args_v2,
 };
 use linux_raw_sys::ioctl::{
     BTRFS_IOC_GET_SUBVOL_INFO, BTRFS_IOC_GET_SUBVOL_ROOTREF, BTRFS_IOC_SEND, BTRFS_IOC_SNAP_CREATE_V2,
-    BTRFS_IOC_SNAP_DESTROY, BTRFS_IOC_SUBVOL_SETFLAGS, BTRFS_IOC_SYNC,
+    BTRFS_IOC_SNAP_DESTROY, BTRFS_IOC_SPACE_INFO, BTRFS_IOC_SUBVOL_SETFLAGS, BTRFS_IOC_SYNC,
 };
+
+use crate::plan::volume::layout::Chunks;
 
 /// The arguments begin as zeros. A pointer that `fill` sets in them outlives the call.
 fn call<T: Copy>(path: &Path, request: u32, fill: impl FnOnce(&mut T)) -> io::Result<T> {
@@ -82,6 +85,29 @@ pub fn has_subvolumes(subvolume: &Path) -> bool {
         Ok(found) => found.num_items > 0,
         Err(error) => error.raw_os_error() == Some(libc::EOVERFLOW),
     }
+}
+
+/// The chunks for data and for metadata; `None` if they are mixed.
+pub fn chunks(path: &Path) -> io::Result<Option<[Chunks; 2]>> {
+    /// `btrfs_ioctl_space_args`, with its array.
+    #[derive(Clone, Copy)]
+    #[repr(C)]
+    struct Spaces {
+        slots: u64,
+        count: u64,
+        all: [btrfs_ioctl_space_info; 8],
+    }
+    let found = call(path, BTRFS_IOC_SPACE_INFO, |it: &mut Spaces| it.slots = it.all.len() as u64)?;
+    let of = |flags: u64| {
+        found
+            .all
+            .iter()
+            .find(|it| it.flags == flags)
+            .map(|it| Chunks { total: it.total_bytes, used: it.used_bytes })
+    };
+    let reserved = of(BTRFS_SPACE_INFO_GLOBAL_RSV).unwrap_or_default().total;
+    let data = of(BTRFS_BLOCK_GROUP_DATA.into()).unwrap_or_default();
+    Ok(of(BTRFS_BLOCK_GROUP_METADATA.into()).map(|it| [data, Chunks { used: it.used + reserved, ..it }]))
 }
 
 /// What a stream has for the contents of files.

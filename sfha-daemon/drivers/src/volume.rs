@@ -24,6 +24,7 @@ mod follower;
 mod image;
 mod import;
 mod inventory;
+mod layout;
 mod link;
 mod mirror;
 mod open_files;

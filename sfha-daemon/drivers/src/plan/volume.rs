@@ -8,6 +8,7 @@ pub mod cleanup;
 pub mod copy;
 pub mod disk;
 pub mod folder;
+pub mod layout;
 pub mod memory;
 pub mod primary;
 pub mod retention;

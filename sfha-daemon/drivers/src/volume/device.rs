@@ -10,6 +10,8 @@ use super::folders::mount_on;
 use crate::plan::volume::activity::Counters;
 use crate::system::output;
 
+const SECTOR_BYTES: u64 = 512;
+
 pub struct Device(String);
 
 impl Device {
@@ -20,6 +22,10 @@ impl Device {
     /// Passes an option to `losetup`.
     pub fn set(&self, option: &str) -> Result<()> {
         output(Command::new("losetup").args([option, &self.0]), "").map(drop)
+    }
+
+    pub fn bytes(&self) -> Result<u64> {
+        self.numbers("size").map(|[sectors]| sectors * SECTOR_BYTES)
     }
 
     pub fn counters(&self) -> Result<Counters> {

@@ -15,8 +15,9 @@ use super::protocol::Request;
 use super::receive::receive;
 use super::report::problem;
 use super::store::{Store, lock};
-use super::{digest, room, spool, stream};
+use super::{digest, image, layout, room, spool, stream};
 use crate::plan::volume::copy::{self, Rebuild};
+use crate::plan::volume::layout::LARGE_BYTES;
 use crate::plan::volume::memory::Chore;
 use crate::plan::volume::stream::{Offer, Want};
 use crate::plan::volume::{cleanup, primary};
@@ -69,7 +70,9 @@ fn ask(store: &Store, link: &mut Link) -> Result<Offer> {
     })?;
     let offer: Offer = link.receive()?;
     // The snapshot may fit anyway.
-    store.note(Chore::Size, room::grow_to(store, offer.size).err().as_ref());
+    if offer.size > store.image.size()? {
+        store.note(Chore::Size, room::grow_to(store, offer.size).err().as_ref());
+    }
     Ok(offer)
 }
 
@@ -96,8 +99,14 @@ fn take(store: &Store, link: &mut Link, source: Source, offer: Offer, progress: 
     spool::discard(store)
 }
 
+pub enum Rebuilt {
+    Done,
+    /// The copy is to begin again in a new image of that size.
+    NeedsImage(u64),
+}
+
 /// `replace`: an operator has asked for it, or has agreed that other data is replaced.
-pub fn rebuild(store: &Store, source: Source, replace: bool, progress: &dyn Fn(u8)) -> Result<()> {
+pub fn rebuild(store: &Store, source: Source, replace: bool, progress: &dyn Fn(u8)) -> Result<Rebuilt> {
     primary::seal(&store.writer())?;
     if replace {
         store.writer().save(|state| state.compared_at = 0)?;
@@ -105,12 +114,23 @@ pub fn rebuild(store: &Store, source: Source, replace: bool, progress: &dyn Fn(u
     let mut link = source.connect(store)?;
     loop {
         let mut offer = ask(store, &mut link)?;
+        let size = store.image.size()?;
+        if size >= LARGE_BYTES
+            && layout::held_back(store.top())? == 0
+            && copy::may_start_over(&store.writer(), &offer, replace)
+        {
+            let freed = if store.state().newest().is_none() { store.image.allocated() } else { 0 };
+            if image::room(&store.image.file) + freed >= image::length_for(size) {
+                return Ok(Rebuilt::NeedsImage(size));
+            }
+            eprintln!("the volume keeps its old layout, because the disk has no room for a second image");
+        }
         if let Some(own) = store.state().newest().filter(|_| offer.parent.is_none() && !replace) {
             // The primary has counted its snapshots, too.
             offer.bytes = offer.bytes.min(stream::difference(&store.path(&own), None).unwrap_or(u64::MAX));
         }
         match copy::prepare_rebuild(&store.writer(), &offer, replace)? {
-            Rebuild::Needless => return Ok(()),
+            Rebuild::Needless => return Ok(Rebuilt::Done),
             Rebuild::AskAgain => continue,
             Rebuild::Receive => {}
         }
@@ -119,7 +139,7 @@ pub fn rebuild(store: &Store, source: Source, replace: bool, progress: &dyn Fn(u
             Err(error) if is_full || !is_rejected(&error) => return Err(error),
             Err(error) if was_plain => return copy::give_up_parents(&store.writer()).and(Err(error)),
             Err(_) => link = source.connect(store)?,
-            Ok(()) => return Ok(()),
+            Ok(()) => return Ok(Rebuilt::Done),
         }
     }
 }

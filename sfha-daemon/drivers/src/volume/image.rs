@@ -14,7 +14,8 @@ use sfha_proto::replication::DriverProblem::{DiskFull, NoBtrfs, NoBtrfsProgs, No
 
 use super::device::Device;
 use super::folders::{detach, mount_on};
-use super::reserve;
+use super::{layout, reserve};
+use crate::plan::volume::layout::{HELD_BACK_BYTES, LARGE_BYTES};
 use crate::system::{self, output};
 
 /// Older ones fail to send a snapshot that has an open, deleted file.
@@ -54,6 +55,11 @@ pub fn lacking(path: &Path, bytes: u64) -> u64 {
     (bytes + SPARE_BYTES).saturating_sub(free(path))
 }
 
+/// The bytes of the image of a new volume.
+pub fn length_for(size: u64) -> u64 {
+    if size < LARGE_BYTES { size } else { size + HELD_BACK_BYTES }
+}
+
 pub struct Image {
     pub file: PathBuf,
     /// Where it is mounted.
@@ -72,7 +78,7 @@ impl Image {
     }
 
     pub fn size(&self) -> Result<u64> {
-        Ok(fs::metadata(&self.file)?.len())
+        Ok(fs::metadata(&self.file)?.len().saturating_sub(layout::held_back(&self.top)?))
     }
 
     /// A volume that grows by itself leaves a tenth of its host's disk free.
@@ -86,12 +92,20 @@ impl Image {
         DirBuilder::new().recursive(true).mode(0o700).create(self.file.with_file_name(""))?;
         let new = system::beside(&self.file, "new");
         let file = File::options().write(true).create(true).truncate(true).mode(0o600).open(&new)?;
-        ensure!(room(&new) >= size, DiskFull);
+        ensure!(room(&new) >= length_for(size), DiskFull);
         // Only btrfs has this flag, without which it could not keep the reservation.
         let _ = ioctl_setflags(&file, IFlags::NOCOW);
-        fallocate(&file, FallocateFlags::empty(), 0, size)?;
-        // Mixed: any room that is freed serves for snapshots, too. Its small nodes also write a fifth as much.
-        output(Command::new("mkfs.btrfs").args(["--quiet", "--nodiscard", "--mixed"]).arg(&new), "")?;
+        fallocate(&file, FallocateFlags::empty(), 0, length_for(size))?;
+        // Each snapshot rewrites some nodes, so they are as small as can be.
+        let nodes = format!("--nodesize={}", rustix::param::page_size());
+        let layout: &[&str] = if size < LARGE_BYTES { &["--mixed"] } else { &[&nodes, "--metadata=single"] };
+        output(
+            Command::new("mkfs.btrfs")
+                .args(["--quiet", "--nodiscard", &format!("--byte-count={size}")])
+                .args(layout)
+                .arg(&new),
+            "",
+        )?;
         file.sync_all()?;
         system::rename(&new, &self.file)
     }
@@ -107,7 +121,11 @@ impl Image {
 
     /// A program that still uses the volume keeps it alive.
     pub fn unmount(&self, folders: &[String]) -> Result<()> {
-        folders.iter().try_for_each(|it| detach(&self.top, it).map(drop))?;
+        let own = mount_on(&self.top).map(|it| it.device);
+        folders
+            .iter()
+            .filter(|it| mount_on(it.as_ref()).is_some_and(|it| Some(&it.device) == own.as_ref()))
+            .try_for_each(|it| detach(&self.top, it).map(drop))?;
         Ok(umount2(&self.top, MntFlags::MNT_DETACH)?)
     }
 
@@ -141,7 +159,7 @@ impl Image {
     /// Reserves all of it, and at least `size`.
     pub fn allocate(&self, size: u64) -> Result<()> {
         let file = File::options().write(true).open(&self.file)?;
-        let size = size.max(file.metadata()?.len());
+        let size = (size + layout::held_back(&self.top)?).max(file.metadata()?.len());
         ensure!(room(&self.file) >= size.saturating_sub(self.allocated()), DiskFull);
         // XFS wants free room for the whole range of a call, also for what is allocated.
         let start = Some(file.metadata()?.len()).filter(|it| *it <= self.allocated()).unwrap_or(0);
@@ -154,7 +172,7 @@ impl Image {
     /// Has the file system fill its file.
     pub fn expand(&self) -> Result<()> {
         Device::of(&self.top)?.set("--set-capacity")?;
-        output(Command::new("btrfs").args(["filesystem", "resize", "max"]).arg(&self.top), "").map(drop)
+        layout::resize(&self.top, self.size()?)
     }
 
     /// Gives its unused room back to the host, where the disk can do that.

@@ -6,7 +6,6 @@ use std::os::unix::fs::{DirBuilderExt as _, MetadataExt as _};
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context as _, Result, bail, ensure};
-use nix::mount::{MntFlags, umount2};
 use sfha_core::config::volume::HOME;
 use sfha_proto::replication::DriverProblem::{BadFolder, NoRoom};
 
@@ -118,14 +117,19 @@ impl Store {
     }
 
     /// Nothing may use the volume afterwards. If it is interrupted, it can be repeated.
-    pub fn release(&self) -> Result<Writer<'_>> {
+    pub fn release(&self) -> Result<impl Sized> {
         self.writer().copy_out()?;
         self.start_containers()?;
         self.unlock_originals(|_| true)?;
-        let writer = self.writer();
+        self.put_away()
+    }
+
+    /// Unmounts the image, and keeps it under another name. The result keeps all other threads from changing the volume.
+    pub fn put_away(&self) -> Result<impl Sized> {
+        let turns = (self.writer(), lock(&self.allocated));
         let is_empty = self.state().newest().is_none() && self.kept().is_empty();
         system::sync_disk(self.top())?;
-        umount2(self.top(), MntFlags::MNT_DETACH)?;
+        self.image.unmount(&self.settings().volume.folders)?;
         fs::remove_dir(self.top())?;
         inventory::forget(&self.name)?;
         if is_empty {
@@ -133,7 +137,7 @@ impl Store {
         } else {
             discard::move_aside(&self.image.file)
         }?;
-        Ok(writer)
+        Ok(turns)
     }
 }
 

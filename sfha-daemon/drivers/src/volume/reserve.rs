@@ -7,6 +7,7 @@ use std::path::{Path, PathBuf};
 use anyhow::Result;
 use rustix::fs::{FallocateFlags, fallocate, statvfs};
 
+use super::layout;
 use crate::{btrfs, system};
 
 const MAX_BYTES: u64 = 2 << 30;
@@ -75,6 +76,8 @@ pub fn fill(top: &Path) -> Result<()> {
 }
 
 pub fn release(top: &Path) -> Result<()> {
+    // This fails while chunks are being repacked, which has lent all of it.
+    let _ = layout::lend(top, PARTS);
     parts(top).try_for_each(|it| system::remove(&it))
 }
 
@@ -87,7 +90,11 @@ pub fn lend<T>(top: &Path, mut work: impl FnMut() -> Result<T>) -> Result<T> {
     loop {
         let outcome = work();
         let Space { reserve, reserved, .. } = Space::of(top)?;
-        if !outcome.as_ref().is_err_and(is_full) || reserved <= reserve / 2 {
+        if !outcome.as_ref().is_err_and(is_full) {
+            return outcome;
+        } else if layout::lend(top, PARTS / 2).unwrap_or(false) {
+            continue;
+        } else if reserved <= reserve / 2 {
             return outcome;
         }
         parts(top).filter(|it| it.exists()).last().map_or(Ok(()), |it| system::remove(&it))?;

@@ -9,7 +9,7 @@ use sfha_core::config::volume::Size;
 
 use super::reserve::{self, Space};
 use super::store::{Store, lock};
-use super::stream;
+use super::{layout, stream};
 use crate::btrfs;
 use crate::plan::volume::cleanup::{self, TIGHT_PERCENT};
 use crate::plan::volume::memory::Chore;
@@ -59,7 +59,12 @@ pub fn is_tight(store: &Store) -> Result<bool> {
 pub fn reclaim(store: &Store) -> ! {
     loop {
         let begun = Instant::now();
-        store.note(Chore::Room, give_up_snapshots(store).err().as_ref());
+        // Without room for metadata, btrfs calls the volume full.
+        let repaired = {
+            let _size = lock(&store.allocated);
+            layout::repair(store.top(), &store.device)
+        };
+        store.note(Chore::Room, give_up_snapshots(store).and(repaired).err().as_ref());
         sleep((3 * begun.elapsed()).clamp(PAUSE, MAX_PAUSE));
     }
 }

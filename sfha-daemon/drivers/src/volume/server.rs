@@ -16,7 +16,7 @@ use sfha_proto::replication::DriverProblem::{
 };
 use sfha_proto::volume::Release;
 
-use super::follower::{self, Follower, Source};
+use super::follower::{self, Follower, Rebuilt, Source};
 use super::image::{self, Image};
 use super::link::Link;
 use super::protocol::{Order, Request, socket};
@@ -261,7 +261,13 @@ impl Server {
             }
             Order::Rebuild { me, primary, generation, replace } => {
                 let _role = unfollowed();
-                follower::rebuild(&store, Source { me, primary, generation }, replace, &progress)?;
+                let source = Source { me, primary, generation };
+                if let Rebuilt::NeedsImage(size) = follower::rebuild(&store, source, replace, &progress)? {
+                    let _turns = store.put_away()?;
+                    store.image.create(size).unwrap_or_else(|error| log(&error));
+                    // The core orders the rebuild again.
+                    self.end(link, &Answer::Failed(Incomplete));
+                }
             }
             Order::Release => {
                 let _role = unfollowed();

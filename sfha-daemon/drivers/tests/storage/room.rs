@@ -1,9 +1,10 @@
 //! Volumes that run out of room.
 
-use sfha_core::driver::Answer::Done;
+use sfha_core::driver::Answer::{Done, Failed};
+use sfha_proto::replication::DriverProblem::Incomplete;
 
 use crate::host::wait_for;
-use crate::unit::Unit;
+use crate::unit::{TOP, Unit};
 use crate::volumes::copied;
 
 #[test]
@@ -48,4 +49,55 @@ fn a_volume_grows_by_itself_as_far_as_its_smallest_host_allows() {
     wait_for([3, 3], sizes);
     first.in_folder("fallocate -l 1G b; sync -f .; sleep 2");
     assert_eq!(sizes(), [3, 3]);
+}
+
+#[test]
+#[ignore = "needs root"]
+fn half_empty_chunks_give_their_room_to_metadata() {
+    fill_and_half_empty(false);
+}
+
+#[test]
+#[ignore = "needs root"]
+fn a_large_volume_without_room_for_metadata_still_stops_and_recovers() {
+    fill_and_half_empty(true);
+}
+
+fn fill_and_half_empty(with_small_files: bool) {
+    let [unit, _] = Unit::pair();
+    unit.format_as_large(1024);
+    unit.import("true");
+    unit.lead(1);
+    let create =
+        |name: &str| unit.host.attempt(&format!("yes | head -c 6M | split -a4 -b2000 - /srv/app/{name}")).0;
+    unit.in_folder("n=0; while fallocate -l 8M big$n; do n=$((n + 1)); done");
+    assert!(!with_small_files || (0..99).any(|round| create(&round.to_string()) != 0));
+    unit.stop();
+    unit.lead(2);
+    unit.in_folder("rm big*[0-6]");
+    wait_for((true, 1 << 30), || {
+        let volume = unit.position().volume.unwrap();
+        (volume.free_bytes > 100 << 20, volume.size_bytes)
+    });
+    assert_eq!(["a", "b"].map(create), [0, 0]);
+    unit.host.sh("grep repacking /run/log");
+}
+
+#[test]
+#[ignore = "needs root"]
+fn a_rebuild_on_request_gives_a_grown_copy_the_large_layout() {
+    let [first, second] = Unit::pair();
+    second.add_disk("xfs", "12G");
+    first.import("echo data >file");
+    first.lead(1);
+    assert_eq!(second.rebuild(false), Done);
+    second.megabytes.set(4096);
+    wait_for(4 << 30, || second.position().volume.unwrap().size_bytes);
+    assert_eq!([second.rebuild(false), second.rebuild(true)], [Done, Failed(Incomplete)]);
+    second.restart();
+    assert_eq!([second.rebuild(true), second.rebuild(true)], [Done, Done]);
+    second.take_over_from(&first);
+    second.in_folder(&format!(
+        "grep data file; btrfs filesystem df . | grep ^Metadata; ls {TOP}.img.sfha-old-*"
+    ));
 }

@@ -52,7 +52,13 @@ fn a_copy_that_rejects_a_compact_stream_gets_a_plain_one() {
 #[test]
 #[ignore = "needs root"]
 fn random_operations_arrive_whole_while_the_roles_change() {
-    let [mut from, mut to] = copied("true");
+    let [mut from, mut to] = Unit::pair();
+    // One of each layout.
+    to.add_disk("xfs", "9G");
+    to.megabytes.set(4096);
+    from.import("true");
+    from.lead(1);
+    assert_eq!(to.rebuild(false), sfha_core::driver::Answer::Done);
     for seed in 0..std::env::var("SFHA_MOVES").map_or(8, |it| it.parse().unwrap()) {
         let (folder, random) = (from.host.path("/srv/app"), &mut fastrand::Rng::with_seed(seed));
         if seed % 8 == 0 {

@@ -33,6 +33,13 @@ pub enum Rebuild {
     Receive,
 }
 
+/// Whether the image may be put away for one with a better layout: it is empty, or an operator has asked to rebuild a sound copy.
+pub fn may_start_over(disk: &impl Disk, offer: &Offer, replace: bool) -> bool {
+    let state = disk.recorded();
+    let is_idle = disk.kept_names().is_empty() && state.originals.is_empty() && state.live == Live::Unused;
+    is_idle && (state.newest().is_none() || (replace && judge(&state, offer) == Answer::Done))
+}
+
 /// Keeps what the primary lacks. `replace`: an operator has asked for the rebuild, or has agreed that other data is replaced.
 pub fn prepare_rebuild(disk: &impl Disk, offer: &Offer, replace: bool) -> Result<Rebuild> {
     let state = disk.recorded();

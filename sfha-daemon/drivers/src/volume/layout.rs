@@ -1,0 +1,51 @@
+//! Lends and takes back the part of a large image that is [held back](crate::plan::volume::layout).
+
+use std::path::Path;
+use std::process::Command;
+
+use anyhow::Result;
+use rustix::fs::statvfs;
+
+use super::device::Device;
+use crate::btrfs;
+use crate::plan::volume::layout::{Allocation, HELD_BACK_BYTES, Repair};
+use crate::system::output;
+
+pub fn held_back(top: &Path) -> Result<u64> {
+    Ok(btrfs::chunks(top)?.map_or(0, |_| HELD_BACK_BYTES))
+}
+
+pub fn resize(top: &Path, bytes: u64) -> Result<()> {
+    output(Command::new("btrfs").args(["filesystem", "resize", &bytes.to_string()]).arg(top), "").map(drop)
+}
+
+fn allocation(top: &Path, device: &Device) -> Result<Option<Allocation>> {
+    let Some([data, metadata]) = btrfs::chunks(top)? else { return Ok(None) };
+    let (disk, size) = (statvfs(top)?, device.bytes()?.saturating_sub(HELD_BACK_BYTES));
+    Ok(Some(Allocation { size, lent: (disk.f_blocks * disk.f_frsize).saturating_sub(size), data, metadata }))
+}
+
+/// Gives a full volume a part of it, up to that many eighths in all. Returns whether it has.
+pub fn lend(top: &Path, eighths: u64) -> Result<bool> {
+    let part = HELD_BACK_BYTES / 8;
+    match allocation(top, &Device::of(top)?)?.filter(|it| it.is_used_up() && it.lent < eighths * part) {
+        Some(found) => resize(top, found.size + found.lent + part).map(|()| true),
+        None => Ok(false),
+    }
+}
+
+/// `futile` remembers the last repacking if it has freed nothing.
+pub fn repair(top: &Path, device: &Device, futile: &mut Option<Allocation>) -> Result<()> {
+    let Some(before) = allocation(top, device)? else { return Ok(()) };
+    let filter = match before.repair(futile.as_ref()) {
+        None => return Ok(()),
+        Some(Repair::TakeBack) => return resize(top, before.size),
+        Some(Repair::RepackData(percent)) => format!("-dusage={percent},limit=10"),
+        Some(Repair::RepackMetadata(percent)) => format!("-musage={percent},limit=10"),
+    };
+    eprintln!("repacking chunks of the volume: {before:?}");
+    resize(top, before.size + HELD_BACK_BYTES)?;
+    let repacked = output(Command::new("btrfs").args(["balance", "start", &filter]).arg(top), "");
+    *futile = allocation(top, device)?.filter(|it| !it.has_fewer_chunks_than(&before));
+    repacked.map(drop)
+}
