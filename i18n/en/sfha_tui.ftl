@@ -1941,6 +1941,7 @@ logs-marked = “{ $filter }” highlighted
 view-service = Service
 pair-check = Check
 pair-volume = Volume
+pair-wear = Wear
 pair-folders = Folders
 key-service-log = log
 key-sideways = rest of the lines
@@ -3749,6 +3750,10 @@ done-volume-released = Its files are plain folders again; the last primary has t
 volume-resumed = { $name } resumed on { $node } with its files as of { $time }. Later writes, if there were any, stayed on the former primary.
 snapshot-before-crash = { $snapshot } (the last one before a failure)
 plan-volume-grows = The volume grows by itself while all these nodes have room.
+volume-wear = Each node writes up to { $bytes } a day to its disk.{ $interval ->
+        [no-value] {""}
+       *[other] {" "}To spare an SSD, set replicas.interval to { $interval } in config.yml; a failure then loses that much.
+    }
 volume-snapshots = Snapshots on { $node } (UTC):
 volume-kept-next = Copy what you need from there, then free its space: sfha volume forget { $name } SNAPSHOT
 no-volumes = No volumes. To create one: sfha service add NAME compose:FOLDER --replicate

@@ -1955,6 +1955,7 @@ logs-marked = « { $filter } » surligné
 view-service = Service
 pair-check = Contrôle
 pair-volume = Volume
+pair-wear = Usure
 pair-folders = Dossiers
 key-service-log = journal
 key-sideways = suite des lignes
@@ -3764,6 +3765,10 @@ done-volume-released = Ses fichiers sont de nouveau des dossiers ordinaires ; l
 volume-resumed = { $name } a repris sur { $node } avec ses fichiers datés de { $time }. Les écritures suivantes, s’il y en a eu, sont restées sur l’ancien primaire.
 snapshot-before-crash = { $snapshot } (le dernier avant une panne)
 plan-volume-grows = Le volume s’agrandit de lui-même tant que tous ces nœuds ont de la place.
+volume-wear = Chaque nœud écrit jusqu’à { $bytes } par jour sur son disque.{ $interval ->
+        [no-value] {""}
+       *[other] {" "}Pour ménager un SSD, réglez replicas.interval sur { $interval } dans config.yml ; une panne fera perdre autant.
+    }
 volume-snapshots = Instantanés sur { $node } (UTC) :
 volume-kept-next = Récupérez-y ce qu’il vous faut, puis libérez la place : sfha volume forget { $name } INSTANTANÉ
 no-volumes = Aucun volume. Pour en créer un : sfha service add NOM compose:DOSSIER --replicate

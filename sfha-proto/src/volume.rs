@@ -24,6 +24,12 @@ pub struct VolumeStatus {
     /// Each of these snapshots was the last one before its primary failed.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub before_crashes: Vec<String>,
+    /// What this node would write to its disk in a day like the last hour. It is absent for the first three minutes.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub written_bytes_per_day: Option<u64>,
+    /// That wear is high, and this `interval` would lower it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub advised_interval_ms: Option<u64>,
     /// The last few times that this node has deleted snapshots before their time, the oldest first.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub deletions: Vec<Deletion>,

@@ -29,10 +29,11 @@ impl Device {
     }
 
     pub fn counters(&self) -> Result<Counters> {
-        let [reads, _, _, _, writes] = self.numbers("stat")?;
+        let [reads, _, _, _, writes, _, sectors] = self.numbers("stat")?;
         Ok(Counters {
             ended: [reads, writes],
             waiting: self.numbers("inflight")?,
+            written_bytes: sectors * SECTOR_BYTES,
             is_cached: self.numbers("loop/dio")? == [0],
         })
     }

@@ -12,6 +12,7 @@ use sfha_proto::volume::VolumeStatus;
 use super::reserve::{Space, is_full};
 use super::store::Store;
 use crate::btrfs;
+use crate::plan::volume::activity::advised_interval_ms;
 use crate::plan::volume::memory::Chore;
 use crate::plan::volume::primary;
 use crate::plan::volume::state::{Live, Snapshot, State};
@@ -45,6 +46,7 @@ pub fn position(store: &Store, is_restarting: bool) -> Result<Position> {
     };
     let (newest, space) = (state.newest().context(DriverProblem::Incomplete)?, Space::of(store.top())?);
     primary::check_promotable(&state, is_restarting, &store.lacking_folders())?;
+    let wear = store.memory().activity.wear();
     let volume = VolumeStatus {
         size_bytes: space.size,
         free_bytes: space.free,
@@ -53,6 +55,8 @@ pub fn position(store: &Store, is_restarting: bool) -> Result<Position> {
         resumed_from: state.resumed_from,
         deletions: state.deletions.clone(),
         before_crashes: state.before_crashes().map(Snapshot::label).collect(),
+        written_bytes_per_day: wear,
+        advised_interval_ms: wear.and_then(|it| advised_interval_ms(it, store.settings().volume.interval_ms)),
         editable: state.live == Live::Editable,
         snapshots: state.history().iter().map(Snapshot::label).collect(),
     };

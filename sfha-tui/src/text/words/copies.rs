@@ -106,6 +106,18 @@ pub fn folder_users(all: &[FolderUsers]) -> Vec<(Tone, String)> {
     lines.flatten().map(|text| (Tone::Warn, text)).collect()
 }
 
+/// What the volume writes on the node where that is most, and how to lower it.
+pub fn wear(service: &ServiceStatus) -> Option<String> {
+    let most = service
+        .copies
+        .iter()
+        .filter_map(|it| it.volume.as_ref())
+        .max_by_key(|it| it.written_bytes_per_day)?;
+    let interval =
+        most.advised_interval_ms.map_or_else(|| "no-value".to_owned(), |ms| format!("{}s", ms / 1000));
+    Some(t!("volume-wear", bytes = format::bytes(most.written_bytes_per_day?), interval = interval))
+}
+
 /// Where to repair the files of a service that runs nowhere.
 pub fn editable(service: &ServiceStatus) -> Option<String> {
     let copy = service.copies.iter().find(|copy| copy.volume.as_ref().is_some_and(|it| it.editable))?;

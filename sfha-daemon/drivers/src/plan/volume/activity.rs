@@ -1,5 +1,6 @@
 //! What the counters of a volume's device tell about its disk.
 
+use std::collections::VecDeque;
 use std::time::{Duration, Instant};
 
 /// A disk has stalled if a read or a write has waited for this long, and none of its kind has ended.
@@ -16,6 +17,7 @@ pub struct Counters {
     /// The reads and the writes that have ended.
     pub ended: [u64; 2],
     pub waiting: [u64; 2],
+    pub written_bytes: u64,
     pub is_cached: bool,
 }
 
@@ -23,10 +25,16 @@ pub struct Counters {
 pub struct Activity {
     last: Option<(Counters, Instant)>,
     waited: [Duration; 2],
+    /// The written bytes at the start of each of the last minutes.
+    written: VecDeque<(u64, Instant)>,
 }
 
 impl Activity {
     pub fn observe(&mut self, new: Counters, now: Instant) {
+        if self.written.back().is_none_or(|(_, at)| now - *at >= Duration::from_secs(60)) {
+            self.written.push_back((new.written_bytes, now));
+            self.written.drain(..self.written.len().saturating_sub(60));
+        }
         let Some((old, then)) = self.last.replace((new, now)) else { return };
         for (kind, waited) in self.waited.iter_mut().enumerate() {
             let is_stuck = new.waiting[kind] > 0 && new.ended[kind] == old.ended[kind];
@@ -34,11 +42,27 @@ impl Activity {
         }
     }
 
+    /// The bytes of a day that is like the median minute of the last hour. A first copy or an upload does not count.
+    pub fn wear(&self) -> Option<u64> {
+        let minutes = self.written.iter().zip(self.written.iter().skip(1));
+        let mut rates = Vec::from_iter(
+            minutes.map(|(old, new)| new.0.saturating_sub(old.0) * 86_400 / (new.1 - old.1).as_secs()),
+        );
+        rates.sort_unstable();
+        (rates.len() >= 3).then(|| rates[rates.len() / 2])
+    }
+
     pub fn has_stalled(&self) -> bool {
         let limit =
             if self.last.is_some_and(|(it, _)| it.is_cached) { CACHED_STALL_TIME } else { STALL_TIME };
         self.waited.iter().any(|it| *it >= limit)
     }
+}
+
+/// The interval that would bring the wear down to 20 GB a day, if it is above 50 and snapshots can be the cause.
+pub fn advised_interval_ms(wear: u64, interval_ms: u64) -> Option<u64> {
+    let advised = (interval_ms * wear.div_ceil(20 << 30)).next_multiple_of(1000).min(30_000);
+    (wear > 50 << 30 && advised > interval_ms).then_some(advised)
 }
 
 #[cfg(test)]
@@ -49,6 +73,20 @@ mod tests {
         let (mut activity, start) = (Activity::default(), Instant::now());
         seconds.into_iter().for_each(|it| activity.observe(counters(it), start + Duration::from_secs(it)));
         activity
+    }
+
+    #[test]
+    fn a_burst_is_no_wear_and_only_steady_wear_gets_advice() {
+        let written = |second: u64| Counters {
+            written_bytes: 1000 * second + (second.min(50) << 30),
+            ..Counters::default()
+        };
+        assert_eq!([100, 200].map(|seconds| after(0..seconds, written).wear()), [None, Some(86_400_000)]);
+        let cases = [(40, 1000), (90, 1000), (900, 1000), (900, 60_000)];
+        assert_eq!(
+            cases.map(|(wear, ms)| advised_interval_ms(wear << 30, ms)),
+            [None, Some(5000), Some(30_000), None]
+        );
     }
 
     #[test]
