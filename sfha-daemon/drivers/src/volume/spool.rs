@@ -3,6 +3,7 @@
 use std::fs::{self, File};
 use std::io::{self, Read, Seek as _, Write};
 use std::path::PathBuf;
+use std::time::{Duration, Instant};
 
 use anyhow::Result;
 use serde::{Deserialize, Serialize};
@@ -14,8 +15,11 @@ use crate::plan::Reason;
 use crate::plan::volume::state::Snapshot;
 use crate::{discard, system};
 
-/// A power cut costs no more than this.
-const SYNC_BYTES: usize = 4 << 20;
+/// A power cut costs no more of the transfer than this.
+const SYNC_TIME: Duration = Duration::from_secs(1);
+
+/// On a line with more bytes a second, the disk is the limit, and a spool would halve its rate.
+const FAST_RATE: u64 = 20 << 20;
 
 /// The spool leaves this much of the host's disk alone.
 const SPARE_BYTES: u64 = 1 << 30;
@@ -50,7 +54,8 @@ pub fn discard(store: &Store) -> Result<()> {
 pub struct Spool {
     path: PathBuf,
     file: File,
-    unsynced: usize,
+    synced: Instant,
+    unsynced: u64,
 }
 
 impl Spool {
@@ -60,7 +65,12 @@ impl Spool {
             discard(store)?;
             system::write(&path, "", 0o600)?;
         }
-        Ok(Self { file: File::options().read(true).append(true).open(&path)?, path, unsynced: 0 })
+        Ok(Self {
+            file: File::options().read(true).append(true).open(&path)?,
+            path,
+            synced: Instant::now(),
+            unsynced: 0,
+        })
     }
 
     pub fn begun(&self) -> io::Result<Begun> {
@@ -74,13 +84,15 @@ impl Spool {
         io::copy(&mut self.file, to).map(drop)
     }
 
-    /// `None` once it can take no more. What it has stays valid.
+    /// `None` once it can take no more, or is not worth its cost. What it has stays valid.
     pub fn append(mut self, piece: &[u8]) -> Option<Self> {
         (image::room(&self.path) > SPARE_BYTES).then(|| self.file.write_all(piece))?.ok()?;
-        self.unsynced += piece.len();
-        if self.unsynced >= SYNC_BYTES {
+        self.unsynced += piece.len() as u64;
+        if self.unsynced > FAST_RATE * SYNC_TIME.as_secs() {
+            return None;
+        } else if self.synced.elapsed() >= SYNC_TIME {
             self.file.sync_data().ok()?;
-            self.unsynced = 0;
+            (self.synced, self.unsynced) = (Instant::now(), 0);
         }
         Some(self)
     }
