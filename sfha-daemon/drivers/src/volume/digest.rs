@@ -5,6 +5,8 @@ use std::io::{self, BufReader, Write};
 use std::net::IpAddr;
 use std::os::unix::fs::MetadataExt as _;
 use std::path::Path;
+use std::sync::{Arc, Mutex, OnceLock};
+use std::time::{Duration, Instant};
 
 use anyhow::{Context as _, Result};
 use jiff::Timestamp;
@@ -15,14 +17,21 @@ use walkdir::WalkDir;
 
 use super::link::Link;
 use super::protocol::Request;
-use super::store::Store;
+use super::store::{Store, lock};
 use crate::plan::volume::memory::Chore;
-use crate::plan::volume::state::Live;
+use crate::plan::volume::state::{Live, Snapshot};
 
 /// In a snapshot, an empty folder with this number stands for a nested subvolume. No stream has it.
 const SUBVOLUME_STUB: u64 = 2;
 
 const MAX_ATTRIBUTE_BYTES: usize = 64 << 10;
+
+/// Copies that ask within this time share one reading of the primary.
+const SHARED_TIME: Duration = Duration::from_secs(300);
+
+// From `linux/ioprio.h`.
+const IOPRIO_WHO_PROCESS: libc::c_int = 1;
+const IOPRIO_IDLE: libc::c_int = 3 << 13;
 
 pub struct Sha256(Context);
 
@@ -52,6 +61,8 @@ impl Write for Sha256 {
 /// Of all names, contents, owners, modes and attributes. It lowers the priority of its thread for good.
 fn of_tree(root: &Path) -> Result<String> {
     rustix::process::nice(19)?;
+    // SAFETY: it takes numbers, and 0 names the calling thread.
+    unsafe { libc::syscall(libc::SYS_ioprio_set, IOPRIO_WHO_PROCESS, 0, IOPRIO_IDLE) };
     let (mut digest, mut list, mut value) =
         (Sha256::default(), vec![0; MAX_ATTRIBUTE_BYTES], vec![0; MAX_ATTRIBUTE_BYTES]);
     let field = |digest: &mut Sha256, bytes: &[u8]| {
@@ -89,31 +100,62 @@ fn of_tree(root: &Path) -> Result<String> {
     Ok(digest.finish())
 }
 
-/// The primary's part: it tells whether it has the snapshot, and then the checksum if it can read it.
-pub fn answer(store: &Store, link: &Link, name: &str) -> Result<()> {
-    let writer = store.writer();
-    let snapshot = writer.state().snapshots.into_iter().find(|it| it.name() == name);
-    let _hold = store.hold(snapshot);
-    drop(writer);
-    link.send(&snapshot)?;
-    let digest = of_tree(&store.path(&snapshot.context(NotConnected)?));
-    store.note(Chore::Reading, digest.as_ref().err());
-    link.send(&digest.ok())
+/// A checksum that the primary is computing, or has computed, for all its copies.
+#[derive(Clone)]
+pub struct Reading {
+    snapshot: Snapshot,
+    begun: Instant,
+    digest: Arc<OnceLock<Option<String>>>,
 }
 
+/// The primary's part: it tells which snapshot is compared, and then the checksum if it can read it.
+pub fn answer(
+    store: &Store,
+    link: &Link,
+    last: &Mutex<Option<Reading>>,
+    name: &str,
+    others: &[String],
+) -> Result<()> {
+    let (writer, mut last) = (store.writer(), lock(last));
+    let max_age = SHARED_TIME.min(Duration::from_millis(store.settings().volume.verify_interval_ms / 2));
+    if !last.as_ref().is_some_and(|it| it.begun.elapsed() < max_age && others.contains(&it.snapshot.name())) {
+        let snapshot = writer.state().snapshots.into_iter().find(|it| it.name() == name);
+        *last = snapshot.map(|snapshot| Reading { snapshot, begun: Instant::now(), digest: Arc::default() });
+    }
+    let (reading, snapshot) = (last.clone(), last.as_ref().map(|it| it.snapshot));
+    let _hold = store.hold(snapshot);
+    drop((last, writer));
+    link.send(&snapshot)?;
+    let Reading { snapshot, digest, .. } = reading.context(NotConnected)?;
+    link.send(digest.get_or_init(|| {
+        eprintln!("reading {} for a comparison with the copies", snapshot.label());
+        let digest = of_tree(&store.path(&snapshot));
+        store.note(Chore::Reading, digest.as_ref().err());
+        digest.ok()
+    }))
+}
+
+/// All copies are due at the same time: with the default interval, at midnight UTC.
 pub fn is_due(store: &Store) -> bool {
-    let (state, interval_ms) = (store.state(), store.settings().volume.verify_interval_ms);
-    interval_ms > 0 && Timestamp::now().as_second().abs_diff(state.compared_at) >= interval_ms / 1000
+    let period =
+        |second: i64| (second.unsigned_abs() * 1000).checked_div(store.settings().volume.verify_interval_ms);
+    period(Timestamp::now().as_second()) != period(store.state().compared_at)
 }
 
 /// The copy's part.
 pub fn verify(store: &Store, primary: IpAddr) -> Result<()> {
-    let writer = store.writer();
-    let snapshot = writer.state().newest().context(Incomplete)?;
-    let _hold = store.hold([snapshot]);
+    let (writer, state) = (store.writer(), store.state());
+    let all = store.hold(state.snapshots.clone());
     drop(writer);
-    let mut link = Link::ask(primary, &store.name, &Request::Digest { snapshot: snapshot.name() })?;
-    link.receive::<Option<crate::plan::volume::state::Snapshot>>()?.context(Incomplete)?;
+    // While the files change, the other copies may have skipped any snapshot but a mark.
+    let since = state.compared_at.max(Timestamp::now().as_second() - SHARED_TIME.as_secs() as i64);
+    let mark = state.snapshots.iter().rfind(|it| it.is_mark() && it.time > since).copied();
+    let snapshot = mark.or(state.newest()).context(Incomplete)?.name();
+    let others = state.snapshots.iter().map(Snapshot::name).collect();
+    let mut link = Link::ask(primary, &store.name, &Request::Digest { snapshot, others })?;
+    let snapshot = link.receive::<Option<Snapshot>>()?.context(Incomplete)?;
+    let _hold = store.hold([snapshot]);
+    drop(all);
     let own = of_tree(&store.path(&snapshot)).inspect_err(|error| eprintln!("{error:#}")).ok();
     let (other, now): (Option<String>, _) = (link.receive()?, Timestamp::now().as_second());
     store.writer().save(|state| {

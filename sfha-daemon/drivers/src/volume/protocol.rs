@@ -46,6 +46,9 @@ pub enum Request {
     /// The reply is the checksum of a snapshot, if it can be read.
     Digest {
         snapshot: String,
+        /// The primary may choose one of these instead.
+        #[serde(default)]
+        others: Vec<String>,
     },
     /// Keeps this snapshot for a restore.
     Choose {

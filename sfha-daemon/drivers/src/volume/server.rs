@@ -45,12 +45,7 @@ pub fn serve(name: &str) -> Result<()> {
     umask(Mode::from_bits_truncate(0o077));
     let listener = UnixListener::bind(socket(name))?;
     umask(Mode::from_bits_truncate(0o022));
-    let server = Arc::new(Server {
-        name: name.to_owned(),
-        store: Mutex::default(),
-        follower: Mutex::default(),
-        release: Mutex::default(),
-    });
+    let server = Arc::new(Server { name: name.to_owned(), ..Server::default() });
     loop {
         let (link, server) = (Link::new(listener.accept()?.0), Arc::clone(&server));
         thread::spawn(move || server.answer(link).map_err(|error| log(&error)));
@@ -65,12 +60,14 @@ fn log(error: &anyhow::Error) {
     }
 }
 
+#[derive(Default)]
 struct Server {
     name: String,
     store: Mutex<Option<Arc<Store>>>,
     /// Also held while the role changes.
     follower: Mutex<Option<Follower>>,
     release: Mutex<Release>,
+    reading: Mutex<Option<digest::Reading>>,
 }
 
 impl Server {
@@ -105,7 +102,9 @@ impl Server {
                 };
             }
             Request::Feed { copy, generation } => return feed::feed(&*store()?, &mut link, copy, generation),
-            Request::Digest { snapshot } => return digest::answer(&*store()?, &link, &snapshot),
+            Request::Digest { snapshot, others } => {
+                return digest::answer(&*store()?, &link, &self.reading, &snapshot, &others);
+            }
             Request::Choose { snapshot } => {
                 store().and_then(|it| primary::choose(&it.writer(), &snapshot)).map(|_| Answer::Done)
             }
