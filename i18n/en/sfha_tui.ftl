@@ -3612,7 +3612,8 @@ operation = { $kind ->
     }
 operation-step = { $step ->
         [address] waiting for its VIP
-        [import] copying the folders into the volume on { $nodes }
+        [precopy] copying the files on { $nodes } while the application runs
+        [import] the application is stopped while { $nodes } copies the rest and waits for open files
         [replicate] sending the data to the other nodes
         [hand-back] its data is not handed back yet on { $nodes }
         [grow] waiting for { $nodes }
@@ -3672,7 +3673,7 @@ driver-problem = { $problem ->
         [bad-folder] a folder is a mount point, contains one, or has a symbolic link in its path; use a plain subfolder
         [disk-full] the disk is too small; free some space or choose a smaller size
         [expired] this snapshot has expired; choose another one from sfha volume list
-        [new-folder] the service stops while a new folder is copied into its volume
+        [new-folder] the service restarts, to finish the copy of a new folder into its volume
         [lacks-folder] waiting for the new folder { $names }, without which the service does not start there
         [no-folder] the files of { $names } are not on this node; put them back, or create the folder if it is meant to be empty
         [no-image] /var/lib/sfha-volumes/{ $names }.img is missing; mount its disk, or if it is lost for good, delete /var/lib/sfha/volumes/{ $names }.json to get a new copy

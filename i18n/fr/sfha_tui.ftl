@@ -3627,7 +3627,8 @@ operation = { $kind ->
     }
 operation-step = { $step ->
         [address] en attente de sa VIP
-        [import] copie des dossiers dans le volume sur { $nodes }
+        [precopy] copie des fichiers sur { $nodes }, application en marche
+        [import] application arrêtée, le temps que { $nodes } copie le reste et attende les fichiers ouverts
         [replicate] envoi des données aux autres nœuds
         [hand-back] ses données ne sont pas encore restituées sur { $nodes }
         [grow] en attente de { $nodes }
@@ -3687,7 +3688,7 @@ driver-problem = { $problem ->
         [bad-folder] un dossier est un point de montage, en contient un, ou passe par un lien symbolique ; prenez un sous-dossier ordinaire
         [disk-full] le disque est trop petit ; libérez de la place ou choisissez une taille moindre
         [expired] cet instantané a expiré ; choisissez-en un autre dans sfha volume list
-        [new-folder] le service s’arrête le temps de copier un nouveau dossier dans son volume
+        [new-folder] le service redémarre pour achever la copie d’un nouveau dossier dans son volume
         [lacks-folder] attend le nouveau dossier { $names }, sans lequel le service n’y démarre pas
         [no-folder] les fichiers de { $names } ne sont pas sur ce nœud ; remettez-les en place, ou créez le dossier s’il doit être vide
         [no-image] /var/lib/sfha-volumes/{ $names }.img est introuvable ; montez son disque ou, s’il est définitivement perdu, supprimez /var/lib/sfha/volumes/{ $names }.json pour obtenir une nouvelle copie

@@ -21,6 +21,8 @@ pub struct OperationStatus {
     pub nodes: Vec<String>,
     /// Progress of the slowest of them.
     pub percent: Option<u8>,
+    /// The same in bytes, while files are copied beside the application.
+    pub transfer: Option<Transfer>,
     /// The snapshot to which a volume returns.
     pub snapshot: Option<String>,
     /// Why it has failed.
@@ -29,11 +31,33 @@ pub struct OperationStatus {
     pub error: Option<Failure>,
 }
 
+/// How far a copy of files is.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct Transfer {
+    pub bytes: u64,
+    /// 0 until the files are counted.
+    pub total_bytes: u64,
+    pub elapsed_ms: u64,
+}
+
+impl Transfer {
+    /// Files that change are copied again, so it stays below 100.
+    #[must_use]
+    pub fn percent(self) -> u8 {
+        self.bytes.saturating_mul(100).checked_div(self.total_bytes).unwrap_or(0).min(99) as u8
+    }
+}
+
 impl OperationStatus {
     #[must_use]
     pub fn new(name: &str, kind: OperationKind, step: OperationStep, nodes: Vec<String>) -> Self {
-        let (id, by, percent, snapshot, problem, error) = Default::default();
-        Self { name: name.to_owned(), kind, step, id, by, nodes, percent, snapshot, problem, error }
+        let (id, by, percent, transfer, snapshot, problem, error) = Default::default();
+        Self { name: name.to_owned(), kind, step, id, by, nodes, percent, transfer, snapshot, problem, error }
+    }
+
+    #[must_use]
+    pub fn with_transfer(self, transfer: Option<Transfer>) -> Self {
+        Self { percent: transfer.map(Transfer::percent), transfer, ..self }
     }
 
     #[must_use]
@@ -58,7 +82,9 @@ codes! {
     OperationStep {
         /// The new VIP has to work before the service is added.
         Address = "address",
-        /// The folders are copied into the volume.
+        /// The files are copied into or out of the volume while the application runs.
+        Precopy = "precopy",
+        /// The application has stopped, and the rest is copied into the volume.
         Import = "import",
         /// The other nodes receive the data.
         Replicate = "replicate",

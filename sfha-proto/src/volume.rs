@@ -3,6 +3,7 @@
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
+use crate::operation::Transfer;
 use crate::replication::{CopyStatus, DriverProblem};
 
 /// A volume on one node. Times are Unix times in seconds.
@@ -30,6 +31,9 @@ pub struct VolumeStatus {
     /// That wear is high, and this `interval` would lower it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub advised_interval_ms: Option<u64>,
+    /// This primary is copying a new folder into the volume.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub precopy: Option<Transfer>,
     /// The last few times that this node has deleted snapshots before their time, the oldest first.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub deletions: Vec<Deletion>,

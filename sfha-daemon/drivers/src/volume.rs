@@ -7,6 +7,8 @@
 //!    kept/kept-TIME-NUMBER           what the primary lacks; only an operator deletes it
 //!    kept-TIME-NUMBER-open-files     the same, for a `live` in which another program has kept a file open
 //!    import, preview                 folders on their way in, and what their paths show meanwhile
+//!    live/sfha-import                the same for an added folder, which then only has to be renamed
+//!    live/sfha-started               the Compose files with which the project was started
 //!    reserve.N                       room that the application cannot take
 //! ```
 //!
@@ -30,6 +32,7 @@ mod mirror;
 mod open_files;
 mod originals;
 mod parents;
+mod precopy;
 mod project;
 mod protocol;
 mod receive;
@@ -48,7 +51,7 @@ mod tree;
 mod upkeep;
 
 pub use crate::plan::volume::folder::{Content, is_data_elsewhere};
-pub use protocol::{Destination, Order, RELAY, Request, Survey, Unfit, socket};
+pub use protocol::{Destination, Order, Precopied, RELAY, Request, Survey, Unfit, socket};
 pub use release::hand_back;
 pub use server::serve;
 

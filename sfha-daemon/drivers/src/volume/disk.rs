@@ -46,6 +46,12 @@ impl Disk for Writer<'_> {
             }
             Step::Reclaim => btrfs::clean(top)?,
             Step::SetLiveWritable(is_writable) => btrfs::set_access(&self.live(), access(is_writable))?,
+            Step::CopyFolder { from: from @ Subvolume::Import, folder } => {
+                let to = folders::inside(&self.live(), folder);
+                fs::create_dir_all(to.parent().unwrap_or(&to))?;
+                system::sync_disk(top)?;
+                system::rename(&folders::inside(&self.locate(from), folder), &to)?;
+            }
             Step::CopyFolder { from, folder } => {
                 copy_whole(
                     &folders::inside(&self.locate(from), folder),

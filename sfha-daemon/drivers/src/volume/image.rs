@@ -15,6 +15,8 @@ use sfha_proto::replication::DriverProblem::{DiskFull, NoBtrfs, NoBtrfsProgs, No
 use super::device::Device;
 use super::folders::{detach, mount_on};
 use super::{layout, reserve};
+use crate::discard;
+use crate::plan::Reason;
 use crate::plan::volume::layout::{HELD_BACK_BYTES, LARGE_BYTES};
 use crate::system::{self, output};
 
@@ -87,10 +89,39 @@ impl Image {
         Ok(self.size()? + (room(&self.file).saturating_sub(disk.f_blocks * disk.f_frsize / 10) >> 30 << 30))
     }
 
+    /// An image has this name while it is formatted, and while it only holds the precopy for a service that may never be added.
+    pub fn provisional(&self) -> Self {
+        Self { file: system::beside(&self.file, "new"), top: self.top.clone() }
+    }
+
+    fn is_provisional(&self) -> bool {
+        self.provisional().file.exists() && !self.file.exists()
+    }
+
+    pub fn adopt_provisional(&self) -> Result<()> {
+        if self.is_provisional() && self.is_mounted() {
+            system::rename(&self.provisional().file, &self.file)
+        } else {
+            Ok(())
+        }
+    }
+
+    pub fn discard_provisional(&self) -> Result<()> {
+        if self.is_provisional() && self.is_mounted() {
+            self.unmount(&[])?;
+            fs::remove_dir(&self.top)?;
+        }
+        discard::files(&self.provisional().file, Reason::Scratch)
+    }
+
     pub fn create(&self, size: u64) -> Result<()> {
+        system::rename(&self.format_provisional(size)?.file, &self.file)
+    }
+
+    pub fn format_provisional(&self, size: u64) -> Result<Self> {
         check_host()?;
         DirBuilder::new().recursive(true).mode(0o700).create(self.file.with_file_name(""))?;
-        let new = system::beside(&self.file, "new");
+        let new = self.provisional().file;
         let file = File::options().write(true).create(true).truncate(true).mode(0o600).open(&new)?;
         ensure!(room(&new) >= length_for(size), DiskFull);
         // Only btrfs has this flag, without which it could not keep the reservation.
@@ -107,7 +138,7 @@ impl Image {
             "",
         )?;
         file.sync_all()?;
-        system::rename(&new, &self.file)
+        Ok(self.provisional())
     }
 
     pub fn is_mounted(&self) -> bool {

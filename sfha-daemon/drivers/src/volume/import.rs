@@ -6,94 +6,187 @@ use std::path::Path;
 use std::process::Command;
 
 use anyhow::{Context as _, Result, ensure};
+use sfha_core::config::volume::Size;
 use sfha_proto::replication::DriverProblem::NoFolder;
 
+use super::image::Image;
 use super::mirror::{Meter, Mirror};
 use super::originals::WRITE_TIMEOUT;
-use super::store::Writer;
-use super::{folders, survey};
+use super::precopy::{self, Mirrors, Purpose, Route};
+use super::reserve::Space;
+use super::store::{IMPORT, Store, Writer};
+use super::{folders, room, survey, tree};
 use crate::plan::Reason;
 use crate::plan::volume::disk::Subvolume;
 use crate::plan::volume::folder::may_import;
-use crate::plan::volume::state::Original;
+use crate::plan::volume::memory::Settings;
+use crate::plan::volume::size::BYTES_PER_ENTRY;
+use crate::plan::volume::state::{Live, Original};
 use crate::plan::volume::{cleanup, primary};
 use crate::system::output;
 use crate::{btrfs, discard};
 
 const PREVIEW: &str = "preview";
 
+/// Names the folders whose files are elsewhere so far.
+pub type Origins = BTreeMap<String, String>;
+
+/// Leaves out the folders that do not exist.
+fn routes(new: &[String], origins: &Origins, scratch: &Path) -> Result<Vec<Route>> {
+    let mut all = Vec::new();
+    for folder in new {
+        let from = match origins.get(folder) {
+            Some(origin) => fs::canonicalize(origin).context(NoFolder.about(origin))?,
+            None if fs::exists(folder)? => folder.into(),
+            None => continue,
+        };
+        all.push(Route { folder: folder.clone(), from, to: folders::inside(scratch, folder) });
+    }
+    Ok(all)
+}
+
+fn needed_bytes(routes: &[Route]) -> u64 {
+    routes
+        .iter()
+        .map(|it| tree::measure(&it.from))
+        .map(|(bytes, count)| bytes + count * BYTES_PER_ENTRY)
+        .sum()
+}
+
+fn create_subvolume(path: &Path) -> Result<()> {
+    output(Command::new("btrfs").args(["subvolume", "create"]).arg(path), "").map(drop)
+}
+
+/// One pass of the precopy for a new service. Its image has a provisional name until the service exists.
+pub fn precopy_first(
+    image: &Image,
+    settings: &Settings,
+    origins: &Origins,
+    mirrors: &mut Mirrors,
+    meter: &Meter,
+) -> Result<()> {
+    let (scratch, volume) = (image.top.join(IMPORT), &settings.volume);
+    let routes = routes(&volume.folders, origins, &scratch)?;
+    if mirrors.is_empty() {
+        let needed = if volume.auto_grow { Size::with_margin(needed_bytes(&routes)).0 } else { 0 };
+        image.discard_provisional()?;
+        image.format_provisional(volume.size.0.max(needed))?.mount()?;
+        create_subvolume(&scratch)?;
+    }
+    precopy::catch_up(&routes, mirrors, meter)?;
+    // The application is not stopped for an import that cannot succeed.
+    volume.folders.iter().try_for_each(|it| survey::check_replaceable(it, &settings.unit).map(drop))
+}
+
+impl Store {
+    pub fn import_purpose(&self) -> Purpose {
+        let memory = self.memory();
+        match memory.state.newest() {
+            Some(_) => Purpose::AddedFolders { era: memory.era },
+            None => Purpose::FirstImport { folders: memory.settings.volume.folders.clone() },
+        }
+    }
+
+    /// One pass over the folders that the volume lacks, while programs can still write to them.
+    pub fn precopy_in(&self, origins: &Origins, mirrors: &mut Mirrors, meter: &Meter) -> Result<()> {
+        let routes = routes(&self.check_importable()?, origins, &self.locate(&Subvolume::Import))?;
+        if mirrors.is_empty() && self.settings().volume.auto_grow {
+            room::grow_to(self, Size::with_margin(Space::of(self.top())?.used() + needed_bytes(&routes)).0)?;
+        }
+        precopy::catch_up(&routes, mirrors, meter)
+    }
+
+    /// Deletes what an import has copied, and no longer needs.
+    pub fn discard_import(&self) -> Result<()> {
+        let (first, state) = (self.top().join(IMPORT), self.state());
+        if first.exists() {
+            discard::subvolume(&first, Reason::Scratch)?;
+            btrfs::clean(self.top())?;
+        }
+        if state.live == Live::Open {
+            discard::files(&self.locate(&Subvolume::Import), Reason::Scratch)
+        } else {
+            Ok(())
+        }
+    }
+
+    /// Returns the folders that the volume lacks.
+    fn check_importable(&self) -> Result<Vec<String>> {
+        let (settings, new) = (self.settings(), self.lacking_folders());
+        let is_new_project = settings.is_project && self.state().newest().is_none();
+        for folder in &new {
+            folders::check(self.top(), folder)?;
+            ensure!(may_import(folders::content(folder)?, is_new_project), NoFolder.about(folder));
+            survey::check_replaceable(folder, &settings.unit)?;
+        }
+        Ok(new)
+    }
+}
+
 impl Writer<'_> {
-    /// Adds the folders that the volume lacks, all in one snapshot. `origins` names those whose files are elsewhere so far.
-    pub fn import(&self, origins: &BTreeMap<String, String>) -> Result<()> {
+    /// Adds the folders that the volume lacks, all in one snapshot.
+    pub fn import(&self, origins: &Origins, meter: &Meter) -> Result<()> {
         self.tidy_import()?;
-        let new = self.lacking_folders();
-        if new.is_empty() {
+        if self.check_importable()?.is_empty() {
             return Ok(());
         }
-        self.check_importable(&new)?;
-        let imported = self.draft(&new, origins).and_then(|mut drafts| self.finish(&mut drafts));
-        imported.and(self.tidy_import())
+        primary::begin_import(self)?;
+        let imported = self.precopy.finish(self.import_purpose(), |mirrors| {
+            self.draft(origins, mirrors, meter)?;
+            self.finish(origins, mirrors)
+        });
+        imported.and(primary::seal(self)).and(self.tidy_import())
     }
 
-    /// Copies the folders while other programs can still write to them.
-    pub fn draft(&self, new: &[String], origins: &BTreeMap<String, String>) -> Result<Vec<(String, Mirror)>> {
-        let (scratch, mut drafts) = (self.locate(&Subvolume::Import), Vec::new());
-        for folder in new {
-            survey::check_replaceable(folder, &self.settings().unit)?;
-        }
-        if self.state().newest().is_none() {
+    /// Copies the folders, unless a precopy has. Programs other than the application can still write to them.
+    pub fn draft(&self, origins: &Origins, mirrors: &mut Mirrors, meter: &Meter) -> Result<()> {
+        let scratch = self.locate(&Subvolume::Import);
+        if mirrors.is_empty() && self.state().newest().is_none() {
             // The room of an earlier attempt has to be free again.
-            cleanup::discard_unused_live(self)?;
+            self.discard_import()?;
             output(Command::new("btrfs").args(["subvolume", "sync"]).arg(self.top()), "")?;
+            create_subvolume(&scratch)?;
         }
-        output(Command::new("btrfs").args(["subvolume", "create"]).arg(&scratch), "")?;
-        for folder in new {
-            let (mut mirror, to) = (Mirror::default(), folders::inside(&scratch, folder));
-            match origins.get(folder) {
-                Some(origin) => mirror.finish(
-                    &fs::canonicalize(origin).context(NoFolder.about(origin))?,
-                    &to,
-                    &Meter::default(),
-                )?,
-                None if fs::exists(folder)? => {
-                    mirror.catch_up(folder.as_ref(), &to, &Meter::default())?;
-                    drafts.push((folder.clone(), mirror));
-                }
-                None => fs::create_dir_all(&to)?,
+        let is_copied = |it: &Route| mirrors.get(&it.folder).is_some_and(Mirror::is_complete);
+        if routes(&self.lacking_folders(), origins, &scratch)?.iter().all(is_copied) {
+            Ok(())
+        } else {
+            self.precopy_in(origins, mirrors, meter)
+        }
+    }
+
+    /// Copies what has been written meanwhile. From now on, the folders show their drafts, read-only.
+    pub fn finish(&self, origins: &Origins, mirrors: &mut Mirrors) -> Result<()> {
+        let (scratch, preview, new) =
+            (self.locate(&Subvolume::Import), self.top().join(PREVIEW), self.lacking_folders());
+        let subvolume = if scratch.starts_with(self.live()) { self.live() } else { scratch.clone() };
+        btrfs::snapshot(&subvolume, &preview, btrfs::Access::ReadOnly)?;
+        let routes = routes(&new, origins, &scratch)?;
+        for Route { folder, from, to } in &routes {
+            let mirror = mirrors.entry(folder.clone()).or_default();
+            if origins.contains_key(folder) {
+                mirror.finish(from, to, &Meter::default())?;
+            } else {
+                let original =
+                    self.replace(folder, &preview.join(to.strip_prefix(&subvolume)?), WRITE_TIMEOUT)?;
+                copy_difference(&original, mirror, to)?;
             }
         }
-        Ok(drafts)
-    }
-
-    /// Copies what they have written meanwhile. From now on, the folders show the drafts, read-only.
-    pub fn finish(&self, drafts: &mut [(String, Mirror)]) -> Result<()> {
-        let [scratch, preview] = [self.locate(&Subvolume::Import), self.top().join(PREVIEW)];
-        btrfs::snapshot(&scratch, &preview, btrfs::Access::ReadOnly)?;
-        for (folder, draft) in drafts {
-            let original = self.replace(folder, &folders::inside(&preview, folder), WRITE_TIMEOUT)?;
-            copy_difference(&original, draft, &folders::inside(&scratch, folder))?;
+        for absent in new.iter().filter(|folder| routes.iter().all(|it| it.folder != **folder)) {
+            ensure!(!mirrors.contains_key(absent), NoFolder.about(absent));
+            fs::create_dir_all(folders::inside(&scratch, absent))?;
         }
+        mirrors.clear();
         primary::adopt_import(self)
     }
 
-    /// Undoes an import that has failed or was interrupted, and removes what any import leaves behind.
+    /// Undoes an import that has failed or was interrupted, and removes its preview.
     pub fn tidy_import(&self) -> Result<()> {
         self.put_back_originals()?;
-        for subvolume in
-            [self.locate(&Subvolume::Import), self.top().join(PREVIEW)].iter().filter(|it| it.exists())
-        {
+        if self.top().join(PREVIEW).exists() {
             cleanup::mount_folders(self)?;
-            discard::subvolume(subvolume, Reason::Scratch)?;
+            discard::subvolume(&self.top().join(PREVIEW), Reason::Scratch)?;
             btrfs::clean(self.top())?;
-        }
-        Ok(())
-    }
-
-    pub fn check_importable(&self, new: &[String]) -> Result<()> {
-        let is_new_project = self.settings().is_project && self.state().newest().is_none();
-        for folder in new {
-            folders::check(self.top(), folder)?;
-            ensure!(may_import(folders::content(folder)?, is_new_project), NoFolder.about(folder));
         }
         Ok(())
     }

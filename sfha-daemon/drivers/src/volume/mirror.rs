@@ -14,12 +14,14 @@ use std::io;
 use std::io::ErrorKind::{NotFound, StaleNetworkFileHandle};
 use std::os::unix::fs::MetadataExt as _;
 use std::path::{Path, PathBuf};
+use std::sync::OnceLock;
 use std::sync::atomic::Ordering::Relaxed;
 use std::sync::atomic::{AtomicBool, AtomicU64};
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use anyhow::{Context as _, Result, ensure};
 use nix::sys::statfs::{self, BTRFS_SUPER_MAGIC, EXT4_SUPER_MAGIC, OVERLAYFS_SUPER_MAGIC, XFS_SUPER_MAGIC};
+use sfha_proto::operation::Transfer;
 use sfha_proto::replication::DriverProblem::Killed;
 
 use super::direct::Direct;
@@ -32,17 +34,24 @@ const TICK: Duration = Duration::from_millis(20);
 /// Lets another thread watch a copy, and end it.
 #[derive(Default)]
 pub struct Meter {
-    pub total_bytes: AtomicU64,
+    /// The bytes, and when their copy began.
+    total: OnceLock<(u64, Instant)>,
     pub is_cancelled: AtomicBool,
     copied_bytes: AtomicU64,
 }
 
 impl Meter {
-    pub fn percent(&self) -> u8 {
-        (100 * self.copied_bytes.load(Relaxed))
-            .checked_div(self.total_bytes.load(Relaxed))
-            .unwrap_or(0)
-            .min(99) as u8
+    /// Measures what is to be copied, unless an earlier pass has.
+    pub fn begin(&self, measure: impl FnOnce() -> u64) {
+        self.total.get_or_init(|| (measure(), Instant::now()));
+    }
+
+    pub fn transfer(&self) -> Transfer {
+        self.total.get().map_or_else(Transfer::default, |(total_bytes, begun)| Transfer {
+            bytes: self.copied_bytes.load(Relaxed).min(*total_bytes),
+            total_bytes: *total_bytes,
+            elapsed_ms: begun.elapsed().as_millis() as u64,
+        })
     }
 
     fn advance(&self, bytes: u64) -> Result<()> {
@@ -64,9 +73,15 @@ pub struct Mirror {
     /// An entry of the source that still has one of these stamps is equal to its copy.
     stamps: HashSet<u64>,
     hasher: RandomState,
+    is_complete: bool,
 }
 
 impl Mirror {
+    /// Some pass has reached its end.
+    pub fn is_complete(&self) -> bool {
+        self.is_complete
+    }
+
     /// Updates the copy while programs write to the source. It may then lack any of their recent writes.
     pub fn catch_up(&mut self, from: &Path, to: &Path, meter: &Meter) -> Result<()> {
         let (mut settled, mut counts_seconds) = (HashSet::new(), true);
@@ -78,7 +93,7 @@ impl Mirror {
         // A write to a mapped page only changes the ctime if the page was clean.
         system::sync_disk(&Direct::open(from)?)?;
         std::thread::sleep(TICK + Duration::from_secs(counts_seconds.into()));
-        self.pass(from, to, Some(settled), meter)
+        self.pass(from, to, Some(settled), meter).inspect(|()| self.is_complete = true)
     }
 
     /// Makes the copy equal to a source that no program can write to. The source may have been renamed.

@@ -5,6 +5,7 @@ use std::net::IpAddr;
 use std::path::PathBuf;
 
 use serde::{Deserialize, Serialize};
+use sfha_proto::operation::Transfer;
 use sfha_proto::replication::DriverProblem;
 use sfha_proto::volume::FolderUsers;
 
@@ -71,6 +72,14 @@ pub enum Request {
     CheckRelease,
     /// The reply is a [`Release`](sfha_proto::volume::Release).
     WatchRelease,
+    /// Starts or watches the precopy for a service that is about to be added. The reply is [`Precopied`].
+    PrecopyIn {
+        settings: Settings,
+        origins: BTreeMap<String, String>,
+    },
+    /// The same for one that is about to be removed.
+    PrecopyOut,
+    DropPrecopy,
     /// Fails if the disk has stalled.
     CheckDisk,
     End,
@@ -112,6 +121,15 @@ pub enum Order {
         replace: bool,
     },
     Release,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum Precopied {
+    Partly(Transfer),
+    /// The application may stop now.
+    Ready,
+    Failed(DriverProblem),
 }
 
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::fs::{self, DirBuilder};
 use std::os::unix::fs::{DirBuilderExt as _, MetadataExt as _};
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 
 use anyhow::{Context as _, Result, bail, ensure};
 use sfha_core::config::volume::HOME;
@@ -11,9 +11,10 @@ use sfha_proto::replication::DriverProblem::{BadFolder, NoRoom};
 
 use super::direct::Direct;
 use super::image::Image;
-use super::mirror::{Meter, Mirror};
+use super::mirror::Meter;
 use super::originals::WRITE_TIMEOUT;
-use super::reserve::Space;
+use super::precopy::{self, Mirrors, Purpose, Route};
+use super::reserve::{Space, is_full};
 use super::store::{Store, Writer, lock};
 use super::{folders, image, inventory, open_files, parents, spool, survey, tree};
 use crate::discard;
@@ -31,6 +32,14 @@ fn staging(folder: &str) -> PathBuf {
     system::beside(folder.as_ref(), "new")
 }
 
+/// It is the host's disk that can be full here, and not the volume.
+fn on_host(error: anyhow::Error, left: &[(String, PathBuf)]) -> anyhow::Error {
+    match left.iter().min_by_key(|(folder, _)| image::room(&staging(folder))).filter(|_| is_full(&error)) {
+        Some((folder, _)) => error.context(NoRoom.about(folder)),
+        None => error,
+    }
+}
+
 /// Releases all volumes of a node whose daemon is stopped. Returns what it has done.
 ///
 /// # Errors
@@ -42,7 +51,9 @@ pub fn hand_back() -> Result<String> {
         let file = Image::of(&name).file;
         inventory::check(&name).with_context(|| format!("mount the disk that has {}", file.display()))?;
         let store = Store::open(&name, inventory::settings(&name)?)?;
-        store.release().with_context(|| format!("cannot copy the files of {name} out of their volume"))?;
+        store
+            .release(&Meter::default())
+            .with_context(|| format!("cannot copy the files of {name} out of their volume"))?;
         let folders = store.settings().volume.folders.join(", ");
         report.extend(store.state().newest().map(|it| format!("{name}: {folders}, as of {}", it.label())));
     }
@@ -78,16 +89,35 @@ impl Store {
         left.filter_map(|folder| Some((folder.clone(), folders::inside(&self.current()?, &folder)))).collect()
     }
 
-    pub fn unreleased_bytes(&self) -> u64 {
-        self.unreleased().iter().map(|(_, source)| tree::bytes(source)).sum()
+    /// One pass of the precopy. The image keeps its room while the application runs, so a disk that needs it gets no precopy.
+    pub fn precopy_out(&self, mirrors: &mut Mirrors, meter: &Meter) -> Result<()> {
+        let (_hold, left) = (self.hold(self.state().newest()), self.unreleased());
+        if mirrors.is_empty()
+            && let Err(error) = self.remove_staged().and_then(|()| self.check_room(&left, 0))
+        {
+            eprintln!("the files are only copied once the application has stopped: {error:#}");
+            return Ok(());
+        }
+        precopy::catch_up(&self.stage(&left)?.1, mirrors, meter).map_err(|error| on_host(error, &left))
     }
 
-    /// The free bytes of the disks that get the plain folders.
-    pub fn free_beside_folders(&self) -> u64 {
-        let folders = self.settings().volume.folders.into_iter().map(PathBuf::from);
-        let disks =
-            folders.filter_map(|it| Some((folders::disk_of(&it), Space::of(it.parent()?).ok()?.free)));
-        BTreeMap::from_iter(disks).values().sum()
+    /// The routes lead through the open folders.
+    fn stage(&self, left: &[(String, PathBuf)]) -> Result<(Vec<Direct>, Vec<Route>)> {
+        let stage = |(folder, source): &(String, PathBuf)| {
+            parents::create(folder.as_ref(), &self.state().lineage.parents)?;
+            DirBuilder::new().recursive(true).mode(0o700).create(&*Direct::entry(&staging(folder))?)?;
+            let staged = Direct::open(&staging(folder))?;
+            let (found, to) = (staged.file.metadata()?, staged.join(COPY));
+            ensure!(found.uid() == 0 && found.mode() & 0o077 == 0, BadFolder);
+            Ok((staged, Route { folder: folder.clone(), from: source.clone(), to }))
+        };
+        left.iter().map(stage).collect()
+    }
+
+    pub fn remove_staged(&self) -> Result<()> {
+        let all = self.settings().volume.folders.into_iter().map(|it| staging(&it));
+        all.filter(|it| it.symlink_metadata().is_ok())
+            .try_for_each(|it| discard::files(&Direct::entry(&it)?, Reason::Scratch))
     }
 
     /// Fails if a release would. It changes nothing, and the application may still run.
@@ -106,7 +136,8 @@ impl Store {
         let mut needed = BTreeMap::new();
         for (folder, source) in left {
             folders::check(self.top(), folder)?;
-            needed.entry(folders::disk_of(folder.as_ref())).or_insert((folder, 0)).1 += tree::bytes(source);
+            needed.entry(folders::disk_of(folder.as_ref())).or_insert((folder, 0)).1 +=
+                tree::bytes(source).saturating_sub(tree::bytes(&staging(folder)));
         }
         for (disk, (folder, bytes)) in needed {
             let freed = if disk == folders::disk_of(&self.image.file) { freed } else { 0 };
@@ -117,8 +148,8 @@ impl Store {
     }
 
     /// Nothing may use the volume afterwards. If it is interrupted, it can be repeated.
-    pub fn release(&self) -> Result<impl Sized> {
-        self.writer().copy_out()?;
+    pub fn release(&self, meter: &Meter) -> Result<impl Sized + use<'_>> {
+        self.writer().copy_out(meter)?;
         self.start_containers()?;
         self.unlock_originals(|_| true)?;
         self.put_away()
@@ -129,6 +160,7 @@ impl Store {
         let turns = (self.writer(), lock(&self.allocated));
         let is_empty = self.state().newest().is_none() && self.kept().is_empty();
         system::sync_disk(self.top())?;
+        self.image.trim();
         self.image.unmount(&self.settings().volume.folders)?;
         fs::remove_dir(self.top())?;
         inventory::forget(&self.name)?;
@@ -142,17 +174,21 @@ impl Store {
 }
 
 impl Writer<'_> {
-    pub fn copy_out(&self) -> Result<()> {
+    pub fn copy_out(&self, meter: &Meter) -> Result<()> {
         self.tidy_import()?;
         primary::seal(self)?;
         spool::discard(self)?;
-        self.remove_staged()?;
-        let _size = lock(&self.allocated);
-        self.image.trim();
-        let left = self.unreleased();
-        self.check_room(&left, 0)?;
-        let outcome = self.end_writes(&left).and_then(|()| self.replace_mounts(&left));
-        outcome.and(self.remove_staged())?;
+        self.precopy.finish(Purpose::Release, |mirrors| {
+            let (_size, left, mirrors) = (lock(&self.allocated), self.unreleased(), std::mem::take(mirrors));
+            if mirrors.is_empty() {
+                self.remove_staged()?;
+                self.image.trim();
+                self.check_room(&left, 0)?;
+                meter.begin(|| left.iter().map(|(_, source)| tree::bytes(source)).sum());
+            }
+            let outcome = self.end_writes(&left).and_then(|()| self.replace_mounts(&left, mirrors, meter));
+            outcome.and(self.remove_staged())
+        })?;
         // This node has no files for these, and an empty folder would pass for them.
         for folder in self.lacking_folders() {
             if folders::content(&folder).is_ok_and(|it| it == Content::Volume) {
@@ -174,15 +210,16 @@ impl Writer<'_> {
         open_files::wait_for_writers(|| open_files::writers_in(&current), WRITE_TIMEOUT)
     }
 
-    fn remove_staged(&self) -> Result<()> {
-        let all = self.settings().volume.folders.into_iter().map(|it| staging(&it));
-        all.filter(|it| it.symlink_metadata().is_ok())
-            .try_for_each(|it| discard::files(&Direct::entry(&it)?, Reason::Scratch))
-    }
-
-    fn replace_mounts(&self, left: &[(String, PathBuf)]) -> Result<()> {
-        let staged: Vec<Direct> =
-            left.iter().map(|(folder, source)| self.stage(folder, source)).collect::<Result<_>>()?;
+    fn replace_mounts(&self, left: &[(String, PathBuf)], mut mirrors: Mirrors, meter: &Meter) -> Result<()> {
+        let (staged, routes) = self.stage(left)?;
+        for Route { folder, from, to } in routes {
+            mirrors
+                .entry(folder)
+                .or_default()
+                .finish(&from, &to, meter)
+                .map_err(|error| on_host(error, left))?;
+        }
+        staged.iter().try_for_each(|it| system::sync_disk(it))?;
         for ((folder, source), staged) in left.iter().zip(staged) {
             // After a boot, nothing covers the placeholder yet.
             if folders::content(folder)? == Content::Volume && folders::mount_on(folder.as_ref()).is_none() {
@@ -195,17 +232,5 @@ impl Writer<'_> {
             folders::put_in_place(self.top(), &staged.join(COPY), folder)?;
         }
         Ok(())
-    }
-
-    fn stage(&self, folder: &str, source: &Path) -> Result<Direct> {
-        parents::create(folder.as_ref(), &self.state().lineage.parents)?;
-        DirBuilder::new().mode(0o700).create(&*Direct::entry(&staging(folder))?)?;
-        let staged = Direct::open(&staging(folder))?;
-        let found = staged.file.metadata()?;
-        ensure!(found.uid() == 0 && found.mode() & 0o077 == 0, BadFolder);
-        match Mirror::default().finish(source, &staged.join(COPY), &Meter::default()) {
-            Err(error) if super::reserve::is_full(&error) => Err(error.context(NoRoom.about(folder))),
-            copied => copied.and_then(|()| system::sync_disk(&staged)).map(|()| staged),
-        }
     }
 }

@@ -57,6 +57,7 @@ pub fn position(store: &Store, is_restarting: bool) -> Result<Position> {
         before_crashes: state.before_crashes().map(Snapshot::label).collect(),
         written_bytes_per_day: wear,
         advised_interval_ms: wear.and_then(|it| advised_interval_ms(it, store.settings().volume.interval_ms)),
+        precopy: store.precopy.of_added_folders(),
         editable: state.live == Live::Editable,
         snapshots: state.history().iter().map(Snapshot::label).collect(),
     };

@@ -1,14 +1,12 @@
 //! The socket of a volume's unit. Each connection has a thread.
 
-use std::cell::Cell;
-use std::collections::BTreeMap;
+use std::convert::Infallible;
 use std::os::unix::net::UnixListener;
-
-use std::sync::{Arc, Mutex};
+use std::sync::{Arc, Mutex, mpsc};
 use std::time::{Duration, Instant};
 use std::{process, thread};
 
-use anyhow::{Context as _, Result, anyhow, ensure};
+use anyhow::{Context as _, Result, ensure};
 use nix::sys::stat::{Mode, umask};
 use sfha_core::driver::Answer;
 use sfha_proto::replication::DriverProblem::{
@@ -18,18 +16,22 @@ use sfha_proto::volume::Release;
 
 use super::follower::{self, Follower, Rebuilt, Source};
 use super::image::{self, Image};
+use super::import::{self, Origins};
 use super::link::Link;
-use super::protocol::{Order, Request, socket};
+use super::mirror::Meter;
+use super::precopy::{Precopy, Purpose};
+use super::protocol::{Order, Precopied, Request, socket};
 use super::report::{position, problem};
-use super::reserve::Space;
 use super::store::{Store, lock};
-use super::{digest, feed, folders, inventory, room, survey, tree, upkeep};
+use super::{digest, feed, folders, inventory, room, survey, upkeep};
 use crate::plan::volume::memory::Settings;
 use crate::plan::volume::state::Live;
 use crate::plan::volume::{cleanup, primary};
 use crate::{discard, system};
 
 const PROGRESS_INTERVAL: Duration = Duration::from_millis(100);
+
+const TIDY_INTERVAL: Duration = Duration::from_secs(10);
 
 /// Serves until it is told to end.
 ///
@@ -46,8 +48,21 @@ pub fn serve(name: &str) -> Result<()> {
     let listener = UnixListener::bind(socket(name))?;
     umask(Mode::from_bits_truncate(0o022));
     let server = Arc::new(Server { name: name.to_owned(), ..Server::default() });
+    thread::scope(|scope| {
+        scope.spawn(|| {
+            loop {
+                server.tidy_precopy().unwrap_or_else(|error| log(&error));
+                thread::sleep(TIDY_INTERVAL);
+            }
+        });
+        let Err(error) = accept(&listener, &server);
+        panic!("cannot accept connections: {error}")
+    })
+}
+
+fn accept(listener: &UnixListener, server: &Arc<Server>) -> Result<Infallible> {
     loop {
-        let (link, server) = (Link::new(listener.accept()?.0), Arc::clone(&server));
+        let (link, server) = (Link::new(listener.accept()?.0), Arc::clone(server));
         thread::spawn(move || server.answer(link).map_err(|error| log(&error)));
     }
 }
@@ -67,13 +82,14 @@ struct Server {
     /// Also held while the role changes.
     follower: Mutex<Option<Follower>>,
     release: Mutex<Release>,
+    precopy: Arc<Precopy>,
     reading: Mutex<Option<digest::Reading>>,
 }
 
 impl Server {
     fn answer(self: &Arc<Self>, mut link: Link) -> Result<()> {
         // The listener has the other reference.
-        let is_alone = || Arc::strong_count(self) == 2;
+        let is_alone = || Arc::strong_count(self) == 2 && !self.precopy.is_wanted();
         let store = || lock(&self.store).clone().context(NotRunning);
         let outcome = match link.receive()? {
             Request::Order(Order::Release, settings) => {
@@ -122,6 +138,32 @@ impl Server {
                 Ok(Answer::Done)
             }),
             Request::CheckDisk => self.check_disk().map(|()| Answer::Done),
+            Request::PrecopyIn { settings, origins } => {
+                return link.send(&self.precopy_in(settings, origins));
+            }
+            Request::PrecopyOut => {
+                let poll = |it: Arc<Store>| {
+                    self.precopy.poll(Purpose::Release, move |mirrors, meter| it.precopy_out(mirrors, meter))
+                };
+                return link.send(&store().map_or(Precopied::Ready, poll));
+            }
+            Request::DropPrecopy => {
+                self.precopy.give_up();
+                let tidied = self.tidy_precopy().map(|()| Answer::Done);
+                if tidied.is_ok() && store().is_err() && is_alone() {
+                    self.end(&link, &Answer::Done)
+                } else {
+                    tidied
+                }
+            }
+            // No order is left to interrupt, and the next one needs the precopy.
+            Request::End
+                if let Ok(mut follower) = self.follower.try_lock()
+                    && self.precopy.is_wanted() =>
+            {
+                *follower = None;
+                Ok(Answer::Done)
+            }
             Request::End => self.end(&link, &Answer::Done),
         };
         link.send(&outcome.inspect_err(log).unwrap_or_else(|error| Answer::Failed(problem(&error))))
@@ -133,6 +175,27 @@ impl Server {
             .and_then(|()| link.send(reply))
             .unwrap_or_else(|error| log(&error));
         process::exit(0)
+    }
+
+    fn precopy_in(&self, settings: Settings, origins: Origins) -> Precopied {
+        let (open, image) = (lock(&self.store), Image::of(&self.name));
+        // The service resumes from that volume, or has been added meanwhile.
+        if open.is_some() || image.file.exists() {
+            return Precopied::Ready;
+        }
+        let purpose = Purpose::FirstImport { folders: settings.volume.folders.clone() };
+        self.precopy.poll(purpose, move |mirrors, meter| {
+            import::precopy_first(&image, &settings, &origins, mirrors, meter)
+        })
+    }
+
+    fn tidy_precopy(&self) -> Result<()> {
+        let open = lock(&self.store);
+        let Some(store) = open.clone() else {
+            return self.precopy.tidy(|| Image::of(&self.name).discard_provisional());
+        };
+        drop(open);
+        self.precopy.tidy(|| store.discard_import().and(store.remove_staged()))
     }
 
     fn check_disk(&self) -> Result<()> {
@@ -168,6 +231,8 @@ impl Server {
             }
             return Ok(open.clone());
         }
+        self.precopy.pause_import();
+        image.adopt_provisional()?;
         if matches!(order, Order::Rebuild { replace: true, .. })
             && image.file.exists()
             && image.mount().is_err()
@@ -186,7 +251,9 @@ impl Server {
             Order::Seal { .. } => return Ok(None),
             _ => return inventory::check(&self.name).map(|()| None),
         }
-        let store = Arc::clone(open.insert(Arc::new(Store::open(&self.name, settings)?)));
+        let mut store = Store::open(&self.name, settings)?;
+        store.precopy = Arc::clone(&self.precopy);
+        let store = Arc::clone(open.insert(Arc::new(store)));
         for work in [upkeep::run, upkeep::tend_originals, upkeep::watch_disk, room::reclaim, room::keep_size]
         {
             let store = Arc::clone(&store);
@@ -198,9 +265,9 @@ impl Server {
     fn carry_out(&self, order: Order, settings: Settings, link: &Link) -> Result<Answer> {
         self.check_disk()?;
         self.check_mount(&order, &settings, link)?;
-        let last = Cell::new(None);
+        let last = Mutex::new(None);
         let progress = |percent| {
-            if last.replace(Some(percent)) != Some(percent) {
+            if lock(&last).replace(percent) != Some(percent) {
                 link.send(&Answer::Progress(percent)).unwrap_or_else(|error| log(&error));
             }
         };
@@ -237,7 +304,9 @@ impl Server {
                 }
                 if import.is_some() || primary::may_add_folders(&state, is_primary) {
                     let _role = unfollowed();
-                    import_with_progress(&store, &import.unwrap_or_default(), &progress)?;
+                    with_progress(&progress, |meter| {
+                        store.writer().import(&import.unwrap_or_default(), meter)
+                    })?;
                 }
                 cleanup::mount_folders(&store.writer())?;
             }
@@ -246,6 +315,7 @@ impl Server {
                 store.writer().lead(generation)?;
             }
             Order::Seal { wait_ms } if is_open => {
+                self.precopy.pause_import();
                 primary::seal(&store.writer())?;
                 feed::drain(&store, None, Duration::from_millis(wait_ms));
             }
@@ -270,9 +340,7 @@ impl Server {
             }
             Order::Release => {
                 let _role = unfollowed();
-                copy_out_with_progress(&store, &progress)?;
-                // It finds the folders in place, and only puts the image away.
-                let _writer = store.release()?;
+                let _turns = with_progress(&progress, |meter| store.release(meter))?;
                 self.end(link, &Answer::Done);
             }
         }
@@ -280,7 +348,7 @@ impl Server {
     }
 }
 
-fn confirm(store: &Store) -> Result<Answer> {
+fn confirm(store: &Arc<Store>) -> Result<Answer> {
     let new = store.lacking_folders();
     let is_in_place = |it: &String| new.contains(it) || folders::is_attached(&store.live(), it);
     ensure!(
@@ -291,50 +359,29 @@ fn confirm(store: &Store) -> Result<Answer> {
     if new.is_empty() {
         return Ok(Answer::Done);
     }
-    // The application is not stopped for an import that cannot succeed.
-    let checked = store.writer().check_importable(&new);
-    Ok(checked.map_or_else(|error| Answer::Warning(problem(&error)), |()| Answer::Failed(NewFolder)))
+    let own = Arc::clone(store);
+    Ok(
+        match store
+            .precopy
+            .poll(store.import_purpose(), move |mirrors, meter| own.precopy_in(&[].into(), mirrors, meter))
+        {
+            Precopied::Partly(_) => Answer::Done,
+            Precopied::Ready => Answer::Failed(NewFolder),
+            // The application is not stopped for an import that cannot succeed.
+            Precopied::Failed(problem) => Answer::Warning(problem),
+        },
+    )
 }
 
-fn import_with_progress(
-    store: &Store,
-    origins: &BTreeMap<String, String>,
-    progress: &dyn Fn(u8),
-) -> Result<()> {
-    let (folders, before) = (store.lacking_folders(), Space::of(store.top())?.used());
-    if folders.is_empty() {
-        return Ok(());
-    }
-    let total: u64 = folders.iter().map(|it| tree::bytes(origins.get(it).unwrap_or(it).as_ref())).sum();
-    let copied = || Space::of(store.top()).map_or(0, |it| it.used().saturating_sub(before));
-    with_progress(total, copied, progress, || store.writer().import(origins))
-}
-
-/// Other programs use that disk, too, so the percentage is an estimate.
-fn copy_out_with_progress(store: &Store, progress: &dyn Fn(u8)) -> Result<()> {
-    let (total, most_free) = (store.unreleased_bytes(), Cell::new(0));
-    let copied = || {
-        // The image first gives its unused room back.
-        let free = store.free_beside_folders();
-        most_free.set(most_free.get().max(free));
-        most_free.get() - free
-    };
-    with_progress(total, copied, progress, || store.writer().copy_out())
-}
-
-fn with_progress(
-    total: u64,
-    copied: impl Fn() -> u64,
-    progress: &dyn Fn(u8),
-    work: impl FnOnce() -> Result<()> + Send,
-) -> Result<()> {
+fn with_progress<T>(progress: &(dyn Fn(u8) + Sync), work: impl FnOnce(&Meter) -> T) -> T {
+    let (meter, (working, ended)) = (&Meter::default(), mpsc::channel::<()>());
     thread::scope(|scope| {
-        let (work, mut most) = (scope.spawn(work), 0);
-        while !work.is_finished() {
-            most = copied().max(most);
-            progress((100 * most / total.max(1)).min(99) as u8);
-            thread::sleep(PROGRESS_INTERVAL);
-        }
-        work.join().map_err(|_| anyhow!(Incomplete))?
+        scope.spawn(move || {
+            while ended.recv_timeout(PROGRESS_INTERVAL) == Err(mpsc::RecvTimeoutError::Timeout) {
+                progress(meter.transfer().percent());
+            }
+        });
+        let _working = working;
+        work(meter)
     })
 }

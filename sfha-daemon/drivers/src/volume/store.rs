@@ -4,19 +4,23 @@ use std::collections::BTreeMap;
 use std::fs;
 use std::ops::Deref;
 use std::path::{Path, PathBuf};
-use std::sync::{Condvar, Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Condvar, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
 use anyhow::{Context as _, Result, ensure};
 
 use super::device::Device;
 use super::image::Image;
+use super::precopy::Precopy;
 use super::report::problem;
 use super::{folders, inventory};
 use crate::plan::volume::disk::{OPEN_FILES, Subvolume};
 use crate::plan::volume::memory::{Chore, Memory, Settings};
 use crate::plan::volume::state::{FORMAT, Snapshot, State};
 use crate::system;
+
+/// The subvolume that becomes the first `live`.
+pub const IMPORT: &str = "import";
 
 pub fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
     mutex.lock().unwrap_or_else(PoisonError::into_inner)
@@ -26,6 +30,7 @@ pub struct Store {
     pub name: String,
     pub image: Image,
     pub device: Device,
+    pub precopy: Arc<Precopy>,
     /// Never held while the disk is used, so that a report is not delayed by a large upload.
     memory: Mutex<Memory>,
     news: Condvar,
@@ -86,6 +91,7 @@ impl Store {
         Ok(Self {
             name: name.to_owned(),
             device: Device::of(&image.top)?,
+            precopy: Arc::default(),
             image,
             memory: memory.into(),
             news: Condvar::new(),
@@ -109,7 +115,8 @@ impl Store {
     pub fn locate(&self, subvolume: &Subvolume) -> PathBuf {
         match subvolume {
             Subvolume::Live => self.top().join("live"),
-            Subvolume::Import => self.top().join("import"),
+            Subvolume::Import if self.memory().state.newest().is_none() => self.top().join(IMPORT),
+            Subvolume::Import => self.live().join("sfha-import"),
             Subvolume::Snapshot(name) => self.top().join("snapshots").join(name),
             // To move into another folder, `live` would have to be writable, and would accept new files again.
             Subvolume::Kept(name) if name.ends_with(OPEN_FILES) => self.top().join(name),

@@ -24,7 +24,7 @@ pub fn survey(name: &str, paths: &[String], unit: Option<&str>) -> Result<Survey
     let image = Image::of(name);
     let unfit = |error, path: Option<&String>| Unfit { problem: problem(&error), path: path.cloned() };
     image::check_host().and_then(|()| inventory::check_all()).map_err(|error| unfit(error, None))?;
-    let room = image::room(&image.file) + image.allocated();
+    let room = image::room(&image.file) + image.allocated() + image.provisional().allocated();
     let room = room - (image::length_for(room) - room);
     let mut survey = Survey { room, has_image: image.file.exists(), ..Survey::default() };
     for path in paths {

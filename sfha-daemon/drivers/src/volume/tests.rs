@@ -9,6 +9,8 @@ use nix::sched::{CloneFlags, unshare};
 use sfha_core::config::volume::Size;
 
 use super::image::Image;
+use super::mirror::Meter;
+use super::precopy::Mirrors;
 use super::report::{position, problem};
 use super::store::Store;
 use crate::plan::volume::memory::Settings;
@@ -46,8 +48,13 @@ fn open(folders: &[&str]) -> Store {
     Store::open("app", settings(folders)).unwrap()
 }
 
+fn draft(store: &Store) -> anyhow::Result<Mirrors> {
+    let mut mirrors = Mirrors::new();
+    store.writer().draft(&BTreeMap::new(), &mut mirrors, &Meter::default()).map(|()| mirrors)
+}
+
 fn start(store: Store) -> Store {
-    store.writer().import(&BTreeMap::new()).unwrap();
+    store.writer().import(&BTreeMap::new(), &Meter::default()).unwrap();
     store.writer().lead(1).unwrap();
     store
 }
@@ -128,7 +135,7 @@ fn refusal<T: std::fmt::Debug>(outcome: anyhow::Result<T>) -> String {
 fn a_new_folder_only_counts_once_it_is_imported_and_outlasts_a_restore() {
     let before = stop(&start(new_volume("/srv/a")));
     let store = open(&["/srv/a", "/srv/b"]);
-    assert_eq!(refusal(store.writer().import(&BTreeMap::new())), "no-folder: /srv/b");
+    assert_eq!(refusal(store.writer().import(&BTreeMap::new(), &Meter::default())), "no-folder: /srv/b");
     sh("mkdir /srv/b; echo new >/srv/b/file");
     assert_eq!(refusal(position(&store, false)), "lacks-folder: /srv/b");
     position(&store, true).unwrap();
@@ -166,14 +173,14 @@ fn all_that_is_written_during_an_import_reaches_the_volume() {
     sh(
         "cd /srv/a; mkdir one two gone kind; echo 1 >one/f; echo 2 >two/f; touch gone/f kind/f same; ln file hard; ln -s one link",
     );
-    let mut drafts = store.writer().draft(&store.lacking_folders(), &BTreeMap::new()).unwrap();
+    let mut drafts = draft(&store).unwrap();
     sh(r"cd /srv/a; touch -r file /run/time; echo later >file; touch -r /run/time file
         mv one x; mv two one; mv x two; chown 33 one; chmod 2750 one; rm -r gone kind link; ln -s /etc kind; mkdir -p link/new
         echo new >'link/new/-é \n
         b'; mkfifo pipe");
     let sum = "tar --sort=name --numeric-owner --mtime=@0 -cC /srv a | sha256sum";
     let written = sh(sum);
-    store.writer().finish(&mut drafts).unwrap();
+    store.writer().finish(&BTreeMap::new(), &mut drafts).unwrap();
     sh("! touch /srv/a/refused");
     start(store);
     assert_eq!(sh(sum), written);
@@ -186,7 +193,7 @@ fn no_program_writes_to_the_renamed_original() {
     let store = new_volume("/srv/a");
     let mut logger = waiting_shell("exec 3>>/srv/a/file", "echo second >&3");
     assert_eq!(
-        refusal(store.writer().import(&BTreeMap::new())),
+        refusal(store.writer().import(&BTreeMap::new(), &Meter::default())),
         format!("folder-in-use: sh (PID {})", logger.id())
     );
     logger.wait().unwrap();
@@ -214,7 +221,7 @@ fn an_original_that_cannot_be_locked_is_only_given_up_once_no_program_is_in_it()
     ] {
         let (store, enter) = (new_volume(folder), format!("cd {folder}"));
         sh(&format!("{prepare}; mkdir {folder}/below"));
-        let draft = || store.writer().draft(&store.lacking_folders(), &BTreeMap::new());
+        let draft = || draft(&store);
         let mut early = waiting_shell(&enter, "true");
         assert_eq!(refusal(draft().map(drop)), format!("folder-in-use: sh (PID {})", early.id()));
         early.wait().unwrap();
@@ -225,7 +232,7 @@ fn an_original_that_cannot_be_locked_is_only_given_up_once_no_program_is_in_it()
             "until mountpoint -q $PWD; do :; done; sleep 1; cd -P below; sleep 1; echo late >>../file";
         let mut late = waiting_shell(&enter, write);
         drop(late.stdin.take());
-        store.writer().finish(&mut drafts).unwrap();
+        store.writer().finish(&BTreeMap::new(), &mut drafts).unwrap();
         assert!(late.wait().unwrap().success() && command.wait().unwrap().success());
         start(store);
         assert_eq!(sh(&format!("cat {folder}/file")), "first\nlate");
@@ -237,11 +244,16 @@ fn an_original_that_cannot_be_locked_is_only_given_up_once_no_program_is_in_it()
 fn an_import_waits_for_a_file_that_was_opened_just_before_its_lock() {
     let store = new_volume("/srv/a");
     let mut visitor = waiting_shell("cd /srv/a", "exec 3>>file; echo; sleep 2; echo late >&3");
-    let mut drafts = store.writer().draft(&store.lacking_folders(), &BTreeMap::new()).unwrap();
+    let mut drafts = draft(&store).unwrap();
     let original =
         store.writer().replace("/srv/a", &store.top().join("import/srv/a"), Duration::ZERO).unwrap();
     go_on(&mut visitor);
-    super::import::copy_difference(&original, &mut drafts[0].1, &store.top().join("import/srv/a")).unwrap();
+    super::import::copy_difference(
+        &original,
+        drafts.get_mut("/srv/a").unwrap(),
+        &store.top().join("import/srv/a"),
+    )
+    .unwrap();
     assert!(visitor.wait().unwrap().success());
     assert_eq!(sh("cat /srv/a/file"), "first\nlate");
 }
@@ -281,10 +293,10 @@ fn an_import_and_a_release_wait_for_the_child_that_has_inherited_a_file() {
         work();
         ended.join().unwrap();
     };
-    let mut drafts = store.writer().draft(&store.lacking_folders(), &BTreeMap::new()).unwrap();
-    beside_a_writer(&mut || store.writer().finish(&mut drafts).unwrap());
+    let mut drafts = draft(&store).unwrap();
+    beside_a_writer(&mut || store.writer().finish(&BTreeMap::new(), &mut drafts).unwrap());
     let store = start(store);
-    beside_a_writer(&mut || drop(store.release().unwrap()));
+    beside_a_writer(&mut || drop(store.release(&Meter::default()).unwrap()));
     assert_eq!(sh("cat /srv/a/file"), "first\nlate\nlate");
 }
 
@@ -292,7 +304,7 @@ fn an_import_and_a_release_wait_for_the_child_that_has_inherited_a_file() {
 #[ignore = "needs root"]
 fn an_interrupted_import_gives_the_folder_back() {
     let store = new_volume("/srv/a");
-    store.writer().draft(&store.lacking_folders(), &BTreeMap::new()).unwrap();
+    draft(&store).unwrap();
     store.writer().replace("/srv/a", &store.top().join("import/srv/a"), Duration::ZERO).unwrap();
     sh("umount /srv/a");
     open(&["/srv/a"]).writer().tidy_import().unwrap();
@@ -327,12 +339,12 @@ fn a_release_is_refused_without_room_and_can_be_repeated() {
     assert_eq!(refusal(store.check_release()), "no-room: /srv/a (+11M)");
     sh("touch /srv/a/still-writable; mount -o remount,size=277M /srv");
     store.check_release().unwrap();
-    store.writer().copy_out().unwrap();
+    store.writer().copy_out(&Meter::default()).unwrap();
     sh("echo second >>/srv/a/file");
 
     let store = open(&["/srv/a"]);
     cleanup::mount_folders(&store.writer()).unwrap();
-    store.release().unwrap();
+    store.release(&Meter::default()).unwrap();
     assert_eq!(sh("! mountpoint -q /srv/a && cat /srv/a/file"), "first\nsecond");
 }
 
@@ -379,7 +391,7 @@ fn no_write_is_hidden_below_a_mount_where_names_cannot_be_exchanged() {
     let append = r#"for $log (@ARGV) { do { mkdir $log =~ s|/log||r; $! = 0; open IT, ">>", $log and $n += syswrite IT, "x" and close IT }
         until $!{EROFS} or -e "/run/done" } print $n"#;
     let writer = std::thread::spawn(move || sh(&format!("perl -e '{append}' {}", logs.join(" "))));
-    let imported = store.writer().import(&BTreeMap::new());
+    let imported = store.writer().import(&BTreeMap::new(), &Meter::default());
     sh("touch /run/done");
     imported.unwrap();
     assert_eq!(writer.join().unwrap(), sh("cat /var/lib/sfha-volumes/app/snapshots/*/srv/*/log* | wc -c"));
@@ -406,7 +418,7 @@ fn the_name_of_a_folder_is_never_free_during_its_import() {
 fn a_write_during_a_release_is_refused_or_kept() {
     let (store, logs) = many_places();
     let store = start(store);
-    assert_no_write_is_lost(&logs, || drop(store.release().unwrap()));
+    assert_no_write_is_lost(&logs, || drop(store.release(&Meter::default()).unwrap()));
 }
 
 #[test]

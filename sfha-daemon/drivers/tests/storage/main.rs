@@ -7,6 +7,7 @@ mod database;
 mod disks;
 mod host;
 mod postgresql;
+mod precopies;
 mod redis;
 mod room;
 mod streams;

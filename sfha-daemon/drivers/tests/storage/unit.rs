@@ -22,6 +22,8 @@ pub struct Unit {
     pub host: Host,
     pub megabytes: Cell<u64>,
     pub auto_grow: Cell<bool>,
+    /// A second folder.
+    pub added: Cell<Option<&'static str>>,
     peer: IpAddr,
     /// Each new connection to the other host breaks once it has brought so many bytes.
     limit: Arc<AtomicU64>,
@@ -34,7 +36,14 @@ impl Unit {
         hosts.map(|host| {
             let ((peer, to), limit) = (peers.pop().unwrap(), Arc::new(AtomicU64::new(u64::MAX)));
             relay(UnixListener::bind(host.path(RELAY)).unwrap(), to, Arc::clone(&limit));
-            let unit = Self { host, megabytes: 128.into(), auto_grow: false.into(), peer, limit };
+            let unit = Self {
+                host,
+                megabytes: 128.into(),
+                added: None.into(),
+                auto_grow: false.into(),
+                peer,
+                limit,
+            };
             unit.restart();
             unit
         })
@@ -52,20 +61,29 @@ impl Unit {
     }
 
     pub fn ask(&self, request: &Request) -> Answer {
+        self.exchange(request)
+    }
+
+    pub fn exchange<T: serde::de::DeserializeOwned>(&self, request: &Request) -> T {
         let mut stream = UnixStream::connect(self.host.path(socket("app"))).unwrap();
         writeln!(stream, "{}", serde_json::to_string(request).unwrap()).unwrap();
-        let mut answers =
-            BufReader::new(stream).lines().map(|line| serde_json::from_str(&line.unwrap()).unwrap());
-        answers.find(|it| !matches!(it, Answer::Progress(_))).unwrap()
+        let last =
+            BufReader::new(stream).lines().map(Result::unwrap).find(|it| !it.starts_with(r#"{"progress"#));
+        serde_json::from_str(&last.unwrap()).unwrap()
     }
 
     pub fn order(&self, order: Order) -> Answer {
+        self.ask(&Request::Order(order, self.settings()))
+    }
+
+    pub fn settings(&self) -> Settings {
         let mut settings = Settings::default();
         let volume = &mut settings.volume;
         (volume.folders, volume.size) = (vec!["/srv/app".into()], Size(self.megabytes.get() << 20));
         (volume.interval_ms, volume.verify_interval_ms) = (100, 0);
         volume.auto_grow = self.auto_grow.get();
-        self.ask(&Request::Order(order, settings))
+        volume.folders.extend(self.added.get().map(String::from));
+        settings
     }
 
     #[track_caller]

@@ -24,6 +24,12 @@ impl View<'_> {
                 );
                 all.push(OperationStatus { percent: source.and_then(|it| it.percent), ..import });
             }
+            if let Some(transfer) = source.and_then(|it| it.volume()?.precopy) {
+                let nodes = vec![self.state.node_name(record.primary)];
+                all.push(
+                    OperationStatus::new(name, Kind::Add, Step::Precopy, nodes).with_transfer(Some(transfer)),
+                );
+            }
             let is_first_copy = |node, copy: &CopyReport| {
                 record.generation == 1
                     && copy.state == CopyState::Rebuilding

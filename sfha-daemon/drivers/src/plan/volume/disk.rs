@@ -13,7 +13,7 @@ use crate::plan::Reason;
 pub enum Subvolume {
     /// The application writes to it.
     Live,
-    /// Folders on their way into the volume.
+    /// Folders on their way into the volume. If that has files already, this is a folder in `live`.
     Import,
     Snapshot(String),
     /// Only an operator deletes it.

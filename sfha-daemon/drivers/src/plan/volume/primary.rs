@@ -24,10 +24,14 @@ pub fn check_promotable(state: &State, is_restarting: bool, lacking: &[String]) 
     folder.map_or(Ok(()), |it| Err(anyhow!(LacksFolder.about(it))))
 }
 
+/// Makes a place for [`Subvolume::Import`].
+pub fn begin_import(disk: &impl Disk) -> Result<()> {
+    if disk.recorded().newest().is_some() { open_live(disk) } else { discard_unused_live(disk) }
+}
+
 /// Takes a snapshot that has the folders of [`Subvolume::Import`].
 pub fn adopt_import(disk: &impl Disk) -> Result<()> {
     if disk.recorded().newest().is_some() {
-        open_live(disk)?;
         complete_from(disk, &Subvolume::Import)?;
         return close(disk, 0);
     }

@@ -201,7 +201,7 @@ impl World {
             if disk.has(&Subvolume::Import, "/")? {
                 disk.apply(Step::Delete(&Subvolume::Import, Reason::Scratch))?;
             }
-            cleanup::discard_unused_live(disk)?;
+            primary::begin_import(disk)?;
             let own: Files =
                 [Some(ORIGINAL), self.source.map(|source| if source == node { ORIGINAL } else { 0 })];
             disk.call(true, |it| it.create(&Subvolume::Import, own).map(drop))?;
