@@ -3646,7 +3646,7 @@ operation-failed = { $title } has failed. { $problem ->
 operation-goes-on = The cluster carries this out, even if you disconnect.
 operation-unknown = This node cannot tell how the operation on { $name } has ended.
 operation-unknown-next = On another node, run sfha status and sfha history.
-copy-progress = Copying to { $node }: { $percent }%
+copy-progress = Copying to { $node }: { $percent }%.
 copy-accept-loss = If no copy in sync can come back, give up its last writes: sfha failover { $name } --to NODE --accept-loss
 copy-replace = To move the data of { $node } aside and copy the primary's: sfha service rebuild { $name } { $node }
 copy-damaged = If the data on { $node } is damaged: sfha service rebuild { $name } { $node }
@@ -3732,7 +3732,7 @@ released-start = The application is stopped. To start it without sfha, type on {
     }: { $command }
 left-volumes = The replicated folders of this node will be empty after its next boot. To get their files back: systemctl stop sfha && sfhad hand-back
 releasing-next = The cluster keeps trying. To see why, run there: sfha logs
-plan-volume = { $name } stops on { $node } while these folders are copied into a volume:
+plan-volume = These folders are copied into a volume, while { $name } runs on { $node }:
 plan-volume-copies = It takes { $size } in /var/lib/sfha-volumes on { $nodes }.
     What each node has in these folders is kept as *.sfha-old-DATE.
     A failure loses the last seconds of writes; during a large upload, up to { $time }.
@@ -3755,6 +3755,8 @@ volume-wear = Each node writes up to { $bytes } a day to its disk.{ $interval ->
         [no-value] {""}
        *[other] {" "}To spare an SSD, set replicas.interval to { $interval } in config.yml; a failure then loses that much.
     }
+plan-volume-time = At { $rate }, that takes about { $copy }. The application then restarts, with a pause of about { $stop }; large files that keep changing make it longer.
+transfer = { $bytes } of { $total }, { $rate }, about { $time } left.
 volume-snapshots = Snapshots on { $node } (UTC):
 volume-kept-next = Copy what you need from there, then free its space: sfha volume forget { $name } SNAPSHOT
 no-volumes = No volumes. To create one: sfha service add NAME compose:FOLDER --replicate

@@ -3661,7 +3661,7 @@ operation-failed = { $title } : échec. { $problem ->
 operation-goes-on = Le cluster mène l’opération à son terme, même si vous vous déconnectez.
 operation-unknown = Ce nœud ignore comment s’est terminée l’opération sur { $name }.
 operation-unknown-next = Sur un autre nœud, lancez sfha status et sfha history.
-copy-progress = Copie vers { $node } : { $percent } %
+copy-progress = Copie vers { $node } : { $percent } %.
 copy-accept-loss = Si aucune copie à jour ne peut revenir, renoncez aux dernières écritures : sfha failover { $name } --to NŒUD --accept-loss
 copy-replace = Pour mettre de côté les données de { $node } et copier celles du primaire : sfha service rebuild { $name } { $node }
 copy-damaged = Si les données de { $node } sont endommagées : sfha service rebuild { $name } { $node }
@@ -3747,7 +3747,7 @@ released-start = L’application est arrêtée. Pour la démarrer sans sfha, tap
     } : { $command }
 left-volumes = Les dossiers répliqués de ce nœud seront vides à son prochain démarrage. Pour récupérer leurs fichiers : systemctl stop sfha && sfhad hand-back
 releasing-next = Le cluster continue ses tentatives. Pour connaître la cause, lancez sur ce nœud : sfha logs
-plan-volume = { $name } s’arrête sur { $node }, le temps de copier ces dossiers dans un volume :
+plan-volume = Ces dossiers sont copiés dans un volume, pendant que { $name } tourne sur { $node } :
 plan-volume-copies = Il occupe { $size } dans /var/lib/sfha-volumes sur { $nodes }.
     Sur chaque nœud, le contenu actuel de ces dossiers est conservé sous *.sfha-old-DATE.
     Une panne fait perdre les dernières secondes d’écritures ; pendant un gros envoi, jusqu’à { $time }.
@@ -3770,6 +3770,8 @@ volume-wear = Chaque nœud écrit jusqu’à { $bytes } par jour sur son disque.
         [no-value] {""}
        *[other] {" "}Pour ménager un SSD, réglez replicas.interval sur { $interval } dans config.yml ; une panne fera perdre autant.
     }
+plan-volume-time = À { $rate }, comptez environ { $copy }. L’application redémarre ensuite, après une pause d’environ { $stop } ; de gros fichiers modifiés sans cesse l’allongent.
+transfer = { $bytes } sur { $total }, { $rate }, encore { $time } environ.
 volume-snapshots = Instantanés sur { $node } (UTC) :
 volume-kept-next = Récupérez-y ce qu’il vous faut, puis libérez la place : sfha volume forget { $name } INSTANTANÉ
 no-volumes = Aucun volume. Pour en créer un : sfha service add NOM compose:DOSSIER --replicate

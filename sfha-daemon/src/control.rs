@@ -22,6 +22,7 @@ pub mod log_feed;
 pub mod metrics;
 mod new_service;
 pub mod operations;
+mod precopy;
 mod settings_requests;
 mod simulate;
 mod volume_requests;

@@ -401,10 +401,10 @@ fn without_absent<S: serde::Serializer>(
 
 /// Parameters of `operation.add`.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct AddWithVipParams {
+pub struct AdditionParams {
     /// Its `with` gets the VIP, and the VIP gets its `prefer`.
     pub service: ServiceAddParams,
-    pub vip: VipAddParams,
+    pub vip: Option<VipAddParams>,
 }
 
 /// Result of the `operation.*` methods.

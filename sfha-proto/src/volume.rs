@@ -97,6 +97,12 @@ pub struct VolumePlan {
     #[serde(default)]
     pub auto_grow: bool,
     pub max_lag_ms: u64,
+    /// The entries of all folders.
+    #[serde(default)]
+    pub files: u64,
+    /// Their file system does not show each change, so all contents are compared while the application is stopped.
+    #[serde(default)]
+    pub compares: bool,
     /// All that get a copy.
     pub nodes: Vec<String>,
     #[serde(default)]

@@ -4,9 +4,11 @@
 //! daemon can take over at any moment. It may then repeat the last [`Order`].
 
 mod addition;
+mod precopy;
 mod restore;
 mod rolling;
 
+use std::collections::BTreeMap;
 use std::time::Duration;
 
 use sfha_proto::history::Author;
@@ -22,7 +24,7 @@ use crate::cluster::Cluster;
 use crate::ids::NodeId;
 use crate::state::ClusterState;
 use crate::state::command::Command;
-use crate::state::operation::{Change, End, Operation, Task};
+use crate::state::operation::{Change, End, Operation, Precopy, Task};
 use crate::time::Time;
 
 /// An operation gives up when it has seen nothing but trouble for this long.
@@ -46,6 +48,11 @@ pub enum Order {
     Restore {
         node: NodeId,
         snapshot: String,
+    },
+    /// Have the nodes copy the files that this command would, and report to [`Runner::precopied`] how far they are.
+    Precopy {
+        command: Box<Command>,
+        origins: BTreeMap<String, String>,
     },
     MovePrimary,
     RestartPrimary,
@@ -72,6 +79,18 @@ pub fn begin(
     Ok(Change { service: service.to_owned(), after, operation, command })
 }
 
+/// The change that ends an addition or a removal before it has touched the service.
+#[must_use]
+pub fn cancel(state: &ClusterState, service: &str, operation: &Operation) -> Change {
+    let end = Some(End::Failed { problem: OperationProblem::Cancelled, nodes: Vec::new(), error: None });
+    Change {
+        service: service.to_owned(),
+        after: Some(operation.version),
+        operation: Some(Operation { version: operation.version + 1, end, ..operation.clone() }),
+        command: undo(service, &operation.task).filter(|it| state.after(it).is_ok()),
+    }
+}
+
 /// What a daemon has seen of the present step of one operation.
 #[derive(Debug, Clone, Default)]
 pub struct Runner {
@@ -83,6 +102,7 @@ pub struct Runner {
     answer: Option<Result<(), Failure>>,
     /// The rounds of calls that the primary has begun.
     rounds: Vec<Question>,
+    progress: Option<Precopy>,
 }
 
 enum Verdict {
@@ -141,6 +161,7 @@ impl Runner {
         let verdict = match &operation.task {
             _ if refusal.is_some() => Verdict::Fail(OperationProblem::Refused, Vec::new()),
             Task::Add(task) => self.add(&facts, task),
+            Task::Remove(precopy) => self.remove(&facts, precopy),
             Task::Restore(task) => self.restore(&facts, task),
             Task::RestartCopies(task) => self.restart_copies(&facts, task),
         };
@@ -179,9 +200,9 @@ impl Runner {
 
 fn undo(name: &str, task: &Task) -> Option<Command> {
     match task {
-        Task::Add(task) => Some(Command::RemoveVip { name: task.vip.clone() }),
+        Task::Add(task) => task.vip.clone().map(|name| Command::RemoveVip { name }),
         Task::Restore(task) => task.must_start.then(|| restore::set_stopped(name, false)),
-        Task::RestartCopies(_) => None,
+        Task::Remove(_) | Task::RestartCopies(_) => None,
     }
 }
 

@@ -73,6 +73,17 @@ pub async fn ask<T: DeserializeOwned>(
     exchange.await.map_err(|_: std::io::Error| DriverProblem::Killed)
 }
 
+pub(crate) fn settings_of(service: &Service) -> Option<Settings> {
+    let (volume, unit) = (service.volume()?.clone(), service.unit.clone());
+    Some(Settings { volume, is_project: Project::of(&unit).is_some(), unit })
+}
+
+/// Where the anonymous volumes of a project have been so far.
+pub(crate) async fn origins(service: &Service) -> Option<BTreeMap<String, String>> {
+    let Some(project) = Project::of(&service.unit) else { return Some(BTreeMap::new()) };
+    Some(project.data().await.ok()?.into_iter().filter_map(|it| Some((it.path, it.origin?))).collect())
+}
+
 /// This node's copy of the files of a service.
 pub(super) struct Volume<'a> {
     systemd: &'a Systemd,
@@ -83,12 +94,7 @@ pub(super) struct Volume<'a> {
 
 impl<'a> Volume<'a> {
     pub fn of(systemd: &'a Systemd, name: &'a str, service: &'a Service) -> Option<Self> {
-        let settings = Settings {
-            volume: service.volume()?.clone(),
-            is_project: Project::of(&service.unit).is_some(),
-            unit: service.unit.clone(),
-        };
-        Some(Self { systemd, name, service, settings })
+        Some(Self { systemd, name, service, settings: settings_of(service)? })
     }
 
     pub async fn lead(&self, context: &Context) -> Answer {
@@ -113,7 +119,7 @@ impl<'a> Volume<'a> {
         let (order, limit) = match (step, context.address.zip(context.primary_address)) {
             (Step::Stop, _) => return self.end().await,
             (Step::Start, Some((me, source))) if me == source && generation == 0 => {
-                match self.origins().await {
+                match origins(self.service).await {
                     Some(origins) => (Order::Start { import: Some(origins), is_primary }, Duration::MAX),
                     None => return Answer::Failed(DriverProblem::NoProject),
                 }
@@ -132,12 +138,6 @@ impl<'a> Volume<'a> {
             (Step::Release, _) => (Order::Release, Duration::MAX),
         };
         self.order(order, limit, progress).await
-    }
-
-    /// Where the anonymous volumes of a project have been so far.
-    async fn origins(&self) -> Option<BTreeMap<String, String>> {
-        let Some(project) = Project::of(&self.service.unit) else { return Some(BTreeMap::new()) };
-        Some(project.data().await.ok()?.into_iter().filter_map(|it| Some((it.path, it.origin?))).collect())
     }
 
     /// Not through systemd, which at shutdown would first wait for this daemon.

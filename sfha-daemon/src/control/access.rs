@@ -45,7 +45,9 @@ pub fn required_right(request: &Request) -> Right {
         MeshSetEndpoint(_) | ServiceAdd(_) | ServiceCheck(_) | ServiceRemove(_) => Right::Write,
         ServiceRebuild(_) | ServiceRestartCopy(_) | ServiceAcceptLoss(_) => Right::Write,
         VolumeGrow(_) | VolumeRestore(_) | VolumeForget(_) | VolumeReleases(_) => Right::Write,
-        OperationAdd(_) | OperationRestore(_) | OperationRestartCopies(_) => Right::Write,
+        OperationAdd(_) | OperationRemove(_) | OperationRestore(_) | OperationRestartCopies(_) => {
+            Right::Write
+        }
         Standby(_) | Unstandby(_) | Maintenance(_) | Failover(_) | ServiceCleanup(_) => Right::Operate,
         ServiceStop(_) | ServiceStart(_) | ServiceRestart(_) | ResourceMaintenance(_) => Right::Operate,
         StonithFence(_) | StonithUnfence(_) | StonithConfirm(_) | StonithTest(_) => Right::Write,

@@ -125,10 +125,6 @@ pub fn add_vip(runtime: &Runtime, params: VipAddParams) -> Result<Command, Failu
     runtime.core.state().with_only(Command::AddVip { name, address, interface }, only)
 }
 
-pub async fn remove_service(runtime: &Runtime, params: NameParams) -> Result<(), Failure> {
-    examine::submit(runtime, Command::RemoveService { name: params.name }).await
-}
-
 pub async fn grow_volume(runtime: &Runtime, params: GrowParams) -> Result<(), Failure> {
     examine::submit(
         runtime,

@@ -6,16 +6,18 @@ mod runner;
 use sfha_config::settings::set_vip;
 use sfha_core::Command;
 use sfha_core::operation::{self, begin_restore, begin_rolling};
-use sfha_core::state::operation::{Addition, Task};
+use sfha_core::state::operation::{Addition, Precopy, Task};
 use sfha_proto::compat::Feature;
-use sfha_proto::message::{AddWithVipParams, Begun, NameParams};
+use sfha_proto::message::{AdditionParams, Begun, NameParams};
+use sfha_proto::operation::OperationKind;
 use sfha_proto::settings::VipSettings;
 use sfha_proto::volume::SnapshotParams;
 use sfha_proto::{ErrorCode, Failure};
 
 use self::book::Book;
 pub use self::runner::keep;
-use super::{cluster_requests, new_service, volume_requests};
+use super::{cluster_requests, examine, new_service, volume_requests};
+use crate::actuators::volume;
 use crate::lifecycle::runtime::Runtime;
 
 pub(super) async fn restore(runtime: &Runtime, params: SnapshotParams) -> Result<Begun, Failure> {
@@ -32,8 +34,13 @@ pub(super) async fn restart_copies(runtime: &Runtime, params: NameParams) -> Res
 
 pub(super) async fn add(
     runtime: &Runtime,
-    AddWithVipParams { mut service, vip }: AddWithVipParams,
+    AdditionParams { mut service, vip }: AdditionParams,
 ) -> Result<Begun, Failure> {
+    let Some(vip) = vip else {
+        let (name, (command, _)) =
+            (service.name.clone(), new_service::plan(runtime, &runtime.core.state(), service).await?);
+        return begin(runtime, &name, (addition(None, command).await, None)).await;
+    };
     // The VIP would not start.
     if runtime.core.state().maintenance {
         return Err(ErrorCode::Maintenance.into());
@@ -45,11 +52,73 @@ pub(super) async fn add(
     let with_vip = || runtime.core.state().after(&cluster_requests::add_vip(runtime, vip.clone())?);
     service.settings.with.get_or_insert_default().push(vip.name.clone());
     let (command, _) = new_service::plan(runtime, &with_vip()?, service).await?;
+    let task = addition(Some(vip.name.clone()), command).await;
     // The settings may have changed during a long survey.
     let (revision, mut configured) = (runtime.core.state().revision, Box::new(with_vip()?.configured()));
     set_vip(&mut configured, &vip.name, &settings)?;
-    let task = Task::Add(Addition { vip: vip.name, command: Box::new(command) });
     begin(runtime, &name, (task, Some(Command::Configure { revision, configured }))).await
+}
+
+async fn addition(vip: Option<String>, command: Command) -> Task {
+    let origins = match &command {
+        Command::AddService { service, .. } if service.volume().is_some() => volume::origins(service).await,
+        _ => None,
+    };
+    Task::Add(Addition {
+        vip,
+        command: Box::new(command),
+        origins: origins.unwrap_or_default(),
+        precopy: None,
+    })
+}
+
+pub(super) async fn remove(runtime: &Runtime, params: NameParams) -> Result<Begun, Failure> {
+    let (state, status, name) = (runtime.core.state(), runtime.status(), &params.name);
+    let runs = status.services.iter().any(|it| it.name == *name && it.holder.is_some());
+    // A removal ends any other operation.
+    match status.operations.iter().find(|it| it.name == *name && it.id.is_some() && !it.has_ended()) {
+        Some(running) if running.kind == OperationKind::Remove => return Ok(Begun { id: running.id }),
+        None if runs && state.volume_of(name).is_some() => {}
+        _ => return remove_at_once(runtime, params).await.map(|()| Begun::default()),
+    }
+    let command = Command::RemoveService { name: name.clone() };
+    examine::examine(runtime, &state, &command, None).await?.remember_primaries(runtime).await?;
+    let precopy = Precopy { nodes: state.data_nodes(name).collect(), ..Precopy::default() };
+    begin(runtime, name, (Task::Remove(precopy), None)).await
+}
+
+pub(super) async fn remove_at_once(runtime: &Runtime, params: NameParams) -> Result<(), Failure> {
+    if cancel(runtime, &params.name, |task| matches!(task, Task::Add(_))).await? {
+        return Ok(());
+    }
+    examine::submit(runtime, Command::RemoveService { name: params.name }).await
+}
+
+/// It also cancels a removal.
+pub(super) async fn start_service(runtime: &Runtime, params: NameParams) -> Result<(), Failure> {
+    if cancel(runtime, &params.name, |task| matches!(task, Task::Remove(_))).await? {
+        return Ok(());
+    }
+    cluster_requests::start_service(runtime, params).await
+}
+
+/// Returns whether such an operation was under way.
+async fn cancel(runtime: &Runtime, name: &str, is_meant: fn(&Task) -> bool) -> Result<bool, Failure> {
+    for book in [Book::State, Book::Memory] {
+        while let Some(running) =
+            book.read(runtime).remove(name).filter(|it| it.end.is_none() && is_meant(&it.task))
+        {
+            match book
+                .write(runtime, Box::new(operation::cancel(&runtime.core.state(), name, &running)))
+                .await
+            {
+                // It has recorded its progress meanwhile.
+                Err(failure) if failure.code == ErrorCode::ConfigChanged => {}
+                outcome => return outcome.map(|()| true),
+            }
+        }
+    }
+    Ok(false)
 }
 
 async fn begin(runtime: &Runtime, name: &str, task: (Task, Option<Command>)) -> Result<Begun, Failure> {

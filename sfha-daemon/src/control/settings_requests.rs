@@ -61,6 +61,9 @@ async fn send_file(
             Some(command) => examine(runtime, &state, &command, None).await,
             None => Ok(Examined::default()),
         };
+        if let Some(command) = plan.command(&state).filter(|_| examined.is_ok() && !dry_run) {
+            super::precopy::complete(runtime, &state, &command).await?;
+        }
         // Another node may have applied the same file, and begun the import.
         if runtime.core.state().revision != state.revision {
             continue;

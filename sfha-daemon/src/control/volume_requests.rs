@@ -63,12 +63,8 @@ pub async fn choose_size(runtime: &Runtime, name: &str, service: &mut Service) -
 
 /// Where this node has the files of each folder so far. Those of an anonymous volume are elsewhere.
 async fn origins(service: &Service) -> Vec<String> {
-    let places = match Project::of(&service.unit) {
-        Some(project) => project.data().await.unwrap_or_default(),
-        None => Vec::new(),
-    };
-    let origin = |folder: &String| places.iter().find(|it| it.path == *folder)?.origin.as_ref();
-    service.replicated_folders().iter().map(|it| origin(it).unwrap_or(it).clone()).collect()
+    let origins = volume::origins(service).await.unwrap_or_default();
+    service.replicated_folders().iter().map(|it| origins.get(it).unwrap_or(it).clone()).collect()
 }
 
 /// The folders that a volume does not have yet. If none is named, those of its Compose project.
@@ -127,6 +123,7 @@ pub async fn check_change(
     let volumes = find(runtime, name).into_iter().flat_map(|it| it.copies).filter_map(|it| it.volume);
     let used = volumes.map(|it| it.size_bytes.saturating_sub(it.free_bytes)).max();
     let size = fitting_size(new, used.unwrap_or_default(), own.needed_bytes())?;
+    let (files, compares) = (own.files, own.compares);
     let sizes = added.iter().cloned().zip(own.bytes.clone()).collect();
     let folders = NewFolders { paths: &added, unit, source, own };
     folders.check_source(runtime, name)?;
@@ -138,6 +135,8 @@ pub async fn check_change(
         }
         None => Ok(Some(VolumePlan {
             users,
+            files,
+            compares,
             folders: sizes,
             size_bytes: size.0,
             auto_grow: new.auto_grow,
@@ -396,7 +395,7 @@ async fn ask<T: DeserializeOwned>(
 }
 
 /// `None` if the unit hangs up, as an older one does at a request that it does not know.
-async fn ask_if_known<T: DeserializeOwned>(
+pub(super) async fn ask_if_known<T: DeserializeOwned>(
     runtime: &Runtime,
     node: NodeId,
     name: &str,
@@ -411,7 +410,7 @@ async fn ask_if_known<T: DeserializeOwned>(
     Ok(volume::ask(stream, &request, |_| {}).await.ok())
 }
 
-fn failed(runtime: &Runtime, node: NodeId, problem: &DriverProblem) -> Failure {
+pub(super) fn failed(runtime: &Runtime, node: NodeId, problem: &DriverProblem) -> Failure {
     Failure::new(ErrorCode::VolumeFailed)
         .with("node", runtime.core.state().node_name(node))
         .with("problem", problem.as_str())

@@ -8,7 +8,7 @@ use serde_json::Value;
 use serde_json::value::RawValue;
 
 use super::{
-    AddWithVipParams, AutoRemoveParams, EndpointParams, FailoverParams, ForceParams, HostsParams, InitParams,
+    AdditionParams, AutoRemoveParams, EndpointParams, FailoverParams, ForceParams, HostsParams, InitParams,
     JoinParams, MaintenanceParams, MtuParams, NameParams, NodeParams, PeerAddParams, QdeviceParams,
     ResourceMaintenanceParams, RotateParams, ServiceAddParams, SiteParams, SubscribeParams, TokenParams,
     VipAddParams, VipAnnounceParams,
@@ -188,9 +188,11 @@ requests! {
     VOLUME_FORGET "volume.forget" VolumeForget(SnapshotParams) -> "{}"
     /// How far the nodes are with the volume of a removed service.
     VOLUME_RELEASES "volume.releases" VolumeReleases(NameParams) -> "Releases"
-    /// Adds a VIP and a service that goes with it: both, or neither. The `operation.*` methods respond once the cluster has
-    /// recorded the request. The status shows its steps.
-    OPERATION_ADD "operation.add" OperationAdd(AddWithVipParams) -> "Begun"
+    /// Adds a service, and a VIP that goes with it: both, or neither. Unlike with `service.add`, the application runs while its files
+    /// are copied. The `operation.*` methods respond once the cluster has recorded the request. The status shows its steps.
+    OPERATION_ADD "operation.add" OperationAdd(AdditionParams) -> "Begun"
+    /// Unlike with `service.remove`, the application runs while its files are copied. Either cancels an addition.
+    OPERATION_REMOVE "operation.remove" OperationRemove(NameParams) -> "Begun"
     /// Stops a service, returns its volume to a snapshot, and starts it again.
     OPERATION_RESTORE "operation.restore" OperationRestore(SnapshotParams) -> "Begun"
     OPERATION_RESTART_COPIES "operation.restart_copies" OperationRestartCopies(NameParams) -> "Begun"

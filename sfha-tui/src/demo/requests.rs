@@ -91,7 +91,9 @@ impl World {
             Asked::VipAdd(params) => self.add_vip(decode(params)?)?,
             Asked::VipRemove(params) => Command::RemoveVip { name: decode(params)?.name },
 
-            Asked::ServiceRemove(params) => Command::RemoveService { name: decode(params)?.name },
+            Asked::ServiceRemove(params) | Asked::OperationRemove(params) => {
+                Command::RemoveService { name: decode(params)?.name }
+            }
             Asked::ServiceCleanup(params) => {
                 let name = decode(params)?.name;
                 return Ok(Next::Ask(Box::new(|request| Event::CleanUp { request, name }), Answer::Done));

@@ -10,9 +10,7 @@ use sfha_core::config::resources::{Configured, Service};
 use sfha_core::refusal::invalid;
 use sfha_core::{Command, unit};
 use sfha_proto::config::{Applied, Reloaded};
-use sfha_proto::message::{
-    AddWithVipParams, Request as Asked, SecretsRotated, ServiceAddParams, VipAddParams,
-};
+use sfha_proto::message::{AdditionParams, Request as Asked, SecretsRotated, ServiceAddParams, VipAddParams};
 use sfha_proto::settings::SetParams;
 use sfha_proto::{ErrorCode, Failure, SCHEMA};
 
@@ -37,9 +35,11 @@ impl World {
             Asked::ServiceAdd(params) => self.configure(false, |it| add_service(it, decode(params)?)),
             Asked::OperationAdd(_) if self.state().maintenance => Err(ErrorCode::Maintenance.into()),
             Asked::OperationAdd(params) => self.configure(false, |it| {
-                let AddWithVipParams { mut service, vip } = decode(params)?;
-                *it = self.state().after(&self.add_vip(vip.clone())?)?.configured();
-                service.settings.with.get_or_insert_default().push(vip.name);
+                let AdditionParams { mut service, vip } = decode(params)?;
+                if let Some(vip) = vip {
+                    *it = self.state().after(&self.add_vip(vip.clone())?)?.configured();
+                    service.settings.with.get_or_insert_default().push(vip.name);
+                }
                 add_service(it, service)
             }),
             Asked::ServiceSet(params) => self.set(decode(params)?, settings::set_service),

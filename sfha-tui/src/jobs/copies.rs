@@ -4,7 +4,9 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use jiff::Timestamp;
+use sfha_core::config::volume::Size;
 use sfha_proto::message::{NameParams, method};
+use sfha_proto::operation::Transfer;
 use sfha_proto::replication::{CopyParams, CopyState, CopyStatus, DriverProblem};
 use sfha_proto::status::{ServiceState, ServiceStatus, WaitCause};
 use sfha_proto::{ErrorCode, Failure};
@@ -14,7 +16,7 @@ use super::{Session, operation};
 use crate::text::escape::visible;
 use crate::text::problem::Problem;
 use crate::text::t;
-use crate::text::words::{Sentence, Tone, copies};
+use crate::text::words::{Sentence, Tone, copies, operations};
 
 pub const STATUS_INTERVAL: Duration = Duration::from_millis(200);
 
@@ -78,10 +80,24 @@ pub async fn wait(
             let percent = copy.percent.unwrap_or(0);
             if shown.insert(copy.node.clone(), percent / 5) != Some(percent / 5) {
                 let text = t!("copy-progress", node = copy.node.as_str(), percent = percent);
-                session.progress(Tone::Warn, text);
+                session
+                    .progress(Tone::Warn, text + &operations::transfer(estimate(&service, percent, begun)));
             }
         }
         sleep(STATUS_INTERVAL).await;
+    }
+}
+
+/// A full copy of a volume only reports its percentage.
+fn estimate(service: &ServiceStatus, percent: u8, begun: Instant) -> Transfer {
+    let primary =
+        service.copies.iter().find(|it| it.state == CopyState::Primary).and_then(|it| it.volume.as_ref());
+    let total_bytes =
+        primary.map_or(0, |it| it.size_bytes.saturating_sub(it.free_bytes + Size(it.size_bytes).reserve()));
+    Transfer {
+        bytes: total_bytes / 100 * u64::from(percent),
+        total_bytes,
+        elapsed_ms: begun.elapsed().as_millis() as u64,
     }
 }
 

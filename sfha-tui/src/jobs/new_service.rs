@@ -4,16 +4,22 @@ use serde_json::Value;
 use sfha_core::config::compose;
 use sfha_core::config::replicas::{Driver, MIN_NODES};
 use sfha_proto::compat::Feature;
-use sfha_proto::message::{ServiceAddParams, ServiceChecked, method};
+use sfha_proto::message::{AdditionParams, ServiceAddParams, ServiceChecked, method};
 use sfha_proto::status::ClusterStatus;
 use sfha_proto::volume::VolumePlan;
 use sfha_proto::{ErrorCode, Failure};
 
-use super::{CHANGE_TIMEOUT, SURVEY_TIMEOUT, Session};
+use super::{CHANGE_TIMEOUT, SURVEY_TIMEOUT, Session, operation};
 use crate::text::escape::visible;
 use crate::text::problem::Problem;
 use crate::text::words::{Sentence, Tone, copies};
 use crate::text::{format, t};
+
+const BYTES_PER_SECOND: u64 = 100_000_000;
+
+/// Files.
+const COPIED_PER_SECOND: u64 = 5000;
+const CHECKED_PER_SECOND: u64 = 100_000;
 
 /// Has the daemon examine the service. Changes nothing.
 pub async fn plan(session: &Session, params: &ServiceAddParams) -> Result<Vec<Sentence>, Problem> {
@@ -40,6 +46,10 @@ pub async fn plan(session: &Session, params: &ServiceAddParams) -> Result<Vec<Se
 }
 
 pub async fn add(session: &Session, params: &ServiceAddParams) -> Result<(), Problem> {
+    if params.replicate.is_some() && operation::are_known(session).await {
+        let addition = AdditionParams { service: params.clone(), vip: None };
+        return operation::run(session, method::OPERATION_ADD, &params.name, &addition, |_| {}).await;
+    }
     session.call::<Value>(method::SERVICE_ADD, params, time_limit(params)).await.map(drop)
 }
 
@@ -88,14 +98,28 @@ fn takeover(
     Ok(lines)
 }
 
-fn volume(name: &str, node: &str, plan: &VolumePlan) -> [Sentence; 2] {
+fn volume(name: &str, node: &str, plan: &VolumePlan) -> [Sentence; 3] {
     let folder = |(path, bytes): &(String, u64)| format!("\n  {} ({})", visible(path), format::size(*bytes));
     let folders: String = plan.folders.iter().map(folder).collect();
     let (size, time) = (format::size(plan.size_bytes), format::span(plan.max_lag_ms / 1000));
     [
         (Tone::Plain, t!("plan-volume", name = name, node = node) + &folders),
+        (if plan.compares { Tone::Warn } else { Tone::Plain }, estimate(plan)),
         (Tone::Plain, t!("plan-volume-copies", size = size, nodes = plan.nodes.join(", "), time = time)),
     ]
+}
+
+/// On a modest disk. Nothing is measured before the operator has agreed.
+fn estimate(plan: &VolumePlan) -> String {
+    let bytes: u64 = plan.folders.iter().map(|it| it.1).sum();
+    let copy = 1 + bytes / BYTES_PER_SECOND + plan.files / COPIED_PER_SECOND;
+    let stop = 3 + if plan.compares { copy } else { plan.files / CHECKED_PER_SECOND };
+    t!(
+        "plan-volume-time",
+        rate = format::rate(BYTES_PER_SECOND as f64),
+        copy = format::span(copy),
+        stop = format::span(stop)
+    )
 }
 
 /// Names the data that the service would lose or leave behind.

@@ -19,6 +19,11 @@ use crate::text::words::{Tone, copies, operations, remains};
 /// The daemon may restart, or lose quorum, for this long.
 const ABSENCE_TIMEOUT: Duration = Duration::from_secs(45);
 
+/// An older daemon has no operations, and stops an application for the whole copy of its files.
+pub async fn are_known(session: &Session) -> bool {
+    session.check_version("", Feature::Operations).await.is_ok()
+}
+
 /// Returns once the operation on that service is done. `watch` gets each status.
 pub async fn run(
     session: &Session,

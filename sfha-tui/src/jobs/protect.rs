@@ -1,7 +1,7 @@
 //! Adds a service together with its VIP.
 
 use jiff::Timestamp;
-use sfha_proto::message::{AddWithVipParams, ServiceAddParams, VipAddParams, method};
+use sfha_proto::message::{AdditionParams, ServiceAddParams, VipAddParams, method};
 use sfha_proto::status::ClusterStatus;
 
 use super::{Session, checks, new_service, operation};
@@ -32,9 +32,10 @@ impl Protection {
             t!("done-service-added", name = service.name.as_str(), unit = service.unit.as_str()),
         )];
         let Some(vip) = new_vip else { return new_service::add(session, &service).await.map(|()| done) };
-        let (params, mut obstacle) = (AddWithVipParams { service, vip }, None);
+        let (name, params, mut obstacle) =
+            (vip.name.clone(), AdditionParams { service, vip: Some(vip) }, None);
         // The reason goes with the VIP.
-        let watch = |status: &ClusterStatus| match Start::of(status, &params.vip.name, Timestamp::now()) {
+        let watch = |status: &ClusterStatus| match Start::of(status, &name, Timestamp::now()) {
             Some(Start::Failed { why, .. } | Start::Waiting(why)) => obstacle = Some(why),
             Some(Start::Active(_)) => obstacle = None,
             _ => {}
@@ -44,7 +45,7 @@ impl Protection {
         else {
             return Ok(done);
         };
-        if session.status().await.is_ok_and(|it| it.vips.iter().all(|it| it.name != params.vip.name)) {
+        if session.status().await.is_ok_and(|it| it.vips.iter().all(|it| it.name != name)) {
             let next = obstacle.into_iter().chain(problem.next).chain([t!("protect-undone")]);
             problem.next = Some(Vec::from_iter(next).join("\n"));
         }

@@ -6,12 +6,12 @@ use std::time::Duration;
 use serde_json::Value;
 use sfha_core::config::ServiceKind;
 use sfha_proto::message::{NameParams, method};
-use sfha_proto::status::ServiceStatus;
+use sfha_proto::status::{ClusterStatus, ServiceStatus};
 use sfha_proto::volume::Releases;
 use tokio::time::{Instant, sleep};
 
 use super::copies::{self, STATUS_INTERVAL};
-use super::{CHANGE_TIMEOUT, MOVE_TIMEOUT, READ_TIMEOUT, SURVEY_TIMEOUT, Session};
+use super::{CHANGE_TIMEOUT, MOVE_TIMEOUT, READ_TIMEOUT, SURVEY_TIMEOUT, Session, operation};
 use crate::text::escape::visible;
 use crate::text::problem::Problem;
 use crate::text::t;
@@ -24,15 +24,24 @@ const DATABASE_TIMEOUT: Duration = Duration::from_secs(90);
 const WATCH_INTERVAL: Duration = Duration::from_secs(3);
 
 pub async fn run(session: &Session, name: &str) -> Result<Vec<Sentence>, Problem> {
-    let (params, replicated) = (NameParams { name: name.to_owned() }, copies::find(session, name).await.ok());
+    let (params, mut replicated) =
+        (NameParams { name: name.to_owned() }, copies::find(session, name).await.ok());
     let has_volume = replicated.as_ref().is_some_and(|it| !it.folders.is_empty());
-    session
-        .call::<Value>(
-            method::SERVICE_REMOVE,
-            &params,
-            if has_volume { SURVEY_TIMEOUT } else { CHANGE_TIMEOUT },
-        )
-        .await?;
+    if has_volume && operation::are_known(session).await {
+        // The service may move during a long precopy.
+        let watch = |status: &ClusterStatus| {
+            replicated = status.services.iter().find(|it| it.name == name).cloned().or(replicated.take())
+        };
+        operation::run(session, method::OPERATION_REMOVE, name, &params, watch).await?;
+    } else {
+        session
+            .call::<Value>(
+                method::SERVICE_REMOVE,
+                &params,
+                if has_volume { SURVEY_TIMEOUT } else { CHANGE_TIMEOUT },
+            )
+            .await?;
+    }
     let mut lines = vec![(Tone::Plain, t!("done-service-removed", name = name))];
     if let Some(service) = replicated {
         lines.extend(wait_released(session, &params, has_volume).await?);

@@ -118,7 +118,13 @@ impl Size {
     #[must_use]
     pub fn with_margin(bytes: u64) -> Self {
         let usable = bytes + (bytes / 3).max(1280 << 20);
-        Self((usable + (usable / 9).min(2 << 30)).next_multiple_of(1 << 30))
+        Self((usable + Self(usable + usable / 9).reserve()).next_multiple_of(1 << 30))
+    }
+
+    /// The bytes that sfha keeps for its snapshots.
+    #[must_use]
+    pub fn reserve(self) -> u64 {
+        (self.0 / 10).min(2 << 30)
     }
 
     /// For any other volume.

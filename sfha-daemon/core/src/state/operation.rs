@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 use sfha_proto::history::Author;
-use sfha_proto::operation::{OperationKind, OperationProblem, OperationStatus, OperationStep};
+use sfha_proto::operation::{OperationKind, OperationProblem, OperationStatus, OperationStep, Transfer};
 use sfha_proto::{ErrorCode, Failure};
 
 use super::ClusterState;
@@ -28,15 +28,28 @@ pub struct Operation {
 #[serde(rename_all = "kebab-case")]
 pub enum Task {
     Add(Addition),
+    /// A service is removed once most of its files are out of its volume.
+    Remove(Precopy),
     Restore(Restore),
     RestartCopies(Rolling),
 }
 
-/// A service that is added once its new VIP works.
+/// A service that is added once its new VIP works, and most of its files are in its volume.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Addition {
-    pub vip: String,
+    pub vip: Option<String>,
     pub command: Box<Command>,
+    /// The folders whose files are elsewhere so far.
+    pub origins: BTreeMap<String, String>,
+    /// `None` until that step.
+    pub precopy: Option<Precopy>,
+}
+
+/// The progress of the slowest node, and the nodes that are not done.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Precopy {
+    pub nodes: BTreeSet<NodeId>,
+    pub transfer: Transfer,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -134,15 +147,35 @@ impl ClusterState {
     }
 }
 
+impl Task {
+    #[must_use]
+    pub fn precopy(&self) -> Option<&Precopy> {
+        match self {
+            Self::Add(task) => task.precopy.as_ref(),
+            Self::Remove(precopy) => Some(precopy),
+            Self::Restore(_) | Self::RestartCopies(_) => None,
+        }
+    }
+}
+
 impl Operation {
     #[must_use]
     pub fn status(&self, name: &str, state: &ClusterState) -> OperationStatus {
         let (kind, (step, node), snapshot) = match &self.task {
+            Task::Add(Addition { precopy: Some(_), .. }) => {
+                (OperationKind::Add, (OperationStep::Precopy, None), None)
+            }
+            Task::Remove(_) => (OperationKind::Remove, (OperationStep::Precopy, None), None),
             Task::Add(_) => (OperationKind::Add, (OperationStep::Address, None), None),
             Task::Restore(it) => (OperationKind::Restore, it.shown_step(), Some(it.snapshot.clone())),
             Task::RestartCopies(it) => (OperationKind::RestartCopies, it.shown_step(), None),
         };
-        let nodes = Vec::from_iter(node.map(|node| state.node_name(node)));
+        let precopy = self.task.precopy();
+        let nodes = node
+            .iter()
+            .chain(precopy.iter().flat_map(|it| &it.nodes))
+            .map(|node| state.node_name(*node))
+            .collect();
         let status = OperationStatus {
             id: Some(self.id),
             by: self.by.clone(),
@@ -150,7 +183,7 @@ impl Operation {
             ..OperationStatus::new(name, kind, step, nodes)
         };
         match self.end.clone() {
-            None => status,
+            None => status.with_transfer(precopy.map(|it| it.transfer)),
             Some(End::Done) => OperationStatus { step: OperationStep::Done, nodes: Vec::new(), ..status },
             Some(End::Failed { problem, nodes, error }) => {
                 let error = error.and_then(|text| serde_json::from_str(&text).ok());

@@ -139,6 +139,8 @@ pub struct Survey {
     pub bytes: Vec<u64>,
     /// The entries of all folders.
     pub files: u64,
+    /// The last pass of an import would read all contents.
+    pub compares: bool,
     /// The folders that do not exist.
     pub absent: Vec<String>,
     /// Of each folder. An older node tells none.

@@ -6,11 +6,10 @@ use std::path::{Path, PathBuf};
 
 use anyhow::Result;
 use rustix::fs::{FallocateFlags, fallocate, statvfs};
+use sfha_core::config::volume::Size;
 
 use super::layout;
 use crate::{btrfs, system};
-
-const MAX_BYTES: u64 = 2 << 30;
 
 /// It is lent in so many parts. Each is a file: a full btrfs can delete one, but not shorten it.
 const PARTS: u64 = 8;
@@ -31,7 +30,7 @@ impl Space {
     pub fn of(top: &Path) -> Result<Self> {
         let (disk, reserved) = (statvfs(top)?, parts(top).map(|it| length(&it)).sum::<u64>());
         let size = disk.f_blocks * disk.f_frsize;
-        let reserve = MAX_BYTES.min(size / 10);
+        let reserve = Size(size).reserve();
         Ok(Self {
             size,
             free: (disk.f_bavail * disk.f_frsize + reserved).saturating_sub(reserve),

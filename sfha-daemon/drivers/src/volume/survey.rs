@@ -10,7 +10,7 @@ use sfha_proto::volume::FolderUsers;
 use super::image::{self, Image};
 use super::protocol::{Survey, Unfit};
 use super::report::problem;
-use super::{containers, folders, inventory, open_files, tree};
+use super::{containers, folders, inventory, mirror, open_files, tree};
 use crate::plan::volume::folder::{Content, must_be_left};
 use crate::plan::volume::state::Handle;
 
@@ -34,6 +34,7 @@ pub fn survey(name: &str, paths: &[String], unit: Option<&str>) -> Result<Survey
             let (bytes, files) = tree::measure(path.as_ref());
             survey.bytes.push(bytes);
             survey.files += files;
+            survey.compares |= content == Content::Files && !mirror::has_reliable_times(path.as_ref());
             survey.contents.push(content);
             survey.absent.extend((content == Content::Absent).then(|| path.clone()));
             survey.users.extend(unit.map(|unit| check_replaceable(path, unit)).transpose()?);

@@ -104,20 +104,21 @@ impl Daemon {
                 self.propose(params, |runtime, it| cluster::change_copy(runtime, it, CopyCommand::AcceptLoss))
                     .await
             }
-            Request::ServiceRemove(params) => self.on_cluster(params, cluster::remove_service).await,
+            Request::ServiceRemove(params) => self.on_cluster(params, operations::remove_at_once).await,
             Request::ServiceCleanup(params) => {
                 self.on_cluster(params, async |runtime, it| runtime.core.clean_up(it.name).await).await
             }
             Request::ServiceStop(params) => {
                 self.propose(params, |_, it| Ok(Command::SetStopped { name: it.name, stopped: true })).await
             }
-            Request::ServiceStart(params) => self.on_cluster(params, cluster::start_service).await,
+            Request::ServiceStart(params) => self.on_cluster(params, operations::start_service).await,
             Request::ServiceRestart(params) => self.on_cluster(params, cluster::restart_service).await,
             Request::ServiceFind => answer(inspect::find(&*self.running().await?, &self.systemd).await),
             Request::ServiceLogs(params) => self.on_cluster(params, inspect::log).await,
             Request::ServiceInspect(params) => self.on_cluster(params, inspect::service).await,
             Request::CheckTest(params) => self.on_cluster(params, inspect::test_check).await,
             Request::OperationAdd(params) => self.on_cluster(params, operations::add).await,
+            Request::OperationRemove(params) => self.on_cluster(params, operations::remove).await,
             Request::OperationRestore(params) => self.on_cluster(params, operations::restore).await,
             Request::OperationRestartCopies(params) => {
                 self.on_cluster(params, operations::restart_copies).await

@@ -1,9 +1,10 @@
 //! Where the record of an operation is kept.
 
 use sfha_core::Command;
-use sfha_core::state::operation::{Change, Operations};
+use sfha_core::state::operation::{Change, End, Operations};
 use sfha_proto::Failure;
 
+use crate::control::precopy;
 use crate::lifecycle::runtime::Runtime;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -23,6 +24,16 @@ impl Book {
     }
 
     pub async fn write(self, runtime: &Runtime, change: Box<Change>) -> Result<(), Failure> {
+        let failed = change.operation.as_ref().filter(|it| matches!(it.end, Some(End::Failed { .. })));
+        let (unwanted, name) = (failed.and_then(|it| it.task.precopy().cloned()), change.service.clone());
+        self.store(runtime, change).await?;
+        if let Some(unwanted) = unwanted {
+            precopy::give_up(runtime, &name, &unwanted).await;
+        }
+        Ok(())
+    }
+
+    async fn store(self, runtime: &Runtime, change: Box<Change>) -> Result<(), Failure> {
         if self == Self::State {
             return runtime.core.propose(Command::Operation { change }).await;
         }

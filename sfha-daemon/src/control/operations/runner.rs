@@ -15,7 +15,7 @@ use tracing::{info, warn};
 
 use super::book::Book;
 use crate::control::daemon::{Daemon, Mode};
-use crate::control::{cluster_requests, volume_requests};
+use crate::control::{cluster_requests, precopy, volume_requests};
 use crate::engine::author;
 use crate::lifecycle::runtime::Runtime;
 
@@ -86,7 +86,7 @@ async fn run(runtime: &Runtime, book: Book, name: &str) -> Result<(), Failure> {
             sleep(pause).await;
             continue;
         };
-        let result = author::on_behalf_of(operator, carry_out(runtime, book, name, order)).await;
+        let result = author::on_behalf_of(operator, carry_out(runtime, book, name, order, &mut runner)).await;
         if let Err(failure) = &result {
             warn!(service = name, %failure, "a step of an operation has failed");
             sleep(SLOW_INTERVAL).await;
@@ -96,7 +96,13 @@ async fn run(runtime: &Runtime, book: Book, name: &str) -> Result<(), Failure> {
     Ok(())
 }
 
-async fn carry_out(runtime: &Runtime, book: Book, name: &str, order: Order) -> Result<(), Failure> {
+async fn carry_out(
+    runtime: &Runtime,
+    book: Book,
+    name: &str,
+    order: Order,
+    runner: &mut Runner,
+) -> Result<(), Failure> {
     match order {
         Order::Record(change) => {
             if let Some(next) = change.operation.as_ref().map(|it| it.status(name, &runtime.core.state())) {
@@ -112,6 +118,11 @@ async fn carry_out(runtime: &Runtime, book: Book, name: &str, order: Order) -> R
                 result = restore(runtime, node, name, snapshot) => result,
                 _ = is_gone => Err(ErrorCode::Unreachable.into()),
             }
+        }
+        Order::Precopy { command, origins } => {
+            precopy::poll(runtime, &runtime.core.state().after(&command)?, &origins)
+                .await
+                .map(|it| runner.precopied(it))
         }
         Order::MovePrimary => {
             let params = FailoverParams { names: [name.to_owned()].into(), ..FailoverParams::default() };

@@ -1,11 +1,11 @@
 //! How far an operation is, and why it has failed.
 
 use sfha_proto::history::EventKind;
-use sfha_proto::operation::OperationStatus;
+use sfha_proto::operation::{OperationStatus, Transfer};
 
 use crate::text::escape::visible;
 use crate::text::problem::Problem;
-use crate::text::t;
+use crate::text::{format, t};
 
 fn title(kind: &str, name: &str) -> String {
     t!("operation", kind = visible(kind), name = name)
@@ -20,6 +20,17 @@ pub fn progress(operation: &OperationStatus) -> String {
         title = title(operation.kind.as_str(), &operation.name),
         step = step,
         percent = percent
+    ) + &transfer(operation.transfer.unwrap_or_default())
+}
+
+/// A sentence to append; empty as long as there is no rate.
+pub fn transfer(Transfer { bytes, total_bytes, elapsed_ms }: Transfer) -> String {
+    let Some(rate @ 1..) = bytes.saturating_mul(1000).checked_div(elapsed_ms) else { return String::new() };
+    let time = format::span(total_bytes.saturating_sub(bytes) / rate + 1);
+    let (bytes, total) = (format::size(bytes), format::size(total_bytes));
+    format!(
+        " {}",
+        t!("transfer", bytes = bytes, total = total, rate = format::rate(rate as f64), time = time)
     )
 }
 

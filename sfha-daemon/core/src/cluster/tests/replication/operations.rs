@@ -2,7 +2,7 @@
 
 use sfha_proto::Failure;
 use sfha_proto::operation::OperationProblem::{self, *};
-use sfha_proto::operation::{OperationStatus, OperationStep};
+use sfha_proto::operation::{OperationStatus, OperationStep, Transfer};
 use sfha_proto::replication::CopyWarning;
 use sfha_proto::volume::VolumeStatus;
 
@@ -11,7 +11,7 @@ use super::*;
 use crate::cluster::tests::harness::add_vip;
 use crate::config::volume::Size;
 use crate::operation::{self, Order, Runner, begin_restore, begin_rolling};
-use crate::state::operation::{Addition, Change, Task};
+use crate::state::operation::{Addition, Change, Precopy, Task};
 
 const TICK_MS: u64 = 500;
 
@@ -45,6 +45,8 @@ struct Scene {
     fault: Option<(usize, Fault)>,
     restore_result: Result<(), Failure>,
     are_copies_fed: bool,
+    /// Each question of a precopy finds one more byte of ten.
+    precopied: u64,
 }
 
 impl Scene {
@@ -52,8 +54,16 @@ impl Scene {
         lab.done.clear();
         let change = operation::begin(lab.nodes[&1].state(), "db", None, None, task(&lab.nodes[&1])).unwrap();
         let (runner, steps, fault) = Default::default();
-        let mut scene =
-            Self { lab, runner, requests: 100, steps, fault, restore_result: Ok(()), are_copies_fed: true };
+        let mut scene = Self {
+            lab,
+            runner,
+            requests: 100,
+            steps,
+            fault,
+            restore_result: Ok(()),
+            are_copies_fed: true,
+            precopied: 0,
+        };
         scene.carry_out(Order::Record(Box::new(change))).unwrap();
         scene
     }
@@ -72,7 +82,12 @@ impl Scene {
 
     fn addition_in(lab: Lab) -> Self {
         let command = Box::new(add(Service { with: vec!["c".into()], ..Service::new("web.service") }));
-        Self::new(lab, |_| (Task::Add(Addition { vip: "c".into(), command }), Some(add_vip("c", 102))))
+        Self::new(lab, |_| {
+            (
+                Task::Add(Addition { vip: Some("c".into()), command, origins: [].into(), precopy: None }),
+                Some(add_vip("c", 102)),
+            )
+        })
     }
 
     fn core(&self) -> &crate::Cluster {
@@ -88,6 +103,15 @@ impl Scene {
         let request = self.requests;
         let event = match order {
             Order::Record(change) => Event::Propose { request, command: Command::Operation { change } },
+            Order::Precopy { .. } => {
+                self.precopied += 1;
+                let transfer = Transfer { bytes: self.precopied, total_bytes: 10, elapsed_ms: 1 };
+                self.runner.precopied(Precopy {
+                    nodes: (self.precopied < 10).then_some(2).into_iter().collect(),
+                    transfer,
+                });
+                return Ok(());
+            }
             Order::MovePrimary => Event::Move { request, to: None, names: ["db".into()].into() },
             Order::RestartPrimary => Event::Restart { request, name: "db".into() },
             Order::Restore { node, .. } => {
@@ -383,4 +407,28 @@ fn an_import_stays_in_the_status_while_its_source_is_away() {
     lab.propose(1, 1, add(application("/srv/a")));
     let shown = lab.nodes[&3].status().operations.remove(0);
     assert_eq!((shown.step, shown.nodes), (OperationStep::Import, vec!["n2".to_owned()]));
+}
+
+#[test]
+fn a_service_is_only_removed_once_its_precopy_is_ready_whichever_daemon_ends() {
+    for fault in [2, 11].into_iter().flat_map(|moment| FAULTS.map(|it| Some((moment, it)))).chain([None]) {
+        let mut scene = Scene::new(lab(application("/srv/a")), |_| (Task::Remove(Precopy::default()), None));
+        scene.fault = fault;
+        scene.run(7);
+        assert!(scene.core().state().services.contains_key("db"), "{fault:?}");
+        assert!(fault.is_some() || (scene.shown().percent > Some(0) && scene.lab.holders("db") == [2]));
+        assert_eq!((scene.end(), scene.precopied), (None, 10), "{fault:?}");
+        assert!(scene.core().state().services.is_empty());
+    }
+}
+
+#[test]
+fn a_cancelled_removal_leaves_the_service_running() {
+    let mut scene = Scene::new(lab(application("/srv/a")), |_| (Task::Remove(Precopy::default()), None));
+    scene.run(4);
+    let state = scene.core().state().clone();
+    scene
+        .carry_out(Order::Record(Box::new(operation::cancel(&state, "db", &state.operations["db"]))))
+        .unwrap();
+    assert_eq!((scene.end(), scene.lab.holders("db")), (Some(Cancelled), vec![2]));
 }

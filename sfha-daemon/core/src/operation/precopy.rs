@@ -1,0 +1,48 @@
+//! Holds back the command that adds or removes a service until most of its files are copied. The application runs meanwhile.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use super::{Facts, Order, Runner, Verdict};
+use crate::state::command::Command;
+use crate::state::operation::{Precopy, Task};
+
+/// Each record is written to all disks, so there is at most one for each percent, and one in this time.
+const RECORD_INTERVAL: Duration = Duration::from_secs(2);
+
+impl Runner {
+    /// What the nodes have answered to [`Order::Precopy`].
+    pub fn precopied(&mut self, progress: Precopy) {
+        self.progress = Some(progress);
+    }
+
+    pub(super) fn remove(&mut self, facts: &Facts<'_>, recorded: &Precopy) -> Verdict {
+        let command = Command::RemoveService { name: facts.name.to_owned() };
+        match facts.service() {
+            None => Verdict::Finish(None),
+            Some(service) if service.stopped => Verdict::Finish(Some(command)),
+            Some(_) => self.precopy(facts, recorded, (&command, &BTreeMap::new()), Task::Remove),
+        }
+    }
+
+    pub(super) fn precopy(
+        &mut self,
+        facts: &Facts<'_>,
+        recorded: &Precopy,
+        (command, origins): (&Command, &BTreeMap<String, String>),
+        advance: impl FnOnce(Precopy) -> Task,
+    ) -> Verdict {
+        let is_news =
+            |it: &Precopy| it.transfer.percent() != recorded.transfer.percent() || it.nodes != recorded.nodes;
+        match self.progress.take() {
+            Some(progress) if progress.nodes.is_empty() => Verdict::Finish(Some(command.clone())),
+            Some(progress) if is_news(&progress) && facts.elapsed >= RECORD_INTERVAL => {
+                Verdict::Advance(advance(progress), None)
+            }
+            Some(_) => Verdict::Wait,
+            None => {
+                Verdict::Do(Order::Precopy { command: Box::new(command.clone()), origins: origins.clone() })
+            }
+        }
+    }
+}
