@@ -77,6 +77,9 @@ enum Action {
     Driver { verb: sfha_drivers::Verb, unit: String },
     /// Keep this node's copy of the files of a service (the command of sfha-volume@.service).
     Volume { name: String },
+    /// Run a program that sees one snapshot of a volume, for `sfha volume run`.
+    #[command(hide = true)]
+    VolumeRun { name: String, program: std::ffi::OsString, arguments: Vec<std::ffi::OsString> },
     /// Turn this node's volumes into plain folders, without its cluster. The daemon must be stopped.
     HandBack,
     /// Print the port in the configuration of a unit of Redis.
@@ -148,6 +151,9 @@ fn main() -> ExitCode {
         Some(Action::Driver { verb, unit }) => return call_driver(verb, &unit),
         Some(Action::RedisPort { unit }) => sfha_drivers::print_redis_port(&unit),
         Some(Action::Volume { name }) => disable_dumps().and_then(|()| sfha_drivers::volume::serve(&name)),
+        Some(Action::VolumeRun { name, program, arguments }) => {
+            return sfha_drivers::volume::run(&name, &program, &arguments).into();
+        }
         Some(Action::Inspect) => run(sfha_daemon::inspect::serve()),
         Some(Action::RunDriver) => run(driver::serve()),
         Some(Action::Backup) => run(async { print(&archive::make(&Paths::system())) }),

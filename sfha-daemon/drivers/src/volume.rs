@@ -9,12 +9,14 @@
 //!    import, preview                 folders on their way in, and what their paths show meanwhile
 //!    live/sfha-import                the same for an added folder, which then only has to be renamed
 //!    live/sfha-started               the Compose files with which the project was started
+//!    lent/PID-START                  what a program of `sfha volume run` sees
 //!    reserve.N                       room that the application cannot take
 //! ```
 //!
 //! The core decides about roles. This program has no network and no secret: the daemons carry its streams. It can end at
 //! any time, and the application goes on.
 
+mod backup;
 mod containers;
 mod device;
 mod digest;
@@ -51,6 +53,7 @@ mod tree;
 mod upkeep;
 
 pub use crate::plan::volume::folder::{Content, is_data_elsewhere};
+pub use backup::run;
 pub use protocol::{Destination, Order, Precopied, RELAY, Request, Survey, Unfit, socket};
 pub use release::hand_back;
 pub use server::serve;

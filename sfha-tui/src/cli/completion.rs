@@ -92,7 +92,7 @@ fn values(command: &str, arg: &Arg) -> Candidates {
         (
             "service remove" | "service cleanup" | "service stop" | "service start" | "service restart"
             | "service rebuild" | "service set" | "service logs" | "volume grow" | "volume restore"
-            | "volume forget",
+            | "volume run" | "volume forget",
             "name",
         ) => Names::Services,
         ("failover", "names") | (_, "with" | "resource") => Names::Resources,

@@ -562,6 +562,12 @@ pub enum VolumeTask {
         #[arg(value_name = t!("value-snapshot"), help = t!("arg-snapshot"))]
         snapshot: String,
     },
+    Run {
+        #[arg(value_name = t!("value-name"), help = t!("arg-service"))]
+        name: String,
+        #[arg(last = true, required = true, value_name = t!("value-program"), help = t!("arg-volume-program"))]
+        command: Vec<std::ffi::OsString>,
+    },
     Forget {
         #[arg(value_name = t!("value-name"), help = t!("arg-service"))]
         name: String,

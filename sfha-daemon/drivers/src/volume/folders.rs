@@ -147,11 +147,17 @@ pub fn remove_placeholder(top: &Path, folder: &str) -> Result<()> {
     Ok(())
 }
 
+/// From now on, this thread has mounts of its own.
+pub fn unshare_mounts() -> Result<()> {
+    unshare(CloneFlags::CLONE_NEWNS)?;
+    mount(None::<&str>, "/", None::<&str>, MsFlags::MS_REC | MsFlags::MS_PRIVATE, None::<&str>)?;
+    Ok(())
+}
+
 /// Runs in a thread whose unmounts no other one sees. It can rename what is a mount point for all others.
 fn with_private_mounts(work: impl FnOnce() -> Result<()> + Send) -> Result<()> {
     let run = || {
-        unshare(CloneFlags::CLONE_NEWNS)?;
-        mount(None::<&str>, "/", None::<&str>, MsFlags::MS_REC | MsFlags::MS_PRIVATE, None::<&str>)?;
+        unshare_mounts()?;
         work()
     };
     thread::scope(|scope| scope.spawn(run).join()).map_err(|_| anyhow!(DriverProblem::Killed))?

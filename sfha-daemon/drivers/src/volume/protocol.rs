@@ -80,6 +80,10 @@ pub enum Request {
     /// The same for one that is about to be removed.
     PrecopyOut,
     DropPrecopy,
+    /// Takes a snapshot for that process. The reply is its path and the folders, or a problem.
+    Lend {
+        pid: u32,
+    },
     /// Fails if the disk has stalled.
     CheckDisk,
     End,

@@ -57,14 +57,18 @@ pub fn is_tight(store: &Store) -> Result<bool> {
 
 /// A volume may stay almost full for months, so this rests for longer than it has worked.
 pub fn reclaim(store: &Store) -> ! {
+    let mut futile = None;
     loop {
         let begun = Instant::now();
         // Without room for metadata, btrfs calls the volume full.
         let repaired = {
             let _size = lock(&store.allocated);
-            layout::repair(store.top(), &store.device)
+            layout::repair(store.top(), &store.device, &mut futile)
         };
-        store.note(Chore::Room, give_up_snapshots(store).and(repaired).err().as_ref());
+        store.note(
+            Chore::Room,
+            store.take_back_lent().and(give_up_snapshots(store)).and(repaired).err().as_ref(),
+        );
         sleep((3 * begun.elapsed()).clamp(PAUSE, MAX_PAUSE));
     }
 }

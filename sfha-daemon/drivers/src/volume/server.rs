@@ -137,6 +137,9 @@ impl Server {
                 feed::drain(&store, copy, Duration::from_millis(wait_ms));
                 Ok(Answer::Done)
             }),
+            Request::Lend { pid } => {
+                return link.send(&store().and_then(|it| it.writer().lend(pid)).map_err(|it| problem(&it)));
+            }
             Request::CheckDisk => self.check_disk().map(|()| Answer::Done),
             Request::PrecopyIn { settings, origins } => {
                 return link.send(&self.precopy_in(settings, origins));

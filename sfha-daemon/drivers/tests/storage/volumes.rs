@@ -1,5 +1,7 @@
 //! Two copies of a volume, each a btrfs on a loop device.
 
+use std::process::Stdio;
+
 use sfha_core::driver::Answer::{Done, Failed, Foreign, Outdated};
 use sfha_drivers::volume::{Order, Request};
 use sfha_proto::replication::DriverProblem::{Incomplete, NoImage, NotConnected, OtherData, VolumeFull};
@@ -200,4 +202,30 @@ fn a_primary_that_has_failed_while_idle_keeps_nothing() {
     second.lead(2);
     wait_for(Outdated, || first.follow());
     assert_eq!((first.rebuild(false), first.position().kept), (Done, vec![]));
+}
+
+#[test]
+#[ignore = "needs root"]
+fn a_backup_sees_one_moment_through_restarts_and_a_move() {
+    let [first, second] = copied("echo old >file");
+    wait_for(0, || second.host.attempt("cat /srv/app/file").0);
+    let backup = "cd /srv/app; /run/sfhad volume-run app -- sh -c 'touch /run/begun; cat; touch new 2>&- || cat file $PWD/file; exit 7'";
+    let backups = [&first, &second].map(|unit| {
+        let child = unit.host.shell(backup).stdin(Stdio::piped()).stdout(Stdio::piped()).spawn().unwrap();
+        wait_for(true, || unit.host.path("/run/begun").exists());
+        unit.restart();
+        child
+    });
+    first.in_folder("echo new >file");
+    second.take_over_from(&first);
+    first.catch_up_with(&second);
+    for ended in backups.map(|it| it.wait_with_output().unwrap()) {
+        assert_eq!((ended.status.code(), &ended.stdout[..]), (Some(7), &b"old\nold\n"[..]));
+    }
+    wait_for("", || first.host.sh(&format!("ls {TOP}/lent")));
+    assert_eq!(first.host.sh("/run/sfhad volume-run app cat /srv/app/file"), "new");
+    assert_eq!(
+        ["app nothing", "other true"].map(|it| first.host.attempt(&format!("/run/sfhad volume-run {it}")).0),
+        [127, 125]
+    );
 }

@@ -1,16 +1,22 @@
 //! `sfha volume`
 
+use std::ffi::OsString;
+
 use jiff::Timestamp;
 use serde_json::Value;
+use sfha_core::refusal::invalid;
 use sfha_proto::documents::{self, versioned};
 use sfha_proto::message::method;
-use sfha_proto::replication::CopyState;
+use sfha_proto::replication::{CopyState, CopyStatus};
 use sfha_proto::status::ServiceStatus;
 use sfha_proto::volume::{GrowParams, ListedVolume, SnapshotParams, Volumes};
+use sfha_proto::{ErrorCode, Failure};
 
 use super::{CHANGE_TIMEOUT, ask, call, change, session, show, show_done, status};
 use crate::cli::table::Table;
 use crate::cli::{Global, VolumeTask};
+use crate::client::user;
+use crate::jobs::programs;
 use crate::jobs::volumes::{self, snapshot_name, wait_all};
 use crate::text::escape::visible;
 use crate::text::paint::Paint;
@@ -24,6 +30,7 @@ pub async fn run(global: &Global, task: VolumeTask) -> Result<(), Problem> {
         VolumeTask::List => list(global).await,
         VolumeTask::Grow { name, size } => grow(global, GrowParams { name, size_bytes: size }).await,
         VolumeTask::Restore { name, snapshot } => restore(global, params(name, snapshot)).await,
+        VolumeTask::Run { name, command } => run_program(global, &name, command).await,
         VolumeTask::Forget { name, snapshot } => forget(global, params(name, snapshot)).await,
     }
 }
@@ -57,6 +64,25 @@ async fn restore(global: &Global, params: SnapshotParams) -> Result<(), Problem>
     let session = &session(global);
     ask::destructive(global, &volumes::plan_restore(session, &params).await?)?;
     show_done(global, &volumes::restore(session, &params).await?)
+}
+
+/// A backup of a copy that is not up to date would look like any other.
+async fn run_program(global: &Global, name: &str, command: Vec<OsString>) -> Result<(), Problem> {
+    let status = status(global).await?;
+    let service = status.services.iter().find(|it| it.name == name && !it.folders.is_empty());
+    let service = service.ok_or_else(|| invalid("name", name, "no-volume"))?;
+    let is_current = |copy: &CopyStatus| {
+        copy.volume.is_some()
+            && (service.keeps_up(copy) || (copy.behind && copy.state == CopyState::Following))
+    };
+    if !status.quorum.quorate || !service.copies.iter().any(|it| it.node == status.node && is_current(it)) {
+        let text = t!("volume-run-stale", name = name, node = status.node.as_str());
+        return Err(Problem::local("not-in-sync", 1, text, Some(t!("volume-run-stale-next"))));
+    }
+    if !nix::unistd::geteuid().is_root() {
+        return Err(Failure::new(ErrorCode::NotPermitted).with("user", user()).into());
+    }
+    Err(programs::daemon(&[["volume-run", name, "--"].map(OsString::from).into(), command].concat()))
 }
 
 async fn list(global: &Global) -> Result<(), Problem> {
