@@ -124,6 +124,9 @@ impl<'a> Volume<'a> {
                     None => return Answer::Failed(DriverProblem::NoProject),
                 }
             }
+            (Step::Start, _) if is_primary == Some(true) && context.data_id.is_none() => {
+                (Order::StartChosen, Duration::MAX)
+            }
             (Step::Start, _) => (Order::Start { import: None, is_primary }, Duration::MAX),
             (Step::Position, _) => {
                 (Order::Position { is_idle, is_primary: is_primary == Some(true) }, QUERY_TIMEOUT)

@@ -60,7 +60,8 @@ pub async fn wait(
                 || copy.problem == Some(DriverProblem::Recovering)
                 || (copy.replay_late && begun.elapsed() < REPLAY_TIMEOUT)
         };
-        if missing.any(advances) || service.waits_until.is_some() {
+        if missing.any(advances) || watched().any(|it| it.percent.is_some()) || service.waits_until.is_some()
+        {
             hopeful = Instant::now();
         }
         // A rebuild that fails each time looks like progress in between.
@@ -153,6 +154,12 @@ pub fn loss(service: &ServiceStatus, node: &str, now: Timestamp) -> Option<Strin
     Some(match copy.problem.as_ref().map(DriverProblem::parts) {
         Some((DriverProblem::LacksFolder, path)) => {
             format!("{}\n{question}", t!("loss-of-folder", node = node, path = visible(path)))
+        }
+        Some((DriverProblem::Incomplete, _)) if !service.folders.is_empty() => {
+            format!(
+                "{}\n{question}",
+                t!("loss-of-volume", node = node, paths = visible(&service.folders.join(", ")))
+            )
         }
         _ => question,
     })

@@ -5,7 +5,7 @@ use std::fs;
 use std::path::Path;
 use std::process::Command;
 
-use anyhow::{Context as _, Result, ensure};
+use anyhow::{Context as _, Result, anyhow, ensure};
 use sfha_core::config::volume::Size;
 use sfha_proto::replication::DriverProblem::NoFolder;
 
@@ -18,7 +18,7 @@ use super::store::{IMPORT, Store, Writer};
 use super::{folders, room, survey, tree};
 use crate::plan::Reason;
 use crate::plan::volume::disk::Subvolume;
-use crate::plan::volume::folder::may_import;
+use crate::plan::volume::folder::{first_unrestored, may_import};
 use crate::plan::volume::memory::Settings;
 use crate::plan::volume::size::BYTES_PER_ENTRY;
 use crate::plan::volume::state::{Live, Original};
@@ -108,6 +108,14 @@ impl Store {
         } else {
             Ok(())
         }
+    }
+
+    /// Fails unless the volume has files, or all its folders have been restored from a backup.
+    pub fn check_restored(&self) -> Result<()> {
+        self.writer().tidy_import()?;
+        let all = if self.state().newest().is_none() { self.settings().volume.folders } else { Vec::new() };
+        let contents: Vec<_> = all.iter().map(|it| folders::content(it)).collect::<Result<_>>()?;
+        first_unrestored(&contents).map_or(Ok(()), |index| Err(anyhow!(NoFolder.about(&all[index]))))
     }
 
     /// Returns the folders that the volume lacks.

@@ -98,6 +98,8 @@ pub enum Order {
         /// The record names this node, so it imports the folders that were added since. An older daemon does not tell.
         is_primary: Option<bool>,
     },
+    /// As `Start`, after an operator has declared the data of this node to be the service's.
+    StartChosen,
     Position {
         is_idle: bool,
         /// The record names this node.

@@ -247,7 +247,7 @@ impl Server {
         match order {
             _ if image.is_mounted() || image.file.try_exists()? => {}
             Order::Rebuild { replace: true, .. } => image.create(settings.volume.size.0)?,
-            Order::Start { .. } | Order::Rebuild { .. } => {
+            Order::Start { .. } | Order::StartChosen | Order::Rebuild { .. } => {
                 inventory::check(&self.name).and_then(|()| inventory::check_all())?;
                 image.create(settings.volume.size.0)?;
             }
@@ -298,6 +298,14 @@ impl Server {
                 return position(&store, is_primary && !is_idle).map(Answer::At);
             }
             Order::Confirm => return confirm(&store),
+            Order::StartChosen => {
+                store.check_restored()?;
+                return self.carry_out(
+                    Order::Start { import: Some([].into()), is_primary: Some(true) },
+                    store.settings(),
+                    link,
+                );
+            }
             Order::Start { import, is_primary } => {
                 primary::seal(&store.writer())?;
                 let state = store.state();
@@ -318,7 +326,9 @@ impl Server {
                 store.writer().lead(generation)?;
             }
             Order::Seal { wait_ms } if is_open => {
-                self.precopy.pause_import();
+                if !store.lacking_folders().is_empty() {
+                    self.precopy.pause_import();
+                }
                 primary::seal(&store.writer())?;
                 feed::drain(&store, None, Duration::from_millis(wait_ms));
             }

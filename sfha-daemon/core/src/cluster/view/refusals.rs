@@ -28,6 +28,16 @@ impl View<'_> {
             .then(|| invalid("name", service, "no-primary"))
     }
 
+    /// The state comes from a backup, and no node has a copy of that volume. The chosen one imports its own folders.
+    fn awaits_backup(&self, service: &str) -> bool {
+        let lacks_data = |node| self.ledger.copy(service, node).is_some_and(|it| it.position.is_none());
+        self.state.volume_of(service).is_some()
+            && self
+                .state
+                .data_nodes(service)
+                .all(|node| lacks_data(node) && !self.state.is_in_sync(service, node))
+    }
+
     /// Data is only given up for a copy that can start, and only if that helps.
     fn cannot_accept_loss(&self, command: &Command) -> Option<Failure> {
         let Command::Copies { service, command: CopyCommand::AcceptLoss(node) } = command else {
@@ -50,8 +60,9 @@ impl View<'_> {
             .ledger
             .copy(service, *node)
             .is_some_and(|copy| copy.position.is_some() || copy.problem.as_ref().is_some_and(lacks_folder));
-        let is_able =
-            has_data && self.grants.candidates(self).contains(node) && !self.ledger.is_unable(service, *node);
+        let is_able = (has_data || self.awaits_backup(service))
+            && self.grants.candidates(self).contains(node)
+            && !self.ledger.is_unable(service, *node);
         let failure = Failure::new(ErrorCode::NoCandidate).with("name", self.state.node_name(*node));
         (!is_able).then(|| failure.with("resource", service.as_str()))
     }

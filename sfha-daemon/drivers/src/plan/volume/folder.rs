@@ -25,6 +25,12 @@ pub fn may_import(content: Content, is_new_project: bool) -> bool {
     }
 }
 
+/// A primary that an operator has chosen, and that has no copy, starts from its own folders: a backup was unpacked there.
+/// Returns the index of a folder that shows that this has not happened.
+pub fn first_unrestored(contents: &[Content]) -> Option<usize> {
+    contents.iter().position(|it| !may_import(*it, false) || !contents.contains(&Content::Files))
+}
+
 /// Whether an original may only be given up once the programs in it have left, because no lock would keep them from writing.
 pub fn must_be_left(has_visitors: bool, is_lockable: impl FnOnce() -> bool) -> bool {
     has_visitors && !is_lockable()
@@ -93,6 +99,12 @@ mod tests {
             cases.map(|(this, is_empty)| is_data_elsewhere("a", this, || is_empty)),
             [false, false, true]
         );
+    }
+
+    #[test]
+    fn a_service_only_starts_again_from_a_backup_that_has_all_its_folders_and_some_files() {
+        let cases = [[Files, Empty], [Files, Absent], [Files, Volume], [Empty, Empty]];
+        assert_eq!(cases.map(|it| first_unrestored(&it)), [None, Some(1), Some(1), Some(0)]);
     }
 
     #[test]
