@@ -635,7 +635,7 @@ error-invalid-parameter = Invalid value for “{ $parameter }”{ $value ->
         [replicated-critical] a replicated service always moves if it fails.
         [last-copy] that would leave a replicated service without a copy in sync. Wait for another, or use: sfha failover SERVICE --to NODE --accept-loss
         [needs-consent] run “sfha service add” on the node that has the data; it shows what will be replaced.
-        [project] Compose is missing on this node, or cannot read the project. In that folder, run: docker compose config (Debian 12: docker-compose config)
+        [project] Compose is missing on this node, or cannot read the project. Docker as a snap is not supported. In that folder, run: docker compose config (Debian 12: docker-compose config)
         [without-agent] only OCF agents have parameters, such as ocf:heartbeat:Filesystem.
         [agent-parameter] no agent can have this parameter, or its value is too long.
         [unknown-resource] no VIP or service has this name.
@@ -2919,6 +2919,12 @@ doctor-service-guard = Services that sfha-guard can end if this node is cut off:
 doctor-service-guard-stopped = sfha-guard is not running.
     .why = After a power cut, services only move once their stop timeout has passed.
     .next = Look for the cause with journalctl -u sfha-guard -n 20, then: systemctl restart sfha-guard
+doctor-volume-guest-agent = A backup of this virtual machine may hang it.
+    .why = The disk of the volumes has a bind mount that is newer than one of them. qemu-guest-agent 7.2 then freezes them in the wrong order; 11.1 does not.
+    .next = Upgrade the agent, or turn off the freeze for this machine. In Proxmox: freeze-fs-on-backup=0
+doctor-volume-indexed = updatedb indexes every snapshot of the volumes.
+    .why = Each night, it reads all their folders many times over.
+    .next = Add /var/lib/sfha-volumes to PRUNEPATHS in /etc/updatedb.conf
 doctor-service-unguarded = sfha-guard cannot end { $name }: { $why ->
         [oneshot] { $unit } has Type=oneshot.
         [container] { $unit } runs a container outside its control group.

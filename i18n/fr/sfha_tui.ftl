@@ -651,7 +651,7 @@ error-invalid-parameter = Valeur refusée pour « { $parameter } »{ $value ->
         [replicated-critical] un service répliqué bascule toujours en cas d’échec.
         [last-copy] un service répliqué n’aurait plus de copie à jour. Attendez-en une autre, ou utilisez : sfha failover SERVICE --to NŒUD --accept-loss
         [needs-consent] lancez « sfha service add » sur le nœud qui détient les données ; la commande détaille les remplacements.
-        [project] Compose est absent de ce nœud, ou ne peut pas lire le projet. Dans ce dossier, lancez : docker compose config (Debian 12 : docker-compose config)
+        [project] Compose est absent de ce nœud, ou ne peut pas lire le projet. Docker installé par snap n’est pas pris en charge. Dans ce dossier, lancez : docker compose config (Debian 12 : docker-compose config)
         [without-agent] seuls les agents OCF ont des paramètres, comme ocf:heartbeat:Filesystem.
         [agent-parameter] aucun agent ne peut avoir ce paramètre, ou sa valeur est trop longue.
         [unknown-resource] aucune VIP ni aucun service ne porte ce nom.
@@ -2933,6 +2933,12 @@ doctor-service-guard = Services que sfha-guard peut arrêter si ce nœud est iso
 doctor-service-guard-stopped = sfha-guard est arrêté.
     .why = Après une coupure de courant, la reprise des services attend leur délai maximal d’arrêt.
     .next = Cherchez la cause avec journalctl -u sfha-guard -n 20, puis : systemctl restart sfha-guard
+doctor-volume-guest-agent = Une sauvegarde de cette machine virtuelle risque de la bloquer.
+    .why = Le disque des volumes a un montage bind plus récent que l’un d’eux. qemu-guest-agent 7.2 les gèle alors dans le mauvais ordre, contrairement à la version 11.1.
+    .next = Mettez l’agent à jour, ou désactivez le gel pour cette machine. Dans Proxmox : freeze-fs-on-backup=0
+doctor-volume-indexed = updatedb indexe chaque instantané des volumes.
+    .why = Chaque nuit, il parcourt leurs dossiers de nombreuses fois.
+    .next = Ajoutez /var/lib/sfha-volumes à PRUNEPATHS dans /etc/updatedb.conf
 doctor-service-unguarded = sfha-guard ne peut pas arrêter { $name } : { $why ->
         [oneshot] { $unit } est de Type=oneshot.
         [container] { $unit } lance un conteneur hors de son groupe de contrôle.

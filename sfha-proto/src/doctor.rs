@@ -148,6 +148,10 @@ pub enum Symptom {
     /// `sfha-guard` cannot end a service. Details: `name` (of the service), `unit`, `why` (`kind`, `oneshot`,
     /// `container`, `escaped`, `no-processes`, `kernel`).
     ServiceUnguarded,
+    /// This node has volumes, and a guest agent that may freeze their disk before them.
+    VolumeGuestAgent,
+    /// `updatedb` indexes each snapshot of the volumes.
+    VolumeIndexed,
     /// All members can use the provider of a VIP. Details: `name`, `driver`.
     Carrier,
     /// A node cannot. Details: `name`, `driver`, `node`, `carrier_error`.

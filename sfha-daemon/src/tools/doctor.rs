@@ -8,7 +8,7 @@
 //! are only asked for the power state.
 
 use sfha_proto::SCHEMA;
-use sfha_proto::doctor::Diagnosis;
+use sfha_proto::doctor::{Diagnosis, Level, Observation};
 
 use crate::storage::paths::Paths;
 
@@ -24,10 +24,12 @@ mod packets;
 mod programs;
 mod readiness;
 mod services;
+mod volumes;
 
 /// Runs all checks; takes a few seconds.
 pub async fn diagnose(paths: &Paths) -> Diagnosis {
     let facts = gather::gather(paths).await;
-    let findings = judge::judge(&facts);
+    let mut findings = judge::judge(&facts);
+    findings.extend(volumes::gather("/".as_ref()).into_iter().map(|it| Observation::new(Level::Warning, it)));
     Diagnosis { schema: SCHEMA, version: facts.version, node: facts.node, findings }
 }
