@@ -33,7 +33,7 @@ pub fn program(name: &str) -> PathBuf {
 /// Gives a node a new, running cluster, as the package's installation does. `options` are those of initdb.
 pub fn install(node: &Node, options: &str) -> Result<()> {
     let script = format!(
-        "rm -rf /etc/postgresql/*/main /var/lib/postgresql/*/main; install -d -o postgres -g postgres /run/postgresql
+        "rm -rf /etc/postgresql/*/main /var/lib/postgresql/*/main; install -d -o postgres -g postgres /run/postgresql /var/lib/postgresql
          pg_createcluster {VERSION} main -- --no-sync {options}; systemctl start postgresql@{VERSION}-main"
     );
     node.sh(&script)?;

@@ -93,6 +93,7 @@ pub struct LabOptions {
     base: PathBuf,
     disk: Option<(String, u64)>,
     has_volatile_disks: bool,
+    real_disk: Option<PathBuf>,
     host_name: Option<String>,
 }
 
@@ -109,6 +110,7 @@ impl LabOptions {
             base: PathBuf::from("/"),
             disk: None,
             has_volatile_disks: false,
+            real_disk: None,
             host_name: None,
         }
     }
@@ -165,6 +167,12 @@ impl LabOptions {
     /// Only such nodes have loop devices.
     pub fn with_volatile_disks(mut self) -> Self {
         self.has_volatile_disks = true;
+        self
+    }
+
+    /// Keeps `/srv`, the volumes and PostgreSQL's data in that folder of this machine, where a power cut loses nothing.
+    pub fn with_data_in(mut self, folder: impl Into<PathBuf>) -> Self {
+        self.real_disk = Some(folder.into());
         self
     }
 
@@ -237,6 +245,9 @@ impl Lab {
         image.build(&self.place, &names, &options.packages)?;
         for node in &self.nodes {
             fs::create_dir_all(node.dir())?;
+            if let Some(folder) = &options.real_disk {
+                node.keep_data_in(&folder.join(node.name()))?;
+            }
             if options.has_volatile_disks {
                 ensure!(options.disk.is_none(), "a small disk cannot be mounted on a volatile one");
                 VolatileDisk::create(&node.dir())?;

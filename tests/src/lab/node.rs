@@ -23,6 +23,8 @@ use super::switch::{Endpoint, Switch};
 use super::volatile::VolatileDisk;
 use super::wait::wait_until;
 
+const DATA_FOLDERS: [&str; 3] = ["srv", "var/lib/sfha-volumes", "var/lib/postgresql"];
+
 /// A boot takes a third of a second on an idle machine; this is for one that compiles at the same time, or that
 /// is emulated.
 const BOOT_TIMEOUT: Duration = Duration::from_secs(180);
@@ -82,6 +84,11 @@ impl Node {
             eprintln!("the disk of {} is lost: {error:#}", self.name());
         }
         self.dir().join("root")
+    }
+
+    pub(crate) fn keep_data_in(&self, folder: &std::path::Path) -> Result<()> {
+        DATA_FOLDERS.iter().try_for_each(|it| fs::create_dir_all(folder.join(it)))?;
+        Ok(std::os::unix::fs::symlink(folder, self.dir().join("data"))?)
     }
 
     fn recover_disk(&self) -> Result<()> {
@@ -191,6 +198,9 @@ impl Node {
         command.args(["--console=pipe", "--bind=/dev/net/tun", "--rlimit=MEMLOCK=infinity"]);
         command.arg(format!("--capability={CAPABILITIES}")).arg("--system-call-filter=@keyring bpf");
         command.args(VolatileDisk::of(&self.dir()).map(|disk| disk.bind_argument()));
+        if let Ok(data) = self.dir().join("data").read_link() {
+            command.args(DATA_FOLDERS.map(|it| format!("--bind={}/{it}:/{it}", data.display())));
+        }
         let host_name = fs::read_to_string(self.disk().join("etc/hostname"))?;
         command.arg(format!("--machine={}", self.netns())).arg(format!("--hostname={}", host_name.trim()));
         command.arg(format!("--network-namespace-path={}", netns::path(&self.netns()).display()));

@@ -51,7 +51,11 @@ pub fn wait_kept(cluster: &Cluster, node: usize, path: &str) {
 }
 
 fn installed(debian: Debian, label: &str, prepare: impl FnOnce(&Lab)) -> Cluster {
-    let cluster = Cluster::fresh(lab_of(debian, label).with_volatile_disks()).unwrap();
+    let options = lab_of(debian, label).with_volatile_disks();
+    let cluster = Cluster::fresh(
+        std::env::var("SFHA_DATABASE_DISK").into_iter().fold(options, |it, folder| it.with_data_in(folder)),
+    )
+    .unwrap();
     // Each promotion leaves a segment of the log behind, and each rewind fetches them all.
     on_all(&cluster, |node| database::install(node, "--wal-segsize=1").unwrap());
     database::admit_client(cluster.node(0)).unwrap();

@@ -110,12 +110,14 @@ fn play(debian: Debian, all: &[Round]) -> Cluster {
         let rows = rounds("SFHA_DATABASE_MB", 1) * 900;
         let ballast =
             format!("create table ballast as select repeat('x', 1000) from generate_series(1, {rows})");
-        for statement in [
-            &ballast,
-            Batch::TABLE,
-            "alter system set wal_keep_size = '32MB'",
-            "alter system set min_wal_size = '4MB'",
-        ] {
+        lab.node(0)
+            .exec_within(20 * MAX_WAIT, &["runuser", "-u", "postgres", "--", "psql", "-c", &ballast])
+            .unwrap()
+            .ok()
+            .unwrap();
+        for statement in
+            [Batch::TABLE, "alter system set wal_keep_size = '32MB'", "alter system set min_wal_size = '4MB'"]
+        {
             sql(lab.node(0), statement).unwrap();
         }
     });
