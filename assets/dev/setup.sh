@@ -67,7 +67,8 @@ for what in "$@"; do
 			conntrack conntrackd bird2 frr ansible-core python3-apt"
 		;;
 	all)
-		packages="$packages qemu-system-x86 linux-image-amd64 drbd-utils nfs-kernel-server libfaketime"
+		packages="$packages qemu-system-x86 linux-image-amd64 drbd-utils nfs-kernel-server libfaketime
+			linux-image-6.12-amd64 restic jq"
 		;;
 	check)
 		packages="$packages shellcheck jq prometheus python3-venv ansible-lint"
@@ -84,7 +85,7 @@ for what in "$@"; do
 		;;
 	bench)
 		packages="$packages keepalived wireguard-go wireguard-tools
-			pacemaker pacemaker-cli-utils resource-agents stress-ng"
+			pacemaker pacemaker-cli-utils resource-agents stress-ng rsync"
 		;;
 	*) die "setup.sh: no such part: $what" ;;
 	esac

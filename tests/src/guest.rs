@@ -68,7 +68,7 @@ pub struct Guest {
 impl Guest {
     /// Makes its disk, with that package installed.
     pub fn new(label: &str, package: Option<&Path>) -> Result<Self> {
-        let kernel = Kernel::find()?;
+        let kernel = Kernel::find(None)?;
         let mut options = LabOptions::unique(label).nodes(1).switched_off();
         if let Some(package) = package {
             options = options.package(package);
@@ -80,6 +80,13 @@ impl Guest {
         guest.script("boot", include_str!("guest/boot.sh"))?;
         guest.mask_generators()?;
         Ok(guest)
+    }
+
+    /// Has it boot the kernel of another series, such as `6.12`.
+    pub fn with_kernel(self, series: &str) -> Result<Self> {
+        let kernel = Kernel::find(Some(series))?;
+        fs::write(self.initramfs(), kernel.initramfs()?)?;
+        Ok(Self { kernel, ..self })
     }
 
     fn disk(&self) -> &Node {

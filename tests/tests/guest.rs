@@ -71,6 +71,29 @@ fn snapshots_lose_nothing_silently_on_debians_kernel() {
     pass_inside("inside::traps_of_btrfs");
 }
 
+#[test]
+fn streams_and_layouts_work_on_linux_6_1() {
+    pass_storage_tests("6.1");
+}
+
+#[test]
+fn streams_and_layouts_work_on_linux_6_12() {
+    pass_storage_tests("6.12");
+}
+
+/// The tests of the drivers are built beside this program.
+fn pass_storage_tests(series: &str) {
+    let all = std::fs::read_dir(std::env::current_exe().unwrap().with_file_name("")).unwrap().flatten();
+    let built = all.filter(|it| {
+        it.file_name().to_str().is_some_and(|it| it.starts_with("storage-") && !it.contains('.'))
+    });
+    let newest = built.max_by_key(|it| it.metadata().unwrap().modified().unwrap()).unwrap();
+    let guest = Guest::new("guest", None).unwrap().with_kernel(series).unwrap();
+    let script = "modprobe -a loop crc32c_generic btrfs xfs ext4; uname -r
+        $0 --ignored --nocapture streams:: half_empty almost_full failed_while_idle host_has_room stalled an_added_folder";
+    pass(&guest, &["sh", "-c", script, &guest.install(&newest.path()).unwrap()], GUEST_TIMEOUT);
+}
+
 /// Only in `make test-drbd`.
 #[test]
 fn the_recipes_with_drbd_promote_no_stale_disk() {

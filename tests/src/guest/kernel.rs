@@ -1,5 +1,6 @@
 //! The kernel of the guest, one of those that are installed here, and what it needs to find its disk.
 
+use std::cmp::Reverse;
 use std::fs;
 use std::path::{Path, PathBuf};
 
@@ -24,14 +25,18 @@ pub(crate) struct Kernel {
 }
 
 impl Kernel {
-    /// The newest one.
-    pub(crate) fn find() -> Result<Self> {
+    /// The newest one of a series such as `6.12`. Without one, `SFHA_KERNEL` names it, or it is the oldest series.
+    pub(crate) fn find(series: Option<&str>) -> Result<Self> {
         let entries = fs::read_dir("/usr/lib/modules").into_iter().flatten().flatten();
         let versions = entries.filter_map(|entry| entry.file_name().into_string().ok());
         let kernels = versions.map(|version| Self { version }).filter(|kernel| kernel.image().exists());
-        let newest = kernels.max_by_key(|kernel| numbers(&kernel.version));
-        let kernel =
-            newest.context("no kernel in /boot with its modules: apt-get install linux-image-amd64")?;
+        let wanted =
+            numbers(&series.map_or_else(|| std::env::var("SFHA_KERNEL").unwrap_or_default(), String::from));
+        let rank = |kernel: &Self| {
+            (Reverse(numbers(&kernel.version).first_chunk::<2>().copied()), numbers(&kernel.version))
+        };
+        let newest = kernels.filter(|kernel| numbers(&kernel.version).starts_with(&wanted)).max_by_key(rank);
+        let kernel = newest.context("no such kernel in /boot with its modules: make setup")?;
         for module in TEST_MODULES {
             kernel.files_of(module).with_context(|| {
                 format!("the kernel {} lacks {module}: apt-get install linux-image-amd64", kernel.version)

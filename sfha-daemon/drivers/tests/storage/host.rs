@@ -38,7 +38,20 @@ impl Host {
         for host in &hosts {
             host.sh(&format!("ip address add {}/24 dev eth0; ip link set eth0 up", host.address));
         }
+        if let Ok(root) = std::env::var("SFHA_OTHER_BTRFS") {
+            hosts[1].use_btrfs_of(&root);
+        }
         hosts
+    }
+
+    /// `root` has another Debian.
+    fn use_btrfs_of(&self, root: &str) {
+        let loader =
+            format!("{root}/usr/lib/*-linux-gnu/ld-linux* --library-path {root}/usr/lib/*-linux-gnu");
+        for program in ["/usr/bin/btrfs", "/usr/sbin/mkfs.btrfs"] {
+            std::fs::write(self.path(program), format!("#!/bin/sh\nexec {loader} {root}{program} \"$@\""))
+                .unwrap();
+        }
     }
 
     fn boot(number: u8, program: &str) -> Self {
