@@ -7,6 +7,7 @@ mod http;
 mod rounds;
 mod runs;
 mod site;
+pub mod stall;
 pub mod traps;
 
 use std::fs::File;

@@ -35,6 +35,8 @@ mod containers;
 mod contract;
 #[path = "e2e/crash_loop.rs"]
 mod crash_loop;
+#[path = "e2e/demanding.rs"]
+mod demanding;
 #[path = "e2e/dialogue.rs"]
 mod dialogue;
 #[path = "e2e/disaster.rs"]
@@ -139,6 +141,8 @@ mod slow;
 mod stops;
 #[path = "e2e/stuck.rs"]
 mod stuck;
+#[path = "e2e/total_loss.rs"]
+mod total_loss;
 #[path = "e2e/underlay.rs"]
 mod underlay;
 #[path = "e2e/units.rs"]

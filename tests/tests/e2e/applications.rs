@@ -3,12 +3,15 @@
 use std::time::Duration;
 
 use clap::ValueEnum as _;
-use sfha_tests::application::{Application, Fault, Site, play, traps};
+use sfha_tests::application::stall::{Stall, add_disk};
+use sfha_tests::application::{Application, Fault, Site, Uploader, play, traps};
+use sfha_tests::cluster::VIP;
+use sfha_tests::database::{wait_in_sync, wait_service};
 
 use crate::common::rounds;
 
 /// What was acknowledged this long before a failure survives it, except during a large upload.
-const MAX_LOSS: Duration = Duration::from_secs(3);
+pub const MAX_LOSS: Duration = Duration::from_secs(3);
 
 fn replicated(application: Application) -> Site {
     let site = Site::new(application).unwrap();
@@ -54,4 +57,33 @@ fn a_plain_unit_survives_every_fault() {
 #[test]
 fn snapshots_lose_nothing_silently() {
     traps::check(&replicated(Application::Plain)).unwrap();
+}
+
+/// Its processes hang in their writes, and cannot end.
+fn leave_a_stalled_disk(application: Application) {
+    let site = Site::new(application).unwrap();
+    let (cluster, first) = (&site.cluster, site.cluster.node(0));
+    add_disk(first).unwrap();
+    site.replicate().unwrap();
+    site.repair().unwrap();
+    let uploader = Uploader::start(&site, VIP.parse().unwrap()).unwrap();
+    let stall = Stall::begin(first).unwrap();
+    wait_service(cluster, 1, "the disk's name", |it| it.copies[0].problem == Some("disk-stalled".into()))
+        .unwrap();
+    assert_ne!(wait_in_sync(cluster, &[1, 2]).unwrap(), 0);
+    uploader.wait_written().unwrap();
+    drop(stall);
+    site.repair().unwrap();
+    first.sh("sfha failover app --to node1").unwrap();
+    uploader.wait_written().unwrap();
+}
+
+#[test]
+fn a_unit_leaves_a_stalled_disk_and_returns_later() {
+    leave_a_stalled_disk(Application::Plain);
+}
+
+#[test]
+fn a_project_leaves_a_stalled_disk_and_returns_later() {
+    leave_a_stalled_disk(Application::MediaWiki);
 }

@@ -86,11 +86,20 @@ fn wait_problem(cluster: &Cluster, node: usize, problem: &str) {
     wait_copy(cluster, node, problem, |it| it.problem.as_ref().is_some_and(|it| it.as_str() == problem));
 }
 
-/// Until the next boot, a copy takes so many seconds more. `/run/copying` shows that it has begun.
-fn slow_down_copies(node: &Node, seconds: u32) {
-    let script = "#!/bin/sh\n[ ! -e /run/slow ] || { touch /run/copying; sleep $(cat /run/slow); }\nexec /usr/bin/cp \"$@\"\n";
-    node.write_file("/usr/local/bin/cp", script).unwrap();
-    node.sh(&format!("chmod +x /usr/local/bin/cp; echo {seconds} >/run/slow; sync -f /")).unwrap();
+/// Until the next boot, that program takes so many seconds more. `/run/copying` shows that it has begun.
+fn slow_down(node: &Node, program: &str, seconds: u32) {
+    let script = format!(
+        "#!/bin/sh\n[ ! -e /run/slow ] || {{ touch /run/copying; sleep $(cat /run/slow); }}\nexec /usr/sbin/{program} \"$@\"\n"
+    );
+    node.write_file(&format!("/usr/local/bin/{program}"), &script).unwrap();
+    node.sh(&format!("chmod +x /usr/local/bin/{program}; echo {seconds} >/run/slow; sync -f /")).unwrap();
+}
+
+/// A lease keeps any other program from opening that file for 45 s. `/run/copying` shows that one has tried.
+fn hold_up_copy_of(node: &Node, file: &str) {
+    let lease = r#"$SIG{IO} = sub { mkdir "/run/copying" }; open IT, shift; fcntl IT, 1024, 1 or die; mkdir "/run/leased"; sleep while 1"#;
+    node.write_file("/run/lease.pl", lease).unwrap();
+    node.sh(&format!("sync -f /; systemd-run -u lease perl /run/lease.pl {file}; until rmdir /run/leased; do sleep 0.1; done")).unwrap();
 }
 
 /// The third node is the holder, and loses power while it imports a folder.
@@ -103,7 +112,7 @@ fn add_folder_through_power_cut(cluster: &Cluster) {
     third.sh("echo real >/srv/photos/a").unwrap();
     let said = third.sh(&format!("cd /srv/photos; ln a b; SFHA_LANG=en {add} 2>&1 || rm b")).unwrap();
     assert!(said.contains("could go on writing"), "{said}");
-    slow_down_copies(third, 600);
+    hold_up_copy_of(third, "/srv/photos/a");
     assert!(third.sh(&format!("cd /srv/photos; {add}; true")).unwrap().contains("sh (PID"));
     wait_until("the import", MAX_WAIT, || third.sh("test -e /run/copying").is_ok()).unwrap();
     third.cut().unwrap();
@@ -235,7 +244,7 @@ fn files_follow_go_back_in_time_and_are_handed_back() {
     let run = cluster.unit_pid(2, "app.service").unwrap();
     assert!(refusal(third, "dpkg --remove sfha").contains("sfha service remove app"));
     let written_at: i64 =
-        in_folder(third, "head -c 130M /dev/zero >big; sleep 1; date +%s; touch big").parse().unwrap();
+        in_folder(third, "yes | head -c 130M >big; sleep 1; date +%s; touch big").parse().unwrap();
     wait_copy(&cluster, 1, "the large file", |it| {
         it.volume.as_ref().is_some_and(|it| it.changed_at >= written_at)
     });
@@ -261,9 +270,9 @@ fn files_follow_go_back_in_time_and_are_handed_back() {
 fn a_full_volume_is_announced_still_moves_and_grows() {
     let cluster = replicated("volume-full");
     let [first, second] = [0, 1].map(|node| cluster.node(node));
-    in_folder(first, "head -c 390M /dev/zero >big");
+    in_folder(first, "yes | head -c 390M >big");
     wait_copy(&cluster, 0, "the warning", |it| warns(it, "volume-filling"));
-    let fill = "! cat /dev/zero >>rest";
+    let fill = "! yes >>rest";
     in_folder(first, fill);
     let before = first.sh(SUM).unwrap();
     first.exec_within(5 * MAX_WAIT, &["sfha", "failover", "app", "--to", "node2"]).unwrap().ok().unwrap();
@@ -424,10 +433,9 @@ fn files_that_keep_the_service_from_starting_are_repaired_on_its_last_primary() 
 fn a_lost_new_folder_is_given_up_on_request_and_a_slow_or_lone_node_gets_its_files_back() {
     let cluster = replicated("volume-out");
     let [first, second, third] = [0, 1, 2].map(|node| cluster.node(node));
-    slow_down_copies(first, 600);
-    first
-        .sh("mkdir /srv/b; touch /srv/b/own; sync -f /; sfha service set app --replicate /srv/b --yes")
-        .unwrap();
+    first.sh("mkdir /srv/b; touch /srv/b/own").unwrap();
+    hold_up_copy_of(first, "/srv/b/own");
+    first.sh("sfha service set app --replicate /srv/b --yes").unwrap();
     wait_until("the import", MAX_WAIT, || first.sh("test -e /run/copying").is_ok()).unwrap();
     first.cut().unwrap();
     cluster.wait_in_step(&[1, 2], MAX_WAIT).unwrap();
@@ -447,12 +455,58 @@ fn a_lost_new_folder_is_given_up_on_request_and_a_slow_or_lone_node_gets_its_fil
     third.boot().unwrap();
     assert_eq!(in_folder(third, "touch new; cat origin"), "node1");
 
-    // For each of three folders.
-    slow_down_copies(second, 32);
+    slow_down(second, "fstrim", 95);
     let remove = "sfha --lang en service remove app 2>&1";
     let said = first.exec_within(10 * MAX_WAIT, &["sh", "-c", remove]).unwrap().ok().unwrap();
     assert!(said.contains("%)"), "{said}");
     in_folder(second, "touch new");
+}
+
+/// The client is killed once the file with the lease is being copied.
+fn begin_precopy(node: &Node, command: &str) {
+    hold_up_copy_of(node, "'/srv/my app/origin'");
+    node.sh(&format!("{command} & until rmdir /run/copying; do sleep 0.1; done; kill -KILL $!")).unwrap();
+}
+
+#[test]
+fn a_precopy_leaves_the_application_running_and_can_be_cancelled_or_cut() {
+    let cluster = prepared(LabOptions::unique("volume-precopy").with_volatile_disks());
+    let [first, second] = [0, 1].map(|node| cluster.node(node));
+    let cancel = |command: &str, leftovers: &str| {
+        let run = cluster.unit_pid(0, "app.service").unwrap();
+        wait_step(&cluster, |it| it.step == OperationStep::Precopy);
+        second.sh(command).unwrap();
+        assert_eq!(
+            wait_step(&cluster, OperationStatus::has_ended).problem,
+            Some(OperationProblem::Cancelled)
+        );
+        first.sh("systemctl stop lease").unwrap();
+        wait_until("the precopy to go", MAX_WAIT, || first.sh(&format!("! ls -d {leftovers}")).is_ok())
+            .unwrap();
+        assert_eq!(cluster.unit_pid(0, "app.service").unwrap(), run);
+    };
+    first.sh("systemctl start app").unwrap();
+    begin_precopy(first, ADD);
+    cancel("sfha service remove app", "/var/lib/sfha-volumes/*");
+
+    begin_precopy(first, ADD);
+    in_folder(first, "echo late >file; sync -f .");
+    first.cut().unwrap();
+    cluster.boot_after_power_cut(0).unwrap();
+    wait_in_sync(&cluster, ALL).unwrap();
+
+    begin_precopy(first, "sfha service remove app");
+    cancel("sfha service start app", "/srv/*.sfha-new");
+    begin_precopy(first, "sfha service remove app");
+    first.cut().unwrap();
+    cluster.boot_after_power_cut(0).unwrap();
+    wait_until("the removal", 2 * MAX_WAIT, || {
+        cluster.look(1).is_some_and(|it| it.services.is_empty() && it.releasing.is_empty())
+    })
+    .unwrap();
+    ALL.iter().for_each(|node| {
+        assert_eq!(in_folder(cluster.node(*node), "touch new; cat origin file"), "node1\nlate")
+    });
 }
 
 #[test]

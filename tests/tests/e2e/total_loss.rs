@@ -1,0 +1,51 @@
+//! The page about backups, from the nightly job to new servers.
+
+use sfha_tests::cluster::Cluster;
+use sfha_tests::database::wait_in_sync;
+use sfha_tests::lab::LabOptions;
+use sfha_tests::pages::root;
+use sfha_tests::recipe;
+
+use crate::recipes::on_all;
+
+fn servers(label: &str) -> Cluster {
+    let cluster = Cluster::fresh(LabOptions::unique(label).with_volatile_disks()).unwrap();
+    on_all(&cluster, |node| {
+        node.write_file("/etc/systemd/system/gitea.service", "[Service]\nExecStart=/bin/sleep infinity\n")
+            .unwrap();
+        node.sh("mkdir /mnt/backup; echo secret >/root/restic-password; systemctl daemon-reload").unwrap();
+    });
+    cluster
+}
+
+#[test]
+fn an_application_runs_again_from_its_nightly_backup_and_gets_copies() {
+    let page = std::fs::read_to_string(root().join("docs/fr/sauvegardes.md")).unwrap();
+    let old = servers("total-loss-old");
+    old.form().unwrap();
+    // The first node has a copy, and makes the backup.
+    old.node(1)
+        .sh("mkdir /var/lib/gitea /etc/gitea; echo data >/var/lib/gitea/file; chown -R 33 /var/lib/gitea
+        sfha service add git gitea.service --replicate /var/lib/gitea,/etc/gitea --prefer node2")
+        .unwrap();
+    assert_eq!(wait_in_sync(&old, &old.all()).unwrap(), 1);
+    recipe::follow(&old, &page, "Chaque nuit, avec restic").unwrap();
+    old.node(0).sh("/etc/cron.daily/sfha-backup").unwrap();
+    let repository = old.node(0).sh("tar -cC /mnt backup | base64").unwrap();
+    old.down().unwrap();
+
+    let new = servers("total-loss-new");
+    new.node(0).write_file("/root/repository", &repository).unwrap();
+    new.node(0).sh("base64 -d /root/repository | tar -xC /mnt").unwrap();
+    recipe::follow(&new, &page, "Tous les serveurs sont perdus").unwrap();
+    new.node(0).sh("systemctl is-active gitea && echo more >>/var/lib/gitea/file").unwrap();
+    for node in [1, 2] {
+        new.join(node, &new.token(0).unwrap().token).unwrap();
+    }
+    wait_in_sync(&new, &new.all()).unwrap();
+    let found = new
+        .node(2)
+        .sh("sfha failover git --to node3 >&2; cd /var/lib/gitea; stat -c %u .; cat file")
+        .unwrap();
+    assert_eq!(found, "33\ndata\nmore\n");
+}
