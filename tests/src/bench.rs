@@ -10,6 +10,7 @@ mod databases;
 mod decisions;
 mod holding;
 mod keepalived;
+mod large_volumes;
 mod lasting;
 mod many;
 mod many_services;
@@ -67,6 +68,8 @@ pub enum Part {
     Databases,
     /// Applications with replicated folders, beside Compose alone.
     Volumes,
+    /// Many files on the real disk, beside rsync and an older sfha.
+    LargeVolumes,
     /// Three sites on lines, beside keepalived, Pacemaker and Patroni.
     Sites,
     /// Up to 256 VIPs, beside keepalived.
@@ -99,6 +102,7 @@ pub fn run(plan: Plan, parts: &[Part]) -> (Report, Result<()>) {
         Part::Services => services::run(plan, &mut report),
         Part::Databases => databases::run(plan, &mut report),
         Part::Volumes => volumes::run(plan, &mut report),
+        Part::LargeVolumes => large_volumes::run(plan, &mut report),
         Part::Sites => sites::run(plan, &mut report),
         Part::ManyVips => many::run(plan, &mut report),
         Part::ManyServices => many_services::run(plan, &mut report),

@@ -45,6 +45,9 @@ pub fn write_part(page: &Path, report: &Report, part: Part) -> Result<()> {
     let (title, packages, tables): (_, &[&str], _) = match part {
         Part::Databases => ("PostgreSQL", &["postgresql-15", "patroni"], super::databases::tables(report)),
         Part::Volumes => ("Volumes", &["btrfs-progs"], super::volumes::tables(report)),
+        Part::LargeVolumes => {
+            ("Large volumes", &["btrfs-progs", "rsync"], super::large_volumes::table(report))
+        }
         Part::Sites => ("Sites", &["keepalived", "pacemaker", "patroni"], super::sites::table(report)),
         Part::ManyVips => ("Many VIPs", &["keepalived"], super::many::table(report)),
         Part::ManyServices => ("Many services", &["systemd"], super::many_services::table(report)),
@@ -55,6 +58,8 @@ pub fn write_part(page: &Path, report: &Report, part: Part) -> Result<()> {
     let (day, machine, runs) = (jiff::Zoned::now().date(), machine(packages), report.runs);
     let method = if part == Part::Rest {
         format!("Means over {} s", report.idle_s)
+    } else if part == Part::LargeVolumes {
+        format!("One run; wear over {} s", report.idle_s)
     } else {
         format!("{runs} runs: median (worst), milliseconds")
     };

@@ -86,7 +86,7 @@ fn wear(plan: Plan, report: &mut Report) -> Result<()> {
 }
 
 /// To the volume's loop device.
-fn bytes_written(node: &Node) -> Result<f64> {
+pub(super) fn bytes_written(node: &Node) -> Result<f64> {
     let device = node.sh("basename $(findmnt -fvno SOURCE /var/lib/sfha-volumes/app)")?;
     let counters = std::fs::read_to_string(format!("/sys/block/{}/stat", device.trim()))?;
     Ok(counters.split_whitespace().nth(6).context("no sectors")?.parse::<f64>()? * 512.0)
