@@ -12,17 +12,31 @@ use crate::system::read;
 
 const TAIL_BYTES: u64 = 256 << 10;
 
-/// What is logged before these has not ended the server.
-const MILESTONES: [&str; 3] = ["starting PostgreSQL", "ready to accept", "shutdown request"];
+/// What is logged before these has not ended the server. Its log may be in English or French.
+const MILESTONES: [&str; 6] = [
+    "starting PostgreSQL",
+    "ready to accept",
+    "shutdown request",
+    "démarrage de PostgreSQL",
+    "prêt pour accepter",
+    "demande d'arrêt",
+];
 
 /// These only end a connection.
-const ROUTINE: [&str; 6] = [
+const ROUTINE: [&str; 13] = [
     "the database system is",
     "terminating ",
     "primary server",
     "from WAL stream",
     "start WAL streaming",
     "authentication failed",
+    "le système de base",
+    "arrêt du processus",
+    "arrêt des connexions",
+    "serveur principal",
+    "flux de WAL",
+    "l'envoi des WAL",
+    "authentification",
 ];
 
 /// The last error that has ended a server, with its detail.
@@ -36,7 +50,7 @@ fn last_error(log: &str) -> Option<String> {
             let parts: Vec<&str> = [&line[at..]].into_iter().chain(detail).collect();
             return Some(parts.join(": ").replace("  ", " "));
         }
-        detail = line.split_once("DETAIL:  ").map(|(_, text)| text);
+        detail = line.split_once("DETAIL:  ").or(line.split_once("DÉTAIL:  ")).map(|(_, text)| text);
     }
     None
 }
@@ -100,6 +114,11 @@ mod tests {
             (
                 format!("[8] app@db PANIC:  no space\n[8] STATEMENT:  secret\n{noise}"),
                 Some("PANIC: no space"),
+            ),
+            (
+                "[1] LOG:  a reçu une demande d'arrêt rapide\n[9] FATAL:  arrêt du processus walreceiver\n"
+                    .to_owned(),
+                None,
             ),
             (format!("{fatal}[2] LOG:  starting PostgreSQL 15\n{noise}"), None),
         ] {
