@@ -5,6 +5,7 @@ use std::path::Path;
 use std::process::Command;
 
 use anyhow::{Context as _, Result};
+use rustix::fs::{major, minor};
 
 use super::folders::mount_on;
 use crate::plan::volume::activity::Counters;
@@ -28,22 +29,32 @@ impl Device {
         self.numbers("size").map(|[sectors]| sectors * SECTOR_BYTES)
     }
 
-    pub fn counters(&self) -> Result<Counters> {
+    /// `host` is the device of the file system that has the image.
+    pub fn counters(&self, host: u64) -> Result<Counters> {
         let [reads, _, _, _, writes, _, sectors] = self.numbers("stat")?;
+        let below = match self.numbers("loop/dio")? {
+            [0] => numbers(&format!("/sys/dev/block/{}:{}/stat", major(host), minor(host)))
+                .ok()
+                .map(|[_, _, _, _, writes]| writes),
+            _ => Some(0),
+        };
         Ok(Counters {
-            ended: [reads, writes],
+            ended: [reads, writes + below.unwrap_or(0)],
             waiting: self.numbers("inflight")?,
             written_bytes: sectors * SECTOR_BYTES,
-            is_cached: self.numbers("loop/dio")? == [0],
+            is_blind: below.is_none(),
         })
     }
 
     fn numbers<const N: usize>(&self, file: &str) -> Result<[u64; N]> {
-        let path = format!("{}/{file}", self.0.replace("/dev/", "/sys/block/"));
-        let text = fs::read_to_string(&path).with_context(|| path.clone())?;
-        Vec::from_iter(text.split_whitespace().map_while(|it| it.parse().ok()))
-            .first_chunk()
-            .copied()
-            .context(path)
+        numbers(&format!("{}/{file}", self.0.replace("/dev/", "/sys/block/")))
     }
+}
+
+fn numbers<const N: usize>(path: &str) -> Result<[u64; N]> {
+    let text = fs::read_to_string(path).with_context(|| path.to_owned())?;
+    Vec::from_iter(text.split_whitespace().map_while(|it| it.parse().ok()))
+        .first_chunk()
+        .copied()
+        .with_context(|| path.to_owned())
 }

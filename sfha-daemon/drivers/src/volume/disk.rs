@@ -26,8 +26,8 @@ fn access(is_writable: bool) -> Access {
     if is_writable { Access::Writable } else { Access::ReadOnly }
 }
 
-impl Disk for Writer<'_> {
-    fn apply(&self, step: Step<'_>) -> Result<()> {
+impl Writer<'_> {
+    fn carry_out(&self, step: Step<'_>) -> Result<()> {
         let top = self.top();
         match step {
             Step::Record(state) => {
@@ -76,6 +76,16 @@ impl Disk for Writer<'_> {
             eprintln!("kept as {}", self.locate(kept).display());
         }
         Ok(())
+    }
+}
+
+impl Disk for Writer<'_> {
+    fn apply(&self, step: Step<'_>) -> Result<()> {
+        self.memory().activity.is_syncing =
+            matches!(step, Step::Record(_) | Step::Sync | Step::Snapshot { .. });
+        let outcome = self.carry_out(step);
+        self.memory().activity.is_syncing = false;
+        outcome
     }
 
     fn memory(&self) -> MutexGuard<'_, Memory> {

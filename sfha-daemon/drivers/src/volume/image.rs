@@ -23,6 +23,9 @@ use crate::system::{self, output};
 /// Older ones fail to send a snapshot that has an open, deleted file.
 const MIN_KERNEL: [u32; 2] = [6, 1];
 
+/// Older ones may write directly to a file system that is frozen for a snapshot of its disk, as 6.1 does.
+const MIN_KERNEL_FOR_DIRECT_IO: [u32; 2] = [7, 0];
+
 const ZFS_SUPER_MAGIC: FsType = FsType(0x2fc1_2fc1);
 
 /// What a volume leaves free of the host's disk.
@@ -31,14 +34,15 @@ const SPARE_BYTES: u64 = 256 << 20;
 /// Without `flushoncommit`, a snapshot is not one instant. Without `nodev`, a stream could write to the host's disks.
 const OPTIONS: &str = "loop,noatime,nodiscard,nodev,flushoncommit";
 
-pub fn check_host() -> Result<()> {
+fn has_kernel(oldest: [u32; 2]) -> Result<bool> {
     let release = fs::read_to_string("/proc/sys/kernel/osrelease")?;
+    Ok(release.split(['.', '-']).map_while(|it| it.trim().parse::<u32>().ok()).ge(oldest))
+}
+
+pub fn check_host() -> Result<()> {
     let has_btrfs = fs::read_to_string("/proc/filesystems")?.contains("btrfs");
     ensure!(has_btrfs || output(Command::new("modprobe").arg("btrfs"), "").is_ok(), NoBtrfs);
-    ensure!(
-        release.split(['.', '-']).map_while(|it| it.trim().parse::<u32>().ok()).ge(MIN_KERNEL),
-        OldKernel
-    );
+    ensure!(has_kernel(MIN_KERNEL)?, OldKernel);
     File::options().write(true).open("/dev/loop-control").context(NoLoopDevices)?;
     output(Command::new("mkfs.btrfs").arg("--version"), "").context(NoBtrfsProgs).map(drop)
 }
@@ -176,8 +180,10 @@ impl Image {
                 "",
             )?;
         }
-        // Otherwise all data is cached twice. Some file systems refuse it.
-        let _ = Device::of(&self.top)?.set("--direct-io=on");
+        if has_kernel(MIN_KERNEL_FOR_DIRECT_IO)? {
+            // Otherwise all data is cached twice. Some file systems refuse it.
+            let _ = Device::of(&self.top)?.set("--direct-io=on");
+        }
         // Below it, the files lack the protection of their usual parents.
         if fs::metadata(&self.top)?.mode() & 0o077 != 0 {
             reserve::lend(&self.top, || {

@@ -1,6 +1,7 @@
 //! What a volume does by itself: snapshots, its reserve, and the mounts of a copy.
 
 use std::fs;
+use std::os::unix::fs::MetadataExt as _;
 use std::thread::sleep;
 use std::time::{Duration, Instant};
 
@@ -37,10 +38,12 @@ pub fn tend_originals(store: &Store) -> ! {
     }
 }
 
-/// This thread never touches the disk.
+/// This thread never waits for the disk.
 pub fn watch_disk(store: &Store) -> ! {
+    let host = fs::metadata(&store.image.file).map_or(0, |it| it.dev());
     loop {
-        let sampled = store.device.counters().map(|it| store.memory().activity.observe(it, Instant::now()));
+        let sampled =
+            store.device.counters(host).map(|it| store.memory().activity.observe(it, Instant::now()));
         store.note(Chore::Watching, sampled.err().as_ref());
         sleep(MAX_PAUSE);
     }

@@ -11,6 +11,7 @@ use crate::volumes::copied;
 /// It leads, and its volumes have a disk of their own.
 fn on_disk(file_system: &str) -> Unit {
     let [unit, _] = Unit::pair();
+    unit.host.sh("truncate -s 1G /run/lib; mkfs.ext4 -q /run/lib; mount /run/lib /var/lib");
     unit.add_disk(file_system, "600M");
     unit.import("echo old >file");
     unit.lead(1);
@@ -20,16 +21,23 @@ fn on_disk(file_system: &str) -> Unit {
 #[test]
 #[ignore = "needs root"]
 fn a_stalled_disk_is_named_until_it_answers_again() {
-    let unit = on_disk("ext4");
-    // It thaws by itself, because a frozen disk would outlast a failed test.
-    let freeze =
-        "cd /var/lib/sfha-volumes; fsfreeze -f .; touch /srv/app/new & timeout 50 cat || true; fsfreeze -u .";
-    let mut frozen = unit.host.shell(freeze).stdin(std::process::Stdio::piped()).spawn().unwrap();
-    wait_for(Failed(DiskStalled), || unit.ask(&Request::CheckDisk));
-    let answer = unit.order(Order::Confirm);
-    frozen.wait().unwrap();
-    assert_eq!(answer, Failed(DiskStalled));
-    wait_for(Done, || unit.order(Order::Confirm));
+    // The first freezes the file system of the image. The second freezes what is below its device, which then takes no request.
+    let stall = |path: &str| {
+        let unit = on_disk("ext4");
+        // It thaws by itself, because a frozen disk would outlast a failed test.
+        let freeze =
+            format!("cd {path}; fsfreeze -f .; touch /srv/app/new & timeout 50 cat || true; fsfreeze -u .");
+        let mut frozen = unit.host.shell(&freeze).stdin(std::process::Stdio::piped()).spawn().unwrap();
+        wait_for(Failed(DiskStalled), || unit.ask(&Request::CheckDisk));
+        let answer = unit.order(Order::Confirm);
+        frozen.wait().unwrap();
+        assert_eq!(answer, Failed(DiskStalled));
+        wait_for(Done, || unit.order(Order::Confirm));
+    };
+    std::thread::scope(|scope| {
+        scope.spawn(|| stall("/var/lib/sfha-volumes"));
+        stall("/var/lib");
+    });
 }
 
 #[test]

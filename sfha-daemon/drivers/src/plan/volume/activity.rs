@@ -6,8 +6,8 @@ use std::time::{Duration, Instant};
 /// A disk has stalled if a read or a write has waited for this long, and none of its kind has ended.
 const STALL_TIME: Duration = Duration::from_secs(15);
 
-/// Through the host's cache, one request may have to flush gigabytes.
-const CACHED_STALL_TIME: Duration = Duration::from_secs(120);
+/// Through the host's cache, one request may have to flush gigabytes. This applies if the host's own writes cannot be counted.
+const BLIND_STALL_TIME: Duration = Duration::from_secs(120);
 
 /// A longer gap between two samples means that this process has stood still, perhaps with its whole machine.
 const MAX_STEP: Duration = Duration::from_secs(2);
@@ -18,13 +18,17 @@ pub struct Counters {
     pub ended: [u64; 2],
     pub waiting: [u64; 2],
     pub written_bytes: u64,
-    pub is_cached: bool,
+    /// The host may be working on a request, and no counter would show it.
+    pub is_blind: bool,
 }
 
 #[derive(Debug, Clone, Default)]
 pub struct Activity {
     last: Option<(Counters, Instant)>,
-    waited: [Duration; 2],
+    /// This process waits for a sync. Older kernels do not count its flush as waiting.
+    pub is_syncing: bool,
+    /// For reads, writes and that sync.
+    waited: [Duration; 3],
     /// The written bytes at the start of each of the last minutes.
     written: VecDeque<(u64, Instant)>,
 }
@@ -36,8 +40,10 @@ impl Activity {
             self.written.drain(..self.written.len().saturating_sub(60));
         }
         let Some((old, then)) = self.last.replace((new, now)) else { return };
-        for (kind, waited) in self.waited.iter_mut().enumerate() {
-            let is_stuck = new.waiting[kind] > 0 && new.ended[kind] == old.ended[kind];
+        let [reads, writes] = [0, 1].map(|kind| new.waiting[kind] > 0 && new.ended[kind] == old.ended[kind]);
+        for (waited, is_stuck) in
+            self.waited.iter_mut().zip([reads, writes, self.is_syncing && new.ended == old.ended])
+        {
             *waited = if is_stuck { *waited + MAX_STEP.min(now - then) } else { Duration::ZERO };
         }
     }
@@ -53,8 +59,7 @@ impl Activity {
     }
 
     pub fn has_stalled(&self) -> bool {
-        let limit =
-            if self.last.is_some_and(|(it, _)| it.is_cached) { CACHED_STALL_TIME } else { STALL_TIME };
+        let limit = if self.last.is_some_and(|(it, _)| it.is_blind) { BLIND_STALL_TIME } else { STALL_TIME };
         self.waited.iter().any(|it| *it >= limit)
     }
 }
@@ -98,7 +103,7 @@ mod tests {
             after([0, 600], frozen),
             after(0..100, |_| Counters::default()),
             after(0..100, |second| Counters { ended: [0, second / 14], ..frozen(0) }),
-            after(0..100, |second| Counters { is_cached: true, ..frozen(second) }),
+            after(0..100, |second| Counters { is_blind: true, ..frozen(second) }),
         ] {
             assert!(!activity.has_stalled(), "{activity:?}");
         }
