@@ -229,3 +229,21 @@ fn a_backup_sees_one_moment_through_restarts_and_a_move() {
         [127, 125]
     );
 }
+
+#[test]
+#[ignore = "needs root"]
+fn the_primary_reads_its_files_once_for_copies_at_different_snapshots() {
+    let [first, _] = Unit::pair();
+    first.import("true");
+    first.lead(1);
+    let mut settings = first.settings();
+    settings.volume.verify_interval_ms = 86_400_000;
+    first.ask(&Request::Order(Order::Confirm, settings));
+    let all = Vec::from_iter(first.host.sh(&format!("ls {TOP}/snapshots")).lines().map(String::from));
+    let compared = |index: usize, others: &[String]| {
+        let request = Request::Digest { snapshot: all[index].clone(), others: others.into() };
+        first.exchange::<serde_json::Value>(&request)["number"].clone()
+    };
+    assert_eq!([compared(0, &all), compared(1, &all), compared(1, &all[1..])], [0, 0, 1]);
+    wait_for("2", || first.host.attempt("grep -c ^reading /run/log").1);
+}

@@ -145,3 +145,27 @@ fn a_folder_is_only_added_if_no_node_would_create_it_empty() {
     };
     assert_eq!([format_with(&[]), format_with(&["/srv/b"])], [4, 5]);
 }
+
+#[test]
+fn a_service_without_a_successor_waits_for_its_stalled_disk() {
+    let mut lab = lab(Service { only: vec!["n2".into()], ..application("/srv/a") });
+    lab.copies.problem = Some(DriverProblem::DiskStalled);
+    lab.pass(200_000);
+    assert_eq!((lab.holders("db"), status(&lab, 1).failures), (vec![2], 0));
+}
+
+#[test]
+fn a_node_without_a_copy_is_only_chosen_in_a_cluster_from_a_backup() {
+    for (is_restored, refusal) in [(false, Some(ErrorCode::NoCandidate)), (true, None)] {
+        let mut lab = lab(application("/srv/a"));
+        lab.nodes.clear();
+        lab.on.clear();
+        lab.disks.values_mut().filter(|_| is_restored).for_each(|it| it.distrust_copies());
+        lab.copies.problem = Some(DriverProblem::Incomplete);
+        lab.form(&[1, 2, 3]);
+        (1..=3).for_each(|node| lab.start(node));
+        lab.pass(40_000);
+        ask(&mut lab, 2, CopyCommand::AcceptLoss(1));
+        assert_eq!(lab.code(2), refusal);
+    }
+}
