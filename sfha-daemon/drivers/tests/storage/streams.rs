@@ -75,3 +75,13 @@ fn random_operations_arrive_whole_while_the_roles_change() {
         (from, to) = (to, from);
     }
 }
+
+#[test]
+#[ignore = "needs root"]
+fn holes_replace_no_data_between_them() {
+    let [first, second] = copied("yes | head -c 64K >file");
+    first.restart();
+    let before = first.in_folder(&format!("for it in 1 5; do dd if=/dev/zero of=file bs=8K count=1 seek=$it conv=notrunc status=none; done; {SUM}"));
+    second.take_over_from(&first);
+    assert_eq!(second.in_folder(SUM), before);
+}
