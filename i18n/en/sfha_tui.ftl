@@ -3769,6 +3769,7 @@ transfer = { $bytes } of { $total }, { $rate }, about { $time } left.
 volume-run-stale = { $node } has no copy of { $name } that is known to be up to date, so the program was not run.
 volume-run-stale-next = Run it on a node that has quorum and is in sync: sfha volume list
 loss-of-volume = { $node } has no copy. The service will start with what it has in { $paths }: restore your backup there first.
+volume-from-backup = No node has its files. Restore { $paths } from your backup, then run: sfha failover { $name } --to NODE --accept-loss
 volume-snapshots = Snapshots on { $node } (UTC):
 volume-kept-next = Copy what you need from there, then free its space: sfha volume forget { $name } SNAPSHOT
 no-volumes = No volumes. To create one: sfha service add NAME compose:FOLDER --replicate

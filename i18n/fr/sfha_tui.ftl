@@ -3784,6 +3784,7 @@ transfer = { $bytes } sur { $total }, { $rate }, encore { $time } environ.
 volume-run-stale = { $node } n’a pas de copie de { $name } reconnue à jour : le programme n’a pas été lancé.
 volume-run-stale-next = Lancez-le sur un nœud à jour qui a le quorum : sfha volume list
 loss-of-volume = { $node } n’a aucune copie. Le service démarrera avec ce que ce nœud contient dans { $paths } : restaurez-y d’abord votre sauvegarde.
+volume-from-backup = Aucun nœud n’a ses fichiers. Restaurez { $paths } depuis votre sauvegarde, puis lancez : sfha failover { $name } --to NŒUD --accept-loss
 volume-snapshots = Instantanés sur { $node } (UTC) :
 volume-kept-next = Récupérez-y ce qu’il vous faut, puis libérez la place : sfha volume forget { $name } INSTANTANÉ
 no-volumes = Aucun volume. Pour en créer un : sfha service add NOM compose:DOSSIER --replicate

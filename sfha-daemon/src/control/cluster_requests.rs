@@ -164,7 +164,12 @@ pub async fn announce_start(runtime: &Runtime, name: &str) -> Result<(), Failure
     futures_util::future::try_join_all(answers).await.map(drop)
 }
 
-pub fn change_copy(
+pub async fn accept_loss(runtime: &Runtime, params: CopyParams) -> Result<(), Failure> {
+    super::volume_requests::check_restored(runtime, &params).await?;
+    runtime.core.propose(change_copy(runtime, params, CopyCommand::AcceptLoss)?).await
+}
+
+fn change_copy(
     runtime: &Runtime,
     params: CopyParams,
     change: fn(NodeId) -> CopyCommand,

@@ -14,10 +14,10 @@ use sfha_core::driver::Answer;
 use sfha_core::refusal::invalid;
 use sfha_core::state::Node;
 use sfha_core::{ClusterState, NodeId};
-use sfha_drivers::volume::{Content, Request, Survey, Unfit};
+use sfha_drivers::volume::{Content, Request, Survey, Unfit, first_unrestored};
 use sfha_proto::compat::Feature;
 use sfha_proto::message::NameParams;
-use sfha_proto::replication::{CopyStatus, DriverProblem};
+use sfha_proto::replication::{CopyParams, CopyState, CopyStatus, DriverProblem};
 use sfha_proto::status::ServiceStatus;
 use sfha_proto::volume::{FolderUsers, Releases, Replicate, SnapshotParams, VolumePlan};
 use sfha_proto::{ErrorCode, Failure};
@@ -291,6 +291,23 @@ pub async fn forget(runtime: &Runtime, params: SnapshotParams) -> Result<(), Fai
         change(runtime, find_node(runtime, &copy.node)?, &params.name, request).await?;
     }
     Ok(())
+}
+
+/// Refuses to choose a node that lacks a folder which it would import. It would take that folder as soon as a restore has begun.
+pub async fn check_restored(runtime: &Runtime, params: &CopyParams) -> Result<(), Failure> {
+    let lacks_files =
+        |it: &CopyStatus| it.node == params.node && it.position.is_none() && it.state != CopyState::Unknown;
+    let Some(service) = find(runtime, &params.name).ok().filter(|it| it.copies.iter().any(lacks_files))
+    else {
+        return Ok(());
+    };
+    let node = find_node(runtime, &params.node)?;
+    let found = survey(runtime, node, &params.name, &service.unit, service.folders.clone()).await?;
+    let missing = match found.contents.contains(&Content::Volume) {
+        true => found.absent.first(),
+        false => first_unrestored(&found.contents).and_then(|index| service.folders.get(index)),
+    };
+    missing.map_or(Ok(()), |folder| Err(failed(runtime, node, &DriverProblem::NoFolder.about(folder))))
 }
 
 /// Refuses to remove a service whose files a node could not turn into plain folders.

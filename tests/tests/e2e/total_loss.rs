@@ -37,6 +37,11 @@ fn an_application_runs_again_from_its_nightly_backup_and_gets_copies() {
     let new = servers("total-loss-new");
     new.node(0).write_file("/root/repository", &repository).unwrap();
     new.node(0).sh("base64 -d /root/repository | tar -xC /mnt").unwrap();
+    let accept = "sfha failover git --to node1 --accept-loss --yes";
+    let too_early = format!(
+        "mv /etc/gitea /root; ! {accept} && mv /root/gitea /etc; sleep 8; ! systemctl is-active gitea # sur ce nœud\n{accept}"
+    );
+    let page = page.replace(accept, &too_early);
     recipe::follow(&new, &page, "Tous les serveurs sont perdus").unwrap();
     new.node(0).sh("systemctl is-active gitea && echo more >>/var/lib/gitea/file").unwrap();
     for node in [1, 2] {

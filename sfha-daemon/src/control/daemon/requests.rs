@@ -6,7 +6,6 @@ use serde::Serialize;
 use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
 use sfha_core::refusal::invalid;
-use sfha_core::state::in_sync::CopyCommand;
 use sfha_core::{Command, NodeId};
 use sfha_proto::config::{ReloadParams, Reloaded};
 use sfha_proto::history::{History, HistoryParams};
@@ -100,10 +99,7 @@ impl Daemon {
             Request::ServiceCheck(params) => self.on_cluster(params, new_service::check).await,
             Request::ServiceRebuild(params) => self.propose(params, cluster::rebuild_copy).await,
             Request::ServiceRestartCopy(params) => self.propose(params, cluster::restart_copy).await,
-            Request::ServiceAcceptLoss(params) => {
-                self.propose(params, |runtime, it| cluster::change_copy(runtime, it, CopyCommand::AcceptLoss))
-                    .await
-            }
+            Request::ServiceAcceptLoss(params) => self.on_cluster(params, cluster::accept_loss).await,
             Request::ServiceRemove(params) => self.on_cluster(params, operations::remove_at_once).await,
             Request::ServiceCleanup(params) => {
                 self.on_cluster(params, async |runtime, it| runtime.core.clean_up(it.name).await).await

@@ -195,6 +195,13 @@ pub fn advice(service: &ServiceStatus) -> Vec<(Tone, String)> {
             WaitCause::CurrentCopy | WaitCause::IntactDisks | WaitCause::BelowFloor | WaitCause::CopyAhead
         )
     }) {
+        let is_restored = !service.folders.is_empty() && service.in_sync.as_ref().is_some_and(Vec::is_empty);
+        if is_restored && service.copies.iter().all(|it| it.problem == Some(DriverProblem::Incomplete)) {
+            return vec![(
+                Tone::Bad,
+                t!("volume-from-backup", name = name, paths = visible(&service.folders.join(", "))),
+            )];
+        }
         // Before the first copy, no node could take over with any loss.
         let has_data = |copy: &CopyStatus| {
             copy.state != CopyState::Unknown && copy.problem != Some(DriverProblem::Incomplete)

@@ -27,6 +27,7 @@ pub fn may_import(content: Content, is_new_project: bool) -> bool {
 
 /// A primary that an operator has chosen, and that has no copy, starts from its own folders: a backup was unpacked there.
 /// Returns the index of a folder that shows that this has not happened.
+#[must_use]
 pub fn first_unrestored(contents: &[Content]) -> Option<usize> {
     contents.iter().position(|it| !may_import(*it, false) || !contents.contains(&Content::Files))
 }
