@@ -133,12 +133,20 @@ impl Server {
                 store().and_then(|it| cleanup::forget(&it.writer(), &snapshot)).map(|()| Answer::Done)
             }
             Request::Flush { copy, wait_ms } => store().and_then(|store| {
+                // Only a write shows that the disk of a copy works.
+                if store.state().live == Live::Open {
+                    store.memory().snapshot_required = true;
+                }
                 primary::snapshot_if_changed(&store.writer())?;
                 feed::drain(&store, copy, Duration::from_millis(wait_ms));
                 Ok(Answer::Done)
             }),
             Request::Lend { pid } => {
-                return link.send(&store().and_then(|it| it.writer().lend(pid)).map_err(|it| problem(&it)));
+                return link.send(
+                    &store()
+                        .and_then(|it| self.unless_stalled(move || it.writer().lend(pid)))
+                        .map_err(|it| problem(&it)),
+                );
             }
             Request::CheckDisk => self.check_disk().map(|()| Answer::Done),
             Request::PrecopyIn { settings, origins } => {
@@ -207,6 +215,21 @@ impl Server {
             DiskStalled
         );
         Ok(())
+    }
+
+    /// The work goes on when the disk does.
+    fn unless_stalled<T: Send + 'static>(
+        &self,
+        work: impl FnOnce() -> Result<T> + Send + 'static,
+    ) -> Result<T> {
+        let (done, outcome) = mpsc::channel();
+        thread::spawn(move || done.send(work()).is_ok());
+        loop {
+            match outcome.recv_timeout(PROGRESS_INTERVAL) {
+                Ok(outcome) => return outcome,
+                Err(_) => self.check_disk()?,
+            }
+        }
     }
 
     /// Unless the application may still use it, a broken volume is unmounted. The next process mounts it again.

@@ -25,9 +25,12 @@ fn a_stalled_disk_is_named_until_it_answers_again() {
     let stall = |path: &str| {
         let unit = on_disk("ext4");
         // It thaws by itself, because a frozen disk would outlast a failed test.
-        let freeze =
-            format!("cd {path}; fsfreeze -f .; touch /srv/app/new & timeout 50 cat || true; fsfreeze -u .");
+        let freeze = format!(
+            "cd {path}; fsfreeze -f .; touch /run/frozen /srv/app/new & timeout 50 cat || true; fsfreeze -u ."
+        );
         let mut frozen = unit.host.shell(&freeze).stdin(std::process::Stdio::piped()).spawn().unwrap();
+        wait_for(true, || unit.host.path("/run/frozen").exists());
+        assert!(unit.host.attempt("/run/sfhad volume-run app true").1.ends_with("disk-stalled"));
         wait_for(Failed(DiskStalled), || unit.ask(&Request::CheckDisk));
         let answer = unit.order(Order::Confirm);
         frozen.wait().unwrap();
