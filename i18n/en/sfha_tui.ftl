@@ -3741,7 +3741,7 @@ released-start = The application is stopped. To start it without sfha, type on {
     }: { $command }
 left-volumes = The replicated folders of this node will be empty after its next boot. To get their files back: systemctl stop sfha && sfhad hand-back
 releasing-next = The cluster keeps trying. To see why, run there: sfha logs
-plan-volume = These folders are copied into a volume, while { $name } runs on { $node }:
+plan-volume = { $name } can keep running on { $node } while these folders are copied into a volume:
 plan-volume-copies = It takes { $size } in /var/lib/sfha-volumes on { $nodes }.
     What each node has in these folders is kept as *.sfha-old-DATE.
     A failure loses the last seconds of writes; during a large upload, up to { $time }.
@@ -3770,6 +3770,7 @@ volume-run-stale = { $node } has no copy of { $name } that is known to be up to 
 volume-run-stale-next = Run it on a node that has quorum and is in sync: sfha volume list
 loss-of-volume = { $node } has no copy. The service will start with what it has in { $paths }: restore your backup there first.
 volume-from-backup = No node has its files. Restore { $paths } from your backup, then run: sfha failover { $name } --to NODE --accept-loss
+folder-goes-on = The folder is being copied while the application runs. No node can take over before it has received it. To follow this: sfha status
 volume-snapshots = Snapshots on { $node } (UTC):
 volume-kept-next = Copy what you need from there, then free its space: sfha volume forget { $name } SNAPSHOT
 no-volumes = No volumes. To create one: sfha service add NAME compose:FOLDER --replicate

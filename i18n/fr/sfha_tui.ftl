@@ -3756,7 +3756,7 @@ released-start = L’application est arrêtée. Pour la démarrer sans sfha, tap
     } : { $command }
 left-volumes = Les dossiers répliqués de ce nœud seront vides à son prochain démarrage. Pour récupérer leurs fichiers : systemctl stop sfha && sfhad hand-back
 releasing-next = Le cluster continue ses tentatives. Pour connaître la cause, lancez sur ce nœud : sfha logs
-plan-volume = Ces dossiers sont copiés dans un volume, pendant que { $name } tourne sur { $node } :
+plan-volume = { $name } peut continuer de tourner sur { $node } pendant la copie de ces dossiers dans un volume :
 plan-volume-copies = Il occupe { $size } dans /var/lib/sfha-volumes sur { $nodes }.
     Sur chaque nœud, le contenu actuel de ces dossiers est conservé sous *.sfha-old-DATE.
     Une panne fait perdre les dernières secondes d’écritures ; pendant un gros envoi, jusqu’à { $time }.
@@ -3785,6 +3785,7 @@ volume-run-stale = { $node } n’a pas de copie de { $name } reconnue à jour :
 volume-run-stale-next = Lancez-le sur un nœud à jour qui a le quorum : sfha volume list
 loss-of-volume = { $node } n’a aucune copie. Le service démarrera avec ce que ce nœud contient dans { $paths } : restaurez-y d’abord votre sauvegarde.
 volume-from-backup = Aucun nœud n’a ses fichiers. Restaurez { $paths } depuis votre sauvegarde, puis lancez : sfha failover { $name } --to NŒUD --accept-loss
+folder-goes-on = Le dossier est en cours de copie, application en marche. Aucun nœud ne peut prendre le relais avant de l’avoir reçu. Pour suivre la copie : sfha status
 volume-snapshots = Instantanés sur { $node } (UTC) :
 volume-kept-next = Récupérez-y ce qu’il vous faut, puis libérez la place : sfha volume forget { $name } INSTANTANÉ
 no-volumes = Aucun volume. Pour en créer un : sfha service add NOM compose:DOSSIER --replicate

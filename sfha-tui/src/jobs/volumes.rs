@@ -2,6 +2,7 @@
 
 use sfha_proto::message::method;
 use sfha_proto::replication::{CopyState, CopyStatus};
+use sfha_proto::status::ServiceStatus;
 use sfha_proto::volume::SnapshotParams;
 use tokio::time::{Instant, sleep};
 
@@ -48,6 +49,17 @@ pub async fn wait_imported(session: &Session, name: &str, node: &str) -> Result<
         sleep(STATUS_INTERVAL).await;
     }
     Ok(())
+}
+
+/// After a folder was added. The status only shows it with the next reports of the copies.
+pub async fn wait_precopy_begun(session: &Session, name: &str) {
+    let begun = Instant::now();
+    let is_as_before =
+        |it: ServiceStatus| it.holder.is_some() && it.copies.iter().all(|copy| copy.problem.is_none());
+    while begun.elapsed() < READ_TIMEOUT && copies::find(session, name).await.is_ok_and(is_as_before) {
+        sleep(STATUS_INTERVAL).await;
+    }
+    session.progress(Tone::Warn, t!("folder-goes-on"));
 }
 
 /// After a stop. Returns the line that names the node, if the service has a volume and its last primary is here.

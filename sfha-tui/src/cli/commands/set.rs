@@ -9,7 +9,7 @@ use sfha_proto::settings::{ServiceSettings, SetParams, VipSettings};
 use super::{ask, call, check_version, session, show, status};
 use crate::cli::set_args::{ResourceOptions, millis};
 use crate::cli::{Global, ServiceSetArgs, SetArgs, VipSetArgs};
-use crate::jobs::{SURVEY_TIMEOUT, checks};
+use crate::jobs::{SURVEY_TIMEOUT, checks, volumes};
 use crate::text::paint::{self, Paint};
 use crate::text::problem::Problem;
 use crate::text::t;
@@ -73,6 +73,10 @@ async fn set<T: Serialize + Default + PartialEq>(
             )?;
         }
         applied = call(global, method, &params, SURVEY_TIMEOUT).await?;
+        let folders = |it: &Option<serde_json::Value>| it.as_ref()?.pointer("/replicas/folders").cloned();
+        if applied.done.changes.iter().any(|it| folders(&it.from) != folders(&it.to)) {
+            volumes::wait_precopy_begun(&session(global), name).await;
+        }
     }
     applied.done.dry_run = params.dry_run;
     show(global, &applied, |applied, paint| {
