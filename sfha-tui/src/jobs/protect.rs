@@ -20,7 +20,9 @@ pub struct Protection {
 impl Protection {
     pub async fn plan(&self, session: &Session) -> Result<Vec<Sentence>, Problem> {
         let mut lines = new_service::plan(session, &self.service).await?;
-        lines.extend(checks::try_once(session, checks::of_new_service(&self.service)).await);
+        // A small screen only shows the first lines.
+        lines.splice(..0, checks::try_once(session, checks::of_new_service(&self.service)).await);
+        lines.sort_by_key(|(tone, _)| *tone < Tone::Warn);
         Ok(lines)
     }
 
