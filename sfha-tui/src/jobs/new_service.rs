@@ -104,8 +104,8 @@ fn volume(name: &str, node: &str, plan: &VolumePlan) -> [Sentence; 3] {
     let (size, time) = (format::size(plan.size_bytes), format::span(plan.max_lag_ms / 1000));
     [
         (Tone::Plain, t!("plan-volume", name = name, node = node) + &folders),
-        (if plan.compares { Tone::Warn } else { Tone::Plain }, estimate(plan)),
         (Tone::Plain, t!("plan-volume-copies", size = size, nodes = plan.nodes.join(", "), time = time)),
+        (if plan.compares { Tone::Warn } else { Tone::Plain }, estimate(plan)),
     ]
 }
 

@@ -204,6 +204,11 @@ fn files_follow_go_back_in_time_and_are_handed_back() {
     let [first, second, third] = [0, 1, 2].map(|node| cluster.node(node));
     assert_eq!(second.sh("cat /srv/my*.sfha-old-*/origin /etc/app.conf").unwrap(), "node2\nnode1\n");
     in_folder(second, "! touch new");
+    wait_in_sync(&cluster, ALL).unwrap();
+    assert_eq!(
+        in_folder(second, "sfha volume run app -- sh -c 'cat origin /etc/app.conf; exit 7' || echo $?"),
+        "node1\nnode1\n7"
+    );
     in_folder(
         first,
         "seq 99999 >a; ln a hard; ln -s /etc soft; mkfifo pipe; chown 33:33 . a; chmod 2770 .; touch 'é\n'",

@@ -47,8 +47,11 @@ fn a_stalled_disk_is_named_until_it_answers_again() {
 #[ignore = "needs root"]
 fn a_volume_recovers_once_its_host_has_room_again() {
     let unit = on_disk("btrfs");
-    unit.host.sh("cd /var/lib/sfha-volumes; btrfs subvolume snapshot . copy; cat /dev/zero >filler || sync -f .; ! cat /dev/zero >>filler");
+    unit.host.sh(
+        "cd /var/lib/sfha-volumes; fallocate -l $(($(df --output=avail . | tail -1) / 2))K half; sync -f .",
+    );
     assert_eq!(unit.position().warnings[0].code.as_str(), "low-space");
+    unit.host.sh("cd /var/lib/sfha-volumes; btrfs subvolume snapshot . copy; cat /dev/zero >filler || sync -f .; ! cat /dev/zero >>filler");
     wait_for(Failed(DiskError), || {
         unit.host.attempt("head -c 1M /dev/urandom >/srv/app/new; sync -f /srv/app");
         unit.order(Order::Confirm)

@@ -16,6 +16,7 @@ fn lines(of: &Command, before: &str, into: &mut Vec<String>) {
         }
         for arg in inner.get_arguments().filter(|arg| arg.is_required_set()) {
             let long = arg.get_long().map(|long| format!("--{long} ")).unwrap_or_default();
+            let long = if arg.is_last_set() { "-- " } else { &long };
             line.push_str(&format!(" {long}{}", example(arg)));
         }
         into.push(line);

@@ -68,6 +68,8 @@ fn every_method_that_changes_something_has_a_wizard_or_a_reason() {
         "<do:RestartCopies><plan>",
         "<do:VolumeRestore><plan>wiki",
         "<do:ServiceRemove><plan>nginx",
+        "<do:ServiceRemove>wi<plan>wiki",
+        "pi<plan>",
         "<do:Secrets>",
         "<do:Leave><plan>node1",
         "<do:DeviceSet>witness<plan>",
