@@ -14,7 +14,7 @@ use crate::btrfs;
 use crate::plan::volume::cleanup::{self, TIGHT_PERCENT};
 use crate::plan::volume::memory::Chore;
 use crate::plan::volume::size;
-use crate::system::output;
+use crate::system::output_within;
 
 const PAUSE: Duration = Duration::from_secs(1);
 const MAX_PAUSE: Duration = Duration::from_secs(60);
@@ -94,6 +94,7 @@ fn give_up_snapshots(store: &Store) -> Result<()> {
 /// btrfs frees the room of a deleted snapshot in the background.
 fn wait_reclaimed(store: &Store) -> Result<()> {
     btrfs::clean(store.top())?;
-    output(Command::new("btrfs").args(["subvolume", "sync"]).arg(store.top()), "")?;
+    // It never ends while a program is still in a deleted snapshot, and other snapshots may free room meanwhile.
+    let _ = output_within(Command::new("btrfs").args(["subvolume", "sync"]).arg(store.top()), "", MAX_PAUSE);
     Ok(btrfs::clean(store.top())?)
 }
