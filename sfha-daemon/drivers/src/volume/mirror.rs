@@ -122,9 +122,8 @@ impl Mirror {
     }
 
     fn pass(&mut self, from: &Path, to: &Path, settled: Option<HashSet<u64>>, meter: &Meter) -> Result<()> {
-        let known = Some(std::mem::take(&mut self.stamps))
-            .filter(|_| has_reliable_times(from) && to.exists())
-            .unwrap_or_default();
+        let known =
+            Some(std::mem::take(&mut self.stamps)).filter(|_| has_reliable_times(from)).unwrap_or_default();
         let source = Direct::entry(from)?;
         let found = source.symlink_metadata().with_context(|| from.display().to_string())?;
         fs::create_dir_all(to.parent().unwrap_or(to))?;
@@ -165,7 +164,8 @@ impl Pass<'_> {
         if let Some(first) = inode.and_then(|it| self.links.get(&it)) {
             return entry::link(first, &place.copy).with_context(named);
         }
-        let is_known = self.known.contains(&stamp);
+        // An operator who needs room may have deleted a part of the copy.
+        let is_known = self.known.contains(&stamp) && place.copy.symlink_metadata().is_ok();
         if found.is_dir() || !is_known {
             let Some(source) = self.unless_gone(entry::open(&place.source, found)).with_context(named)?
             else {

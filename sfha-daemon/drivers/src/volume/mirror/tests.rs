@@ -118,3 +118,14 @@ fn a_link_in_the_place_of_a_folder_leads_no_pass_outside() {
     });
     assert_eq!(sh("ls /srv/outside"), "secret");
 }
+
+#[test]
+#[ignore = "needs root"]
+fn a_file_that_was_deleted_from_the_copy_is_copied_again() {
+    source_on("ext4");
+    sh("cd /srv/from; mkdir below; echo data | tee file below/file");
+    let mut mirror = Mirror::default();
+    catch_up(&mut mirror);
+    sh("cd /run/to; rm -r file below");
+    finish(mirror);
+}
