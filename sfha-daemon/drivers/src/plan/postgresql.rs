@@ -8,7 +8,7 @@ use sfha_proto::replication::DriverProblem;
 /// Kept beside the data, from the start of a rebuild until the copy has followed.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Stage {
-    /// The data is unusable: an older driver was interrupted while it rewound it in place.
+    /// The data is unusable: a rewind in place was interrupted.
     Rewinding,
     Rewound,
     Copied,
@@ -39,13 +39,48 @@ pub enum Follow {
     Down,
 }
 
-/// The old data is kept in any case.
 #[derive(Debug, PartialEq, Eq)]
 pub enum Rebuild {
     /// If the [`Log`] does not allow that, or if it fails, the data is copied.
     Rewind,
+    /// The old data is kept whole.
     Copy,
     Refuse(DriverProblem),
+}
+
+/// Room that a rebuild leaves for the log, in bytes.
+pub const SPARE_ROOM: u64 = 256 << 20;
+
+/// What a rewind needs and has, in bytes.
+#[derive(Debug, Clone, Copy)]
+pub struct Room {
+    pub free: u64,
+    /// Zero if the file system shares blocks.
+    pub duplicate: u64,
+    pub log: u64,
+    /// What comes from the primary.
+    pub fetched: u64,
+}
+
+/// What a rewind keeps of the old data.
+#[derive(Debug, PartialEq, Eq)]
+pub enum Keep {
+    /// A duplicate is rewound.
+    Whole,
+    /// The data is rewound in place. Its log has every write that the primary lacks.
+    Log,
+}
+
+impl Room {
+    /// `None` if no rewind fits. Kept data adds up, so a duplicate leaves the database room to grow by a quarter.
+    pub fn keep(self) -> Option<Keep> {
+        let fits = |kept: u64| kept + self.fetched + SPARE_ROOM <= self.free;
+        if fits(self.duplicate + self.duplicate / 4) {
+            Some(Keep::Whole)
+        } else {
+            fits(self.log).then_some(Keep::Log)
+        }
+    }
 }
 
 impl Facts {
@@ -199,6 +234,12 @@ mod tests {
     fn a_rewind_needs_a_common_past_and_the_log_since_the_last_checkpoint() {
         let cases = [(SECOND, 0x400), (SECOND, 0x3ff), (&third(6), 0x400)];
         assert_eq!(cases.map(|(history, redo)| log().can_rewind(history, redo)), [true, false, false]);
+    }
+
+    #[test]
+    fn a_rewind_keeps_as_much_as_fits() {
+        let keep = |free| Room { free: SPARE_ROOM + free, duplicate: 400, log: 20, fetched: 30 }.keep();
+        assert_eq!([530, 529, 50, 49].map(keep), [Some(Keep::Whole), Some(Keep::Log), Some(Keep::Log), None]);
     }
 
     #[test]

@@ -1,8 +1,9 @@
-//! `rebuild`: rewinds the stopped copy, or makes a new one. Either way, the old data is kept whole: the record cannot
-//! prove that a write was never acknowledged, because any disk may have gone back in time.
+//! `rebuild`: rewinds the stopped copy, or makes a new one. The writes that the primary lacks are kept either way: the record
+//! cannot prove that one was never acknowledged, because any disk may have gone back in time.
 
 use std::fs;
 use std::io::{BufRead as _, BufReader, ErrorKind};
+use std::os::unix::fs::DirBuilderExt as _;
 use std::path::Path;
 use std::process::{Command, Stdio};
 use std::time::Duration;
@@ -13,13 +14,13 @@ use sfha_proto::replication::DriverProblem;
 
 use super::STANDBY_SIGNAL;
 use super::server::Server;
+use super::shared::copy_settings;
 use crate::discard;
 use crate::plan::Reason;
-use crate::plan::postgresql::{Facts, Log, Rebuild, Stage};
+use crate::plan::postgresql::{Facts, Keep, Log, Rebuild, Room, SPARE_ROOM, Stage};
 use crate::system::{self, beside, output};
 
-/// Room that a new copy leaves for the log, in bytes.
-const SPARE_ROOM: u64 = 256 << 20;
+const LOG: &str = "pg_wal";
 
 /// The size in bytes and the percentage in a line of pg_rewind or pg_basebackup: `4096/8192 kB (50%), 0/1 tablespace`.
 fn progress(line: &str) -> Option<(u64, u8)> {
@@ -63,7 +64,6 @@ impl Server<'_> {
         })
     }
 
-    /// The old data stays in its place, untouched, until the new copy is complete.
     pub fn rebuild(&self) -> Result<()> {
         let facts = self.facts()?;
         let may_rewind = match facts.rebuild() {
@@ -75,27 +75,36 @@ impl Server<'_> {
         let has_tablespaces = self.ask_primary("select count(*) > 2 from pg_tablespace")? == "t";
         ensure!(self.can_move_aside()? && !has_tablespaces, DriverProblem::Layout);
         let new = beside(&self.data, "new");
-        let stage = if may_rewind
-            && self.can_rewind(&log).unwrap_or(false)
-            && fill(&new, || self.rewind(&new)).inspect_err(|error| eprintln!("{error}")).is_ok()
-        {
-            Stage::Rewound
-        } else {
-            fill(&new, || self.download(&new))?;
-            Stage::Copied
-        };
+        let report = |error: &anyhow::Error| eprintln!("cannot rewind: {error:#}");
+        let keep = (may_rewind && self.can_rewind(&log).unwrap_or(false))
+            .then(|| self.room_to_rewind(&new).inspect_err(report).ok()?.keep())
+            .flatten();
+        match keep {
+            Some(Keep::Log) => self.rewind_in_place(&new)?,
+            Some(Keep::Whole) if fill(&new, || self.rewind_duplicate(&new)).inspect_err(report).is_ok() => {
+                self.replace_by(&new, facts, Stage::Rewound)?;
+            }
+            _ => {
+                fill(&new, || self.download(&new))?;
+                self.replace_by(&new, facts, Stage::Copied)?;
+            }
+        }
+        self.point_at(&log)
+    }
+
+    /// Until now, the old data was untouched.
+    fn replace_by(&self, new: &Path, facts: Facts, stage: Stage) -> Result<()> {
         system::write(&new.join(STANDBY_SIGNAL), "", 0o600)?;
         if facts.is_own() {
-            self.keep_settings(&new)?
+            self.keep_settings(new)?
         } else {
-            self.take_settings(&new)?
+            self.take_settings(new)?
         }
         if !self.is_empty()? {
             discard::move_aside(&self.data)?;
         }
         self.set_stage(Some(stage))?;
-        system::rename(&new, &self.data)?;
-        self.point_at(&log)
+        system::rename(new, &self.data)
     }
 
     fn can_rewind(&self, log: &Log) -> Result<bool> {
@@ -104,29 +113,58 @@ impl Server<'_> {
         Ok(!has_tablespaces && log.can_rewind(&self.newest_history()?, self.control()?.redo()?))
     }
 
-    /// Rewinds a duplicate of the data. On a file system that shares blocks, that takes little room.
-    fn rewind(&self, new: &Path) -> Result<()> {
-        let duplicate = |how: &str| {
-            fill(new, || output(Command::new("cp").args(["-aT", how]).arg(&self.data).arg(new), "").map(drop))
-        };
-        if duplicate("--reflink=always").is_err() {
-            let size = output(Command::new("du").args(["-sB1"]).arg(&self.data), "")?;
-            let size: u64 = size.split('\t').next().unwrap_or_default().parse()?;
-            ensure!(size + SPARE_ROOM <= room_for(new)?, DriverProblem::NoSpace);
-            duplicate("--reflink=never")?;
-        }
+    /// Fails if pg_rewind refuses the data.
+    fn room_to_rewind(&self, scratch: &Path) -> Result<Room> {
+        let control = self.data.join("global/pg_control");
+        let shares_blocks = fill(scratch, || duplicate(&control, scratch, "--reflink=always")).is_ok();
+        discard::files(scratch, Reason::Scratch)?;
         // pg_rewind reads the primary's timeline from its last checkpoint.
         self.ask_primary_within("checkpoint", Duration::MAX)?;
+        // A dry run would fetch everything, too.
+        let fetched = transfer(self.pg_rewind(&self.data).arg("--dry-run"), 0)?.unwrap_or(0);
+        let duplicate = if shares_blocks { 0 } else { size_of(&self.data)? };
+        Ok(Room { free: room_for(scratch)?, duplicate, log: size_of(&self.data.join(LOG))?, fetched })
+    }
+
+    fn pg_rewind(&self, data: &Path) -> Command {
         let mut rewind = self.program("pg_rewind");
-        rewind.arg("-D").arg(new).args(["-NP", "--no-ensure-shutdown", "--source-server", &self.primary()]);
-        transfer(&mut rewind, u64::MAX)?;
-        system::sync_disk(new)
+        rewind.arg("-D").arg(data).args(["-NP", "--no-ensure-shutdown", "--source-server", &self.primary()]);
+        rewind
+    }
+
+    fn rewind(&self, data: &Path) -> Result<()> {
+        transfer(&mut self.pg_rewind(data), u64::MAX)?;
+        system::sync_disk(data)
+    }
+
+    fn rewind_duplicate(&self, new: &Path) -> Result<()> {
+        duplicate(&self.data, new, "--reflink=auto")?;
+        self.rewind(new)
+    }
+
+    /// Keeps the log and this node's settings.
+    fn rewind_in_place(&self, scratch: &Path) -> Result<()> {
+        fill(scratch, || {
+            fs::DirBuilder::new().mode(0o700).create(scratch)?;
+            self.keep_settings(scratch)?;
+            duplicate(&self.data.join(LOG), &scratch.join(LOG), "--reflink=auto")?;
+            system::sync_disk(scratch)
+        })?;
+        let kept = system::aside(&self.data).with_added_extension("wal");
+        system::rename(scratch, &kept)?;
+        eprintln!("the disk has no room for a duplicate, so only the log is kept, in {}", kept.display());
+        self.set_stage(Some(Stage::Rewinding))?;
+        self.rewind(&self.data)?;
+        copy_settings(&kept, &self.data)?;
+        system::write(&self.data.join(STANDBY_SIGNAL), "", 0o600)?;
+        self.set_stage(Some(Stage::Rewound))
     }
 
     fn download(&self, to: &Path) -> Result<()> {
         let mut backup = self.program("pg_basebackup");
         backup.args(["-wP", "-c", "fast", "--no-manifest", "-d", &self.primary(), "-D"]).arg(to);
-        transfer(&mut backup, room_for(to)?)
+        ensure!(transfer(&mut backup, room_for(to)?)?.is_none(), DriverProblem::NoSpace);
+        Ok(())
     }
 }
 
@@ -136,14 +174,24 @@ fn fill(new: &Path, work: impl FnOnce() -> Result<()>) -> Result<()> {
     work().or_else(|error| discard::files(new, Reason::Scratch).and(Err(error)))
 }
 
+fn duplicate(from: &Path, to: &Path, reflink: &str) -> Result<()> {
+    output(Command::new("cp").args(["-aT", reflink]).args([from, to]), "").map(drop)
+}
+
+fn size_of(folder: &Path) -> Result<u64> {
+    let size = output(Command::new("du").arg("-sB1").arg(folder), "")?;
+    Ok(size.split('\t').next().unwrap_or_default().parse()?)
+}
+
 /// The free bytes for a folder that does not exist yet.
 fn room_for(folder: &Path) -> Result<u64> {
     let disk = statvfs(folder.parent().unwrap_or(folder))?;
     Ok(disk.blocks_available().saturating_mul(disk.fragment_size()))
 }
 
-/// Runs a program that fetches from the primary, and prints its progress. `room` is in bytes.
-fn transfer(program: &mut Command, room: u64) -> Result<()> {
+/// Runs a program that fetches from the primary, and prints its progress. If the bytes that it announces do not fit into
+/// `room`, it is ended, and they are returned.
+fn transfer(program: &mut Command, room: u64) -> Result<Option<u64>> {
     let mut child = program.stderr(Stdio::piped()).spawn()?;
     let mut complaint = None;
     for line in
@@ -153,7 +201,7 @@ fn transfer(program: &mut Command, room: u64) -> Result<()> {
             Some((size, _)) if size + SPARE_ROOM > room => {
                 child.kill()?;
                 child.wait()?;
-                bail!(DriverProblem::NoSpace);
+                return Ok(Some(size));
             }
             Some((_, percent)) => println!("{percent}%"),
             None => complaint = complaint.or(line.contains("error").then_some(line)),
@@ -161,7 +209,7 @@ fn transfer(program: &mut Command, room: u64) -> Result<()> {
     }
     let status = child.wait()?;
     ensure!(status.success(), complaint.unwrap_or_else(|| status.to_string()));
-    Ok(())
+    Ok(None)
 }
 
 #[cfg(test)]

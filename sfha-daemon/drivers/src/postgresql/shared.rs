@@ -161,13 +161,18 @@ impl Server<'_> {
 
     /// Gives a new copy what this node has altered, unless that is why it does not start.
     pub fn keep_settings(&self, copy: &Path) -> Result<()> {
-        if self.data.join(AUTO_FILE).exists() && self.next_value("port").is_ok() {
-            for file in [AUTO_FILE, FILE] {
-                write(&copy.join(file), read_bytes(&self.data.join(file))?, 0o600)?;
-            }
-        }
-        Ok(())
+        if self.next_value("port").is_ok() { copy_settings(&self.data, copy) } else { Ok(()) }
     }
+}
+
+/// Copies what has been altered from one data directory to another.
+pub fn copy_settings(from: &Path, to: &Path) -> Result<()> {
+    if from.join(AUTO_FILE).exists() {
+        for file in [AUTO_FILE, FILE] {
+            write(&to.join(file), read_bytes(&from.join(file))?, 0o600)?;
+        }
+    }
+    Ok(())
 }
 
 #[cfg(test)]

@@ -137,6 +137,42 @@ fn a_primary_that_has_diverged_is_left_alone_without_room_and_is_kept_when_it_is
     assert_eq!(checksum(&first, &format!("{DATA}.sfha-old-*")), before);
 }
 
+/// The database takes more than is free on its disk.
+fn crowded() -> [Database; 2] {
+    let [first, second] = diverged();
+    first.host.sh(&format!(
+        "fallocate -l 500M {DATA}/ballast; echo 'work_mem = 9MB' >>{DATA}/postgresql.auto.conf
+         mount -o remount,size=950M /var/lib"
+    ));
+    [first, second]
+}
+
+#[test]
+#[ignore = "needs root"]
+fn a_database_that_fills_half_its_disk_is_rewound_and_its_log_is_kept() {
+    let [first, _second] = crowded();
+    let before = checksum(&first, &format!("{DATA}/pg_wal"));
+    assert_eq!(rebuild(&first, ""), "Rewound");
+    wait_for("common newer", || rows(&first));
+    assert_eq!(sql(&first, "show work_mem"), "9MB");
+    assert_eq!(checksum(&first, &format!("{DATA}.sfha-old-*.wal/pg_wal")), before);
+    first.host.sh(&format!("grep -r unsent {DATA}.sfha-old-*.wal"));
+    assert!(first.call("position", "").contains("Z.wal\n"));
+}
+
+#[test]
+#[ignore = "needs root"]
+fn a_copy_that_is_half_rewound_never_starts_and_is_copied_again() {
+    let [first, _second] = crowded();
+    first.host.sh(&format!("chmod a-w {DATA}/pg_xact/0000"));
+    assert_eq!(first.attempt("rebuild", "").0, 1);
+    for verb in ["starting", "position"] {
+        assert_eq!(first.attempt(verb, ""), (1, "incomplete".into()));
+    }
+    assert_eq!(rebuild(&first, ""), "Copied");
+    assert_eq!(rows(&first), "common newer");
+}
+
 #[test]
 #[ignore = "needs root"]
 fn a_failed_rewind_is_followed_by_a_full_copy() {
