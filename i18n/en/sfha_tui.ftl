@@ -800,7 +800,7 @@ error-not-in-sync = { $resource } was not moved: { $what ->
        *[other] the other copy may lack writes
     }.
     .bare = The service was not moved: the other copy may lack writes.
-    .next = If “replicas.async” names it, remove it there. Try again once it is in sync: sfha service list
+    .next = Try again once that copy is in sync; one in “replicas.async” never is. To see what it lacks: sfha service list
 error-not-replicable = Cannot take over { $name } on this node: { $problem }.
     .bare = Cannot take over the database on this node.
     .next = Nothing was changed. The server must be running on this node.
@@ -3603,7 +3603,7 @@ copy-warning = { $name } on { $nodes }: { $code ->
         [low-space] the disk of { $names } is almost full. Free some space.
         [other-port] port { $names } is not the one that the copies connect to. Change it back, or remove the service and add it again.
         [archive-fails] archiving is stuck at { $names }, and the disk will fill up. Check archive_command.
-        [volume-filling] the volume is over { $names }% full. Enlarge it: sfha volume grow { $name } SIZE
+        [volume-filling] the volume is at least { $names }% full. Enlarge it: sfha volume grow { $name } SIZE
         [volume-fails] { $names }.
         [open-parents] every user can reach the files below { $names }. Give these folders the owner and mode that they have on the primary.
         [subvolumes] the subvolumes in { $names } are not replicated. Replace them by plain folders.

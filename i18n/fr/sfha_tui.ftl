@@ -816,7 +816,7 @@ error-not-in-sync = { $resource } n’a pas basculé : { $what ->
        *[other] il peut manquer des écritures à l’autre copie
     }.
     .bare = Le service n’a pas basculé : il peut manquer des écritures à l’autre copie.
-    .next = Si elle figure dans « replicas.async », retirez-la. Réessayez quand elle sera à jour : sfha service list
+    .next = Réessayez quand cette copie sera à jour ; celles de « replicas.async » ne le sont jamais. Pour voir ce qui lui manque : sfha service list
 error-not-replicable = Prise en charge de { $name } impossible sur ce nœud : { $problem }.
     .bare = Prise en charge de la base impossible sur ce nœud.
     .next = Rien n’a été modifié. Le serveur doit tourner sur ce nœud.
@@ -3618,7 +3618,7 @@ copy-warning = { $name } sur { $nodes } : { $code ->
         [low-space] le disque de { $names } est presque plein. Libérez de l’espace.
         [other-port] le port { $names } n’est pas celui qu’utilisent les copies. Rétablissez l’ancien, ou retirez le service puis ajoutez-le de nouveau.
         [archive-fails] l’archivage est bloqué sur { $names }, et le disque va se remplir. Vérifiez archive_command.
-        [volume-filling] le volume est plein à plus de { $names } %. Agrandissez-le : sfha volume grow { $name } TAILLE
+        [volume-filling] le volume est plein à au moins { $names } %. Agrandissez-le : sfha volume grow { $name } TAILLE
         [volume-fails] { $names }.
         [open-parents] tous les utilisateurs peuvent accéder aux fichiers situés sous { $names }. Donnez à ces dossiers le propriétaire et les droits qu’ils ont sur le primaire.
         [subvolumes] les sous-volumes de { $names } ne sont pas répliqués. Remplacez-les par des dossiers ordinaires.
