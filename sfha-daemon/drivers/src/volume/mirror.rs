@@ -128,8 +128,12 @@ impl Mirror {
         let found = source.symlink_metadata().with_context(|| from.display().to_string())?;
         fs::create_dir_all(to.parent().unwrap_or(to))?;
         let mut pass = Pass { mirror: self, from, known, settled, links: HashMap::new(), meter };
-        pass.visit(&Place { source: source.to_path_buf(), name: PathBuf::new(), copy: to.into() }, &found)
-            .map(drop)
+        let has_copy = to.symlink_metadata().is_ok();
+        pass.visit(
+            &Place { source: source.to_path_buf(), name: PathBuf::new(), copy: to.into(), has_copy },
+            &found,
+        )
+        .map(drop)
     }
 }
 
@@ -140,6 +144,8 @@ struct Place {
     /// Relative to the folder.
     name: PathBuf,
     copy: PathBuf,
+    /// An operator who needs room may have deleted it.
+    has_copy: bool,
 }
 
 struct Pass<'a> {
@@ -164,8 +170,7 @@ impl Pass<'_> {
         if let Some(first) = inode.and_then(|it| self.links.get(&it)) {
             return entry::link(first, &place.copy).with_context(named);
         }
-        // An operator who needs room may have deleted a part of the copy.
-        let is_known = self.known.contains(&stamp) && place.copy.symlink_metadata().is_ok();
+        let is_known = self.known.contains(&stamp) && place.has_copy;
         if found.is_dir() || !is_known {
             let Some(source) = self.unless_gone(entry::open(&place.source, found)).with_context(named)?
             else {
@@ -191,20 +196,21 @@ impl Pass<'_> {
         let mut entries: Vec<DirEntry> = self.unless_gone(listed)?.unwrap_or_default();
         // A disk then reads them in order.
         entries.sort_by_key(std::os::unix::fs::DirEntryExt::ino);
+        let copied: HashSet<_> =
+            fs::read_dir(&place.copy)?.map(|it| it.map(|it| it.file_name())).collect::<Result<_, _>>()?;
         if !is_known {
-            let names: HashSet<_> = entries.iter().map(DirEntry::file_name).collect();
-            for copied in fs::read_dir(&place.copy)? {
-                let copied = copied?;
-                if !names.contains(&copied.file_name()) {
-                    entry::remove(&copied.path())?;
-                }
-            }
+            let names = entries.iter().map(DirEntry::file_name).collect();
+            copied.difference(&names).try_for_each(|gone| entry::remove(&place.copy.join(gone)))?;
         }
         let mut has_touched = false;
         for entry in entries {
             let name = entry.file_name();
-            let place =
-                Place { source: entry.path(), name: place.name.join(&name), copy: place.copy.join(&name) };
+            let place = Place {
+                source: entry.path(),
+                name: place.name.join(&name),
+                copy: place.copy.join(&name),
+                has_copy: copied.contains(&name),
+            };
             if let Some(found) = self.unless_gone(entry.metadata())? {
                 has_touched |= self.visit(&place, &found)?;
             }

@@ -99,7 +99,7 @@ pub fn writers_in(subvolume: &Path) -> Result<Vec<Handle>> {
 pub fn find(root: &Path) -> Vec<Handle> {
     let mut all = all_handles(root);
     let mut elsewhere: HashSet<(u64, u64)> = all.iter().map(|it| it.target).collect();
-    for (_, found) in tree::walk(root).flatten() {
+    for found in tree::with_inodes(root, all.iter().map(|it| it.target.1).collect()) {
         elsewhere.remove(&(found.dev(), found.ino()));
     }
     // The command that waits for an import may have been typed in that folder.

@@ -457,3 +457,23 @@ fn a_restore_brings_back_the_compose_files_that_were_running() {
     primary::restore(&store.writer(), &sh("ls /var/lib/sfha-volumes/app/kept")).unwrap();
     assert_eq!(sh("cat /srv/a/compose*"), "edited\nedited");
 }
+
+#[test]
+#[ignore = "needs root"]
+fn a_writer_is_found_on_each_file_system_whichever_name_it_has_opened() {
+    isolate();
+    for (kind, create) in [("ext4", "mkdir"), ("xfs", "mkdir"), ("btrfs", "btrfs subvolume create")] {
+        sh(&format!(
+            "truncate -s 300M /run/{kind}; mkfs.{kind} -q /run/{kind}; mount /run/{kind} /srv; cd /srv
+             mkdir a; {create} a/deep; touch a/idle a/deep/busy; ln a/deep/busy link || ln -s a/deep/busy link"
+        ));
+        let file = std::fs::File::create("/srv/link").unwrap();
+        let mut writer =
+            Command::new("sleep").arg("60").current_dir("/srv/a/deep").stdout(file).spawn().unwrap();
+        let found = ["/srv/a", "/srv/a/deep/busy", "/srv/a/idle"]
+            .map(|it| super::open_files::find(it.as_ref()).len());
+        writer.kill().unwrap();
+        writer.wait().unwrap();
+        assert_eq!(found, [2, 1, 0], "{kind}");
+    }
+}

@@ -7,8 +7,9 @@ use std::os::unix::fs::MetadataExt as _;
 use std::path::{Path, PathBuf};
 
 use anyhow::Result;
+use nix::sys::statfs::{BTRFS_SUPER_MAGIC, EXT4_SUPER_MAGIC, XFS_SUPER_MAGIC, statfs};
 use rustix::fs::{IFlags, SeekFrom, ioctl_getflags, ioctl_setflags, seek};
-use walkdir::WalkDir;
+use walkdir::{DirEntry, DirEntryExt as _, WalkDir};
 
 use super::direct::Direct;
 
@@ -16,9 +17,26 @@ pub const BLOCK_BYTES: u64 = 4096;
 
 /// Each folder comes before its entries. What vanishes meanwhile is left out.
 pub fn walk(root: &Path) -> impl Iterator<Item = walkdir::Result<(PathBuf, Metadata)>> {
+    walk_where(root, |_| true)
+}
+
+/// It has at least the entries with one of these inode numbers. Most others are not looked at.
+pub fn with_inodes(root: &Path, inodes: HashSet<u64>) -> impl Iterator<Item = Metadata> {
+    // Elsewhere, and for a subvolume, a folder may list an entry with another number than its own.
+    let exact = [EXT4_SUPER_MAGIC, XFS_SUPER_MAGIC, BTRFS_SUPER_MAGIC];
+    let lists_inodes = statfs(root).is_ok_and(|it| exact.contains(&it.filesystem_type()));
+    let may_match =
+        move |it: &DirEntry| !lists_inodes || it.file_type().is_dir() || inodes.contains(&it.ino());
+    walk_where(root, may_match).flatten().map(|(_, found)| found)
+}
+
+fn walk_where(
+    root: &Path,
+    is_wanted: impl FnMut(&DirEntry) -> bool,
+) -> impl Iterator<Item = walkdir::Result<(PathBuf, Metadata)>> {
     let is_gone =
         |error: &walkdir::Error| error.io_error().is_some_and(|it| it.kind() == ErrorKind::NotFound);
-    let all = WalkDir::new(root).follow_root_links(false).into_iter();
+    let all = WalkDir::new(root).follow_root_links(false).into_iter().filter_entry(is_wanted);
     all.map(|entry| entry.and_then(|it| it.metadata().map(|found| (it.into_path(), found))))
         .filter(move |it| !it.as_ref().is_err_and(is_gone))
 }
