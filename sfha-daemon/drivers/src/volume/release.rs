@@ -98,7 +98,14 @@ impl Store {
             eprintln!("the files are only copied once the application has stopped: {error:#}");
             return Ok(());
         }
-        precopy::catch_up(&self.stage(&left)?.1, mirrors, meter).map_err(|error| on_host(error, &left))
+        precopy::catch_up(&self.stage(&left)?.1, mirrors, meter).map_err(|error| on_host(error, &left))?;
+        // The application is not stopped for a release that cannot succeed.
+        self.check_users(&left)
+    }
+
+    fn check_users(&self, left: &[(String, PathBuf)]) -> Result<()> {
+        let mut in_use = left.iter().filter(|_| self.state().live != Live::Unused);
+        in_use.try_for_each(|(folder, _)| survey::other_users(folder, &self.settings().unit).map(drop))
     }
 
     /// The routes lead through the open folders.
@@ -124,9 +131,7 @@ impl Store {
     pub fn check_release(&self) -> Result<()> {
         // It does not wait for an import, which the removal is to end.
         let (_hold, left) = (self.hold(self.state().newest()), self.unreleased());
-        for (folder, _) in left.iter().filter(|_| self.state().live != Live::Unused) {
-            survey::other_users(folder, &self.settings().unit)?;
-        }
+        self.check_users(&left)?;
         let space = Space::of(self.top())?;
         self.check_room(&left, self.image.allocated().saturating_sub(space.size - space.free))
     }

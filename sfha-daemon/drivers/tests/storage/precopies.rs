@@ -2,7 +2,7 @@
 
 use sfha_core::driver::Answer::{Done, Failed};
 use sfha_drivers::volume::{Order, Precopied, Request};
-use sfha_proto::replication::DriverProblem::{NewFolder, VolumeFull};
+use sfha_proto::replication::DriverProblem::{FolderInUse, NewFolder, VolumeFull};
 
 use crate::host::wait_for;
 use crate::unit::{TOP, Unit};
@@ -99,4 +99,18 @@ fn a_release_completes_the_precopy_of_each_node() {
         assert_eq!(unit.in_folder(&format!("! mountpoint -q . && {SUM}")), before);
         assert_eq!(unit.in_folder("stat -c %z large"), copied_at);
     }
+}
+
+#[test]
+#[ignore = "needs root"]
+fn a_program_that_opens_a_file_during_the_precopy_keeps_a_release_from_stopping_the_service() {
+    let [unit, _] = Unit::pair();
+    unit.import("echo old >changed");
+    unit.lead(1);
+    assert_eq!(unit.ask(&Request::CheckRelease), Done);
+    unit.in_folder("exec >>changed 2>&1; sleep 600 &");
+    wait_for(
+        true,
+        || matches!(unit.exchange(&Request::PrecopyOut), Precopied::Failed(it) if it.parts().0 == FolderInUse),
+    );
 }
