@@ -18,6 +18,10 @@ const JOB_TIME: Duration = Duration::from_secs(240);
 /// For Docker's own work at a stop.
 const STOP_MARGIN: Duration = Duration::from_secs(2);
 
+/// How much later a service stops than its clients, if the project does not order them. A request that loses its database may
+/// try to reconnect for the whole grace period.
+const REQUEST_TIME: Duration = Duration::from_secs(1);
+
 const LONGEST: Duration = Duration::from_millis(MAX_SERVICE_TIMEOUT_MS);
 
 /// Docker's defaults.
@@ -129,26 +133,51 @@ fn wait(model: &Model, need: Need<'_>) -> Duration {
     }
 }
 
-fn grace(model: &Model, service: &str) -> Duration {
-    duration(&model.service(service)["stop_grace_period"]).unwrap_or(GRACE)
+/// When a service gets its stop signal, and how long it has from then on.
+#[derive(Debug, Clone, Copy)]
+pub struct Stop {
+    pub delay: Duration,
+    pub grace: Duration,
+}
+
+/// Whether a variable of the client has the server as a host: `DB_HOST=db:3306`, or `URL=mysql://user@db/blog`.
+fn is_client_of(model: &Model, client: &str, server: &str) -> bool {
+    let is_server = |text: &str| text.split([':', '/']).next() == Some(server);
+    model.service(client)["environment"].as_object().into_iter().flatten().any(|(name, value)| {
+        let value = value.as_str().unwrap_or_default();
+        match value.split_once("://") {
+            Some((_, rest)) => rest.rsplit('@').next().is_some_and(is_server),
+            None => name.to_uppercase().contains("HOST") && is_server(value),
+        }
+    })
+}
+
+fn stop_of(model: &Model, service: &str, layer: &[&str]) -> Stop {
+    let has_client = layer.iter().any(|it| *it != service && is_client_of(model, it, service));
+    let grace = duration(&model.service(service)["stop_grace_period"]).unwrap_or(GRACE);
+    Stop { delay: if has_client { REQUEST_TIME } else { Duration::ZERO }, grace }
 }
 
 fn all_graces(model: &Model) -> Duration {
-    layers(model).iter().filter_map(|layer| layer.iter().map(|it| grace(model, it)).max()).sum()
+    let longest = |layer: &Vec<&str>| {
+        layer.iter().map(|it| stop_of(model, it, layer)).map(|it| it.delay + it.grace).max()
+    };
+    layers(model).iter().filter_map(longest).sum()
 }
 
 pub fn stop_timeout(model: &Model) -> Duration {
     (all_graces(model) + STOP_MARGIN).clamp(Duration::from_millis(default_stop_timeout_ms()), LONGEST)
 }
 
-/// The services that stop together, each with its grace period. These shrink to fit into `limit`, or the last service, often a
+/// The services that stop together. Their times shrink to fit into `limit`, or the last service, often a
 /// database, would be killed without notice.
-pub fn stops(model: &Model, limit: Duration) -> Vec<BTreeMap<&str, Duration>> {
+pub fn stops(model: &Model, limit: Duration) -> Vec<BTreeMap<&str, Stop>> {
     let share = limit.saturating_sub(STOP_MARGIN).max(limit / 2).div_duration_f64(all_graces(model)).min(1.0);
+    let shrunk = |it: Stop| Stop { delay: it.delay.mul_f64(share), grace: it.grace.mul_f64(share) };
     layers(model)
         .into_iter()
         .rev()
-        .map(|layer| layer.into_iter().map(|it| (it, grace(model, it).mul_f64(share))).collect())
+        .map(|layer| layer.iter().map(|it| (*it, shrunk(stop_of(model, it, &layer)))).collect())
         .collect()
 }
 
@@ -179,11 +208,33 @@ mod tests {
     }
 
     #[test]
+    fn a_server_that_no_dependency_orders_stops_after_its_client() {
+        for (name, value, seconds) in [
+            ("DB_HOST", "db", 1),
+            ("database__host", "db:3306", 1),
+            ("URL", "postgres://web:secret@db/web", 1),
+            ("URL", "postgres://db:secret@elsewhere/db", 0),
+            ("DB_HOST", "db.example.org", 0),
+        ] {
+            let model = Model::of(serde_json::json!({"services": {
+                "web": {"environment": {name: value}},
+                "db": {"environment": {"DATABASE": "web", "HOST": "db"}},
+            }}));
+            let layer = &stops(&model, LONGEST)[0];
+            assert_eq!(["web", "db"].map(|it| layer[it].delay.as_secs()), [0, seconds], "{value}");
+            assert_eq!(all_graces(&model).as_secs(), 10 + seconds);
+        }
+    }
+
+    #[test]
     fn grace_periods_add_up_or_shrink_to_the_operators_limit() {
         let model = model();
         assert_eq!(stop_timeout(&model).as_secs(), 102);
+        let graces = stops(&model, Duration::from_secs(52))
+            .into_iter()
+            .map(|layer| BTreeMap::from_iter(layer.into_iter().map(|(name, it)| (name, it.grace))));
         assert_eq!(
-            format!("{:?}", stops(&model, Duration::from_secs(52))),
+            format!("{:?}", Vec::from_iter(graces)),
             r#"[{"proxy": 5s}, {"app": 5s}, {"cache": 5s, "db": 40s}]"#
         );
     }

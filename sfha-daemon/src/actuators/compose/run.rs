@@ -244,9 +244,14 @@ impl Run<'_> {
             warn!(?limit, ?needed, "stop_timeout may cut the project's grace periods short");
         }
         let all = self.project.containers(self.model).await.context(ProjectFailure::NoDocker)?;
-        for graces in plan::stops(self.model, limit) {
-            let each =
-                all.iter().filter_map(|it| Some(docker::stop_within(&it.id, *graces.get(it.service())?)));
+        for stops in plan::stops(self.model, limit) {
+            let each = all.iter().filter_map(|it| {
+                let stop = stops.get(it.service())?;
+                Some(async {
+                    sleep(stop.delay).await;
+                    docker::stop_within(&it.id, stop.grace).await
+                })
+            });
             for error in join_all(each).await.into_iter().filter_map(Result::err) {
                 warn!(%error, "cannot stop a container");
             }
