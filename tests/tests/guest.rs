@@ -67,6 +67,13 @@ fn replicated_folders_survive_faults_on_debians_kernel() {
 }
 
 #[test]
+fn replicated_folders_survive_faults_on_linux_6_12() {
+    let (guest, program) = made();
+    let guest = guest.with_kernel("6.12").unwrap();
+    pass(&guest, &command(&program, "inside::faults_of_a_volume"), GUEST_TIMEOUT);
+}
+
+#[test]
 fn snapshots_lose_nothing_silently_on_debians_kernel() {
     pass_inside("inside::traps_of_btrfs");
 }

@@ -441,6 +441,7 @@ fn a_lost_new_folder_is_given_up_on_request_and_a_slow_or_lone_node_gets_its_fil
     first.sh("mkdir /srv/b; touch /srv/b/own").unwrap();
     hold_up_copy_of(first, "/srv/b/own");
     first.sh("sfha service set app --replicate /srv/b --yes").unwrap();
+    assert!(cluster.status(0).unwrap().services[0].copies.iter().any(|it| it.problem.is_some()));
     wait_until("the import", MAX_WAIT, || first.sh("test -e /run/copying").is_ok()).unwrap();
     first.cut().unwrap();
     cluster.wait_in_step(&[1, 2], MAX_WAIT).unwrap();

@@ -95,3 +95,13 @@ fn a_parent_that_the_primary_has_lost_is_not_offered_again() {
     second.take_over_from(&first);
     assert_eq!((second.in_folder("cat file").as_str(), second.full_copies().len()), ("new", 1));
 }
+
+#[test]
+#[ignore = "needs root"]
+fn the_flush_before_a_move_gives_the_copy_of_an_idle_volume_something_to_write() {
+    let [first, second] = copied("true");
+    second.catch_up_with(&first);
+    let before = second.position().stored;
+    second.catch_up_with(&first);
+    assert!(second.position().stored > before);
+}
