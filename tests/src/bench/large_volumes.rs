@@ -18,7 +18,7 @@ use crate::cluster::{Cluster, MAX_WAIT, package, target_folder};
 use crate::lab::{Lab, LabOptions, Node, wait_until};
 use crate::rng::Rng;
 
-/// The count of the files, and the bytes of each.
+/// The count of the files, and their mean length in bytes.
 const SIZES: [(u64, u64); 2] = [(20_000, 15_000), (200_000, 15_000)];
 
 /// It writes four lines of log a second. Its own stop and start take no time.
@@ -127,7 +127,8 @@ fn go_in(cluster: &Cluster, (count, bytes): (u64, u64), note: &mut impl FnMut(us
     for number in 0..count {
         let path = file(number);
         fs::create_dir_all(path.with_file_name(""))?;
-        fs::write(path, (!number).to_le_bytes().repeat(bytes as usize / 8))?;
+        let length = (bytes + number % 2 * 4096).saturating_sub(2048);
+        fs::write(path, (!number).to_le_bytes().repeat(length as usize / 8))?;
     }
     long(
         primary,
@@ -138,7 +139,7 @@ fn go_in(cluster: &Cluster, (count, bytes): (u64, u64), note: &mut impl FnMut(us
     note(3, begun.elapsed().as_secs_f64());
     long(copy, "rm -r /srv/rsync; sync -f /srv")?;
 
-    let size = ((count * (bytes + 4096) * 3 / 2) >> 20).max(2048);
+    let size = ((count * bytes * 7 / 5) >> 20) + 2048;
     let (down, first_copy) = downtime(primary, &format!("{ADD} --size {size}M"))?;
     note(0, down);
     note(2, first_copy);
@@ -160,12 +161,18 @@ fn wear(cluster: &Cluster, count: u64, plan: Plan, note: &mut impl FnMut(usize, 
         File::options().write(true).open(file(rng.below(count)))?.write_all_at(b"edit", 0)?;
         sleep(Duration::from_millis(2));
     }
-    for (row, interval) in [(8, 5), (6, 1)] {
+    sleep(Duration::from_secs(15));
+    let received =
+        || anyhow::Ok(copy.sh("cat /sys/class/net/wg-sfha/statistics/rx_bytes")?.trim().parse::<f64>()?);
+    let before = received()?;
+    long(
+        primary,
+        "cd /srv/app; fallocate -l 100M journal; for it in $(seq 30); do yes | head -c 1K; sleep 1; done 1<>journal; rm journal",
+    )?;
+    note(5, (received()? - before) / 1e6);
+    for (row, interval) in [(6, 1), (8, 5)] {
         let set = format!(r"/ interval:/d; s/^\( *\)driver: volume/&\n\1interval: {interval}s/");
-        long(
-            primary,
-            &format!("sed -i '{set}' /etc/sfha/config.yml; sfha reload --yes; sleep {}", 6 * interval),
-        )?;
+        long(primary, &format!("sed -i '{set}' /etc/sfha/config.yml; sfha reload --yes; sleep 20"))?;
         let (before, begun) = ([bytes_written(primary)?, bytes_written(copy)?], Instant::now());
         sleep(plan.idle);
         for (index, node) in [primary, copy].into_iter().enumerate() {
@@ -175,14 +182,6 @@ fn wear(cluster: &Cluster, count: u64, plan: Plan, note: &mut impl FnMut(usize, 
             );
         }
     }
-    let received =
-        || anyhow::Ok(copy.sh("cat /sys/class/net/wg-sfha/statistics/rx_bytes")?.trim().parse::<f64>()?);
-    let before = received()?;
-    long(
-        primary,
-        "cd /srv/app; fallocate -l 100M journal; for it in $(seq 30); do yes | head -c 1K; sleep 1; done 1<>journal; rm journal",
-    )?;
-    note(5, (received()? - before) / 1e6);
     Ok(())
 }
 
