@@ -4,6 +4,7 @@ mod cause;
 mod closed;
 mod control;
 mod follow;
+mod held_log;
 mod lead;
 mod locales;
 mod lost_log;

@@ -134,6 +134,7 @@ impl Server<'_> {
 
     fn rewind(&self, data: &Path) -> Result<()> {
         transfer(&mut self.pg_rewind(data), u64::MAX)?;
+        self.hold_log();
         system::sync_disk(data)
     }
 
@@ -162,9 +163,10 @@ impl Server<'_> {
 
     fn download(&self, to: &Path) -> Result<()> {
         let mut backup = self.program("pg_basebackup");
-        backup.args(["-wP", "-c", "fast", "--no-manifest", "-d", &self.primary(), "-D"]).arg(to);
+        backup.args(["-wNP", "-c", "fast", "--no-manifest", "-d", &self.primary(), "-D"]).arg(to);
         ensure!(transfer(&mut backup, room_for(to)?)?.is_none(), DriverProblem::NoSpace);
-        Ok(())
+        self.hold_log();
+        system::sync_disk(to)
     }
 }
 

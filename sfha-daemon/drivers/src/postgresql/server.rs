@@ -19,7 +19,7 @@ use crate::system::{ANSWER_TIMEOUT, output_within, read, refusal};
 pub const ROLE: &str = "sfha_replication";
 
 /// The driver's own statements wait for no replica, and ignore the defaults of the database.
-const SESSION: &str = "-c synchronous_commit=local -c statement_timeout=0 -c search_path=pg_catalog \
+pub const SESSION: &str = "-c synchronous_commit=local -c statement_timeout=0 -c search_path=pg_catalog \
                        -c default_transaction_read_only=off -c default_transaction_isolation=read\\ committed";
 
 /// The verifier of the password stays out of the server's log.

@@ -137,6 +137,30 @@ fn a_primary_that_has_diverged_is_left_alone_without_room_and_is_kept_when_it_is
     assert_eq!(checksum(&first, &format!("{DATA}.sfha-old-*")), before);
 }
 
+#[test]
+#[ignore = "needs root"]
+fn the_primary_holds_its_log_until_a_new_copy_streams_and_only_up_to_a_limit() {
+    let [first, second] = installed();
+    let slots = || sql(&first, "select count(*) from pg_replication_slots");
+    let write = |megabytes: u32| {
+        sql(&first, &format!("select pg_logical_emit_message(true, '', repeat('x', {megabytes} << 20))"));
+        sql(&first, "checkpoint; checkpoint");
+    };
+    sql(&first, "alter system set wal_keep_size = 0");
+    sql(&first, "select pg_reload_conf()");
+    second.call("rebuild", "SFHA_REPLACE=yes");
+    write(5);
+    start(&second);
+    second.follow_until(0);
+    wait_for("0", slots);
+
+    stop(&second);
+    second.call("rebuild", "SFHA_REPLACE=yes SFHA_KEEP=yes");
+    assert_eq!(slots(), "1");
+    write(65);
+    wait_for("0", slots);
+}
+
 /// The database takes more than is free on its disk.
 fn crowded() -> [Database; 2] {
     let [first, second] = diverged();

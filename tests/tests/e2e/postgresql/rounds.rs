@@ -107,7 +107,8 @@ fn repaired(cluster: &Cluster) -> [&Node; 3] {
 
 fn play(debian: Debian, all: &[Round]) -> Cluster {
     let cluster = installed(debian, "pg-faults", |lab| {
-        let rows = rounds("SFHA_DATABASE_MB", 1) * 900;
+        let megabytes = rounds("SFHA_DATABASE_MB", 1);
+        let rows = megabytes * 900;
         let ballast =
             format!("create table ballast as select repeat('x', 1000) from generate_series(1, {rows})");
         lab.node(0)
@@ -115,9 +116,8 @@ fn play(debian: Debian, all: &[Round]) -> Cluster {
             .unwrap()
             .ok()
             .unwrap();
-        for statement in
-            [Batch::TABLE, "alter system set wal_keep_size = '32MB'", "alter system set min_wal_size = '4MB'"]
-        {
+        let keep = format!("alter system set wal_keep_size = '{}MB'", (megabytes / 5).max(32));
+        for statement in [Batch::TABLE, &keep, "alter system set min_wal_size = '4MB'"] {
             sql(lab.node(0), statement).unwrap();
         }
     });
