@@ -294,6 +294,10 @@ pub async fn remove_networks(project: &str) -> io::Result<()> {
         .map(drop)
 }
 
+pub async fn rename(id: &str, name: &str) -> io::Result<()> {
+    call(Method::POST, &format!("/containers/{id}/rename?name={name}"), "", ANSWER_TIMEOUT).await.map(drop)
+}
+
 pub async fn start(id: &str) -> io::Result<()> {
     call(Method::POST, &format!("/containers/{id}/start"), "", CHANGE_TIMEOUT).await.map(drop)
 }

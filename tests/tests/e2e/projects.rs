@@ -142,6 +142,13 @@ fn leftovers_and_second_copies_do_no_harm(cluster: &Cluster) {
     assert_eq!(moved(cluster, "wiki", &[]), 0);
     wait_wiki(cluster, "no failure", |it| it.failures == 0);
 
+    // As version 1 of Compose leaves a container whose successor did not start.
+    let names = || run(cluster.node(0), "docker ps --format '{{.Names}}' | sort");
+    let before = names();
+    run(cluster.node(0), "docker rename $(docker ps --format '{{.ID}} {{.ID}}_{{.Names}}' | sed -n 1p)");
+    run(cluster.node(0), "sfha service restart wiki");
+    assert_eq!(names(), before);
+
     run(cluster.node(1), "docker-compose up --detach db");
     wait_until("the stop of the second copy", MAX_WAIT, || containers(cluster.node(1), "docker") == 0)
         .unwrap();

@@ -42,6 +42,15 @@ impl Project {
                 docker::remove(&new.id).await?;
             }
         }
+        // Version 1 puts its ID before the name of a container that it replaces, and leaves it there if the new one fails.
+        for old in all.iter().filter(|it| self.has_created(it)) {
+            if let Some((prefix, name)) = old.name.trim_start_matches('/').split_once('_')
+                && old.id.get(..12) == Some(prefix)
+                && let Err(error) = docker::rename(&old.id, name).await
+            {
+                warn!(container = name, %error, "cannot give a container its name back");
+            }
+        }
         Ok(all)
     }
 
