@@ -3725,7 +3725,7 @@ plan-last-holder = { $name } last ran on { $node }, whose data may be newer. To 
 plan-check-passes = The health check passes on { $node }.
 plan-check-fails = The health check fails on { $node } now: { $why }. If it keeps failing, the cluster treats that as an outage.
 ask-database = Replicate this database?
-ask-rebuild = Replace the data of { $name } on { $node } by a copy of the primary's? It will be moved aside, not deleted.
+ask-rebuild = Replace the data of { $name } on { $node } by a copy of the primary's? It will be moved aside, not deleted. A volume in sync is compared first, and stays if it is equal.
 loss-of-folder = { $node } has not received { $path }. Its own folder of that name will take its place, and must exist.
 ask-accept-loss = { $since ->
         [async] The asynchronous copy of { $node } becomes the primary of { $name }. Writes that it has not received are lost.

@@ -3740,7 +3740,7 @@ plan-last-holder = { $name } tournait en dernier sur { $node }, dont les donnée
 plan-check-passes = Le contrôle de santé réussit sur { $node }.
 plan-check-fails = Le contrôle de santé échoue sur { $node } : { $why }. Si cela persiste, le cluster le traitera comme une panne.
 ask-database = Répliquer cette base ?
-ask-rebuild = Remplacer les données de { $name } sur { $node } par une copie du primaire ? Elles seront mises de côté, sans être supprimées.
+ask-rebuild = Remplacer les données de { $name } sur { $node } par une copie du primaire ? Elles seront mises de côté, sans être supprimées. Un volume à jour est d’abord comparé, et reste en place s’il est identique.
 loss-of-folder = { $node } n’a pas reçu { $path }. Son propre dossier de ce nom le remplacera, et doit exister.
 ask-accept-loss = { $since ->
         [async] La copie asynchrone de { $node } devient le primaire de { $name }. Les écritures qu’elle n’a pas reçues seront perdues.
