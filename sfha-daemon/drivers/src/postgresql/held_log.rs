@@ -24,9 +24,9 @@ impl Server<'_> {
     fn start_holder(&self) -> Result<()> {
         let (node, slot) = (&self.call.node, format!("sfha_{:.16}", system::sha256(&self.call.node)));
         let statement = format!(
-            "do $$ declare start pg_lsn; most numeric; begin
+            "do $$ declare start pg_lsn := pg_current_wal_lsn(); most numeric; begin
                  perform pg_terminate_backend(active_pid, 2000) from pg_replication_slots where slot_name = '{slot}';
-                 select lsn into start from pg_create_physical_replication_slot('{slot}', true, true);
+                 perform pg_create_physical_replication_slot('{slot}', true, true);
                  raise info 'held';
                  select greatest(sum(pg_database_size(oid)) / 10, {MIN_HELD}) into most from pg_database;
                  for waited in 1..{MAX_SECONDS} loop
