@@ -12,22 +12,30 @@ use tokio::net::UdpSocket;
 /// The largest payload of UDP over IPv4.
 const MAX_RUN_BYTES: usize = 65507;
 
-/// A full packet at the smallest MTU, encrypted. Corosync's are smaller and begin no run, so they pass a path that loses
-/// runs. A run also stays within the kernel's 64 segments.
-const MIN_SEGMENT_BYTES: usize = 1280 + 32;
+/// A full packet at the smallest MTU, encrypted. Corosync's are smaller and form no run, so they pass a path that loses
+/// runs.
+const FULL_BYTES: usize = 1280 + 32;
+
+/// A full segment of a stream between two daemons, encrypted. It is as small as Corosync's fragments. A run
+/// stays within the kernel's 64 segments.
+const STREAM_BYTES: usize = 1180 + 32;
+
+/// So many of those are a stream. A message of Corosync has at most eight fragments.
+const MIN_STREAM_RUN: usize = 12;
 
 /// How many of the first `packets` can be sent as one: they have one destination and one size, but the last may be
 /// smaller.
 pub fn run_length(packets: &[(Packet, SocketAddr)]) -> usize {
     let Some((first, destination)) = packets.first() else { return 0 };
     let size = first.len();
-    if size < MIN_SEGMENT_BYTES {
+    if size < STREAM_BYTES {
         return 1;
     }
     let following = packets.array_windows().take_while(|[(before, _), (packet, to)]| {
         before.len() == size && packet.len() <= size && to == destination
     });
-    (1 + following.count()).min(MAX_RUN_BYTES / size).max(1)
+    let length = (1 + following.count()).min(MAX_RUN_BYTES / size).max(1);
+    if size < FULL_BYTES && length < MIN_STREAM_RUN { 1 } else { length }
 }
 
 /// Sends what [`run_length`] has counted.

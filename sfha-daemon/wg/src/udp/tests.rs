@@ -103,13 +103,14 @@ async fn runs_arrive_as_the_datagrams_that_were_sent_also_if_the_kernel_refuses_
             },
             0
         );
-        let runs: [(usize, &[usize]); 7] = [
+        let runs: [(usize, &[usize]); 8] = [
             (0, &[1400; 46]),
             (0, &[1400, 1400, 90]),
             (0, &[1250]),
             (0, &[1250]),
             (0, &[1350]),
             (0, &[1400]),
+            (1, &[1216; 12]),
             (1, &[1400; 2]),
         ];
         let packet = |size: usize| Packet::copy_from(&vec![size as u8; size][..]);
