@@ -26,6 +26,9 @@ use crate::plan::volume::stream::{Offer, Want};
 
 const CHECK_INTERVAL: Duration = Duration::from_secs(1);
 
+/// The kernel writes each command by itself, and would wake the reader of an empty pipe each time.
+const FILL_TIME: Duration = Duration::from_millis(1);
+
 /// A stop does not wait for a copy that has got nothing for this long.
 const SILENCE: Duration = Duration::from_secs(5);
 
@@ -128,6 +131,9 @@ fn send(
         while let count @ 1.. = stream.bytes.fill_buf()?.len() {
             write(stream.bytes.buffer())?;
             stream.bytes.consume(count);
+            if count < stream.bytes.capacity() {
+                std::thread::sleep(FILL_TIME);
+            }
         }
     }
     if !piece.is_empty() {

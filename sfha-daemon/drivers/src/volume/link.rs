@@ -48,9 +48,8 @@ impl Link {
 
     /// An empty one ends the stream.
     pub fn send_piece(&self, piece: &[u8]) -> Result<()> {
-        self.socket()
-            .write_all(&[format!("{}\n", piece.len()).as_bytes(), piece].concat())
-            .context(NotConnected)
+        self.send(&piece.len())?;
+        self.socket().write_all(piece).context(NotConnected)
     }
 
     pub fn receive_piece(&mut self) -> Result<Option<Vec<u8>>> {
