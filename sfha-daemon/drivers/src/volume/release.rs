@@ -1,7 +1,7 @@
 //! The way out: plain folders take the place of the mounts. The image stays under another name, with all its snapshots.
 
 use std::collections::BTreeMap;
-use std::fs::{self, DirBuilder};
+use std::fs::{self, DirBuilder, File};
 use std::os::unix::fs::{DirBuilderExt as _, MetadataExt as _};
 use std::path::PathBuf;
 
@@ -157,7 +157,9 @@ impl Store {
         self.writer().copy_out(meter)?;
         self.start_containers()?;
         self.unlock_originals(|_| true)?;
-        self.put_away()
+        // The kernel takes seconds to drop its cache of many files. It does so when this is closed, after the reply.
+        let mount = File::open(self.top())?;
+        Ok((self.put_away()?, mount))
     }
 
     /// Unmounts the image, and keeps it under another name. The result keeps all other threads from changing the volume.
