@@ -1,6 +1,8 @@
 //! Removes a service, and waits until the nodes have handed its data back.
 
+use std::collections::BTreeMap;
 use std::path::Path;
+use std::pin::pin;
 use std::time::Duration;
 
 use serde_json::Value;
@@ -8,7 +10,7 @@ use sfha_core::config::ServiceKind;
 use sfha_proto::message::{NameParams, method};
 use sfha_proto::status::{ClusterStatus, ServiceStatus};
 use sfha_proto::volume::Releases;
-use tokio::time::{Instant, sleep};
+use tokio::time::{Instant, sleep, timeout};
 
 use super::copies::{self, STATUS_INTERVAL};
 use super::{CHANGE_TIMEOUT, MOVE_TIMEOUT, READ_TIMEOUT, SURVEY_TIMEOUT, Session, operation};
@@ -44,10 +46,32 @@ pub async fn run(session: &Session, name: &str) -> Result<Vec<Sentence>, Problem
     }
     let mut lines = vec![(Tone::Plain, t!("done-service-removed", name = name))];
     if let Some(service) = replicated {
-        lines.extend(wait_released(session, &params, has_volume).await?);
-        lines.extend(has_volume.then(|| (Tone::Plain, how_to_start(&service))));
+        lines.extend(finish(session, &service).await?);
     }
     Ok(lines)
+}
+
+/// Watches the replicated services during a request that may remove some. Each is returned as it was seen last, because
+/// it may move during a long precopy.
+pub async fn watch<T>(
+    session: &Session,
+    request: impl Future<Output = T>,
+) -> (T, BTreeMap<String, ServiceStatus>) {
+    let (mut request, mut seen) = (pin!(request), BTreeMap::new());
+    loop {
+        let services = session.status().await.into_iter().flat_map(|it| it.services);
+        seen.extend(services.filter(|it| it.in_sync.is_some()).map(|it| (it.name.clone(), it)));
+        if let Ok(outcome) = timeout(STATUS_INTERVAL, &mut request).await {
+            return (outcome, seen);
+        }
+    }
+}
+
+/// Waits for the data of a replicated service that has just been removed, and says where it is.
+pub async fn finish(session: &Session, service: &ServiceStatus) -> Result<Vec<Sentence>, Problem> {
+    let (params, has_volume) = (NameParams { name: service.name.clone() }, !service.folders.is_empty());
+    let released = wait_released(session, &params, has_volume).await?;
+    Ok(released.into_iter().chain(has_volume.then(|| (Tone::Plain, how_to_start(service)))).collect())
 }
 
 /// Waits for the nodes that are here. There is no time limit while one of them copies files.
