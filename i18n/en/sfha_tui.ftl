@@ -74,7 +74,7 @@ service-container = { $problem ->
 project-data-elsewhere = this folder is not replicated; sfha service set --local-data starts without its files, which are on
 project-no-docker = Docker does not answer
 project-no-compose = cannot run Compose
-project-unreadable = Compose is missing or cannot read the project; in its folder, run
+project-unreadable = Compose cannot read the project; in its folder, run
 project-timed-out = timed out
 project-old-cgroups = Compose projects need version 2 of the control groups
 project-name-taken = another project has the same name
@@ -635,7 +635,8 @@ error-invalid-parameter = Invalid value for “{ $parameter }”{ $value ->
         [replicated-critical] a replicated service always moves if it fails.
         [last-copy] that would leave a replicated service without a copy in sync. Wait for another, or use: sfha failover SERVICE --to NODE --accept-loss
         [needs-consent] run “sfha service add” on the node that has the data; it shows what will be replaced.
-        [project] Compose is missing on this node, or cannot read the project. Docker as a snap is not supported. In that folder, run: docker compose config (Debian 12: docker-compose config)
+        [project] its Compose file is missing or has an error. To see the error, run in that folder: docker compose config (Debian 12: docker-compose config)
+        [no-compose] Compose is missing on this node. Install it; Docker as a snap is not supported.
         [without-agent] only OCF agents have parameters, such as ocf:heartbeat:Filesystem.
         [agent-parameter] no agent can have this parameter, or its value is too long.
         [unknown-resource] no VIP or service has this name.

@@ -76,7 +76,7 @@ service-container = { $problem ->
 project-data-elsewhere = ce dossier n’est pas répliqué ; sfha service set --local-data démarre sans ses fichiers, qui sont sur
 project-no-docker = Docker ne répond pas
 project-no-compose = impossible de lancer Compose
-project-unreadable = Compose est absent ou ne peut pas lire le projet ; dans son dossier, lancez
+project-unreadable = Compose ne peut pas lire le projet ; dans son dossier, lancez
 project-timed-out = délai dépassé
 project-old-cgroups = les projets Compose exigent cgroup v2
 project-name-taken = un autre projet porte le même nom
@@ -651,7 +651,8 @@ error-invalid-parameter = Valeur refusée pour « { $parameter } »{ $value ->
         [replicated-critical] un service répliqué bascule toujours en cas d’échec.
         [last-copy] un service répliqué n’aurait plus de copie à jour. Attendez-en une autre, ou utilisez : sfha failover SERVICE --to NŒUD --accept-loss
         [needs-consent] lancez « sfha service add » sur le nœud qui détient les données ; la commande détaille les remplacements.
-        [project] Compose est absent de ce nœud, ou ne peut pas lire le projet. Docker installé par snap n’est pas pris en charge. Dans ce dossier, lancez : docker compose config (Debian 12 : docker-compose config)
+        [project] son fichier Compose est absent ou contient une erreur. Pour la voir, lancez dans ce dossier : docker compose config (Debian 12 : docker-compose config)
+        [no-compose] Compose est absent de ce nœud. Installez-le ; Docker installé par snap n’est pas pris en charge.
         [without-agent] seuls les agents OCF ont des paramètres, comme ocf:heartbeat:Filesystem.
         [agent-parameter] aucun agent ne peut avoir ce paramètre, ou sa valeur est trop longue.
         [unknown-resource] aucune VIP ni aucun service ne porte ce nom.

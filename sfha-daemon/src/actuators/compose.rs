@@ -148,6 +148,7 @@ impl Project {
     async fn checked_model(&self) -> Result<Model, Failure> {
         self.model().await.map_err(|why| match why {
             Unread::Invalid => invalid("folder", &self.folder, "project"),
+            Unread::NoCompose => invalid("folder", &self.folder, "no-compose"),
             Unread::TimedOut => invalid("folder", &self.folder, "project-slow"),
         })
     }

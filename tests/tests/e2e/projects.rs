@@ -92,6 +92,8 @@ fn check_project(debian: Debian) {
 
 fn starts_in_order_and_restarts_in_place(cluster: &Cluster) {
     let first = cluster.node(0);
+    let said = run(first, "! sfha --lang en service add wiki compose:/srv/wiki 2>&1");
+    assert!(said.contains("has an error"), "{said}");
     first.write_file("/opt/program", PROGRAM).unwrap();
     run(
         first,

@@ -27,6 +27,8 @@ const READ_TIMEOUT: Duration = Duration::from_secs(30);
 pub enum Unread {
     #[error("{}: docker compose config", ProjectFailure::Unreadable)]
     Invalid,
+    #[error("{}", ProjectFailure::NoCompose)]
+    NoCompose,
     #[error("docker compose config: {}", ProjectFailure::TimedOut)]
     TimedOut,
 }
@@ -66,7 +68,7 @@ impl Model {
             model.drop_inactive();
             return Ok(model);
         }
-        Err(Unread::Invalid)
+        Err(if is_installed().await { Unread::Invalid } else { Unread::NoCompose })
     }
 
     #[cfg(test)]
@@ -238,6 +240,17 @@ fn name_in_version_1(folder: &str, variables: &BTreeMap<String, String>) -> Stri
         chosen.map(String::as_str).or(folder.rsplit('/').next()).unwrap_or_default().to_lowercase();
     name.retain(|c| c.is_ascii_alphanumeric() || "-_".contains(c));
     name
+}
+
+async fn is_installed() -> bool {
+    for program in PROGRAMS {
+        let program = Vec::from_iter(program.iter().map(ToString::to_string));
+        let output = command(&program, "/").args(["version", "--short"]).stdin(Stdio::null()).output();
+        if matches!(tokio::time::timeout(READ_TIMEOUT, output).await, Ok(Ok(it)) if it.status.success()) {
+            return true;
+        }
+    }
+    false
 }
 
 fn command(program: &[String], folder: &str) -> Command {

@@ -90,6 +90,11 @@ pub async fn watch_projects(
     }
 }
 
+async fn is_empty(folder: String) -> bool {
+    let has_entry = || std::fs::read_dir(folder).is_ok_and(|mut it| it.next().is_some());
+    matches!(tokio::task::spawn_blocking(has_entry).await, Ok(false))
+}
+
 impl Watcher {
     async fn look(
         &mut self,
@@ -103,7 +108,11 @@ impl Watcher {
         let project = &self.project;
         let model = match self.read.as_ref().map(|it| &it.model) {
             Some(Ok(model)) => model,
-            Some(Err(Unread::Invalid)) => {
+            // Its files come with the first copy.
+            Some(Err(_)) if service.volume().is_some() && is_empty(project.folder.clone()).await => {
+                return Ok(Some((Obstacle::NotInSync, None)));
+            }
+            Some(Err(Unread::Invalid | Unread::NoCompose)) => {
                 return Ok(Some((Obstacle::NoProject, Some(project.folder.clone()))));
             }
             Some(Err(Unread::TimedOut)) => {
