@@ -358,6 +358,7 @@ done-vip-removed = VIP { $name } removed from all nodes.
 done-service-added = Service { $name } ({ $unit }) added to the cluster.
 service-runs = { $name } is running on { $node }.
 service-runs-unchecked = { $name } is running on { $node }. Its health check has not passed yet.
+service-runs-degraded = { $name } has started on { $node }, but { $why }. To see why: sfha service logs { $name }
 vip-runs = { $name } is active on { $node }.
 start-failed = { $name } is configured, but does not start: { $why }.
 start-remedy-vip = { $problem ->

@@ -374,6 +374,7 @@ done-vip-removed = VIP { $name } supprimée de tous les nœuds.
 done-service-added = Service { $name } ({ $unit }) ajouté au cluster.
 service-runs = { $name } est actif sur { $node }.
 service-runs-unchecked = { $name } est actif sur { $node }. Son contrôle de santé n’a pas encore réussi.
+service-runs-degraded = { $name } a démarré sur { $node }, mais { $why }. Pour en voir la cause : sfha service logs { $name }
 vip-runs = { $name } est active sur { $node }.
 start-failed = { $name } figure dans la configuration, mais ne démarre pas : { $why }.
 start-remedy-vip = { $problem ->

@@ -3,7 +3,8 @@
 use std::time::Duration;
 
 use jiff::Timestamp;
-use sfha_proto::status::{ClusterStatus, Phase, ServiceState};
+use sfha_core::config::ServiceKind;
+use sfha_proto::status::{ClusterStatus, Phase, ServiceState, ServiceStatus};
 use tokio::time::{Instant, sleep};
 
 use super::Session;
@@ -17,6 +18,8 @@ const STATUS_INTERVAL: Duration = Duration::from_millis(50);
 pub const RETRY_TIMEOUT: Duration = Duration::from_secs(2);
 /// systemd calls most units active before their program has read its configuration.
 const SETTLING_TIME: Duration = Duration::from_millis(500);
+/// The end of a container takes longer to reach the status.
+const PROJECT_SETTLING_TIME: Duration = Duration::from_secs(2);
 /// How long a resource is watched that no node tries to start.
 const IDLE_TIMEOUT: Duration = Duration::from_secs(3);
 /// The longest start timeout of a service, and a margin.
@@ -44,9 +47,11 @@ pub async fn wait(
         let run = service.map(|it| (it.state.clone(), it.failures));
         running_since.take_if(|(seen, _)| *seen != run);
         let is_over = match &start {
-            Start::Active(_) => {
+            Start::Active(_) | Start::Degraded(_) => {
                 tried = Instant::now();
-                service.is_none() || running_since.get_or_insert((run, tried)).1.elapsed() >= SETTLING_TIME
+                service.is_none_or(|it| {
+                    running_since.get_or_insert((run, tried)).1.elapsed() >= settling_time(it)
+                })
             }
             Start::UnderWay(_) => {
                 tried = Instant::now();
@@ -72,6 +77,10 @@ pub async fn wait(
         }
         sleep(STATUS_INTERVAL).await;
     }
+}
+
+fn settling_time(service: &ServiceStatus) -> Duration {
+    if ServiceKind::of(&service.unit).project().is_some() { PROJECT_SETTLING_TIME } else { SETTLING_TIME }
 }
 
 /// Waits until the stop of a service is proven.

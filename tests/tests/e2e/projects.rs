@@ -176,7 +176,8 @@ fn lasting_failures_count_and_are_explained(cluster: &Cluster) {
         );
     };
     set_limit("40s");
-    run(first, "sfha service start wiki");
+    let said = run(first, "touch /root/crash-web; sfha --lang en service start wiki; rm /root/crash-web");
+    assert!(said.contains("but container web is restarting"), "{said}");
     wait_said(first, "cat /run/sfha/projects/*/passed.json | grep -c $(docker ps -qf name=web)", "1");
     run(first, "touch /root/sick");
     wait_wiki(cluster, "a failure", |it| it.failures == 1);

@@ -20,6 +20,9 @@ use crate::io::docker::{self, Info};
 
 const INTERVAL: Duration = Duration::from_secs(3);
 
+/// An operator who has just started a project learns of a container that ends at once.
+const CONTAINER_INTERVAL: Duration = Duration::from_millis(500);
+
 /// Compose takes up to a second of processor time. It reads a project again when its files have changed, or after this
 /// time: they may include others. One that it could not read is tried sooner, because Compose itself may be missing.
 const READ_INTERVAL: Duration = Duration::from_secs(600);
@@ -69,8 +72,6 @@ pub async fn watch_projects(
         let (mut found, mut earlier) = (Findings::default(), std::mem::take(&mut watchers));
         for (name, service) in &state.services {
             let Some(project) = Project::of(&service.unit) else { continue };
-            let problems = project.noted::<Problems>(Note::Problems).filter(|it| !it.is_empty());
-            found.containers.extend(problems.map(|it| (name.clone(), it)));
             let mut watcher =
                 earlier.remove(&service.unit).unwrap_or(Watcher { project, read: None, info: None });
             let lack = watcher.look(name, service, versions.get(name), &mut found).await;
@@ -81,12 +82,27 @@ pub async fn watch_projects(
             removed.project.forget(Note::Model);
             removed.project.forget_approval().await;
         }
-        findings.send_replace(found);
+        findings.send_replace(Findings { containers: container_problems(&state), ..found });
         tokio::select! {
             changed = states.changed() => if changed.is_err() { return },
             Ok(()) = wanted.changed() => {}
-            () = tokio::time::sleep(INTERVAL), if !watchers.is_empty() => {}
+            _ = tokio::time::timeout(INTERVAL, watch_containers(&state, &findings)), if !watchers.is_empty() => {}
         }
+    }
+}
+
+fn container_problems(state: &ClusterState) -> BTreeMap<String, Problems> {
+    let noted = |(name, service): (&String, &Service)| {
+        Some((name.clone(), Project::of(&service.unit)?.noted::<Problems>(Note::Problems)?))
+    };
+    state.services.iter().filter_map(noted).filter(|(_, it)| !it.is_empty()).collect()
+}
+
+async fn watch_containers(state: &ClusterState, findings: &watch::Sender<Findings>) {
+    loop {
+        tokio::time::sleep(CONTAINER_INTERVAL).await;
+        let now = container_problems(state);
+        findings.send_if_modified(|it| std::mem::replace(&mut it.containers, now) != it.containers);
     }
 }
 

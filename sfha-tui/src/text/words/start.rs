@@ -11,6 +11,8 @@ use crate::text::t;
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Start {
     Active(String),
+    /// It runs, but one of its containers does not work.
+    Degraded(String),
     /// A node is starting it.
     UnderWay(String),
     /// No node tries to start it, and none has failed to.
@@ -63,6 +65,10 @@ impl Start {
         // The service was found on a node that cannot stop it.
         let left = super::remains::sentences(service);
         match (&service.state, service.holder.as_deref(), problem) {
+            (ServiceState::Active, Some(node), _) if !service.container_problems.is_empty() => {
+                let why = super::service_problem(service).unwrap_or_default();
+                Self::Degraded(t!("service-runs-degraded", name = name, node = node, why = why))
+            }
             (ServiceState::Active, Some(node), _)
                 if super::pending_checks(service, status).next().is_some() =>
             {
@@ -89,7 +95,7 @@ impl Start {
     pub fn sentence(self) -> (Tone, String) {
         match self {
             Self::Active(text) => (Tone::Good, text),
-            Self::UnderWay(text) | Self::Waiting(text) => (Tone::Warn, text),
+            Self::Degraded(text) | Self::UnderWay(text) | Self::Waiting(text) => (Tone::Warn, text),
             Self::Failed { why, remedy } => (Tone::Bad, format!("{why} {remedy}")),
         }
     }
