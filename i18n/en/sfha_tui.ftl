@@ -372,7 +372,7 @@ start-remedy-service = { $problem ->
         [unit-masked] Unmask { $unit } on every node
        *[other] Fix the cause that “sfha service logs { $name }” shows
     }, then: sfha service cleanup { $name }
-moving = Moving: services are being stopped, then started on their new node…
+moving = Moving: once the new node is ready, the services stop, then start there…
 failover-node = { $node } is a node, not a VIP or a service.
 failover-node-next = To move to it: sfha failover --to { $node }. To empty it: sfha failover --from { $node }
 service-at-boot = systemd no longer starts { $unit } at boot: sfha does, on one node.
@@ -3770,6 +3770,7 @@ plan-volume-time = At { $rate }, that takes about { $copy }. The application the
 transfer = { $bytes } of { $total }, { $rate }, about { $time } left.
 volume-run-stale = { $node } has no copy of { $name } that is known to be up to date, so the program was not run.
 volume-run-stale-next = Run it on a node that has quorum and is in sync: sfha volume list
+volume-run-failed = The program was not run, because no snapshot could be taken: { $problem }.
 loss-of-volume = { $node } has no copy. The service will start with what it has in { $paths }: restore your backup there first.
 volume-from-backup = No node has its files. Restore { $paths } from your backup, then run: sfha failover { $name } --to NODE --accept-loss
 folder-goes-on = The folder is being copied while the application runs. No node can take over before it has received it. To follow this: sfha status

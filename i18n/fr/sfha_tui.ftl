@@ -388,7 +388,7 @@ start-remedy-service = { $problem ->
         [unit-masked] Démasquez { $unit } sur chaque nœud
        *[other] Corrigez la cause indiquée par « sfha service logs { $name } »
     }, puis : sfha service cleanup { $name }
-moving = Bascule en cours : les services s’arrêtent, puis redémarrent sur leur nouveau nœud…
+moving = Bascule en cours : dès que le nouveau nœud est prêt, les services s’arrêtent, puis y redémarrent…
 failover-node = { $node } est un nœud, pas une VIP ni un service.
 failover-node-next = Vers ce nœud : sfha failover --to { $node }. Pour le vider : sfha failover --from { $node }
 service-at-boot = systemd ne lance plus { $unit } au démarrage : sfha s’en charge, sur un seul nœud.
@@ -3785,6 +3785,7 @@ plan-volume-time = À { $rate }, comptez environ { $copy }. L’application red�
 transfer = { $bytes } sur { $total }, { $rate }, encore { $time } environ.
 volume-run-stale = { $node } n’a pas de copie de { $name } reconnue à jour : le programme n’a pas été lancé.
 volume-run-stale-next = Lancez-le sur un nœud à jour qui a le quorum : sfha volume list
+volume-run-failed = Le programme n’a pas été lancé, faute d’instantané : { $problem }.
 loss-of-volume = { $node } n’a aucune copie. Le service démarrera avec ce que ce nœud contient dans { $paths } : restaurez-y d’abord votre sauvegarde.
 volume-from-backup = Aucun nœud n’a ses fichiers. Restaurez { $paths } depuis votre sauvegarde, puis lancez : sfha failover { $name } --to NŒUD --accept-loss
 folder-goes-on = Le dossier est en cours de copie, application en marche. Aucun nœud ne peut prendre le relais avant de l’avoir reçu. Pour suivre la copie : sfha status

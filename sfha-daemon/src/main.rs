@@ -28,6 +28,7 @@ use sfha_daemon::storage::{config_file, hosts_file};
 use sfha_daemon::tools::firewall::{self, Layout};
 use sfha_daemon::tools::{archive, bootstrap, hand_over, install, replay};
 use sfha_proto::Failure;
+use sfha_proto::replication::DriverProblem;
 use tokio::signal::unix::{SignalKind, signal};
 use tracing::{info, warn};
 use tracing_subscriber::filter::{LevelFilter, Targets};
@@ -152,7 +153,7 @@ fn main() -> ExitCode {
         Some(Action::RedisPort { unit }) => sfha_drivers::print_redis_port(&unit),
         Some(Action::Volume { name }) => disable_dumps().and_then(|()| sfha_drivers::volume::serve(&name)),
         Some(Action::VolumeRun { name, program, arguments }) => {
-            return sfha_drivers::volume::run(&name, &program, &arguments).into();
+            return sfha_drivers::volume::run(&name, &program, &arguments, explain_no_snapshot).into();
         }
         Some(Action::Inspect) => run(sfha_daemon::inspect::serve()),
         Some(Action::RunDriver) => run(driver::serve()),
@@ -188,6 +189,14 @@ fn show(outcome: anyhow::Result<String>) -> ExitCode {
             eprintln!("sfhad: {error:#}");
             ExitCode::FAILURE
         }
+    }
+}
+
+/// The console has the sentences, in the operator's language.
+fn explain_no_snapshot(problem: DriverProblem) {
+    let mut console = std::process::Command::new(sfha_proto::program_path("sfha"));
+    if let Err(error) = console.args(["describe", &format!("--no-snapshot={problem}")]).status() {
+        tracing::error!(%problem, %error, "cannot show a snapshot, and cannot run sfha to explain it");
     }
 }
 

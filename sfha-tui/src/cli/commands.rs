@@ -92,7 +92,7 @@ fn has_demo(task: Option<&Task>) -> bool {
             | Task::ConfigExample
             | Task::Import { .. }
             | Task::Secret(_)
-            | Task::Describe
+            | Task::Describe { .. }
             | Task::Completions { .. }
             | Task::Version
     )
@@ -170,7 +170,8 @@ async fn run_task(global: &Global, task: Option<Task>) -> Result<(), Problem> {
         Task::Events(EventFilter { resource, node }) => {
             history::events(global, HistoryParams { resource, node, ..HistoryParams::default() }).await
         }
-        Task::Describe => history::describe(global),
+        Task::Describe { no_snapshot: None } => history::describe(global),
+        Task::Describe { no_snapshot: Some(problem) } => Err(volumes::no_snapshot(&problem.into())),
         Task::Init(args) => setup::init(global, args).await,
         Task::Join(args) => setup::join(global, args).await,
         Task::Secret(SecretTask::New { expires }) => bootstrap::new_secret(global, expires),

@@ -48,7 +48,10 @@ pub enum Task {
         filter: EventFilter,
     },
     Events(EventFilter),
-    Describe,
+    Describe {
+        #[arg(long, hide = true)]
+        no_snapshot: Option<String>,
+    },
     Init(InitArgs),
     Join(JoinArgs),
     #[command(subcommand)]

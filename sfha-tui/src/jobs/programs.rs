@@ -10,13 +10,15 @@ use serde_json::Value;
 use sfha_proto::{ErrorCode, Failure};
 
 use crate::model::units::UNIT;
+use crate::text::i18n::{self, Lang};
 use crate::text::problem::Problem;
 
 pub static DAEMON: LazyLock<String> = LazyLock::new(|| sfha_proto::program_path("sfhad"));
 
 /// Replaces this process with the daemon. Returns only if that fails.
 pub fn daemon(args: &[OsString]) -> Problem {
-    let error = Command::new(&*DAEMON).args(args).exec();
+    let language = if i18n::current() == Lang::English { "en" } else { "fr" };
+    let error = Command::new(&*DAEMON).args(args).env("SFHA_LANG", language).exec();
     Problem::program(&DAEMON, &error)
 }
 

@@ -17,6 +17,7 @@ use super::direct::Direct;
 use super::image::Image;
 use super::link::Link;
 use super::protocol::{Request, socket};
+use super::report::problem;
 use super::store::{Store, Writer};
 use super::{folders, reserve};
 use crate::plan::Reason;
@@ -60,14 +61,16 @@ impl Store {
     }
 }
 
-/// Replaces this process with the program. If that fails, it returns an exit status as `env` would.
+/// Replaces this process with the program. If that fails, it returns an exit status as `env` would. `explain` tells
+/// the operator why there is no snapshot.
 #[must_use]
-pub fn run(name: &str, program: &OsString, arguments: &[OsString]) -> u8 {
-    let Ok(snapshot) =
-        show(name).inspect_err(|error| eprintln!("cannot show a snapshot of {name}: {error:#}"))
-    else {
-        return 125;
-    };
+pub fn run(
+    name: &str,
+    program: &OsString,
+    arguments: &[OsString],
+    explain: impl FnOnce(DriverProblem),
+) -> u8 {
+    let Ok(snapshot) = show(name).map_err(|error| explain(problem(&error))) else { return 125 };
     let error = Command::new(program).args(arguments).env("SFHA_SNAPSHOT", snapshot).exec();
     eprintln!("{}: {error}", program.display());
     if error.kind() == io::ErrorKind::NotFound { 127 } else { 126 }

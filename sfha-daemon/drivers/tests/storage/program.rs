@@ -16,7 +16,7 @@ fn main() -> ExitCode {
     let status = match Action::parse() {
         Action::Driver { verb, unit } => sfha_drivers::run(verb, &unit),
         Action::VolumeRun { name, program, arguments } => {
-            Ok(sfha_drivers::volume::run(&name, &program, &arguments))
+            Ok(sfha_drivers::volume::run(&name, &program, &arguments, |it| eprintln!("{it}")))
         }
         Action::Volume { name } => sfha_drivers::volume::serve(&name).map(|()| 0),
     };

@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use jiff::Timestamp;
 use serde_json::Value;
 use sfha_proto::ErrorCode;
 use sfha_proto::compat::Feature;
@@ -43,6 +44,9 @@ pub async fn failover(global: &Global, params: FailoverParams) -> Result<(), Pro
         }
         Err(problem) if problem.is(ErrorCode::NoCandidate) || problem.is(ErrorCode::TimedOut) => {
             return Err(super::carriers::explain(global, problem, &params.names).await);
+        }
+        Err(problem) if problem.is(ErrorCode::NotInSync) => {
+            return Err(with_copy_problems(global, problem, &params).await);
         }
         Err(problem) => return Err(for_a_node(global, problem, &params).await),
     };
@@ -103,6 +107,19 @@ async fn with_remains(global: &Global, problem: Problem) -> Problem {
     let lines = service.map(words::remains::sentences).filter(|lines| !lines.is_empty());
     let next = lines.map(|lines| lines.join("\n  "));
     Problem { next: next.or(problem.next), ..problem }
+}
+
+/// Adds what is wrong with the copies that could not take over.
+async fn with_copy_problems(global: &Global, problem: Problem, params: &FailoverParams) -> Problem {
+    let name = problem.details.get("resource").and_then(Value::as_str).unwrap_or_default();
+    let Ok(service) = copies::find(&session(global), name).await else { return problem };
+    let is_meant = |it: &&CopyStatus| it.problem.is_some() && params.to.iter().all(|to| *to == it.node);
+    let lines = service
+        .copies
+        .iter()
+        .filter(is_meant)
+        .map(|it| words::copies::line(&service, it, Timestamp::now()).1);
+    Problem { next: Some(Vec::from_iter(lines.chain(problem.next)).join("\n  ")), ..problem }
 }
 
 /// Explains `sfha failover node2`, where `--to` or `--from` was forgotten.

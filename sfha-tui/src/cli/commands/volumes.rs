@@ -7,7 +7,7 @@ use serde_json::Value;
 use sfha_core::refusal::invalid;
 use sfha_proto::documents::{self, versioned};
 use sfha_proto::message::method;
-use sfha_proto::replication::{CopyState, CopyStatus};
+use sfha_proto::replication::{CopyState, CopyStatus, DriverProblem};
 use sfha_proto::status::ServiceStatus;
 use sfha_proto::volume::{GrowParams, ListedVolume, SnapshotParams, Volumes};
 use sfha_proto::{ErrorCode, Failure};
@@ -83,6 +83,16 @@ async fn run_program(global: &Global, name: &str, command: Vec<OsString>) -> Res
         return Err(Failure::new(ErrorCode::NotPermitted).with("user", user()).into());
     }
     Err(programs::daemon(&[["volume-run", name, "--"].map(OsString::from).into(), command].concat()))
+}
+
+/// What `sfhad` has to say if it cannot run the program.
+pub fn no_snapshot(problem: &DriverProblem) -> Problem {
+    Problem::local(
+        "volume-failed",
+        1,
+        t!("volume-run-failed", problem = words::copies::problem(problem)),
+        None,
+    )
 }
 
 async fn list(global: &Global) -> Result<(), Problem> {
