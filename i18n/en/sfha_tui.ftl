@@ -814,7 +814,10 @@ error-volume-failed = Volume on { $node }{ $path ->
        *[other] {" "}({ $path })
     }: { $problem }.
     .bare = A node cannot use the volume.
-    .next = Correct this on that node, then try again. If that node would only get a copy, a new service can leave it out with --only.
+    .next = Correct this on that node, then try again.{ $what ->
+        [copy] {" "}A new service can also leave that node out with --only.
+       *[other] {""}
+    }
 error-project-name-taken = The project in { $path } is also named “{ $name }”: Compose would replace its containers.
     .bare = Another project has the same name: Compose would replace its containers.
     .next = Set another COMPOSE_PROJECT_NAME in the .env file of the new project. Its volumes will have new names, too.

@@ -830,7 +830,10 @@ error-volume-failed = Volume sur { $node }{ $path ->
        *[other] {" "}({ $path })
     } : { $problem }.
     .bare = Un nœud ne peut pas utiliser le volume.
-    .next = Corrigez cela sur ce nœud, puis réessayez. Si ce nœud ne doit recevoir qu’une copie, un nouveau service peut l’écarter avec --only.
+    .next = Corrigez cela sur ce nœud, puis réessayez.{ $what ->
+        [copy] {" "}Un nouveau service peut aussi écarter ce nœud avec --only.
+       *[other] {""}
+    }
 error-project-name-taken = Le projet de { $path } s’appelle aussi « { $name } » : Compose remplacerait ses conteneurs.
     .bare = Un autre projet porte le même nom : Compose remplacerait ses conteneurs.
     .next = Donnez un autre COMPOSE_PROJECT_NAME dans le fichier .env du nouveau projet. Ses volumes changeront aussi de nom.

@@ -127,7 +127,14 @@ pub async fn check_change(
     let sizes = added.iter().cloned().zip(own.bytes.clone()).collect();
     let folders = NewFolders { paths: &added, unit, source, own };
     folders.check_source(runtime, name)?;
-    let users = check_nodes(runtime, name, &nodes, Some(folders), size).await?;
+    let users = check_nodes(runtime, name, &nodes, Some(folders), size).await.map_err(|failure| {
+        let is_of_copy = failure.details.get("node").is_some_and(|it| *it != next.node_name(source));
+        if old.is_none() && is_of_copy && failure.code == ErrorCode::VolumeFailed {
+            failure.with("what", "copy")
+        } else {
+            failure
+        }
+    })?;
     // The service may have moved during a long survey.
     match runtime.core.state().copies.get(name).filter(|it| it.primary != source) {
         Some(record) => {
