@@ -261,8 +261,7 @@ fn files_follow_go_back_in_time_and_are_handed_back() {
 
     in_folder(third, "rm big; echo last >version");
     let before = third.sh(SUM).unwrap();
-    let said = first.sh("echo 'services: []' | sfha --lang en apply - --yes").unwrap();
-    assert!(said.contains("on node3: systemctl"), "{said}");
+    assert!(first.sh("sfha --lang en service remove app").unwrap().contains("on node3: systemctl"));
     assert_eq!(third.sh(SUM).unwrap(), before);
     for node in [first, second, third] {
         in_folder(
@@ -463,7 +462,7 @@ fn a_lost_new_folder_is_given_up_on_request_and_a_slow_or_lone_node_gets_its_fil
     assert_eq!(in_folder(third, "touch new; cat origin"), "node1");
 
     slow_down(second, "fstrim", 95);
-    let remove = "sfha --lang en service remove app 2>&1";
+    let remove = "echo 'services: []' | sfha --lang en apply - --yes 2>&1";
     let said = first.exec_within(10 * MAX_WAIT, &["sh", "-c", remove]).unwrap().ok().unwrap();
     assert!(said.contains("%)") && said.contains(": systemctl enable"), "{said}");
     in_folder(second, "touch new");
