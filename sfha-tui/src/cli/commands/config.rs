@@ -214,8 +214,12 @@ fn line(change: &Change, paint: Paint) -> String {
 fn facts(value: &Value) -> String {
     match value {
         Value::Object(map) => {
+            // A service with copies moves after a failure, whatever `critical` says.
+            let shown = map.iter().filter(|(name, value)| {
+                *name != "critical" || **value == true || !map.contains_key("replicas")
+            });
             let facts: Vec<String> =
-                map.iter().map(|(name, value)| format!("{name} {}", plain(Some(value)))).collect();
+                shown.map(|(name, value)| format!("{name} {}", plain(Some(value)))).collect();
             facts.join(", ")
         }
         other => plain(Some(other)),

@@ -76,3 +76,12 @@ fn what_every_node_has_is_a_table_and_what_is_not_known_is_no_number() {
     assert!(lines.contains(&vec!["node2", "–", "–", "–"]), "{text}");
     assert!(text.contains("has been edited"), "{text}");
 }
+
+#[test]
+fn a_new_service_with_copies_is_not_called_uncritical() {
+    assert_eq!(facts(&json!({"critical": false})), "critical false");
+    assert_eq!(
+        facts(&json!({"critical": false, "replicas": {"driver": "volume"}})),
+        "replicas (driver volume)"
+    );
+}
