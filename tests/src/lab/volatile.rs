@@ -4,12 +4,14 @@
 
 use std::fs::{self, File};
 use std::os::fd::AsRawFd;
+use std::os::unix::fs::MetadataExt as _;
 use std::path::{Path, PathBuf};
 
-use anyhow::{Context, Result};
+use anyhow::{Context, Result, ensure};
 use nix::errno::Errno;
 use nix::fcntl::{FallocateFlags, fallocate};
 use nix::mount::{MntFlags, umount2};
+use nix::sys::statvfs::fstatvfs;
 use nix::unistd::syncfs;
 
 use super::image::remount_overlay;
@@ -131,21 +133,31 @@ impl Node {
     pub fn fill_disk(&self) -> Result<()> {
         let filler = File::options().create(true).append(true).open(self.filler()?)?;
         // Writes that wait have reserved more room than they need.
-        self.sync_disk()?;
-        match fallocate(&filler, FallocateFlags::empty(), 0, BYTES) {
-            Ok(()) | Err(Errno::ENOSPC) => self.sync_disk(),
+        syncfs(&filler)?;
+        let disk = fstatvfs(&filler)?;
+        match fallocate(
+            &filler,
+            FallocateFlags::empty(),
+            0,
+            (disk.blocks() * disk.fragment_size()).try_into()?,
+        ) {
+            Ok(()) | Err(Errno::ENOSPC) => Ok(syncfs(&filler)?),
             Err(error) => Err(error).context("cannot fill the disk"),
         }
     }
 
     /// Gives back the room that [`fill_disk`](Self::fill_disk) has taken.
     pub fn free_disk(&self) -> Result<()> {
-        File::create(self.filler()?)?;
-        self.sync_disk()
+        Ok(syncfs(File::create(self.filler()?)?)?)
     }
 
     /// The node does not see this file.
     fn filler(&self) -> Result<PathBuf> {
+        if let Ok(data) = self.dir().join("data").read_link() {
+            let is_own = data.metadata()?.dev() != data.join("..").metadata()?.dev();
+            ensure!(is_own, "{} can only be filled if it is a file system of its own", data.display());
+            return Ok(data.join("filler"));
+        }
         let disk = VolatileDisk::of(&self.dir()).context("the lab has no volatile disks")?;
         disk.recover()?;
         Ok(disk.layer().join("filler"))
