@@ -10,6 +10,7 @@ use sfha_tests::lab::{Endpoint, Node, wait_until};
 use sfha_tests::rng::Rng;
 
 use super::{ALL, all_ok, run, wait_answer, wait_said};
+use crate::common::rounds;
 
 #[derive(Debug, Clone, Copy, ValueEnum)]
 pub enum Failure {
@@ -286,9 +287,13 @@ impl Scene<'_> {
 
     fn fill(&self, node: &Node) {
         let [primary, _, third] = self.nodes;
-        node.fill_disk().unwrap();
-        let import = "select count(pg_logical_emit_message(true, 'x', repeat('x', 1000000))) from generate_series(1, 4)";
-        wait_until("the server's end", MAX_WAIT, || {
+        let megabytes = (rounds("SFHA_DATABASE_MB", 1) / 50).max(4);
+        let import = &format!(
+            "select count(pg_logical_emit_message(true, 'x', repeat('x', 1000000))) from generate_series(1, {megabytes})"
+        );
+        wait_until("the server's end", 5 * MAX_WAIT, || {
+            // A checkpoint frees room, and a large database has much old log to use again.
+            node.fill_disk().unwrap();
             // It fails when the disk is the primary's.
             let _ = sql(primary, import);
             node.sh("pgrep -x postgres").is_err()
