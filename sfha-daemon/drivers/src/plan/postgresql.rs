@@ -8,7 +8,7 @@ use sfha_proto::replication::DriverProblem;
 /// Kept beside the data, from the start of a rebuild until the copy has followed.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Stage {
-    /// The data is unusable: a rewind in place was interrupted.
+    /// The data is unusable: a rewind in place, or its deletion, was interrupted.
     Rewinding,
     Rewound,
     Copied,
@@ -43,7 +43,7 @@ pub enum Follow {
 pub enum Rebuild {
     /// If the [`Log`] does not allow that, or if it fails, the data is copied.
     Rewind,
-    /// The old data is kept whole.
+    /// The old data is kept whole, unless the log [has outrun](Log::has_outrun) it.
     Copy,
     Refuse(DriverProblem),
 }
@@ -137,6 +137,13 @@ impl Log {
     /// A rewound copy replays this log from its own last checkpoint, which is at `redo`.
     pub fn can_rewind(&self, history: &str, redo: u64) -> bool {
         self.descends_from(history) && self.start <= redo
+    }
+
+    /// Whether a copy is a failed attempt, which need not be kept: all of it has come from this primary since its promotion,
+    /// and the log that it needed to begin following is gone. Each further attempt would take the room of a database.
+    pub fn has_outrun(&self, stage: Option<Stage>, history: &str, (timeline, position): (u32, u64)) -> bool {
+        let is_of_this_primary = timeline == self.timeline && self.descends_from(history);
+        stage == Some(Stage::Copied) && is_of_this_primary && position < self.start
     }
 
     /// Whether a copy at that position has nothing else, and finds all that it lacks.
@@ -234,6 +241,21 @@ mod tests {
     fn a_rewind_needs_a_common_past_and_the_log_since_the_last_checkpoint() {
         let cases = [(SECOND, 0x400), (SECOND, 0x3ff), (&third(6), 0x400)];
         assert_eq!(cases.map(|(history, redo)| log().can_rewind(history, redo)), [true, false, false]);
+    }
+
+    #[test]
+    fn only_a_new_copy_of_this_primary_that_never_followed_is_not_kept() {
+        let copied = Some(Stage::Copied);
+        assert!(log().has_outrun(copied, &third(7), (3, 0x3ff)));
+        for (stage, history, place) in [
+            (None, third(7), (3, 0x3ff)),
+            (Some(Stage::Rewound), third(7), (3, 0x3ff)),
+            (copied, third(6), (3, 0x3ff)),
+            (copied, SECOND.into(), (2, 0x3ff)),
+            (copied, third(7), (3, 0x400)),
+        ] {
+            assert!(!log().has_outrun(stage, &history, place), "{stage:?} {history} {place:?}");
+        }
     }
 
     #[test]

@@ -82,29 +82,40 @@ impl Server<'_> {
         match keep {
             Some(Keep::Log) => self.rewind_in_place(&new)?,
             Some(Keep::Whole) if fill(&new, || self.rewind_duplicate(&new)).inspect_err(report).is_ok() => {
-                self.replace_by(&new, facts, Stage::Rewound)?;
+                self.replace_by(&new, facts, Stage::Rewound, &log)?;
             }
             _ => {
                 fill(&new, || self.download(&new))?;
-                self.replace_by(&new, facts, Stage::Copied)?;
+                self.replace_by(&new, facts, Stage::Copied, &log)?;
             }
         }
         self.point_at(&log)
     }
 
     /// Until now, the old data was untouched.
-    fn replace_by(&self, new: &Path, facts: Facts, stage: Stage) -> Result<()> {
+    fn replace_by(&self, new: &Path, facts: Facts, stage: Stage, log: &Log) -> Result<()> {
         system::write(&new.join(STANDBY_SIGNAL), "", 0o600)?;
         if facts.is_own() {
             self.keep_settings(new)?
         } else {
             self.take_settings(new)?
         }
-        if !self.is_empty()? {
+        if self.is_outrun(facts, log).unwrap_or(false) {
+            eprintln!(
+                "the last copy never followed, because the primary had deleted its log: raise wal_keep_size"
+            );
+            self.set_stage(Some(Stage::Rewinding))?;
+            discard::files(&self.data, Reason::Scratch)?;
+        } else if !self.is_empty()? {
             discard::move_aside(&self.data)?;
         }
         self.set_stage(Some(stage))?;
         system::rename(new, &self.data)
+    }
+
+    fn is_outrun(&self, facts: Facts, log: &Log) -> Result<bool> {
+        Ok(facts.has_identity
+            && log.has_outrun(facts.stage, &self.newest_history()?, self.control()?.reached()?))
     }
 
     fn can_rewind(&self, log: &Log) -> Result<bool> {

@@ -159,6 +159,15 @@ fn the_primary_holds_its_log_until_a_new_copy_streams_and_only_up_to_a_limit() {
     assert_eq!(slots(), "1");
     write(65);
     wait_for("0", slots);
+
+    write(5);
+    start(&second);
+    second.follow_until(OUTDATED);
+    stop(&second);
+    let kept = || second.host.sh(&format!("ls -d {DATA}.sfha-old-*"));
+    let before = kept();
+    assert_eq!(rebuild(&second, ""), "Copied");
+    assert_eq!(kept(), before, "the failed attempt takes no room");
 }
 
 /// The database takes more than is free on its disk.
