@@ -3661,6 +3661,7 @@ operation-goes-on = The cluster carries this out, even if you disconnect.
 operation-unknown = This node cannot tell how the operation on { $name } has ended.
 operation-unknown-next = On another node, run sfha status and sfha history.
 copy-progress = Copying to { $node }: { $percent }%.
+copy-again = The copy to { $node } begins again. If this repeats, the primary may delete its log too soon: raise wal_keep_size.
 copy-accept-loss = If no copy in sync can come back, give up its last writes: sfha failover { $name } --to NODE --accept-loss
 copy-replace = To move the data of { $node } aside and copy the primary's: sfha service rebuild { $name } { $node }
 copy-damaged = If the data on { $node } is damaged: sfha service rebuild { $name } { $node }

@@ -3676,6 +3676,7 @@ operation-goes-on = Le cluster mène l’opération à son terme, même si vous 
 operation-unknown = Ce nœud ignore comment s’est terminée l’opération sur { $name }.
 operation-unknown-next = Sur un autre nœud, lancez sfha status et sfha history.
 copy-progress = Copie vers { $node } : { $percent } %.
+copy-again = La copie vers { $node } recommence. Si cela se répète, le primaire supprime peut-être son journal trop tôt : augmentez wal_keep_size.
 copy-accept-loss = Si aucune copie à jour ne peut revenir, renoncez aux dernières écritures : sfha failover { $name } --to NŒUD --accept-loss
 copy-replace = Pour mettre de côté les données de { $node } et copier celles du primaire : sfha service rebuild { $name } { $node }
 copy-damaged = Si les données de { $node } sont endommagées : sfha service rebuild { $name } { $node }

@@ -42,7 +42,7 @@ pub async fn wait(
     node: Option<&str>,
     is_ready: fn(&ServiceStatus, &CopyStatus) -> bool,
 ) -> Result<Vec<Sentence>, Problem> {
-    let (mut shown, mut hopeful) = (BTreeMap::new(), Instant::now());
+    let (mut shown, mut first_seen, mut hopeful) = (BTreeMap::new(), BTreeMap::new(), Instant::now());
     let (begun, mut failing) = (hopeful, Duration::ZERO);
     loop {
         let (service, now) = (find(session, name).await?, Timestamp::now());
@@ -79,18 +79,37 @@ pub async fn wait(
         }
         for copy in watched().filter(|copy| copy.state == CopyState::Rebuilding) {
             let percent = copy.percent.unwrap_or(0);
-            if shown.insert(copy.node.clone(), percent / 5) != Some(percent / 5) {
+            let before = shown.insert(copy.node.clone(), percent / 5);
+            if before > Some(percent / 5) {
+                first_seen.remove(&copy.node);
+                if service.folders.is_empty() && service.unit.starts_with("postgresql@") {
+                    session.progress(Tone::Warn, t!("copy-again", node = copy.node.as_str()));
+                }
+            }
+            let (from, since) = *first_seen.entry(copy.node.clone()).or_insert((percent, Instant::now()));
+            if before != Some(percent / 5) {
                 let text = t!("copy-progress", node = copy.node.as_str(), percent = percent);
-                session
-                    .progress(Tone::Warn, text + &operations::transfer(estimate(&service, percent, begun)));
+                session.progress(
+                    Tone::Warn,
+                    text + &operations::transfer(estimate(
+                        &service,
+                        percent,
+                        whole_time(from, percent, since.elapsed()),
+                    )),
+                );
             }
         }
         sleep(STATUS_INTERVAL).await;
     }
 }
 
+/// How long a copy has run, if it was only watched between these percentages. Zero until it has advanced.
+fn whole_time(from: u8, to: u8, watched: Duration) -> Duration {
+    (watched * to.into()).checked_div(to.saturating_sub(from).into()).unwrap_or_default()
+}
+
 /// A full copy of a volume only reports its percentage.
-fn estimate(service: &ServiceStatus, percent: u8, begun: Instant) -> Transfer {
+fn estimate(service: &ServiceStatus, percent: u8, elapsed: Duration) -> Transfer {
     let primary =
         service.copies.iter().find(|it| it.state == CopyState::Primary).and_then(|it| it.volume.as_ref());
     let total_bytes =
@@ -98,7 +117,7 @@ fn estimate(service: &ServiceStatus, percent: u8, begun: Instant) -> Transfer {
     Transfer {
         bytes: total_bytes / 100 * u64::from(percent),
         total_bytes,
-        elapsed_ms: begun.elapsed().as_millis() as u64,
+        elapsed_ms: elapsed.as_millis() as u64,
     }
 }
 
@@ -163,4 +182,15 @@ pub fn loss(service: &ServiceStatus, node: &str, now: Timestamp) -> Option<Strin
         }
         _ => question,
     })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_rate_only_counts_what_was_watched() {
+        let seconds = |(from, to)| whole_time(from, to, Duration::from_secs(2)).as_secs();
+        assert_eq!([(0, 10), (60, 80), (66, 66)].map(seconds), [2, 8, 0]);
+    }
 }
