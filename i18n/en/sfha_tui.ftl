@@ -849,6 +849,7 @@ error-no-candidate = { $resource ->
             }
         }
        *[other] { $what ->
+            [copy] { $name } cannot take over { $resource }, even with a loss: that node or its copy is not available. Nothing was changed.
             [only] { $resource } may not move there: see its setting “only”.
            *[other] { $resource } failed to start on { $name }.
         }
@@ -1431,7 +1432,10 @@ not-ready = { $nodes } cannot take over { $names }: { $why }.
 not-ready-data = A takeover of { $names } by { $nodes } would leave behind { $data }.
 not-ready-remedy = { $reason ->
         [no-docker] Install Docker there, or start it: systemctl restart docker
-        [no-project] In that folder, run: docker compose config (Debian 12: docker-compose config)
+        [no-project] { $name ->
+            [no-value] Install Compose there; sfha notices it within a minute.
+           *[other] In that folder, run: docker compose config (Debian 12: docker-compose config)
+        }
         [no-image] Fetch it there, or copy it if it is built: docker pull { $name }
         [slow-compose] Check the load of that node, and its disks.
         [other-project] Put the same Compose and .env files on all nodes. If they are new, restart the service.
@@ -3690,7 +3694,7 @@ driver-problem = { $problem ->
         [expired] this snapshot has expired; choose another one from sfha volume list
         [new-folder] the service restarts, to finish the copy of a new folder into its volume
         [lacks-folder] waiting for the new folder { $names }, without which the service does not start there
-        [no-folder] the files of { $names } are not on this node; put them back, or create the folder if it is meant to be empty
+        [no-folder] the files of { $names } are not on this node; put them back, or create the folder if it is meant to be empty. A service does not start again from empty folders alone
         [no-image] /var/lib/sfha-volumes/{ $names }.img is missing; mount its disk, or if it is lost for good, delete /var/lib/sfha/volumes/{ $names }.json to get a new copy
         [folder-in-use] { $names } could go on writing to the old files; stop these programs, or leave the folder, while sfha replaces it
         [no-room] the disk lacks room for the files as plain folders; free space for { $names }
@@ -3705,7 +3709,7 @@ driver-problem = { $problem ->
         [receiving] still receiving the data
         [incomplete] the data is incomplete
         [saving] saving its data before the rebuild; if this lasts, check the disk space
-        [no-space] not enough disk space; a new copy needs as much as the database takes, plus 256 MB
+        [no-space] not enough disk space; a new copy needs as much as the database takes, plus 256 MB. Free some, or move this copy's data directory to another disk
         [other-data] this is not the data of the service
         [is-replica] it is a replica of another server; promote it first
         [layout] tablespaces are not supported, nor is a link or mount point as data directory or pg_wal; postgres must own the parent directory

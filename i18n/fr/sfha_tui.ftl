@@ -865,6 +865,7 @@ error-no-candidate = { $resource ->
             }
         }
        *[other] { $what ->
+            [copy] { $name } ne peut pas reprendre { $resource }, même avec perte : ce nœud ou sa copie n’est pas disponible. Rien n’a été modifié.
             [only] Le réglage « only » de { $resource } interdit cette bascule.
            *[other] Échec du démarrage de { $resource } sur { $name }.
         }
@@ -1444,7 +1445,10 @@ not-ready = Reprise de { $names } impossible sur { $nodes } : { $why }.
 not-ready-data = Une reprise de { $names } par { $nodes } se ferait sans { $data }.
 not-ready-remedy = { $reason ->
         [no-docker] Installez-y Docker, ou démarrez-le : systemctl restart docker
-        [no-project] Dans ce dossier, lancez : docker compose config (Debian 12 : docker-compose config)
+        [no-project] { $name ->
+            [no-value] Installez-y Compose ; sfha le détecte en une minute.
+           *[other] Dans ce dossier, lancez : docker compose config (Debian 12 : docker-compose config)
+        }
         [no-image] Téléchargez-la sur ce nœud (ou copiez-la, si elle est construite) : docker pull { $name }
         [slow-compose] Vérifiez la charge de ce nœud et ses disques.
         [other-project] Mettez les mêmes fichiers Compose et .env sur tous les nœuds. S’ils sont nouveaux, redémarrez le service.
@@ -3705,7 +3709,7 @@ driver-problem = { $problem ->
         [expired] cet instantané a expiré ; choisissez-en un autre dans sfha volume list
         [new-folder] le service redémarre pour achever la copie d’un nouveau dossier dans son volume
         [lacks-folder] attend le nouveau dossier { $names }, sans lequel le service n’y démarre pas
-        [no-folder] les fichiers de { $names } ne sont pas sur ce nœud ; remettez-les en place, ou créez le dossier s’il doit être vide
+        [no-folder] les fichiers de { $names } ne sont pas sur ce nœud ; remettez-les en place, ou créez le dossier s’il doit être vide. Un service ne redémarre pas si tous ses dossiers sont vides
         [no-image] /var/lib/sfha-volumes/{ $names }.img est introuvable ; montez son disque ou, s’il est définitivement perdu, supprimez /var/lib/sfha/volumes/{ $names }.json pour obtenir une nouvelle copie
         [folder-in-use] les anciens fichiers pourraient encore être modifiés par { $names } ; arrêtez ces programmes, ou quittez le dossier, le temps que sfha le remplace
         [no-room] le disque manque de place pour remettre les fichiers dans des dossiers ordinaires ; libérez de l’espace pour { $names }
@@ -3720,7 +3724,7 @@ driver-problem = { $problem ->
         [receiving] réception des données en cours
         [incomplete] données incomplètes
         [saving] enregistrement des données avant la reconstruction ; si cela dure, vérifiez l’espace disque
-        [no-space] espace disque insuffisant ; une nouvelle copie demande la taille de la base, plus 256 Mo
+        [no-space] espace disque insuffisant ; une nouvelle copie demande la taille de la base, plus 256 Mo. Libérez de la place, ou déplacez le répertoire de données de cette copie sur un autre disque
         [other-data] ces données ne sont pas celles du service
         [is-replica] c’est le réplica d’un autre serveur ; promouvez-le d’abord
         [layout] les tablespaces ne sont pas pris en charge, ni un lien ou un point de montage comme répertoire de données ou pg_wal ; le répertoire parent doit appartenir à postgres

@@ -166,7 +166,8 @@ pub async fn announce_start(runtime: &Runtime, name: &str) -> Result<(), Failure
 
 pub async fn accept_loss(runtime: &Runtime, params: CopyParams) -> Result<(), Failure> {
     super::volume_requests::check_restored(runtime, &params).await?;
-    runtime.core.propose(change_copy(runtime, params, CopyCommand::AcceptLoss)?).await
+    let outcome = runtime.core.propose(change_copy(runtime, params, CopyCommand::AcceptLoss)?).await;
+    outcome.map_err(|it| if it.code == ErrorCode::NoCandidate { it.with("what", "copy") } else { it })
 }
 
 fn change_copy(

@@ -76,6 +76,8 @@ fn leave_a_stalled_disk(application: Application) {
         let said = first.sh(&format!("! SFHA_LANG=en {command} 2>&1")).unwrap();
         assert!(said.contains("dmesg"), "{said}");
     }
+    let said = first.sh("! sfha --lang en failover app --to node1 --accept-loss --yes 2>&1").unwrap();
+    assert!(said.contains("even with a loss"), "{said}");
     drop(stall);
     site.repair().unwrap();
     first.sh("sfha failover app --to node1").unwrap();

@@ -128,7 +128,8 @@ impl Watcher {
             Some(Err(_)) if service.volume().is_some() && is_empty(project.folder.clone()).await => {
                 return Ok(Some((Obstacle::NotInSync, None)));
             }
-            Some(Err(Unread::Invalid | Unread::NoCompose)) => {
+            Some(Err(Unread::NoCompose)) => return Ok(Some((Obstacle::NoProject, None))),
+            Some(Err(Unread::Invalid)) => {
                 return Ok(Some((Obstacle::NoProject, Some(project.folder.clone()))));
             }
             Some(Err(Unread::TimedOut)) => {

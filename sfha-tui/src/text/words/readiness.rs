@@ -30,6 +30,7 @@ pub fn why(reason: &Obstacle, name: Option<&str>) -> String {
         Obstacle::StandbyUnit => t!("lacks-standby-unit", name = subject),
         Obstacle::Excluded => t!("lacks-permission"),
         Obstacle::NoDocker => t!("lacks-docker"),
+        Obstacle::NoProject if name.is_none() => t!("project-no-compose"),
         Obstacle::NoProject => t!("lacks-project", name = subject),
         Obstacle::NoImage => t!("lacks-image", name = subject),
         Obstacle::SlowCompose => t!("lacks-slow-compose", name = visible(subject)),
