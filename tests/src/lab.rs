@@ -87,7 +87,7 @@ pub struct LabOptions {
     name: String,
     nodes: usize,
     packages: Vec<PathBuf>,
-    routers: Vec<(usize, Nat)>,
+    routers: Vec<(BTreeSet<usize>, Nat)>,
     sites: Vec<(Vec<usize>, Line)>,
     boot: bool,
     base: PathBuf,
@@ -136,7 +136,13 @@ impl LabOptions {
 
     /// Puts a router with address translation between a node (counted from 0) and the switch.
     pub fn behind_nat(mut self, node: usize, nat: Nat) -> Self {
-        self.routers.push((node, nat));
+        self.routers.push(([node].into(), nat));
+        self
+    }
+
+    /// Puts these nodes on one LAN behind one router. Its line is that of the first node's [site](Self::site).
+    pub fn home(mut self, nodes: &[usize]) -> Self {
+        self.routers.push((nodes.iter().copied().collect(), Nat::Cone));
         self
     }
 
@@ -235,9 +241,11 @@ impl Lab {
             ensure!(nodes.iter().all(is_free), "a node of a site does not exist, or is named twice");
             self.wires.push(line::create(&self.place, nodes, *line)?);
         }
-        for (node, nat) in &options.routers {
-            ensure!(*node < self.nodes.len(), "no node {node} to be behind a router");
-            Router::new(&self.place, *node).create(*nat, &lock)?;
+        for (nodes, nat) in &options.routers {
+            ensure!(nodes.iter().all(|it| *it < self.nodes.len()), "a node behind a router does not exist");
+            let router = Router::new(&self.place, *nodes.first().context("a router needs a node")?);
+            router.create(*nat, &lock)?;
+            nodes.iter().try_for_each(|node| router.add_node(*node))?;
         }
         drop(lock);
         let image = Image::of(&self.place, &options.base);

@@ -14,6 +14,7 @@ pub mod demo;
 pub mod documents;
 #[cfg(feature = "tools")]
 pub mod guest;
+pub mod home;
 pub mod lab;
 #[cfg(feature = "tools")]
 pub mod pages;

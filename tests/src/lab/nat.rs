@@ -1,11 +1,12 @@
-//! A router between a node and the switch, for meshes whose members cannot all be reached from outside.
+//! A router between nodes and the switch, for meshes whose members cannot all be reached from outside.
 //!
 //! ```text
-//!   switch ── eth0 10.77.0.51  [sfha.NAME.nat1]  lan 192.168.1.1 ── eth0 192.168.1.2 node1
+//!   switch ── eth0 10.77.0.51  [sfha.NAME.nat1]  lan 192.168.1.1 ─┬─ eth0 192.168.1.2 node1
+//!                                                                └─ eth0 192.168.1.3 node2
 //! ```
 
 use std::fs;
-use std::net::Ipv4Addr;
+use std::net::{Ipv4Addr, SocketAddr};
 
 use anyhow::{Context, Result};
 
@@ -53,21 +54,27 @@ impl Nat {
 /// Between the last bytes of the nodes and those of floating addresses.
 const FIRST_HOST: u8 = 50;
 
+/// The port that a router forwards to the first node of the lab; the next node has the next one.
+const FIRST_PORT: usize = 51_001;
+
 /// The router of one node.
 #[derive(Debug, Clone)]
 pub(crate) struct Router {
     place: Place,
+    /// The first node behind it, whose port on the switch it has.
     index: usize,
+    node: usize,
 }
 
 impl Router {
     pub(crate) fn new(place: &Place, index: usize) -> Self {
-        Self { place: place.clone(), index }
+        Self { place: place.clone(), index, node: index }
     }
 
     /// The router of a node that has one.
     pub(crate) fn of(place: &Place, index: usize) -> Option<Self> {
-        let router = Self::new(place, index);
+        let first = fs::read_to_string(place.dir().join(format!("router{index}"))).unwrap_or_default();
+        let router = Self { node: index, ..Self::new(place, first.parse().unwrap_or(index)) };
         netns::path(&router.netns()).exists().then_some(router)
     }
 
@@ -86,7 +93,7 @@ impl Router {
 
     /// The node's own address.
     pub(crate) fn inside(&self) -> Ipv4Addr {
-        Ipv4Addr::new(192, 168, self.number(), 2)
+        Ipv4Addr::new(192, 168, self.number(), u8::try_from(2 + self.node - self.index).unwrap_or(u8::MAX))
     }
 
     fn gateway(&self) -> Ipv4Addr {
@@ -100,21 +107,60 @@ impl Router {
         let mac = address::mac_text(address::mac(host));
         Switch::of(&self.place).connect(Endpoint::Node(self.index), &netns, &mac, true)?;
         netns::ip(&netns, &address::configure(host))?;
+        let bridge = "link add lan type bridge mcast_snooping 0\nlink set lan address 02:77:00:00:01:00 up";
+        netns::ip(&netns, &format!("{bridge}\naddr add {}/24 dev lan", self.gateway()))?;
         netns::nft(&netns, &Nat::table(nat.rule()))?;
         netns::within(&netns, || fs::write("/proc/sys/net/ipv4/ip_forward", "1").context("ip_forward"))
     }
 
+    /// Puts a later node on its LAN.
+    pub(crate) fn add_node(&self, node: usize) -> Result<()> {
+        Ok(fs::write(self.place.dir().join(format!("router{node}")), self.index.to_string())?)
+    }
+
+    fn cable(&self) -> String {
+        Endpoint::Node(self.node).port()
+    }
+
+    /// Forwards a port to the node's WireGuard, also from the LAN (NAT loopback).
+    pub(crate) fn forward_port(&self) -> Result<SocketAddr> {
+        let (outside, inside, port) = (self.outside(), self.inside(), u16::try_from(FIRST_PORT + self.node)?);
+        let table = format!(
+            "table ip port{port} {{
+               chain prerouting {{
+                 type nat hook prerouting priority dstnat;
+                 ip daddr {outside} udp dport {port} dnat to {inside}:51820
+               }}
+               chain postrouting {{
+                 type nat hook postrouting priority srcnat;
+                 ip saddr 192.168.0.0/16 ct status dnat snat to {outside}
+               }}
+             }}\n"
+        );
+        netns::nft(&self.netns(), &table).map(|()| (outside, port).into())
+    }
+
+    /// A router without its line has no public address, so NAT loopback ends, too.
+    pub(crate) fn set_online(&self, is_online: bool) -> Result<()> {
+        let chain = "add table ip line\nadd chain ip line down { type filter hook prerouting priority raw; }";
+        let rule = match is_online {
+            true => "flush chain ip line down",
+            false => "add rule ip line down ip daddr 10.77.0.0/24 drop",
+        };
+        netns::nft(&self.netns(), &format!("{chain}\n{rule}\n"))
+    }
+
     /// Gives a node's new namespace its cable to the router.
     pub(crate) fn connect(&self, netns: &str, mac: &str, plugged: bool) -> Result<()> {
-        let (router, gateway) = (self.netns(), self.gateway());
+        let (router, gateway, cable) = (self.netns(), self.gateway(), self.cable());
         // There is none the first time.
-        let _ = netns::ip(&router, "link del lan");
+        let _ = netns::ip(&router, &format!("link del {cable}"));
         let state = if plugged { "up" } else { "down" };
         netns::ip(
             &router,
             &format!(
-                "link add lan type veth peer name eth0 address {mac} netns {netns}\n\
-                 addr add {gateway}/24 dev lan\nlink set lan {state}"
+                "link add {cable} type veth peer name eth0 address {mac} netns {netns}\n\
+                 link set {cable} master lan {state}"
             ),
         )?;
         let inside = self.inside();
@@ -144,6 +190,6 @@ impl Router {
     }
 
     pub(crate) fn set_plugged(&self, plugged: bool) -> Result<()> {
-        netns::set_link(&self.netns(), "lan", plugged)
+        netns::set_link(&self.netns(), &self.cable(), plugged)
     }
 }

@@ -112,6 +112,16 @@ impl Node {
         Router::of(&self.place, self.index)
     }
 
+    /// Has its router forward a port to its WireGuard, with NAT loopback. Returns that public endpoint.
+    pub fn forward_port(&self) -> Result<std::net::SocketAddr> {
+        self.router().context("the node has no router")?.forward_port()
+    }
+
+    /// Connects its router to the Internet, or disconnects it.
+    pub fn set_online(&self, is_online: bool) -> Result<()> {
+        self.router().context("the node has no router")?.set_online(is_online)
+    }
+
     /// The far end of the node's cable: on the switch, or on its router.
     fn set_carrier(&self, carrier: bool) -> Result<()> {
         match self.router() {
