@@ -36,6 +36,7 @@ pub mod endpoints;
 mod forwarding;
 pub mod keys;
 pub mod own_endpoint;
+mod own_lan;
 mod paths;
 mod removed_peers;
 pub mod underlay;
@@ -315,6 +316,7 @@ impl MeshTask {
                 &self.follow,
                 &adopted,
                 status.clone(),
+                own_lan::follow(self.netlink.clone(), self.file.port),
             )
         });
         prober.observe(status.clone(), self.file.mtu);

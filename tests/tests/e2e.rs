@@ -59,6 +59,8 @@ mod forming;
 mod guard;
 #[path = "e2e/half_broken.rs"]
 mod half_broken;
+#[path = "e2e/home.rs"]
+mod home;
 #[path = "e2e/host.rs"]
 mod host;
 #[path = "e2e/host_names.rs"]

@@ -36,6 +36,11 @@ fn kernel_wireguard_carries_the_cluster_and_works_with_userspace() {
 }
 
 #[test]
+fn neighbours_use_their_lan_with_kernel_wireguard() {
+    pass_inside("inside::a_home_with_forwarded_ports");
+}
+
+#[test]
 fn the_watchdog_ends_a_machine_whose_daemon_hangs() {
     let (guest, program) = made();
     let (mut hangs, mut resets) = (false, false);

@@ -10,6 +10,7 @@ use std::time::Duration;
 use serde::{Deserialize, Serialize};
 use sfha_carriers::resolver::lookup_endpoint;
 use sfha_core::state::mesh::WantedPeer;
+use sfha_core::state::own_endpoint::is_private;
 use sfha_core::state::rotation::keys_of;
 use sfha_core::{ClusterState, NodeId};
 use sfha_proto::Failure;
@@ -123,6 +124,8 @@ impl Endpoints {
         };
         let good = node.and_then(|node| inner.good.get(&node)).copied();
         found.extend(good.filter(|good| !found.contains(good)));
+        // A neighbour must be found after a boot without the Internet.
+        found.sort_by_key(|it| Some(*it) != good || !is_private(it.ip()));
         found
     }
 
@@ -224,6 +227,9 @@ mod tests {
         let reloaded = Endpoints::load(&paths);
         assert_eq!(reloaded.of(Some(2), Some("nowhere.invalid:51820")), [good()[&2]]);
         assert_eq!(reloaded.of(Some(2), Some("192.0.2.9:1")), ["192.0.2.9:1".parse().unwrap(), good()[&2]]);
+        let lan = "192.168.1.2:51820".parse().unwrap();
+        reloaded.remember([(2, lan)].into(), &BTreeSet::from([1, 2]));
+        assert_eq!(reloaded.of(Some(2), Some("192.0.2.9:1")), [lan, "192.0.2.9:1".parse().unwrap()]);
         reloaded.remember(BTreeMap::new(), &BTreeSet::from([1]));
         assert_eq!(reloaded.of(Some(2), None), [], "the node no longer exists");
     }

@@ -12,6 +12,7 @@ use std::net::{IpAddr, SocketAddr};
 use std::sync::Arc;
 use std::time::{Duration, SystemTime};
 
+use sfha_core::probing::path::lan::OwnLan;
 use sfha_core::probing::path::proof::Ends;
 use sfha_core::probing::path::wire::{Datagram, Malformed};
 use sfha_core::probing::path::{Action, Health, Member, Observation, Paths, ReportedPath, Route, View};
@@ -31,11 +32,15 @@ use crate::actuators::notices::Notices;
 use crate::actuators::port::Port;
 use crate::clock::{self, unix_now};
 use crate::error::describe;
+use crate::io::echo;
 use crate::io::wireguard::{Device, DeviceStatus, PublicKey, WireguardError};
 use crate::storage::paths::{INTERFACE, MESH_API_PORT};
 
 /// Delay before trying to open the socket again.
 const REBIND_DELAY: Duration = Duration::from_secs(1);
+
+/// Time for an answer over the LAN. If that is blocked, packets are lost until then, or until the next one of the peer.
+const TRIAL_TIMEOUT: Duration = Duration::from_millis(50);
 
 /// How long a node keeps forwarding enabled after it was last used as a relay.
 const RELAY_GRACE: Duration = Duration::from_secs(60);
@@ -107,6 +112,7 @@ pub struct PathTask {
     core: Paths,
     sizes: Sizes,
     mtu: watch::Receiver<Option<u32>>,
+    lan: watch::Receiver<OwnLan>,
     status: watch::Receiver<Arc<ClusterStatus>>,
     started: Instant,
     device: Arc<Device>,
@@ -140,6 +146,7 @@ impl PathTask {
         follow: &Followed,
         adopted: &BTreeMap<NodeId, NodeId>,
         status: DeviceStatus,
+        lan: watch::Receiver<OwnLan>,
     ) -> PathHandle {
         let (observed_tx, observed) = watch::channel(Arc::new(status));
         let (routes, routes_rx) = watch::channel(Routes { relays: adopted.clone(), ..Routes::default() });
@@ -151,6 +158,7 @@ impl PathTask {
             core: Paths::new(me, unix_now()),
             sizes: Sizes::default(),
             mtu,
+            lan,
             status: follow.status.clone(),
             started: clock::last_long_tick(),
             device,
@@ -313,9 +321,7 @@ impl PathTask {
             ))
         };
         let observed: BTreeMap<NodeId, Observation> = state.nodes.iter().filter_map(observe).collect();
-        let relay = self.core.relays().values().find_map(|relay| observed.get(relay)?.endpoint);
-        let local = relay.and_then(source_towards).zip(status.port);
-        self.core.set_local(local.map(SocketAddr::from));
+        self.core.set_lan(self.lan.borrow().clone());
         self.core.observe(&observed, now);
     }
 
@@ -327,12 +333,25 @@ impl PathTask {
                     debug!(node, %endpoint, "trying another endpoint");
                     self.with_device(node, async move |device, key| device.set_endpoint(key, endpoint).await);
                 }
+                Action::Prefer { node, endpoint, fallback } => self.prefer(node, endpoint, fallback),
                 Action::Reset(node, endpoint) => {
                     debug!(node, ?endpoint, "trying the direct path");
                     self.with_device(node, async move |device, key| device.reset_peer(key, endpoint).await);
                 }
             }
         }
+    }
+
+    fn prefer(&self, node: NodeId, endpoint: SocketAddr, fallback: SocketAddr) {
+        let Some(address) = self.state.borrow().nodes.get(&node).map(|node| node.address) else { return };
+        debug!(node, %endpoint, "trying the LAN");
+        self.with_device(node, async move |device, key| {
+            device.set_endpoint(key, endpoint).await?;
+            match tokio::time::timeout(TRIAL_TIMEOUT, echo::answers((address, MESH_API_PORT).into())).await {
+                Ok(true) => Ok(()),
+                _ => device.set_endpoint(key, fallback).await,
+            }
+        });
     }
 
     fn probe_sizes(&mut self) {
@@ -438,13 +457,6 @@ impl PathTask {
         good.retain(|_, endpoint| state.vips.values().all(|vip| vip.address.addr() != endpoint.ip()));
         self.endpoints.remember(good, &state.nodes.keys().copied().collect());
     }
-}
-
-/// The address that this node sends from. Nothing is sent.
-fn source_towards(to: SocketAddr) -> Option<IpAddr> {
-    let socket = Socket::new(Domain::for_address(to), Type::DGRAM, None).ok()?;
-    socket.connect(&to.into()).ok()?;
-    Some(socket.local_addr().ok()?.as_socket()?.ip())
 }
 
 fn micros(time: Duration) -> u64 {

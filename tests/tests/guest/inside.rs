@@ -3,8 +3,12 @@
 //! than this machine, where the scenarios of `e2e` run. One test per guest, since a boot costs more than a step.
 
 use std::path::Path;
+use std::time::Duration;
 
 use sfha_tests::application::{Fault, play, traps};
+use sfha_tests::cluster::Cluster;
+use sfha_tests::home;
+use sfha_tests::lab::{Lab, LabOptions};
 
 use crate::steps::{BACKENDS, MixedCluster, skip_system_call_filters};
 use crate::watchdog::Watched;
@@ -25,6 +29,18 @@ fn a_cluster_of_both_backends() {
     both.a_node_changes_its_backend();
     both.a_mesh_vip_moves_between_backends();
     both.a_broken_path_is_relayed_and_healed();
+}
+
+#[test]
+#[ignore = "runs in the guest"]
+fn a_home_with_forwarded_ports() {
+    only_here();
+    skip_system_call_filters();
+    let cluster = Cluster::on(Lab::up(&LabOptions::named("home").home(&home::HOME)).unwrap());
+    home::form(&cluster, home::Endpoints::Forwarded, "wan").unwrap();
+    assert_eq!(cluster.mesh(1).unwrap().backend, sfha_proto::mesh::Backend::Kernel);
+    home::wait_for_lan(&cluster).unwrap();
+    home::outlive_break(&cluster, Duration::from_secs(12)).unwrap();
 }
 
 /// This test resets the guest.

@@ -33,12 +33,14 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::net::{IpAddr, SocketAddr};
 use std::time::Duration;
 
+use self::lan::OwnLan;
 use self::peer::Peer;
 use self::wire::{Claim, Datagram, Entry, Kind};
 use crate::ids::NodeId;
 use crate::time::Time;
 
 mod choice;
+pub mod lan;
 mod peer;
 mod probing;
 pub mod proof;
@@ -115,6 +117,8 @@ pub struct View {
     pub loss_permille: Option<u16>,
     /// The direct path does not work with any known endpoint.
     pub direct_dead: bool,
+    /// The node is behind the same router, but only answers at a public address.
+    pub needs_line: bool,
     /// This node's endpoint as seen by the other node's WireGuard; `None` while the path is not direct.
     pub heard_at: Option<SocketAddr>,
 }
@@ -139,7 +143,9 @@ pub enum Action {
     Send(NodeId, Datagram),
     /// Change the endpoint of the node's WireGuard peer.
     Try(NodeId, SocketAddr),
-    /// Reset the node's WireGuard session, and change its endpoint if one is given.
+    /// Change a working endpoint, and go back unless the node answers at once.
+    Prefer { node: NodeId, endpoint: SocketAddr, fallback: SocketAddr },
+    /// Reset the node's WireGuard session, and change its endpoint if one is given. A session that carries traffic stays.
     Reset(NodeId, Option<SocketAddr>),
 }
 
@@ -150,8 +156,9 @@ pub struct Paths {
     /// Wall-clock time at [`Time`] 0, in seconds since 1970. Versions of claims are based on it, so that they
     /// increase across restarts.
     unix: i64,
-    /// This node's endpoint on its own LAN.
-    local: Option<SocketAddr>,
+    lan: OwnLan,
+    /// This node's own [`Member::endpoints`].
+    endpoints: Vec<SocketAddr>,
     peers: BTreeMap<NodeId, Peer>,
     actions: VecDeque<Action>,
 }
@@ -160,11 +167,19 @@ impl Paths {
     /// `unix`: seconds since 1970 at [`Time`] 0.
     #[must_use]
     pub fn new(me: NodeId, unix: i64) -> Self {
-        Self { me, unix, local: None, peers: BTreeMap::new(), actions: VecDeque::new() }
+        Self {
+            me,
+            unix,
+            lan: OwnLan::default(),
+            endpoints: Vec::new(),
+            peers: BTreeMap::new(),
+            actions: VecDeque::new(),
+        }
     }
 
     /// Sets the nodes of the cluster.
     pub fn set_members(&mut self, members: BTreeMap<NodeId, Member>, now: Time) {
+        self.endpoints = members.get(&self.me).map(|it| it.endpoints.clone()).unwrap_or_default();
         self.peers.retain(|id, _| members.contains_key(id));
         for (id, member) in members.into_iter().filter(|(id, _)| *id != self.me) {
             match self.peers.get_mut(&id) {
@@ -175,11 +190,6 @@ impl Paths {
                 }
             }
         }
-    }
-
-    /// Sets this node's endpoint on its own LAN, for nodes behind the same router.
-    pub fn set_local(&mut self, local: Option<SocketAddr>) {
-        self.local = local;
     }
 
     /// Takes over a route that the WireGuard device, which outlives the daemon, already uses.
@@ -211,11 +221,13 @@ impl Paths {
                     answered_at: Some(self.stamp(now)),
                     report: Vec::new(),
                     local: None,
+                    neighbours: BTreeMap::new(),
                 };
                 let Some(peer) = self.peers.get_mut(&from) else { return };
                 self.actions.push_back(Action::Send(from, answer));
                 if !proven || peer.accept_stamp(datagram.stamp) {
-                    peer.local = datagram.local;
+                    peer.lan.heard(datagram.local);
+                    self.meet(&datagram.neighbours, now);
                     self.heard_report(from, &datagram.report, now);
                 } else {
                     // Repeated, or the node has started again with an earlier clock: its answer shows which.
@@ -334,6 +346,7 @@ impl Paths {
             self.claim(*id, now);
         }
         for id in &ids {
+            self.prefer_lan(*id, now);
             self.seek(*id, now);
         }
         for id in ids {
@@ -380,8 +393,9 @@ impl Paths {
         let Some(number) = self.peers.get_mut(&node).and_then(|peer| peer.probing.send(now)) else { return };
         let report = self.report_for(node, now);
         let stamp = self.stamp(now);
-        let local = self.local.filter(|_| !self.is_direct(node));
-        let datagram = Datagram { kind: Kind::Probe, number, stamp, answered_at: None, report, local };
+        let (local, neighbours) = (self.invitation(node, now), self.introductions(node, now));
+        let datagram =
+            Datagram { kind: Kind::Probe, number, stamp, answered_at: None, report, local, neighbours };
         self.actions.push_back(Action::Send(node, datagram));
     }
 

@@ -32,7 +32,9 @@ impl ClusterState {
     }
 }
 
-fn is_private(ip: IpAddr) -> bool {
+/// Whether the Internet does not route that address.
+#[must_use]
+pub fn is_private(ip: IpAddr) -> bool {
     match ip {
         IpAddr::V4(ip) => ip.is_private() || ip.is_link_local(),
         IpAddr::V6(ip) => ip.is_unique_local() || ip.is_unicast_link_local(),

@@ -181,7 +181,7 @@ impl Device {
 
     /// Restarts the session with a peer, at `endpoint` if given, and initiates a handshake at once. For a peer
     /// without allowed IPs, this is the only way to find out whether it is reachable. Resets the peer's counters;
-    /// other peers are not affected. Does nothing if the peer has allowed IPs or does not exist.
+    /// other peers are not affected. Does nothing if the peer has both allowed IPs and a handshake, or does not exist.
     pub async fn reset_peer(
         &self,
         peer: PublicKey,
@@ -190,7 +190,7 @@ impl Device {
         self.run("reset peer", move |device, _| {
             let peers = device.read()?.peers;
             let Some(status) = peers.iter().find(|status| status.public_key == peer) else { return Ok(()) };
-            if !status.allowed_ips.is_empty() {
+            if !status.allowed_ips.is_empty() && status.latest_handshake.is_some() {
                 return Ok(());
             }
             // In a single request, a userspace device would see no change.
@@ -198,6 +198,9 @@ impl Device {
             let mut new_peer = wg::PeerConfigBuilder::new(&convert::public(peer));
             if let Some(endpoint) = endpoint.or(status.endpoint) {
                 new_peer = new_peer.set_endpoint(endpoint);
+            }
+            for network in &status.allowed_ips {
+                new_peer = new_peer.add_allowed_ip(network.addr(), network.prefix_len());
             }
             // A new peer gets its first keepalive, and so a handshake, at once.
             let keepalive = status.keepalive.unwrap_or(sfha_core::state::mesh::KEEPALIVE_S);

@@ -177,12 +177,9 @@ impl Paths {
     fn candidates(&self, node: NodeId, now: Time) -> Vec<SocketAddr> {
         let Some(peer) = self.peers.get(&node) else { return Vec::new() };
         let mesh_addresses = self.mesh_addresses();
-        let seen =
-            |id| self.peers.values().filter_map(move |other| other.recent_report(now)?.get(&id)?.endpoint);
-        let shares_router = seen(node).any(|theirs| seen(self.me).any(|own| own.ip() == theirs.ip()));
         let mut known = BTreeSet::new();
-        (peer.local.filter(|_| shares_router).into_iter())
-            .chain(seen(node))
+        (peer.lan.shared().into_iter())
+            .chain(self.seen_at(node, now))
             .chain(peer.member.endpoints.iter().copied())
             .filter(|endpoint| !mesh_addresses.contains(&endpoint.ip()) && known.insert(*endpoint))
             .collect()
@@ -224,7 +221,8 @@ mod tests {
                 endpoint: at.parse().ok(),
             };
             paths.heard_report(1, &[seen(2, "192.0.2.1:51820"), seen(3, outside)], now);
-            paths.peers.get_mut(&3).unwrap().local = Some(local);
+            paths.peers.get_mut(&3).unwrap().lan.heard(Some(local));
+            paths.prefer_lan(3, now);
             let wanted: Vec<SocketAddr> =
                 is_neighbour.then_some(local).into_iter().chain(outside.parse()).collect();
             assert_eq!(paths.candidates(3, now), wanted);

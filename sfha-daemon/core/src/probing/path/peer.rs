@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::net::SocketAddr;
 use std::time::Duration;
 
+use super::lan::Lan;
 use super::probing::Probing;
 use super::wire::{Claim, Entry};
 use super::{CLAIM_TIMEOUT, CONNECTED_TIMEOUT, Health, Member, Observation, Route, SILENCE, View};
@@ -53,8 +54,7 @@ pub(super) struct Peer {
     pub latest_stamp: Option<u64>,
     /// The node's last report.
     pub report: Option<(Time, BTreeMap<NodeId, Entry>)>,
-    /// Its endpoint on its own LAN, from that report.
-    pub local: Option<SocketAddr>,
+    pub lan: Lan,
     /// Since when either end has claimed that the direct path is dead, while a relay reached both.
     pub bad_since: Option<Time>,
     /// Relays that did not forward, and until when they are excluded.
@@ -87,7 +87,7 @@ impl Peer {
             heard_of_since: now,
             latest_stamp: None,
             report: None,
-            local: None,
+            lan: Lan::default(),
             bad_since: None,
             avoided: BTreeMap::new(),
             attempts: 0,
@@ -217,6 +217,11 @@ impl Peer {
         self.probing.rtt().filter(|_| self.is_connected(now))
     }
 
+    /// Where it sends its packets for node `me`.
+    pub fn heard_at(&self, me: NodeId, now: Time) -> Option<SocketAddr> {
+        self.recent_report(now)?.get(&me)?.endpoint
+    }
+
     /// The path as seen from node `me`.
     pub fn view(&self, me: NodeId, now: Time) -> View {
         let health = if self.probing.answered.is_some_and(|at| now - at < CONNECTED_TIMEOUT) {
@@ -234,7 +239,8 @@ impl Peer {
             rtt: self.rtt(now),
             loss_permille: self.probing.loss_permille(),
             direct_dead: !self.direct,
-            heard_at: self.recent_report(now).and_then(|report| report.get(&me)?.endpoint),
+            needs_line: self.route == Route::Direct && self.lan.is_blocked(),
+            heard_at: self.heard_at(me, now),
         }
     }
 }

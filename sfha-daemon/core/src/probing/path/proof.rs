@@ -80,7 +80,15 @@ mod tests {
 
     fn answer() -> Datagram {
         let (number, stamp, answered_at) = (17, 1_763_840_001_234_567, Some(1_763_840_001_235_101));
-        Datagram { kind: Kind::Answer, number, stamp, answered_at, report: Vec::new(), local: None }
+        Datagram {
+            kind: Kind::Answer,
+            number,
+            stamp,
+            answered_at,
+            report: Vec::new(),
+            local: None,
+            neighbours: [].into(),
+        }
     }
 
     #[test]

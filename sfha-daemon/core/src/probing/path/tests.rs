@@ -1,5 +1,6 @@
 use super::*;
 
+mod neighbours;
 mod net;
 mod simulation;
 
@@ -25,6 +26,8 @@ struct Alone {
     number: u32,
     reports: BTreeMap<NodeId, Vec<Entry>>,
     silent: BTreeSet<NodeId>,
+    invitations: BTreeMap<NodeId, SocketAddr>,
+    neighbours: BTreeMap<NodeId, SocketAddr>,
     actions: Vec<(u64, Action)>,
 }
 
@@ -38,6 +41,8 @@ impl Alone {
             number: 0,
             reports: BTreeMap::new(),
             silent: BTreeSet::new(),
+            invitations: BTreeMap::new(),
+            neighbours: BTreeMap::new(),
             actions: Vec::new(),
         }
     }
@@ -51,8 +56,15 @@ impl Alone {
                 for (from, report) in self.reports.clone() {
                     self.number += 1;
                     let (number, stamp) = (self.number, now.as_micros());
-                    let probe =
-                        Datagram { kind: Kind::Probe, number, stamp, answered_at: None, report, local: None };
+                    let probe = Datagram {
+                        kind: Kind::Probe,
+                        number,
+                        stamp,
+                        answered_at: None,
+                        report,
+                        local: self.invitations.get(&from).copied(),
+                        neighbours: self.neighbours.clone(),
+                    };
                     self.paths.receive(from, &probe, true, now);
                 }
             }
@@ -306,7 +318,15 @@ fn recent_claims_of_other_nodes_about_their_paths_are_reported() {
 fn a_report_counts_once_and_only_after_the_node_has_answered() {
     let probe = |stamp, claim| {
         let report = vec![entry(1, claim, Some(100))];
-        Datagram { kind: Kind::Probe, number: 1, stamp, answered_at: None, report, local: None }
+        Datagram {
+            kind: Kind::Probe,
+            number: 1,
+            stamp,
+            answered_at: None,
+            report,
+            local: None,
+            neighbours: [].into(),
+        }
     };
     let theirs = |alone: &Alone| {
         let reported = alone.paths.reported(at(alone.now));

@@ -6,9 +6,10 @@
 //!
 //! `k`: probe or answer; `q`, `t`: number and send time of the probe, repeated in the answer; `r`: the sender's
 //! report, in probes only. Lists instead of objects keep the reports of sixteen nodes within one datagram. `s`: time
-//! of an answer by the clock of its sender. `l`: the sender's endpoint on its LAN. What is sent also has a
-//! [proof](super::proof).
+//! of an answer by the clock of its sender. `l`: the sender's endpoint on its LAN. `n`: those of the receiver's
+//! neighbours. What is sent also has a [proof](super::proof).
 
+use std::collections::BTreeMap;
 use std::net::SocketAddr;
 
 use serde::{Deserialize, Serialize};
@@ -36,8 +37,10 @@ pub struct Datagram {
     pub answered_at: Option<u64>,
     /// The sender's view of each node; empty in an answer.
     pub report: Vec<Entry>,
-    /// The sender's endpoint on its own LAN, in probes over a relay.
+    /// The sender's endpoint on its own LAN, in probes over a relay or to a public address.
     pub local: Option<SocketAddr>,
+    /// The same for nodes behind the receiver's router.
+    pub neighbours: BTreeMap<NodeId, SocketAddr>,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -97,6 +100,8 @@ struct Form {
     r: Vec<Row>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     l: Option<SocketAddr>,
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    n: BTreeMap<NodeId, SocketAddr>,
 }
 
 /// Node; claim (relay or 0, direct, version); round-trip time; reported (the same three fields); endpoint.
@@ -104,8 +109,8 @@ struct Form {
 struct Row(NodeId, NodeId, u8, u64, Option<u32>, Option<NodeId>, Option<u8>, Option<u64>, Option<SocketAddr>);
 
 impl Datagram {
-    /// Serialises the datagram without a proof. If that would not fit in [`MAX_UDP_PAYLOAD`], the report loses its
-    /// endpoints first, then its last rows.
+    /// Serialises the datagram without a proof. If that would not fit in [`MAX_UDP_PAYLOAD`], it loses its
+    /// neighbours first, then the endpoints of the report, then its last rows.
     #[must_use]
     pub fn encode(&self) -> Vec<u8> {
         let k = match self.kind {
@@ -120,6 +125,7 @@ impl Datagram {
             s: self.answered_at,
             r: self.report.iter().take(MAX_NODES).map(row).collect(),
             l: self.local,
+            n: self.neighbours.clone(),
         };
         loop {
             // Serialising numbers and addresses cannot fail.
@@ -128,6 +134,7 @@ impl Datagram {
                 return bytes;
             }
             match form.r.iter_mut().rev().find(|row| row.8.is_some()) {
+                _ if form.n.pop_last().is_some() => {}
                 Some(row) => row.8 = None,
                 None => drop(form.r.pop()),
             }
@@ -160,7 +167,15 @@ impl Datagram {
             return Err(Malformed::Form);
         }
         let report = form.r.into_iter().map(entry).collect();
-        Ok(Self { kind, number: form.q, stamp: form.t, answered_at: form.s, report, local: form.l })
+        Ok(Self {
+            kind,
+            number: form.q,
+            stamp: form.t,
+            answered_at: form.s,
+            report,
+            local: form.l,
+            neighbours: form.n,
+        })
     }
 }
 
@@ -217,42 +232,43 @@ mod tests {
     }
 
     proptest! {
-        #[test]
-        fn a_datagram_can_be_written_and_parsed(
-            number: u32,
-            stamp: u64,
-            answered_at: Option<u64>,
-            probe: bool,
-            port: Option<u16>,
-            report in proptest::collection::vec(entries(), 0..4),
-        ) {
-            let kind = if probe { Kind::Probe } else { Kind::Answer };
-            let local = port.map(|port| SocketAddr::from(([192, 168, 1, 2], port)));
-            let datagram = Datagram { kind, number, stamp, answered_at, report, local };
-            prop_assert_eq!(Datagram::parse(&datagram.encode()), Ok(datagram));
-        }
+            #[test]
+            fn a_datagram_can_be_written_and_parsed(
+                number: u32,
+                stamp: u64,
+                answered_at: Option<u64>,
+                probe: bool,
+                port: Option<u16>,
+                report in proptest::collection::vec(entries(), 0..4),
+            ) {
+                let kind = if probe { Kind::Probe } else { Kind::Answer };
+                let local = port.map(|port| SocketAddr::from(([192, 168, 1, 2], port)));
+                let neighbours = local.map(|it| (number, it)).into_iter().collect();
+    let datagram = Datagram { kind, number, stamp, answered_at, report, local, neighbours };
+                prop_assert_eq!(Datagram::parse(&datagram.encode()), Ok(datagram));
+            }
 
-        #[test]
-        fn a_report_of_sixteen_nodes_always_fits(report in proptest::collection::vec(entries(), 16)) {
-            let (number, stamp, answered_at) = (u32::MAX, u64::MAX, None);
-            let datagram = Datagram { kind: Kind::Probe, number, stamp, answered_at, report, local: None };
-            let bytes = Ends { from: 1, to: 2 }.seal(&datagram, b"secret");
-            prop_assert!(bytes.len() <= usize::from(MAX_UDP_PAYLOAD));
-            prop_assert!(Datagram::parse(&bytes).is_ok());
-        }
+            #[test]
+            fn a_report_of_sixteen_nodes_always_fits(report in proptest::collection::vec(entries(), 16)) {
+                let (number, stamp, answered_at) = (u32::MAX, u64::MAX, None);
+                let datagram = Datagram { kind: Kind::Probe, number, stamp, answered_at, report, local: None, neighbours: [].into() };
+                let bytes = Ends { from: 1, to: 2 }.seal(&datagram, b"secret");
+                prop_assert!(bytes.len() <= usize::from(MAX_UDP_PAYLOAD));
+                prop_assert!(Datagram::parse(&bytes).is_ok());
+            }
 
-        #[test]
-        fn no_input_causes_a_panic(bytes in proptest::collection::vec(any::<u8>(), 0..1300)) {
-            let _ = Datagram::parse(&bytes);
-        }
+            #[test]
+            fn no_input_causes_a_panic(bytes in proptest::collection::vec(any::<u8>(), 0..1300)) {
+                let _ = Datagram::parse(&bytes);
+            }
 
-        #[test]
-        fn no_json_document_causes_a_panic(
-            text in r#"\{"v":1,"k":"[a-z]?","q":-?[0-9]{1,12},"t":[0-9]{1,22}(,"r":\[(\[([0-9]{1,12},|null,|"[0-9.:]*",){0,9}1?\],?){0,20}\])?\}"#,
-        ) {
-            let _ = Datagram::parse(text.as_bytes());
+            #[test]
+            fn no_json_document_causes_a_panic(
+                text in r#"\{"v":1,"k":"[a-z]?","q":-?[0-9]{1,12},"t":[0-9]{1,22}(,"r":\[(\[([0-9]{1,12},|null,|"[0-9.:]*",){0,9}1?\],?){0,20}\])?\}"#,
+            ) {
+                let _ = Datagram::parse(text.as_bytes());
+            }
         }
-    }
 
     #[test]
     fn a_typical_report_of_sixteen_nodes_keeps_all_endpoints() {
@@ -267,7 +283,15 @@ mod tests {
             })
             .collect();
         let (number, stamp, answered_at) = (100_000, 1_763_840_000_000_000, None);
-        let datagram = Datagram { kind: Kind::Probe, number, stamp, answered_at, report, local: None };
+        let datagram = Datagram {
+            kind: Kind::Probe,
+            number,
+            stamp,
+            answered_at,
+            report,
+            local: None,
+            neighbours: [].into(),
+        };
         assert_eq!(Datagram::parse(&datagram.encode()), Ok(datagram));
     }
 

@@ -279,6 +279,7 @@ impl Net {
                 Action::Try(peer, endpoint) => {
                     self.nodes.get_mut(&id).unwrap().peers.get_mut(&peer).unwrap().endpoint = Some(endpoint);
                 }
+                Action::Prefer { .. } => panic!("no two nodes share a router"),
                 Action::Reset(peer, endpoint) => {
                     let wg = self.nodes.get_mut(&id).unwrap().peers.get_mut(&peer).unwrap();
                     let endpoint = endpoint.or(wg.endpoint);

@@ -1,0 +1,139 @@
+//! Neighbours, which are nodes behind one router, use their LAN.
+//!
+//! A path to a forwarded port or to a public IPv6 address also works between them, but ends with the router's line. A
+//! node that is reached in such a way *invites* the sender to its endpoint on the LAN. A path to another lasting address
+//! of the node is left alone: the operator may have chosen a dedicated link.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::net::{IpAddr, SocketAddr};
+use std::time::Duration;
+
+use super::{Action, Paths, Route};
+use crate::ids::NodeId;
+use crate::state::own_endpoint::is_private;
+use crate::time::Time;
+
+/// The pause between two trials begins at a second, and doubles this often. Two homes behind one CGNAT look like
+/// neighbours, so their trials never end.
+const DOUBLINGS: u32 = 6;
+
+/// After this many trials, the status warns.
+const MANY_TRIALS: u32 = 5;
+
+/// This node's addresses that do not depend on a line.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct OwnLan {
+    /// The endpoint for its neighbours.
+    pub endpoint: Option<SocketAddr>,
+    pub addresses: BTreeSet<IpAddr>,
+}
+
+/// What this node knows about the LAN of another one.
+#[derive(Debug, Default)]
+pub(super) struct Lan {
+    endpoint: Option<SocketAddr>,
+    is_shared: bool,
+    /// Its last probe has named that endpoint.
+    invites: bool,
+    trials: u32,
+    next_trial: Time,
+}
+
+/// Whether two public addresses belong to one router.
+fn have_one_router(one: SocketAddr, other: SocketAddr) -> bool {
+    match (one.ip(), other.ip()) {
+        (IpAddr::V6(one), IpAddr::V6(other)) => one.segments()[..4] == other.segments()[..4],
+        (one, other) => one == other,
+    }
+}
+
+impl Lan {
+    /// `invitation` is from the node's own probe.
+    pub fn heard(&mut self, invitation: Option<SocketAddr>) {
+        self.endpoint = invitation.or(self.endpoint);
+        self.invites = invitation.is_some();
+        if !self.invites {
+            self.trials = 0;
+        }
+    }
+
+    /// The endpoint of a neighbour.
+    pub fn shared(&self) -> Option<SocketAddr> {
+        self.endpoint.filter(|_| self.is_shared)
+    }
+
+    pub fn is_blocked(&self) -> bool {
+        self.is_shared && self.trials >= MANY_TRIALS
+    }
+}
+
+impl Paths {
+    pub fn set_lan(&mut self, lan: OwnLan) {
+        self.lan = lan;
+    }
+
+    /// The endpoints at which other nodes see that one.
+    pub(super) fn seen_at(&self, node: NodeId, now: Time) -> impl Iterator<Item = SocketAddr> {
+        self.peers.values().filter_map(move |other| other.recent_report(now)?.get(&node)?.endpoint)
+    }
+
+    /// What a probe to that node names as this one's endpoint on the LAN.
+    pub(super) fn invitation(&self, node: NodeId, now: Time) -> Option<SocketAddr> {
+        let heard_at = self.peers.get(&node)?.heard_at(self.me, now);
+        let is_public = heard_at.is_some_and(|at| !self.lan.addresses.contains(&at.ip()));
+        self.lan.endpoint.filter(|_| is_public || !self.is_direct(node))
+    }
+
+    /// The endpoints on the LAN of the receiver's neighbours, for those that it does not reach.
+    pub(super) fn introductions(&self, receiver: NodeId, now: Time) -> BTreeMap<NodeId, SocketAddr> {
+        let introduce = |node: &NodeId| {
+            let (to, peer) = (self.peers.get(&receiver)?, self.peers.get(node)?);
+            let is_reached = to.recent_report(now).and_then(|it| it.get(node)?.rtt_us).is_some();
+            let is_near = have_one_router(to.observed.endpoint?, peer.observed.endpoint?);
+            Some((*node, peer.lan.endpoint.filter(|_| is_near && !is_reached)?))
+        };
+        self.peers.keys().filter(|node| **node != receiver).filter_map(introduce).collect()
+    }
+
+    /// Calls new neighbours at once: a router without NAT loopback drops what is sent to their public address.
+    pub(super) fn meet(&mut self, neighbours: &BTreeMap<NodeId, SocketAddr>, now: Time) {
+        for (node, endpoint) in neighbours {
+            let Some(peer) = self.peers.get_mut(node).filter(|it| !it.is_connected(now)) else { continue };
+            peer.lan.is_shared = true;
+            if peer.lan.endpoint.replace(*endpoint) != Some(*endpoint) && peer.observed.handshake.is_none() {
+                self.actions.push_back(Action::Reset(*node, Some(*endpoint)));
+            }
+        }
+    }
+
+    /// Whether that node is a neighbour; `None` if nothing shows it now, as while the line is down.
+    fn is_neighbour(&self, node: NodeId, now: Time) -> Option<bool> {
+        let peer = self.peers.get(&node)?;
+        let own = || self.seen_at(self.me, now).chain(self.endpoints.iter().copied());
+        let mut theirs = self
+            .seen_at(node, now)
+            .chain(peer.observed.endpoint)
+            .chain(peer.member.endpoints.iter().copied());
+        // Two homes often use the same private addresses.
+        let is_near = |at: SocketAddr| {
+            !self.lan.addresses.contains(&at.ip()) && own().any(|own| have_one_router(own, at))
+        };
+        if theirs.any(is_near) { Some(true) } else { self.seen_at(node, now).next().map(|_| false) }
+    }
+
+    /// Moves a working path to the LAN.
+    pub(super) fn prefer_lan(&mut self, node: NodeId, now: Time) {
+        let Some(endpoint) = self.peers.get(&node).and_then(|it| it.lan.endpoint) else { return };
+        let is_neighbour = self.is_neighbour(node, now);
+        let Some(peer) = self.peers.get_mut(&node) else { return };
+        let works = peer.route == Route::Direct && peer.is_connected(now);
+        let lan = &mut peer.lan;
+        lan.is_shared = is_neighbour.unwrap_or(lan.is_shared) && !self.lan.addresses.contains(&endpoint.ip());
+        let is_due = lan.is_shared && lan.invites && is_private(endpoint.ip()) && now >= lan.next_trial;
+        if let Some(fallback) = peer.observed.endpoint.filter(|it| works && is_due && *it != endpoint) {
+            lan.next_trial = now + Duration::from_secs(1 << lan.trials.min(DOUBLINGS));
+            lan.trials = lan.trials.saturating_add(1);
+            self.actions.push_back(Action::Prefer { node, endpoint, fallback });
+        }
+    }
+}

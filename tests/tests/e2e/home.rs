@@ -1,0 +1,40 @@
+//! Two nodes at home outlive their line to the Internet.
+
+use std::time::Duration;
+
+use sfha_tests::cluster::{Cluster, MAX_WAIT};
+use sfha_tests::home::{Endpoints, HOME, form, outlive_break, wait_for_lan, with_home};
+use sfha_tests::lab::LabOptions;
+
+/// Longer than any detection.
+const BREAK: Duration = Duration::from_secs(8);
+
+fn fresh() -> Cluster {
+    Cluster::fresh(with_home(LabOptions::unique("home"))).unwrap()
+}
+
+fn formed(endpoints: Endpoints) -> Cluster {
+    let cluster = fresh();
+    form(&cluster, endpoints, "lan").unwrap();
+    wait_for_lan(&cluster).unwrap();
+    cluster
+}
+
+#[test]
+fn nodes_with_forwarded_ports_outlive_their_line_and_boot_without_it() {
+    let cluster = formed(Endpoints::Forwarded);
+    outlive_break(&cluster, BREAK).unwrap();
+    cluster.boot_after_power_cut(2).unwrap();
+    cluster.wait_in_step(&cluster.all(), MAX_WAIT).unwrap();
+    outlive_break(&cluster, BREAK).unwrap();
+
+    cluster.node(1).set_online(false).unwrap();
+    HOME.iter().try_for_each(|it| cluster.node(*it).cut().map(drop)).unwrap();
+    HOME.iter().try_for_each(|it| cluster.node(*it).boot().map(drop)).unwrap();
+    cluster.wait_active("web", &HOME, MAX_WAIT).unwrap();
+}
+
+#[test]
+fn nodes_with_ipv6_endpoints_outlive_their_prefix() {
+    outlive_break(&formed(Endpoints::Ipv6), BREAK).unwrap();
+}
