@@ -178,6 +178,7 @@ concern-disk-failed = Cannot write the cluster state on { $names }: disk full or
 concern-disk-full = Disk full on { $names }.
 concern-only-node = If { $node } fails, no other node can run { $names }.
 concern-only-relay = If { $node } fails, { $names } lose their only relay.
+concern-needs-line = { $node } needs the Internet to reach { $other }. Allow WireGuard on their LAN.
 concern-narrow = Large packets from { $node } to { $other } are lost. Run: sfha mesh set-mtu { $mtu }
 concern-too-narrow = Packets over { $mtu } bytes from { $node } to { $other } are lost: repair the path.
 concern-disk-stalled = The disk of { $names } is not responding.

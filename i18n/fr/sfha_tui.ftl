@@ -180,6 +180,7 @@ concern-disk-failed = État du cluster non enregistré sur { $names } : disque 
 concern-disk-full = Disque plein sur { $names }.
 concern-only-node = Si { $node } tombe en panne, aucun autre nœud ne peut reprendre { $names }.
 concern-only-relay = Si { $node } tombe en panne, { $names } perdent leur seul relais.
+concern-needs-line = { $node } dépend d’Internet pour joindre { $other }. Autorisez WireGuard sur leur LAN.
 concern-narrow = Gros paquets perdus de { $node } à { $other }. Lancez : sfha mesh set-mtu { $mtu }
 concern-too-narrow = Paquets de plus de { $mtu } octets perdus de { $node } à { $other } : réparez le chemin.
 concern-disk-stalled = Le disque de { $names } ne répond plus.

@@ -130,6 +130,9 @@ pub struct PeerStatus {
     /// Largest packet that is known to reach it through the tunnel, in bytes, up to the mesh's MTU.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub path_mtu: Option<u32>,
+    /// It is behind this node's router, but only answers at a public address.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub needs_line: bool,
     /// Why there is no direct path; `null` if there is one.
     #[serde(default)]
     pub endpoint_problem: Option<EndpointProblem>,

@@ -209,6 +209,9 @@ pub struct NodeStatus {
     /// The nodes to which packets as large as the mesh's MTU are lost, and the largest that arrive, in bytes.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub narrow_paths: BTreeMap<String, u32>,
+    /// The nodes behind its own router that it would lose with its line to the Internet.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub needs_line_for: Vec<String>,
 }
 
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]

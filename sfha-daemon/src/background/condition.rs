@@ -74,6 +74,7 @@ fn add_paths(condition: &mut Condition, mesh: &MeshStatus) {
         if peer.path != "direct" {
             condition.relayed.insert(peer.name.clone(), peer.path.clone());
         }
+        condition.needs_line_for.extend(peer.needs_line.then(|| peer.name.clone()));
         if let Some(largest) = peer.path_mtu.filter(|largest| *largest < mesh.mtu) {
             condition.narrow_paths.insert(peer.name.clone(), largest);
         }

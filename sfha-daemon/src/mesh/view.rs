@@ -47,6 +47,9 @@ pub(super) fn fill(
             peer.rtt_ms = path.rtt.map(milliseconds);
             peer.loss = path.loss_permille.map(|loss| f64::from(loss) / 1000.0);
             (peer.endpoint_problem, peer.path_mtu) = (*problem, *largest);
+            // Two homes behind one CGNAT look like one.
+            let sites = state.nodes.get(&me).and_then(|own| own.site.as_ref()).zip(node.site.as_ref());
+            peer.needs_line = path.needs_line && sites.is_none_or(|(own, theirs)| own == theirs);
             peer.heard_at = path.heard_at.map(|at| at.to_string());
         }
         view.peers.push(peer);
@@ -135,6 +138,7 @@ fn peer(
         rtt_ms: None,
         loss: None,
         path_mtu: None,
+        needs_line: false,
         endpoint_problem: None,
         heard_at: None,
         keepalive: seen.and_then(|seen| seen.keepalive),

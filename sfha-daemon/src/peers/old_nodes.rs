@@ -130,6 +130,7 @@ mod tests {
             cloned: false,
             relayed: Default::default(),
             narrow_paths: Default::default(),
+            needs_line_for: Vec::new(),
         }
     }
 

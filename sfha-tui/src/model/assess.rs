@@ -415,6 +415,12 @@ fn next_failure(status: &ClusterStatus, found: &mut Vec<Concern>) {
             push(found, &About::Node((*node).to_owned()), Tone::Warn, hindered.text());
         }
     }
+    if let Some((node, other)) =
+        status.nodes.iter().find_map(|it| Some((&it.name, it.needs_line_for.first()?)))
+    {
+        let text = t!("concern-needs-line", node = node.as_str(), other = other.as_str());
+        push(found, &About::Mesh, Tone::Warn, text);
+    }
     let paths = status.nodes.iter().flat_map(|node| node.narrow_paths.iter().map(move |path| (node, path)));
     if let Some((node, (other, mtu))) = paths.min_by_key(|(_, (_, mtu))| **mtu) {
         let (node, other) = (node.name.as_str(), other.as_str());

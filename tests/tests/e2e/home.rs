@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use sfha_tests::cluster::{Cluster, MAX_WAIT};
 use sfha_tests::home::{Endpoints, HOME, form, outlive_break, wait_for_lan, with_home};
-use sfha_tests::lab::LabOptions;
+use sfha_tests::lab::{LabOptions, wait_until};
 
 /// Longer than any detection.
 const BREAK: Duration = Duration::from_secs(8);
@@ -37,4 +37,28 @@ fn nodes_with_forwarded_ports_outlive_their_line_and_boot_without_it() {
 #[test]
 fn nodes_with_ipv6_endpoints_outlive_their_prefix() {
     outlive_break(&formed(Endpoints::Ipv6), BREAK).unwrap();
+}
+
+#[test]
+fn a_blocked_lan_is_named_and_its_trials_interrupt_nothing() {
+    let cluster = fresh();
+    let rules =
+        "table ip lan { chain input { type filter hook input priority 0; ip saddr 192.168.2.0/24 drop; }; }";
+    HOME.iter().try_for_each(|it| cluster.node(*it).exec_ok(&["nft", rules]).map(drop)).unwrap();
+    form(&cluster, Endpoints::Forwarded, "lan").unwrap();
+    let epoch = || cluster.wait_in_step(&cluster.all(), MAX_WAIT).unwrap().epoch;
+    let before = epoch();
+    let warns = || {
+        cluster
+            .node(0)
+            .sh("sleep 0.5; sfha --lang en status")
+            .unwrap()
+            .contains("needs the Internet to reach")
+    };
+    wait_until("the warning", MAX_WAIT, warns).unwrap();
+
+    HOME.iter().try_for_each(|it| cluster.node(*it).sh("nft delete table ip lan").map(drop)).unwrap();
+    wait_for_lan(&cluster).unwrap();
+    wait_until("the end of the warning", MAX_WAIT, || !warns()).unwrap();
+    assert_eq!(epoch(), before);
 }

@@ -17,6 +17,9 @@ pub struct Condition {
     pub relayed: BTreeMap<String, String>,
     /// The largest packet that reaches a node, where that is less than the mesh's MTU.
     pub narrow_paths: BTreeMap<String, u32>,
+    /// The nodes behind its own router that only answer at a public address.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub needs_line_for: Vec<String>,
     /// The round trip to each distant node, in milliseconds.
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     pub round_trips: BTreeMap<String, u32>,

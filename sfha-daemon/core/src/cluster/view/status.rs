@@ -24,6 +24,7 @@ impl View<'_> {
         let version = StateVersion { epoch: state.epoch, version: state.version, hash: self.state.hash() };
         let agree = self.membership.rounds.is_in_step();
         let reported = |id: &NodeId| self.membership.rounds.version(*id).filter(|_| daemons.contains(id));
+        let condition = |id: &NodeId| self.local.conditions.condition_of(self, *id);
         let node = |(id, node): (&NodeId, &crate::state::Node)| NodeStatus {
             name: node.name.clone(),
             id: *id,
@@ -41,23 +42,10 @@ impl View<'_> {
                 .into_iter()
                 .map(|other| state.node_name(other))
                 .collect(),
-            disk: self
-                .log
-                .disk
-                .fault(*id)
-                .or_else(|| self.local.conditions.condition_of(self, *id)?.disk.clone()),
-            relayed: self
-                .local
-                .conditions
-                .condition_of(self, *id)
-                .map(|it| it.relayed.clone())
-                .unwrap_or_default(),
-            narrow_paths: self
-                .local
-                .conditions
-                .condition_of(self, *id)
-                .map(|it| it.narrow_paths.clone())
-                .unwrap_or_default(),
+            disk: self.log.disk.fault(*id).or_else(|| condition(id)?.disk.clone()),
+            relayed: condition(id).map(|it| it.relayed.clone()).unwrap_or_default(),
+            narrow_paths: condition(id).map(|it| it.narrow_paths.clone()).unwrap_or_default(),
+            needs_line_for: condition(id).map(|it| it.needs_line_for.clone()).unwrap_or_default(),
             cloned: self.membership.stepping_out.is_cloned(*id),
             // A member that agrees has applied the same commands as this node.
             state: reported(id).map(|own| if agree { version.clone() } else { own.state.clone() }),
