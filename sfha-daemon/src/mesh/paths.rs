@@ -323,6 +323,7 @@ impl PathTask {
         let observed: BTreeMap<NodeId, Observation> = state.nodes.iter().filter_map(observe).collect();
         self.core.set_lan(self.lan.borrow().clone());
         self.core.observe(&observed, now);
+        self.core.read_clock(unix_now(), now);
     }
 
     fn act(&mut self) {

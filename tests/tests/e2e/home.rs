@@ -6,6 +6,8 @@ use sfha_tests::cluster::{Cluster, MAX_WAIT};
 use sfha_tests::home::{Endpoints, HOME, form, outlive_break, wait_for_lan, with_home};
 use sfha_tests::lab::{LabOptions, wait_until};
 
+use crate::common::stays;
+
 /// Longer than any detection.
 const BREAK: Duration = Duration::from_secs(8);
 
@@ -61,4 +63,26 @@ fn a_blocked_lan_is_named_and_its_trials_interrupt_nothing() {
     wait_for_lan(&cluster).unwrap();
     wait_until("the end of the warning", MAX_WAIT, || !warns()).unwrap();
     assert_eq!(epoch(), before);
+}
+
+#[test]
+fn a_node_that_boots_with_a_late_clock_returns_once_it_is_set() {
+    let cluster = formed(Endpoints::Detected);
+    let environment = "[Service]\nEnvironment=LD_PRELOAD=/usr/$LIB/faketime/libfaketimeMT.so.1 \
+        FAKETIME_TIMESTAMP_FILE=/etc/clock FAKETIME_NO_CACHE=1 FAKETIME_DONT_FAKE_MONOTONIC=1 SFHA_WIREGUARD=userspace\n";
+    let nodes = HOME.map(|it| cluster.node(it));
+    for node in nodes {
+        for unit in ["sfha", "sfha-wg"] {
+            node.write_file(&format!("/etc/systemd/system/{unit}.service.d/clock.conf"), environment)
+                .unwrap();
+        }
+        node.write_file("/etc/clock", "-30m").unwrap();
+        node.cut().unwrap();
+    }
+    // The rented node can no longer call them.
+    nodes[0].rebind(52_001).unwrap();
+    nodes[0].boot().unwrap();
+    stays("the refusal", BREAK, || cluster.agreed(&[0, 1]).is_none());
+    nodes[0].sh("echo +0 >/etc/clock").unwrap();
+    cluster.wait_in_step(&[0, 1], MAX_WAIT).unwrap();
 }

@@ -67,6 +67,9 @@ const RELAY_TIMEOUT: Duration = Duration::from_secs(4);
 /// How long such a relay is not chosen again.
 const RELAY_PENALTY: Duration = Duration::from_secs(60);
 
+/// A clock that gains more than this between two readings has been set.
+const CLOCK_STEP_S: i64 = 3;
+
 /// Addresses of a node.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Member {
@@ -156,6 +159,8 @@ pub struct Paths {
     /// Wall-clock time at [`Time`] 0, in seconds since 1970. Versions of claims are based on it, so that they
     /// increase across restarts.
     unix: i64,
+    /// The same by the last reading of the clock.
+    last_unix: i64,
     lan: OwnLan,
     /// This node's own [`Member::endpoints`].
     endpoints: Vec<SocketAddr>,
@@ -170,6 +175,7 @@ impl Paths {
         Self {
             me,
             unix,
+            last_unix: unix,
             lan: OwnLan::default(),
             endpoints: Vec::new(),
             peers: BTreeMap::new(),
@@ -189,6 +195,16 @@ impl Paths {
                     self.peers.insert(id, Peer::new(member, version, now));
                 }
             }
+        }
+    }
+
+    /// A peer refuses handshakes that are older than its last one, and the userspace device reads the clock only once for
+    /// each peer. So peers without a handshake start over when a late clock has been set.
+    pub fn read_clock(&mut self, unix: i64, now: Time) {
+        let unix = unix.saturating_sub_unsigned(now.as_micros() / 1_000_000);
+        if unix.saturating_sub(std::mem::replace(&mut self.last_unix, unix)) > CLOCK_STEP_S {
+            let silent = self.peers.iter().filter(|(_, peer)| peer.observed.handshake.is_none());
+            self.actions.extend(silent.map(|(node, _)| Action::Reset(*node, None)));
         }
     }
 

@@ -369,3 +369,16 @@ fn an_answer_counts_for_the_probe_with_its_number_and_time() {
         assert_eq!(alone.health(2), health);
     }
 }
+
+#[test]
+fn peers_without_a_handshake_start_over_once_when_a_late_clock_is_set() {
+    let mut paths = Alone::new(1, 3).paths;
+    paths.observe(&[(2, Observation { handshake: Some(at(0)), ..Observation::default() })].into(), at(0));
+    for (unix, seconds, is_reset) in
+        [(1_000_061, 60, false), (1_001_861, 61, true), (1_001_862, 62, false), (0, 63, false)]
+    {
+        paths.actions.clear();
+        paths.read_clock(unix, at(seconds * 1000));
+        assert_eq!(paths.actions, Vec::from_iter(is_reset.then_some(Action::Reset(3, None))), "{unix}");
+    }
+}
