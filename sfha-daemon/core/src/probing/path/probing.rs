@@ -17,6 +17,9 @@ const FAST_PERIOD: Duration = Duration::from_secs(10);
 /// A probe without an answer after this time is lost.
 const LOSS_TIMEOUT: Duration = Duration::from_secs(2);
 
+/// A silence of this length is a break of the path, which says nothing about its loss rate.
+const BREAK: Duration = Duration::from_secs(4);
+
 /// Minimum time between two probes.
 const MIN_INTERVAL: Duration = Duration::from_millis(100);
 
@@ -107,8 +110,9 @@ impl Probing {
     /// Handles an answer; returns `false` if it belongs to no open probe.
     pub fn answer(&mut self, number: u32, now: Time) -> bool {
         let Some(sent) = self.sent.remove(&number) else { return false };
-        if self.answered.is_none() {
+        if self.answered.is_none_or(|at| now - at >= BREAK) {
             // Probes sent before the node or the tunnel was up are not losses.
+            self.outcomes.clear();
             self.sent = self.sent.split_off(&number);
         }
         let rtt = now - sent;
@@ -154,7 +158,7 @@ impl Probing {
         self.answered.is_none() && self.unanswered <= 1 && !self.sent.values().any(overdue)
     }
 
-    /// Share of lost probes since the first answer, in thousandths; `None` before that.
+    /// Share of lost probes since the last break, in thousandths; `None` before the first answer.
     pub fn loss_permille(&self) -> Option<u16> {
         let lost = self.outcomes.iter().filter(|answered| !**answered).count();
         (!self.outcomes.is_empty()).then(|| u16::try_from(lost * 1000 / self.outcomes.len()).unwrap_or(1000))
@@ -210,6 +214,9 @@ mod tests {
         assert!(within(1000, 4000) >= 7, "{times:?}");
         assert!(within(30_000, 40_000) <= 10, "{times:?}");
         assert!(probing.loss_permille().unwrap() > 900);
+        let number = probing.send(at(61_000)).unwrap();
+        assert!(probing.answer(number, at(61_001)));
+        assert_eq!(probing.loss_permille(), Some(0), "a break is no loss once it is over");
     }
 
     #[test]
