@@ -127,6 +127,8 @@ pub enum Symptom {
     NotAtBoot,
     /// `corosync.service` is enabled, but at boot its address does not exist yet.
     CorosyncAtBoot,
+    /// Corosync runs, and does not answer the daemon.
+    CorosyncSilent,
     /// The units of all services of the cluster can run on this node. Details: `count`.
     ServiceUnits,
     /// The unit of a service does not exist on this node. Details: `name` (of the service), `unit`.

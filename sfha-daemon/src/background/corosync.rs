@@ -7,6 +7,7 @@ use sfha_core::probing::packet::MAX_PACKET;
 use sfha_core::state::secrets::Stage;
 use sfha_core::{ClusterState, NodeId};
 use sfha_proto::status::Phase;
+use tokio::time::Instant;
 use tracing::{info, warn};
 
 use crate::clock;
@@ -17,12 +18,15 @@ use crate::io::systemd::{COROSYNC, HANDOVER, Systemd};
 
 const UNIT_CHECK_INTERVAL: Duration = Duration::from_secs(2);
 
+/// A running Corosync that accepts no connection for this long hangs. One that forms a large ring takes seconds.
+const HANG_TIMEOUT: Duration = Duration::from_secs(30);
+
 const VERSION_CHECK_INTERVAL: Duration = Duration::from_secs(10);
 
 /// Time for all members to write a new `corosync.conf`.
 const WRITE_TIME: Duration = Duration::from_millis(500);
 
-/// Starts Corosync again after it has ended, and keeps it stopped while this node stays out of the ring.
+/// Starts Corosync again after it has ended or hung, and keeps it stopped while this node stays out of the ring.
 ///
 /// A node without quorum may have missed a change of the node list: its Corosync then exits, or hangs the others' ring.
 /// So it asks `newer_state` what the others have.
@@ -34,6 +38,7 @@ pub async fn keep_running<F: Future<Output = Option<ClusterState>>>(
     let mut out_of_ring = core.watch_out_of_ring();
     let phase = || core.watch_status().borrow().phase;
     let lacks_quorum = || !core.watch_status().borrow().quorum.quorate && phase() != Phase::Leaving;
+    let mut silent_since = None;
     loop {
         let check = async {
             clock::pause(UNIT_CHECK_INTERVAL).await;
@@ -49,11 +54,17 @@ pub async fn keep_running<F: Future<Output = Option<ClusterState>>>(
         }
         let stays_out = *out_of_ring.borrow_and_update();
         if !stays_out && phase() != Phase::Disconnected {
+            silent_since = None;
             continue;
         }
-        let is_stopped =
-            systemd.active_state(COROSYNC).await.map(|state| state == "inactive" || state == "failed");
-        match (is_stopped, stays_out) {
+        let state = systemd.active_state(COROSYNC).await;
+        let is_active = state.as_ref().is_ok_and(|it| it == "active");
+        silent_since = is_active.then(|| silent_since.unwrap_or_else(Instant::now));
+        let hangs = silent_since.take_if(|it| it.elapsed() >= HANG_TIMEOUT).is_some();
+        if hangs {
+            warn!("corosync does not answer; killing it");
+        }
+        match (state.map(|it| it == "inactive" || it == "failed"), stays_out || hangs) {
             (Ok(true), false) => start(&systemd).await,
             (Ok(false), true) => kill(&systemd).await,
             (Ok(_), _) => {}

@@ -225,3 +225,14 @@ fn restore(cluster: &Cluster, node: usize) {
     let status = std::process::Command::new("tar").arg("xf").arg(&archive).arg("-C").arg(&disk).status();
     assert!(status.unwrap().success());
 }
+
+#[test]
+fn a_hung_corosync_is_named_and_replaced() {
+    let cluster = Cluster::formed("hung", 3).unwrap();
+    cluster.signal(2, COROSYNC, UnixSignal::SIGSTOP).unwrap();
+    cluster.wait_phase(2, Phase::Disconnected, MAX_WAIT).unwrap();
+    let doctor = cluster.sfha(2, &["doctor", "--json"]).unwrap();
+    let has = |code| doctor.stdout.contains(code);
+    assert!(!doctor.success() && has("corosync-silent") && !has("port-silent"), "{}", doctor.stdout);
+    cluster.wait_in_step(&cluster.all(), 2 * MAX_WAIT).unwrap();
+}

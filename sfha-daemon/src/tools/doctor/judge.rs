@@ -7,7 +7,7 @@ use sfha_core::probing::latency::between_nodes;
 use sfha_core::timing::{Profile, Timing};
 use sfha_proto::doctor::{Level, Observation, Symptom};
 use sfha_proto::mesh::{MeshStatus, PeerState, PeerStatus};
-use sfha_proto::status::{ClusterStatus, MissingVote};
+use sfha_proto::status::{ClusterStatus, MissingVote, Phase};
 
 use super::facts::{Disk, Facts, Mesh, OwnFile, Ports, Taken, Unit};
 use super::{firewall, nat, packets, readiness};
@@ -215,6 +215,8 @@ fn unit_problems(unit: &Unit, facts: &Facts) -> Vec<Observation> {
         found.push(error(Symptom::UnitFailed).with("unit", name));
     } else if facts.configured && [SFHA, COROSYNC].contains(&name) && !runs(unit) {
         found.push(error(Symptom::UnitStopped).with("unit", name));
+    } else if name == COROSYNC && status(facts).is_some_and(|it| it.phase == Phase::Disconnected) {
+        found.push(error(Symptom::CorosyncSilent));
     }
     let enabled = unit.at_boot.as_deref().map(|state| state.starts_with("enabled"));
     match (name, enabled) {

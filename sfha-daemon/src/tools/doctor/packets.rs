@@ -7,7 +7,7 @@ use std::time::Duration;
 use futures_util::future::join_all;
 use sfha_core::probing::size::is_answered_by;
 use sfha_proto::doctor::{Level, Observation, Symptom};
-use sfha_proto::status::{ClusterStatus, NodeStatus};
+use sfha_proto::status::{ClusterStatus, NodeStatus, Phase};
 use tokio::net::TcpStream;
 
 use crate::io::echo;
@@ -24,7 +24,7 @@ pub struct Reached {
     pub tcp: bool,
     /// `None` if its version is unknown, or answers no test.
     pub udp: Option<bool>,
-    /// Corosync has it in this node's ring.
+    /// Corosync has it in this node's ring, or this node has no ring.
     pub corosync: bool,
     /// The ports of its copies that neither accept a connection nor refuse it, as that of a stopped server does.
     pub silent_databases: Vec<u16>,
@@ -33,10 +33,10 @@ pub struct Reached {
 /// Tests the nodes whose daemon is known to run, by the group or by an answer.
 pub async fn gather(status: &ClusterStatus, databases: &Databases) -> Vec<Reached> {
     let others = status.nodes.iter().filter(|node| node.name != status.node);
-    join_all(others.map(|node| reach(node, databases))).await.into_iter().flatten().collect()
+    join_all(others.map(|node| reach(node, status.phase, databases))).await.into_iter().flatten().collect()
 }
 
-async fn reach(node: &NodeStatus, databases: &Databases) -> Option<Reached> {
+async fn reach(node: &NodeStatus, phase: Phase, databases: &Databases) -> Option<Reached> {
     let address = SocketAddr::new(node.address.parse().ok()?, MESH_API_PORT);
     let connection = tokio::time::timeout(CONNECT_TIMEOUT, TcpStream::connect(address)).await;
     let tcp = connection.is_ok_and(|connection| connection.is_ok());
@@ -56,7 +56,7 @@ async fn reach(node: &NodeStatus, databases: &Databases) -> Option<Reached> {
         node: node.name.clone(),
         tcp,
         udp,
-        corosync: node.online,
+        corosync: node.online || phase == Phase::Disconnected,
         silent_databases,
     })
 }

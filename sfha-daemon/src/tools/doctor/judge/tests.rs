@@ -30,6 +30,7 @@ fn member() -> Facts {
     };
     let status = json!({"schema": 1, "cluster": "prod", "node": "node1", "version": "1.0.0", "maintenance": false,
                         "quorum": {"quorate": true, "votes": 3, "expected": 3, "needed": 2}, "leader": "node1",
+                        "phase": "operational",
                         "nodes": [node("node1", 1), node("node2", 2), node("node3", 3)], "vips": [], "services": [], "health": [],
                         "mesh": {"enabled": true, "peers": 2, "connected": 2},
                         "fencing": {"enabled": false, "provider": null, "pending": []},
@@ -224,6 +225,7 @@ fn each_problem_is_reported_once() {
         (|f| unit(f, 2).active = "failed".into(), Error, S::UnitFailed),
         (|f| unit(f, 3).active = "active".into(), Warning, S::ForeignManager),
         (|f| f.networkd = Some(None), Warning, S::NetworkdDrops),
+        (|f| status(f).phase = sfha_proto::status::Phase::Disconnected, Error, S::CorosyncSilent),
         (|f| f.daemon = None, Error, S::DaemonSilent),
         (|f| f.version = "1.1.0".into(), Warning, S::DaemonOld),
         (|f| status(f).quorum.quorate = false, Error, S::NoQuorum),
