@@ -17,6 +17,8 @@
 //! (`fence_delay_on_node_left`): its daemon or its Corosync is restarting, or it was lost and came back a short while
 //! ago, as in a network that keeps failing. An operator can set this delay for every fencing.
 //!
+//! A node that may hold no resource is not fenced until one waits for that: the broken line may be this side's own.
+//!
 //! An order to power a node off cannot be withdrawn. If the node returns, its fencing pauses and the node takes nothing.
 //! The fencing goes on if the node is lost again, and ends once the order has timed out.
 //!
@@ -73,6 +75,8 @@ pub(crate) struct GroupReport {
     pub(crate) maintenance: bool,
     pub(crate) stuck: BTreeMap<NodeId, String>,
     pub(crate) unheard: BTreeSet<NodeId>,
+    /// Nodes that may hold no resource, and for which none waits.
+    bystanders: BTreeSet<NodeId>,
     /// Where leases are in use: their ends on missing nodes; `None` if no majority has closed that node.
     lease_ends: BTreeMap<NodeId, Option<Time>>,
 }
@@ -193,6 +197,11 @@ impl Fencing {
     /// Returns whether they have changed. They count from the next event on.
     pub(crate) fn set_lease_ends(&mut self, ends: BTreeMap<NodeId, Option<Time>>) -> bool {
         std::mem::replace(&mut self.group.lease_ends, ends) != self.group.lease_ends
+    }
+
+    /// As [`Self::set_lease_ends`].
+    pub(crate) fn set_bystanders(&mut self, nodes: BTreeSet<NodeId>) -> bool {
+        std::mem::replace(&mut self.group.bystanders, nodes) != self.group.bystanders
     }
 
     /// `None` while that node may still serve outside the group.

@@ -6,7 +6,7 @@ use sfha_tests::cluster::{Cluster, MAX_WAIT};
 use sfha_tests::home::{Endpoints, HOME, form, outlive_break, wait_for_lan, with_home};
 use sfha_tests::lab::{LabOptions, wait_until};
 
-use crate::common::stays;
+use crate::common::{rounds, stays};
 
 /// Longer than any detection.
 const BREAK: Duration = Duration::from_secs(8);
@@ -85,4 +85,15 @@ fn a_node_that_boots_with_a_late_clock_returns_once_it_is_set() {
     stays("the refusal", BREAK, || cluster.agreed(&[0, 1]).is_none());
     nodes[0].sh("echo +0 >/etc/clock").unwrap();
     cluster.wait_in_step(&[0, 1], MAX_WAIT).unwrap();
+}
+
+#[test]
+fn no_break_at_home_powers_off_the_rented_node() {
+    let cluster = formed(Endpoints::Detected);
+    let provider = cluster.fence_by_stand_in("{}").unwrap();
+    for seconds in [5, 10, 1, 3, 7, 2, 9, 4, 8, 6].into_iter().cycle().take(rounds("SFHA_FENCE_ROUNDS", 4)) {
+        outlive_break(&cluster, Duration::from_secs(seconds)).unwrap();
+        assert_eq!(provider.runs(101), Some(true), "after {seconds} s");
+        assert_eq!(cluster.status(1).unwrap().fencing.pending, [""; 0], "after {seconds} s");
+    }
 }

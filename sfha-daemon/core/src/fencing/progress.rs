@@ -189,6 +189,7 @@ impl Fencing {
             }
             return;
         }
+        let acts = acts && !self.group.bystanders.contains(&node);
         if excused {
             return;
         }

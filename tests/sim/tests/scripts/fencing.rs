@@ -91,3 +91,34 @@ fn a_node_that_goes_off_after_its_order_has_timed_out_is_replaced_despite_the_mi
         s.within(secs(8), |s| s.holds(2, "vip"));
     });
 }
+
+fn keep_from_node_3(s: &mut Run) {
+    let home = vec!["node1".to_owned(), "node2".to_owned()];
+    s.configure(1, |it| {
+        it.vips.values_mut().for_each(|vip| vip.only.clone_from(&home));
+        it.services.values_mut().for_each(|service| service.only.clone_from(&home));
+    });
+    s.wait(secs(1));
+}
+
+#[test]
+fn a_node_that_may_hold_nothing_is_not_powered_off_for_a_broken_line() {
+    Script::nodes(3).leased().vip_on(1).app_on(1).fencing(LATE).run(|s| {
+        keep_from_node_3(s);
+        s.isolate(&[3]);
+        s.throughout(secs(60), |s| !s.is_ordered_off(3) && s.holds(1, "vip"));
+        s.move_to(2, "app");
+        s.until(|s| s.holds(2, "app"));
+        s.heal();
+        s.throughout(secs(20), |s| !s.is_ordered_off(3));
+    });
+}
+
+#[test]
+fn a_node_that_may_hold_nothing_is_fenced_once_a_resource_waits_for_that() {
+    Script::nodes(5).leased().vip_on(1).fencing(LATE).run(|s| {
+        keep_from_node_3(s);
+        s.isolate(&[1, 3]);
+        s.until(|s| s.holds(2, "vip"));
+    });
+}

@@ -289,7 +289,9 @@ impl Grants {
         // First: the view may name a node that has just gone.
         let ends = cx.membership.outside_nodes(cx).map(|node| (node, self.missing_leases.end_of(cx, node)));
         let ends = ends.filter(|_| cx.membership.lease.is_in_use()).collect();
-        let has_changed = self.fencing.coordinator.set_lease_ends(ends);
+        let bystanders = self.bystanders(cx);
+        let has_changed = self.fencing.coordinator.set_lease_ends(ends)
+            | self.fencing.coordinator.set_bystanders(bystanders);
         self.report_view(cx, now);
         let stuck = self.stuck_members(cx);
         if self.fencing.coordinator.group().stuck != stuck {
@@ -302,6 +304,27 @@ impl Grants {
         if has_changed || self.fencing.deadline().is_some_and(|(at, _)| at <= now) {
             self.fencing.handle(FencingEvent::Tick, cx.state, now);
         }
+    }
+
+    /// The missing nodes that `only` keeps from all resources, unless a resource is lost: one of them may still have it.
+    fn bystanders(&self, cx: &GroupContext<'_>) -> BTreeSet<NodeId> {
+        let names = || cx.state.vips.keys().chain(cx.state.services.keys());
+        if !cx.state.stonith.enabled || names().next().is_none() {
+            return BTreeSet::new();
+        }
+        let is_lost = |name: &String| matches!(self.ledger.slots.get(name), Some(Slot::Lost { .. }));
+        let waits = |name: &String| is_lost(name) && !cx.state.stopped.contains(name);
+        let is_idle = |node: &NodeId| {
+            self.fencing.holding.get(node).is_none_or(|count| *count == 0)
+                && !names().any(|name| cx.state.allows(name, *node) || waits(name))
+        };
+        cx.state
+            .nodes
+            .keys()
+            .copied()
+            .filter(|it| !cx.membership.daemons().contains(it))
+            .filter(is_idle)
+            .collect()
     }
 
     fn report_view(&mut self, cx: &GroupContext<'_>, now: Time) {
