@@ -109,8 +109,10 @@ fn play(debian: Debian, all: &[Round]) -> Cluster {
     let cluster = installed(debian, "pg-faults", |lab| {
         let megabytes = rounds("SFHA_DATABASE_MB", 1);
         let rows = megabytes * 900;
-        let ballast =
-            format!("create table ballast as select repeat('x', 1000) from generate_series(1, {rows})");
+        // Its first vacuum would write all of it to the log again.
+        let ballast = format!(
+            "create table ballast with (autovacuum_enabled = off) as select repeat('x', 1000) from generate_series(1, {rows})"
+        );
         lab.node(0)
             .exec_within(20 * MAX_WAIT, &["runuser", "-u", "postgres", "--", "psql", "-c", &ballast])
             .unwrap()
