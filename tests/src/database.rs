@@ -3,6 +3,7 @@
 mod clients;
 
 use std::path::PathBuf;
+use std::time::Duration;
 
 use anyhow::{Context, Result};
 use sfha_proto::replication::CopyState;
@@ -60,6 +61,12 @@ pub fn replicate(cluster: &Cluster, options: &str) -> Result<()> {
     cluster.node(0).exec_within(10 * MAX_WAIT, &["sh", "-c", &add])?.ok().map(drop)
 }
 
+/// How much longer a full copy may take if `SFHA_DATABASE_MB` asks for a large database.
+pub fn copy_time() -> Duration {
+    let megabytes = std::env::var("SFHA_DATABASE_MB").ok().and_then(|it| it.parse::<u32>().ok());
+    MAX_WAIT * (megabytes.unwrap_or(0) >> 10)
+}
+
 /// Waits until a node shows that of the cluster's only service.
 pub fn wait_service(
     cluster: &Cluster,
@@ -68,7 +75,8 @@ pub fn wait_service(
     is_so: impl Fn(&ServiceStatus) -> bool,
 ) -> Result<ServiceStatus> {
     let look = || cluster.look(node)?.services.pop();
-    wait_for(what, 2 * MAX_WAIT, || look().filter(&is_so)).with_context(|| format!("{:#?}", look()))
+    wait_for(what, 2 * MAX_WAIT + copy_time(), || look().filter(&is_so))
+        .with_context(|| format!("{:#?}", look()))
 }
 
 /// Waits until exactly these nodes are in sync, and returns the primary.

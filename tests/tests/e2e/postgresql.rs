@@ -82,9 +82,7 @@ fn wait_said(node: &Node, command: &str, texts: &[&str]) {
 /// Waits until the server is open, and gives that answer.
 fn wait_answer(node: &Node, query: &str, answer: &str) {
     let is_so = || node.sh("sleep 0.2").and_then(|_| sql(node, query)).is_ok_and(|it| it == answer);
-    // The server may need a full copy first.
-    let gigabytes = u32::try_from(crate::common::rounds("SFHA_DATABASE_MB", 1) >> 10).unwrap();
-    wait_until(query, (1 + gigabytes) * MAX_WAIT, is_so)
+    wait_until(query, MAX_WAIT + database::copy_time(), is_so)
         .unwrap_or_else(|_| panic!("{}: {query}: {:?}", node.name(), sql(node, query)));
 }
 
