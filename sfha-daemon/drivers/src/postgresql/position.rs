@@ -21,7 +21,9 @@ impl Server<'_> {
         let id = system::data_id(&self.data)?.context(DriverProblem::OtherData)?;
         let number = match self.open_position() {
             Err(_) if !self.is_running() => self.last_position().ok_or_else(|| self.why_down())?,
-            Err(error) if is_closed(&error) && stage.is_none() => self.closed_position()?,
+            Err(error) if is_closed(&error) && stage.is_none() && self.is_replica() => {
+                self.closed_position()?
+            }
             number => number?,
         };
         system::print_kept(&self.data);

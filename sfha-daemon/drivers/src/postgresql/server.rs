@@ -57,7 +57,7 @@ pub enum Phase {
     Stopping,
 }
 
-/// Whether a statement has failed because the replica accepts no connection.
+/// Whether a statement has failed because the server accepts no connection.
 pub fn is_closed(error: &anyhow::Error) -> bool {
     error.downcast_ref() == Some(&DriverProblem::Recovering)
 }
@@ -157,7 +157,8 @@ impl<'a> Server<'a> {
                 }
                 Err(refusal(!self.is_replica()))
             }
-            Some(1) if self.is_replica() => Err(anyhow!(DriverProblem::Recovering)),
+            // A primary that recovers from a crash must say so: no copy can follow it, and none is to blame.
+            Some(1) => Err(anyhow!(DriverProblem::Recovering)),
             _ => Err(error),
         }
     }

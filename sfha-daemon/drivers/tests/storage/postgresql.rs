@@ -331,4 +331,17 @@ fn a_primary_whose_disk_stalls_counts_as_hung_although_it_answers() {
     first.host.sh(&format!("fsfreeze --unfreeze {DATA}/pg_wal"));
     assert_eq!(answer, (1, "hung".into()), "{printed}");
     first.call("position", "");
+    a_primary_says_that_it_recovers_from_a_crash(&first);
+}
+
+fn a_primary_says_that_it_recovers_from_a_crash(first: &Database) {
+    let writer = sql(first, "select pid from pg_stat_activity where backend_type = 'walwriter'");
+    // The recovery waits for this pipe, as that of a large database does for its disk.
+    first.host.sh(&format!(
+        "mkfifo -m 644 {DATA}/backup_label; kill -KILL {writer}
+         timeout 30 sh -c 'until grep -q was.interrupted /var/log/postgresql/*main.log; do sleep 0.05; done'"
+    ));
+    for step in ["position", "lead"] {
+        assert_eq!(first.attempt(step, ""), (1, "recovering".into()), "{step}");
+    }
 }
