@@ -150,8 +150,8 @@ fn a_healthy_member_passes_every_check() {
     assert_eq!(
         codes.join(" "),
         "corosync kernel wireguard-kernel files config disk units daemon quorum port-ours port-ours firewall-open \
-         ports-answer mtu endpoint-own nat-none paths-direct latency fence-tested fence-certificate fence-watchdog clock \
-         clocks-agree"
+         ports-answer mtu endpoint-own nat-none paths-direct latency fence-tested fence-certificate fence-watchdog \
+         survives clock clocks-agree"
     );
 }
 
