@@ -151,7 +151,11 @@ impl World {
 
     fn is_awake(&self, node: NodeId) -> bool {
         self.machines.get(&node).is_some_and(|machine| machine.powered && !machine.frozen)
-            && !self.database.copies.get(&node).is_some_and(|data| data.hangs(self.now))
+            && !self
+                .database
+                .copies
+                .get(&node)
+                .is_some_and(|it| it.hangs(self.now) || self.now < it.errs_until)
     }
 
     fn log_of_primary(&mut self, from: NodeId, primary: NodeId) -> Option<Vec<u64>> {

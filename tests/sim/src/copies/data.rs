@@ -35,6 +35,7 @@ pub(super) struct Data {
     pub lags_until: u64,
     pub pauses_until: u64,
     pub hangs_until: u64,
+    pub errs_until: u64,
     /// A server that starts before then does not open.
     pub recovers_until: u64,
     pub is_recovering: bool,

@@ -88,6 +88,7 @@ impl World {
         match step {
             Step::Stop | Step::Release => data.server = Server::Down,
             _ if data.hangs(now) => return Some(Answer::Failed(DriverProblem::Hung)),
+            _ if now < data.errs_until => return None,
             Step::Follow if data.is_foreign => return Some(Answer::Foreign),
             Step::Follow if data.is_incomplete => return Some(Answer::Outdated),
             Step::Rebuild => {

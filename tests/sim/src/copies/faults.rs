@@ -20,6 +20,8 @@ pub enum Mishap {
     NeedsRestart,
     /// Its server neither works nor answers.
     Hang,
+    /// Its server runs, and refuses all connections with an error that the driver does not know.
+    Errors,
     /// If it starts meanwhile, it does not open.
     SlowStart,
     /// Its server crashes, and does not open after its start.
@@ -58,6 +60,7 @@ impl World {
             Mishap::PausedReplay => data.pauses_until = until,
             Mishap::NeedsRestart => data.needs_restart = true,
             Mishap::Hang => data.hangs_until = until,
+            Mishap::Errors => data.errs_until = until,
             Mishap::SlowStart | Mishap::Crash => data.recovers_until = until,
             Mishap::Upgrade => data.starts_fail_until = until,
             Mishap::Wipe => data.is_incomplete = true,

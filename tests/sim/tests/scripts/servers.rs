@@ -157,6 +157,23 @@ fn a_hung_primary_gets_time_if_it_is_alone_or_has_a_longer_start_timeout() {
 }
 
 #[test]
+fn the_errors_of_a_primary_cost_no_synchronous_copy_its_place() {
+    for mishap in [Mishap::Errors, Mishap::Hang] {
+        postgresql().with(|db| db.start_timeout_ms = 60_000).run(|s| {
+            s.befall(1, mishap, secs(20));
+            // The copies take a moment to connect again.
+            s.lag(2, secs(23));
+            s.lag(3, secs(23));
+            s.throughout(secs(30), |s| is_recorded(s, 2) && is_recorded(s, 3));
+            s.befall(1, Mishap::Errors, secs(60));
+            s.wait(secs(20));
+            s.power_off(&[1]);
+            s.within(secs(7), has_moved);
+        });
+    }
+}
+
+#[test]
 fn a_primary_that_cannot_start_or_does_not_open_holds_up_no_other_copy() {
     for mishap in [Mishap::Upgrade, Mishap::Crash] {
         postgresql().run(|s| {

@@ -56,6 +56,8 @@ pub(super) struct Primary {
     /// `position` has succeeded, and `lead` comes next.
     is_read: bool,
     failing_since: Option<Time>,
+    /// When it was last known to fail, if its copies have every acknowledged write. Their lag only counts from then.
+    failed_until: Option<Time>,
     floor: Floor,
     /// When the next node will have lagged for too long.
     pub deadline: Option<Time>,
@@ -91,6 +93,7 @@ impl Primary {
             told: None,
             is_read: false,
             failing_since: None,
+            failed_until: None,
             floor: Floor::default(),
             deadline: None,
         }
@@ -108,8 +111,12 @@ impl Primary {
         self.waits.iter().filter(|(_, stage)| **stage == Stage::InSync).map(|(node, _)| *node)
     }
 
+    fn lags_since(&self, node: NodeId) -> Option<Time> {
+        self.behind_since.get(&node).map(|since| self.failed_until.map_or(*since, |at| at.max(*since)))
+    }
+
     fn lag(&self, node: NodeId, now: Time) -> Duration {
-        self.behind_since.get(&node).map_or(Duration::ZERO, |since| now.since(*since))
+        self.lags_since(node).map_or(Duration::ZERO, |since| now.since(since))
     }
 
     /// The index of the newest sample that a copy has shown to have.
@@ -217,6 +224,9 @@ impl Local {
         let data_id = database.copy.report.position.as_ref().map(|position| &position.data_id);
         let last = primary.samples.back().map_or(0, |sample| sample.number);
         (primary.is_read, database.copy.due) = (false, Some(now + interval(replicas)));
+        if replicas.is_durable() && (matches!(answer, Answer::Failed(_)) || primary.failing_since.is_some()) {
+            primary.failed_until = Some(now);
+        }
         let must_move =
             answer.problem().is_some_and(cannot_work) && can_record_copies(cx) && has_successor(cx, name);
         let (problem, patience_ms) = match answer {
@@ -302,8 +312,8 @@ fn judge_copies(cx: &GrantContext<'_>, name: &str, primary: &mut Primary, may_ch
         };
         primary.waits.insert(node, stage);
     }
-    let behind = primary.waits.keys().filter_map(|node| primary.behind_since.get(node));
-    primary.deadline = behind.map(|since| *since + replicas.max_lag()).filter(|at| *at > now).min();
+    let behind = primary.waits.keys().filter_map(|node| primary.lags_since(*node));
+    primary.deadline = behind.map(|since| since + replicas.max_lag()).filter(|at| *at > now).min();
 }
 
 /// The record, if it has to be written. One that a failed attempt has left may not be on most disks.
