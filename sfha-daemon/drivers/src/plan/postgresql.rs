@@ -14,6 +14,13 @@ pub enum Stage {
     Copied,
 }
 
+impl Stage {
+    /// A new copy that was no replica for a while may have writes of its own, like any old primary.
+    pub fn holds(self, is_replica: bool) -> bool {
+        is_replica || self != Self::Copied
+    }
+}
+
 /// What is known of a copy before the primary is asked.
 #[derive(Debug, Clone, Copy, Default)]
 pub struct Facts {

@@ -31,9 +31,9 @@ fn progress(line: &str) -> Option<(u64, u8)> {
 impl Server<'_> {
     pub fn stage(&self) -> Result<Option<Stage>> {
         let text = system::read(&beside(&self.data, "rebuild"))?;
-        Ok([Stage::Rewinding, Stage::Rewound, Stage::Copied]
-            .into_iter()
-            .find(|stage| format!("{stage:?}") == text))
+        let stages = [Stage::Rewinding, Stage::Rewound, Stage::Copied];
+        let stage = stages.into_iter().find(|stage| format!("{stage:?}") == text);
+        Ok(stage.filter(|stage| stage.holds(self.is_replica())))
     }
 
     pub fn set_stage(&self, stage: Option<Stage>) -> Result<()> {

@@ -45,6 +45,10 @@ impl Server<'_> {
     pub fn prepare_start(&self) -> Result<String> {
         let stage = self.stage()?;
         ensure!(stage != Some(Stage::Rewinding) && self.has_cluster(), DriverProblem::Incomplete);
+        if stage.is_none() {
+            // A stage that no longer holds must be gone before the signal is back.
+            self.set_stage(None)?;
+        }
         system::write(&self.data.join(STANDBY_SIGNAL), "", 0o600)?;
         if stage.is_none() {
             self.configure(CLOSED)?;

@@ -168,6 +168,22 @@ fn the_primary_holds_its_log_until_a_new_copy_streams_and_only_up_to_a_limit() {
     let before = kept();
     assert_eq!(rebuild(&second, ""), "Copied");
     assert_eq!(kept(), before, "the failed attempt takes no room");
+
+    // An administrator opens the next attempt by hand.
+    stop(&second);
+    second.call("rebuild", "SFHA_REPLACE=yes SFHA_KEEP=yes");
+    second.host.sh(&format!("rm {DATA}/standby.signal"));
+    run(&second);
+    sql(&second, "set synchronous_commit = local; insert into words values ('by-hand')");
+    stop(&second);
+    write(65);
+    wait_for("0", slots);
+    write(5);
+    start(&second);
+    second.follow_until(OUTDATED);
+    stop(&second);
+    rebuild(&second, "");
+    second.host.sh(&format!("grep -rqF by-hand {DATA}.sfha-old-*"));
 }
 
 /// The database takes more than is free on its disk.
