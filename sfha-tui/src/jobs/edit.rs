@@ -5,7 +5,7 @@ use sfha_proto::config::Reloaded;
 use sfha_proto::message::method;
 use sfha_proto::settings::{CheckSettings, CheckTestParams, ServiceSettings, SetParams, VipSettings};
 
-use super::{SURVEY_TIMEOUT, Session, checks};
+use super::{SURVEY_TIMEOUT, Session, checks, removal};
 use crate::text::problem::Problem;
 use crate::text::words::{Sentence, Tone, changes, copies};
 use crate::text::{finding, t};
@@ -60,4 +60,12 @@ impl Edit {
         }
         Ok(lines)
     }
+}
+
+/// Applies this node's `config.yml`.
+pub async fn reload(session: &Session) -> Result<Vec<Sentence>, Problem> {
+    let (method, params) = Edit::File.request(false);
+    let request = session.call::<Reloaded>(method, &params, SURVEY_TIMEOUT);
+    let (_, released) = removal::by_file(session, request, |done| done).await?;
+    Ok([(Tone::Good, t!("done-settings"))].into_iter().chain(released).collect())
 }

@@ -5,7 +5,7 @@ use std::process::Stdio;
 
 use sfha_proto::volume::SnapshotParams;
 
-use super::edit::Edit;
+use super::edit::{self, Edit};
 use super::protect::Protection;
 use super::{Session, archives, copies, doctor, firewall, leave, qdevice, removal, secrets, volumes};
 use crate::demo;
@@ -18,6 +18,7 @@ pub enum Job {
     PlanProtection(Box<Protection>),
     Protect(Box<Protection>),
     PlanEdit(Box<Edit>),
+    Reload,
     /// Of this service.
     RestartCopies(String),
     RemoveService(String),
@@ -54,6 +55,7 @@ impl Job {
             Self::PlanProtection(protection) => protection.plan(session).await,
             Self::Protect(protection) => protection.carry_out(session).await,
             Self::PlanEdit(edit) => edit.plan(session).await,
+            Self::Reload => edit::reload(session).await,
             Self::RestartCopies(name) => copies::restart_all(session, &name).await,
             Self::RemoveService(name) => removal::run(session, &name).await,
             Self::PlanRestore(params) => {

@@ -7,6 +7,7 @@ use std::time::Duration;
 
 use serde_json::Value;
 use sfha_core::config::ServiceKind;
+use sfha_proto::config::{EntryKind, Reloaded};
 use sfha_proto::message::{NameParams, method};
 use sfha_proto::status::{ClusterStatus, ServiceStatus};
 use sfha_proto::volume::Releases;
@@ -51,9 +52,25 @@ pub async fn run(session: &Session, name: &str) -> Result<Vec<Sentence>, Problem
     Ok(lines)
 }
 
+/// Sends a request that applies a file, and waits until the data of each service that it removes is handed back.
+pub async fn by_file<T>(
+    session: &Session,
+    request: impl Future<Output = Result<T, Problem>>,
+    done_of: impl Fn(&T) -> &Reloaded,
+) -> Result<(T, Vec<Sentence>), Problem> {
+    let (reply, replicated) = watch(session, request).await;
+    let (reply, mut lines) = (reply?, Vec::new());
+    let Reloaded { dry_run, changes, .. } = done_of(&reply);
+    let removed = changes.iter().filter(|it| !dry_run && it.kind == EntryKind::Service && it.to.is_none());
+    for service in removed.filter_map(|it| replicated.get(&it.name)) {
+        lines.extend(finish(session, service).await?);
+    }
+    Ok((reply, lines))
+}
+
 /// Watches the replicated services during a request that may remove some. Each is returned as it was seen last, because
 /// it may move during a long precopy.
-pub async fn watch<T>(
+async fn watch<T>(
     session: &Session,
     request: impl Future<Output = T>,
 ) -> (T, BTreeMap<String, ServiceStatus>) {
@@ -68,7 +85,7 @@ pub async fn watch<T>(
 }
 
 /// Waits for the data of a replicated service that has just been removed, and says where it is.
-pub async fn finish(session: &Session, service: &ServiceStatus) -> Result<Vec<Sentence>, Problem> {
+async fn finish(session: &Session, service: &ServiceStatus) -> Result<Vec<Sentence>, Problem> {
     let (params, has_volume) = (NameParams { name: service.name.clone() }, !service.folders.is_empty());
     let released = wait_released(session, &params, has_volume).await?;
     Ok(released.into_iter().chain(has_volume.then(|| (Tone::Plain, how_to_start(service)))).collect())

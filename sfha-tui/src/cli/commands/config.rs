@@ -23,7 +23,7 @@ use crate::text::finding;
 use crate::text::paint::{self, Paint};
 use crate::text::problem::Problem;
 use crate::text::t;
-use crate::text::words::{self, Sentence, Tone};
+use crate::text::words::{self, Tone};
 
 /// `sfha config-example`
 pub fn example(global: &Global) -> Result<(), Problem> {
@@ -45,7 +45,7 @@ pub async fn export(global: &Global) -> Result<(), Problem> {
 pub async fn reload(global: &Global, dry_run: bool) -> Result<(), Problem> {
     let params = ReloadParams { dry_run };
     let request = call::<_, Reloaded>(global, method::RELOAD, &params, SURVEY_TIMEOUT);
-    let (done, released) = with_removals(global, request, |it| it).await?;
+    let (done, released) = removal::by_file(&session(global), request, |it| it).await?;
     show(global, &explained(&done), |_, paint| reloaded(&done, paint) + &paint.lines(&released))
 }
 
@@ -61,26 +61,9 @@ pub async fn apply(global: &Global, file: &Path, dry_run: bool) -> Result<(), Pr
         confirm_removals(global, params.clone()).await?;
     }
     let request = call::<_, Applied>(global, method::APPLY, &params, SURVEY_TIMEOUT);
-    let (applied, released) = with_removals(global, request, |it| &it.done).await?;
+    let (applied, released) = removal::by_file(&session(global), request, |it| &it.done).await?;
     let document = Applied { changed: applied.changed, done: explained(&applied.done) };
     show(global, &document, |_, paint| changes(&applied.done, &path, paint) + &paint.lines(&released))
-}
-
-/// As `service remove` does, it waits until the data of each removed service is handed back.
-async fn with_removals<T>(
-    global: &Global,
-    request: impl Future<Output = Result<T, Problem>>,
-    done_of: impl Fn(&T) -> &Reloaded,
-) -> Result<(T, Vec<Sentence>), Problem> {
-    let session = &session(global);
-    let (reply, replicated) = removal::watch(session, request).await;
-    let (reply, mut lines) = (reply?, Vec::new());
-    let Reloaded { dry_run, changes, .. } = done_of(&reply);
-    let removed = changes.iter().filter(|it| !dry_run && it.kind == EntryKind::Service && it.to.is_none());
-    for service in removed.filter_map(|it| replicated.get(&it.name)) {
-        lines.extend(removal::finish(session, service).await?);
-    }
-    Ok((reply, lines))
 }
 
 /// Asks again if another operator has added a resource while the question was open.

@@ -71,6 +71,7 @@ fn every_method_that_changes_something_has_a_wizard_or_a_reason() {
         "<do:ServiceRemove>wi<plan>wiki",
         "pi<plan>",
         "<do:Secrets>",
+        "<do:Reload>",
         "<do:Leave><plan>node1",
         "<do:DeviceSet>witness<plan>",
         "<do:DeviceSet>witness<tab><tab><tab>/dev/null<plan>",

@@ -40,8 +40,7 @@ pub static RELOAD: Operation = Operation {
     title: |_| t!("wizard-reload"),
     about: |_| t!("about-reload"),
     preview: Some(|_, _| Job::PlanEdit(Box::new(Edit::File))),
-    request: |_, _| Edit::File.request(false),
-    outcome: |_, _| vec![t!("done-settings")],
+    job: Some(|_, _| Job::Reload),
     ..Operation::DEFAULT
 };
 
