@@ -400,8 +400,9 @@ impl Lab {
 
     /// Time goes by, deadlines are kept.
     pub(super) fn pass(&mut self, ms: u64) {
-        for _ in 0..ms {
-            self.now_ms += 1;
+        let (end, mut step) = (self.now_ms + ms, 1);
+        while self.now_ms < end {
+            self.now_ms = end.min(self.now_ms + step);
             let due = |(id, cluster): &(&NodeId, &Cluster)| {
                 cluster.poll_timeout().is_some_and(|(at, _)| at <= self.clock(**id))
             };
@@ -414,7 +415,16 @@ impl Lab {
                 self.tell(id, Event::Heartbeat);
             }
             self.settle();
+            step = self.quiet_ms().max(1);
         }
+    }
+
+    /// How long nothing will happen. A heartbeat has no deadline, so it may be due at any time.
+    fn quiet_ms(&self) -> u64 {
+        let left =
+            |(id, cluster): (&NodeId, &Cluster)| Some(cluster.poll_timeout()?.0.since(self.clock(*id)));
+        let left = self.nodes.iter().filter_map(left).min().unwrap_or(Duration::from_secs(3600));
+        if self.heartbeats { 0 } else { left.as_millis().try_into().unwrap() }
     }
 
     pub(super) fn propose(&mut self, id: NodeId, request: u64, command: Command) {
