@@ -3702,7 +3702,7 @@ driver-problem = { $problem ->
         [no-image] /var/lib/sfha-volumes/{ $names }.img is missing; mount its disk, or if it is lost for good, delete /var/lib/sfha/volumes/{ $names }.json to get a new copy
         [folder-in-use] { $names } could go on writing to the old files; stop these programs, or leave the folder, while sfha replaces it
         [no-room] the disk lacks room for the files as plain folders; free space for { $names }
-        [disk-stalled] the disk of /var/lib/sfha-volumes does not answer; run dmesg there. The volume recovers when the disk does
+        [disk-stalled] the disk that has its data does not answer; run dmesg there. The copy recovers when the disk does
         [disk-error] the disk of /var/lib/sfha-volumes is full or has failed a write; run df and dmesg there. sfha mounts the volume again once no program uses it
         [primary-unreadable] the primary cannot read its volume: { $names }. The copies are intact; run dmesg on the primary, and delete or replace a damaged file
         [no-room-for-copy] a new copy does not fit beside the old one; enlarge the volume with sfha volume grow, or drop the old copy with sfha service rebuild

@@ -3717,7 +3717,7 @@ driver-problem = { $problem ->
         [no-image] /var/lib/sfha-volumes/{ $names }.img est introuvable ; montez son disque ou, s’il est définitivement perdu, supprimez /var/lib/sfha/volumes/{ $names }.json pour obtenir une nouvelle copie
         [folder-in-use] les anciens fichiers pourraient encore être modifiés par { $names } ; arrêtez ces programmes, ou quittez le dossier, le temps que sfha le remplace
         [no-room] le disque manque de place pour remettre les fichiers dans des dossiers ordinaires ; libérez de l’espace pour { $names }
-        [disk-stalled] le disque de /var/lib/sfha-volumes ne répond plus ; consultez dmesg sur ce nœud. Le volume repartira avec le disque
+        [disk-stalled] le disque de ses données ne répond plus ; consultez dmesg sur ce nœud. La copie repartira avec le disque
         [disk-error] le disque de /var/lib/sfha-volumes est plein ou a refusé une écriture ; consultez df et dmesg sur ce nœud. sfha remontera le volume dès qu’aucun programme ne l’utilisera
         [primary-unreadable] le primaire ne peut pas lire son volume : { $names }. Les copies sont intactes ; consultez dmesg sur le primaire, et supprimez ou remplacez le fichier endommagé
         [no-room-for-copy] une nouvelle copie ne tient pas à côté de l’ancienne ; agrandissez le volume avec sfha volume grow, ou abandonnez l’ancienne avec sfha service rebuild

@@ -50,12 +50,15 @@ pub struct Driver {
     idle: Mutex<Option<BufReader<UnixStream>>>,
     /// The last call has found the server hung.
     is_hung: AtomicBool,
+    /// The last stop has left killed processes that wait for their disk.
+    is_stalled: AtomicBool,
 }
 
 impl Driver {
     /// `name` is that of the service.
     pub fn new(name: String, systemd: Systemd, secret: Keyring) -> Self {
-        Self { name, systemd, secret, idle: Mutex::default(), is_hung: AtomicBool::default() }
+        let (idle, is_hung, is_stalled) = Default::default();
+        Self { name, systemd, secret, idle, is_hung, is_stalled }
     }
 
     fn unit(&self) -> String {
@@ -128,6 +131,16 @@ impl Driver {
     pub fn needs_kill(&self, service: &Service) -> bool {
         self.is_hung.load(Ordering::Relaxed)
             && service.replicas.as_ref().is_some_and(|it| it.driver != Kind::Redis)
+    }
+
+    /// Killed processes of the server may still wait for their disk.
+    pub fn is_stalled(&self) -> bool {
+        self.is_stalled.load(Ordering::Relaxed)
+    }
+
+    /// A stop sets it when it leaves them behind, and clears it once they have ended.
+    pub fn set_stalled(&self, is_stalled: bool) {
+        self.is_stalled.store(is_stalled, Ordering::Relaxed);
     }
 
     async fn run(&self, program: &Program, progress: impl Fn(u8)) -> Result<Ended, DriverProblem> {

@@ -380,10 +380,6 @@ impl Task {
         if self.kill_if_stalled(service).await {
             return Ok(());
         }
-        if self.driver.needs_kill(service) {
-            let outcome = self.systemd.kill(&service.unit).await;
-            warn!(service = self.name, ?outcome, "killing the hung server");
-        }
         if let Err(remains) = stop::stop(&self.systemd, &self.kept, &self.name, &started).await {
             if !is_standby(&self.name) {
                 // Fails once the event loop has ended.
@@ -399,6 +395,7 @@ impl Task {
         }
         self.leases.clear(&self.name, &service.unit);
         self.kept.remove(&self.name);
+        self.driver.set_stalled(false);
         self.explain_project(service);
         info!(service = self.name, unit = service.unit, "service stopped");
         self.seal_volume(service).await;

@@ -13,7 +13,7 @@ use anyhow::{Context as _, Result};
 
 use super::volumes::bytes_written;
 use super::{Plan, Report, progress};
-use crate::application::stall::{Stall, add_disk};
+use crate::application::stall::{Stall, VOLUMES, add_disk};
 use crate::cluster::{Cluster, MAX_WAIT, package, target_folder};
 use crate::lab::{Lab, LabOptions, Node, wait_until};
 use crate::rng::Rng;
@@ -187,9 +187,9 @@ fn wear(cluster: &Cluster, count: u64, plan: Plan, note: &mut impl FnMut(usize, 
 
 /// `None` if no node takes over.
 fn stall(cluster: &Cluster) -> Result<Option<Duration>> {
-    add_disk(cluster.node(0))?;
+    add_disk(cluster.node(0), VOLUMES)?;
     long(cluster.node(0), ADD)?;
-    let (_stall, begun) = (Stall::begin(cluster.node(0))?, Instant::now());
+    let (_stall, begun) = (Stall::begin(cluster.node(0), VOLUMES)?, Instant::now());
     Ok(wait_until("a takeover", 2 * MAX_WAIT, || cluster.node(1).read_file("/run/beats").is_ok())
         .ok()
         .map(|_| begun.elapsed()))

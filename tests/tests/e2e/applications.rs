@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use clap::ValueEnum as _;
-use sfha_tests::application::stall::{Stall, add_disk};
+use sfha_tests::application::stall::{Stall, VOLUMES, add_disk};
 use sfha_tests::application::{Application, Fault, Site, Uploader, play, traps};
 use sfha_tests::cluster::VIP;
 use sfha_tests::database::{wait_in_sync, wait_service};
@@ -63,11 +63,11 @@ fn snapshots_lose_nothing_silently() {
 fn leave_a_stalled_disk(application: Application) {
     let site = Site::new(application).unwrap();
     let (cluster, first) = (&site.cluster, site.cluster.node(0));
-    add_disk(first).unwrap();
+    add_disk(first, VOLUMES).unwrap();
     site.replicate().unwrap();
     site.repair().unwrap();
     let uploader = Uploader::start(&site, VIP.parse().unwrap()).unwrap();
-    let stall = Stall::begin(first).unwrap();
+    let stall = Stall::begin(first, VOLUMES).unwrap();
     wait_service(cluster, 1, "the disk's name", |it| it.copies[0].problem == Some("disk-stalled".into()))
         .unwrap();
     assert_ne!(wait_in_sync(cluster, &[1, 2]).unwrap(), 0);

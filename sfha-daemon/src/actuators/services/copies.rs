@@ -1,5 +1,6 @@
 //! The steps on this node's copy of a replicated service.
 
+use std::path::PathBuf;
 use std::time::Duration;
 
 use sfha_core::config::resources::Service;
@@ -9,12 +10,17 @@ use sfha_core::{ActionId, Event};
 use sfha_drivers::Verb;
 use sfha_proto::replication::DriverProblem;
 use sfha_proto::status::ResourceProblem;
+use tokio::time::timeout;
 use tracing::{info, warn};
 
 use super::stop::KILL_DEADLINE;
 use super::{Task, killable, processes, unit};
 use crate::actuators::volume::Volume;
 use crate::lock::lock;
+
+/// A killed server ends within this time, unless it waits for its disk.
+const END_TIMEOUT: Duration = Duration::from_secs(2);
+const END_INTERVAL: Duration = Duration::from_millis(20);
 
 impl Task {
     /// Runs a step beside the service's own requests, in place of any earlier one. The core sends one at a time, except
@@ -52,6 +58,9 @@ impl Task {
                 return Answer::Failed(DriverProblem::StopFailed);
             }
             return volume.step(step, context, progress).await;
+        }
+        if let Err(problem) = self.finish_stalled_stop(service).await {
+            return Answer::Failed(problem);
         }
         let verb = match step {
             Step::Stop => {
@@ -99,17 +108,57 @@ impl Task {
     /// A process that waits for a stalled disk cannot end, but once it is killed it never runs again. Its last write can only
     /// reach this node's copy. The service stays on the list, and the guard keeps it from restarting.
     pub(super) async fn kill_if_stalled(&self, service: &Service) -> bool {
-        let Some(volume) = Volume::of(&self.systemd, &self.name, service) else { return false };
+        let is_stalled = match Volume::of(&self.systemd, &self.name, service) {
+            Some(volume) => volume.has_stalled().await,
+            None => self.driver.needs_kill(service) && self.survives_its_kill(service).await,
+        };
         let kill = async {
-            let groups = killable::groups(&self.systemd, &service.unit).await.ok()?.ok()?;
+            let groups = self.groups(service).await?;
             self.leases.revoke(&self.name, &service.unit, groups.clone()).then_some(())?;
             while !groups.iter().all(|it| processes::are_killed(it)) {
                 tokio::time::sleep(GUARD_MARGIN).await;
             }
-            warn!(service = self.name, "the service is killed, because the disk of its volume has stalled");
+            warn!(service = self.name, "the service is killed, because its disk has stalled");
             Some(())
         };
-        volume.has_stalled().await && tokio::time::timeout(KILL_DEADLINE, kill).await == Ok(Some(()))
+        let is_killed = is_stalled && timeout(KILL_DEADLINE, kill).await == Ok(Some(()));
+        if is_killed {
+            self.driver.set_stalled(true);
+        }
+        is_killed
+    }
+
+    async fn groups(&self, service: &Service) -> Option<Vec<PathBuf>> {
+        Some(self.with_driver(service, killable::groups(&self.systemd, &service.unit).await.ok()?.ok()?))
+    }
+
+    /// Kills a server that hangs. Only a disk keeps a killed process from ending.
+    async fn survives_its_kill(&self, service: &Service) -> bool {
+        let outcome = self.systemd.kill(&service.unit).await;
+        warn!(service = self.name, ?outcome, "killing the hung server");
+        self.has_processes_after(service, END_TIMEOUT).await
+    }
+
+    async fn has_processes_after(&self, service: &Service, limit: Duration) -> bool {
+        let groups = timeout(limit, killable::groups(&self.systemd, &service.unit)).await;
+        let Ok(Ok(Ok(groups))) = groups else { return false };
+        let ended = async {
+            while groups.iter().any(|it| !processes::of_group(it).is_empty()) {
+                tokio::time::sleep(END_INTERVAL).await;
+            }
+        };
+        timeout(limit, ended).await.is_err()
+    }
+
+    /// A server that was left on its stalled disk takes no step before it has ended.
+    async fn finish_stalled_stop(&self, service: &Service) -> Result<(), DriverProblem> {
+        if !self.driver.is_stalled() {
+            return Ok(());
+        }
+        if self.has_processes_after(service, END_TIMEOUT).await {
+            return Err(DriverProblem::DiskStalled);
+        }
+        self.stop(service).await.map_err(|_| DriverProblem::StopFailed)
     }
 
     pub(super) async fn seal_volume(&self, service: &Service) {

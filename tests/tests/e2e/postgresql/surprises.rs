@@ -1,5 +1,6 @@
 //! Set-ups that differ from the package's defaults, and what the status says about them.
 
+use sfha_tests::application::stall::{Stall, add_disk};
 use sfha_tests::cluster::VIP;
 use sfha_tests::database::{self, DATA, UNIT, sql, wait_in_sync};
 use sfha_tests::lab::{Debian, Node};
@@ -123,4 +124,31 @@ fn a_second_instance_subscribes_to_the_first_and_a_node_leaves_and_joins() {
         "until sfha --json status | jq -e '.services[0] | .state == \"active\" and .holder != \"node1\"'; do sleep 1; done",
     );
     assert_eq!(books(second, "select count(*) > 0 from writes"), "t\n");
+}
+
+/// Its processes hang in their writes, and cannot end.
+#[test]
+fn a_primary_leaves_a_stalled_disk_and_returns_later() {
+    let disk = "/var/lib/postgresql";
+    let cluster = &installed(Debian::Bookworm, "pg-stall", |lab| {
+        run(lab.node(0), &format!("systemctl stop {UNIT}"));
+        add_disk(lab.node(0), disk).unwrap();
+        run(lab.node(0), &format!("systemctl start {UNIT}"));
+    });
+    let (_logs, first) = (Logs(cluster), cluster.node(0));
+    database::replicate(cluster, "").unwrap();
+    let writer = writer(cluster);
+    assert_eq!(all_ok(cluster)[0].index(), 0);
+    let stall = Stall::begin(first, disk).unwrap();
+    database::wait_service(cluster, 1, "the disk's name", |it| {
+        it.copies[0].problem == Some("disk-stalled".into())
+    })
+    .unwrap();
+    assert_ne!(wait_in_sync(cluster, &[1, 2]).unwrap(), 0);
+    writer.wait_written().unwrap();
+    drop(stall);
+    all_ok(cluster);
+    run(first, "sfha failover db --to node1");
+    writer.wait_written().unwrap();
+    writer.check(first).unwrap();
 }
