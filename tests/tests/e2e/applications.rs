@@ -5,7 +5,7 @@ use std::time::Duration;
 use clap::ValueEnum as _;
 use sfha_tests::application::stall::{Stall, VOLUMES, add_disk};
 use sfha_tests::application::{Application, Fault, Site, Uploader, play, traps};
-use sfha_tests::cluster::VIP;
+use sfha_tests::cluster::{MAX_WAIT, VIP};
 use sfha_tests::database::{wait_in_sync, wait_service};
 
 use crate::common::rounds;
@@ -68,6 +68,11 @@ fn leave_a_stalled_disk(application: Application) {
     site.repair().unwrap();
     let uploader = Uploader::start(&site, VIP.parse().unwrap()).unwrap();
     let stall = Stall::begin(first, VOLUMES).unwrap();
+    // The service may leave by itself before this move can begin.
+    let moved = first
+        .exec_within(3 * MAX_WAIT, &["sfha", "--lang", "en", "failover", "app", "--to", "node3"])
+        .unwrap();
+    assert!(moved.stderr.contains("dmesg"), "{moved:?}");
     wait_service(cluster, 1, "the disk's name", |it| it.copies[0].problem == Some("disk-stalled".into()))
         .unwrap();
     assert_ne!(wait_in_sync(cluster, &[1, 2]).unwrap(), 0);

@@ -8,8 +8,8 @@ use sfha_proto::ErrorCode;
 use sfha_proto::compat::Feature;
 use sfha_proto::documents;
 use sfha_proto::message::{FailoverDone, FailoverParams, NodeParams, method};
-use sfha_proto::replication::{CopyState, CopyStatus};
-use sfha_proto::status::{ClusterStatus, Phase, ResourceProblem};
+use sfha_proto::replication::{CopyState, CopyStatus, DriverProblem};
+use sfha_proto::status::{ClusterStatus, Phase, ResourceProblem, ServiceStatus};
 use tokio::time::Instant;
 
 use super::{CHANGE_TIMEOUT, ask, call, session, show, simulate, status};
@@ -37,7 +37,12 @@ pub async fn failover(global: &Global, params: FailoverParams) -> Result<(), Pro
     if ask::asks(global) {
         confirm(global, &params).await?;
     }
-    let mut done: FailoverDone = match explained(global, move_when_caught_up(global, &params)).await {
+    let begun = Instant::now();
+    let outcome = explained(global, move_when_caught_up(global, &params)).await;
+    if begun.elapsed() > PROGRESS_DELAY && !global.json {
+        note_failed_disks(global, &params).await;
+    }
+    let mut done: FailoverDone = match outcome {
         Ok(done) => done,
         Err(problem) if problem.is(ErrorCode::StopFailed) => {
             return Err(with_remains(global, problem).await);
@@ -84,6 +89,18 @@ async fn move_when_caught_up(global: &Global, params: &FailoverParams) -> Result
             return Err(problem);
         }
         tokio::time::sleep(CATCH_UP_INTERVAL).await;
+    }
+}
+
+/// A service may have left such a disk by itself while its move was waiting, and then without its last writes.
+async fn note_failed_disks(global: &Global, params: &FailoverParams) {
+    let services = status(global).await.map(|status| status.services).unwrap_or_default();
+    let has_failed = |copy: &CopyStatus| {
+        matches!(copy.problem, Some(DriverProblem::DiskStalled | DriverProblem::DiskError))
+    };
+    let is_meant = |it: &&ServiceStatus| params.names.is_empty() || params.names.contains(&it.name);
+    for service in services.iter().filter(is_meant).filter(|it| it.copies.iter().any(has_failed)) {
+        paint::err(Paint::stderr().lines(&words::copies::lines(service, Timestamp::now())).trim_end());
     }
 }
 
