@@ -852,6 +852,7 @@ error-no-candidate = { $resource ->
        *[other] { $what ->
             [copy] { $name } cannot take over { $resource }, even with a loss: that node or its copy is not available. Nothing was changed.
             [only] { $resource } may not move there: see its setting “only”.
+            [lost] { $resource } cannot be moved now: its node is lost, and no other has taken it over yet.
            *[other] { $resource } failed to start on { $name }.
         }
     }

@@ -868,6 +868,7 @@ error-no-candidate = { $resource ->
        *[other] { $what ->
             [copy] { $name } ne peut pas reprendre { $resource }, même avec perte : ce nœud ou sa copie n’est pas disponible. Rien n’a été modifié.
             [only] Le réglage « only » de { $resource } interdit cette bascule.
+            [lost] { $resource } ne peut pas basculer pour l’instant : son nœud est perdu, et aucun autre n’a encore pris le relais.
            *[other] Échec du démarrage de { $resource } sur { $name }.
         }
     }

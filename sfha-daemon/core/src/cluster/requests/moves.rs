@@ -347,6 +347,12 @@ fn node_to_empty(cx: &GrantContext<'_>, to: Option<NodeId>) -> Option<NodeId> {
 }
 
 fn nothing_to_move(cx: &GrantContext<'_>, wanted: &MoveRequest) -> Failure {
+    let is_meant =
+        |name: &String| wanted.from.is_none() && (wanted.names.is_empty() || wanted.names.contains(name));
+    let mut slots = cx.ledger.slots.iter();
+    if let Some((name, _)) = slots.find(|(name, slot)| matches!(slot, Slot::Lost { .. }) && is_meant(name)) {
+        return Failure::new(ErrorCode::NoCandidate).with("resource", name.as_str()).with("what", "lost");
+    }
     let failure = Failure::new(ErrorCode::AlreadySo);
     match (wanted.to, wanted.from) {
         (_, Some(from)) if wanted.to != Some(from) => {

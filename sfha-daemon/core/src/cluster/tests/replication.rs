@@ -318,6 +318,15 @@ fn a_primary_is_stopped_if_it_does_not_answer_but_not_if_it_refuses_the_login() 
 }
 
 #[test]
+fn a_move_of_a_service_that_is_lost_with_its_node_does_not_say_that_it_is_there() {
+    let mut lab = lab(Service { with: Vec::new(), ..service(&[], 1) });
+    lab.form(&[1, 3]);
+    lab.tell(1, Event::Move { request: 7, to: Some(3), names: ["db".into()].into() });
+    let failure = lab.answers[&7].clone().unwrap_err();
+    assert_eq!((failure.code, failure.details["what"].as_str()), (ErrorCode::NoCandidate, Some("lost")));
+}
+
+#[test]
 fn kept_data_stays_named_while_its_copy_has_no_position() {
     let mut lab = lab(service(&[], 1));
     lab.copies.of(3).kept = vec!["/old".into()];
