@@ -150,6 +150,8 @@ impl<'a> Server<'a> {
         }
         // pg_isready needs no login.
         match self.program("pg_isready").args(["-qd", &connection]).status()?.code() {
+            // Each session has to write a file.
+            Some(0) if self.is_replica() && self.is_disk_full() => Err(anyhow!(DriverProblem::NoSpace)),
             Some(0) => {
                 // For the next call: `pg_hba.conf` may have been replaced.
                 if !self.call.addresses.is_empty() && self.admit(&self.call.addresses).unwrap_or(false) {

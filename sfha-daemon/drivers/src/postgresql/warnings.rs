@@ -88,6 +88,11 @@ impl Server<'_> {
             .collect()
     }
 
+    pub fn is_disk_full(&self) -> bool {
+        statvfs(&self.data)
+            .is_ok_and(|disk| disk.blocks_available().saturating_mul(disk.fragment_size()) < 1 << 20)
+    }
+
     pub fn is_short_of_space(&self) -> bool {
         statvfs(&self.data).is_ok_and(|disk| {
             let [free, all] =

@@ -135,6 +135,11 @@ fn a_primary_that_has_diverged_is_left_alone_without_room_and_is_kept_when_it_is
     assert_eq!(rebuild(&first, ""), "Rewound");
     wait_for("common newer", || rows(&first));
     assert_eq!(checksum(&first, &format!("{DATA}.sfha-old-*")), before);
+
+    first.host.sh(&format!(
+        "rm {DATA}/global/pg_internal.init {DATA}/base/*/pg_internal.init; ! cat /dev/zero >/var/lib/filler 2>&-"
+    ));
+    assert_eq!(first.attempt("position", ""), (1, "no-space".into()), "it refuses each login");
 }
 
 #[test]
