@@ -53,6 +53,7 @@ impl Edit {
             lines.push((Tone::Plain, t!("plan-no-change")));
         }
         lines.extend(changes::interruption(&found.changes).map(|text| (Tone::Warn, text)));
+        lines.extend(changes::removals(&found.changes).map(|text| (Tone::Bad, text)));
         lines.extend(copies::folder_users(&found.folder_users));
         lines.extend(found.warnings.iter().map(|it| (Tone::Warn, finding::explained(it).message)));
         if let Some(trial) = self.trial() {

@@ -59,6 +59,17 @@ pub fn interruption(changes: &[Change]) -> Option<String> {
     })
 }
 
+/// What happens to each service that the changes remove.
+pub fn removals(changes: &[Change]) -> impl Iterator<Item = String> {
+    changes.iter().filter(|it| it.kind == EntryKind::Service && it.to.is_none()).map(|change| {
+        let driver = change.from.as_ref().and_then(|it| it.pointer("/replicas/driver"));
+        match driver.is_some_and(|it| it != "volume") {
+            true => t!("plan-database-remove", name = change.name.as_str()),
+            false => t!("plan-service-remove", name = change.name.as_str()),
+        }
+    })
+}
+
 /// Such as "VIP web".
 pub fn entry(change: &Change) -> String {
     format!("{} {}", t!("change-kind", kind = change.kind.as_str()), change.name).trim_end().to_owned()
@@ -145,6 +156,21 @@ mod tests {
 
     use super::*;
     use crate::text::i18n::{self, Lang};
+
+    #[test]
+    fn a_removal_says_what_stops() {
+        i18n::set(Lang::English);
+        let removal = |driver| {
+            let from = Some(json!({"replicas": {"driver": driver}}));
+            Change { kind: EntryKind::Service, name: "a".into(), from, to: None }
+        };
+        let kept = Change { to: Some(json!({})), ..removal("volume") };
+        let said = Vec::from_iter(removals(&[removal("volume"), kept, removal("redis")]));
+        assert!(
+            matches!(&said[..], [app, db] if app.contains("is stopped") && db.contains("plain server")),
+            "{said:?}"
+        );
+    }
 
     #[test]
     fn only_differences_are_shown_and_an_absent_key_has_its_default() {
