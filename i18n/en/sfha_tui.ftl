@@ -500,6 +500,7 @@ secrets-left-redis = Change the password of Redis (requirepass) yourself: a remo
 secrets-left-qdevice = The qdevice still accepts the old certificate. Give it a new authority, then run: sfha qdevice setup
 node-removed-secrets = If it was stolen or broken into, renew what it knew: sfha rotate-secrets
 rotate-cuts-off = These peers lose their tunnel until they get a new configuration (sfha mesh peer-config NAME): { $names }.
+peer-hidden-nodes = Behind NAT: { $names }. From the Internet, the peer only reaches such a node if its router forwards the UDP port. It reaches the mesh's VIPs through this node.
 ask-rotate = Change the keys?
 concern-secrets = { $count ->
         [0] The secrets are being renewed

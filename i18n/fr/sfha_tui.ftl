@@ -516,6 +516,7 @@ secrets-left-redis = Changez vous-même le mot de passe de Redis (requirepass) 
 secrets-left-qdevice = Le qdevice accepte encore l’ancien certificat. Recréez son autorité, puis lancez : sfha qdevice setup
 node-removed-secrets = S’il a été volé ou compromis, renouvelez ce qu’il connaissait : sfha rotate-secrets
 rotate-cuts-off = Ces pairs perdent leur tunnel jusqu’à la mise à jour de leur configuration (sfha mesh peer-config NOM) : { $names }.
+peer-hidden-nodes = Derrière un NAT : { $names }. Depuis Internet, le pair ne joint un tel nœud que si son routeur redirige le port UDP. Il joint les VIP du maillage par ce nœud-ci.
 ask-rotate = Changer les clés ?
 concern-secrets = { $count ->
         [0] Renouvellement des secrets en cours

@@ -133,6 +133,9 @@ pub struct PeerStatus {
     /// It is behind this node's router, but only answers at a public address.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub needs_line: bool,
+    /// It has a private address, and this node reaches it through a router.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub behind_nat: bool,
     /// Why there is no direct path; `null` if there is one.
     #[serde(default)]
     pub endpoint_problem: Option<EndpointProblem>,

@@ -50,6 +50,7 @@ pub(super) fn fill(
             // Two homes behind one CGNAT look like one.
             let sites = state.nodes.get(&me).and_then(|own| own.site.as_ref()).zip(node.site.as_ref());
             peer.needs_line = path.needs_line && sites.is_none_or(|(own, theirs)| own == theirs);
+            peer.behind_nat = path.is_behind_nat;
             peer.heard_at = path.heard_at.map(|at| at.to_string());
         }
         view.peers.push(peer);
@@ -139,6 +140,7 @@ fn peer(
         loss: None,
         path_mtu: None,
         needs_line: false,
+        behind_nat: false,
         endpoint_problem: None,
         heard_at: None,
         keepalive: seen.and_then(|seen| seen.keepalive),

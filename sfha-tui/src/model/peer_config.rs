@@ -5,8 +5,9 @@ use std::net::{IpAddr, SocketAddr};
 use ipnet::IpNet;
 use qrcode::render::unicode::Dense1x2;
 use qrcode::{EcLevel, QrCode};
+use sfha_core::state::own_endpoint::is_private;
 use sfha_proto::Secret;
-use sfha_proto::mesh::MeshStatus;
+use sfha_proto::mesh::{MeshStatus, PeerStatus};
 use sfha_proto::status::ClusterStatus;
 
 use crate::text::t;
@@ -59,6 +60,18 @@ pub fn text(mesh: &MeshStatus, ip: &str, keys: Option<&Keys>, here: Option<IpAdd
         }
     }
     Secret::new(text)
+}
+
+/// Names the nodes that a peer on the Internet cannot call. Its packets are not relayed.
+pub fn hidden_nodes(mesh: &MeshStatus) -> Option<String> {
+    let nodes = || mesh.peers.iter().filter(|peer| peer.member);
+    let is_local =
+        |peer: &PeerStatus| Some(is_private(peer.endpoint.as_ref()?.parse::<SocketAddr>().ok()?.ip()));
+    // In a cluster without a public node, the peer is on the same network.
+    let has_public = nodes().any(|peer| is_local(peer) == Some(false));
+    let hidden = nodes().filter(|peer| peer.behind_nat || (has_public && is_local(peer) == Some(true)));
+    let names = Vec::from_iter(hidden.map(|peer| peer.name.as_str()));
+    (!names.is_empty()).then(|| t!("peer-hidden-nodes", names = names.join(", ")))
 }
 
 /// Warns of the peers that lose their tunnel when a node changes its key.

@@ -122,6 +122,8 @@ pub struct View {
     pub direct_dead: bool,
     /// The node is behind the same router, but only answers at a public address.
     pub needs_line: bool,
+    /// The node has a private address, and this one reaches it at another.
+    pub is_behind_nat: bool,
     /// This node's endpoint as seen by the other node's WireGuard; `None` while the path is not direct.
     pub heard_at: Option<SocketAddr>,
 }

@@ -49,6 +49,7 @@ pub async fn add(
     }
     paint::err(&t!("done-peer-added", name = params.name.as_str(), ip = params.ip.as_str()));
     paint::err(&if keys.is_some() { t!("peer-config-secret") } else { t!("peer-config-own-key") });
+    peer_config::hidden_nodes(&mesh).inspect(|warning| paint::err(warning));
     Ok(())
 }
 
@@ -61,6 +62,7 @@ pub async fn config(global: &Global, name: &str) -> Result<(), Problem> {
     show(global, &versioned(PeerAdded { done: true, ip, config }), |_, _| config.clone())?;
     if !global.json {
         paint::err(&t!("peer-config-own-key"));
+        peer_config::hidden_nodes(&mesh).inspect(|warning| paint::err(warning));
     }
     Ok(())
 }

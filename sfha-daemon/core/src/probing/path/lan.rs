@@ -62,6 +62,11 @@ impl Lan {
         self.endpoint.filter(|_| self.is_shared)
     }
 
+    /// Whether the node has named a private address, and is not reached there. `seen`: where it is reached.
+    pub fn is_hidden_behind(&self, seen: Option<SocketAddr>) -> bool {
+        self.endpoint.is_some_and(|own| is_private(own.ip()) && seen.is_none_or(|it| it.ip() != own.ip()))
+    }
+
     pub fn is_blocked(&self) -> bool {
         self.is_shared && self.trials >= MANY_TRIALS
     }

@@ -240,6 +240,7 @@ impl Peer {
             loss_permille: self.probing.loss_permille(),
             direct_dead: !self.direct,
             needs_line: self.route == Route::Direct && self.lan.is_blocked(),
+            is_behind_nat: self.lan.is_hidden_behind(self.observed.endpoint),
             heard_at: self.heard_at(me, now),
         }
     }

@@ -23,9 +23,12 @@ pub static OPERATION: Operation = Operation {
             Field::text(Name::Endpoint, t!("field-endpoint"), t!("hint-peer-endpoint")).optional(),
         ]
     },
-    plan: |_, wizard| {
+    plan: |app, wizard| {
         let (name, ip) = (wizard.text(Name::New), wizard.text(Name::MeshIp));
-        vec![(Tone::Plain, t!("plan-peer-add", name = name, ip = ip))]
+        let hidden = app.feed.mesh.as_ref().and_then(peer_config::hidden_nodes);
+        let mut lines = vec![(Tone::Plain, t!("plan-peer-add", name = name, ip = ip))];
+        lines.extend(hidden.map(|warning| (Tone::Warn, warning)));
+        lines
     },
     request: |_, wizard| {
         let made = wizard.keys.as_ref().map(|(keys, _)| keys.public.clone());
